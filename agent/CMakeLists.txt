@@ -1,7 +1,17 @@
-set(quick netd unpack)
-# In dependency order.
-foreach(dir problem disk hook event tls snapshot socket task dockerd dockerfile sandbox cdi logger unpack image registry acme plugin volume move net address netd shim session proxy container replication build
-            buildkit worker plugin/managed diagnose audit member metrics api preflight)
+set(quick net/netd image/unpack)
+# One line for each subject, lowest first.
+foreach(dir base/problem base/disk base/hook base/event
+            sandbox sandbox/shim
+            net net/netd net/address
+            volume/plugin/client volume
+            image/dockerfile image/unpack image image/registry
+            container/cdi container/logger container
+            storage/backup storage/move storage/replication storage/plugin
+            https/acme https/proxy
+            cluster/task cluster/session cluster/worker cluster/diagnose cluster/member cluster/adapters
+            build build/buildkit
+            api/tls api/socket api/audit api/metrics api
+            daemon/dockerd daemon/preflight daemon)
     set(SWARM_MODULE_OPTIONS ${SWARM_SMALL})
     if(dir IN_LIST quick)
         set(SWARM_MODULE_OPTIONS)
@@ -9,14 +19,7 @@ foreach(dir problem disk hook event tls snapshot socket task dockerd dockerfile 
     add_subdirectory(${dir})
 endforeach()
 
-swarm_program(swarmd
-    SOURCES main.c agent.c health.c https_proxy.c stop_all.c listeners.c socket_mounts.c daemon_json.c options.c image_source.c
-            disk_requests.c floating_addresses.c standby_images.c volume_mover.c webhook_requests.c
-    USES agent_preflight agent_api agent_audit agent_buildkit agent_build agent_member agent_worker agent_container agent_session agent_registry
-         agent_image agent_move agent_address agent_replication agent_net agent_dockerd agent_metrics agent_proxy agent_plugin_managed
-         agent_volume agent_plugin agent_netd_client agent_event agent_problem agent_tls agent_acme agent_socket agent_sandbox
-         agent_disk agent_task swarm_conf swarm_rules swarm_json swarm_http swarm_rpc swarm_crypto swarm_io swarm_log swarm_proto swarm_base
-         PkgConfig::JANSSON PkgConfig::UV)
+swarm_program(swarmd SOURCES main.c USES agent_daemon agent_preflight)
 add_dependencies(swarmd swarm-socket)
 swarm_printed(swarmd.8 man/man8 swarmd --help=man)
 swarm_printed(swarmd.conf.5 man/man5 swarmd --help=conf)

@@ -13,12 +13,12 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "agent/agent.h"
-#include "agent/daemon_json.h"
-#include "agent/options.h"
-#include "agent/preflight/preflight.h"
-#include "agent/stop_all.h"
-#include "agent/worker/policy.h"
+#include "agent/container/policy.h"
+#include "agent/daemon/agent.h"
+#include "agent/daemon/daemon_json.h"
+#include "agent/daemon/options.h"
+#include "agent/daemon/preflight/preflight.h"
+#include "agent/daemon/stop_all.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
 #include "common/base/loaded.h"
@@ -48,7 +48,7 @@ static int lock_state(const char *dir, int wait_ms, struct sw_err *err)
     if (sw_dir_make(dir, 0711, err) < 0)
         return err->code;
     (void)snprintf(path, sizeof(path), "%s/lock", dir);
-    /* Opening it for writing would end swarm-socket (agent/socket/README.md). */
+    /* Opening it for writing would end swarm-socket (agent/api/socket/README.md). */
     fd = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
     if (fd < 0)
         return sw_err_errno(err, errno, "open %s", path);

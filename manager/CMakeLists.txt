@@ -1,8 +1,18 @@
-set(quick view volume orchestrator scheduler allocator leader daemon)
-# In dependency order.
-foreach(dir view store consensus keys autoscaler exclusive volume orchestrator scheduler allocator volume/move volume/use volume/restore address restore volume/replicator leader certs acme
-            snapshot/policy snapshot problems alerts https/policy control https dispatcher ca why
-            visualizer api metrics daemon)
+set(quick view volume service/orchestrator service/scheduler service/allocator leader daemon)
+# One line for each subject, lowest first.
+foreach(dir view
+            volume
+            service/autoscaler service/exclusive service/scheduler service/orchestrator service/allocator service/address
+            storage/move storage/use storage/replication
+            state/store state/consensus
+            leader
+            trust/keys trust/ca
+            https/certs https/acme https/policy https
+            backup/volume_restore backup/cluster_restore backup/scheduled/policy backup/scheduled
+            dispatcher
+            status/problems status/alerts status/why status/visualizer
+            api/control api api/metrics
+            daemon)
     set(SWARM_MODULE_OPTIONS ${SWARM_SMALL})
     if(dir IN_LIST quick)
         set(SWARM_MODULE_OPTIONS)
@@ -10,5 +20,5 @@ foreach(dir view store consensus keys autoscaler exclusive volume orchestrator s
     add_subdirectory(${dir})
 endforeach()
 
-swarm_program(swarm-manager SOURCES main.c aio_destroy.c USES manager_daemon Threads::Threads ${CMAKE_DL_LIBS})
+swarm_program(swarm-manager SOURCES main.c state/aio_destroy.c USES manager_daemon Threads::Threads ${CMAKE_DL_LIBS})
 swarm_printed(swarm-manager.8 man/man8 swarm-manager --help=man)

@@ -12,7 +12,7 @@
 
 #include <jansson.h>
 
-#include "agent/cdi/cdi.h"
+#include "agent/container/cdi/cdi.h"
 #include "agent/image/image.h"
 #include "common/base/id.h"
 #include "common/http/docker.h"

@@ -5,9 +5,9 @@
 #define SWARM_AGENT_API_API_PRIV_H
 
 #include "agent/api/api.h"
+#include "agent/cluster/worker/worker.h"
 #include "agent/sandbox/container.h"
 #include "agent/volume/volume.h"
-#include "agent/worker/worker.h"
 #include "common/base/macro.h"
 #include "common/http/proxy.h"
 #include "common/io/size.h"

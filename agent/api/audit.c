@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/audit/audit.h"
+#include "agent/api/audit/audit.h"
 #include "common/http/logs.h"
 
 #define TAIL_DEFAULT 100

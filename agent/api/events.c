@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "agent/api/api_priv.h"
-#include "agent/event/event.h"
-#include "agent/event/filter.h"
+#include "agent/base/event/event.h"
+#include "agent/base/event/filter.h"
 #include "common/base/alloc.h"
 #include "common/base/parse.h"
 #include "common/base/time.h"

@@ -10,8 +10,8 @@
 #include <string.h>
 
 #include "agent/api/api_priv.h"
+#include "agent/cluster/member/member.h"
 #include "agent/image/peer/locate.h"
-#include "agent/member/member.h"
 #include "common/base/alloc.h"
 
 struct posting {

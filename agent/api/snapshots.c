@@ -4,12 +4,12 @@
 #include <string.h>
 
 #include "agent/api/api_priv.h"
+#include "agent/container/policy.h"
 #include "agent/image/peer/locate.h"
-#include "agent/snapshot/process.h"
-#include "agent/worker/policy.h"
+#include "agent/storage/backup/process.h"
+#include "common/backup/key.h"
+#include "common/backup/manifest.h"
 #include "common/base/alloc.h"
-#include "common/snapshot/key.h"
-#include "common/snapshot/manifest.h"
 #include "swarm/v1/snapshot.pb-c.h"
 
 static struct snapshot_process_options options_for(const struct agent_api *a, const json_t *request)

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "agent/api/api.h"
-#include "agent/socket/holder.h"
+#include "agent/api/socket/holder.h"
 #include "common/http/server.h"
 #include "common/log/log.h"
 

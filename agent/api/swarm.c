@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * swarm.c - joining and leaving are this node's; everything else of the swarm is the manager's. */
 #include "agent/api/api_priv.h"
-#include "agent/member/member.h"
+#include "agent/cluster/member/member.h"
 #include "common/crypto/backup.h"
 
 static const char *manager_socket(const struct agent_api *a, struct sw_err *err)

@@ -8,8 +8,8 @@
 #include <strings.h>
 
 #include "agent/build/priv.h"
-#include "agent/dockerfile/config.h"
-#include "agent/registry/registry.h"
+#include "agent/image/dockerfile/config.h"
+#include "agent/image/registry/registry.h"
 #include "agent/sandbox/container.h"
 #include "common/base/alloc.h"
 #include "common/crypto/secret.h"

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "agent/build/priv.h"
-#include "agent/dockerfile/config.h"
+#include "agent/image/dockerfile/config.h"
 #include "common/base/alloc.h"
 
 static void warn(const struct build *b, const char *why)

@@ -9,7 +9,7 @@
 #include "agent/build/priv.h"
 #include "agent/container/changes.h"
 #include "agent/container/commit.h"
-#include "agent/dockerfile/config.h"
+#include "agent/image/dockerfile/config.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 

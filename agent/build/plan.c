@@ -7,9 +7,9 @@
 #include <unistd.h>
 
 #include "agent/build/priv.h"
-#include "agent/dockerfile/address.h"
-#include "agent/dockerfile/expand.h"
-#include "agent/dockerfile/lint.h"
+#include "agent/image/dockerfile/address.h"
+#include "agent/image/dockerfile/expand.h"
+#include "agent/image/dockerfile/lint.h"
 #include "agent/sandbox/core/inroot.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"

@@ -17,7 +17,7 @@
 
 #include "agent/build/build.h"
 #include "agent/build/run_files.h"
-#include "agent/dockerfile/stage.h"
+#include "agent/image/dockerfile/stage.h"
 #include "agent/image/image.h"
 #include "agent/image/platform.h"
 #include "common/base/list.h"

@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "agent/build/priv.h"
-#include "agent/dockerfile/mount.h"
+#include "agent/image/dockerfile/mount.h"
 #include "agent/sandbox/core/inroot.h"
 #include "common/base/alloc.h"
 #include "common/io/file.h"

@@ -7,8 +7,8 @@
 #include <strings.h>
 
 #include "agent/build/priv.h"
-#include "agent/dockerfile/config.h"
-#include "agent/dockerfile/env_index.h"
+#include "agent/image/dockerfile/config.h"
+#include "agent/image/dockerfile/env_index.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/text.h"

@@ -7,8 +7,8 @@
 
 #include "agent/build/priv.h"
 #include "agent/container/spec/spec.h"
-#include "agent/dockerfile/config.h"
-#include "agent/dockerfile/expand.h"
+#include "agent/image/dockerfile/config.h"
+#include "agent/image/dockerfile/expand.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/rules/signal_name.h"

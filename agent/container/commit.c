@@ -9,7 +9,7 @@
 #include "agent/container/changes.h"
 #include "agent/container/copy.h"
 #include "agent/image/image.h"
-#include "agent/unpack/unpack.h"
+#include "agent/image/unpack/unpack.h"
 #include "common/base/alloc.h"
 #include "common/io/file.h"
 #include "common/io/work.h"

@@ -31,8 +31,8 @@ struct copy_options {
     const char *volume;
     uint32_t flags; /* enum unpack_flags */
     uint32_t uid, gid, mode;
-    struct userns_map ids; /* see agent/unpack/unpack.h */
-    const char *name, *as; /* when archiving; see agent/unpack/unpack.h */
+    struct userns_map ids; /* see agent/image/unpack/unpack.h */
+    const char *name, *as; /* when archiving; see agent/image/unpack/unpack.h */
 };
 
 struct copy_events {

@@ -4,10 +4,10 @@
 #ifndef SWARM_AGENT_CONTAINER_CTR_PRIV_H
 #define SWARM_AGENT_CONTAINER_CTR_PRIV_H
 
+#include "agent/base/event/event.h"
 #include "agent/container/ctr.h"
 #include "agent/container/record.h"
 #include "agent/container/volume_servers.h"
-#include "agent/event/event.h"
 #include "agent/image/image.h"
 #include "agent/net/net.h"
 #include "common/base/buf.h"

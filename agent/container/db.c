@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/problem/problem.h"
+#include "agent/base/problem/problem.h"
 #include "common/base/alloc.h"
 #include "common/log/log.h"
 #include "proto/pb.h"

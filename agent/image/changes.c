@@ -4,8 +4,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "agent/dockerfile/config.h"
-#include "agent/dockerfile/expand.h"
+#include "agent/image/dockerfile/config.h"
+#include "agent/image/dockerfile/expand.h"
 #include "common/base/alloc.h"
 
 /* Collects the variables for expansion: the image's environment so far. */

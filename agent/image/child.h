@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * child.h - a run of swarm-unpack, which reads strangers' archives (agent/unpack/unpack.h).
+ * child.h - a run of swarm-unpack, which reads strangers' archives (agent/image/unpack/unpack.h).
  *
  * It is a program of its own so that swarmd, which has threads, needs no fork(2) without exec, and
  * libarchive with all that it brings is in memory only while it works. One run does any number of
@@ -10,8 +10,8 @@
 #include <sys/types.h>
 
 #include "agent/image/image.h"
-#include "agent/unpack/frame.h"
-#include "agent/unpack/unpack.h"
+#include "agent/image/unpack/frame.h"
+#include "agent/image/unpack/unpack.h"
 
 #define CHILD_SILENCE_MS 60000
 

@@ -13,7 +13,7 @@
 
 #include "agent/image/disk.h"
 #include "agent/image/store.h"
-#include "agent/unpack/room.h"
+#include "agent/image/unpack/room.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
 #include "common/base/id.h"

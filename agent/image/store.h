@@ -11,7 +11,7 @@
 
 #include <uv.h>
 
-#include "agent/event/event.h"
+#include "agent/base/event/event.h"
 #include "agent/image/image.h"
 #include "common/base/list.h"
 

@@ -41,7 +41,7 @@ struct net; /* opaque, defined in net_priv.h */
 #define NET_TABLE_WAIT_MS  10000 /* how long net_attach() waits for a network's first table */
 
 /* One public half made by swarm-netd: sign it with the node key (netd_key_message() of
- * agent/netd/netd_client.h) and hand it to the managers as NodeDataKey. */
+ * agent/net/netd/netd_client.h) and hand it to the managers as NodeDataKey. */
 struct net_data_key {
     uint64_t epoch;
     uint8_t start_key[32];

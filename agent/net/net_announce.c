@@ -2,7 +2,7 @@
  * net_announce.c - delays attaching a container to an unencrypted network until its nodes know it.
  *
  * A node drops VXLAN packets from an unknown node and cannot answer an unknown container. On
- * encrypted networks swarm-netd holds such frames (agent/netd/packet/hold.h), but the kernel has no
+ * encrypted networks swarm-netd holds such frames (agent/net/netd/packet/hold.h), but the kernel has no
  * place for them. The leader therefore asks the networks' nodes to acknowledge their tables. */
 #include "agent/net/net_priv.h"
 

@@ -7,8 +7,8 @@
 
 #include <stdio.h>
 
+#include "agent/base/problem/problem.h"
 #include "agent/net/net_priv.h"
-#include "agent/problem/problem.h"
 #include "common/base/alloc.h"
 
 #define KIND_PATH    "data-path"

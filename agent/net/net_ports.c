@@ -13,8 +13,8 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "agent/base/problem/problem.h"
 #include "agent/net/net_priv.h"
-#include "agent/problem/problem.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/rules/host_ip.h"

@@ -36,7 +36,7 @@
 #include "agent/net/net.h"
 #include "agent/net/net_https.h"
 #include "agent/net/net_watchdog.h"
-#include "agent/netd/netd_client.h"
+#include "agent/net/netd/netd_client.h"
 #include "common/base/list.h"
 #include "common/base/map.h"
 #include "common/io/helper.h"

@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/base/problem/problem.h"
 #include "agent/net/host_routes.h"
 #include "agent/net/net_priv.h"
-#include "agent/problem/problem.h"
 #include "common/base/alloc.h"
 #include "proto/pb.h"
 

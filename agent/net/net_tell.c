@@ -12,7 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/netd/netd_open.h"
+#include "agent/net/netd/netd_open.h"
 #include "common/base/alloc.h"
 #include "common/log/log.h"
 

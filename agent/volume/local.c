@@ -41,7 +41,7 @@ static bool has(Swarm__V1__Label *const *options, size_t n, const char *key)
 }
 
 /* A bind mount needs no "type". dockerd requires one anyway, but services created by earlier
- * versions have none, and the managers accept them (manager/control/validate.c). */
+ * versions have none, and the managers accept them (manager/api/control/validate.c). */
 static bool binds(Swarm__V1__Label *const *options, size_t n)
 {
     for (size_t i = 0; i < n; i++)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * replicated.h - the replicated volumes of which this node has a copy, as containers and the API see them.
- * agent/replication maintains the list. volume_find() never returns them. Loop thread only. */
+ * agent/storage/replication maintains the list. volume_find() never returns them. Loop thread only. */
 #ifndef SWARM_AGENT_VOLUME_REPLICATED_H
 #define SWARM_AGENT_VOLUME_REPLICATED_H
 
@@ -53,7 +53,7 @@ void volume_replicas_each(const struct volumes *all,
  * and processes may read below it. Return: 0; SW_E_PRECONDITION on the standby; SW_E_UNAVAILABLE. */
 int volume_replica_check_usable(const struct volume_replica *v, struct sw_err *err);
 
-/* ---- for agent/replication ---- */
+/* ---- for agent/storage/replication ---- */
 
 /** volume_replica_publish() - add @v, which is borrowed until sw_list_del(&v->link), or announce that it has
  * changed. Its link must be initialized. */

@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/event/event.h"
+#include "agent/base/event/event.h"
 #include "agent/volume/replicated.h"
 #include "agent/volume/volume_priv.h"
 #include "common/base/alloc.h"

@@ -29,7 +29,7 @@ const char *endpoint_host_variable(void)
                                               : NULL;
 }
 
-/* A swarmd that was stopped leaves its socket file, with the sticky bit set (agent/socket). */
+/* A swarmd that was stopped leaves its socket file, with the sticky bit set (agent/api/socket). */
 static bool is_in_service(const char *socket)
 {
     struct stat st;

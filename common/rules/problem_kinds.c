@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * manager/problems/README.md says how to add a kind. */
+ * manager/status/problems/README.md says how to add a kind. */
 #include "common/rules/problem_kinds.h"
 
 #include <string.h>

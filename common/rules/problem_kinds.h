@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * problem_kinds.h - the table of everything that can be wrong in a cluster.
  *
- * manager/problems has the condition of each kind. The API, doctor, the alerts, the metrics, the
+ * manager/status/problems has the condition of each kind. The API, doctor, the alerts, the metrics, the
  * visualizer and the manual only present these rows. Names and codes never change. */
 #ifndef SWARM_COMMON_RULES_PROBLEM_KINDS_H
 #define SWARM_COMMON_RULES_PROBLEM_KINDS_H

@@ -5,11 +5,11 @@
 #include "common/base/time.h"
 #include "common/http/object_name.h"
 #include "common/json/member.h"
-#include "manager/alerts/alerts.h"
-#include "manager/alerts/policy/format.h"
-#include "manager/alerts/post.h"
 #include "manager/api/api_priv.h"
-#include "manager/control/webhook.h"
+#include "manager/api/control/webhook.h"
+#include "manager/status/alerts/alerts.h"
+#include "manager/status/alerts/policy/format.h"
+#include "manager/status/alerts/post.h"
 #include "proto/pb.h"
 
 static void set_time(json_t *o, const char *name, int64_t ms)

@@ -11,20 +11,20 @@
 #include "common/io/timer.h"
 #include "common/rules/shown_text.h"
 #include "manager/api/api_priv.h"
+#include "manager/api/backup/routes.h"
 #include "manager/api/barrier.h"
 #include "manager/api/forward.h"
 #include "manager/api/object_name.h"
 #include "manager/api/read_only/read_only.h"
 #include "manager/api/recovery/routes.h"
 #include "manager/api/service/zones.h"
-#include "manager/api/snapshot/routes.h"
 #include "manager/api/volume/backup_routes.h"
 #include "manager/api/volume/move_routes.h"
 #include "manager/api/volume/replicated_routes.h"
 #include "manager/api/volume/restore_routes.h"
 #include "manager/api/volume/volume_routes.h"
-#include "manager/snapshot/volume_restores.h"
-#include "manager/why/why.h"
+#include "manager/backup/scheduled/volume_restores.h"
+#include "manager/status/why/why.h"
 
 int api_new(struct api **out, const struct api_options *o, struct sw_err *err)
 {

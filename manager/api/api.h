@@ -13,7 +13,7 @@
 #include "common/crypto/token.h"
 #include "common/http/http.h"
 #include "common/rpc/rpc.h"
-#include "manager/control/control.h"
+#include "manager/api/control/control.h"
 #include "manager/view/view.h"
 
 struct alerts;

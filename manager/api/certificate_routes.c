@@ -7,10 +7,10 @@
 #include "common/http/object_name.h"
 #include "common/json/member.h"
 #include "common/rules/tls/pem.h"
-#include "manager/acme/call.h"
 #include "manager/api/api_priv.h"
-#include "manager/certs/summary.h"
-#include "manager/control/https/certificate.h"
+#include "manager/api/control/https/certificate.h"
+#include "manager/https/acme/call.h"
+#include "manager/https/certs/summary.h"
 #include "manager/view/https/settings.h"
 #include "proto/pb.h"
 

@@ -3,7 +3,7 @@
  *
  * Every manager applies the same transactions in the same order, so all managers produce the same
  * events with the same indexes, whichever of them is the leader. The format is described in
- * agent/event/swarm.h. There is one line per transaction. The last API_EVENTS_KEPT lines are kept
+ * agent/base/event/swarm.h. There is one line per transaction. The last API_EVENTS_KEPT lines are kept
  * for an agent that reconnects. */
 #include <inttypes.h>
 #include <stdio.h>

@@ -5,10 +5,10 @@
 #include "common/json/member.h"
 #include "common/rules/host_ip.h"
 #include "manager/api/api_priv.h"
-#include "manager/certs/settings.h"
-#include "manager/control/https/settings.h"
+#include "manager/api/control/https/settings.h"
+#include "manager/https/certs/settings.h"
 #include "manager/https/policy/proxy_service.h"
-#include "manager/problems/text.h"
+#include "manager/status/problems/text.h"
 #include "manager/view/https/settings.h"
 #include "proto/pb.h"
 

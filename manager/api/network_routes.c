@@ -8,8 +8,8 @@
 #include "common/rules/predefined.h"
 #include "common/rules/shown_text.h"
 #include "manager/api/api_priv.h"
+#include "manager/api/control/network_ipam.h"
 #include "manager/api/object_name.h"
-#include "manager/control/network_ipam.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
 

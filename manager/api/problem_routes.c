@@ -3,8 +3,8 @@
 #include "common/base/time.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/list.h"
-#include "manager/problems/describe.h"
-#include "manager/problems/monitor.h"
+#include "manager/status/problems/describe.h"
+#include "manager/status/problems/monitor.h"
 
 static json_t *problems_json(const struct api *a)
 {

@@ -2,9 +2,9 @@
 #include "manager/daemon/address_loop.h"
 
 #include "common/base/time.h"
-#include "manager/address/address.h"
 #include "manager/daemon/manager_priv.h"
 #include "manager/dispatcher/topic.h"
+#include "manager/service/address/address.h"
 #include "proto/pb.h"
 
 /* Runs are rate limited, so that a worker's reports cannot flood the log. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * address_loop.h - run the decisions of manager/address on the leader, and exchange orders and
+ * address_loop.h - run the decisions of manager/service/address on the leader, and exchange orders and
  * reports with the nodes. Without a floating address, its timer never runs. */
 #ifndef SWARM_MANAGER_DAEMON_ADDRESS_LOOP_H
 #define SWARM_MANAGER_DAEMON_ADDRESS_LOOP_H

@@ -10,13 +10,13 @@
 #include "common/io/file.h"
 #include "common/io/turn_queue.h"
 #include "common/log/log.h"
-#include "manager/ca/cert_status.h"
+#include "manager/api/metrics/metrics.h"
 #include "manager/daemon/address_loop.h"
 #include "manager/daemon/manager_priv.h"
 #include "manager/daemon/observed_loop.h"
 #include "manager/dispatcher/image/copies.h"
-#include "manager/metrics/metrics.h"
-#include "manager/problems/monitor.h"
+#include "manager/status/problems/monitor.h"
+#include "manager/trust/ca/cert_status.h"
 #include "proto/pb.h"
 
 /* ---- what the modules ask of each other ------------------------------------------------------ */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
- * manager_alerts.c - connect manager/alerts to Raft, the manager's files and the node agents. */
-#include "manager/alerts/alerts.h"
+ * manager_alerts.c - connect manager/status/alerts to Raft, the manager's files and the node agents. */
 #include "manager/daemon/manager_priv.h"
+#include "manager/status/alerts/alerts.h"
 #include "manager/view/node_index.h"
 
 static bool is_leader(void *arg)

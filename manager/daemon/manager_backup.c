@@ -4,7 +4,7 @@
  *
  * 1. Ask the leader for its index, which it confirms with a quorum, and wait until the local store
  *    has reached it.
- * 2. Take a snapshot in steps (manager/store/snapshot.h).
+ * 2. Take a snapshot in steps (manager/state/store/snapshot.h).
  * 3. On a worker thread, encrypt it, and verify the result by decrypting and decoding it.
  *
  * A backup therefore has every write that was acknowledged before the request. A manager that is
@@ -19,7 +19,7 @@
 #include "common/io/work.h"
 #include "common/log/log.h"
 #include "manager/daemon/manager_priv.h"
-#include "manager/store/snapshot.h"
+#include "manager/state/store/snapshot.h"
 #include "manager/view/level.h"
 #include "proto/pb.h"
 

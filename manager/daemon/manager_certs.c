@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * manager_certs.c - connect manager/acme to Raft and the node agents. */
+ * manager_certs.c - connect manager/https/acme to Raft and the node agents. */
 #include "manager/daemon/manager_priv.h"
 
 static bool is_leader(void *arg)

@@ -20,7 +20,7 @@
 
 #include "common/base/time.h"
 #include "common/log/log.h"
-#include "manager/control/control.h"
+#include "manager/api/control/control.h"
 #include "manager/daemon/manager_members.h"
 #include "manager/daemon/manager_priv.h"
 #include "manager/volume/batch.h"

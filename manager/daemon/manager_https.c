@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * manager_https.c - connect manager/https to the nodes' sessions and to the certificates. */
-#include "manager/control/https/settings.h"
+#include "manager/api/control/https/settings.h"
 #include "manager/daemon/manager_priv.h"
 #include "manager/dispatcher/topic.h"
 

@@ -3,7 +3,7 @@
  * leader.
  *
  * Every change is made on a copy, which commit_ring() writes to disk before anything uses it (see
- * manager/keys/keyring.h). Pending work is derived only from the keyring, the store and the Raft
+ * manager/trust/keys/keyring.h). Pending work is derived only from the keyring, the store and the Raft
  * membership, so manager_keys_update() finishes whatever a crash interrupted, here or on the next
  * leader. */
 #include "common/base/time.h"

@@ -5,7 +5,7 @@
 
 #include "common/base/level.h"
 #include "common/rpc/node_list.h"
-#include "manager/ca/ca.h"
+#include "manager/trust/ca/ca.h"
 #include "manager/view/node_index.h"
 
 bool manager_members_is_current(const struct view *view, const Swarm__V1__ManagerFile *file,

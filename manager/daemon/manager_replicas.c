@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  * manager_replicas.c - connects the control loop for replicated volumes with the nodes' sessions. */
-#include "manager/control/replicated/volume.h"
+#include "manager/api/control/replicated/volume.h"
 #include "manager/daemon/manager_priv.h"
 #include "manager/dispatcher/topic.h"
-#include "manager/volume/replicator/replicator.h"
+#include "manager/storage/replication/replicator.h"
 
 static void *desired(void *arg, uint64_t node)
 {

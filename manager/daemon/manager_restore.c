@@ -5,7 +5,7 @@
  * keys that starts with the backup's state, and then continues as after --force-new-cluster
  * (manager_force_new_cluster.c).
  *
- * For "snapshot restore" it becomes the first node of a new cluster instead (manager/restore). */
+ * For "snapshot restore" it becomes the first node of a new cluster instead (manager/backup/cluster_restore). */
 #include <errno.h>
 #include <stdio.h>
 
@@ -13,9 +13,9 @@
 #include "common/crypto/backup.h"
 #include "common/io/file.h"
 #include "common/log/log.h"
-#include "manager/ca/bootstrap.h"
+#include "manager/backup/cluster_restore/restore.h"
 #include "manager/daemon/manager_priv.h"
-#include "manager/restore/restore.h"
+#include "manager/trust/ca/bootstrap.h"
 #include "proto/pb.h"
 
 static struct txn *offline_txn(const struct manager *m)

@@ -13,10 +13,10 @@
 #include "common/base/time.h"
 #include "common/log/log.h"
 #include "manager/api/api.h"
-#include "manager/ca/bootstrap.h"
-#include "manager/control/control.h"
+#include "manager/api/control/control.h"
 #include "manager/daemon/manager_members.h"
 #include "manager/daemon/manager_priv.h"
+#include "manager/trust/ca/bootstrap.h"
 #include "manager/view/resource/holds.h"
 #include "proto/pb.h"
 

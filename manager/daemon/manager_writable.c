@@ -10,7 +10,7 @@
 #include "common/io/file.h"
 #include "common/log/log.h"
 #include "manager/daemon/manager_priv.h"
-#include "manager/problems/monitor.h"
+#include "manager/status/problems/monitor.h"
 #include "proto/pb.h"
 
 #define CHECK_MS       1000

@@ -5,7 +5,7 @@
 #include "common/base/time.h"
 #include "common/log/log.h"
 #include "manager/daemon/manager_priv.h"
-#include "manager/problems/observed.h"
+#include "manager/status/problems/observed.h"
 
 /* A leader whose timer is this late also reads heartbeats and Raft messages late. */
 #define STALLED_NS SW_NS_PER_S

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * observed_loop.h - run manager/problems/observed.h on the leader, with samples from the dispatcher and
+ * observed_loop.h - run manager/status/problems/observed.h on the leader, with samples from the dispatcher and
  * from Raft. */
 #ifndef SWARM_MANAGER_DAEMON_OBSERVED_LOOP_H
 #define SWARM_MANAGER_DAEMON_OBSERVED_LOOP_H

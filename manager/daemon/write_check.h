@@ -6,7 +6,7 @@
 #ifndef SWARM_MANAGER_DAEMON_WRITE_CHECK_H
 #define SWARM_MANAGER_DAEMON_WRITE_CHECK_H
 
-#include "manager/consensus/consensus.h"
+#include "manager/state/consensus/consensus.h"
 
 #define WRITE_CHECK_STALL_MS    15000 /* without a completed write or commit */
 #define WRITE_CHECK_HANDOVER_MS 2000  /* for a leader with a nearly full disk to find a successor */

@@ -5,8 +5,8 @@
 
 #include "common/crypto/secret.h"
 #include "manager/dispatcher/assign.h"
+#include "manager/storage/move/orders.h"
 #include "manager/view/revision.h"
-#include "manager/volume/move/orders.h"
 #include "manager/volume/replicated/tasks.h"
 #include "proto/pb.h"
 

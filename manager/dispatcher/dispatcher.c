@@ -7,10 +7,10 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/rules/service/backup.h"
-#include "manager/ca/cert_status.h"
 #include "manager/dispatcher/assign.h"
 #include "manager/dispatcher/image/copies.h"
 #include "manager/dispatcher/session.h"
+#include "manager/trust/ca/cert_status.h"
 #include "proto/pb.h"
 #include "swarm/v1/proxy.pb-c.h"
 

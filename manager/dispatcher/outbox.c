@@ -5,10 +5,10 @@
 
 #include "common/base/alloc.h"
 #include "common/log/log.h"
-#include "manager/ca/cert_status.h"
 #include "manager/dispatcher/session.h"
+#include "manager/storage/move/orders.h"
+#include "manager/trust/ca/cert_status.h"
 #include "manager/view/description.h"
-#include "manager/volume/move/orders.h"
 #include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
 

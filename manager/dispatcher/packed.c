@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "manager/ca/cert_status.h"
 #include "manager/dispatcher/tables.h"
+#include "manager/trust/ca/cert_status.h"
 #include "proto/pb.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 

@@ -7,10 +7,10 @@
 #include "common/base/time.h"
 #include "common/io/turn_queue.h"
 #include "common/log/log.h"
-#include "manager/ca/cert_status.h"
 #include "manager/dispatcher/session.h"
 #include "manager/dispatcher/tables.h"
-#include "manager/volume/move/orders.h"
+#include "manager/storage/move/orders.h"
+#include "manager/trust/ca/cert_status.h"
 #include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
 

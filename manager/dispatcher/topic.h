@@ -6,7 +6,7 @@
  * built when the stream has credit, so a node may skip intermediate states. It can arrive before the
  * node's network tables and tasks. Nodes below feature level 10 get nothing.
  *
- * The node's side is agent/member/topic.h. Loop thread only. */
+ * The node's side is agent/cluster/member/topic.h. Loop thread only. */
 #ifndef SWARM_MANAGER_DISPATCHER_TOPIC_H
 #define SWARM_MANAGER_DISPATCHER_TOPIC_H
 

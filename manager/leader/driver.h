@@ -11,11 +11,11 @@
 
 #include "common/base/err.h"
 #include "common/io/turn_queue.h"
-#include "manager/autoscaler/autoscaler.h"
 #include "manager/leader/proposer.h"
-#include "manager/orchestrator/orchestrator.h"
+#include "manager/service/autoscaler/autoscaler.h"
+#include "manager/service/orchestrator/orchestrator.h"
+#include "manager/storage/move/volume_move.h"
 #include "manager/view/view.h"
-#include "manager/volume/move/volume_move.h"
 
 struct sw_histogram;
 struct driver; /* opaque */

@@ -10,7 +10,7 @@
 #include "common/base/time.h"
 #include "common/log/log.h"
 #include "common/metrics/histogram.h"
-#include "manager/store/snapshot.h"
+#include "manager/state/store/snapshot.h"
 #include "manager/view/patch.h"
 #include "proto/pb.h"
 

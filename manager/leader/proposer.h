@@ -10,8 +10,8 @@
 #include <stdint.h>
 
 #include "common/base/err.h"
-#include "manager/consensus/consensus.h"
-#include "manager/store/store.h"
+#include "manager/state/consensus/consensus.h"
+#include "manager/state/store/store.h"
 #include "manager/view/txn.h"
 #include "swarm/v1/store.pb-c.h"
 

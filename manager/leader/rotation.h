@@ -9,7 +9,7 @@
  *   ONE ROOT   the old key is deleted, the join tokens are new, nodes stop trusting the old root
  *
  * A worker that is down does not delay the rotation; it renews when it returns
- * (manager/ca/cert_status.h). A manager that is down does, because its vote may be needed to elect
+ * (manager/trust/ca/cert_status.h). A manager that is down does, because its vote may be needed to elect
  * the leader that could renew its certificate.
  *
  * All progress is in the store, so a new leader continues where the old one stopped. A rotation

@@ -3,7 +3,7 @@
  *
  * The settings are labels (common/rules/service/cron.h). The rules of the time zone are part of the
  * specification, so every manager computes the same times whatever its own database says.
- * Service.cron records the firings; manager/orchestrator/cron.c makes the decisions. */
+ * Service.cron records the firings; manager/service/orchestrator/cron.c makes the decisions. */
 #ifndef SWARM_MANAGER_VIEW_CRON_JOB_H
 #define SWARM_MANAGER_VIEW_CRON_JOB_H
 

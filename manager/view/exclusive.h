@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * exclusive.h - recognize exclusive services and tasks (manager/exclusive/README.md). Pure. */
+ * exclusive.h - recognize exclusive services and tasks (manager/service/exclusive/README.md). Pure. */
 #ifndef SWARM_MANAGER_VIEW_EXCLUSIVE_H
 #define SWARM_MANAGER_VIEW_EXCLUSIVE_H
 

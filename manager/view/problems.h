@@ -2,7 +2,7 @@
  * problems.h - the problems of a node, and the tasks that they keep away from it. Pure.
  *
  * A problem has one of three sources. The node reports those that it finds in its description
- * (agent/problem). The allocator records its own in NodeStatus.problems, and what the leader observes
+ * (agent/base/problem). The allocator records its own in NodeStatus.problems, and what the leader observes
  * of the node's clock and manager is in NodeStatus.observed. Each source removes its own problems
  * when their cause is gone. Readers use the functions here, which treat the lists as one. A problem
  * never stops a running task. */

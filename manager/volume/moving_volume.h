@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * moving_volume.h - what the stored volume moves mean for tasks. The orchestrator and the scheduler
- * read the moves through this file; manager/volume/move writes them. Pure.
+ * read the moves through this file; manager/storage/move writes them. Pure.
  *
  * All results are borrowed from the view. */
 #ifndef SWARM_MANAGER_VOLUME_MOVING_VOLUME_H

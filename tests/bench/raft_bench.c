@@ -25,8 +25,8 @@
 #include "common/crypto/seal.h"
 #include "common/crypto/secret.h"
 #include "common/log/log.h"
-#include "manager/consensus/consensus.h"
-#include "manager/consensus/peer.h"
+#include "manager/state/consensus/consensus.h"
+#include "manager/state/consensus/peer.h"
 
 #define MEMBERS     3
 #define SAMPLES_MAX 2000000

@@ -19,10 +19,10 @@
 
 #include <uv.h>
 
-#include "agent/member/join.h"
-#include "agent/netd/netd_client.h"
-#include "agent/session/session.h"
-#include "agent/session/usage.h"
+#include "agent/cluster/member/join.h"
+#include "agent/cluster/session/session.h"
+#include "agent/cluster/session/usage.h"
+#include "agent/net/netd/netd_client.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
 #include "common/base/level.h"

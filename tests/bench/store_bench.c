@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "manager/store/snapshot.h"
+#include "manager/state/store/snapshot.h"
 #include "manager/view/status.h"
 #include "manager/view/txn.h"
 #include "proto/pb.h"

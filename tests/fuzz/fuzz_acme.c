@@ -6,10 +6,10 @@
 // uses: agent_acme_helper manager_certs
 #include <openssl/err.h>
 
-#include "agent/acme/helper/network.h"
-#include "agent/acme/helper/steps.h"
+#include "agent/https/acme/helper/network.h"
+#include "agent/https/acme/helper/steps.h"
 #include "common/base/macro.h"
-#include "manager/certs/reply.h"
+#include "manager/https/certs/reply.h"
 #include "proto/pb.h"
 
 static const uint8_t *input, *input_end;

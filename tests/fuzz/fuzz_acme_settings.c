@@ -3,7 +3,7 @@
 // uses: cli_cmd manager_certs
 #include "cli/cmd/cert/files.h"
 #include "common/base/alloc.h"
-#include "manager/certs/settings.h"
+#include "manager/https/certs/settings.h"
 #include "proto/pb.h"
 
 static struct view *view_with_secret(const uint8_t *data, size_t size)

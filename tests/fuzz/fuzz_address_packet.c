@@ -4,7 +4,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "agent/address/packet.h"
+#include "agent/net/address/packet.h"
 
 static void check(const uint8_t *data, size_t size, const char *address)
 {

@@ -9,7 +9,7 @@
 #include "common/base/macro.h"
 #include "common/json/spec_diff.h"
 #include "manager/api/codec/spec_codec.h"
-#include "manager/control/control.h"
+#include "manager/api/control/control.h"
 #include "proto/pb.h"
 
 static const struct codec *const codecs[] = {

@@ -5,7 +5,7 @@
 
 #include <jansson.h>
 
-#include "agent/audit/segments.h"
+#include "agent/api/audit/segments.h"
 #include "tests/fuzz/files.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -6,7 +6,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "agent/buildkit/options.h"
+#include "agent/build/buildkit/options.h"
 #include "common/base/alloc.h"
 
 #define ATTRS_MAX 32

@@ -7,7 +7,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "agent/buildkit/filesync/files_list.h"
+#include "agent/build/buildkit/filesync/files_list.h"
 #include "common/base/macro.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/cdi/cdi.h"
+#include "agent/container/cdi/cdi.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

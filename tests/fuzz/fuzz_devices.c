@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/worker/resources.h"
+#include "agent/cluster/worker/resources.h"
 #include "common/base/alloc.h"
 #include "common/rules/service/host_options.h"
 #include "proto/pb.h"

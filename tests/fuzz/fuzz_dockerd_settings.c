@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/dockerd/settings.h"
+#include "agent/daemon/dockerd/settings.h"
 
 static void take(void *arg, const struct dockerd_setting *s)
 {

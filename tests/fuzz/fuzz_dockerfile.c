@@ -3,10 +3,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "agent/dockerfile/dockerfile.h"
-#include "agent/dockerfile/expand.h"
-#include "agent/dockerfile/lint.h"
-#include "agent/dockerfile/stage.h"
+#include "agent/image/dockerfile/dockerfile.h"
+#include "agent/image/dockerfile/expand.h"
+#include "agent/image/dockerfile/lint.h"
+#include "agent/image/dockerfile/stage.h"
 #include "common/base/alloc.h"
 
 static void on_note(void *arg, const char *text, unsigned line)

@@ -3,7 +3,7 @@
 // uses: agent_replication
 #include <stdlib.h>
 
-#include "agent/replication/drbd/status.h"
+#include "agent/storage/replication/drbd/status.h"
 #include "common/base/alloc.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -7,7 +7,7 @@
 
 #include "agent/image/changes.h"
 #include "agent/image/ref.h"
-#include "agent/unpack/tarpath.h"
+#include "agent/image/unpack/tarpath.h"
 #include "common/base/alloc.h"
 
 static void check_ref(const char *text)

@@ -6,7 +6,7 @@
 
 #include "common/crypto/backup.h"
 #include "common/crypto/secret.h"
-#include "manager/keys/vault.h"
+#include "manager/trust/keys/vault.h"
 #include "proto/pb.h"
 
 static const uint8_t key[SW_UNLOCK_KEY_BYTES];

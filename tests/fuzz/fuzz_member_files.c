@@ -4,8 +4,8 @@
 // uses: agent_member
 #include <string.h>
 
-#include "agent/member/files.h"
-#include "agent/member/visualizer.h"
+#include "agent/cluster/member/files.h"
+#include "agent/cluster/member/visualizer.h"
 #include "common/base/text.h"
 #include "common/crypto/secret.h"
 #include "proto/pb.h"

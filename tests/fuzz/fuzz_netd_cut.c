@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/netd/packet/cut.h"
+#include "agent/net/netd/packet/cut.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

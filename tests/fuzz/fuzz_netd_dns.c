@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/netd/dns/answer.h"
-#include "tests/unit/agent/netd/networks.h"
+#include "agent/net/netd/dns/answer.h"
+#include "tests/unit/agent/net/netd/networks.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

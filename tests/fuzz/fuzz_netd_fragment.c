@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/netd/packet/rx.h"
-#include "agent/netd/packet/tx.h"
+#include "agent/net/netd/packet/rx.h"
+#include "agent/net/netd/packet/tx.h"
 
 enum { VNI = 4097, MAX = 65535, TARGET = 2, LIMIT = 1400 };
 

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/netd/packet/merge.h"
-#include "agent/netd/packet/table.h"
+#include "agent/net/netd/packet/merge.h"
+#include "agent/net/netd/packet/table.h"
 
 static void on_emit(void *ctx, int slot, const uint8_t *p, size_t n)
 {

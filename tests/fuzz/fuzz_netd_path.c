@@ -4,8 +4,8 @@
 // uses: agent_netd_path
 #include <assert.h>
 
-#include "agent/netd/packet/wire.h"
-#include "agent/netd/path/path.h"
+#include "agent/net/netd/packet/wire.h"
+#include "agent/net/netd/path/path.h"
 
 enum { MAX_SIZE = 8972, RECORD = 2 + PATH_MSG_BYTES };
 

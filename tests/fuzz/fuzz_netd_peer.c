@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/netd/packet/rx.h"
+#include "agent/net/netd/packet/rx.h"
 
 enum { VNI = 4097, MAX = 20000 };
 

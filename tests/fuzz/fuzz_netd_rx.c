@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/netd/packet/rx.h"
+#include "agent/net/netd/packet/rx.h"
 
 static void on_emit(void *ctx, int slot, const uint8_t *p, size_t n)
 {

@@ -3,9 +3,9 @@
 // uses: agent_netd
 #include <stdlib.h>
 
-#include "agent/netd/dns/names.h"
-#include "agent/netd/keyring.h"
-#include "agent/netd/owners.h"
+#include "agent/net/netd/dns/names.h"
+#include "agent/net/netd/keyring.h"
+#include "agent/net/netd/owners.h"
 #include "swarm/v1/netd.pb-c.h"
 
 static void on_retire(void *ctx, struct netd_garbage *g)

@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/netd/packet/ack.h"
-#include "agent/netd/packet/tx.h"
+#include "agent/net/netd/packet/ack.h"
+#include "agent/net/netd/packet/tx.h"
 
 enum { PEERS = 10, NETS = 3, OP = 6, FRAMES = 1024, SELF = 99 };
 

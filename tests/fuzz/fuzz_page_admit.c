@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "manager/visualizer/admit.h"
+#include "manager/status/visualizer/admit.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "manager/visualizer/feed.h"
+#include "manager/status/visualizer/feed.h"
 
 #define NOW_MS 1800000000000
 

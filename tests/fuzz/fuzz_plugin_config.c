@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/plugin/managed/config.h"
-#include "agent/plugin/managed/spec.h"
+#include "agent/storage/plugin/config.h"
+#include "agent/storage/plugin/spec.h"
 #include "common/base/alloc.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/plugin/decode.h"
+#include "agent/volume/plugin/client/decode.h"
 #include "common/json/member.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -2,7 +2,7 @@
  * The parsers of HAProxy's replies. The input is the stick table and then the reply to each command,
  * separated by "|". */
 // uses: agent_proxy_model
-#include "agent/proxy/model/stats.h"
+#include "agent/https/proxy/model/stats.h"
 #include "tests/fuzz/proxy_plan.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

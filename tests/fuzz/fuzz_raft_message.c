@@ -6,9 +6,9 @@
 #include <stdlib.h>
 
 #include "common/base/alloc.h"
-#include "manager/consensus/conf.h"
-#include "manager/consensus/entry.h"
-#include "manager/consensus/message.h"
+#include "manager/state/consensus/conf.h"
+#include "manager/state/consensus/entry.h"
+#include "manager/state/consensus/message.h"
 
 static void again(const struct cons_frame *f)
 {

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/registry/helper/challenge.h"
-#include "agent/registry/helper/no_proxy.h"
-#include "agent/registry/helper/response_headers.h"
+#include "agent/image/registry/helper/challenge.h"
+#include "agent/image/registry/helper/no_proxy.h"
+#include "agent/image/registry/helper/response_headers.h"
 #include "common/base/text.h"
 #include "common/rules/shown_text.h"
 

@@ -4,7 +4,7 @@
  * leader write without end. One worker reports all copies, and then another takes over the last one. */
 #include <assert.h>
 
-#include "manager/volume/replicator/replicator.h"
+#include "manager/storage/replication/replicator.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
 

@@ -6,8 +6,8 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "agent/session/table_receiver.h"
-#include "agent/session/task_receiver.h"
+#include "agent/cluster/session/table_receiver.h"
+#include "agent/cluster/session/task_receiver.h"
 #include "proto/pb.h"
 
 static int on_network(void *arg, const Swarm__V1__NetworkTableDiff *diff)

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  * fuzz_snapshot.c - manifests, recovery keys and restic's error output. */
 // uses: agent_snapshot_helper swarm_snapshot
-#include "agent/snapshot/helper/diagnostics.h"
+#include "agent/storage/backup/helper/diagnostics.h"
+#include "common/backup/key.h"
+#include "common/backup/retention.h"
 #include "common/base/alloc.h"
-#include "common/snapshot/key.h"
-#include "common/snapshot/retention.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

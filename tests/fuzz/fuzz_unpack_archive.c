@@ -11,9 +11,9 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "agent/unpack/frame.h"
-#include "agent/unpack/jobs.h"
-#include "agent/unpack/tarpath.h"
+#include "agent/image/unpack/frame.h"
+#include "agent/image/unpack/jobs.h"
+#include "agent/image/unpack/tarpath.h"
 #include "common/base/fd.h"
 #include "common/base/macro.h"
 

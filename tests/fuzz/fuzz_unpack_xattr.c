@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/unpack/pax.h"
-#include "agent/unpack/xattr.h"
+#include "agent/image/unpack/pax.h"
+#include "agent/image/unpack/xattr.h"
 #include "common/base/alloc.h"
 
 #define PREFIX "SCHILY.xattr."

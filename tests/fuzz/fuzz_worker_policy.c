@@ -4,7 +4,7 @@
 // uses: agent_worker
 #include <string.h>
 
-#include "agent/worker/policy.h"
+#include "agent/container/policy.h"
 #include "common/base/alloc.h"
 #include "proto/pb.h"
 #include "tests/fuzz/files.h"

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/proxy/model/plan.h"
+#include "agent/https/proxy/model/plan.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A real HAProxy with the proxy's configuration and plan (tests/unit/agent/proxy/driver.c), without a cluster.
+"""A real HAProxy with the proxy's configuration and plan (tests/unit/agent/https/proxy/driver.c), without a cluster.
 
 Create and use it inside private_network(). Task N has the address 127.0.0.N and runs on node N."""
 import base64

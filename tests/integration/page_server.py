@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The visualizer's page on a stream that the test writes: any cluster, any event, no daemons.
 
-The files are those of manager/visualizer/page; headers are the real server's (visualizer.c), which
+The files are those of manager/status/visualizer/page; headers are the real server's (visualizer.c), which
 test_visualizer.py compares. The shape of the events is feed.h's."""
 import http.server
 import json
@@ -13,12 +13,12 @@ import time
 import urllib.parse
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-PAGE = os.path.join(TOP, "manager/visualizer/page")
+PAGE = os.path.join(TOP, "manager/status/visualizer/page")
 TYPES = {"html": "text/html", "css": "text/css", "js": "text/javascript", "svg": "image/svg+xml"}
 
 
 def csp():
-    with open(os.path.join(TOP, "manager/visualizer/visualizer.c")) as f:
+    with open(os.path.join(TOP, "manager/status/visualizer/visualizer.c")) as f:
         text = f.read()
     m = re.search(r'"Content-Security-Policy",((?:\s*"[^"]*")+)', text)
     return "".join(re.findall(r'"([^"]*)"', m.group(1)))

@@ -9,9 +9,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "manager/allocator/allocator.h"
-#include "manager/orchestrator/orchestrator.h"
-#include "manager/scheduler/scheduler.h"
+#include "manager/service/allocator/allocator.h"
+#include "manager/service/orchestrator/orchestrator.h"
+#include "manager/service/scheduler/scheduler.h"
 #include "manager/view/status.h"
 #include "manager/view/txn.h"
 #include "manager/view/view.h"

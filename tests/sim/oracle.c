@@ -8,7 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
-#include "manager/scheduler/constraint.h"
+#include "manager/service/scheduler/constraint.h"
 #include "manager/view/exclusive.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/update/attempt.h"

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "common/base/parse.h"
-#include "manager/scheduler/constraint.h"
+#include "manager/service/scheduler/constraint.h"
 #include "manager/view/exclusive.h"
 
 #define each_task(l, vs) sw_list_each(l, &(vs)->tasks)

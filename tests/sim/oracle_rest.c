@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "common/base/macro.h"
-#include "manager/scheduler/constraint.h"
+#include "manager/service/scheduler/constraint.h"
 #include "proto/pb.h"
 #include "tests/sim/oracle.h"
 #include "tests/sim/oracle_dependency.h"

@@ -3,7 +3,7 @@
  * the parts of O7 that hold even while nodes and containers fail. */
 #include <string.h>
 
-#include "manager/scheduler/constraint.h"
+#include "manager/service/scheduler/constraint.h"
 #include "manager/view/exclusive.h"
 #include "tests/sim/oracle.h"
 

@@ -8,7 +8,7 @@
 #ifndef SWARM_TESTS_SIM_WORLD_H
 #define SWARM_TESTS_SIM_WORLD_H
 
-#include "agent/task/task.h"
+#include "agent/cluster/task/task.h"
 #include "common/base/list.h"
 #include "common/base/map.h"
 #include "tests/sim/model.h"

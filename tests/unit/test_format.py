@@ -15,7 +15,7 @@ TOP = os.path.abspath(sys.argv[2])
 
 def walk():
     for folder, dirs, names in os.walk(TOP):
-        # Build trees lie at the top only; agent/build and agent/buildkit are source.
+        # Build trees lie at the top only; agent/build is source.
         skipped = (".git", ".pytest", "__pycache__") + (("build",) if folder == TOP else ())
         dirs[:] = [d for d in dirs if not d.startswith(skipped)]
         for name in names:

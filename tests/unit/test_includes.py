@@ -26,7 +26,7 @@ LAYERS = {
     "common/template": ["common/base", "proto"],
     "common/metrics": ["common/base"],
     "common/yaml": ["common/base"],
-    "common/snapshot": ["common/base"],
+    "common/backup": ["common/base"],
     "common/log": ["common/base"],
     "common/conf": ["common/base"],
     "common/confine": ["common/base"],
@@ -39,48 +39,37 @@ LAYERS = {
     "common/grpc": ["common/base", "common/log", "common/io", "common/json"],
     "common/json": ["common/base", "common/rules", "proto"],
 }
-# The modules of the node agent, highest layer first. Each may include lower layers, but not its own.
-AGENT_LAYERS = [
-    ["agent/main.c"],
-    ["agent/preflight"],
-    ["agent"],
-    ["agent/api", "agent/metrics"],
-    ["agent/buildkit"],
-    ["agent/build", "agent/member", "agent/plugin/managed"],
-    ["agent/worker", "agent/diagnose", "agent/replication", "agent/audit"],
-    ["agent/container", "agent/acme"],
-    ["agent/registry", "agent/move", "agent/address", "agent/proxy"],
-    ["agent/image", "agent/volume", "agent/net"],
-    ["agent/event", "agent/session", "agent/task", "agent/dockerfile", "agent/shim", "agent/netd", "agent/unpack",
-     "agent/logger", "agent/tls", "agent/socket", "agent/snapshot",
-     "agent/dockerd", "agent/cdi", "agent/plugin", "agent/disk"],
-    ["agent/sandbox", "agent/problem", "agent/hook"],
-]
-PURE = ["manager/address", "manager/restore",
-        "common/snapshot", "manager/snapshot/policy",
-        "manager/autoscaler", "manager/volume", "common/metrics", "manager/problems",
-        "manager/orchestrator", "manager/scheduler", "manager/allocator", "manager/view",
-        "agent/task", "agent/dockerfile", "agent/netd/packet", "agent/netd/dns", "cli/stackfile", "cli/composefile",
-        "agent/netd/path", "cli/base", "cli/yaml", "cli/schema", "cli/spec", "agent/net/model", "agent/container/spec",
-        "common/rules", "common/template", "common/json", "common/yaml", "agent/dockerd", "cli/doctor",
-        "manager/https/policy", "cli/status",
-        "manager/exclusive", "manager/alerts/policy", "manager/certs", "agent/net/nft", "agent/proxy/model"]
+# The subjects of the two daemons, highest first. Each may include only those that follow it.
+SUBJECTS = {
+    "agent": ["main.c", "daemon", "api", "build", "cluster", "https", "storage", "container", "image", "volume", "net",
+              "sandbox", "base"],
+    "manager": ["main.c", "daemon", "api", "status", "dispatcher", "backup", "https", "trust", "leader", "state",
+                "storage", "service", "volume", "view"],
+}
+PURE = """
+    agent/cluster/task agent/container/spec agent/daemon/dockerd agent/https/proxy/model agent/image/dockerfile
+    agent/net/model agent/net/netd/dns agent/net/netd/packet agent/net/netd/path agent/net/nft
+    cli/base cli/composefile cli/doctor cli/schema cli/spec cli/stackfile cli/status cli/yaml
+    common/backup common/json common/metrics common/rules common/template common/yaml
+    manager/backup/cluster_restore manager/backup/scheduled/policy manager/backup/volume_restore manager/https/certs
+    manager/https/policy manager/service manager/status/alerts/policy manager/status/problems manager/storage
+    manager/view manager/volume""".split()
 NOT_PURE = re.compile(r"uv\.h|uv/|sqlite3\.h|raft\.h|raft/|curl/|microhttpd\.h|time\.h|sys/time\.h|"
                       r"sys/socket\.h|sys/timerfd\.h|sys/epoll\.h|poll\.h|pthread\.h|netdb\.h|unistd\.h|"
                       r"fcntl\.h|sys/stat\.h")
 IMPURE = {  # file -> header it may include nevertheless, and why
-    "agent/netd/packet/keymem.c": "pthread.h",  # locked pages for keys, shared by the workers
+    "agent/net/netd/packet/keymem.c": "pthread.h",  # locked pages for keys, shared by the workers
 }
-ONLY = {"nghttp2/nghttp2.h": "common/grpc", "raft.h": "manager/consensus", "sodium.h": "common/crypto",
+ONLY = {"nghttp2/nghttp2.h": "common/grpc", "raft.h": "manager/state/consensus", "sodium.h": "common/crypto",
         "nettle/sha2.h": "common/crypto",
-        "sqlite3.h": ("manager/store", "agent/container", "agent/worker")}
+        "sqlite3.h": ("manager/state/store", "agent/container", "agent/cluster/worker")}
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]', re.M)
 WORDS = re.compile(r"\b(" + "|".join(["TO" + "DO", "FIX" + "ME", "X" * 3, "HA" + "CK"]) + r")\b")
 
 
 def is_generated(parent, name):
-    """Build trees lie at the top only; agent/build and agent/buildkit are source."""
+    """Build trees lie at the top only; agent/build is source."""
     return name.startswith((".", "__pycache__")) or name.startswith("build") and os.path.samefile(parent, TOP)
 
 
@@ -107,15 +96,6 @@ def includes(path):
 
 def within(folder, parent):
     return folder == parent or folder.startswith(parent + "/")
-
-
-def agent_layer(path):
-    """(layer counted from the top, module) of a file in agent/; None if AGENT_LAYERS does not list it."""
-    for layer, modules in enumerate(AGENT_LAYERS):
-        for name in modules:
-            if name == path or os.path.dirname(path) == name or name != "agent" and within(path, name):
-                return layer, name
-    return None
 
 
 def cmake_targets():
@@ -185,22 +165,39 @@ class Tree(unittest.TestCase):
                         bad.append(f"{path}:{line}: {folder} may not include {name}")
         self.none(bad)
 
-    def test_agent_modules_include_only_lower_layers(self):
+    def test_subjects_include_only_lower_subjects(self):
         bad = []
-        for path in files("agent"):
-            own = agent_layer(path)
-            if own is None:
-                bad.append(f"{path}: {os.path.dirname(path)} is not in AGENT_LAYERS")
-                continue
-            for line, quoted, name in includes(path):
-                other = agent_layer(name) if quoted and within(name, "agent") else own
-                if other is None or other[1] != own[1] and other[0] <= own[0]:
-                    bad.append(f"{path}:{line}: {name} is not in a lower layer")
+        for root, order in SUBJECTS.items():
+            self.assertEqual(set(order), {path.split("/")[1] for path in files(root)})
+            for path in files(root):
+                higher = order[:order.index(path.split("/")[1])]
+                bad += [f"{path}:{line}: {name} is in a higher subject" for line, quoted, name in includes(path)
+                        if quoted and within(name, root) and name.split("/")[1] in higher]
         self.none(bad)
+
+    def test_readmes_list_the_subjects_in_their_order(self):
+        for root, order in SUBJECTS.items():
+            self.assertEqual(order[1:], re.findall(r"^\| \[`(\w+)`\]", text(f"{root}/README.md"), re.M))
+
+    def test_modules_do_not_include_each_other(self):
+        """Except that a nested module may use the types and constants of its parent, if that includes it."""
+        used = collections.defaultdict(set)
+        for path in files(*SUBJECTS):
+            used[module_of(path)] |= {module_of(name) for _, quoted, name in includes(path)
+                                      if quoted and name.split("/")[0] in SUBJECTS} - {module_of(path)}
+        used = {module: {other for other in others if not (within(module, other) and module in used[other])}
+                for module, others in list(used.items())}
+        self.none([f"{module} depends on itself" for module in used if module in reachable(used[module], used)])
+
+    def test_unit_tests_mirror_the_source(self):
+        folders = {os.path.dirname(path) for path in files("tests/unit", ends=(".c",))}
+        self.none([f"{folder} has no counterpart" for folder in sorted(folders)
+                   if not os.path.isdir(os.path.join(TOP, os.path.relpath(folder, "tests/unit")))])
 
     def test_pure_folders_know_no_clock_socket_or_file(self):
         bad = []
         for folder in PURE:
+            self.assertTrue(os.path.isdir(os.path.join(TOP, folder)), folder)
             for path in files(folder):
                 for line, quoted, name in includes(path):
                     if IMPURE.get(path) == name:
@@ -239,7 +236,7 @@ class Tree(unittest.TestCase):
                 target = "proto" if name.startswith("swarm/v1/") else module_of(name)
                 if target == folder or (not quoted and target != "proto") or target not in made:
                     continue
-                if folder == "agent/shim":
+                if folder == "agent/sandbox/shim":
                     continue  # links single files, see its CMakeLists.txt
                 if target not in CODE and within(folder, target):
                     continue  # a nested target may use the types and constants of its parent
@@ -279,7 +276,7 @@ class Tree(unittest.TestCase):
                 rel = os.path.relpath(folder, TOP)
                 # parts of a folder whose page speaks for them
                 if root == "tests" and rel.count("/") > 1 or rel in (
-                        "proto/swarm", "proto/swarm/v1", "manager/visualizer/page", "deploy/examples/web"):
+                        "proto/swarm", "proto/swarm/v1", "manager/status/visualizer/page", "deploy/examples/web"):
                     continue
                 if not names and not dirs:
                     continue  # git keeps no empty folders

@@ -37,7 +37,7 @@ BASELINE = {
     "libzstd.so.1": None,
 }
 LAST_CURL_OPTION = 308  # CURLOPT_DOH_SSL_VERIFYSTATUS of libcurl 7.76
-CURL_OPTIONS_WITH_FALLBACK = {"agent/registry/helper/http.c": {"CURLOPT_PREREQFUNCTION", "CURLOPT_PREREQDATA"}}
+CURL_OPTIONS_WITH_FALLBACK = {"agent/image/registry/helper/http.c": {"CURLOPT_PREREQFUNCTION", "CURLOPT_PREREQDATA"}}
 
 
 def list_libraries(*options):

@@ -20,8 +20,8 @@ MAY_CREATE_THREADS = {
     "agent/image/parallel.c": "handles layers in parallel within one job",
     "agent/image/pull/pull_layers.c": "downloads and unpacks a layer in parallel within one job",
     "agent/volume/copy/changes.c": "compares parts of a file in parallel within one job",
-    "agent/netd/worker.c": "starts the packet workers",
-    "agent/registry/helper/main.c": "has no event loop",
+    "agent/net/netd/worker.c": "starts the packet workers",
+    "agent/image/registry/helper/main.c": "has no event loop",
     "cli/adopt/relay.c": "has no event loop",
 }
 SOURCES = {str(path.relative_to(ROOT)): path.read_text(encoding="utf-8")

@@ -14,7 +14,7 @@ void node_backup_free(struct node_backup *b);
 
 /** node_backup_start() - after adoption, run the "after" commands that an earlier swarmd still owed. */
 void node_backup_start(struct node_backup *b);
-/** node_backup_stop() - end all operations, after agent/replication has stopped and while the containers
+/** node_backup_stop() - end all operations, after agent/storage/replication has stopped and while the containers
  * and volumes still exist. */
 void node_backup_stop(struct node_backup *b);
 

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "agent/api/backup/writers.h"
-#include "agent/worker/policy.h"
+#include "agent/container/policy.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
 #include "common/base/text.h"

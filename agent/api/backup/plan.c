@@ -6,9 +6,9 @@
 #include "agent/api/backup/priv.h"
 #include "agent/api/backup/writers.h"
 #include "agent/api/volume/users.h"
+#include "agent/container/policy.h"
 #include "agent/volume/plugin/plugin_volume.h"
 #include "agent/volume/replicated.h"
-#include "agent/worker/policy.h"
 #include "common/base/alloc.h"
 #include "common/base/text.h"
 

@@ -288,7 +288,7 @@ static bool roll_back_volume(struct restore *r, const char *name)
         end_volume_rollback(r, NULL);
         return false;
     }
-    /* After a replacement, a replicated volume is busy until agent/replication has polled it. */
+    /* After a replacement, a replicated volume is busy until agent/storage/replication has polled it. */
     if (replica != NULL && !replica->is_usable(replica) && r->rollback.waits++ < ROLLBACK_WAITS) {
         sw_timer_start(&r->rollback_wait, ROLLBACK_WAIT_MS);
         return true;

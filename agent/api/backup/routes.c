@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/api/backup/hooks.h"
 #include "agent/api/backup/priv.h"
-#include "agent/worker/policy.h"
+#include "agent/container/policy.h"
 #include "common/base/alloc.h"
 
 static const struct http_route routes[] = {

@@ -3,9 +3,9 @@
 
 #include <signal.h>
 
+#include "agent/cluster/worker/restart.h"
 #include "agent/container/standalone.h"
 #include "agent/container/volume_hold.h"
-#include "agent/worker/restart.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/io/timer.h"

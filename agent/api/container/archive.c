@@ -14,7 +14,7 @@
 #include "agent/container/changes.h"
 #include "agent/container/copy.h"
 #include "agent/container/ctr.h"
-#include "agent/unpack/unpack.h"
+#include "agent/image/unpack/unpack.h"
 #include "agent/volume/plugin/plugin_volume.h"
 #include "common/base/alloc.h"
 #include "common/base/base64.h"

@@ -9,9 +9,9 @@
 #include <string.h>
 
 #include "agent/api/api_priv.h"
+#include "agent/base/event/event.h"
 #include "agent/container/commit.h"
-#include "agent/dockerfile/env_index.h"
-#include "agent/event/event.h"
+#include "agent/image/dockerfile/env_index.h"
 #include "agent/sandbox/pause_hold.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"

@@ -16,8 +16,8 @@
 
 #include "agent/api/api_priv.h"
 #include "agent/api/container/console.h"
+#include "agent/base/event/event.h"
 #include "agent/container/ctr.h"
-#include "agent/event/event.h"
 #include "common/base/alloc.h"
 #include "common/base/base64.h"
 #include "common/base/id.h"

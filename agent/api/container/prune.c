@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "agent/api/api_priv.h"
+#include "agent/base/event/event.h"
 #include "agent/container/standalone.h"
-#include "agent/event/event.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 

@@ -5,7 +5,7 @@
 
 #include "agent/api/api_priv.h"
 #include "agent/api/container/ps.h"
-#include "agent/event/event.h"
+#include "agent/base/event/event.h"
 #include "common/base/alloc.h"
 
 static int by_pid(const void *a, const void *b)

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "agent/api/create/priv.h"
-#include "agent/cdi/cdi.h"
+#include "agent/container/cdi/cdi.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/json/member.h"

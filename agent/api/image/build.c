@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * build.c - the build routes. POST /build with the classic builder's protocol is translated here
- * for agent/build; BuildKit's requests are passed to agent/buildkit.
+ * for agent/build; BuildKit's requests are passed to agent/build/buildkit.
  *
  * A classic client sends the context as a tar and reads lines of JSON. An error before the first
  * line gets an HTTP error status. A later one is sent as the last line of the 200 response.
@@ -13,8 +13,8 @@
 #include "agent/api/api_priv.h"
 #include "agent/api/image/build_query.h"
 #include "agent/build/build.h"
-#include "agent/buildkit/buildkit.h"
-#include "agent/registry/registry.h"
+#include "agent/build/buildkit/buildkit.h"
+#include "agent/image/registry/registry.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/macro.h"

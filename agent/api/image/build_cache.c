@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "agent/api/api_priv.h"
-#include "agent/buildkit/buildkit.h"
+#include "agent/build/buildkit/buildkit.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/http/docker.h"

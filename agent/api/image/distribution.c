@@ -19,7 +19,7 @@
 #include "agent/api/api_priv.h"
 #include "agent/image/peer/locate.h"
 #include "agent/image/peer/peer.h"
-#include "agent/registry/registry.h"
+#include "agent/image/registry/registry.h"
 #include "common/base/alloc.h"
 #include "common/io/timer.h"
 #include "common/log/log.h"

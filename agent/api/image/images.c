@@ -6,8 +6,8 @@
 
 #include "agent/api/api_priv.h"
 #include "agent/api/image/platform_query.h"
+#include "agent/cluster/member/member.h"
 #include "agent/image/gc/prune_check.h"
-#include "agent/member/member.h"
 #include "common/base/alloc.h"
 #include "common/base/map.h"
 #include "common/base/time.h"

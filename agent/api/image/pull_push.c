@@ -4,7 +4,7 @@
 
 #include "agent/api/api_priv.h"
 #include "agent/api/image/platform_query.h"
-#include "agent/registry/registry.h"
+#include "agent/image/registry/registry.h"
 #include "common/base/alloc.h"
 
 /* ---- pull ------------------------------------------------------------------------------------ */

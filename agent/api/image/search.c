@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "agent/api/api_priv.h"
-#include "agent/registry/registry.h"
+#include "agent/image/registry/registry.h"
 #include "common/base/alloc.h"
 #include "common/base/parse.h"
 

@@ -6,7 +6,7 @@
 
 #include "agent/api/api_priv.h"
 #include "agent/api/image/platform_query.h"
-#include "agent/registry/fetch_url.h"
+#include "agent/image/registry/fetch_url.h"
 #include "common/base/alloc.h"
 #include "common/log/log.h"
 #include "common/rules/shown_url.h"

@@ -6,9 +6,9 @@
 
 #include "agent/api/api_priv.h"
 #include "agent/api/create/priv.h"
+#include "agent/cluster/member/member.h"
 #include "agent/container/spec/spec.h"
 #include "agent/container/standalone.h"
-#include "agent/member/member.h"
 #include "agent/net/local.h"
 #include "common/base/alloc.h"
 #include "common/http/object_name.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "agent/api/network/local.h"
-#include "agent/event/event.h"
+#include "agent/base/event/event.h"
 #include "agent/net/local.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"

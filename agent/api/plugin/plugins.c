@@ -2,8 +2,8 @@
  * plugins.c - the /plugins routes of Engine API 1.51, and GET /plugins/{name}/logs, which Docker
  * does not have. */
 #include "agent/api/api_priv.h"
-#include "agent/plugin/managed/config.h"
-#include "agent/plugin/managed/managed.h"
+#include "agent/storage/plugin/config.h"
+#include "agent/storage/plugin/managed.h"
 #include "common/base/alloc.h"
 
 #define ENABLE_TIMEOUT_S     30

@@ -11,7 +11,7 @@
 #include <stdio.h>
 
 #include "agent/api/read_only/read_only.h"
-#include "agent/event/decoder.h"
+#include "agent/base/event/decoder.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/http/exchange.h"

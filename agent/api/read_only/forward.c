@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  * forward.c - passes a read-only request to the leader, again if it failed before the response. */
 #include "agent/api/read_only/read_only.h"
-#include "agent/member/member.h"
-#include "agent/session/session.h"
+#include "agent/cluster/member/member.h"
+#include "agent/cluster/session/session.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/io/timer.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * routes.c - the routes of the read-only API. */
 #include "agent/api/read_only/read_only.h"
-#include "agent/member/member.h"
+#include "agent/cluster/member/member.h"
 
 #define BODY_MAX_BYTES 1024 /* no route uses a body */
 

@@ -4,7 +4,7 @@
  * The RPC layer has verified that the peer is a manager. Standalone containers belong to the node's
  * own users, so a manager is told that they do not exist. */
 #include "agent/api/task/access.h"
-#include "agent/worker/policy.h"
+#include "agent/container/policy.h"
 #include "common/tunnel/tunnel.h"
 
 static bool is_for_task(const struct task_route *route, const char *id)

@@ -4,7 +4,7 @@
 #include "agent/api/volume/archive.h"
 
 #include "agent/api/volume/volumes.h"
-#include "agent/worker/policy.h"
+#include "agent/container/policy.h"
 
 static void run_if_allowed(struct http_request *req, struct agent_api *a, http_handler *handler)
 {

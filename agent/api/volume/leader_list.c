@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "agent/api/volume/list.h"
-#include "agent/worker/policy.h"
+#include "agent/container/policy.h"
 #include "common/base/alloc.h"
 #include "common/io/timer.h"
 #include "common/json/member.h"

@@ -3,9 +3,9 @@
 
 #include <string.h>
 
-#include "agent/member/member.h"
-#include "agent/member/topic.h"
-#include "agent/plugin/plugin.h"
+#include "agent/cluster/member/member.h"
+#include "agent/cluster/member/topic.h"
+#include "agent/volume/plugin/client/plugin.h"
 #include "agent/volume/replicated.h"
 #include "common/base/alloc.h"
 

@@ -11,7 +11,7 @@
 #include "agent/build/copy/copy_step.h"
 #include "agent/build/copy/sources.h"
 #include "agent/build/file_stream.h"
-#include "agent/dockerfile/dockerfile.h"
+#include "agent/image/dockerfile/dockerfile.h"
 #include "common/base/buf.h"
 #include "common/crypto/secret.h"
 

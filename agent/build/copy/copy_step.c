@@ -10,8 +10,8 @@
 
 #include "agent/build/copy/copy_priv.h"
 #include "agent/container/copy.h"
-#include "agent/dockerfile/expand.h"
-#include "agent/unpack/unpack.h"
+#include "agent/image/dockerfile/expand.h"
+#include "agent/image/unpack/unpack.h"
 #include "common/base/alloc.h"
 #include "common/base/id.h"
 #include "common/base/macro.h"

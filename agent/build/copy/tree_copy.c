@@ -13,8 +13,8 @@
 #include <unistd.h>
 
 #include "agent/build/copy/tree_walk.h"
-#include "agent/unpack/chmod.h"
-#include "agent/unpack/room.h"
+#include "agent/image/unpack/chmod.h"
+#include "agent/image/unpack/room.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
 #include "common/base/map.h"

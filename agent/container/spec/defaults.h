@@ -8,7 +8,7 @@
 
 #include <sys/resource.h>
 
-#include "agent/cdi/cdi.h"
+#include "agent/container/cdi/cdi.h"
 #include "agent/net/net.h"
 #include "agent/sandbox/container.h"
 

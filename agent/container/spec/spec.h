@@ -4,7 +4,7 @@
 #ifndef SWARM_AGENT_CONTAINER_SPEC_SPEC_H
 #define SWARM_AGENT_CONTAINER_SPEC_SPEC_H
 
-#include "agent/cdi/cdi.h"
+#include "agent/container/cdi/cdi.h"
 #include "agent/container/spec/defaults.h"
 #include "agent/container/volume_servers.h"
 #include "agent/image/image.h"

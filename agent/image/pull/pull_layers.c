@@ -17,7 +17,7 @@
 
 #include "agent/image/parallel.h"
 #include "agent/image/pull/pull.h"
-#include "agent/unpack/room.h"
+#include "agent/image/unpack/room.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
 #include "common/base/id.h"

@@ -16,7 +16,7 @@
  * messages about those, which every starting container sends, therefore stay on the node. So do ARP
  * requests on unencrypted networks: the bridge answers those for other nodes' addresses. The
  * bridge's own MLD reports stay too; other nodes would reject their source. The rate is that of
- * agent/netd/packet/flood.h. */
+ * agent/net/netd/packet/flood.h. */
 static const char flood_rules[] =
     "add table " T "\ndelete table " T "\nadd table " T "\n"
     "add set " T "rates { type iface_index ; flags dynamic, timeout ; timeout 1m ; size 65535 ; }\n"

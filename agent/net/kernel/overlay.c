@@ -16,10 +16,10 @@
 
 #include "agent/net/kernel/ip6.h"
 #include "agent/net/kernel/kern_priv.h"
+#include "agent/net/netd/netd_open.h"
 #include "agent/net/netlink/nft.h"
 #include "agent/net/netlink/ns.h"
 #include "agent/net/netlink/peer6.h"
-#include "agent/netd/netd_open.h"
 #include "common/base/alloc.h"
 #include "common/log/log.h"
 

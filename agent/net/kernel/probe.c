@@ -8,9 +8,9 @@
 
 #include "agent/net/kernel/kern_priv.h"
 #include "agent/net/model/rules.h"
+#include "agent/net/netd/netd_open.h"
 #include "agent/net/netlink/nft.h"
 #include "agent/net/netlink/ns.h"
-#include "agent/netd/netd_open.h"
 #include "common/base/alloc.h"
 #include "common/log/log.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * commands.c - check a request for one volume, and queue its operation. */
-#include "agent/plugin/decode.h"
+#include "agent/volume/plugin/client/decode.h"
 #include "agent/volume/plugin/priv.h"
 #include "common/rules/plugin_name.h"
 #include "proto/pb.h"

@@ -3,7 +3,7 @@
  *
  * Each plugin has at most one List call in progress, which all requests share. Once that call is older
  * than QUERY_WAIT_MS, and after it has timed out, no further request waits for the plugin. */
-#include "agent/plugin/decode.h"
+#include "agent/volume/plugin/client/decode.h"
 #include "agent/volume/plugin/priv.h"
 #include "common/json/member.h"
 #include "common/rules/plugin_name.h"

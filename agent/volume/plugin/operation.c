@@ -6,7 +6,7 @@
  * the record is saved before the result is reported. */
 #include <string.h>
 
-#include "agent/plugin/decode.h"
+#include "agent/volume/plugin/client/decode.h"
 #include "agent/volume/plugin/priv.h"
 #include "common/base/time.h"
 #include "common/json/member.h"

@@ -34,7 +34,7 @@ const char *plugin_volume_path(const struct volumes *all, const char *name, cons
  *
  * These functions return a handle that is valid until @done is called. That happens once, never inside
  * the call, and at the latest at a deadline or in volumes_free(). @err is NULL on success, and
- * a change is then on disk. For its codes see agent/plugin/call.h. */
+ * a change is then on disk. For its codes see agent/volume/plugin/client/call.h. */
 struct volume_request;
 typedef void volume_request_done(void *arg, const struct sw_err *err);
 

@@ -3,7 +3,7 @@
 #ifndef SWARM_AGENT_VOLUME_PLUGIN_PRIV_H
 #define SWARM_AGENT_VOLUME_PLUGIN_PRIV_H
 
-#include "agent/plugin/call.h"
+#include "agent/volume/plugin/client/call.h"
 #include "agent/volume/plugin/plugin_volume.h"
 #include "agent/volume/volume_priv.h"
 #include "common/base/map.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/plugin/decode.h"
+#include "agent/volume/plugin/client/decode.h"
 #include "agent/volume/plugin/priv.h"
 #include "common/json/member.h"
 #include "common/rules/plugin_name.h"

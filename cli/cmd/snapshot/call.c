@@ -7,8 +7,8 @@
 #include "cli/base/text.h"
 #include "cli/cmd/common.h"
 #include "cli/yaml/dotenv.h"
+#include "common/backup/key.h"
 #include "common/rules/shown_text.h"
-#include "common/snapshot/key.h"
 
 #define ENV_FILE_MAX_BYTES (4 * SNAPSHOT_KEY_VALUE_MAX)
 

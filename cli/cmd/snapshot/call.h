@@ -23,7 +23,7 @@ int snapshot_call(struct client *c, const char *operation, const json_t *body,
 /** snapshot_env_read() - add the variables of the env file @path ("-": standard input) to @key.
  * Return: 0; SW_E_INVALID with file and line; -errno. */
 int snapshot_env_read(const char *path, json_t *key, struct sw_err *err);
-/** snapshot_key_read() - read and check a recovery key (common/snapshot/key.h).
+/** snapshot_key_read() - read and check a recovery key (common/backup/key.h).
  * @out: returned, release with json_decref(). Return: as snapshot_env_read(). */
 int snapshot_key_read(const char *path, json_t **out, struct sw_err *err);
 

@@ -6,9 +6,9 @@
 #include "cli/cmd/common.h"
 #include "cli/cmd/snapshot/call.h"
 #include "cli/render/human.h"
+#include "common/backup/manifest.h"
 #include "common/rules/image_ref.h"
 #include "common/rules/shown_text.h"
-#include "common/snapshot/manifest.h"
 
 void restore_say(FILE *to, const char *fmt, ...)
 {

@@ -8,10 +8,10 @@
 #include "cli/cmd/common.h"
 #include "cli/cmd/key_file.h"
 #include "cli/cmd/snapshot/call.h"
+#include "common/backup/key.h"
 #include "common/base/base64.h"
 #include "common/base/text.h"
 #include "common/rules/shown_text.h"
-#include "common/snapshot/key.h"
 
 #define FILE_MAX_BYTES (SNAPSHOT_KEY_VALUE_MAX / 2)
 #define OPTION_KEY_OUTPUT                                                                          \

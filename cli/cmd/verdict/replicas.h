@@ -2,7 +2,7 @@
  * replicas.h - whether the tasks of a service are as its specification asks. Pure.
  *
  * A replica is a slot, or a node of a global service. A task with a health check is "running" only
- * once it is healthy. The limits of a crash loop are those of manager/problems/failures.h, but only
+ * once it is healthy. The limits of a crash loop are those of manager/status/problems/failures.h, but only
  * failures during the wait end it, because the command may have removed the cause of earlier ones. */
 #ifndef SWARM_CLI_CMD_VERDICT_REPLICAS_H
 #define SWARM_CLI_CMD_VERDICT_REPLICAS_H

@@ -7,7 +7,7 @@
 #include "cli/cmd/common.h"
 #include "common/rules/route.h"
 
-/* The leader knows by then that a port refuses connections: two rounds of agent/proxy/probe.c and the
+/* The leader knows by then that a port refuses connections: two rounds of agent/https/proxy/probe.c and the
  * grace period of manager/https/policy/failures.h. It is also ample for a route to change its owner. */
 #define REPORT_NS (10 * SW_NS_PER_S)
 

@@ -3,7 +3,7 @@
  *
  *   swarm.depends-on=SERVICE[:CONDITION][:optional],...
  *
- * manager/orchestrator/dependency.h defines the conditions. */
+ * manager/service/orchestrator/dependency.h defines the conditions. */
 #ifndef SWARM_COMMON_RULES_SERVICE_DEPENDS_ON_H
 #define SWARM_COMMON_RULES_SERVICE_DEPENDS_ON_H
 

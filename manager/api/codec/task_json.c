@@ -8,7 +8,7 @@
 #include "common/base/time.h"
 #include "common/rules/task_status.h"
 #include "manager/api/api_priv.h"
-#include "manager/problems/diverged.h"
+#include "manager/status/problems/diverged.h"
 #include "manager/view/status.h"
 #include "manager/view/subnets.h"
 

@@ -4,10 +4,10 @@
 
 #include "common/base/alloc.h"
 #include "manager/api/api_priv.h"
-#include "manager/problems/failed_drain.h"
+#include "manager/status/problems/failed_drain.h"
+#include "manager/status/why/text.h"
+#include "manager/storage/move/left_behind.h"
 #include "manager/view/problems.h"
-#include "manager/volume/move/left_behind.h"
-#include "manager/why/text.h"
 
 static json_t *engine_json(const Swarm__V1__NodeDescription *d)
 {

@@ -5,10 +5,10 @@
 #include "common/base/alloc.h"
 #include "common/http/object_name.h"
 #include "manager/api/api_priv.h"
+#include "manager/api/control/volume_warnings.h"
 #include "manager/api/node/node_diagnose.h"
 #include "manager/api/node/node_disk.h"
-#include "manager/control/volume_warnings.h"
-#include "manager/why/why.h"
+#include "manager/status/why/why.h"
 #include "proto/pb.h"
 
 const char *api_node_host(const struct view_node *n)

@@ -233,7 +233,7 @@ static const struct json_field problems[] = {
     { "Problems", problem }, { "Pending", problem }, VALUE("Current"), VALUE("Truncated"), END,
 };
 
-/* ---- events, in the format of agent/event/swarm.h -------------------------------------------- */
+/* ---- events, in the format of agent/base/event/swarm.h -------------------------------------------- */
 
 #define CHANGE(name) VALUE(name ".old"), VALUE(name ".new")
 

@@ -3,8 +3,8 @@
 #include "common/base/time.h"
 #include "common/http/object_name.h"
 #include "common/json/member.h"
-#include "manager/address/request.h"
 #include "manager/api/recovery/routes.h"
+#include "manager/service/address/request.h"
 #include "manager/view/resource/holds.h"
 #include "proto/pb.h"
 

@@ -6,7 +6,7 @@
 #include "common/base/time.h"
 #include "common/json/member.h"
 #include "manager/api/recovery/routes.h"
-#include "manager/restore/restore.h"
+#include "manager/backup/cluster_restore/restore.h"
 #include "manager/view/https/settings.h"
 #include "manager/volume/replicated/record.h"
 #include "proto/pb.h"

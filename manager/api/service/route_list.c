@@ -11,7 +11,7 @@
 #include "manager/api/list.h"
 #include "manager/https/policy/labels.h"
 #include "manager/https/policy/proxy_service.h"
-#include "manager/problems/text.h"
+#include "manager/status/problems/text.h"
 #include "manager/view/https/settings.h"
 #include "manager/view/status.h"
 

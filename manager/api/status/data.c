@@ -6,12 +6,12 @@
 #include <string.h>
 
 #include "common/rules/service/backup.h"
-#include "manager/api/snapshot/status_json.h"
+#include "manager/api/backup/status_json.h"
 #include "manager/api/status/sections.h"
-#include "manager/snapshot/policy/status.h"
+#include "manager/backup/scheduled/policy/status.h"
+#include "manager/status/why/text.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/record.h"
-#include "manager/why/text.h"
 #include "proto/pb.h"
 
 #define WORK_OF_VOLUME (4 * API_WORK_OBJECT)

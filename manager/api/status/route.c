@@ -6,7 +6,7 @@
 
 #include "common/base/time.h"
 #include "manager/api/status/sections.h"
-#include "manager/why/text.h"
+#include "manager/status/why/text.h"
 
 enum section { SECTION_NODES, SECTION_SERVICES, SECTION_ROUTES, SECTION_DATA, SECTIONS };
 

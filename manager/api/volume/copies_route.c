@@ -4,9 +4,9 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "manager/api/api_priv.h"
+#include "manager/status/why/text.h"
 #include "manager/volume/record.h"
 #include "manager/volume/restored.h"
-#include "manager/why/text.h"
 
 #define WORK_OF_COPY (64 * API_WORK_OBJECT) /* its last use is found among the node's tasks */
 

@@ -8,10 +8,10 @@
 #include "common/base/parse.h"
 #include "common/http/object_name.h"
 #include "manager/api/api_priv.h"
+#include "manager/api/control/volume_move.h"
 #include "manager/api/volume/resolve.h"
-#include "manager/control/volume_move.h"
+#include "manager/status/why/text.h"
 #include "manager/volume/replicated/record.h"
-#include "manager/why/text.h"
 
 #define PAUSE_MAX_NS (SW_NS_PER_S * 3600 * 24)
 

@@ -3,9 +3,9 @@
 
 #include "common/base/time.h"
 #include "manager/api/api_priv.h"
+#include "manager/status/why/text.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/conversion.h"
-#include "manager/why/text.h"
 #include "proto/replica_config.h"
 
 static json_t *node_json(const struct view_node *node, const char *hostname)

@@ -5,7 +5,7 @@
 
 #include <jansson.h>
 
-#include "manager/volume/replicator/replicator.h"
+#include "manager/storage/replication/replicator.h"
 
 /** replicated_status_json() - the state of the volume @stored. Only the leader's @r knows its services,
  * its usage and the progress of a resynchronization. */

@@ -5,11 +5,11 @@
 
 #include "common/http/object_name.h"
 #include "common/json/member.h"
+#include "manager/api/control/replicated/mounts.h"
+#include "manager/api/control/replicated/volume.h"
 #include "manager/api/volume/replicated_json.h"
-#include "manager/control/replicated/mounts.h"
-#include "manager/control/replicated/volume.h"
+#include "manager/status/why/text.h"
 #include "manager/volume/replicated/conversion.h"
-#include "manager/why/text.h"
 #include "proto/pb.h"
 
 #define BODY_MAX_BYTES (4u << 10) /* the labels are part of every order */

@@ -4,9 +4,9 @@
 #include "common/base/macro.h"
 #include "common/http/object_name.h"
 #include "manager/api/api_priv.h"
-#include "manager/control/backup/volume_restore.h"
-#include "manager/snapshot/volume_restores.h"
-#include "manager/why/text.h"
+#include "manager/api/control/backup/volume_restore.h"
+#include "manager/backup/scheduled/volume_restores.h"
+#include "manager/status/why/text.h"
 #include "proto/pb.h"
 
 static json_t *texts_json(char *const *texts, size_t n)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * restore_routes.h - start, list and cancel restores of volumes (manager/volume/restore). */
+ * restore_routes.h - start, list and cancel restores of volumes (manager/backup/volume_restore). */
 #ifndef SWARM_MANAGER_API_VOLUME_RESTORE_ROUTES_H
 #define SWARM_MANAGER_API_VOLUME_RESTORE_ROUTES_H
 

@@ -6,8 +6,8 @@
 #include "common/base/time.h"
 #include "common/http/object_name.h"
 #include "manager/api/api_priv.h"
+#include "manager/api/control/volume_use.h"
 #include "manager/api/volume/resolve.h"
-#include "manager/control/volume_use.h"
 #include "manager/volume/record.h"
 
 /* A node that was removed is known only by the hostname in the record. */

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "manager/ca/cert_status.h"
 #include "manager/dispatcher/table/catalog_priv.h"
 #include "manager/dispatcher/tables.h"
+#include "manager/trust/ca/cert_status.h"
 #include "proto/pb.h"
 
 #define MEMBER_WORK     6 /* units for one record with keys */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/https/policy/certificates.h"
 
-#include "manager/certs/summary.h"
+#include "manager/https/certs/summary.h"
 #include "manager/view/resource/holds.h"
 #include "manager/view/resource/resource.h"
 #include "proto/pb.h"

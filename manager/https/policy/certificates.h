@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * certificates.h - what the proxies need from manager/certs. Pure. */
+ * certificates.h - what the proxies need from manager/https/certs. Pure. */
 #ifndef SWARM_MANAGER_HTTPS_POLICY_CERTIFICATES_H
 #define SWARM_MANAGER_HTTPS_POLICY_CERTIFICATES_H
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "common/base/text.h"
-#include "manager/certs/summary.h"
+#include "manager/https/certs/summary.h"
 #include "proto/pb.h"
 
 #define PROBLEM_BYTES  900   /* of one route */

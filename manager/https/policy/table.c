@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-#include "manager/certs/records.h"
+#include "manager/https/certs/records.h"
 #include "manager/https/policy/auth.h"
 #include "manager/https/policy/certificates.h"
 #include "manager/https/policy/labels.h"

@@ -10,10 +10,10 @@
 
 #include <cmocka.h>
 
-#include "agent/address/election.h"
+#include "agent/net/address/election.h"
 #include "common/base/level.h"
 #include "common/base/parse.h"
-#include "manager/address/request.h"
+#include "manager/service/address/request.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
 

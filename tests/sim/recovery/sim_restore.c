@@ -15,7 +15,7 @@
 #include "common/base/level.h"
 #include "common/base/macro.h"
 #include "common/base/parse.h"
-#include "manager/restore/restore.h"
+#include "manager/backup/cluster_restore/restore.h"
 #include "manager/volume/record.h"
 #include "proto/pb.h"
 #include "tests/sim/world.h"

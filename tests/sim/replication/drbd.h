@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * drbd.h - a model of one volume's copies under DRBD 8.4, as agent/replication configures it.
+ * drbd.h - a model of one volume's copies under DRBD 8.4, as agent/storage/replication configures it.
  * README.md lists what it assumes. The structs have no padding, so that they can be hashed. */
 #ifndef SWARM_TESTS_SIM_REPLICATION_DRBD_H
 #define SWARM_TESTS_SIM_REPLICATION_DRBD_H
 
-#include "agent/replication/decision/decision.h"
+#include "agent/storage/replication/decision/decision.h"
 #include "tests/sim/replication/uuids.h"
 
 #define DRBD_NODES 3

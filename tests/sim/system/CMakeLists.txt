@@ -1,10 +1,10 @@
 # The simulator of the whole system. It defines the functions of libuv, libraft's disk and agent/container that it
 # replaces; the others are redirected with --wrap.
-file(GLOB sources CONFIGURE_DEPENDS *.c combination/*.c volume/*.c ${CMAKE_SOURCE_DIR}/agent/session/*.c)
-add_executable(sim_system ${sources} ${CMAKE_SOURCE_DIR}/tests/unit/manager/consensus/memdisk.c
-               ${CMAKE_SOURCE_DIR}/agent/member/join.c ${CMAKE_SOURCE_DIR}/agent/member/role.c)
+file(GLOB sources CONFIGURE_DEPENDS *.c combination/*.c volume/*.c ${CMAKE_SOURCE_DIR}/agent/cluster/session/*.c)
+add_executable(sim_system ${sources} ${CMAKE_SOURCE_DIR}/tests/unit/manager/state/consensus/memdisk.c
+               ${CMAKE_SOURCE_DIR}/agent/cluster/member/join.c ${CMAKE_SOURCE_DIR}/agent/cluster/member/role.c)
 target_link_libraries(sim_system PRIVATE sim_oracle sim_history manager_daemon agent_worker agent_net agent_volume swarm_version)
-# The manager has a function of the same name, so agent/session is compiled again here.
+# The manager has a function of the same name, so agent/cluster/session is compiled again here.
 target_compile_definitions(sim_system PRIVATE session_free=agent_session_free)
 set_target_properties(sim_system PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 

@@ -5,8 +5,8 @@
 
 #include "common/base/parse.h"
 #include "common/base/time.h"
-#include "manager/certs/policy/policy.h"
-#include "manager/certs/records.h"
+#include "manager/https/certs/policy/policy.h"
+#include "manager/https/certs/records.h"
 #include "proto/pb.h"
 #include "tests/sim/system/cluster.h"
 

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0
- * agent.c - a simulated swarmd: the real join, session and worker, connected as agent/member does.
+ * agent.c - a simulated swarmd: the real join, session and worker, connected as agent/cluster/member does.
  * Network tables and keys are recorded (tables.h) instead of being applied to a kernel. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/member/join.h"
-#include "agent/netd/netd_client.h"
-#include "agent/session/content.h"
-#include "agent/worker/resources.h"
-#include "agent/worker/sample.h"
+#include "agent/cluster/member/join.h"
+#include "agent/cluster/session/content.h"
+#include "agent/cluster/worker/resources.h"
+#include "agent/cluster/worker/sample.h"
+#include "agent/net/netd/netd_client.h"
 #include "common/base/level.h"
 #include "common/base/version.h"
 #include "common/crypto/token.h"

@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/backup/manifest.h"
 #include "common/base/alloc.h"
 #include "common/base/parse.h"
-#include "common/snapshot/manifest.h"
-#include "manager/snapshot/policy/status.h"
+#include "manager/backup/scheduled/policy/status.h"
 #include "tests/sim/system/cluster.h"
 #include "tests/sim/system/scenario.h"
 

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/member/join.h"
+#include "agent/cluster/member/join.h"
 #include "common/crypto/token.h"
 #include "proto/pb.h"
 #include "tests/sim/system/cluster.h"

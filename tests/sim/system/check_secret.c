@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/session/content.h"
+#include "agent/cluster/session/content.h"
 #include "tests/sim/system/cluster.h"
 #include "tests/sim/system/wrap.h"
 

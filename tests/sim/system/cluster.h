@@ -5,8 +5,8 @@
 
 #include <jansson.h>
 
-#include "agent/session/session.h"
-#include "agent/worker/worker.h"
+#include "agent/cluster/session/session.h"
+#include "agent/cluster/worker/worker.h"
 #include "common/base/strs.h"
 #include "manager/view/view.h"
 #include "tests/sim/system/machine.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * containers.c - simulated containers: the part of agent/container/ctr.h that agent/worker uses.
+ * containers.c - simulated containers: the part of agent/container/ctr.h that agent/cluster/worker uses.
  *
  * The name of the image selects the behaviour: "slow" takes long to fetch, "missing" cannot be
  * fetched, "exits" and "crashes" end with status 0 and 1, and "unhealthy" fails its health check.

@@ -9,7 +9,7 @@
 
 #include "common/base/macro.h"
 #include "tests/sim/system/wrap.h"
-#include "tests/unit/manager/consensus/memdisk.h"
+#include "tests/unit/manager/state/consensus/memdisk.h"
 
 struct disk {
     struct memdisk mem;

@@ -6,7 +6,7 @@
  * a service, and reads the request before any timer tells it that it has lost the quorum. */
 #include <string.h>
 
-#include "agent/session/session_priv.h"
+#include "agent/cluster/session/session_priv.h"
 #include "tests/sim/system/cluster.h"
 #include "tests/sim/system/network.h"
 #include "tests/sim/system/scenario.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
- * role.c - promotion and demotion on a simulated node. agent/member/role.h decides; the renewal of
- * the certificate is a short version of agent/member/renew.c. */
-#include "agent/member/role.h"
+ * role.c - promotion and demotion on a simulated node. agent/cluster/member/role.h decides; the renewal of
+ * the certificate is a short version of agent/cluster/member/renew.c. */
+#include "agent/cluster/member/role.h"
 
 #include "proto/pb.h"
 #include "tests/sim/system/cluster.h"

@@ -12,18 +12,18 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "agent/cluster/session/usage.h"
+#include "agent/cluster/worker/locked_buf.h"
 #include "agent/sandbox/container.h"
-#include "agent/session/usage.h"
-#include "agent/worker/locked_buf.h"
 #include "common/http/server.h"
 #include "common/io/work.h"
 #include "common/log/log.h"
 #include "common/rpc/rpc.h"
-#include "manager/consensus/consensus.h"
 #include "manager/daemon/manager_priv.h"
 #include "manager/dispatcher/dispatcher.h"
 #include "manager/dispatcher/table/subscription.h"
 #include "manager/dispatcher/task_stream.h"
+#include "manager/state/consensus/consensus.h"
 
 #define WRAP(name) __typeof__(name) __wrap_##name, __real_##name
 

@@ -6,7 +6,7 @@
  * manual. Where the manual leaves a delay, the problem is optional. */
 #include <string.h>
 
-#include "manager/alerts/policy/findings.h"
+#include "manager/status/alerts/policy/findings.h"
 #include "tests/sim/system/combination/check.h"
 #include "tests/sim/system/combination/spec.h"
 #include "tests/sim/system/combination/state.h"

@@ -16,7 +16,7 @@
 #include <string.h>
 
 #include "common/base/buf.h"
-#include "manager/problems/problems.h"
+#include "manager/status/problems/problems.h"
 #include "manager/view/status.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/record.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * moves.h - the simulated agent/move: it takes the same steps and has the same stages on disk. */
+ * moves.h - the simulated agent/storage/move: it takes the same steps and has the same stages on disk. */
 #ifndef SWARM_TESTS_SIM_SYSTEM_VOLUME_MOVES_H
 #define SWARM_TESTS_SIM_SYSTEM_VOLUME_MOVES_H
 

@@ -12,9 +12,9 @@
 #include <uv.h>
 
 #include "agent/api/api_priv.h"
+#include "agent/cluster/member/member.h"
 #include "agent/image/disk.h"
 #include "agent/image/peer/locate.h"
-#include "agent/member/member.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/macro.h"

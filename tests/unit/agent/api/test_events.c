@@ -9,7 +9,7 @@
 #include <uv.h>
 
 #include "agent/api/api.h"
-#include "agent/event/event.h"
+#include "agent/base/event/event.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/macro.h"

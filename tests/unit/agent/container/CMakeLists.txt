@@ -3,7 +3,7 @@ swarm_test(test_container_wal SOURCES test_wal.c USES agent_container)
 swarm_test(test_container_changes SOURCES test_changes.c USES agent_container)
 
 # These use the fake sandbox, network and clock of the worker's tests.
-set(world ${CMAKE_SOURCE_DIR}/tests/unit/agent/worker)
+set(world ${CMAKE_SOURCE_DIR}/tests/unit/agent/cluster/worker)
 foreach(t ctr adoption connect standalone restart events volumes races random)
     swarm_test(test_container_${t} SOURCES test_${t}.c ${world}/world.c ${world}/fake_net.c USES agent_worker test_lib)
     swarm_test_clock(test_container_${t})

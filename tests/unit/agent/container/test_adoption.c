@@ -8,7 +8,7 @@
 #include "agent/container/ctr.h"
 #include "common/io/file.h"
 #include "proto/pb.h"
-#include "tests/unit/agent/worker/world.h"
+#include "tests/unit/agent/cluster/worker/world.h"
 
 static const struct ctr_ops no_callbacks = { 0 };
 

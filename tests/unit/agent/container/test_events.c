@@ -3,11 +3,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/base/event/event.h"
 #include "agent/container/ctr.h"
-#include "agent/event/event.h"
 #include "common/base/macro.h"
 #include "proto/pb.h"
-#include "tests/unit/agent/worker/world.h"
+#include "tests/unit/agent/cluster/worker/world.h"
 
 static struct {
     struct event_reader *reader;

@@ -7,7 +7,7 @@
 
 #include "agent/container/standalone.h"
 #include "proto/pb.h"
-#include "tests/unit/agent/worker/world.h"
+#include "tests/unit/agent/cluster/worker/world.h"
 
 static const struct ctr_network lan = { "lan", "0123456789abcdef", "bridge", 0 };
 

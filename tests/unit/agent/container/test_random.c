@@ -35,7 +35,7 @@
 #include "common/base/time.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
-#include "tests/unit/agent/worker/world.h"
+#include "tests/unit/agent/cluster/worker/world.h"
 
 #define RUNS        300
 #define STEPS       500

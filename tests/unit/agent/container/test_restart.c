@@ -5,7 +5,7 @@
 
 #include "agent/container/ctr.h"
 #include "proto/pb.h"
-#include "tests/unit/agent/worker/world.h"
+#include "tests/unit/agent/cluster/worker/world.h"
 
 #define WHEN(x) SWARM__V1__CONTAINER_RESTART__WHEN__##x
 

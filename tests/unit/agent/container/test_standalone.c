@@ -6,7 +6,7 @@
 #include "agent/container/standalone.h"
 #include "common/base/alloc.h"
 #include "proto/pb.h"
-#include "tests/unit/agent/worker/world.h"
+#include "tests/unit/agent/cluster/worker/world.h"
 
 static struct {
     struct standalone_table *standalone_table;

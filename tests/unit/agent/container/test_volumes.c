@@ -11,7 +11,7 @@
 #include "agent/volume/volume.h"
 #include "common/io/file.h"
 #include "proto/pb.h"
-#include "tests/unit/agent/worker/world.h"
+#include "tests/unit/agent/cluster/worker/world.h"
 
 static uv_loop_t loop; /* for removals in the background */
 static const struct ctr_ops no_callbacks;

@@ -14,7 +14,7 @@
 
 #include <cmocka.h>
 
-#include "agent/netd/netd_client.h"
+#include "agent/net/netd/netd_client.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/crypto/keys.h"

@@ -17,9 +17,9 @@
 
 #include <cmocka.h>
 
+#include "agent/base/problem/problem.h"
 #include "agent/net/net_priv.h"
 #include "agent/net/net_tell.h"
-#include "agent/problem/problem.h"
 #include "common/base/time.h"
 #include "common/crypto/keys.h"
 #include "common/log/log.h"

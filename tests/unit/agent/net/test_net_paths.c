@@ -7,9 +7,9 @@
 
 #include <cmocka.h>
 
+#include "agent/base/problem/problem.h"
 #include "agent/net/net_paths.h"
 #include "agent/net/net_priv.h"
-#include "agent/problem/problem.h"
 #include "proto/pb.h"
 
 static struct net net = { .data_port = 4789 };

@@ -11,9 +11,9 @@
 #include <cmocka.h>
 #include <uv.h>
 
-#include "agent/plugin/call.h"
-#include "agent/plugin/decode.h"
-#include "agent/problem/problem.h"
+#include "agent/base/problem/problem.h"
+#include "agent/volume/plugin/client/call.h"
+#include "agent/volume/plugin/client/decode.h"
 #include "agent/volume/plugin/plugin_volume.h"
 #include "common/http/client.h"
 #include "common/io/remove.h"

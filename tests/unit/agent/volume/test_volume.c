@@ -15,7 +15,7 @@
 #include <cmocka.h>
 #include <uv.h>
 
-#include "agent/event/event.h"
+#include "agent/base/event/event.h"
 #include "agent/volume/describe.h"
 #include "agent/volume/replicated.h"
 #include "agent/volume/staging.h"

@@ -43,4 +43,4 @@ assert all(len(k.code) < 32 for k in kinds), "a code does not fit into a NodePro
 assert [k.severity for k in kinds] == sorted(k.severity for k in kinds), "errors must come before warnings"
 check("deploy/docs/reference/problems.md",
       "\n| Kind | Severity | Meaning | What to do |\n|---|---|---|---|\n" + "".join(map(manual_row, kinds)) + "\n")
-check("manager/visualizer/page/kinds.js", "export const KINDS = {\n" + "".join(map(page_row, kinds)) + "};\n")
+check("manager/status/visualizer/page/kinds.js", "export const KINDS = {\n" + "".join(map(page_row, kinds)) + "};\n")

@@ -17,7 +17,7 @@
 #include "manager/api/api_priv.h"
 #include "proto/pb.h"
 #include "tests/unit/manager/api/answer.h"
-#include "tests/unit/manager/control/fake.h"
+#include "tests/unit/manager/api/control/fake.h"
 
 static struct {
     uv_loop_t loop;

@@ -9,7 +9,7 @@
 
 #include "manager/api/api.h"
 #include "tests/unit/manager/api/answer.h"
-#include "tests/unit/manager/control/fake.h"
+#include "tests/unit/manager/api/control/fake.h"
 
 static struct {
     uv_loop_t loop;

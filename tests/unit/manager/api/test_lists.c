@@ -16,7 +16,7 @@
 #include "manager/api/list.h"
 #include "proto/pb.h"
 #include "swarm/v1/dispatcher.pb-c.h"
-#include "tests/unit/manager/control/fake.h"
+#include "tests/unit/manager/api/control/fake.h"
 
 #define MANY      10000 /* tasks: more than two slices can examine */
 #define TURNS_MAX 100000

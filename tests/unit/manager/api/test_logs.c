@@ -13,7 +13,7 @@
 #include "manager/api/api.h"
 #include "proto/pb.h"
 #include "swarm/v1/dispatcher.pb-c.h"
-#include "tests/unit/manager/control/fake.h"
+#include "tests/unit/manager/api/control/fake.h"
 
 #define LINES     150000u
 #define PER_CHUNK 500u

@@ -9,7 +9,7 @@
 
 #include "common/base/macro.h"
 #include "manager/api/codec/spec_codec.h"
-#include "manager/control/control.h"
+#include "manager/api/control/control.h"
 #include "proto/pb.h"
 
 static json_t *parse(const char *text)

@@ -12,12 +12,12 @@
 #include "common/base/alloc.h"
 #include "common/rules/label.h"
 #include "manager/api/api.h"
-#include "manager/snapshot/policy/status.h"
+#include "manager/backup/scheduled/policy/status.h"
 #include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 #include "tests/unit/manager/api/answer.h"
-#include "tests/unit/manager/control/fake.h"
+#include "tests/unit/manager/api/control/fake.h"
 
 static struct {
     uv_loop_t loop;

@@ -5,7 +5,7 @@ swarm_test(test_manager_write_check SOURCES test_write_check.c ${CMAKE_SOURCE_DI
 if(NOT SWARM_SANITIZE) # sanitizers make their own system calls, so such a build loads no seccomp filter
     swarm_test(test_manager_confine SOURCES test_confine.c ${CMAKE_SOURCE_DIR}/manager/daemon/confine.c
         USES swarm_base swarm_confine Threads::Threads)
-    swarm_test(test_aio_destroy SOURCES test_aio_destroy.c ${CMAKE_SOURCE_DIR}/manager/aio_destroy.c
+    swarm_test(test_aio_destroy SOURCES test_aio_destroy.c ${CMAKE_SOURCE_DIR}/manager/state/aio_destroy.c
         USES swarm_io Threads::Threads ${CMAKE_DL_LIBS})
     swarm_test_in_release(test_manager_confine test_aio_destroy)
 endif()

@@ -8,8 +8,8 @@
 
 #include <cmocka.h>
 
-#include "manager/ca/cert_status.h"
 #include "manager/daemon/manager_members.h"
+#include "manager/trust/ca/cert_status.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
 

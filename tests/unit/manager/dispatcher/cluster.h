@@ -6,7 +6,7 @@
 
 #include <uv.h>
 
-#include "agent/session/task_receiver.h"
+#include "agent/cluster/session/task_receiver.h"
 #include "manager/dispatcher/session.h"
 #include "tests/sim/model.h"
 #include "tests/unit/manager/dispatcher/replica.h"

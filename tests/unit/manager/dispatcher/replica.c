@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "manager/ca/cert_status.h"
 #include "manager/dispatcher/assign.h"
 #include "manager/dispatcher/tables.h"
+#include "manager/trust/ca/cert_status.h"
 #include "proto/pb.h"
 
 /* ---- sets of messages ------------------------------------------------------------------------ */

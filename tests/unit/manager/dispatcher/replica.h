@@ -4,7 +4,7 @@
 #ifndef SWARM_TESTS_UNIT_MANAGER_DISPATCHER_REPLICA_H
 #define SWARM_TESTS_UNIT_MANAGER_DISPATCHER_REPLICA_H
 
-#include "agent/session/table_receiver.h"
+#include "agent/cluster/session/table_receiver.h"
 #include "manager/view/view.h"
 
 enum { REPLICA_ENDPOINTS, REPLICA_SERVICES, REPLICA_NODES, REPLICA_KINDS };

@@ -10,8 +10,8 @@
 
 #include "common/base/level.h"
 #include "common/crypto/secret.h"
-#include "manager/certs/records.h"
-#include "manager/control/https/settings.h"
+#include "manager/api/control/https/settings.h"
+#include "manager/https/certs/records.h"
 #include "manager/https/policy/auth.h"
 #include "manager/https/policy/labels.h"
 #include "manager/https/policy/proxy_service.h"

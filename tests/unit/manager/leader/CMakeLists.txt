@@ -1,5 +1,5 @@
 swarm_test(test_epoch SOURCES test_epoch.c USES sim_model manager_leader)
-swarm_test(test_raft_join SOURCES test_raft_join.c ../control/fake.c
+swarm_test(test_raft_join SOURCES test_raft_join.c ../api/control/fake.c
     ${CMAKE_SOURCE_DIR}/tests/unit/common/rpc/world.c USES sim_model manager_control manager_leader
     swarm_rpc PkgConfig::UV)
 swarm_test(test_driver SOURCES test_driver.c USES sim_model manager_leader PkgConfig::UV)

@@ -10,7 +10,7 @@
 #include "manager/leader/roles_priv.h"
 #include "proto/pb.h"
 #include "tests/unit/common/rpc/world.h"
-#include "tests/unit/manager/control/fake.h"
+#include "tests/unit/manager/api/control/fake.h"
 
 /* ---- consensus: one member more each time ---- */
 

@@ -2,8 +2,8 @@
  * fixture.c - see fixture.h. */
 #include "tests/unit/manager/volume/fixture.h"
 
+#include "manager/storage/use/use.h"
 #include "manager/view/constraint_history.h"
-#include "manager/volume/use/use.h"
 
 struct model m;
 uint64_t n[3];

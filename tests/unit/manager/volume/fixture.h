@@ -45,7 +45,7 @@ void scale(uint64_t service, uint64_t replicas);
 const char *state_on(uint64_t node);
 /** use() - returns the error's message, or "". */
 const char *use(uint64_t node, const char *from);
-/** constrain() - replaces the constraints as manager/control does. @constraint may be NULL. */
+/** constrain() - replaces the constraints as manager/api/control does. @constraint may be NULL. */
 void constrain(uint64_t service, const char *constraint, bool rollback);
 /** start_move() - the model has no loop for moves, so it stays in its first stage. */
 void start_move(uint64_t source, uint64_t target);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * Recognizing a copy after a rejoin or an import. */
-#include "manager/volume/move/transfer.h"
+#include "manager/storage/move/transfer.h"
 #include "tests/unit/manager/volume/fixture.h"
 
 static void rejoined_node_is_recognized_and_other_copies_are_not(void **state)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * What a restored store learns from the nodes. */
-#include "manager/volume/move/transfer.h"
+#include "manager/storage/move/transfer.h"
 #include "manager/volume/recognize.h"
 #include "manager/volume/writers.h"
 #include "tests/unit/manager/volume/fixture.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * "swarm volume restore" against a model leader: the choice of entries and node, and the switch to the copy. */
+#include "manager/backup/volume_restore/restore.h"
 #include "manager/volume/replicated/record.h"
-#include "manager/volume/restore/restore.h"
 #include "tests/unit/manager/volume/fixture.h"
 
 #define DOWN  SWARM__V1__NODE_STATE__NODE_DOWN

@@ -12,9 +12,9 @@
 
 #include <cmocka.h>
 
+#include "agent/base/problem/problem.h"
 #include "agent/net/kernel/kern_priv.h"
 #include "agent/net/net_priv.h"
-#include "agent/problem/problem.h"
 #include "common/log/log.h"
 #include "tests/unit/agent/net/kern_lab.h"
 

@@ -14,7 +14,7 @@
 
 #include <cmocka.h>
 
-#include "agent/address/handover.h"
+#include "agent/net/address/handover.h"
 #include "agent/net/kernel/kern_priv.h"
 #include "agent/net/kernel/proxy.h"
 #include "agent/net/netlink/nft.h"

@@ -1,0 +1,129 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * leave.c - "swarm leave": tell the leader, stop the tasks, stop the manager, remove the networks, and
+ * remove the membership files, in this order.
+ *
+ * On a manager this erases what may be the last copy of the swarm's state, so it requires
+ * --force. */
+#include <string.h>
+
+#include "agent/cluster/member/files.h"
+#include "agent/cluster/member/member_priv.h"
+#include "agent/net/net_paths.h"
+#include "common/log/log.h"
+#include "proto/pb.h"
+
+/* How long to wait for the tasks to stop. */
+#define TASKS_MS 15000
+
+/* Return: 0 on a worker; on a manager an error that states the risk and the alternative. */
+static int check(const struct member *m, struct sw_err *err)
+{
+    static const char what[] = "You are attempting to leave the swarm on a node that is "
+                               "participating as a manager.";
+
+    if (!m->node->manager)
+        return 0;
+    if (lock_is_locked(m))
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "Swarm is encrypted and locked. Please unlock it first or use `--force` "
+                          "to ignore this message.");
+    if (member_is_duplicate(m))
+        return sw_err_set(err, SW_E_PRECONDITION, "%s", m->trouble.msg);
+    if (m->node->n_managers <= 1)
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "%s Removing the last manager erases all current state of the swarm: "
+                          "services, networks, secrets and configs. Use `--force` to ignore this "
+                          "message.",
+                          what);
+    if (session_is_up(m->session))
+        return sw_err_set(
+            err, SW_E_PRECONDITION,
+            "%s Demote it first (`node demote`), so that the other managers don't need "
+            "it for quorum. Use `--force` to suppress this message.",
+            what);
+    return sw_err_set(err, SW_E_PRECONDITION,
+                      "%s The swarm has no leader now, and this node's copy of its state, which "
+                      "may be the last, would be erased. If the swarm was already recovered on "
+                      "another manager, use `--force`. If not, and quorum is lost permanently, run "
+                      "`swarm init --force-new-cluster` here instead.",
+                      what);
+}
+
+static void on_purged(void *arg, const struct sw_err *err)
+{
+    struct member *m = arg;
+
+    if (err->code != 0)
+        log_warn("some networks could not be removed: %s", err->msg);
+    member_files_remove(&m->files);
+    member_end_volume_moves(m);
+    member_end_topics(m);
+    renew_set_identity(m, NULL);
+    /* Otherwise the first session after another join would offer keys signed by this identity. */
+    session_epoch_installed(m->session, 0);
+    if (session_data_keys(m->session, 0, NULL) < 0)
+        log_error("no memory for the data plane's keys");
+    pb_free(m->node);
+    m->node = NULL;
+    m->state = MEMBER_INACTIVE;
+    memset(&m->trouble, 0, sizeof(m->trouble));
+    log_info("left the swarm");
+    member_request_end(m, NULL, NULL);
+}
+
+static void on_manager_ended(void *arg)
+{
+    struct member *m = arg;
+
+    net_purge(m->with.net, false, on_purged, m);
+}
+
+static void on_tasks_gone(void *arg)
+{
+    struct member *m = arg;
+
+    manager_process_end(m->manager, on_manager_ended);
+}
+
+static void stop_tasks(struct member *m)
+{
+    worker_forget_all(m->with.worker, TASKS_MS, on_tasks_gone, m);
+}
+
+/* @force is the JSON value true or false. */
+static void leave(struct member *m, const json_t *force, member_answer *answer, void *arg)
+{
+    struct sw_err err = { 0 };
+    bool was_connected;
+
+    if (member_active_belongs(m) && member_request_defer(m, leave, force, answer, arg))
+        return;
+    /* A member that cannot resume, for example because its port is in use, may still leave. */
+    if (!member_active_belongs(m))
+        (void)sw_err_set(&err, SW_E_UNAVAILABLE, "This node is not part of a swarm");
+    else if (m->member_request.answer != NULL)
+        (void)sw_err_set(&err, SW_E_UNAVAILABLE,
+                         "another swarm operation is in progress on this node");
+    else if (!json_is_true(force))
+        (void)check(m, &err);
+    if (err.code != 0) {
+        answer(arg, NULL, &err);
+        return;
+    }
+    m->state = MEMBER_LEAVING;
+    m->member_request.answer = answer;
+    m->member_request.answer_arg = arg;
+    duplicate_reset(m);
+    net_announce_stopping(m->with.net);
+    was_connected = session_is_up(m->session);
+    member_active_end(m);
+    if (was_connected)
+        withdraw(m, stop_tasks);
+    else
+        stop_tasks(m);
+}
+
+void member_leave(struct member *m, bool force, member_answer *answer, void *arg)
+{
+    leave(m, json_boolean(force), answer, arg);
+}

@@ -1,0 +1,138 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * unit.h - a unit is one task of this node: its state machine and its container. Private to the
+ * folder. */
+#ifndef SWARM_AGENT_CLUSTER_WORKER_UNIT_H
+#define SWARM_AGENT_CLUSTER_WORKER_UNIT_H
+
+#include <sys/utsname.h>
+
+#include "agent/cluster/task/task.h"
+#include "agent/cluster/worker/contents.h"
+#include "agent/cluster/worker/db.h"
+#include "agent/cluster/worker/devices.h"
+#include "agent/cluster/worker/log_tail.h"
+#include "agent/cluster/worker/resource_wait.h"
+#include "agent/cluster/worker/task_lease.h"
+#include "agent/cluster/worker/translate.h"
+#include "agent/cluster/worker/volume_wait.h"
+#include "agent/cluster/worker/worker.h"
+#include "agent/container/ctr.h"
+#include "common/base/list.h"
+#include "common/base/map.h"
+#include "common/io/timer.h"
+
+struct unit {
+    struct sw_list link;     /* worker.units */
+    struct sw_list unlisted; /* worker.unlisted, while it waits to be forgotten */
+    struct worker *w;
+    uint64_t key;
+    uint64_t listed;            /* the last complete assignment that had it; see worker.completes */
+    struct task *task;          /* NULL until adoption is complete */
+    struct ctr *ctr;            /* NULL before the first prepare and after the removal */
+    struct contents *contents;  /* secrets and configs, until the sandbox is created; or NULL */
+    struct log_tail *log_tail;  /* set while the log is read, which delays task_on_stopped() */
+    struct contents *reloading; /* new secrets and configs for an existing sandbox, or NULL */
+    struct volume_user *volumes;         /* NULL if it writes to no named volume */
+    uint64_t signals_due;                /* see AssignedTask.signals_due */
+    struct sw_timer step;                /* calls task_step() at the time it asked for */
+    struct sw_timer answer;              /* answers operations on a task without a container */
+    unsigned unanswered;                 /* SW_BIT() of each such enum ctr_op */
+    struct sw_err refusal;               /* why no container could be allocated */
+    struct sw_list requests;             /* of clients, to stop or remove the container */
+    bool removing;                       /* ctr_remove() has not been answered yet */
+    bool holds_resources;                /* see resource_wait.h */
+    struct sw_list resource_link;        /* worker.resource_holders or worker.resource_waiters */
+    struct delayed_start *delayed_start; /* see unit_volumes.c; or NULL */
+    bool start_canceled;                 /* a stop has canceled @delayed_start */
+    struct task_lease lease;
+    struct unit_proxy *proxy; /* see unit_proxy.h; NULL for other tasks */
+    /* Loaded from the database, and kept until @task is created. */
+    Swarm__V1__AssignedTask *old_task;
+    Swarm__V1__TaskStatus *old_status;
+};
+
+struct worker {
+    struct worker_options o;
+    char *hostname;
+    struct utsname machine;
+    struct db db;
+    struct sw_list units;
+    struct sw_map by_key;
+    struct sw_map volumes;           /* by name; see volume_wait.c */
+    uint64_t volume_seq;             /* orders the stops and starts of tasks with volumes */
+    Swarm__V1__Resources *offered;   /* the node's generic resources */
+    struct sw_list resource_holders; /* see resource_wait.c */
+    struct sw_list resource_waiters;
+    struct task_leases leases;
+    bool started;
+    uint64_t completes;      /* complete assignments so far */
+    struct sw_list unlisted; /* units that are forgotten a few in each turn of the loop */
+    struct sw_timer forget_more;
+    Swarm__V1__Assignments *waiting; /* received before adoption was complete */
+    void (*start_done)(void *arg);
+    void *start_arg;
+    void (*forget_done)(void *arg);
+    void *forget_arg;
+    struct sw_timer forget_limit;
+};
+
+struct unit *unit_new(struct worker *w, uint64_t key);
+/* unit_run() - run the task's state machine. Frees the unit if the task is gone. */
+void unit_run(struct unit *u);
+void unit_free(struct unit *u);
+/* unit_answer() - complete @op in a later loop iteration, for a task without a container. */
+void unit_answer(struct unit *u, enum ctr_op op);
+/* unit_has_process() - true if its container's process has been started and has not exited. */
+bool unit_has_process(const struct unit *u);
+/* unit_node() - this node's values for templates; borrowed from the worker. */
+struct template_node unit_node(const struct worker *w);
+/* unit_save() - write the task to the database. */
+void unit_save(struct unit *u);
+/* unit_ask_contents() - contents_new() for the unit's task. The argument of @done is the unit. */
+int unit_ask_contents(struct unit *u, struct contents **out,
+                      void (*done)(void *arg, const struct sw_err *err), struct sw_err *err);
+
+/* unit_reload.c */
+/** unit_note_revisions() - before task_update(), record the signals that new revisions of secrets
+ * and configs in @next call for. */
+void unit_note_revisions(struct unit *u, const Swarm__V1__AssignedTask *next);
+/** unit_reload() - begin fetching the new contents, if a reload is due and possible. */
+void unit_reload(struct unit *u);
+/** unit_reloaded() - mark the reload as no longer due. */
+void unit_reloaded(struct unit *u);
+
+/* unit_request.c */
+/** unit_serve_requests() - after task_step(), go on with the requests that waited for the task to
+ * end, and answer those that are complete. */
+void unit_serve_requests(struct unit *u);
+/** unit_cancel_requests() - fail the remaining requests, before the unit is freed. */
+void unit_cancel_requests(struct unit *u);
+/** unit_remove_ctr() - ctr_remove(), unless that is already in progress. */
+void unit_remove_ctr(struct unit *u);
+
+/* unit_volumes.c */
+/** unit_check_volumes() - may the task's container be created or started with the volumes that the
+ * node has now? Return: 0; the error of worker_options.check_claim(). */
+int unit_check_volumes(const struct unit *u, struct sw_err *err);
+/** unit_start_ctr() - check the volumes, store the stamps of the claims, and call ctr_start(). A
+ * failure reaches task_on_started() in a later loop iteration. */
+void unit_start_ctr(struct unit *u);
+/** unit_store_writers() - note in the task's volumes that its container has started. */
+void unit_store_writers(const struct unit *u);
+/** unit_cancel_start() - give up a start that has not reached ctr_start(), without answering it.
+ * Return: whether there was one. */
+bool unit_cancel_start(struct unit *u);
+/** unit_ran_with_volumes() - whether the managers believe that @t has started and has not ended, and
+ * it mounts a named local volume. */
+bool unit_ran_with_volumes(const Swarm__V1__AssignedTask *t);
+
+/* unit_exec.c */
+extern const struct task_exec_ops unit_ops;
+extern const struct ctr_ops unit_ctr_ops;
+
+/* adopt.c */
+void adopt_all(struct worker *w);
+
+void worker_unit_gone(struct worker *w); /* a unit was freed */
+
+#endif

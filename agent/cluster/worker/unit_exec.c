@@ -1,0 +1,278 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * unit_exec.c - the executor of a task (agent/cluster/task/exec.h). It passes the state machine's
+ * operations to the container, and the container's callbacks back to the state machine. */
+
+#include "agent/cluster/worker/unit.h"
+#include "agent/cluster/worker/unit_proxy.h"
+#include "agent/container/policy.h"
+#include "agent/https/proxy/container.h"
+#include "common/base/time.h"
+#include "proto/pb.h"
+
+/* ---- operations ------------------------------------------------------------------------------ */
+
+static int make_ctr(struct unit *u, struct sw_err *err)
+{
+    struct template_node node = unit_node(u->w);
+    const struct node_devices devices = { u->w->offered, u->w->o.cdi_dirs };
+    Swarm__V1__ContainerConfig *spec = NULL;
+
+    if (translate_task(&spec, task_assigned(u->task), &node, err) < 0)
+        return err->code;
+    /* The policy covers scheduled devices too, and is checked before any path is looked at. */
+    if (devices_add_scheduled(spec->container, task_assigned(u->task), &devices, err) < 0 ||
+        policy_check(u->w->o.policy, spec, err) < 0 ||
+        devices_check_requested(task_assigned(u->task), &devices, err) < 0 ||
+        unit_check_volumes(u, err) < 0 ||
+        (unit_is_proxy(u) && proxy_container_configure(spec, err) < 0)) {
+        pb_free(spec);
+        return err->code;
+    }
+    volume_wait_add(u, spec);
+    u->ctr = ctr_new(u->w->o.ctr_table, spec, &unit_ctr_ops, u);
+    return 0;
+}
+
+static void prepare(void *arg, struct task *t)
+{
+    struct unit *u = arg;
+
+    (void)t;
+    if (u->ctr == NULL && make_ctr(u, &u->refusal) < 0)
+        unit_answer(u, CTR_PREPARE);
+    else
+        ctr_prepare(u->ctr);
+}
+
+static void start(void *arg, struct task *t)
+{
+    (void)t;
+    unit_start_ctr(arg); /* a prepare has succeeded, so there is a container */
+}
+
+static void stop(void *arg, struct task *t, int64_t grace_ns)
+{
+    struct unit *u = arg;
+
+    (void)t;
+    unit_proxy_stopping(u);
+    u->start_canceled |= unit_cancel_start(u);
+    if (u->ctr != NULL)
+        ctr_stop(u->ctr, grace_ns / SW_NS_PER_MS);
+    else
+        unit_answer(u, CTR_STOP);
+}
+
+static void remove_ctr(void *arg, struct task *t)
+{
+    struct unit *u = arg;
+
+    (void)t;
+    if (u->ctr != NULL)
+        unit_remove_ctr(u);
+    else
+        unit_answer(u, CTR_REMOVE);
+}
+
+static void report(void *arg, struct task *t, const Swarm__V1__TaskStatus *status)
+{
+    struct unit *u = arg;
+
+    (void)t;
+    (void)db_status(&u->w->db, u->key, status);
+    u->w->o.report(u->w->o.arg, u->key, status);
+}
+
+const struct task_exec_ops unit_ops = { prepare, start, stop, remove_ctr, report };
+
+/* ---- events of the container ----------------------------------------------------------------- */
+
+static void on_started(struct unit *u, int result, const struct sw_err *err)
+{
+    struct ctr_info i;
+
+    ctr_get_info(u->ctr, &i);
+    if (result == 0)
+        unit_store_writers(u);
+    if (result == 0)
+        unit_proxy_started(u);
+    task_on_started(u->task, result, i.id, i.pid, i.health == NULL && !i.spec->https_proxy, err);
+}
+
+static void on_log_tail(void *arg, const char *text)
+{
+    struct unit *u = arg;
+
+    task_set_output(u->task, text);
+    log_tail_free(u->log_tail);
+    u->log_tail = NULL;
+    task_on_stopped(u->task, 0, NULL);
+    unit_run(u);
+}
+
+static void on_stopped(struct unit *u, int result, const struct sw_err *err)
+{
+    unit_proxy_free(u);
+    if (u->start_canceled) /* the container does not know of that start */
+        task_on_started(u->task, SW_E_CANCELED, NULL, 0, false, NULL);
+    u->start_canceled = false;
+    if (task_stops_for_restart(u->task)) {
+        task_lease_remove(u); /* the next shim needs a lease of its own */
+        ctr_reset(u->ctr);
+    }
+    if (result == 0 && u->log_tail == NULL && task_is_failing(u->task))
+        u->log_tail = log_tail_read(u->w->o.loop, u->ctr, on_log_tail, u);
+    if (u->log_tail == NULL)
+        task_on_stopped(u->task, result, err);
+}
+
+static void on_done(void *arg, enum ctr_op op, const struct sw_err *err)
+{
+    struct unit *u = arg;
+    int result = err != NULL ? err->code : 0;
+
+    switch (op) {
+    case CTR_PREPARE:
+        task_on_prepared(u->task, result, err);
+        break;
+    case CTR_START:
+        on_started(u, result, err);
+        break;
+    case CTR_STOP:
+        on_stopped(u, result, err);
+        break;
+    case CTR_REMOVE:
+        u->ctr = NULL;
+        u->removing = false;
+        task_on_removed(u->task, result, err);
+        break;
+    }
+    unit_run(u);
+}
+
+static void on_ended(void *arg, const struct container_exit *exit)
+{
+    struct unit *u = arg;
+
+    if (exit->started && !unit_proxy_exited(u))
+        task_on_exited(u->task, exit->code, ctr_exit_reason(exit));
+    unit_run(u);
+}
+
+static void on_health(void *arg, bool healthy)
+{
+    struct unit *u = arg;
+
+    task_on_health(u->task, healthy ? TASK_HEALTHY : TASK_UNHEALTHY);
+    unit_run(u);
+}
+
+static void on_probed(void *arg, const struct ctr_probe *p)
+{
+    struct unit *u = arg;
+
+    if (u->task != NULL && task_on_probe(u->task, p->end_ns, p->exit_code, p->output))
+        sw_timer_start(&u->step, 0); /* a step may request operations */
+}
+
+static void on_broken(void *arg, const char *why)
+{
+    struct unit *u = arg;
+
+    task_on_broken(u->task, why);
+    unit_run(u);
+}
+
+static void on_ports(void *arg, Swarm__V1__PortConfig *const *ports, size_t n)
+{
+    struct unit *u = arg;
+    struct ctr_info i;
+
+    ctr_get_info(u->ctr, &i);
+    (void)task_set_container(u->task, i.id, ports, n);
+}
+
+/* ---- requests of the container --------------------------------------------------------------- */
+
+static int on_creating(void *arg, const char *id, const char *image_id, struct sw_err *err)
+{
+    struct unit *u = arg;
+
+    return db_container(&u->w->db, u->key, id, image_id) < 0
+               ? sw_err_set(err, SW_E_INTERNAL, "the worker's database can't be written")
+               : 0;
+}
+
+static int check_volumes(void *arg, struct sw_err *err)
+{
+    return unit_check_volumes(arg, err);
+}
+
+/* A plugin may attach a disk to only one node, or take it away from the task that still uses it. The
+ * policy is checked again, because a mount without a driver has got that of its volume by now. */
+static int before_mount(void *arg, struct sw_err *err)
+{
+    struct unit *u = arg;
+    struct ctr_info i;
+
+    ctr_get_info(u->ctr, &i);
+    if (policy_check_volume_drivers(u->w->o.policy, i.spec->container, err) < 0)
+        return err->code;
+    task_on_prepare_paused(u->task);
+    sw_timer_start(&u->step, 0);
+    return 0;
+}
+
+static void on_contents(void *arg, const struct sw_err *err)
+{
+    ctr_files_ready(((struct unit *)arg)->ctr, err);
+}
+
+static int ask_files(void *arg, struct sw_err *err)
+{
+    struct unit *u = arg;
+
+    if (unit_is_proxy(u))
+        return unit_proxy_ask_files(u);
+    if (!contents_wanted(task_assigned(u->task)))
+        return CTR_NO_FILES;
+    unit_reloaded(u); /* a new sandbox gets the latest contents anyway */
+    return unit_ask_contents(u, &u->contents, on_contents, err);
+}
+
+static const struct container_file *files(void *arg, size_t *n)
+{
+    if (unit_is_proxy(arg))
+        return unit_proxy_files(arg, n);
+    return contents_files(((struct unit *)arg)->contents, n);
+}
+
+static void drop_files(void *arg)
+{
+    struct unit *u = arg;
+
+    unit_proxy_drop_files(u);
+    contents_free(u->contents);
+    u->contents = NULL;
+}
+
+static uint64_t pull_task(void *arg)
+{
+    return ((struct unit *)arg)->key;
+}
+
+const struct ctr_ops unit_ctr_ops = {
+    .done = on_done,
+    .ended = on_ended,
+    .health = on_health,
+    .broken = on_broken,
+    .ports = on_ports,
+    .creating = on_creating,
+    .ask_files = ask_files,
+    .files = files,
+    .drop_files = drop_files,
+    .pull_task = pull_task,
+    .probed = on_probed,
+    .check_volumes = check_volumes,
+    .before_mount = before_mount,
+};

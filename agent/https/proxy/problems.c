@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * problems.c - the node problems of a running proxy. */
+#include <sys/stat.h>
+
+#include "agent/base/problem/problem.h"
+#include "agent/https/proxy/priv.h"
+#include "common/rules/route.h"
+
+void proxy_problems_check(const struct proxy *p)
+{
+    const struct proxy_instance *i = proxy_serving(p);
+    size_t it = 0;
+    const struct proxy_entry *rejected =
+        i != NULL ? sw_map_next(&i->plan.actual.rejected, &it) : NULL;
+    struct stat program;
+
+    if (rejected != NULL)
+        problem_set("proxy-certificate", 0, PROBLEM_WARNING,
+                    "HAProxy refuses the certificate for %.100s: check that its key and signatures "
+                    "are strong enough for this node's OpenSSL",
+                    rejected->value);
+    else
+        problem_clear("proxy-certificate", 0);
+    if (i != NULL && i->plan.out_of_backends)
+        problem_set(
+            "proxy-backends", 0, PROBLEM_WARNING,
+            "the HTTPS proxy has no spare backend, so new routes answer 503: if this lasts, "
+            "see \"swarm service ps " SW_PROXY_SERVICE "\"");
+    else
+        problem_clear("proxy-backends", 0);
+    if (i != NULL && fstatat(i->proc_fd, "exe", &program, 0) == 0 && program.st_nlink == 0)
+        problem_set("proxy-outdated", 0, PROBLEM_WARNING,
+                    "HAProxy was updated, but the previous version is still running: run \"swarm "
+                    "service restart " SW_PROXY_SERVICE "\"");
+    else
+        problem_clear("proxy-outdated", 0);
+}

@@ -1,0 +1,169 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/image/registry/fetch_url.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "agent/image/registry/helper_setup.h"
+#include "agent/image/registry/query.h"
+#include "agent/image/unpack/room.h"
+#include "common/base/alloc.h"
+#include "common/base/fd.h"
+#include "common/base/id.h"
+#include "common/crypto/secret.h"
+
+#define SPACE_CHECK_BYTES ((size_t)4 << 20)
+
+struct file {
+    int fd;
+    struct sw_sha256 sum;
+    size_t unchecked; /* bytes since the last check of free space */
+};
+
+static int on_data(void *arg, const void *data, size_t n, struct sw_err *err)
+{
+    struct file *f = arg;
+    int r;
+
+    f->unchecked += n;
+    if (f->unchecked > SPACE_CHECK_BYTES) {
+        f->unchecked = 0;
+        if (!room_is_left(f->fd))
+            return sw_err_set(err, -ENOSPC, ROOM_NONE);
+    }
+    sw_sha256_add(&f->sum, data, n);
+    r = sw_write_all(f->fd, data, n);
+    return r < 0 ? sw_err_errno(err, -r, "write a file") : 0;
+}
+
+static void add_digest(struct file *f, json_t *answer)
+{
+    uint8_t digest[SW_SHA256_BYTES];
+    char hex[2 * SW_SHA256_BYTES + 1];
+
+    sw_sha256_final(&f->sum, digest);
+    sw_hex(digest, sizeof(digest), hex);
+    (void)json_object_set_new(answer, "digest", json_sprintf("sha256:%s", hex));
+}
+
+static int fetch_url_file(const struct registry_query *a, struct run *run, json_t **answer,
+                          struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/" FETCH_URL_FILE, a->repo);
+    SW_CLEANUP(sw_close_ptr)
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
+    struct file f = { .fd = fd };
+    struct timespec times[2] = { { 0 } }; /* the epoch, unless the server sends a time */
+    const struct helper_request o = { .request =
+                                          json_pack("{s:s, s:s}", "do", "get", "what", a->what),
+                                      .file = -1,
+                                      .take = on_data,
+                                      .arg = &f };
+    int r;
+
+    if (fd < 0) {
+        json_decref(o.request);
+        return sw_err_errno(err, errno, "write a file");
+    }
+    sw_sha256_init(&f.sum);
+    r = helper_client_call(run, &o, answer, err);
+    if (r < 0)
+        return r;
+    add_digest(&f, *answer);
+    times[0].tv_sec = times[1].tv_sec = json_integer_value(json_object_get(*answer, "modified"));
+    return futimens(fd, times) < 0 ? sw_err_errno(err, errno, "set the time of a downloaded file")
+                                   : 0;
+}
+
+static int fetch_url_repository(const struct registry_query *a, struct run *run, json_t **answer,
+                                struct sw_err *err)
+{
+    const struct helper_request o = { .request = json_pack("{s:s, s:s, s:s}", "do", "clone", "what",
+                                                           a->what, "repo", a->repo),
+                                      .file = -1 };
+
+    return helper_client_call(run, &o, answer, err);
+}
+
+int registry_fetch_url(struct registry_query **out, const struct registry_settings *s,
+                       struct uv_loop_s *loop, const struct registry_fetch_url *what,
+                       registry_answer *done, void *arg, struct sw_err *err)
+{
+    struct registry_query *a = sw_calloc(1, sizeof(*a));
+    int r;
+
+    a->run = what->ref != NULL ? fetch_url_repository : fetch_url_file;
+    a->done = done;
+    a->arg = arg;
+    a->program = sw_strdup(s->program);
+    a->setup = json_pack("{s:s, s:I, s:s, s:s*}", "config", s->config_dir, "timeout_ms",
+                         (json_int_t)s->timeout_ms, "web", what->address, "clone",
+                         what->ref != NULL ? what->dir : NULL);
+    a->repo = sw_strdup(what->ref != NULL ? what->ref : what->dir);
+    a->what = sw_strdup(what->address);
+    r = registry_query_start(a, loop, FETCH_URL_MS, err);
+    if (r == 0)
+        *out = a;
+    return r;
+}
+
+/* ---- streaming ------------------------------------------------------------------------------- */
+
+static int on_streamed(void *arg, const void *data, size_t n, struct sw_err *err)
+{
+    const struct registry_query *a = arg;
+    const char *at = data;
+
+    while (n > 0) {
+        struct pollfd fds[] = { { a->out_fd, POLLOUT, 0 }, { a->cancel_fd, POLLIN, 0 } };
+        ssize_t written = poll(fds, 2, -1) < 0 ? -1 : write(a->out_fd, at, n);
+
+        if (fds[1].revents != 0)
+            return sw_err_set(err, SW_E_CANCELED, "canceled");
+        if (written < 0 && errno != EINTR && errno != EAGAIN)
+            return sw_err_errno(err, errno, "pass on a download");
+        if (written > 0) {
+            at += written;
+            n -= (size_t)written;
+        }
+    }
+    return 0;
+}
+
+static int stream_url(const struct registry_query *a, struct run *run, json_t **answer,
+                      struct sw_err *err)
+{
+    const struct helper_request o = { .request =
+                                          json_pack("{s:s, s:s}", "do", "get", "what", a->what),
+                                      .file = -1,
+                                      .take = on_streamed,
+                                      .arg = (void *)(uintptr_t)a };
+
+    return helper_client_call(run, &o, answer, err);
+}
+
+int registry_stream_url(struct registry_query **out, const struct registry_settings *s,
+                        struct uv_loop_s *loop, const char *address, int pipe_fd,
+                        registry_answer *done, void *arg, struct sw_err *err)
+{
+    struct registry_query *a = sw_calloc(1, sizeof(*a));
+    int r;
+
+    a->run = stream_url;
+    a->done = done;
+    a->arg = arg;
+    a->out_fd = pipe_fd;
+    a->program = sw_strdup(s->program);
+    a->setup = json_pack("{s:s, s:I, s:s}", "config", s->config_dir, "timeout_ms",
+                         (json_int_t)s->timeout_ms, "web", address);
+    a->repo = sw_strdup("");
+    a->what = sw_strdup(address);
+    r = registry_query_start(a, loop, FETCH_URL_MS, err);
+    if (r == 0)
+        *out = a;
+    return r;
+}

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * query.h - run one registry query (login, describe, search, download) on its own thread, with a
+ * deadline. Private to agent/image/registry. */
+#ifndef SWARM_AGENT_IMAGE_REGISTRY_QUERY_H
+#define SWARM_AGENT_IMAGE_REGISTRY_QUERY_H
+
+#include <uv.h>
+
+#include "agent/image/registry/helper_client.h"
+#include "agent/image/registry/registry.h"
+
+struct registry_query {
+    uv_timer_t deadline;
+    /* the deadline has expired */
+    bool late;
+    atomic_bool connected; /* see registry_query_is_connected() */
+    char *program;
+    json_t *setup;
+    int cancel_fd;
+    char *repo; /* "library/web" */
+    char *what; /* tag or digest, search term, or URL */
+    unsigned limit;
+    int out_fd; /* where registry_stream_url() writes, owned; 0 for other queries */
+    /** run() - runs on the thread, and sets @answer to a new reference. */
+    int (*run)(const struct registry_query *a, struct run *run, json_t **answer,
+               struct sw_err *err);
+    json_t *answer;
+    registry_answer *done; /* NULL after cancellation */
+    void *arg;
+    struct sw_err err;
+};
+
+/** registry_query_start() - start the query @a, which is freed on failure.
+ * Return: 0; SW_E_INVALID if @a->setup is NULL, as after invalid UTF-8; a negative errno. */
+int registry_query_start(struct registry_query *a, struct uv_loop_s *loop, uint64_t deadline_ms,
+                         struct sw_err *err);
+
+/** describe_run() - resolve a reference; the answer has the format of GET /distribution. */
+int describe_run(const struct registry_query *a, struct run *run, json_t **answer,
+                 struct sw_err *err);
+
+#endif

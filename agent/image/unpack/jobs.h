@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * jobs.h - what swarm-unpack does, and how it tells.
+ *
+ * All jobs read descriptor 0 and report frames (frame.h) on 1. They run confined (confine.h) and
+ * return the exit status. */
+#ifndef SWARM_AGENT_IMAGE_UNPACK_JOBS_H
+#define SWARM_AGENT_IMAGE_UNPACK_JOBS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "common/base/err.h"
+
+#define JOB_OUT  3 /* output tar; for COPY_IN, the destination directory */
+#define JOB_ROOT 4 /* COPY_IN: the root; COPY_OUT: the list for UNPACK_DIFF or UNPACK_WITHOUT */
+
+struct job_limits {
+    uint64_t bytes; /* limit on the decompressed size */
+    uint64_t files;
+    int alive_ms; /* a frame at least this often, while there is progress */
+};
+
+int job_split(const struct job_limits *limits);
+int job_inflate(const struct job_limits *limits);
+/** job_layer() - @plain: a tar without compression whose digest is known: do not hash it again */
+int job_layer(const struct job_limits *limits, bool plain);
+int job_pack(void);
+
+struct job_copy {
+    bool one_mount, keep_kind, chown, diff, without, no_times, no_owners, chmod, look;
+    uint32_t uid, gid, mode;
+    const char *name, *as;
+};
+int job_copy_out(const struct job_copy *c);
+/** job_copy_in() - like job_layer(), but ".wh." names are ordinary files, not whiteouts. */
+int job_copy_in(const struct job_limits *limits, const struct job_copy *c);
+
+/** job_volume_out() - write the working directory to JOB_OUT, without the end-of-archive marker. */
+int job_volume_out(void);
+/** job_volume_in() - extract a tar into the working directory with all attributes, or fail. */
+int job_volume_in(const struct job_limits *limits);
+
+/** job_fail() - report the last frame of a failure. Return: 1. */
+int job_fail(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
+/** job_alive() - tell that there is progress, unless that was told lately. */
+void job_alive(const struct job_limits *limits);
+
+#endif

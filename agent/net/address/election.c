@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/net/address/election.h"
+
+#include "common/base/macro.h"
+
+#define HOLDER_MISSES   2
+#define MISSES_PER_RANK 4
+#define ANNOUNCEMENTS   3
+#define HANDOVER_TICKS  4
+#define BLOCKED_ANSWERS 8
+#define COUNT_MAX       1000u
+
+static void take(struct election *e)
+{
+    *e = (struct election){ .holds = true, .epoch = e->epoch, .announcements = ANNOUNCEMENTS };
+}
+
+void election_withdraw(struct election *e)
+{
+    *e = (struct election){ .epoch = e->epoch };
+}
+
+void election_order(struct election *e, const Swarm__V1__AddressOrder *order)
+{
+    const bool is_new = order->epoch != e->epoch;
+
+    e->epoch = order->epoch;
+    if (order->role == ADDRESS_ROLE(HOLDER)) {
+        e->handover = 0;
+        if (is_new && order->preempt)
+            take(e);
+    } else if (is_new && !e->holds) {
+        e->misses = 0; /* the new holder goes first */
+    } else if (is_new && e->handover == 0) {
+        e->handover = HANDOVER_TICKS;
+    }
+}
+
+/* How many answers of another holder make this one yield. Two holders always differ by at least two,
+ * because their ticks are not in phase. */
+static unsigned tolerated_answers(const Swarm__V1__AddressOrder *order, struct election_probe probe)
+{
+    const bool recorded = order->role == ADDRESS_ROLE(HOLDER);
+    unsigned priority;
+
+    if (probe.connected)
+        priority = recorded ? 3 : 2;
+    else /* the recorded holder was probably away, or no standby would have taken over */
+        priority = recorded ? 0 : 1;
+    return 4 * priority + (probe.higher_mac ? 1 : 3);
+}
+
+static bool must_yield(struct election *e, const Swarm__V1__AddressOrder *order,
+                       struct election_probe probe)
+{
+    if (e->handover > 0)
+        return --e->handover == 0 || probe.answered;
+    if (order->role == ADDRESS_ROLE(CHECK))
+        return true;
+    return e->answers >= tolerated_answers(order, probe);
+}
+
+static bool may_take(const struct election *e, const Swarm__V1__AddressOrder *order)
+{
+    if (order->role == ADDRESS_ROLE(HOLDER))
+        return e->misses >= HOLDER_MISSES;
+    return order->role == ADDRESS_ROLE(STANDBY) && e->misses / MISSES_PER_RANK >= order->rank;
+}
+
+void election_tick(struct election *e, const Swarm__V1__AddressOrder *order,
+                   struct election_probe probe)
+{
+    /* Neighbors may have learned the address from the holder that has just yielded. */
+    if (e->holds && e->handover == 0 && e->answers > 0 && !probe.answered)
+        e->announcements = ANNOUNCEMENTS;
+    e->answers = probe.answered ? SW_MIN(e->answers + 1, COUNT_MAX) : 0;
+    e->misses = probe.answered ? 0 : SW_MIN(e->misses + 1, COUNT_MAX);
+    if (e->holds && must_yield(e, order, probe))
+        election_withdraw(e);
+    else if (!e->holds && may_take(e, order))
+        take(e);
+}
+
+bool election_is_sole_holder(const struct election *e)
+{
+    return e->holds && e->handover == 0 && e->misses > 0;
+}
+
+bool election_is_blocked(const struct election *e, const Swarm__V1__AddressOrder *order)
+{
+    return order->role == ADDRESS_ROLE(HOLDER) && !e->holds && e->answers >= BLOCKED_ANSWERS;
+}

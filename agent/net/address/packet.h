@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * packet.h - the ARP and ICMPv6 messages that probe for an address and announce it. Pure.
+ *
+ * Messages begin after the Ethernet or IPv6 header. The kernel computes and checks ICMPv6 checksums.
+ * Source: RFC 826; RFC 5227, 2.1.1 and 2.3; RFC 4861, 4.3, 4.4, 7.1.2 and 7.2.6. */
+#ifndef SWARM_AGENT_NET_ADDRESS_PACKET_H
+#define SWARM_AGENT_NET_ADDRESS_PACKET_H
+
+#include <stddef.h>
+
+#include "common/base/ip.h"
+
+#define ADDRESS_PACKET_MAX    32
+#define ADDRESS_ARP_SENDER_IP 14 /* offset */
+
+struct address_mac {
+    uint8_t b[6];
+};
+
+struct address_mac_text {
+    char s[sizeof("00:00:00:00:00:00")];
+};
+
+/** address_mac_text() - @mac in lower case, with colons. */
+struct address_mac_text address_mac_text(struct address_mac mac);
+
+enum address_packet { ADDRESS_PROBE, ADDRESS_ANNOUNCEMENT };
+
+/** address_packet_build() - write a message about @ip from the interface with @mac. Return: its length. */
+size_t address_packet_build(enum address_packet kind, struct sw_ip ip, struct address_mac mac,
+                            uint8_t out[ADDRESS_PACKET_MAX]);
+/** address_packet_claims() - true if the untrusted message says that some interface has @ip. @mac is
+ * then set to that interface's address. */
+bool address_packet_claims(const uint8_t *data, size_t len, struct sw_ip ip,
+                           struct address_mac *mac);
+
+#endif

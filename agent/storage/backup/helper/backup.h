@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * backup.h - make one backup: the cluster state, the volumes, the images, and the manifest last.
+ *
+ * If a node or an image fails, the backup continues and is partial. If the repository or the cluster
+ * state fails, no manifest is written, and there is no backup. */
+#ifndef SWARM_AGENT_STORAGE_BACKUP_HELPER_BACKUP_H
+#define SWARM_AGENT_STORAGE_BACKUP_HELPER_BACKUP_H
+
+#include "agent/storage/backup/helper/catalog.h"
+
+struct backup {
+    struct operation *op;
+    struct catalog catalog; /* as it was at the start */
+    const json_t *previous; /* this cluster's newest manifest, borrowed from @catalog; or NULL */
+    json_t *manifest;
+    json_t *volume_warning; /* the first warning of a capture, borrowed from @manifest; or NULL */
+};
+
+/** backup_create() - the result has ID, Manifest, and if the check or the removal of old backups
+ * failed, MaintenanceError and Locked. Warning is about a volume that was saved nevertheless. */
+operation_fn backup_create;
+
+#endif

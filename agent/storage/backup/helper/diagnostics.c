@@ -1,0 +1,98 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/storage/backup/helper/diagnostics.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "common/backup/key.h"
+#include "common/base/alloc.h"
+#include "common/base/macro.h"
+#include "common/rules/shown_text.h"
+
+#define FATAL "Fatal: "
+
+static void end_line(struct diagnostics *d)
+{
+    json_auto_t *json = json_loadb(d->line, d->len, 0, NULL); /* 0.18 with --json */
+    const char *text = json_string_value(json_object_get(json, "message"));
+
+    d->line[d->len] = '\0';
+    d->len = 0;
+    if (text == NULL)
+        text = d->line;
+    if (strstr(text, "already locked") != NULL)
+        d->code = -EBUSY;
+    if (strstr(text, "wrong password") != NULL)
+        d->code = SW_E_PERMISSION;
+    d->unauthorized |= strstr(text, "401 Unauthorized") != NULL;
+    d->incomplete |=
+        strstr(text, "could not load snapshot") != NULL || strstr(text, "Ignoring \"") != NULL;
+    d->retrying |= strstr(text, "retrying after") != NULL;
+    if (strstr(text, "operation successful after") != NULL) {
+        d->retrying = false;
+        d->first[0] = '\0';
+    } else if (strncmp(text, FATAL, strlen(FATAL)) == 0) {
+        text += strlen(FATAL);
+        (void)snprintf(d->fatal, sizeof(d->fatal), "%.*s", (int)strcspn(text, "\n"), text);
+    } else if (d->first[0] == '\0' && d->fatal[0] == '\0' && strstr(text, "@@@") == NULL) {
+        (void)snprintf(d->first, sizeof(d->first), "%.*s", (int)strcspn(text, "\n"), text);
+    }
+}
+
+void diagnostics_add(struct diagnostics *d, const char *data, size_t len)
+{
+    for (size_t i = 0; i < len; i++) {
+        if (data[i] == '\n' || data[i] == '\r')
+            end_line(d);
+        else if (d->len < sizeof(d->line) - 1)
+            d->line[d->len++] = data[i];
+    }
+}
+
+/* Return: the length of the secret at @s, which points into @line; 0 if there is none. */
+static size_t secret_len(const json_t *key, const char *line, const char *s)
+{
+    static const char *const secrets[] = { SNAPSHOT_KEY_PASSWORD, SNAPSHOT_KEY_REST_PASSWORD,
+                                           "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN" };
+    const char *at =
+        s - line >= 3 && memcmp(s - 3, "://", 3) == 0 ? memrchr(s, '@', strcspn(s, "\"")) : NULL;
+
+    if (at != NULL)
+        return (size_t)(at - s);
+    for (size_t i = 0; i < SW_ARRAY_LEN(secrets); i++) {
+        const char *value = snapshot_key_get(key, secrets[i]);
+
+        if (*value != '\0' && strncmp(s, value, strlen(value)) == 0)
+            return strlen(value);
+    }
+    return 0;
+}
+
+static void add_redacted(struct sw_buf *out, const json_t *key, const char *line)
+{
+    if (*line != '\0')
+        sw_buf_puts(out, ": ");
+    for (const char *s = line; *s != '\0';) {
+        size_t len = secret_len(key, line, s);
+
+        sw_buf_add(out, len > 0 ? "***" : s, len > 0 ? 3 : 1);
+        s += SW_MAX(len, 1);
+    }
+}
+
+int diagnostics_error(struct diagnostics *d, const json_t *key, const char *summary,
+                      struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+
+    end_line(d);
+    /* The hint comes first, because a long message is truncated. */
+    if (d->unauthorized && snapshot_key_backend(key) == SNAPSHOT_REST)
+        sw_buf_puts(&text, " (check the REST server's user name and password)");
+    add_redacted(&text, key, d->fatal);
+    if (d->fatal[0] == '\0' || strstr(d->first, "retrying after") == NULL)
+        add_redacted(&text, key, d->first);
+    (void)sw_err_set(err, d->code != 0 ? d->code : -EIO, "%s%s", summary, sw_buf_str(&text));
+    sw_shown_text(err->msg, sizeof(err->msg));
+    return err->code;
+}

@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * item.h - stream one item of a manifest between the Engine API and the repository. */
+#ifndef SWARM_AGENT_STORAGE_BACKUP_HELPER_ITEM_H
+#define SWARM_AGENT_STORAGE_BACKUP_HELPER_ITEM_H
+
+#include "agent/storage/backup/helper/engine.h"
+
+#define TAG_DATA     "swarm-data"
+#define TAG_MANIFEST "swarm-manifest"
+#define TAG_CLUSTER  "cluster="  /* of a manifest */
+#define TAG_SEQUENCE "sequence=" /* of a manifest; it orders backups without relying on clocks */
+
+#define ITEM_SOURCE_FAILED 1
+
+/**
+ * item_save() - store the response to @source as the file @file of a new snapshot
+ * @entry: gets the members of an item. Snapshot may be a short ID; see catalog_resolve().
+ *
+ * Return: 0; ITEM_SOURCE_FAILED if the request failed, with the reason in the member Error of @entry;
+ * < 0 if restic failed or the operation was canceled.
+ */
+int item_save(struct operation *op, const struct engine_request *source, const char *file,
+              json_t *entry, struct sw_err *err);
+/** item_save_text() - the same for a string. @tags are separated by commas. Return: 0; < 0. */
+int item_save_text(struct operation *op, const char *text, const char *file, const char *tags,
+                   json_t *entry, struct sw_err *err);
+
+/** item_verify() - read the item of @entry. Return: 0; SW_E_CORRUPT; the errors of restic.h. */
+int item_verify(struct operation *op, const json_t *entry, struct sw_err *err);
+/** item_restore() - POST the item of @entry to @path. The last bytes are sent only after the length
+ * and the digest have been checked. @out and the result: as for engine_send() and item_verify(). */
+int item_restore(struct operation *op, const json_t *entry, const char *path, json_t **out,
+                 struct sw_err *err);
+
+#endif

@@ -1,0 +1,282 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/storage/backup/helper/jail.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <sched.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "common/backup/key.h"
+#include "common/base/base64.h"
+#include "common/base/fd.h"
+#include "common/base/macro.h"
+#include "common/base/strs.h"
+#include "common/confine/confine.h"
+#include "common/io/file.h"
+
+#define MEMORY_MIN_BYTES ((rlim_t)1 << 30)
+#define NICE             5
+
+/* What the loader, the resolver, TLS and ssh read. Paths that do not exist are skipped. */
+static const char *const system_paths[] = {
+    "/usr",
+    "/bin",
+    "/lib",
+    "/lib64",
+    "/etc/ld.so.cache",
+    "/etc/hosts",
+    "/etc/resolv.conf",
+    "/etc/ssl/certs",
+    "/etc/ssl/ca-bundle.pem",
+    "/etc/pki/tls/certs",
+    "/etc/pki/ca-trust",
+    "/etc/ca-certificates",
+    "/dev/null",
+    "/dev/urandom",
+};
+
+static const char ssh_config[] = "BatchMode yes\n"
+                                 "IdentityFile /etc/ssh/identity\n"
+                                 "StrictHostKeyChecking yes\n"
+                                 "UpdateHostKeys no\n"
+                                 "ConnectTimeout 20\n"
+                                 "ServerAliveInterval 30\n";
+
+/* restic loses what ssh has written to standard error if ssh exits before restic reads it, and with it
+ * the reason for a failed login. So ssh writes to a copy of restic's own standard error. */
+#define SSH_STDERR_FD 3
+#define SSH_WRAPPER   "wrappers/ssh"
+static const char ssh_wrapper[] = "#!/bin/sh\n"
+                                  "PATH=/usr/bin:/bin exec ssh \"$@\" 2>&3\n";
+
+/* In addition to sw_calls_network_client. restic signals a lock's process to see whether it exists. */
+static const struct sw_calls restic_calls[] = {
+    { .names = "open openat access stat lstat readlink statfs pwrite64 fsync fdatasync ftruncate "
+               "fallocate "
+               "fadvise64 flock mkdir mkdirat unlink unlinkat rmdir rename renameat renameat2 "
+               "fchmod fchmodat "
+               "utimensat umask chdir sendfile splice copy_file_range" },
+    { .names = "execve wait4 waitid kill tgkill pidfd_open pidfd_send_signal dup dup2 dup3 "
+               "close_range pipe "
+               "setpgid getpgid getpgrp setsid getgroups getresuid getresgid" },
+    { .names = "arch_prctl set_tid_address getrlimit setrlimit prlimit64 sigaltstack mincore "
+               "select pselect6 "
+               "getrusage time alarm" },
+    { .names = "fcntl", .when = { SW_ARG_IS(1, F_DUPFD) } }, /* the shell of ssh_wrapper */
+    { .names = "clone", .when = { { 0, CLONE_NEWUSER, 0 } } },
+    { 0 },
+};
+
+/* Mounts @source at the relative path @target. */
+static int bind_path(const char *source, const char *target, bool read_only, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("./%s", target);
+    struct statvfs fs;
+    struct stat st;
+
+    if (stat(source, &st) < 0 || statvfs(source, &fs) < 0)
+        return sw_err_errno(err, errno, "%s", source);
+    if (sw_dir_make_for(path, 0755, err) < 0)
+        return err->code;
+    if ((S_ISDIR(st.st_mode) ? mkdir(path, 0755) : mknod(path, S_IFREG | 0644, 0)) < 0 ||
+        mount(source, path, NULL, MS_BIND | MS_REC, NULL) < 0)
+        return sw_err_errno(err, errno, "mount %s", source);
+    /* In a user namespace, a remount must keep the restrictions that the mount already has. */
+    if (read_only &&
+        mount(NULL, path, NULL,
+              MS_REMOUNT | MS_BIND | MS_RDONLY | MS_NOSUID | (fs.f_flag & (ST_NODEV | ST_NOEXEC)),
+              NULL) < 0)
+        return sw_err_errno(err, errno, "make %s read-only", source);
+    return 0;
+}
+
+static int bind_work_dir(const struct operation *op, const char *name, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s", op->work_dir, name);
+
+    return sw_dir_make(path, 01777, err) < 0 ? err->code : bind_path(path, name, false, err);
+}
+
+static int write_file(const char *path, const char *text, uid_t owner, struct sw_err *err)
+{
+    if (sw_dir_make_for(path, 0755, err) < 0 ||
+        sw_file_write(path, text, strlen(text), 0400, err) < 0)
+        return err->code;
+    return chown(path, owner, (gid_t)-1) < 0 ? sw_err_errno(err, errno, "chown %s", path) : 0;
+}
+
+static int write_configuration(const json_t *key, const struct sw_privileges *user,
+                               struct sw_err *err)
+{
+    static const char *const files[][2] = {
+        { SNAPSHOT_KEY_CA_CERT, "etc/cacert.pem" },
+        { SNAPSHOT_KEY_SSH_KEY, "etc/ssh/identity" },
+        { SNAPSHOT_KEY_KNOWN_HOSTS, "etc/ssh/ssh_known_hosts" },
+    };
+    SW_CLEANUP(sw_free_ptr)
+    char *passwd = sw_asprintf("swarm:x:%u:%u::/:/bin/false\n", user->uid, user->gid);
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(files); i++) {
+        SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+
+        (void)sw_base64_scan(snapshot_key_get(key, files[i][0]), &text);
+        if (write_file(files[i][1], sw_buf_str(&text), user->uid, err) < 0)
+            return err->code;
+    }
+    if (write_file("etc/passwd", passwd, user->uid, err) < 0 ||
+        write_file("etc/nsswitch.conf", "passwd: files\nhosts: files dns\n", user->uid, err) < 0 ||
+        write_file(SSH_WRAPPER, ssh_wrapper, user->uid, err) < 0)
+        return err->code;
+    if (chmod(SSH_WRAPPER, 0500) < 0)
+        return sw_err_errno(err, errno, "chmod " SSH_WRAPPER);
+    return write_file("etc/ssh/ssh_config", ssh_config, user->uid, err);
+}
+
+/* @directory: the repository, or NULL if it is remote. */
+static int enter_root(const struct operation *op, const char *directory,
+                      const struct sw_privileges *user, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *root = sw_asprintf("%s/root", op->work_dir);
+
+    if (sw_dir_make(root, 0700, err) < 0)
+        return err->code;
+    /* As a slave, the namespace does not keep the file systems of removed containers mounted. */
+    if (unshare(CLONE_NEWNS | CLONE_NEWIPC | (directory != NULL ? CLONE_NEWNET : 0)) < 0 ||
+        mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) < 0 ||
+        mount("tmpfs", root, "tmpfs", MS_NOSUID | MS_NODEV, "mode=755,size=1m") < 0 ||
+        chdir(root) < 0)
+        return sw_err_errno(err, errno, "create a mount namespace");
+    for (size_t i = 0; i < SW_ARRAY_LEN(system_paths); i++) {
+        if (access(system_paths[i], F_OK) == 0 &&
+            bind_path(system_paths[i], system_paths[i] + 1, true, err) < 0)
+            return err->code;
+    }
+    if (bind_path(op->restic, "restic", true, err) < 0 || bind_work_dir(op, "tmp", err) < 0 ||
+        (directory != NULL ? bind_path(directory, "repository", !op->writes, err)
+                           : bind_work_dir(op, "cache", err)) < 0 ||
+        write_configuration(op->key, user, err) < 0)
+        return err->code;
+    return chroot(".") < 0 ? sw_err_errno(err, errno, "chroot") : 0;
+}
+
+static void add_percent_encoded(struct sw_buf *out, const char *s)
+{
+    for (; *s != '\0'; s++) {
+        if (isalnum((unsigned char)*s))
+            sw_buf_putc(out, *s);
+        else
+            sw_buf_printf(out, "%%%02X", (unsigned char)*s);
+    }
+}
+
+/* Before 0.16.1, restic takes the credentials of a REST server only from the URL. */
+static char *repository_variable(const json_t *key)
+{
+    const char *rest = snapshot_key_get(key, SNAPSHOT_KEY_REPOSITORY);
+    const char *user = snapshot_key_get(key, SNAPSHOT_KEY_REST_USER);
+    const char *slashes = strstr(rest, "//");
+    struct sw_buf out = SW_BUF_INIT;
+
+    sw_buf_puts(&out, SNAPSHOT_KEY_REPOSITORY "=");
+    if (*user != '\0' && slashes != NULL && strchr(rest, '@') == NULL) {
+        sw_buf_add(&out, rest, (size_t)(slashes + 2 - rest));
+        add_percent_encoded(&out, user);
+        sw_buf_putc(&out, ':');
+        add_percent_encoded(&out, snapshot_key_get(key, SNAPSHOT_KEY_REST_PASSWORD));
+        sw_buf_putc(&out, '@');
+        rest = slashes + 2;
+    }
+    sw_buf_puts(&out, snapshot_key_backend(key) == SNAPSHOT_DIRECTORY ? "/repository" : rest);
+    return sw_buf_steal(&out);
+}
+
+static void build_environment(const json_t *key, rlim_t memory_bytes, struct sw_strs *env)
+{
+    const json_t *value;
+    const char *name;
+
+    sw_strs_add(env, "PATH=/wrappers:/usr/bin:/bin");
+    sw_strs_add(env, "HOME=/");
+    sw_strs_take(env, sw_asprintf("GOMEMLIMIT=%llu", (unsigned long long)memory_bytes / 2));
+    sw_strs_take(env, repository_variable(key));
+    json_object_foreach((json_t *)(uintptr_t)key, name, value)
+    {
+        if (strcmp(name, SNAPSHOT_KEY_REPOSITORY) != 0 &&
+            strncmp(name, "SWARM_", strlen("SWARM_")) != 0)
+            sw_strs_take(env, sw_asprintf("%s=%s", name, json_string_value(value)));
+    }
+}
+
+/* restic runs beside a manager, which must not lose its memory or its processor to a backup. */
+static void limit_resources(rlim_t memory_bytes)
+{
+    SW_CLEANUP(sw_close_ptr) int fd = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
+
+    if (fd >= 0)
+        (void)sw_write_all(fd, "1000", 4);
+    (void)setpriority(PRIO_PROCESS, 0, NICE);
+    if (!SW_SANITIZED)
+        (void)setrlimit(RLIMIT_DATA, &(struct rlimit){ memory_bytes, memory_bytes });
+}
+
+/* restic takes a lock for stale if it has this hostname and its process cannot be signalled. That must
+ * not apply to a restic of root on this machine, nor to another manager with the same hostname. */
+static int set_hostname(const struct operation *op, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *name = sw_asprintf("swarm-%.32s", manifest_str(op->request, "NodeID"));
+
+    if (unshare(CLONE_NEWUTS) < 0 || sethostname(name, strlen(name)) < 0)
+        return sw_err_errno(err, errno, "set restic's hostname");
+    return 0;
+}
+
+int jail_exec(const struct operation *op, const char *const *args, pid_t parent, struct sw_err *err)
+{
+    static const struct sw_calls *const tables[] = { restic_calls, sw_calls_network_client, NULL };
+    const rlim_t memory_bytes = SW_MAX(
+        (rlim_t)sysconf(_SC_PHYS_PAGES) * (rlim_t)sysconf(_SC_PAGESIZE) / 2, MEMORY_MIN_BYTES);
+    const char *directory = snapshot_key_backend(op->key) == SNAPSHOT_DIRECTORY
+                                ? snapshot_key_get(op->key, SNAPSHOT_KEY_REPOSITORY)
+                                : NULL;
+    SW_CLEANUP(sw_strs_fini) struct sw_strs argv = { 0 };
+    SW_CLEANUP(sw_strs_fini) struct sw_strs env = { 0 };
+    struct stat owner = { .st_uid = JAIL_UID, .st_gid = JAIL_UID };
+    struct sw_privileges user;
+
+    /* A directory may have been copied here, or lie on a server that maps users. */
+    if (directory != NULL && stat(directory, &owner) < 0)
+        return sw_err_errno(err, errno, "%s", directory);
+    /* Only a process with the same user and group may read restic's environment and memory, which have
+     * the password (ptrace(2), "Ptrace access mode checking"). PR_SET_DUMPABLE would not survive
+     * execve(). root can read them anyway, and needs the group on a server that squashes root. */
+    if (owner.st_uid != 0)
+        owner.st_gid = JAIL_UID;
+    user = (struct sw_privileges){
+        .change_user = true, .uid = owner.st_uid, .gid = owner.st_gid, .parent = parent
+    };
+    sw_strs_add(&argv, "restic");
+    sw_strs_add(&argv,
+                directory != NULL || op->bypass_cache ? "--no-cache" : "--cache-dir=/cache/restic");
+    sw_strs_add(&argv, "--cleanup-cache");
+    if (*snapshot_key_get(op->key, SNAPSHOT_KEY_CA_CERT) != '\0')
+        sw_strs_add(&argv, "--cacert=/etc/cacert.pem");
+    for (; *args != NULL; args++)
+        sw_strs_add(&argv, *args);
+    build_environment(op->key, memory_bytes, &env);
+    limit_resources(memory_bytes);
+    (void)umask(0);
+    if (set_hostname(op, err) < 0 || enter_root(op, directory, &user, err) < 0 ||
+        sw_confine_privileges(&user, err) < 0 || sw_confine_calls(tables, EPERM, err) < 0)
+        return err->code;
+    (void)umask(027);
+    (void)dup2(STDERR_FILENO, SSH_STDERR_FD);
+    (void)execve("/restic", argv.v, env.v);
+    return sw_err_errno(err, errno, "execute %s", op->restic);
+}

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * read.h - the operations that only read the repository. They work with read-only credentials. */
+#ifndef SWARM_AGENT_STORAGE_BACKUP_HELPER_READ_H
+#define SWARM_AGENT_STORAGE_BACKUP_HELPER_READ_H
+
+#include "agent/storage/backup/helper/operation.h"
+
+/** read_list() - a summary of each backup, newest first. */
+operation_fn read_list;
+/** read_manifest() - the manifest of the backup ID. The default is the newest, or with Volume
+ * ([NODE/]NAME) the newest that has a copy of it. Backups of the request's cluster are preferred. */
+operation_fn read_manifest;
+/** read_verify() - read every item of the backup ID. It fails unless that is complete and intact. */
+operation_fn read_verify;
+/** read_restore() - POST the manifest entry Item to Path. An image also gets its tags back. */
+operation_fn read_restore;
+
+#endif

@@ -1,0 +1,278 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/storage/backup/helper/restic.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "agent/storage/backup/helper/diagnostics.h"
+#include "agent/storage/backup/helper/jail.h"
+#include "common/base/parse.h"
+#include "common/base/process.h"
+#include "common/base/time.h"
+#include "common/io/file.h"
+
+#define PIPE_BYTES       (1 << 20)
+#define OUTPUT_MAX_BYTES ((size_t)256 << 20) /* a list of about 500,000 snapshots */
+#define INTERRUPT_MS     1000                /* for removing its lock after SIGINT */
+/* Less than this is what keep-alives, lock refreshes and the Go runtime do in an idle process. */
+#define ACTIVE_BYTES       16384
+#define ACTIVE_CPU_PERCENT 2
+
+struct restic {
+    struct operation *op;
+    const char *command;
+    pid_t pid; /* 0 once it is reaped */
+    int pidfd;
+    int stdio[3]; /* our ends of its pipes */
+    struct diagnostics diagnostics;
+    int64_t retrying_until_ns; /* monotonic */
+};
+
+/* The counters of the process at one time. */
+struct activity {
+    int64_t time_ns;
+    int64_t cpu_ns;
+    uint64_t io_bytes;
+};
+
+int restic_find(char **out, struct sw_err *err)
+{
+    const char *path = getenv("PATH");
+
+    for (const char *dir = path != NULL ? path : "/usr/local/bin:/usr/bin"; *dir != '\0';
+         dir += strspn(dir, ":")) {
+        size_t len = strcspn(dir, ":");
+        SW_CLEANUP(sw_free_ptr) char *program = sw_asprintf("%.*s/restic", (int)len, dir);
+
+        if (*dir == '/' && access(program, X_OK) == 0) {
+            *out = sw_steal(program);
+            return 0;
+        }
+        dir += len;
+    }
+    return sw_err_set(err, SW_E_PRECONDITION,
+                      "restic is not installed: install version 0.14 or later on every manager, "
+                      "with \"apt install restic\" or \"dnf install restic\"");
+}
+
+static _Noreturn void run_child(const struct operation *op, const char *const *args,
+                                const int stdio[3], pid_t parent)
+{
+    struct sw_err err;
+
+    (void)setpgid(0, 0); /* so that ssh can be killed with it */
+    for (int i = 0; i < 3; i++)
+        (void)dup2(stdio[i], i);
+    (void)jail_exec(op, args, parent, &err);
+    (void)dprintf(STDERR_FILENO, "%s\n", err.msg);
+    _exit(1);
+}
+
+static int spawn(struct restic *r, const char *const *args, int child[3], struct sw_err *err)
+{
+    pid_t parent = getpid();
+
+    for (int i = 0; i < 3; i++) {
+        int ends[2];
+
+        if (pipe2(ends, O_CLOEXEC) < 0)
+            return sw_err_errno(err, errno, "create a pipe");
+        r->stdio[i] = ends[i == STDIN_FILENO];
+        child[i] = ends[i != STDIN_FILENO];
+        (void)fcntl(r->stdio[i], F_SETFL, O_NONBLOCK);
+        (void)fcntl(r->stdio[i], F_SETPIPE_SZ, PIPE_BYTES);
+    }
+    r->pid = fork();
+    if (r->pid == 0)
+        run_child(r->op, args, child, parent);
+    r->pidfd = r->pid > 0 ? sw_process_open(r->pid) : -errno;
+    return r->pidfd < 0 ? sw_err_errno(err, -r->pidfd, "start restic") : 0;
+}
+
+int restic_start(struct restic **out, struct operation *op, const char *const *args,
+                 struct sw_err *err)
+{
+    SW_CLEANUP(restic_free_ptr) struct restic *r = sw_calloc(1, sizeof(*r));
+    int child[3] = { -1, -1, -1 };
+    int status;
+
+    *r = (struct restic){ .op = op, .command = args[0], .pidfd = -1, .stdio = { -1, -1, -1 } };
+    status = operation_tick(op, err) < 0 ? err->code : spawn(r, args, child, err);
+    for (int i = 0; i < 3; i++)
+        sw_close_ptr(&child[i]);
+    if (status == 0)
+        *out = sw_steal(r);
+    return status;
+}
+
+/* Return: its wait status. */
+static int kill_and_reap(struct restic *r)
+{
+    int status = -1;
+
+    (void)kill(r->pid, SIGKILL);
+    (void)kill(-r->pid, SIGKILL);
+    (void)waitpid(r->pid, &status, 0);
+    r->pid = 0;
+    return status;
+}
+
+void restic_free(struct restic *r)
+{
+    if (r == NULL)
+        return;
+    if (r->pid > 0) {
+        (void)kill(r->pid, SIGINT);
+        (void)poll(&(struct pollfd){ .fd = r->pidfd, .events = POLLIN }, 1, INTERRUPT_MS);
+        (void)kill_and_reap(r);
+    }
+    for (int i = 0; i < 3; i++)
+        sw_close_ptr(&r->stdio[i]);
+    sw_close_ptr(&r->pidfd);
+    sw_free(r);
+}
+
+/* Return: true if there may be more. */
+static bool read_diagnostics(struct restic *r)
+{
+    char data[4096];
+    ssize_t n =
+        r->stdio[STDERR_FILENO] >= 0 ? read(r->stdio[STDERR_FILENO], data, sizeof(data)) : 0;
+
+    if (n > 0)
+        diagnostics_add(&r->diagnostics, data, (size_t)n);
+    else if (n == 0)
+        sw_close_ptr(&r->stdio[STDERR_FILENO]);
+    /* restic 0.14 does not report that a retry has succeeded. It just stops reporting failures. */
+    if (r->diagnostics.retrying)
+        r->retrying_until_ns = sw_mono_ns() + r->op->timeout_ns / 2;
+    r->diagnostics.retrying = false;
+    return n > 0;
+}
+
+static int fail(struct restic *r, const char *how, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *summary = sw_asprintf("restic %s %s", r->command, how);
+
+    return diagnostics_error(&r->diagnostics, r->op->key, summary, err);
+}
+
+/* Source: proc_pid_io(5). rchar and wchar include sockets and pipes. */
+static struct activity measure(pid_t pid)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/proc/%d/io", (int)pid);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf io = SW_BUF_INIT;
+    struct activity a = { .time_ns = sw_mono_ns() };
+    struct sw_err ignored;
+    struct timespec cpu;
+    clockid_t clock;
+
+    if (clock_getcpuclockid(pid, &clock) == 0 && clock_gettime(clock, &cpu) == 0)
+        a.cpu_ns = cpu.tv_sec * SW_NS_PER_S + cpu.tv_nsec;
+    (void)sw_file_read(path, 4096, &io, &ignored);
+    for (const char *s = sw_buf_str(&io); (s = strstr(s, "char: ")) != NULL; s++)
+        a.io_bytes += sw_uint_or(s + strlen("char: "), 0);
+    return a;
+}
+
+/* A fixed deadline would not suit both a prune of terabytes and a server that has stopped responding.
+ * @last: when restic last made progress. Repeating a request is no progress. */
+static int check_progress(struct restic *r, struct activity *last, struct sw_err *err)
+{
+    struct activity now = measure(r->pid);
+
+    if (now.time_ns >= r->retrying_until_ns &&
+        (now.io_bytes - last->io_bytes >= ACTIVE_BYTES ||
+         now.cpu_ns - last->cpu_ns >= r->op->timeout_ns / 100 * ACTIVE_CPU_PERCENT))
+        *last = now;
+    if (now.time_ns - last->time_ns < r->op->timeout_ns)
+        return 0;
+    (void)fail(r, "timed out", err);
+    err->code = SW_E_DEADLINE;
+    return err->code;
+}
+
+static int wait_for(struct restic *r, int fd, short events, struct sw_err *err)
+{
+    struct activity last = { .time_ns = sw_mono_ns() };
+
+    do {
+        struct pollfd fds[] = { { .fd = fd, .events = events },
+                                { .fd = r->stdio[STDERR_FILENO], .events = POLLIN } };
+
+        (void)poll(fds, 2, OPERATION_TICK_MS);
+        if (fds[1].revents != 0)
+            (void)read_diagnostics(r);
+        if (fds[0].revents != 0)
+            return operation_tick(r->op, err);
+    } while (operation_tick(r->op, err) == 0 && check_progress(r, &last, err) == 0);
+    return err->code;
+}
+
+int restic_write(struct restic *r, const void *data, size_t len, struct sw_err *err)
+{
+    for (size_t done = 0; done < len;) {
+        ssize_t n = write(r->stdio[STDIN_FILENO], (const char *)data + done, len - done);
+
+        if (n >= 0)
+            done += (size_t)n;
+        else if (errno == EPIPE)
+            return restic_finish(r, NULL, err) < 0 ? err->code : fail(r, "exited early", err);
+        else if (errno != EAGAIN)
+            return sw_err_errno(err, errno, "write to restic");
+        else if (wait_for(r, r->stdio[STDIN_FILENO], POLLOUT, err) < 0)
+            return err->code;
+    }
+    return 0;
+}
+
+ssize_t restic_read(struct restic *r, void *data, size_t room, struct sw_err *err)
+{
+    ssize_t n;
+
+    if (wait_for(r, r->stdio[STDOUT_FILENO], POLLIN, err) < 0)
+        return err->code;
+    n = read(r->stdio[STDOUT_FILENO], data, room);
+    return n < 0 ? sw_err_errno(err, errno, "read from restic") : n;
+}
+
+int restic_finish(struct restic *r, struct sw_buf *output, struct sw_err *err)
+{
+    char data[16384];
+    ssize_t n;
+    int status;
+
+    sw_close_ptr(&r->stdio[STDIN_FILENO]);
+    while ((n = restic_read(r, data, sizeof(data), err)) > 0) {
+        if (output == NULL)
+            continue;
+        sw_buf_add(output, data, (size_t)n);
+        if (sw_buf_failed(output) || output->len > OUTPUT_MAX_BYTES)
+            return sw_err_set(err, -EFBIG, "the output of restic %s is too large", r->command);
+    }
+    if (n < 0 || wait_for(r, r->pidfd, POLLIN, err) < 0)
+        return err->code;
+    status = kill_and_reap(r);
+    while (read_diagnostics(r))
+        continue;
+    /* "snapshots" only warns of a snapshot that it cannot load. If that is a manifest, its data
+     * would seem to be unused. */
+    return status == 0 && !(r->op->strict && r->diagnostics.incomplete)
+               ? 0
+               : fail(r, WIFSIGNALED(status) ? "was killed" : "failed", err);
+}
+
+int restic_run(struct operation *op, const char *const *args, struct sw_buf *output,
+               struct sw_err *err)
+{
+    SW_CLEANUP(restic_free_ptr) struct restic *r = NULL;
+
+    return restic_start(&r, op, args, err) != 0 ? err->code : restic_finish(r, output, err);
+}

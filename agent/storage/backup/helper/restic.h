@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * restic.h - one restic process. Every function blocks.
+ *
+ * Only options that restic 0.14 has may be used. The errors of all functions are those of
+ * diagnostics_error(); SW_E_DEADLINE if restic has been idle, or has repeated a failing request, for the
+ * operation's timeout; SW_E_CANCELED; -errno. */
+#ifndef SWARM_AGENT_STORAGE_BACKUP_HELPER_RESTIC_H
+#define SWARM_AGENT_STORAGE_BACKUP_HELPER_RESTIC_H
+
+#include <sys/types.h>
+
+#include "agent/storage/backup/helper/operation.h"
+#include "common/base/buf.h"
+
+#define RESTIC_ARGS(...) ((const char *const[]){ __VA_ARGS__, NULL })
+
+struct restic; /* opaque */
+
+/** restic_find() - search PATH. @out: returned, release with sw_free().
+ * Return: 0; SW_E_PRECONDITION with instructions for installing it. */
+int restic_find(char **out, struct sw_err *err);
+
+/** restic_start() - @args is NULL-terminated. Its first element, the subcommand, must be static.
+ * @out: returned, release with restic_free(). */
+int restic_start(struct restic **out, struct operation *op, const char *const *args,
+                 struct sw_err *err);
+/** restic_write() - write all of @data to its standard input. */
+int restic_write(struct restic *r, const void *data, size_t len, struct sw_err *err);
+/** restic_read() - read from its standard output. Return: the number of bytes; 0 at the end; < 0. */
+ssize_t restic_read(struct restic *r, void *data, size_t room, struct sw_err *err);
+/** restic_finish() - end its input, append the rest of its output to @output unless that is NULL, and
+ * wait. Return: 0 if it has exited with status 0. */
+int restic_finish(struct restic *r, struct sw_buf *output, struct sw_err *err);
+/** restic_free() - a process that still runs is killed before its input is closed. Otherwise it would
+ * store the truncated input as a snapshot. */
+void restic_free(struct restic *r);
+SW_DEFINE_CLEANUP(restic_free, struct restic *);
+
+/** restic_run() - restic_start() and restic_finish(). */
+int restic_run(struct operation *op, const char *const *args, struct sw_buf *output,
+               struct sw_err *err);
+
+#endif

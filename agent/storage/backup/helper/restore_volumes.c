@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/storage/backup/helper/restore_volumes.h"
+
+#include <string.h>
+
+#include "agent/storage/backup/helper/item.h"
+
+#define COMMIT_S 3900 /* longer than a node waits for its containers to stop */
+
+static bool is_committed(const json_t *state, const char *name)
+{
+    const json_t *volume;
+    size_t i;
+
+    json_array_foreach(json_object_get(state, "Committed"), i, volume)
+    {
+        if (strcmp(manifest_str(volume, "Name"), name) == 0)
+            return true;
+    }
+    return false;
+}
+
+static int stage_all(struct operation *op, const char *node, const char *id, const json_t *state,
+                     json_t *to_commit, struct sw_err *err)
+{
+    const json_t *volume;
+    size_t i;
+
+    json_array_foreach(json_object_get(op->request, "Volumes"), i, volume)
+    {
+        const json_t *item = json_object_get(volume, "Item");
+        const char *name = manifest_str(volume, "Name");
+        const bool empty = json_is_true(json_object_get(volume, "Empty"));
+        SW_CLEANUP(sw_free_ptr) char *escaped = engine_escape(name);
+        SW_CLEANUP(sw_free_ptr)
+        char *path = sw_asprintf("/nodes/%s/volumes/%s/stage?restore=%s", node, escaped, id);
+
+        if (!empty && !is_committed(state, name) && item_restore(op, item, path, NULL, err) < 0)
+            return err->code;
+        (void)json_array_append_new(to_commit,
+                                    json_pack("{s:s,s:b,s:O*}", "Name", name, "Empty", empty,
+                                              "Labels", json_object_get(item, "Labels")));
+    }
+    return operation_tick(op, err);
+}
+
+int restore_volumes(struct operation *op, json_t **result, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *node = engine_escape(manifest_str(op->request, "Target"));
+    SW_CLEANUP(sw_free_ptr) char *id = engine_escape(manifest_str(op->request, "Restore"));
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/nodes/%s/restores/%s", node, id);
+    SW_CLEANUP(sw_free_ptr) char *commit_path = sw_asprintf("%s/commit", path);
+    json_auto_t *body = json_pack("{s:[]}", "Volumes");
+    const struct engine_request commit = {
+        .method = "POST", .path = commit_path, .body = body, .idle_s = COMMIT_S
+    };
+    const struct engine_request inspect = { .method = "GET", .path = path, .idle_s = COMMIT_S };
+    json_auto_t *state = NULL;
+    struct sw_err ignored; /* the node also removes staged files after a timeout */
+
+    if (engine_send(op, &inspect, &state, err) < 0)
+        return err->code;
+    if (stage_all(op, node, id, state, json_object_get(body, "Volumes"), err) < 0) {
+        if (err->code != SW_E_CANCELED) /* the next leader may be at work already */
+            (void)engine_call(op, "DELETE", path, NULL, NULL, &ignored);
+        return err->code;
+    }
+    operation_emit(op,
+                   json_pack("{s:s,s:b}", "status",
+                             "stopping the containers and replacing the files", "commit", true));
+    return engine_send(op, &commit, result, err);
+}

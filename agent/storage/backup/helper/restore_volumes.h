@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * restore_volumes.h - the transfer for "swarm volume restore" (manager/backup/volume_restore). */
+#ifndef SWARM_AGENT_STORAGE_BACKUP_HELPER_RESTORE_VOLUMES_H
+#define SWARM_AGENT_STORAGE_BACKUP_HELPER_RESTORE_VOLUMES_H
+
+#include "agent/storage/backup/helper/operation.h"
+
+/** restore_volumes() - stage the Volumes (each with a Name, and an Item unless it is Empty) on the node Target, and
+ * commit them under the ID Restore. It may be repeated. The result is the node's reply to the commit. */
+operation_fn restore_volumes;
+
+#endif

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * process.h - start swarm-snapshot for one operation and read its output. Loop thread only. */
+#ifndef SWARM_AGENT_STORAGE_BACKUP_PROCESS_H
+#define SWARM_AGENT_STORAGE_BACKUP_PROCESS_H
+
+#include <jansson.h>
+
+#include "common/base/err.h"
+
+struct snapshot_process; /* opaque */
+
+struct snapshot_process_options { /* borrowed for the call, except for @loop and @arg */
+    struct uv_loop_s *loop;
+    const char *libexec_dir;
+    const char *state_dir;
+    const char *api_socket;
+    const json_t *request;
+    /** on_line() - one line of JSON with its newline, borrowed. It must not cancel the process. */
+    void (*on_line)(void *arg, const char *line, size_t len);
+    /** on_end() - called once, when the process object is already freed. */
+    void (*on_end)(void *arg);
+    void *arg;
+};
+
+/** snapshot_process_start() - @out is valid until on_end() or snapshot_process_cancel().
+ * Return: 0; -errno. syscalls: memfd_create, socketpair */
+int snapshot_process_start(struct snapshot_process **out, const struct snapshot_process_options *o,
+                           struct sw_err *err);
+/** snapshot_process_cancel() - make the helper stop restic and exit. No callback follows. */
+void snapshot_process_cancel(struct snapshot_process *p);
+
+#endif

@@ -1,0 +1,276 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/storage/replication/drbd/filesystem.h"
+
+#include <endian.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <sys/sysmacros.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "agent/storage/replication/drbd/image.h"
+#include "agent/storage/replication/drbd/program.h"
+#include "common/base/alloc.h"
+#include "common/base/id.h"
+#include "common/base/macro.h"
+#include "common/base/parse.h"
+#include "common/io/file.h"
+
+#define PROGRAM_S   (24 * 3600) /* their work grows with the volume */
+#define BLOCK_BYTES 4096
+#define STAGING     DRBD_MOUNT_POINT "/import"
+
+/* The defaults differ between systems, and the other node must be able to check and mount the result. */
+static const char features[] =
+    "none,has_journal,ext_attr,resize_inode,dir_index,filetype,extent,64bit,"
+    "flex_bg,sparse_super,large_file,huge_file,dir_nlink,extra_isize,metadata_csum";
+
+static char *device_path(const struct drbd_device *d)
+{
+    return sw_asprintf("/dev/drbd%u", d->minor);
+}
+
+static char *path_of(const struct drbd_device *d, const char *name)
+{
+    return sw_asprintf("%s/%s", d->run_dir, name);
+}
+
+static int run(const char *const *args, struct sw_err *err)
+{
+    return program_run(args, -1, PROGRAM_S, 0, err);
+}
+
+bool drbd_fs_is_mounted(const struct drbd_device *d)
+{
+    SW_CLEANUP(sw_free_ptr) char *at = path_of(d, DRBD_MOUNT_POINT);
+    struct stat st;
+
+    return stat(at, &st) == 0 && st.st_dev == makedev(DRBD_MAJOR, d->minor);
+}
+
+bool drbd_fs_usage(const struct drbd_device *d, struct drbd_fs_usage *out)
+{
+    SW_CLEANUP(sw_free_ptr) char *at = path_of(d, DRBD_MOUNT_POINT);
+    struct statvfs fs;
+
+    if (statvfs(at, &fs) < 0)
+        return false;
+    out->used_bytes = (fs.f_blocks - fs.f_bfree) * fs.f_frsize;
+    out->total_bytes = out->used_bytes + fs.f_bavail * fs.f_frsize;
+    out->inodes_percent = (unsigned)((fs.f_files - fs.f_ffree) * 100 / SW_MAX(fs.f_files, 1u));
+    return true;
+}
+
+static uint64_t count_errors(const struct drbd_device *d)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/sys/fs/ext4/drbd%u/errors_count", d->minor);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    struct sw_err ignored;
+
+    return sw_file_read(path, BLOCK_BYTES, &text, &ignored) == 0 ? sw_uint_or(sw_buf_str(&text), 0)
+                                                                 : 0;
+}
+
+/* After an error, recent kernels refuse writes without setting ST_RDONLY. */
+bool drbd_fs_has_error(const struct drbd_device *d, uint64_t errors)
+{
+    SW_CLEANUP(sw_free_ptr) char *at = path_of(d, DRBD_MOUNT_POINT);
+    struct statvfs fs;
+
+    return count_errors(d) > errors || (statvfs(at, &fs) == 0 && (fs.f_flag & ST_RDONLY) != 0);
+}
+
+/* ---- mounting ---- */
+
+static int remove_staging(const struct drbd_device *d, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *staging = path_of(d, STAGING);
+
+    return run(PROGRAM_ARGS("rm", "-rf", "--one-file-system", staging), err);
+}
+
+static int mount_device(const struct drbd_device *d, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *device = device_path(d);
+    SW_CLEANUP(sw_free_ptr) char *at = path_of(d, DRBD_MOUNT_POINT);
+
+    if (sw_dir_make(at, 0700, err) < 0)
+        return err->code;
+    /* The inode tables of a new image contain zeros already. */
+    return run(PROGRAM_ARGS("mount", "-t", "ext4", "-o", "nodev,noinit_itable,errors=remount-ro",
+                            device, at),
+               err);
+}
+
+/* Reads the superblock from the image, which does not block. Source: Linux, fs/ext4/ext4.h. */
+static uint64_t file_system_bytes(const struct drbd_device *d)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/" DRBD_DATA_IMAGE, d->dir);
+    SW_CLEANUP(sw_close_ptr) int fd = open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
+    _Alignas(BLOCK_BYTES) uint32_t block[BLOCK_BYTES / 4];
+    const uint32_t *super = block + 1024 / 4;
+
+    if (fd < 0 || read(fd, block, sizeof(block)) != sizeof(block))
+        return 0;
+    return ((uint64_t)le32toh(super[0x150 / 4]) << 32 | le32toh(super[0x4 / 4])) * BLOCK_BYTES;
+}
+
+static int check(const struct drbd_device *d, bool repair, struct sw_err *err)
+{
+    enum { CORRECTED = 3, UNCORRECTED = 4 }; /* e2fsck(8) */
+    SW_CLEANUP(sw_free_ptr) char *device = device_path(d);
+    int status = 0;
+
+    if (program_run_status(PROGRAM_ARGS("e2fsck", repair ? "-fy" : "-p", device), -1, PROGRAM_S,
+                           CORRECTED, &status, err) == 0)
+        return 0;
+    if (status & UNCORRECTED)
+        err->code = SW_E_CORRUPT;
+    return err->code;
+}
+
+int drbd_fs_mount(const struct drbd_device *d, bool repair, struct drbd_fs_mounted *out,
+                  struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *files = path_of(d, DRBD_FILES);
+    struct sw_err ignored;
+    uint64_t errors;
+
+    if (drbd_fs_unmount(d, err) < 0 || check(d, repair, err) < 0 || mount_device(d, err) < 0)
+        return err->code;
+    errors = count_errors(d);
+    /* With a symbolic link, the other node could give a task any directory of this one. */
+    if (run(PROGRAM_ARGS("test", "!", "-L", files, "-a", "-d", files), err) < 0) {
+        (void)drbd_fs_unmount(d, &ignored);
+        return sw_err_set(err, SW_E_CORRUPT, "the file system has no directory _data");
+    }
+    (void)remove_staging(d, &ignored); /* of an import that was interrupted */
+    *out = (struct drbd_fs_mounted){ file_system_bytes(d), errors };
+    return 0;
+}
+
+int drbd_fs_unmount(const struct drbd_device *d, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *at = path_of(d, DRBD_MOUNT_POINT);
+
+    if (drbd_fs_is_mounted(d) && run(PROGRAM_ARGS("umount", at), err) < 0)
+        return err->code;
+    /* This detaches the copies of the mount in private mount namespaces, which keep the device open. */
+    return access(at, F_OK) == 0 ? run(PROGRAM_ARGS("rmdir", at), err) : 0;
+}
+
+int drbd_fs_grow(const struct drbd_device *d, uint64_t bytes, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *device = device_path(d);
+    SW_CLEANUP(sw_free_ptr) char *size = sw_asprintf("%lluK", (unsigned long long)bytes / 1024);
+
+    return run(PROGRAM_ARGS("resize2fs", device, size), err);
+}
+
+/* ---- contents ---- */
+
+static int sync_file_system(const char *path, struct sw_err *err)
+{
+    return run(PROGRAM_ARGS("sync", "--file-system", path), err);
+}
+
+/* --archive alone would ignore a failure to copy extended attributes. */
+static int copy_files(const char *from, const char *to, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *contents = sw_asprintf("%s/.", from);
+
+    if (run(PROGRAM_ARGS("cp", "--archive", "--preserve=xattr", "--no-target-directory", contents,
+                         to),
+            err) < 0)
+        return err->code;
+    return sync_file_system(to, err);
+}
+
+static int make_file_system(const struct drbd_device *d, uint64_t bytes, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *device = device_path(d);
+    SW_CLEANUP(sw_free_ptr) char *size = sw_asprintf("%lluK", (unsigned long long)bytes / 1024);
+    SW_CLEANUP(sw_free_ptr) char *root = path_of(d, "empty");
+    SW_CLEANUP(sw_free_ptr) char *files = path_of(d, "empty/_data");
+
+    if (sw_dir_make(files, 0755, err) < 0)
+        return err->code;
+    return run(PROGRAM_ARGS("mke2fs", "-q", "-F", "-t", "ext4", "-b", "4096", "-I", "256", "-m",
+                            "0", "-O", features, "-E",
+                            "nodiscard,lazy_itable_init=1,lazy_journal_init=1", "-d", root, device,
+                            size),
+               err);
+}
+
+int drbd_fs_format(const struct drbd_device *d, uint64_t bytes, const char *from,
+                   struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *files = path_of(d, DRBD_FILES);
+
+    if (drbd_fs_unmount(d, err) < 0 || make_file_system(d, bytes, err) < 0)
+        return err->code;
+    if (from == NULL)
+        return 0;
+    if (mount_device(d, err) < 0 || copy_files(from, files, err) < 0)
+        return err->code;
+    return drbd_fs_unmount(d, err);
+}
+
+int drbd_fs_copy_out(const struct drbd_device *d, const char *to, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *files = path_of(d, DRBD_FILES);
+
+    return copy_files(files, to, err);
+}
+
+/* mv(1) cannot exchange two directories before coreutils 9.5. Return: 0 or an errno. */
+static int rename_in_child(const char *from, const char *to, unsigned flags)
+{
+    const pid_t pid = fork();
+    int status = 0;
+
+    if (pid == 0) {
+        closefrom(0); /* above all, the lock of the state directory */
+        _exit(renameat2(AT_FDCWD, from, AT_FDCWD, to, flags) < 0 ? errno : 0);
+    }
+    if (pid < 0 || TEMP_FAILURE_RETRY(waitpid(pid, &status, 0)) < 0)
+        return errno;
+    return WIFEXITED(status) ? WEXITSTATUS(status) : EINTR;
+}
+
+static int copy_and_exchange(const char *from, const char *staging, const char *files, bool discard,
+                             struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *staged = NULL;
+    unsigned long long random;
+    int error;
+
+    /* A cp of an earlier swarmd may still be writing to its own directory. */
+    sw_random(&random, sizeof(random));
+    staged = sw_asprintf("%s/%llx", staging, random);
+    if (run(PROGRAM_ARGS("mkdir", staging), err) < 0 || copy_files(from, staged, err) < 0)
+        return err->code;
+    error = rename_in_child(staged, files, discard ? RENAME_EXCHANGE : 0);
+    if (error == ENOTEMPTY)
+        return sw_err_set(err, SW_E_CONFLICT,
+                          "the volume is not empty; use --replace to discard its files");
+    return error != 0 ? sw_err_errno(err, error, "replace the files")
+                      : sync_file_system(files, err);
+}
+
+int drbd_fs_replace_files(const struct drbd_device *d, const char *from, bool discard,
+                          struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *files = path_of(d, DRBD_FILES);
+    SW_CLEANUP(sw_free_ptr) char *staging = path_of(d, STAGING);
+    struct sw_err ignored; /* the next import tries again */
+    int r = remove_staging(d, err);
+
+    if (r == 0)
+        r = copy_and_exchange(from, staging, files, discard, err);
+    (void)remove_staging(d, &ignored);
+    return r;
+}

@@ -1,0 +1,187 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * volume.c - a copy as a volume of this node: its users, imports, and the local volumes of conversions. */
+#include "agent/container/ctr.h"
+#include "agent/storage/replication/drbd/filesystem.h"
+#include "agent/storage/replication/replication_priv.h"
+#include "agent/volume/staging.h"
+#include "common/base/alloc.h"
+#include "common/log/log.h"
+
+#define STATE(x) SWARM__V1__REPLICA_CONFIG__STATE__##x
+
+bool copy_is_in_use(const struct volume_copy *c)
+{
+    const struct replication_options *o = &c->all->o;
+    const char *standalone, *active;
+
+    if (c->record->order == NULL)
+        return true; /* its name is unknown */
+    return !ctr_table_volume_holders(o->ctr_table, c->record->order->name, &standalone, &active) ||
+           active != NULL || volume_replica_is_acquired(o->volumes, c->record->order->name);
+}
+
+/* ---- imports ---- */
+
+struct replace_job {
+    struct drbd_device device;
+    char *from, *keep;
+    bool discard;
+};
+
+static int replace_run(void *data, struct sw_err *err)
+{
+    const struct replace_job *j = data;
+
+    if (j->keep != NULL && drbd_fs_copy_out(&j->device, j->keep, err) < 0)
+        return err->code;
+    return drbd_fs_replace_files(&j->device, j->from, j->discard, err);
+}
+
+static void replace_free(void *data)
+{
+    struct replace_job *j = data;
+
+    sw_free(j->from);
+    sw_free(j->keep);
+    sw_free(j);
+}
+
+static void end_replacement(struct volume_copy *c, const struct sw_err *failed)
+{
+    const struct volume_replacement r = c->replacement;
+    struct sw_err err;
+
+    c->replacement.done = NULL;
+    (void)sw_err_set(
+        &err, SW_E_UNAVAILABLE,
+        "the import was interrupted, and the volume has either its old or its new files");
+    if (r.done != NULL)
+        r.done(r.arg, c->fs_job_is_void ? &err : failed);
+}
+
+static void on_replaced(void *arg, void *data, const struct sw_err *failed)
+{
+    struct volume_copy *c = arg;
+
+    (void)data;
+    c->fs_job = NULL;
+    replication_poll_soon(c->all);
+    end_replacement(c, failed);
+}
+
+static int replace_files(struct volume_replica *v, const struct volume_replacement *r,
+                         struct sw_err *err)
+{
+    struct volume_copy *c = sw_container_of(v, struct volume_copy, volume);
+    struct replace_job *j = sw_malloc(sizeof(*j));
+    const struct sw_work_ops ops = { .work = replace_run,
+                                     .done = on_replaced,
+                                     .free = replace_free,
+                                     .data = j,
+                                     .arg = c,
+                                     .what = "import into a replicated volume" };
+
+    *j = (struct replace_job){ c->device, sw_strdup(r->from),
+                               r->keep != NULL ? sw_strdup(r->keep) : NULL, r->discard };
+    if (volume_replica_check_usable(v, err) < 0 ||
+        sw_work_start(&c->fs_job, c->all->o.loop, &ops, err) < 0) {
+        replace_free(j);
+        return err->code;
+    }
+    c->fs_job_is_void = false;
+    c->replacement = (struct volume_replacement){ .done = r->done, .arg = r->arg };
+    return 0;
+}
+
+/* ---- conversions ---- */
+
+int copy_in_begin(const struct volume_copy *c, struct replica_job *j, struct sw_err *err)
+{
+    const struct volume *v = volume_find(c->all->o.volumes, c->order->name);
+
+    if (v == NULL || v->missing || v->durable == NULL)
+        return sw_err_set(err, SW_E_NOT_FOUND, "there is no local volume %s without driver options",
+                          c->order->name);
+    j->files = sw_strdup(v->path);
+    j->record->copied_in = v->durable->id;
+    return 0;
+}
+
+static bool has_converted_volume(const struct volume_copy *c)
+{
+    const struct volume *v =
+        c->record->copied_in != 0 ? volume_find(c->all->o.volumes, c->record->order->name) : NULL;
+
+    return v != NULL && v->identity != NULL && v->identity->id == c->record->copied_in;
+}
+
+/* The identity protects a volume that has got the name since. */
+void copy_remove_converted(const struct volume_copy *c)
+{
+    const Swarm__V1__ReplicaOrder *o = c->record->order;
+    struct sw_err ignored; /* the next observation tries again */
+
+    if (c->order != NULL && has_converted_volume(c) && o->config->state != STATE(CREATING) &&
+        (c->note.mount_id != 0 || o->config->state == STATE(PROTECTED)) &&
+        volume_remove_converted(c->all->o.volumes, o->name, &ignored) == 0)
+        log_info("local volume replaced by its replicated copy volume=%s", o->name);
+}
+
+int copy_out_begin(struct volume_copy *c, struct replica_job *j, struct sw_err *err)
+{
+    const struct volume_wish w = { .name = c->order->name,
+                                   .labels = c->order->labels,
+                                   .n_labels = c->order->n_labels };
+
+    volume_staging_free(sw_steal(c->staging));
+    if (volume_staging_new_converted(&c->staging, c->all->o.volumes, &w, err) < 0)
+        return err->code;
+    j->files = sw_strdup(volume_staging_path(c->staging));
+    return 0;
+}
+
+/* ---- the entry ---- */
+
+/* The caller may look up the path on the loop, so the last observation is not recent enough. */
+static bool is_usable(const struct volume_replica *v)
+{
+    const struct volume_copy *c =
+        (const void *)((const char *)v - offsetof(struct volume_copy, volume));
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    struct sw_err ignored;
+
+    return c->usable && !copy_is_busy(c) && drbd_status_read(&text, &ignored) == 0 &&
+           !drbd_status_find(sw_buf_str(&text), c->note.minor).suspended;
+}
+
+void copy_publish(struct volume_copy *c)
+{
+    const Swarm__V1__ReplicaOrder *o = c->order;
+
+    if (o == NULL || o->name[0] == '\0') {
+        sw_list_del(&c->volume.link);
+        return;
+    }
+    c->volume = (struct volume_replica){
+        .link = c->volume.link,
+        .name = o->name,
+        .path = c->path,
+        .peer = o->peer_hostname,
+        .labels = o->labels,
+        .n_labels = o->n_labels,
+        .size_bytes = o->size_bytes,
+        .mount_id = c->note.mount_id,
+        .primary = o->node == o->config->primary,
+        .converting = o->from_local || o->to_local != 0 || has_converted_volume(c),
+        .is_usable = is_usable,
+        .replace_files = replace_files,
+    };
+    volume_replica_publish(c->all->o.volumes, &c->volume);
+}
+
+void copy_unpublish(struct volume_copy *c)
+{
+    sw_list_del(&c->volume.link);
+    c->fs_job_is_void = true;
+    end_replacement(c, NULL);
+}

@@ -1,0 +1,185 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "common/backup/key.h"
+
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/base/macro.h"
+
+#define S3   SW_BIT(SNAPSHOT_S3)
+#define SFTP SW_BIT(SNAPSHOT_SFTP)
+#define REST SW_BIT(SNAPSHOT_REST)
+#define ANY  (SW_BIT(SNAPSHOT_DIRECTORY) | S3 | SFTP | REST)
+
+static const struct variable {
+    const char *name;
+    unsigned backends;
+    const char *required; /* how users supply it; NULL if it is optional */
+} variables[] = {
+    { SNAPSHOT_KEY_REPOSITORY, ANY, "it is part of the recovery key" },
+    { SNAPSHOT_KEY_PASSWORD, ANY, "it is part of the recovery key" },
+    { "AWS_ACCESS_KEY_ID", S3, "S3 needs both keys in --env-file" },
+    { "AWS_SECRET_ACCESS_KEY", S3, "S3 needs both keys in --env-file" },
+    { "AWS_SESSION_TOKEN", S3, NULL },
+    { "AWS_DEFAULT_REGION", S3, NULL },
+    { SNAPSHOT_KEY_REST_USER, REST, NULL },
+    { SNAPSHOT_KEY_REST_PASSWORD, REST, NULL },
+    { "HTTP_PROXY", S3 | REST, NULL },
+    { "HTTPS_PROXY", S3 | REST, NULL },
+    { "NO_PROXY", S3 | REST, NULL },
+    { "RESTIC_COMPRESSION", ANY, NULL },
+    { "RESTIC_PACK_SIZE", ANY, NULL },
+    { SNAPSHOT_KEY_CA_CERT, S3 | REST, NULL },
+    { SNAPSHOT_KEY_SSH_KEY, SFTP, "SFTP needs --ssh-key" },
+    { SNAPSHOT_KEY_KNOWN_HOSTS, SFTP, "SFTP needs --ssh-known-hosts" },
+};
+
+/* The first match counts. */
+static const struct scheme {
+    const char *prefix;
+    enum snapshot_backend backend;
+} schemes[] = {
+    { "/", SNAPSHOT_DIRECTORY },        { "s3:https://", SNAPSHOT_S3 },
+    { "s3:http://", SNAPSHOT_S3 },      { "s3:", SNAPSHOT_S3 },
+    { "sftp://", SNAPSHOT_SFTP },       { "sftp:", SNAPSHOT_SFTP },
+    { "rest:https://", SNAPSHOT_REST }, { "rest:http://", SNAPSHOT_REST },
+    { "", SNAPSHOT_UNSUPPORTED },
+};
+
+const char *snapshot_key_get(const json_t *key, const char *name)
+{
+    const char *value = json_string_value(json_object_get(key, name));
+
+    return value != NULL ? value : "";
+}
+
+static const struct scheme *scheme_of(const json_t *key)
+{
+    const char *repository = snapshot_key_get(key, SNAPSHOT_KEY_REPOSITORY);
+    const struct scheme *s = schemes;
+
+    while (strncmp(repository, s->prefix, strlen(s->prefix)) != 0)
+        s++;
+    return s;
+}
+
+enum snapshot_backend snapshot_key_backend(const json_t *key)
+{
+    return scheme_of(key)->backend;
+}
+
+bool snapshot_key_allows(enum snapshot_backend backend, const char *name)
+{
+    for (size_t i = 0; i < SW_ARRAY_LEN(variables); i++) {
+        if (strcmp(variables[i].name, name) == 0)
+            return (variables[i].backends & SW_BIT(backend)) != 0;
+    }
+    return false;
+}
+
+/* The part of the repository after the scheme and the user information. */
+static const char *host_and_path(const json_t *key)
+{
+    const char *rest =
+        snapshot_key_get(key, SNAPSHOT_KEY_REPOSITORY) + strlen(scheme_of(key)->prefix);
+    const char *at = strrchr(rest, '@');
+
+    return at != NULL && snapshot_key_backend(key) != SNAPSHOT_DIRECTORY ? at + 1 : rest;
+}
+
+static int check_repository(const json_t *key, struct sw_err *err)
+{
+    const struct scheme *s = scheme_of(key);
+    const char *repository = snapshot_key_get(key, SNAPSHOT_KEY_REPOSITORY);
+
+    /* ssh would take a host or user that starts with '-' for an option. */
+    if (s->backend == SNAPSHOT_UNSUPPORTED || strchr("/:-", *host_and_path(key)) != NULL ||
+        repository[strlen(s->prefix)] == '-')
+        return sw_err_set(err, SW_E_INVALID,
+                          "the repository must be s3:https://HOST/BUCKET, sftp:USER@HOST:PATH, "
+                          "rest:https://HOST/PATH or the absolute path of a directory");
+    if (strlen(repository) > 1024)
+        return sw_err_set(err, SW_E_INVALID, "the repository is longer than 1024 bytes");
+    return 0;
+}
+
+static bool needs_double_quotes(const char *value)
+{
+    return strpbrk(value, "'\\") != NULL;
+}
+
+static int check_value(const char *name, const json_t *value, struct sw_err *err)
+{
+    const char *s = json_string_value(value);
+
+    if (s == NULL || json_string_length(value) > SNAPSHOT_KEY_VALUE_MAX)
+        return sw_err_set(err, SW_E_INVALID, "%s must be a string of at most %d bytes", name,
+                          SNAPSHOT_KEY_VALUE_MAX);
+    for (size_t i = 0; i < json_string_length(value); i++) {
+        if ((unsigned char)s[i] < ' ')
+            return sw_err_set(err, SW_E_INVALID, "%s contains a control character", name);
+    }
+    /* Shells and env files have no common way to quote this combination. */
+    if (needs_double_quotes(s) && strchr(s, '`') != NULL)
+        return sw_err_set(err, SW_E_INVALID, "%s cannot contain ` together with ' or \\", name);
+    return 0;
+}
+
+int snapshot_key_check(const json_t *key, struct sw_err *err)
+{
+    enum snapshot_backend backend = snapshot_key_backend(key);
+    const json_t *value;
+    const char *name;
+
+    if (check_repository(key, err) < 0)
+        return err->code;
+    json_object_foreach((json_t *)(uintptr_t)key, name, value)
+    {
+        if (!snapshot_key_allows(backend, name))
+            return sw_err_set(err, SW_E_INVALID,
+                              "%.64s is not supported for this kind of repository", name);
+        if (check_value(name, value, err) < 0)
+            return err->code;
+    }
+    for (size_t i = 0; i < SW_ARRAY_LEN(variables); i++) {
+        const struct variable *v = &variables[i];
+
+        if (v->required != NULL && (v->backends & SW_BIT(backend)) &&
+            *snapshot_key_get(key, v->name) == '\0')
+            return sw_err_set(err, SW_E_INVALID, "%s is missing: %s", v->name, v->required);
+    }
+    return 0;
+}
+
+char *snapshot_key_location(const json_t *key)
+{
+    return sw_asprintf("%s%s", scheme_of(key)->prefix, host_and_path(key));
+}
+
+static void format_variable(const char *name, const char *value, struct sw_buf *out)
+{
+    if (!needs_double_quotes(value)) {
+        sw_buf_printf(out, "export %s='%s'\n", name, value);
+        return;
+    }
+    sw_buf_printf(out, "export %s=\"", name);
+    for (; *value != '\0'; value++) {
+        if (strchr("\"\\$", *value) != NULL)
+            sw_buf_putc(out, '\\');
+        sw_buf_putc(out, *value);
+    }
+    sw_buf_puts(out, "\"\n");
+}
+
+void snapshot_key_format(const json_t *key, struct sw_buf *out)
+{
+    sw_buf_puts(out, "# Recovery key of a swarm cluster. It gives access to all data and secrets "
+                     "in the backups.\n"
+                     "# Use it with: swarm snapshot restore --key-file FILE\n");
+    for (size_t i = 0; i < SW_ARRAY_LEN(variables); i++) {
+        const char *value = snapshot_key_get(key, variables[i].name);
+
+        if (*value != '\0')
+            format_variable(variables[i].name, value, out);
+    }
+}

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/api/backup/lines.h"
+
+#include "manager/status/why/text.h"
+
+void api_lines_progress(void *req, json_t *line)
+{
+    (void)http_stream_json(req, json_incref(line));
+}
+
+void api_lines_done(void *req, json_t *result, const struct sw_err *failed)
+{
+    (void)http_stream_json(
+        req, failed != NULL
+                 ? json_pack("{s:o,s:i}", "error", why_text(failed->msg), "code", failed->code)
+                 : json_pack("{s:O?}", "aux", result));
+    http_stream_end(req);
+}
+
+int api_snapshot_job(const struct api *a, struct snapshot_job **out,
+                     const struct snapshot_job_options *o, struct sw_err *err)
+{
+    return snapshot_job_start(
+        out, &(struct snapshot_sessions){ a->view, a->o.self, a->o.node_conn, a->o.arg }, o, err);
+}

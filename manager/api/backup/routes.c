@@ -1,0 +1,186 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/api/backup/routes.h"
+
+#include <string.h>
+
+#include "common/backup/manifest.h"
+#include "common/base/alloc.h"
+#include "common/base/time.h"
+#include "common/http/object_name.h"
+#include "manager/api/backup/lines.h"
+#include "manager/api/backup/setup.h"
+#include "manager/api/backup/status_json.h"
+#include "manager/backup/scheduled/policy/record.h"
+#include "manager/backup/scheduled/snapshot.h"
+
+/* Like api_enter(), but responds with 404 if there is no schedule. */
+static bool enter(struct api *a, struct http_request *req)
+{
+    if (!api_enter(a, req))
+        return false;
+    if (snapshot_schedule(a->view) != NULL)
+        return true;
+    http_reply_error(req, 404, SNAPSHOT_NO_SCHEDULE);
+    return false;
+}
+
+static void get_status(struct http_request *req, void *arg)
+{
+    if (enter(arg, req))
+        http_reply_json(req, 200, api_snapshot_status_json(arg));
+}
+
+static void get_key(struct http_request *req, void *arg)
+{
+    struct api *a = arg;
+
+    if (enter(a, req))
+        http_reply_json(req, 200, snapshot_schedule_key(snapshot_schedule(a->view)));
+}
+
+static void get_images(struct http_request *req, void *arg)
+{
+    struct api *a = arg;
+
+    if (enter(a, req))
+        http_reply_json(req, 200, a->o.unpublished_images(a->o.arg));
+}
+
+static void get_node(struct http_request *req, void *arg)
+{
+    struct api *a = arg;
+    const struct view_object *o = enter(a, req) ? api_find(a, req, VIEW_NODE) : NULL;
+
+    if (o != NULL)
+        http_reply_json(req, 200, api_snapshot_node_json(a->view, view_as_node(o)));
+}
+
+static void get_lost_volumes(struct http_request *req, void *arg)
+{
+    struct api *a = arg;
+
+    if (enter(a, req))
+        http_reply_json(req, 200, api_snapshot_lost_json(a->view));
+}
+
+static void on_removed(void *arg, uint64_t index, const struct sw_err *err)
+{
+    (void)index;
+    api_done(arg, "", err);
+}
+
+static void remove_schedule(struct http_request *req, void *arg)
+{
+    struct api *a = arg;
+    struct api_write *w = enter(a, req) ? api_write_new(a, req, api_ok_no_content) : NULL;
+    struct sw_err err;
+    struct txn *x;
+
+    if (w == NULL)
+        return;
+    x = txn_new(proposer_keys(a->control->proposer), sw_now_ns(), proposer_random());
+    snapshot_record_removal(a->view, x);
+    if (proposer_propose_all(a->control->proposer, x, on_removed, w, &err) < 0)
+        api_refuse(w, &err);
+}
+
+/* ---- a backup, which continues without its client ---- */
+
+struct creation {
+    struct snapshot_waiter waiter;
+    struct http_request *req;
+};
+
+static void on_create_progress(void *arg, json_t *line)
+{
+    api_lines_progress(((struct creation *)arg)->req, line);
+}
+
+static void on_created(void *arg, json_t *result, const struct sw_err *failed)
+{
+    api_lines_done(((struct creation *)arg)->req, result, failed);
+    sw_free(arg);
+}
+
+static void on_creator_gone(struct http_request *req, void *arg)
+{
+    sw_list_del(&((struct creation *)arg)->waiter.link);
+    sw_free(arg);
+    http_abort(req);
+}
+
+static void create(struct http_request *req, void *arg)
+{
+    struct api *a = arg;
+    struct creation *c;
+
+    if (!enter(a, req))
+        return;
+    c = sw_malloc(sizeof(*c));
+    *c = (struct creation){ { .on_progress = on_create_progress, .done = on_created, .arg = c },
+                            req };
+    http_on_close(req, on_creator_gone, c);
+    http_stream_start(req, 200, API_LINES_TYPE);
+    snapshots_request(a->o.snapshots, &c->waiter);
+}
+
+/* ---- the other operations, which end with their client ---- */
+
+static void on_client_gone(struct http_request *req, void *arg)
+{
+    snapshot_job_cancel(arg);
+    http_abort(req);
+}
+
+static int start_operation(const struct api *a, struct http_request *req, struct sw_err *err)
+{
+    struct snapshot_job_options o = { .operation = http_path(req) + strlen("/snapshots/"),
+                                      .on_progress = api_lines_progress,
+                                      .done = api_lines_done,
+                                      .arg = req };
+    struct snapshot_job *job = NULL;
+    json_auto_t *body = NULL;
+
+    if (http_body_json(req, true, &body, err) < 0 ||
+        (strcmp(o.operation, "remove") == 0 && snapshots_check_writable(a->view, err) < 0))
+        return err->code;
+    o.body = body;
+    if (strcmp(o.operation, "probe") == 0) {
+        o.node = view_as_node(view_by_id(a->view, VIEW_NODE, manifest_str(body, "NodeID")));
+        if (o.node == NULL)
+            return sw_err_set(err, SW_E_INVALID, "NodeID is not the ID of a node");
+    }
+    if (api_snapshot_job(a, &job, &o, err) < 0)
+        return err->code;
+    if (*manifest_str(body, "ID") != '\0')
+        http_set_object_name(req, manifest_str(body, "ID"));
+    http_on_close(req, on_client_gone, job);
+    http_stream_start(req, 200, API_LINES_TYPE);
+    return 0;
+}
+
+static void run_operation(struct http_request *req, void *arg)
+{
+    struct sw_err err;
+
+    if (enter(arg, req) && start_operation(arg, req, &err) < 0)
+        http_reply_err(req, &err);
+}
+
+const struct http_route api_snapshot_routes[] = {
+    { "GET", "/snapshots/schedule", get_status, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/snapshots/schedule", api_on_snapshot_setup, HTTP_BODY_WHOLE, 0 },
+    { "DELETE", "/snapshots/schedule", remove_schedule, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/snapshots/key", get_key, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/snapshots/images", get_images, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/snapshots/nodes/{id}", get_node, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/snapshots/lost-volumes", get_lost_volumes, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/snapshots/create", create, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/snapshots/probe", run_operation, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/snapshots/list", run_operation, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/snapshots/manifest", run_operation, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/snapshots/verify", run_operation, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/snapshots/restore", run_operation, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/snapshots/remove", run_operation, HTTP_BODY_WHOLE, 0 },
+};
+const size_t api_snapshot_routes_n = SW_ARRAY_LEN(api_snapshot_routes);

@@ -1,0 +1,190 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * setup.c - a new repository or new credentials are tried before they are stored.
+ *
+ *   validate -> open or create the repository -> look for restic on each other manager -> commit
+ *
+ * It continues if the client leaves, because a new repository is useless unless its password is stored. */
+#include "manager/api/backup/setup.h"
+
+#include "common/base/time.h"
+#include "manager/api/backup/lines.h"
+#include "manager/api/backup/status_json.h"
+#include "manager/backup/scheduled/policy/record.h"
+#include "manager/backup/scheduled/snapshot.h"
+#include "manager/status/why/text.h"
+#include "manager/view/resource/holds.h"
+#include "manager/view/resource/resource.h"
+#include "proto/pb.h"
+
+#define COMMIT_ATTEMPTS 3 /* raising the feature level races with other changes of the cluster */
+
+struct setup {
+    const struct api *a;
+    struct http_request *req;
+    Swarm__V1__SnapshotSchedule *schedule;
+    uint64_t base_version; /* of the schedule that it was derived from */
+    struct snapshot_job *job;
+    json_t *survey;
+    uint64_t probed; /* the key of the last node */
+    unsigned attempts;
+};
+
+static void commit(struct setup *s);
+static void probe_next(struct setup *s);
+
+static uint64_t stored_version(const struct view *v)
+{
+    const Swarm__V1__Resource *r = resource_find(v, RESOURCE_BACKUP_SCHEDULE, "");
+
+    return r != NULL ? r->meta->version : 0;
+}
+
+static void finish(struct setup *s, const struct sw_err *failed)
+{
+    json_auto_t *status = failed == NULL ? api_snapshot_status_json(s->a) : NULL;
+
+    (void)json_object_set(status, "Warnings", json_object_get(s->survey, "Warnings"));
+    api_lines_done(s->req, status, failed);
+    json_decref(s->survey);
+    pb_free(s->schedule);
+    sw_free(s);
+}
+
+static void on_committed(void *arg, uint64_t index, const struct sw_err *err)
+{
+    struct setup *s = arg;
+
+    (void)index;
+    if (err->code == SW_E_SEQUENCE && ++s->attempts < COMMIT_ATTEMPTS)
+        commit(s);
+    else
+        finish(s, err->code != 0 ? err : NULL);
+}
+
+static int propose(struct setup *s, struct sw_err *err)
+{
+    struct proposer *proposer = s->a->control->proposer;
+    struct txn *x;
+
+    if (stored_version(s->a->view) != s->base_version)
+        return sw_err_set(err, SW_E_CONFLICT, "the schedule was changed meanwhile: try again");
+    x = txn_new(proposer_keys(proposer), sw_now_ns(), proposer_random());
+    if (snapshot_record_schedule(s->a->view, s->schedule, s->survey, x, err) < 0) {
+        txn_free(x);
+        return err->code;
+    }
+    return proposer_propose_all(proposer, x, on_committed, s, err);
+}
+
+static void commit(struct setup *s)
+{
+    struct sw_err err;
+
+    if (propose(s, &err) < 0)
+        finish(s, err.code != SW_E_NOT_MODIFIED ? &err : NULL);
+}
+
+static void on_probed(void *arg, json_t *result, const struct sw_err *failed)
+{
+    struct setup *s = arg;
+
+    (void)result;
+    if (failed != NULL)
+        (void)json_array_append_new(json_object_get(s->survey, "Warnings"), why_text(failed->msg));
+    if (failed != NULL && failed->code == SW_E_CANCELED) /* this manager is closing its sessions */
+        finish(s, failed);
+    else
+        probe_next(s);
+}
+
+/* Any manager may become the leader. No job starts on a worker or on a node that is down. */
+static void probe_next(struct setup *s)
+{
+    struct snapshot_job_options o = {
+        .operation = "probe", .schedule = s->schedule, .done = on_probed, .arg = s
+    };
+    struct sw_err ignored;
+
+    while (s->schedule->node_id[0] == '\0' &&
+           (o.node = view_as_node(view_after(s->a->view, VIEW_NODE, s->probed))) != NULL) {
+        s->probed = o.node->o->key;
+        if (api_snapshot_job(s->a, &s->job, &o, &ignored) == 0)
+            return;
+    }
+    commit(s);
+}
+
+static void on_opened(void *arg, json_t *result, const struct sw_err *failed)
+{
+    struct setup *s = arg;
+
+    s->survey = json_incref(result);
+    if (failed != NULL)
+        finish(s, failed);
+    else
+        probe_next(s);
+}
+
+static void open_repository(struct setup *s)
+{
+    json_auto_t *body = json_pack("{s:b}", "Held", holds_is_held(s->a->view, HOLD_BACKUPS));
+    const struct snapshot_job_options o = { .operation = "setup",
+                                            .body = body,
+                                            .schedule = s->schedule,
+                                            .node = view_as_node(view_by_id(s->a->view, VIEW_NODE,
+                                                                            s->schedule->node_id)),
+                                            .done = on_opened,
+                                            .arg = s };
+    struct sw_err err;
+
+    if (api_snapshot_job(s->a, &s->job, &o, &err) < 0)
+        finish(s, &err);
+}
+
+static int read_body(const struct api *a, const struct http_request *req, json_t **body,
+                     struct sw_err *err)
+{
+    const struct sw_id self = a->o.self(a->o.arg);
+    char id[SW_ID_CHARS + 1];
+    const char *node;
+
+    if (http_body_json(req, false, body, err) < 0 ||
+        !json_is_object(*body)) /* it may quote the key */
+        return sw_err_set(err, SW_E_INVALID,
+                          "the body must be a JSON object of type application/json");
+    sw_id_format(&self, id);
+    (void)json_object_update_missing_new(*body, json_pack("{s:s}", "NodeID", id));
+    node = json_string_value(json_object_get(*body, "NodeID"));
+    if (node == NULL || view_by_id(a->view, VIEW_NODE, node) == NULL)
+        return sw_err_set(err, SW_E_INVALID, "NodeID is not the ID of a node");
+    return 0;
+}
+
+void api_on_snapshot_setup(struct http_request *req, void *arg)
+{
+    Swarm__V1__SnapshotSchedule *schedule = NULL;
+    json_auto_t *body = NULL;
+    struct api *a = arg;
+    struct sw_err err;
+    struct setup *s;
+
+    if (!api_enter(a, req))
+        return;
+    if (read_body(a, req, &body, &err) < 0 || level_check(a->view, &snapshot_feature, &err) < 0 ||
+        snapshot_schedule_merge(snapshot_schedule(a->view), body,
+                                snapshots_new_password(a->o.snapshots), sw_now_ns(), &schedule,
+                                &err) < 0) {
+        http_reply_err(req, &err);
+        return;
+    }
+    s = sw_malloc(sizeof(*s));
+    *s = (struct setup){
+        .a = a, .req = req, .schedule = schedule, .base_version = stored_version(a->view)
+    };
+    http_stream_start(req, 200, API_LINES_TYPE);
+    /* A restore in progress stores the key that it was given, and must not write to the repository. */
+    if (json_object_get(body, "Variables") != NULL && !holds_is_held(a->view, HOLD_TASKS))
+        open_repository(s);
+    else
+        commit(s);
+}

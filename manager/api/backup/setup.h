@@ -1,0 +1,11 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * setup.h - POST /snapshots/schedule. */
+#ifndef SWARM_MANAGER_API_BACKUP_SETUP_H
+#define SWARM_MANAGER_API_BACKUP_SETUP_H
+
+#include "common/http/http.h"
+
+/** api_on_snapshot_setup() - its argument is the struct api. */
+http_handler api_on_snapshot_setup;
+
+#endif

@@ -1,0 +1,175 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/api/backup/status_json.h"
+
+#include "common/backup/key.h"
+#include "common/base/time.h"
+#include "common/rules/service/backup.h"
+#include "manager/backup/scheduled/policy/status.h"
+#include "manager/backup/scheduled/snapshot.h"
+#include "manager/status/why/text.h"
+#include "manager/view/resource/holds.h"
+#include "manager/volume/record.h"
+#include "manager/volume/replicated/record.h"
+#include "proto/pb.h"
+
+static void set_time(json_t *o, const char *name, int64_t ns)
+{
+    if (ns > 0)
+        api_set_time(o, name, (uint64_t)ns);
+}
+
+static void set_text(json_t *o, const char *name, const char *text)
+{
+    if (text[0] != '\0')
+        (void)json_object_set_new(o, name, why_text(text));
+}
+
+static void add_volumes(json_t *list, const struct view *v, const struct view_node *node)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__SnapshotNode *all = snapshot_node_volumes(v, node);
+
+    for (size_t i = 0; i < all->n_volumes; i++) {
+        const Swarm__V1__SnapshotVolume *volume = all->volumes[i];
+        json_t *j = json_pack("{s:s}", "NodeID", node->o->id);
+
+        set_text(j, "Hostname", api_node_host(node));
+        set_text(j, "Name", volume->name);
+        set_time(j, "SavedAt", volume->saved_ns);
+        set_text(j, "Error", volume->error);
+        set_text(j, "Excluded", volume->excluded);
+        if (volume->by_label)
+            (void)json_object_set_new(j, "ByLabel", json_true());
+        (void)json_array_append_new(list, j);
+    }
+}
+
+static const char *state_of(const struct api *a, const Swarm__V1__SnapshotSchedule *s)
+{
+    if (holds_is_held(a->view, HOLD_BACKUPS))
+        return "held";
+    if (snapshots_is_running(a->o.snapshots))
+        return "running";
+    return s->suspended ? "suspended" : "scheduled";
+}
+
+static void add_times(json_t *j, const struct view *v, int64_t now_ns)
+{
+    set_time(j, "NextRunAt", snapshot_due_ns(v, now_ns) / SW_NS_PER_S * SW_NS_PER_S);
+    set_time(j, "LastCompleteAt", snapshot_status(v)->complete_ns);
+}
+
+static void add_runs(json_t *j, const struct view *v)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf problem = SW_BUF_INIT;
+    const Swarm__V1__SnapshotStatus *s = snapshot_status(v);
+    int64_t now_ns = sw_now_ns();
+    json_t *last;
+
+    add_times(j, v, now_ns);
+    set_time(j, "ProblemSince", snapshot_problem(v, now_ns, &problem));
+    set_text(j, "Problem", sw_buf_str(&problem));
+    if (s->backup_ns == 0)
+        return;
+    last = json_pack("{s:s,s:s,s:I}", "ID", s->backup_id, "State",
+                     s->missing[0] != '\0' ? "partial" : "complete", "Duration",
+                     (json_int_t)s->duration_ns);
+    set_time(last, "CreatedAt", s->backup_ns);
+    (void)json_object_set_new(j, "LastBackup", last);
+}
+
+json_t *api_snapshot_status_json(const struct api *a)
+{
+    const Swarm__V1__SnapshotSchedule *s = snapshot_schedule(a->view);
+    json_auto_t *key = snapshot_schedule_key(s);
+    SW_CLEANUP(sw_free_ptr) char *location = snapshot_key_location(key);
+    const struct view_node *node;
+    json_t *j;
+
+    if (s == NULL)
+        return NULL;
+    node = view_as_node(view_by_id(a->view, VIEW_NODE, s->node_id));
+    j = json_pack("{s:s,s:s,s:I,s:I,s:s,s:[]}", "Repository", location, "Cron", s->cron, "Keep",
+                  (json_int_t)s->keep, "Timeout", (json_int_t)s->timeout_ns, "State",
+                  state_of(a, s), "Volumes");
+    set_text(j, "NodeID", s->node_id);
+    set_text(j, "Hostname", node != NULL ? api_node_host(node) : "");
+    add_runs(j, a->view);
+    for (const struct view_object *o = view_after(a->view, VIEW_NODE, 0); o != NULL;
+         o = view_after(a->view, VIEW_NODE, o->key))
+        add_volumes(json_object_get(j, "Volumes"), a->view, view_as_node(o));
+    return j;
+}
+
+json_t *api_snapshot_summary_json(const struct api *a)
+{
+    const Swarm__V1__SnapshotSchedule *s = snapshot_schedule(a->view);
+    json_t *j = json_pack("{s:s}", "State", s != NULL ? state_of(a, s) : "off");
+
+    if (s != NULL)
+        add_times(j, a->view, sw_now_ns());
+    return j;
+}
+
+static json_t *replicated_json(const Swarm__V1__ReplicatedVolume *volume)
+{
+    return json_pack("{s:s,s:s,s:s+}", "Driver", REPLICATED_DRIVER, "CopyState", "current",
+                     "CopyID", "replicated-", volume->id);
+}
+
+json_t *api_snapshot_node_json(const struct view *v, const struct view_node *node)
+{
+    const Swarm__V1__NodeDescription *d = node->n->description;
+    json_t *by_name = json_object();
+
+    for (size_t i = 0; d != NULL && i < d->n_volumes; i++) {
+        const Swarm__V1__NodeVolume *volume = d->volumes[i];
+        const Swarm__V1__VolumeCopy *copy =
+            volume_copy_on(volume_record(v, volume->name), node->o->key);
+
+        if (!volume->mounted && volume->driver[0] == '\0')
+            (void)json_object_set_new(
+                by_name, volume->name,
+                json_pack("{s:s,s:o*}", "CopyState", copy != NULL ? volume_copy_state(copy) : "",
+                          "CopyID",
+                          volume->identity != NULL
+                              ? json_sprintf("%llu", (unsigned long long)volume->identity->id)
+                              : NULL));
+    }
+    replicated_volume_each(r, v)
+    {
+        const Swarm__V1__ReplicatedVolume *volume = replicated_volume_of(v, r);
+
+        if (volume != NULL && volume->config->primary == node->o->key)
+            (void)json_object_set_new(by_name, r->name, replicated_json(volume));
+    }
+    return by_name;
+}
+
+static bool is_lost(const struct view *v, const Swarm__V1__ReplicatedVolume *volume)
+{
+    const Swarm__V1__Annotations a = { .labels = volume->labels, .n_labels = volume->n_labels };
+
+    return volume->config->state > REPLICA_STATE(CREATING) &&
+           volume->config->state != REPLICA_STATE(REMOVING) &&
+           view_node(v, volume->config->primary) == NULL &&
+           sw_backup_mode(view_label(&a, SW_LABEL_BACKUP)) != SW_BACKUP_OFF;
+}
+
+json_t *api_snapshot_lost_json(const struct view *v)
+{
+    json_t *list = json_array();
+
+    replicated_volume_each(r, v)
+    {
+        const Swarm__V1__ReplicatedVolume *volume = replicated_volume_of(v, r);
+        json_t *j;
+
+        if (volume == NULL || !is_lost(v, volume))
+            continue;
+        j = replicated_json(volume);
+        set_text(j, "Name", r->name);
+        set_text(j, "Hostname", volume->primary_hostname);
+        (void)json_array_append_new(list, j);
+    }
+    return list;
+}

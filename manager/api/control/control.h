@@ -1,0 +1,162 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * control.h - what users may ask of the cluster.
+ *
+ * Leader only. Every function takes what it is given (owned, also on failure), checks it, and
+ * proposes one transaction. Return: 0, then @done fires exactly once, later; < 0 with @err when the
+ * request is refused at once, then @done never fires. Error texts are Docker's. One loop thread. */
+#ifndef SWARM_MANAGER_API_CONTROL_CONTROL_H
+#define SWARM_MANAGER_API_CONTROL_CONTROL_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "common/base/err.h"
+#include "manager/leader/proposer.h"
+#include "manager/view/view.h"
+
+struct port_index;
+
+struct control {
+    struct view *view;         /* borrowed */
+    struct proposer *proposer; /* borrowed */
+    /** prepare_lock() - called before the unlock key changes. It switches to a new data key, so
+     * that an old copy of a disk cannot decrypt the log entry with the new unlock key. @generation
+     * is set to the generation for that unlock key. */
+    int (*prepare_lock)(void *arg, uint64_t *generation, struct sw_err *err);
+    void *arg;
+    struct port_index *ports; /* NULL until a port is first checked */
+};
+
+/** control_fini() - free the indexes of @c. Call it before the view is freed. */
+void control_fini(struct control *c);
+
+/** @id: of the object, "" where there is none; borrowed. @err: code 0 when it is committed. */
+typedef void control_done(void *arg, const char *id, const struct sw_err *err);
+
+/* ---- services -------------------------------------------------------------------------------- */
+
+int control_service_create(struct control *c, Swarm__V1__ServiceSpec *spec, control_done *done,
+                           void *arg, struct sw_err *err);
+
+/** control_service_create_by() - the same, and record @author (copied; may be NULL) for the history. */
+int control_service_create_by(struct control *c, Swarm__V1__ServiceSpec *spec, const char *author,
+                              control_done *done, void *arg, struct sw_err *err);
+
+struct control_service_update {
+    const char *what;             /* id, name or prefix */
+    uint64_t version;             /* expected */
+    bool rollback;                /* to the previous specification; @spec is ignored */
+    Swarm__V1__ServiceSpec *spec; /* owned */
+    uint64_t to; /* with @rollback: this version of the history instead; @version is then ignored */
+    const char *author; /* for the history; copied. NULL: unknown */
+};
+int control_service_update(struct control *c, const struct control_service_update *u,
+                           control_done *done, void *arg, struct sw_err *err);
+int control_service_remove(struct control *c, const char *what, control_done *done, void *arg,
+                           struct sw_err *err);
+
+/** control_service_run() - start a run of the job @what now. The id that @done gets is the run's
+ * iteration, in decimal. The errors are those of view_find(), level_use() and manual_run_start(). */
+int control_service_run(struct control *c, const char *what, control_done *done, void *arg,
+                        struct sw_err *err);
+
+enum control_service_action {
+    CONTROL_SERVICE_STOP,    /* end all tasks until the next start; no error if it is stopped */
+    CONTROL_SERVICE_START,   /* no error if it is not stopped */
+    CONTROL_SERVICE_RESTART, /* replace all tasks as an update does, or start it if it is stopped */
+    CONTROL_SERVICE_PROMOTE, /* resume an update that has paused after its first tasks */
+};
+struct control_service_request {
+    const char *what; /* id, name or prefix */
+    enum control_service_action action;
+    const char *author; /* for the history; NULL: unknown */
+};
+/** control_service_act() - apply the action of @r (copied) to its service. The errors are
+ * SW_E_INVALID for a job that does not support it, SW_E_CONFLICT if the state of its update does not
+ * allow it, and those of view_find() and level_use(). */
+int control_service_act(struct control *c, const struct control_service_request *r,
+                        control_done *done, void *arg, struct sw_err *err);
+
+/**
+ * control_validate_service() - validate a whole service specification. Pure; create and update call
+ * it.
+ * @was is the specification being replaced, or NULL. An error that both have is ignored: it was
+ * accepted before, perhaps by an earlier version, and must not block other changes.
+ */
+int control_validate_service(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was,
+                             struct sw_err *err);
+
+/* ---- nodes ----------------------------------------------------------------------------------- */
+
+int control_node_update(struct control *c, const char *what, uint64_t version,
+                        Swarm__V1__NodeSpec *spec, control_done *done, void *arg,
+                        struct sw_err *err);
+int control_node_remove(struct control *c, const char *what, bool force, control_done *done,
+                        void *arg, struct sw_err *err);
+/** control_node_drop() - remove a node unconditionally, even a manager. It must have left the Raft
+ * configuration already. */
+int control_node_drop(struct control *c, const char *what, control_done *done, void *arg,
+                      struct sw_err *err);
+
+/* ---- networks -------------------------------------------------------------------------------- */
+
+int control_network_create(struct control *c, Swarm__V1__NetworkSpec *spec, control_done *done,
+                           void *arg, struct sw_err *err);
+/** control_network_enlarge() - add a subnet to the ingress network; see ingress_enlarge(). @subnet is
+ * copied. */
+int control_network_enlarge(struct control *c, const char *what, const char *subnet,
+                            control_done *done, void *arg, struct sw_err *err);
+int control_network_remove(struct control *c, const char *what, control_done *done, void *arg,
+                           struct sw_err *err);
+
+/* ---- the swarm ------------------------------------------------------------------------------- */
+
+/** control_validate_cluster() - validate a whole swarm specification. Pure; used for updates and
+ * for a new swarm. @was is the specification being replaced, or NULL. Earlier versions accepted
+ * any name, so an unchanged name is allowed. */
+int control_validate_cluster(const Swarm__V1__ClusterSpec *spec, const Swarm__V1__ClusterSpec *was,
+                             struct sw_err *err);
+
+struct control_cluster_update {
+    uint64_t version;
+    Swarm__V1__ClusterSpec *spec; /* owned */
+    bool rotate_worker_token;
+    bool rotate_manager_token;
+    bool rotate_unlock_key;
+    bool rotate_data_keys; /* of the overlay: a new epoch begins, whatever the period */
+};
+int control_cluster_update(struct control *c, const struct control_cluster_update *u,
+                           control_done *done, void *arg, struct sw_err *err);
+/* What ClusterSpec.default_log_driver needs. */
+extern const struct level_feature control_default_log_driver;
+
+/* ---- secrets and configs --------------------------------------------------------------------- */
+
+int control_secret_create(struct control *c, Swarm__V1__SecretSpec *spec, control_done *done,
+                          void *arg, struct sw_err *err);
+int control_config_create(struct control *c, Swarm__V1__ConfigSpec *spec, control_done *done,
+                          void *arg, struct sw_err *err);
+
+struct control_data_update { /* all copied */
+    enum view_kind kind;     /* VIEW_SECRET or VIEW_CONFIG */
+    uint64_t version;        /* expected */
+    Swarm__V1__Annotations *annotations;
+    bool has_data; /* if false, @data and @templating are left unchanged */
+    ProtobufCBinaryData data;
+    char *templating;
+    bool all_users; /* also update services in its own stack and those still on an older revision */
+    /* if not 0, replace the files in running tasks and send this signal instead of replacing the
+     * tasks */
+    uint32_t signal;
+    const char *author; /* for the history of the services; NULL: unknown */
+};
+/** control_data_update() - update the labels of a secret or config. New content creates a new
+ * revision, and the services that use the object are updated to it. */
+int control_data_update(struct control *c, const char *what, const struct control_data_update *u,
+                        control_done *done, void *arg, struct sw_err *err);
+/** control_data_is_new() - true if @u would replace the content of the secret or config @o. */
+bool control_data_is_new(const struct view_object *o, const struct control_data_update *u);
+int control_data_remove(struct control *c, enum view_kind kind, const char *what,
+                        control_done *done, void *arg, struct sw_err *err);
+
+#endif

@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/api/control/host_options.h"
+
+#include "common/base/alloc.h"
+#include "common/rules/device.h"
+#include "common/rules/service/host_options.h"
+#include "manager/view/service_labels.h"
+#include "proto/pb.h"
+
+static void add_device(Swarm__V1__HostOptions *to, const struct sw_device *d)
+{
+    Swarm__V1__ContainerDevice *node;
+
+    if (d->target == NULL) {
+        pb_add(&to->n_cdi_devices, &to->cdi_devices, sw_strdup(d->source));
+        return;
+    }
+    node = pb_new(&swarm__v1__container_device__descriptor);
+    pb_set_string(&node->source, d->source);
+    pb_set_string(&node->target, d->target);
+    pb_set_string(&node->permissions, d->permissions);
+    pb_add(&to->n_devices, &to->devices, node);
+}
+
+static void store(Swarm__V1__ContainerSpec *c, const struct sw_host_options *o)
+{
+    Swarm__V1__HostOptions *to;
+
+    if (!o->privileged && !o->host_pid && !o->host_ipc && !o->ipc_shareable && !o->no_shm &&
+        o->shm_bytes == 0 && o->n_devices == 0)
+        return;
+    to = c->host_options = pb_new(&swarm__v1__host_options__descriptor);
+    to->privileged = o->privileged;
+    to->host_pid = o->host_pid;
+    to->host_ipc = o->host_ipc;
+    to->ipc_shareable = o->ipc_shareable;
+    to->no_shm = o->no_shm;
+    to->shm_bytes = o->shm_bytes;
+    for (size_t i = 0; i < o->n_devices; i++) {
+        add_device(to, &o->devices[i]);
+    }
+}
+
+static const Swarm__V1__Resources *reservations_of(const Swarm__V1__ServiceSpec *spec)
+{
+    return spec != NULL && spec->task->resources != NULL ? spec->task->resources->reservations
+                                                         : NULL;
+}
+
+void host_options_resolve(Swarm__V1__ServiceSpec *spec)
+{
+    SW_CLEANUP(sw_host_options_fini) struct sw_host_options o = { 0 };
+    Swarm__V1__ContainerSpec *c = spec->task->container;
+    struct sw_labels labels = service_labels(spec);
+    struct sw_label_err e;
+
+    pb_free(sw_steal(c->host_options));
+    if (sw_host_options_parse(&labels, &o, &e) == 0)
+        store(c, &o);
+}
+
+const struct level_feature *host_options_reservation_feature(const Swarm__V1__ServiceSpec *spec)
+{
+    static const struct level_feature feature = { "reserving all or a named generic resource",
+                                                  SW_LEVEL_SERVICES, false };
+    const Swarm__V1__Resources *r = spec->task != NULL ? reservations_of(spec) : NULL;
+
+    for (size_t i = 0; r != NULL && i < r->n_generic; i++) {
+        if (r->generic[i]->count == SW_GENERIC_ALL || r->generic[i]->value[0] != '\0')
+            return &feature;
+    }
+    return NULL;
+}
+
+int host_options_use(const struct view *v, const Swarm__V1__ServiceSpec *spec, struct txn *x,
+                     struct sw_err *err)
+{
+    static const struct level_feature options = { "a service with devices or host options",
+                                                  SW_LEVEL_SERVICES, false };
+    const struct level_feature *reservation = host_options_reservation_feature(spec);
+
+    if (reservation != NULL)
+        return level_use(v, reservation, x, err);
+    return spec->task->container->host_options != NULL ? level_use(v, &options, x, err) : 0;
+}

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * label_settings.h - the checks of a service's settings (common/rules/settings) that need the state
+ * of the cluster. @was is the specification that @spec replaces, or NULL. */
+#ifndef SWARM_MANAGER_API_CONTROL_LABEL_SETTINGS_H
+#define SWARM_MANAGER_API_CONTROL_LABEL_SETTINGS_H
+
+#include "common/base/strs.h"
+#include "manager/view/level.h"
+
+/** label_settings_drop_cycles() - remove swarm.depends-on and swarm.affinity from @spec if their new
+ * value closes a cycle, in which no task could start. They are not stored, because leaders of earlier
+ * releases would obey them. A text for each is appended to @warnings, unless that is NULL. */
+void label_settings_drop_cycles(const struct view *v, Swarm__V1__ServiceSpec *spec,
+                                const Swarm__V1__ServiceSpec *was, struct sw_strs *warnings);
+
+struct sw_labels;
+
+/** label_settings_warn_of_level() - add a warning for each setting in @labels that is accepted
+ * although a manager is too old for it. */
+void label_settings_warn_of_level(const struct view *v, const struct sw_labels *labels,
+                                  struct sw_strs *warnings);
+
+/** label_settings_use() - level_use() for each setting that @spec puts into effect, or only
+ * level_check() if @x is NULL. @spec need not be validated. Return: as level_use(). */
+int label_settings_use(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                       const Swarm__V1__ServiceSpec *was, struct txn *x, struct sw_err *err);
+
+#endif

@@ -1,0 +1,214 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <errno.h>
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/base/time.h"
+#include "common/rules/name.h"
+#include "manager/api/control/submit.h"
+#include "manager/https/certs/exposure.h"
+#include "manager/trust/ca/cert_status.h"
+#include "manager/view/level.h"
+#include "proto/pb.h"
+
+static size_t count_managers(const struct view *v)
+{
+    size_t n = 0;
+
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
+
+        n += node->n->spec->desired_role == SWARM__V1__NODE_ROLE__MANAGER;
+    }
+    return n;
+}
+
+struct update {
+    uint64_t version; /* that the user saw */
+    Swarm__V1__NodeSpec *spec;
+};
+
+static void update_free(void *op)
+{
+    struct update *u = op;
+
+    pb_free(u->spec);
+    sw_free(u);
+}
+
+static int update_check(const struct control *c, const Swarm__V1__Node *n,
+                        const Swarm__V1__NodeSpec *next, struct sw_err *err)
+{
+    if (next->annotations != NULL && next->annotations->name[0] != '\0' &&
+        !sw_name_is_dns(next->annotations->name))
+        return sw_err_set(
+            err, SW_E_INVALID,
+            "rpc error: code = InvalidArgument desc = name must be valid as a DNS name "
+            "component");
+    if (n->spec->desired_role == SWARM__V1__NODE_ROLE__MANAGER &&
+        next->desired_role == SWARM__V1__NODE_ROLE__WORKER && count_managers(c->view) == 1)
+        return sw_err_set(
+            err, SW_E_PRECONDITION,
+            "rpc error: code = FailedPrecondition desc = attempting to demote the last "
+            "manager of the swarm");
+    if (n->spec->desired_role == SWARM__V1__NODE_ROLE__WORKER &&
+        next->desired_role == SWARM__V1__NODE_ROLE__MANAGER)
+        return level_admit_manager(c->view, n->description, err);
+    return 0;
+}
+
+/* Two demotions at once may not both count the other's manager: each changes the cluster object as
+ * well, so that the second is out of sequence, tried again, and then counts right. */
+static int guard_managers(const struct control *c, const Swarm__V1__Node *n,
+                          const Swarm__V1__NodeSpec *next, struct txn *x)
+{
+    const Swarm__V1__Cluster *cluster = view_cluster(c->view);
+
+    if (n->spec->desired_role != SWARM__V1__NODE_ROLE__MANAGER ||
+        next->desired_role != SWARM__V1__NODE_ROLE__WORKER || cluster == NULL)
+        return 0;
+    return txn_edit(x, view_object(c->view, cluster->meta->key)) == NULL ? -ENOMEM : 0;
+}
+
+static int update_make(struct control *c, void *op, const struct view_object *o, struct txn *x,
+                       struct sw_err *err)
+{
+    const struct update *u = op;
+    const Swarm__V1__Node *n = o->msg;
+    Swarm__V1__Node *copy;
+    int r = control_spec_version(o, u->version, n->spec_base, err);
+
+    if (r == 0)
+        r = update_check(c, n, u->spec, err);
+    if (r < 0)
+        return r;
+    copy = txn_edit_node(x, view_as_node(o));
+    if (copy != NULL) {
+        pb_free(copy->spec);
+        copy->spec = pb_clone(u->spec);
+    }
+    if (copy == NULL || copy->spec == NULL || guard_managers(c, n, u->spec, x) < 0)
+        return sw_err_set(err, -ENOMEM, "out of memory");
+    copy->spec->membership = n->spec->membership;
+    copy->spec_base = n->meta->version;
+    return 0;
+}
+
+int control_node_update(struct control *c, const char *what, uint64_t version,
+                        Swarm__V1__NodeSpec *spec, control_done *done, void *arg,
+                        struct sw_err *err)
+{
+    static const struct control_change how = { VIEW_NODE, update_make, update_free };
+    struct update *u = sw_calloc(1, sizeof(*u));
+
+    if (u == NULL) {
+        pb_free(spec);
+        return sw_err_set(err, -ENOMEM, "out of memory");
+    }
+    *u = (struct update){ version, spec };
+    return control_change(c, &how, what, u, done, arg, err);
+}
+
+/* Its tasks that did not end are orphaned in the same transaction, or, when they are
+ * too many for one, in those before. */
+static int orphan_tasks(struct txn *x, const struct view_node *n)
+{
+    sw_list_each(l, &n->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
+        Swarm__V1__TaskStatus *s;
+
+        if (t->t->status == NULL || t->t->status->state > SWARM__V1__TASK_STATE__TASK_RUNNING)
+            continue;
+        s = pb_clone(t->t->status);
+        if (s == NULL)
+            return -ENOMEM;
+        s->state = SWARM__V1__TASK_STATE__TASK_ORPHANED;
+        s->timestamp_ns = (uint64_t)sw_now_ns();
+        s->applied_ns = s->timestamp_ns;
+        if (pb_set_string(&s->message, "node was removed") < 0) {
+            pb_free(s);
+            return -ENOMEM;
+        }
+        txn_task_status(x, t->o->key, s);
+        txn_mark(x); /* thousands of tasks do not fit into one entry of the log */
+    }
+    return 0;
+}
+
+static int check_worker(const struct view_object *o, struct sw_err *err)
+{
+    const Swarm__V1__Node *n = o->msg;
+
+    if (n->manager == NULL && n->spec->desired_role != SWARM__V1__NODE_ROLE__MANAGER)
+        return 0;
+    return sw_err_set(err, SW_E_PRECONDITION,
+                      "rpc error: code = FailedPrecondition desc = node %s is a cluster manager "
+                      "and is a member of the raft cluster. It must be demoted to worker before "
+                      "removal",
+                      o->id);
+}
+
+static int drop(struct control *c, void *op, const struct view_object *o, struct txn *x,
+                struct sw_err *err)
+{
+    (void)op;
+    if (orphan_tasks(x, view_as_node(o)) < 0)
+        return sw_err_set(err, -ENOMEM, "out of memory");
+    cert_status_revoke(c->view, o->msg, sw_now_ns(), x);
+    txn_delete(x, VIEW_NODE, o->msg);
+    return 0;
+}
+
+static int remove_any(struct control *c, void *op, const struct view_object *o, struct txn *x,
+                      struct sw_err *err)
+{
+    int r = check_worker(o, err);
+
+    return r < 0 ? r : drop(c, op, o, x, err);
+}
+
+static int remove_by_force(struct control *c, void *op, const struct view_object *o, struct txn *x,
+                           struct sw_err *err)
+{
+    int r = remove_any(c, op, o, x, err);
+
+    if (r == 0)
+        cert_node_removed_by_force(c->view, o->msg, sw_now_ns() / SW_NS_PER_MS, x);
+    return r;
+}
+
+static int remove_down(struct control *c, void *op, const struct view_object *o, struct txn *x,
+                       struct sw_err *err)
+{
+    const Swarm__V1__Node *n = o->msg;
+    int r = check_worker(o, err);
+
+    if (r < 0)
+        return r;
+    if (n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_READY)
+        return sw_err_set(
+            err, SW_E_PRECONDITION,
+            "rpc error: code = FailedPrecondition desc = node %s is not down and can't "
+            "be removed",
+            o->id);
+    return remove_any(c, op, o, x, err);
+}
+
+int control_node_remove(struct control *c, const char *what, bool force, control_done *done,
+                        void *arg, struct sw_err *err)
+{
+    static const struct control_change forced = { VIEW_NODE, remove_by_force, NULL };
+    static const struct control_change careful = { VIEW_NODE, remove_down, NULL };
+
+    return control_change(c, force ? &forced : &careful, what, NULL, done, arg, err);
+}
+
+int control_node_drop(struct control *c, const char *what, control_done *done, void *arg,
+                      struct sw_err *err)
+{
+    static const struct control_change how = { VIEW_NODE, drop, NULL };
+
+    return control_change(c, &how, what, NULL, done, arg, err);
+}

@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * secret.c - create, update and remove secrets and configs. */
+#include <errno.h>
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/base/buf.h"
+#include "common/crypto/secret.h"
+#include "common/rules/limit.h"
+#include "common/rules/name.h"
+#include "manager/api/control/rollback.h"
+#include "manager/api/control/rotate.h"
+#include "manager/api/control/submit.h"
+#include "manager/https/certs/settings.h"
+#include "manager/https/policy/labels.h"
+#include "manager/view/revision.h"
+#include "proto/pb.h"
+
+#define INVALID "rpc error: code = InvalidArgument desc = "
+
+static int check_size(enum view_kind kind, size_t len, struct sw_err *err)
+{
+    struct sw_err why;
+    int r = kind == VIEW_SECRET ? sw_limit_secret(len, &why) : sw_limit_config(len, &why);
+
+    return r < 0 ? sw_err_set(err, r, INVALID "%.400s", why.msg) : 0;
+}
+
+static int check_new(struct control *c, enum view_kind kind, const Swarm__V1__Annotations *a,
+                     size_t len, struct sw_err *err)
+{
+    const char *what = view_kind_name(kind);
+    const char *name = a != NULL ? a->name : "";
+    struct sw_err why;
+
+    if (sw_name_data(name, &why) < 0)
+        return sw_err_set(err, why.code, INVALID "%.400s", why.msg);
+    if (check_size(kind, len, err) < 0)
+        return err->code;
+    if (view_by_name(c->view, kind, name) != NULL)
+        return sw_err_set(err, SW_E_CONFLICT,
+                          "rpc error: code = AlreadyExists desc = %s %s already exists", what,
+                          name);
+    return 0;
+}
+
+int control_secret_create(struct control *c, Swarm__V1__SecretSpec *spec, control_done *done,
+                          void *arg, struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Secret *s = pb_new(&swarm__v1__secret__descriptor);
+    int r;
+
+    if (s == NULL) {
+        pb_free(spec);
+        return sw_err_set(err, -ENOMEM, "out of memory");
+    }
+    s->spec = spec;
+    r = check_new(c, VIEW_SECRET, spec->annotations, spec->data.len, err);
+    return r < 0 ? r : control_create(c, VIEW_SECRET, sw_steal(s), done, arg, err);
+}
+
+int control_config_create(struct control *c, Swarm__V1__ConfigSpec *spec, control_done *done,
+                          void *arg, struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Config *s = pb_new(&swarm__v1__config__descriptor);
+    int r;
+
+    if (s == NULL) {
+        pb_free(spec);
+        return sw_err_set(err, -ENOMEM, "out of memory");
+    }
+    s->spec = spec;
+    r = check_new(c, VIEW_CONFIG, spec->annotations, spec->data.len, err);
+    return r < 0 ? r : control_create(c, VIEW_CONFIG, sw_steal(s), done, arg, err);
+}
+
+static int update_make(struct control *c, void *op, const struct view_object *o, struct txn *x,
+                       struct sw_err *err)
+{
+    const struct control_data_update *u = op;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Annotations *next = pb_clone(u->annotations);
+    void *edit = txn_edit(x, o);
+
+    if (control_version(o, u->version, err) < 0 ||
+        (u->has_data && check_size(o->kind, u->data.len, err) < 0))
+        return err->code;
+    if (strcmp(view_annotations(o->kind, o->msg)->name, next->name) != 0)
+        return sw_err_set(err, SW_E_INVALID, INVALID "a %s can't be renamed",
+                          view_kind_name(o->kind));
+    pb_free(*revision_fields(o->kind, edit).annotations);
+    *revision_fields(o->kind, edit).annotations = sw_steal(next);
+    return rotate_content(c->view, o, u, x, err);
+}
+
+static void update_free(void *op)
+{
+    struct control_data_update *u = op;
+
+    sw_wipe(u->data.data, u->data.len);
+    sw_free(u->data.data);
+    sw_free(u->templating);
+    sw_free((char *)(uintptr_t)u->author);
+    pb_free(u->annotations);
+    sw_free(u);
+}
+
+int control_data_update(struct control *c, const char *what, const struct control_data_update *u,
+                        control_done *done, void *arg, struct sw_err *err)
+{
+    static const struct control_change secret = { VIEW_SECRET, update_make, update_free };
+    static const struct control_change config = { VIEW_CONFIG, update_make, update_free };
+    struct control_data_update *op = sw_malloc(sizeof(*op));
+
+    *op = *u;
+    op->data = (ProtobufCBinaryData){ 0 };
+    op->annotations = pb_clone(u->annotations);
+    op->templating = sw_strdup(u->has_data ? u->templating : "");
+    op->author = sw_strdup(u->author != NULL ? u->author : "");
+    pb_set_bytes(&op->data, u->data.data, u->data.len);
+    return control_change(c, u->kind == VIEW_SECRET ? &secret : &config, what, op, done, arg, err);
+}
+
+static int check_unused(struct control *c, const struct view_object *o, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf users = SW_BUF_INIT;
+    unsigned n = 0;
+
+    sw_list_each(l, view_list(c->view, VIEW_SERVICE))
+    {
+        const Swarm__V1__Service *s = sw_list_entry(l, struct view_object, link)->msg;
+
+        if (revision_ref_to(s->spec->task, o->key).number != 0)
+            sw_buf_printf(&users, "%s%s", n++ > 0 ? ", " : "", s->spec->annotations->name);
+    }
+    if (n == 0)
+        return 0;
+    return sw_err_set(err, SW_E_INVALID, INVALID "%s '%s' is in use by the following service%s: %s",
+                      view_kind_name(o->kind), view_annotations(o->kind, o->msg)->name,
+                      n > 1 ? "s" : "", sw_buf_str(&users));
+}
+
+static int remove_make(struct control *c, void *op, const struct view_object *o, struct txn *x,
+                       struct sw_err *err)
+{
+    int r = check_unused(c, o, err);
+
+    (void)op;
+    if (r == 0)
+        r = rollback_check_removal(c->view, o, err);
+    if (r == 0)
+        r = cert_check_secret_removal(c->view, o, err);
+    if (r == 0)
+        r = route_labels_check_removal(c->view, o, err);
+    if (r == 0)
+        txn_delete(x, o->kind, o->msg);
+    return r;
+}
+
+int control_data_remove(struct control *c, enum view_kind kind, const char *what,
+                        control_done *done, void *arg, struct sw_err *err)
+{
+    static const struct control_change secret = { VIEW_SECRET, remove_make, NULL };
+    static const struct control_change config = { VIEW_CONFIG, remove_make, NULL };
+
+    return control_change(c, kind == VIEW_SECRET ? &secret : &config, what, NULL, done, arg, err);
+}

@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * submit.h - from a collection of changes to the caller's done(). Private to the folder. */
+#ifndef SWARM_MANAGER_API_CONTROL_SUBMIT_H
+#define SWARM_MANAGER_API_CONTROL_SUBMIT_H
+
+#include "manager/api/control/control.h"
+
+/** control_txn() - an empty collection with fresh keys. */
+struct txn *control_txn(struct control *c);
+
+/* How an object that exists is changed or removed. The system itself changes objects all the time
+ * (status, addresses, keys): a request that lost such a race is made again from the new state, and
+ * refused only if it is no longer right there. */
+struct control_change {
+    enum view_kind kind;
+    /** make() - check, then add to @x what is to become of @o. Called for every attempt. */
+    int (*make)(struct control *c, void *op, const struct view_object *o, struct txn *x,
+                struct sw_err *err);
+    void (*release)(void *op); /* NULL for requests without @op */
+};
+
+/** control_change() - @how: static. @what: id, name or prefix. @op: owned; what make() needs to
+ * know of the request, or NULL. */
+int control_change(struct control *c, const struct control_change *how, const char *what, void *op,
+                   control_done *done, void *arg, struct sw_err *err);
+/** control_submit() - propose @x (owned), once. @id: text handed to done(), copied. */
+int control_submit(struct control *c, struct txn *x, const char *id, control_done *done, void *arg,
+                   struct sw_err *err);
+/** control_create() - the commonest case: one new object @msg (owned). */
+int control_create(struct control *c, enum view_kind kind, void *msg, control_done *done, void *arg,
+                   struct sw_err *err);
+/** control_create_in() - like control_create(), together with the changes in @x, which is owned. It
+ * fails with -ENOMEM if @x is NULL. */
+int control_create_in(struct control *c, struct txn *x, enum view_kind kind, void *msg,
+                      control_done *done, void *arg, struct sw_err *err);
+/** control_spec_version() - the same for nodes and services, whose other parts the system changes
+ * all the time: @version may be older than the object's as long as the specification, last changed
+ * from version @base, has not changed since. */
+int control_spec_version(const struct view_object *o, uint64_t version, uint64_t base,
+                         struct sw_err *err);
+/** control_version() - Return: 0 or SW_E_SEQUENCE with the text clients match. */
+int control_version(const struct view_object *o, uint64_t version, struct sw_err *err);
+
+/** control_respecify() - make @next (owned) the specification of @s, and keep the current one as
+ * the previous specification, unless an update repeats it.
+ * @change (copied) is recorded in the history with the present time.
+ * Return: the edited copy in @x, borrowed. */
+Swarm__V1__Service *control_respecify(struct txn *x, const struct view_service *s,
+                                      Swarm__V1__ServiceSpec *next,
+                                      const Swarm__V1__SpecChange *change);
+
+/** control_autolock() - add to @x the change of the unlock key that @u implies: create, rotate or
+ * remove it.
+ * Return: 0; the errors of level_use() and control.prepare_lock(). */
+int control_autolock(struct control *c, const struct control_cluster_update *u, struct txn *x,
+                     struct sw_err *err);
+
+/** control_check_ports() - check that no service other than @self publishes a port of @want, which
+ * may be NULL. Return: 0; SW_E_INVALID. */
+int control_check_ports(struct control *c, const Swarm__V1__EndpointSpec *want, uint64_t self,
+                        struct sw_err *err);
+/** control_ingress() - the ingress network, or NULL if there is none. */
+const struct view_object *control_ingress(const struct view *v);
+/** control_needs_ingress() - true if the service has a route or a port in ingress mode. */
+bool control_needs_ingress(const Swarm__V1__ServiceSpec *s);
+
+#endif

@@ -1,0 +1,197 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/api/control/templates.h"
+
+#include "common/base/alloc.h"
+#include "common/rules/limit.h"
+#include "common/template/service.h"
+#include "manager/view/level.h"
+#include "manager/view/revision.h"
+
+#define INVALID "rpc error: code = InvalidArgument desc = "
+
+#define TAG_MEMORY_MAX ((size_t)2 << 20) /* bytes */
+
+static const struct level_feature feature = { "a template with more than placeholders",
+                                              SW_LEVEL_SERVICES, true };
+
+static struct sw_template values_of(const Swarm__V1__ServiceSpec *spec)
+{
+    return (struct sw_template){ .service_name = spec->annotations->name,
+                                 .labels = spec->annotations->labels,
+                                 .n_labels = spec->annotations->n_labels };
+}
+
+/* ---- hostname, environment and mounts -------------------------------------------------------- */
+
+static int check_field(const struct sw_template *t, const char *text, const char *what,
+                       bool *has_actions, struct sw_err *err)
+{
+    return sw_template_check(text, t, has_actions, err) < 0
+               ? sw_err_wrap(err, INVALID "expanding %s failed", what)
+               : 0;
+}
+
+static int check_fields(const Swarm__V1__ServiceSpec *spec, bool *has_actions, struct sw_err *err)
+{
+    const Swarm__V1__ContainerSpec *c = spec->task->container;
+    const struct sw_template t = values_of(spec);
+    int r = check_field(&t, c->hostname, "hostname", has_actions, err);
+
+    for (size_t i = 0; r == 0 && i < c->n_env; i++)
+        r = check_field(&t, c->env[i], "env", has_actions, err);
+    for (size_t i = 0; r == 0 && i < c->n_mounts; i++) {
+        r = check_field(&t, c->mounts[i]->source, "mount source", has_actions, err);
+        if (r == 0)
+            r = check_field(&t, c->mounts[i]->target, "mount target", has_actions, err);
+    }
+    return r;
+}
+
+/* Only the node knows the fields of a tag, so this checks the syntax. */
+static int check_log_tag(const char *text, struct sw_err *err)
+{
+    static const struct sw_tmpl_syntax syntax = { .short_errors = true };
+    SW_CLEANUP(sw_tmpl_arena_fini) struct sw_tmpl_arena arena = { .max_bytes = TAG_MEMORY_MAX };
+    struct sw_tmpl parsed;
+
+    return sw_tmpl_parse(&parsed, sw_tmpl_string(text), &syntax, &arena, err) < 0
+               ? sw_err_wrap(err, INVALID "log option tag \"%.200s\"", text)
+               : 0;
+}
+
+int templates_check_fields(const Swarm__V1__ServiceSpec *spec, struct sw_err *err)
+{
+    const Swarm__V1__LogDriver *log = spec->task->log_driver;
+    bool has_actions = false;
+
+    for (size_t i = 0; log != NULL && i < log->n_options; i++) {
+        if (strcmp(log->options[i]->key, "tag") == 0 &&
+            check_log_tag(log->options[i]->value, err) < 0)
+            return err->code;
+    }
+    return check_fields(spec, &has_actions, err);
+}
+
+/* ---- contents -------------------------------------------------------------------------------- */
+
+static bool is_named(struct sw_tmpl_value wanted, const char *name,
+                     const Swarm__V1__FileTarget *file)
+{
+    return sw_tmpl_equals(wanted, name) || (file != NULL && sw_tmpl_equals(wanted, file->name));
+}
+
+static bool find_env(const Swarm__V1__ContainerSpec *c, struct sw_tmpl_value name,
+                     struct sw_tmpl_value *out)
+{
+    for (size_t i = c->n_env; i-- > 0;) {
+        const char *value = strchr(c->env[i], '=');
+
+        if (strstr(c->env[i], "{{") != NULL && (value == NULL || strstr(c->env[i], "{{") < value))
+            return true; /* the name is a template, so it may become this one */
+        if (value == NULL || (size_t)(value - c->env[i]) != name.len ||
+            memcmp(c->env[i], name.bytes, name.len) != 0)
+            continue;
+        if (strstr(value, "{{") == NULL)
+            *out = sw_tmpl_string(value + 1);
+        return true;
+    }
+    return false;
+}
+
+/* @container is NULL if the content is checked apart from a service. Secrets and configs are unknown
+ * even with a service, so that the outcome of a request reveals nothing about them. */
+static bool call(const void *container, const char *function, struct sw_tmpl_value name,
+                 struct sw_tmpl_value *out)
+{
+    const Swarm__V1__ContainerSpec *c = container;
+    bool found = c == NULL;
+
+    *out = sw_tmpl_string(NULL);
+    if (!found && strcmp(function, "env") == 0)
+        return find_env(c, name, out);
+    for (size_t i = 0; !found && strcmp(function, "secret") == 0 && i < c->n_secrets; i++)
+        found = is_named(name, c->secrets[i]->name, c->secrets[i]->file);
+    for (size_t i = 0; !found && strcmp(function, "config") == 0 && i < c->n_configs; i++)
+        found = is_named(name, c->configs[i]->name, c->configs[i]->file);
+    return found;
+}
+
+static int check_content(const struct sw_template *t, const char *driver, ProtobufCBinaryData data,
+                         bool *has_actions, struct sw_err *err)
+{
+    SW_CLEANUP(sw_template_result_fini) struct sw_template_result result = { 0 };
+
+    if (strcmp(driver, "golang") != 0)
+        return 0;
+    if (sw_template_fill(sw_tmpl_bytes(data.data, data.len), t, SW_CONFIG_BYTES_MAX, &result, err) <
+        0)
+        return err->code;
+    *has_actions |= result.has_actions;
+    return 0;
+}
+
+int templates_use_content(const struct view *v, const char *driver, ProtobufCBinaryData data,
+                          struct txn *x, struct sw_err *err)
+{
+    static const struct sw_template anything = { .labels_unknown = true, .call = call };
+    struct sw_err reported; /* by the tasks */
+    bool has_actions = false;
+
+    (void)check_content(&anything, driver, data, &has_actions, &reported);
+    return has_actions ? level_use(v, &feature, x, err) : 0;
+}
+
+/* Checks the secret or config @o, which may be NULL, against the service @spec. */
+static int check_object(const struct view_object *o, const Swarm__V1__ServiceSpec *spec,
+                        bool *has_actions, struct sw_err *err)
+{
+    struct sw_template t = values_of(spec);
+    struct revision_fields f;
+
+    if (o == NULL)
+        return 0;
+    t.call = call;
+    t.call_arg = spec->task->container;
+    f = revision_fields(o->kind, o->msg);
+    return check_content(&t, *f.templating, *f.data, has_actions, err);
+}
+
+static bool service_has_actions(const struct view *v, const Swarm__V1__ServiceSpec *spec)
+{
+    struct sw_err reported; /* by templates_check_fields() and templates_warn() */
+    bool has_actions = false;
+
+    (void)check_fields(spec, &has_actions, &reported);
+    for (size_t i = 0; !has_actions && i < revision_refs(spec->task); i++) {
+        struct revision_ref ref = revision_ref_at(spec->task, i);
+
+        (void)check_object(revision_find(v, ref.key, ref.number), spec, &has_actions, &reported);
+    }
+    return has_actions;
+}
+
+int templates_use(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                  const Swarm__V1__ServiceSpec *was, struct txn *x, struct sw_err *err)
+{
+    if (!service_has_actions(v, spec) || (was != NULL && service_has_actions(v, was)))
+        return 0;
+    return level_use(v, &feature, x, err);
+}
+
+void templates_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec, struct sw_strs *out)
+{
+    for (size_t i = 0; spec->annotations != NULL && i < revision_refs(spec->task); i++) {
+        const Swarm__V1__ContainerSpec *c = spec->task->container;
+        const struct view_object *o =
+            i < c->n_secrets ? view_by_id(v, VIEW_SECRET, c->secrets[i]->id)
+                             : view_by_id(v, VIEW_CONFIG, c->configs[i - c->n_secrets]->id);
+        bool has_actions = false;
+        struct sw_err why;
+
+        if (o != NULL && check_object(o, spec, &has_actions, &why) < 0) {
+            sw_strs_take(out, sw_asprintf("expanding %s %s failed: %s; tasks may fail to start",
+                                          view_kind_name(o->kind), o->name, why.msg));
+            return;
+        }
+    }
+}

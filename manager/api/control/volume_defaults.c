@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/api/control/volume_defaults.h"
+
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/base/macro.h"
+#include "common/rules/service/volume.h"
+
+static const char *const keys[] = { SW_LABEL_LOST_VOLUME, SW_LABEL_DRAIN_VOLUME };
+
+int volume_defaults_use(const struct view *v, const Swarm__V1__ClusterSpec *next, struct txn *x,
+                        struct sw_err *err)
+{
+    static const struct level_feature feature = { "a default for volumes", SW_LEVEL_DATA, false };
+    struct sw_err ignored;
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(keys); i++) {
+        const char *was = view_label(view_annotations(VIEW_CLUSTER, view_cluster(v)), keys[i]);
+        const char *value = view_label(next->annotations, keys[i]);
+
+        /* A label that an earlier leader has stored must not block other changes. */
+        if (value != NULL &&
+            (was == NULL || strcmp(was, value) != 0 || level_check(v, &feature, &ignored) == 0))
+            return level_use(v, &feature, x, err);
+    }
+    return 0;
+}
+
+void volume_defaults_warn(const Swarm__V1__ClusterSpec *spec, struct sw_strs *out)
+{
+    for (size_t i = 0; i < SW_ARRAY_LEN(keys); i++) {
+        const struct sw_label label = { keys[i], view_label(spec->annotations, keys[i]) };
+        struct sw_label_err e;
+
+        if (label.value != NULL && sw_volume_default_check(label, &e) < 0)
+            sw_strs_take(out, sw_asprintf("%s; %s", e.err.msg,
+                                          sw_setting_if_invalid(sw_setting_find(keys[i]))));
+    }
+}

@@ -1,0 +1,242 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/api/control/volume_warnings.h"
+
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/rules/limit.h"
+#include "common/rules/plugin_name.h"
+#include "manager/api/control/replicated/mounts.h"
+#include "manager/view/description.h"
+#include "manager/view/level.h"
+#include "manager/volume/policy.h"
+#include "manager/volume/record.h"
+
+#define MOUNTS_MAX 32
+#define NAMED_MAX  20 /* volumes of a removed node */
+
+/* ---- driver options -------------------------------------------------------------------------- */
+
+static const Swarm__V1__Mount *find_mount(const Swarm__V1__ServiceSpec *spec, const char *volume)
+{
+    for (size_t i = 0; spec != NULL && i < spec->task->container->n_mounts; i++) {
+        const Swarm__V1__Mount *m = spec->task->container->mounts[i];
+
+        if (m->type == SWARM__V1__MOUNT__TYPE__VOLUME && strcmp(m->source, volume) == 0)
+            return m;
+    }
+    return NULL;
+}
+
+static bool has_same_options(const Swarm__V1__Mount *a, const Swarm__V1__Mount *b)
+{
+    SW_CLEANUP(sw_map_fini) struct sw_map options = { 0 };
+    bool same = a->n_volume_driver_opts == b->n_volume_driver_opts;
+
+    for (size_t i = 0; same && i < a->n_volume_driver_opts; i++)
+        sw_strmap_set(&options, a->volume_driver_opts[i]->key, a->volume_driver_opts[i]->value);
+    for (size_t i = 0; same && i < b->n_volume_driver_opts; i++) {
+        const char *value = sw_strmap_get(&options, b->volume_driver_opts[i]->key);
+
+        same = value != NULL && strcmp(value, b->volume_driver_opts[i]->value) == 0;
+    }
+    return same;
+}
+
+/* The previous specification counts, because the mount may have been removed in an update of its own. */
+static bool differs_from_services(const struct view *v, const Swarm__V1__Mount *m)
+{
+    sw_list_each(l, view_list(v, VIEW_SERVICE))
+    {
+        const Swarm__V1__Service *s = sw_list_entry(l, struct view_object, link)->msg;
+        const Swarm__V1__Mount *other = find_mount(s->spec, m->source);
+
+        if (other == NULL)
+            other = find_mount(s->previous_spec, m->source);
+        if (other != NULL && other->n_volume_driver_opts > 0 && !has_same_options(m, other))
+            return true;
+    }
+    return false;
+}
+
+/* Nodes report only whether a volume has options, so those of the services are assumed. They are not
+ * shown, because they may contain a password. */
+static void check_mount(const struct view *v, const Swarm__V1__Mount *m, struct sw_strs *out)
+{
+    bool differs = differs_from_services(v, m);
+    const char *first = NULL;
+    size_t n = 0;
+
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
+        const Swarm__V1__NodeVolume *reported = local_volume_on(node, m->source);
+
+        if (reported != NULL && (reported->mounted ? differs : m->n_volume_driver_opts > 0) &&
+            n++ == 0)
+            first = volume_node_name(node);
+    }
+    if (first != NULL)
+        sw_strs_take(out, sw_asprintf("volume %s exists on %s%s with other driver options, and "
+                                      "keeps them: use another name, or remove the volume first",
+                                      m->source, first, n > 1 ? " and other nodes" : ""));
+}
+
+static void check_plugin(const struct view *v, const char *driver, struct sw_strs *out)
+{
+    SW_CLEANUP(sw_free_ptr) char *text = NULL;
+
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        if (description_has_volume_plugin(
+                view_as_node(sw_list_entry(l, struct view_object, link))->n->description, driver))
+            return;
+    }
+    text = sw_asprintf("no node has the volume plugin %s, so tasks stay pending until one does",
+                       driver);
+    if (!sw_strs_has(out, text))
+        sw_strs_add(out, text);
+}
+
+void volume_warn_options(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                         const Swarm__V1__ServiceSpec *was, struct sw_strs *out)
+{
+    const Swarm__V1__ContainerSpec *c = spec->task->container;
+    size_t checked = 0;
+
+    for (size_t i = 0; i < c->n_mounts && i < SW_MOUNTS_MAX && checked < MOUNTS_MAX; i++) {
+        const Swarm__V1__Mount *m = c->mounts[i];
+        const Swarm__V1__Mount *old;
+
+        if (m->replicated)
+            continue;
+        if (m->type == SWARM__V1__MOUNT__TYPE__VOLUME && sw_driver_is_plugin(m->volume_driver)) {
+            check_plugin(v, m->volume_driver, out);
+            checked++;
+        }
+        if (m->type != SWARM__V1__MOUNT__TYPE__VOLUME || m->source[0] == '\0')
+            continue;
+        old = find_mount(was, m->source);
+        if (old != NULL && has_same_options(m, old))
+            continue;
+        /* A further mount without options only names the volume. */
+        if (m->n_volume_driver_opts == 0 && (old == NULL || strcmp(old->target, m->target) != 0))
+            continue;
+        check_mount(v, m, out);
+        checked++;
+    }
+}
+
+static bool is_plugin_volume(const struct view *v, const char *name)
+{
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        const Swarm__V1__NodeVolume *reported =
+            local_volume_on(view_as_node(sw_list_entry(l, struct view_object, link)), name);
+
+        if (reported != NULL && reported->driver[0] != '\0')
+            return true;
+    }
+    return false;
+}
+
+void volume_warn_of_level(const struct view *v, const Swarm__V1__ContainerSpec *c,
+                          struct sw_strs *out)
+{
+    static const struct level_feature feature = { "a volume plugin", SW_LEVEL_PLUGINS, false };
+    struct sw_err why;
+
+    if (c->n_mounts == 0 || level_check(v, &feature, &why) == 0)
+        return;
+    for (size_t i = 0; i < c->n_mounts && i < MOUNTS_MAX; i++) {
+        const Swarm__V1__Mount *m = c->mounts[i];
+
+        if (m->type == SWARM__V1__MOUNT__TYPE__VOLUME && m->volume_driver[0] == '\0' &&
+            m->n_volume_driver_opts == 0 && is_plugin_volume(v, m->source))
+            sw_strs_take(out, sw_asprintf("volume %s: %s; an earlier leader may start tasks on "
+                                          "other nodes with an empty local volume",
+                                          m->source, why.msg));
+    }
+}
+
+/* ---- removing a node ------------------------------------------------------------------------- */
+
+struct removal {
+    const struct view *view;
+    const struct view_node *node;
+    struct sw_map elsewhere; /* names of the volumes that other nodes have */
+    struct sw_map named;
+    size_t n;
+    struct sw_strs *out;
+};
+
+static void removal_fini(struct removal *r)
+{
+    sw_map_fini(&r->elsewhere);
+    sw_map_fini(&r->named);
+}
+
+static void name_copy(struct removal *r, const char *volume, const char *kind, const char *result)
+{
+    sw_strmap_set(&r->named, volume, r);
+    if (r->n++ < NAMED_MAX)
+        sw_strs_take(r->out,
+                     sw_asprintf("node %s has %s copy of volume %s%s", volume_node_name(r->node),
+                                 sw_strmap_get(&r->elsewhere, volume) == NULL ? "the only" : kind,
+                                 volume, result));
+}
+
+static bool name_current(void *arg, const struct volume_visit *at)
+{
+    SW_CLEANUP(sw_free_ptr) char *result = NULL;
+    const Swarm__V1__ServiceSpec *spec = at->service != NULL ? at->service->s->spec : NULL;
+    struct removal *r = arg;
+
+    if (spec == NULL)
+        return false;
+    result = sw_asprintf(
+        volume_policy_wait_ns(r->view, spec, at->record, at->copy) == SW_LOST_VOLUME_WAIT
+            ? ": service %s waits until that data is imported or the machine joins again"
+            : ": service %s continues without that data, unless it was imported elsewhere",
+        spec->annotations->name);
+    name_copy(r, at->record->name, "the current", result);
+    return false;
+}
+
+static void name_other(struct removal *r, const char *volume)
+{
+    const Swarm__V1__VolumeCopy *copy =
+        volume_copy_on(volume_record(r->view, volume), r->node->o->key);
+
+    if (copy != NULL && copy->n_departed > 0)
+        name_copy(r, volume, "a diverged", "");
+    else if ((copy != NULL && copy->n_users > 0) || sw_strmap_get(&r->elsewhere, volume) == NULL)
+        name_copy(r, volume, "the current", "");
+}
+
+void volume_warn_node_removal(const struct view *v, const struct view_node *node,
+                              struct sw_strs *out)
+{
+    SW_CLEANUP(removal_fini) struct removal r = { .view = v, .node = node, .out = out };
+    const Swarm__V1__NodeDescription *own = node->n->description;
+
+    replicated_mounts_warn_removal(v, node->o->key, out);
+    if (own == NULL || own->n_volumes == 0)
+        return;
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        const Swarm__V1__NodeDescription *d =
+            view_as_node(sw_list_entry(l, struct view_object, link))->n->description;
+
+        for (size_t i = 0; d != NULL && d != own && i < d->n_volumes; i++)
+            sw_strmap_set(&r.elsewhere, d->volumes[i]->name, &r);
+    }
+    (void)volume_visit_users(v, node->o->key, name_current, &r);
+    for (size_t i = 0; i < own->n_volumes; i++) {
+        if (!own->volumes[i]->mounted && sw_strmap_get(&r.named, own->volumes[i]->name) == NULL)
+            name_other(&r, own->volumes[i]->name);
+    }
+    if (r.n > NAMED_MAX)
+        sw_strs_take(out, sw_asprintf("node %s has %zu more such copies", volume_node_name(node),
+                                      r.n - NAMED_MAX));
+}

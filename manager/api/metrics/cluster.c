@@ -1,0 +1,490 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The text format wants all samples of a metric together, so the services and nodes are visited once
+ * for each of their metrics. */
+#include "manager/api/metrics/cluster.h"
+
+#include <string.h>
+
+#include "common/base/macro.h"
+#include "common/metrics/text.h"
+#include "common/rules/label.h"
+#include "manager/api/metrics/backups.h"
+#include "manager/api/metrics/replicated.h"
+#include "manager/https/certs/summary.h"
+#include "manager/status/problems/failed_drain.h"
+#include "manager/view/description.h"
+#include "manager/view/job/cron_history.h"
+#include "manager/view/problems.h"
+#include "manager/view/resource/resource.h"
+#include "manager/volume/moving_volume.h"
+
+#define LABELS_MAX 5
+
+/* One object of one metric. */
+struct sample {
+    struct cluster_report *report;
+    struct sw_buf *out;
+    const struct sw_metric *metric;
+    const struct view_object *o;
+    struct sw_metric_label labels[LABELS_MAX + 1]; /* the first two identify the object */
+};
+
+static void put(const struct sample *s, uint64_t value)
+{
+    sw_metric_sample(s->out, s->metric, s->labels, value);
+}
+
+/* ---- services -------------------------------------------------------------------------------- */
+
+static struct tally_service counts(const struct sample *s)
+{
+    return tally_service(s->report->tally, s->o->key);
+}
+
+static void service_info(struct sample *s)
+{
+    const Swarm__V1__ServiceSpec *spec = ((const Swarm__V1__Service *)s->o->msg)->spec;
+    const char *mode = "replicated";
+
+    if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL)
+        mode = "global";
+    else if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB)
+        mode = "replicated-job";
+    else if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB)
+        mode = "global-job";
+    s->labels[2] = (struct sw_metric_label){ "service_id", s->o->id };
+    s->labels[3] = (struct sw_metric_label){ "mode", mode };
+    put(s, 1);
+}
+
+/* Unlike in "service ls", a job that has completed wants no tasks, and a global service also wants
+ * those that wait for their restart delay. Fewer running than desired is then always a shortage. */
+static void service_desired(struct sample *s)
+{
+    const Swarm__V1__Service *service = s->o->msg;
+
+    if (service->stopped_ns != 0)
+        put(s, 0);
+    else if (service->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED)
+        put(s, service->spec->replicated->replicas);
+    else
+        put(s, counts(s).wanted);
+}
+
+static void service_running(struct sample *s)
+{
+    put(s, counts(s).running);
+}
+
+static void service_failures(struct sample *s)
+{
+    put(s, counts(s).failures);
+}
+
+static void service_restarts(struct sample *s)
+{
+    put(s, counts(s).restarts);
+}
+
+static void service_updates(struct sample *s)
+{
+    put(s, counts(s).updates);
+}
+
+static void service_rollbacks(struct sample *s)
+{
+    put(s, counts(s).rollbacks);
+}
+
+static void service_update_state(struct sample *s)
+{
+    static const char *const names[] = {
+        [SWARM__V1__UPDATE_STATUS__STATE__UPDATING] = "updating",
+        [SWARM__V1__UPDATE_STATUS__STATE__PAUSED] = "paused",
+        [SWARM__V1__UPDATE_STATUS__STATE__COMPLETED] = "completed",
+        [SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_STARTED] = "rollback_started",
+        [SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_PAUSED] = "rollback_paused",
+        [SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_COMPLETED] = "rollback_completed",
+    };
+    const Swarm__V1__UpdateStatus *u = ((const Swarm__V1__Service *)s->o->msg)->update_status;
+    const char *name = u != NULL && (size_t)u->state < SW_ARRAY_LEN(names) ? names[u->state] : NULL;
+
+    if (name != NULL && u->awaits_promotion)
+        name = "awaiting_promotion";
+    s->labels[2] = (struct sw_metric_label){ "state", name != NULL ? name : "none" };
+    put(s, 1);
+}
+
+static void service_diverged(struct sample *s)
+{
+    const struct view_service *service = view_as_service(s->o);
+
+    put(s, diverged_find(&s->report->diverged, s->report->view, service, NULL, 0).n_copies);
+}
+
+/* ---- scheduled jobs -------------------------------------------------------------------------- */
+
+/* Return: NULL if the service has no schedule. */
+static const Swarm__V1__CronStatus *cron_of(const struct sample *s)
+{
+    return ((const Swarm__V1__Service *)s->o->msg)->cron;
+}
+
+static const Swarm__V1__CronRun *last_run(const struct sample *s)
+{
+    return cron_of(s) != NULL ? cron_job_last_ended(cron_of(s)) : NULL;
+}
+
+static void job_runs(struct sample *s)
+{
+    const Swarm__V1__CronStatus *c = cron_of(s);
+
+    for (Swarm__V1__CronRun__State i = CRON_RUN(COMPLETE); c != NULL && i <= CRON_RUN(MISSED);
+         i++) {
+        s->labels[2] = (struct sw_metric_label){ "result", cron_job_state_name(i) };
+        put(s, i < c->n_totals ? c->totals[i] : 0);
+    }
+}
+
+static void job_active(struct sample *s)
+{
+    if (cron_of(s) != NULL)
+        put(s, cron_history_running(cron_of(s)));
+}
+
+static void job_last_success(struct sample *s)
+{
+    if (cron_of(s) != NULL)
+        sw_metric_sample_nano(s->out, s->metric, s->labels,
+                              (int64_t)cron_job_last_success_ns(cron_of(s)));
+}
+
+static void job_last_failed(struct sample *s)
+{
+    const Swarm__V1__CronRun *run = last_run(s);
+
+    if (run != NULL)
+        put(s, run->state == CRON_RUN(FAILED));
+}
+
+static void job_last_duration(struct sample *s)
+{
+    const Swarm__V1__CronRun *run = last_run(s);
+
+    if (run != NULL && run->ended_ns >= run->started_ns)
+        sw_metric_sample_nano(s->out, s->metric, s->labels,
+                              (int64_t)(run->ended_ns - run->started_ns));
+}
+
+static void job_next_run(struct sample *s)
+{
+    const Swarm__V1__Service *service = s->o->msg;
+    struct cron_job job;
+
+    if (service->cron != NULL && service->stopped_ns == 0 && cron_job_read(service->spec, &job) &&
+        !job.suspended)
+        put(s, (uint64_t)cron_job_next(&job, service->cron, service->cron->cursor_s));
+}
+
+/* ---- certificates ---------------------------------------------------------------------------- */
+
+/* Return: false if the object is not the record of a certificate that is added or in use. */
+static bool find_certificate(struct sample *s, struct cert_summary *out)
+{
+    const Swarm__V1__Resource *resource = s->o->msg;
+    const Swarm__V1__TlsName *r = resource->type == RESOURCE_CERTIFICATE
+                                      ? cert_record(s->report->view, resource->name)
+                                      : NULL;
+
+    if (r == NULL || (!r->in_use && r->added == NULL))
+        return false;
+    cert_summary_of_record(s->report->view, r, s->report->now_ns / SW_NS_PER_MS, out);
+    s->labels[0] = (struct sw_metric_label){ "name", r->name };
+    return true;
+}
+
+static void certificate_expiry(struct sample *s)
+{
+    struct cert_summary status;
+
+    if (!find_certificate(s, &status) || status.pair == NULL)
+        return;
+    s->labels[1] = (struct sw_metric_label){ "source", status.source };
+    put(s, (uint64_t)status.pair->not_after_ms / 1000);
+}
+
+static void certificate_problem(struct sample *s)
+{
+    struct cert_summary status;
+
+    if (find_certificate(s, &status))
+        put(s, status.problem[0] != '\0');
+}
+
+/* ---- nodes ----------------------------------------------------------------------------------- */
+
+static const char *const node_states[CLUSTER_NODE_STATES] = {
+    [SWARM__V1__NODE_STATE__NODE_UNKNOWN] = "unknown",
+    [SWARM__V1__NODE_STATE__NODE_DOWN] = "down",
+    [SWARM__V1__NODE_STATE__NODE_READY] = "ready",
+    [SWARM__V1__NODE_STATE__NODE_DISCONNECTED] = "disconnected",
+};
+
+static size_t node_state(const Swarm__V1__Node *n)
+{
+    return n->status != NULL && (size_t)n->status->state < CLUSTER_NODE_STATES ? n->status->state
+                                                                               : 0;
+}
+
+const char *cluster_node_role(const Swarm__V1__Node *n)
+{
+    return n->role == SWARM__V1__NODE_ROLE__MANAGER ? "manager" : "worker";
+}
+
+const char *cluster_node_availability(const Swarm__V1__Node *n)
+{
+    if (n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN)
+        return "drain";
+    return n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE ? "pause"
+                                                                                     : "active";
+}
+
+static void node_info(struct sample *s)
+{
+    const Swarm__V1__Node *n = s->o->msg;
+
+    s->report->nodes[node_state(n)]++;
+    s->labels[2] = (struct sw_metric_label){ "role", cluster_node_role(n) };
+    s->labels[3] = (struct sw_metric_label){ "availability", cluster_node_availability(n) };
+    s->labels[4] = (struct sw_metric_label){ "state", node_states[node_state(n)] };
+    put(s, 1);
+}
+
+static void node_ready(struct sample *s)
+{
+    put(s, node_state(s->o->msg) == SWARM__V1__NODE_STATE__NODE_READY);
+}
+
+/* A node can have problems of one kind for several networks, but a series may appear only once. */
+static void node_problems(struct sample *s)
+{
+    const Swarm__V1__NodeProblem *p;
+
+    for (size_t i = 0; (p = node_problem_at(s->o->msg, i)) != NULL; i++) {
+        size_t first = 0;
+
+        while (strcmp(node_problem_at(s->o->msg, first)->kind, p->kind) != 0)
+            first++;
+        s->labels[2] = (struct sw_metric_label){ "kind", p->kind };
+        if (first == i)
+            put(s, 1);
+    }
+}
+
+static void node_drain_blocked(struct sample *s)
+{
+    if (moving_volume_is_drained(view_as_node(s->o)))
+        put(s, failed_drain_find(s->report->view, view_as_node(s->o), NULL) != NULL);
+}
+
+static void node_backups(struct sample *s)
+{
+    backup_metrics_write_volumes(s->report->view, view_as_node(s->o), s->metric, s->out);
+}
+
+static void node_certificate(struct sample *s)
+{
+    const Swarm__V1__NodeCertificate *c = ((const Swarm__V1__Node *)s->o->msg)->certificate;
+
+    if (c != NULL && c->not_after_ns != 0)
+        sw_metric_sample_nano(s->out, s->metric, s->labels,
+                              (int64_t)c->not_after_ns - s->report->now_ns);
+}
+
+/* ---- the report ------------------------------------------------------------------------------ */
+
+static const struct family {
+    enum view_kind kind;
+    void (*write)(struct sample *s); /* NULL: the only sample is the number of objects */
+    struct sw_metric metric;
+} families[] = {
+    { VIEW_SERVICE,
+      service_info,
+      { "swarm_service_info", SW_METRIC_GAUGE, "The ID and mode of a service." } },
+    { VIEW_SERVICE,
+      service_desired,
+      { "swarm_service_replicas_desired", SW_METRIC_GAUGE, "Tasks that should be running." } },
+    { VIEW_SERVICE,
+      service_running,
+      { "swarm_service_replicas_running", SW_METRIC_GAUGE,
+        "Tasks that are running on nodes that are not down." } },
+    { VIEW_SERVICE,
+      service_failures,
+      { "swarm_service_task_failures_total", SW_METRIC_COUNTER,
+        "Tasks that failed or were rejected while this manager was the leader." } },
+    { VIEW_SERVICE,
+      service_restarts,
+      { "swarm_service_restarts_total", SW_METRIC_COUNTER,
+        "Tasks that the restart policy replaced while this manager was the leader." } },
+    { VIEW_SERVICE,
+      service_updates,
+      { "swarm_service_updates_total", SW_METRIC_COUNTER,
+        "Rolling updates that began while this manager was the leader." } },
+    { VIEW_SERVICE,
+      service_rollbacks,
+      { "swarm_service_rollbacks_total", SW_METRIC_COUNTER,
+        "Rollbacks that began while this manager was the leader." } },
+    { VIEW_SERVICE,
+      service_update_state,
+      { "swarm_service_update_state", SW_METRIC_GAUGE, "The state of the latest update." } },
+    { VIEW_SERVICE,
+      service_diverged,
+      { "swarm_service_diverged_volume_copies", SW_METRIC_GAUGE,
+        "Copies of volumes in which the service has left data behind." } },
+    { VIEW_SERVICE,
+      job_runs,
+      { "swarm_job_runs_total", SW_METRIC_COUNTER, "Runs of a scheduled job by result." } },
+    { VIEW_SERVICE,
+      job_active,
+      { "swarm_job_runs_active", SW_METRIC_GAUGE, "Runs that have not ended." } },
+    { VIEW_SERVICE,
+      job_last_success,
+      { "swarm_job_last_success_timestamp_seconds", SW_METRIC_GAUGE,
+        "When a run last completed; 0 if none has." } },
+    { VIEW_SERVICE,
+      job_last_failed,
+      { "swarm_job_last_run_failed", SW_METRIC_GAUGE,
+        "1 if the latest run that ended has failed." } },
+    { VIEW_SERVICE,
+      job_last_duration,
+      { "swarm_job_last_run_duration_seconds", SW_METRIC_GAUGE,
+        "Duration of the latest run that ended." } },
+    { VIEW_SERVICE,
+      job_next_run,
+      { "swarm_job_next_run_timestamp_seconds", SW_METRIC_GAUGE, "When the next run is due." } },
+    { VIEW_RESOURCE,
+      certificate_expiry,
+      { "swarm_certificate_expiry_timestamp_seconds", SW_METRIC_GAUGE,
+        "When a TLS certificate expires." } },
+    { VIEW_RESOURCE,
+      certificate_problem,
+      { "swarm_certificate_problem", SW_METRIC_GAUGE, "1 if a TLS certificate needs attention." } },
+    { VIEW_NODE,
+      node_info,
+      { "swarm_cluster_node_info", SW_METRIC_GAUGE,
+        "The role, availability and state of a node." } },
+    { VIEW_NODE,
+      node_ready,
+      { "swarm_cluster_node_ready", SW_METRIC_GAUGE, "1 if the node is ready." } },
+    { VIEW_NODE,
+      node_problems,
+      { "swarm_cluster_node_problem", SW_METRIC_GAUGE,
+        "Present while the node has a problem of this kind." } },
+    { VIEW_NODE,
+      node_drain_blocked,
+      { "swarm_cluster_node_drain_blocked", SW_METRIC_GAUGE,
+        "1 if the drain of the node cannot move a volume." } },
+    { VIEW_NODE,
+      node_backups,
+      { "swarm_backup_volume_timestamp_seconds", SW_METRIC_GAUGE,
+        "When the volume was last backed up; 0 if never." } },
+    { VIEW_NODE,
+      node_certificate,
+      { "swarm_cluster_node_certificate_remaining_seconds", SW_METRIC_GAUGE,
+        "Time until the node's certificate expires." } },
+    { VIEW_SERVICE, NULL, { "swarm_manager_services_total", SW_METRIC_UNTYPED, "Services." } },
+    { VIEW_NETWORK, NULL, { "swarm_manager_networks_total", SW_METRIC_UNTYPED, "Networks." } },
+    { VIEW_SECRET, NULL, { "swarm_manager_secrets_total", SW_METRIC_UNTYPED, "Secrets." } },
+    { VIEW_CONFIG, NULL, { "swarm_manager_configs_total", SW_METRIC_UNTYPED, "Configs." } },
+};
+
+static void write_object(struct cluster_report *r, const struct family *f,
+                         const struct view_object *o, struct sw_buf *out)
+{
+    struct sample s = { .report = r, .out = out, .metric = &f->metric, .o = o };
+
+    if (o->kind == VIEW_SERVICE) {
+        const Swarm__V1__Annotations *a = view_annotations(o->kind, o->msg);
+
+        s.labels[0] = (struct sw_metric_label){ "service", a->name };
+        s.labels[1] = (struct sw_metric_label){ "stack", view_label(a, SW_LABEL_STACK) };
+    } else if (o->kind == VIEW_NODE) {
+        const Swarm__V1__Node *n = o->msg;
+
+        s.labels[0] = (struct sw_metric_label){ "node", description_hostname(n->description) };
+        s.labels[1] = (struct sw_metric_label){ "node_id", o->id };
+    }
+    f->write(&s);
+}
+
+/* The names are Docker's. */
+static void write_totals(const struct cluster_report *r, struct sw_buf *out)
+{
+    static const struct sw_metric nodes = { "swarm_manager_nodes", SW_METRIC_GAUGE,
+                                            "Nodes by state." };
+    static const struct sw_metric tasks = { "swarm_manager_tasks_total", SW_METRIC_UNTYPED,
+                                            "Tasks in the store by state." };
+    static const struct sw_metric delay = {
+        "swarm_dispatcher_scheduling_delay_seconds", SW_METRIC_HISTOGRAM,
+        "Time from the creation of a task until it runs, without its restart delay."
+    };
+
+    sw_metric_header(out, &nodes);
+    for (size_t i = 0; i < CLUSTER_NODE_STATES; i++)
+        sw_metric_sample(out, &nodes, SW_METRIC_LABELS({ "state", node_states[i] }), r->nodes[i]);
+    sw_metric_header(out, &tasks);
+    for (size_t i = 0; i < TALLY_TASK_STATES; i++) {
+        const char *state;
+        uint64_t n = tally_tasks(r->tally, i, &state);
+
+        sw_metric_sample(out, &tasks, SW_METRIC_LABELS({ "state", state }), n);
+    }
+    sw_metric_histogram(out, &delay, sw_histogram_buckets(tally_start_delay(r->tally)));
+}
+
+void cluster_report_init(struct cluster_report *r, const struct view *v, struct tally *tally,
+                         int64_t now_ns)
+{
+    *r = (struct cluster_report){
+        .view = v, .tally = tally, .now_ns = now_ns, .end_key = view_next_key(v)
+    };
+}
+
+void cluster_report_fini(struct cluster_report *r)
+{
+    view_cursor_close(&r->cursor);
+    diverged_index_fini(&r->diverged);
+}
+
+int cluster_report_step(struct cluster_report *r, struct sw_buf *out)
+{
+    const struct family *f = &families[r->family];
+    const struct view_object *o;
+
+    if (tally_count(r->tally) != TALLY_COMPLETE) /* it may start again between any two steps */
+        return CLUSTER_REPORT_MORE;
+    if (!diverged_index_load(&r->diverged, r->view))
+        return CLUSTER_REPORT_MORE;
+    if (r->cursor.view == NULL) {
+        sw_metric_header(out, &f->metric);
+        view_cursor_open(&r->cursor, r->view, f->kind);
+    }
+    o = view_cursor_next(&r->cursor);
+    if (o != NULL && o->key < r->end_key) {
+        if (f->write != NULL)
+            write_object(r, f, o, out);
+        r->named += o->name[0] != '\0'; /* earlier revisions of a secret or config have no name */
+        return CLUSTER_REPORT_MORE;
+    }
+    if (f->write == NULL)
+        sw_metric_sample(out, &f->metric, NULL, r->named);
+    r->named = 0;
+    view_cursor_close(&r->cursor);
+    if (++r->family < SW_ARRAY_LEN(families))
+        return CLUSTER_REPORT_MORE;
+    backup_metrics_write(r->view, r->now_ns, out);
+    replicated_metrics_write(r->view, out);
+    write_totals(r, out);
+    return CLUSTER_REPORT_END;
+}

@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/backup/scheduled/job.h"
+
+#include <limits.h>
+
+#include "common/backup/manifest.h"
+#include "common/base/alloc.h"
+#include "common/crypto/secret.h"
+#include "manager/backup/scheduled/policy/status.h"
+#include "manager/view/node_index.h"
+
+struct snapshot_job {
+    struct sw_rpc_stream *stream;
+    char *where; /* the node, for messages */
+    void (*on_progress)(void *arg, json_t *line);
+    void (*done)(void *arg, json_t *result, const struct sw_err *failed);
+    void *arg;
+};
+
+void snapshot_job_cancel(struct snapshot_job *job)
+{
+    if (job == NULL)
+        return;
+    if (job->stream != NULL)
+        sw_rpc_stream_cancel(job->stream);
+    sw_free(job->where);
+    sw_free(job);
+}
+
+static void finish(struct snapshot_job *job, json_t *result, const struct sw_err *failed)
+{
+    const struct snapshot_job copy = *job;
+
+    snapshot_job_cancel(job);
+    copy.done(copy.arg, result, failed);
+}
+
+static void fail(struct snapshot_job *job, int64_t code, const char *message)
+{
+    struct sw_err err;
+
+    (void)sw_err_set(&err, code < 0 && code > INT_MIN ? (int)code : SW_E_INTERNAL, "%s", message);
+    /* These depend on the request or on the backup, not on the machine. */
+    if (code != SW_E_NOT_FOUND && code != SW_E_CONFLICT && code != SW_E_CORRUPT)
+        (void)sw_err_wrap(&err, "on %s", job->where);
+    finish(job, NULL, &err);
+}
+
+static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
+{
+    json_auto_t *line = json_loadb((const char *)bytes, len, 0, NULL);
+    struct snapshot_job *job = arg;
+
+    (void)s;
+    if (json_object_get(line, "aux") != NULL)
+        finish(job, json_object_get(line, "aux"), NULL);
+    else if (json_object_get(line, "error") != NULL)
+        fail(job, manifest_int(line, "code"), manifest_str(line, "error"));
+    else if (line != NULL && job->on_progress != NULL)
+        job->on_progress(job->arg, line);
+}
+
+static void on_close(struct sw_rpc_stream *s, const struct sw_err *err, void *arg)
+{
+    struct snapshot_job *job = arg;
+
+    (void)s;
+    job->stream = NULL;
+    fail(job, err != NULL ? err->code : SW_E_UNAVAILABLE,
+         err != NULL ? err->msg : "swarm-snapshot ended without a result");
+}
+
+static bool can_run(const struct snapshot_sessions *s, const struct view_node *node)
+{
+    return node != NULL && node->n->role == SWARM__V1__NODE_ROLE__MANAGER &&
+           s->node_conn(s->arg, node->o->key) != NULL;
+}
+
+/* Another manager may have a directory too, if that is on shared storage. If not, the job fails. */
+static const struct view_node *choose_node(const struct snapshot_sessions *s,
+                                           const struct view_node *preferred)
+{
+    const struct sw_id self = s->self(s->arg);
+
+    if (can_run(s, preferred))
+        return preferred;
+    if (can_run(s, view_node_by_id(s->view, self.b)))
+        return view_node_by_id(s->view, self.b);
+    sw_list_each(l, view_managers(s->view))
+    {
+        if (can_run(s, sw_list_entry(l, struct view_node, of_managers)))
+            return sw_list_entry(l, struct view_node, of_managers);
+    }
+    return NULL;
+}
+
+static json_t *build_request(const struct view *v, const struct snapshot_job_options *o,
+                             const Swarm__V1__SnapshotSchedule *schedule,
+                             const struct view_node *node)
+{
+    json_t *request =
+        sw_allocated(json_is_object(o->body) ? json_deep_copy(o->body) : json_object());
+
+    (void)json_object_update_new(
+        request,
+        json_pack("{s:s,s:o,s:s,s:s,s:I,s:I,s:I}", "Operation", o->operation, "Key",
+                  snapshot_schedule_key(schedule), "ClusterID",
+                  view_object(v, view_cluster(v)->meta->key)->id, "NodeID", node->o->id, "Keep",
+                  (json_int_t)schedule->keep, "Timeout", (json_int_t)schedule->timeout_ns,
+                  "CheckPart", (json_int_t)snapshot_status(v)->check_part));
+    return request;
+}
+
+/* @request is owned. */
+static int send_request(struct sw_rpc_stream *stream, json_t *request, struct sw_err *err)
+{
+    size_t len = json_dumpb(request, NULL, 0, JSON_COMPACT);
+    SW_CLEANUP(sw_free_ptr) char *text = sw_malloc(len + 1);
+    int r = sw_rpc_stream_send(stream, text, json_dumpb(request, text, len, JSON_COMPACT), err);
+
+    sw_wipe(text, len);
+    json_decref(request);
+    sw_rpc_stream_end(stream);
+    return r;
+}
+
+int snapshot_job_start(struct snapshot_job **out, const struct snapshot_sessions *s,
+                       const struct snapshot_job_options *o, struct sw_err *err)
+{
+    static const struct sw_rpc_stream_cb cb = { .on_message = on_message, .on_close = on_close };
+    const Swarm__V1__SnapshotSchedule *schedule =
+        o->schedule != NULL ? o->schedule : snapshot_schedule(s->view);
+    struct sw_rpc_open open = { .method = SWARM__V1__SNAPSHOT_METHOD__SNAPSHOT_METHOD_RUN,
+                                .cb = &cb };
+    const struct view_node *preferred, *node;
+    struct snapshot_job *job;
+
+    if (schedule == NULL)
+        return sw_err_set(err, SW_E_NOT_FOUND, SNAPSHOT_NO_SCHEDULE);
+    preferred = view_as_node(view_by_id(s->view, VIEW_NODE, schedule->node_id));
+    node = o->node != NULL ? o->node : choose_node(s, preferred);
+    if (!can_run(s, node))
+        return sw_err_set(err, SW_E_UNAVAILABLE,
+                          "the manager that would run restic is not connected");
+    open.arg = job = sw_malloc(sizeof(*job));
+    *job = (struct snapshot_job){ .on_progress = o->on_progress, .done = o->done, .arg = o->arg };
+    job->where = sw_asprintf(
+        "%s%s", node->n->description != NULL ? node->n->description->hostname : node->o->id,
+        schedule->node_id[0] != '\0' && node != preferred
+            ? ", because the manager with the directory is unavailable"
+            : "");
+    if (sw_rpc_stream_open(&job->stream, s->node_conn(s->arg, node->o->key), &open, err) < 0 ||
+        send_request(job->stream, build_request(s->view, o, schedule, node), err) < 0) {
+        snapshot_job_cancel(job);
+        return err->code;
+    }
+    *out = job;
+    return 0;
+}

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * job.h - have the swarmd of a manager carry out one operation on the repository (agent/storage/backup).
+ *
+ * A manager cannot start processes. The request, which contains the key, travels over the session of the
+ * leader's own node, or for a directory over that of the manager that has it. A job therefore ends with
+ * the leadership. Loop thread only. */
+#ifndef SWARM_MANAGER_BACKUP_SCHEDULED_JOB_H
+#define SWARM_MANAGER_BACKUP_SCHEDULED_JOB_H
+
+#include <jansson.h>
+
+#include "common/rpc/rpc.h"
+#include "manager/view/view.h"
+#include "swarm/v1/snapshot.pb-c.h"
+
+struct snapshot_job; /* opaque */
+
+struct snapshot_sessions { /* all borrowed */
+    const struct view *view;
+    struct sw_id (*self)(void *arg);
+    /** node_conn() - the connection of a node's session; NULL if it has none. */
+    struct sw_rpc_conn *(*node_conn)(void *arg, uint64_t node);
+    void *arg;
+};
+
+struct snapshot_job_options { /* borrowed for the call, except for @arg */
+    const char *operation;
+    const json_t *body;                          /* the operation's parameters; may be NULL */
+    const Swarm__V1__SnapshotSchedule *schedule; /* NULL: the stored one */
+    const struct view_node *node;                /* NULL: chosen as described above */
+    /** on_progress() - one line, borrowed. It must not cancel the job. May be NULL. */
+    void (*on_progress)(void *arg, json_t *line);
+    /** done() - called once, when the job is already freed. One of @result and @failed is NULL; both
+     * are borrowed. */
+    void (*done)(void *arg, json_t *result, const struct sw_err *failed);
+    void *arg;
+};
+
+/** snapshot_job_start() - @out is valid until done() or snapshot_job_cancel().
+ * Return: 0; SW_E_NOT_FOUND if there is no schedule; SW_E_UNAVAILABLE if no swarmd is connected. */
+int snapshot_job_start(struct snapshot_job **out, const struct snapshot_sessions *s,
+                       const struct snapshot_job_options *o, struct sw_err *err);
+/** snapshot_job_cancel() - stop and free it; no callback follows. NULL is legal. */
+void snapshot_job_cancel(struct snapshot_job *job);
+
+#endif

@@ -1,0 +1,164 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/backup/scheduled/policy/record.h"
+
+#include <string.h>
+
+#include "common/backup/manifest.h"
+#include "common/base/macro.h"
+#include "common/base/map.h"
+#include "common/base/parse.h"
+#include "common/rules/shown_text.h"
+#include "manager/backup/scheduled/policy/status.h"
+#include "manager/view/resource/resource.h"
+#include "proto/pb.h"
+
+const struct level_feature snapshot_feature = { "a backup schedule", SW_LEVEL_AVAILABILITY, false };
+
+/* Workers and the repository's server supply parts of these texts. */
+static void set_text(char **field, const char *text)
+{
+    char shown[SW_ERR_MSG_MAX];
+
+    (void)snprintf(shown, sizeof(shown), "%s", text);
+    sw_shown_text(shown, sizeof(shown));
+    pb_set_string(field, shown);
+}
+
+/* @nodes: node ID -> SnapshotNode, owned. */
+static void collect_volumes(struct sw_map *nodes, const json_t *entries)
+{
+    const json_t *entry;
+    size_t i;
+
+    json_array_foreach(entries, i, entry)
+    {
+        Swarm__V1__SnapshotNode *node = sw_strmap_get(nodes, manifest_str(entry, "NodeID"));
+        Swarm__V1__SnapshotVolume *volume;
+
+        if (node == NULL) {
+            node = pb_new(&swarm__v1__snapshot_node__descriptor);
+            sw_strmap_set(nodes, manifest_str(entry, "NodeID"), node);
+        }
+        volume = snapshot_node_add(node, "");
+        volume->saved_ns = manifest_time_ns(entry, "CapturedAt");
+        volume->copy_id = sw_uint_or(manifest_str(entry, "CopyID"), 0);
+        volume->by_label = strcmp(manifest_str(entry, "Cause"), "label") == 0;
+        set_text(&volume->name, manifest_str(entry, "Name"));
+        set_text(&volume->error, manifest_str(entry, "Error"));
+        set_text(&volume->excluded, manifest_str(entry, "Reason"));
+    }
+}
+
+/* @manifest: NULL deletes all records. */
+static void replace_volumes(const struct view *v, const json_t *manifest, struct txn *x)
+{
+    SW_CLEANUP(sw_map_fini) struct sw_map nodes = { 0 };
+    Swarm__V1__SnapshotNode *node;
+
+    collect_volumes(&nodes, json_object_get(manifest, "Volumes"));
+    collect_volumes(&nodes, json_object_get(manifest, "Excluded"));
+    resource_each(r, v, RESOURCE_BACKUP_VOLUME)
+    {
+        if (sw_strmap_get(&nodes, r->name) == NULL)
+            resource_delete(x, r);
+        txn_mark(x);
+    }
+    for (const struct view_object *o = view_after(v, VIEW_NODE, 0); o != NULL;
+         o = view_after(v, VIEW_NODE, o->key)) {
+        node = sw_strmap_get(&nodes, o->id);
+        if (node != NULL)
+            resource_put(x, v, RESOURCE_BACKUP_VOLUME, o->id, node);
+        txn_mark(x);
+    }
+    for (size_t it = 0; (node = sw_map_next(&nodes, &it)) != NULL;)
+        pb_free(node);
+}
+
+static void set_missing(Swarm__V1__SnapshotStatus *s, const json_t *manifest)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr) char *name = NULL;
+    json_auto_t *entries = manifest_entries(manifest);
+    const json_t *entry, *first = NULL;
+    size_t i, n = 0;
+
+    json_array_foreach(entries, i, entry)
+    {
+        if (json_object_get(entry, "Error") != NULL && n++ == 0)
+            first = entry;
+    }
+    name = manifest_entry_name(first);
+    if (n == 1)
+        sw_buf_printf(&text, "%s was not saved: %s", name, manifest_str(first, "Error"));
+    else if (n > 1)
+        sw_buf_printf(&text, "%s and %zu more were not saved: %s", name, n - 1,
+                      manifest_str(first, "Error"));
+    set_text(&s->missing, sw_buf_str(&text));
+}
+
+static void set_backup(Swarm__V1__SnapshotStatus *s, const struct snapshot_outcome *o)
+{
+    set_text(&s->backup_id, manifest_str(o->result, "ID"));
+    s->backup_ns = o->started_ns;
+    s->duration_ns = SW_MAX(o->ended_ns - o->started_ns, 0);
+    set_missing(s, json_object_get(o->result, "Manifest"));
+    if (s->warning[0] == '\0')
+        s->warning_ns = o->ended_ns;
+    set_text(&s->warning, manifest_str(o->result, "Warning"));
+    set_text(&s->maintenance_error, manifest_str(o->result, "MaintenanceError"));
+    s->locked = json_is_true(json_object_get(o->result, "Locked"));
+    if (s->maintenance_error[0] == '\0') {
+        s->maintenance_ns = 0;
+        s->check_part++;
+    } else if (s->maintenance_ns == 0) {
+        s->maintenance_ns = o->ended_ns;
+    }
+}
+
+void snapshot_record_run(const struct view *v, const struct snapshot_outcome *o, struct txn *x)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__SnapshotStatus *s = pb_clone(snapshot_status(v));
+
+    s->ended_ns = o->ended_ns;
+    set_text(&s->error, o->error != NULL ? o->error : "");
+    if (o->error == NULL) {
+        set_backup(s, o);
+        replace_volumes(v, json_object_get(o->result, "Manifest"), x);
+    }
+    if (o->error == NULL && s->missing[0] == '\0') {
+        s->failures = 0;
+        s->failing_ns = 0;
+        s->complete_ns = o->started_ns;
+    } else if (s->failures++ == 0) {
+        s->failing_ns = o->ended_ns;
+    }
+    resource_put(x, v, RESOURCE_BACKUP_STATUS, "", s);
+}
+
+static void delete_all(const struct view *v, enum resource_type type, struct txn *x)
+{
+    resource_each(r, v, type)
+    {
+        resource_delete(x, r);
+    }
+}
+
+int snapshot_record_schedule(const struct view *v, const Swarm__V1__SnapshotSchedule *s,
+                             const json_t *survey, struct txn *x, struct sw_err *err)
+{
+    if (level_use(v, &snapshot_feature, x, err) < 0)
+        return err->code;
+    resource_put(x, v, RESOURCE_BACKUP_SCHEDULE, "", s);
+    if (!snapshot_same_repository(snapshot_schedule(v), s)) {
+        delete_all(v, RESOURCE_BACKUP_STATUS, x);
+        replace_volumes(v, survey, x);
+    }
+    return 0;
+}
+
+void snapshot_record_removal(const struct view *v, struct txn *x)
+{
+    replace_volumes(v, NULL, x);
+    delete_all(v, RESOURCE_BACKUP_STATUS, x);
+    delete_all(v, RESOURCE_BACKUP_SCHEDULE, x);
+}

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * schedule.h - the settings of scheduled backups. Pure. */
+#ifndef SWARM_MANAGER_BACKUP_SCHEDULED_POLICY_SCHEDULE_H
+#define SWARM_MANAGER_BACKUP_SCHEDULED_POLICY_SCHEDULE_H
+
+#include <jansson.h>
+
+#include "manager/view/view.h"
+#include "swarm/v1/snapshot.pb-c.h"
+
+#define SNAPSHOT_NO_SCHEDULE "backups are not set up: see \"swarm snapshot schedule --help\""
+#define SNAPSHOT_KEEP_MAX    1000
+
+/** snapshot_schedule() - the stored schedule, borrowed; NULL if there is none. */
+const Swarm__V1__SnapshotSchedule *snapshot_schedule(const struct view *v);
+/** snapshot_schedule_key() - the recovery key; empty if @s is NULL. Release with json_decref(). */
+json_t *snapshot_schedule_key(const Swarm__V1__SnapshotSchedule *s);
+/** snapshot_schedule_set_key() - replace the key of @s, which is on the heap. Empty values are omitted. */
+void snapshot_schedule_set_key(Swarm__V1__SnapshotSchedule *s, json_t *key);
+/** snapshot_same_repository() - true if neither is NULL and both have the same location. */
+bool snapshot_same_repository(const Swarm__V1__SnapshotSchedule *a,
+                              const Swarm__V1__SnapshotSchedule *b);
+/**
+ * snapshot_schedule_merge() - apply the body of POST /snapshots/schedule to @old, which may be NULL
+ * @password: used if neither has one
+ * @out:      returned, release with pb_free()
+ *
+ * Return: 0; SW_E_INVALID; SW_E_NOT_FOUND if there is neither a schedule nor a repository.
+ */
+int snapshot_schedule_merge(const Swarm__V1__SnapshotSchedule *old, json_t *body,
+                            const char *password, int64_t now_ns, Swarm__V1__SnapshotSchedule **out,
+                            struct sw_err *err);
+
+#endif

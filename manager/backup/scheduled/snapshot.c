@@ -1,0 +1,271 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * snapshot.c - one run at a time.
+ *
+ *   IDLE --due or requested--> RUNNING --job ended--> RECORDING --committed or refused--> IDLE
+ *                              RUNNING --leadership lost, schedule removed or suspended--> IDLE */
+#include "manager/backup/scheduled/snapshot.h"
+
+#include <assert.h>
+
+#include "common/base/time.h"
+#include "common/crypto/secret.h"
+#include "common/io/timer.h"
+#include "common/log/log.h"
+#include "manager/backup/scheduled/policy/record.h"
+#include "manager/backup/scheduled/policy/status.h"
+#include "manager/view/resource/holds.h"
+#include "proto/pb.h"
+
+#define SETTLE_NS  (10 * SW_NS_PER_S) /* the nodes reconnect after an election */
+#define RECHECK_NS (60 * SW_NS_PER_S) /* the wall clock may be set while the timer runs */
+
+enum state { IDLE, RUNNING, RECORDING };
+
+struct snapshots {
+    struct view *view;
+    struct proposer *proposer;
+    struct snapshot_sessions sessions;
+    struct view_observer observer;
+    struct sw_timer timer;
+    bool leading;
+    bool stopped;
+    int64_t not_before_ns; /* monotonic; for scheduled runs */
+    struct sw_list queued; /* waiters for the next run */
+    char password[SW_UNLOCK_KEY_CHARS + 1];
+
+    enum state state;
+    struct snapshot_job *job;
+    Swarm__V1__SnapshotSchedule *schedule; /* as at the start of the run */
+    int64_t started_ns;                    /* monotonic */
+    struct sw_list waiters;
+};
+
+static void step_soon(struct snapshots *s)
+{
+    if (!s->stopped)
+        sw_timer_start(&s->timer, 0);
+}
+
+static void notify(struct sw_list *waiters, json_t *result, const struct sw_err *failed)
+{
+    struct sw_list *l;
+
+    while ((l = sw_list_pop_front(waiters)) != NULL) {
+        const struct snapshot_waiter *w = sw_list_entry(l, struct snapshot_waiter, link);
+
+        w->done(w->arg, result, failed);
+    }
+}
+
+static void end_run(struct snapshots *s, json_t *result, const struct sw_err *failed)
+{
+    assert(s->state != IDLE);
+    s->state = IDLE;
+    snapshot_job_cancel(sw_steal(s->job));
+    pb_free(sw_steal(s->schedule));
+    if (failed != NULL)
+        log_warn("backup failed error=\"%s\"", failed->msg);
+    notify(&s->waiters, result, failed);
+    step_soon(s);
+}
+
+static void on_recorded(void *arg, uint64_t index, const struct sw_err *outcome)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf problem = SW_BUF_INIT;
+    struct snapshots *s = arg;
+    const Swarm__V1__SnapshotStatus *status = snapshot_status(s->view);
+    json_auto_t *result = NULL;
+    struct sw_err err = *outcome;
+
+    (void)index;
+    if (err.code != 0) {
+        s->not_before_ns = sw_mono_ns() + RECHECK_NS; /* the run is still due */
+        (void)sw_err_wrap(&err, "store the outcome of the backup");
+    } else if (status->error[0] != '\0') {
+        (void)sw_err_set(&err, SW_E_INTERNAL, "%s", status->error);
+    } else {
+        (void)snapshot_failure(status, &problem);
+        log_info("backup finished id=%s problem=\"%s\"", status->backup_id, sw_buf_str(&problem));
+        result = sw_allocated(
+            json_pack("{s:s,s:s}", "ID", status->backup_id, "Problem", sw_buf_str(&problem)));
+    }
+    end_run(s, result, result == NULL ? &err : NULL);
+}
+
+int snapshots_check_writable(const struct view *v, struct sw_err *err)
+{
+    if (snapshot_schedule(v) == NULL)
+        return sw_err_set(err, SW_E_NOT_FOUND, SNAPSHOT_NO_SCHEDULE);
+    if (holds_is_held(v, HOLD_BACKUPS))
+        return sw_err_set(
+            err, SW_E_PRECONDITION,
+            "backups are held since the restore: see \"swarm snapshot release --help\"");
+    return 0;
+}
+
+static int check_may_start(const struct snapshots *s, struct sw_err *err)
+{
+    if (!s->leading)
+        return sw_err_set(err, SW_E_UNAVAILABLE,
+                          "the backup was interrupted by a change of the leader");
+    return snapshots_check_writable(s->view, err);
+}
+
+static int check_may_continue(const struct snapshots *s, struct sw_err *err)
+{
+    const Swarm__V1__SnapshotSchedule *now = snapshot_schedule(s->view);
+
+    if (!snapshot_same_repository(now, s->schedule) || (now->suspended && !s->schedule->suspended))
+        return sw_err_set(err, SW_E_CANCELED,
+                          "the backup was canceled by a change of the schedule");
+    return check_may_start(s, err);
+}
+
+static void on_job_done(void *arg, json_t *result, const struct sw_err *failed)
+{
+    struct snapshots *s = arg;
+    const int64_t now_ns = sw_now_ns();
+    const struct snapshot_outcome outcome = { now_ns - (sw_mono_ns() - s->started_ns), now_ns,
+                                              failed != NULL ? failed->msg : NULL, result };
+    struct sw_err err;
+    struct txn *x;
+
+    assert(s->state == RUNNING);
+    s->job = NULL;
+    if (check_may_continue(s, &err) < 0) {
+        end_run(s, NULL, &err);
+        return;
+    }
+    s->state = RECORDING;
+    x = txn_new(proposer_keys(s->proposer), now_ns, proposer_random());
+    snapshot_record_run(s->view, &outcome, x);
+    if (proposer_propose_all(s->proposer, x, on_recorded, s, &err) < 0)
+        on_recorded(s, 0, &err);
+}
+
+static void on_job_progress(void *arg, json_t *line)
+{
+    struct snapshots *s = arg;
+
+    sw_list_each(l, &s->waiters)
+    {
+        const struct snapshot_waiter *w = sw_list_entry(l, struct snapshot_waiter, link);
+
+        w->on_progress(w->arg, line);
+    }
+}
+
+static void start_run(struct snapshots *s)
+{
+    const struct snapshot_job_options o = {
+        .operation = "create", .on_progress = on_job_progress, .done = on_job_done, .arg = s
+    };
+    struct sw_list *l;
+    struct sw_err err;
+
+    log_info("backup started scheduled=%d", sw_list_empty(&s->queued));
+    while ((l = sw_list_pop_front(&s->queued)) != NULL)
+        sw_list_push_back(&s->waiters, l);
+    s->state = RUNNING;
+    s->started_ns = sw_mono_ns();
+    s->schedule = pb_clone(snapshot_schedule(s->view));
+    if (snapshot_job_start(&s->job, &s->sessions, &o, &err) < 0)
+        on_job_done(s, NULL, &err);
+}
+
+static void step(void *arg)
+{
+    struct snapshots *s = arg;
+    const int64_t now_ns = sw_now_ns();
+    const int64_t due_ns = snapshot_due_ns(s->view, now_ns);
+    const int64_t wait_ns = SW_MAX(due_ns - now_ns, s->not_before_ns - sw_mono_ns());
+    struct sw_err err;
+
+    if (s->state == RUNNING && check_may_continue(s, &err) < 0)
+        end_run(s, NULL, &err);
+    if (check_may_start(s, &err) < 0)
+        notify(&s->queued, NULL, &err);
+    else if (s->state == IDLE && (!sw_list_empty(&s->queued) || (due_ns != 0 && wait_ns <= 0)))
+        start_run(s);
+    else if (s->state == IDLE && due_ns != 0)
+        sw_timer_start(&s->timer, (uint64_t)(SW_MIN(wait_ns, RECHECK_NS) / SW_NS_PER_MS) + 1);
+}
+
+static void on_change(void *arg, const struct view *v, const struct view_change *c)
+{
+    struct snapshots *s = arg;
+
+    if (!snapshot_changed(c))
+        return;
+    if (snapshot_schedule(v) != NULL)
+        sw_wipe(s->password, sizeof(s->password));
+    step_soon(s);
+}
+
+struct snapshots *snapshots_new(struct uv_loop_s *loop, struct view *view,
+                                struct proposer *proposer, const struct snapshot_sessions *sessions)
+{
+    struct snapshots *s = sw_malloc(sizeof(*s));
+
+    *s = (struct snapshots){ .view = view,
+                             .proposer = proposer,
+                             .sessions = *sessions,
+                             .observer = { .on_change = on_change, .arg = s } };
+    sw_list_init(&s->queued);
+    sw_list_init(&s->waiters);
+    sw_timer_init(&s->timer, loop, step, s);
+    view_observe(view, &s->observer);
+    return s;
+}
+
+void snapshots_set_leading(struct snapshots *s, bool leading)
+{
+    s->leading = leading && !s->stopped;
+    s->not_before_ns = sw_mono_ns() + SETTLE_NS;
+    step_soon(s);
+}
+
+void snapshots_stop(struct snapshots *s)
+{
+    if (s == NULL || s->stopped)
+        return;
+    s->stopped = true;
+    s->leading = false;
+    step(s);
+    sw_timer_fini(&s->timer);
+    view_unobserve(&s->observer);
+}
+
+void snapshots_free(struct snapshots *s)
+{
+    snapshots_stop(s);
+    sw_free(s);
+}
+
+void snapshots_request(struct snapshots *s, struct snapshot_waiter *w)
+{
+    json_auto_t *line =
+        json_pack("{s:s,s:s}", "id", "backup", "status", "waiting for the one in progress");
+
+    if (s->state != IDLE)
+        w->on_progress(w->arg, line);
+    sw_list_push_back(&s->queued, &w->link);
+    step_soon(s);
+}
+
+bool snapshots_is_running(const struct snapshots *s)
+{
+    return s->state != IDLE;
+}
+
+const char *snapshots_new_password(struct snapshots *s)
+{
+    uint8_t key[SW_UNLOCK_KEY_BYTES];
+
+    if (s->password[0] == '\0') {
+        sw_unlock_key_make(key);
+        sw_unlock_key_format(key, s->password);
+        sw_wipe(key, sizeof(key));
+    }
+    return s->password;
+}

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * volume_restores.h - on the leader, carry out the stored restores of volumes, one at a time.
+ * manager/backup/volume_restore makes the decisions. Without a restore, no timer runs. Loop thread only. */
+#ifndef SWARM_MANAGER_BACKUP_SCHEDULED_VOLUME_RESTORES_H
+#define SWARM_MANAGER_BACKUP_SCHEDULED_VOLUME_RESTORES_H
+
+#include "manager/backup/scheduled/job.h"
+
+struct proposer;
+struct volume_restores; /* opaque */
+
+struct volume_restores_options { /* the members are borrowed */
+    struct uv_loop_s *loop;
+    struct view *view;
+    struct proposer *proposer;
+    struct snapshot_sessions sessions;
+    bool (*is_leader)(void *arg); /* with @sessions.arg */
+};
+
+/** volume_restores_new() - @o is copied. Return: release with volume_restores_free(). */
+struct volume_restores *volume_restores_new(const struct volume_restores_options *o);
+void volume_restores_free(struct volume_restores *all);
+
+/** volume_restores_progress() - the last progress line of the restore whose resource has @key. Borrowed; NULL
+ * if there is none. */
+json_t *volume_restores_progress(const struct volume_restores *all, uint64_t key);
+/** volume_restores_may_have_committed() - whether that restore's node may have been told to replace the files. */
+bool volume_restores_may_have_committed(const struct volume_restores *all, uint64_t key);
+
+#endif

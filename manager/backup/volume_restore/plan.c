@@ -1,0 +1,512 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * plan.c - decide which entries of a manifest a restore takes, and which node gets them. */
+#include <string.h>
+
+#include "common/backup/manifest.h"
+#include "common/base/alloc.h"
+#include "manager/backup/volume_restore/restore.h"
+#include "manager/storage/use/use.h"
+#include "manager/view/level.h"
+#include "manager/volume/moving_volume.h"
+#include "manager/volume/record.h"
+#include "manager/volume/replicated/record.h"
+#include "proto/pb.h"
+
+#define ENTRY_MAX_BYTES 16384 /* so that the record fits in a transaction */
+
+struct item {
+    const char *name;                      /* on the target; borrowed from the record */
+    const json_t *entry;                   /* NULL for an empty volume */
+    const Swarm__V1__VolumeCopy *replaced; /* the current copy whose place it takes, or NULL */
+};
+
+struct plan {
+    const struct view *v;
+    const json_t *entries;
+    Swarm__V1__VolumeRestore *r;
+    struct item items[VOLUME_RESTORE_VOLUMES_MAX]; /* as r->volumes */
+    const struct view_node *target;
+};
+
+static bool has(const json_t *entry, const char *member, const char *value)
+{
+    return strcmp(manifest_str(entry, member), value) == 0;
+}
+
+static bool is_planned(const struct plan *p, const char *name)
+{
+    for (size_t i = 0; i < p->r->n_volumes; i++) {
+        if (strcmp(p->r->volumes[i]->name, name) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Return: NULL if that node has been removed. */
+static const struct view_node *source_of(const struct plan *p, const json_t *entry)
+{
+    const struct view_object *o = view_by_id(p->v, VIEW_NODE, manifest_str(entry, "NodeID"));
+
+    return o != NULL ? view_as_node(o) : NULL;
+}
+
+/* Return: NULL unless @name is a replicated volume whose primary works. */
+static const struct view_node *primary_of(const struct plan *p, const char *name)
+{
+    const Swarm__V1__ReplicatedVolume *record = replicated_volume_find(p->v, name);
+
+    return record != NULL && !replicated_volume_is_lost(record)
+               ? view_node(p->v, record->config->primary)
+               : NULL;
+}
+
+/* ---- the entries ----------------------------------------------------------------------------- */
+
+static bool is_meant(const json_t *entry, const char *reference)
+{
+    const char *slash = strrchr(reference, '/');
+    SW_CLEANUP(sw_free_ptr)
+    char *node = slash != NULL ? sw_strndup(reference, (size_t)(slash - reference)) : NULL;
+
+    return has(entry, "Name", slash != NULL ? slash + 1 : reference) && manifest_has_item(entry) &&
+           (node == NULL || has(entry, "Hostname", node) || has(entry, "NodeID", node));
+}
+
+/* Of several copies, the current one is meant, unless a service has left data in another. The copies of a
+ * replicated volume are from successive primaries, so the newest is meant. */
+static int find_entry(const struct plan *p, const char *reference, const json_t **out,
+                      struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf choices = SW_BUF_INIT;
+    const json_t *entry, *any = NULL, *used = NULL, *replicated = NULL;
+    size_t i, n = 0, n_used = 0;
+
+    json_array_foreach(p->entries, i, entry)
+    {
+        const char *state = manifest_str(entry, "CopyState");
+
+        if (!is_meant(entry, reference))
+            continue;
+        if (has(entry, "Driver", REPLICATED_DRIVER) &&
+            manifest_time_ns(entry, "CapturedAt") >= manifest_time_ns(replicated, "CapturedAt"))
+            replicated = entry;
+        any = entry;
+        sw_buf_printf(&choices, "%s%s/%s (%s)", n++ > 0 ? ", " : "",
+                      manifest_str(entry, strchr(reference, '/') != NULL ? "NodeID" : "Hostname"),
+                      manifest_str(entry, "Name"), state[0] != '\0' ? state : "unused");
+        if (strcmp(state, "current") == 0 || strcmp(state, "diverged") == 0) {
+            used = entry;
+            n_used++;
+        }
+    }
+    if (n == 0)
+        return sw_err_set(err, SW_E_NOT_FOUND, "backup %s has no volume %s", p->r->backup_id,
+                          reference);
+    if (n > 1 && n_used != 1 && replicated == NULL)
+        return sw_err_set(err, SW_E_CONFLICT,
+                          "backup %s has several copies of %s; name one of them: %s",
+                          p->r->backup_id, reference, sw_buf_str(&choices));
+    *out = replicated != NULL ? replicated : n == 1 ? any : used;
+    return 0;
+}
+
+/* Return: the current copy of the slots that had the data of @entry, or NULL. */
+static const Swarm__V1__VolumeCopy *find_replaced(const struct plan *p, const json_t *entry)
+{
+    const Swarm__V1__Volume *record = volume_record(p->v, manifest_str(entry, "Name"));
+    const Swarm__V1__VolumeCopy *only = NULL, *successor = NULL;
+    size_t n_current = 0;
+
+    for (size_t i = 0; record != NULL && i < record->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *copy = record->copies[i];
+        const bool is_source = has(entry, "Hostname", copy->hostname);
+
+        if (copy->n_users > 0) {
+            only = copy;
+            n_current++;
+        }
+        if (is_source && copy->n_users > 0)
+            return copy;
+        /* An entry has no state if no service followed the volume when it was saved. */
+        if (is_source && has(entry, "CopyState", "") &&
+            strcmp(volume_copy_state(copy), "unused") == 0)
+            return NULL;
+        if (is_source && copy->n_departed > 0)
+            successor = volume_copy_of(record, (struct volume_slot){ copy->departed[0]->service,
+                                                                     copy->departed[0]->slots[0] });
+    }
+    if (successor != NULL)
+        return successor;
+    /* A copy that no replica had used, such as that of a global service, replaces only itself. */
+    return n_current == 1 && !has(entry, "CopyState", "unused") ? only : NULL;
+}
+
+static int add_item(struct plan *p, struct item item, struct sw_err *err)
+{
+    json_auto_t *stored = json_deep_copy(item.entry);
+    char text[ENTRY_MAX_BYTES] = "";
+    Swarm__V1__RestoredVolume *volume;
+
+    if (is_planned(p, item.name))
+        return sw_err_set(err, SW_E_CONFLICT, "volume %s is named twice", item.name);
+    if (p->r->n_volumes == VOLUME_RESTORE_VOLUMES_MAX)
+        return sw_err_set(err, SW_E_PRECONDITION, "the tasks have more than %d volumes",
+                          VOLUME_RESTORE_VOLUMES_MAX);
+    if (moving_volume_find(p->v, item.name, 0) != NULL)
+        return sw_err_set(err, SW_E_CONFLICT,
+                          "volume %s is being moved: see \"swarm volume moves\"", item.name);
+    if (stored != NULL && json_dumpb(stored, NULL, 0, JSON_COMPACT) >= sizeof(text)) {
+        (void)json_object_del(stored, "Labels");
+        pb_add(&p->r->n_notes, &p->r->notes,
+               sw_asprintf("the labels of volume %s are too large to restore", item.name));
+    }
+    if (stored != NULL && json_dumpb(stored, text, sizeof(text) - 1, JSON_COMPACT) >= sizeof(text))
+        return sw_err_set(err, SW_E_PRECONDITION, "the manifest's entry for %s is too large",
+                          item.name);
+    volume = pb_new(&swarm__v1__restored_volume__descriptor);
+    pb_set_string(&volume->name, item.name);
+    pb_set_string(&volume->entry, text);
+    pb_set_string(&volume->replaces, item.replaced != NULL ? item.replaced->hostname : "");
+    volume->saved_ns = manifest_time_ns(item.entry, "CapturedAt");
+    item.name = volume->name;
+    p->items[p->r->n_volumes] = item;
+    pb_add(&p->r->n_volumes, &p->r->volumes, volume);
+    return 0;
+}
+
+/* ---- the node -------------------------------------------------------------------------------- */
+
+/* Return: a node that has the volume, or NULL. */
+static const struct view_node *find_holder(const struct plan *p, const char *name)
+{
+    sw_list_each(l, view_list(p->v, VIEW_NODE))
+    {
+        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
+
+        if (local_volume_on(node, name) != NULL)
+            return node;
+    }
+    return NULL;
+}
+
+/* Return: the node on which the volume belongs; NULL if that is down or was removed. */
+static const struct view_node *home_of(const struct plan *p, const struct item *item)
+{
+    const Swarm__V1__VolumeCopy *copy = item->replaced;
+    const struct view_node *home = source_of(p, item->entry);
+
+    if (primary_of(p, item->name) != NULL)
+        return primary_of(p, item->name);
+    if (replicated_volume_find(p->v, item->name) != NULL)
+        return NULL;
+    if (copy != NULL)
+        home = view_node(p->v, copy->node != 0 ? copy->node : copy->former_node);
+    return volume_node_is_down(home) ? NULL : home;
+}
+
+static bool mounts_replicated(const Swarm__V1__ContainerSpec *c, const char *name)
+{
+    for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
+        if (c->mounts[i]->replicated && strcmp(c->mounts[i]->source, name) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* A replicated volume that is lost is restored as a local one, whose node becomes its new primary. */
+static int check_new_primary(const struct plan *p, const char *name, const struct view_node *node,
+                             struct sw_err *err)
+{
+    const Swarm__V1__ReplicatedVolume *record = replicated_volume_find(p->v, name);
+
+    if (!replicated_volume_is_lost(record))
+        return 0;
+    if (replicated_volume_is_member(record, node->o->key))
+        return sw_err_set(
+            err, SW_E_PRECONDITION,
+            "node %s has a copy of volume %s; promote that, or remove the volume first",
+            volume_node_name(node), name);
+    sw_list_each(l, view_list(p->v, VIEW_SERVICE))
+    {
+        const Swarm__V1__Service *s = sw_list_entry(l, struct view_object, link)->msg;
+
+        if (mounts_replicated(s->spec->task->container, name) && !volume_use_allows(s->spec, node))
+            return sw_err_set(err, SW_E_PRECONDITION,
+                              "the constraints of service %s exclude node %s",
+                              s->spec->annotations->name, volume_node_name(node));
+    }
+    return 0;
+}
+
+static int check_node(const struct plan *p, const struct view_node *node, struct sw_err *err)
+{
+    if (volume_node_is_down(node))
+        return sw_err_set(err, SW_E_PRECONDITION, "node %s is down", volume_node_name(node));
+    if (level_of_node(node->n) < SW_LEVEL_AVAILABILITY)
+        return sw_err_set(err, SW_E_PRECONDITION, "node %s must be upgraded first",
+                          volume_node_name(node));
+    for (size_t i = 0; i < p->r->n_volumes; i++) {
+        const Swarm__V1__VolumeCopy *copy = p->items[i].replaced;
+        const Swarm__V1__Volume *record = volume_record(p->v, p->r->volumes[i]->name);
+        const struct view_node *primary = primary_of(p, p->r->volumes[i]->name);
+
+        if (check_new_primary(p, p->r->volumes[i]->name, node, err) < 0)
+            return err->code;
+        if (primary != NULL && primary != node)
+            return sw_err_set(err, SW_E_PRECONDITION,
+                              "volume %s is replicated, and can only be restored on its primary %s",
+                              p->r->volumes[i]->name, volume_node_name(primary));
+        if (copy == NULL || copy->node == node->o->key)
+            continue;
+        if (moving_volume_is_drained(node))
+            return sw_err_set(err, SW_E_PRECONDITION, "node %s is drained", volume_node_name(node));
+        for (size_t k = 0; k < copy->n_users; k++) {
+            const struct view_service *s = volume_user_service(p->v, record, copy->users[k]);
+
+            if (s != NULL && !volume_use_allows(s->s->spec, node))
+                return sw_err_set(err, SW_E_PRECONDITION,
+                                  "the constraints of service %s exclude node %s",
+                                  s->s->spec->annotations->name, volume_node_name(node));
+        }
+    }
+    return 0;
+}
+
+/* A node that has a volume of that name may have another replica's data, so only a user can choose it. */
+static int check_substitute(const struct plan *p, const struct view_node *node, struct sw_err *err)
+{
+    for (size_t i = 0; i < p->r->n_volumes; i++) {
+        if (local_volume_on(node, p->r->volumes[i]->name) != NULL)
+            return sw_err_set(err, SW_E_CONFLICT, "node %s has another volume named %s",
+                              volume_node_name(node), p->r->volumes[i]->name);
+    }
+    return check_node(p, node, err);
+}
+
+static size_t count_tasks(const struct view_node *node)
+{
+    size_t n = 0;
+
+    sw_list_each(l, &node->tasks)
+    {
+        n += sw_list_entry(l, struct view_task, of_node)->t->desired <
+             SWARM__V1__TASK_STATE__TASK_SHUTDOWN;
+    }
+    return n;
+}
+
+/* Prefers a reinstalled machine with the former hostname, and then the node with the fewest tasks. */
+static int choose_substitute(struct plan *p, struct sw_err *err)
+{
+    struct sw_err why = { .msg = "no node is active" };
+    size_t lowest = SIZE_MAX;
+
+    sw_list_each(l, view_list(p->v, VIEW_NODE))
+    {
+        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
+        const size_t cost =
+            has(p->items[0].entry, "Hostname", volume_node_name(node)) ? 0 : 1 + count_tasks(node);
+
+        if (cost < lowest && !volume_node_is_down(node) &&
+            node->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE &&
+            check_substitute(p, node, &why) == 0) {
+            p->target = node;
+            lowest = cost;
+        }
+    }
+    if (p->target == NULL)
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "the node of %s is gone, and no other is suitable (%s); see also --node",
+                          p->r->references[0], why.msg);
+    return 0;
+}
+
+static int choose_target(struct plan *p, struct sw_err *err)
+{
+    p->target = view_node(p->v, p->r->node);
+    if (p->r->node != 0 && p->target == NULL)
+        return sw_err_set(err, SW_E_NOT_FOUND, "the node was removed");
+    for (size_t i = 0; p->r->node == 0 && i < p->r->n_volumes; i++) {
+        const struct view_node *home = home_of(p, &p->items[i]);
+
+        if (home != NULL && p->target != NULL && home != p->target)
+            return sw_err_set(err, SW_E_CONFLICT,
+                              "the volumes are on different nodes: restore them separately");
+        if (home != NULL)
+            p->target = home;
+    }
+    return p->target != NULL ? check_node(p, p->target, err) : choose_substitute(p, err);
+}
+
+/* ---- the other volumes of the same tasks ----------------------------------------------------- */
+
+static int add_companion(struct plan *p, const struct item *of, const char *name,
+                         const Swarm__V1__VolumeCopy *copy, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *reference = sw_asprintf("%s/%s", manifest_str(of->entry, "NodeID"), name);
+    struct item item = { .name = name, .replaced = copy };
+    struct sw_err absent;
+
+    if (copy == NULL || is_planned(p, name) || copy->node == p->target->o->key)
+        return 0;
+    if (!volume_copy_is_unavailable(p->v, copy))
+        return sw_err_set(
+            err, SW_E_PRECONDITION,
+            "the same tasks also use volume %s on %s: restore it too, or restore in place "
+            "and then use \"swarm volume move\"",
+            name, copy->hostname);
+    if (local_volume_on(p->target, name) != NULL)
+        return 0;
+    if (find_entry(p, reference, &item.entry, &absent) < 0)
+        pb_add(
+            &p->r->n_notes, &p->r->notes,
+            sw_asprintf("the tasks also use volume %s, which is not in the backup and starts empty",
+                        name));
+    return add_item(p, item, err);
+}
+
+/* Tasks can change their node only with all their volumes. */
+static int add_companions_of(struct plan *p, const struct item *item,
+                             const Swarm__V1__VolumeUser *user, struct sw_err *err)
+{
+    const struct view_service *s = volume_user_service(p->v, volume_record(p->v, item->name), user);
+
+    for (size_t k = 0; s != NULL && k < user->n_slots; k++) {
+        const struct volume_slot slot = { user->service, user->slots[k] };
+        SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
+
+        local_volumes_of_slot(s->s->spec, s->o->id, slot.number, &volumes);
+        for (size_t i = 0; i < volumes.n; i++) {
+            const Swarm__V1__VolumeCopy *copy =
+                volume_copy_of(volume_record(p->v, volumes.names[i]), slot);
+
+            if (add_companion(p, item->entry != NULL ? item : &p->items[0], volumes.names[i], copy,
+                              err) < 0)
+                return err->code;
+        }
+    }
+    return 0;
+}
+
+static int add_companions(struct plan *p, struct sw_err *err)
+{
+    for (size_t i = 0; i < p->r->n_volumes; i++) {
+        const Swarm__V1__VolumeCopy *copy = p->items[i].replaced;
+
+        for (size_t k = 0; copy != NULL && copy->node != p->target->o->key && k < copy->n_users;
+             k++) {
+            if (add_companions_of(p, &p->items[i], copy->users[k], err) < 0)
+                return err->code;
+        }
+    }
+    return check_node(p, p->target, err);
+}
+
+/* A database whose tables and log are from different times is corrupt. */
+static int check_group(const struct plan *p, const struct item *item, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf others = SW_BUF_INIT;
+    const char *group = manifest_str(item->entry, "Group");
+    const json_t *entry;
+    size_t i;
+
+    json_array_foreach(p->entries, i, entry)
+    {
+        if (group[0] != '\0' && has(entry, "Group", group) &&
+            has(entry, "NodeID", manifest_str(item->entry, "NodeID")) &&
+            !json_is_true(json_object_get(entry, "Live")) &&
+            !is_planned(p, manifest_str(entry, "Name")))
+            sw_buf_printf(&others, " %s", manifest_str(entry, "Name"));
+    }
+    if (others.len == 0 || json_is_true(json_object_get(item->entry, "Live")))
+        return 0;
+    return sw_err_set(
+        err, SW_E_PRECONDITION,
+        "the containers of volume %s also write to other volumes; add --only to leave those "
+        "as they are, or name them too:%s",
+        item->name, sw_buf_str(&others));
+}
+
+/* ---- the plan -------------------------------------------------------------------------------- */
+
+/* When the node with the data has been removed, newer backups may still have a stale copy from another node. */
+static int check_not_stale(const struct plan *p, const char *reference, const json_t *entry,
+                           struct sw_err *err)
+{
+    const Swarm__V1__Volume *record =
+        strchr(reference, '/') == NULL ? volume_record(p->v, reference) : NULL;
+
+    if (record == NULL ||
+        (!has(entry, "CopyState", "outdated") && !has(entry, "CopyState", "unused")))
+        return 0;
+    for (size_t i = 0; i < record->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *copy = record->copies[i];
+
+        if (copy->n_users + copy->n_departed > 0 && !has(entry, "Hostname", copy->hostname))
+            return sw_err_set(
+                err, SW_E_CONFLICT,
+                "backup %s has only the %s copy %s/%s: name that, or %s/%s for the last "
+                "backup of the copy that was in use",
+                p->r->backup_id, manifest_str(entry, "CopyState"), manifest_str(entry, "Hostname"),
+                reference, copy->hostname, reference);
+    }
+    return 0;
+}
+
+/* A node without a copy of a replicated volume can have an unrelated local one of that name. */
+static int check_not_namesake(const struct plan *p, const char *reference, const json_t *entry,
+                              struct sw_err *err)
+{
+    if (strchr(reference, '/') != NULL || replicated_volume_find(p->v, reference) == NULL ||
+        has(entry, "Driver", REPLICATED_DRIVER) || has(entry, "CopyState", "current"))
+        return 0;
+    return sw_err_set(err, SW_E_CONFLICT,
+                      "backup %s has only the unused local volume %s/%s: name that, or choose a "
+                      "backup of the replicated one with --at",
+                      p->r->backup_id, manifest_str(entry, "Hostname"), reference);
+}
+
+static int add_reference(struct plan *p, const char *reference, struct sw_err *err)
+{
+    struct item item = { .name = p->r->new_name };
+    const struct view_node *holder;
+
+    if (find_entry(p, reference, &item.entry, err) < 0 ||
+        check_not_stale(p, reference, item.entry, err) < 0 ||
+        check_not_namesake(p, reference, item.entry, err) < 0)
+        return err->code;
+    if (item.name[0] == '\0') {
+        item.name = manifest_str(item.entry, "Name");
+        item.replaced =
+            replicated_volume_find(p->v, item.name) == NULL ? find_replaced(p, item.entry) : NULL;
+    } else if (replicated_volume_find(p->v, item.name) != NULL) {
+        return sw_err_set(err, SW_E_CONFLICT, "a replicated volume is already named %s", item.name);
+    } else if ((holder = find_holder(p, item.name)) != NULL) {
+        return sw_err_set(err, SW_E_CONFLICT, "node %s already has a volume named %s",
+                          volume_node_name(holder), item.name);
+    }
+    return add_item(p, item, err);
+}
+
+int volume_restore_plan(const struct view *v, const json_t *manifest, Swarm__V1__VolumeRestore *r,
+                        struct sw_err *err)
+{
+    struct plan p = { .v = v, .entries = json_object_get(manifest, "Volumes"), .r = r };
+
+    pb_set_string(&r->backup_id, manifest_str(manifest, "ID"));
+    for (size_t i = 0; i < r->n_references; i++) {
+        if (add_reference(&p, r->references[i], err) < 0)
+            return err->code;
+    }
+    if (choose_target(&p, err) < 0 || add_companions(&p, err) < 0)
+        return err->code;
+    for (size_t i = 0; !r->only && r->new_name[0] == '\0' && i < r->n_volumes; i++) {
+        if (check_group(&p, &p.items[i], err) < 0)
+            return err->code;
+    }
+    r->node = p.target->o->key;
+    pb_set_string(&r->hostname, volume_node_name(p.target));
+    r->stage = RESTORE_STAGE(RESTORING);
+    return 0;
+}

@@ -1,0 +1,242 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * record.c - create the record of a restore, and take it through the stages after planning. */
+#include <string.h>
+
+#include "common/backup/manifest.h"
+#include "common/base/alloc.h"
+#include "common/base/text.h"
+#include "manager/backup/volume_restore/restore.h"
+#include "manager/storage/use/use.h"
+#include "manager/volume/record.h"
+#include "manager/volume/replicated/record.h"
+#include "proto/pb.h"
+
+#define ALPHANUMERIC   "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+#define NAME_MAX_CHARS 200
+#define TEXT_MAX_CHARS 512
+
+const Swarm__V1__VolumeRestore *volume_restore_of(const struct view *v,
+                                                  const Swarm__V1__Resource *r)
+{
+    static Swarm__V1__VolumeRestore malformed = SWARM__V1__VOLUME_RESTORE__INIT;
+    const Swarm__V1__VolumeRestore *restore =
+        resource_payload(v, r, &swarm__v1__volume_restore__descriptor);
+
+    if (restore != NULL && restore->n_references > 0 &&
+        (unsigned)restore->stage <= RESTORE_STAGE(FAILED))
+        return restore;
+    malformed.stage = RESTORE_STAGE(FAILED);
+    return &malformed;
+}
+
+static bool is_active(const struct view *v, const Swarm__V1__Resource *r)
+{
+    return volume_restore_of(v, r)->stage < RESTORE_STAGE(COMPLETE);
+}
+
+const Swarm__V1__Resource *volume_restore_next(const struct view *v)
+{
+    resource_each(r, v, RESOURCE_VOLUME_RESTORE)
+    {
+        if (is_active(v, r))
+            return r;
+    }
+    return NULL;
+}
+
+/* ---- a new restore --------------------------------------------------------------------------- */
+
+static bool is_volume_name(const char *s)
+{
+    return strspn(s, ALPHANUMERIC) > 0 && s[strspn(s, ALPHANUMERIC "_.-")] == '\0' &&
+           strlen(s) <= NAME_MAX_CHARS;
+}
+
+static int check_request(const Swarm__V1__VolumeRestore *r, struct sw_err *err)
+{
+    if (r->n_references == 0 || r->n_references > VOLUME_RESTORE_VOLUMES_MAX)
+        return sw_err_set(err, SW_E_INVALID, "a restore takes 1 to %d volumes",
+                          VOLUME_RESTORE_VOLUMES_MAX);
+    for (size_t i = 0; i < r->n_references; i++) {
+        const char *slash = strrchr(r->references[i], '/');
+
+        if (strlen(r->references[i]) > TEXT_MAX_CHARS ||
+            !is_volume_name(slash != NULL ? slash + 1 : r->references[i]))
+            return sw_err_set(err, SW_E_INVALID, "invalid volume \"%.200s\": expected [NODE/]NAME",
+                              r->references[i]);
+    }
+    if (r->new_name[0] != '\0' && !is_volume_name(r->new_name))
+        return sw_err_set(err, SW_E_INVALID, "invalid volume name \"%.200s\"", r->new_name);
+    if (r->new_name[0] != '\0' && r->n_references > 1)
+        return sw_err_set(err, SW_E_INVALID, "only one volume can be restored under a new name");
+    if (strlen(r->backup_id) > TEXT_MAX_CHARS)
+        return sw_err_set(err, SW_E_INVALID, "invalid backup ID");
+    return 0;
+}
+
+/* A user who repeats an interrupted command does not want the data to be rolled back twice. */
+static bool repeats(const Swarm__V1__VolumeRestore *a, const Swarm__V1__VolumeRestore *b)
+{
+    return b->n_references > 0 && strcmp(a->references[0], b->references[0]) == 0 &&
+           strcmp(a->new_name, b->new_name) == 0;
+}
+
+int volume_restore_create(const struct view *v, const char *id,
+                          const Swarm__V1__VolumeRestore *request, struct txn *x,
+                          struct sw_err *err)
+{
+    size_t n_active = 0;
+
+    if (check_request(request, err) < 0)
+        return err->code;
+    /* The schedule has also raised the feature level. */
+    if (resource_after(v, RESOURCE_BACKUP_SCHEDULE, 0) == NULL)
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "the cluster has no backups: see \"swarm snapshot schedule --help\"");
+    resource_each(r, v, RESOURCE_VOLUME_RESTORE)
+    {
+        n_active += is_active(v, r);
+        if (is_active(v, r) && repeats(request, volume_restore_of(v, r)))
+            return sw_err_set(err, SW_E_CONFLICT,
+                              "%s is already being restored: see \"swarm volume restores\"",
+                              request->references[0]);
+    }
+    if (n_active >= VOLUME_RESTORES_ACTIVE_MAX)
+        return sw_err_set(err, SW_E_CONFLICT, "%d restores are waiting already",
+                          VOLUME_RESTORES_ACTIVE_MAX);
+    (void)resource_create(x, RESOURCE_VOLUME_RESTORE, id, request);
+    return 0;
+}
+
+/* ---- the later stages ------------------------------------------------------------------------ */
+
+/* Makes room for one more restore that has ended. */
+static void delete_oldest(const struct view *v, struct txn *x)
+{
+    size_t n_ended = 0;
+
+    resource_each(r, v, RESOURCE_VOLUME_RESTORE)
+    {
+        n_ended += !is_active(v, r);
+    }
+    resource_each(r, v, RESOURCE_VOLUME_RESTORE)
+    {
+        if (!is_active(v, r) && n_ended-- >= VOLUME_RESTORES_KEPT)
+            resource_delete(x, r);
+    }
+}
+
+void volume_restore_committed(Swarm__V1__VolumeRestore *r, const json_t *reply)
+{
+    const json_t *committed;
+    size_t k;
+
+    for (size_t i = 0; i < r->n_volumes; i++) {
+        pb_set_string(&r->volumes[i]->entry, "");
+        json_array_foreach(json_object_get(reply, "Committed"), k, committed)
+        {
+            const char *kept = manifest_str(committed, "Kept");
+
+            if (strcmp(manifest_str(committed, "Name"), r->volumes[i]->name) == 0 &&
+                is_volume_name(kept))
+                pb_set_string(&r->volumes[i]->kept, kept);
+        }
+    }
+    r->stage = RESTORE_STAGE(ACTIVATING);
+}
+
+static int make_current(const struct view *v, Swarm__V1__VolumeRestore *r,
+                        Swarm__V1__RestoredVolume *volume, int64_t now_ns, struct txn *x,
+                        struct sw_err *err)
+{
+    const Swarm__V1__Volume *record = volume_record(v, volume->name);
+    struct volume_use_request request = { .volume = volume->name,
+                                          .node = r->node,
+                                          .now_ns = now_ns };
+    SW_CLEANUP(sw_strs_fini) struct sw_strs notes = { 0 };
+    size_t n_current = 0;
+
+    for (size_t i = 0; record != NULL && i < record->n_copies; i++)
+        n_current += record->copies[i]->n_users > 0;
+    /* With one copy, its users follow even if they have failed over since the plan was made. */
+    if (n_current > 1)
+        request.from = volume->replaces;
+    if (volume_use(v, &request, x, &notes, err) < 0)
+        return sw_err_wrap(err, "%s/%s was restored, but is not in use", r->hostname, volume->name);
+    for (size_t i = 0; i < notes.n; i++)
+        pb_add(&r->n_notes, &r->notes, sw_strdup(notes.v[i]));
+    pb_set_string(&volume->replaces, "");
+    return 0;
+}
+
+static bool has_replica(const struct view *v, uint64_t node, const char *name)
+{
+    const Swarm__V1__ReplicatedVolume *record = replicated_volume_find(v, name);
+
+    return record != NULL && replicated_volume_is_member(record, node);
+}
+
+/* A volume that works again has newer data than the backup, so it is not replaced. */
+static int rebuild_replicated(const struct view *v, Swarm__V1__VolumeRestore *r, const char *name,
+                              struct txn *x, struct sw_err *err)
+{
+    const Swarm__V1__ReplicatedVolume *record = replicated_volume_find(v, name);
+
+    if (record == NULL || record->from_local || has_replica(v, r->node, name))
+        return 0;
+    if (!replicated_volume_is_lost(record))
+        return sw_err_set(err, SW_E_CONFLICT,
+                          "volume %s has become available again and was not replaced; the restored "
+                          "files are in %s/%s",
+                          name, r->hostname, name);
+    replicated_volume_rebuild(v, name, x);
+    pb_add(&r->n_notes, &r->notes,
+           sw_asprintf("volume %s is now being replicated again; former copies that return are "
+                       "kept until you run: swarm volume rm %s",
+                       name, record->id));
+    return 0;
+}
+
+int volume_restore_activate(const struct view *v, Swarm__V1__VolumeRestore *r, int64_t now_ns,
+                            struct txn *x, struct sw_err *err)
+{
+    const struct view_node *node = view_node(v, r->node);
+
+    if (node == NULL)
+        return sw_err_set(err, SW_E_NOT_FOUND, "node %s was removed", r->hostname);
+    for (size_t i = 0; i < r->n_volumes; i++) {
+        if (local_volume_on(node, r->volumes[i]->name) == NULL &&
+            local_volume_list_is_complete(node) && !has_replica(v, r->node, r->volumes[i]->name))
+            return sw_err_set(err, SW_E_UNAVAILABLE,
+                              "node %s does not report the restored volume %s", r->hostname,
+                              r->volumes[i]->name);
+    }
+    for (size_t i = 0; i < r->n_volumes; i++) {
+        const Swarm__V1__VolumeCopy *copy =
+            volume_copy_on(volume_record(v, r->volumes[i]->name), r->node);
+
+        if (r->volumes[i]->replaces[0] != '\0' && (copy == NULL || copy->n_users == 0))
+            return make_current(v, r, r->volumes[i], now_ns, x, err);
+    }
+    for (size_t i = 0; i < r->n_volumes; i++) {
+        if (rebuild_replicated(v, r, r->volumes[i]->name, x, err) < 0)
+            return err->code;
+    }
+    r->stage = RESTORE_STAGE(COMPLETE);
+    delete_oldest(v, x);
+    return 0;
+}
+
+void volume_restore_fail(const struct view *v, const Swarm__V1__Resource *stored, const char *why,
+                         struct txn *x)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__VolumeRestore *r = pb_clone(volume_restore_of(v, stored));
+
+    for (size_t i = 0; i < r->n_volumes; i++)
+        pb_set_string(&r->volumes[i]->entry, "");
+    r->stage = RESTORE_STAGE(FAILED);
+    pb_set_string(&r->error, why);
+    sw_text_repair(r->error);
+    resource_update(x, stored, r);
+    delete_oldest(v, x);
+}

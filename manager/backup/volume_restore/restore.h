@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * restore.h - the records and decisions of "swarm volume restore". README.md has the rules. Pure. */
+#ifndef SWARM_MANAGER_BACKUP_VOLUME_RESTORE_RESTORE_H
+#define SWARM_MANAGER_BACKUP_VOLUME_RESTORE_RESTORE_H
+
+#include <jansson.h>
+
+#include "manager/view/resource/resource.h"
+#include "swarm/v1/volume_restore.pb-c.h"
+
+#define RESTORE_STAGE(x) SWARM__V1__VOLUME_RESTORE__STAGE__##x
+
+#define VOLUME_RESTORE_VOLUMES_MAX 64
+#define VOLUME_RESTORES_ACTIVE_MAX 64
+#define VOLUME_RESTORES_KEPT       16 /* that have ended */
+
+/** volume_restore_of() - the payload of @r, borrowed from @v. A malformed one counts as a failed restore. */
+const Swarm__V1__VolumeRestore *volume_restore_of(const struct view *v,
+                                                  const Swarm__V1__Resource *r);
+/** volume_restore_next() - the oldest restore that has not ended, borrowed from @v; or NULL. */
+const Swarm__V1__Resource *volume_restore_next(const struct view *v);
+
+/** volume_restore_create() - check @request, and add it to @x under the name @id.
+ * Return: 0; SW_E_INVALID; SW_E_CONFLICT; SW_E_PRECONDITION if the cluster has no backups. */
+int volume_restore_create(const struct view *v, const char *id,
+                          const Swarm__V1__VolumeRestore *request, struct txn *x,
+                          struct sw_err *err);
+
+/** volume_restore_plan() - take @r from PLANNING to RESTORING, with the volumes of @manifest.
+ * Return: 0; SW_E_NOT_FOUND, SW_E_CONFLICT or SW_E_PRECONDITION with advice; @r is then partly changed. */
+int volume_restore_plan(const struct view *v, const json_t *manifest, Swarm__V1__VolumeRestore *r,
+                        struct sw_err *err);
+
+/** volume_restore_committed() - take @r from RESTORING to ACTIVATING. @reply is the node's, and not trusted. */
+void volume_restore_committed(Swarm__V1__VolumeRestore *r, const json_t *reply);
+
+/** volume_restore_activate() - add to @x the switch to one restored copy, or make @r COMPLETE if none is left.
+ * Return: 0; SW_E_UNAVAILABLE until the node has reported the volumes; the errors of volume_use(). */
+int volume_restore_activate(const struct view *v, Swarm__V1__VolumeRestore *r, int64_t now_ns,
+                            struct txn *x, struct sw_err *err);
+
+/** volume_restore_fail() - add to @x that the restore @stored has failed. */
+void volume_restore_fail(const struct view *v, const Swarm__V1__Resource *stored, const char *why,
+                         struct txn *x);
+
+#endif

@@ -1,0 +1,242 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * order.c - the stages of an ACME order.
+ *
+ *   CREATE --> PRESENT (DNS-01 only) --> CHECK --> COMPLETE
+ *      \------- the name is still validated --------^
+ *
+ * A temporary failure repeats the stage, so a certificate that the CA has issued is never lost. A
+ * refusal ends the order. */
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "manager/https/certs/policy/policy.h"
+#include "manager/https/certs/records.h"
+#include "manager/view/resource/resource.h"
+#include "proto/pb.h"
+
+#define FIRST_CHECK_MS 500 /* the check reaches one proxy, and the CA may reach another */
+#define HTTP_WAIT_MS   (10 * CERT_SECOND_MS) /* for the proxies to start and get the token */
+#define DNS_WAIT_MS    (5 * CERT_MINUTE_MS)  /* for the provider to publish the record */
+#define CA_WAIT_MS     (10 * CERT_MINUTE_MS) /* after this, a pending order is reported */
+#define STALE_TXT_MAX  16
+
+static void enter(const struct cert_context *c, Swarm__V1__AcmeOrder *o,
+                  Swarm__V1__AcmeOrder__Stage stage)
+{
+    o->stage = stage;
+    o->stage_ms = c->now_ms;
+    o->poll_ms = stage == CERT_STAGE(CHECK) ? c->now_ms + FIRST_CHECK_MS : 0;
+}
+
+void cert_order_end(Swarm__V1__TlsName *r)
+{
+    if (r->order != NULL && r->order->txt != NULL && r->n_stale_txt < STALE_TXT_MAX)
+        pb_add(&r->n_stale_txt, &r->stale_txt, sw_steal(r->order->txt));
+    pb_free(sw_steal(r->order));
+}
+
+/* ---- deciding -------------------------------------------------------------------------------- */
+
+static void add_addresses(const struct view *v, Swarm__V1__AcmeRequest *q)
+{
+    const Swarm__V1__HttpsSettings *https = view_cluster(v)->https;
+
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
+
+        if (n->status != NULL)
+            pb_add(&q->n_addresses, &q->addresses, sw_strdup(n->status->addr));
+    }
+    resource_each(a, v, RESOURCE_FLOATING_ADDRESS)
+    {
+        pb_add(&q->n_addresses, &q->addresses, sw_strdup(a->name));
+    }
+    for (size_t i = 0; https != NULL && i < https->n_host_ips; i++)
+        pb_add(&q->n_addresses, &q->addresses, sw_strdup(https->host_ips[i]));
+}
+
+static Swarm__V1__AcmeRequest *request_of(const struct cert_context *c, const Swarm__V1__TlsName *r)
+{
+    Swarm__V1__AcmeRequest *q;
+
+    if (r->order->stage == CERT_STAGE(CREATE)) {
+        q = cert_request_new(c, CERT_STEP(CREATE_ORDER), r->name);
+        q->pair = pb_new(&swarm__v1__tls_key_pair__descriptor);
+        if (r->issued != NULL && strcmp(r->issued->directory, c->settings->url) == 0)
+            pb_set_string(&q->pair->renewal_id, r->issued->renewal_id);
+    } else if (r->order->stage == CERT_STAGE(PRESENT)) {
+        q = cert_request_new(c, CERT_STEP(PRESENT), r->name);
+        q->txt = pb_clone(r->order->txt);
+    } else if (r->order->stage == CERT_STAGE(CHECK)) {
+        q = cert_request_new(c, CERT_STEP(CHECK), r->name);
+        q->order = pb_clone(r->order);
+        pb_set_string(&q->order->key, "");
+        add_addresses(c->view, q);
+    } else {
+        q = cert_request_new(c, CERT_STEP(COMPLETE_ORDER), r->name);
+        q->order = pb_clone(r->order);
+    }
+    return q;
+}
+
+/* Return: NULL if the order can proceed; "" if it has to wait only briefly. */
+static const char *find_obstacle(struct cert_context *c, const Swarm__V1__TlsName *r)
+{
+    const Swarm__V1__TlsBackoff *account = cert_issuers(c->view)->account_backoff;
+
+    if (c->held)
+        return "requests to the CA are held after a restore: run "
+               "'swarm snapshot release certificates'";
+    if (r->name[0] == '*' && c->settings->dns[0] == '\0')
+        return "a wildcard needs validation by DNS: run 'swarm https enable --dns PROVIDER', or "
+               "'swarm cert add'";
+    if (c->dns_token == NULL)
+        return c->dns_error.msg;
+    if (r->backoff == NULL && !cert_is_due(c, cert_order_allowed_ms(r)))
+        return "waiting for the CA's rate limits after earlier failures";
+    if (!cert_account_require(c))
+        return account != NULL ? account->error : "";
+    return NULL;
+}
+
+static void begin(struct cert_context *c, Swarm__V1__TlsName *r, const char **obstacle)
+{
+    if (c->settings->ca[0] == '\0') { /* a public CA */
+        cert_budget_limit(c->next_issuers, c->now_ms);
+        if (!cert_is_due(c, cert_budget_allowed_ms(c->next_issuers))) {
+            if (r->issued == NULL)
+                *obstacle = "waiting for the CA's limit on new orders, which allows one a minute";
+            return;
+        }
+        cert_budget_spend(c->next_issuers, c->now_ms);
+    }
+    r->order = pb_new(&swarm__v1__acme_order__descriptor);
+    r->order->generation = cert_issuers(c->view)->generation;
+    pb_set_string(&r->order->account_url, cert_issuers(c->view)->account->url);
+    enter(c, r->order, CERT_STAGE(CREATE));
+}
+
+Swarm__V1__AcmeRequest *cert_order_decide(struct cert_context *c, Swarm__V1__TlsName *r,
+                                          const char **obstacle)
+{
+    const char *found = find_obstacle(c, r);
+
+    if (found != NULL) {
+        *obstacle = found;
+        return NULL;
+    }
+    if (r->order != NULL && strcmp(r->order->account_url, cert_issuers(c->view)->account->url) != 0)
+        cert_order_end(r);
+    if (!cert_is_due(c, SW_MAX(cert_backoff_end_ms(r->backoff), cert_order_allowed_ms(r))))
+        return NULL;
+    if (r->order == NULL)
+        begin(c, r, obstacle);
+    return r->order != NULL && cert_is_due(c, r->order->poll_ms) ? request_of(c, r) : NULL;
+}
+
+/* ---- replies --------------------------------------------------------------------------------- */
+
+static void on_created(const struct cert_context *c, Swarm__V1__TlsName *r, const char *provider,
+                       const Swarm__V1__AcmeOrder *created)
+{
+    Swarm__V1__AcmeOrder *o = pb_clone(created);
+
+    o->generation = r->order->generation;
+    pb_set_string(&o->account_url, r->order->account_url);
+    pb_free(r->order);
+    r->order = o;
+    if (o->txt != NULL) {
+        pb_set_string(&o->txt->provider, provider);
+        enter(c, o, CERT_STAGE(PRESENT));
+    } else {
+        enter(c, o, o->token[0] != '\0' ? CERT_STAGE(CHECK) : CERT_STAGE(COMPLETE));
+    }
+}
+
+/* NAT or split DNS can defeat our check while the CA would succeed. A failed check therefore only makes
+ * validations less frequent. */
+static void on_checked(const struct cert_context *c, Swarm__V1__TlsName *r,
+                       const Swarm__V1__AcmeReply *reply)
+{
+    Swarm__V1__AcmeOrder *o = r->order;
+    int64_t age_ms = c->now_ms - o->stage_ms;
+    bool passed = reply->outcome == CERT_OUTCOME(OK);
+
+    if (!passed && age_ms < (o->txt != NULL ? DNS_WAIT_MS : HTTP_WAIT_MS)) {
+        o->poll_ms = c->now_ms + SW_MAX(age_ms / 4, CERT_SECOND_MS);
+        return;
+    }
+    pb_set_string(&r->check_error, reply->error);
+    if (passed || cert_unchecked_validation_ms(r) <= c->now_ms) {
+        r->ignore_check = false;
+        enter(c, o, CERT_STAGE(COMPLETE));
+    } else {
+        o->poll_ms = c->now_ms + CERT_MINUTE_MS;
+    }
+}
+
+static void on_pending(const struct cert_context *c, Swarm__V1__TlsName *r,
+                       const Swarm__V1__AcmeReply *reply)
+{
+    r->order->poll_ms =
+        c->now_ms + SW_MAX(SW_MIN(cert_retry_after_ms(reply), CERT_HOUR_MS), 10 * CERT_SECOND_MS);
+    if (c->now_ms - r->order->stage_ms < CA_WAIT_MS)
+        return;
+    cert_backoff_add(&r->backoff, reply, c->now_ms);
+    pb_set_string(&r->backoff->error, "the CA has not finished the order yet");
+}
+
+static void on_validation_failed(const struct cert_context *c, Swarm__V1__TlsName *r)
+{
+    SW_CLEANUP(sw_free_ptr) char *text = NULL;
+
+    cert_history_add(&r->n_failed_validations_ms, &r->failed_validations_ms, c->now_ms);
+    if (r->check_error[0] != '\0') {
+        /* The next order waits in CHECK, where a correction is noticed within a minute. */
+        r->backoff->retry_ms = c->now_ms + CERT_MINUTE_MS;
+    } else if (r->order->token[0] != '\0') {
+        text = sw_asprintf("%s; the name works from inside the cluster, so check its public DNS "
+                           "records, and that port 80 is open to the CA",
+                           r->backoff->error);
+        pb_set_string(&r->backoff->error, text);
+    }
+}
+
+static void on_failed(struct cert_context *c, Swarm__V1__TlsName *r,
+                      const Swarm__V1__AcmeReply *reply)
+{
+    Swarm__V1__AcmeAccount *account = c->next_issuers->account;
+    bool limited = reply->outcome == CERT_OUTCOME(RATE_LIMITED);
+
+    cert_backoff_add(&r->backoff, reply, c->now_ms);
+    if (limited)
+        r->retry_after_ms = reply->retry_after_s > 0 ? c->now_ms + cert_retry_after_ms(reply)
+                                                     : r->backoff->retry_ms;
+    if (reply->outcome == CERT_OUTCOME(VALIDATION_FAILED))
+        on_validation_failed(c, r);
+    else
+        pb_set_string(&r->check_error, "");
+    if (reply->outcome == CERT_OUTCOME(ACCOUNT_INVALID) && account != NULL &&
+        strcmp(account->url, r->order->account_url) == 0)
+        pb_set_string(&account->url, "");
+    /* Another attempt at CREATE counts as another order. */
+    if (r->order->stage == CERT_STAGE(CREATE) ||
+        (!limited && reply->outcome != CERT_OUTCOME(FAILED)))
+        cert_order_end(r);
+}
+
+void cert_order_apply(struct cert_context *c, Swarm__V1__TlsName *r,
+                      const Swarm__V1__AcmeRequest *q, const Swarm__V1__AcmeReply *reply)
+{
+    if (q->step == CERT_STEP(CHECK))
+        on_checked(c, r, reply);
+    else if (reply->outcome == CERT_OUTCOME(PENDING))
+        on_pending(c, r, reply);
+    else if (reply->outcome != CERT_OUTCOME(OK))
+        on_failed(c, r, reply);
+    else if (q->step == CERT_STEP(CREATE_ORDER))
+        on_created(c, r, q->settings->dns, reply->order);
+    else
+        enter(c, r->order, CERT_STAGE(CHECK));
+}

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * records.h - the stored TLS certificates. Pure.
+ *
+ * There is one record for each host name or wildcard, and one for the issuers. Returned pointers are
+ * borrowed from the view. */
+#ifndef SWARM_MANAGER_HTTPS_CERTS_RECORDS_H
+#define SWARM_MANAGER_HTTPS_CERTS_RECORDS_H
+
+#include "manager/view/txn.h"
+#include "swarm/v1/certificate.pb-c.h"
+
+/** cert_record() - the record of exactly @name, or NULL. */
+const Swarm__V1__TlsName *cert_record(const struct view *v, const char *name);
+/** cert_issuers() - the record of the issuers, or an empty one. Never NULL. */
+const Swarm__V1__TlsIssuers *cert_issuers(const struct view *v);
+/** cert_record_next() - the record after @r in the order of creation, or the first if @r is NULL.
+ * Return: NULL at the end. */
+const Swarm__V1__TlsName *cert_record_next(const struct view *v, const Swarm__V1__TlsName *r);
+/** cert_record_is_listed() - false if @r is NULL, or exists only for rate limits and revocation. */
+bool cert_record_is_listed(const Swarm__V1__TlsName *r);
+/** cert_record_meta() - the key and version of the record of @name, or of the issuers if that is NULL.
+ * Return: NULL if there is no such record. */
+const Swarm__V1__Meta *cert_record_meta(const struct view *v, const char *name);
+
+/** cert_changed_name() - the name whose record @c creates, updates or deletes; otherwise NULL. The
+ * record of a wildcard also affects cert_for_host() of the hosts that it matches. */
+const char *cert_changed_name(const struct view_change *c);
+/** cert_issuers_changed() - true if @c is a change of the record of the issuers. */
+bool cert_issuers_changed(const struct view_change *c);
+
+/** cert_added_for_host() - the record whose added certificate covers @host: its own, or else that of
+ * the wildcard. Return: NULL if there is none. */
+const Swarm__V1__TlsName *cert_added_for_host(const struct view *v, const char *host);
+/** cert_for_host() - the certificate to serve for @host, which may be a wildcard. An added one takes
+ * precedence. Return: NULL if there is none yet. */
+const Swarm__V1__TlsKeyPair *cert_for_host(const struct view *v, const char *host);
+/** cert_challenge_for_host() - the order whose token and key authorization the proxies must serve
+ * (HTTP-01), or NULL. */
+const Swarm__V1__AcmeOrder *cert_challenge_for_host(const struct view *v, const char *host);
+
+/** cert_record_copy() - a copy of the record of @name, or a new record; for pb_free(). */
+Swarm__V1__TlsName *cert_record_copy(const struct view *v, const char *name);
+/** cert_record_put(), cert_issuers_put() - create or replace a record with a copy of the message. */
+void cert_record_put(const struct view *v, struct txn *x, const Swarm__V1__TlsName *r);
+void cert_issuers_put(const struct view *v, struct txn *x, const Swarm__V1__TlsIssuers *s);
+/** cert_record_delete() - delete the record of @name, if there is one. */
+void cert_record_delete(const struct view *v, struct txn *x, const char *name);
+
+#endif

@@ -1,0 +1,178 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/https/certs/summary.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "common/base/text.h"
+#include "manager/https/certs/policy/timing.h"
+#include "manager/view/resource/holds.h"
+
+#define ADDED_WARNING_MS (14 * CERT_DAY_MS)
+#define CA_WARNING_MS    (90 * CERT_DAY_MS)
+
+struct cert_time_text cert_time_text(int64_t ms)
+{
+    struct cert_time_text t;
+
+    sw_rfc3339(ms / 1000 * SW_NS_PER_S, t.s);
+    return t;
+}
+
+__attribute__((format(printf, 3, 4))) static void
+set_problem(struct cert_summary *s, int64_t since_ms, const char *fmt, ...)
+{
+    va_list ap;
+
+    va_start(ap, fmt);
+    (void)vsnprintf(s->problem, sizeof(s->problem), fmt, ap);
+    va_end(ap);
+    sw_text_repair(s->problem);
+    s->since_ms = since_ms;
+}
+
+static bool is_reached(struct cert_summary *s, int64_t at_ms, int64_t now_ms)
+{
+    if (at_ms > now_ms && (s->due_ms == 0 || at_ms < s->due_ms))
+        s->due_ms = at_ms;
+    return at_ms <= now_ms;
+}
+
+static void check_added(const Swarm__V1__TlsIssuers *issuers, int64_t now_ms,
+                        struct cert_summary *s)
+{
+    const Swarm__V1__TlsKeyPair *p = s->pair;
+    int64_t warning_ms =
+        p->not_after_ms - SW_MIN((p->not_after_ms - p->not_before_ms) / 4, ADDED_WARNING_MS);
+
+    if (p->generation < issuers->generation)
+        set_problem(s, issuers->generation_ms,
+                    "a node that was removed by force may have the key of the added certificate: "
+                    "revoke it, and run 'swarm cert add' with a new one");
+    else if (is_reached(s, warning_ms, now_ms))
+        set_problem(s, warning_ms,
+                    "the added certificate %s at %s: replace it with 'swarm cert add', or run "
+                    "'swarm cert rm' to have one issued",
+                    is_reached(s, p->not_after_ms, now_ms) ? "expired" : "expires",
+                    cert_time_text(p->not_after_ms).s);
+}
+
+/* While the certificate is valid, nobody has to act on an outage of a few seconds. */
+static bool is_lasting(const Swarm__V1__TlsBackoff *b)
+{
+    return b != NULL && b->retry_ms - b->since_ms >= CERT_MINUTE_MS;
+}
+
+static void check_cluster_ca(const Swarm__V1__TlsIssuers *issuers, int64_t now_ms,
+                             struct cert_summary *s)
+{
+    int64_t warning_ms = issuers->ca->not_after_ms - CA_WARNING_MS;
+
+    if (issuers->ca_exposed_ms != 0)
+        set_problem(s, issuers->ca_exposed_ms,
+                    "a manager that was removed by force has the key of the cluster's CA: run "
+                    "'swarm cert ca --rotate', and give the clients the new root");
+    else if (is_reached(s, warning_ms, now_ms))
+        set_problem(s, warning_ms,
+                    "the cluster's CA is valid only until %s: run 'swarm cert ca --rotate'",
+                    cert_time_text(issuers->ca->not_after_ms).s);
+}
+
+static void check_issued(const Swarm__V1__TlsIssuers *issuers, const Swarm__V1__TlsName *r,
+                         int64_t now_ms, struct cert_summary *s)
+{
+    bool valid = s->pair != NULL && !is_reached(s, s->pair->not_after_ms, now_ms);
+    const char *prefix = valid ? "the certificate cannot be renewed" : "no valid certificate";
+
+    if (r->obstacle[0] != '\0')
+        set_problem(s, r->obstacle_ms, "%s: %s", prefix, r->obstacle);
+    else if (r->backoff != NULL && (!valid || is_lasting(r->backoff)))
+        set_problem(s, r->backoff->since_ms, "%s: %s", prefix,
+                    r->check_error[0] != '\0' ? r->check_error : r->backoff->error);
+    else if (!valid && s->pair != NULL)
+        set_problem(s, s->pair->not_after_ms, "the certificate has expired, and is being renewed");
+    else if (valid && s->pair->directory[0] == '\0' && issuers->ca != NULL)
+        check_cluster_ca(issuers, now_ms, s);
+}
+
+static const char *state_of(const struct view *v, const Swarm__V1__TlsName *r, int64_t now_ms)
+{
+    if (r->added != NULL)
+        return r->added->not_after_ms <= now_ms ? "expired" : "valid";
+    if (!r->in_use)
+        return "unused";
+    if (r->issued != NULL && r->issued->not_after_ms <= now_ms)
+        return "expired";
+    if (r->obstacle[0] != '\0' && holds_is_held(v, HOLD_CERTIFICATES))
+        return "held";
+    if (r->issued == NULL)
+        return "pending";
+    return r->renew || r->order != NULL || r->backoff != NULL ? "renewing" : "valid";
+}
+
+void cert_summary_of_record(const struct view *v, const Swarm__V1__TlsName *r, int64_t now_ms,
+                            struct cert_summary *out)
+{
+    *out =
+        (struct cert_summary){ .pair = r->issued, .source = "", .state = state_of(v, r, now_ms) };
+    if (r->issued != NULL)
+        out->source = r->issued->directory[0] != '\0' ? "acme" : "cluster";
+    if (r->added != NULL) {
+        out->pair = r->added;
+        out->source = "added";
+        check_added(cert_issuers(v), now_ms, out);
+    } else if (r->in_use) {
+        check_issued(cert_issuers(v), r, now_ms, out);
+    }
+    if (out->problem[0] == '\0' && is_lasting(r->revoke_backoff))
+        set_problem(out, r->revoke_backoff->since_ms,
+                    "an earlier certificate, whose key a removed node has, cannot be revoked: %s",
+                    r->revoke_backoff->error);
+}
+
+void cert_summary_of_host(const struct view *v, const char *host, int64_t now_ms,
+                          struct cert_summary *out)
+{
+    const Swarm__V1__TlsName *r = cert_added_for_host(v, host);
+
+    if (r == NULL)
+        r = cert_record(v, host);
+    if (cert_record_is_listed(r))
+        cert_summary_of_record(v, r, now_ms, out);
+    else
+        *out = (struct cert_summary){ .source = "", .state = "pending" };
+}
+
+static void set_text(json_t *o, const char *member, const char *s)
+{
+    if (s[0] != '\0')
+        (void)json_object_set_new(o, member, json_string(s));
+}
+
+json_t *cert_record_json(const struct view *v, const Swarm__V1__TlsName *r, int64_t now_ms)
+{
+    int64_t retry_ms = SW_MAX(cert_backoff_end_ms(r->backoff), cert_order_allowed_ms(r));
+    json_t *j = json_object();
+    struct cert_summary s;
+
+    cert_summary_of_record(v, r, now_ms, &s);
+    set_text(j, "Name", r->name);
+    set_text(j, "State", s.state);
+    set_text(j, "Source", s.source);
+    if (s.pair != NULL) {
+        set_text(j, "Issuer", s.pair->issuer_name);
+        set_text(j, "Fingerprint", s.pair->fingerprint);
+        set_text(j, "NotBefore", cert_time_text(s.pair->not_before_ms).s);
+        set_text(j, "NotAfter", cert_time_text(s.pair->not_after_ms).s);
+    }
+    if (r->in_use && r->issued != NULL)
+        set_text(j, "RenewAt", cert_time_text(cert_renewal_ms(r)).s);
+    if (r->in_use && retry_ms > now_ms)
+        set_text(j, "NextAttemptAt", cert_time_text(retry_ms).s);
+    if (r->backoff != NULL) {
+        (void)json_object_set_new(j, "Failures", json_integer(r->backoff->failures));
+        set_text(j, "LastError", r->backoff->error);
+    }
+    set_text(j, "Problem", s.problem);
+    return j;
+}

@@ -1,0 +1,306 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/service/address/address.h"
+
+#include <string.h>
+
+#include "common/base/text.h"
+#include "common/base/time.h"
+#include "manager/service/scheduler/constraint.h"
+#include "manager/view/level.h"
+#include "manager/view/resource/holds.h"
+#include "manager/volume/record.h"
+#include "proto/pb.h"
+
+#define ROLE(x)         SWARM__V1__ADDRESS_ORDER__ROLE__##x
+#define MAC_CHARS       17
+#define CONFIRM_NS      (10 * SW_NS_PER_S)
+#define CONFIRM_HOOK_NS (100 * SW_NS_PER_S) /* all attempts of one node */
+
+const Swarm__V1__FloatingAddress *address_record(const struct view *v, const Swarm__V1__Resource *r)
+{
+    static const Swarm__V1__FloatingAddress empty = SWARM__V1__FLOATING_ADDRESS__INIT;
+    const Swarm__V1__FloatingAddress *a =
+        resource_payload(v, r, &swarm__v1__floating_address__descriptor);
+
+    return a != NULL ? a : &empty;
+}
+
+static size_t failure_index(const Swarm__V1__FloatingAddress *a, uint64_t node)
+{
+    size_t i = 0;
+
+    while (i < a->n_failures && a->failures[i]->node != node)
+        i++;
+    return i;
+}
+
+static bool has_failed(const Swarm__V1__FloatingAddress *a, uint64_t node)
+{
+    return failure_index(a, node) < a->n_failures;
+}
+
+static void remove_failure(Swarm__V1__FloatingAddress *a, size_t i)
+{
+    pb_free(a->failures[i]);
+    a->failures[i] = a->failures[--a->n_failures];
+}
+
+/* Return: 0 if @node is not a standby. */
+static uint32_t rank_of(const Swarm__V1__FloatingAddress *a, uint64_t node)
+{
+    for (uint32_t i = 0; i < a->n_standbys; i++) {
+        if (a->standbys[i] == node)
+            return i + 1;
+    }
+    return 0;
+}
+
+bool address_involves(const Swarm__V1__FloatingAddress *a, uint64_t node)
+{
+    return a->holder == node || rank_of(a, node) > 0 || has_failed(a, node);
+}
+
+/* A new address for which another machine answered may be a typing error. It must not be taken when that
+ * machine reboots, so it waits for address_move(). */
+static bool is_foreign(const Swarm__V1__FloatingAddress *a)
+{
+    return !a->was_confirmed && a->occupant[0] != '\0';
+}
+
+/* ---- eligible nodes ---- */
+
+static Swarm__V1__NodeState state_of(const Swarm__V1__Node *n)
+{
+    return n->status != NULL ? n->status->state : SWARM__V1__NODE_STATE__NODE_UNKNOWN;
+}
+
+static bool is_paused(const struct view_node *node)
+{
+    return node->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE;
+}
+
+/* Why a node loses its part. One that is only disconnected keeps it, because its swarmd may be restarting. */
+static const char *exclusion(const Swarm__V1__FloatingAddress *a, const struct view_node *node)
+{
+    SW_CLEANUP(constraint_fini) struct constraint_set set = { 0 };
+    struct sw_err err;
+
+    if (node == NULL || state_of(node->n) == SWARM__V1__NODE_STATE__NODE_DOWN)
+        return "is down";
+    if (node->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN)
+        return "is drained";
+    if (level_of_node(node->n) < SW_LEVEL_AVAILABILITY)
+        return "needs an upgrade";
+    if (constraint_parse(a->constraints, a->n_constraints, &set, &err) < 0 ||
+        !constraint_match(&set, node->n))
+        return "does not meet the constraints";
+    return NULL;
+}
+
+const char *address_unfit(const Swarm__V1__FloatingAddress *a, const struct view_node *node)
+{
+    const char *why = exclusion(a, node);
+
+    if (why != NULL)
+        return why;
+    if (state_of(node->n) != SWARM__V1__NODE_STATE__NODE_READY)
+        return "is not ready";
+    if (is_paused(node))
+        return "is paused";
+    return has_failed(a, node->o->key) ? "has reported a failure" : NULL;
+}
+
+bool address_is_affected(const struct view_change *c)
+{
+    return c->kind == VIEW_NODE || holds_changed(c) ||
+           resource_changed(c, RESOURCE_FLOATING_ADDRESS) != NULL;
+}
+
+/* ---- decisions ---- */
+
+void address_set_holder(Swarm__V1__FloatingAddress *a, uint64_t node, int64_t now_ns)
+{
+    a->holder = node;
+    /* From the clock, so that neither a restored store nor an address that is added again reuses one. */
+    a->epoch = SW_MAX(a->epoch + 1, (uint64_t)(now_ns / SW_NS_PER_MS));
+    a->since_ns = (uint64_t)now_ns;
+    a->confirmed = false;
+    pb_set_string(&a->occupant, "");
+}
+
+static void set_failure(Swarm__V1__FloatingAddress *a, uint64_t node, const char *message)
+{
+    SW_CLEANUP(sw_free_ptr) char *text = sw_asprintf("%.*s", ADDRESS_FAILURE_BYTES_MAX, message);
+    size_t i = failure_index(a, node);
+
+    if (text[0] == '\0') {
+        if (i < a->n_failures)
+            remove_failure(a, i);
+        return;
+    }
+    if (i == a->n_failures)
+        pb_add(&a->n_failures, &a->failures, pb_new(&swarm__v1__address_failure__descriptor));
+    sw_text_repair(text);
+    a->failures[i]->node = node;
+    pb_set_string(&a->failures[i]->message, text);
+}
+
+void address_apply_report(Swarm__V1__FloatingAddress *a, uint64_t node,
+                          const Swarm__V1__AddressReport *report, int64_t now_ns)
+{
+    const bool is_mac = strspn(report->occupant, "0123456789abcdef:") == MAC_CHARS &&
+                        report->occupant[MAC_CHARS] == '\0';
+
+    if (!address_involves(a, node) || is_foreign(a))
+        return;
+    set_failure(a, node, report->failure);
+    if (report->epoch != a->epoch)
+        return;
+    if (report->holds && node != a->holder && rank_of(a, node) > 0)
+        address_set_holder(a, node, now_ns);
+    if (node != a->holder)
+        return;
+    if (a->confirmed != report->holds)
+        a->since_ns = (uint64_t)now_ns;
+    a->confirmed = report->holds;
+    a->was_confirmed |= report->holds;
+    pb_set_string(&a->occupant, is_mac ? report->occupant : "");
+}
+
+/* The first standby is preferred, because it may have taken over already. Otherwise the addresses are spread. */
+static uint64_t choose_holder(const struct view *v, const Swarm__V1__FloatingAddress *a)
+{
+    size_t fewest = SIZE_MAX;
+    uint64_t best = 0;
+
+    for (size_t i = 0; i < a->n_standbys; i++) {
+        if (address_unfit(a, view_node(v, a->standbys[i])) == NULL)
+            return a->standbys[i];
+    }
+    for (const struct view_object *o = view_after(v, VIEW_NODE, 0); o != NULL && fewest > 0;
+         o = view_after(v, VIEW_NODE, o->key)) {
+        size_t held = 0;
+
+        if (address_unfit(a, view_as_node(o)) != NULL)
+            continue;
+        resource_each(r, v, RESOURCE_FLOATING_ADDRESS) held +=
+            address_record(v, r)->holder == o->key;
+        if (held < fewest) {
+            fewest = held;
+            best = o->key;
+        }
+    }
+    return best;
+}
+
+static void choose_standbys(const struct view *v, Swarm__V1__FloatingAddress *a)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < a->n_standbys && n < ADDRESS_STANDBYS_MAX; i++) {
+        const uint64_t key = a->standbys[i];
+        const struct view_node *node = view_node(v, key);
+
+        if (key != a->holder && exclusion(a, node) == NULL && !is_paused(node) &&
+            !has_failed(a, key))
+            a->standbys[n++] = key;
+    }
+    a->n_standbys = n;
+    a->standbys = sw_realloc(a->standbys, ADDRESS_STANDBYS_MAX * sizeof(*a->standbys));
+    for (const struct view_object *o = view_after(v, VIEW_NODE, 0);
+         o != NULL && a->n_standbys < ADDRESS_STANDBYS_MAX; o = view_after(v, VIEW_NODE, o->key)) {
+        if (!address_involves(a, o->key) && address_unfit(a, view_as_node(o)) == NULL)
+            a->standbys[a->n_standbys++] = o->key;
+    }
+}
+
+void address_plan(const struct view *v, uint64_t key, Swarm__V1__FloatingAddress *a, int64_t now_ns)
+{
+    const struct view_node *holder = view_node(v, a->holder);
+    const bool failed = has_failed(a, a->holder);
+
+    if (holds_covers(v, HOLD_ADDRESSES, key) || is_foreign(a))
+        return;
+    for (size_t i = a->n_failures; i-- > 0;) {
+        if (exclusion(a, view_node(v, a->failures[i]->node)) != NULL)
+            remove_failure(a, i);
+    }
+    a->misplaced = false;
+    if (failed || exclusion(a, holder) != NULL) {
+        uint64_t next = choose_holder(v, a);
+
+        /* A drained node still serves the routing mesh, which is better than no holder. */
+        a->misplaced = next == 0 && holder != NULL && !failed;
+        if (!a->misplaced && next != a->holder)
+            address_set_holder(a, next, now_ns);
+    }
+    if (a->hook[0] == '\0' && a->was_confirmed)
+        choose_standbys(v, a);
+}
+
+/* ---- what nodes and users are told ---- */
+
+Swarm__V1__AddressOrders *address_orders(const struct view *v, uint64_t node)
+{
+    Swarm__V1__AddressOrders *all = NULL;
+
+    resource_each(r, v, RESOURCE_FLOATING_ADDRESS)
+    {
+        const Swarm__V1__FloatingAddress *a = address_record(v, r);
+        Swarm__V1__AddressOrder *order;
+
+        if (!address_involves(a, node) || is_foreign(a))
+            continue;
+        if (all == NULL)
+            all = pb_new(&swarm__v1__address_orders__descriptor);
+        order = pb_new(&swarm__v1__address_order__descriptor);
+        pb_add(&all->n_orders, &all->orders, order);
+        pb_set_string(&order->address, r->name);
+        pb_set_string(&order->hook, a->hook);
+        pb_set_string(&order->interface, a->interface);
+        order->epoch = a->epoch;
+        order->rank = rank_of(a, node);
+        order->role = order->rank > 0 ? ROLE(STANDBY) : ROLE(CHECK);
+        if (node != a->holder)
+            continue;
+        order->role = ROLE(HOLDER);
+        order->confirmed = a->confirmed;
+        order->preempt = a->was_confirmed && !a->confirmed && a->occupant[0] == '\0';
+    }
+    return all;
+}
+
+static const char *name_of(const struct view *v, uint64_t node)
+{
+    return view_node(v, node) != NULL ? volume_node_name(view_node(v, node)) : "a removed node";
+}
+
+int64_t address_problem(const struct view *v, const Swarm__V1__Resource *r, struct sw_buf *text)
+{
+    const Swarm__V1__FloatingAddress *a = address_record(v, r);
+    const char *why = a->misplaced ? exclusion(a, view_node(v, a->holder)) : NULL;
+    int64_t from_ns = (int64_t)r->meta->updated_ns;
+
+    if (holds_covers(v, HOLD_ADDRESSES, r->meta->key))
+        return 0;
+    if (why != NULL) {
+        sw_buf_printf(text, "%s %s, and no other node can hold it", name_of(v, a->holder), why);
+    } else if (a->occupant[0] != '\0') {
+        sw_buf_printf(text, "the machine with the MAC address %s answers for it", a->occupant);
+        if (is_foreign(a))
+            sw_buf_puts(text, ": free it and run \"swarm address move\", or use --hook in a cloud");
+    } else if (a->holder == 0) {
+        sw_buf_puts(text, a->n_failures > 0 ? "no node can hold it"
+                                            : "no node is ready, active and meets its constraints");
+    } else if (!a->confirmed) {
+        sw_buf_printf(text, "%s has not taken it", name_of(v, a->holder));
+        from_ns = (int64_t)a->since_ns + (a->hook[0] != '\0' ? CONFIRM_HOOK_NS : CONFIRM_NS);
+    } else if (a->n_failures > 0 && a->n_standbys == 0) {
+        sw_buf_puts(text, "a failover may not be possible");
+    } else {
+        return 0;
+    }
+    if (a->n_failures > 0)
+        sw_buf_printf(text, "; %s: %s", name_of(v, a->failures[0]->node), a->failures[0]->message);
+    return from_ns;
+}

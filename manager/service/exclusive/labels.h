@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * labels.h - copies the labels swarm.exclusive* into ContainerSpec.exclusive_lease_ns, so that a
+ * change of them replaces the tasks, and warns of updates that allow two writers. */
+#ifndef SWARM_MANAGER_SERVICE_EXCLUSIVE_LABELS_H
+#define SWARM_MANAGER_SERVICE_EXCLUSIVE_LABELS_H
+
+#include "common/base/strs.h"
+#include "manager/view/txn.h"
+
+/** exclusive_resolve() - derive the field of the valid @spec. It stays 0 while a manager would ignore
+ * it; label_settings_use() refuses a new, valid label in that case. */
+void exclusive_resolve(const struct view *v, Swarm__V1__ServiceSpec *spec);
+
+/** exclusive_use() - level_use(), if the resolved @spec is exclusive. Return: as level_use(). */
+int exclusive_use(const struct view *v, const Swarm__V1__ServiceSpec *spec, struct txn *x,
+                  struct sw_err *err);
+
+/** exclusive_warn() - add the warnings for the valid @spec to @out. */
+void exclusive_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec, struct sw_strs *out);
+
+#endif

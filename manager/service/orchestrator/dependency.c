@@ -1,0 +1,406 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/service/orchestrator/dependency.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "common/base/alloc.h"
+#include "common/base/time.h"
+#include "common/rules/service/depends_on.h"
+#include "common/rules/task_status.h"
+#include "manager/view/service_labels.h"
+#include "proto/pb.h"
+
+#define TASK(x) SWARM__V1__TASK_STATE__TASK_##x
+#define REASON  SW_TASK_WAIT_SERVICE
+
+#define REASON_MAX      (SW_DEPENDENCY_NAME_MAX + 64)
+#define SESSION_POLL_NS (250 * SW_NS_PER_MS)
+
+struct condition_state {
+    uint64_t service;  /* the key of the dependency; 0 if it does not exist */
+    bool met;          /* by any of its tasks */
+    bool met_by_clean; /* by tasks of its current specification */
+};
+
+struct dependency {
+    struct sw_dependency on;
+    struct svc *dependent;
+    struct sw_list waiting; /* svc.dependents, or orchestrator.missing_dependencies */
+    struct condition_state state;
+    uint32_t step; /* in which @state was read; 0: never */
+};
+
+struct dependencies {
+    size_t n;
+    struct dependency v[];
+};
+
+/* ---- the state of a dependency --------------------------------------------------------------- */
+
+/* After a power failure, a node reports an exit code even for a container that was only prepared. */
+static bool has_started(const Swarm__V1__Task *t)
+{
+    const Swarm__V1__TaskStatus *s = t->status;
+
+    return s != NULL && (s->running_ns != 0 || s->pid != 0 || s->state == TASK(COMPLETE) ||
+                         (s->has_exit_code && !s->interrupted));
+}
+
+static bool is_healthy(const struct orch_step *x, struct svc *s, const Swarm__V1__Task *t)
+{
+    const struct orchestrator_sessions *sessions = &x->o->sessions;
+
+    if (status_state(t) != TASK(RUNNING) || !status_wanted(t) || t->status->stopping ||
+        slot_node_dead(x, t))
+        return false;
+    if (sessions->is_connected == NULL || sessions->is_connected(sessions->arg, t->node))
+        return true;
+    /* After a power failure of all nodes, one that is still off is not marked down at once. A new
+     * session need not change the store, so poll until either has happened. */
+    cache_wake_svc(x->o, s, step_later(x->now_ns, SESSION_POLL_NS));
+    return false;
+}
+
+static bool has_failed(const Swarm__V1__Task *t)
+{
+    return status_state(t) == TASK(FAILED) || status_state(t) == TASK(REJECTED);
+}
+
+/* After "service stop", a service begins again, and its earlier tasks are only history. */
+static bool predates_stop(const struct svc *s, const Swarm__V1__Task *t)
+{
+    return s->msg->stopped_version != 0 && t->spec_version <= s->msg->stopped_version;
+}
+
+static bool is_clean(const struct orch_step *x, struct svc *s, const struct view_task *vt)
+{
+    if (predates_stop(s, vt->t))
+        return false;
+    if (s->msg->job_status != NULL)
+        return vt->t->job_iteration == s->msg->job_status->iteration;
+    return relation_is_clean(x, s, vt);
+}
+
+/* Return: how many slots must complete; for a global service, the least number. */
+static uint64_t replicas_of(const struct svc *s)
+{
+    const Swarm__V1__ServiceSpec *spec = s->msg->spec;
+
+    if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED)
+        return spec->replicated->replicas;
+    if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB)
+        return SW_MAX(spec->replicated_job->total_completions, 1);
+    return 1;
+}
+
+static bool has_completed(struct orch_step *x, struct svc *s)
+{
+    bool global = s->mode == SVC_GLOBAL || s->mode == SVC_GLOBAL_JOB;
+    uint64_t completed = 0;
+
+    sw_list_each(l, &s->slots)
+    {
+        const struct slot *slot = sw_list_entry(l, struct slot, order);
+        bool done = false;
+
+        for (uint32_t i = 0; i < slot->n_tasks && !done; i++) {
+            const struct view_task *vt = view_task(x->view, slot->tasks[i]);
+
+            done = vt != NULL && status_state(vt->t) == TASK(COMPLETE) &&
+                   vt->t->desired < TASK(REMOVE) && is_clean(x, s, vt);
+        }
+        step_spend(x, 1);
+        if (!done && global && global_fitness(x, s, slot->id) == FIT_YES)
+            return false;
+        completed += done;
+    }
+    return completed >= replicas_of(s);
+}
+
+static struct condition_state read_state(struct orch_step *x, const struct sw_dependency *on)
+{
+    const struct view_object *o = view_by_name(x->view, VIEW_SERVICE, on->service);
+    struct svc *s = o != NULL ? cache_svc(x->o, o->key) : NULL;
+    struct condition_state state = { 0, on->optional, on->optional };
+
+    if (s == NULL || s->msg == NULL)
+        return state;
+    state.service = s->key;
+    state.met = state.met_by_clean =
+        replicas_of(s) == 0 || (on->condition == SW_CONDITION_COMPLETED && has_completed(x, s));
+    if (on->condition == SW_CONDITION_COMPLETED && !on->optional)
+        return state;
+    sw_list_each(l, &view_as_service(o)->tasks)
+    {
+        const struct view_task *vt = sw_list_entry(l, struct view_task, of_service);
+        bool failed = on->optional && has_failed(vt->t);
+        bool ready = (on->condition == SW_CONDITION_STARTED && has_started(vt->t)) ||
+                     (on->condition == SW_CONDITION_HEALTHY && is_healthy(x, s, vt->t));
+
+        if (state.met_by_clean)
+            break;
+        step_spend(x, 1);
+        if (predates_stop(s, vt->t))
+            continue;
+        state.met_by_clean = (ready || failed) && is_clean(x, s, vt);
+        state.met |= ready || state.met_by_clean;
+    }
+    return state;
+}
+
+/* ---- waiting --------------------------------------------------------------------------------- */
+
+static void wake(struct orchestrator *o, struct dependency *d)
+{
+    sw_list_del(&d->waiting);
+    cache_sweep(o, d->dependent);
+}
+
+/* The view does not change during a step. */
+static void refresh(struct orch_step *x, struct dependency *d)
+{
+    struct condition_state was = d->state;
+
+    if (d->step == x->o->step)
+        return;
+    d->step = x->o->step;
+    d->state = read_state(x, &d->on);
+    if (!sw_list_empty(&d->waiting) &&
+        (d->state.service != was.service || d->state.met != was.met ||
+         d->state.met_by_clean != was.met_by_clean))
+        wake(x->o, d);
+}
+
+static void wait_for(struct orchestrator *o, struct dependency *d)
+{
+    struct svc *s = d->state.service != 0 ? cache_svc(o, d->state.service) : NULL;
+
+    if (sw_list_empty(&d->waiting))
+        sw_list_push_back(s != NULL ? &s->dependents : &o->missing_dependencies, &d->waiting);
+}
+
+void dependency_wake_dependents(struct orch_step *x, struct svc *s)
+{
+    sw_list_each_safe(l, &s->dependents) refresh(x, sw_list_entry(l, struct dependency, waiting));
+}
+
+/* ---- the tasks of a dependent service -------------------------------------------------------- */
+
+static bool is_restart(const struct slot_eval *v)
+{
+    for (uint32_t i = 0; i < v->n; i++) {
+        const struct entry *e = &v->e[i];
+
+        if (e->t->desired < TASK(REMOVE) && has_started(e->t) && is_clean(v->x, v->svc, e->vt))
+            return true;
+    }
+    return false;
+}
+
+static const struct dependency *find_unmet(const struct slot_eval *v, const struct entry *e,
+                                           bool restart)
+{
+    struct dependencies *all = v->svc->dependencies;
+
+    for (struct dependency *d = all->v; d < all->v + all->n; d++) {
+        if (restart && d->on.condition != SW_CONDITION_HEALTHY)
+            continue;
+        refresh(v->x, d);
+        if (restart           ? d->state.met || d->state.service == 0
+            : e->t->by_update ? d->state.met_by_clean
+                              : d->state.met)
+            continue;
+        /* Also for those before it, which become the reason if they stop being met. */
+        for (struct dependency *read = all->v; read <= d; read++) {
+            if (read->step == v->x->o->step)
+                wait_for(v->x->o, read);
+        }
+        return d;
+    }
+    return NULL;
+}
+
+static const struct dependency *first_unmet(const struct slot_eval *v, const struct entry *e)
+{
+    if (v->svc->dependencies == NULL || e->t->desired != TASK(READY))
+        return NULL;
+    return find_unmet(v, e, is_restart(v));
+}
+
+bool dependency_is_unmet(const struct slot_eval *v, const struct entry *e)
+{
+    return first_unmet(v, e) != NULL;
+}
+
+static bool has_reason(const Swarm__V1__Task *t)
+{
+    return t->status != NULL && strncmp(t->status->err, REASON, strlen(REASON)) == 0;
+}
+
+static const char *awaited_event(const struct dependency *d)
+{
+    static const char *const events[] = { [SW_CONDITION_STARTED] = "start",
+                                          [SW_CONDITION_HEALTHY] = "become healthy",
+                                          [SW_CONDITION_COMPLETED] = "complete" };
+
+    if (d->state.service == 0)
+        return SW_TASK_WAIT_CREATION;
+    return d->state.met ? "be updated" : events[d->on.condition];
+}
+
+static void format_reason(const struct dependency *d, char out[REASON_MAX])
+{
+    (void)snprintf(out, REASON_MAX, REASON "%s to %s", d->on.service, awaited_event(d));
+}
+
+/* Only a READY task gets a reason. Before that, the status belongs to the scheduler and the node. */
+static void set_reason(struct slot_eval *v, struct entry *e, const char *reason)
+{
+    Swarm__V1__Task *t;
+
+    if (status_state(e->t) != TASK(READY) || strcmp(e->t->status->err, reason) == 0)
+        return;
+    t = txn_edit_task(v->x->txn, e->vt);
+    (void)status_write(t, TASK(READY), v->x->now_ns, "prepared", reason);
+    e->t = t;
+}
+
+bool dependency_holds(struct slot_eval *v, struct entry *e)
+{
+    const struct dependency *d = first_unmet(v, e);
+    char reason[REASON_MAX];
+
+    if (d == NULL) {
+        if (has_reason(e->t))
+            set_reason(v, e, "");
+        return false;
+    }
+    format_reason(d, reason);
+    set_reason(v, e, reason);
+    return true;
+}
+
+static void update_restart_wait(struct slot_eval *v, struct entry *e)
+{
+    const struct dependency *d = NULL;
+    char reason[REASON_MAX] = "";
+    Swarm__V1__Task *t;
+
+    /* It is RUNNING if its node has started it without managers. */
+    if (v->svc->dependencies != NULL && status_wanted(e->t) &&
+        status_current_state(e->t) < TASK(RUNNING))
+        d = find_unmet(v, e, true);
+    if (d != NULL)
+        format_reason(d, reason);
+    if (strcmp(e->t->restart_wait, reason) == 0)
+        return;
+    t = txn_edit_task(v->x->txn, e->vt);
+    pb_set_string(&t->restart_wait, reason);
+    e->t = t;
+}
+
+void dependency_release_restarts(struct slot_eval *v)
+{
+    for (struct entry *e = v->e; e < v->e + v->n; e++) {
+        if (e->t->restart_wait[0] != '\0')
+            update_restart_wait(v, e);
+    }
+}
+
+static void explain_stopped(const struct view *v, const struct view_service *s, struct sw_buf *out)
+{
+    struct sw_labels labels = service_labels(s->s->spec);
+    struct sw_dependencies all;
+    struct sw_label_err ignored;
+
+    if (sw_dependencies_parse(&labels, &all, &ignored) < 0)
+        return;
+    for (size_t i = 0; i < all.n; i++) {
+        const struct view_object *o = view_by_name(v, VIEW_SERVICE, all.v[i].service);
+
+        if (o != NULL && view_as_service(o)->s->stopped_ns != 0)
+            sw_buf_printf(out, "; %s is stopped", all.v[i].service);
+    }
+}
+
+void dependency_explain(const struct view *v, const struct view_service *s, int64_t now_ns,
+                        struct sw_buf *out)
+{
+    (void)now_ns;
+    if (view_label(s->s->spec->annotations, SW_LABEL_DEPENDS_ON) == NULL)
+        return;
+    sw_list_each(l, &s->tasks)
+    {
+        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+
+        if ((t->desired == TASK(READY) || t->restart_wait[0] != '\0') && has_reason(t)) {
+            sw_buf_puts(out, t->status->err);
+            explain_stopped(v, s, out);
+            return;
+        }
+    }
+}
+
+/* ---- the cache ------------------------------------------------------------------------------- */
+
+static void free_dependencies(struct svc *s)
+{
+    for (size_t i = 0; s->dependencies != NULL && i < s->dependencies->n; i++)
+        sw_list_del(&s->dependencies->v[i].waiting);
+    sw_free(sw_steal(s->dependencies));
+}
+
+void dependency_release(struct svc *s)
+{
+    free_dependencies(s);
+    sw_list_each_safe(l, &s->dependents) sw_list_del(l);
+}
+
+static void read_label(struct svc *s)
+{
+    struct sw_labels labels = service_labels(s->msg != NULL ? s->msg->spec : NULL);
+    struct sw_dependencies parsed;
+    struct sw_label_err ignored;
+    struct dependencies *all;
+
+    free_dependencies(s);
+    if (sw_dependencies_parse(&labels, &parsed, &ignored) < 0 || parsed.n == 0)
+        return;
+    all = sw_calloc(1, sizeof(*all) + parsed.n * sizeof(*all->v));
+    all->n = parsed.n;
+    for (size_t i = 0; i < all->n; i++) {
+        all->v[i].on = parsed.v[i];
+        all->v[i].dependent = s;
+        sw_list_init(&all->v[i].waiting);
+    }
+    s->dependencies = all;
+}
+
+static const char *label_of(const Swarm__V1__Service *msg)
+{
+    const char *text = msg != NULL && msg->spec != NULL
+                           ? view_label(msg->spec->annotations, SW_LABEL_DEPENDS_ON)
+                           : NULL;
+
+    return text != NULL ? text : "";
+}
+
+void dependency_note_service(struct orchestrator *o, struct svc *s,
+                             const Swarm__V1__Service *before)
+{
+    if (strcmp(label_of(before), label_of(s->msg)) != 0) {
+        read_label(s);
+        cache_sweep(o, s);
+    }
+    if (before != NULL || s->msg == NULL)
+        return;
+    sw_list_each_safe(l, &o->missing_dependencies)
+    {
+        struct dependency *d = sw_list_entry(l, struct dependency, waiting);
+
+        if (strcasecmp(d->on.service, service_labels(s->msg->spec).service) == 0)
+            wake(o, d);
+    }
+}

@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * dependency.h - hold the tasks of a service until the services that it depends on are ready.
+ *
+ * How it works. Every task of a service with the label swarm.depends-on is created with the desired
+ * state READY, so its node fetches the image. promote() lets it start when each dependency meets its
+ * condition, and until then no running task is stopped for it, unless that one's node is drained or
+ * no longer meets the constraints.
+ *
+ *   started    a container of the dependency has been started
+ *   healthy    a task of it is RUNNING now and has passed its health check since its last start,
+ *              on a node that has a session with this leader
+ *   completed  every replica of its current specification, or of a job's current run, has exited
+ *              with status 0
+ *
+ * A dependency with no replicas meets every condition. An optional one also does if it does not exist
+ * or a task of it has failed. Two kinds of task differ:
+ *
+ * - A task of a rolling update counts only the dependency's tasks of its current specification, so
+ *   that two services which are updated together are updated in order.
+ * - A task that replaces one which has run with the same specification waits only for "healthy", and
+ *   only for services that exist. Running a job again or removing it does not prevent restarts.
+ *
+ * The latter rule also applies to a task that starts again after a reboot of its node. Its desired
+ * state cannot go back to READY, so the dispatcher sets Task.restart_wait, which is cleared here.
+ *
+ * The state of a dependency is read from its tasks, at most once in a step. A service that waits is
+ * linked to the dependency, and its slots are evaluated again when that state changes. */
+#ifndef SWARM_MANAGER_SERVICE_ORCHESTRATOR_DEPENDENCY_H
+#define SWARM_MANAGER_SERVICE_ORCHESTRATOR_DEPENDENCY_H
+
+#include "common/base/buf.h"
+#include "manager/service/orchestrator/step.h"
+
+/** dependency_note_service() - svc.msg of @s has been set. @before is its previous value or NULL. */
+void dependency_note_service(struct orchestrator *o, struct svc *s,
+                             const Swarm__V1__Service *before);
+
+/** dependency_release() - free svc.dependencies and unlink svc.dependents, before @s is freed. */
+void dependency_release(struct svc *s);
+
+/** dependency_wake_dependents() - @s or its tasks may have changed: check who waits for it. */
+void dependency_wake_dependents(struct orch_step *x, struct svc *s);
+
+/** dependency_is_unmet() - true if @e, a task of the slot, has not been started and must wait. The
+ * slot is then evaluated again when that may have changed. */
+bool dependency_is_unmet(const struct slot_eval *v, const struct entry *e);
+
+/** dependency_holds() - like dependency_is_unmet(), and keep the reason in the task's status up to
+ * date. */
+bool dependency_holds(struct slot_eval *v, struct entry *e);
+
+/** dependency_release_restarts() - clear Task.restart_wait of the slot's tasks that need not wait
+ * any longer, and keep it up to date for the others. */
+void dependency_release_restarts(struct slot_eval *v);
+
+/** dependency_explain() - append to @out what a task of @s waits for, if any does. For
+ * manager/status/why. */
+void dependency_explain(const struct view *v, const struct view_service *s, int64_t now_ns,
+                        struct sw_buf *out);
+
+#endif

@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * global.c - which nodes a global service runs on (SwarmKit, orchestrator/global). */
+#include "manager/service/orchestrator/step.h"
+#include "manager/view/problems.h"
+
+enum fitness global_fitness(const struct orch_step *x, const struct svc *s, uint64_t node)
+{
+    const struct view_node *vn = view_node(x->view, node);
+
+    if (vn == NULL)
+        return FIT_NODE_GONE;
+    if (vn->n->spec != NULL &&
+        vn->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN)
+        return FIT_NO;
+    if (s->constraints_bad || !constraint_match(&s->constraints, vn->n))
+        return FIT_NO;
+    if (vn->n->status != NULL && (vn->n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN ||
+                                  vn->n->status->state == SWARM__V1__NODE_STATE__NODE_DISCONNECTED))
+        return FIT_AWAY;
+    if (vn->n->spec != NULL &&
+        vn->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE)
+        return FIT_PAUSED;
+    return FIT_YES;
+}
+
+bool global_is_prevented(const struct orch_step *x, const struct svc *s, uint64_t node)
+{
+    const struct view_node *vn = view_node(x->view, node);
+    const struct view_service *vs = view_service(x->view, s->key);
+    const Swarm__V1__ServiceSpec *spec = vs != NULL ? vs->s->spec : NULL;
+    bool ingress = spec != NULL && spec->endpoint != NULL && spec->endpoint->routed;
+
+    if (vn == NULL || spec == NULL)
+        return false;
+    for (size_t i = 0; spec->endpoint != NULL && i < spec->endpoint->n_ports; i++)
+        ingress =
+            ingress || spec->endpoint->ports[i]->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS;
+    return node_problem_for(x->view, vn->n, spec->task, ingress) != NULL;
+}
+
+void global_add_slot(struct orch_step *x, struct svc *s)
+{
+    const struct view_object *node = view_after(x->view, VIEW_NODE, s->nodes_after);
+
+    s->nodes_missing = node != NULL;
+    if (node == NULL)
+        return;
+    s->nodes_after = node->key;
+    (void)cache_make_slot(x->o, s, node->key);
+}
+
+void global_note_node(struct orch_step *x, uint64_t node)
+{
+    bool exists = view_node(x->view, node) != NULL;
+
+    sw_list_each(l, &x->o->globals)
+    {
+        struct svc *s = sw_list_entry(l, struct svc, global);
+        struct slot *slot = exists ? cache_make_slot(x->o, s, node) : cache_slot(s, node);
+
+        if (slot != NULL)
+            cache_dirty_slot(x->o, slot);
+        step_spend(x, 1);
+    }
+}

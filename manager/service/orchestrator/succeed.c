@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * succeed.c - how a new task takes over from the previous one in its slot.
+ *
+ * Whatever the cause (an update, a drained node, a changed label), the old task is told to stop
+ * only after the new one has made enough progress:
+ *
+ *   start-first  the new task is running
+ *   stop-first   the new task is READY, with its image, volumes and networks. It then waits
+ *                until the old one has ended
+ *   in place     the new task needs what the old one holds (a host-mode port, the node's memory,
+ *                the network's last address), so the order is stop-first whatever the service says */
+#include "manager/service/orchestrator/dependency.h"
+#include "manager/service/orchestrator/step.h"
+#include "manager/volume/local_volume.h"
+#include "manager/volume/replicated/tasks.h"
+
+static bool is_prepared(const Swarm__V1__Task *t)
+{
+    return status_state(t) >= SWARM__V1__TASK_STATE__TASK_READY && !status_ended(t);
+}
+
+static bool is_placed(const Swarm__V1__Task *t)
+{
+    return status_state(t) >= SWARM__V1__TASK_STATE__TASK_ASSIGNED;
+}
+
+bool succeed_is_stuck(const struct entry *next)
+{
+    return !is_placed(next->t) && next->t->status != NULL && next->t->status->err[0] != '\0';
+}
+
+void succeed_for_address(struct slot_eval *v, struct entry *next)
+{
+    Swarm__V1__Task *t;
+
+    if (status_state(next->t) >= SWARM__V1__TASK_STATE__TASK_PENDING || !succeed_is_stuck(next) ||
+        next->t->in_place)
+        return;
+    t = txn_edit_task(v->x->txn, next->vt);
+    t->in_place = true;
+    next->t = t;
+}
+
+bool succeed_may_stop(const struct slot_eval *v, const struct entry *old, const struct entry *next)
+{
+    if (status_current_state(next->t) == SWARM__V1__TASK_STATE__TASK_RUNNING || !is_placed(old->t))
+        return true;
+    if (old->t->desired != SWARM__V1__TASK_STATE__TASK_READY && dependency_is_unmet(v, next))
+        return false;
+    if (next->t->in_place)
+        return !is_placed(next->t) || is_prepared(next->t);
+    return !update_start_first(v->svc) && is_prepared(next->t);
+}
+
+bool succeed_may_return(const struct orch_step *x, const struct svc *s, const struct entry *old)
+{
+    return slot_node_dead(x, old->t) && status_wanted(old->t) && is_placed(old->t) &&
+           !status_ended(old->t) && !update_start_first(s) &&
+           (!old->clean || local_volume_any(view_task_spec(old->vt, NULL)) ||
+            replicated_mounts_any(view_task_spec(old->vt, NULL)));
+}
+
+/* Return: the time until which a replacement waits for @old, which has been told to stop. A node
+ * kills the task after its grace period; a node that fails to must not keep the service down
+ * forever. */
+static int64_t longest_wait(const struct slot_eval *v, const struct entry *old)
+{
+    const Swarm__V1__TaskSpec *spec = view_task_spec(old->vt, NULL);
+    const Swarm__V1__ContainerSpec *c = spec != NULL ? spec->container : NULL;
+    int64_t grace =
+        c != NULL && c->stop_grace_ns != NULL ? c->stop_grace_ns->value : ORCH_STOP_GRACE_NS;
+    int64_t stop_requested_ns =
+        old->t->desired != old->vt->t->desired ? v->x->now_ns : (int64_t)old->t->meta->updated_ns;
+
+    return step_later(step_later(stop_requested_ns, SW_MAX(grace, 0)), ORCH_OLD_TASK_LIMIT_NS);
+}
+
+/* Return: true when @e must not start yet because of @old, an earlier task of the slot. */
+static bool is_in_the_way(struct slot_eval *v, const struct entry *old, const struct entry *e)
+{
+    int64_t until;
+
+    if (old->t->meta->key >= e->t->meta->key)
+        return false;
+    if (succeed_may_return(v->x, v->svc, old))
+        return !is_placed(e->t) || e->t->node == old->t->node;
+    if (slot_is_over(v->x, old->t))
+        return false;
+    /* until it is placed, it may still turn out to be in place */
+    if (update_start_first(v->svc) && !e->t->in_place)
+        return status_wanted(old->t) && !is_placed(e->t);
+    if (status_wanted(old->t))
+        return true; /* @old is told to stop once @e is prepared */
+    until = longest_wait(v, old);
+    if (until <= v->x->now_ns)
+        return false;
+    cache_wake_slot(v->x->o, v->slot, until);
+    return true;
+}
+
+void promote(struct slot_eval *v, struct entry *e)
+{
+    if (e->t->desired != SWARM__V1__TASK_STATE__TASK_READY || slot_is_delayed(v, e->t) ||
+        dependency_holds(v, e))
+        return;
+    for (uint32_t i = 0; i < v->n; i++) {
+        if (is_in_the_way(v, &v->e[i], e))
+            return;
+    }
+    slot_desire(v->x, e, slot_running(v->svc));
+}

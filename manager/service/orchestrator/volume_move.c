@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * volume_move.c - stops the tasks whose volumes are about to be moved, or whose copy is no longer
+ * the current one (manager/volume).
+ *
+ * The replacement is created in the same transaction, and the scheduler holds it until the volumes
+ * can be used again. It is not a restart: no restart policy, delay or limit applies. */
+#include "common/base/alloc.h"
+#include "common/base/time.h"
+#include "manager/service/orchestrator/step.h"
+#include "manager/volume/moving_volume.h"
+#include "manager/volume/replicated/tasks.h"
+#include "manager/volume/usage.h"
+#include "proto/pb.h"
+
+/* Whether a task may stay on a drained node also depends on the labels of other services. */
+#define RECHECK_NS (5 * SW_NS_PER_S)
+
+static bool is_live(const struct entry *e)
+{
+    return status_wanted(e->t) && !status_ended(e->t);
+}
+
+void volume_move_watch_drain(struct slot_eval *v)
+{
+    for (uint32_t i = 0; i < v->n; i++) {
+        if (is_live(&v->e[i]) && moving_volume_keeps_task(v->x->view, v->e[i].vt))
+            cache_wake_slot(v->x->o, v->slot, step_later(v->x->now_ns, RECHECK_NS));
+    }
+}
+
+/* Return: true if @e was told to stop. */
+static bool stop_if_needed(struct slot_eval *v, struct entry *e)
+{
+    const Swarm__V1__VolumeMove *move = moving_volume_of_task(v->x->view, e->vt);
+    SW_CLEANUP(sw_free_ptr) char *note = NULL;
+    const Swarm__V1__Volume *record;
+    Swarm__V1__Task *t;
+
+    if (move != NULL && !moving_volume_stops_tasks(move))
+        move = NULL;
+    if (move != NULL)
+        note =
+            sw_asprintf("stopped to move volume %s to %s", move->volumes[0], move->target_hostname);
+    else if (volume_usage_is_overruled(v->x->view, e->vt, &record))
+        note =
+            sw_asprintf("stopped because another copy of volume %s is now current", record->name);
+    else
+        note = replicated_task_stop_reason(v->x->view, e->vt);
+    if (note == NULL)
+        return false;
+    t = txn_edit_task(v->x->txn, e->vt);
+    if (t->volume == NULL)
+        t->volume = pb_new(&swarm__v1__task_volume__descriptor);
+    pb_set_string(&t->volume->note, note);
+    t->volume->left = false;
+    t->volume->stopped_by_move = move != NULL ? move->id : 0;
+    t->desired = SWARM__V1__TASK_STATE__TASK_SHUTDOWN;
+    e->t = t;
+    return true;
+}
+
+bool volume_move_evaluate(struct slot_eval *v)
+{
+    struct task_plan plan = { .slot = v->slot->id,
+                              .desired = SWARM__V1__TASK_STATE__TASK_READY,
+                              .moved = true };
+    const struct entry *stopped = NULL;
+    bool replaced = false;
+
+    if (moving_volume_at(v->x->view, 0) == NULL && view_count(v->x->view, VIEW_VOLUME) == 0 &&
+        !replicated_volumes_exist(v->x->view))
+        return false;
+    for (uint32_t i = 0; i < v->n; i++) {
+        struct entry *e = &v->e[i];
+
+        if (!is_live(e))
+            continue;
+        if (!stop_if_needed(v, e))
+            replaced = true;
+        else if (slot_is_better(e, stopped))
+            stopped = e;
+    }
+    if (stopped == NULL || replaced)
+        return false;
+    plan.replaces = stopped->vt->o->key;
+    plan.spec_version = replicated_task_is_converted(v->x->view, stopped->vt)
+                            ? v->msg->spec_version
+                            : update_restart_version(v, stopped);
+    task_create(v->x, v->svc, &plan);
+    v->created = true;
+    v->slot->class = SLOT_LIVE;
+    return true;
+}

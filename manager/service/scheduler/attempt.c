@@ -1,0 +1,525 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * attempt.c - one specification's pending tasks: find nodes, or say why there are none. */
+#include <errno.h>
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "manager/service/scheduler/policy/affinity.h"
+#include "manager/service/scheduler/policy/restore_hold.h"
+#include "manager/service/scheduler/rejections.h"
+#include "manager/service/scheduler/scheduler_priv.h"
+#include "manager/service/scheduler/shortage.h"
+#include "manager/service/scheduler/volume_affinity.h"
+#include "manager/view/status.h"
+#include "manager/volume/local_volume.h"
+#include "manager/volume/moving_volume.h"
+#include "manager/volume/replicated/mount.h"
+#include "manager/volume/replicated/tasks.h"
+#include "proto/pb.h"
+
+/* In a larger group of pending tasks, a status is not rewritten just because another amount of a
+ * resource is free now. */
+#define REFRESHED_TASKS_MAX 16
+/* So many copies of a volume are examined in the time of placing one task. */
+#define COPIES_PER_TASK 256
+
+static const Swarm__V1__Task *current(const struct attempt *a, const struct view_task *vt)
+{
+    const Swarm__V1__Task *t = txn_peek(a->txn, vt->o->key);
+
+    return t != NULL ? t : vt->t;
+}
+
+static bool is_ready_to_place(const Swarm__V1__Task *t)
+{
+    return status_state(t) == SWARM__V1__TASK_STATE__TASK_PENDING && status_wanted(t);
+}
+
+static int remember(struct attempt *a, uint64_t key, uint32_t node, const Swarm__V1__Task *t)
+{
+    struct tentative *x = sw_calloc(1, sizeof(*x));
+
+    if (x == NULL)
+        return -ENOMEM;
+    x->task = key;
+    x->svc = a->svc;
+    x->spec = a->spec;
+    x->node = node;
+    for (size_t i = 0; i < t->n_assigned_generic; i++) {
+        void *copy = pb_clone(t->assigned_generic[i]);
+
+        if (copy == NULL || pb_add(&x->n_generic, &x->generic, copy) < 0) {
+            pb_free(copy);
+            sched_tentative_free(x);
+            return -ENOMEM;
+        }
+    }
+    if (sw_map_put(&a->s->tentative, key, x) < 0 ||
+        sched_charge(a->s, a->svc, a->spec, node, x->generic, x->n_generic, true) < 0) {
+        (void)sw_map_del(&a->s->tentative, key);
+        sched_tentative_free(x);
+        return -ENOMEM;
+    }
+    return 0;
+}
+
+/* @answer is that of volume_affinity_find(); NULL: ask again. */
+static void assign_with(struct attempt *a, const struct view_task *vt, uint32_t node, bool in_place,
+                        const struct volume_answer *answer)
+{
+    SW_CLEANUP(volume_answer_fini) struct volume_answer asked = { 0 };
+    Swarm__V1__Task *t = txn_edit_task(a->txn, vt);
+    bool preassigned;
+
+    if (t == NULL)
+        return;
+    preassigned = t->node != 0;
+    t->node = a->s->nodes.rare[node].key;
+    t->in_place |= in_place;
+    if (answer == NULL)
+        volume_affinity_find(&a->s->volumes, &a->f, vt, a->now_ns, &asked);
+    volume_answer_apply(answer != NULL ? answer : &asked, &a->s->volumes, vt, t);
+    nodes_generic_pick(&a->s->nodes, node, a->spec, &t->n_assigned_generic, &t->assigned_generic);
+    if (status_write(t, SWARM__V1__TASK_STATE__TASK_ASSIGNED, a->now_ns,
+                     preassigned ? "scheduler confirmed task can run on preassigned node"
+                                 : "scheduler assigned task to node",
+                     "") < 0 ||
+        remember(a, vt->o->key, node, t) < 0) {
+        a->s->stale = true;
+        return;
+    }
+    txn_mark(a->txn);
+}
+
+static void assign(struct attempt *a, const struct view_task *vt, uint32_t node, bool in_place)
+{
+    assign_with(a, vt, node, in_place, NULL);
+}
+
+/* Sets the task's error to @why, unless the first @compared bytes are the same already. */
+static void explain(struct attempt *a, const struct view_task *vt, const char *why, size_t compared)
+{
+    const Swarm__V1__Task *t = current(a, vt);
+    Swarm__V1__Task *edit;
+
+    if (t->status != NULL && strncmp(t->status->err, why, compared) == 0)
+        return;
+    edit = txn_edit_task(a->txn, vt);
+    if (edit == NULL || status_write(edit, SWARM__V1__TASK_STATE__TASK_PENDING, a->now_ns,
+                                     "pending task scheduling", why) < 0)
+        a->s->stale = true;
+    txn_mark(a->txn);
+}
+
+/* ---- in-place replacement -------------------------------------------------------------------- */
+
+/* Return: the task that @vt replaces, if that still holds its resources on a node. */
+static const struct view_task *predecessor(const struct attempt *a, const struct view_task *vt)
+{
+    const struct view_task *old = view_task(a->f.view, current(a, vt)->replaces);
+
+    return old != NULL && old->t->node != 0 && !status_ended(old->t) &&
+                   status_state(old->t) >= SWARM__V1__TASK_STATE__TASK_ASSIGNED
+               ? old
+               : NULL;
+}
+
+/* Return: true if @vt would fit on its predecessor's node once that task is gone. @node is set to
+ * that node. */
+static bool fits_in_place(struct attempt *a, const struct view_task *vt, uint32_t *node)
+{
+    const struct view_task *old = predecessor(a, vt);
+    const struct spec *spec = old != NULL ? specs_find(a->svc, old->t->spec_version) : NULL;
+    uint64_t preassigned = current(a, vt)->node;
+    struct node_load load;
+    struct filter_run f;
+    bool fits;
+
+    if (spec == NULL || spec->version != old->t->spec_version ||
+        (preassigned != 0 && preassigned != old->t->node))
+        return false;
+    *node = nodes_find(&a->s->nodes, old->t->node);
+    if (*node == NODES_NONE)
+        return false;
+    load = (struct node_load){ spec, old->t->assigned_generic, old->t->n_assigned_generic,
+                               status_wanted(old->t) };
+    nodes_release(&a->s->nodes, *node, &load);
+    f = a->f;
+    f.gone = load.active;
+    fits = filter_node(&f, *node);
+    (void)nodes_charge(&a->s->nodes, *node, &load);
+    return fits;
+}
+
+/* A generic resource can be assigned to only one task. So can a host-mode port, on nodes without
+ * ports_at_start. */
+static bool can_be_prepared(const struct attempt *a, uint32_t node)
+{
+    const Swarm__V1__NodeDescription *d = a->s->nodes.rare[node].msg->description;
+
+    return a->spec->n_generic == 0 &&
+           (a->spec->n_host_ports == 0 || (d != NULL && d->ports_at_start));
+}
+
+/* A task that waits for its predecessor to end can be prepared next to it, since the two never run
+ * at once. Where that is not possible, the orchestrator stops the predecessor first.
+ * Return: true if the task was assigned. */
+static bool try_in_place(struct attempt *a, const struct view_task *vt)
+{
+    uint32_t node;
+
+    if (current(a, vt)->desired != SWARM__V1__TASK_STATE__TASK_READY ||
+        !fits_in_place(a, vt, &node) || a->s->stale)
+        return false;
+    if (can_be_prepared(a, node)) {
+        assign(a, vt, node, true);
+        return true;
+    }
+    if (!current(a, vt)->in_place)
+        txn_edit_task(a->txn, vt)->in_place = true;
+    return false;
+}
+
+/* ---- preassigned and unassigned tasks -------------------------------------------------------- */
+
+/* Lists a task that fits nowhere. @why_hash is 0 unless the reason holds for every ordinary task,
+ * that is, one without a node, a predecessor or a volume of its own. */
+static void keep_waiting(struct attempt *a, const struct view_task *vt, uint64_t why_hash)
+{
+    struct spec *p = a->spec;
+
+    /* What the allocator made PENDING in this round comes back with the note of that change. */
+    if (status_state(vt->t) != SWARM__V1__TASK_STATE__TASK_PENDING ||
+        txn_draft(a->txn, vt->o->key) != NULL)
+        return;
+    keys_push(&p->waiting, vt->o->key);
+    if (why_hash != p->why_hash)
+        p->alike = 0;
+    p->why_hash = why_hash;
+    p->alike += why_hash != 0;
+    if (sw_list_empty(&p->blocked)) {
+        p->not_before_ns = a->now_ns + SCHED_RETRY_NS;
+        sw_list_push_back(&a->s->blocked, &p->blocked);
+    }
+}
+
+static void try_preassigned(struct attempt *a, const struct view_task *vt)
+{
+    uint32_t node = nodes_find(&a->s->nodes, current(a, vt)->node);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
+
+    if (node == NODES_NONE)
+        return; /* its node is gone: the orchestrator removes it */
+    memset(a->f.refused, 0, sizeof(a->f.refused));
+    if (filter_node(&a->f, node)) {
+        assign(a, vt, node, false);
+        return;
+    }
+    if (try_in_place(a, vt))
+        return;
+    filter_explain(&a->f, &why);
+    (void)shortage_summarize(&a->f, node, node + 1, &why);
+    explain(a, vt, sw_buf_str(&why), why.len + 1);
+    keep_waiting(a, vt, 0);
+}
+
+/* Return: true if the task has to wait for another one that still writes to its data. */
+static bool waits_for_writer(struct attempt *a, const struct view_task *vt)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
+
+    if (stopping_writers_check(&a->s->writers, &a->f, vt, a->now_ns, &why) != STOPPING_WRITERS_WAIT)
+        return false;
+    explain(a, vt, sw_buf_str(&why), SIZE_MAX);
+    keep_waiting(a, vt, 0);
+    return true;
+}
+
+static bool waits_for_restore(struct attempt *a, const struct view_task *vt)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
+
+    if (!restore_hold_applies(a->f.view, vt, &why))
+        return false;
+    explain(a, vt, sw_buf_str(&why), SIZE_MAX);
+    keep_waiting(a, vt, 0);
+    return true;
+}
+
+static void retry_volumes_at(struct scheduler *s, int64_t at_ns)
+{
+    if (at_ns != 0 && (s->volume_retry_ns == 0 || at_ns < s->volume_retry_ns))
+        s->volume_retry_ns = at_ns;
+}
+
+/* Return: true if the task has to wait. Otherwise @primary is the node of its replicated volumes, or 0. */
+static bool waits_for_replica(struct attempt *a, const struct view_task *vt, uint64_t *primary)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
+
+    *primary = 0;
+    if (!replicated_mount_explain_invalid(a->f.view, vt, &why) &&
+        ((!replicated_mounts_any(a->spec->task) && !local_volume_any(a->spec->task)) ||
+         replicated_task_node(a->f.view, vt, primary, &why)))
+        return false;
+    explain(a, vt, sw_buf_str(&why), SIZE_MAX);
+    keep_waiting(a, vt, 0);
+    return true;
+}
+
+/* No other node can run the task, so a primary takes it even while it is drained. */
+static void try_primary(struct attempt *a, const struct view_task *vt, uint64_t primary,
+                        const struct volume_answer *answer)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
+    const struct view_node *n = view_node(a->f.view, primary);
+    const struct view_task *old = predecessor(a, vt);
+    uint32_t node = nodes_find(&a->s->nodes, primary);
+    enum filter k = FILTER_READY;
+
+    if (moving_volume_is_drained(n) && n->n->status->state == SWARM__V1__NODE_STATE__NODE_READY)
+        k++;
+    while (k < FILTERS && filter_types[k].passes(&a->f, node))
+        k++;
+    if (k == FILTERS) {
+        assign_with(a, vt, node, false, answer);
+        return;
+    }
+    if (old != NULL && old->t->node == primary && try_in_place(a, vt))
+        return;
+    sw_buf_printf(&why, "its replicated volume is on %s, which %s", volume_node_name(n),
+                  filter_types[k].phrase);
+    explain(a, vt, sw_buf_str(&why), SIZE_MAX);
+    keep_waiting(a, vt, 0);
+}
+
+/* Return: false if no volume ties the task to a node, so that it is placed normally. */
+static bool try_volume_node(struct attempt *a, const struct view_task *vt, uint64_t primary,
+                            size_t *cost)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
+    SW_CLEANUP(volume_answer_fini) struct volume_answer answer = { 0 };
+    const struct view_task *old;
+
+    if (local_volume_any(a->spec->task) && volume_tracker_is_behind(&a->s->volumes)) {
+        retry_volumes_at(a->s, a->now_ns);
+        keep_waiting(a, vt, 0);
+        return true;
+    }
+    volume_affinity_find(&a->s->volumes, &a->f, vt, a->now_ns, &answer);
+    *cost += answer.n_copies / COPIES_PER_TASK;
+    if (answer.verdict <= VOLUME_GO && primary != 0) {
+        try_primary(a, vt, primary, &answer);
+        return true;
+    }
+    if (answer.verdict <= VOLUME_GO) {
+        if (answer.node != 0)
+            assign_with(a, vt, nodes_find(&a->s->nodes, answer.node), false, &answer);
+        return answer.node != 0;
+    }
+    old = predecessor(a, vt);
+    if (answer.verdict == VOLUME_CROWDED && old != NULL && old->t->node == answer.node &&
+        try_in_place(a, vt))
+        return true;
+    retry_volumes_at(a->s, answer.retry_ns);
+    volume_answer_explain(&answer, &why);
+    volume_answer_defer(&answer, &a->s->volumes, vt);
+    if (answer.verdict == VOLUME_CROWDED) {
+        uint32_t node = nodes_find(&a->s->nodes, answer.node);
+
+        (void)shortage_summarize(&a->f, node, node + 1, &why);
+    }
+    explain(a, vt, sw_buf_str(&why), why.len + 1);
+    keep_waiting(a, vt, 0);
+    return true;
+}
+
+/* Return: true if the task was assigned to the node of its predecessor, for the sake of other
+ * services' affinities. */
+static bool try_followed_node(struct attempt *a, const struct view_task *vt)
+{
+    uint32_t node;
+
+    if (a->svc->policy == NULL)
+        return false;
+    node = affinity_previous_node(&a->f, view_task(a->f.view, vt->t->replaces), a->now_ns);
+    if (node == NODES_NONE)
+        return false;
+    assign(a, vt, node, false);
+    return true;
+}
+
+/* A replacement does not increase the service's number of tasks, so it is placed as if its
+ * predecessor were gone. It therefore usually stays on the same node. */
+static void note_leaving(struct attempt *a, const struct view_task **todo, size_t n)
+{
+    struct filter_run *f = &a->f;
+
+    f->leaving_nodes = sw_calloc(n, sizeof(*f->leaving_nodes));
+    for (size_t i = 0; i < n; i++) {
+        const struct view_task *old = predecessor(a, todo[i]);
+        uint32_t node = old != NULL && status_wanted(old->t)
+                            ? nodes_find(&a->s->nodes, old->t->node)
+                            : NODES_NONE;
+
+        if (node == NODES_NONE)
+            continue;
+        if (filter_leaving(f, node) == 0)
+            f->leaving_nodes[f->leaving.len] = node;
+        sw_map_set(&f->leaving, (uint64_t)node + 1,
+                   (void *)(uintptr_t)(filter_leaving(f, node) + 1));
+    }
+}
+
+/* Return: how many tasks from the start of @todo were dealt with. */
+static size_t place_beside(struct attempt *a, const struct view_task **todo, size_t n)
+{
+    struct place *p;
+    struct candidate best;
+    size_t done = 0;
+
+    note_leaving(a, todo, n);
+    p = place_new(&a->s->places, &a->f, a->now_ns);
+    while (done < n && !a->s->stale && place_choose(p, &best) == 0) {
+        if (best.of_service > a->most) {
+            a->put_off = best.of_service;
+            break;
+        }
+        assign(a, todo[done++], best.node, false);
+        place_charged(p, best.node);
+    }
+    place_free(p);
+    sw_map_fini(&a->f.leaving);
+    sw_free(sw_steal(a->f.leaving_nodes));
+    return done;
+}
+
+/* Places the tasks of recently rejected slots on nodes that have rejected none, as far as they fit.
+ * Return: their number; they are moved to the start of @todo. */
+static size_t place_elsewhere(struct attempt *a, const struct view_task **todo, size_t n)
+{
+    SW_CLEANUP(rejections_fini) struct rejections r = { 0 };
+    uint32_t most = a->most;
+    size_t retries = 0;
+    size_t done;
+
+    rejections_find(a->spec, a->now_ns - SCHED_FAILURE_WINDOW_NS, &r);
+    for (size_t i = 0; r.n_nodes > 0 && i < n; i++) {
+        const struct view_task *vt = todo[i];
+
+        if (sw_map_get(&r.slots, vt->t->slot) != NULL) {
+            todo[i] = todo[retries];
+            todo[retries++] = vt;
+        }
+    }
+    if (retries == 0)
+        return 0;
+    a->f.avoided = r.nodes;
+    a->f.n_avoided = r.n_nodes;
+    a->most = UINT32_MAX; /* a task that is deferred here would be placed with the others */
+    done = place_beside(a, todo, retries);
+    a->most = most;
+    a->f.avoided = NULL;
+    a->f.n_avoided = 0;
+    return done;
+}
+
+static void explain_group(struct attempt *a, const struct view_task **todo, size_t n)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
+    size_t stable_len;
+    size_t compared;
+    uint64_t hash;
+
+    memset(a->f.refused, 0, sizeof(a->f.refused));
+    a->s->places.evaluated += a->s->nodes.n;
+    for (size_t i = 0; i < a->s->nodes.n; i++)
+        (void)filter_node(&a->f, (uint32_t)i);
+    filter_explain(&a->f, &why);
+    stable_len = a->f.refused[FILTER_RESOURCES] > 0
+                     ? shortage_summarize(&a->f, 0, (uint32_t)a->s->nodes.n, &why)
+                     : why.len;
+    compared = n > REFRESHED_TASKS_MAX && stable_len < why.len ? stable_len : why.len + 1;
+    hash = sw_hash_bytes(why.data, stable_len) | 1;
+    for (size_t i = 0; i < n; i++) {
+        bool ordinary = predecessor(a, todo[i]) == NULL && !local_volume_any(a->spec->task);
+
+        explain(a, todo[i], sw_buf_str(&why), compared);
+        keep_waiting(a, todo[i], ordinary ? hash : 0);
+    }
+    a->full = hash == a->spec->why_hash;
+}
+
+static void place_group(struct attempt *a, const struct view_task **todo, size_t n)
+{
+    size_t done = place_elsewhere(a, todo, n);
+    size_t left = 0;
+
+    if (done < n && !a->s->stale)
+        done += place_beside(a, todo + done, n - done);
+    for (size_t i = done; i < n && !a->s->stale; i++) {
+        if (a->put_off != 0) /* only deferred for fairness, so it does not wait for a change */
+            keys_push(&a->spec->pending, todo[i]->o->key);
+        else if (!try_in_place(a, todo[i]))
+            todo[left++] = todo[i];
+    }
+    if (left > 0)
+        explain_group(a, todo, left);
+}
+
+/* Tasks that have waited go before new ones. */
+static bool next_task(struct spec *p, uint64_t *key)
+{
+    if (p->due == 0 || !keys_pop(&p->waiting, key))
+        return keys_pop(&p->pending, key);
+    p->due--;
+    p->alike = SW_MIN(p->alike, p->waiting.n);
+    return true;
+}
+
+static const struct view_task *find_task(const struct attempt *a, uint64_t key)
+{
+    return key < view_next_key(a->f.view) ? view_task(a->f.view, key) : txn_draft(a->txn, key);
+}
+
+/* Tasks with a node are only checked, one by one. The others are placed as a group. */
+size_t attempt_run(struct attempt *a, size_t budget)
+{
+    struct spec *p = a->spec;
+    SW_CLEANUP(sw_free_ptr) const struct view_task **todo = NULL;
+    SW_CLEANUP(sw_map_fini) struct sw_map seen = { 0 };
+    uint64_t evaluated = a->s->places.evaluated;
+    size_t looked = 0;
+    size_t n = 0;
+    uint64_t key;
+
+    budget = SW_MIN(p->due + p->pending.n, budget);
+    todo = sw_calloc(budget + 1, sizeof(*todo));
+    for (; looked < budget && next_task(p, &key); looked++) {
+        const struct view_task *vt = find_task(a, key);
+        const Swarm__V1__Task *t = vt != NULL ? current(a, vt) : NULL;
+        uint64_t primary;
+
+        if (t == NULL || txn_is_deleted(a->txn, key) || !is_ready_to_place(t))
+            continue; /* a note brings it back when it becomes PENDING */
+        if (sw_map_get(&seen, key) != NULL)
+            continue;
+        sw_map_set(&seen, key, p);
+        if (waits_for_restore(a, vt))
+            continue;
+        if (waits_for_replica(a, vt, &primary))
+            continue;
+        if (t->node != 0)
+            try_preassigned(a, vt);
+        else if (!waits_for_writer(a, vt) && !try_volume_node(a, vt, primary, &looked) &&
+                 !try_followed_node(a, vt))
+            todo[n++] = vt;
+    }
+    if (n == 0)
+        return looked;
+    place_group(a, todo, n);
+    /* The other waiting tasks would fail for the reason that they already show. */
+    if (a->full && p->alike == p->waiting.n)
+        p->due = 0;
+    return looked + (size_t)(a->s->places.evaluated - evaluated) / SCHED_NODES_PER_TASK;
+}

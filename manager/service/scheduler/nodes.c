@@ -1,0 +1,433 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/service/scheduler/nodes.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/base/macro.h"
+#include "common/rules/device.h"
+#include "common/rules/host_ip.h"
+#include "manager/view/problems.h"
+#include "proto/pb.h"
+
+void nodes_init(struct nodes *t)
+{
+    memset(t, 0, sizeof(*t));
+    sw_map_init(&t->index);
+}
+
+static void rare_clear(struct node_rare *r)
+{
+    for (size_t i = 0; i < r->n_claims; i++) {
+        sw_free(r->claims[i].kind);
+        sw_free(r->claims[i].value);
+    }
+    sw_free(r->claims);
+    sw_free(r->ports);
+    memset(r, 0, sizeof(*r));
+}
+
+void nodes_fini(struct nodes *t)
+{
+    for (size_t i = 0; i < t->n; i++)
+        rare_clear(&t->rare[i]);
+    sw_free(t->total_cpu);
+    sw_free(t->total_mem);
+    sw_free(t->used_cpu);
+    sw_free(t->used_mem);
+    sw_free(t->active);
+    sw_free(t->ready);
+    sw_free(t->rare);
+    sw_free(t->changed);
+    sw_map_fini(&t->index);
+    plugin_volume_index_fini(&t->plugin_volumes);
+    nodes_init(t);
+}
+
+uint32_t nodes_find(const struct nodes *t, uint64_t key)
+{
+    uintptr_t i = (uintptr_t)sw_map_get(&t->index, key);
+
+    return i != 0 ? (uint32_t)(i - 1) : NODES_NONE;
+}
+
+static int grow_one(void *array, size_t cap, size_t size)
+{
+    void *old;
+    void *grown;
+
+    memcpy(&old, array, sizeof(old));
+    grown = sw_realloc(old, cap * size);
+    if (grown == NULL)
+        return -ENOMEM;
+    memcpy(array, &grown, sizeof(grown));
+    return 0;
+}
+
+static int grow(struct nodes *t)
+{
+    size_t cap = t->cap != 0 ? t->cap * 2 : 16;
+
+    if (grow_one(&t->total_cpu, cap, sizeof(*t->total_cpu)) < 0 ||
+        grow_one(&t->total_mem, cap, sizeof(*t->total_mem)) < 0 ||
+        grow_one(&t->used_cpu, cap, sizeof(*t->used_cpu)) < 0 ||
+        grow_one(&t->used_mem, cap, sizeof(*t->used_mem)) < 0 ||
+        grow_one(&t->active, cap, sizeof(*t->active)) < 0 ||
+        grow_one(&t->ready, cap, sizeof(*t->ready)) < 0 ||
+        grow_one(&t->rare, cap, sizeof(*t->rare)) < 0 ||
+        grow_one(&t->changed, NODES_CHANGES_KEPT, sizeof(*t->changed)) < 0)
+        return -ENOMEM;
+    t->cap = cap;
+    return 0;
+}
+
+static void note_change(struct nodes *t, uint32_t i)
+{
+    t->changed[t->n_changes++ % NODES_CHANGES_KEPT] = i;
+}
+
+bool nodes_is_ready(const Swarm__V1__Node *n)
+{
+    return n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_READY &&
+           (n->spec == NULL ||
+            n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE);
+}
+
+/* A new or vanished name may change what the filters say about any node, so nobody can catch up. */
+static void index_plugin_volumes(struct nodes *t, uint64_t key, const Swarm__V1__NodeDescription *d)
+{
+    if (plugin_volume_index_put(&t->plugin_volumes, key, d))
+        t->n_changes += NODES_CHANGES_KEPT + 1;
+}
+
+int nodes_put(struct nodes *t, const Swarm__V1__Node *n)
+{
+    uint32_t i = nodes_find(t, n->meta->key);
+    const Swarm__V1__Resources *r = n->description != NULL ? n->description->resources : NULL;
+
+    if (i == NODES_NONE) {
+        if (t->n == t->cap && grow(t) < 0)
+            return -ENOMEM;
+        i = (uint32_t)t->n;
+        if (sw_map_put(&t->index, n->meta->key, (void *)(uintptr_t)(i + 1)) < 0)
+            return -ENOMEM;
+        t->used_cpu[i] = 0;
+        t->used_mem[i] = 0;
+        t->active[i] = 0;
+        memset(&t->rare[i], 0, sizeof(t->rare[i]));
+        t->rare[i].key = n->meta->key;
+        t->n++;
+    }
+    note_change(t, i);
+    index_plugin_volumes(t, n->meta->key, n->description);
+    t->rare[i].msg = n;
+    t->rare[i].prevents = 0;
+    for (size_t k = 0; node_problem_at(n, k) != NULL; k++)
+        t->rare[i].prevents |= node_problem_at(n, k)->prevents;
+    t->ready[i] = nodes_is_ready(n);
+    t->total_cpu[i] = r != NULL ? r->nano_cpus : 0;
+    t->total_mem[i] = r != NULL ? r->memory_bytes : 0;
+    return 0;
+}
+
+void nodes_del(struct nodes *t, uint64_t key)
+{
+    uint32_t i = nodes_find(t, key);
+
+    if (i == NODES_NONE)
+        return;
+    note_change(t, i);
+    index_plugin_volumes(t, key, NULL);
+    (void)sw_map_del(&t->index, key);
+    rare_clear(&t->rare[i]);
+    t->ready[i] = false;
+}
+
+/* ---- use ------------------------------------------------------------------------------------ */
+
+static struct node_claim *find_claim(const struct node_rare *r, const char *kind, const char *value)
+{
+    for (size_t i = 0; i < r->n_claims; i++) {
+        if (strcmp(r->claims[i].kind, kind) == 0 && strcmp(r->claims[i].value, value) == 0)
+            return &r->claims[i];
+    }
+    return NULL;
+}
+
+static int claim(struct node_rare *r, const Swarm__V1__GenericResource *g)
+{
+    struct node_claim *c = find_claim(r, g->kind, g->value);
+    int64_t count = g->value[0] != '\0' ? 1 : g->count;
+
+    if (c == NULL) {
+        c = sw_realloc(r->claims, (r->n_claims + 1) * sizeof(*c));
+        if (c == NULL)
+            return -ENOMEM;
+        r->claims = c;
+        c = &r->claims[r->n_claims];
+        *c = (struct node_claim){ sw_strdup(g->kind), sw_strdup(g->value), 0 };
+        if (c->kind == NULL || c->value == NULL) {
+            sw_free(c->kind);
+            sw_free(c->value);
+            return -ENOMEM;
+        }
+        r->n_claims++;
+    }
+    c->count += count;
+    return 0;
+}
+
+static void unclaim(struct node_rare *r, const Swarm__V1__GenericResource *g)
+{
+    struct node_claim *c = find_claim(r, g->kind, g->value);
+
+    if (c == NULL)
+        return;
+    c->count -= g->value[0] != '\0' ? 1 : g->count;
+    if (c->count > 0)
+        return;
+    sw_free(c->kind);
+    sw_free(c->value);
+    *c = r->claims[--r->n_claims];
+}
+
+int nodes_charge(struct nodes *t, uint32_t i, const struct node_load *load)
+{
+    struct node_rare *r = &t->rare[i];
+    const struct spec *p = load->spec;
+
+    note_change(t, i);
+    if (p->n_host_ports > 0) {
+        struct host_port *grown =
+            sw_realloc(r->ports, (r->n_ports + p->n_host_ports) * sizeof(*grown));
+
+        if (grown == NULL)
+            return -ENOMEM;
+        r->ports = grown;
+        for (size_t k = 0; k < p->n_host_ports; k++)
+            r->ports[r->n_ports++] = p->host_ports[k];
+    }
+    for (size_t k = 0; k < load->n_generic; k++) {
+        if (claim(r, load->generic[k]) < 0)
+            return -ENOMEM;
+    }
+    t->used_cpu[i] += p->cpu;
+    t->used_mem[i] += p->mem;
+    t->active[i] += load->active;
+    return 0;
+}
+
+void nodes_release(struct nodes *t, uint32_t i, const struct node_load *load)
+{
+    struct node_rare *r = &t->rare[i];
+    const struct spec *p = load->spec;
+
+    note_change(t, i);
+    for (size_t k = 0; k < p->n_host_ports; k++) {
+        for (size_t j = 0; j < r->n_ports; j++) {
+            if (r->ports[j].id == p->host_ports[k].id &&
+                sw_ip_equal(r->ports[j].ip, p->host_ports[k].ip)) {
+                r->ports[j] = r->ports[--r->n_ports];
+                break;
+            }
+        }
+    }
+    for (size_t k = 0; k < load->n_generic; k++)
+        unclaim(r, load->generic[k]);
+    t->used_cpu[i] -= p->cpu;
+    t->used_mem[i] -= p->mem;
+    if (load->active && t->active[i] > 0)
+        t->active[i]--;
+}
+
+/* ---- questions ------------------------------------------------------------------------------ */
+
+static size_t offered(const struct nodes *t, uint32_t i, Swarm__V1__GenericResource ***out)
+{
+    const Swarm__V1__Node *n = t->rare[i].msg;
+
+    *out = NULL;
+    if (n == NULL || n->description == NULL || n->description->resources == NULL)
+        return 0;
+    *out = n->description->resources->generic;
+    return n->description->resources->n_generic;
+}
+
+static bool is_named(const Swarm__V1__GenericResource *g)
+{
+    return g->value[0] != '\0';
+}
+
+static bool satisfies(const Swarm__V1__GenericResource *g, const Swarm__V1__GenericResource *want)
+{
+    return strcmp(g->kind, want->kind) == 0 &&
+           (!is_named(want) || strcmp(g->value, want->value) == 0);
+}
+
+int64_t nodes_generic_free(const struct nodes *t, uint32_t i,
+                           const Swarm__V1__GenericResource *want)
+{
+    Swarm__V1__GenericResource **g;
+    size_t n = offered(t, i, &g);
+    int64_t room = 0;
+
+    for (size_t k = 0; k < n; k++) {
+        const struct node_claim *c;
+
+        if (!satisfies(g[k], want))
+            continue;
+        c = find_claim(&t->rare[i], g[k]->kind, g[k]->value);
+        if (is_named(g[k]))
+            room += c == NULL;
+        else
+            room += g[k]->count - (c != NULL ? c->count : 0);
+    }
+    return room;
+}
+
+int64_t nodes_generic_total(const struct nodes *t, uint32_t i,
+                            const Swarm__V1__GenericResource *want)
+{
+    Swarm__V1__GenericResource **g;
+    size_t n = offered(t, i, &g);
+    int64_t total = 0;
+
+    for (size_t k = 0; k < n; k++) {
+        if (satisfies(g[k], want))
+            total += is_named(g[k]) ? 1 : g[k]->count;
+    }
+    return total;
+}
+
+/* Return: how many resources of the kind of @any, which has no name, a task takes on node @i. A
+ * specification may list a kind more than once. */
+static int64_t needed(const struct nodes *t, uint32_t i, const struct spec *spec,
+                      const Swarm__V1__GenericResource *any)
+{
+    int64_t sum = 0;
+    int64_t all = 0;
+
+    for (size_t k = 0; k < spec->n_generic; k++) {
+        const Swarm__V1__GenericResource *g = spec->generic[k];
+
+        if (!satisfies(g, any))
+            continue;
+        if (g->count == SW_GENERIC_ALL)
+            all = SW_MAX(nodes_generic_total(t, i, any), 1);
+        else if (__builtin_add_overflow(sum, is_named(g) ? 1 : SW_MAX(g->count, 0), &sum))
+            return INT64_MAX;
+    }
+    return SW_MAX(sum, all);
+}
+
+static Swarm__V1__GenericResource any_of_kind(const Swarm__V1__GenericResource *g)
+{
+    Swarm__V1__GenericResource any = SWARM__V1__GENERIC_RESOURCE__INIT;
+
+    any.kind = g->kind;
+    return any;
+}
+
+bool nodes_generic_fits(const struct nodes *t, uint32_t i, const struct spec *spec)
+{
+    for (size_t k = 0; k < spec->n_generic; k++) {
+        const Swarm__V1__GenericResource *g = spec->generic[k];
+        const Swarm__V1__GenericResource any = any_of_kind(g);
+
+        if (nodes_generic_free(t, i, &any) < needed(t, i, spec, &any) ||
+            (is_named(g) && nodes_generic_free(t, i, g) == 0))
+            return false;
+    }
+    return true;
+}
+
+static int add_generic(size_t *n_out, Swarm__V1__GenericResource ***out, const char *kind,
+                       const char *value, int64_t count)
+{
+    Swarm__V1__GenericResource *g = pb_new(&swarm__v1__generic_resource__descriptor);
+
+    if (g == NULL || pb_set_string(&g->kind, kind) < 0 ||
+        (value[0] != '\0' && pb_set_string(&g->value, value) < 0) || pb_add(n_out, out, g) < 0) {
+        pb_free(g);
+        return -ENOMEM;
+    }
+    g->count = value[0] != '\0' ? 0 : count;
+    return 0;
+}
+
+static int64_t count_picked(size_t n, Swarm__V1__GenericResource *const *picked,
+                            const Swarm__V1__GenericResource *want)
+{
+    int64_t count = 0;
+
+    for (size_t k = 0; k < n; k++) {
+        if (satisfies(picked[k], want))
+            count += is_named(picked[k]) ? 1 : picked[k]->count;
+    }
+    return count;
+}
+
+/* Picks free resources until @count of those in @out satisfy @want. */
+static void pick(const struct nodes *t, uint32_t i, const Swarm__V1__GenericResource *want,
+                 int64_t count, size_t *n_out, Swarm__V1__GenericResource ***out)
+{
+    Swarm__V1__GenericResource **g;
+    size_t n = offered(t, i, &g);
+
+    count -= count_picked(*n_out, *out, want);
+    for (size_t j = 0; j < n && count > 0; j++) {
+        if (!satisfies(g[j], want) ||
+            (is_named(g[j]) && (find_claim(&t->rare[i], g[j]->kind, g[j]->value) != NULL ||
+                                count_picked(*n_out, *out, g[j]) > 0)))
+            continue;
+        (void)add_generic(n_out, out, g[j]->kind, g[j]->value, count);
+        count = is_named(g[j]) ? count - 1 : 0;
+    }
+}
+
+void nodes_generic_pick(const struct nodes *t, uint32_t i, const struct spec *spec, size_t *n_out,
+                        Swarm__V1__GenericResource ***out)
+{
+    /* Names come first, so that a count does not take what a name asks for. */
+    for (size_t k = 0; k < spec->n_generic; k++) {
+        if (is_named(spec->generic[k]))
+            pick(t, i, spec->generic[k], 1, n_out, out);
+    }
+    for (size_t k = 0; k < spec->n_generic; k++) {
+        const Swarm__V1__GenericResource any = any_of_kind(spec->generic[k]);
+
+        pick(t, i, &any, needed(t, i, spec, &any), n_out, out);
+    }
+}
+
+bool nodes_port_free(const struct nodes *t, uint32_t i, const struct host_port *port)
+{
+    const struct node_rare *r = &t->rare[i];
+
+    for (size_t j = 0; j < r->n_ports; j++) {
+        if (r->ports[j].id == port->id && sw_host_ip_overlap(r->ports[j].ip, port->ip))
+            return false;
+    }
+    return true;
+}
+
+bool nodes_ports_free(const struct nodes *t, uint32_t i, const struct spec *spec)
+{
+    for (size_t k = 0; k < spec->n_host_ports; k++) {
+        if (!nodes_port_free(t, i, &spec->host_ports[k]))
+            return false;
+    }
+    return true;
+}
+
+uint32_t nodes_load_permille(const struct nodes *t, uint32_t i)
+{
+    double cpu = t->total_cpu[i] > 0 ? (double)t->used_cpu[i] / (double)t->total_cpu[i] : 0;
+    double mem = t->total_mem[i] > 0 ? (double)t->used_mem[i] / (double)t->total_mem[i] : 0;
+    double most = SW_MAX(cpu, mem);
+
+    if (most < 0)
+        return 0;
+    return most > 4 ? 4000 : (uint32_t)(most * 1000);
+}

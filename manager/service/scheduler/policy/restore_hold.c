@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/service/scheduler/policy/restore_hold.h"
+
+#include <string.h>
+
+#include "common/rules/plugin_name.h"
+#include "common/rules/task_status.h"
+#include "manager/service/scheduler/constraint.h"
+#include "manager/volume/record.h"
+
+bool restore_hold_uses_storage(const Swarm__V1__TaskSpec *spec)
+{
+    const Swarm__V1__ContainerSpec *c = spec != NULL ? spec->container : NULL;
+
+    for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
+        const Swarm__V1__Mount *m = c->mounts[i];
+        const char *type = constraint_label(m->volume_driver_opts, m->n_volume_driver_opts, "type");
+
+        if (m->type == SWARM__V1__MOUNT__TYPE__VOLUME && !m->replicated &&
+            (sw_driver_is_plugin(m->volume_driver) ||
+             (m->n_volume_driver_opts > 0 && strcmp(type, "tmpfs") != 0)))
+            return true;
+    }
+    return false;
+}
+
+bool restore_hold_lacks(const Swarm__V1__MissingVolume *m, const struct view_service *s,
+                        uint64_t slot, uint64_t node)
+{
+    SW_CLEANUP(local_volumes_fini) struct local_volumes mounted = { 0 };
+
+    /* The name of this volume is derived from its former node. */
+    if (node != 0 && node == m->node &&
+        volume_users_have(m->users, m->n_users, (struct volume_slot){ s->o->name, 0 }))
+        return true;
+    if (!m->external && (node != 0 ? node != m->node
+                                   : !volume_users_have(m->users, m->n_users,
+                                                        (struct volume_slot){ s->o->name, slot })))
+        return false;
+    local_volumes_of_slot(s->s->spec, s->o->id, slot, &mounted);
+    return local_volumes_has(&mounted, m->name);
+}
+
+static bool held_until_release(enum hold what, struct sw_buf *why)
+{
+    sw_buf_printf(why, SW_TASK_WAIT_HOLD "\"swarm snapshot release %s\"", holds_name(what));
+    return true;
+}
+
+bool restore_hold_applies(const struct view *v, const struct view_task *t, struct sw_buf *why)
+{
+    const Swarm__V1__Holds *h = holds_get(v);
+
+    if (h == NULL || t->service == NULL)
+        return false;
+    if (holds_is_held(v, HOLD_TASKS)) {
+        sw_buf_puts(why, SW_TASK_WAIT_HOLD "\"swarm snapshot restore\" has finished");
+        return true;
+    }
+    for (size_t i = 0; i < h->n_missing; i++) {
+        const Swarm__V1__MissingVolume *m = h->missing[i];
+
+        if (restore_hold_lacks(m, t->service, t->t->slot, t->t->node)) {
+            sw_buf_printf(why, "volume %s of %s %s; ", m->name, m->hostname, m->reason);
+            return held_until_release(HOLD_MISSING_DATA, why);
+        }
+    }
+    if (t->service->s->job_status != NULL && holds_covers(v, HOLD_JOBS, t->t->service))
+        return held_until_release(HOLD_JOBS, why);
+    /* Also a new service, because a stack that is removed and deployed again mounts the same storage. */
+    if (holds_is_held(v, HOLD_STORAGE) && restore_hold_uses_storage(view_task_spec(t, NULL)))
+        return held_until_release(HOLD_STORAGE, why);
+    return false;
+}

@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/service/scheduler/spare_capacity.h"
+
+#include <stdlib.h>
+
+#include "manager/service/scheduler/scheduler_priv.h"
+#include "manager/view/status.h"
+#include "proto/pb.h"
+
+struct replacement {
+    const struct view_task *task;
+    struct tentative at; /* at.node is NODES_NONE until it is placed */
+    char *reason;        /* why no node took it; NULL if that is not known */
+    bool retry;          /* it may fit when a service to which it has an affinity is placed */
+};
+
+struct trial {
+    struct scheduler *s;
+    struct spare_query *q;
+    uint32_t failed; /* node indexes */
+    uint32_t next;
+    struct replacement *all;
+    size_t n;
+};
+
+static void add_task(struct trial *t, const struct view_task *task)
+{
+    const Swarm__V1__Service *s = task->service != NULL ? task->service->s : NULL;
+    struct service_specs *svc = specs_service(&t->s->specs, task->t->service);
+    struct spec *spec = s != NULL && svc != NULL ? specs_find(svc, s->spec_version) : NULL;
+
+    if (spec == NULL || !status_wanted(task->t) || status_ended(task->t) ||
+        s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL ||
+        s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB)
+        return;
+    t->all[t->n++] = (struct replacement){ .task = task,
+                                           .at = { .svc = svc, .spec = spec, .node = NODES_NONE },
+                                           .retry = true };
+}
+
+/* Tasks with constraints come first, so that others do not use up their nodes. */
+static int by_demand(const void *left, const void *right)
+{
+    const struct spec *a = ((const struct replacement *)left)->at.spec;
+    const struct spec *b = ((const struct replacement *)right)->at.spec;
+
+    if ((a->constraints.n > 0) != (b->constraints.n > 0))
+        return a->constraints.n > 0 ? -1 : 1;
+    if (a->mem != b->mem)
+        return a->mem > b->mem ? -1 : 1;
+    if (a->cpu != b->cpu)
+        return a->cpu > b->cpu ? -1 : 1;
+    return a->svc->key < b->svc->key ? -1 : a->svc->key > b->svc->key;
+}
+
+static void charge(struct scheduler *s, struct tentative *at, uint32_t node)
+{
+    at->node = node;
+    nodes_generic_pick(&s->nodes, node, at->spec, &at->n_generic, &at->generic);
+    (void)sched_charge(s, at->svc, at->spec, node, at->generic, at->n_generic, true);
+}
+
+static void release(struct scheduler *s, struct tentative *at)
+{
+    sched_release(s, at->svc, at->spec, at->node, at->generic, at->n_generic, true);
+    while (at->n_generic > 0)
+        pb_free(at->generic[--at->n_generic]);
+    sw_free(at->generic);
+}
+
+/* Return: true if a node took the task. */
+static bool try_nodes(struct trial *t, struct replacement *r)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf reason = SW_BUF_INIT;
+    const struct nodes *nodes = &t->s->nodes;
+    struct filter_run f = {
+        .view = t->q->view, .nodes = nodes, .svc = r->at.svc, .spec = r->at.spec
+    };
+
+    for (size_t i = 0; i < nodes->n; i++, t->next = (uint32_t)((t->next + 1) % nodes->n)) {
+        if (t->next == t->failed || nodes->rare[t->next].msg == NULL)
+            continue;
+        if (t->q->looks == t->q->max_looks)
+            return false;
+        t->q->looks++;
+        if (filter_node(&f, t->next)) {
+            charge(t->s, &r->at, t->next);
+            return true;
+        }
+    }
+    filter_explain(&f, &reason);
+    r->reason = sw_strdup(sw_buf_str(&reason));
+    r->retry = f.refused[FILTER_AFFINITY] > 0;
+    return false;
+}
+
+/* Return: true if a task was placed. */
+static bool try_tasks(struct trial *t)
+{
+    bool placed = false;
+
+    for (struct replacement *r = t->all; r < t->all + t->n; r++) {
+        if (!r->retry)
+            continue;
+        r->retry = false;
+        sw_free(sw_steal(r->reason));
+        if (r > t->all && r[-1].at.spec == r->at.spec && r[-1].reason != NULL) {
+            r->reason = sw_strdup(r[-1].reason);
+            r->retry = r[-1].retry;
+        } else if (try_nodes(t, r)) {
+            placed = true;
+        }
+    }
+    return placed;
+}
+
+void spare_capacity_check(struct scheduler *s, struct spare_query *q)
+{
+    uint32_t failed = nodes_find(&s->nodes, q->node->o->key);
+    struct trial t = { .s = s, .q = q, .failed = failed, .next = failed };
+
+    if (failed == NODES_NONE)
+        return;
+    t.all = sw_calloc(q->node->n_tasks + 1, sizeof(*t.all));
+    sw_list_each(l, &q->node->tasks) add_task(&t, sw_list_entry(l, struct view_task, of_node));
+    qsort(t.all, t.n, sizeof(*t.all), by_demand);
+    while (try_tasks(&t))
+        continue;
+    for (struct replacement *r = t.all; r < t.all + t.n; r++) {
+        if (r->at.node != NODES_NONE)
+            release(s, &r->at);
+        else if (r->reason != NULL)
+            q->unplaced(q->arg, r->task, r->reason);
+        else
+            q->n_unchecked++;
+        sw_free(r->reason);
+    }
+    sw_free(t.all);
+}

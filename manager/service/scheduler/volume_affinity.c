@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/service/scheduler/volume_affinity.h"
+
+#include "manager/service/scheduler/scheduler.h"
+#include "manager/view/status.h"
+#include "manager/volume/replicated/tasks.h"
+
+#define NOT_PRIMARY    "is not the primary of its replicated volume"
+#define FORMER_PRIMARY "is no longer the primary of its replicated volume"
+
+/* Return: true if other slots of the service have used up its limit on that node, so that waiting
+ * would never end. */
+static bool is_displaced(const struct filter_run *f, const struct view_task *t, uint32_t i)
+{
+    const struct view_task *before = view_task(f->view, t->t->replaces);
+    uint32_t own = before != NULL && before->t->node == f->nodes->rare[i].key &&
+                   status_wanted(before->t) && !status_ended(before->t);
+    uint64_t most = f->spec->n_host_ports > 0 ? 1 : f->spec->max_replicas;
+    uint32_t all = specs_count(f->svc, i);
+
+    return most != 0 && all >= own && all - own >= most;
+}
+
+/* The replicated volumes of a task decide its node, so its local ones may have to be left. */
+static bool is_tied_elsewhere(const struct volume_question *q, uint64_t node)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf ignored = SW_BUF_INIT;
+    uint64_t primary;
+
+    return replicated_task_node(q->view, q->task, &primary, &ignored) && primary != node;
+}
+
+static void fit(const void *arg, const struct volume_question *q, uint64_t node,
+                struct volume_fit *out)
+{
+    const struct filter_run *f = arg;
+    uint32_t i = nodes_find(f->nodes, node);
+    enum filter refusal = filter_refusal(f, i);
+
+    *out = (struct volume_fit){
+        .has_failed =
+            specs_failures(f->svc, f->spec->version, i, q->now_ns - SCHED_FAILURE_WINDOW_NS) > 0,
+        .n_tasks = f->nodes->active[i],
+    };
+    if (replicated_mounts_any(f->spec->task) && is_tied_elsewhere(q, node)) {
+        bool failover = replicated_task_fails_over(q->view, q->task, node);
+
+        out->excluded = out->refusal = out->refusal_if_active =
+            failover ? FORMER_PRIMARY : NOT_PRIMARY;
+        out->is_apart = filter_allows(f, i) && !failover;
+        out->has_failed_over = filter_allows(f, i) && failover;
+        return;
+    }
+    if (refusal == FILTERS)
+        return;
+    out->refusal = filter_types[refusal].phrase;
+    for (enum filter k = FILTER_READY + 1; k < FILTERS && out->refusal_if_active == NULL; k++) {
+        if (!filter_types[k].passes(f, i))
+            out->refusal_if_active = filter_types[k].phrase;
+    }
+    if (is_displaced(f, q->task, i))
+        out->displaced = filter_types[FILTER_MAX_REPLICAS].phrase;
+    if (!filter_allows(f, i)) {
+        struct filter_run later = *f;
+
+        later.spec = specs_find(f->svc, q->task->service->s->spec_version);
+        out->excluded = filter_types[FILTER_CONSTRAINTS].phrase;
+        out->allowed_later = later.spec != NULL && filter_allows(&later, i);
+    }
+}
+
+static bool has_replica(const void *arg, uint64_t node)
+{
+    const struct filter_run *f = arg;
+
+    return specs_count(f->svc, nodes_find(f->nodes, node)) > 0;
+}
+
+void volume_affinity_find(const struct volume_tracker *volumes, const struct filter_run *f,
+                          const struct view_task *t, int64_t now_ns, struct volume_answer *out)
+{
+    const struct volume_question q = { f->view, t, now_ns, fit, has_replica, f };
+
+    *out = (struct volume_answer){ 0 };
+    if (t->t->node == 0 && local_volume_any(f->spec->task))
+        volume_place(volumes, &q, out);
+}

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * cluster.h - the problems of the cluster as a whole, which have the key of the cluster object. Pure.
+ *
+ * The state does not say when these conditions began, so they count from when this manager first saw
+ * them. After its restart they may be pending again, unless their alert has been sent. */
+#ifndef SWARM_MANAGER_STATUS_PROBLEMS_CLUSTER_H
+#define SWARM_MANAGER_STATUS_PROBLEMS_CLUSTER_H
+
+#include <jansson.h>
+
+#include "manager/view/view.h"
+
+#define CLUSTER_CONDITIONS 4
+
+struct cluster_problems { /* {0} is a new one; the members are private */
+    int64_t seen_ms[CLUSTER_CONDITIONS];
+};
+
+/** cluster_problems_depend_on() - true if the applied change @c can affect them. */
+bool cluster_problems_depend_on(const struct view_change *c);
+/** cluster_problems_find() - append them to @list, in time proportional to the number of nodes.
+ * @due_ms: lowered to the time at which they change by themselves. */
+void cluster_problems_find(struct cluster_problems *p, const struct view *v, json_t *list,
+                           int64_t now_ms, int64_t *due_ms);
+
+#endif

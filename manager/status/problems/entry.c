@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/status/problems/entry.h"
+
+#include <assert.h>
+
+#include "manager/status/problems/object_state.h"
+#include "manager/status/problems/problems.h"
+#include "manager/status/problems/text.h"
+
+json_t *problem_add(json_t *list, const char *code, uint64_t key, const char *name,
+                    int64_t since_ms)
+{
+    json_t *j;
+
+    assert(sw_problem_kind_by_code(code) != NULL);
+    if (json_array_size(list) >= PROBLEMS_MAX)
+        return NULL;
+    j = json_pack("{s:s,s:I,s:I}", "kind", code, "key", (json_int_t)key, "since",
+                  (json_int_t)since_ms);
+    text_put(j, "name", name, STATE_NAME_MAX);
+    (void)json_array_append_new(list, j);
+    return j;
+}
+
+void problem_note_due(int64_t *due_ms, int64_t at_ms)
+{
+    if (at_ms != 0 && (*due_ms == 0 || at_ms < *due_ms))
+        *due_ms = at_ms;
+}
+
+void problem_defer(json_t *problem, int64_t until_ms, int64_t now_ms, int64_t *due_ms)
+{
+    if (until_ms <= now_ms)
+        return;
+    state_put_int(problem, "until", until_ms);
+    problem_note_due(due_ms, until_ms);
+}
+
+const char *problem_text(const json_t *problem, const char *member)
+{
+    const char *s = json_string_value(json_object_get(problem, member));
+
+    return s != NULL ? s : "";
+}
+
+int64_t problem_number(const json_t *problem, const char *member)
+{
+    return json_integer_value(json_object_get(problem, member));
+}
+
+const struct sw_problem_kind *problem_kind(const json_t *problem)
+{
+    const struct sw_problem_kind *k = sw_problem_kind_by_code(problem_text(problem, "kind"));
+
+    assert(k != NULL);
+    return k;
+}
+
+bool problem_is_pending(const json_t *problem)
+{
+    return problem_number(problem, "until") != 0;
+}

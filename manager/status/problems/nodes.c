@@ -1,0 +1,230 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/status/problems/nodes.h"
+
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/base/time.h"
+#include "common/rules/node_status.h"
+#include "manager/status/problems/entry.h"
+#include "manager/status/problems/object_state.h"
+#include "manager/status/problems/problems.h"
+#include "manager/status/problems/text.h"
+#include "manager/view/description.h"
+#include "manager/view/problems.h"
+#include "manager/view/status.h"
+#include "proto/pb.h"
+
+/* The leader marks a disconnected node as down after 90 s, but a new leader begins that time again. */
+#define DISCONNECTED_MS 300000
+/* A node is marked as down within this time. One that has joined earlier ran beside it. */
+#define NOTICED_NS ((uint64_t)DISCONNECTED_MS * SW_NS_PER_MS)
+
+static bool has_state(const Swarm__V1__Node *n, Swarm__V1__NodeState state)
+{
+    return n->status != NULL && n->status->state == state;
+}
+
+bool nodes_is_down(const Swarm__V1__Node *n)
+{
+    return has_state(n, SWARM__V1__NODE_STATE__NODE_DOWN);
+}
+
+static bool has_left(const Swarm__V1__Node *n)
+{
+    return n->status != NULL && !has_state(n, SWARM__V1__NODE_STATE__NODE_READY) &&
+           strcmp(n->status->message, SW_NODE_LEFT) == 0;
+}
+
+bool nodes_has_problem(const Swarm__V1__Node *n)
+{
+    return n != NULL &&
+           (nodes_is_down(n) || has_state(n, SWARM__V1__NODE_STATE__NODE_DISCONNECTED) ||
+            has_left(n) || node_problem_at(n, 0) != NULL);
+}
+
+bool nodes_is_in_maintenance(const struct view_node *n)
+{
+    return n != NULL && n->n->spec != NULL &&
+           n->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN;
+}
+
+bool nodes_spec_differs(const Swarm__V1__Node *a, const Swarm__V1__Node *b)
+{
+    return a->spec != NULL && b->spec != NULL ? !pb_equal(a->spec, b->spec) : a->spec != b->spec;
+}
+
+static json_t *add(json_t *list, const char *code, const struct view_node *n, uint64_t since_ns,
+                   const char *error)
+{
+    const char *name = n->n->description != NULL ? n->n->description->hostname : n->o->id;
+    json_t *j = problem_add(list, code, n->o->key, name, state_ms(since_ns));
+
+    text_put(j, "error", error, PROBLEMS_ERROR_MAX);
+    return j;
+}
+
+/* ---- what a node reports, and what the leader observes ---------------------------------------- */
+
+static bool has_own_kind(const Swarm__V1__NodeProblem *p)
+{
+    const struct sw_problem_kind *k = sw_problem_kind_by_name(p->kind);
+
+    return k != NULL && k->source == SW_PROBLEM_REPORTED;
+}
+
+const Swarm__V1__NodeProblem *nodes_worst_general(const Swarm__V1__Node *n)
+{
+    const Swarm__V1__NodeProblem *first = NULL;
+    const Swarm__V1__NodeProblem *p;
+
+    for (size_t i = 0; (p = node_problem_at(n, i)) != NULL; i++) {
+        if (has_own_kind(p))
+            continue;
+        if (node_problem_prevents_tasks(p))
+            return p;
+        first = first != NULL ? first : p;
+    }
+    return first;
+}
+
+/* One problem has the messages of all, beginning with the worst. */
+static void add_general(json_t *list, const struct view_node *n)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    const Swarm__V1__NodeProblem *worst = nodes_worst_general(n->n);
+    const Swarm__V1__NodeProblem *p;
+
+    if (worst == NULL)
+        return;
+    sw_buf_puts(&text, worst->message);
+    for (size_t i = 0; (p = node_problem_at(n->n, i)) != NULL; i++) {
+        if (p != worst && !has_own_kind(p))
+            sw_buf_printf(&text, "; also: %s", p->message);
+    }
+    (void)add(list, node_problem_prevents_tasks(worst) ? "impaired" : "warning", n, worst->since_ns,
+              sw_buf_str(&text));
+}
+
+static bool is_listed(const json_t *list, const struct view_node *n, const char *code)
+{
+    for (size_t i = json_array_size(list); i-- > 0;) {
+        const json_t *problem = json_array_get(list, i);
+
+        if ((uint64_t)problem_number(problem, "key") != n->o->key)
+            break;
+        if (strcmp(problem_text(problem, "kind"), code) == 0)
+            return true;
+    }
+    return false;
+}
+
+static void add_own_kind(json_t *list, const struct view_node *n, const Swarm__V1__NodeProblem *p)
+{
+    if (has_own_kind(p) && !is_listed(list, n, p->kind))
+        (void)add(list, p->kind, n, p->since_ns, p->message);
+}
+
+static void add_reported(json_t *list, const struct view_node *n)
+{
+    const Swarm__V1__NodeProblem *p;
+
+    add_general(list, n);
+    for (size_t i = 0; (p = node_problem_at(n->n, i)) != NULL; i++)
+        add_own_kind(list, n, p);
+}
+
+/* ---- a node that is not there ----------------------------------------------------------------- */
+
+/* Return: a newer node of the same machine, or NULL. Hostnames alone are not unique, and an address may
+ * be that of a NAT gateway. */
+static const struct view_node *successor_of(const struct view *v, const struct view_node *old)
+{
+    const char *hostname = description_hostname(old->n->description);
+
+    for (const struct sw_list *l = old->o->link.next; l != view_list(v, VIEW_NODE); l = l->next) {
+        const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
+
+        if (n->n->status != NULL && hostname[0] != '\0' &&
+            strcmp(description_hostname(n->n->description), hostname) == 0 &&
+            strcmp(n->n->status->addr, old->n->status->addr) == 0 &&
+            (has_left(old->n) || n->n->meta->created_ns + NOTICED_NS >= old->n->status->since_ns))
+            return n;
+    }
+    return NULL;
+}
+
+/* Return: true if @now lacks a label of @old. The keys of those labels are then appended to @text.
+ * Their values are not, because the visualizer needs no login. */
+static bool describe_lost_labels(const struct view_node *old, const struct view_node *now,
+                                 struct sw_buf *text)
+{
+    const Swarm__V1__Annotations *had = view_annotations(VIEW_NODE, old->n);
+    const Swarm__V1__Annotations *has = view_annotations(VIEW_NODE, now->n);
+    bool lost = false;
+
+    for (size_t i = 0; had != NULL && i < had->n_labels; i++) {
+        if (view_label(has, had->labels[i]->key) != NULL)
+            continue;
+        sw_buf_printf(text, "%s%s", lost ? ", " : ", which lacks the labels ", had->labels[i]->key);
+        lost = true;
+    }
+    return lost;
+}
+
+static json_t *add_left(json_t *list, const struct view_node *n, const struct view_node *successor,
+                        bool *is_expected)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    bool lost_labels = false;
+
+    if (successor != NULL) {
+        sw_buf_printf(&text, "it has joined again as %s", successor->o->id);
+        lost_labels = describe_lost_labels(n, successor, &text);
+        sw_buf_puts(&text, "; ");
+    }
+    sw_buf_puts(&text, "remove its old entry with ");
+    if (n->n->manager != NULL)
+        sw_buf_printf(&text, "\"swarm node demote %s\" and ", n->o->id);
+    sw_buf_printf(&text, "\"swarm node rm %s\"", n->o->id);
+    *is_expected = !lost_labels && n->n->manager == NULL;
+    return add(list, "node-left", n, n->n->status->since_ns, sw_buf_str(&text));
+}
+
+static bool has_wanted_task(const struct view_node *n)
+{
+    sw_list_each(l, &n->tasks)
+    {
+        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_node)->t;
+
+        if (status_wanted(t) && !status_ended(t))
+            return true;
+    }
+    return false;
+}
+
+json_t *nodes_examine(const struct view *v, const struct view_node *n, json_t *list, int64_t now_ms,
+                      int64_t *due_ms)
+{
+    const Swarm__V1__NodeStatus *status = n->n->status;
+    bool is_down = nodes_is_down(n->n);
+    const struct view_node *successor = is_down || has_left(n->n) ? successor_of(v, n) : NULL;
+    bool is_expected;
+    json_t *j;
+
+    if (successor != NULL || has_left(n->n)) {
+        j = add_left(list, n, successor, &is_expected);
+    } else if (is_down) {
+        j = add(list, "down", n, status->since_ns, status->message);
+        is_expected = nodes_is_in_maintenance(n) && !has_wanted_task(n);
+    } else {
+        if (has_state(n->n, SWARM__V1__NODE_STATE__NODE_DISCONNECTED))
+            problem_defer(add(list, "node-disconnected", n, status->since_ns, status->message),
+                          state_ms(status->since_ns) + DISCONNECTED_MS, now_ms, due_ms);
+        add_reported(list, n);
+        return NULL;
+    }
+    if (is_expected)
+        problem_defer(j, problem_number(j, "since") + PROBLEM_MAINTENANCE_MS, now_ms, due_ms);
+    return is_down ? j : NULL;
+}

@@ -1,0 +1,929 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * How it works. The problems of the nodes, and those of each service, are kept until a change that
+ * can affect them marks them as dirty, or until the time at which they change by themselves. Most
+ * changes, such as those of a healthy task, mark nothing. A round recomputes what is dirty, one
+ * object per step:
+ *
+ *   NODES     find the nodes that are down, and the replicas that were on them
+ *   MOVES     find the newest task of each such replica, in the tasks of its service
+ *   RESOURCES see resources.h; before them, the problems of the whole cluster (cluster.h)
+ *   VOLUMES   only after a reset: find the records that have a diverged copy
+ *   SERVICES  for each dirty service, find the newest task of each replica that has failed, and
+ *             then group the tasks by problem
+ *
+ * The view may change between two slices of a round. Such a change marks its part as dirty again,
+ * so the next round corrects the result. */
+#include "manager/status/problems/problems.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/base/buf.h"
+#include "manager/status/problems/cluster.h"
+#include "manager/status/problems/diverged.h"
+#include "manager/status/problems/entry.h"
+#include "manager/status/problems/failed_drain.h"
+#include "manager/status/problems/nodes.h"
+#include "manager/status/problems/object_state.h"
+#include "manager/status/problems/redact.h"
+#include "manager/status/problems/resources.h"
+#include "manager/status/problems/routes.h"
+#include "manager/status/problems/runs.h"
+#include "manager/status/problems/text.h"
+#include "manager/status/problems/waits.h"
+#include "manager/view/cursor.h"
+#include "manager/view/status.h"
+#include "manager/volume/moving_volume.h"
+
+#define STATE(x) SWARM__V1__TASK_STATE__TASK_##x
+
+#define PROBLEM_STEPS    32    /* the cost of building one problem */
+#define REPLICAS_IN_ALL  10000 /* after a round has listed this many replicas, */
+#define REPLICAS_AT_LAST 10    /* each further problem lists only this many */
+
+enum phase { PHASE_IDLE, PHASE_NODES, PHASE_MOVES, PHASE_RESOURCES, PHASE_VOLUMES, PHASE_SERVICES };
+
+/* What has become of a replica that was on a node that is down. */
+enum move { MOVE_NONE, MOVE_PENDING, MOVE_STARTING, MOVE_RUNNING, MOVES };
+
+struct tally {
+    struct down_node *node;
+    int64_t n;
+};
+
+struct down_node {
+    json_t *problem; /* borrowed from problems.of_nodes */
+    struct tally replicas[MOVES];
+};
+
+/* Replicas of one service that have the same kind of problem. */
+struct group {
+    json_t *replicas;
+    int64_t count;
+    int64_t failures;
+    int64_t since_ms;
+    int64_t last_ms;
+    struct sw_buf error; /* from the latest failure */
+    int exit_code;
+    bool completed; /* the latest failure was an exit with 0 */
+};
+
+/* The search in one service. */
+struct scan {
+    bool grouping; /* the second pass */
+    struct group loop, failed, waiting;
+    struct group latest; /* only the error of the latest failure */
+    int64_t due_ms;
+    int64_t stalled_ms; /* when the first task that waits without a reason becomes a problem */
+};
+
+/* Exists for each service that has a problem, may get one at a known time, or is dirty. */
+struct finding {
+    json_t *problems;
+    int64_t due_ms;
+    bool dirty;
+    bool
+        is_unwell; /* it has a problem or is about to, other than by a task that is slow to start */
+};
+
+struct problems {
+    const struct view *view;
+    struct failures *failures;
+    int64_t now_ms;
+    int64_t cut_ms;
+    int64_t unwritable_ms;
+    char unwritable[SW_ERR_MSG_MAX];
+    int64_t due_ms; /* when the result changes by itself; 0 for never */
+    bool dirty;     /* a round is needed */
+    bool nodes_dirty;
+    uint64_t unseen_key;    /* all services from this key on are dirty */
+    struct sw_map findings; /* service key -> struct finding, owned */
+    struct diverged_index diverged;
+    struct resource_problems *resources;
+
+    struct cluster_problems cluster;
+    json_t *of_cluster; /* NULL if it must be searched again */
+    int64_t cluster_due_ms;
+    bool cluster_changed; /* in the current transaction */
+
+    json_t *of_nodes;
+    int64_t nodes_due_ms;
+    bool watches_drain; /* failed_drain_is_possible() for some node */
+    struct down_node down[PROBLEMS_MAX];
+    size_t n_down;
+    struct sw_map stranded;          /* failures_replica() -> the struct tally that counts it */
+    struct sw_map stranded_services; /* a set of keys */
+
+    enum phase phase;
+    struct view_cursor owners; /* nodes or services */
+    struct view_cursor tasks;  /* of the current owner; closed between two owners */
+    struct scan scan;
+    json_t *found; /* the result so far */
+    bool was_full; /* the last result */
+    size_t n_replicas;
+    size_t steps;
+};
+
+/* Return: true if @at_ms has been reached. Otherwise it is noted in @due_ms. */
+static bool has_come(const struct problems *p, int64_t *due_ms, int64_t at_ms)
+{
+    if (at_ms > p->now_ms)
+        problem_note_due(due_ms, at_ms);
+    return at_ms <= p->now_ms;
+}
+
+static void add_to_result(struct problems *p, const json_t *list)
+{
+    for (size_t i = 0; i < json_array_size(list) && json_array_size(p->found) < PROBLEMS_MAX; i++) {
+        json_t *problem = json_array_get(list, i);
+
+        p->n_replicas += json_array_size(json_object_get(problem, "replicas"));
+        (void)json_array_append(p->found, problem);
+    }
+}
+
+static bool is_due(const struct problems *p, int64_t due_ms)
+{
+    return due_ms != 0 && due_ms <= p->now_ms;
+}
+
+static void add_cluster(struct problems *p)
+{
+    if (p->of_cluster == NULL || is_due(p, p->cluster_due_ms)) {
+        json_decref(p->of_cluster);
+        p->of_cluster = json_array();
+        p->cluster_due_ms = 0;
+        cluster_problems_find(&p->cluster, p->view, p->of_cluster, p->now_ms, &p->cluster_due_ms);
+    }
+    add_to_result(p, p->of_cluster);
+    problem_note_due(&p->due_ms, p->cluster_due_ms);
+}
+
+static void enter_services(struct problems *p)
+{
+    add_to_result(p, p->of_nodes);
+    problem_note_due(&p->due_ms, p->nodes_due_ms);
+    add_cluster(p);
+    p->phase = PHASE_RESOURCES;
+    view_cursor_open(&p->owners, p->view, VIEW_SERVICE);
+}
+
+/* ---- nodes ----------------------------------------------------------------------------------- */
+
+static void forget_nodes(struct problems *p)
+{
+    json_decref(sw_steal(p->of_nodes));
+    p->nodes_due_ms = 0;
+    p->n_down = 0;
+    p->watches_drain = false;
+    sw_map_fini(&p->stranded);
+    sw_map_init(&p->stranded);
+    sw_map_fini(&p->stranded_services);
+    sw_map_init(&p->stranded_services);
+}
+
+static void add_node(struct problems *p, const struct view_node *n)
+{
+    json_t *j = nodes_examine(p->view, n, p->of_nodes, p->now_ms, &p->nodes_due_ms);
+    struct down_node *d;
+
+    p->steps += PROBLEM_STEPS;
+    if (j == NULL)
+        return;
+    p->steps += view_count(p->view, VIEW_NODE) / 4;
+    d = &p->down[p->n_down++];
+    d->problem = j;
+    for (size_t i = 0; i < MOVES; i++)
+        d->replicas[i] = (struct tally){ d, 0 };
+    view_cursor_open_tasks(&p->tasks, p->view, n->o->key);
+}
+
+static void add_drain(struct problems *p, const struct view_node *n)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    const Swarm__V1__VolumeMove *move = failed_drain_find(p->view, n, &text);
+
+    p->watches_drain = true;
+    p->steps += PROBLEM_STEPS;
+    if (move != NULL)
+        text_put(problem_add(p->of_nodes, "drain", n->o->key, move->source_hostname,
+                             state_ms(move->stage_ns)),
+                 "error", sw_buf_str(&text), PROBLEMS_ERROR_MAX);
+}
+
+static void count_replica(struct problems *p, const Swarm__V1__Task *t, struct tally *in)
+{
+    struct tally *was = sw_map_get(&p->stranded, failures_replica(p->view, t));
+
+    sw_map_set(&p->stranded, failures_replica(p->view, t), in);
+    in->n++;
+    if (was != NULL)
+        was->n--;
+}
+
+/* Return: the next task of the current owner, or NULL after closing the cursor. */
+static const struct view_task *next_task(struct problems *p)
+{
+    const struct view_task *t = view_as_task(view_cursor_next(&p->tasks));
+
+    if (t == NULL)
+        view_cursor_close(&p->tasks);
+    return t;
+}
+
+static void step_nodes(struct problems *p)
+{
+    const struct view_node *n;
+
+    if (p->tasks.view != NULL) {
+        const struct view_task *t = next_task(p);
+
+        if (t != NULL && state_has_slot(p->view, t->t) && !status_ended(t->t) &&
+            t->t->desired < STATE(REMOVE)) {
+            sw_map_set(&p->stranded_services, t->t->service, p);
+            count_replica(p, t->t, &p->down[p->n_down - 1].replicas[MOVE_NONE]);
+        }
+        return;
+    }
+    n = view_as_node(view_cursor_next(&p->owners));
+    if (n != NULL && json_array_size(p->of_nodes) < PROBLEMS_MAX) {
+        if (nodes_has_problem(n->n))
+            add_node(p, n);
+        if (failed_drain_is_possible(p->view, n))
+            add_drain(p, n);
+        return;
+    }
+    p->phase = PHASE_MOVES;
+    view_cursor_open(&p->owners, p->view, VIEW_SERVICE);
+}
+
+static enum move move_of(const struct view_task *t)
+{
+    if (t->t->node == 0)
+        return status_wanted(t->t) ? MOVE_PENDING : MOVE_NONE;
+    if (view_task_is_away(t))
+        return MOVE_NONE;
+    return status_current_state(t->t) == STATE(RUNNING) ? MOVE_RUNNING : MOVE_STARTING;
+}
+
+static void step_moves(struct problems *p)
+{
+    const struct view_object *service;
+
+    if (p->tasks.view != NULL) { /* a later task of a replica replaces an earlier one */
+        const struct view_task *t = next_task(p);
+        struct tally *was =
+            t != NULL ? sw_map_get(&p->stranded, failures_replica(p->view, t->t)) : NULL;
+
+        if (was != NULL)
+            count_replica(p, t->t, &was->node->replicas[move_of(t)]);
+        return;
+    }
+    service = p->stranded.len > 0 ? view_cursor_next(&p->owners) : NULL;
+    if (service != NULL) {
+        if (sw_map_get(&p->stranded_services, service->key) != NULL)
+            view_cursor_open_tasks(&p->tasks, p->view, service->key);
+        return;
+    }
+    for (size_t i = 0; i < p->n_down; i++) {
+        const struct tally *r = p->down[i].replicas;
+
+        state_put_int(p->down[i].problem, "moved", r[MOVE_STARTING].n + r[MOVE_RUNNING].n);
+        state_put_int(p->down[i].problem, "running", r[MOVE_RUNNING].n);
+        state_put_int(p->down[i].problem, "pending", r[MOVE_PENDING].n);
+    }
+    enter_services(p);
+}
+
+/* ---- one service ----------------------------------------------------------------------------- */
+
+static void group_fini(struct group *g)
+{
+    json_decref(g->replicas);
+    sw_buf_fini(&g->error);
+}
+
+static void scan_clear(struct scan *s)
+{
+    group_fini(&s->loop);
+    group_fini(&s->failed);
+    group_fini(&s->waiting);
+    group_fini(&s->latest);
+    *s = (struct scan){ 0 };
+}
+
+static void group_set_error(struct group *g, int64_t at_ms, const char *error, int exit_code)
+{
+    if (at_ms < g->last_ms)
+        return;
+    g->last_ms = at_ms;
+    g->exit_code = exit_code;
+    sw_buf_clear(&g->error);
+    sw_buf_puts(&g->error, error != NULL ? error : "");
+}
+
+static size_t replicas_to_list(const struct problems *p)
+{
+    return p->n_replicas < REPLICAS_IN_ALL ? PROBLEMS_REPLICAS_MAX : REPLICAS_AT_LAST;
+}
+
+/* Adds a replica to the group. The error is taken from @r, or from the task if @r is NULL. */
+static void group_add(const struct problems *p, struct group *g, const Swarm__V1__Task *t,
+                      const struct failed_replica *r, int64_t since_ms, int64_t last_ms)
+{
+    if (g->count++ == 0) {
+        g->replicas = json_array();
+        g->since_ms = since_ms;
+    }
+    if ((size_t)g->count <= replicas_to_list(p))
+        (void)json_array_append_new(
+            g->replicas,
+            json_integer((json_int_t)(state_has_slot(p->view, t) ? t->slot : t->node)));
+    g->since_ms = SW_MIN(g->since_ms, since_ms);
+    if (last_ms >= g->last_ms)
+        g->completed = r != NULL && r->completed;
+    group_set_error(g, last_ms, r != NULL ? r->error : state_task_error(t),
+                    r != NULL ? r->exit_code : 0);
+}
+
+/* A reason that another replica gives says more, so it takes precedence. */
+static void group_add_stalled(const struct problems *p, struct group *g, const Swarm__V1__Task *t)
+{
+    group_add(p, g, t, NULL, waits_start_ms(t), 0);
+    if (g->last_ms == 0)
+        waits_describe_stalled(t, &g->error);
+}
+
+static void add_group(json_t *list, const char *kind, const struct view_service *v,
+                      const struct group *g)
+{
+    json_t *j;
+
+    if (g->count == 0)
+        return;
+    j = problem_add(list, kind, v->o->key, state_service_name(v->s), g->since_ms);
+    (void)json_object_set(j, "replicas", g->replicas);
+    state_put_int(j, "count", g->count);
+    state_put_int(j, "failures", g->failures);
+    state_put_int(j, "last", g->last_ms);
+    state_put_int(j, "exit", g->exit_code);
+    state_put_int(j, "completed", g->completed);
+    redact_put(j, "error", sw_buf_str(&g->error), PROBLEMS_ERROR_MAX);
+}
+
+static bool is_paused(const Swarm__V1__Service *s)
+{
+    const Swarm__V1__UpdateStatus *u = s != NULL ? s->update_status : NULL;
+
+    return u != NULL && !u->awaits_promotion &&
+           (u->state == SWARM__V1__UPDATE_STATUS__STATE__PAUSED ||
+            u->state == SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_PAUSED);
+}
+
+/* The update's own message only names a task, which is soon deleted, so the error is taken from
+ * @latest. Its time is 0 if there was no failure since the update began. */
+static void add_paused(json_t *list, const struct view_service *v, const struct group *latest)
+{
+    const Swarm__V1__UpdateStatus *u = v->s->update_status;
+    bool failed = latest->last_ms != 0;
+    json_t *j;
+
+    if (!is_paused(v->s))
+        return;
+    j = problem_add(list, "paused", v->o->key, state_service_name(v->s),
+                    state_ms(v->s->meta->updated_ns));
+    redact_put(j, "error",
+               failed                  ? sw_buf_str(&latest->error)
+               : u->failure[0] != '\0' ? u->failure
+                                       : u->message,
+               PROBLEMS_ERROR_MAX);
+    state_put_int(j, "exit", failed ? latest->exit_code : 0);
+}
+
+/* By the leader. A rollback that a user has asked for has no failure. */
+static bool was_rolled_back(const Swarm__V1__Service *s)
+{
+    const Swarm__V1__UpdateStatus *u = s->update_status;
+
+    return u != NULL && u->failure[0] != '\0' &&
+           (u->state == SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_STARTED ||
+            u->state == SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_COMPLETED);
+}
+
+static void add_rolled_back(json_t *list, const struct view_service *v)
+{
+    const Swarm__V1__UpdateStatus *u = v->s->update_status;
+
+    if (was_rolled_back(v->s))
+        redact_put(problem_add(list, "update-rolled-back", v->o->key, state_service_name(v->s),
+                               state_ms(u->started_ns)),
+                   "error", u->failure, PROBLEMS_ERROR_MAX);
+}
+
+static void add_diverged(struct problems *p, json_t *list, const struct view_service *v)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    json_auto_t *slots = json_array();
+    struct diverged d = diverged_find(&p->diverged, p->view, v, slots, replicas_to_list(p));
+    json_t *j;
+
+    if (d.n_copies == 0)
+        return;
+    p->steps += d.n_copies + d.n_slots;
+    diverged_describe(p->view, v, &d, &text);
+    j = problem_add(list, "volume", v->o->key, state_service_name(v->s),
+                    state_ms(d.copy->departed_ns));
+    (void)json_object_set(j, "replicas", slots);
+    state_put_int(j, "count", (int64_t)d.n_slots);
+    text_put(j, "error", sw_buf_str(&text), DIVERGED_TEXT_MAX);
+}
+
+static void add_failed_run(json_t *list, const struct view_service *v, const struct group *replicas)
+{
+    const Swarm__V1__CronRun *run = runs_failed(v->s);
+    json_t *j;
+
+    if (run == NULL)
+        return;
+    j = problem_add(list, "failed", v->o->key, state_service_name(v->s), state_ms(run->ended_ns));
+    state_put_int(j, "run", state_ms(run->started_ns));
+    state_put_int(j, "last", state_ms(run->ended_ns));
+    state_put_int(j, "exit", run->exit_code != 0 ? run->exit_code : replicas->exit_code);
+    state_put_int(j, "count", replicas->count);
+    (void)json_object_set(j, "replicas", replicas->replicas);
+    redact_put(j, "error", run->message, PROBLEMS_ERROR_MAX);
+}
+
+static void add_skipped(struct problems *p, json_t *list, const struct view_service *v)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
+    int64_t since_ms = runs_skipped_ms(v->s, &why);
+
+    if (since_ms != 0 && has_come(p, &p->scan.due_ms, since_ms))
+        text_put(problem_add(list, "skipped", v->o->key, state_service_name(v->s), since_ms),
+                 "error", sw_buf_str(&why), PROBLEMS_ERROR_MAX);
+}
+
+static void add_routes(json_t *list, const struct view_service *v)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
+    int64_t since_ms = routes_failing_since_ms(v->s, &why);
+
+    if (since_ms != 0)
+        text_put(problem_add(list, "route", v->o->key, state_service_name(v->s), since_ms), "error",
+                 sw_buf_str(&why), PROBLEMS_ERROR_MAX);
+}
+
+static void add_service(struct problems *p, json_t *list, const struct view_service *v)
+{
+    add_diverged(p, list, v);
+    if (v->s->stopped_ns != 0)
+        return;
+    add_paused(list, v, &p->scan.latest);
+    add_rolled_back(list, v);
+    add_group(list, "loop", v, &p->scan.loop);
+    if (v->s->cron != NULL)
+        add_failed_run(list, v, &p->scan.failed);
+    else
+        add_group(list, "failed", v, &p->scan.failed);
+    add_skipped(p, list, v);
+    add_routes(list, v);
+    add_group(list, "waiting", v, &p->scan.waiting);
+}
+
+/* @t is the newest task of its replica. Return: true if it has exited with 0 and is not about to be
+ * replaced. */
+static bool has_finished(struct problems *p, const Swarm__V1__Task *t)
+{
+    if (status_state(t) != STATE(COMPLETE))
+        return false;
+    return !state_restarts_after_exit_0(p->view, t) ||
+           (has_come(p, &p->scan.due_ms, state_task_ms(t) + PROBLEMS_GRACE_MS) &&
+            !status_wanted(t));
+}
+
+static void group_task(struct problems *p, const Swarm__V1__Task *t)
+{
+    const struct failed_replica *r = failures_of(p->failures, t);
+    const struct view_service *v = view_service(p->view, t->service);
+    struct scan *s = &p->scan;
+
+    /* In a crash loop each new attempt may wait on its node. Do not report that as a second
+     * problem. A global task has a node even before it is assigned. */
+    if (waits_has_reason(t) &&
+        (status_state(t) < STATE(ASSIGNED) || r == NULL || r->in_loop == 0) &&
+        has_come(p, &s->due_ms, waits_since_ms(t) + waits_limit_ms(p->view, t)))
+        group_add(p, &s->waiting, t, NULL, waits_since_ms(t), waits_since_ms(t));
+    if (waits_has_no_reason(p->view, t) &&
+        has_come(p, &s->stalled_ms, waits_stalled_ms(p->view, t)))
+        group_add_stalled(p, &s->waiting, t);
+    if (r == NULL || r->newest != t->meta->key)
+        return;
+    if (r->at_ms[0] > s->latest.last_ms)
+        group_set_error(&s->latest, r->at_ms[0], r->error, r->exit_code);
+    if (has_finished(p, t))
+        return;
+    if ((v != NULL && v->s->cron != NULL && !runs_is_active(v->s, t->job_iteration)) ||
+        (r->task == r->newest && has_come(p, &s->due_ms, state_task_ms(t) + PROBLEMS_GRACE_MS) &&
+         !status_wanted(t))) {
+        group_add(p, &s->failed, t, r, state_task_ms(t), state_task_ms(t));
+    } else if (r->in_loop > 0 && !has_come(p, &s->due_ms, r->at_ms[0] + FAILURES_WINDOW_MS)) {
+        group_add(p, &s->loop, t, r, r->loop_ms, r->at_ms[0]);
+        s->loop.failures += r->in_loop;
+    }
+}
+
+/* ---- all services ---------------------------------------------------------------------------- */
+
+static void finding_free(struct finding *f)
+{
+    if (f != NULL)
+        json_decref(f->problems);
+    sw_free(f);
+}
+
+static struct finding *finding_of(struct problems *p, uint64_t service)
+{
+    struct finding *f = sw_map_get(&p->findings, service);
+
+    if (f != NULL)
+        return f;
+    f = sw_calloc(1, sizeof(*f));
+    sw_map_set(&p->findings, service, f);
+    return f;
+}
+
+static void use_finding(struct problems *p, const struct finding *f)
+{
+    add_to_result(p, f->problems);
+    problem_note_due(&p->due_ms, f->due_ms);
+}
+
+static void end_scan(struct problems *p, uint64_t key)
+{
+    const struct view_service *v = view_service(p->view, key);
+    struct finding *f = v != NULL ? finding_of(p, key) : NULL;
+
+    if (f != NULL) {
+        json_decref(f->problems);
+        f->problems = json_array();
+        add_service(p, f->problems, v);
+        f->due_ms = p->scan.due_ms;
+        f->is_unwell = f->due_ms != 0 || json_array_size(f->problems) > 0;
+        problem_note_due(&f->due_ms, p->scan.stalled_ms);
+        p->steps += PROBLEM_STEPS * json_array_size(f->problems);
+        use_finding(p, f);
+        if (!f->dirty && f->due_ms == 0 && json_array_size(f->problems) == 0)
+            finding_free(sw_map_del(&p->findings, key));
+    }
+    scan_clear(&p->scan);
+}
+
+static void step_scan(struct problems *p)
+{
+    uint64_t service = p->tasks.owner;
+    const struct view_task *t = next_task(p);
+
+    if (t != NULL && p->scan.grouping) {
+        group_task(p, t->t);
+    } else if (t != NULL) {
+        failures_sweep_task(p->failures, t->t);
+    } else if (p->scan.grouping) {
+        end_scan(p, service);
+    } else {
+        p->steps += p->failures->replicas.len / 4;
+        failures_sweep_end(p->failures, service);
+        p->scan.grouping = true;
+        view_cursor_open_tasks(&p->tasks, p->view, service);
+    }
+}
+
+/* Services that do not fit in the result any more stay dirty. */
+static void step_services(struct problems *p)
+{
+    const struct view_object *o;
+    struct finding *f;
+
+    if (p->tasks.view != NULL) {
+        step_scan(p);
+        return;
+    }
+    o = view_cursor_next(&p->owners);
+    if (o == NULL)
+        p->unseen_key = UINT64_MAX;
+    if (o == NULL || json_array_size(p->found) >= PROBLEMS_MAX) {
+        view_cursor_close(&p->owners);
+        p->phase = PHASE_IDLE;
+        return;
+    }
+    f = sw_map_get(&p->findings, o->key);
+    if (o->key >= p->unseen_key) {
+        p->unseen_key = o->key + 1;
+    } else if (f == NULL) {
+        return;
+    } else if (!f->dirty && (f->due_ms == 0 || f->due_ms > p->now_ms)) {
+        use_finding(p, f);
+        return;
+    }
+    if (f != NULL)
+        f->dirty = false;
+    p->scan.grouping = p->failures->replicas.len == 0;
+    failures_sweep_begin(p->failures);
+    view_cursor_open_tasks(&p->tasks, p->view, o->key);
+}
+
+/* ---- rounds ---------------------------------------------------------------------------------- */
+
+static void step_resources(struct problems *p)
+{
+    int64_t due_ms = 0;
+    json_auto_t *list = resource_problems_step(p->resources, p->now_ms, &due_ms);
+
+    if (list == NULL)
+        return;
+    add_to_result(p, list);
+    problem_note_due(&p->due_ms, due_ms);
+    p->phase = PHASE_VOLUMES;
+}
+
+static void begin_round(struct problems *p)
+{
+    p->found = json_array();
+    p->dirty = false;
+    p->due_ms = 0;
+    p->n_replicas = 0;
+    if (p->cut_ms != 0 && has_come(p, &p->due_ms, p->cut_ms + PROBLEMS_GRACE_MS))
+        (void)problem_add(p->found, "cut", 0, NULL, p->cut_ms);
+    if (p->unwritable_ms != 0)
+        text_put(problem_add(p->found, "manager-unwritable", 0, NULL, p->unwritable_ms), "error",
+                 p->unwritable, PROBLEMS_ERROR_MAX);
+    if (!p->nodes_dirty && !is_due(p, p->nodes_due_ms)) {
+        enter_services(p);
+        return;
+    }
+    forget_nodes(p);
+    p->of_nodes = json_array();
+    p->nodes_dirty = false;
+    p->phase = PHASE_NODES;
+    view_cursor_open(&p->owners, p->view, VIEW_NODE);
+}
+
+int problems_find(struct problems *p, int64_t now_ms, int64_t cut_ms, json_t **out)
+{
+    *out = NULL;
+    p->dirty |= cut_ms != p->cut_ms;
+    p->cut_ms = cut_ms;
+    p->now_ms = now_ms;
+    if (p->phase == PHASE_IDLE && !p->dirty && (p->due_ms == 0 || p->due_ms > now_ms))
+        return 0;
+    if (p->phase == PHASE_IDLE)
+        begin_round(p);
+    for (p->steps = 0; p->phase != PHASE_IDLE; p->steps++) {
+        if (p->steps >= PROBLEMS_SLICE_STEPS)
+            return PROBLEMS_MORE;
+        if (p->phase == PHASE_NODES)
+            step_nodes(p);
+        else if (p->phase == PHASE_MOVES)
+            step_moves(p);
+        else if (p->phase == PHASE_RESOURCES)
+            step_resources(p);
+        else if (p->phase == PHASE_SERVICES)
+            step_services(p);
+        else if (diverged_index_load(&p->diverged, p->view))
+            p->phase = PHASE_SERVICES;
+    }
+    p->was_full = json_array_size(p->found) >= PROBLEMS_MAX;
+    *out = sw_steal(p->found);
+    return 0;
+}
+
+void problems_set_unwritable(struct problems *p, int64_t since_ms, const char *error)
+{
+    if (since_ms == 0)
+        error = "";
+    p->dirty |= since_ms != p->unwritable_ms ||
+                strncmp(error, p->unwritable, sizeof(p->unwritable) - 1) != 0;
+    p->unwritable_ms = since_ms;
+    (void)snprintf(p->unwritable, sizeof(p->unwritable), "%s", error);
+}
+
+bool problems_are_truncated(const struct problems *p)
+{
+    return p->was_full || resource_problems_are_truncated(p->resources, NULL);
+}
+
+bool problems_is_dirty(const struct problems *p)
+{
+    return p->dirty;
+}
+
+bool problems_may_omit(const struct problems *p, const Swarm__V1__Resource *r)
+{
+    return resource_problems_are_truncated(p->resources, r);
+}
+
+int64_t problems_due_ms(const struct problems *p)
+{
+    return p->dirty ? p->now_ms : p->due_ms;
+}
+
+/* ---- changes --------------------------------------------------------------------------------- */
+
+static void mark_service(struct problems *p, uint64_t key)
+{
+    finding_of(p, key)->dirty = true;
+    p->dirty = true;
+}
+
+static void mark_nodes(struct problems *p)
+{
+    p->dirty = p->nodes_dirty = true;
+}
+
+/* Most tasks start in time, so this only makes sure that the service is searched once it is late. */
+static void expect_start(struct problems *p, const Swarm__V1__Task *t)
+{
+    int64_t at_ms = waits_stalled_ms(p->view, t);
+
+    if (p->tasks.view != NULL && p->tasks.owner == t->service)
+        problem_note_due(&p->scan.stalled_ms, at_ms);
+    problem_note_due(&finding_of(p, t->service)->due_ms, at_ms);
+    p->dirty |= p->due_ms == 0 || at_ms < p->due_ms;
+}
+
+static void task_changed(struct problems *p, const Swarm__V1__Task *before,
+                         const Swarm__V1__Task *after)
+{
+    const Swarm__V1__Task *t = after != NULL ? after : before;
+    /* Another task may have been waiting for this one to end. */
+    const struct finding *f = sw_map_get(&p->findings, t->service);
+    bool ends = status_ended(t) && f != NULL && (f->dirty || f->is_unwell);
+    bool was_stalled = f != NULL && json_array_size(f->problems) > 0 && before != NULL &&
+                       waits_has_no_reason(p->view, before);
+
+    if (after != NULL && waits_has_no_reason(p->view, after))
+        expect_start(p, after);
+    if ((ends || was_stalled || waits_has_reason(before) || waits_has_reason(after) ||
+         failures_of(p->failures, t) != NULL) &&
+        view_service(p->view, t->service) != NULL)
+        mark_service(p, t->service);
+    if (p->n_down > 0 && !p->nodes_dirty) {
+        const struct view_node *n = view_node(p->view, t->node);
+
+        if ((n != NULL && nodes_is_down(n->n)) ||
+            sw_map_get(&p->stranded, failures_replica(p->view, t)) != NULL)
+            mark_nodes(p);
+    }
+}
+
+static void mark_service_named(struct problems *p, const char *name)
+{
+    const struct view_object *o = view_by_name(p->view, VIEW_SERVICE, name);
+
+    if (o != NULL)
+        mark_service(p, o->key);
+}
+
+static void mark_departed(struct problems *p, const Swarm__V1__Volume *record)
+{
+    for (size_t i = 0; record != NULL && i < record->n_copies; i++) {
+        for (size_t k = 0; k < record->copies[i]->n_departed; k++)
+            mark_service_named(p, record->copies[i]->departed[k]->service);
+    }
+}
+
+static void node_changed(struct problems *p, const Swarm__V1__Node *before,
+                         const Swarm__V1__Node *after)
+{
+    const bool is_new_to_others = before == NULL || after == NULL ||
+                                  nodes_spec_differs(before, after) ||
+                                  (before->status != NULL ? before->status->since_ns : 0) !=
+                                      (after->status != NULL ? after->status->since_ns : 0);
+    const char *service;
+
+    /* A node that is down may have joined again as this one. */
+    if (nodes_has_problem(before) || nodes_has_problem(after) ||
+        (p->n_down > 0 && is_new_to_others))
+        mark_nodes(p);
+    if (before == NULL || after == NULL ||
+        (nodes_is_down(before) == nodes_is_down(after) && before->spec_base == after->spec_base))
+        return;
+    /* The advice for a diverged copy depends on the state of its node. */
+    for (size_t it = 0; (service = diverged_index_next(&p->diverged, &it)) != NULL;)
+        mark_service_named(p, service);
+}
+
+static bool may_be_diverged(const struct problems *p, uint64_t service)
+{
+    const struct view_object *o = view_object(p->view, service);
+
+    return o != NULL && diverged_index_has(&p->diverged, o->name);
+}
+
+static bool stops_or_starts(const Swarm__V1__Service *before, const Swarm__V1__Service *after)
+{
+    return before != NULL && after != NULL && before->stopped_ns != after->stopped_ns;
+}
+
+static bool needs_search(const Swarm__V1__Service *before, const Swarm__V1__Service *after)
+{
+    return is_paused(after) || was_rolled_back(after) || after->cron != NULL ||
+           after->n_routes > 0 || stops_or_starts(before, after);
+}
+
+/* Every service with a waiting task has a finding. */
+static void mark_findings(struct problems *p)
+{
+    struct finding *f;
+
+    for (size_t it = 0; (f = sw_map_next(&p->findings, &it)) != NULL;)
+        p->dirty = f->dirty = true;
+}
+
+void problems_note(struct problems *p, const struct view_change *c)
+{
+    p->dirty |= resource_problems_note(p->resources, c);
+    if (cluster_problems_depend_on(c)) {
+        json_decref(sw_steal(p->of_cluster));
+        p->dirty = p->cluster_changed = true;
+    }
+    if ((p->watches_drain && c->kind != VIEW_TASK) ||
+        (c->kind == VIEW_CLUSTER && moving_volume_changed(c->before, c->after)))
+        mark_nodes(p);
+    if (c->kind == VIEW_SERVICE && stops_or_starts(c->before, c->after))
+        mark_findings(p); /* it may be a dependency */
+    if (c->kind == VIEW_TASK) {
+        task_changed(p, c->before, c->after);
+    } else if (c->kind == VIEW_NODE) {
+        node_changed(p, c->before, c->after);
+    } else if (c->kind == VIEW_VOLUME) {
+        diverged_index_note(&p->diverged, c);
+        mark_departed(p, c->before);
+        mark_departed(p, c->after);
+    } else if (c->kind == VIEW_SERVICE && c->after == NULL) {
+        p->dirty |= sw_map_get(&p->findings, c->key) != NULL;
+        finding_free(sw_map_del(&p->findings, c->key));
+        if (sw_map_get(&p->stranded_services, c->key) != NULL)
+            mark_nodes(p);
+    } else if (c->kind == VIEW_SERVICE &&
+               (needs_search(c->before, c->after) || may_be_diverged(p, c->key) ||
+                sw_map_get(&p->findings, c->key) != NULL)) {
+        mark_service(p, c->key);
+    }
+}
+
+void problems_note_commit(struct problems *p)
+{
+    json_auto_t *ignored = NULL;
+    int64_t due_ms = 0;
+
+    if (!p->cluster_changed)
+        return;
+    p->cluster_changed = false;
+    ignored = json_array();
+    cluster_problems_find(&p->cluster, p->view, ignored, state_ms((uint64_t)view_time(p->view)),
+                          &due_ms);
+}
+
+void problems_reset(struct problems *p)
+{
+    struct finding *f;
+
+    for (size_t it = 0; (f = sw_map_next(&p->findings, &it)) != NULL;)
+        finding_free(f);
+    sw_map_fini(&p->findings);
+    sw_map_init(&p->findings);
+    diverged_index_fini(&p->diverged);
+    resource_problems_free(p->resources);
+    p->resources = resource_problems_new(p->view);
+    json_decref(sw_steal(p->of_cluster));
+    forget_nodes(p);
+    scan_clear(&p->scan);
+    view_cursor_close(&p->owners);
+    view_cursor_close(&p->tasks);
+    json_decref(sw_steal(p->found));
+    p->phase = PHASE_IDLE;
+    p->unseen_key = 0;
+    mark_nodes(p);
+}
+
+struct problems *problems_new(const struct view *v, struct failures *failures)
+{
+    struct problems *p = sw_calloc(1, sizeof(*p));
+
+    p->view = v;
+    p->failures = failures;
+    problems_reset(p);
+    return p;
+}
+
+void problems_free(struct problems *p)
+{
+    if (p == NULL)
+        return;
+    problems_reset(p);
+    resource_problems_free(p->resources);
+    sw_free(p);
+}

@@ -1,0 +1,121 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/status/problems/waits.h"
+
+#include <fnmatch.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/macro.h"
+#include "common/rules/service/depends_on.h"
+#include "common/rules/task_status.h"
+#include "manager/status/problems/nodes.h"
+#include "manager/status/problems/object_state.h"
+#include "manager/view/status.h"
+
+#define MINUTE_MS 60000
+
+/* The reason is stored only as text, and nodes of every release write it. The first match applies. */
+static const struct {
+    const char *pattern;
+    int64_t limit_ms;
+} reasons[] = {
+    { SW_TASK_WAIT_SERVICE "* to " SW_TASK_WAIT_CREATION, WAITS_MISSING_MS },
+    { SW_TASK_WAIT_SERVICE "*", WAITS_PLANNED_MS },
+    { SW_TASK_WAIT_DEPENDENCIES, WAITS_PLANNED_MS },
+    { "*" SW_TASK_WAIT_STOPPING "*", WAITS_PLANNED_MS },
+    { "*" SW_TASK_WAIT_RESTORE, WAITS_PLANNED_MS },
+    { SW_TASK_WAIT_EXCLUSIVE "*", WAITS_PLANNED_MS },
+    { SW_TASK_WAIT_REPLICA "*: " SW_TASK_REPLICA_PLANNED "*", WAITS_PLANNED_MS },
+    { SW_TASK_WAIT_REPLICA "*", WAITS_MISSING_MS }, /* the volume has a problem of its own */
+    { SW_TASK_WAIT_MOVE "*", WAITS_PLANNED_MS },
+    { SW_TASK_WAIT_HOLD "*", WAITS_PLANNED_MS },
+};
+
+bool waits_has_reason(const Swarm__V1__Task *t)
+{
+    return t != NULL && status_wanted(t) &&
+           status_current_state(t) < SWARM__V1__TASK_STATE__TASK_RUNNING &&
+           state_task_error(t)[0] != '\0';
+}
+
+int64_t waits_since_ms(const Swarm__V1__Task *t)
+{
+    /* A task that starts again after a reboot of its node may have been created long ago. */
+    return t->status->restarting ? state_task_ms(t) : state_ms(t->meta->created_ns);
+}
+
+static bool is_for_stopped_service(const struct view *v, const char *reason)
+{
+    char name[SW_DEPENDENCY_NAME_MAX + 1];
+    const struct view_object *o;
+
+    if (strncmp(reason, SW_TASK_WAIT_SERVICE, strlen(SW_TASK_WAIT_SERVICE)) != 0)
+        return false;
+    reason += strlen(SW_TASK_WAIT_SERVICE);
+    (void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(reason, " "), reason);
+    o = view_by_name(v, VIEW_SERVICE, name);
+    return o != NULL && view_as_service(o)->s->stopped_ns != 0;
+}
+
+int64_t waits_limit_ms(const struct view *v, const Swarm__V1__Task *t)
+{
+    const struct view_task *old = t->in_place ? view_task(v, t->replaces) : NULL;
+
+    /* It fits on no node until the task that it replaces has released its resources. */
+    if (old != NULL && !status_ended(old->t) && !view_task_is_away(old) &&
+        status_state(t) == SWARM__V1__TASK_STATE__TASK_PENDING)
+        return WAITS_PLANNED_MS;
+    if (is_for_stopped_service(v, state_task_error(t)))
+        return WAITS_MISSING_MS;
+    for (size_t i = 0; i < SW_ARRAY_LEN(reasons); i++) {
+        if (fnmatch(reasons[i].pattern, state_task_error(t), 0) == 0)
+            return reasons[i].limit_ms;
+    }
+    return WAITS_DEFAULT_MS;
+}
+
+bool waits_has_no_reason(const struct view *v, const Swarm__V1__Task *t)
+{
+    const struct view_node *n = view_node(v, t->node);
+
+    return status_wanted(t) && t->desired >= SWARM__V1__TASK_STATE__TASK_RUNNING &&
+           status_current_state(t) < SWARM__V1__TASK_STATE__TASK_RUNNING &&
+           state_task_error(t)[0] == '\0' && view_service(v, t->service) != NULL &&
+           (n == NULL || !nodes_is_down(n->n));
+}
+
+int64_t waits_start_ms(const Swarm__V1__Task *t)
+{
+    /* The time of its status, because it may have had a reason to wait until then. */
+    return SW_MAX(state_task_ms(t), state_ms(t->start_after_ns));
+}
+
+static int64_t start_period_ms(const struct view *v, const Swarm__V1__Task *t)
+{
+    const struct view_task *vt = view_task(v, t->meta->key);
+    const Swarm__V1__TaskSpec *spec = vt != NULL ? view_task_spec(vt, NULL) : NULL;
+
+    if (spec == NULL || spec->container == NULL || spec->container->health == NULL)
+        return 0;
+    return state_ms((uint64_t)SW_MAX(spec->container->health->start_period_ns, 0));
+}
+
+int64_t waits_stalled_ms(const struct view *v, const Swarm__V1__Task *t)
+{
+    int64_t at_ms = waits_start_ms(t) + WAITS_PLANNED_MS;
+
+    if (status_current_state(t) == SWARM__V1__TASK_STATE__TASK_STARTING)
+        at_ms += start_period_ms(v, t);
+    return (at_ms + MINUTE_MS - 1) / MINUTE_MS * MINUTE_MS;
+}
+
+void waits_describe_stalled(const Swarm__V1__Task *t, struct sw_buf *out)
+{
+    const Swarm__V1__TaskState state = status_current_state(t);
+
+    sw_buf_puts(out, state == SWARM__V1__TASK_STATE__TASK_STARTING
+                         ? "the container has not started, or has not passed its health check"
+                     : state == SWARM__V1__TASK_STATE__TASK_PREPARING
+                         ? "the node is still pulling the image or preparing the mounts"
+                         : "the task has not been started");
+}

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * page.h - the page's files, embedded by embed.cmake. */
+#ifndef SWARM_MANAGER_STATUS_VISUALIZER_PAGE_H
+#define SWARM_MANAGER_STATUS_VISUALIZER_PAGE_H
+
+#include <stddef.h>
+
+struct page_file {
+    const char *path; /* "/", "/app.js"; NULL ends the table */
+    const char *type;
+    const unsigned char *bytes;
+    size_t len;
+};
+
+extern const struct page_file page_files[];
+
+#endif

@@ -1,0 +1,246 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/status/visualizer/state.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "manager/status/problems/redact.h"
+#include "manager/status/problems/text.h"
+#include "manager/status/visualizer/routes.h"
+#include "manager/view/cron_job.h"
+#include "manager/view/status.h"
+#include "proto/pb.h"
+
+/* ---- words ----------------------------------------------------------------------------------- */
+
+const char *state_task_word(int state)
+{
+    static const struct {
+        int state;
+        const char *name;
+    } names[] = {
+        { SWARM__V1__TASK_STATE__TASK_NEW, "new" },
+        { SWARM__V1__TASK_STATE__TASK_PENDING, "pending" },
+        { SWARM__V1__TASK_STATE__TASK_ASSIGNED, "assigned" },
+        { SWARM__V1__TASK_STATE__TASK_ACCEPTED, "accepted" },
+        { SWARM__V1__TASK_STATE__TASK_PREPARING, "preparing" },
+        { SWARM__V1__TASK_STATE__TASK_READY, "ready" },
+        { SWARM__V1__TASK_STATE__TASK_STARTING, "starting" },
+        { SWARM__V1__TASK_STATE__TASK_RUNNING, "running" },
+        { SWARM__V1__TASK_STATE__TASK_COMPLETE, "complete" },
+        { SWARM__V1__TASK_STATE__TASK_SHUTDOWN, "shutdown" },
+        { SWARM__V1__TASK_STATE__TASK_FAILED, "failed" },
+        { SWARM__V1__TASK_STATE__TASK_REJECTED, "rejected" },
+        { SWARM__V1__TASK_STATE__TASK_REMOVE, "remove" },
+        { SWARM__V1__TASK_STATE__TASK_ORPHANED, "orphaned" },
+    };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(names); i++) {
+        if (names[i].state == state)
+            return names[i].name;
+    }
+    return "unknown";
+}
+
+static const char *word(const char *const *words, size_t n, int i)
+{
+    return i >= 0 && (size_t)i < n ? words[i] : "unknown";
+}
+
+const char *state_node_word(int state)
+{
+    static const char *const words[] = { "unknown", "down", "ready", "disconnected" };
+
+    return word(words, SW_ARRAY_LEN(words), state);
+}
+
+const char *state_availability_word(int availability)
+{
+    static const char *const words[] = { "active", "pause", "drain" };
+
+    return word(words, SW_ARRAY_LEN(words), availability);
+}
+
+const char *state_update_word(int state)
+{
+    static const char *const words[] = {
+        "", "updating", "paused", "completed", "rolling back", "rollback paused", "rolled back",
+    };
+
+    return word(words, SW_ARRAY_LEN(words), state);
+}
+
+void state_raft(uint64_t raft_id, char out[STATE_RAFT_MAX])
+{
+    (void)snprintf(out, STATE_RAFT_MAX, "%.0" PRIu64, raft_id);
+}
+
+/* ---- objects --------------------------------------------------------------------------------- */
+
+static json_t *object(const Swarm__V1__Meta *meta)
+{
+    json_t *j = json_object();
+    char text[SW_ID_CHARS + 1];
+    struct sw_id id = { 0 };
+
+    if (meta->id.len == sizeof(id))
+        memcpy(&id, meta->id.data, sizeof(id));
+    sw_id_format(&id, text);
+    state_put_int(j, "key", (int64_t)meta->key);
+    text_put(j, "id", text, SW_ID_CHARS);
+    return j;
+}
+
+static json_t *disks_json(const Swarm__V1__NodeUsage *used)
+{
+    json_t *disks = json_array();
+
+    for (size_t i = 0; i < used->n_file_systems; i++) {
+        const Swarm__V1__FileSystemUsage *fs = used->file_systems[i];
+        json_t *j = json_object();
+
+        text_put(j, "path", fs->mount_point, STATE_IMAGE_MAX);
+        state_put_int(j, "size", (int64_t)fs->size_bytes);
+        state_put_int(j, "free", (int64_t)fs->available_bytes);
+        state_put_int(j, "inodes", (int64_t)fs->inodes);
+        state_put_int(j, "freeInodes", (int64_t)fs->available_inodes);
+        (void)json_array_append_new(disks, j);
+    }
+    return disks;
+}
+
+json_t *state_node(const Swarm__V1__Node *n, const Swarm__V1__NodeUsage *used)
+{
+    const Swarm__V1__NodeDescription *d = n->description;
+    const Swarm__V1__Resources *r = d != NULL ? d->resources : NULL;
+    const Swarm__V1__NodeStatus *s = n->status;
+    char raft[STATE_RAFT_MAX];
+    bool manager = n->role == SWARM__V1__NODE_ROLE__MANAGER;
+    json_t *j = object(n->meta);
+
+    text_put(j, "name", d != NULL ? d->hostname : NULL, STATE_NAME_MAX);
+    text_put(j, "role", manager ? "manager" : "worker", STATE_NAME_MAX);
+    state_raft(n->manager != NULL ? n->manager->raft_id : 0, raft);
+    text_put(j, "raft", raft, STATE_RAFT_MAX);
+    text_put(j, "availability",
+             state_availability_word(n->spec != NULL ? (int)n->spec->availability : 0),
+             STATE_NAME_MAX);
+    text_put(j, "state", state_node_word(s != NULL ? (int)s->state : 0), STATE_NAME_MAX);
+    text_put(j, "message", s != NULL ? s->message : NULL, STATE_ERROR_MAX);
+    text_put(j, "addr", s != NULL ? s->addr : NULL, STATE_NAME_MAX);
+    state_put_int(j, "since", s != NULL ? state_ms(s->since_ns) : 0);
+    state_put_int(j, "cpus", r != NULL ? r->nano_cpus : 0);
+    state_put_int(j, "memory", r != NULL ? r->memory_bytes : 0);
+    if (used != NULL) {
+        state_put_int(j, "usedCpus", used->nano_cpus);
+        state_put_int(j, "usedMemory", used->memory_bytes);
+        if (used->n_file_systems > 0)
+            (void)json_object_set_new(j, "disks", disks_json(used));
+    }
+    return j;
+}
+
+static json_t *ports_json(const Swarm__V1__Endpoint *e)
+{
+    static const char *const protocols[] = { "tcp", "udp", "sctp" };
+    json_t *ports = json_array();
+
+    for (size_t i = 0; e != NULL && i < e->n_ports; i++) {
+        const Swarm__V1__PortConfig *p = e->ports[i];
+        bool ip6 = strchr(p->host_ip, ':') != NULL;
+        char text[100];
+
+        (void)snprintf(text, sizeof(text), "%s%.45s%s%u\xe2\x86\x92%u/%s", ip6 ? "[" : "",
+                       p->host_ip, ip6 ? "]:" : (p->host_ip[0] != '\0' ? ":" : ""), p->published,
+                       p->target, word(protocols, SW_ARRAY_LEN(protocols), (int)p->protocol));
+        (void)json_array_append_new(ports, json_string(text));
+    }
+    return ports;
+}
+
+static json_t *specs_json(const Swarm__V1__Service *s)
+{
+    json_t *specs = json_pack("[I]", (json_int_t)s->spec_version);
+
+    for (size_t i = 0; i < s->n_history; i++) {
+        if (state_matches_current_spec(s, s->history[i]))
+            (void)json_array_append_new(specs,
+                                        json_integer((json_int_t)s->history[i]->spec_version));
+    }
+    return specs;
+}
+
+json_t *state_service(const Swarm__V1__Service *s)
+{
+    const Swarm__V1__ServiceSpec *spec = s->spec;
+    const Swarm__V1__UpdateStatus *u = s->update_status;
+    json_t *j = object(s->meta);
+    const char *mode = "global";
+    uint64_t replicas = 0;
+
+    if (spec == NULL)
+        return j;
+    if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED) {
+        mode = "replicated";
+        replicas = spec->replicated->replicas;
+    } else if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB) {
+        mode = "replicated-job";
+        replicas = spec->replicated_job->total_completions;
+    } else if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB) {
+        mode = "global-job";
+    }
+    text_put(j, "name", state_service_name(s), STATE_NAME_MAX);
+    text_put(j, "mode", mode, STATE_NAME_MAX);
+    state_put_int(j, "replicas", (int64_t)replicas);
+    state_put_int(j, "stopped", state_ms(s->stopped_ns));
+    if (spec->task != NULL && spec->task->container != NULL)
+        text_put(j, "image", spec->task->container->image, STATE_IMAGE_MAX);
+    (void)json_object_set_new(j, "ports", ports_json(s->endpoint));
+    routes_put(j, s);
+    if (s->job_status != NULL)
+        state_put_int(j, "iteration", (int64_t)s->job_status->iteration);
+    if (s->cron != NULL) {
+        text_put(j, "schedule", view_label(spec->annotations, SW_CRON), STATE_NAME_MAX);
+        state_put_int(j, "succeeded", state_ms(cron_job_last_success_ns(s->cron)));
+    }
+    if (u != NULL) {
+        state_put_int(j, "canary", u->awaits_promotion);
+        (void)json_object_set_new(j, "specs", specs_json(s));
+        text_put(j, "update", state_update_word((int)u->state), STATE_NAME_MAX);
+        redact_put(j, "updateMessage", u->message, STATE_ERROR_MAX);
+    }
+    return j;
+}
+
+json_t *state_task(const struct view *v, const Swarm__V1__Task *t, bool output)
+{
+    const struct view_task linked = { .t = t, .service = view_service(v, t->service) };
+    const Swarm__V1__TaskSpec *spec = view_task_spec(&linked, NULL);
+    const Swarm__V1__TaskStatus *s = t->status;
+    const Swarm__V1__Resources *r =
+        spec != NULL && spec->resources != NULL ? spec->resources->reservations : NULL;
+    json_t *j = object(t->meta);
+
+    state_put_int(j, "service", (int64_t)t->service);
+    state_put_int(j, "slot", (int64_t)t->slot);
+    state_put_int(j, "iteration", (int64_t)t->job_iteration);
+    state_put_int(j, "spec", (int64_t)t->spec_version);
+    state_put_int(j, "node", (int64_t)t->node);
+    text_put(j, "state", state_task_word((int)status_current_state(t)), STATE_NAME_MAX);
+    text_put(j, "desired", state_task_word((int)t->desired), STATE_NAME_MAX);
+    if (spec != NULL && spec->container != NULL)
+        text_put(j, "image", spec->container->image, STATE_IMAGE_MAX);
+    state_put_int(j, "since", state_task_ms(t));
+    state_put_int(j, "created", state_ms(t->meta->created_ns));
+    if (s != NULL) {
+        redact_put(j, "error", state_task_error(t), STATE_ERROR_MAX);
+        text_put(j, "message", s->message, STATE_ERROR_MAX);
+        state_put_int(j, "exit", state_task_exit(t));
+        state_put_int(j, "halted", s->interrupted);
+        text_put(j, "output", output ? s->output : NULL, STATE_OUTPUT_MAX);
+    }
+    state_put_int(j, "cpus", r != NULL ? r->nano_cpus : 0);
+    state_put_int(j, "memory", r != NULL ? r->memory_bytes : 0);
+    return j;
+}

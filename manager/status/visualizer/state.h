@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * state.h - the objects of the cluster as the page wants them. Pure.
+ *
+ * Objects refer to each other by key. A field that is absent is empty or zero. Times are
+ * milliseconds since 1970, CPUs are billionths, memory is bytes.
+ *
+ *   node     key id name role("manager"|"worker") raft availability("active"|"pause"|"drain")
+ *            state("unknown"|"down"|"ready"|"disconnected") message addr since cpus memory
+ *            usedCpus usedMemory disks
+ *   disk     path size (0: it cannot be measured) free inodes freeInodes
+ *   service  key id name mode("replicated"|"global"|"replicated-job"|"global-job") replicas image
+ *            ports["80→8080/tcp"] update("updating"|"paused"|...) updateMessage
+ *            specs (during an update: the spec versions that are up to date)
+ *            stopped (when "service stop" stopped it) volumes (added by feed.c; see volumes.h)
+ *            canary (1: the update awaits promotion) iteration (of a job's current run)
+ *            schedule succeeded (when a run of a job with a schedule last completed)
+ *   task     key id service slot node state desired image since created error message exit
+ *            cpus memory (reserved) spec (version) output halted (1: its node lost power or restarted)
+ *            iteration (of a job's run) restarts (added by feed.c) */
+#ifndef SWARM_MANAGER_STATUS_VISUALIZER_STATE_H
+#define SWARM_MANAGER_STATUS_VISUALIZER_STATE_H
+
+#include <jansson.h>
+
+#include "manager/status/problems/object_state.h"
+#include "manager/view/view.h"
+#include "swarm/v1/dispatcher.pb-c.h"
+
+#define STATE_IMAGE_MAX  256
+#define STATE_OUTPUT_MAX 1024
+
+/* All return: json_decref(); NULL when memory is gone. */
+json_t *state_node(const Swarm__V1__Node *n,
+                   const Swarm__V1__NodeUsage *used); /* @used may be NULL */
+json_t *state_service(const Swarm__V1__Service *s);
+/* @t may already have been deleted from @v. With @output, its last lines of output are included. */
+json_t *state_task(const struct view *v, const Swarm__V1__Task *t, bool output);
+
+const char *state_task_word(int state); /* "running", ... */
+const char *state_node_word(int state);
+const char *state_availability_word(int availability);
+const char *state_update_word(int state); /* "" when there was no update */
+
+#define STATE_RAFT_MAX 24
+/** state_raft() - a Raft id as text: it has 64 bits, a browser's numbers have 53. 0 is "". */
+void state_raft(uint64_t raft_id, char out[STATE_RAFT_MAX]);
+
+#endif

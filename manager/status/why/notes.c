@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/status/why/notes.h"
+
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/base/time.h"
+#include "common/rules/service/depends_on.h"
+#include "manager/service/autoscaler/policy.h"
+#include "manager/service/orchestrator/dependency.h"
+#include "manager/service/scheduler/policy/move_plan.h"
+#include "manager/view/cron_job.h"
+#include "manager/view/status.h"
+
+#define LONG_DELAY_NS (10 * SW_NS_PER_S) /* a shorter restart delay needs no advice */
+
+static void explain_allocation(const struct view *v, const struct view_service *s, int64_t now_ns,
+                               struct sw_buf *out)
+{
+    (void)v;
+    (void)now_ns;
+    sw_buf_puts(out, s->s->allocation_error);
+}
+
+static void explain_update(const struct view *v, const struct view_service *s, int64_t now_ns,
+                           struct sw_buf *out)
+{
+    const Swarm__V1__UpdateStatus *u = s->s->update_status;
+
+    (void)v;
+    (void)now_ns;
+    if (u == NULL || u->state == SWARM__V1__UPDATE_STATUS__STATE__COMPLETED)
+        return;
+    sw_buf_puts(out, u->message);
+    if (strstr(u->message, u->failure) == NULL)
+        sw_buf_printf(out, "; the cause: %s", u->failure);
+}
+
+static void explain_stop(const struct view *v, const struct view_service *s, int64_t now_ns,
+                         struct sw_buf *out)
+{
+    (void)v;
+    (void)now_ns;
+    if (s->s->stopped_ns != 0)
+        sw_buf_puts(out, "the service is stopped until \"service start\"");
+}
+
+static void explain_restart_policy(const struct view *v, const struct view_service *s,
+                                   int64_t now_ns, struct sw_buf *out)
+{
+    const Swarm__V1__ServiceSpec *spec = s->s->spec;
+    const Swarm__V1__RestartPolicy *p = spec->task->restart;
+    bool completed = false;
+    uint64_t n_live = 0;
+
+    (void)v;
+    (void)now_ns;
+    if (spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED || s->s->stopped_ns != 0 ||
+        p == NULL ||
+        (p->condition == SWARM__V1__RESTART_POLICY__CONDITION__ANY && p->max_attempts == 0))
+        return;
+    sw_list_each(l, &s->tasks)
+    {
+        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+
+        n_live += status_wanted(t) && !status_ended(t);
+        completed |= status_state(t) == SWARM__V1__TASK_STATE__TASK_COMPLETE;
+    }
+    if (n_live >= spec->replicated->replicas || n_live == s->n_tasks)
+        return;
+    /* If every failure is restarted, only a replica that has succeeded is left without a task. */
+    completed &=
+        p->condition == SWARM__V1__RESTART_POLICY__CONDITION__ON_FAILURE && p->max_attempts == 0;
+    sw_buf_printf(out, "%llu of %llu replicas have %s; the restart policy allows ",
+                  (unsigned long long)(spec->replicated->replicas - n_live),
+                  (unsigned long long)spec->replicated->replicas,
+                  completed ? "completed" : "no task");
+    if (p->condition == SWARM__V1__RESTART_POLICY__CONDITION__NONE) {
+        sw_buf_puts(out, "no restart");
+        return;
+    }
+    if (p->max_attempts != 0)
+        sw_buf_printf(out, "at most %llu ", (unsigned long long)p->max_attempts);
+    sw_buf_puts(out, p->max_attempts == 1 ? "restart" : "restarts");
+    if (p->condition == SWARM__V1__RESTART_POLICY__CONDITION__ON_FAILURE)
+        sw_buf_puts(out,
+                    p->max_attempts != 0 ? ", and only after a failure" : " only after a failure");
+}
+
+static void advise_on_dependencies(const struct view *v, const struct view_service *s,
+                                   int64_t now_ns, struct sw_buf *out)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf waits = SW_BUF_INIT;
+
+    dependency_explain(v, s, now_ns, &waits);
+    if (waits.len > 0)
+        sw_buf_printf(out,
+                      "to start the task now without its dependencies, run \"swarm service update "
+                      "--label-rm " SW_LABEL_DEPENDS_ON " %s\"",
+                      s->s->spec->annotations->name);
+}
+
+static void advise_on_delay(const struct view *v, const struct view_service *s, int64_t now_ns,
+                            struct sw_buf *out)
+{
+    const Swarm__V1__ServiceSpec *spec = s->s->spec;
+
+    (void)v;
+    if (spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED &&
+        spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_GLOBAL)
+        return;
+    sw_list_each(l, &s->tasks)
+    {
+        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+
+        if (t->desired != SWARM__V1__TASK_STATE__TASK_READY || status_ended(t) ||
+            (int64_t)t->start_after_ns < now_ns + LONG_DELAY_NS)
+            continue;
+        sw_buf_printf(out,
+                      "to end the restart delay now, run \"swarm service restart %s\", which "
+                      "replaces all tasks",
+                      spec->annotations->name);
+        return;
+    }
+}
+
+service_note *const service_notes[] = {
+    explain_stop,
+    explain_allocation,
+    explain_update,
+    explain_restart_policy,
+    advise_on_delay,
+    dependency_explain,
+    advise_on_dependencies,
+    autoscale_explain,
+    cron_job_explain,
+    move_plan_explain,
+    NULL, /* the end */
+};

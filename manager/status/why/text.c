@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/status/why/text.h"
+
+#include <string.h>
+
+#include "common/base/text.h"
+
+json_t *why_text(const char *s)
+{
+    char copy[WHY_TEXT_MAX + 1];
+    size_t len = strnlen(s, WHY_TEXT_MAX);
+
+    memcpy(copy, s, len);
+    copy[len] = '\0';
+    sw_text_repair(copy);
+    return json_string(copy);
+}
+
+json_t *why_hostname(const struct view_node *n)
+{
+    const Swarm__V1__NodeDescription *d = n->n->description;
+
+    return why_text(d != NULL && d->hostname[0] != '\0' ? d->hostname : n->o->id);
+}

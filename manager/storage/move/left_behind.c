@@ -1,0 +1,160 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/storage/move/left_behind.h"
+
+#include "common/base/alloc.h"
+#include "manager/volume/moving_volume.h"
+#include "manager/volume/policy.h"
+#include "manager/volume/record.h"
+#include "manager/volume/replicated/tasks.h"
+
+#define NAMED_MAX 5
+#define REMEDY    "run \"swarm volume move\" or set the service label swarm.drain-volume=move"
+
+struct names {
+    struct sw_buf text;
+    size_t n;
+};
+
+struct survey {
+    const struct view *view;
+    const struct view_node *node;
+    struct sw_map seen;   /* names of volumes, borrowed from the node's description */
+    struct names left;    /* their tasks start elsewhere */
+    struct names awaited; /* they stay too, and their tasks wait for them */
+    struct names moving;
+};
+
+static void survey_fini(struct survey *s)
+{
+    sw_map_fini(&s->seen);
+    sw_buf_fini(&s->left.text);
+    sw_buf_fini(&s->awaited.text);
+    sw_buf_fini(&s->moving.text);
+}
+
+static void add_volume(struct survey *s, struct names *list, const char *name,
+                       const struct view_service *service)
+{
+    const Swarm__V1__NodeVolume *there = local_volume_on(s->node, name);
+
+    if (there == NULL || there->mounted || sw_strmap_get(&s->seen, there->name) != NULL)
+        return;
+    sw_strmap_set(&s->seen, there->name, s);
+    if (list->n++ < NAMED_MAX)
+        sw_buf_printf(&list->text, "%s%s (service %s)", list->n > 1 ? ", " : "", there->name,
+                      service->s->spec->annotations->name);
+}
+
+/* The replicated volumes of such a service keep its task on the node until the local one is moved. */
+static bool blocks_role_swap(const struct survey *s, const struct volume_visit *at)
+{
+    const Swarm__V1__ServiceSpec *spec = at->service->s->spec;
+
+    return replicated_mounts_any(spec->task) && at->service->s->job_status == NULL &&
+           !volume_node_is_down(s->node) &&
+           volume_policy_wait_ns(s->view, spec, at->record, at->copy) != 0;
+}
+
+static bool add_current(void *arg, const struct volume_visit *at)
+{
+    SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
+    struct survey *s = arg;
+    struct names *list = &s->left;
+    const Swarm__V1__ServiceSpec *spec;
+
+    if (at->service == NULL)
+        return false;
+    spec = at->service->s->spec;
+    if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB &&
+        volume_copy_has_replicas(s->view, at->record, at->copy, ""))
+        return false; /* it follows that service */
+    local_volumes_of_slot(spec, at->service->o->id, at->user->slots[0], &volumes);
+    if (volume_policy_drain_moves(s->view, spec) || blocks_role_swap(s, at) ||
+        moving_volume_find(s->view, at->record->name, at->copy->node) != NULL ||
+        moving_volume_awaits_drain(s->view, s->node, &volumes))
+        list = &s->moving;
+    else if (volume_policy_wait_ns(s->view, spec, at->record, at->copy) == SW_LOST_VOLUME_WAIT)
+        list = &s->awaited;
+    add_volume(s, list, at->record->name, at->service);
+    return false;
+}
+
+static bool add_written(void *arg, const struct volume_visit *at)
+{
+    return at->service != NULL &&
+           !local_volume_is_follower(at->service->s->spec, at->record->name) &&
+           add_current(arg, at);
+}
+
+/* Adds the volumes that are not current: those of tasks that have already left, or do not follow them. */
+static void add_former(struct survey *s, const struct view_task *t)
+{
+    SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
+
+    if (t->service == NULL || !local_volume_task_has_run(t->t) ||
+        t->service->s->spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED)
+        return;
+    local_volumes_of(t, &volumes);
+    for (size_t i = 0; i < volumes.n; i++) {
+        const Swarm__V1__VolumeCopy *copy =
+            volume_copy_on(volume_record(s->view, volumes.names[i]), t->t->node);
+
+        if (moving_volume_of_task(s->view, t) != NULL || moving_volume_keeps_task(s->view, t))
+            add_volume(s, &s->moving, volumes.names[i], t->service);
+        else if (copy == NULL || !copy->outdated)
+            add_volume(s, &s->left, volumes.names[i], t->service);
+    }
+}
+
+static void append(struct sw_buf *out, const char *title, const struct names *list,
+                   const char *advice)
+{
+    if (list->n == 0)
+        return;
+    sw_buf_printf(out, "%s%s: %s", out->len > 0 ? "; " : "", title, sw_buf_str(&list->text));
+    if (list->n > NAMED_MAX)
+        sw_buf_printf(out, " and %zu more", list->n - NAMED_MAX);
+    sw_buf_puts(out, advice);
+}
+
+/* Return: the error of the last move that this drain started, or NULL. */
+static const char *last_error(const struct view *v, const struct view_node *node)
+{
+    const Swarm__V1__VolumeMove *move;
+    const char *error = NULL;
+
+    for (size_t i = 0; (move = moving_volume_at(v, i)) != NULL; i++) {
+        if (move->source == node->o->key && move->for_drain &&
+            move->drain_version == node->n->spec_base)
+            error = move->error[0] != '\0' ? move->error : NULL;
+    }
+    return error;
+}
+
+void left_behind_describe(const struct view *v, const struct view_node *node, struct sw_buf *out)
+{
+    SW_CLEANUP(survey_fini) struct survey s = { .view = v, .node = node };
+    bool is_down = volume_node_is_down(node);
+    const char *error;
+
+    if (!moving_volume_is_drained(node) || node->n->description == NULL ||
+        node->n->description->n_volumes == 0)
+        return;
+    /* A volume is listed once, preferably with a service that writes to it. */
+    (void)volume_visit_users(v, node->o->key, add_written, &s);
+    (void)volume_visit_users(v, node->o->key, add_current, &s);
+    sw_list_each(l, &node->tasks) add_former(&s, sw_list_entry(l, struct view_task, of_node));
+    append(out, "the drain leaves volumes behind, and their tasks start elsewhere without the data",
+           &s.left, "; to avoid that, " REMEDY " before a drain");
+    append(out, "the drain leaves volumes behind, and their tasks stay pending", &s.awaited,
+           is_down ? "; to move them, bring the node back, then " REMEDY
+                   : "; to move them, " REMEDY);
+    append(out,
+           is_down
+               ? "the drain cannot move volumes while the node is down"
+               : "the drain has yet to move volumes, and their tasks stay on the node until then",
+           &s.moving, "");
+    error = s.moving.n > 0 ? last_error(v, node) : NULL;
+    if (error != NULL)
+        sw_buf_printf(out, "; the last attempt failed: %s", error);
+}

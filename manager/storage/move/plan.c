@@ -1,0 +1,341 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/storage/move/plan.h"
+
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/base/macro.h"
+#include "manager/service/scheduler/inspect.h"
+#include "manager/view/description.h"
+#include "manager/view/level.h"
+#include "manager/view/status.h"
+#include "manager/volume/policy.h"
+#include "manager/volume/record.h"
+#include "proto/pb.h"
+
+#define GRACE_MAX_NS (SW_NS_PER_S * 3600 * 24)
+
+bool plan_node_is_ready(const struct view_node *node)
+{
+    return node != NULL && node->n->status != NULL &&
+           node->n->status->state == SWARM__V1__NODE_STATE__NODE_READY;
+}
+
+static const char *hostname(const struct view_node *node)
+{
+    return description_hostname(node->n->description);
+}
+
+static bool is_global(const struct view_service *s)
+{
+    return s != NULL && (s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL ||
+                         s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB);
+}
+
+static bool is_replicated(const struct view_service *s)
+{
+    return s != NULL && s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED;
+}
+
+/* ---- the users ------------------------------------------------------------------------------- */
+
+void plan_fini(struct move_plan *p)
+{
+    for (size_t i = 0; i < p->n_all; i++)
+        local_volumes_fini(&p->users[i].volumes);
+    sw_free(p->users);
+    *p = (struct move_plan){ 0 };
+}
+
+/* A drain stops the global tasks anyway. The task of a job counts although it has ended, because the
+ * next run needs the same volumes. */
+static bool is_user(const struct view_task *t, uint64_t id)
+{
+    if (!local_volume_any(view_task_spec(t, NULL)))
+        return false;
+    if (is_global(t->service))
+        return !moving_volume_is_drained(t->node) && status_wanted(t->t);
+    if (t->service != NULL && !is_replicated(t->service) && local_volume_task_has_run(t->t))
+        return true;
+    if (id != 0 && t->t->volume != NULL && t->t->volume->stopped_by_move == id)
+        return true;
+    return status_wanted(t->t) && !status_ended(t->t);
+}
+
+static struct move_user *add_user(struct move_plan *p, const struct view_service *s,
+                                  const struct view_task *t)
+{
+    p->users = sw_realloc(p->users, (p->n_all + 1) * sizeof(*p->users));
+    p->users[p->n_all] = (struct move_user){ .service = s, .task = t };
+    return &p->users[p->n_all++];
+}
+
+/* The volumes of a service that was removed stay together too, because it may be created again. */
+static bool add_slot(void *arg, const struct volume_visit *at)
+{
+    struct move_plan *p = arg;
+    struct move_user *u = NULL;
+
+    if (at->service != NULL) {
+        local_volumes_of_slot(at->service->s->spec, at->service->o->id, at->user->slots[0],
+                              &add_user(p, at->service, NULL)->volumes);
+        return false;
+    }
+    for (size_t i = 0; u == NULL && i < p->n_all; i++) {
+        if (p->users[i].former != NULL && pb_equal(p->users[i].former, at->user))
+            u = &p->users[i];
+    }
+    if (u == NULL)
+        u = add_user(p, NULL, NULL);
+    u->former = at->user;
+    pb_add(&u->volumes.n, &u->volumes.names, sw_strdup(at->record->name));
+    return false;
+}
+
+static void find_all_users(struct move_plan *p, uint64_t id)
+{
+    sw_list_each(l, &p->source->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
+
+        if (is_user(t, id))
+            local_volumes_of(t, &add_user(p, t->service, t)->volumes);
+    }
+    (void)volume_visit_users(p->view, p->source->o->key, add_slot, p);
+}
+
+static bool includes(const struct move_plan *p, const char *name)
+{
+    for (size_t i = 0; i < p->n_volumes; i++) {
+        if (strcmp(p->volumes[i], name) == 0)
+            return true;
+    }
+    return false;
+}
+
+static int add_volume(struct move_plan *p, char *name, struct sw_err *err)
+{
+    if (includes(p, name))
+        return 0;
+    if (p->n_volumes == VOLUME_MOVE_VOLUMES_MAX)
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "more than %d volumes would have to move together with %s",
+                          VOLUME_MOVE_VOLUMES_MAX, p->volumes[0]);
+    p->volumes[p->n_volumes++] = name;
+    return 0;
+}
+
+/* A running task has its volumes, even if its node cannot list them all. */
+static bool is_stored(const struct move_plan *p, const struct move_user *u, const char *name)
+{
+    const Swarm__V1__NodeVolume *there = local_volume_on(p->source, name);
+
+    if (there != NULL)
+        return !there->mounted;
+    return u->task != NULL && local_volume_task_has_run(u->task->t) && !status_ended(u->task->t);
+}
+
+static bool is_affected(const struct move_plan *p, const struct move_user *u)
+{
+    for (size_t i = 0; i < u->volumes.n; i++) {
+        if (includes(p, u->volumes.names[i]))
+            return true;
+    }
+    return false;
+}
+
+static int select_users(struct move_plan *p, struct sw_err *err)
+{
+    size_t i = 0;
+
+    while (i < p->n_all) {
+        struct move_user u = p->users[i];
+        size_t known = p->n_volumes;
+
+        if (!is_affected(p, &u)) {
+            i++;
+            continue;
+        }
+        p->users[i] = p->users[p->n_users];
+        p->users[p->n_users++] = u;
+        for (size_t k = 0; k < u.volumes.n; k++) {
+            if (is_stored(p, &u, u.volumes.names[k]) && add_volume(p, u.volumes.names[k], err) < 0)
+                return err->code;
+        }
+        i = p->n_volumes > known ? p->n_users : i + 1;
+    }
+    return 0;
+}
+
+int plan_make(struct move_plan *p, const struct view *v, const struct view_node *source,
+              char *const *names, size_t n, uint64_t id, struct sw_err *err)
+{
+    *p = (struct move_plan){ .view = v, .source = source };
+    for (size_t i = 0; i < n; i++) {
+        if (add_volume(p, names[i], err) < 0)
+            return err->code;
+    }
+    find_all_users(p, id);
+    return select_users(p, err);
+}
+
+int64_t plan_stop_grace_ns(const struct move_plan *p)
+{
+    int64_t longest = 0;
+
+    for (size_t i = 0; i < p->n_users; i++) {
+        const struct view_task *t = p->users[i].task;
+        const Swarm__V1__ContainerSpec *c = t != NULL ? view_task_spec(t, NULL)->container : NULL;
+
+        if (c != NULL && c->stop_grace_ns != NULL)
+            longest = SW_MAX(longest, c->stop_grace_ns->value);
+    }
+    return SW_MIN(longest, GRACE_MAX_NS);
+}
+
+/* ---- the checks ------------------------------------------------------------------------------ */
+
+/* Also refuses a node on which another move takes a volume of the same name away or brings one. */
+static int check_node(const struct move_plan *p, const struct view_node *node, struct sw_err *err)
+{
+    const Swarm__V1__VolumeMove *other;
+
+    if (!plan_node_is_ready(node))
+        return sw_err_set(err, SW_E_PRECONDITION, "node %s is not ready", hostname(node));
+    if (level_of_node(node->n) < SW_LEVEL_OPERATIONS)
+        return sw_err_set(err, SW_E_PRECONDITION, "node %s must be upgraded to move volumes",
+                          hostname(node));
+    for (size_t i = 0; (other = moving_volume_at(p->view, i)) != NULL; i++) {
+        const char *name = moving_volume_among(other, p->volumes, p->n_volumes);
+
+        if (name != NULL && moving_volume_is_active(other) &&
+            (other->source == node->o->key || other->target == node->o->key))
+            return sw_err_set(err, SW_E_CONFLICT,
+                              "the move of volume %s from %s to %s has not ended", name,
+                              other->source_hostname, other->target_hostname);
+    }
+    return 0;
+}
+
+static int check_user(const struct move_plan *p, const struct move_user *u, struct sw_err *err)
+{
+    const Swarm__V1__Annotations *service = u->service->s->spec->annotations;
+
+    if (is_global(u->service))
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "the global service %s uses the volume, and its task cannot leave %s",
+                          service->name, hostname(p->source));
+    if (!volume_policy_follows(u->service->s->spec))
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "service %s would not follow the volume, because it has the "
+                          "label " SW_LABEL_FOLLOW_VOLUME "=false",
+                          service->name);
+    return 0;
+}
+
+int plan_check_source(const struct move_plan *p, struct sw_err *err)
+{
+    const Swarm__V1__NodeVolume *there = local_volume_on(p->source, p->volumes[0]);
+
+    if (there != NULL && there->driver[0] != '\0')
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "volume %s belongs to a plugin, so its data is not stored on %s",
+                          p->volumes[0], hostname(p->source));
+    if (there != NULL && there->mounted)
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "volume %s has driver options, so its data is not stored on %s",
+                          p->volumes[0], hostname(p->source));
+    return check_node(p, p->source, err);
+}
+
+/* During an update a slot has two tasks, but it will have one on the target. */
+static bool is_first_of_slot(const struct move_plan *p, size_t i)
+{
+    const Swarm__V1__Task *t = p->users[i].task->t;
+
+    while (i-- > 0) {
+        const struct view_task *other = p->users[i].task;
+
+        if (other != NULL && other->t->service == t->service && other->t->slot == t->slot)
+            return false;
+    }
+    return true;
+}
+
+int plan_check_users(const struct move_plan *p, struct scheduler *scheduler,
+                     const struct view_node *target, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) struct inspect_member *members = NULL;
+    size_t n = 0;
+
+    members = sw_calloc(p->n_users + 1, sizeof(*members));
+    for (size_t i = 0; i < p->n_users; i++) {
+        const struct move_user *u = &p->users[i];
+
+        if (u->service == NULL)
+            continue;
+        if (check_user(p, u, err) < 0)
+            return err->code;
+        members[n].service = u->service->o->key;
+        members[n++].runs = u->task != NULL && is_replicated(u->service) && is_first_of_slot(p, i);
+    }
+    return inspect_group(scheduler, p->view, members, n, target->o->key, err);
+}
+
+/* A volume that was created on the source with driver options, such as NFS, is not moved. If the
+ * service only names it, a target without it would create an empty local volume instead. */
+static int check_mounted_volumes(const struct move_plan *p, const struct move_user *u,
+                                 const struct view_node *target, struct sw_err *err)
+{
+    for (size_t i = 0; u->service != NULL && i < u->volumes.n; i++) {
+        const Swarm__V1__NodeVolume *from = local_volume_on(p->source, u->volumes.names[i]);
+        const Swarm__V1__NodeVolume *to = local_volume_on(target, u->volumes.names[i]);
+
+        if (from != NULL && from->mounted && (to == NULL || !to->mounted))
+            return sw_err_set(err, SW_E_PRECONDITION,
+                              "service %s also uses volume %s, which has driver options: create it "
+                              "with the same options on %s first",
+                              u->service->s->spec->annotations->name, u->volumes.names[i],
+                              hostname(target));
+    }
+    return 0;
+}
+
+static const char *command_argument(const struct view_node *node)
+{
+    return description_hostname_is_plain(hostname(node)) ? hostname(node) : node->o->id;
+}
+
+static int refuse_existing(const struct view *v, const struct view_node *target, const char *name,
+                           struct sw_err *err)
+{
+    const Swarm__V1__VolumeCopy *copy = volume_copy_on(volume_record(v, name), target->o->key);
+
+    if (copy != NULL && copy->n_users > 0)
+        return sw_err_set(err, SW_E_CONFLICT,
+                          "node %s already has a volume named %s, which is current for service %s",
+                          hostname(target), name, copy->users[0]->service);
+    return sw_err_set(err, SW_E_CONFLICT,
+                      "node %s already has a volume named %s: if you do not need its data, run "
+                      "\"swarm volume rm %s/%s\"",
+                      hostname(target), name, command_argument(target), name);
+}
+
+int plan_check_target(const struct move_plan *p, struct scheduler *scheduler,
+                      const struct view_node *target, struct sw_err *err)
+{
+    if (target == p->source)
+        return sw_err_set(err, SW_E_CONFLICT, "volume %s is already on %s", p->volumes[0],
+                          hostname(target));
+    if (check_node(p, target, err) < 0)
+        return err->code;
+    for (size_t i = 0; i < p->n_volumes; i++) {
+        if (local_volume_on(target, p->volumes[i]) != NULL)
+            return refuse_existing(p->view, target, p->volumes[i], err);
+    }
+    for (size_t i = 0; i < p->n_users; i++) {
+        if (check_mounted_volumes(p, &p->users[i], target, err) < 0)
+            return err->code;
+    }
+    return plan_check_users(p, scheduler, target, err);
+}

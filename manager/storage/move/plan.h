@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * plan.h - which volumes must move together, who uses them, and whether a node can take them.
+ * Private to this folder.
+ *
+ * A task needs all of its local volumes on one node. A move therefore includes the other volumes of
+ * each user of a volume, then those of their users, and so on. A plan borrows from the view. Making
+ * one reads the tasks of the source and all Volume objects. */
+#ifndef SWARM_MANAGER_STORAGE_MOVE_PLAN_H
+#define SWARM_MANAGER_STORAGE_MOVE_PLAN_H
+
+#include "manager/storage/move/volume_move.h"
+#include "manager/volume/record.h"
+
+struct move_user {                       /* a task on the source, or a slot that last ran there */
+    const struct view_service *service;  /* NULL if it was removed */
+    const struct view_task *task;        /* NULL for a slot */
+    const Swarm__V1__VolumeUser *former; /* of a slot without @service */
+    struct local_volumes volumes;
+};
+
+struct move_plan { /* initialize with {0} */
+    const struct view *view;
+    const struct view_node *source;
+    char *volumes[VOLUME_MOVE_VOLUMES_MAX]; /* borrowed */
+    size_t n_volumes;
+    struct move_user *users;
+    size_t n_users;
+    size_t n_all; /* @users continues with those that use other volumes */
+};
+
+/**
+ * plan_make() - plan to move the @n volumes @names (borrowed) from @source
+ * @id: the move, if it has begun; the tasks that it has stopped still count as running
+ *
+ * Release @p with plan_fini(), even on failure.
+ * Return: 0; SW_E_PRECONDITION if there are too many volumes.
+ */
+int plan_make(struct move_plan *p, const struct view *v, const struct view_node *source,
+              char *const *names, size_t n, uint64_t id, struct sw_err *err);
+void plan_fini(struct move_plan *p);
+
+/** plan_check_source() - check that the source and the users allow a new move.
+ * Return: 0; SW_E_PRECONDITION; SW_E_CONFLICT if another move is in the way. */
+int plan_check_source(const struct move_plan *p, struct sw_err *err);
+/** plan_check_target() - check that a new move may go to @target, including plan_check_users().
+ * Return: as for both. */
+int plan_check_target(const struct move_plan *p, struct scheduler *scheduler,
+                      const struct view_node *target, struct sw_err *err);
+/** plan_check_users() - check that all users can follow the volumes to @target. @scheduler must be
+ * loaded (inspect_load()). Return: 0; SW_E_PRECONDITION. */
+int plan_check_users(const struct move_plan *p, struct scheduler *scheduler,
+                     const struct view_node *target, struct sw_err *err);
+
+/** plan_stop_grace_ns() - the longest stop grace period that a user has set, up to a day. */
+int64_t plan_stop_grace_ns(const struct move_plan *p);
+
+/** plan_node_is_ready() - true if @node, which may be NULL, is ready. */
+bool plan_node_is_ready(const struct view_node *node);
+
+#endif

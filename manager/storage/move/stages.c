@@ -1,0 +1,355 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * stages.c - the conditions under which a move enters its next stage. README.md has the diagram.
+ *
+ * Two rules keep the data safe. Tasks are held until the node that will run them has reported that
+ * it has the volumes. The source is told to remove its copy only when the target's report that it has
+ * installed its own is in the store. */
+
+#include "common/base/alloc.h"
+#include "manager/storage/move/loop.h"
+#include "manager/storage/move/orders.h"
+#include "manager/storage/move/record.h"
+#include "manager/storage/move/transfer.h"
+#include "manager/view/status.h"
+#include "manager/volume/recognize.h"
+
+/* How long a move waits for its tasks to run again. */
+#define RESUME_NS (30 * SW_NS_PER_S)
+/* A report of progress causes no step, and gets its time from the next one. */
+#define PROGRESS_CHECK_NS (10 * SW_NS_PER_S)
+
+struct move {
+    struct move_step *s;
+    const Swarm__V1__VolumeMove *record;
+    struct move_reports *reports;
+    const struct view_node *source, *target; /* NULL if it was removed */
+};
+
+static Swarm__V1__VolumeMove *enter(const struct move *m, Swarm__V1__VolumeMove__Stage stage)
+{
+    return record_set_stage(m->s->view, m->record, stage, m->s->now_ns, m->s->txn);
+}
+
+static void abort_move(const struct move *m, const char *why)
+{
+    (void)record_abort(m->s->view, m->record, why, m->s->now_ns, m->s->txn);
+}
+
+/* Return: true if @span_ns have passed since @since_ns; otherwise a step is requested for then. */
+static bool has_passed(const struct move *m, int64_t since_ns, int64_t span_ns)
+{
+    if (m->s->now_ns - since_ns >= span_ns)
+        return true;
+    move_step_wake(m->s, since_ns + span_ns);
+    return false;
+}
+
+static bool is_live(const Swarm__V1__Task *t)
+{
+    return status_wanted(t) && !status_ended(t);
+}
+
+/* The run of a job is not interrupted. The move waits for it before it stops the other tasks. */
+const struct view_task *stages_blocking_task(const struct view *v,
+                                             const Swarm__V1__VolumeMove *move)
+{
+    const struct view_node *source = view_node(v, move->source);
+
+    if (source == NULL)
+        return NULL;
+    sw_list_each(l, &source->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
+
+        if (!is_live(t->t) || t->service == NULL ||
+            (move->stage == MOVE_STAGE(COPYING) &&
+             t->service->s->spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB))
+            continue;
+        if (moving_volume_is_used_by(move, t))
+            return t;
+    }
+    return NULL;
+}
+
+/* ---- before the commit ----------------------------------------------------------------------- */
+
+/* A commit would hide an earlier move that the record has yet to learn. */
+static int check_missed_moves(const struct move *m, struct sw_err *err)
+{
+    for (size_t i = 0; i < m->record->n_volumes; i++) {
+        const char *name = m->record->volumes[i];
+        const Swarm__V1__VolumeCopy *moved =
+            volume_recognize_missed_move(volume_record(m->s->view, name), m->record->source);
+
+        if (moved != NULL)
+            return sw_err_set(err, SW_E_CONFLICT,
+                              "volume %s was moved to %s before the swarm was restored", name,
+                              moved->hostname);
+    }
+    return 0;
+}
+
+/* The services and the target may have changed since the start. Return: false if the move cannot go
+ * on; it has then been aborted. */
+static bool is_still_possible(const struct move *m)
+{
+    SW_CLEANUP(plan_fini) struct move_plan plan = { 0 };
+    const Swarm__V1__VolumeMove *move = m->record;
+    struct sw_err err;
+    int r = plan_make(&plan, m->s->view, m->source, move->volumes, move->n_volumes, move->id, &err);
+
+    if (r == 0 && plan.n_volumes > move->n_volumes)
+        r = sw_err_set(&err, SW_E_PRECONDITION, "a service now uses volume %s too",
+                       plan.volumes[move->n_volumes]);
+    if (r == 0)
+        r = plan_check_users(&plan, m->s->m->scheduler, m->target, &err);
+    if (r == 0)
+        r = check_missed_moves(m, &err);
+    if (r < 0)
+        abort_move(m, err.msg);
+    return r == 0;
+}
+
+static int check_node(const struct view_node *node, const char *hostname,
+                      const struct node_report *report, struct sw_err *err)
+{
+    if (volume_node_is_down(node))
+        return sw_err_set(err, SW_E_UNAVAILABLE, "node %s %s", hostname,
+                          node == NULL ? "was removed" : "is down");
+    if (report->error[0] != '\0')
+        return sw_err_set(err, SW_E_PRECONDITION, "%s: %s", hostname, report->error);
+    return 0;
+}
+
+/* A node is disconnected for 90 s before it is down. Stopped tasks must not wait that long for the
+ * target, because they can run on the source. */
+static int check_target_connected(const struct move *m, struct sw_err *err)
+{
+    if (m->record->stage == MOVE_STAGE(COPYING) || plan_node_is_ready(m->target))
+        return 0;
+    return sw_err_set(err, SW_E_UNAVAILABLE, "node %s is disconnected", m->record->target_hostname);
+}
+
+static int check_deadline(const struct move *m, struct sw_err *err)
+{
+    const Swarm__V1__VolumeMove *move = m->record;
+
+    if (move->stage != MOVE_STAGE(COPYING)) {
+        if (!has_passed(m, (int64_t)move->stopped_ns, move->pause_limit_ns))
+            return 0;
+        return sw_err_set(err, SW_E_DEADLINE, "the pause reached its limit of %g s",
+                          (double)move->pause_limit_ns / 1e9);
+    }
+    move_step_wake(m->s, m->s->now_ns + PROGRESS_CHECK_NS);
+    if (m->reports->progress_ns == 0)
+        m->reports->progress_ns = m->s->now_ns;
+    if (!has_passed(m, m->reports->progress_ns, VOLUME_MOVE_STALL_NS))
+        return 0;
+    return sw_err_set(err, SW_E_DEADLINE, "there was no progress for %d minutes",
+                      (int)(VOLUME_MOVE_STALL_NS / SW_NS_PER_S / 60));
+}
+
+/* Return: true if the move was aborted. */
+static bool abort_on_failure(const struct move *m)
+{
+    struct sw_err err;
+
+    if (check_node(m->source, m->record->source_hostname, &m->reports->source, &err) == 0 &&
+        check_node(m->target, m->record->target_hostname, &m->reports->target, &err) == 0 &&
+        check_target_connected(m, &err) == 0 && check_deadline(m, &err) == 0)
+        return false;
+    abort_move(m, err.msg);
+    return true;
+}
+
+static void on_copying(const struct move *m)
+{
+    if (m->reports->source.reached != MOVE_STEP(SERVE) ||
+        m->reports->target.reached != MOVE_STEP(COPY) ||
+        stages_blocking_task(m->s->view, m->record) != NULL || !is_still_possible(m))
+        return;
+    enter(m, MOVE_STAGE(STOPPING))->copied_bytes = m->reports->largest_pass_bytes;
+}
+
+static void on_stopping(const struct move *m)
+{
+    if (m->reports->source.reached == MOVE_STEP(FREEZE) &&
+        stages_blocking_task(m->s->view, m->record) == NULL)
+        (void)enter(m, MOVE_STAGE(FINISHING));
+}
+
+static void on_finishing(const struct move *m)
+{
+    if (m->reports->target.reached != MOVE_STEP(FINISH) ||
+        !transfer_is_possible(m->s->view, m->record, m->s->txn) ||
+        stages_blocking_task(m->s->view, m->record) != NULL || !is_still_possible(m))
+        return;
+    enter(m, MOVE_STAGE(COMMITTED))->committed_key = view_next_key(m->s->view);
+    transfer_commit(m->s->view, m->record, m->s->now_ns, m->s->txn);
+}
+
+/* ---- after the commit or the abort ----------------------------------------------------------- */
+
+/* True if the target has installed its copy, and the source has got another one of that name since. */
+static bool is_other_copy(const Swarm__V1__VolumeMove *move,
+                          const Swarm__V1__VolumeIdentity *source,
+                          const Swarm__V1__VolumeIdentity *target)
+{
+    return source != NULL && target != NULL && target->move == move->id && source->id != target->id;
+}
+
+/* By the nodes' own lists of volumes. */
+static bool only_target_has_volumes(const struct move *m)
+{
+    const Swarm__V1__VolumeMove *move = m->record;
+
+    for (size_t i = 0; i < move->n_volumes; i++) {
+        const Swarm__V1__NodeVolume *old = local_volume_on(m->source, move->volumes[i]);
+        const Swarm__V1__NodeVolume *moved = local_volume_on(m->target, move->volumes[i]);
+
+        if (moved == NULL || (old != NULL && !is_other_copy(move, old->identity, moved->identity)))
+            return false;
+    }
+    return true;
+}
+
+/* True if a node reports each volume as the result of a later move. */
+static bool has_moved_on(const struct move *m)
+{
+    for (size_t i = 0; i < m->record->n_volumes; i++) {
+        const Swarm__V1__Volume *record = volume_record(m->s->view, m->record->volumes[i]);
+        const Swarm__V1__VolumeCopy *moved = volume_copy_on(record, m->record->target);
+        bool found = false;
+
+        for (size_t k = 0; moved != NULL && k < record->n_copies; k++) {
+            const Swarm__V1__VolumeIdentity *identity = record->copies[k]->identity;
+
+            found |= identity != NULL && identity->id == volume_copy_id(moved) &&
+                     identity->move > m->record->id;
+        }
+        if (!found)
+            return false;
+    }
+    return true;
+}
+
+/* The store may have been restored from a backup that was taken in the stage COMMITTED. If the nodes
+ * have ended the move since, the target refuses INSTALL, because it already has these volumes.
+ * If they have moved on from there, only the source fails, because it has nothing to freeze. */
+static bool has_already_ended(const struct move *m)
+{
+    if ((m->source == NULL || m->reports->source.error[0] != '\0') && has_moved_on(m))
+        return true;
+    return m->reports->target.error[0] != '\0' && only_target_has_volumes(m);
+}
+
+/* No task has run on a target that is removed in this stage, so the source's copy is current. */
+static void on_committed(const struct move *m)
+{
+    const Swarm__V1__VolumeMove *move = m->record;
+    struct sw_err why;
+    bool can_undo;
+
+    if (m->target != NULL) {
+        if (m->reports->target.reached == MOVE_STEP(INSTALL))
+            (void)enter(m, MOVE_STAGE(CLEANING));
+        else if (has_already_ended(m))
+            (void)enter(m, MOVE_STAGE(COMPLETE)); /* without CLEANING, which deletes volumes */
+        return;
+    }
+    can_undo = transfer_is_possible(m->s->view, move, m->s->txn);
+    /* Without either node, a volume may have no record any more. */
+    if (!can_undo && (m->source != NULL || txn_len(m->s->txn) > 0))
+        return;
+    (void)sw_err_set(&why, SW_E_UNAVAILABLE, "node %s was removed", move->target_hostname);
+    abort_move(m, why.msg);
+    if (can_undo)
+        transfer_undo(m->s->view, move, m->s->now_ns, m->s->txn);
+}
+
+static bool has_starting_task(const Swarm__V1__VolumeMove *move, const struct view_service *service,
+                              uint64_t node)
+{
+    sw_list_each(l, &service->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
+
+        if (status_state(t->t) < SWARM__V1__TASK_STATE__TASK_RUNNING && status_wanted(t->t) &&
+            (t->t->node == 0 || t->t->node == node) && moving_volume_is_used_by(move, t))
+            return true;
+    }
+    return false;
+}
+
+/* True if the tasks run on @home, and both nodes' lists of volumes are up to date. */
+static bool is_settled(const struct move *m, const struct view_node *home)
+{
+    const Swarm__V1__VolumeMove *move = m->record;
+
+    if (move->stage == MOVE_STAGE(CLEANING) && !only_target_has_volumes(m))
+        return false;
+    for (size_t i = 0; i < move->n_services; i++) {
+        const struct view_object *o = view_by_name(m->s->view, VIEW_SERVICE, move->services[i]);
+
+        if (o != NULL && has_starting_task(move, view_as_service(o), home->o->key))
+            return false;
+    }
+    return true;
+}
+
+/* As long as the move is active, its tasks wait for @home whatever swarm.lost-volume says. */
+static bool may_end(const struct move *m, const struct view_node *home)
+{
+    if (home == NULL)
+        return true;
+    return plan_node_is_ready(home) &&
+           (is_settled(m, home) || has_passed(m, (int64_t)m->record->stage_ns, RESUME_NS));
+}
+
+/* The source takes a move that is no longer listed for aborted, and would use its old copy again. So
+ * a source that is down is waited for, unless the target was removed: the old copy is then the only
+ * one, and the end of the move keeps it. */
+static void on_cleaning(const struct move *m)
+{
+    if ((m->source == NULL || m->target == NULL ||
+         m->reports->source.reached == MOVE_STEP(REMOVE)) &&
+        may_end(m, m->target))
+        (void)enter(m, MOVE_STAGE(COMPLETE));
+}
+
+static void on_aborting(const struct move *m)
+{
+    if (m->source == NULL || m->reports->source.reached == MOVE_STEP(RELEASE))
+        (void)enter(m, MOVE_STAGE(DISCARDING));
+}
+
+/* A target that is down discards its copy when it returns and finds the move unlisted. */
+static void on_discarding(const struct move *m)
+{
+    if ((volume_node_is_down(m->target) || m->reports->target.reached == MOVE_STEP(DISCARD)) &&
+        may_end(m, m->source))
+        (void)enter(m, MOVE_STAGE(ABORTED));
+}
+
+static const struct {
+    void (*advance)(const struct move *m);
+    bool may_fail;
+} stages[] = {
+    [MOVE_STAGE(COPYING)] = { on_copying, true },
+    [MOVE_STAGE(STOPPING)] = { on_stopping, true },
+    [MOVE_STAGE(FINISHING)] = { on_finishing, true },
+    [MOVE_STAGE(COMMITTED)] = { on_committed, false },
+    [MOVE_STAGE(CLEANING)] = { on_cleaning, false },
+    [MOVE_STAGE(ABORTING)] = { on_aborting, false },
+    [MOVE_STAGE(DISCARDING)] = { on_discarding, false },
+};
+
+void stages_advance(struct move_step *s, const Swarm__V1__VolumeMove *move,
+                    struct move_reports *reports)
+{
+    const struct move m = { s, move, reports, view_node(s->view, move->source),
+                            view_node(s->view, move->target) };
+
+    if (!stages[move->stage].may_fail || !abort_on_failure(&m))
+        stages[move->stage].advance(&m);
+}

@@ -1,0 +1,335 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/storage/use/preview.h"
+
+#include <ctype.h>
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/base/macro.h"
+#include "manager/service/scheduler/constraint.h"
+#include "manager/storage/use/use.h"
+#include "manager/view/constraint_history.h"
+#include "manager/view/status.h"
+#include "manager/volume/policy.h"
+#include "manager/volume/record.h"
+
+#define SLOTS_MAX   64
+#define VOLUMES_MAX 32
+#define LINES_MAX   8
+
+#define WAITS                                                                                      \
+    "its task waits until you change the constraints, or run \"swarm volume move\" or \"swarm "    \
+    "volume use\""
+#define LEAVES "its task starts elsewhere without that data"
+
+struct preview {
+    const struct view *view;
+    const struct view_service *service;
+    Swarm__V1__ServiceSpec spec; /* a shallow copy that has a mode */
+    char *name;                  /* in lower case */
+    struct constraint_set constraints;
+    bool is_job, is_constrained;
+    bool restored;                         /* the next Service.constraints_restored */
+    const Swarm__V1__VolumeCopy *switched; /* a new constraint selects another copy instead */
+    struct volume_slot slot;
+    struct local_volumes volumes; /* of @slot */
+    struct sw_strs lines;
+};
+
+static void preview_fini(struct preview *p)
+{
+    sw_free(p->name);
+    constraint_fini(&p->constraints);
+    local_volumes_fini(&p->volumes);
+    sw_strs_fini(&p->lines);
+}
+
+/* Return: false if @spec has no constraints, or invalid ones. */
+static bool parse_constraints(const Swarm__V1__ServiceSpec *spec, struct constraint_set *out)
+{
+    const Swarm__V1__Placement *p = spec->task->placement;
+    struct sw_err ignored;
+
+    return p != NULL && p->n_constraints > 0 &&
+           constraint_parse(p->constraints, p->n_constraints, out, &ignored) == 0;
+}
+
+static bool allows(const struct preview *p, const struct view_node *node)
+{
+    return node != NULL && (!p->is_constrained || constraint_match(&p->constraints, node->n));
+}
+
+/* @line is owned. */
+static void add_line(struct preview *p, char *line)
+{
+    if (p->lines.n < LINES_MAX && !sw_strs_has(&p->lines, line))
+        sw_strs_add(&p->lines, line);
+    sw_free(line);
+}
+
+static void warn_excluded(struct preview *p, const char *volume, const char *hostname,
+                          const char *result)
+{
+    add_line(p, sw_asprintf("volume %s is on %s, which the constraints of service %s exclude: %s",
+                            volume, hostname, p->spec.annotations->name, result));
+}
+
+static void warn_separate(struct preview *p, const char *volume, const char *other)
+{
+    add_line(p, sw_asprintf("service %s gets its own copy of volume %s, because its constraints "
+                            "keep it apart from service %s: they do not share the data",
+                            p->spec.annotations->name, volume, other));
+}
+
+/* ---- a slot that has a copy ------------------------------------------------------------------ */
+
+static bool can_return(const struct preview *p, const Swarm__V1__Volume *record)
+{
+    for (size_t i = 0; i < record->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *copy = record->copies[i];
+
+        if (volume_users_have(copy->departed, copy->n_departed, p->slot) &&
+            !volume_copy_is_unavailable(p->view, copy) && allows(p, view_node(p->view, copy->node)))
+            return true;
+    }
+    return false;
+}
+
+/* This and check_unbound() predict judge_excluded() of ../placement.c, which needs a stored task. */
+static void check_bound(struct preview *p, const Swarm__V1__Volume *record,
+                        const Swarm__V1__VolumeCopy *copy)
+{
+    const struct view_node *node = view_node(p->view, copy->node);
+    const char *result = LEAVES;
+    int64_t wait_ns;
+
+    if (node == NULL || allows(p, node) || (p->switched != NULL && p->switched->node == copy->node))
+        return;
+    wait_ns = volume_policy_wait_ns(p->view, &p->spec, record, copy);
+    if (wait_ns == SW_LOST_VOLUME_WAIT || (wait_ns != 0 && p->restored))
+        result = WAITS;
+    else if (can_return(p, record))
+        result = "its task returns to its earlier copy, without what it has written since";
+    warn_excluded(p, record->name, copy->hostname, result);
+}
+
+/* ---- a slot that is new to the volume -------------------------------------------------------- */
+
+/* Return: the name of another replicated service that uses @copy, or NULL. */
+static const char *other_user(const struct preview *p, const Swarm__V1__Volume *record,
+                              const Swarm__V1__VolumeCopy *copy)
+{
+    for (size_t i = 0; i < copy->n_users; i++) {
+        const struct view_service *s = volume_user_service(p->view, record, copy->users[i]);
+
+        if (s != NULL && s != p->service &&
+            s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED)
+            return s->s->spec->annotations->name;
+    }
+    return NULL;
+}
+
+static const struct view_service *find_other_service(const struct preview *p, const char *volume)
+{
+    sw_list_each(l, view_list(p->view, VIEW_SERVICE))
+    {
+        const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
+        const Swarm__V1__ContainerSpec *c = s->s->spec->task->container;
+
+        for (size_t i = 0; s != p->service && i < c->n_mounts; i++) {
+            if (strcmp(c->mounts[i]->source, volume) == 0)
+                return s;
+        }
+    }
+    return NULL;
+}
+
+static bool is_awaited(const struct preview *p, const struct view_node *holder, const char *volume)
+{
+    return volume_policy_wait_ns(p->view, &p->spec, NULL, NULL) == SW_LOST_VOLUME_WAIT &&
+           volume_copy_is_valuable(volume_copy_on(volume_record(p->view, volume), holder->o->key),
+                                   holder, volume);
+}
+
+/* No copy is current. The volume may have been imported, or belong to a service of the same deploy
+ * whose task has not been placed yet. */
+static void check_unused(struct preview *p, const char *volume)
+{
+    SW_CLEANUP(constraint_fini) struct constraint_set theirs = { 0 };
+    const struct view_service *other = find_other_service(p, volume);
+    bool disjoint = other != NULL && parse_constraints(other->s->spec, &theirs);
+    const struct view_node *holder = NULL;
+
+    sw_list_each(l, view_list(p->view, VIEW_NODE))
+    {
+        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
+        const Swarm__V1__NodeVolume *reported = local_volume_on(node, volume);
+
+        if (reported != NULL && (reported->mounted || allows(p, node)))
+            return;
+        if (reported != NULL)
+            holder = node;
+        disjoint = disjoint && !(allows(p, node) && constraint_match(&theirs, node->n));
+    }
+    if (disjoint)
+        warn_separate(p, volume, other->s->spec->annotations->name);
+    else if (holder != NULL)
+        warn_excluded(p, volume, volume_node_name(holder),
+                      is_awaited(p, holder, volume) ? WAITS : LEAVES);
+}
+
+static void check_unbound(struct preview *p, const char *volume, const Swarm__V1__Volume *record)
+{
+    const Swarm__V1__VolumeCopy *current = NULL;
+    const char *other;
+
+    for (size_t i = 0; record != NULL && i < record->n_copies; i++) {
+        const struct view_node *node = view_node(p->view, record->copies[i]->node);
+
+        if (record->copies[i]->n_users == 0)
+            continue;
+        if (node == NULL || allows(p, node))
+            return;
+        current = record->copies[i];
+    }
+    if (current == NULL) {
+        if (p->slot.number <= 1) /* it reads all nodes and services */
+            check_unused(p, volume);
+        return;
+    }
+    other = other_user(p, record, current);
+    if (!local_volume_is_follower(&p->spec, volume) &&
+        volume_copy_is_unwritten(p->view, record, current))
+        return;
+    if (other != NULL && !local_volume_is_follower(&p->spec, volume))
+        warn_separate(p, volume, other);
+    else
+        warn_excluded(p, volume, current->hostname,
+                      volume_policy_wait_ns(p->view, &p->spec, record, current) ==
+                              SW_LOST_VOLUME_WAIT
+                          ? WAITS
+                          : LEAVES);
+}
+
+/* Only the first replica is placed with the data of another service. */
+static void check_further_replicas(struct preview *p, const Swarm__V1__Volume *record)
+{
+    const char *other = NULL;
+
+    for (size_t i = 0; record != NULL && other == NULL && i < record->n_copies; i++)
+        other = other_user(p, record, record->copies[i]);
+    if (other == NULL)
+        return;
+    sw_list_each(l, view_list(p->view, VIEW_NODE))
+    {
+        const struct view_object *o = sw_list_entry(l, struct view_object, link);
+        const Swarm__V1__VolumeCopy *copy = volume_copy_on(record, o->key);
+
+        if ((copy == NULL || copy->n_users == 0) && allows(p, view_as_node(o))) {
+            add_line(p, sw_asprintf("replicas of service %s get their own copies of volume %s on "
+                                    "nodes where service %s does not run",
+                                    p->spec.annotations->name, record->name, other));
+            return;
+        }
+    }
+}
+
+/* ---- the service ----------------------------------------------------------------------------- */
+
+static void check_slots(struct preview *p)
+{
+    uint64_t first = p->is_job ? 0 : 1;
+    uint64_t last = first;
+
+    if (p->spec.mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED)
+        last = SW_MAX(first, SW_MIN(p->spec.replicated->replicas, (uint64_t)SLOTS_MAX));
+    for (uint64_t number = first; number <= last && p->lines.n < LINES_MAX; number++) {
+        bool needs_data = number == first || p->volumes.of_slot;
+
+        p->slot = (struct volume_slot){ p->name, number };
+        if (needs_data) {
+            local_volumes_fini(&p->volumes);
+            local_volumes_of_slot(&p->spec, p->service != NULL ? p->service->o->id : NULL, number,
+                                  &p->volumes);
+        }
+        for (size_t i = 0; i < p->volumes.n && i < VOLUMES_MAX; i++) {
+            const Swarm__V1__Volume *record = volume_record(p->view, p->volumes.names[i]);
+            const Swarm__V1__VolumeCopy *bound = volume_copy_of(record, p->slot);
+
+            if (bound != NULL)
+                check_bound(p, record, bound);
+            else if (needs_data && p->is_constrained)
+                check_unbound(p, p->volumes.names[i], record);
+            else if (!needs_data && number == last)
+                check_further_replicas(p, record);
+        }
+    }
+}
+
+static bool restores_constraints(struct preview *p, bool rollback)
+{
+    Swarm__V1__Service next = SWARM__V1__SERVICE__INIT;
+
+    next.spec = &p->spec;
+    next.constraints_restored = p->service->s->constraints_restored;
+    constraint_history_record(&next, p->service->s, rollback);
+    sw_free(next.former_constraints);
+    return next.constraints_restored;
+}
+
+void volume_preview_warn(const struct volume_preview *request, struct sw_strs *out)
+{
+    SW_CLEANUP(preview_fini)
+    struct preview p = { .view = request->view,
+                         .service = request->service,
+                         .spec = *request->next };
+    Swarm__V1__Annotations named = SWARM__V1__ANNOTATIONS__INIT;
+    char unnamed[] = "(unnamed)";
+
+    if (p.spec.annotations != NULL)
+        named = *p.spec.annotations;
+    if (named.name[0] == '\0')
+        named.name = unnamed;
+    p.spec.annotations = &named;
+    if (p.service != NULL && p.spec.mode_case == SWARM__V1__SERVICE_SPEC__MODE__NOT_SET) {
+        p.spec.mode_case = p.service->s->spec->mode_case;
+        p.spec.replicated = p.service->s->spec->replicated; /* or another member of the union */
+    }
+    if (!local_volume_any(p.spec.task) || !volume_policy_follows(&p.spec))
+        return;
+    p.name = sw_strdup(named.name);
+    for (char *c = p.name; *c != '\0'; c++)
+        *c = (char)tolower((unsigned char)*c);
+    p.is_job = p.spec.mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB;
+    p.is_constrained = parse_constraints(&p.spec, &p.constraints);
+    if (p.service != NULL && p.is_constrained) {
+        p.restored = restores_constraints(&p, request->rollback);
+        if (!request->rollback)
+            p.switched = volume_use_by_constraint(p.view, p.service, &p.spec, request->now_ns, NULL,
+                                                  &p.lines);
+    }
+    for (size_t i = 0; i < p.lines.n; i++)
+        sw_strs_take(
+            out, sw_asprintf("the new constraint acts as \"swarm volume use\": %s", p.lines.v[i]));
+    sw_strs_fini(&p.lines);
+    check_slots(&p);
+    for (size_t i = 0; i < p.lines.n; i++)
+        sw_strs_add(out, p.lines.v[i]);
+}
+
+bool volume_preview_evicts(const struct volume_preview *request)
+{
+    SW_CLEANUP(constraint_fini) struct constraint_set constraints = { 0 };
+
+    if (request->service == NULL || !parse_constraints(request->next, &constraints))
+        return false;
+    sw_list_each(l, &request->service->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
+
+        if (t->node != NULL && status_wanted(t->t) && !status_ended(t->t) &&
+            !constraint_match(&constraints, t->node->n))
+            return true;
+    }
+    return false;
+}

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * use.h - a user's decision which copy of a volume is current. README.md has the rules. Pure. */
+#ifndef SWARM_MANAGER_STORAGE_USE_USE_H
+#define SWARM_MANAGER_STORAGE_USE_USE_H
+
+#include "common/base/strs.h"
+#include "manager/view/txn.h"
+
+struct volume_use_request { /* the strings are borrowed */
+    const char *volume;
+    uint64_t node;    /* key of the node with the chosen copy */
+    const char *from; /* hostname of the copy to replace, if replicas have several; or NULL */
+    int64_t now_ns;
+};
+
+/**
+ * volume_use() - make a copy the current one, together with the other volumes of its users
+ * @x:     gets the changes, without a txn_mark(); NULL: only check
+ * @notes: on success, gets a line for each service that changes its copy or cannot follow, for each
+ *         outdated copy, and if no service uses the volume
+ *
+ * Return: 0; SW_E_NOT_FOUND if the node has no such volume; SW_E_CONFLICT during a move;
+ * SW_E_PRECONDITION with the reason and the next step.
+ */
+int volume_use(const struct view *v, const struct volume_use_request *request, struct txn *x,
+               struct sw_strs *notes, struct sw_err *err);
+
+/**
+ * volume_use_by_constraint() - call volume_use() if the update of @s to @next adds a new constraint
+ * that leads away from its current copy and to exactly one other. Not for a rollback.
+ * @x, @notes: as above; @notes may be NULL
+ *
+ * Return: the copy that was current until now, borrowed from @v; NULL if nothing changes.
+ */
+const Swarm__V1__VolumeCopy *volume_use_by_constraint(const struct view *v,
+                                                      const struct view_service *s,
+                                                      const Swarm__V1__ServiceSpec *next,
+                                                      int64_t now_ns, struct txn *x,
+                                                      struct sw_strs *notes);
+
+/** volume_use_allows() - true if the constraints of @spec allow @node; false if that is NULL. */
+bool volume_use_allows(const Swarm__V1__ServiceSpec *spec, const struct view_node *node);
+
+#endif

@@ -1,0 +1,231 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/trust/ca/bootstrap.h"
+
+#include <errno.h>
+
+#include "common/base/level.h"
+#include "common/base/time.h"
+#include "common/crypto/token.h"
+#include "proto/pb.h"
+
+static Swarm__V1__Meta *meta_with_id(const struct sw_id *id)
+{
+    Swarm__V1__Meta *m = pb_new(&swarm__v1__meta__descriptor);
+
+    if (m != NULL && pb_set_bytes(&m->id, id->b, sizeof(id->b)) < 0) {
+        pb_free(m);
+        return NULL;
+    }
+    return m;
+}
+
+static int fill_root(Swarm__V1__RootCa *ca, const Swarm__V1__Bootstrap *b)
+{
+    uint8_t secret[SW_TOKEN_SECRET_BYTES];
+    int r = pb_set_bytes(&ca->root_record, b->root_record.data, b->root_record.len);
+
+    if (r == 0)
+        r = pb_set_bytes(&ca->root_key, b->root_key.data, b->root_key.len);
+    sw_token_secret_make(secret);
+    if (r == 0)
+        r = pb_set_bytes(&ca->worker_token_secret, secret, sizeof(secret));
+    sw_token_secret_make(secret);
+    if (r == 0)
+        r = pb_set_bytes(&ca->manager_token_secret, secret, sizeof(secret));
+    sw_wipe(secret, sizeof(secret));
+    return r;
+}
+
+static int add_epoch(Swarm__V1__Cluster *c, int64_t now_ns)
+{
+    Swarm__V1__EpochSecret *e = pb_new(&swarm__v1__epoch_secret__descriptor);
+    uint8_t secret[32];
+
+    if (e == NULL)
+        return -ENOMEM;
+    sw_random(secret, sizeof(secret));
+    e->epoch = 1;
+    e->since_ns = e->known_ns = e->send_ns = (uint64_t)now_ns;
+    if (pb_set_bytes(&e->secret, secret, sizeof(secret)) < 0 ||
+        pb_add(&c->n_epochs, &c->epochs, e) < 0) {
+        pb_free(e);
+        return -ENOMEM;
+    }
+    sw_wipe(secret, sizeof(secret));
+    return 0;
+}
+
+/* What `docker swarm init` fills in: SwarmKit api/defaults. */
+Swarm__V1__ClusterSpec *bootstrap_spec(void)
+{
+    Swarm__V1__ClusterSpec *s = pb_new(&swarm__v1__cluster_spec__descriptor);
+
+    s->task_history_limit = 5;
+    s->snapshot_interval = 10000;
+    s->log_entries_for_slow_followers = 500;
+    s->election_tick = 10;
+    s->heartbeat_tick = 1;
+    s->heartbeat_period_ns = 5 * SW_NS_PER_S;
+    s->node_cert_expiry_ns = SW_CERT_EXPIRY_NS;
+    s->annotations = pb_new(&swarm__v1__annotations__descriptor);
+    pb_set_string(&s->annotations->name, "default");
+    return s;
+}
+
+static void add_more_pools(Swarm__V1__Cluster *c, const Swarm__V1__Bootstrap *b)
+{
+    for (size_t i = 0; i < b->n_more_pools; i++) {
+        pb_add(&c->n_more_pools, &c->more_pools, pb_clone(b->more_pools[i]));
+        c->feature_level = SW_LEVEL_NETWORK; /* an earlier manager would ignore the pool */
+    }
+}
+
+static int add_cluster(struct txn *x, const Swarm__V1__Bootstrap *b, const struct sw_id *id,
+                       int64_t now_ns)
+{
+    Swarm__V1__Cluster *c = pb_new(&swarm__v1__cluster__descriptor);
+
+    if (c == NULL)
+        return -ENOMEM;
+    c->meta = meta_with_id(id);
+    c->root_ca = pb_new(&swarm__v1__root_ca__descriptor);
+    c->spec = b->spec != NULL ? pb_clone(b->spec) : bootstrap_spec();
+    c->default_pool = b->default_pool != 0 ? b->default_pool : 0x0a000000;
+    c->default_pool_requested = b->default_pool != 0;
+    c->default_pool_len = b->default_pool_len != 0 ? b->default_pool_len : 8;
+    c->subnet_len = b->subnet_len != 0 ? b->subnet_len : 24;
+    c->data_path_port = b->data_path_port != 0 ? b->data_path_port : 4789;
+    c->spec_base = 1;
+    add_more_pools(c, b);
+    if (c->spec->default_log_driver != NULL)
+        c->feature_level = SW_LEVEL_PLUGINS;
+    if (fill_root(c->root_ca, b) < 0 || add_epoch(c, now_ns) < 0) {
+        pb_free(c);
+        return -ENOMEM;
+    }
+    c->root_ca->force_rotate = c->spec->force_rotate;
+    return txn_create(x, VIEW_CLUSTER, c) != 0 ? 0 : -ENOMEM;
+}
+
+static int add_ingress(struct txn *x)
+{
+    Swarm__V1__Network *n = pb_new(&swarm__v1__network__descriptor);
+
+    if (n == NULL)
+        return -ENOMEM;
+    n->spec = pb_new(&swarm__v1__network_spec__descriptor);
+    if (n->spec != NULL)
+        n->spec->annotations = pb_new(&swarm__v1__annotations__descriptor);
+    if (n->spec == NULL || n->spec->annotations == NULL ||
+        pb_set_string(&n->spec->annotations->name, "ingress") < 0 ||
+        pb_set_string(&n->spec->driver, "overlay") < 0) {
+        pb_free(n);
+        return -ENOMEM;
+    }
+    n->spec->ingress = true;
+    n->spec->encrypted = true;
+    return txn_create(x, VIEW_NETWORK, n) != 0 ? 0 : -ENOMEM;
+}
+
+static int fill_certificate(Swarm__V1__Node *n, const struct sw_cert *cert)
+{
+    Swarm__V1__NodeCertificate *c = pb_new(&swarm__v1__node_certificate__descriptor);
+
+    if (c == NULL)
+        return -ENOMEM;
+    n->certificate = c;
+    c->serial = cert->serial;
+    c->not_before_ns = (uint64_t)cert->not_before_ns;
+    c->not_after_ns = (uint64_t)cert->not_after_ns;
+    if (pb_set_bytes(&c->public_key, cert->public_key, sizeof(cert->public_key)) < 0 ||
+        pb_set_bytes(&c->static_key, cert->static_key, sizeof(cert->static_key)) < 0)
+        return -ENOMEM;
+    return pb_set_bytes(&c->issuer_key, cert->issuer, sizeof(cert->issuer));
+}
+
+static int add_node(struct txn *x, const Swarm__V1__Bootstrap *b, const struct sw_identity *self,
+                    uint64_t raft_id, const char *advertise_addr)
+{
+    Swarm__V1__Node *n = pb_new(&swarm__v1__node__descriptor);
+
+    if (n == NULL)
+        return -ENOMEM;
+    n->meta = meta_with_id(&self->cert.node_id);
+    n->spec = pb_new(&swarm__v1__node_spec__descriptor);
+    n->status = pb_new(&swarm__v1__node_status__descriptor);
+    n->manager = pb_new(&swarm__v1__manager_status__descriptor);
+    n->role = SWARM__V1__NODE_ROLE__MANAGER;
+    if (b->description != NULL)
+        n->description = pb_clone(b->description);
+    if (n->meta == NULL || n->spec == NULL || n->status == NULL || n->manager == NULL ||
+        fill_certificate(n, &self->cert) < 0 ||
+        pb_set_string(&n->manager->addr, advertise_addr) < 0) {
+        pb_free(n);
+        return -ENOMEM;
+    }
+    n->spec->desired_role = SWARM__V1__NODE_ROLE__MANAGER;
+    n->spec->availability = b->availability;
+    n->manager->raft_id = raft_id;
+    n->spec_base = 1;
+    return txn_create(x, VIEW_NODE, n) != 0 ? 0 : -ENOMEM;
+}
+
+/* What was announced or queued concerns the former cluster. */
+static void clear_alerts(Swarm__V1__Alerts *a)
+{
+    while (a->n_problems > 0)
+        pb_free(a->problems[--a->n_problems]);
+    while (a->n_outbox > 0)
+        pb_free(a->outbox[--a->n_outbox]);
+    for (size_t i = 0; i < a->n_webhooks; i++) {
+        a->webhooks[i]->finished = a->sequence;
+        a->webhooks[i]->attempts = 0;
+        a->webhooks[i]->retry_ms = 0;
+    }
+}
+
+static void clear_history(Swarm__V1__Cluster *c)
+{
+    while (c->n_epochs > 0)
+        pb_free(c->epochs[--c->n_epochs]);
+    while (c->n_removed_nodes > 0)
+        pb_free(c->removed_nodes[--c->n_removed_nodes]);
+    while (c->n_volume_moves > 0)
+        pb_free(c->volume_moves[--c->n_volume_moves]);
+    while (c->n_lost_managers > 0)
+        sw_free(c->lost_managers[--c->n_lost_managers]);
+    c->restored_ns = c->leases_known_since_ns = 0;
+    if (c->alerts != NULL)
+        clear_alerts(c->alerts);
+}
+
+int bootstrap_successor(struct txn *x, const Swarm__V1__Cluster *former,
+                        const Swarm__V1__Bootstrap *b, const struct sw_identity *self,
+                        const Swarm__V1__ManagerFile *manager, struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Cluster *c = pb_clone(former);
+
+    clear_history(c);
+    pb_free(c->meta);
+    c->meta = meta_with_id(&self->cert.cluster_id);
+    pb_free(c->root_ca);
+    c->root_ca = pb_new(&swarm__v1__root_ca__descriptor);
+    c->root_ca->force_rotate = c->spec->force_rotate;
+    c->feature_level = SW_MAX(c->feature_level, (uint32_t)SW_LEVEL_AVAILABILITY);
+    if (fill_root(c->root_ca, b) < 0 || add_epoch(c, sw_now_ns()) < 0 ||
+        txn_create(x, VIEW_CLUSTER, sw_steal(c)) == 0 ||
+        add_node(x, b, self, manager->raft_id, manager->advertise_addr) < 0)
+        return sw_err_set(err, -ENOMEM, "make the first objects of the cluster");
+    return 0;
+}
+
+int bootstrap_fill(struct txn *x, const Swarm__V1__Bootstrap *b, const struct sw_identity *self,
+                   uint64_t raft_id, const char *advertise_addr, int64_t now_ns, struct sw_err *err)
+{
+    if (!self->has_cert || b->root_record.len == 0 || b->root_key.len == 0)
+        return sw_err_set(err, SW_E_INVALID, "a new cluster needs a root and a certified node");
+    if (add_cluster(x, b, &self->cert.cluster_id, now_ns) < 0 || add_ingress(x) < 0 ||
+        add_node(x, b, self, raft_id, advertise_addr) < 0)
+        return sw_err_set(err, -ENOMEM, "make the first objects of the cluster");
+    return 0;
+}

@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/trust/ca/cert_status.h"
+
+#include <string.h>
+
+#include "common/rpc/node_list.h"
+#include "manager/leader/rotation.h"
+#include "manager/view/node_index.h"
+#include "proto/pb.h"
+
+/* A revocation is kept this long after the certificate expires, to allow for clock skew. Source:
+ * SwarmKit manager/controlapi/cluster.go. */
+#define REVOKED_GRACE_NS (7 * 24 * 3600 * SW_NS_PER_S)
+
+static const Swarm__V1__RootCa *root_ca(const struct view *v)
+{
+    const Swarm__V1__Cluster *c = view_cluster(v);
+
+    return c != NULL ? c->root_ca : NULL;
+}
+
+/* The result borrows from @n. */
+Swarm__V1__NodeListEntry cert_status_entry(const Swarm__V1__Node *n)
+{
+    Swarm__V1__NodeListEntry e = SWARM__V1__NODE_LIST_ENTRY__INIT;
+
+    e.node_id = n->meta->id;
+    if (n->certificate != NULL) {
+        e.ended_serial = n->certificate->ended_serial;
+        e.min_serial = n->certificate->min_serial;
+        if (e.ended_serial != 0)
+            e.static_key = n->certificate->static_key;
+    }
+    return e;
+}
+
+/* The store learns of a retirement before the handshake code does, and this check also covers
+ * connections that are already open. */
+static bool is_retired(const Swarm__V1__RootCa *ca, const struct sw_rpc_peer *peer)
+{
+    uint8_t current[SW_SHA256_BYTES];
+    struct sw_root root;
+
+    if (ca == NULL || ca->succession.len == 0)
+        return false;
+    sw_sha256(ca->root_record.data, ca->root_record.len, current);
+    return sw_succession_retired(ca->succession, current, peer->issuer, &root);
+}
+
+int cert_status_verify(const struct view *v, const Swarm__V1__Node *n, struct sw_rpc_peer *peer,
+                       struct sw_err *err)
+{
+    const Swarm__V1__NodeCertificate *c = n->certificate;
+    const Swarm__V1__NodeListEntry e = cert_status_entry(n);
+
+    if (sw_node_list_verify_entry(&e, peer, err) < 0)
+        return err->code;
+    if (is_retired(root_ca(v), peer))
+        peer->retired = peer->outdated = true;
+    if (peer->retired && (c == NULL || (!sw_node_list_holds(peer, &c->static_key) &&
+                                        !sw_node_list_holds(peer, &c->next_static_key))))
+        return sw_err_set(
+            err, SW_E_PERMISSION,
+            "the root that issued this certificate was replaced, and its key is unknown");
+    /* A node that was demoted while offline is a worker, although its certificate does not say so
+     * yet. */
+    if (n->role != SWARM__V1__NODE_ROLE__MANAGER) {
+        peer->role = SW_ROLE_WORKER;
+        peer->kind = SW_RPC_WORKER;
+    }
+    return 0;
+}
+
+void cert_status_note_use(const struct view *v, Swarm__V1__NodeCertificate *c,
+                          const struct sw_rpc_peer *peer)
+{
+    const Swarm__V1__RootCa *ca = root_ca(v);
+
+    c->serial = SW_MAX(c->serial, peer->serial);
+    if (!sw_node_list_holds(peer, &c->static_key)) {
+        c->ended_serial = c->serial;
+        pb_set_bytes(&c->static_key, peer->static_key, SW_KEY_BYTES);
+        pb_set_bytes(&c->next_static_key, NULL, 0);
+    }
+    pb_set_bytes(&c->issuer_key, peer->issuer, SW_SHA256_BYTES);
+    c->rotate = c->rotate && ca != NULL && rotation_is_behind(ca, c);
+}
+
+bool cert_status_must_renew(const struct view *v, const Swarm__V1__Node *n)
+{
+    const Swarm__V1__RootCa *ca = root_ca(v);
+
+    return ca != NULL && rotation_is_behind(ca, n->certificate) &&
+           (n->certificate->rotate || ca->next_record.len == 0);
+}
+
+static void forget_expired(Swarm__V1__Cluster *c, int64_t now_ns)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < c->n_removed_nodes; i++) {
+        if (c->removed_nodes[i]->until_ns > (uint64_t)now_ns)
+            c->removed_nodes[kept++] = c->removed_nodes[i];
+        else
+            pb_free(c->removed_nodes[i]);
+    }
+    c->n_removed_nodes = kept;
+}
+
+void cert_status_revoke(const struct view *v, const Swarm__V1__Node *n, int64_t now_ns,
+                        struct txn *x)
+{
+    Swarm__V1__RemovedNode gone = SWARM__V1__REMOVED_NODE__INIT;
+    const Swarm__V1__Cluster *cluster = view_cluster(v);
+    Swarm__V1__Cluster *c;
+
+    if (cluster == NULL || n->certificate == NULL ||
+        (n->role != SWARM__V1__NODE_ROLE__MANAGER && n->certificate->min_serial == 0))
+        return;
+    c = txn_edit(x, view_object(v, cluster->meta->key));
+    forget_expired(c, now_ns);
+    gone.node_id = n->meta->id;
+    gone.until_ns = n->certificate->not_after_ns + REVOKED_GRACE_NS;
+    pb_add(&c->n_removed_nodes, &c->removed_nodes, pb_clone(&gone));
+}
+
+static void add_bytes(size_t *n, ProtobufCBinaryData **list, const ProtobufCBinaryData *bytes)
+{
+    ProtobufCBinaryData *p = sw_realloc(*list, (*n + 1) * sizeof(*p));
+
+    *list = p;
+    memset(&p[*n], 0, sizeof(*p));
+    pb_set_bytes(&p[(*n)++], bytes->data, bytes->len);
+}
+
+Swarm__V1__NodeList *cert_status_node_list(const struct view *v, bool managers)
+{
+    Swarm__V1__NodeList *r = pb_new(&swarm__v1__node_list__descriptor);
+    const Swarm__V1__Cluster *c = view_cluster(v);
+
+    sw_list_each(l, managers ? view_managers(v) : view_list(v, VIEW_NODE))
+    {
+        const Swarm__V1__Node *n = managers ? sw_list_entry(l, struct view_node, of_managers)->n
+                                            : sw_list_entry(l, struct view_object, link)->msg;
+        const Swarm__V1__NodeListEntry e = cert_status_entry(n);
+
+        if (!managers || n->role == SWARM__V1__NODE_ROLE__MANAGER)
+            pb_add(&r->n_nodes, &r->nodes, pb_clone(&e));
+    }
+    for (size_t i = 0; c != NULL && i < c->n_removed_nodes; i++)
+        add_bytes(&r->n_removed, &r->removed, &c->removed_nodes[i]->node_id);
+    return r;
+}
+
+void cert_status_roots(const struct view *v, size_t *n, ProtobufCBinaryData **roots,
+                       ProtobufCBinaryData *succession)
+{
+    const Swarm__V1__RootCa *ca = root_ca(v);
+
+    if (ca == NULL)
+        return;
+    add_bytes(n, roots, &ca->root_record);
+    if (ca->next_record.len > 0)
+        add_bytes(n, roots, &ca->next_record);
+    pb_set_bytes(succession, ca->succession.data, ca->succession.len);
+}

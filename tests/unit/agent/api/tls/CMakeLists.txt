@@ -1,0 +1,2 @@
+swarm_test(test_host_address SOURCES test_host_address.c USES agent_tls)
+swarm_test(test_tls_relay SOURCES test_tls_relay.c ../../../../../agent/api/tls/relay.c USES PkgConfig::UV PkgConfig::OPENSSL)

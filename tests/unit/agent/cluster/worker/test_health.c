@@ -1,0 +1,277 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * Health checks, and how their results change the state of a task. */
+#include <string.h>
+
+#include "tests/unit/agent/cluster/worker/world.h"
+
+static char *check[] = { TEXT("CMD"), TEXT("check") };
+static Swarm__V1__HealthConfig health;
+
+/* A check with an interval of 2 s, a timeout of 1 s and 2 retries. */
+static struct world *begin(void **state)
+{
+    struct world *w = *state;
+
+    health = (Swarm__V1__HealthConfig)SWARM__V1__HEALTH_CONFIG__INIT;
+    health.test = check;
+    health.n_test = 2;
+    health.interval_ns = 2 * SW_NS_PER_S;
+    health.timeout_ns = SW_NS_PER_S;
+    health.retries = 2;
+    w->container.health = &health;
+    return w;
+}
+
+/* Lets the interval pass and completes the next probe. */
+static void probe(struct world *w, uint64_t pause_ms, int code)
+{
+    test_clock_pass(pause_ms - 1);
+    world_expect_calls(w, "");
+    test_clock_pass(1);
+    world_expect_calls(w, "probe check, ");
+    world_probe(w, code, "said\n");
+}
+
+static void a_task_runs_once_it_is_healthy(void **state)
+{
+    struct world *w = begin(state);
+
+    world_assign(w, STATE(RUNNING));
+    world_settle(w);
+    world_expect_calls(w, "create, attach, start, ");
+    world_expect_states(w, "PREPARING, STARTING, STARTING, "); /* the second has the pid */
+    probe(w, 2000, 1);
+    world_expect_states(w, "");
+    probe(w, 2000, 0);
+    world_expect_states(w, "RUNNING, ");
+}
+
+static void only_failures_in_a_row_count(void **state)
+{
+    struct world *w = begin(state);
+
+    (void)world_run(w);
+    for (unsigned i = 0; i < 3; i++) {
+        probe(w, 2000, 0);
+        probe(w, 2000, 1);
+    }
+    world_expect_states(w, "RUNNING, ");
+    world_settle(w);
+    world_expect_states(w, "RUNNING, "); /* reports the probe that failed after ten seconds */
+    probe(w, 2000, 1);
+    world_expect_calls(w, "stop 0 10000, ");
+    world_settle(w);
+    world_expect_states(w, "RUNNING, FAILED, "); /* the first one announces the stop */
+    assert_string_equal(w->why, "task: unhealthy container");
+    test_clock_pass(10000);
+    world_expect_calls(w, "detach, ");
+}
+
+static void failures_in_the_start_period_do_not_count(void **state)
+{
+    struct world *w = begin(state);
+
+    health.start_period_ns = 10 * SW_NS_PER_S;
+    health.start_interval_ns = 3 * SW_NS_PER_S;
+    (void)world_run(w);
+    for (unsigned i = 0; i < 3; i++)
+        probe(w, 3000, 1);
+    probe(w, 3000, 1); /* 12 s after the start */
+    world_expect_calls(w, "");
+    probe(w, 2000, 1);
+    world_expect_calls(w, "stop 0 10000, ");
+}
+
+static void first_success_ends_the_start_period(void **state)
+{
+    struct world *w = begin(state);
+
+    health.start_period_ns = 60 * SW_NS_PER_S;
+    (void)world_run(w);
+    probe(w, 5000, 0);
+    probe(w, 2000, 1);
+    probe(w, 2000, 1);
+    world_expect_calls(w, "stop 0 10000, ");
+}
+
+static void unset_values_have_dockers_defaults(void **state)
+{
+    struct world *w = begin(state);
+
+    health.interval_ns = health.timeout_ns = health.retries = 0;
+    (void)world_run(w);
+    probe(w, 30000, 1);
+    test_clock_pass(30000);
+    world_expect_calls(w, "probe check, ");
+    test_clock_pass(29999);
+    world_expect_calls(w, "");
+    test_clock_pass(1);
+    world_expect_calls(w, "signal 9, ");
+    world_probe(w, 0, ""); /* a success after the timeout is still a failure */
+    world_expect_calls(w, "");
+    probe(w, 30000, 1);
+    world_expect_calls(w, "stop 0 10000, ");
+}
+
+struct found {
+    char health[16];
+    unsigned failures;
+    size_t n;
+    struct ctr_probe probe[8];
+    char output[8][64];
+};
+
+static void look_at(void *arg, const struct worker_task *t)
+{
+    struct found *f = arg;
+
+    (void)strcpy(f->health, t->health);
+    f->failures = t->health_failures;
+    f->n = t->n_probes;
+    for (size_t i = 0; i < t->n_probes; i++) {
+        f->probe[i] = t->probes[i];
+        (void)strcpy(f->output[i], t->probes[i].output);
+    }
+}
+
+static void last_five_results_are_kept(void **state)
+{
+    struct world *w = begin(state);
+    struct found f;
+
+    health.retries = 3;
+    (void)world_run(w);
+    worker_each(w->worker, look_at, &f);
+    assert_string_equal(f.health, "starting");
+    assert_int_equal(f.n, 0);
+    for (int i = 0; i < 5; i++)
+        probe(w, 2000, 0);
+    probe(w, 2000, 4);
+    test_clock_pass(2000);
+    test_clock_pass(1000);
+    world_probe(w, 137, "half");
+    worker_each(w->worker, look_at, &f);
+    assert_string_equal(f.health, "healthy");
+    assert_int_equal(f.failures, 2);
+    assert_int_equal(f.n, 5);
+    assert_int_equal(f.probe[0].start_ns, TEST_REAL_NS + 6 * SW_NS_PER_S);
+    assert_string_equal(f.output[0], "said\n");
+    assert_int_equal(f.probe[3].exit_code, 4);
+    assert_int_equal(f.probe[4].exit_code, -1);
+    assert_int_equal(f.probe[4].start_ns, TEST_REAL_NS + 14 * SW_NS_PER_S);
+    assert_int_equal(f.probe[4].end_ns, TEST_REAL_NS + 15 * SW_NS_PER_S);
+    assert_string_equal(f.output[4], "Health check exceeded timeout (1s): half");
+    w->calls[0] = '\0';
+    probe(w, 2000, 1);
+    worker_each(w->worker, look_at, &f);
+    assert_string_equal(f.health, "unhealthy");
+}
+
+static void stopping_container_is_not_probed(void **state)
+{
+    struct world *w = begin(state);
+
+    (void)world_run(w);
+    test_clock_pass(2000);
+    world_expect_calls(w, "probe check, ");
+    world_assign(w, STATE(SHUTDOWN));
+    test_clock_pass(9000);
+    world_expect_calls(w, "stop 0 10000, ");
+}
+
+static void the_check_goes_on_after_a_restart_of_the_agent(void **state)
+{
+    struct world *w = begin(state);
+
+    (void)world_run(w);
+    probe(w, 2000, 0);
+    world_end(w);
+    w->calls[0] = w->states[0] = '\0';
+    world_begin(w);
+    world_settle(w);
+    world_expect_calls(w, "readopt, ");
+    probe(w, 2000, 1);
+    probe(w, 2000, 1);
+    world_expect_calls(w, "stop 0 10000, ");
+}
+
+static void paused_container_is_not_probed(void **state)
+{
+    struct world *w = begin(state);
+
+    (void)world_run(w);
+    probe(w, 2000, 0);
+    test_clock_pass(2000);
+    world_expect_calls(w, "probe check, ");
+    w->paused = true;
+    test_clock_pass(10000); /* the frozen probe does not time out */
+    world_probe(w, 0, "");
+    test_clock_pass(10000);
+    world_expect_calls(w, "");
+    w->paused = false;
+    probe(w, 2000, 0);
+}
+
+static void probe_that_a_pause_interrupted_is_not_counted(void **state)
+{
+    struct world *w = begin(state);
+
+    health.retries = 1;
+    (void)world_run(w);
+    probe(w, 2000, 0);
+    test_clock_pass(2000);
+    world_expect_calls(w, "probe check, ");
+    w->paused_ns = SW_NS_PER_S / 2;
+    world_probe(w, 1, "timeout\n");
+    probe(w, 2000, 1);
+    world_expect_calls(w, "stop 0 10000, ");
+}
+
+static void pause_extends_the_start_period(void **state)
+{
+    struct world *w = begin(state);
+
+    health.retries = 1;
+    health.start_period_ns = 3 * SW_NS_PER_S;
+    health.start_interval_ns = 2 * SW_NS_PER_S;
+    (void)world_run(w);
+    probe(w, 2000, 1);
+    w->paused_ns = 2 * SW_NS_PER_S;
+    probe(w, 2000, 1);
+    probe(w, 2000, 1);
+    world_expect_calls(w, "stop 0 10000, ");
+}
+
+static void long_output_is_cut_and_marked(void **state)
+{
+    struct world *w = begin(state);
+    char text[5000] = "";
+    struct ctr_info i;
+
+    memset(text, 'x', sizeof(text) - 1);
+    (void)world_run(w);
+    test_clock_pass(2000);
+    world_probe(w, 0, text);
+    ctr_get_info(ctr_table_find(w->ctr_table, w->sandbox[0].id), &i);
+    assert_string_equal(i.probes[0].output + 4095, "x...");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        WORLD_CASE(a_task_runs_once_it_is_healthy),
+        WORLD_CASE(only_failures_in_a_row_count),
+        WORLD_CASE(failures_in_the_start_period_do_not_count),
+        WORLD_CASE(first_success_ends_the_start_period),
+        WORLD_CASE(unset_values_have_dockers_defaults),
+        WORLD_CASE(last_five_results_are_kept),
+        WORLD_CASE(stopping_container_is_not_probed),
+        WORLD_CASE(the_check_goes_on_after_a_restart_of_the_agent),
+        WORLD_CASE(paused_container_is_not_probed),
+        WORLD_CASE(probe_that_a_pause_interrupted_is_not_counted),
+        WORLD_CASE(pause_extends_the_start_period),
+        WORLD_CASE(long_output_is_cut_and_marked),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

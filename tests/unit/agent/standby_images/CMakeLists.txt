@@ -1,2 +1,0 @@
-swarm_test(test_standby_images SOURCES test_standby_images.c ${CMAKE_SOURCE_DIR}/agent/standby_images.c
-           USES swarm_io swarm_log swarm_proto PkgConfig::UV)

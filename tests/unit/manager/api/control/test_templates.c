@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * The content of a templated config is checked with each service that uses it. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "manager/api/control/templates.h"
+#include "manager/view/level.h"
+#include "proto/pb.h"
+#include "tests/unit/manager/api/control/fake.h"
+
+static struct outcome outcome;
+static struct sw_err err;
+
+static int decided(int r)
+{
+    while (f.n > 0)
+        decide();
+    return r;
+}
+
+static int create_config(const char *name, const char *driver, const char *content)
+{
+    Swarm__V1__ConfigSpec *spec = pb_new(&swarm__v1__config_spec__descriptor);
+
+    spec->annotations = pb_new(&swarm__v1__annotations__descriptor);
+    spec->annotations->name = sw_strdup(name);
+    spec->templating = sw_strdup(driver);
+    assert_int_equal(pb_set_bytes(&spec->data, content, strlen(content)), 0);
+    return decided(control_config_create(&f.c, spec, on_done, &outcome, &err));
+}
+
+static int create_service(const char *name, const char *config, const char *env)
+{
+    Swarm__V1__ConfigReference *ref = pb_new(&swarm__v1__config_reference__descriptor);
+    Swarm__V1__Service *s = build_service(name, 1);
+    Swarm__V1__ContainerSpec *c = s->spec->task->container;
+
+    ref->id = sw_strdup(view_by_name(f.m.view, VIEW_CONFIG, config)->id);
+    ref->name = sw_strdup(config);
+    assert_int_equal(pb_add(&c->n_configs, &c->configs, ref), 0);
+    assert_int_equal(pb_add(&c->n_env, &c->env, sw_strdup(env)), 0);
+    return decided(control_service_create(&f.c, spec_of(s), on_done, &outcome, &err));
+}
+
+/* Creates a service with the config "a". @expected is its warning, or NULL for none. */
+static void check_warning(const char *name, const char *env, const char *expected)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs found = { 0 };
+
+    assert_int_equal(create_service(name, "a", env), 0);
+    templates_warn(f.m.view, view_as_service(view_by_name(f.m.view, VIEW_SERVICE, name))->s->spec,
+                   &found);
+    assert_int_equal(found.n, expected != NULL);
+    if (expected != NULL)
+        assert_string_equal(found.v[0], expected);
+}
+
+static void invalid_content_is_accepted_and_its_service_gets_a_warning(void **state)
+{
+    (void)state;
+    assert_int_equal(create_config("a", "golang", "x\n{{if .Task.ID}}{{.Nope}}{{end}}"), 0);
+    check_warning(
+        "one", "A=1",
+        "expanding config a failed: line 2: no value for \".Nope\"; tasks may fail to start");
+}
+
+static void content_without_a_template_driver_is_not_checked(void **state)
+{
+    (void)state;
+    assert_int_equal(create_config("a", "", "{{.Nope"), 0);
+    check_warning("one", "A=1", NULL);
+}
+
+static void service_needs_the_secrets_of_the_branches_that_it_takes(void **state)
+{
+    (void)state;
+    assert_int_equal(create_config("a", "golang", "{{if env \"TLS\"}}{{secret \"key\"}}{{end}}"),
+                     0);
+    check_warning(
+        "one", "TLS=1",
+        "expanding config a failed: no value for \"secret \"key\"\"; tasks may fail to start");
+    check_warning("two", "TLS=", NULL);
+    check_warning("three", "TLS={{.Node.Hostname}}", NULL);
+}
+
+static void only_more_than_placeholders_raises_the_feature_level(void **state)
+{
+    (void)state;
+    assert_int_equal(create_config("plain", "golang", "{{.Task.Slot}} {{env \"A\"}}"), 0);
+    assert_int_equal(create_config("trimmed", "golang", "{{- .Task.Slot}}"), 0);
+    assert_int_equal(create_service("one", "plain", "A={{.Task.ID}}"), 0);
+    assert_true(level_of_cluster(f.m.view) < SW_LEVEL_SERVICES);
+    assert_int_equal(create_service("two", "trimmed", "A=1"), 0);
+    assert_int_equal(level_of_cluster(f.m.view), SW_LEVEL_SERVICES);
+}
+
+#define T(name) cmocka_unit_test_setup_teardown(name, fake_setup, fake_teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        T(invalid_content_is_accepted_and_its_service_gets_a_warning),
+        T(content_without_a_template_driver_is_not_checked),
+        T(service_needs_the_secrets_of_the_branches_that_it_takes),
+        T(only_more_than_placeholders_raises_the_feature_level),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

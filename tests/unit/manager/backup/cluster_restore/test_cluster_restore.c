@@ -1,0 +1,261 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * The nodes n0 to n2 are restored on machines named new0 and so on. */
+#include "manager/backup/cluster_restore/restore.h"
+#include "manager/backup/scheduled/policy/status.h"
+#include "manager/service/scheduler/constraint.h"
+#include "manager/volume/replicated/record.h"
+#include "tests/unit/manager/volume/fixture.h"
+
+static uint64_t machines[3];
+static struct sw_err err;
+
+static Swarm__V1__RestoreVolume *add_saved(Swarm__V1__Restore *manifest, uint64_t node,
+                                           const char *name)
+{
+    Swarm__V1__RestoreVolume *entry = pb_new(&swarm__v1__restore_volume__descriptor);
+
+    pb_add(&manifest->n_volumes, &manifest->volumes, entry);
+    pb_set_string(&entry->name, name);
+    pb_set_string(&entry->node_id, view_object(m.view, node)->id);
+    pb_set_string(&entry->hostname, volume_node_name(view_node(m.view, node)));
+    entry->state = RESTORE_VOLUME(SAVED);
+    return entry;
+}
+
+static void plan(size_t n_machines, const Swarm__V1__Restore *manifest)
+{
+    struct txn *x = model_begin(&m);
+
+    restore_convert(m.view, "backup", m.now_ns, x);
+    model_commit(&m, x);
+    model_new_leader(&m);
+    for (size_t i = 0; i < n_machines; i++) {
+        machines[i] = join((const char *[]){ "new0", "new1", "new2" }[i]);
+        describe(x = model_begin(&m), machines[i])->feature_level = SW_LEVEL_OWN;
+        model_commit(&m, x);
+    }
+    assert_int_equal(restore_plan(m.view, manifest, x = model_begin(&m), &err), 0);
+    model_commit(&m, x);
+}
+
+static void finish(void)
+{
+    struct txn *x = model_begin(&m);
+
+    assert_int_equal(restore_finish(m.view, 1, m.now_ns, x, &err), 0);
+    model_commit(&m, x);
+    model_run(&m);
+}
+
+/* The backup has the volume "data" of the node @saved_on; 0: of none. */
+static void restore(size_t n_machines, uint64_t saved_on)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Restore *manifest = pb_new(&swarm__v1__restore__descriptor);
+
+    if (saved_on != 0)
+        add_saved(manifest, saved_on, "data")->current = true;
+    plan(n_machines, manifest);
+    finish();
+}
+
+/* Return: the number of nodes that meet both constraints. */
+static unsigned count_nodes(const char *first, const char *second)
+{
+    SW_CLEANUP(constraint_fini) struct constraint_set set = { 0 };
+    char *both[] = { (char *)(uintptr_t)first, (char *)(uintptr_t)second };
+    unsigned count = 0;
+
+    assert_int_equal(constraint_parse(both, second != NULL ? 2 : 1, &set, &err), 0);
+    sw_list_each(l, view_list(m.view, VIEW_NODE))
+    {
+        count += constraint_match(&set, sw_list_entry(l, struct view_object, link)->msg);
+    }
+    return count;
+}
+
+static void machine_meets_the_constraints_of_each_node_but_no_mixture(void **state)
+{
+    (void)state;
+    model_node_label(&m, n[0], "zone", "a");
+    model_node_label(&m, n[1], "zone", "b");
+    model_node_label(&m, n[1], "swarm.ssh", "root@n1");
+    restore(1, 0);
+    assert_int_equal(count_nodes("node.hostname==N1", "node.labels.zone==b"), 1);
+    assert_int_equal(count_nodes("node.labels.zone!=a", "node.labels.zone!=b"), 1);
+    assert_int_equal(count_nodes("node.hostname==n0", "node.labels.zone==b"), 0);
+    assert_int_equal(count_nodes("node.hostname==new0", NULL), 1);
+    assert_int_equal(count_nodes("node.hostname!=new0", NULL), 0);
+    assert_null(view_label(view_node(m.view, machines[0])->n->spec->annotations, "swarm.ssh"));
+}
+
+static void constraints_survive_a_second_restore(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 2; i++) {
+        restore(3, 0);
+        assert_int_equal(count_nodes("node.hostname==n1", NULL), 1);
+        assert_int_equal(count_nodes("node.hostname!=n1", NULL), 2);
+    }
+}
+
+static void slots_keep_their_numbers(void **state)
+{
+    uint64_t web = model_create(&m, VIEW_SERVICE, build_service("web", 3));
+
+    (void)state;
+    run();
+    model_delete(&m, model_in_slot(&m, web, 2));
+    scale(web, 2);
+    restore(1, 0);
+    assert_int_equal(model_in_slot(&m, web, 2), 0);
+    assert_int_equal(status_state(task(web, 3)), TASK_STATE(RUNNING));
+}
+
+static void volume_that_moved_during_the_backup_is_followed(void **state)
+{
+    uint64_t db = database(NULL);
+
+    (void)state;
+    restore(3, task(db, 1)->node == n[1] ? n[2] : n[1]);
+    assert_true(task(db, 1)->volume->claims[0]->must_exist);
+    assert_false(holds_is_held(m.view, HOLD_MISSING_DATA));
+}
+
+static void policy_applies_again_once_a_task_has_run(void **state)
+{
+    uint64_t db = database("new");
+    uint64_t first;
+
+    (void)state;
+    restore(2, task(db, 1)->node);
+    first = task(db, 1)->node;
+    set_state(first, NODE_STATE(DOWN));
+    pass(60);
+    assert_int_equal(task(db, 1)->node, machines[first == machines[0]]);
+}
+
+static void external_volume_is_not_replaced_by_an_empty_one(void **state)
+{
+    struct txn *x;
+    uint64_t db;
+
+    (void)state;
+    for (size_t i = 0; i < 3; i++) {
+        report(n[i], "data", IDENTITY(.id = 1 + i));
+        describe(x = model_begin(&m), n[i])->volumes[0]->mounted = true;
+        model_commit(&m, x);
+    }
+    db = model_create(&m, VIEW_SERVICE, mounting(build_service("db", 1), "data"));
+    restore(1, 0);
+    assert_non_null(strstr(task(db, 1)->status->err, "must be created again"));
+    assert_int_equal(holds_get(m.view)->n_missing, 1);
+}
+
+static void local_volume_does_not_take_the_name_of_a_replicated_one(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Restore *manifest = pb_new(&swarm__v1__restore__descriptor);
+    Swarm__V1__ReplicatedVolume record = SWARM__V1__REPLICATED_VOLUME__INIT;
+    Swarm__V1__ReplicaConfig config = SWARM__V1__REPLICA_CONFIG__INIT;
+    struct txn *x = model_begin(&m);
+
+    (void)state;
+    config.state = REPLICA_STATE(PROTECTED);
+    record.config = &config;
+    resource_put(x, m.view, RESOURCE_REPLICATED_VOLUME, "data", &record);
+    model_commit(&m, x);
+    (void)add_saved(manifest, n[0], "data");
+    add_saved(manifest, n[1], "data")->current = true;
+    plan(1, manifest);
+    assert_string_equal(restore_get(m.view)->volumes[0]->target_name, "data-from-n0");
+    assert_string_equal(restore_get(m.view)->volumes[1]->target_name, "data");
+    finish();
+    assert_false(holds_is_held(m.view, HOLD_MISSING_DATA));
+}
+
+static void global_task_waits_for_a_volume_that_is_named_after_its_node(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Restore *manifest = pb_new(&swarm__v1__restore__descriptor);
+    const uint64_t logs =
+        model_create(&m, VIEW_SERVICE, mounting(build_global("logs"), "log-{{.Node.Hostname}}"));
+    unsigned held = 0;
+
+    (void)state;
+    run();
+    (void)add_saved(manifest, n[0], "log-n0");
+    (void)add_saved(manifest, n[1], "log-n1");
+    add_saved(manifest, n[2], "log-n2")->state = RESTORE_VOLUME(MISSING);
+    plan(3, manifest);
+    finish();
+    for (size_t i = 0; i < 3; i++) {
+        const Swarm__V1__Task *t = model_task(&m, model_on_node(&m, logs, machines[i]));
+
+        held += strstr(t->status->err, "volume log-n2 of n2") != NULL;
+    }
+    assert_int_equal(held, 1);
+    assert_int_equal(model_count(&m, logs, TASK_STATE(RUNNING), TASK_STATE(RUNNING)), 2);
+}
+
+static void global_task_still_waits_after_a_second_restore(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Restore *first = pb_new(&swarm__v1__restore__descriptor);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Restore *second = pb_new(&swarm__v1__restore__descriptor);
+    const uint64_t logs = model_create(&m, VIEW_SERVICE, mounting(build_global("logs"), "log"));
+    size_t waiting = 0;
+
+    (void)state;
+    run();
+    (void)add_saved(first, n[0], "log");
+    (void)add_saved(first, n[1], "log");
+    add_saved(first, n[2], "log")->state = RESTORE_VOLUME(MISSING);
+    plan(3, first);
+    finish();
+    for (size_t i = 0; i < 3; i++) {
+        if (machines[i] == holds_get(m.view)->missing[0]->node)
+            waiting = i;
+        else
+            (void)add_saved(second, machines[i], "log");
+    }
+    plan(3, second);
+    finish();
+    assert_non_null(strstr(model_task(&m, model_on_node(&m, logs, machines[waiting]))->status->err,
+                           "volume log of n2"));
+    assert_int_equal(model_count(&m, logs, TASK_STATE(RUNNING), TASK_STATE(RUNNING)), 2);
+}
+
+static void backup_is_not_late_right_after_the_release(void **state)
+{
+    static char daily[] = "@daily";
+    SW_CLEANUP(sw_buf_fini) struct sw_buf problem = SW_BUF_INIT;
+    Swarm__V1__SnapshotSchedule schedule = SWARM__V1__SNAPSHOT_SCHEDULE__INIT;
+    struct txn *x = model_begin(&m);
+
+    (void)state;
+    schedule.cron = daily;
+    schedule.since_ns = m.now_ns;
+    resource_put(x, m.view, RESOURCE_BACKUP_SCHEDULE, "", &schedule);
+    model_commit(&m, x);
+    pass(3 * 86400);
+    restore(1, 0);
+    assert_int_equal(restore_release(m.view, NULL, 0, x = model_begin(&m), &err), 0);
+    model_commit(&m, x);
+    assert_int_equal(snapshot_problem(m.view, m.now_ns, &problem), 0);
+    assert_int_not_equal(snapshot_problem(m.view, m.now_ns + MODEL_S(2 * 86400), &problem), 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        T(machine_meets_the_constraints_of_each_node_but_no_mixture),
+        T(constraints_survive_a_second_restore),
+        T(slots_keep_their_numbers),
+        T(volume_that_moved_during_the_backup_is_followed),
+        T(policy_applies_again_once_a_task_has_run),
+        T(external_volume_is_not_replaced_by_an_empty_one),
+        T(backup_is_not_late_right_after_the_release),
+        T(global_task_waits_for_a_volume_that_is_named_after_its_node),
+        T(global_task_still_waits_after_a_second_restore),
+        T(local_volume_does_not_take_the_name_of_a_replicated_one),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

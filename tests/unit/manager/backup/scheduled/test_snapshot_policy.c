@@ -1,0 +1,187 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "common/backup/key.h"
+#include "manager/backup/scheduled/policy/record.h"
+#include "manager/backup/scheduled/policy/status.h"
+#include "manager/status/problems/resources.h"
+#include "proto/pb.h"
+#include "tests/sim/model.h"
+
+#define AT(day, hour, minute)                                                                      \
+    MODEL_S((((int64_t)(day) + 20000) * 24 + (hour)) * 3600 + (int64_t)(minute)*60)
+#define COMPLETE "{\"ID\":\"a\"}"
+#define PARTIAL                                                                                    \
+    "{\"ID\":\"b\",\"Manifest\":{\"Volumes\":[{\"Name\":\"db\",\"Hostname\":\"n\",\"Error\":"      \
+    "\"down\"}]}}"
+#define LOCKED "{\"ID\":\"c\",\"MaintenanceError\":\"locked\",\"Locked\":true}"
+
+static struct model m;
+
+static int change(int64_t now_ns, const char *text)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__SnapshotSchedule *s = NULL;
+    json_auto_t *body = json_loads(text, 0, NULL);
+    struct txn *x = model_begin(&m);
+    struct sw_err err;
+
+    if (snapshot_schedule_merge(snapshot_schedule(m.view), body, "generated", now_ns, &s, &err) <
+            0 ||
+        snapshot_record_schedule(m.view, s, NULL, x, &err) < 0) {
+        txn_free(x);
+        return err.code;
+    }
+    model_commit(&m, x);
+    return 0;
+}
+
+/* @text: NULL for a failure. Return: when the next run is due. */
+static int64_t run(int64_t now_ns, const char *text)
+{
+    json_auto_t *result = json_loads(text, 0, NULL);
+    struct txn *x = model_begin(&m);
+
+    snapshot_record_run(
+        m.view, &(struct snapshot_outcome){ now_ns, now_ns, text == NULL ? "full" : NULL, result },
+        x);
+    model_commit(&m, x);
+    return snapshot_due_ns(m.view, now_ns);
+}
+
+static int64_t problem_since(int64_t now_ns)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+
+    return snapshot_problem(m.view, now_ns, &text);
+}
+
+static int setup(void **state)
+{
+    (void)state;
+    model_init(&m, 1);
+    return 0;
+}
+
+static int setup_daily(void **state)
+{
+    (void)setup(state);
+    return change(AT(0, 12, 0),
+                  "{\"Variables\":{\"RESTIC_REPOSITORY\":\"rest:http://"
+                  "a.test\",\"RESTIC_PASSWORD\":\"own\",\"RESTIC_REST_PASSWORD\":\"s\"}}");
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    model_fini(&m);
+    return 0;
+}
+
+static void failures_are_retried_with_backoff_and_a_partial_backup_once(void **state)
+{
+    (void)state;
+    assert_int_equal(run(AT(1, 0, 0), NULL), AT(1, 0, 1));
+    assert_int_equal(run(AT(1, 0, 1), NULL), AT(1, 0, 3));
+    for (int i = 0; i < 100; i++)
+        assert_true(run(AT(1, 1, 0), NULL) <= AT(1, 2, 4));
+    assert_int_equal(problem_since(AT(1, 1, 0)), AT(1, 0, 0));
+    assert_int_equal(run(AT(1, 3, 0), COMPLETE), AT(2, 0, 0));
+    assert_int_equal(run(AT(2, 0, 0), PARTIAL), AT(2, 0, 15));
+    assert_int_equal(run(AT(2, 0, 15), PARTIAL), AT(3, 0, 0));
+    assert_int_equal(problem_since(AT(2, 1, 0)), AT(2, 0, 0));
+    assert_int_equal(snapshot_status(m.view)->complete_ns, AT(1, 3, 0));
+}
+
+static size_t count_problems(struct resource_problems *p, int64_t now_ms, int64_t *due_ms)
+{
+    json_auto_t *found = NULL;
+
+    while (found == NULL)
+        found = resource_problems_step(p, now_ms, due_ms);
+    return json_array_size(found);
+}
+
+static void a_backup_becomes_late_without_any_write(void **state)
+{
+    struct resource_problems *p = resource_problems_new(m.view);
+    int64_t due_ms;
+
+    (void)state;
+    assert_int_equal(count_problems(p, AT(1, 0, 59) / MODEL_MS(1), &due_ms), 0);
+    assert_int_equal(due_ms / 1000, AT(1, 1, 0) / MODEL_S(1));
+    assert_int_equal(count_problems(p, due_ms, &due_ms), 1);
+    resource_problems_free(p);
+    assert_int_equal(change(AT(1, 2, 0), "{\"Suspended\":true}"), 0);
+    assert_int_equal(problem_since(AT(9, 0, 0)), 0);
+    assert_int_equal(change(AT(9, 2, 0), "{\"Suspended\":false}"), 0);
+    assert_int_equal(snapshot_due_ns(m.view, AT(9, 2, 0)), AT(10, 0, 0));
+}
+
+static void a_clock_that_was_ahead_does_not_stop_backups(void **state)
+{
+    (void)state;
+    assert_int_equal(change(AT(900, 0, 0), "{\"Cron\":\"@hourly\"}"), 0);
+    (void)run(AT(900, 1, 0), COMPLETE);
+    assert_int_equal(snapshot_due_ns(m.view, AT(1, 0, 5)), AT(1, 0, 5));
+    assert_int_equal(run(AT(1, 0, 5), COMPLETE), AT(1, 1, 0));
+}
+
+static void a_lock_is_a_problem_only_if_it_lasts(void **state)
+{
+    (void)state;
+    (void)run(AT(1, 0, 0), LOCKED);
+    assert_int_equal(problem_since(AT(1, 9, 0)), 0);
+    (void)run(AT(2, 0, 0), LOCKED);
+    assert_int_equal(problem_since(AT(2, 0, 0)), AT(1, 0, 0));
+    assert_int_equal(snapshot_status(m.view)->check_part, 0);
+}
+
+static void another_repository_gets_the_password_but_no_credentials_or_history(void **state)
+{
+    json_auto_t *key = NULL;
+
+    (void)state;
+    (void)run(AT(1, 0, 0), COMPLETE);
+    assert_int_equal(change(AT(1, 1, 0), "{\"Keep\":\"3\"}"), SW_E_INVALID);
+    assert_int_equal(
+        change(AT(1, 1, 0), "{\"Variables\":{\"RESTIC_REPOSITORY\":\"rest:http://b.test\"}}"), 0);
+    key = snapshot_schedule_key(snapshot_schedule(m.view));
+    assert_string_equal(snapshot_key_get(key, SNAPSHOT_KEY_PASSWORD), "own");
+    assert_int_equal(json_object_size(key), 2);
+    assert_int_equal(snapshot_status(m.view)->complete_ns, 0);
+}
+
+static void an_older_manager_prevents_a_schedule(void **state)
+{
+    uint64_t key = model_node(&m, "old", 1, 1);
+    struct txn *x = model_begin(&m);
+    Swarm__V1__Node *n = txn_edit_node(x, view_node(m.view, key));
+
+    (void)state;
+    n->role = SWARM__V1__NODE_ROLE__MANAGER;
+    n->description->feature_level = SW_LEVEL_AVAILABILITY - 1;
+    model_commit(&m, x);
+    assert_int_equal(change(AT(0, 0, 0), "{\"Variables\":{\"RESTIC_REPOSITORY\":\"/b\"}}"),
+                     SW_E_PRECONDITION);
+}
+
+#define DAILY(test) cmocka_unit_test_setup_teardown(test, setup_daily, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        DAILY(failures_are_retried_with_backoff_and_a_partial_backup_once),
+        DAILY(a_backup_becomes_late_without_any_write),
+        DAILY(a_clock_that_was_ahead_does_not_stop_backups),
+        DAILY(a_lock_is_a_problem_only_if_it_lasts),
+        DAILY(another_repository_gets_the_password_but_no_credentials_or_history),
+        cmocka_unit_test_setup_teardown(an_older_manager_prevents_a_schedule, setup, teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

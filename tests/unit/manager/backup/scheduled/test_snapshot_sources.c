@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * What the leader tells a run about the data that cannot be saved. */
+#include "manager/api/backup/status_json.h"
+#include "manager/dispatcher/image/unpublished.h"
+#include "manager/volume/replicated/record.h"
+#include "tests/unit/manager/volume/fixture.h"
+
+#define SITE "docker.io/library/site:1"
+
+static void note_service(struct inventory *inv, const Swarm__V1__Service *before,
+                         const Swarm__V1__Service *after)
+{
+    inventory_note(inv, &(struct view_change){
+                            .kind = VIEW_SERVICE, .key = 1, .before = before, .after = after });
+}
+
+static Swarm__V1__Service *service_with(const char *image)
+{
+    Swarm__V1__Service *s = build_service("site", 1);
+
+    pb_set_string(&s->spec->task->container->image, image);
+    pb_set_string(&s->spec->task->container->image_digest, "");
+    return s;
+}
+
+static bool is_required(const struct inventory *inv)
+{
+    json_auto_t *images = unpublished_images(inv);
+
+    return json_is_true(json_object_get(json_array_get(images, 0), "Required"));
+}
+
+static void worker_tag_is_required_unless_a_node_has_pulled_it(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *s = service_with("site:1");
+    struct inventory *inv = inventory_new();
+
+    (void)state;
+    note_service(inv, NULL, s);
+    assert_false(is_required(inv));
+    inventory_set_origin(inv, SITE, IMAGE_ORIGIN(LOCAL));
+    assert_true(is_required(inv));
+    inventory_set_origin(inv, SITE, IMAGE_ORIGIN(REGISTRY));
+    assert_false(is_required(inv));
+    inventory_free(inv);
+}
+
+static void worker_tag_of_the_previous_specification_is_not_required(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *before = service_with("site:1");
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *after = service_with("registry.example/site:2");
+    struct inventory *inv = inventory_new();
+
+    (void)state;
+    after->previous_spec = pb_clone(before->spec);
+    note_service(inv, NULL, before);
+    note_service(inv, before, after);
+    inventory_set_origin(inv, SITE, IMAGE_ORIGIN(LOCAL));
+    assert_false(is_required(inv));
+    inventory_free(inv);
+}
+
+static void put_replicated(const char *name, Swarm__V1__ReplicaConfig__State state,
+                           uint64_t primary)
+{
+    Swarm__V1__ReplicatedVolume record = SWARM__V1__REPLICATED_VOLUME__INIT;
+    Swarm__V1__ReplicaConfig config = SWARM__V1__REPLICA_CONFIG__INIT;
+    struct txn *x = model_begin(&m);
+
+    config.state = state;
+    config.primary = primary;
+    record.config = &config;
+    resource_put(x, m.view, RESOURCE_REPLICATED_VOLUME, name, &record);
+    model_commit(&m, x);
+}
+
+static void replicated_volume_with_data_is_lost_when_its_primary_is_removed(void **state)
+{
+    json_auto_t *lost = NULL;
+
+    (void)state;
+    put_replicated("lost", REPLICA_STATE(SINGLE), n[0]);
+    put_replicated("healthy", REPLICA_STATE(SINGLE), n[1]);
+    put_replicated("empty", REPLICA_STATE(CREATING), n[0]);
+    put_replicated("pending", REPLICA_STATE(PENDING), 0);
+    model_delete(&m, n[0]);
+    lost = api_snapshot_lost_json(m.view);
+    assert_int_equal(json_array_size(lost), 1);
+    assert_string_equal(json_string_value(json_object_get(json_array_get(lost, 0), "Name")),
+                        "lost");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        T(worker_tag_is_required_unless_a_node_has_pulled_it),
+        T(worker_tag_of_the_previous_specification_is_not_required),
+        T(replicated_volume_with_data_is_lost_when_its_primary_is_removed),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

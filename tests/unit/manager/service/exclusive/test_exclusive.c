@@ -1,0 +1,434 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * The leases of exclusive tasks, together with the orchestrator and the scheduler. A lease lasts 20 s
+ * here, so the leader waits 22 s for it. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "common/base/level.h"
+#include "manager/service/exclusive/exclusive.h"
+#include "manager/service/exclusive/labels.h"
+#include "manager/view/exclusive.h"
+#include "proto/pb.h"
+#include "tests/sim/model.h"
+
+static struct model m;
+static struct exclusive *leases;
+static char reason[256]; /* of the last request */
+
+static void watch(void *arg, struct model *model, const struct view_change *c)
+{
+    (void)arg;
+    (void)model;
+    exclusive_note(leases, c);
+}
+
+static int64_t step(void *arg, struct model *model, struct txn *x)
+{
+    int64_t delay_ns = exclusive_step(leases, model->now_ns, x);
+
+    (void)arg;
+    return delay_ns != 0 ? model->now_ns + delay_ns : 0;
+}
+
+static void elect(void)
+{
+    exclusive_free(leases);
+    leases = exclusive_new(m.view, m.now_ns);
+    model_new_leader(&m);
+    model_settle(&m);
+}
+
+static uint64_t add_node(const char *name, uint32_t level)
+{
+    uint64_t node = model_node(&m, name, 0, 0);
+    struct txn *x = model_begin(&m);
+
+    txn_edit_node(x, view_node(m.view, node))->description->feature_level = level;
+    model_commit(&m, x);
+    return node;
+}
+
+static int setup(void **state)
+{
+    (void)state;
+    model_init(&m, 1);
+    leases = exclusive_new(m.view, m.now_ns);
+    m.watch = watch;
+    m.step = step;
+    (void)add_node("old", SW_LEVEL_OPERATIONS);
+    (void)add_node("a", SW_LEVEL_DATA);
+    (void)add_node("b", SW_LEVEL_DATA);
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    model_fini(&m);
+    exclusive_free(leases);
+    return 0;
+}
+
+static uint64_t node_of(uint64_t task)
+{
+    return model_task(&m, task)->node;
+}
+
+static bool ask(uint64_t node, uint64_t task, bool running)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__TaskLeaseReply *reply = pb_new(&swarm__v1__task_lease_reply__descriptor);
+    Swarm__V1__TaskLeaseRequest request = SWARM__V1__TASK_LEASE_REQUEST__INIT;
+
+    request.running = request.waiting = &task;
+    request.n_running = running;
+    request.n_waiting = !running;
+    (void)exclusive_answer(leases, node, &request, m.now_ns, reply);
+    (void)snprintf(reason, sizeof(reason), "%s",
+                   reply->n_refused > 0 ? reply->refused[0]->reason : "");
+    return reply->n_granted == 1;
+}
+
+static bool starts(uint64_t task)
+{
+    model_report(&m, task, TASK_STATE(READY));
+    model_settle(&m);
+    (void)ask(node_of(task), task, false);
+    model_settle(&m);
+    if (!ask(node_of(task), task, false))
+        return false;
+    model_report(&m, task, TASK_STATE(RUNNING));
+    model_settle(&m);
+    return true;
+}
+
+static Swarm__V1__Service *make_exclusive(Swarm__V1__Service *s)
+{
+    build_label(s, "swarm.exclusive", "true");
+    build_label(s, "swarm.exclusive.lease", "20s");
+    exclusive_resolve(m.view, s->spec);
+    return s;
+}
+
+static uint64_t create(const char *name)
+{
+    Swarm__V1__Service *s = make_exclusive(build_service(name, 1));
+
+    build_update(s, 1, 0, 0)->order = SWARM__V1__UPDATE_CONFIG__ORDER__START_FIRST;
+    return model_create(&m, VIEW_SERVICE, s);
+}
+
+static uint64_t newest(uint64_t service)
+{
+    model_settle(&m);
+    return model_in_slot(&m, service, 1);
+}
+
+static uint64_t run(uint64_t service)
+{
+    assert_true(starts(newest(service)));
+    return newest(service);
+}
+
+static void expect_wait(uint64_t task, int seconds, const char *why)
+{
+    model_advance(&m, MODEL_S(seconds) - MODEL_MS(1));
+    assert_false(starts(task));
+    assert_non_null(strstr(reason, why));
+    model_advance(&m, MODEL_MS(2));
+    assert_true(starts(task));
+}
+
+static void replacement_waits_from_the_last_renewal(void **state)
+{
+    uint64_t service = create("db");
+    uint64_t old = run(service);
+
+    (void)state;
+    model_advance(&m, MODEL_S(15));
+    assert_true(ask(node_of(old), old, true));
+    model_node_state(&m, node_of(old), NODE_STATE(DOWN));
+    expect_wait(newest(service), 22, "the lease (20s)");
+    assert_false(ask(node_of(old), old, true));
+    assert_false(ask(node_of(old), old, false));
+}
+
+static void new_leader_waits_for_a_whole_lease(void **state)
+{
+    uint64_t service = create("db");
+
+    (void)state;
+    model_node_state(&m, node_of(run(service)), NODE_STATE(DOWN));
+    model_advance(&m, MODEL_S(15));
+    elect();
+    expect_wait(newest(service), 22, "to expire");
+}
+
+static void lease_is_not_renewed_late_or_for_another_node(void **state)
+{
+    uint64_t task = run(create("db"));
+
+    (void)state;
+    assert_false(ask(node_of(task) + 1, task, true));
+    assert_false(ask(node_of(task) + 1, task, false));
+    m.now_ns += MODEL_S(22);
+    assert_false(ask(node_of(task), task, true));
+}
+
+static void update_is_stop_first_and_does_not_wait_for_expiry(void **state)
+{
+    uint64_t service = create("db");
+    uint64_t old = run(service);
+    Swarm__V1__Service *s = model_edit(&m, service);
+
+    (void)state;
+    build_image(s, "db:2");
+    model_update(&m, s);
+    assert_false(starts(newest(service)));
+    assert_int_equal(model_task(&m, old)->desired, TASK_STATE(SHUTDOWN));
+    assert_true(ask(node_of(old), old, true)); /* for a long stop grace period */
+    model_report(&m, old, TASK_STATE(SHUTDOWN));
+    assert_true(starts(newest(service)));
+}
+
+static void lease_outlives_its_node_and_service(void **state)
+{
+    uint64_t service = create("db");
+    uint64_t old = run(service);
+
+    (void)state;
+    model_node_remove(&m, node_of(old));
+    model_settle(&m);
+    model_delete(&m, service);
+    elect();
+    expect_wait(newest(create("DB")), 22, "a removed node");
+    assert_null(model_task(&m, old));
+}
+
+static void task_from_before_the_label_is_waited_for_without_limit(void **state)
+{
+    uint64_t service = model_create(&m, VIEW_SERVICE, build_service("db", 1));
+    uint64_t old = newest(service);
+
+    (void)state;
+    model_run(&m);
+    assert_false(view_cluster(m.view)->has_task_leases);
+    (void)run(create("other"));
+    model_update(&m, make_exclusive(model_edit(&m, service)));
+    model_node_state(&m, node_of(old), NODE_STATE(DOWN));
+    model_advance(&m, MODEL_S(3600));
+    assert_false(starts(newest(service)));
+    assert_non_null(strstr(reason, "has no lease"));
+    model_node_remove(&m, node_of(old));
+    assert_true(starts(newest(service)));
+}
+
+static void restore_delays_starts_but_not_renewals(void **state)
+{
+    uint64_t task = run(create("db"));
+    struct txn *x = model_begin(&m);
+    Swarm__V1__Cluster *c = txn_edit(x, view_object(m.view, view_cluster(m.view)->meta->key));
+
+    (void)state;
+    c->restored_ns = 1;
+    model_commit(&m, x);
+    elect();
+    assert_true(ask(node_of(task), task, true));
+    assert_false(ask(node_of(task), task, false)); /* a successor may be missing from the store */
+    expect_wait(newest(create("second")), 22, "restore");
+    model_advance(&m, MODEL_S(2 * 3600));
+    elect();
+    (void)run(create("third"));
+}
+
+static void task_that_lost_its_lease_is_replaced_despite_its_restart_policy(void **state)
+{
+    Swarm__V1__Service *s = make_exclusive(build_service("db", 1));
+    uint64_t service;
+    uint64_t old;
+
+    (void)state;
+    build_restart(s, SWARM__V1__RESTART_POLICY__CONDITION__NONE, 0, 0, 0);
+    service = model_create(&m, VIEW_SERVICE, s);
+    old = run(service);
+    model_node_state(&m, node_of(old), NODE_STATE(DOWN));
+    model_advance(&m, MODEL_S(23));
+    assert_int_not_equal(run(service), old);
+    model_report(&m, newest(service), TASK_STATE(FAILED));
+    assert_int_equal(newest(service), 0);
+}
+
+static void set_address(uint64_t node, const char *address)
+{
+    struct txn *x = model_begin(&m);
+
+    pb_set_string(&txn_edit_node(x, view_node(m.view, node))->description->peer_addr, address);
+    model_commit(&m, x);
+}
+
+static void change_address(uint64_t node)
+{
+    set_address(node, "192.0.2.9:7946");
+}
+
+static void copied_machine_waits_for_the_lease_of_the_original(void **state)
+{
+    uint64_t task = run(create("db"));
+
+    (void)state;
+    assert_true(ask(node_of(task), task, false)); /* a reboot with the same address */
+    change_address(node_of(task));
+    expect_wait(task, 22, "previous address");
+}
+
+static void exit_reported_by_a_copied_machine_does_not_end_the_lease(void **state)
+{
+    uint64_t service = create("db");
+    uint64_t old = run(service);
+
+    (void)state;
+    change_address(node_of(old));
+    model_report(&m, old, TASK_STATE(FAILED));
+    expect_wait(newest(service), 22, "to expire");
+}
+
+static void running_task_keeps_its_lease_at_a_new_address(void **state)
+{
+    uint64_t task = run(create("db"));
+
+    (void)state;
+    change_address(node_of(task));
+    assert_true(ask(node_of(task), task, true));
+    model_report(&m, task, TASK_STATE(FAILED));
+    model_settle(&m);
+    assert_null(model_task(&m, task)->lease);
+}
+
+static uint64_t run_at_first_address(uint64_t service)
+{
+    set_address(node_of(newest(service)), "192.0.2.1:7946");
+    return run(service);
+}
+
+static void copied_machine_also_waits_under_a_new_leader(void **state)
+{
+    uint64_t task = run_at_first_address(create("db"));
+
+    (void)state;
+    change_address(node_of(task));
+    elect();
+    expect_wait(task, 22, "previous address");
+}
+
+static void new_leader_ignores_the_exit_on_a_copy_after_the_original_has_returned(void **state)
+{
+    uint64_t service = create("db");
+    uint64_t old = run_at_first_address(service);
+
+    (void)state;
+    change_address(node_of(old));
+    model_report(&m, old, TASK_STATE(FAILED));
+    model_settle(&m);
+    set_address(node_of(old), "192.0.2.1:7946");
+    elect();
+    expect_wait(newest(service), 22, "to expire");
+}
+
+static void renewal_stores_the_new_address_of_the_holder(void **state)
+{
+    uint64_t task = run_at_first_address(create("db"));
+
+    (void)state;
+    change_address(node_of(task));
+    model_settle(&m);
+    assert_true(ask(node_of(task), task, true));
+    model_settle(&m);
+    elect();
+    assert_true(ask(node_of(task), task, false));
+}
+
+static void earlier_node_gets_no_exclusive_task(void **state)
+{
+    Swarm__V1__Service *s = make_exclusive(build_service("db", 1));
+    const Swarm__V1__Task *t;
+
+    (void)state;
+    build_constraint(s, "node.hostname==old");
+    t = model_task(&m, newest(model_create(&m, VIEW_SERVICE, s)));
+    assert_non_null(strstr(t->status->err, "exclusive tasks need a newer version"));
+}
+
+static void invalid_values_fail_closed(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *s = build_service("db", 1);
+
+    (void)state;
+    build_label(s, "swarm.exclusive", "ture");
+    build_label(s, "swarm.exclusive.lease", "0");
+    exclusive_resolve(m.view, s->spec);
+    assert_int_equal(exclusive_lease_ns(s->spec->task), MODEL_S(60));
+    build_label(s, "swarm.exclusive", "false");
+    exclusive_resolve(m.view, s->spec);
+    assert_false(exclusive_service(s));
+}
+
+/* @text NULL: no warning. */
+static void expect_warning(const Swarm__V1__Service *s, const char *text)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs found = { 0 };
+
+    exclusive_warn(m.view, s->spec, &found);
+    assert_int_equal(found.n, text != NULL);
+    if (text != NULL)
+        assert_non_null(strstr(found.v[0], text));
+}
+
+static void start_first_with_a_writable_volume_gets_a_warning(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *s = build_service("db", 1);
+    Swarm__V1__ContainerSpec *c = s->spec->task->container;
+    Swarm__V1__Mount *mount = pb_new(&swarm__v1__mount__descriptor);
+
+    (void)state;
+    mount->type = SWARM__V1__MOUNT__TYPE__VOLUME;
+    pb_set_string(&mount->source, "data");
+    pb_add(&c->n_mounts, &c->mounts, mount);
+    expect_warning(s, NULL);
+    build_update(s, 1, 0, 0)->order = SWARM__V1__UPDATE_CONFIG__ORDER__START_FIRST;
+    expect_warning(s, "write to the volume data");
+    mount->read_only = true;
+    expect_warning(s, NULL);
+    expect_warning(make_exclusive(s), "uses the order stop-first");
+}
+
+#define CASE(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        CASE(replacement_waits_from_the_last_renewal),
+        CASE(new_leader_waits_for_a_whole_lease),
+        CASE(lease_is_not_renewed_late_or_for_another_node),
+        CASE(update_is_stop_first_and_does_not_wait_for_expiry),
+        CASE(lease_outlives_its_node_and_service),
+        CASE(task_from_before_the_label_is_waited_for_without_limit),
+        CASE(restore_delays_starts_but_not_renewals),
+        CASE(task_that_lost_its_lease_is_replaced_despite_its_restart_policy),
+        CASE(copied_machine_waits_for_the_lease_of_the_original),
+        CASE(exit_reported_by_a_copied_machine_does_not_end_the_lease),
+        CASE(running_task_keeps_its_lease_at_a_new_address),
+        CASE(copied_machine_also_waits_under_a_new_leader),
+        CASE(new_leader_ignores_the_exit_on_a_copy_after_the_original_has_returned),
+        CASE(renewal_stores_the_new_address_of_the_holder),
+        CASE(earlier_node_gets_no_exclusive_task),
+        CASE(invalid_values_fail_closed),
+        CASE(start_first_with_a_writable_volume_gets_a_warning),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

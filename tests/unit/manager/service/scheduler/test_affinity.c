@@ -1,0 +1,220 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * Affinity and anti-affinity between services. */
+#include "manager/service/scheduler/policy/affinity_names.h"
+#include "proto/pb.h"
+#include "tests/unit/manager/service/scheduler/placement.h"
+
+static const char *reason(uint64_t service, uint64_t slot)
+{
+    return model_task(&m, model_in_slot(&m, service, slot))->status->err;
+}
+
+static void tasks_wait_for_the_service_of_their_affinity(void **state)
+{
+    uint64_t web = create(labeled("web", 2, "swarm.affinity", "db"));
+
+    (void)state;
+    assert_string_equal(reason(web, 1), "no suitable node (affinity not satisfied on 3 nodes)");
+    (void)create(constrained("db", "node.hostname==n2"));
+    assert_string_equal(layout(web), "002");
+}
+
+static void every_affinity_must_hold(void **state)
+{
+    (void)state;
+    (void)create(build_service("db", 3));
+    (void)create(constrained("cache", "node.hostname==n1"));
+    assert_string_equal(layout(create(labeled("web", 3, "swarm.affinity", "db,cache"))), "030");
+}
+
+static void anti_affinity_holds_in_both_directions(void **state)
+{
+    uint64_t db = create(build_service("db", 1));
+    uint64_t batch = create(labeled("batch", 4, "swarm.anti-affinity", "db"));
+
+    (void)state;
+    assert_string_equal(layout(batch), "022");
+    model_new_leader(&m);
+    model_scale(&m, db, 3);
+    run_to_rest();
+    assert_string_equal(layout(db), "300");
+    set_label(batch, "swarm.anti-affinity", NULL);
+    model_scale(&m, db, 5);
+    run_to_rest();
+    assert_string_equal(layout(db), "311");
+}
+
+static void anti_affinity_to_itself_allows_one_task_per_node_and_updates(void **state)
+{
+    uint64_t web = create(labeled("web", 3, "swarm.anti-affinity", "web"));
+    uint64_t first = model_in_slot(&m, web, 1);
+    Swarm__V1__Service *s = model_edit(&m, web);
+
+    (void)state;
+    build_image(s, "nginx:2");
+    model_update(&m, s);
+    run_to_rest();
+    assert_int_not_equal(model_in_slot(&m, web, 1), first);
+    assert_int_equal(model_count(&m, web, TASK_STATE(RUNNING), TASK_STATE(RUNNING)), 3);
+    model_scale(&m, web, 4);
+    run_to_rest();
+    assert_string_equal(layout(web), "111");
+    assert_string_equal(reason(web, 4),
+                        "no suitable node (anti-affinity not satisfied on 3 nodes)");
+}
+
+static void node_is_vacated_for_an_avoided_service_that_fits_nowhere_else(void **state)
+{
+    Swarm__V1__Service *s = labeled("batch", 6, "swarm.anti-affinity", "db");
+    uint64_t batch;
+    uint64_t db;
+
+    (void)state;
+    build_label(s, "swarm.rebalance", "true");
+    batch = create(s);
+    db = model_create(&m, VIEW_SERVICE, constrained("db", "node.hostname==n1"));
+    model_run(&m);
+    assert_string_equal(layout(db), "000");
+    run_to_rest();
+    assert_string_equal(layout(batch), "303");
+    assert_string_equal(layout(db), "010");
+}
+
+static void global_service_is_not_kept_from_its_nodes(void **state)
+{
+    uint64_t web = create(labeled("web", 1, "swarm.anti-affinity", "probe"));
+    Swarm__V1__Service *s = build_global("probe");
+
+    (void)state;
+    build_constraint(s, "node.hostname!=n2");
+    assert_string_equal(layout(create(s)), "110");
+    assert_string_equal(layout(web), "001");
+}
+
+static void global_task_is_assigned_before_tasks_that_avoid_it(void **state)
+{
+    uint64_t probe = create(build_global("probe"));
+    uint64_t web =
+        model_create(&m, VIEW_SERVICE, labeled("web", 1, "swarm.anti-affinity", "probe"));
+
+    (void)state;
+    model_settle(&m);
+    add_node("east");
+    (void)model_round(&m);
+    model_new_leader(&m); /* it queues the older task first */
+    run_to_rest();
+    assert_string_equal(layout(probe), "1111");
+    assert_string_equal(layout(web), "0000");
+}
+
+static void name_refers_to_the_own_stack_first(void **state)
+{
+    Swarm__V1__Service *s = labeled("shop_web", 1, "swarm.affinity", "db");
+    uint64_t web;
+    uint64_t db;
+
+    (void)state;
+    build_label(s, "com.docker.stack.namespace", "shop");
+    (void)create(constrained("db", "node.hostname==n1"));
+    web = create(s);
+    assert_string_equal(layout(web), "010");
+    db = create(constrained("shop_db", "node.hostname==n2"));
+    assert_string_equal(layout(web), "001");
+    model_delete(&m, db);
+    run_to_rest();
+    assert_string_equal(layout(web), "010");
+}
+
+static void task_follows_in_the_update_order_and_stays_if_no_node_fits(void **state)
+{
+    uint64_t db = create(constrained("db", "node.hostname==n0"));
+    uint64_t web = create(labeled("web", 2, "swarm.affinity", "db"));
+    uint64_t old = model_in_slot(&m, web, 2);
+    Swarm__V1__Service *s = model_edit(&m, db);
+    uint64_t next;
+
+    (void)state;
+    assert_int_equal(pb_set_string(&build_placement(s)->constraints[0], "node.hostname==n1"), 0);
+    model_update(&m, s);
+    model_run(&m);
+    model_advance(&m, MODEL_S(10));
+    next = model_in_slot(&m, web, 2);
+    assert_string_equal(layout(web), "210");
+    assert_int_equal(model_task(&m, next)->desired, TASK_STATE(READY));
+    model_report(&m, next, TASK_STATE(READY));
+    model_settle(&m);
+    assert_int_equal(model_task(&m, old)->desired, TASK_STATE(SHUTDOWN));
+    assert_int_equal(model_task(&m, next)->desired, TASK_STATE(READY));
+    run_to_rest();
+    assert_string_equal(layout(web), "020");
+
+    model_delete(&m, db);
+    run_to_rest();
+    assert_int_equal(model_count(&m, web, TASK_STATE(RUNNING), TASK_STATE(RUNNING)), 2);
+}
+
+static void replacement_stays_with_the_tasks_that_follow_it(void **state)
+{
+    uint64_t db = create(build_service("db", 1));
+    uint64_t web = create(labeled("web", 2, "swarm.affinity", "db"));
+    Swarm__V1__Service *s = model_edit(&m, db);
+
+    (void)state;
+    build_image(s, "postgres:2");
+    model_update(&m, s);
+    run_to_rest();
+    model_report(&m, model_in_slot(&m, db, 1), TASK_STATE(FAILED));
+    run_to_rest();
+    assert_string_equal(layout(db), "100");
+    assert_int_equal(view_service(m.view, web)->n_tasks, 2);
+}
+
+static void drain_places_the_follower_in_the_same_round(void **state)
+{
+    uint64_t web = create(labeled("web", 1, "swarm.affinity", "db"));
+    uint64_t db = create(build_service("db", 1));
+    uint64_t old = model_in_slot(&m, web, 1);
+
+    (void)state;
+    model_node_availability(&m, nodes[0], AVAILABILITY(DRAIN));
+    model_advance(&m, MODEL_S(1));
+    assert_int_equal(model_task(&m, old)->desired, TASK_STATE(RUNNING));
+    run_to_rest();
+    assert_string_equal(layout(db), "010");
+    assert_string_equal(layout(web), "010");
+}
+
+static void cycle_of_affinities_is_found(void **state)
+{
+    Swarm__V1__Service *s = labeled("c", 1, "swarm.affinity", "a");
+    struct sw_err err;
+
+    (void)state;
+    (void)create(labeled("a", 0, "swarm.affinity", "b"));
+    assert_int_equal(affinity_names_check(m.view, s->spec, &err), 0);
+    (void)create(labeled("b", 0, "swarm.affinity", "c"));
+    assert_int_equal(affinity_names_check(m.view, s->spec, &err), SW_E_INVALID);
+    assert_string_equal(err.msg, "label swarm.affinity: "
+                                 "forms a cycle, because service b has an affinity to c");
+    pb_free(s);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(tasks_wait_for_the_service_of_their_affinity),
+        TEST(every_affinity_must_hold),
+        TEST(anti_affinity_holds_in_both_directions),
+        TEST(anti_affinity_to_itself_allows_one_task_per_node_and_updates),
+        TEST(node_is_vacated_for_an_avoided_service_that_fits_nowhere_else),
+        TEST(global_service_is_not_kept_from_its_nodes),
+        TEST(global_task_is_assigned_before_tasks_that_avoid_it),
+        TEST(name_refers_to_the_own_stack_first),
+        TEST(task_follows_in_the_update_order_and_stays_if_no_node_fits),
+        TEST(replacement_stays_with_the_tasks_that_follow_it),
+        TEST(drain_places_the_follower_in_the_same_round),
+        TEST(cycle_of_affinities_is_found),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,884 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * Moves of volumes, with the real orchestrator and scheduler. world.h has the oracle. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "common/base/alloc.h"
+#include "common/base/level.h"
+#include "common/base/parse.h"
+#include "manager/storage/move/left_behind.h"
+#include "manager/volume/record.h"
+#include "proto/pb.h"
+#include "tests/unit/manager/storage/move/world.h"
+
+#define AVAILABILITY(x) SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_##x
+#define CPU             1000000000ll
+#define SEEDS           100 /* unless the variable VOLUME_MOVE_SEEDS says otherwise */
+
+#define YET_TO_MOVE                                                                                \
+    "the drain has yet to move volumes, and their tasks stay on the node until then: "
+#define LEFT_BEHIND(volumes)                                                                       \
+    "the drain leaves volumes behind, and their tasks start elsewhere without the data: " volumes  \
+    "; to avoid that, run \"swarm volume move\" or set the service label swarm.drain-volume=move " \
+    "before a drain"
+
+static struct world w;
+static struct sw_err err;
+
+static int setup(void **state)
+{
+    (void)state;
+    world_init(&w, 1);
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    world_fini(&w);
+    return 0;
+}
+
+static void ticks(unsigned n)
+{
+    while (n-- > 0)
+        world_tick(&w);
+}
+
+static void wait_s(unsigned seconds)
+{
+    model_advance(&w.m, MODEL_S(seconds));
+    ticks(10);
+}
+
+static void set_availability(unsigned node, Swarm__V1__NodeAvailability a)
+{
+    model_node_availability(&w.m, w.nodes[node].key, a);
+}
+
+static uint64_t create_on_n0(Swarm__V1__Service *s, const char *volumes)
+{
+    uint64_t key;
+
+    set_availability(1, AVAILABILITY(PAUSE));
+    set_availability(2, AVAILABILITY(PAUSE));
+    key = model_create(&w.m, VIEW_SERVICE, world_service(s, volumes));
+    ticks(5);
+    set_availability(1, AVAILABILITY(ACTIVE));
+    set_availability(2, AVAILABILITY(ACTIVE));
+    return key;
+}
+
+static uint64_t database(const char *label)
+{
+    Swarm__V1__Service *s = build_service("db", 1);
+
+    if (label != NULL)
+        build_label(s, "swarm.drain-volume", label);
+    return create_on_n0(s, "a");
+}
+
+static const Swarm__V1__Task *task_of(uint64_t service)
+{
+    return model_task(&w.m, model_in_slot(&w.m, service, 1));
+}
+
+static void assert_runs_on(uint64_t service, unsigned node)
+{
+    assert_non_null(task_of(service));
+    assert_int_equal(task_of(service)->node, w.nodes[node].key);
+    assert_int_equal(status_state(task_of(service)), TASK_STATE(RUNNING));
+}
+
+static void assert_only_copy_on(unsigned volume, unsigned node)
+{
+    for (unsigned i = 0; i < NODES; i++) {
+        assert_int_equal(w.nodes[i].copies[volume].exists, i == node);
+        assert_int_equal(w.nodes[i].copies[volume].frozen_by, 0);
+        assert_int_equal(w.nodes[i].copies[volume].hidden_for, 0);
+    }
+    assert_int_equal(w.nodes[node].copies[volume].writes, w.writes[volume]);
+}
+
+static void until_stage(Swarm__V1__VolumeMove__Stage stage)
+{
+    for (unsigned i = 0;
+         i < 40 && (world_last_move(&w) == NULL || world_last_move(&w)->stage != stage); i++)
+        ticks(1);
+    assert_non_null(world_last_move(&w));
+    assert_int_equal(world_last_move(&w)->stage, stage);
+}
+
+static void move_until(unsigned from, unsigned to, Swarm__V1__VolumeMove__Stage stage)
+{
+    assert_int_equal(world_move(&w, "a", from, to, &err), 0);
+    until_stage(stage);
+}
+
+static void assert_refused(unsigned to, const char *text)
+{
+    assert_true(world_move(&w, "a", 0, to, &err) < 0);
+    if (strstr(err.msg, text) == NULL)
+        fail_msg("\"%s\" lacks \"%s\"", err.msg, text);
+}
+
+static void assert_drain_warning(const char *text)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf out = SW_BUF_INIT;
+
+    left_behind_describe(w.m.view, view_node(w.m.view, w.nodes[0].key), &out);
+    assert_string_equal(sw_buf_str(&out), text);
+}
+
+static void fail_node(unsigned node)
+{
+    world_kill(&w, &w.nodes[node]);
+    model_node_state(&w.m, w.nodes[node].key, NODE_STATE(DOWN));
+}
+
+/* ---- moves ----------------------------------------------------------------------------------- */
+
+static void task_follows_without_restart_policy_or_delay(void **state)
+{
+    Swarm__V1__Service *s = build_service("db", 1);
+    uint64_t db;
+    uint64_t first;
+
+    (void)state;
+    build_restart(s, SWARM__V1__RESTART_POLICY__CONDITION__NONE, MODEL_S(3600), 0, 0);
+    db = create_on_n0(s, "a");
+    first = task_of(db)->meta->key;
+    w.nodes[1].slow = true;
+    move_until(0, 1, MOVE_STAGE(COPYING));
+    wait_s(60);
+    assert_int_equal(task_of(db)->meta->key, first);
+    assert_int_equal(w.nodes[1].orders->moves[0]->n_images, 1);
+    assert_true(volume_move_needs_image(w.m.view, w.nodes[1].key, view_task(w.m.view, first)));
+    assert_false(volume_move_needs_image(w.m.view, w.nodes[2].key, view_task(w.m.view, first)));
+    w.nodes[1].slow = false;
+    until_stage(MOVE_STAGE(FINISHING));
+    assert_string_equal(task_of(db)->status->err, "moving volume a from n0 to n1");
+    until_stage(MOVE_STAGE(COMPLETE));
+    assert_runs_on(db, 1);
+    assert_only_copy_on(0, 1);
+    assert_true(model_is_quiet(&w.m));
+}
+
+static void volumes_of_the_same_tasks_move_together(void **state)
+{
+    uint64_t db = create_on_n0(build_service("db", 1), "ab");
+    uint64_t backup = create_on_n0(build_service("backup", 1), "bc");
+
+    (void)state;
+    move_until(0, 2, MOVE_STAGE(COMPLETE));
+    assert_runs_on(db, 2);
+    assert_runs_on(backup, 2);
+    for (unsigned v = 0; v < VOLUMES; v++)
+        assert_only_copy_on(v, 2);
+}
+
+static void service_without_tasks_finds_its_volume_after_many_moves(void **state)
+{
+    uint64_t db = database(NULL);
+
+    (void)state;
+    model_scale(&w.m, db, 0);
+    ticks(5);
+    for (unsigned i = 0; i < 2 * VOLUME_MOVES_KEPT; i++)
+        move_until(i % NODES, (i + 1) % NODES, MOVE_STAGE(COMPLETE));
+    assert_int_equal(view_cluster(w.m.view)->n_volume_moves, VOLUME_MOVES_KEPT + 1);
+    world_new_leader(&w);
+    model_scale(&w.m, db, 1);
+    ticks(5);
+    assert_runs_on(db, 2 * VOLUME_MOVES_KEPT % NODES);
+}
+
+static void running_job_delays_the_stop(void **state)
+{
+    uint64_t db = database(NULL);
+    uint64_t job = create_on_n0(build_job("dump", 1, 1), "a");
+    struct volume_move_progress progress;
+
+    (void)state;
+    move_until(0, 1, MOVE_STAGE(COPYING));
+    ticks(10);
+    volume_moves_progress(w.moves, w.m.view, world_last_move(&w), &progress);
+    assert_string_equal(progress.waiting, "the job dump is using the volume");
+    assert_runs_on(db, 0);
+    model_report(&w.m, model_on_node(&w.m, job, w.nodes[0].key), TASK_STATE(COMPLETE));
+    until_stage(MOVE_STAGE(COMPLETE));
+    assert_runs_on(db, 1);
+}
+
+static void unsuitable_targets_and_users_are_refused(void **state)
+{
+    Swarm__V1__Service *s = build_service("db", 1);
+    struct txn *x;
+    uint64_t other;
+
+    (void)state;
+    build_constraint(s, "node.hostname!=n2");
+    (void)create_on_n0(s, "a");
+    assert_refused(0, "volume a is already on n0");
+    assert_refused(2, "service db cannot run on n2 (constraints)");
+    set_availability(1, AVAILABILITY(DRAIN));
+    assert_refused(1, "the node is drained");
+
+    s = build_service("copy", 1);
+    build_label(s, "swarm.follow-volume", "false");
+    other = create_on_n0(s, "a");
+    assert_refused(1, "service copy would not follow");
+    model_delete(&w.m, other);
+    ticks(5);
+
+    s = build_global("agent");
+    build_constraint(s, "node.hostname==n0");
+    other = create_on_n0(s, "a");
+    assert_refused(1, "the global service agent uses the volume");
+    model_delete(&w.m, other);
+    ticks(5);
+
+    w.nodes[1].copies[0].exists = true;
+    ticks(1);
+    assert_refused(1, "node n1 already has a volume named a");
+
+    x = model_begin(&w.m);
+    txn_edit_node(x, view_node(w.m.view, w.nodes[1].key))->description->feature_level--;
+    model_commit(&w.m, x);
+    assert_refused(1, "node n1 must be upgraded");
+
+    x = model_begin(&w.m);
+    txn_edit_node(x, view_node(w.m.view, w.nodes[0].key))->description->volumes[0]->mounted = true;
+    model_commit(&w.m, x);
+    assert_refused(1, "volume a has driver options");
+    assert_null(world_last_move(&w));
+}
+
+static void target_must_have_the_volumes_with_driver_options(void **state)
+{
+    Swarm__V1__NodeDescription *source;
+    Swarm__V1__NodeDescription *target;
+    struct txn *x;
+
+    (void)state;
+    (void)create_on_n0(build_service("db", 1), "ab");
+    x = model_begin(&w.m);
+    source = txn_edit_node(x, view_node(w.m.view, w.nodes[0].key))->description;
+    target = txn_edit_node(x, view_node(w.m.view, w.nodes[2].key))->description;
+    source->volumes[1]->mounted = true;
+    assert_int_equal(pb_add(&target->n_volumes, &target->volumes, pb_clone(source->volumes[1])), 0);
+    model_commit(&w.m, x);
+    assert_refused(1, "service db also uses volume b, which has driver options");
+    assert_int_equal(world_move(&w, "a", 0, 2, &err), 0);
+    assert_int_equal(world_last_move(&w)->n_volumes, 1);
+}
+
+static void reservations_of_all_users_must_fit_together(void **state)
+{
+    Swarm__V1__Service *s[3] = { build_service("db", 1), build_service("backup", 1),
+                                 build_service("other", 1) };
+
+    (void)state;
+    for (unsigned i = 0; i < 3; i++)
+        build_reserve(s[i], 3 * CPU / 2, 0);
+    (void)create_on_n0(s[0], "a");
+    (void)create_on_n0(s[1], "a");
+    build_constraint(s[2], "node.hostname==n1");
+    (void)model_create(&w.m, VIEW_SERVICE, s[2]);
+    ticks(5);
+    assert_refused(1, "cannot run on n1 (resources)");
+    move_until(0, 2, MOVE_STAGE(COPYING));
+    assert_refused(1, "the move of volume a from n0 to n2 has not ended");
+    until_stage(MOVE_STAGE(COMPLETE));
+}
+
+/* ---- aborts ---------------------------------------------------------------------------------- */
+
+static void cancel_works_until_the_commit(void **state)
+{
+    uint64_t db = database(NULL);
+
+    (void)state;
+    move_until(0, 1, MOVE_STAGE(FINISHING));
+    assert_int_equal(world_cancel(&w), 0);
+    until_stage(MOVE_STAGE(ABORTED));
+    assert_runs_on(db, 0);
+    assert_only_copy_on(0, 0);
+    move_until(0, 1, MOVE_STAGE(COMMITTED));
+    assert_int_equal(world_cancel(&w), SW_E_CONFLICT);
+}
+
+static void error_and_deadlines_abort(void **state)
+{
+    uint64_t db = database(NULL);
+
+    (void)state;
+    w.nodes[1].error = "no space left on device";
+    move_until(0, 1, MOVE_STAGE(ABORTED));
+    assert_string_equal(world_last_move(&w)->error, "n1: no space left on device");
+    w.nodes[1].error = NULL;
+
+    move_until(0, 1, MOVE_STAGE(FINISHING));
+    w.nodes[1].slow = true;
+    wait_s(290);
+    assert_int_equal(world_last_move(&w)->stage, MOVE_STAGE(FINISHING));
+    wait_s(10);
+    assert_string_equal(world_last_move(&w)->error, "the pause reached its limit of 300 s");
+    assert_runs_on(db, 0);
+    w.nodes[1].slow = false;
+    until_stage(MOVE_STAGE(ABORTED));
+
+    w.nodes[1].slow = true;
+    move_until(0, 1, MOVE_STAGE(COPYING));
+    wait_s(1800);
+    assert_string_equal(world_last_move(&w)->error, "there was no progress for 30 minutes");
+}
+
+static void stall_is_measured_from_the_last_progress(void **state)
+{
+    Swarm__V1__VolumeMoveReport report = SWARM__V1__VOLUME_MOVE_REPORT__INIT;
+    int64_t reported_ns;
+
+    (void)state;
+    (void)database(NULL);
+    w.nodes[1].slow = true;
+    move_until(0, 1, MOVE_STAGE(COPYING));
+    wait_s(100);
+    report.id = world_last_move(&w)->id;
+    report.copied_bytes = 4096;
+    assert_false(volume_moves_report(w.moves, w.m.view, w.nodes[1].key, &report));
+    /* Progress causes no step, so the next one is the one that the loop has asked for. */
+    reported_ns = w.m.now_ns;
+    w.m.now_ns = w.m.wake_ns;
+    model_advance(&w.m, reported_ns + MODEL_S(1799) - w.m.now_ns);
+    assert_int_equal(world_last_move(&w)->stage, MOVE_STAGE(COPYING));
+    model_advance(&w.m, MODEL_S(61));
+    assert_string_equal(world_last_move(&w)->error, "there was no progress for 30 minutes");
+}
+
+/* The store has the stage COMMITTED, but the nodes have ended the move and forgotten it. */
+static void restored_move_ends_if_only_the_target_has_the_volume(void **state)
+{
+    uint64_t db = database(NULL);
+
+    (void)state;
+    move_until(0, 1, MOVE_STAGE(COMMITTED));
+    w.nodes[1].copies[0] = (struct copy){ .exists = true, .writes = w.writes[0] };
+    w.nodes[0].error = "the source node has no volume named a";
+    w.nodes[1].error = "the target node already has a volume named a";
+    wait_s(60);
+    assert_int_equal(world_last_move(&w)->stage, MOVE_STAGE(COMMITTED)); /* both have one */
+    w.nodes[0].copies[0] = (struct copy){ 0 };
+    until_stage(MOVE_STAGE(COMPLETE));
+    assert_int_not_equal(world_last_move(&w)->resumed_ns, 0);
+    ticks(5);
+    assert_runs_on(db, 1);
+    assert_only_copy_on(0, 1);
+}
+
+static void restored_move_ends_if_the_volume_was_moved_again(void **state)
+{
+    Swarm__V1__VolumeIdentity identity = SWARM__V1__VOLUME_IDENTITY__INIT;
+    uint64_t db = database(NULL);
+    Swarm__V1__Volume *record;
+    struct txn *x;
+
+    (void)state;
+    move_until(0, 1, MOVE_STAGE(COMMITTED));
+    w.nodes[0].copies[0] = w.nodes[1].copies[0] = (struct copy){ 0 };
+    w.nodes[0].error = "the source node has no volume named a";
+    w.nodes[1].slow = true;
+    w.nodes[2].copies[0] = (struct copy){ .exists = true, .writes = w.writes[0] };
+    wait_s(60);
+    assert_int_equal(world_last_move(&w)->stage, MOVE_STAGE(COMMITTED)); /* it may be other data */
+    x = model_begin(&w.m);
+    ((Swarm__V1__Cluster *)txn_edit(x, view_object(w.m.view, view_cluster(w.m.view)->meta->key)))
+        ->restored_ns = (uint64_t)w.m.now_ns;
+    record = txn_edit(x, view_object(w.m.view, volume_record(w.m.view, "a")->meta->key));
+    identity.id = 7;
+    volume_copy_on(record, w.nodes[1].key)->identity = pb_clone(&identity);
+    identity.move = world_last_move(&w)->id + 1;
+    volume_copy_on(record, w.nodes[2].key)->identity = pb_clone(&identity);
+    model_commit(&w.m, x);
+    until_stage(MOVE_STAGE(COMPLETE));
+    wait_s(30);
+    ticks(5);
+    assert_runs_on(db, 2);
+}
+
+static void report_of_a_third_node_is_ignored(void **state)
+{
+    Swarm__V1__VolumeMoveReport report = SWARM__V1__VOLUME_MOVE_REPORT__INIT;
+
+    (void)state;
+    (void)database(NULL);
+    move_until(0, 1, MOVE_STAGE(COMMITTED));
+    report.id = world_last_move(&w)->id;
+    report.reached = MOVE_STEP(INSTALL);
+    assert_false(volume_moves_report(w.moves, w.m.view, w.nodes[2].key, &report));
+    (void)volume_moves_report(w.moves, w.m.view, w.nodes[0].key, &report);
+    model_settle(&w.m);
+    assert_int_equal(world_last_move(&w)->stage, MOVE_STAGE(COMMITTED));
+}
+
+static void removing_the_target_before_it_has_installed_returns_the_task(void **state)
+{
+    uint64_t db = database(NULL);
+
+    (void)state;
+    move_until(0, 1, MOVE_STAGE(COMMITTED));
+    fail_node(1);
+    wait_s(3600);
+    assert_int_equal(task_of(db)->node, 0);
+    model_node_remove(&w.m, w.nodes[1].key);
+    until_stage(MOVE_STAGE(ABORTED));
+    assert_runs_on(db, 0);
+}
+
+static void source_keeps_its_old_copy_if_the_target_was_removed(void **state)
+{
+    Swarm__V1__Service *s = build_service("db", 1);
+
+    (void)state;
+    build_label(s, "swarm.lost-volume", "wait");
+    (void)create_on_n0(s, "a");
+    move_until(0, 1, MOVE_STAGE(COMMITTED));
+    fail_node(0);
+    until_stage(MOVE_STAGE(CLEANING));
+    fail_node(1);
+    model_node_remove(&w.m, w.nodes[1].key);
+    ticks(5);
+    world_restart(&w, &w.nodes[0]);
+    ticks(5);
+    assert_true(w.nodes[0].copies[0].exists);
+    assert_int_equal(w.nodes[0].copies[0].frozen_by, 0);
+}
+
+static void stopped_task_does_not_wait_for_a_disconnected_target(void **state)
+{
+    uint64_t db = database(NULL);
+    struct txn *x;
+
+    (void)state;
+    move_until(0, 1, MOVE_STAGE(STOPPING));
+    world_kill(&w, &w.nodes[1]);
+    x = model_begin(&w.m);
+    txn_edit_node(x, view_node(w.m.view, w.nodes[1].key))->status->state = NODE_STATE(DISCONNECTED);
+    model_commit(&w.m, x);
+    ticks(20);
+    assert_runs_on(db, 0);
+}
+
+static void task_waits_for_a_node_that_died_after_its_last_report(void **state)
+{
+    uint64_t db = database(NULL);
+
+    (void)state;
+    move_until(0, 1, MOVE_STAGE(COMPLETE));
+    wait_s(15);
+    fail_node(1);
+    wait_s(3600);
+    assert_string_equal(
+        task_of(db)->status->err,
+        "waiting for volume a: it is on n1, which is down, and its move had only just ended");
+    world_restart(&w, &w.nodes[1]);
+    ticks(10);
+    assert_runs_on(db, 1);
+    fail_node(1);
+    model_advance(&w.m, MODEL_S(601));
+    assert_true(task_of(db)->volume->left);
+}
+
+/* ---- drains ---------------------------------------------------------------------------------- */
+
+static void drain_moves_the_volume_while_all_its_users_run(void **state)
+{
+    uint64_t db = database("move");
+    uint64_t backup = create_on_n0(build_service("backup", 1), "a");
+
+    (void)state;
+    w.nodes[1].slow = true;
+    set_availability(0, AVAILABILITY(DRAIN));
+    wait_s(30);
+    assert_runs_on(db, 0);
+    assert_runs_on(backup, 0);
+    assert_drain_warning(YET_TO_MOVE "a (service db)");
+    model_report(&w.m, task_of(db)->meta->key, TASK_STATE(FAILED));
+    wait_s(6);
+    assert_runs_on(db, 0);
+    w.nodes[1].slow = false;
+    until_stage(MOVE_STAGE(COMPLETE));
+    assert_runs_on(db, 1);
+    assert_runs_on(backup, 1);
+    assert_drain_warning("");
+}
+
+static void drain_waits_for_a_target_and_tries_another_after_a_failure(void **state)
+{
+    uint64_t db = database("move");
+
+    (void)state;
+    set_availability(1, AVAILABILITY(PAUSE));
+    set_availability(2, AVAILABILITY(PAUSE));
+    set_availability(0, AVAILABILITY(DRAIN));
+    wait_s(600);
+    assert_runs_on(db, 0);
+    assert_int_equal(view_cluster(w.m.view)->n_volume_moves, 1);
+    assert_drain_warning(YET_TO_MOVE
+                         "a (service db); the last attempt failed: no other node is active");
+    set_availability(1, AVAILABILITY(ACTIVE));
+    set_availability(2, AVAILABILITY(ACTIVE));
+    until_stage(MOVE_STAGE(FINISHING));
+    w.nodes[1].error = "input/output error";
+    until_stage(MOVE_STAGE(ABORTED));
+    wait_s(50);
+    assert_runs_on(db, 0);
+    wait_s(10);
+    until_stage(MOVE_STAGE(COMPLETE));
+    assert_runs_on(db, 2);
+}
+
+static void blocked_drain_names_the_writer_and_the_copy_on_the_eligible_node(void **state)
+{
+    Swarm__V1__Service *reader = world_service(build_service("backup", 1), "a");
+    Swarm__V1__Service *db = build_service("db", 1);
+
+    (void)state;
+    reader->spec->task->container->mounts[0]->read_only = true;
+    (void)create_on_n0(reader, "");
+    build_label(db, "swarm.drain-volume", "move");
+    build_constraint(db, "node.hostname!=n1");
+    (void)create_on_n0(db, "a");
+    w.nodes[1].copies[0].exists = w.nodes[2].copies[0].exists = true;
+    ticks(5);
+    set_availability(0, AVAILABILITY(DRAIN));
+    wait_s(30);
+    assert_drain_warning(
+        YET_TO_MOVE
+        "a (service db); the last attempt failed: no suitable node: node n2 already has a volume "
+        "named a: if you do not need its data, run \"swarm volume rm n2/a\"");
+}
+
+static void drain_of_a_down_node_says_that_it_cannot_move_volumes(void **state)
+{
+    (void)state;
+    (void)database("move");
+    fail_node(0);
+    set_availability(0, AVAILABILITY(DRAIN));
+    assert_drain_warning("the drain cannot move volumes while the node is down: a (service db)");
+}
+
+#define MANY_VOLUMES (VOLUME_MOVES_KEPT + 4)
+
+/* The model nodes do not know these volumes, so a test that uses them must not call ticks(). */
+static void drain_many_volumes_without_a_target(void)
+{
+    set_availability(1, AVAILABILITY(PAUSE));
+    set_availability(2, AVAILABILITY(PAUSE));
+    for (char name[] = "a"; name[0] < 'a' + MANY_VOLUMES; name[0]++) {
+        Swarm__V1__Service *s = build_service(name, 1);
+        uint64_t key;
+
+        build_label(s, "swarm.drain-volume", "move");
+        key = model_create(&w.m, VIEW_SERVICE, world_service(s, name));
+        model_settle(&w.m);
+        model_report(&w.m, task_of(key)->meta->key, TASK_STATE(RUNNING));
+    }
+    set_availability(0, AVAILABILITY(DRAIN));
+}
+
+static void drain_without_a_target_stops_writing_refusals(void **state)
+{
+    uint64_t last;
+
+    (void)state;
+    drain_many_volumes_without_a_target();
+    for (unsigned i = 0; i < 30; i++)
+        model_advance(&w.m, MODEL_S(1));
+    last = world_last_move(&w)->id;
+    model_advance(&w.m, MODEL_S(5));
+    assert_int_equal(world_last_move(&w)->id, last);
+}
+
+static void report_step(unsigned node, Swarm__V1__VolumeMoveOrder__Step reached, char *error)
+{
+    Swarm__V1__VolumeMoveReport report = SWARM__V1__VOLUME_MOVE_REPORT__INIT;
+
+    report.id = world_last_move(&w)->id;
+    report.reached = reached;
+    report.error = error;
+    (void)volume_moves_report(w.moves, w.m.view, w.nodes[node].key, &report);
+    model_settle(&w.m);
+}
+
+static void backoff_and_cancel_are_kept_when_many_moves_of_a_drain_fail(void **state)
+{
+    unsigned attempts[MANY_VOLUMES] = { 0 };
+
+    (void)state;
+    drain_many_volumes_without_a_target();
+    set_availability(1, AVAILABILITY(ACTIVE));
+    for (unsigned seconds = 0; seconds < 600; seconds++) {
+        const Swarm__V1__VolumeMove *move;
+
+        model_advance(&w.m, MODEL_S(1));
+        move = world_last_move(&w);
+        if (move == NULL || move->stage != MOVE_STAGE(COPYING))
+            continue;
+        attempts[move->volumes[0][0] - 'a']++;
+        if (move->volumes[0][0] == 'a')
+            assert_int_equal(world_cancel(&w), 0);
+        report_step(1, MOVE_STEP(NONE), (char[]){ "input/output error" });
+        report_step(0, MOVE_STEP(RELEASE), (char[]){ "" });
+        report_step(1, MOVE_STEP(DISCARD), (char[]){ "" });
+    }
+    assert_int_equal(attempts[0], 1);
+    for (unsigned v = 1; v < MANY_VOLUMES; v++)
+        assert_int_equal(attempts[v], 4); /* at once, and after 1, 3 and 7 minutes */
+    assert_in_range(view_cluster(w.m.view)->n_volume_moves, MANY_VOLUMES, MANY_VOLUMES + 1);
+}
+
+static void canceled_drain_move_is_not_repeated(void **state)
+{
+    uint64_t db = database("move");
+
+    (void)state;
+    set_availability(0, AVAILABILITY(DRAIN));
+    until_stage(MOVE_STAGE(STOPPING));
+    assert_int_equal(world_cancel(&w), 0);
+    until_stage(MOVE_STAGE(ABORTED));
+    wait_s(7200);
+    assert_int_equal(view_cluster(w.m.view)->n_volume_moves, 1);
+    assert_runs_on(db, 0);
+}
+
+static void drain_without_the_label_names_the_volume_that_stays(void **state)
+{
+    (void)state;
+    (void)database(NULL);
+    assert_drain_warning("");
+    set_availability(0, AVAILABILITY(DRAIN));
+    model_settle(&w.m);
+    assert_drain_warning(LEFT_BEHIND("a (service db)"));
+    assert_null(world_last_move(&w));
+}
+
+static void task_that_waits_for_a_drained_node_follows_a_later_move(void **state)
+{
+    Swarm__V1__Service *s[2] = { build_service("db", 1), build_service("queue", 1) };
+    uint64_t db;
+    uint64_t queue;
+
+    (void)state;
+    for (unsigned i = 0; i < 2; i++)
+        build_label(s[i], "swarm.lost-volume", "wait");
+    db = create_on_n0(s[0], "a");
+    queue = create_on_n0(s[1], "b");
+    set_availability(0, AVAILABILITY(DRAIN));
+    wait_s(30);
+    assert_int_equal(task_of(db)->node, 0);
+    assert_drain_warning("the drain leaves volumes behind, and their tasks stay pending: "
+                         "a (service db), b (service queue); to move them, run "
+                         "\"swarm volume move\" or set the service label swarm.drain-volume=move");
+    move_until(0, 2, MOVE_STAGE(COMPLETE));
+    assert_runs_on(db, 2);
+    s[1] = model_edit(&w.m, queue);
+    build_label(s[1], "swarm.drain-volume", "move");
+    model_update(&w.m, s[1]);
+    wait_s(30);
+    wait_s(30);
+    assert_runs_on(queue, 1);
+    assert_drain_warning("");
+}
+
+static void drain_includes_services_that_are_scaled_to_zero(void **state)
+{
+    uint64_t db = database("move");
+    uint64_t cache = create_on_n0(build_service("cache", 1), "b");
+
+    (void)state;
+    model_scale(&w.m, db, 0);
+    model_scale(&w.m, cache, 0);
+    ticks(5);
+    assert_int_equal(view_node(w.m.view, w.nodes[0].key)->n_tasks, 0);
+    set_availability(0, AVAILABILITY(DRAIN));
+    assert_drain_warning(LEFT_BEHIND("b (service cache)") "; " YET_TO_MOVE "a (service db)");
+    until_stage(MOVE_STAGE(COMPLETE));
+    assert_only_copy_on(0, 1);
+    assert_only_copy_on(1, 0);
+}
+
+/* ---- random schedules ------------------------------------------------------------------------ */
+
+enum victim { SOURCE, TARGET, LEADER, VICTIMS };
+
+static unsigned kills[MOVE_STAGE(ABORTED) + 1][VICTIMS];
+
+static unsigned holder_of(unsigned volume)
+{
+    unsigned node = 0;
+
+    while (node < NODES && !w.nodes[node].copies[volume].exists)
+        node++;
+    assert_in_range(node, 0, NODES - 1);
+    return node;
+}
+
+/* Apart from moves, the task of a node that is down starts with an empty volume by design. So nodes
+ * are killed only during a move, and declared down then or within the usual time. */
+static void inject_fault(const Swarm__V1__VolumeMove *move, struct node *n, uint64_t service)
+{
+    uint64_t choice = model_below(&w.m, 8);
+
+    if (choice < 2 && !n->dead) {
+        kills[move->stage][SOURCE] += n->key == move->source;
+        kills[move->stage][TARGET] += n->key == move->target;
+        world_kill(&w, n);
+    } else if (choice < 4 && n->dead) {
+        model_node_state(&w.m, n->key, NODE_STATE(DOWN));
+    } else if (choice == 4) {
+        kills[move->stage][LEADER]++;
+        w.lose_round = true;
+        (void)model_round(&w.m);
+        world_new_leader(&w);
+    } else if (choice == 5 && model_below(&w.m, 3) == 0) {
+        (void)world_cancel(&w);
+    } else if (choice == 6 && task_of(service) != NULL && task_of(service)->node == n->key &&
+               !n->dead) {
+        model_report(&w.m, task_of(service)->meta->key, TASK_STATE(FAILED));
+    } else if (choice == 7 && model_below(&w.m, 3) == 0) {
+        Swarm__V1__Service *s = model_edit(&w.m, service);
+
+        s->spec->task->force_update++;
+        model_update(&w.m, s);
+    }
+}
+
+static bool all_are_up(void)
+{
+    return !w.nodes[0].dead && !w.nodes[1].dead && !w.nodes[2].dead;
+}
+
+static void random_step(const uint64_t services[2], bool drains)
+{
+    const Swarm__V1__VolumeMove *move = world_last_move(&w);
+    bool active = move != NULL && moving_volume_is_active(move);
+    struct node *n = &w.nodes[model_below(&w.m, NODES)];
+    uint64_t choice = model_below(&w.m, 100);
+
+    if (choice < 20) {
+        (void)model_round(&w.m);
+    } else if (choice < 38) {
+        world_send_orders(&w, n);
+    } else if (choice < 56) {
+        world_carry_out(&w, n);
+    } else if (choice < 74) {
+        world_run_tasks(&w, n);
+    } else if (choice < 80) {
+        world_describe(&w, n);
+    } else if (choice < 86) {
+        w.m.now_ns += MODEL_MS(model_below(&w.m, 4000));
+    } else if (choice < 91) {
+        world_restart(&w, n);
+    } else if (!active && n->dead && w.m.now_ns - n->killed_ns < MODEL_S(20)) {
+        model_node_state(&w.m, n->key, NODE_STATE(DOWN));
+    } else if (active) {
+        inject_fault(move, n, services[model_below(&w.m, 2)]);
+    } else if (drains) {
+        for (unsigned i = 0; i < NODES; i++)
+            set_availability(i, i == holder_of(0) ? AVAILABILITY(DRAIN) : AVAILABILITY(ACTIVE));
+    } else if (all_are_up()) {
+        (void)world_move(&w, "a", holder_of(0), (unsigned)(n - w.nodes), &err);
+    }
+}
+
+static void run_seed(uint64_t seed)
+{
+    Swarm__V1__Service *db = build_service("db", 1);
+    bool drains = seed % 3 == 0;
+    uint64_t services[2];
+
+    world_fini(&w);
+    world_init(&w, seed);
+    if (drains)
+        build_label(db, "swarm.drain-volume", "move");
+    services[0] = create_on_n0(db, "ab");
+    services[1] = create_on_n0(build_service("backup", 1), "b");
+    for (unsigned i = 0; i < 1500; i++)
+        random_step(services, drains);
+    for (unsigned i = 0; i < NODES; i++) {
+        world_restart(&w, &w.nodes[i]);
+        set_availability(i, AVAILABILITY(ACTIVE));
+    }
+    for (unsigned i = 0; i < 4; i++)
+        wait_s(40);
+    assert_true(world_last_move(&w) == NULL || !moving_volume_is_active(world_last_move(&w)));
+    for (unsigned i = 0; i < 2; i++) {
+        assert_only_copy_on(i, holder_of(0));
+        assert_runs_on(services[i], holder_of(0));
+    }
+}
+
+static uint64_t current_seed;
+
+static void kills_at_every_stage_lose_no_write(void **state)
+{
+    const char *text = getenv("VOLUME_MOVE_SEEDS");
+    uint64_t seeds = sw_uint_or(text, SEEDS);
+
+    (void)state;
+    for (current_seed = 1; current_seed <= seeds; current_seed++)
+        run_seed(current_seed);
+    current_seed = 0;
+    for (unsigned stage = 0; stage < MOVE_STAGE(ABORTED); stage++) {
+        for (unsigned victim = 0; victim < VICTIMS && stage != MOVE_STAGE(COMPLETE); victim++)
+            assert_true(kills[stage][victim] > 0);
+    }
+}
+
+#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(task_follows_without_restart_policy_or_delay),
+        TEST(volumes_of_the_same_tasks_move_together),
+        TEST(service_without_tasks_finds_its_volume_after_many_moves),
+        TEST(running_job_delays_the_stop),
+        TEST(unsuitable_targets_and_users_are_refused),
+        TEST(target_must_have_the_volumes_with_driver_options),
+        TEST(reservations_of_all_users_must_fit_together),
+        TEST(cancel_works_until_the_commit),
+        TEST(error_and_deadlines_abort),
+        TEST(stall_is_measured_from_the_last_progress),
+        TEST(restored_move_ends_if_only_the_target_has_the_volume),
+        TEST(restored_move_ends_if_the_volume_was_moved_again),
+        TEST(report_of_a_third_node_is_ignored),
+        TEST(removing_the_target_before_it_has_installed_returns_the_task),
+        TEST(source_keeps_its_old_copy_if_the_target_was_removed),
+        TEST(stopped_task_does_not_wait_for_a_disconnected_target),
+        TEST(task_waits_for_a_node_that_died_after_its_last_report),
+        TEST(drain_moves_the_volume_while_all_its_users_run),
+        TEST(drain_waits_for_a_target_and_tries_another_after_a_failure),
+        TEST(blocked_drain_names_the_writer_and_the_copy_on_the_eligible_node),
+        TEST(drain_of_a_down_node_says_that_it_cannot_move_volumes),
+        TEST(drain_without_a_target_stops_writing_refusals),
+        TEST(backoff_and_cancel_are_kept_when_many_moves_of_a_drain_fail),
+        TEST(canceled_drain_move_is_not_repeated),
+        TEST(drain_without_the_label_names_the_volume_that_stays),
+        TEST(task_that_waits_for_a_drained_node_follows_a_later_move),
+        TEST(drain_includes_services_that_are_scaled_to_zero),
+        TEST(kills_at_every_stage_lose_no_write),
+    };
+    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+
+    if (current_seed != 0)
+        (void)fprintf(stderr, "the seed that failed is %llu\n", (unsigned long long)current_seed);
+    return failed;
+}

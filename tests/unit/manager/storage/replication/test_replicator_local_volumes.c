@@ -1,0 +1,292 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * test_replicator_local_volumes.c - tasks that also have a local volume. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "manager/volume/edit.h"
+#include "manager/volume/record.h"
+#include "tests/unit/manager/storage/replication/fixture.h"
+
+static void failover_waits_for_a_local_volume_as_long_as_its_policy_says(void **state)
+{
+    uint64_t db = deploy_db_with_a_local_volume();
+
+    (void)state;
+    power(0, false, 30);
+    assert_volume("data", "single n1 n0");
+    assert_contains(task(db)->status->err, "waiting for volume files: it is on n0, which is down");
+    world_run(&w, LOST_VOLUME_S);
+    assert_int_equal(runs_on(db), 1);
+}
+
+static void failover_leaves_a_local_volume_at_once_if_the_label_allows_it(void **state)
+{
+    uint64_t db = deploy_db_with_a_local_volume();
+    Swarm__V1__Service *s = model_edit(&w.m, db);
+
+    (void)state;
+    build_label(s, "swarm.lost-volume", "new");
+    model_update(&w.m, s);
+    power(0, false, 5);
+    assert_int_equal(runs_on(db), 1);
+}
+
+static void volume_returns_to_the_node_of_the_local_volume(void **state)
+{
+    uint64_t db = deploy_db_with_a_local_volume();
+
+    (void)state;
+    power(0, false, 30);
+    world_new_leader(&w);
+    power(0, true, 20);
+    assert_volume("data", "protected n0 n1");
+    assert_int_equal(runs_on(db), 0);
+    assert_int_equal(record("data")->n_failed_primaries, 0);
+}
+
+static void volume_does_not_return_once_the_task_has_left_its_local_volume(void **state)
+{
+    uint64_t db = deploy_db_with_a_local_volume();
+
+    (void)state;
+    world_power(&w, 2, false);
+    power(0, false, LOST_VOLUME_S + 30);
+    power(0, true, 60);
+    assert_volume("data", "protected n1 n0");
+    assert_int_equal(runs_on(db), 1);
+}
+
+static void failover_from_a_node_that_is_up_waits_for_a_local_volume(void **state)
+{
+    uint64_t db = deploy_db_with_a_local_volume();
+
+    (void)state;
+    world_fail_disk(&w, 0);
+    world_run(&w, 30);
+    assert_contains(task(db)->status->err, "is no longer the primary");
+    world_run(&w, LOST_VOLUME_S);
+    assert_int_equal(runs_on(db), 1);
+}
+
+static void group_follows_a_failover_of_one_volume_despite_a_local_volume(void **state)
+{
+    uint64_t db = deploy_db_with_a_local_volume();
+    Swarm__V1__Service *s = model_edit(&w.m, db);
+
+    (void)state;
+    (void)add_mount(s, "logs", true);
+    model_update(&w.m, s);
+    world_run(&w, 30);
+    assert_volume("logs", "protected n0 n1");
+    w.volumes[0].cannot_attach[0] = true;
+    drbd_fail_disk(&w.volumes[0].drbd, 0);
+    world_run(&w, 30);
+    assert_volume("data", "single n1 n0");
+    assert_int_equal(runs_on(db), -1);
+    world_run(&w, LOST_VOLUME_S);
+    assert_int_equal(runs_on(db), 1);
+}
+
+static void promotion_leaves_local_volumes_like_a_failover(void **state)
+{
+    uint64_t db = deploy_db_with_a_local_volume();
+
+    (void)state;
+    power(1, false, 3);
+    power(0, false, 3);
+    power(1, true, 3);
+    assert_int_equal(request(REPLICATOR_PROMOTE, "data", 1, 0), 0);
+    drbd_accept_loss(&w.volumes[0].drbd, 1);
+    world_run(&w, 5);
+    assert_int_equal(runs_on(db), -1);
+    world_run(&w, LOST_VOLUME_S);
+    assert_int_equal(runs_on(db), 1);
+}
+
+static void drain_leaves_a_local_volume_only_if_the_label_allows_it(void **state)
+{
+    uint64_t db = deploy_db_with_a_local_volume();
+    Swarm__V1__Service *s;
+    uint64_t index;
+
+    (void)state;
+    model_node_availability(&w.m, w.nodes[0].key, DRAIN);
+    world_run(&w, 10);
+    index = w.m.index;
+    world_run(&w, 30);
+    assert_int_equal(w.m.index, index);
+    assert_int_equal(runs_on(db), 0);
+    assert_int_not_equal(record("data")->drain_blocked_ns, 0);
+    assert_contains(record("data")->move_error, "the local volume files would stay behind");
+    s = model_edit(&w.m, db);
+    build_label(s, "swarm.lost-volume", "new");
+    model_update(&w.m, s);
+    world_run(&w, 5);
+    assert_int_equal(runs_on(db), 1);
+}
+
+/* Changes the record and the nodes' lists as a completed move of the local volume does. */
+static void move_local_volume(int to)
+{
+    struct txn *x = model_begin(&w.m);
+    Swarm__V1__Volume *local =
+        txn_edit(x, view_object(w.m.view, volume_record(w.m.view, "files")->meta->key));
+    Swarm__V1__VolumeCopy *target =
+        volume_edit_add_copy(local, view_node(w.m.view, w.nodes[to].key), w.m.now_ns);
+
+    volume_edit_hand_over(
+        local, volume_edit_add_copy(local, view_node(w.m.view, w.nodes[0].key), w.m.now_ns), target,
+        w.m.now_ns);
+    model_commit(&w.m, x);
+    world_list_local(&w, to, "files");
+    world_list_local(&w, 0, NULL);
+}
+
+static void drained_volume_follows_the_local_one(void **state)
+{
+    uint64_t db = deploy_db_with_a_local_volume();
+
+    (void)state;
+    model_node_availability(&w.m, w.nodes[0].key, DRAIN);
+    world_run(&w, 10);
+    move_local_volume(2);
+    for (int i = 0; i < 20; i++) {
+        world_run(&w, 1);
+        assert_true(task(db)->node == 0 || task(db)->node == w.nodes[2].key);
+    }
+    assert_int_equal(runs_on(db), 2);
+}
+
+static void task_waits_for_its_local_volume_after_a_move(void **state)
+{
+    uint64_t db = deploy_db_with_a_local_volume();
+
+    (void)state;
+    assert_int_equal(request(REPLICATOR_MOVE, "data", 1, 0), 0);
+    world_run(&w, 60);
+    assert_volume("data", "protected n1 n0");
+    assert_string_equal(task(db)->status->err,
+                        "waiting for volume files: it is on n0, which is not the primary of its "
+                        "replicated volume; run \"swarm volume move\"");
+    move_local_volume(1);
+    world_run(&w, 5);
+    assert_int_equal(runs_on(db), 1);
+}
+
+static void waiting_task_keeps_its_local_volume_when_that_node_goes_down(void **state)
+{
+    uint64_t db = deploy_db_with_a_local_volume();
+
+    (void)state;
+    assert_int_equal(request(REPLICATOR_MOVE, "data", 1, 0), 0);
+    world_run(&w, 10);
+    power(0, false, 30);
+    assert_volume("data", "single n1 n0");
+    world_new_leader(&w);
+    world_run(&w, 30);
+    assert_int_equal(task(db)->node, 0);
+    power(0, true, 30);
+    assert_int_equal(task(db)->node, 0);
+    assert_int_equal(request(REPLICATOR_MOVE, "data", 0, 0), 0);
+    world_run(&w, 10);
+    assert_int_equal(runs_on(db), 0);
+}
+
+static void new_task_keeps_its_local_volume_after_a_move_and_a_node_failure(void **state)
+{
+    uint64_t db = deploy_db_with_a_local_volume();
+    Swarm__V1__Service *s;
+
+    (void)state;
+    assert_int_equal(request(REPLICATOR_MOVE, "data", 1, 0), 0);
+    world_run(&w, 10);
+    power(0, false, 30);
+    s = model_edit(&w.m, db);
+    build_image(s, "db:2");
+    model_update(&w.m, s);
+    world_run(&w, 30);
+    assert_int_equal(task(db)->node, 0);
+    assert_contains(task(db)->status->err, "waiting for volume files");
+}
+
+static void scale(uint64_t service, uint64_t replicas)
+{
+    Swarm__V1__Service *s = model_edit(&w.m, service);
+
+    s->spec->replicated->replicas = replicas;
+    model_update(&w.m, s);
+    world_run(&w, 10);
+}
+
+static void local_volume_is_left_after_two_failovers_without_a_task(void **state)
+{
+    uint64_t db = deploy_db_with_a_local_volume();
+
+    (void)state;
+    scale(db, 0);
+    power(0, false, 620);
+    assert_volume("data", "protected n1 n2");
+    power(1, false, 5);
+    scale(db, 1);
+    assert_int_equal(runs_on(db), 2);
+}
+
+static void failover_no_longer_counts_once_the_node_has_returned(void **state)
+{
+    uint64_t db = deploy_db_with_a_local_volume();
+
+    (void)state;
+    scale(db, 0);
+    power(0, false, 5);
+    power(0, true, 10);
+    assert_volume("data", "protected n1 n0");
+    power(0, false, 5);
+    scale(db, 1);
+    assert_contains(task(db)->status->err, "waiting for volume files");
+}
+
+static void new_volume_waits_for_the_node_of_the_local_one(void **state)
+{
+    Swarm__V1__Service *s = build_service("db", 1);
+    uint64_t db;
+
+    (void)state;
+    (void)add_mount(s, "files", false);
+    world_list_local(&w, 2, "files");
+    w.nodes[2].unsupported = "install drbd-utils";
+    db = deploy(s);
+    s = model_edit(&w.m, db);
+    (void)add_mount(s, "data", true);
+    model_update(&w.m, s);
+    world_run(&w, 60);
+    assert_contains(task(db)->status->err, "the local volume files: n2: install drbd-utils");
+    w.nodes[2].unsupported = NULL;
+    world_run(&w, 10);
+    assert_int_equal(runs_on(db), 2);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(failover_waits_for_a_local_volume_as_long_as_its_policy_says),
+        TEST(failover_leaves_a_local_volume_at_once_if_the_label_allows_it),
+        TEST(volume_returns_to_the_node_of_the_local_volume),
+        TEST(volume_does_not_return_once_the_task_has_left_its_local_volume),
+        TEST(failover_from_a_node_that_is_up_waits_for_a_local_volume),
+        TEST(group_follows_a_failover_of_one_volume_despite_a_local_volume),
+        TEST(promotion_leaves_local_volumes_like_a_failover),
+        TEST(drain_leaves_a_local_volume_only_if_the_label_allows_it),
+        TEST(drained_volume_follows_the_local_one),
+        TEST(task_waits_for_its_local_volume_after_a_move),
+        TEST(waiting_task_keeps_its_local_volume_when_that_node_goes_down),
+        TEST(new_task_keeps_its_local_volume_after_a_move_and_a_node_failure),
+        TEST(local_volume_is_left_after_two_failovers_without_a_task),
+        TEST(failover_no_longer_counts_once_the_node_has_returned),
+        TEST(new_volume_waits_for_the_node_of_the_local_one),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * test_replicator_move.c - drains, moves on request, and jobs during them. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "tests/unit/manager/storage/replication/fixture.h"
+
+static void drain_swaps_the_roles_without_a_resynchronization(void **state)
+{
+    uint64_t db = deploy_db();
+    uint64_t pairing = record("data")->config->pairing;
+
+    (void)state;
+    model_node_availability(&w.m, w.nodes[0].key, DRAIN);
+    world_run(&w, 3);
+    assert_volume("data", "protected n1 n0");
+    assert_int_equal(record("data")->config->pairing, pairing);
+    assert_int_equal(runs_on(db), 1);
+}
+
+static void task_stays_on_a_drained_node_until_the_volume_can_leave(void **state)
+{
+    uint64_t db = deploy_db();
+
+    (void)state;
+    world_power(&w, 2, false);
+    power(1, false, 3);
+    model_node_availability(&w.m, w.nodes[0].key, DRAIN);
+    world_run(&w, 60);
+    assert_int_equal(runs_on(db), 0);
+    assert_int_not_equal(record("data")->drain_blocked_ns, 0);
+    assert_string_equal(record("data")->move_error, "n1 is down");
+    power(1, true, 10);
+    assert_int_equal(runs_on(db), 1);
+    assert_int_equal(record("data")->drain_blocked_ns, 0);
+}
+
+static void move_to_a_third_node_synchronizes_it_first(void **state)
+{
+    uint64_t db = deploy_db();
+
+    (void)state;
+    assert_int_equal(request(REPLICATOR_MOVE, "data", 0, 0), SW_E_CONFLICT);
+    assert_int_equal(request(REPLICATOR_MOVE, "data", 2, 0), 0);
+    world_run(&w, 10);
+    assert_volume("data", "protected n2 n0");
+    assert_int_equal(runs_on(db), 2);
+    assert_false(has_files(1));
+}
+
+static void volume_moves_on_if_its_task_does_not_fit_after_a_failover(void **state)
+{
+    Swarm__V1__Service *s = service_with("db", "data");
+    Swarm__V1__Service *large = build_service("large", 1);
+    uint64_t db;
+
+    (void)state;
+    build_reserve(s, 3000000000, 0);
+    db = deploy(s);
+    build_reserve(large, 3000000000, 0);
+    build_constraint(large, "node.hostname == n1");
+    (void)deploy(large);
+    power(0, false, 5);
+    assert_contains(task(db)->status->err, "is on n1, which has insufficient resources");
+    world_run(&w, 20);
+    assert_int_equal(runs_on(db), 2);
+}
+
+static void group_moves_as_soon_as_the_obstacle_of_one_volume_is_gone(void **state)
+{
+    uint64_t db = deploy_db_whose_second_volume_loses_its_standby();
+
+    (void)state;
+    w.volumes[1].cannot_attach[2] = true;
+    world_run(&w, 610);
+    w.nodes[2].free_bytes = GIB;
+    w.volumes[1].cannot_attach[2] = false;
+    world_run(&w, 10);
+    assert_volume("logs", "protected n0 n2");
+    assert_int_equal(request(REPLICATOR_MOVE, "logs", 2, 0), 0);
+    world_run(&w, 5);
+    assert_string_equal(record("logs")->move_error, "volume data can't be moved");
+    w.nodes[2].free_bytes = 100 * GIB;
+    world_run(&w, 10);
+    model_node_availability(&w.m, w.nodes[0].key, DRAIN);
+    world_run(&w, 10);
+    assert_int_equal(runs_on(db), 2);
+}
+
+static void move_waits_for_a_running_job(void **state)
+{
+    Swarm__V1__Service *s = build_job("dump", 1, 1);
+    uint64_t db = deploy_db();
+    uint64_t job;
+
+    (void)state;
+    (void)add_mount(s, "data", true);
+    job = deploy(s);
+    assert_int_equal(request(REPLICATOR_MOVE, "data", 1, 0), 0);
+    world_run(&w, 100);
+    assert_int_equal(runs_on(db), 0);
+    model_report(&w.m, model_on_node(&w.m, job, w.nodes[0].key), TASK_STATE(COMPLETE));
+    world_run(&w, 5);
+    assert_int_equal(runs_on(db), 1);
+}
+
+static void job_follows_a_failover(void **state)
+{
+    Swarm__V1__Service *s = build_job("dump", 1, 1);
+    uint64_t job;
+
+    (void)state;
+    (void)add_mount(s, "data", true);
+    job = deploy(s);
+    power(0, false, 15);
+    assert_int_equal(status_state(model_task(&w.m, model_on_node(&w.m, job, w.nodes[1].key))),
+                     TASK_STATE(RUNNING));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(drain_swaps_the_roles_without_a_resynchronization),
+        TEST(task_stays_on_a_drained_node_until_the_volume_can_leave),
+        TEST(move_to_a_third_node_synchronizes_it_first),
+        TEST(volume_moves_on_if_its_task_does_not_fit_after_a_failover),
+        TEST(group_moves_as_soon_as_the_obstacle_of_one_volume_is_gone),
+        TEST(move_waits_for_a_running_job),
+        TEST(job_follows_a_failover),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
