@@ -21,7 +21,7 @@ from conftest import UnixHTTP, make_lab, wait_for  # noqa: E402
 TOP = pathlib.Path(__file__).resolve().parents[2]
 LABEL = "swarm.read-only-api"
 PLANTED = "PLANTED"  # a part of every value that must not be served
-SERVED = {"/_ping", "/version", "/info", "/events",
+SERVED = {"/_ping", "/version", "/info", "/events", "/problems", "/status",
           *(f"/{kind}{rest}" for kind in ("services", "tasks", "nodes", "networks") for rest in ("", "/{id}"))}
 SERVE = f"echo {PLANTED}-log; mkdir /www; echo hello >/www/index.html; exec httpd -f -p 80 -h /www"
 

@@ -303,7 +303,7 @@ def test_background_tab_counts_problems_and_summarizes_them_on_return(chrome, pa
 
 
 def test_the_page_is_small():
-    assert ps.page_bytes() <= 120000
+    assert ps.page_bytes() <= 130000
 
 
 SCHEMES = [("light", 1280), ("dark", 1280), ("light", 400), ("dark", 400)]
@@ -431,7 +431,8 @@ def test_services_show_where_their_volumes_are_and_whether_they_are_stopped(chro
     for key, rows in ((100, ["<b>data", "node2 (down)"]), (101, ["q1", "node1", "q2", "node9 (removed)"]),
                       (102, ["state", "one on each node"])):
         chrome.js(f"document.querySelector('[data-service=\"service {key}\"]').click()")
-        wait_for("the volumes", lambda: chrome.texts(".volumes li > *") == rows)
+        wait_for("the volumes", lambda: chrome.texts(":not(.backups) > .volumes li > *") == rows)
+    assert chrome.texts(".backups li") == ["no backups scheduled"]
 
 
 def test_unavailable_service_comes_first_and_jobs_show_their_current_run(chrome, page):

@@ -133,7 +133,9 @@ def test_logs_command_is_offered_when_output_is_disabled(chrome):
 def test_update_shows_progress_image_and_pause_reason(chrome):
     assert chrome.texts(".chip .update") == ["paused · 1 of 2 new · api:2"]
     press(chrome, "[data-service='service 201']")
-    assert chrome.texts("#panel .note") == ["update paused · No such image"]
+    remedy = 'Deploy a corrected version, or run "swarm service rollback".'
+    assert chrome.texts("#panel .note .remedy") == [remedy]
+    assert chrome.texts("#panel .note") == ["update paused · No such image" + remedy]
     assert "1 × shop/api:1\n1 × shop/api:2" in chrome.texts("#panel dd")
 
 

@@ -383,7 +383,7 @@ static void io_close(struct raft_io *io, raft_io_close_cb cb)
 static raft_time io_time(struct raft_io *io)
 {
     (void)io;
-    return uv_now(&sim.current->loop);
+    return uv_now(NULL); /* of the current process, if there is one */
 }
 
 static int io_random(struct raft_io *io, int min, int max)

@@ -38,7 +38,7 @@ def page_row(k):
 
 output = subprocess.run([sys.argv[1]], capture_output=True, text=True, check=True, timeout=30).stdout
 kinds = [Kind(*line.split("\t")) for line in output.splitlines()]
-assert len({k.name for k in kinds}) == len({k.code for k in kinds}) == len(kinds), "two kinds have the same name or code"
+assert len({k.name for k in kinds}) == len({k.code for k in kinds}) == len(kinds), "two kinds share a name or code"
 assert all(len(k.code) < 32 for k in kinds), "a code does not fit into a NodeProblem or a span of the visualizer"
 assert [k.severity for k in kinds] == sorted(k.severity for k in kinds), "errors must come before warnings"
 check("deploy/docs/reference/problems.md",

@@ -265,6 +265,8 @@ static void record_of_a_node_that_has_left_stays_and_says_so(void **state)
     model_commit(&f->m, x);
     dial(f, &f->cert.node_id, SW_ROLE_WORKER);
     call(f, SWARM__V1__METHOD__METHOD_LEAVE, &req.base);
+    commit(f);
+    assert_int_equal(f->answers, 1);
     assert_int_equal(f->err.code, 0);
     assert_true(is_stored(f));
     assert_string_equal(stored_node(f)->n->status->message, "has left the swarm");
