@@ -10,9 +10,8 @@ import tempfile
 import time
 
 from engines import emit
-
-from conftest import Lab, wait_for
-from test_floating_addresses import BOTH, add_on_node2, address_lab, answers, holders, unplugged
+from helpers.floating_addresses import BOTH, add_on_node2, address_lab, answers, holders, unplugged
+from helpers.lab import Lab, wait_for
 
 ROUNDS = 6
 PEER = "192.168.150.101"

@@ -14,10 +14,10 @@ import time
 from typing import Callable, Iterator
 
 from engines import Swarm, emit
+from helpers import snapshots
+from helpers.cli import swarm
+from helpers.lab import UnixHTTP, wait_for
 from move import MIB, large_files
-
-import snapshots
-from conftest import UnixHTTP, wait_for
 
 LARGE_MIB = int(os.environ.get("BACKUP_LARGE_MIB", "2048"))
 SMALL_FILES = int(os.environ.get("BACKUP_SMALL_FILES", "20000"))
@@ -132,15 +132,15 @@ def with_restic(lab: Cluster, files: pathlib.Path, work: str) -> dict[str, float
 
 
 def with_swarm(lab: Cluster, name: str, work: str) -> dict[str, float]:
-    def swarm(*args: str) -> None:
-        snapshots.swarm(lab, *args, timeout=1800)
+    def run(*args: str) -> None:
+        swarm(lab, *args, timeout=1800)
 
-    swarm("snapshot", "schedule", "--cron", snapshots.NEVER, f"{work}/repository")
-    results = {"first": lab.timed(lambda: swarm("snapshot", "create"))}
+    run("snapshot", "schedule", "--cron", snapshots.NEVER, f"{work}/repository")
+    results = {"first": lab.timed(lambda: run("snapshot", "create"))}
     sent = lab.worker_sent_bytes()
-    results["unchanged"] = lab.timed(lambda: swarm("snapshot", "create"))
+    results["unchanged"] = lab.timed(lambda: run("snapshot", "create"))
     results["sent"] = lab.worker_sent_bytes() - sent
-    results["restore"] = lab.timed(lambda: swarm("volume", "restore", "--name", "restored", name))
+    results["restore"] = lab.timed(lambda: run("volume", "restore", "--name", "restored", name))
     lab.api("DELETE", "/volumes/restored", node=WORKER)
     return results
 

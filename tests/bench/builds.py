@@ -9,12 +9,10 @@ import sys
 import tempfile
 import time
 
-from engines import TOP, Docker, emit, engines
+from engines import Docker, emit, engines
+from helpers.cli import SWARM
+from helpers.third_party import find_version2
 
-sys.path.append(os.path.join(TOP, "tests/compat"))
-from third_party import find_version2  # noqa: E402
-
-SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")), "swarm")
 ROUNDS = 5
 FILES = 10_000
 BIG_MB = 1000

@@ -11,9 +11,9 @@ import tempfile
 import time
 from collections.abc import Callable
 
+from helpers.lab import IMAGES, ApiError, Lab, UnixHTTP, wait_for
+
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path.insert(0, os.path.join(TOP, "tests/integration"))
-from conftest import IMAGES, ApiError, Lab, UnixHTTP, wait_for  # noqa: E402
 
 BUILD = os.environ.get("BENCH_BUILD", os.path.join(TOP, "build"))
 DOCKERD = "/usr/sbin/dockerd"

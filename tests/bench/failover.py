@@ -9,8 +9,7 @@ import time
 from typing import Any, Callable, Iterator
 
 from engines import Swarm, emit
-
-from conftest import ApiError, wait_for
+from helpers.lab import ApiError, wait_for
 
 MANAGERS = (1, 2, 3)
 WORKER = 4

@@ -2,7 +2,6 @@
 """How the cost of one change depends on the size of the cluster, and many services beside dockerd. README.md
 describes the method and the settings."""
 from __future__ import annotations
-
 import collections
 import concurrent.futures
 import contextlib
@@ -18,9 +17,8 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 from engines import Docker, attempt, emit, engines, processes_of
+from helpers.lab import Lab, UnixHTTP, make_lab, wait_for
 from usage import cpu_seconds
-
-from conftest import Lab, UnixHTTP, make_lab, wait_for
 
 FEW_NODES, MANY_NODES = map(int, os.environ.get("GROWTH_NODES", "10,60").split(","))
 FEW_SERVICES, MANY_SERVICES = map(int, os.environ.get("GROWTH_SERVICES", "10,3000").split(","))

@@ -5,21 +5,17 @@ import os
 import re
 import statistics
 import subprocess
-import sys
 import tempfile
 import time
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from engines import TOP, Swarm, emit
+from engines import Swarm, emit
+from helpers.https_lab import Https
+from helpers.lab import Lab, wait_for
+from helpers.proxy_load import post_requests
 from ingress import MOUNTS, NGINX
 from usage import cpu_seconds, memory_bytes
-
-from conftest import Lab, wait_for
-from https_lab import Https
-from proxy_load import post_requests
-
-sys.path.append(f"{TOP}/tests/compat")
 
 PARTS = os.environ.get("HTTPS_PARTS", "rates,hosts,updates").split(",")
 ROUNDS = int(os.environ.get("HTTPS_ROUNDS", 3))
@@ -66,7 +62,7 @@ def running(lab: Lab, service: str, port: int) -> Proxy:
 
 
 def start_traefik(lab: Lab, folder: Path, hosts: int) -> Proxy:
-    from third_party import tool
+    from helpers.third_party import tool
 
     write_certificates(folder, hosts)
     binds = {"/traefik": tool("traefik"), "/tls": str(folder), "/var/run/docker.sock": lab.sock(1)}

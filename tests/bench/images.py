@@ -17,9 +17,8 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from engines import Docker, Swarm, emit, engines
-
-from conftest import wait_for
-from registries import Registry, digest, layer
+from helpers.lab import wait_for
+from helpers.registries import Registry, digest, layer
 
 ROUNDS = int(os.environ.get("IMAGES_ROUNDS", 3))
 LAYERS = 8

@@ -11,10 +11,9 @@ from contextlib import ExitStack, contextmanager
 from typing import NamedTuple
 
 from engines import DOCKERD, Docker
+from helpers.lab import Lab, wait_for
 from rounds import emit_median, emit_pairs
 from usage import cpu_seconds_by_name
-
-from conftest import Lab, wait_for
 
 ROUNDS = int(os.environ.get("INGRESS_ROUNDS", 30))
 SECONDS = float(os.environ.get("INGRESS_SECONDS", 0.25))

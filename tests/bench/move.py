@@ -13,9 +13,8 @@ import time
 from typing import Callable, Iterator
 
 from engines import Swarm, emit
-
-from conftest import LAB, wait_for
-from empty_machines import server_programs
+from helpers.empty_machines import server_programs
+from helpers.lab import LAB, wait_for
 
 MIB = 1 << 20
 LARGE_MIB = int(os.environ.get("MOVE_LARGE_MIB", "1024"))

@@ -21,9 +21,7 @@ import statistics
 import sys
 import time
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from overlay_lab import ROOT, Lab, addr_of, ns_argv, sh  # noqa: E402
-
+from helpers.overlay_lab import ROOT, Lab, addr_of, ns_argv, sh
 
 IDLE_SECONDS = 3
 

@@ -6,11 +6,10 @@ import re
 import statistics
 from pathlib import Path
 
+from helpers import cgroups
+from helpers.lab import Lab, make_lab, wait_for
 from ingress import MOUNTS
 from rounds import emit_pairs
-
-import cgroups
-from conftest import Lab, make_lab, wait_for
 
 ROUNDS = int(os.environ.get("OVERLAY_BUSY_ROUNDS", 15))
 BUSY_CONTAINERS = 4

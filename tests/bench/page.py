@@ -3,7 +3,6 @@
 viewers on the only manager, one of which is Chromium. It measures CPU time, so other load on the machine has
 little effect."""
 from __future__ import annotations
-
 import contextlib
 import glob
 import select
@@ -12,10 +11,8 @@ import time
 import urllib.request
 
 from engines import emit, mappings
-
-import browser
-import page_server
-from conftest import Lab, make_lab
+from helpers import browser, page_server
+from helpers.lab import Lab, make_lab
 
 NODES = 12
 SERVICES = {"web": 150, "shop_api": 25, "worker": 150, "search": 75, "cache": 50, "mail": 50}

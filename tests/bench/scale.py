@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Three real managers with thousands of simulated agents. README.md describes the method and the settings."""
 from __future__ import annotations
-
 import concurrent.futures
 import contextlib
 import itertools
@@ -19,10 +18,9 @@ from typing import Any
 
 import turns
 from engines import BUILD, REQUEST_ERRORS, attempt, emit
+from helpers.lab import Lab, UnixHTTP, wait_for
+from helpers.own_names import LAB
 from usage import cpu_seconds, memory_bytes, network_bytes
-
-from conftest import Lab, UnixHTTP, wait_for
-from own_names import LAB
 
 SIZES = os.environ.get("SCALE_SIZES", "1000:100000,5000:1000000,10000:0")
 PHASES = os.environ.get("SCALE_PHASES", "list_tasks,scrape,snapshot,failover,remove").split(",")

@@ -7,7 +7,7 @@ import time
 
 from cluster import CLIENT_IP, NODES, UNAVAILABLE, Refused, in_netns, log
 from convergence import answering_task, http_get
-from host_listener import HostListener
+from helpers.host_listener import HostListener
 from workload import IMAGES, OPTIONS, SERVER, has_standalone, nodes_with_data
 
 ACTIONS = {}  # function -> weight

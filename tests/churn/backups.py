@@ -5,9 +5,9 @@ import os
 import subprocess
 import time
 
-import snapshots
 from actions import action
 from cluster import NODES, read
+from helpers import snapshots
 from workload import set_up
 
 IDLE_S = 600  # until a node removes a local copy whose client has died

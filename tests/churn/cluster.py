@@ -12,13 +12,12 @@ import re
 import subprocess
 import time
 
-from conftest import ApiError
-from own_names import TOP
+from helpers.cli import SWARM
+from helpers.lab import ApiError
 
 NODES = (1, 2, 3, 4)
 DAEMONS = ("swarmd", "swarm-manager", "swarm-netd", "swarm-socket")
 CLIENT_IP = "192.168.150.250"
-SWARM = os.path.join(os.environ.get("SWARM_BIN", f"{TOP}/build/bin"), "swarm")
 DEADLINE_S = 180
 UNAVAILABLE = (ApiError, OSError, http.client.HTTPException)
 CRASH = re.compile(r"ended .*signal=(4|6|7|8|11|31)\b|Assertion|Sanitizer|double free")

@@ -8,7 +8,7 @@ import time
 
 from actions import ACTIONS, action, run_random
 from cluster import DAEMONS, DEADLINE_S, NODES, is_alive, log, read
-from conftest import wait_for
+from helpers.lab import wait_for
 from workload import active_moves, nodes_with_data
 
 MEMBERSHIP, FAULTS = {}, {}

@@ -5,20 +5,18 @@ import contextlib
 import json
 import os
 import pathlib
-import sys
 import tempfile
 import time
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / "integration"))
-import backups  # noqa: E402
-import convergence  # noqa: E402
-import inventory  # noqa: E402
-import plugin_volumes  # noqa: E402
-import workload  # noqa: E402
-from actions import ACTIONS, run_random  # noqa: E402
-from cluster import CLIENT_IP, NODES, UNAVAILABLE, Cluster, log  # noqa: E402
-from conftest import make_lab  # noqa: E402
-from faults import FAULTS, MEMBERSHIP  # noqa: E402
+import backups
+import convergence
+import inventory
+import plugin_volumes
+import workload
+from actions import ACTIONS, run_random
+from cluster import CLIENT_IP, NODES, UNAVAILABLE, Cluster, log
+from faults import FAULTS, MEMBERSHIP
+from helpers.lab import make_lab
 
 ROUND_S = 40
 PAUSE_S = 0.7

@@ -3,7 +3,7 @@
 from actions import ACTIONS, action, create_or_remove, run_random
 from cluster import NODES, log
 from faults import FAULTS
-from mock_volume_plugin import MockVolumePlugin, plugin_dir
+from helpers.mock_volume_plugin import MockVolumePlugin, plugin_dir
 from workload import IMAGES, OPTIONS, SERVER
 
 DRIVER = "mock"

@@ -1,16 +1,14 @@
-#!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
 """Sends the same random API calls to swarmd and to Debian's dockerd, and compares the status codes and the resulting
 containers, images, volumes and networks after each call.
 
-    tests/compat/differential.py [--seed N] [--calls N]      as root; SWARM_BIN=DIR selects other programs
+    tests/python tests/compat/differential.py [--seed N] [--calls N]   as root; SWARM_BIN=DIR selects other programs
 
 Objects come from small pools of names, so calls often meet a missing object, a taken name or an unsuitable state.
 A seed always gives the same calls."""
 import argparse
 import contextlib
 import json
-import os
 import random
 import re
 import sys
@@ -18,9 +16,8 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import Lab, UnixHTTP, make_lab  # noqa: E402
-from dockerd import Dockerd  # noqa: E402
+from helpers.dockerd import Dockerd
+from helpers.lab import Lab, UnixHTTP, make_lab
 
 VERSION = "/v1.41"  # the highest of Debian 12's dockerd
 BASE = "busybox:1"

@@ -31,7 +31,7 @@ import struct
 import tarfile
 import time
 
-from conftest import UnixHTTP, wait_for
+from helpers.lab import UnixHTTP, wait_for
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 IMAGES = {"busybox": ('CMD ["sh"]',),

@@ -1,14 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """act runs a GitHub Actions workflow: a containerized job with a service container and a Dockerfile action."""
-import os
 import subprocess
-import sys
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from third_party import tool  # noqa: E402
-from conftest import LAB, make_lab  # noqa: E402
+from helpers.lab import LAB, make_lab
+from helpers.third_party import tool
 
 FILES = {".github/workflows/ci.yml": """
 on: push

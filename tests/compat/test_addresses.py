@@ -2,15 +2,12 @@
 """Docker CLI 29 parses IP addresses, prefixes and MAC addresses into typed values, so one malformed value makes the
 whole response unreadable. These tests validate each value as Go does, and then run that CLI."""
 import ipaddress
-import os
 import re
-import sys
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from third_party import find_clients  # noqa: E402
-from conftest import make_lab  # noqa: E402
+from helpers.lab import make_lab
+from helpers.third_party import find_clients
 
 
 def address(text):

@@ -4,17 +4,14 @@ import json
 import os
 import re
 import subprocess
-import sys
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import make_lab, wait_for  # noqa: E402
-
-from busybox_images import make_images  # noqa: E402
-from third_party import BUILD  # noqa: E402
-from dockerd import Dockerd  # noqa: E402
-from steps import step  # noqa: E402
+from helpers.busybox_images import make_images
+from helpers.dockerd import Dockerd
+from helpers.lab import make_lab, wait_for
+from helpers.steps import step
+from helpers.third_party import BUILD
 
 pytestmark = pytest.mark.slow
 

@@ -3,12 +3,11 @@
 import json
 import os
 import socket
-import subprocess
 
 import pytest
 
-from swarm_cli import SWARM
-from conftest import ApiError, UnixHTTP, make_lab, wait_for
+from helpers.cli import swarm
+from helpers.lab import ApiError, UnixHTTP, make_lab, wait_for
 
 LOG_DRIVER = {"Name": "local", "Options": {"max-file": "7"}}
 
@@ -23,13 +22,6 @@ def lab():
         yield lab
     finally:
         lab.down()
-
-
-def swarm(lab, *args, stdin="", ok=True, **env):
-    r = subprocess.run([SWARM, "-H", "unix://" + lab.sock(1), *args], input=stdin, env=dict(os.environ, **env),
-                       capture_output=True, text=True, timeout=120)
-    assert (r.returncode == 0) == ok, r.stderr
-    return r.stdout.strip() if ok else r.stderr
 
 
 def start(lab, version="1.51", name="", **host):
@@ -93,10 +85,11 @@ def test_old_clients_change_the_networks_beside_the_task_template(lab):
 def test_templates_can_test_omitted_fields(lab):
     lab.create("fresh", replicas=0)
     template = "{{if .UpdateStatus}}x{{end}}{{.UpdateStatus}} {{json .JobStatus}}"
-    assert swarm(lab, "service", "inspect", "-f", template, "fresh") == "<nil> null"
+    assert swarm(lab, "service", "inspect", "-f", template, "fresh").stdout.strip() == "<nil> null"
     for field in "UpdateStatus", "Misspelt":
-        assert f'key "{field}"' in swarm(lab, "service", "inspect", "-f", "{{.%s.State}}" % field, "fresh", ok=False)
-    assert swarm(lab, "inspect", "-f", "{{if .State.Health}}x{{else}}none{{end}}", start(lab)) == "none"
+        assert f'key "{field}"' in swarm(lab, "service", "inspect", "-f", "{{.%s.State}}" % field, "fresh",
+                                         fails=True).stderr
+    assert swarm(lab, "inspect", "-f", "{{if .State.Health}}x{{else}}none{{end}}", start(lab)).stdout.strip() == "none"
 
 
 def test_ipc_is_shareable_before_api_1_40(lab):
@@ -163,12 +156,13 @@ def test_json_is_accepted_with_another_content_type(lab):
 def test_empty_dns_entries_are_left_out(lab):
     empty = start(lab, NetworkMode="host", Dns=[""], DnsSearch=[""], DnsOptions=[""])
     plain = start(lab, NetworkMode="host")
-    assert swarm(lab, "exec", empty, "cat", "/etc/resolv.conf") == swarm(lab, "exec", plain, "cat", "/etc/resolv.conf")
+    assert len({swarm(lab, "exec", name, "cat", "/etc/resolv.conf").stdout for name in (empty, plain)}) == 1
 
 
 def test_empty_mtab_of_the_image_becomes_a_link(lab):
-    image = swarm(lab, "build", "-q", "-", stdin="FROM busybox:1\nRUN rm /etc/mtab && touch /etc/mtab\n")
-    assert swarm(lab, "run", "--rm", "--pull", "never", "--read-only", image, "readlink", "/etc/mtab") == "/proc/mounts"
+    image = swarm(lab, "build", "-q", "-", stdin="FROM busybox:1\nRUN rm /etc/mtab && touch /etc/mtab\n").stdout.strip()
+    assert swarm(lab, "run", "--rm", "--pull", "never", "--read-only", image, "readlink",
+                 "/etc/mtab").stdout.strip() == "/proc/mounts"
 
 
 def test_bind_in_the_state_directory_follows_the_mounts_of_the_node(lab):
@@ -182,17 +176,18 @@ def test_bind_in_the_state_directory_follows_the_mounts_of_the_node(lab):
     assert {m["Destination"]: m["Propagation"] for m in inspect(lab, ident)["Mounts"]} == {
         "/in": "rslave", "/above": "rslave", "/own": "rprivate", "/other": "rprivate"}
     on_node(f"mount -t tmpfs later {root}/d/later")
-    mounts = swarm(lab, "exec", ident, "cat", "/proc/mounts")
+    mounts = swarm(lab, "exec", ident, "cat", "/proc/mounts").stdout.strip()
     assert " /in/later " in mounts and " /own/later " not in mounts
     on_node(f"umount {root}/d/later {root}/d")
-    assert "/later " not in swarm(lab, "exec", ident, "cat", "/proc/mounts")
+    assert "/later " not in swarm(lab, "exec", ident, "cat", "/proc/mounts").stdout.strip()
 
 
 def test_classic_builder_runs_every_stage_up_to_the_target(lab):
     text = "FROM busybox:1 AS first\nFROM busybox:1 AS check\nRUN exit 9\nFROM busybox:1\n"
-    assert "code: 9" in swarm(lab, "build", "--force-rm", "-", stdin=text, ok=False, DOCKER_BUILDKIT="0")
-    swarm(lab, "build", "--target", "first", "-", stdin=text, DOCKER_BUILDKIT="0")
-    swarm(lab, "build", "-", stdin=text, DOCKER_BUILDKIT="1")
+    assert "code: 9" in swarm(lab, "build", "--force-rm", "-", stdin=text, fails=True,
+                              env={"DOCKER_BUILDKIT": "0"}).stderr
+    swarm(lab, "build", "--target", "first", "-", stdin=text, env={"DOCKER_BUILDKIT": "0"})
+    swarm(lab, "build", "-", stdin=text, env={"DOCKER_BUILDKIT": "1"})
 
 
 def test_build_with_many_variables(lab):

@@ -8,16 +8,14 @@ import json
 import os
 import shutil
 import signal
-import sys
 import tarfile
 import urllib.parse
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from busybox_images import make_images  # noqa: E402
-from conftest import ApiError, UnixHTTP, make_lab, wait_for  # noqa: E402
-from own_names import own_folder  # noqa: E402
+from helpers.busybox_images import make_images
+from helpers.lab import ApiError, UnixHTTP, make_lab, wait_for
+from helpers.own_names import own_folder
 
 V = "/v1.51"
 FOREVER = ("busybox:1", "sleep", "100000")

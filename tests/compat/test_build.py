@@ -3,16 +3,15 @@
 import json
 import os
 import subprocess
-import sys
 import tarfile
 
 import pytest
 
+from helpers.cli import SWARM
+from helpers.lab import ApiError, make_lab, wait_for
+from helpers.third_party import find_version2
+
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")), "swarm")
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from third_party import find_version2  # noqa: E402
-from conftest import ApiError, make_lab, wait_for  # noqa: E402
 
 STAGES = """\
 # syntax=docker/dockerfile:1

@@ -6,19 +6,18 @@ import json
 import os
 import re
 import resource
-import sys
 import tarfile
 import time
 import urllib.parse
 
 import pytest
 
+from helpers.lab import ApiError, UnixHTTP, make_lab, wait_for
+from helpers.registries import LIST, Registry
+from helpers.swarm_cli import User
+from helpers.third_party import find_clients
+
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "../integration"))
-from swarm_cli import User  # noqa: E402
-from third_party import find_clients  # noqa: E402
-from conftest import ApiError, UnixHTTP, make_lab, wait_for  # noqa: E402
-from registries import LIST, Registry  # noqa: E402
 
 UUID = "/proc/sys/kernel/random/uuid"
 EPOCH, EPOCH_TEXT = 1600000000, "2020-09-13T12:26:40Z"

@@ -11,12 +11,11 @@ from urllib.parse import quote
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from third_party import find_clients  # noqa: E402
-from conftest import make_lab, wait_for  # noqa: E402
-from inside import Netns  # noqa: E402
-from swarm_cli import User  # noqa: E402
-from own_names import own_folder  # noqa: E402
+from helpers.inside import Netns
+from helpers.lab import make_lab, wait_for
+from helpers.own_names import own_folder
+from helpers.swarm_cli import User
+from helpers.third_party import find_clients
 
 PORT = 8123
 AT = f"http://127.0.0.1:{PORT}"

@@ -9,16 +9,14 @@ import signal
 import socket
 import socketserver
 import subprocess
-import sys
 import tarfile
 import threading
 import time
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from third_party import find_clients, find_version2, tool  # noqa: E402
-from conftest import make_lab, wait_for  # noqa: E402
+from helpers.lab import make_lab, wait_for
+from helpers.third_party import find_clients, find_version2, tool
 
 SIMPLE = """\
 # syntax=docker/dockerfile:1

@@ -4,15 +4,14 @@ that no current client uses, and clients that disconnect in any phase of a build
 import json
 import os
 import subprocess
-import sys
 import threading
 
 import pytest
 
+from helpers.lab import make_lab, wait_for
+from helpers.third_party import node, node_clients
+
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "../integration"))
-from third_party import node, node_clients  # noqa: E402
-from conftest import make_lab, wait_for  # noqa: E402
 
 FILES = {"Dockerfile": "FROM busybox:1\nCOPY a.txt /\nRUN cat /a.txt\n", "a.txt": "hello\n"}
 

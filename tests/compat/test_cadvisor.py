@@ -2,13 +2,11 @@
 """The checks that cAdvisor makes on the daemon and on each container (google/cadvisor, container/docker)."""
 import os
 import re
-import sys
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from monitoring import moment  # noqa: E402
-from conftest import make_lab  # noqa: E402
+from helpers.lab import make_lab
+from helpers.monitoring import moment
 
 
 @pytest.fixture(scope="module")

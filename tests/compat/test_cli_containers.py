@@ -5,15 +5,14 @@ import os
 import re
 import signal
 import subprocess
-import sys
 import tarfile
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import make_lab, needs_docker_28, wait_for  # noqa: E402
-from test_cli_same import Pair, SWARM  # noqa: E402
-from test_exec_attach_cp import Terminal  # noqa: E402
+from helpers.cli import SWARM
+from helpers.client_pair import Pair
+from helpers.lab import make_lab, needs_docker_28, wait_for
+from helpers.terminal import Terminal
 
 SLEEP = ("busybox:1", "sleep", "100000")
 
@@ -169,7 +168,7 @@ def test_cp_of_an_archive(pair):
 
 def test_cp_does_not_extract_through_a_symlink(pair, tmp_path):
     """A symlink in the daemon's archive that points outside is created, but nothing is written through it."""
-    from fake_daemon import FakeDaemon
+    from helpers.fake_daemon import FakeDaemon
     outside_file = tmp_path / "outside"
     outside_file.mkdir()
     data = io.BytesIO()

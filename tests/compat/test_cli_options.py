@@ -5,8 +5,8 @@ import subprocess
 
 import pytest
 
-from fake_daemon import FakeDaemon
-from swarm_cli import SWARM
+from helpers.cli import SWARM
+from helpers.fake_daemon import FakeDaemon
 
 ANSWERS = [
     ("GET /containers/json", [{"Id": "c" * 64, "Names": ["/first"], "Command": "sh -c 'a\nb \x1b[31m' " + "é" * 9}]),

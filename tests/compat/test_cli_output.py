@@ -2,18 +2,13 @@
 """The swarm client's output files, warnings and text, against a real node."""
 import os
 import stat
-import subprocess
-import sys
 import tarfile
 import zipfile
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import make_lab  # noqa: E402
-from own_names import TOP  # noqa: E402
-
-SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")), "swarm")
+from helpers.cli import swarm
+from helpers.lab import make_lab
 
 
 @pytest.fixture(scope="module")
@@ -27,15 +22,8 @@ def lab(tmp_path_factory):
     lab.down()
 
 
-def swarm(lab, *args, ok=True):
-    r = subprocess.run([SWARM, "-H", "unix://" + lab.sock(1), *map(str, args)], stdin=subprocess.DEVNULL,
-                       capture_output=True, text=True, timeout=60)
-    assert (r.returncode == 0) == ok, r
-    return r
-
-
 def create(lab, *options, ok=True):
-    return swarm(lab, "create", "--pull", "never", *options, "busybox:1", "true", ok=ok)
+    return swarm(lab, "create", "--pull", "never", *options, "busybox:1", "true", fails=not ok)
 
 
 def test_info_has_the_fields_of_all_api_versions(lab):
@@ -52,7 +40,7 @@ def test_archives_go_to_devices_and_warn_of_misleading_names(lab, tmp_path):
     container = create(lab, "-v", "data:/data").stdout.strip()
     for command in ("save", "busybox:1"), ("export", container), ("volume", "export", "data"):
         assert swarm(lab, *command, "-o", null).stderr == ""
-        assert "no space left" in swarm(lab, *command, "-o", full, ok=False).stderr.lower()
+        assert "no space left" in swarm(lab, *command, "-o", full, fails=True).stderr.lower()
         assert null.is_char_device() and full.is_char_device()
         assert "will be an uncompressed tar archive" in swarm(lab, *command, "-o", named).stderr
         assert tarfile.is_tarfile(named) and stat.S_IMODE(named.stat().st_mode) == 0o600
@@ -62,13 +50,13 @@ def test_refusal_of_a_zip_asks_for_tar(lab, tmp_path):
     with zipfile.ZipFile(tmp_path / "x.zip", "w") as z:
         z.writestr("file", "text" * 500)
     for command in ("volume", "import", "node1/zip", "-i"), ("load", "-i"), ("import",):
-        assert "a tar archive is needed" in swarm(lab, *command, tmp_path / "x.zip", ok=False).stderr, command
+        assert "a tar archive is needed" in swarm(lab, *command, tmp_path / "x.zip", fails=True).stderr, command
 
 
 def test_refusal_of_a_large_stack_file_names_the_limit(lab, tmp_path):
     with open(tmp_path / "stack.yml", "w") as f:
         f.truncate((16 << 20) + 1)
-    assert "limit of 16 MiB" in swarm(lab, "stack", "config", "-c", f.name, ok=False).stderr
+    assert "limit of 16 MiB" in swarm(lab, "stack", "config", "-c", f.name, fails=True).stderr
 
 
 def test_mistakes_in_cdi_files_are_named(lab):
@@ -80,7 +68,7 @@ def test_mistakes_in_cdi_files_are_named(lab):
     assert 'gpu.yaml: unknown key "containeredits"' in created.stderr
     file.write_text("[")
     assert "gpu.yaml: invalid YAML" in create(lab, "--gpus", "all", ok=False).stderr
-    assert "gpu.yaml: invalid YAML" in swarm(lab, "start", created.stdout.strip(), ok=False).stderr
+    assert "gpu.yaml: invalid YAML" in swarm(lab, "start", created.stdout.strip(), fails=True).stderr
 
 
 def test_control_characters_of_labels_are_escaped(lab):

@@ -11,17 +11,15 @@ import os
 import re
 import shlex
 import subprocess
-import sys
 import tempfile
 from pathlib import Path
 
 import pytest
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from fake_daemon import FakeDaemon  # noqa: E402
+from helpers.cli import SWARM
+from helpers.fake_daemon import FakeDaemon
 
 TOP = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../..")
-SWARM = os.path.abspath(os.path.join(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")), "swarm"))
 AGE = re.compile(r"\b\d+ (?:year|month|week|day)s ago")
 ID = "0123456789ab" + "cd" * 26
 GONE = (404, {"message": "No such container: gone"})
@@ -257,7 +255,6 @@ run -it web:1
 run --cidfile labels web:1
 run --detach --name gone web:1
 """.strip().splitlines()
-
 
 HELP = """attach commit diff exec export kill logs pause port ps rename restart rm run start stats stop top unpause
 update wait system_df system_prune container_prune container_ls container_inspect network_connect network_disconnect

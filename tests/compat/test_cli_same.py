@@ -3,18 +3,14 @@
 bytes, the same exit status, the same specs. Only what all docker clients from 20.10 on print alike."""
 import json
 import os
-import re
 import signal
 import subprocess
-import sys
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import TOP, make_lab, needs_docker_28, wait_for  # noqa: E402
-
-SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")), "swarm")
-AGE = re.compile(r"(?:less than |about )?(?:an?|\d+) (?:second|minute|hour)s?(?: ago)?( *)", re.I)
+from helpers.cli import SWARM
+from helpers.client_pair import Pair
+from helpers.lab import make_lab, needs_docker_28
 
 FULL = """--replicas 1 --label tier=web --container-label c=1 --env MODE=prod --env EMPTY= --hostname h
  --workdir /tmp --user root --group 33 --mount type=volume,source=data,target=/data
@@ -84,50 +80,6 @@ volumes: {data: }
 secrets: {token: {file: ./token.txt}}
 configs: {page: {file: ./page.html}}
 """
-
-
-class Pair:
-    """Both clients on one daemon."""
-
-    def __init__(self, lab, folder):
-        self.lab = lab
-        self.folder = folder
-        self.ours = os.path.join(folder, "docker")
-        os.symlink(SWARM, self.ours)
-
-    def run(self, program, *args, stdin=None):
-        return subprocess.run([program, *args], text=True, input=stdin or "", capture_output=True, timeout=60,
-                              cwd=self.folder, env=dict(os.environ, DOCKER_HOST="unix://" + self.lab.sock(1)))
-
-    def same(self, *args):
-        """Ages may differ by a second between the two calls, and with them the width of their column."""
-        def plain(text):
-            return re.sub(r" {2,}", "  ", AGE.sub("AGE  ", text))
-        theirs, mine = self.run("docker", *args), self.run(self.ours, *args)
-        assert plain(mine.stdout) == plain(theirs.stdout)
-        assert plain(mine.stderr) == plain(theirs.stderr)
-        assert mine.returncode == theirs.returncode
-        return mine.stdout
-
-    def settled(self, name):
-        """The stock client gives up when the allocator is faster than it."""
-        wait_for("an allocated service", lambda: self.lab.tasks(name))
-
-    def spec(self, name):
-        spec = json.loads(self.lab.docker("service", "inspect", name).stdout)[0]["Spec"]
-        container = spec["TaskTemplate"]["ContainerSpec"]
-        container.get("Env", []).sort()  # the stock client does not keep their order, and orders
-        container.get("Mounts", []).sort(key=str)  # these at any update
-        for key in ("Secrets", "Configs"):
-            for ref in container.get(key) or []:
-                ref.pop(key[:-1] + "ID")
-            container.get(key, []).sort(key=str)
-        for network in spec["TaskTemplate"].get("Networks", []):
-            if len(network["Target"]) == 25:
-                network["Target"] = self.lab.api("GET", "/networks/" + network["Target"])["Name"]
-        spec["TaskTemplate"].get("Networks", []).sort(key=str)
-        del spec["Name"]
-        return spec
 
 
 @pytest.fixture(scope="module")

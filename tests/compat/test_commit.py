@@ -2,15 +2,12 @@
 """Container sizes, "docker commit", attach over WebSocket, and stopping a paused container."""
 import base64
 import json
-import os
 import socket
 import struct
-import sys
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import make_lab, wait_for  # noqa: E402
+from helpers.lab import make_lab, wait_for
 
 
 @pytest.fixture(scope="module")

@@ -3,16 +3,13 @@
 
 Each test also runs against Debian's dockerd, which confirms the values.
 """
-import os
-import sys
 import time
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import make_lab, wait_for  # noqa: E402
-from dockerd import Dockerd  # noqa: E402
-from swarm_cli import User  # noqa: E402
+from helpers.dockerd import Dockerd
+from helpers.lab import make_lab, wait_for
+from helpers.swarm_cli import User
 
 FOREVER = ("busybox:1", "sleep", "100000")
 

@@ -1,13 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """The overlay that is a container's root: its mount options, and which thread unmounts it."""
-import os
 import subprocess
-import sys
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import make_lab, wait_for  # noqa: E402
+from helpers.lab import make_lab, wait_for
 
 SHOW_ROOT = "grep '^overlay / ' /proc/mounts"
 

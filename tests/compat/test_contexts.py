@@ -3,18 +3,14 @@
 import json
 import os
 import subprocess
-import sys
 
 import pytest
 
-from fake_daemon import FakeDaemon
-
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from certificates import authority, certificate  # noqa: E402
-from own_names import TOP  # noqa: E402
+from helpers.certificates import authority, certificate
+from helpers.cli import SWARM
+from helpers.fake_daemon import FakeDaemon
 
 STOCK = "/usr/bin/docker"
-SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")), "swarm")
 
 
 @pytest.fixture

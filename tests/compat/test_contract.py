@@ -6,15 +6,14 @@ import io
 import json
 import os
 import re
-import sys
 import tarfile
 import urllib.parse
 
 import pytest
 
+from helpers.lab import ApiError, UnixHTTP, make_lab, wait_for
+
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "../integration"))
-from conftest import ApiError, UnixHTTP, make_lab, wait_for  # noqa: E402
 
 with open(os.path.join(HERE, "api-1.51.tsv")) as table:
     ROWS = [line.rstrip("\n").split("\t") for line in table if line[0] != "#"]

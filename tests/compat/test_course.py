@@ -7,20 +7,17 @@ import re
 import shlex
 import shutil
 import subprocess
-import sys
 import tempfile
 import time
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-import realistic_host  # noqa: E402
-from conftest import LAB, Lab, wait_for  # noqa: E402
-from own_names import own_folder  # noqa: E402
-from registries import Registry  # noqa: E402
-
-from busybox_images import make_images  # noqa: E402
-from third_party import find_compose_1, installed  # noqa: E402
+from helpers import realistic_host
+from helpers.busybox_images import make_images
+from helpers.lab import LAB, Lab, wait_for
+from helpers.own_names import own_folder
+from helpers.registries import Registry
+from helpers.third_party import find_compose_1, installed
 
 pytestmark = pytest.mark.slow
 

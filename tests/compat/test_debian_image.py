@@ -1,14 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """run, exec, cp and build with a Debian image from mmdebstrap, where the other tests use busybox."""
 import os
-import sys
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from swarm_cli import User  # noqa: E402
-from third_party import debian_root  # noqa: E402
-from conftest import make_lab  # noqa: E402
+from helpers.lab import make_lab
+from helpers.swarm_cli import User
+from helpers.third_party import debian_root
 
 pytestmark = pytest.mark.slow
 

@@ -4,13 +4,11 @@ import json
 import os
 import re
 import subprocess
-import sys
 import threading
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import ApiError, make_lab, needs_docker_28, wait_for  # noqa: E402
+from helpers.lab import ApiError, make_lab, needs_docker_28, wait_for
 
 STACK = """
 version: "3.8"

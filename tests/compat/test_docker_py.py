@@ -1,13 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """docker-py sends only the fields that change in an update. The other fields must keep their values."""
-import os
-import sys
-
 import docker
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import make_lab  # noqa: E402
+from helpers.lab import make_lab
 
 
 @pytest.fixture(scope="module")

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Common uses of docker-py on a single engine: containers, networks, volumes and events."""
 import io
-import os
-import sys
 import tarfile
 import threading
 import time
@@ -10,8 +8,7 @@ import time
 import docker
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import make_lab, wait_for  # noqa: E402
+from helpers.lab import make_lab, wait_for
 
 BUSYBOX = "busybox:1"
 

@@ -2,15 +2,12 @@
 """Current Dockerfile syntax: flags of COPY and ADD, RUN mounts and here-documents."""
 import os
 import subprocess
-import sys
 import tarfile
 
 import pytest
 
-from third_party import find_clients, find_version2
-
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import make_lab  # noqa: E402
+from helpers.lab import make_lab
+from helpers.third_party import find_clients, find_version2
 
 
 @pytest.fixture(scope="module")

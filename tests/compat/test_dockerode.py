@@ -2,13 +2,11 @@
 """Common calls of dockerode, the Docker library for Node.js (dockerode.js)."""
 import os
 import subprocess
-import sys
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from third_party import node, node_clients  # noqa: E402
-from conftest import make_lab  # noqa: E402
+from helpers.lab import make_lab
+from helpers.third_party import node, node_clients
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 

@@ -1,15 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """dockersamples/visualizer reads the lists of nodes, tasks and services, and fails on the first missing field."""
 import json
-import os
 import re
-import sys
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from monitoring import moment, stream  # noqa: E402
-from conftest import make_lab  # noqa: E402
+from helpers.lab import make_lab
+from helpers.monitoring import moment, stream
 
 
 @pytest.fixture(scope="module")

@@ -1,15 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """The API calls of Dozzle and its use of the responses (amir20/dozzle, internal/docker): logs, stats and exec."""
 import json
-import os
 import socket
-import sys
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from monitoring import cpu_percent, frames, memory_used, moment, stream  # noqa: E402
-from conftest import make_lab, wait_for  # noqa: E402
+from helpers.lab import make_lab, wait_for
+from helpers.monitoring import cpu_percent, frames, memory_used, moment, stream
 
 TALK = "echo first; echo wrong >&2; while :; do i=$((i + 1)); done"
 

@@ -7,14 +7,13 @@ import os
 import re
 import shutil
 import socket
-import sys
 
 import pytest
 
+from helpers.lab import ApiError, make_lab, wait_for
+from helpers.own_names import own, own_folder
+
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "../integration"))
-from conftest import ApiError, make_lab, wait_for  # noqa: E402
-from own_names import own, own_folder  # noqa: E402
 
 V = "/v1.51"
 MIB = 1 << 20

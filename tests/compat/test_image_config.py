@@ -1,45 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """Image configuration that applies to containers (volumes, labels, health checks), and mount options."""
-import hashlib
-import io
-import json
-import os
-import sys
-import tarfile
 import time
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import make_lab, wait_for  # noqa: E402
+from helpers.image_archives import archive
+from helpers.lab import make_lab, wait_for
 
 CONFIG = {"Cmd": ["sh"], "Volumes": {"/log": {}}, "Labels": {"who": "image", "and": "more"},
           "Healthcheck": {"Test": ["CMD-SHELL", "echo no answer; test -e /log/ok"], "Interval": 200000000,
                           "Retries": 2}}
-
-
-def archive(path, name, config, files):
-    """Writes a "docker save" archive. files maps paths to content or to "->" and a link target; empty: no layers."""
-    layer = io.BytesIO()
-    with tarfile.open(fileobj=layer, mode="w") as t:
-        for file, content in files.items():
-            info = tarfile.TarInfo(file)
-            info.mode = 0o755
-            if content[:2] == b"->":
-                info.type, info.linkname = tarfile.SYMTYPE, content[2:].decode()
-            else:
-                info.size = len(content)
-            t.addfile(info, io.BytesIO(content) if info.isreg() else None)
-    ids = ["sha256:" + hashlib.sha256(layer.getvalue()).hexdigest()] if files else None
-    parts = {"config.json": json.dumps({"architecture": "amd64", "os": "linux", "config": config,
-                                        "rootfs": {"type": "layers", "diff_ids": ids}}).encode(),
-             "manifest.json": json.dumps([{"Config": "config.json", "RepoTags": [name],
-                                           "Layers": ["layer.tar"] if files else None}]).encode()}
-    with tarfile.open(path, "w") as t:
-        for file, content in {**parts, **({"layer.tar": layer.getvalue()} if files else {})}.items():
-            info = tarfile.TarInfo(file)
-            info.size = len(content)
-            t.addfile(info, io.BytesIO(content))
 
 
 @pytest.fixture(scope="module")

@@ -7,16 +7,14 @@ import json
 import lzma
 import os
 import subprocess
-import sys
 import tarfile
 import urllib.parse
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import ApiError, make_lab  # noqa: E402
-from inside import Netns  # noqa: E402
-from registries import OCI, Registry, digest, layer  # noqa: E402
+from helpers.inside import Netns
+from helpers.lab import ApiError, make_lab
+from helpers.registries import OCI, Registry, digest, layer
 
 ARCH = {"x86_64": "amd64", "aarch64": "arm64"}[os.uname().machine]
 OCI_LAYER = "application/vnd.oci.image.layer.v1.tar"

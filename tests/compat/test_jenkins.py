@@ -3,15 +3,12 @@
 request. That request has bare LF line endings and an extra LF after the body."""
 import io
 import json
-import os
 import socket
-import sys
 import tarfile
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import UnixHTTP, make_lab, wait_for  # noqa: E402
+from helpers.lab import UnixHTTP, make_lab, wait_for
 
 
 @pytest.fixture(scope="module")

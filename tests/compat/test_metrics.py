@@ -10,20 +10,18 @@ import shutil
 import signal
 import socket
 import subprocess
-import sys
 import urllib.parse
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from monitoring import Program  # noqa: E402
-from certificates import authority, certificate  # noqa: E402
-from conftest import Lab, wait_for  # noqa: E402
-from inside import Netns  # noqa: E402
-from own_names import TOP  # noqa: E402
+from helpers.certificates import authority, certificate
+from helpers.cli import SWARM
+from helpers.inside import Netns
+from helpers.lab import Lab, wait_for
+from helpers.monitoring import Program
+from helpers.own_names import TOP
 
 EXAMPLE = pathlib.Path(TOP, "deploy/examples/monitoring")
-SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")), "swarm")
 PORT = 9323
 NODES = (1, 2, 3)  # two managers and a worker
 STACK = 'a"} 1\nup 0 <b>\\é'

@@ -1,17 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """The fields of networks and endpoints up to API 1.51: their effect in containers, and what inspect shows."""
 import contextlib
-import os
 import socket
-import sys
 import threading
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import ApiError, make_lab, wait_for  # noqa: E402
-from dual_stack import listen, source_seen  # noqa: E402
-from inside import AAAA, Netns, ask  # noqa: E402
+from helpers.dual_stack import listen, source_seen
+from helpers.inside import AAAA, Netns, ask
+from helpers.lab import ApiError, make_lab, wait_for
 
 V = "/v1.51"
 NET = "com.docker.network."

@@ -2,15 +2,12 @@
 """How Portainer's agent, run as a global service, finds itself and its peers (portainer/agent, docker/docker.go),
 and the requests that the server sends through the agents (portainer/portainer)."""
 import json
-import os
-import sys
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from monitoring import moment  # noqa: E402
-from conftest import UnixHTTP, make_lab, wait_for  # noqa: E402
-from inside import ask  # noqa: E402
+from helpers.inside import ask
+from helpers.lab import UnixHTTP, make_lab, wait_for
+from helpers.monitoring import moment
 
 
 @pytest.fixture(scope="module")

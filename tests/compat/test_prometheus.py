@@ -1,13 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Prometheus service discovery finds services, tasks, nodes and containers."""
-import os
-import sys
-
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from monitoring import Program  # noqa: E402
-from conftest import make_lab, wait_for  # noqa: E402
+from helpers.lab import make_lab, wait_for
+from helpers.monitoring import Program
 
 ROLES = ("services", "tasks", "nodes")
 

@@ -8,15 +8,13 @@ import os
 import pathlib
 import re
 import subprocess
-import sys
 import time
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from monitoring import Program  # noqa: E402
-from third_party import tool  # noqa: E402
-from conftest import UnixHTTP, make_lab, wait_for  # noqa: E402
+from helpers.lab import UnixHTTP, make_lab, wait_for
+from helpers.monitoring import Program
+from helpers.third_party import tool
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 LABEL = "swarm.read-only-api"

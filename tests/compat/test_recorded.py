@@ -7,12 +7,10 @@ made. "absent": paths that must not be there."""
 import glob
 import json
 import os
-import sys
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import ApiError, make_lab, wait_for  # noqa: E402
+from helpers.lab import ApiError, make_lab, wait_for
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 

@@ -1,18 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Replays requests that the Docker CLI sent to dockerd. Each response must have the same status, structure and text."""
-import os
 import re
-import sys
 import time
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import make_lab  # noqa: E402
-from registries import Registry  # noqa: E402
-
-from busybox_images import make_images  # noqa: E402
-from replay import IMAGES, Call, arrange, cases, differences, is_known, joined, plain, play_up_to  # noqa: E402
+from helpers.busybox_images import make_images
+from helpers.lab import make_lab
+from helpers.registries import Registry
+from replay import IMAGES, Call, arrange, cases, differences, is_known, joined, plain, play_up_to
 
 BUT, CASES = cases("replay.jsonl")
 

@@ -6,19 +6,15 @@ The steps are described in replay.py. In addition, "{services/web}" stands for t
 of the object being updated. "prefix" replaces /v1.41, "type" is the body's content type, and "headers" lists
 required response headers. GET requests are retried until the swarm has converged."""
 import json
-import os
 import re
-import sys
 import time
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import make_lab, wait_for  # noqa: E402
-from registries import Registry  # noqa: E402
-
-from busybox_images import make_images  # noqa: E402
-from replay import IMAGES, Call, arrange, cases, differences, is_known, joined, plain, play_up_to  # noqa: E402
+from helpers.busybox_images import make_images
+from helpers.lab import make_lab, wait_for
+from helpers.registries import Registry
+from replay import IMAGES, Call, arrange, cases, differences, is_known, joined, plain, play_up_to
 
 BUT, CASES = cases("replay-swarm.jsonl")
 BUT.update(cases("replay.jsonl")[0])

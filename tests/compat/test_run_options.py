@@ -6,12 +6,10 @@ import json
 import os
 import re
 import socket
-import sys
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import make_lab, needs_docker_28, wait_for  # noqa: E402
+from helpers.lab import make_lab, needs_docker_28, wait_for
 
 FOREVER = ("busybox:1", "sleep", "100000")
 WEB = ("busybox:1", "sh", "-c", "echo hello >/index.html; exec httpd -f -p 80 -h /")

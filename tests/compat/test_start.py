@@ -5,13 +5,11 @@ import os
 import signal
 import socket
 import subprocess
-import sys
 import time
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import LAB, ApiError, make_lab, wait_for  # noqa: E402
+from helpers.lab import LAB, ApiError, make_lab, wait_for
 
 INIT = {"ListenAddr": "0.0.0.0:2377", "AdvertiseAddr": "192.168.150.1"}
 

@@ -12,10 +12,11 @@ import tarfile
 
 import pytest
 
-from swarm_cli import SWARM, User
-from conftest import make_lab, wait_for
-from mock_registry import Odd, basic
-from test_registry import guarded
+from helpers.cli import SWARM
+from helpers.guarded_registry import guarded
+from helpers.lab import make_lab, wait_for
+from helpers.mock_registry import Odd, basic
+from helpers.swarm_cli import User
 
 HELPER = """#!/bin/sh
 kept=$(dirname "$0")/kept

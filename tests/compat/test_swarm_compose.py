@@ -8,10 +8,11 @@ import time
 
 import pytest
 
-from swarm_cli import SWARM, User
-from third_party import find_clients
-from conftest import make_lab, wait_for
-from test_compose import FILES, MANY
+from helpers.cli import SWARM
+from helpers.compose_files import FILES, MANY
+from helpers.lab import make_lab, wait_for
+from helpers.swarm_cli import User
+from helpers.third_party import find_clients
 
 IDLE = "image: 'busybox:1', init: true, command: sleep 100000"
 

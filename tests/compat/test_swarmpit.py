@@ -2,15 +2,12 @@
 """The API calls of swarmpit (swarmpit/swarmpit, src/clj/swarmpit/docker/engine). It sends filters as lists, and null
 for every form field that was left empty."""
 import json
-import os
 import re
-import sys
 import urllib.parse
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import ApiError, make_lab, wait_for  # noqa: E402
+from helpers.lab import ApiError, make_lab, wait_for
 
 STACK = {"com.docker.stack.namespace": "pit"}
 

@@ -1,13 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """The API calls that Telegraf makes in each interval (influxdata/telegraf, plugins/inputs/docker)."""
-import os
-import sys
-
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from monitoring import cpu_percent, memory_used, moment  # noqa: E402
-from conftest import make_lab, wait_for  # noqa: E402
+from helpers.lab import make_lab, wait_for
+from helpers.monitoring import cpu_percent, memory_used, moment
 
 
 @pytest.fixture(scope="module")

@@ -3,14 +3,12 @@
 
 Its reaper (Ryuk) is an image from Docker Hub. A local image with that name does the same job here."""
 import os
-import sys
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from busybox_images import make_images  # noqa: E402
-from third_party import node, node_clients  # noqa: E402
-from conftest import make_lab, wait_for  # noqa: E402
+from helpers.busybox_images import make_images
+from helpers.lab import make_lab, wait_for
+from helpers.third_party import node, node_clients
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 REAP = r"""#!/bin/sh

@@ -2,7 +2,7 @@
 """third_party.py: a client that cannot be installed fails or skips its tests, with the reason."""
 import pytest
 
-import third_party
+from helpers import third_party
 
 
 @pytest.mark.parametrize("script, required, verdict, reason", [

@@ -1,14 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Traefik discovers services and containers by their labels and routes requests to them."""
 import os
-import sys
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from monitoring import Program  # noqa: E402
-from third_party import tool  # noqa: E402
-from conftest import make_lab, wait_for  # noqa: E402
+from helpers.lab import make_lab, wait_for
+from helpers.monitoring import Program
+from helpers.third_party import tool
 
 SERVE = ("sh", "-c", "mkdir -p /www; hostname > /www/index.html; exec httpd -f -p 80 -h /www")
 

@@ -3,12 +3,10 @@
 import json
 import os
 import re
-import sys
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import make_lab, needs_docker_28, wait_for  # noqa: E402
+from helpers.lab import make_lab, needs_docker_28, wait_for
 
 FOREVER = ("busybox:1", "sleep", "100000")
 

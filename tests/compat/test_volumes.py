@@ -1,14 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Volumes with Debian's Docker CLI: creation, population from the image, use by services, removal and pruning."""
 import os
-import sys
 
 import pytest
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import make_lab, needs_docker_28, wait_for  # noqa: E402
-from test_image_config import archive  # noqa: E402
+from helpers.image_archives import archive
+from helpers.lab import make_lab, needs_docker_28, wait_for
 
 
 @pytest.fixture(scope="module")

@@ -7,8 +7,8 @@ import subprocess
 import pytest
 import yaml
 
-from swarm_cli import SWARM
-from conftest import needs_docker_28
+from helpers.cli import SWARM
+from helpers.lab import needs_docker_28
 
 PLAIN = ["echo", "--flag", "a=b", "host:80", "http://h/p", "it's", 'a"b', "a#b", "é", "x&y", "a*", "a\\b", "a|b"]
 QUOTED = ["#", "[", "]", "{a:", "}", ",", "- x", "a: b", "&x.y", "*z", "!t", "|", "%d", "?", "@", "::1", "word"]

@@ -3,16 +3,14 @@
 import os
 import shutil
 import subprocess
-import sys
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import Lab, wait_for  # noqa: E402
-from earlier import TODAYS  # noqa: E402
-from own_names import own_folder  # noqa: E402
-from test_catch_up import all_reachable, make_it_lead, set_role, snapshots_every  # noqa: E402
-from writers import Writer  # noqa: E402
+from helpers.earlier import TODAYS
+from helpers.lab import Lab, wait_for
+from helpers.managers import all_reachable, make_it_lead, set_role, snapshots_every
+from helpers.own_names import own_folder
+from helpers.writers import Writer
 
 NODES = (1, 2, 3)
 

@@ -1,9 +1,8 @@
-#!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
 """Makes the nth write and the nth allocation of a request fail, for each n in turn, and compares the answer with the
 node's state, at once and after a power cut.
 
-    tests/integration/faults.py [--operations NAME...] [--faults NAME...] [--most N] [--seed N]      as root
+    tests/python tests/integration/faults.py [--operations NAME...] [--faults NAME...] [--most N] [--seed N]    as root
 
 | Answer | The state must be |
 | success | as after the request without a fault |
@@ -25,10 +24,10 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
-from conftest import ApiError, UnixHTTP, wait_for
-from faulty_node import Fault, FaultyNode
-from mock_registry import Odd
-from registries import layer
+from helpers.faulty_node import Fault, FaultyNode
+from helpers.lab import ApiError, UnixHTTP, wait_for
+from helpers.mock_registry import Odd
+from helpers.registries import layer
 
 FAULTS = (Fault.IO_ERROR, Fault.FULL_DISK, Fault.ALLOCATION, Fault.JSON_ALLOCATION)
 JSON_TRIALS = 2  # each failed allocation of jansson ends in the same exit

@@ -6,12 +6,12 @@ import time
 import pytest
 from selenium import webdriver
 
-import browser
-import snapshots
-from acme_servers import HOST, is_order, problem
-from certificate_lab import start_cluster
-from conftest import wait_for
-from test_alerts import serve
+from helpers import browser, snapshots
+from helpers.acme_servers import HOST, is_order, problem
+from helpers.certificate_lab import start_cluster
+from helpers.cli import swarm
+from helpers.lab import wait_for
+from helpers.webhooks import serve
 
 pytestmark = pytest.mark.slow
 
@@ -129,7 +129,7 @@ def test_problem_and_its_end_are_alerted(c):
 def test_certificates_come_back_from_a_backup_and_acme_is_held(tmp_path):
     with start_cluster("restored", tmp_path, 2, 1) as c, \
             snapshots.RestServer(c.lab, snapshots.quick_repository(tmp_path / "repository")) as repository:
-        snapshots.swarm(c.lab, "leave", node=2)
+        swarm(c.lab, "leave", node=2)
         c.swarm("node", "rm", "--force", "node2")
         c.swarm("update", "--autolock=true")
         c.lab.images("busybox")

@@ -5,11 +5,11 @@ import pathlib
 import subprocess
 import time
 
-import snapshots
-from conftest import Lab, make_lab, wait_for
-from moving_database import Database
-from snapshots import SWARM, swarm
-from task_files import QUICK, inside
+from helpers import snapshots
+from helpers.cli import SWARM, swarm
+from helpers.lab import Lab, make_lab, wait_for
+from helpers.moving_database import Database
+from helpers.task_files import QUICK, inside
 
 
 def deploy_site(lab, folder):

@@ -3,8 +3,8 @@
 import os
 import subprocess
 
-from empty_machines import BIN
-from own_names import TOP
+from helpers.empty_machines import BIN
+from helpers.own_names import TOP
 
 PROGRAMS = sorted(path.name for path in BIN.glob("swarm*"))
 # Their versions in Debian 11 are no newer than those in Ubuntu 22.04 and RHEL 9.

@@ -12,9 +12,9 @@ import struct
 
 import pytest
 
-from conftest import make_lab, wait_for
-from test_alerts import HOST, serve
-from test_catch_up import snapshots_every
+from helpers.lab import make_lab, wait_for
+from helpers.managers import snapshots_every
+from helpers.webhooks import HOST, serve
 
 CYCLES = int(os.environ.get("SWARM_CYCLES", "2000"))
 WARM = 500

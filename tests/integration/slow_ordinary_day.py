@@ -2,16 +2,16 @@
 """Planned work sends no alert, and the faults after it do."""
 import json
 import shutil
-import subprocess
 import time
 
 import pytest
 
-import earlier
-from conftest import Lab, wait_for
-from own_names import own_folder
-from slow_upgrade import install
-from test_alerts import HOST, SWARM, serve
+from helpers import earlier
+from helpers.cli import swarm
+from helpers.lab import Lab, wait_for
+from helpers.own_names import own_folder
+from helpers.upgrades import install
+from helpers.webhooks import HOST, serve
 
 NODES = (1, 2, 3)
 LONG_S = 8  # every planned wait lasts longer than the 6 s after which another wait is announced
@@ -81,12 +81,6 @@ def lab():
         shutil.rmtree(folder)
 
 
-def swarm(lab, command, stdin=""):
-    r = subprocess.run([SWARM, "-H", "unix://" + lab.sock(1), *command.split()], input=stdin, text=True,
-                       capture_output=True, timeout=180)
-    assert r.returncode == 0, r.stdout + r.stderr
-
-
 def wait_update(lab, name, state):
     wait_for(f"{name}: {state}", lambda: lab.service(name).get("UpdateStatus", {}).get("State") == state, 120, 0.5)
 
@@ -110,8 +104,8 @@ def upgrade(lab):
 
 
 def deploy(lab, version):
-    swarm(lab, "stack deploy --detach --resolve-image never -c - shop",
-          STACK.format(version=version, long=LONG_S))
+    swarm(lab, *"stack deploy --detach --resolve-image never -c - shop".split(),
+          stdin=STACK.format(version=version, long=LONG_S))
 
 
 def first_deploy(lab):
@@ -122,27 +116,27 @@ def first_deploy(lab):
 
 def update(lab):
     deploy(lab, 2)
-    swarm(lab, "service update --detach --no-resolve-image --update-monitor 1s --env-add TUNED=1 shop_db")
+    swarm(lab, *"service update --detach --no-resolve-image --update-monitor 1s --env-add TUNED=1 shop_db".split())
     for name in ("shop_web", "shop_proxy", "shop_db"):
         wait_update(lab, name, "completed")
 
 
 def canary(lab):
-    swarm(lab, "service update --detach --no-resolve-image --label-add swarm.update.pause-after=1 "
-               "--env-add VERSION=3 shop_web")
+    swarm(lab, *("service update --detach --no-resolve-image --label-add swarm.update.pause-after=1 "
+                 "--env-add VERSION=3 shop_web").split())
     wait_update(lab, "shop_web", "paused")
     time.sleep(LONG_S)
-    swarm(lab, "service promote --detach shop_web")
+    swarm(lab, *"service promote --detach shop_web".split())
     wait_update(lab, "shop_web", "completed")
 
 
 def drain(lab):
     node = lab.wait_running("shop_db", 1, 120)[0]["NodeID"]
-    swarm(lab, f"node update --availability drain {node}")
+    swarm(lab, *f"node update --availability drain {node}".split())
     for name, replicas in (("shop_db", 1), ("shop_web", 3)):
         wait_for(f"the move of {name}",
                  lambda: sum(t["NodeID"] != node for t in lab.running(name)) == replicas, 180, 0.5)
-    swarm(lab, f"node update --availability active {node}")
+    swarm(lab, *f"node update --availability active {node}".split())
     lab.wait_running("shop_proxy", 3, 120)
 
 
@@ -154,16 +148,16 @@ def test_ordinary_day_sends_no_alert(lab):
         return {(m["event"], p["kind"], p["name"]) for m in messages() for p in m["problems"]}
 
     with serve(lab, 9001) as server:
-        swarm(lab, f"alert add hook http://{HOST}:9001/")
+        swarm(lab, *f"alert add hook http://{HOST}:9001/".split())
         lab.create("resident", replicas=3, ports=[(8083, 80)])
         lab.wait_running("resident", 3, 120)
         for work in (upgrade, first_deploy, update, canary, drain):
             work(lab)
             assert [m["text"] for m in messages()] == [], work.__name__
 
-        swarm(lab, "service update --detach --no-resolve-image --args false shop_backup")
+        swarm(lab, *"service update --detach --no-resolve-image --args false shop_backup".split())
         wait_for("the failed run", messages, 120)
         assert messages()[0]["text"] == "Job shop_backup has a failed run: task: non-zero exit (1)"
-        swarm(lab, "service update --detach --no-resolve-image --args true shop_backup")
+        swarm(lab, *"service update --detach --no-resolve-image --args true shop_backup".split())
         wait_for("the good run", lambda: len(events()) > 1, 120)
         assert events() == {(event, "replicas-failed", "shop_backup") for event in ("begin", "end")}

@@ -2,13 +2,13 @@
 """Ordinary work sends no alert: deploys, a canary, a restart of each node's daemons as in an upgrade, a drain and
 reboot of each node, and a node that leaves."""
 import json
-import subprocess
 import time
 
 import pytest
 
-from conftest import make_lab, wait_for
-from test_alerts import HOST, SWARM, serve
+from helpers.cli import swarm
+from helpers.lab import make_lab, wait_for
+from helpers.webhooks import HOST, serve
 
 STACK = """
 services:
@@ -38,13 +38,6 @@ def lab():
     lab.down()
 
 
-def swarm(lab, *args, node=1, stdin="", check=True):
-    r = subprocess.run([SWARM, "-H", "unix://" + lab.sock(node), *args], input=stdin, text=True, capture_output=True,
-                       timeout=180)
-    assert not check or r.returncode == 0, r.stdout + r.stderr
-    return r
-
-
 def pending(lab, node):
     return {(p["Kind"], p["Name"]) for p in lab.api("GET", "/problems", node=node)["Pending"]}
 
@@ -66,7 +59,8 @@ def test_ordinary_week_sends_no_alert(lab):
         swarm(lab, "alert", "add", "ops", f"http://{HOST}:9010/")
         time.sleep(30)  # a new leader holds back the warnings of nodes for this long
         for version in (100001, 100002):
-            swarm(lab, "stack", "deploy", "--wait", "--resolve-image", "never", "-c", "-", "shop", stdin=STACK % version)
+            swarm(lab, "stack", "deploy", "--wait", "--resolve-image", "never", "-c", "-", "shop",
+                  stdin=STACK % version)
         swarm(lab, "service", "update", "--wait", "--update-pause-after", "1", "--env-add", "V=3", "shop_web")
         assert lab.service("shop_web")["UpdateStatus"]["AwaitsPromotion"]
         for node in NODES:

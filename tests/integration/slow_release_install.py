@@ -7,15 +7,15 @@ import shutil
 
 import pytest
 
-import test_ssh_install
-from conftest import wait_for
-from empty_machines import BIN, built_version, make_package, run
-from releases import assemble, make_key
-from slow_ssh_install import background, containers, later_version, versions
-from steps import step
-from test_ssh_install import nodes
+from helpers import ssh_lab
+from helpers.empty_machines import BIN, built_version, make_package, run
+from helpers.lab import wait_for
+from helpers.releases import assemble, make_key
+from helpers.ssh_lab import nodes
+from helpers.ssh_upgrades import background, containers, later_version, versions
+from helpers.steps import step
 
-lab, machines = test_ssh_install.lab, test_ssh_install.machines  # fixtures
+lab, machines = ssh_lab.lab, ssh_lab.machines  # fixtures
 MACHINES = 5
 URL = "http://192.168.150.5:8000/served"
 # The default rules of Oracle Cloud's images.

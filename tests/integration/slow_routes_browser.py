@@ -11,10 +11,10 @@ import threading
 import pytest
 from selenium import webdriver
 
-import browser
-from conftest import make_lab, wait_for
-from https_lab import Https
-from inside import Netns
+from helpers import browser
+from helpers.https_lab import Https
+from helpers.inside import Netns
+from helpers.lab import make_lab, wait_for
 
 pytestmark = pytest.mark.slow
 PAGE = b"""<!doctype html><title>chat</title><script>

@@ -9,24 +9,19 @@ import re
 import shutil
 import ssl
 import subprocess
-import sys
 import threading
 import time
 
 import pytest
 from selenium import webdriver
 
-import browser
-import debian13
-from certificates import authority, certificate
-from conftest import UnixHTTP, make_lab, wait_for
-from own_names import TOP
-from snapshots import (NEVER, SERVER, RestServer, backups, create, files_of, make_volume, manifest, quick_repository,
-                       schedule, status, swarm)
-from test_alerts import serve
-
-sys.path.append(os.path.join(TOP, "tests/compat"))
-import third_party  # noqa: E402
+from helpers import browser, debian13, third_party
+from helpers.certificates import authority, certificate
+from helpers.cli import swarm
+from helpers.lab import UnixHTTP, make_lab, wait_for
+from helpers.snapshots import (NEVER, SERVER, RestServer, backups, create, files_of, make_volume, manifest,
+                               quick_repository, schedule, status)
+from helpers.webhooks import serve
 
 
 @pytest.fixture(scope="module")

@@ -18,10 +18,11 @@ from pathlib import Path
 
 import pytest
 
-import debian13
-from conftest import make_lab, wait_for
-from snapshots import (NEVER, RestServer, backups, create, make_volume, quick_repository, restic, schedule, status,
-                       swarm)
+from helpers import debian13
+from helpers.cli import swarm
+from helpers.lab import make_lab, wait_for
+from helpers.snapshots import (NEVER, RestServer, backups, create, make_volume, quick_repository, restic, schedule,
+                               status)
 
 MANAGERS, WORKER = (1, 2, 3), 4
 # For each stage: an argument of restic, and the request at which it is held. At "capture", a hook waits.

@@ -4,7 +4,6 @@
     /usr/bin/python3 -m pytest tests/integration/slow_ssh_install.py
 
 node1 to node3 form the swarm of the manual's first page. node4 and node5 join it later, and node6 is the laptop."""
-import contextlib
 import hashlib
 import os
 import pathlib
@@ -12,19 +11,19 @@ import pty
 import re
 import select
 import shlex
-import signal
 import subprocess
 
 import pytest
 
-import test_ssh_install
-from conftest import wait_for
-from empty_machines import ARCH, PASSWORD, built_version, make_package
-from own_names import TOP
-from steps import step
-from test_ssh_install import nodes, test_the_five_commands_of_the_first_page
+from helpers import ssh_lab
+from helpers.empty_machines import ARCH, PASSWORD, built_version, make_package
+from helpers.lab import wait_for
+from helpers.own_names import TOP
+from helpers.ssh_lab import nodes
+from helpers.ssh_upgrades import background, containers, later_version, versions
+from helpers.steps import step
 
-lab, machines = test_ssh_install.lab, test_ssh_install.machines  # fixtures
+lab, machines = ssh_lab.lab, ssh_lab.machines  # fixtures
 MACHINES = 6
 OTHER_ARCH = "arm64" if ARCH == "amd64" else "amd64"
 HOLD_APT_LOCK = """import fcntl, time
@@ -32,31 +31,6 @@ lock = open("/var/lib/dpkg/lock-frontend", "w")
 fcntl.lockf(lock, fcntl.LOCK_EX)
 print()
 time.sleep(300)"""
-
-
-def later_version(n):
-    return str(int(built_version()[0]) + n) + built_version()[1:]
-
-
-def versions(lab):
-    return {name: n["Description"]["Engine"]["EngineVersion"] for name, n in nodes(lab).items()}
-
-
-def containers(lab):
-    return {t["ID"]: t["Status"]["ContainerStatus"]["PID"] for t in lab.wait_running("steady", 2)}
-
-
-@contextlib.contextmanager
-def background(machines, node, script):
-    """Runs a script until the end of the block. Yields once it has printed a line."""
-    with subprocess.Popen(machines.command(node, script), env=machines.lab.env, stdin=subprocess.DEVNULL,
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, start_new_session=True) as process:
-        try:
-            assert select.select([process.stdout], [], [], 30)[0] and process.stdout.readline()
-            yield
-        finally:
-            os.killpg(process.pid, signal.SIGTERM)
-            process.communicate(timeout=30)
 
 
 class Terminal:
@@ -84,6 +58,11 @@ class Terminal:
         self.process.wait(timeout=60)
         os.close(self.fd)
         return self.process.returncode
+
+
+@step()
+def test_the_five_commands_of_the_first_page(lab, machines):
+    ssh_lab.five_commands_of_the_first_page(lab, machines)
 
 
 @step(test_the_five_commands_of_the_first_page)

@@ -5,8 +5,8 @@ import shutil
 
 import pytest
 
-from conftest import make_lab, wait_for
-from empty_machines import Machines, built_version, make_package
+from helpers.empty_machines import Machines, built_version, make_package
+from helpers.lab import make_lab, wait_for
 
 HOST = "192.168.150.1"
 OURS = f"ssh://ann@{HOST}/run/swarm/swarm.sock"

@@ -19,9 +19,9 @@ import threading
 
 import pytest
 
-from conftest import make_lab
-from empty_machines import BIN, Machines, built_version, make_package
-from own_names import TOP
+from helpers.empty_machines import BIN, Machines, built_version, make_package
+from helpers.lab import make_lab
+from helpers.own_names import TOP
 
 CLONE_NEWNET = 0x40000000
 PLAIN, TLS = "tcp://manager.test:2375", "https://manager.test:2376"

@@ -2,12 +2,12 @@
 """Follows deploy/docs/tutorial.md on a laptop and five empty machines, up to the sections that need DRBD."""
 import pytest
 
-import tutorial_images
-from conftest import make_lab
-from empty_machines import BIN, Machines, built_version, make_package
-from releases import assemble, make_key
-from snapshots import RestServer
-from tutorial_steps import FIRST_WITH_DRBD, Reader, sections, web_server
+from helpers import tutorial_images
+from helpers.empty_machines import BIN, Machines, built_version, make_package
+from helpers.lab import make_lab
+from helpers.releases import assemble, make_key
+from helpers.snapshots import RestServer
+from helpers.tutorial_steps import FIRST_WITH_DRBD, Reader, sections, web_server
 
 pytestmark = pytest.mark.slow
 LAPTOP = 6

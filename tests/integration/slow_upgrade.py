@@ -14,14 +14,15 @@ import threading
 
 import pytest
 
-import earlier
-import snapshots
-from conftest import Lab, wait_for
-from https_lab import Https
-from inside import Netns, ask
-from own_names import own_folder
-from test_catch_up import make_it_lead, snapshots_every
-from writers import Writer
+from helpers import earlier, snapshots
+from helpers.cli import swarm
+from helpers.https_lab import Https
+from helpers.inside import Netns, ask
+from helpers.lab import Lab, wait_for
+from helpers.managers import make_it_lead, snapshots_every
+from helpers.own_names import own_folder
+from helpers.upgrades import install
+from helpers.writers import Writer
 
 
 # ---- running tasks ----
@@ -56,12 +57,6 @@ def cluster(build, commit):
         yield lab
     finally:
         lab.down()
-
-
-def install(programs, folder, except_for=()):
-    for p in set(os.listdir(programs)) - set(except_for):  # replace by rename, as dpkg does
-        shutil.copy2(f"{programs}/{p}", f"{folder}/{p}.new")
-        os.rename(f"{folder}/{p}.new", f"{folder}/{p}")
 
 
 def identity(lab):
@@ -571,7 +566,7 @@ def test_earlier_workers_run_routed_tasks_but_no_proxy(mixed, commit):
 def test_backup_is_partial_until_the_workers_are_upgraded(mixed, commit, tmp_path):
     (snapshots.make_volume(mixed, 2, "db") / "table").write_text("rows")
     snapshots.schedule(mixed, snapshots.quick_repository(tmp_path / "repository"))
-    r = snapshots.swarm(mixed, "snapshot", "create", check=False)
+    r = swarm(mixed, "snapshot", "create", check=False)
     assert r.returncode == 1 and "node2" in r.stderr and "upgrade" in r.stderr, r.stderr
     assert not snapshots.manifest(mixed)["Complete"]
 
@@ -579,20 +574,20 @@ def test_backup_is_partial_until_the_workers_are_upgraded(mixed, commit, tmp_pat
     for node in 2, 3:
         mixed.run("kill", node, "all")
         mixed.run("start", node)
-    wait_for("a complete backup", lambda: snapshots.swarm(mixed, "snapshot", "create", check=False).returncode == 0)
+    wait_for("a complete backup", lambda: swarm(mixed, "snapshot", "create", check=False).returncode == 0)
     assert [(v["Hostname"], v["Name"]) for v in snapshots.manifest(mixed)["Volumes"]] == [("node2", "db")]
 
 
 @pytest.mark.parametrize("commit", earlier.COMMITS[-1:])
 def test_features_of_levels_10_and_11_name_the_manager_to_upgrade(mixed, commit, tmp_path):
     mixed.docker("node", "promote", "node2")
-    wait_for("the manager", lambda: "Reachable" in snapshots.swarm(mixed, "node", "ls", check=False).stdout, 60)
+    wait_for("the manager", lambda: "Reachable" in swarm(mixed, "node", "ls", check=False).stdout, 60)
     for command in (("https", "enable"), ("address", "add", "192.168.150.100"),
                     ("snapshot", "schedule", tmp_path / "repository")):
-        r = snapshots.swarm(mixed, *command, check=False)
+        r = swarm(mixed, *command, check=False)
         assert r.returncode == 1 and "level 10" in r.stderr and "node2" in r.stderr, r.stderr
     assert not (tmp_path / "repository").exists()
-    r = snapshots.swarm(mixed, "alert", "add", "--type", "heartbeat", "alive", "http://192.168.150.250/", check=False)
+    r = swarm(mixed, "alert", "add", "--type", "heartbeat", "alive", "http://192.168.150.250/", check=False)
     assert r.returncode == 1 and "level 11" in r.stderr and "node2" in r.stderr, r.stderr
 
 

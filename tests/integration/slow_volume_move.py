@@ -13,8 +13,8 @@ import signal
 
 import pytest
 
-from conftest import make_lab, wait_for
-from moving_database import Database
+from helpers.lab import make_lab, wait_for
+from helpers.moving_database import Database
 
 WORKERS = (4, 5)
 STAGES = ("copying", "stopping", "finishing", "committed", "cleaning", "aborting", "discarding")

@@ -5,8 +5,9 @@ import pathlib
 
 import pytest
 
-from conftest import make_lab, wait_for
-from task_files import inside, swarm
+from helpers.cli import swarm
+from helpers.lab import make_lab, wait_for
+from helpers.task_files import inside
 
 POLICIES = ("wait", "new")  # each is also the name of a service and of its volume
 

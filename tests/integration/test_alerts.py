@@ -1,62 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """Alerts of real managers, sent to a server of the test's own on the lab's client host. The visualizer is off."""
 import base64
-import collections
-import contextlib
-import http.server
 import json
 import os
 import ssl
 import subprocess
-import threading
 
 import pytest
 
-from conftest import ApiError, make_lab, wait_for
-from inside import Netns
-from own_names import TOP
-
-SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")), "swarm")
-HOST = "192.168.150.250"
-SECRET = "T0pS3cretPath"
-Request = collections.namedtuple("Request", "path headers body status")
-
-
-class Handler(http.server.BaseHTTPRequestHandler):
-    def do_POST(self):
-        body = self.rfile.read(int(self.headers["Content-Length"])).decode()
-        status = self.server.statuses.pop(0) if self.server.statuses else 307 if self.path == "/moved" else 200
-        self.server.requests.append(Request(self.path, self.headers, body, status))
-        self.send_response(status)
-        self.send_header("Location", f"/elsewhere/{SECRET}")
-        self.end_headers()
-        with contextlib.suppress(OSError):
-            self.wfile.write(self.path.encode())
-
-    def do_GET(self):
-        self.server.pings.append(Request(self.path, self.headers, "", self.server.ping_status))
-        self.send_response(self.server.pings[-1].status)
-        self.end_headers()
-
-    def log_message(self, *_):
-        pass
-
-
-@contextlib.contextmanager
-def serve(lab, port, tls=None):
-    with Netns(name=f"swl-{lab.name}-client"):
-        server = http.server.ThreadingHTTPServer((HOST, port), Handler, bind_and_activate=False)
-    server.socket.bind((HOST, port))  # HTTPServer.server_bind() would look the address up in DNS
-    server.server_activate()
-    if tls:
-        server.socket = tls.wrap_socket(server.socket, server_side=True)
-    server.requests, server.statuses, server.pings, server.ping_status = [], [], [], 200
-    threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
-    try:
-        yield server
-    finally:
-        server.shutdown()
-        server.server_close()
+from helpers.cli import SWARM
+from helpers.lab import ApiError, make_lab, wait_for
+from helpers.webhooks import HOST, SECRET, serve
 
 
 @pytest.fixture(scope="module")

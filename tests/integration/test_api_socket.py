@@ -8,7 +8,7 @@ import stat
 
 import pytest
 
-from conftest import Lab, UnixHTTP, wait_for
+from helpers.lab import Lab, UnixHTTP, wait_for
 
 # Mounts a new socket file at /extra.sock of a process with open_tree(2) and move_mount(2), and deletes the file.
 MOUNT_DELETED_SOCKET = """

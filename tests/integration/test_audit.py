@@ -8,10 +8,9 @@ import subprocess
 
 import pytest
 
-from conftest import ApiError, make_lab, wait_for
-from own_names import TOP
+from helpers.cli import swarm
+from helpers.lab import ApiError, make_lab, wait_for
 
-SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")), "swarm")
 SECRET = "value-that-must-not-be-logged"
 # The machine's curl, for containers.
 MOUNTS = [("/usr", "/usr"), *((os.path.realpath(p), p) for p in ("/lib", "/lib64") if os.path.exists(p))]
@@ -50,10 +49,6 @@ def test_history_has_the_author_whichever_manager_leads(lab):
     assert (line["Client"]["User"], line["Client"]["PID"]) == ("root", os.getpid())
 
 
-def swarm(lab, *args, node=1):
-    return subprocess.run([SWARM, "-H", "unix://" + lab.sock(node), *args], capture_output=True, text=True, timeout=60)
-
-
 @pytest.mark.parametrize("node", [1, 2])
 def test_lines_have_the_name_of_an_object_that_is_given_by_id(lab, node):
     def change(method, path, body=None):
@@ -68,20 +63,21 @@ def test_lines_have_the_name_of_an_object_that_is_given_by_id(lab, node):
     change("POST", f"/services/{service}/update?version={lab.service('named')['Version']['Index']}", spec)
     change("POST", f"/services/{service}/stop")
     change("DELETE", f"/services/{service}")
-    assert f"DELETE /services/{service} (named)" in swarm(lab, "system", "audit", node=node).stdout
+    assert f"DELETE /services/{service} (named)" in swarm(lab, "system", "audit", node=node, check=False).stdout
     for kind, body in (("secrets", {"Data": "eA=="}), ("configs", {"Data": "eA=="}),
                        ("networks", {"Driver": "bridge"}), ("networks", {"Driver": "overlay"})):
         change("DELETE", f"/{kind}/" + change("POST", f"/{kind}/create", {"Name": "named", **body}))
     container = change("POST", "/containers/create?name=named", {"Image": "busybox:1", "Cmd": ["true"]})
     change("DELETE", f"/containers/{container}")
-    table = swarm(lab, "system", "audit", "--tail", "2", "--format", "{{.Request}}", node=node).stdout
+    table = swarm(lab, "system", "audit", "--tail", "2", "--format", "{{.Request}}", node=node, check=False).stdout
     created, removed = table.splitlines()
     assert created == f"POST /containers/create name=named -> {container[:12]}"
     assert removed == f"DELETE /containers/{container[:12]} (named)"
 
 
 def test_invalid_tail_is_refused_with_the_valid_range(lab):
-    assert '--tail" flag: must be a number between 1 and 10000' in swarm(lab, "system", "audit", "--tail", "x").stderr
+    refusal = swarm(lab, "system", "audit", "--tail", "x", fails=True).stderr
+    assert '--tail" flag: must be a number between 1 and 10000' in refusal
     with pytest.raises(ApiError, match="tail must be a number between 1 and 10000"):
         lab.api("GET", "/audit?tail=x")
 

@@ -5,10 +5,9 @@ import re
 
 import pytest
 
-from conftest import ApiError, make_lab, wait_for
-from steps import step
-
-KEY = re.compile(r"SWMKEY-1-[A-Za-z0-9+/]{43}")
+from helpers.autolock import KEY, refused, stop, swarm_info, unlock, wait_settled, wait_state
+from helpers.lab import make_lab, wait_for
+from helpers.steps import step
 
 
 @pytest.fixture(scope="module")
@@ -18,34 +17,9 @@ def lab():
     lab.down()
 
 
-def swarm(lab, node=1):
-    return lab.api("GET", "/info", node=node)["Swarm"]
-
-
-def wait_state(lab, node, state):
-    wait_for(f"node {node} {state}", lambda: swarm(lab, node)["LocalNodeState"] == state)
-
-
-def stop(lab, node, programs=("swarmd", "swarm-manager")):
-    for program in programs:
-        lab.run("kill", node, program, "KILL")
-        wait_for("its end", lambda: lab.pid(program, node) is None)
-
-
 def restart(lab, node):
     stop(lab, node)
     lab.run("start", node)
-
-
-def unlock(lab, node, key):
-    wait_state(lab, node, "locked")
-    lab.docker("swarm", "unlock", stdin=key + "\n", node=node)
-
-
-def refused(lab, method, path, body=None, node=1):
-    with pytest.raises(ApiError) as e:
-        lab.api(method, path, body, node=node)
-    return e.value.status, e.value.message
 
 
 def last(lab, node, event):
@@ -71,16 +45,12 @@ def update_unseen(lab, query=""):
             {"EncryptionConfig": {"AutoLockManagers": True}})
 
 
-def wait_settled(lab, managers):
-    wait_for("all nodes", lambda: [(n["Status"]["State"], n["ManagerStatus"]["Reachability"]) for n in lab.nodes()
-                                   if n.get("ManagerStatus")] == [("ready", "reachable")] * managers, 60)
-
-
 def wait_applied(lab, node, mark):
     """Makes a write and waits until it appears in that manager's own store."""
     lab.docker("swarm", "update", "--task-history-limit", str(mark))
-    wait_for("it has caught up", lambda: swarm(lab, node).get("Cluster", {}).get("Spec", {}).get("Orchestration") == {
-        "TaskHistoryRetentionLimit": mark}, 60)
+    wait_for("it has caught up",
+             lambda: swarm_info(lab, node).get("Cluster", {}).get("Spec", {}).get("Orchestration")
+             == {"TaskHistoryRetentionLimit": mark}, 60)
 
 
 @step()
@@ -125,9 +95,9 @@ def test_unlock_key_takes_effect_only_after_it_was_fetched(lab):
     update_unseen(lab, "&rotateManagerUnlockKey=true")
     restart(lab, 1)
     unlock(lab, 1, old)
-    assert "is not in force" in wait_for("a warning", lambda: swarm(lab).get("Warnings"))[0]
+    assert "is not in force" in wait_for("a warning", lambda: swarm_info(lab).get("Warnings"))[0]
     new_key(lab, "unlock-key")
-    assert lab.key != old and "Warnings" not in swarm(lab)
+    assert lab.key != old and "Warnings" not in swarm_info(lab)
     lab.docker("swarm", "update", "--autolock=false")
     update_unseen(lab)
     restart(lab, 1)
@@ -201,7 +171,7 @@ def test_demoted_manager_does_not_get_the_next_data_key(lab):
     assert last(lab, 3, "data key changed") == generation
     stop(lab, 3, ["swarmd"])
     lab.run("start", 3)
-    assert swarm(lab, 3)["LocalNodeState"] == "active"
+    assert swarm_info(lab, 3)["LocalNodeState"] == "active"
 
 
 @step(test_demoted_manager_does_not_get_the_next_data_key)
@@ -211,7 +181,7 @@ def test_locked_manager_leaves_and_the_other_forces_a_new_cluster(lab):
     restart(lab, 2)
     wait_state(lab, 2, "locked")
     wait_for("it has left", lambda: lab.docker("swarm", "leave", "--force", node=2, check=False).returncode == 0)
-    assert swarm(lab, 2)["LocalNodeState"] == "inactive"
+    assert swarm_info(lab, 2)["LocalNodeState"] == "inactive"
     wait_for("no leader", lambda: "no leader" in refused(lab, "POST", "/swarm/leave")[1])
     lab.docker("swarm", "init", "--force-new-cluster")
     assert lab.api("GET", "/swarm/unlockkey") == {"UnlockKey": lab.key}

@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from conftest import make_lab, wait_for
-from test_autolock import KEY, refused, stop, unlock, wait_settled
+from helpers.autolock import KEY, refused, stop, unlock, wait_settled
+from helpers.lab import make_lab, wait_for
 
 
 @pytest.fixture(scope="module")

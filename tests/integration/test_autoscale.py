@@ -1,16 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """Autoscaling with real cgroups. The demand is either memory or far more CPU than the target, so that the outcome does
 not depend on how busy the machine is."""
-import os
 import subprocess
 import sys
 
 import pytest
 
-from conftest import make_lab, wait_for
-from own_names import LAB, TOP
+from helpers.cli import swarm
+from helpers.lab import make_lab, wait_for
+from helpers.own_names import LAB
 
-SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")), "swarm")
 PATIENCE = 120
 
 # On SIGTERM it finishes its open connections. One that arrives later is lost.
@@ -60,13 +59,6 @@ def lab():
     lab.down()
 
 
-def swarm(lab, *args, check=True):
-    r = subprocess.run([SWARM, "-H", "unix://" + lab.sock(1), *args], text=True, capture_output=True, timeout=PATIENCE,
-                       stdin=subprocess.DEVNULL)
-    assert (r.returncode == 0) == check, r.stdout + r.stderr
-    return r.stdout + r.stderr
-
-
 def replicas(lab, name):
     return lab.service(name)["Spec"]["Mode"]["Replicated"]["Replicas"]
 
@@ -105,7 +97,7 @@ def test_scaling_up_and_down_loses_no_request(lab, tmp_path):
 def test_deploy_of_an_unchanged_file_keeps_the_count(lab, tmp_path):
     file = tmp_path / "stack.yml"
     file.write_text(STACK.replace("10%", "95%"))
-    assert "stack.yml:12" in swarm(lab, "stack", "diff", "--exit-code", "-c", file, "app", check=False)
+    assert "stack.yml:12" in swarm(lab, "stack", "diff", "--exit-code", "-c", file, "app", fails=True).output
     file.write_text(STACK)
     swarm(lab, "stack", "deploy", "--detach", "-c", file, "app")
     lab.wait_running("app_busy", 3, PATIENCE)
@@ -123,5 +115,5 @@ def test_deploy_of_an_unchanged_file_keeps_the_count(lab, tmp_path):
 
     swarm(lab, "service", "update", "--detach", "--autoscale-max", "2", "app_busy")
     assert replicas(lab, "app_busy") == 2
-    assert "written as 70%" in swarm(lab, "service", "update", "--autoscale-cpu", "70", "app_busy", check=False)
+    assert "written as 70%" in swarm(lab, "service", "update", "--autoscale-cpu", "70", "app_busy", fails=True).output
     swarm(lab, "stack", "rm", "app")

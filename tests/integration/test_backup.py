@@ -7,10 +7,10 @@ import subprocess
 
 import pytest
 
-import earlier
-from conftest import make_lab, wait_for
-from steps import step
-from writers import Writer
+from helpers import cli
+from helpers.lab import make_lab, wait_for
+from helpers.steps import step
+from helpers.writers import Writer
 
 KEY = re.compile(r"SWMKEY-1-[A-Za-z0-9+/]{43}")
 WEB = ("--network", "inner", "--stop-signal", "KILL", "--restart-delay", "100ms", "busybox:1", "httpd", "-f", "-h", "/")
@@ -25,9 +25,7 @@ def lab(tmp_path_factory):
 
 
 def swarm(lab, node, *words, stdin=b"", ok=True):
-    r = subprocess.run([earlier.TODAYS + "/swarm", "-H", "unix://" + lab.sock(node), *words], input=stdin,
-                       cwd=lab.folder, capture_output=True, timeout=90)
-    assert (r.returncode == 0) == ok, r.stderr
+    r = cli.swarm(lab, *words, node=node, stdin=stdin, fails=not ok, cwd=lab.folder)
     return r.stdout if ok else r.stderr.decode()
 
 

@@ -5,17 +5,16 @@ Nodes 1 (the manager) and 5 are public. The routers of nodes 2 and 3 keep the so
 random one for each destination."""
 import contextlib
 import json
-import os
 import subprocess
 import time
 
 import pytest
 
-from conftest import TOP, make_lab, wait_for
+from helpers.cli import SWARM, swarm
+from helpers.lab import make_lab, wait_for
 
 pytestmark = pytest.mark.slow
 
-SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")), "swarm")
 NODES = (1, 2, 3, 4, 5)
 BIG = 300000
 
@@ -69,13 +68,8 @@ def lab():
         lab.down()
 
 
-def swarm(lab, *args):
-    return subprocess.run([SWARM, *args], timeout=30, text=True, capture_output=True,
-                          env=dict(os.environ, DOCKER_HOST="unix://" + lab.sock(1)))
-
-
 def paths(lab, i):
-    r = swarm(lab, "node", "ping", "--format", "json", f"node{i}")
+    r = swarm(lab, "node", "ping", "--format", "json", f"node{i}", check=False)
     return {row["Peer"]: row for row in map(json.loads, r.stdout.splitlines())}
 
 
@@ -145,13 +139,13 @@ def test_node_ping_shows_direct_and_relayed_paths(lab):
     assert rows["node3"]["Via"] == lab.ip(3) + ":4789"  # the router's address, not the advertised one
     assert rows["node4"]["Via"] in ("node1", "node5")
     wait_paths(lab, 1, node4="direct")
-    r = swarm(lab, "node", "ping", "self", "node4")
+    r = swarm(lab, "node", "ping", "self", "node4", check=False)
     header, row = r.stdout.splitlines()
     assert header.split() == ["PEER", "PATH", "VIA", "RTT", "LOSS", "MTU"]
     assert row.split()[:2] == ["node4", "direct"] and row.split()[2].startswith(lab.ip(4) + ":")
     assert r.returncode == 0
-    assert "not found" in swarm(lab, "node", "ping", "node9").stderr
-    assert "cannot be its own peer" in swarm(lab, "node", "ping", "node1", "node1").stderr
+    assert "not found" in swarm(lab, "node", "ping", "node9", check=False).stderr
+    assert "cannot be its own peer" in swarm(lab, "node", "ping", "node1", "node1", check=False).stderr
 
 
 def test_logs_and_images_come_from_behind_nat(lab):
@@ -185,7 +179,7 @@ def test_a_closed_port_is_the_problem_of_its_node_only(lab):
         print(f"shown after {time.monotonic() - start:.1f} s")
         assert shown == ["node5"]
         r = wait_for("the ping to fail for one peer", lambda: "1 of 4 peers are unreachable" in (
-            ping := swarm(lab, "node", "ping", "node1")).stderr and ping)
+            ping := swarm(lab, "node", "ping", "node1", check=False)).stderr and ping)
         assert r.returncode == 1
         assert path_problems(lab) == [("node5", "data-path")]
         wait_for("the mesh to avoid the node, although its heartbeats arrive",

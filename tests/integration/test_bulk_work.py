@@ -8,7 +8,7 @@ import tarfile
 
 import pytest
 
-from conftest import UnixHTTP, make_lab, wait_for
+from helpers.lab import UnixHTTP, make_lab, wait_for
 
 COPIES = 8
 BULK_THREADS = 4  # SW_WORK_BULK_THREADS; the other copies are queued

@@ -3,19 +3,15 @@
 import os
 import re
 import shutil
-import sys
 
 import pytest
 
-from conftest import TOP
-
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "vm"))
-import vm  # noqa: E402
+from helpers import vm
+from helpers.cli import BIN
 
 pytestmark = pytest.mark.slow
 
 SECONDS = 600  # it needs about 120 beside other labs, and twice that on a very busy machine
-BIN = os.path.abspath(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")))
 UNIT = ("test_sandbox_cgroup", "test_container_limits", "sandbox_probe")
 PARTS = ("unit_test_sandbox_cgroup", "unit_test_container_limits",
          "node_starts", "image_comes", "limits_hold", "published_port_answers", "overlays_work_without_ipv6", "scales",

@@ -4,8 +4,8 @@ import shutil
 
 import pytest
 
-from clocks import DAY, Clocks
-from conftest import make_lab, wait_for
+from helpers.clocks import DAY, Clocks
+from helpers.lab import make_lab, wait_for
 
 
 @pytest.fixture

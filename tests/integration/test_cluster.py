@@ -4,8 +4,8 @@ import time
 
 import pytest
 
-from conftest import ApiError, make_lab, wait_for
-from steps import step
+from helpers.lab import ApiError, make_lab, wait_for
+from helpers.steps import step
 
 WRONG_SECRET = "0" * 24 + "1"
 

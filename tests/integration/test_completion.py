@@ -5,9 +5,8 @@ import subprocess
 
 import pytest
 
-from own_names import TOP
+from helpers.cli import BIN
 
-BIN = os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin"))
 ENV = dict(os.environ, SWARM_HOST="unix:///nonexistent", PATH=f"{BIN}:{os.environ['PATH']}")
 
 

@@ -12,15 +12,12 @@ import time
 
 import pytest
 
-import dual_stack
-from conftest import make_lab, wait_for
-from inside import Netns, ask
+from helpers import dual_stack
+from helpers.inside import Netns, ask
+from helpers.lab import make_lab, wait_for
+from helpers.nginx import DEBIAN, SECOND, nginx, pid_of
 
-SECOND = 10**9
 POSTGRES = max(glob.glob("/usr/lib/postgresql/*/bin"), default="/usr/bin")  # the VMs import this module without it
-# The programs and their libraries come from this machine, which saves building an image for each.
-DEBIAN = [{"Type": "bind", "Source": os.path.realpath(p), "Target": p, "ReadOnly": True}
-          for p in ("/usr", "/lib", "/lib64") if os.path.exists(p)]
 
 
 @pytest.fixture(scope="module")
@@ -46,20 +43,9 @@ def run_service(lab, name, script, node=None, replicas=1, ports=(), **container)
     return lab.wait_running(name, replicas, 60)
 
 
-def nginx(location):
-    return ("echo 'daemon off; user root root; pid /tmp/pid; events {} http { access_log off; "
-            + "".join(f"{p}_temp_path /tmp; " for p in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
-            + f"server {{ listen 80; location / {{ {location} }} }} }}' >/tmp/conf; echo root:x:0: >/etc/group; "
-            "exec /usr/sbin/nginx -e stderr -c /tmp/conf")
-
-
 def address(task):
     return next(a["Addresses"][0].split("/")[0] for a in task["NetworksAttachments"]
                 if a["Network"]["Spec"]["Name"] != "ingress")
-
-
-def pid_of(task):
-    return task["Status"]["ContainerStatus"]["PID"]
 
 
 def client_resolves(lab, name):

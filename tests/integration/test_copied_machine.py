@@ -8,7 +8,7 @@ from typing import Any, Iterator
 
 import pytest
 
-from conftest import ApiError, Lab, make_lab, wait_for
+from helpers.lab import ApiError, Lab, make_lab, wait_for
 
 COPY = 3
 

@@ -5,9 +5,9 @@ import signal
 
 import pytest
 
-import cgroups
-from conftest import make_lab, wait_for
-from earlier import TODAYS
+from helpers import cgroups
+from helpers.earlier import TODAYS
+from helpers.lab import make_lab, wait_for
 
 DAEMONS = ("swarm-netd", "swarm-manager")
 

@@ -9,9 +9,10 @@ import zoneinfo
 
 import pytest
 
-from clocks import Clocks
-from conftest import make_lab, wait_for
-from task_files import TODAYS, swarm
+from helpers.cli import swarm
+from helpers.clocks import Clocks
+from helpers.lab import make_lab, wait_for
+from helpers.earlier import TODAYS
 
 STACK = """\
 services:

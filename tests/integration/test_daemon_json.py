@@ -5,8 +5,8 @@ import socket
 
 import pytest
 
-from conftest import Lab, wait_for
-from inside import Netns
+from helpers.inside import Netns
+from helpers.lab import Lab, wait_for
 
 SETTINGS = {
     "bip": "10.201.0.1/24", "mtu": 1300, "ip": "127.0.0.1", "labels": ["disk=ssd"],

@@ -8,8 +8,9 @@ import stat
 
 import pytest
 
-from conftest import Lab, wait_for
-from task_files import QUICK, inside, swarm
+from helpers.cli import swarm
+from helpers.lab import Lab, wait_for
+from helpers.task_files import QUICK, inside
 
 MINORS = {"gpu0": 3, "gpu1": 5, "serial": 7, "free": 8}
 UUID = "GPU-45cbf7b3-f919-7228-7a26-b06628ebefa1"

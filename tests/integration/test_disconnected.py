@@ -6,8 +6,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from conftest import LAB, Lab, make_lab, wait_for
-from earlier import TODAYS
+from helpers.earlier import TODAYS
+from helpers.lab import LAB, Lab, make_lab, wait_for
 
 
 @pytest.fixture(scope="module")

@@ -6,17 +6,10 @@ import subprocess
 
 import pytest
 
-from conftest import Lab, make_lab, wait_for
-from registries import Registry
+from helpers.lab import Lab, make_lab, wait_for
+from helpers.registries import Registry
+from helpers.small_disk import SMALL_DISK
 
-# The node's state on a disk of its own that is small enough to be filled.
-SMALL_DISK = """set -e
-cd "$1"
-tar -cf "/run/$2.tar" --one-file-system .
-mount -t tmpfs -o "size=${3:-64m}" swarm-test "$1"
-cd "$1"
-tar -xf "/run/$2.tar"
-rm "/run/$2.tar" """
 # Moves the directory $2 to the file system in the image $1.
 ON_EXT4 = """mkdir "$1.mount"
 mount -o loop "$1" "$1.mount"

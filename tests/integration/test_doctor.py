@@ -12,12 +12,11 @@ import threading
 
 import pytest
 
-from clocks import Clocks
-from conftest import ApiError, make_lab, wait_for
-from earlier import TODAYS
-from test_disk_full import SMALL_DISK
-
-SWARM = os.path.join(TODAYS, "swarm")
+from helpers.cli import SWARM
+from helpers.clocks import Clocks
+from helpers.earlier import TODAYS
+from helpers.lab import ApiError, make_lab, wait_for
+from helpers.small_disk import SMALL_DISK
 
 
 @pytest.fixture(scope="module")

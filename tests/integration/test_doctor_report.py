@@ -7,8 +7,8 @@ import subprocess
 
 import pytest
 
-from conftest import ApiError, Lab, wait_for
-from earlier import TODAYS
+from helpers.earlier import TODAYS
+from helpers.lab import ApiError, Lab, wait_for
 
 
 @pytest.fixture(scope="module")

@@ -4,17 +4,15 @@
 Nodes 1 and 2 have IPv6 beside IPv4. Node 3 has it disabled by sysctl."""
 import ipaddress
 import json
-import os
 import subprocess
 
 import pytest
 
-from conftest import Lab, wait_for
-from dual_stack import Container, iperf3, run, source_seen, tasks
-from inside import Netns
-from own_names import TOP
+from helpers.cli import SWARM
+from helpers.dual_stack import Container, iperf3, run, source_seen, tasks
+from helpers.inside import Netns
+from helpers.lab import Lab, wait_for
 
-SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")), "swarm")
 POOLS = ["10.61.0.0/23", "10.62.0.0/16"]
 NETWORKS = {"encrypted": ("10.70.0.0/24", "fd00:70::/64"), "plain": ("10.71.0.0/24", "fd00:71::/112")}
 CLIENT = "fd00:150::250"

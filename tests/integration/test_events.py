@@ -10,9 +10,8 @@ import time
 
 import pytest
 
-from conftest import TOP, ApiError, UnixHTTP, make_lab, wait_for
-
-SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")), "swarm")
+from helpers.cli import SWARM
+from helpers.lab import ApiError, UnixHTTP, make_lab, wait_for
 
 
 @pytest.fixture(scope="module")

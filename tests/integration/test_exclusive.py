@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from conftest import Lab, make_lab, wait_for
-from task_files import swarm
+from helpers.cli import swarm
+from helpers.lab import Lab, make_lab, wait_for
 
 WRITER = "exec 9>/data/lock; /usr/bin/flock -n 9 && r=alone || r=shared; echo $r >>/data/starts; exec sleep 100000"
 DEBIAN = [f"--mount=type=bind,src={os.path.realpath(p)},dst={p},readonly"

@@ -6,8 +6,8 @@ import time
 
 import pytest
 
-from conftest import make_lab, wait_for
-from delayed_switch import round_trip
+from helpers.delayed_switch import round_trip
+from helpers.lab import make_lab, wait_for
 
 MANAGERS = (1, 2, 3)
 WORKER = 4

@@ -4,9 +4,9 @@ import random
 
 import pytest
 
-from conftest import ApiError
 from faults import CONNECTION_ERRORS, CONTAINER, Trials, clear, faulty_node
-from faulty_node import Fault, thread_states
+from helpers.faulty_node import Fault, thread_states
+from helpers.lab import ApiError
 
 
 @pytest.fixture(scope="module")

@@ -7,7 +7,7 @@ import tarfile
 
 import pytest
 
-from conftest import make_lab, wait_for
+from helpers.lab import make_lab, wait_for
 
 ON_2 = {"Placement": {"Constraints": ["node.hostname==node2"]}}
 

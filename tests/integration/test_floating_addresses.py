@@ -9,37 +9,15 @@ import time
 
 import pytest
 
-from conftest import ApiError, Lab, wait_for
-from earlier import TODAYS
-from inside import Netns
-from test_alerts import HOST, serve
+from helpers.cli import swarm
+from helpers.earlier import TODAYS
+from helpers.floating_addresses import (BOTH, NODES, PORT, V4, V6, add_on_node2, address_lab, answers, holders, inspect,
+                                        ip, unplugged, wait_held)
+from helpers.inside import Netns
+from helpers.lab import ApiError, wait_for
+from helpers.webhooks import HOST, serve
 
-V4, V6 = BOTH = "192.168.150.100", "fd00:150::100"
 ROUTED = "192.0.2.10"
-NODES = 1, 2, 3
-PORT = 8000
-
-
-@contextlib.contextmanager
-def address_lab(folder):
-    """Node N reads its policy and hooks from folder/N."""
-    lab = Lab("addresses")
-    lab.folder = folder
-    lab.env.update(SWARMD_POLICY=f"{folder}/own/policy.conf", SWARMD_HOOK_DIR=f"{folder}/own")
-    try:
-        lab.up(3, managers=1)
-        for i in NODES:
-            lab.run("exec", i, "--", "sh", "-ec", f"""mkdir -p {folder}/own {folder}/{i}
-                mount --bind {folder}/{i} {folder}/own; ip addr add fd00:150::{i}/64 dev eth0 nodad""")
-        lab.client("ip", "addr", "add", "fd00:150::250/64", "dev", "eth0", "nodad")
-        lab.images("busybox")
-        lab.create("web", command=("httpd", "-f"), ports=[(PORT, 80)],
-                   Placement={"Constraints": ["node.role==manager"]})
-        for i in NODES:
-            wait_for("the published port", lambda: answers(lab, lab.ip(i)) and answers(lab, f"fd00:150::{i}"))
-        yield lab
-    finally:
-        lab.down()
 
 
 @pytest.fixture(scope="module")
@@ -52,64 +30,13 @@ def cluster(tmp_path_factory):
 def lab(cluster):
     yield cluster
     wait_ready(cluster)
-    for address in swarm(cluster, "address", "ls", "-q").split():
+    for address in swarm(cluster, "address", "ls", "-q").output.split():
         swarm(cluster, "address", "rm", address)
     wait_for("the removal", lambda: not holders(cluster, V4) + holders(cluster, V6))
 
 
-def swarm(lab, *args, ok=True):
-    r = subprocess.run([f"{TODAYS}/swarm", "-H", "unix://" + lab.sock(1), *args], capture_output=True, text=True,
-                       timeout=60)
-    assert (r.returncode == 0) == ok, r.stdout + r.stderr
-    return r.stdout + r.stderr
-
-
 def wait_ready(lab):
     wait_for("all nodes", lambda: all(n["Status"]["State"] == "ready" for n in lab.nodes()), 60)
-
-
-def answers(lab, address, timeout=0.2):
-    with Netns(name=f"swl-{lab.name}-client"):
-        s = socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET)
-    with s:
-        s.settimeout(timeout)
-        return s.connect_ex((address, PORT)) == 0
-
-
-def ip(lab, namespace, *args):
-    return subprocess.check_output(["ip", "-n", f"swl-{lab.name}-{namespace}", *args], text=True, timeout=30)
-
-
-def holders(lab, address):
-    return [i for i in NODES if f" {address}/" in ip(lab, i, "-o", "addr")]
-
-
-def inspect(lab, address):
-    return lab.api("GET", f"/addresses/{address}")
-
-
-def wait_held(lab, node, recorded=True):
-    for address in BOTH:
-        wait_for(f"{address} on node {node}", lambda: holders(lab, address) == [node] and answers(lab, address))
-        wait_for("the record", lambda: not recorded or
-                 (a := inspect(lab, address))["State"] == "active" and a["Holder"]["Hostname"] == f"node{node}")
-
-
-def add_on_node2(lab):
-    for address in BOTH:
-        swarm(lab, "address", "add", "--detach", "--constraint", "node.role==worker", address)
-    swarm(lab, "address", "move", V6, "node2")
-    wait_held(lab, 2)
-
-
-@contextlib.contextmanager
-def unplugged(lab, node):
-    """The link keeps its carrier, so the node notices nothing."""
-    ip(lab, "sw", "link", "set", f"p{node}", "nomaster")
-    try:
-        yield
-    finally:
-        ip(lab, "sw", "link", "set", f"p{node}", "master", "br0")
 
 
 @contextlib.contextmanager
@@ -136,17 +63,17 @@ def stop_swarmd(lab, node):
 
 def test_address_follows_a_failure_and_a_drain(lab):
     add_on_node2(lab)
-    assert swarm(lab, "address", "ls").splitlines()[1].split() == [V4, "active", "node2", "node3"]
+    assert swarm(lab, "address", "ls").output.splitlines()[1].split() == [V4, "active", "node2", "node3"]
     with unplugged(lab, 2):
         wait_for("the standby", lambda: all(answers(lab, address) for address in BOTH))
     wait_held(lab, 3)  # the node that returns does not take it back
     wait_ready(lab)
     swarm(lab, "node", "update", "--availability", "drain", "node3")
     wait_held(lab, 2)
-    assert "node3 is drained" in swarm(lab, "address", "move", V4, "node3", ok=False)
+    assert "node3 is drained" in swarm(lab, "address", "move", V4, "node3", fails=True).output
     swarm(lab, "node", "update", "--availability", "active", "node3")
     assert "src fd00:150::2 " in ip(lab, 2, "route", "get", "fd00:150::101")
-    assert V4 in swarm(lab, "system", "audit")
+    assert V4 in swarm(lab, "system", "audit").output
 
 
 @pytest.mark.parametrize("body, message", [
@@ -276,18 +203,18 @@ def test_shutdown_releases_the_address(lab):
 def test_address_of_another_machine_is_not_taken_and_raises_an_alert(lab):
     with serve(lab, 9000) as server:
         swarm(lab, "alert", "add", "mock", f"http://{HOST}:9000/")
-        assert "MAC address" in swarm(lab, "address", "add", HOST, ok=False)
+        assert "MAC address" in swarm(lab, "address", "add", HOST, fails=True).output
         assert holders(lab, HOST) == []
         wait_for("the alert", lambda: any("MAC address" in r.body for r in server.requests), 60)
-        assert "MAC address" in swarm(lab, "doctor", ok=False)
+        assert "MAC address" in swarm(lab, "doctor", fails=True).output
         swarm(lab, "alert", "rm", "mock")
     ip(lab, "client", "addr", "add", V4 + "/32", "dev", "eth0")
-    swarm(lab, "address", "add", V4, ok=False)
+    swarm(lab, "address", "add", V4, fails=True)
     ip(lab, "client", "addr", "del", V4 + "/32", "dev", "eth0")
     time.sleep(2)  # as while that machine reboots
     assert holders(lab, V4) == []
-    assert "is on node2" in swarm(lab, "address", "move", V4, "node2")
-    assert "no interface is in the address's subnet" in swarm(lab, "address", "add", "198.51.100.1", ok=False)
+    assert "is on node2" in swarm(lab, "address", "move", V4, "node2").output
+    assert "no interface is in the address's subnet" in swarm(lab, "address", "add", "198.51.100.1", fails=True).output
 
 
 @pytest.mark.slow
@@ -295,7 +222,7 @@ def test_node_policy_must_allow_the_address(lab):
     policy = lab.folder / "2/policy.conf"
     policy.write_text("exec = true\n")
     assert f'has no "floating-address = {V4}"' in \
-        swarm(lab, "address", "add", "--constraint", "node.hostname==node2", V4, ok=False)
+        swarm(lab, "address", "add", "--constraint", "node.hostname==node2", V4, fails=True).output
     assert holders(lab, V4) == []
     policy.write_text("floating-address = 192.168.150.96/28\n")
     wait_for("the address", lambda: answers(lab, V4))
@@ -311,7 +238,7 @@ def test_hook_is_retried_and_runs_on_another_node_when_the_holder_is_down(lab):
         hook.write_text(f'#!/bin/sh\necho "{i} $*" >>{calls}\n[ {i} != 1 ] || {{ echo invalid token; exit 1; }}\n'
                         f'nsenter --net=/run/netns/swl-{lab.name}-client ip route replace "$2" via {lab.ip(i)}\n')
         hook.chmod(0o700)
-    output = swarm(lab, "address", "add", "--hook", "provider", ROUTED)
+    output = swarm(lab, "address", "add", "--hook", "provider", ROUTED).output
     assert "is on node2" in output and "status 1: invalid token" in output
     assert answers(lab, ROUTED, timeout=5)
     stop_swarmd(lab, 2)

@@ -7,8 +7,8 @@ import subprocess
 
 import pytest
 
-from conftest import Lab, wait_for
-from inside import Netns
+from helpers.inside import Netns
+from helpers.lab import Lab, wait_for
 
 SYSCTL = {4: "/proc/sys/net/ipv4/ip_forward", 6: "/proc/sys/net/ipv6/conf/all/forwarding"}
 HOSTS = {"a": (1, 2), "b": (2, 2), "c": (1, 3)}  # network, host number

@@ -18,10 +18,10 @@ import urllib.parse
 
 import pytest
 
-import debian13
-from conftest import wait_for
-from haproxy_rig import PORT, Rig, certificate, private_network, route, task
-from proxy_app import App, WebSocket
+from helpers import debian13
+from helpers.haproxy_rig import PORT, Rig, certificate, private_network, route, task
+from helpers.lab import wait_for
+from helpers.proxy_app import App, WebSocket
 
 H2C, HTTPS = HTTP_ALLOW, HTTP_ONLY = 1, 2
 CURL = ["curl", "-sSk", "--noproxy", "*", "--max-time", "120", "--resolve", "a.test:443:127.0.0.1"]

@@ -5,10 +5,10 @@ import subprocess
 
 import pytest
 
-import earlier
-from conftest import Lab, wait_for
-from host_listener import HostListener, ask
-from own_names import own_folder
+from helpers import earlier
+from helpers.host_listener import HostListener, ask
+from helpers.lab import Lab, wait_for
+from helpers.own_names import own_folder
 
 pytestmark = pytest.mark.slow
 

@@ -10,12 +10,12 @@ import time
 
 import pytest
 
-import debian13
-from acme_servers import DIRECTORY, EAB_ID, EAB_KEY, HOST, TOKEN, Response, is_order, problem
-from certificate_lab import start_cluster
-from certificates import openssl
-from conftest import UnixHTTP, wait_for
-from https_lab import SWARM
+from helpers import debian13
+from helpers.acme_servers import DIRECTORY, EAB_ID, EAB_KEY, HOST, TOKEN, Response, is_order, problem
+from helpers.certificate_lab import start_cluster
+from helpers.certificates import openssl
+from helpers.cli import SWARM
+from helpers.lab import UnixHTTP, wait_for
 
 EC = ("ec", "-pkeyopt", "ec_paramgen_curve:prime256v1")
 

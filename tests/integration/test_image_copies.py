@@ -1,18 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """An image that a service needs and no registry has stays on two nodes. The tests continue in one lab."""
 import json
-import os
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from conftest import LAB, make_lab, wait_for
-from mock_registry import Odd
-from registries import layer
-from steps import step
+from helpers.cli import SWARM
+from helpers.lab import make_lab, wait_for
+from helpers.mock_registry import Odd
+from helpers.registries import layer
+from helpers.steps import step
 
-SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(os.path.dirname(LAB), "../../build/bin")), "swarm")
 SLEEP = ("/busybox", "sleep", "1000")
 NAME = "localhost:1/app:1"
 

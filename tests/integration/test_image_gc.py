@@ -3,15 +3,14 @@
 import io
 import json
 import os
-import subprocess
 import tarfile
 
 import pytest
 
-from conftest import LAB, make_lab, wait_for
-from mock_registry import Odd
+from helpers.cli import swarm
+from helpers.lab import make_lab, wait_for
+from helpers.mock_registry import Odd
 
-SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(os.path.dirname(LAB), "../../build/bin")), "swarm")
 SLEEP = ("/busybox", "sleep", "1000")
 
 
@@ -20,11 +19,6 @@ def lab():
     lab = make_lab("gc", 3, managers=1, images=())
     yield lab
     lab.down()
-
-
-def swarm(lab, *args, node=1, stdin=""):
-    return subprocess.run([SWARM, "-H", "unix://" + lab.sock(node), *args], input=stdin, text=True,
-                          capture_output=True, timeout=60)
 
 
 def import_image(lab, folder, name, node=1, mib=0):
@@ -73,7 +67,7 @@ def node3_paused(lab):
     """Keeps node 3 from getting copies of images if node 2 is slow, because a later test counts its images."""
     def update(availability):
         wait_for("the update", lambda: swarm(
-            lab, "node", "update", "--availability", availability, "node3").returncode == 0)
+            lab, "node", "update", "--availability", availability, "node3", check=False).returncode == 0)
 
     update("pause")
     yield
@@ -117,7 +111,7 @@ def test_prune_and_df_reach_all_nodes(lab, tmp_path):
     lab.docker("network", "create", "spare", node=3)
 
     def usage(*options, node=1):
-        done = swarm(lab, "system", "df", "--format", "json", *options, node=node)
+        done = swarm(lab, "system", "df", "--format", "json", *options, node=node, check=False)
         assert done.returncode == 0, done.stderr
         return [json.loads(line) for line in done.stdout.splitlines()]
 
@@ -127,9 +121,9 @@ def test_prune_and_df_reach_all_nodes(lab, tmp_path):
     assert [{key: row[key] for key in local[0]} for row in rows[8:]] == local
     assert [row["TotalCount"] for row in local] == ["2", "1", "1", "0"]
 
-    assert "every node of the swarm" in swarm(lab, "system", "prune", "--all-nodes", stdin="n\n").stdout
+    assert "every node of the swarm" in swarm(lab, "system", "prune", "--all-nodes", stdin="n\n", check=False).stdout
     assert shared in ids(lab, 3)
-    done = swarm(lab, "system", "prune", "--all-nodes", "--all", "--volumes", "--force")
+    done = swarm(lab, "system", "prune", "--all-nodes", "--all", "--volumes", "--force", check=False)
     assert done.returncode == 0, done.stderr
     assert [line.split()[:6] for line in done.stdout.splitlines() if line.startswith("node3")] == [
         ["node3", "1", "1", "1", "1", "0"]]
@@ -140,10 +134,10 @@ def test_a_node_that_does_not_answer_is_named(lab):
     lab.run("kill", 3, "swarmd")
     try:
         done = wait_for("the leader to notice", lambda: [
-            d for d in [swarm(lab, "system", "df", "--all-nodes")] if "not connected" in d.stderr])[0]
+            d for d in [swarm(lab, "system", "df", "--all-nodes", check=False)] if "not connected" in d.stderr])[0]
         assert (done.returncode, done.stderr) == (1, "node node3: the node is not connected to the leader\n")
         assert "node2" in done.stdout and "node3" not in done.stdout
-        assert "not a swarm manager" in swarm(lab, "system", "df", "--all-nodes", node=2).stderr
+        assert "not a swarm manager" in swarm(lab, "system", "df", "--all-nodes", node=2, check=False).stderr
     finally:
         restart(lab, 3)
 
@@ -168,7 +162,7 @@ def test_a_filling_disk_loses_only_the_least_recently_used_image(lab, tmp_path):
 def test_untagged_builds_are_removed_unless_a_rollback_needs_them(lab, tmp_path):
     def build(version, tag="built:1"):
         (tmp_path / "Dockerfile").write_text(f"FROM scratch\nCOPY Dockerfile /{version}\n")
-        done = swarm(lab, "build", "-q", "-t", tag, str(tmp_path))
+        done = swarm(lab, "build", "-q", "-t", tag, str(tmp_path), check=False)
         assert done.returncode == 0, done.stderr
         return done.stdout.strip()
 
@@ -176,7 +170,7 @@ def test_untagged_builds_are_removed_unless_a_rollback_needs_them(lab, tmp_path)
         image = build(version)
         listed = lab.api("GET", "/v1.51/images/json?manifests=1")
         digest, = (i["Manifests"][0]["ID"] for i in listed if i["Id"] == image)
-        done = swarm(lab, "service", *(word.format("built:1@" + digest) for word in command))
+        done = swarm(lab, "service", *(word.format("built:1@" + digest) for word in command), check=False)
         assert done.returncode == 0, done.stderr
         return image
 
@@ -199,13 +193,13 @@ def test_untagged_builds_are_removed_unless_a_rollback_needs_them(lab, tmp_path)
         assert anywhere() >= {first, second}
     finally:
         restart(lab, 1)
-    wait_for("the prune", lambda: swarm(lab, "system", "prune", "--all-nodes", "--force").returncode == 0
+    wait_for("the prune", lambda: swarm(lab, "system", "prune", "--all-nodes", "--force", check=False).returncode == 0
              and second not in anywhere())
     # No update has run a task, so an automatic rollback would return to the first version.
     assert ids(lab, 1) >= {tagged, first, previous, current}
 
     def rollback_warns(version):
-        done = swarm(lab, "service", "rollback", "--detach", "--to", str(version), "built")
+        done = swarm(lab, "service", "rollback", "--detach", "--to", str(version), "built", check=False)
         assert done.returncode == 0, done.stderr
         return "No ready node has the image" in done.stderr
 

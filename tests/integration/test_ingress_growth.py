@@ -1,14 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """The ingress network gets more subnets while it carries traffic."""
-import os
 import subprocess
 
 import pytest
 
-from conftest import LAB, make_lab, wait_for
-from own_names import TOP
+from helpers.cli import SWARM
+from helpers.lab import LAB, make_lab, wait_for
 
-SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")), "swarm")
 ECHO = ("sh", "-c", "busybox nc -ll -p 7000 -e cat")
 WEB = ("sh", "-c", "hostname >/www/index.html; exec httpd -f -h /www")
 # Sends lines over one connection until its input ends, and prints how many came back.

@@ -4,9 +4,9 @@ import json
 
 import pytest
 
-from conftest import Lab, wait_for
-from dual_stack import iperf3, source_seen, tasks
-from inside import Netns
+from helpers.dual_stack import iperf3, source_seen, tasks
+from helpers.inside import Netns
+from helpers.lab import Lab, wait_for
 
 NODES = (1, 2, 3, 4)
 

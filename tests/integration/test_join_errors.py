@@ -10,7 +10,7 @@ import time
 
 import pytest
 
-from conftest import ApiError, make_lab, wait_for
+from helpers.lab import ApiError, make_lab, wait_for
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 YEAR = 365 * 86400  # seconds
@@ -150,7 +150,7 @@ def test_a_manager_that_refuses_connections(lab):
 @pytest.mark.parametrize("role", ["Worker", "Manager"])
 def test_a_clock_two_years_off(lab, years, role, tmp_path):
     lib = str(tmp_path / "skew.so")
-    subprocess.run(["cc", "-shared", "-fPIC", "-O1", "-o", lib, os.path.join(HERE, "skew.c")],
+    subprocess.run(["cc", "-shared", "-fPIC", "-O1", "-o", lib, os.path.join(HERE, "../helpers/skew.c")],
                    check=True, timeout=60)
     lab.run("kill", 2, "swarmd", "TERM")
     lab.env.update(LD_PRELOAD=lib, SWARM_TEST_SKEW_S=str(years * YEAR))

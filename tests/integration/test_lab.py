@@ -9,7 +9,7 @@ import time
 
 import pytest
 
-from own_names import LAB, left, own
+from helpers.own_names import LAB, TOP, left, own
 
 A, B = own("lab"), own("lab-1")  # B's namespaces begin like those of A's node 1
 
@@ -204,13 +204,14 @@ def test_an_up_that_fails_takes_itself_down(tmp_path):
 
 
 def test_what_a_killed_test_run_left_goes_when_the_next_begins():
-    env = dict(os.environ, PYTHONPATH=os.path.dirname(os.path.abspath(__file__)))
-    killed = subprocess.Popen([sys.executable, "-c", "import conftest, sys\n"
-                               "print(conftest.make_lab('left', 1, join=False, images=()).name, flush=True)\n"
+    env = dict(os.environ, PYTHONPATH=os.path.join(TOP, "tests"))
+    killed = subprocess.Popen([sys.executable, "-c", "import sys, helpers.lab\n"
+                               "print(helpers.lab.make_lab('left', 1, join=False, images=()).name, flush=True)\n"
                                "sys.stdin.read()"], env=env, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
     with killed:
         name = killed.stdout.readline().strip()
         killed.kill()
     assert name.endswith("-left") and name != own("left") and left(name)
-    subprocess.run([sys.executable, "-c", "import own_names; own_names.own('next')"], env=env, check=True, timeout=60)
+    subprocess.run([sys.executable, "-c", "from helpers.own_names import own; own('next')"],
+                   env=env, check=True, timeout=60)
     assert left(name) == []

@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 
-from conftest import ApiError, make_lab, wait_for
+from helpers.lab import ApiError, make_lab, wait_for
 
 
 @pytest.fixture(scope="module")

@@ -12,7 +12,7 @@ import time
 
 import pytest
 
-from conftest import ApiError, make_lab, wait_for
+from helpers.lab import ApiError, make_lab, wait_for
 
 pytestmark = pytest.mark.slow
 

@@ -12,7 +12,7 @@ import tempfile
 
 import pytest
 
-from conftest import make_lab, wait_for
+from helpers.lab import make_lab, wait_for
 
 CYCLES = int(os.environ.get("SWARM_CYCLES", "25"))
 WARM = 25  # cycles needed to fill the caches and the event history

@@ -3,16 +3,13 @@
 import email.utils
 import hashlib
 import platform
-import sys
 
 import pytest
 
-from releases import TOP, checksums, make_key, run
-
-sys.path.append(str(TOP / "deploy"))
-from releaselib import libraries  # noqa: E402
-from releaselib.commands import ReleaseError  # noqa: E402
-from releaselib.signing import open_key  # noqa: E402
+from helpers.releases import checksums, make_key, run
+from releaselib import libraries
+from releaselib.commands import ReleaseError
+from releaselib.signing import open_key
 
 # The host and the sysroot for arm64 can have different versions of one library.
 SOURCES = [("glibc", "2.36-9+u1"), ("glibc", "2.36-9+u2"), ("glibc", "2.36-9+u3"), ("raft", "0.15-1"), ("uv", "1-1")]

@@ -7,8 +7,8 @@ import subprocess
 
 import pytest
 
-from conftest import Lab, wait_for
-from earlier import TODAYS
+from helpers.earlier import TODAYS
+from helpers.lab import Lab, wait_for
 
 HELPERS = ("swarm-manager", "swarm-netd")
 

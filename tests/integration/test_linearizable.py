@@ -18,8 +18,8 @@ import urllib.parse
 
 import pytest
 
-from conftest import ApiError, make_lab, wait_for
-from own_names import TOP
+from helpers.lab import ApiError, make_lab, wait_for
+from helpers.own_names import TOP
 
 SECONDS = float(os.environ.get("SWARM_HISTORY_SECONDS", "30"))
 SEED = int(os.environ.get("SWARM_HISTORY_SEED") or random.getrandbits(32))

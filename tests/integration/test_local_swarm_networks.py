@@ -2,7 +2,7 @@
 """Bridge and macvlan networks with the scope swarm, and config-only networks."""
 import pytest
 
-from conftest import ApiError, make_lab, wait_for
+from helpers.lab import ApiError, make_lab, wait_for
 
 RANGES = {1: "192.168.150.96", 2: "192.168.150.104"}
 

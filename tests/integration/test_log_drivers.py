@@ -13,8 +13,8 @@ import threading
 
 import pytest
 
-from conftest import make_lab, wait_for
-from inside import Netns
+from helpers.inside import Netns
+from helpers.lab import make_lab, wait_for
 
 JOURNAL = "/run/systemd/journal"
 

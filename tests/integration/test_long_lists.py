@@ -5,7 +5,7 @@ import base64
 
 import pytest
 
-from conftest import UnixHTTP, make_lab, wait_for
+from helpers.lab import UnixHTTP, make_lab, wait_for
 
 pytestmark = pytest.mark.slow
 

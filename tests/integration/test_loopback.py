@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A single-node swarm that advertises 127.0.0.1. The MTU of loopback is larger than other links accept."""
-from conftest import make_lab
+from helpers.lab import make_lab
 
 
 def test_tasks_get_their_networks():

@@ -6,8 +6,8 @@ import subprocess
 
 import pytest
 
-from conftest import ApiError, make_lab, wait_for
-from steps import step
+from helpers.lab import ApiError, make_lab, wait_for
+from helpers.steps import step
 
 FORCE = {"ListenAddr": "0.0.0.0:2377", "ForceNewCluster": True}
 

@@ -13,11 +13,12 @@ import urllib.parse
 import docker
 import pytest
 
-from conftest import ApiError, Lab, wait_for
-from earlier import TODAYS
-from mock_registry import Odd
-from mock_volume_plugin import MockVolumePlugin, plugin_dir
-from registries import LAYER, MANIFEST, Registry, layer
+from helpers.cli import swarm
+from helpers.earlier import TODAYS
+from helpers.lab import ApiError, Lab, wait_for
+from helpers.mock_registry import Odd
+from helpers.mock_volume_plugin import MockVolumePlugin, plugin_dir
+from helpers.registries import LAYER, MANIFEST, Registry, layer
 
 PLUGIN = "application/vnd.docker.plugin.v1+json"
 RCLONE = "localhost:5000/rclone:1"
@@ -43,13 +44,6 @@ def lab(tmp_path_factory):
             lab.registry.end()
         lab.down()
         shutil.rmtree(lab.folder)
-
-
-def swarm(lab, *args, status=0, stdin=""):
-    r = subprocess.run([f"{TODAYS}/swarm", "-H", "unix://" + lab.sock(1), *map(str, args)], input=stdin, text=True,
-                       stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=180)
-    assert r.returncode == status, r.stdout
-    return r.stdout
 
 
 def names(lab):
@@ -95,17 +89,17 @@ def test_privileges_must_be_granted(lab):
     remote = publish(lab, "asks", "1", script("true", network={"type": "host"}, mounts=[bind("m", "/srv", "/m")]))
     question = (f'Plugin "{remote}" is requesting the following privileges:\n - network: [host]\n - mount: [/srv]\n'
                 "Do you grant the above permissions? [y/N] ")
-    assert swarm(lab, "plugin", "install", remote, stdin="n\n", status=1).startswith(question)
+    assert swarm(lab, "plugin", "install", remote, stdin="n\n", status=1).output.startswith(question)
     assert lab.docker("plugin", "install", remote, stdin="n\n", check=False).stdout.startswith(question)
     api = docker.APIClient("unix://" + lab.sock(1), version="1.41")
     lines = list(api.pull_plugin(remote, api.plugin_privileges(remote)[:1]))
     assert lines[-1]["error"] == "incorrect privileges: mount [/srv] was not granted"
     assert remote not in names(lab)
     swarm(lab, "plugin", "install", "--disable", remote, stdin="y\n")
-    assert "already exists" in swarm(lab, "plugin", "install", remote, stdin="y\n", status=1)
+    assert "already exists" in swarm(lab, "plugin", "install", remote, stdin="y\n", status=1).output
     lab.policy.write_text("host-network = true\n")
     try:
-        assert 'has no "bind = /srv"' in swarm(lab, "plugin", "enable", remote, status=1)
+        assert 'has no "bind = /srv"' in swarm(lab, "plugin", "enable", remote, status=1).output
     finally:
         lab.policy.unlink()
     swarm(lab, "plugin", "rm", remote)
@@ -116,12 +110,12 @@ def test_policy_trusts_the_remote_and_not_the_name(lab, tmp_path):
     refusal = f'no "trusted-plugin = {other}"'
     lab.policy.write_text(f"trusted-plugin = {trusted}\n")
     try:
-        assert refusal in swarm(lab, "plugin", "install", "--alias", trusted, other, status=1)
+        assert refusal in swarm(lab, "plugin", "install", "--alias", trusted, other, status=1).output
         swarm(lab, "plugin", "create", trusted, plugin_folder(tmp_path, script("exit 7"), "busybox"))
-        assert 'no "unconfined = true"' in swarm(lab, "plugin", "enable", trusted, status=1)
+        assert 'no "unconfined = true"' in swarm(lab, "plugin", "enable", trusted, status=1).output
         swarm(lab, "plugin", "install", "--disable", "--alias", "alias", trusted)
-        assert refusal in swarm(lab, "plugin", "upgrade", "--skip-remote-check", "alias", other, status=1)
-        assert "exited with status 7" in swarm(lab, "plugin", "enable", "alias", status=1)
+        assert refusal in swarm(lab, "plugin", "upgrade", "--skip-remote-check", "alias", other, status=1).output
+        assert "exited with status 7" in swarm(lab, "plugin", "enable", "alias", status=1).output
     finally:
         lab.policy.unlink()
     swarm(lab, "plugin", "rm", trusted, "alias")
@@ -130,17 +124,17 @@ def test_policy_trusts_the_remote_and_not_the_name(lab, tmp_path):
 def test_other_kinds_and_images_are_refused(lab):
     remote = publish(lab, "csi", "1", script("true", interface={"types": ["docker.csinode/1.0"]}))
     assert "CSI plugins are not supported" in lab.docker("plugin", "install", remote, check=False).stderr
-    assert PLUGIN in swarm(lab, "pull", remote, status=1)
+    assert PLUGIN in swarm(lab, "pull", remote, status=1).output
     lab.registry.image("app", "1", {"file": b""})
-    assert "not a plugin" in swarm(lab, "plugin", "install", "localhost:5000/app:1", status=1)
+    assert "not a plugin" in swarm(lab, "plugin", "install", "localhost:5000/app:1", status=1).output
 
 
 def test_create_needs_a_config_file_and_a_rootfs_directory(lab, tmp_path):
     plugin_folder(tmp_path, script("true"))
     (tmp_path / "rootfs").symlink_to(tmp_path)
-    assert "no rootfs found" in swarm(lab, "plugin", "create", "bad", tmp_path, status=1)
+    assert "no rootfs found" in swarm(lab, "plugin", "create", "bad", tmp_path, status=1).output
     (tmp_path / "config.json").symlink_to((tmp_path / "config.json").rename(tmp_path / "other"))
-    assert "config not found" in swarm(lab, "plugin", "create", "bad", tmp_path, status=1)
+    assert "config not found" in swarm(lab, "plugin", "create", "bad", tmp_path, status=1).output
     with pytest.raises(ApiError, match="^400"):
         lab.api("POST", "/plugins/create?name=bad")
 
@@ -167,12 +161,12 @@ def test_token_is_requested_for_the_plugin_class(lab):
 
 def test_failed_start_is_explained_and_leaves_the_plugin_disabled(lab, tmp_path):
     remote = publish(lab, "exits", "1", script("echo no key for $(hostname); exit 3"))
-    assert "status 3; last output: no key for node1" in swarm(lab, "plugin", "install", remote, status=1)
+    assert "status 3; last output: no key for node1" in swarm(lab, "plugin", "install", remote, status=1).output
     assert remote not in names(lab)
     lab.docker("plugin", "create", "--compress", "mute", str(plugin_folder(tmp_path, script("sleep 999"), "busybox")))
-    assert "not listening" in swarm(lab, "plugin", "enable", "--timeout", 1, "mute", status=1)
-    assert "mute:latest" in swarm(lab, "plugin", "ls", "--filter", "enabled=false")
-    assert "mute:latest" not in swarm(lab, "plugin", "ls", "--filter", "enabled=true")
+    assert "not listening" in swarm(lab, "plugin", "enable", "--timeout", 1, "mute", status=1).output
+    assert "mute:latest" in swarm(lab, "plugin", "ls", "--filter", "enabled=false").output
+    assert "mute:latest" not in swarm(lab, "plugin", "ls", "--filter", "enabled=true").output
     lab.docker("plugin", "rm", "mute")
 
 
@@ -197,9 +191,9 @@ def test_upgrade_keeps_settings_and_the_propagated_mount(lab):
     swarm(lab, "plugin", "enable", plugin.id[:12], status=1)
     swarm(lab, "plugin", "upgrade", "kept", versions[2], stdin="y\ny\n")
     swarm(lab, "plugin", "enable", "kept", status=1)
-    assert swarm(lab, "plugin", "logs", "kept") == "1secret 2secret 3secret\n"
+    assert swarm(lab, "plugin", "logs", "kept").output == "1secret 2secret 3secret\n"
     plugin.remove()
-    audit = swarm(lab, "system", "audit", "--format", "json")
+    audit = swarm(lab, "system", "audit", "--format", "json").output
     assert versions[2] in audit and "/set" in audit and "KEY" not in audit
 
 
@@ -260,12 +254,13 @@ def write(lab, remote, name, *command):
 def test_plugin_is_no_container_or_image(lab, remote):
     manifest = json.loads(lab.registry.ask("GET", "/v2/rclone/manifests/1", headers={"Accept": MANIFEST})[1])
     assert [d["mediaType"] for d in (manifest["config"], *manifest["layers"])] == [PLUGIN, LAYER]
-    assert swarm(lab, "ps", "-aq") == "" and len(lab.api("GET", "/images/json?all=1")) == 1
+    assert swarm(lab, "ps", "-aq").output == "" and len(lab.api("GET", "/images/json?all=1")) == 1
     swarm(lab, "system", "prune", "-f")
     write(lab, remote, "run")
     for words in ("plugin ls", "plugin ls -q --no-trunc", "plugin inspect -f {{.Settings.Args}} rclone"):
-        assert swarm(lab, *words.split()) == lab.docker(*words.split()).stdout
-    events = swarm(lab, "events", "--since", 1, "--until", "0s", "--filter", "type=plugin", "--format", "{{.Action}}")
+        assert swarm(lab, *words.split()).output == lab.docker(*words.split()).stdout
+    events = swarm(lab, "events", "--since", 1, "--until", "0s", "--filter", "type=plugin", "--format",
+                   "{{.Action}}").output
     assert events.split()[-5:] == ["create", "push", "remove", "pull", "enable"]
 
 
@@ -342,8 +337,8 @@ def test_shutdown_unmounts_volumes_and_plugin_starts_before_containers(lab, remo
 
 def test_removal_needs_force_while_in_use_and_keeps_the_remote_data(lab, remote):
     for command, message in (("disable", "is in use"), ("rm", "is in use"), ("enable", "already enabled")):
-        assert message in swarm(lab, "plugin", command, "rclone", status=1)
-    assert "disable plugin before" in swarm(lab, "plugin", "set", "rclone", "args=", status=1)
+        assert message in swarm(lab, "plugin", command, "rclone", status=1).output
+    assert "disable plugin before" in swarm(lab, "plugin", "set", "rclone", "args=", status=1).output
     lab.docker("plugin", "disable", "-f", "rclone")
     assert rclone_pids(lab) == mounts(lab) == []
     lab.docker("plugin", "enable", "rclone")

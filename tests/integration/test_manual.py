@@ -12,12 +12,12 @@ import time
 
 import pytest
 
-from conftest import make_lab
-from manual import PLACEHOLDER, QUERY, match, parse
-from own_names import LAB, TOP
-from registries import Registry
+from helpers.cli import BIN
+from helpers.lab import make_lab
+from helpers.manual import PLACEHOLDER, QUERY, match, parse
+from helpers.own_names import LAB, TOP
+from helpers.registries import Registry
 
-BIN = os.path.abspath(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")))
 PAGES = [pathlib.Path(TOP, "README.md"), *sorted(pathlib.Path(TOP, "deploy/docs").rglob("*.md"))]
 # To save the time of starting a lab, these short pages run after another page, in its lab.
 SAME_LAB = {pathlib.Path(TOP, "deploy/docs/stacks.md"): ("jobs.md", "secrets.md")}

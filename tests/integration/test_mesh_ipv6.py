@@ -13,10 +13,10 @@ import threading
 
 import pytest
 
-import earlier
-from conftest import Lab, wait_for
-from inside import Netns
-from test_connections import DEBIAN, SECOND, nginx, pid_of
+from helpers import earlier
+from helpers.inside import Netns
+from helpers.lab import Lab, wait_for
+from helpers.nginx import DEBIAN, SECOND, nginx, pid_of
 
 ENTRY, CLIENT, PROXY = "fd00:150::1", "fd00:150::250", "192.0.0.6"
 TCP, UDP = socket.SOCK_STREAM, socket.SOCK_DGRAM

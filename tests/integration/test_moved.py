@@ -2,8 +2,8 @@
 """A node whose address changes while it is down or running, as by DHCP, is found again."""
 import pytest
 
-from conftest import ApiError, make_lab, wait_for
-from steps import step
+from helpers.lab import ApiError, make_lab, wait_for
+from helpers.steps import step
 
 NEW = 103  # last number of node 3's new address
 

@@ -3,7 +3,7 @@
 its node, and a node does not reach itself by its own."""
 import pytest
 
-from conftest import make_lab, wait_for
+from helpers.lab import make_lab, wait_for
 
 
 def outside(i):

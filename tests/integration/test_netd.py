@@ -9,18 +9,14 @@ import re
 import signal
 import socket
 import struct
-import sys
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path.insert(0, os.path.join(ROOT, "tests", "bench"))
-from overlay_lab import DEADLINE, InNamespace, Lab, addr_of, ns_argv, sh  # noqa: E402
+from helpers.netd_tap import PROGRAM, Tap, with_payload
+from helpers.overlay_lab import DEADLINE, InNamespace, Lab, addr_of, ns_argv, sh
 
-PROGRAM = os.path.join(os.environ.get("SWARM_BUILD", os.path.join(ROOT, "build")), "bin",
-                       "swarm-netd")
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root for network namespaces")
 
 
@@ -58,29 +54,6 @@ def pair():
             assert n.process.poll() is None, n.read_log()
 
 
-class Tap:
-    """Raw packets of one port of the switch."""
-
-    def __init__(self, lab, port):
-        with InNamespace(lab.sw):
-            self.sock = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(3))
-            self.sock.setsockopt(socket.SOL_SOCKET, 33, 16 << 20)
-            self.sock.bind((port, 0))
-        self.sock.settimeout(0.3)
-
-    def drain(self, most=100000):
-        out = []
-        try:
-            while len(out) < most:
-                out.append(self.sock.recv(65600))
-        except TimeoutError:
-            pass
-        return out
-
-    def send(self, frame):
-        self.sock.send(frame)
-
-
 def data_packets(frames):
     """Returns (frame, payload) for the captured UDP packets to the data port, except heartbeats."""
     out = []
@@ -93,19 +66,6 @@ def data_packets(frames):
 def packets_for(host, frames):
     """Those of data_packets() that carry frames for the host's container, which excludes packets to relay."""
     return [(f, payload) for f, payload in data_packets(frames) if f[33] == host and payload[1] != 6]
-
-
-def with_payload(frame, payload):
-    """The same outer packet around another payload; a zero UDP checksum is none."""
-    f = bytearray(frame[:42] + payload)
-    f[16:18] = struct.pack(">H", len(f) - 14)
-    f[38:40] = struct.pack(">H", len(f) - 34)
-    f[40:42] = b"\0\0"
-    f[24:26] = b"\0\0"
-    total = sum(struct.unpack(">10H", f[14:34]))
-    total = (total & 0xffff) + (total >> 16)
-    f[24:26] = struct.pack(">H", ~(total + (total >> 16)) & 0xffff)
-    return bytes(f)
 
 
 def wait_for_drops(lab, netd, **want):

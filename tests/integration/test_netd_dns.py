@@ -4,15 +4,14 @@ import concurrent.futures
 import os
 import socket
 import struct
-import sys
 import threading
 import time
 
 import pytest
 
+from helpers.overlay_lab import InNamespace, Lab, Netd
+
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path.insert(0, os.path.join(ROOT, "tests", "bench"))
-from overlay_lab import InNamespace, Lab, Netd  # noqa: E402
 
 PROGRAM = os.path.join(os.environ.get("SWARM_BUILD", os.path.join(ROOT, "build")), "bin",
                        "swarm-netd")
@@ -204,7 +203,7 @@ def test_the_stock_resolver_of_libc_works(resolver):
             "assert libc.mount(b'%s/resolv.conf',b'/etc/resolv.conf',None,0x1000,None)==0;"
             "print(socket.gethostbyname('web'), len(socket.gethostbyname_ex('many')[2]))"
             % (resolver.lab.tmp, resolver.lab.tmp))
-    from overlay_lab import ns_argv, sh
+    from helpers.overlay_lab import ns_argv, sh
     out = sh(*ns_argv(resolver.lab.c(1), "unshare", "-m", "/usr/bin/python3", "-c", code))
     assert out.stdout.split() == ["10.90.0.2", "100"]
 

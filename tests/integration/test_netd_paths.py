@@ -7,8 +7,8 @@ import struct
 
 import pytest
 
-from test_netd import PROGRAM, Tap, with_payload
-from overlay_lab import InNamespace, Lab, addr_of, ns_argv, sh
+from helpers.netd_tap import PROGRAM, Tap, with_payload
+from helpers.overlay_lab import InNamespace, Lab, addr_of, ns_argv, sh
 
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(os.geteuid() != 0, reason="needs root for network namespaces")]
 

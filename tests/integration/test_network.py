@@ -8,8 +8,8 @@ import time
 
 import pytest
 
-from conftest import LAB, make_lab, wait_for
-from own_names import own_folder
+from helpers.lab import LAB, make_lab, wait_for
+from helpers.own_names import own_folder
 
 MARK = "PLAINTEXT-MARKER-7391"
 

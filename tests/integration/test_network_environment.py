@@ -5,7 +5,7 @@ import os
 
 import pytest
 
-from conftest import make_lab, wait_for
+from helpers.lab import make_lab, wait_for
 
 SERVE = ("sh", "-c", "hostname > /www/index.html; exec httpd -f -p 80 -h /www")
 PORT = 8092

@@ -7,8 +7,8 @@ import subprocess
 
 import pytest
 
-from conftest import make_lab, wait_for
-from inside import Flow, Netns
+from helpers.inside import Flow, Netns
+from helpers.lab import make_lab, wait_for
 
 
 @pytest.fixture(scope="module")

@@ -7,8 +7,8 @@ import threading
 
 import pytest
 
-from conftest import ApiError, make_lab, wait_for
-from inside import AAAA, MX, PTR, Netns, ask
+from helpers.inside import AAAA, MX, PTR, Netns, ask
+from helpers.lab import ApiError, make_lab, wait_for
 
 NOERROR = 0
 

@@ -3,16 +3,13 @@
 import hashlib
 import io
 import json
-import os
-import subprocess
 import tarfile
 
 import pytest
 
-from conftest import Lab, wait_for
-from own_names import TOP
+from helpers.cli import swarm
+from helpers.lab import Lab, wait_for
 
-BIN = os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin"))
 UNMAPPED = 200000
 # Answers with the client's address.
 SERVER = ("mkdir /www/cgi-bin; cd /www; printf '#!/bin/sh\\necho; echo $REMOTE_ADDR' >cgi-bin/peer; "
@@ -31,13 +28,6 @@ def lab():
         lab.down()
 
 
-def swarm(lab, *args, node=1, stdin=b"", fails=False):
-    r = subprocess.run([f"{BIN}/swarm", "-H", "unix://" + lab.sock(node), *args], input=stdin, capture_output=True,
-                       timeout=120)
-    assert (r.returncode != 0) == fails, r.stdout + r.stderr
-    return (r.stderr if fails else r.stdout).decode().strip()
-
-
 def archive(entries):
     """entries: the content or the attributes of each file, by its name."""
     out = io.BytesIO()
@@ -52,7 +42,7 @@ def archive(entries):
 
 def load(lab, name, *layers):
     """Loads busybox with further layers."""
-    container = swarm(lab, "create", "busybox:1")
+    container = swarm(lab, "create", "busybox:1").stdout.strip()
     layers = [lab.api("GET", f"/containers/{container}/export"), *map(archive, layers)]
     files = {hashlib.sha256(layer).hexdigest(): layer for layer in layers}
     config = {"os": "linux", "architecture": lab.api("GET", "/version")["Arch"],
@@ -69,7 +59,8 @@ def test_layers_with_whiteouts_devices_and_unmapped_owners(lab):
         "t/device": {"type": tarfile.CHRTYPE, "devmajor": 1, "devminor": 3},
         "t/link": {"type": tarfile.LNKTYPE, "linkname": "t/device"},
         "t/user": {"uid": UNMAPPED, "gid": 7, "mode": 0o6750}, "t/group": {"uid": 7, "gid": UNMAPPED, "mode": 0o6774}})
-    found = swarm(lab, "run", "--rm", "special:1", "sh", "-c", "find t ! -type d | sort | xargs stat -c '%n %u:%g %a'")
+    found = swarm(lab, "run", "--rm", "special:1", "sh", "-c",
+                  "find t ! -type d | sort | xargs stat -c '%n %u:%g %a'").stdout.strip()
     assert found.splitlines() == ["t/group 7:0 4744", "t/merged/old 0:0 644", "t/opaque/new 0:0 644", "t/user 0:7 2750"]
     assert "devices_skipped=1 owners_replaced_by_root=2" in lab.log(1)
 
@@ -82,7 +73,8 @@ def test_built_and_committed_deletions_apply_on_both_nodes(lab, tmp_path):
     swarm(lab, "commit", "changed", "committed")
     swarm(lab, "load", node=2, stdin=lab.api("GET", "/images/committed/get"))
     for node in 1, 2:
-        assert swarm(lab, "run", "--rm", "committed", "find", "t", "!", "-type", "d", node=node) == "t/a/new"
+        assert swarm(lab, "run", "--rm", "committed", "find", "t", "!", "-type", "d",
+                     node=node).stdout.strip() == "t/a/new"
 
 
 def test_exec_limits_volumes_and_devices(lab):
@@ -91,11 +83,12 @@ def test_exec_limits_volumes_and_devices(lab):
     found = swarm(lab, "exec", "-t", "one", "sh", "-c",
                   "ulimit -n; head -c 3 /dev/mine | wc -c; cut -d: -f1 /etc/passwd; cd /sys/fs/cgroup; "
                   "cat pids.max pids/pids.max 2>/dev/null; "
-                  "cat /proc/1/oom_score_adj /proc/sys/net/ipv4/ping_group_range")
+                  "cat /proc/1/oom_score_adj /proc/sys/net/ipv4/ping_group_range").stdout.strip()
     assert found.split() == ["99", "3", "root", "50", "900", "0", "65535"]
     assert swarm(lab, "run", "--rm", "-t", "--privileged", "busybox:1", "sh", "-c",
-                 ": </dev/ptmx && stat -c %t:%T /dev/net/tun") == "a:c8"
-    assert "lxc.idmap" in swarm(lab, "cp", "-", "one:/", stdin=archive({"f": {"uid": UNMAPPED}}), fails=True)
+                 ": </dev/ptmx && stat -c %t:%T /dev/net/tun").stdout.strip() == "a:c8"
+    assert "lxc.idmap" in swarm(lab, "cp", "-", "one:/", stdin=archive({"f": {"uid": UNMAPPED}}),
+                                fails=True).stderr.decode().strip()
 
 
 @pytest.mark.parametrize("option, remedy", [
@@ -106,7 +99,7 @@ def test_exec_limits_volumes_and_devices(lab):
     ("--mount=dst=/v,volume-opt=type=ext4,volume-opt=device=/dev/null", "use a bind mount"),
 ])
 def test_unsupported_option_is_refused_with_a_remedy(lab, option, remedy):
-    message = swarm(lab, "run", "--rm", option, "busybox:1", "true", fails=True)
+    message = swarm(lab, "run", "--rm", option, "busybox:1", "true", fails=True).stderr.strip()
     assert "this node runs in a user namespace" in message and remedy in message
 
 
@@ -141,7 +134,7 @@ def test_secrets_vips_and_published_ports(lab):
         return lab.wait_running(f"web{node}", 1, 90)[0]["Status"]["ContainerStatus"]["ContainerID"]
 
     def fetch(node, url):
-        return swarm(lab, "exec", tasks[node], "sh", "-c", f"timeout 5 wget -qO- {url}; true", node=node)
+        return swarm(lab, "exec", tasks[node], "sh", "-c", f"timeout 5 wget -qO- {url}; true", node=node).stdout.strip()
 
     swarm(lab, "init", "--advertise-addr", lab.ip(1))
     swarm(lab, "network", "create", "-d", "overlay", "net")
@@ -151,7 +144,8 @@ def test_secrets_vips_and_published_ports(lab):
     swarm(lab, "join", "--token", lab.api("GET", "/swarm")["JoinTokens"]["Worker"], lab.ip(1) + ":2377", node=2)
     tasks[2] = serve(2)
     for node in 1, 2:
-        own = swarm(lab, "inspect", "-f", "{{.NetworkSettings.Networks.net.IPAddress}}", tasks[node], node=node)
+        own = swarm(lab, "inspect", "-f", "{{.NetworkSettings.Networks.net.IPAddress}}", tasks[node],
+                    node=node).stdout.strip()
         wait_for("its own VIP", lambda: fetch(node, f"web{node}/word") == "hello", 60)
         for name in f"web{3 - node}", f"tasks.web{3 - node}":
             assert own in wait_for(name, lambda: fetch(node, f"{name}/cgi-bin/peer"), 60)

@@ -1,17 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """A node that cannot run tasks says so, gets none, and recovers by itself."""
 import json
-import os
 import re
 import resource
 import time
 
 import pytest
 
-from conftest import Lab, wait_for
-from own_names import TOP
+from helpers.cli import SWARM
+from helpers.lab import Lab, wait_for
 
-SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")), "swarm")
 ON_2 = {"Placement": {"Constraints": ["node.hostname==node2"]}}
 
 

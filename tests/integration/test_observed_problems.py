@@ -4,7 +4,7 @@ import glob
 
 import pytest
 
-from conftest import make_lab, wait_for
+from helpers.lab import make_lab, wait_for
 
 pytestmark = pytest.mark.slow
 

@@ -8,8 +8,8 @@ import time
 
 import pytest
 
-from conftest import make_lab, wait_for
-from inside import Netns, ask
+from helpers.inside import Netns, ask
+from helpers.lab import make_lab, wait_for
 
 NETWORKS = {"sealed": "10.61.0", "clear": "10.62.0"}
 GROUP = "239.1.2.3"

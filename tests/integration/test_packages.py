@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 
-from own_names import TOP
+from helpers.own_names import TOP
 
 SCRIPT = r"""
 mount -t tmpfs tmpfs "$PWD" && cd "$PWD"

@@ -8,9 +8,8 @@ import shlex
 import pytest
 from selenium import webdriver
 
-import browser as chromium
-import page_server as ps
-from conftest import wait_for
+from helpers import browser as chromium, page_server as ps
+from helpers.lab import wait_for
 
 
 @pytest.fixture(scope="module")

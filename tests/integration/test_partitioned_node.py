@@ -3,8 +3,8 @@
 import contextlib
 import socket
 
-from conftest import make_lab, wait_for
-from inside import Netns
+from helpers.inside import Netns
+from helpers.lab import make_lab, wait_for
 
 
 def ask(lab, own_port, seconds):

@@ -7,9 +7,10 @@ import threading
 
 import pytest
 
-from conftest import make_lab, wait_for
-from inside import Netns
-from task_files import QUICK, swarm
+from helpers.cli import swarm
+from helpers.inside import Netns
+from helpers.lab import make_lab, wait_for
+from helpers.task_files import QUICK
 
 STACK = """\
 services:

@@ -12,10 +12,10 @@ from collections.abc import Iterator
 
 import pytest
 
-import earlier
-from conftest import Lab, wait_for
-from moving_database import Database
-from own_names import own_folder
+from helpers import earlier
+from helpers.lab import Lab, wait_for
+from helpers.moving_database import Database
+from helpers.own_names import own_folder
 
 pytestmark = pytest.mark.slow
 

@@ -5,7 +5,7 @@ import os
 
 import pytest
 
-from conftest import ApiError, make_lab, wait_for
+from helpers.lab import ApiError, make_lab, wait_for
 
 PORT = 9100
 

@@ -3,55 +3,17 @@
 of this one; nothing outside of them changes."""
 import os
 import shutil
-import signal
 import socket
 import subprocess
-import time
 
 import pytest
 
-from own_names import TOP, own
+from helpers import bare_machine
+from helpers.cli import BIN
 
-BIN = os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin"))
+machine = bare_machine.machine  # a fixture
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
-
-
-def end_inside(root):
-    """What swarmd started in there outlives it by design."""
-    for pid in filter(str.isdigit, os.listdir("/proc")):
-        try:
-            with open(f"/proc/{pid}/cmdline", "rb") as f:
-                if str(root).encode() in f.read():
-                    os.kill(int(pid), signal.SIGKILL)
-        except OSError:
-            pass
-
-
-@pytest.fixture
-def machine(tmp_path):
-    """start(before="", wrap=[]): output of swarmd in namespaces of its own, after the commands."""
-    tmp_path.chmod(0o755)
-
-    def start(before="", wrap=(), options="", program=os.path.join(BIN, "swarmd"), until=None):
-        command = (f"set -e\nip link set lo up\n{before}\nexec timeout 20 {' '.join(wrap)} {program} "
-                   f"--state-dir {tmp_path}/s --run-dir {tmp_path}/r --cgroup-parent swarm-{own('preflight')} "
-                   f"{options}")
-        log = tmp_path / "log"
-        with open(log, "wb") as f:
-            p = subprocess.Popen(["unshare", "--net", "--mount", "--pid", "--fork",
-                                  "--kill-child", "sh", "-c", command],
-                                 stdin=subprocess.DEVNULL, stdout=f, stderr=f)
-        end = time.monotonic() + 20
-        while p.poll() is None and time.monotonic() < end:
-            if until and until in log.read_text():
-                p.kill()
-            time.sleep(0.02)
-        p.wait(timeout=30)
-        return log.read_text()
-
-    yield start
-    end_inside(tmp_path)
 
 
 def test_a_complete_machine_gets_no_word(machine):

@@ -12,14 +12,14 @@ from pathlib import Path
 
 import pytest
 
-import proxy_app
-from conftest import Lab, wait_for
-from https_lab import Https
-from inside import Netns
-from proxy_app import WebSocket
-from proxy_load import post_requests
-from test_connections import DEBIAN, SECOND, pid_of
-from test_floating_addresses import V4, holders
+from helpers import proxy_app
+from helpers.floating_addresses import V4, holders
+from helpers.https_lab import Https
+from helpers.inside import Netns
+from helpers.lab import Lab, wait_for
+from helpers.nginx import DEBIAN, SECOND, pid_of
+from helpers.proxy_app import WebSocket
+from helpers.proxy_load import post_requests
 
 slow = pytest.mark.slow
 

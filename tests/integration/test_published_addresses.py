@@ -1,15 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Ports of services on a chosen host address, and conflicts with a node's own ports."""
-import os
 import subprocess
 
 import pytest
 
-from conftest import make_lab, wait_for
-from earlier import TODAYS
-from host_listener import HostListener, ask
+from helpers.cli import SWARM, swarm
+from helpers.host_listener import HostListener, ask
+from helpers.lab import make_lab, wait_for
 
-SWARM = os.path.join(TODAYS, "swarm")
 QUICK = ("-d", "--stop-grace-period", "0s", "--no-resolve-image")
 IP6 = "fd00:77::1"
 DUAL_STACK_SERVER = ("sh", "-c", "echo Hello >/index.html && exec httpd -f -h /")
@@ -24,13 +22,6 @@ def lab():
         yield lab
     finally:
         lab.down()
-
-
-def swarm(lab, *args, stdin=""):
-    r = subprocess.run([SWARM, "-H", "unix://" + lab.sock(1), *args], input=stdin, text=True, capture_output=True,
-                       timeout=60)
-    assert r.returncode == 0, r.stderr
-    return r.stdout
 
 
 def from_node(lab, node, host, port):
@@ -58,7 +49,7 @@ version: "3.8"
     for node in (1, 2):
         wait_for("the port", lambda node=node: from_node(lab, node, "127.0.0.1", 8081))
         assert not lab.get(node, 8081)
-    assert "127.0.0.1:8081->80/tcp" in swarm(lab, "service", "ls")
+    assert "127.0.0.1:8081->80/tcp" in swarm(lab, "service", "ls").stdout
 
     lab.docker("service", "update", "-d", "--label-add", "a=b", "shop_web")
     lab.docker(*deploy, stdin=stack % "127.0.0.1:")
@@ -94,7 +85,7 @@ def test_host_mode_tasks_share_a_node_on_different_addresses(lab):
     for name, host in hosts.items():
         lab.wait_running(name, 1)
         wait_for(host, lambda host=host: from_node(lab, 1, host, 8083))
-        assert f"{host}:8083->80/tcp" in swarm(lab, "service", "ps", name)
+        assert f"{host}:8083->80/tcp" in swarm(lab, "service", "ps", name).stdout
     lab.docker("service", "rm", "own")
     wait_for("the node's address closes", lambda: not lab.get(1, 8083))
     assert from_node(lab, 1, "127.0.0.1", 8083) and not from_node(lab, 1, f"[{IP6}]", 8083)

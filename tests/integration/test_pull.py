@@ -6,9 +6,9 @@ import subprocess
 
 import pytest
 
-from conftest import make_lab
-from mock_registry import Odd
-from registries import INDEX, LIST, OCI, Registry
+from helpers.lab import make_lab
+from helpers.mock_registry import Odd
+from helpers.registries import INDEX, LIST, OCI, Registry
 
 BUSYBOX = {"bin/busybox": "/bin/busybox", "bin/sh": "/bin/busybox"}
 

@@ -5,8 +5,9 @@ from collections.abc import Iterator
 
 import pytest
 
-from conftest import Lab, make_lab, wait_for
-from task_files import QUICK, swarm
+from helpers.cli import swarm
+from helpers.lab import Lab, make_lab, wait_for
+from helpers.task_files import QUICK
 
 PORT = 8200
 WAITING = "waiting for service db to become healthy"

@@ -9,12 +9,12 @@ import threading
 
 import pytest
 
-from conftest import ApiError, make_lab, wait_for
-from mock_registry import Odd, basic
-from registries import Registry, digest
+from helpers.cli import SWARM
+from helpers.guarded_registry import guarded
+from helpers.lab import ApiError, make_lab, wait_for
+from helpers.mock_registry import Odd, basic
+from helpers.registries import Registry, digest
 
-SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(os.path.dirname(os.path.abspath(__file__)),
-                                                              "../../build/bin")), "swarm")
 FILES = {"data": os.urandom(400000)}
 
 
@@ -50,13 +50,6 @@ def home(tmp_path, monkeypatch):
 def pull(lab, name, **kw):
     lab.docker("image", "rm", "-f", name, check=False)
     return lab.docker("pull", name, **kw)
-
-
-def guarded(lab, folder, port):
-    """Starts a registry that accepts only the user ann with the password "secret"."""
-    users = folder / "users"
-    users.write_text("ann:$2b$04$VNlRuf92U2xC97Qx/6.pKOG8rbQoSAyCIVg5Mx994oucidrHbvzTu\n")
-    return Registry(lab, str(folder), port, more=f"auth:\n  htpasswd: {{realm: ours, path: {users}}}\n")
 
 
 def test_push_and_pull_with_a_password(lab, home, tmp_path):

@@ -9,9 +9,9 @@ import time
 
 import pytest
 
-from conftest import ApiError, UnixHTTP, make_lab, wait_for
-from registries import LAYER, MANIFEST, digest, layer
-from registry_habits import PASSWORD, PROFILES, REFRESH_TOKEN, USER, HabitRegistry, Habits
+from helpers.lab import ApiError, UnixHTTP, make_lab, wait_for
+from helpers.registries import LAYER, MANIFEST, digest, layer
+from helpers.registry_habits import PASSWORD, PROFILES, REFRESH_TOKEN, USER, HabitRegistry, Habits
 
 HUB = {"address": "127.9.9.9", "port": 80}  # a lab node's /etc/hosts has this address for Docker Hub
 ANN = {"username": USER, "password": PASSWORD}

@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from conftest import TOP, Lab, wait_for
+from helpers.lab import TOP, Lab, wait_for
 
 
 @pytest.mark.parametrize("table", ["swarm_ports", pytest.param("swarm_dns", marks=pytest.mark.slow)])

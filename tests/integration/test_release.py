@@ -9,16 +9,13 @@ import platform
 import re
 import shutil
 import subprocess
-import sys
 import tarfile
 
 import pytest
 
-from releases import TOP, apt_download, assemble, checksums, make_key, run
-
-sys.path.append(str(TOP / "deploy"))
-from releaselib import convert, libraries, sbom, source  # noqa: E402
-from releaselib.deb import Deb  # noqa: E402
+from helpers.releases import TOP, apt_download, assemble, checksums, make_key, run
+from releaselib import convert, libraries, sbom, source
+from releaselib.deb import Deb
 
 BUILD = pathlib.Path(os.environ.get("SWARM_BIN", TOP / "build/bin")).parent
 URL = "https://example.com/swarm"

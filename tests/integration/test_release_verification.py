@@ -14,8 +14,8 @@ import types
 
 import pytest
 
-from empty_machines import ARCH, BIN, run
-from releases import assemble, make_key
+from helpers.empty_machines import ARCH, BIN, run
+from helpers.releases import assemble, make_key
 
 VERSION = "1.7.0+git1"
 PACKAGE = f"apt/pool/swarmd_{VERSION}_{ARCH}.deb"

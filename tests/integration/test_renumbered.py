@@ -4,7 +4,7 @@ from typing import Iterator
 
 import pytest
 
-from conftest import ApiError, Lab, make_lab, wait_for
+from helpers.lab import ApiError, Lab, make_lab, wait_for
 
 pytestmark = pytest.mark.slow
 

@@ -6,12 +6,13 @@ import pathlib
 
 import pytest
 
-from conftest import make_lab, wait_for
-from mock_volume_plugin import MockVolumePlugin, plugin_dir
-from task_files import QUICK, inside, swarm
-from test_alerts import HOST, serve
-from test_volume_plugins import refusal, volumes, wait_reported
-from test_volume_problems import metrics, wait_alert
+from helpers.cli import swarm
+from helpers.lab import make_lab, wait_for
+from helpers.mock_volume_plugin import MockVolumePlugin, plugin_dir
+from helpers.task_files import QUICK, inside
+from helpers.volume_alerts import metrics, wait_alert
+from helpers.volume_lists import refusal, volumes, wait_reported
+from helpers.webhooks import HOST, serve
 
 
 @pytest.fixture(scope="module")

@@ -12,8 +12,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from conftest import LAB, ApiError, make_lab, wait_for
-from steps import step
+from helpers.lab import LAB, ApiError, make_lab, wait_for
+from helpers.steps import step
 
 ROUNDS = 12
 SEED = int(os.environ.get("SWARM_TEST_SEED", "7"))

@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from conftest import ApiError, make_lab, wait_for
+from helpers.lab import ApiError, make_lab, wait_for
 
 
 @pytest.fixture(scope="module")

@@ -8,9 +8,10 @@ import subprocess
 
 import pytest
 
-from conftest import ApiError, make_lab, wait_for
-from https_lab import SWARM, Https
-from test_alerts import HOST, serve
+from helpers.cli import SWARM
+from helpers.https_lab import Https
+from helpers.lab import ApiError, make_lab, wait_for
+from helpers.webhooks import HOST, serve
 
 STACK = """
 services:

@@ -7,8 +7,8 @@ import subprocess
 
 import pytest
 
-from conftest import wait_for
-from own_names import TOP, left
+from helpers.lab import wait_for
+from helpers.own_names import TOP, left
 
 
 class Folder:
@@ -144,10 +144,10 @@ def test_interrupted_it_waits_until_what_runs_has_cleaned_up(folder, how):
 
 
 def test_pytest_told_to_end_takes_its_labs_down(tmp_path):
-    (tmp_path / "test_it.py").write_text("""import time, conftest, pytest
+    (tmp_path / "test_it.py").write_text("""import time, helpers.lab, pytest
 @pytest.fixture
 def lab():
-    lab = conftest.make_lab("told", 1, join=False, images=())
+    lab = helpers.lab.make_lab("told", 1, join=False, images=())
     yield lab
     lab.down()
 def test_it(lab):
@@ -156,7 +156,7 @@ def test_it(lab):
     time.sleep(60)
 """)
     p = subprocess.Popen(["timeout", "50", "/usr/bin/python3", "-m", "pytest", "-p", "no:cacheprovider", "test_it.py"],
-                         cwd=tmp_path, env=dict(os.environ, PYTHONPATH=os.path.join(TOP, "tests/integration")),
+                         cwd=tmp_path, env=dict(os.environ, PYTHONPATH=os.path.join(TOP, "tests")),
                          stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
     name = wait_for("the lab", lambda: (tmp_path / "name").exists() and (tmp_path / "name").read_text())
     assert left(name)

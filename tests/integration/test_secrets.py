@@ -8,9 +8,10 @@ import subprocess
 
 import pytest
 
-from conftest import make_lab, wait_for
-from steps import step
-from task_files import QUICK, inside, swarm, wait_content
+from helpers.cli import swarm
+from helpers.lab import make_lab, wait_for
+from helpers.steps import step
+from helpers.task_files import QUICK, inside, wait_content
 
 SECRET = "perplexing-walrus-of-" + os.urandom(8).hex()
 CONFIG = "harmless-otter-" + os.urandom(8).hex() + " in {{.Task.Slot}} beside {{secret \"key\"}}\n"
@@ -129,7 +130,8 @@ def test_all_stack_file_syntaxes_for_secrets_and_configs(lab, tmp_path):
     (tmp_path / "stack.yml").write_text(STACK)
     (tmp_path / "filed").write_text("of a file")
     lab.docker("secret", "create", "made-before", "-", stdin="from outside")
-    swarm(lab, "stack", "deploy", "--resolve-image", "never", "-c", str(tmp_path / "stack.yml"), "all", TYPED="typed")
+    swarm(lab, "stack", "deploy", "--resolve-image", "never", "-c", str(tmp_path / "stack.yml"), "all",
+          env={"TYPED": "typed"})
     for path, text in {"/run/secrets/filed": "of a file", "/run/secrets/outer": "from outside", "/etc/typed": "typed",
                        "/etc/inline": "me of a file typed", "/variable": "typed"}.items():
         wait_content(lab, "all_app", path, text)

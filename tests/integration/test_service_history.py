@@ -8,10 +8,9 @@ import subprocess
 
 import pytest
 
-from conftest import ApiError, make_lab, wait_for
-from own_names import TOP
+from helpers.cli import SWARM, swarm
+from helpers.lab import ApiError, make_lab, wait_for
 
-SWARM = os.path.join(os.path.abspath(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin"))), "swarm")
 SLEEP = ("--stop-grace-period", "0s", "--update-monitor", "100ms", "--no-resolve-image", "busybox:1", "sleep", "100000")
 
 
@@ -20,13 +19,6 @@ def lab():
     lab = make_lab("history", 2, managers=1)
     yield lab
     lab.down()
-
-
-def swarm(lab, *args, check=True, stdin=""):
-    r = subprocess.run([SWARM, *args], timeout=90, text=True, input=stdin, capture_output=True,
-                       env=dict(os.environ, DOCKER_HOST="unix://" + lab.sock(1)))
-    assert not check or r.returncode == 0, r.stdout + r.stderr
-    return r
 
 
 def wait_for_update(lab, name, state):

@@ -5,15 +5,14 @@ import subprocess
 
 import pytest
 
-from conftest import make_lab, wait_for
-from mock_registry import Odd
-from registries import INDEX, OCI, Registry, layer
+from helpers.cli import SWARM
+from helpers.lab import make_lab, wait_for
+from helpers.mock_registry import Odd
+from helpers.registries import INDEX, OCI, Registry, layer
 
 ANN = "ann:$2b$04$VNlRuf92U2xC97Qx/6.pKOG8rbQoSAyCIVg5Mx994oucidrHbvzTu\n"  # password: secret
 ON = "--constraint=node.hostname==node"
 NODES = 5
-SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(os.path.dirname(os.path.abspath(__file__)),
-                                                              "../../build/bin")), "swarm")
 
 
 @pytest.fixture(scope="module")

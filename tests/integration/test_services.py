@@ -5,8 +5,8 @@ import subprocess
 
 import pytest
 
-import cgroups
-from conftest import make_lab, wait_for
+from helpers import cgroups
+from helpers.lab import make_lab, wait_for
 
 
 @pytest.fixture(scope="module")

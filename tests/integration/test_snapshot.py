@@ -12,12 +12,13 @@ from pathlib import Path
 
 import pytest
 
-from conftest import make_lab, wait_for
-from mock_volume_plugin import MockVolumePlugin, plugin_dir
-from own_names import TOP
-from snapshots import (NEVER, PASSWORD, SWARM, backups, create, files_of, make_volume, manifest, quick_repository,
-                       restic, schedule, status, swarm)
-from steps import step
+from helpers.cli import SWARM, swarm
+from helpers.lab import make_lab, wait_for
+from helpers.mock_volume_plugin import MockVolumePlugin, plugin_dir
+from helpers.own_names import TOP
+from helpers.snapshots import (NEVER, PASSWORD, backups, create, files_of, make_volume, manifest, quick_repository,
+                               restic, schedule, status)
+from helpers.steps import step
 
 DATA = os.urandom(300000)
 

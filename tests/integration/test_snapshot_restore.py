@@ -7,13 +7,13 @@ import time
 
 import pytest
 
-import snapshots
-from conftest import Lab, wait_for
-from snapshots import SWARM, swarm
-from steps import step
-from task_files import inside
-from test_floating_addresses import V4, holders
-from test_alerts import HOST, serve
+from helpers import snapshots
+from helpers.cli import SWARM, swarm
+from helpers.floating_addresses import V4, holders
+from helpers.lab import Lab, wait_for
+from helpers.steps import step
+from helpers.task_files import inside
+from helpers.webhooks import HOST, serve
 
 NEW = 3
 # /seen has what the volume contained when the task started.

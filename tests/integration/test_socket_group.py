@@ -8,20 +8,23 @@ import subprocess
 
 import pytest
 
-from own_names import own_folder
-from test_preflight import BIN, machine  # noqa: F401 (a fixture)
+from helpers import bare_machine
+from helpers.cli import BIN
+from helpers.own_names import own_folder
+
+machine = bare_machine.machine  # a fixture
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
 
 
-def test_the_socket_belongs_to_the_group_of_the_option(machine, tmp_path):  # noqa: F811
+def test_the_socket_belongs_to_the_group_of_the_option(machine, tmp_path):
     machine(options="--socket-group games --read-only-socket-group mail", until="swarm-netd connected")
     for file, group in (("swarm.sock", "games"), ("read-only.sock", "mail")):
         s = os.stat(tmp_path / "r" / file)
         assert (grp.getgrgid(s.st_gid).gr_name, s.st_mode & 0o777) == (group, 0o660)
 
 
-def test_a_group_that_does_not_exist_is_an_error(machine):  # noqa: F811
+def test_a_group_that_does_not_exist_is_an_error(machine):
     out = machine(options="--socket-group nobody-made-it")
     assert "can't start: socket-group: there is no group 'nobody-made-it'" in out
 

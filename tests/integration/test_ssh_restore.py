@@ -4,11 +4,11 @@ import pathlib
 
 import pytest
 
-import snapshots
-import test_ssh_install
-from task_files import QUICK, inside
+from helpers import snapshots, ssh_lab
+from helpers.cli import swarm
+from helpers.task_files import QUICK, inside
 
-lab, machines = test_ssh_install.lab, test_ssh_install.machines  # fixtures
+lab, machines = ssh_lab.lab, ssh_lab.machines  # fixtures
 pytestmark = pytest.mark.slow
 
 
@@ -16,8 +16,8 @@ def test_restore_installs_the_hosts_and_continues_with_one_more(lab, machines):
     machines.client(f"cd /mnt/share/current; swarm init ann@{lab.ip(3)}")
     lab.images("busybox", node=3)
     machines.sh(3, "echo rows >$(swarm volume inspect -f '{{.Mountpoint}}' $(swarm volume create db))/file")
-    snapshots.swarm(lab, "service", "create", *QUICK, "--name", "db", "--mount", "source=db,target=/data",
-                    "busybox:1", "sleep", "100000", node=3)
+    swarm(lab, "service", "create", *QUICK, "--name", "db", "--mount", "source=db,target=/data",
+          "busybox:1", "sleep", "100000", node=3)
     lab.wait_running("db", 1, node=3)
     snapshots.quick_repository(machines.share / "repository")
     (machines.share / "recovery.key").write_text(snapshots.schedule(lab, "/mnt/share/repository", node=3))
@@ -30,7 +30,7 @@ def test_restore_installs_the_hosts_and_continues_with_one_more(lab, machines):
     assert machines.client("ls /tmp") == ""
     task, = lab.wait_running("db", 1)
     assert pathlib.Path(inside(task, "/data/file")).read_text() == "rows\n"
-    nodes = test_ssh_install.nodes(lab)
+    nodes = ssh_lab.nodes(lab)
     assert task["NodeID"] == nodes["node2"]["ID"]
     assert {name: (n["Spec"]["Role"], n["Spec"]["Labels"]["swarm.ssh"]) for name, n in nodes.items()} == {
         f"node{i}": ("manager", f"ann@{lab.ip(i)}") for i in (1, 2)}

@@ -5,9 +5,10 @@ import subprocess
 
 import pytest
 
-from conftest import make_lab, wait_for
-from earlier import TODAYS
-from task_files import swarm, wait_content
+from helpers.cli import swarm
+from helpers.earlier import TODAYS
+from helpers.lab import make_lab, wait_for
+from helpers.task_files import wait_content
 
 ORDERED = """x-task: &task {image: "busybox:1", stop_grace_period: 0s, volumes: ["%s:/shared"]}
 services:

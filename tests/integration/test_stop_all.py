@@ -8,9 +8,9 @@ import tempfile
 
 import pytest
 
-from conftest import LAB, make_lab, wait_for
+from helpers.cli import BIN
+from helpers.lab import make_lab, wait_for
 
-BIN = os.path.realpath(os.environ.get("SWARM_BIN", os.path.join(os.path.dirname(LAB), "../../build/bin")))
 PROGRAMS = ("swarmd", "swarm-manager", "swarm-netd", "swarm-shim", "swarm-unpack",
             "swarm-logger", "swarm-registry", "swarm-socket", "swarm")
 # Logs each start to a file and exits with 0 on its stop signal, so its restart policy alone would not restart it.

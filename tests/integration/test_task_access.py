@@ -4,6 +4,7 @@
 node1 leads, node2 is a follower and node3 a worker, so a request to node2 takes the longest path."""
 import contextlib
 import fcntl
+import functools
 import json
 import os
 import pty
@@ -16,10 +17,10 @@ import termios
 
 import pytest
 
-from conftest import ApiError, Lab, wait_for
-from own_names import TOP
+from helpers import cli
+from helpers.cli import SWARM
+from helpers.lab import ApiError, Lab, wait_for
 
-SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")), "swarm")
 FOLLOWER = 2
 
 
@@ -57,9 +58,7 @@ def container_id(task):
     return task["Status"]["ContainerStatus"]["ContainerID"]
 
 
-def swarm(lab, *args, stdin=b"", node=FOLLOWER):
-    return subprocess.run([SWARM, "-H", "unix://" + lab.sock(node), *map(str, args)], input=stdin, capture_output=True,
-                          timeout=60)
+swarm = functools.partial(cli.swarm, stdin=b"", node=FOLLOWER, check=False)
 
 
 @contextlib.contextmanager

@@ -10,13 +10,14 @@ import time
 
 import pytest
 
-from certificates import authority, certificate, openssl
-from conftest import make_lab, wait_for
-from test_preflight import machine  # noqa: F401 (a fixture)
+from helpers import bare_machine
+from helpers.certificates import authority, certificate, openssl
+from helpers.cli import SWARM
+from helpers.lab import make_lab, wait_for
+
+machine = bare_machine.machine  # a fixture
 
 STOCK = "/usr/bin/docker"
-SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(os.path.dirname(os.path.abspath(__file__)),
-                                                              "../../build/bin")), "swarm")
 AT = "tcp://192.168.150.1:2376"
 HTTPS = AT.replace("tcp", "https")
 SSH = "ssh://ann@node1:2222"
@@ -195,7 +196,7 @@ def test_client_of_the_read_only_ca_gets_the_read_only_api(docker, lab):
         lab.api("DELETE", f"/services/{name}")
 
 
-def test_read_only_ca_that_has_full_access_prevents_the_start(machine, certs):  # noqa: F811
+def test_read_only_ca_that_has_full_access_prevents_the_start(machine, certs):
     options = (f"-H tcp://:1 --tlsverify --tlscert {certs}/server/cert.pem --tlskey {certs}/server/key.pem "
                f"--tlscacert {certs}/ca/ca.pem --tlscacert-read-only ")
     assert "must be a separate CA" in machine(options=options + f"{certs}/client/cert.pem")
@@ -270,18 +271,18 @@ def test_listener_recovers_after_a_restart_or_crash(lab, docker, certs):
                                   "--tlskey; or listen on tcp://127.0.0.1:2375"),
     ("-H tcp://:1 --tlsverify --tlscacert /nowhere", "can't start: tlscacert: /nowhere: No such file or directory"),
 ])
-def test_unsafe_or_broken_tls_options_prevent_the_start(machine, options, words):  # noqa: F811
+def test_unsafe_or_broken_tls_options_prevent_the_start(machine, options, words):
     assert words in machine(options=options)
 
 
-def test_loopback_needs_no_certificates(machine, tmp_path):  # noqa: F811
+def test_loopback_needs_no_certificates(machine, tmp_path):
     ask = "for i in $(seq 150); do curl -s http://127.0.0.1:2375/_ping && break; sleep 0.1; done"
     out = machine(f"({ask}) &", until="OK",
                   options=f"--host tcp://127.0.0.1:2375 --host unix://{tmp_path}/r/swarm.sock")
     assert "OK" in out and "tcp://127.0.0.1:2375 gives root access to every local program" in out
 
 
-def test_tcp_client_that_half_closes_gets_the_response_to_a_get(machine, tmp_path):  # noqa: F811
+def test_tcp_client_that_half_closes_gets_the_response_to_a_get(machine, tmp_path):
     (tmp_path / "request").write_text("GET /info HTTP/1.0\r\n\r\n")
     wait = "for i in $(seq 150); do curl -s http://127.0.0.1:2375/_ping && break; sleep 0.1; done"
     ask = f"for i in $(seq 20); do busybox nc 127.0.0.1 2375 <{tmp_path}/request; done | grep -c ServerVersion"

@@ -9,8 +9,9 @@ import tempfile
 
 import pytest
 
-from conftest import make_lab, wait_for
-from task_files import inside, swarm
+from helpers.cli import swarm
+from helpers.lab import make_lab, wait_for
+from helpers.task_files import inside
 
 POSTGRES = max(glob.glob("/usr/lib/postgresql/*/bin"))
 DEBIAN = ", ".join(f"'{os.path.realpath(p)}:{p}:ro'" for p in ("/usr", "/lib", "/lib64") if os.path.exists(p))

@@ -6,8 +6,8 @@ import time
 
 import pytest
 
-from conftest import ApiError, Lab, wait_for
-from test_alerts import HOST, serve
+from helpers.lab import ApiError, Lab, wait_for
+from helpers.webhooks import HOST, serve
 
 # Moves the directory $2 to a new file system in the image $1.
 ON_EXT4 = """mkfs.ext4 -q "$1" 200M

@@ -8,11 +8,11 @@ import time
 
 import pytest
 
-import earlier
-from clocks import Clocks
-from conftest import TOP, Lab, wait_for
-from registry_habits import PROFILES, HabitRegistry
-from test_alerts import serve
+from helpers import earlier
+from helpers.clocks import Clocks
+from helpers.lab import TOP, Lab, wait_for
+from helpers.registry_habits import PROFILES, HabitRegistry
+from helpers.webhooks import serve
 
 STATES = os.path.join(TOP, "tests/integration/states")
 

@@ -7,10 +7,9 @@ import json
 import pytest
 from selenium import webdriver
 
-import browser as chromium
-import page_server
-from conftest import make_lab, wait_for
-from steps import step
+from helpers import browser as chromium, page_server
+from helpers.lab import make_lab, wait_for
+from helpers.steps import step
 
 NODES = (1, 2, 3)
 PORTS = {}  # of this machine, by the node they lead to

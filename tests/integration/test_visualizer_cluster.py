@@ -4,7 +4,6 @@ import contextlib
 import http.client
 import itertools
 import json
-import os
 import pathlib
 import re
 import shlex
@@ -15,13 +14,13 @@ import time
 import pytest
 from selenium import webdriver
 
-import browser as chromium
-from conftest import TOP, make_lab, wait_for
-from steps import step
+from helpers import browser as chromium
+from helpers.cli import SWARM
+from helpers.lab import make_lab, wait_for
+from helpers.steps import step
 
 pytestmark = pytest.mark.slow
 
-SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")), "swarm")
 PASSWORD = "open-sesame"
 PORTS = {}  # node -> forwarded port on the host
 LOGIN = {"Authorization": f"Bearer {PASSWORD}"}

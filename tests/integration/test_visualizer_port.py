@@ -2,7 +2,7 @@
 """The visualizer uses port 8080, which users often want to publish."""
 import pytest
 
-from conftest import make_lab, wait_for
+from helpers.lab import make_lab, wait_for
 
 PUBLISH = ("run", "-d", "-p", "8080:80", "busybox:1", "sleep", "100000")
 

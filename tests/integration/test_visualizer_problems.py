@@ -12,8 +12,7 @@ import urllib.parse
 import pytest
 from selenium import webdriver
 
-import browser as chromium
-import page_server as ps
+from helpers import browser as chromium, page_server as ps
 
 HEIGHTS = {390: 844, 1366: 768, 2560: 1440}
 SCHEMES = ("light", "dark")

@@ -2,8 +2,9 @@
 """Volume affinity: tasks return to the node that has their volume, and a label decides what happens if it is lost."""
 import pytest
 
-from conftest import make_lab, wait_for
-from task_files import QUICK, inside, swarm, wait_content
+from helpers.cli import swarm
+from helpers.lab import make_lab, wait_for
+from helpers.task_files import QUICK, inside, wait_content
 
 
 @pytest.fixture(scope="module")

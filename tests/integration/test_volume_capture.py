@@ -11,9 +11,10 @@ import tarfile
 
 import pytest
 
-from conftest import ApiError, Lab, UnixHTTP, wait_for
-from task_files import QUICK, swarm
-from test_volume_archive import TAR, archive, create, directory, fill, snapshot
+from helpers.cli import swarm
+from helpers.lab import ApiError, Lab, UnixHTTP, wait_for
+from helpers.task_files import QUICK
+from helpers.volume_archives import TAR, archive, create, directory, fill, snapshot
 
 WORKER = 2
 NODE = "/nodes/node2"

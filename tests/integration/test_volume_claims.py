@@ -5,8 +5,9 @@ import tarfile
 
 import pytest
 
-from conftest import make_lab, wait_for
-from task_files import QUICK, inside, swarm
+from helpers.cli import swarm
+from helpers.lab import make_lab, wait_for
+from helpers.task_files import QUICK, inside
 
 
 @pytest.fixture(scope="module")

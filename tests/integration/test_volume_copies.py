@@ -6,8 +6,9 @@ from collections.abc import Iterator
 
 import pytest
 
-from conftest import Lab, make_lab, wait_for
-from task_files import QUICK, swarm, wait_content
+from helpers.cli import swarm
+from helpers.lab import Lab, make_lab, wait_for
+from helpers.task_files import QUICK, wait_content
 
 ON_1, ON_2 = "node.hostname==node1", "node.hostname==node2"
 SCRIPT = "echo $NODE >> /data/log; exec sleep 100000"

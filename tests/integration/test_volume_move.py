@@ -5,9 +5,10 @@ import pathlib
 
 import pytest
 
-from conftest import ApiError, make_lab, wait_for
-from moving_database import Database
-from task_files import inside, swarm
+from helpers.cli import swarm
+from helpers.lab import ApiError, make_lab, wait_for
+from helpers.moving_database import Database
+from helpers.task_files import inside
 
 
 @pytest.fixture(scope="module")

@@ -9,9 +9,11 @@ import subprocess
 
 import pytest
 
-from conftest import ApiError, Lab, wait_for
-from mock_volume_plugin import MockVolumePlugin, plugin_dir, response
-from task_files import QUICK, swarm
+from helpers.cli import swarm
+from helpers.lab import ApiError, Lab, wait_for
+from helpers.mock_volume_plugin import MockVolumePlugin, plugin_dir, response
+from helpers.task_files import QUICK
+from helpers.volume_lists import is_reported, refusal, volumes, wait_reported
 
 RUN = ("run", "--pull", "never", "--network", "none")
 SLEEP = ("busybox:1", "sleep", "100000")
@@ -30,18 +32,6 @@ def lab(tmp_path_factory):
         lab.down()
 
 
-def is_reported(lab, node, name):
-    return {"Type": "Volume", "Name": name} in lab.api("GET", f"/nodes/node{node}")["Description"]["Engine"]["Plugins"]
-
-
-def wait_reported(lab, node, name):
-    wait_for(f"{name} on node{node}", lambda: is_reported(lab, node, name), 60)
-
-
-def volumes(lab, node=1):
-    return {v["Name"]: v["Driver"] for v in lab.api("GET", "/volumes", node=node)["Volumes"]}
-
-
 def problem(lab):
     found = lab.api("GET", "/nodes/node1")["Status"].get("Problems", [])
     return "".join(p["Message"] for p in found if p["Kind"] == "volume-plugin")
@@ -49,12 +39,6 @@ def problem(lab):
 
 def sh(lab, script, *options):
     return swarm(lab, *RUN, "--rm", *options, "busybox:1", "sh", "-c", script).stdout
-
-
-def refusal(lab, *args):
-    r = swarm(lab, *args, check=False)
-    assert r.returncode != 0, r.stdout
-    return r.stderr
 
 
 def wait_error(lab, service, text):

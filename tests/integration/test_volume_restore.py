@@ -11,11 +11,11 @@ import threading
 
 import pytest
 
-import snapshots
-from conftest import make_lab, wait_for
-from moving_database import Database
-from snapshots import swarm
-from task_files import QUICK, inside, wait_content
+from helpers import snapshots
+from helpers.cli import SWARM, swarm
+from helpers.lab import make_lab, wait_for
+from helpers.moving_database import Database
+from helpers.task_files import QUICK, inside, wait_content
 
 WORKER = 4
 
@@ -179,7 +179,7 @@ def test_restore_survives_its_client_and_a_kill(lab, victim, during):
     snapshots.create(lab)
     value.write_text("broken")
     with stalled_download(lab) as wait_stalled:
-        with subprocess.Popen([snapshots.SWARM, "-H", "unix://" + lab.sock(1), "volume", "restore", name],
+        with subprocess.Popen([SWARM, "-H", "unix://" + lab.sock(1), "volume", "restore", name],
                               stderr=subprocess.PIPE, text=True) as client:
             wait_stalled()
             client.send_signal(signal.SIGINT)

@@ -9,7 +9,7 @@ import threading
 
 import pytest
 
-from snapshots import SWARM
+from helpers.cli import SWARM
 
 CONVERT, MOVE = "convert data replicated", "move data node2"
 

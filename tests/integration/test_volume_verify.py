@@ -8,7 +8,7 @@ import threading
 
 import pytest
 
-from snapshots import SWARM
+from helpers.cli import SWARM
 
 
 def volume(blocks, equal):

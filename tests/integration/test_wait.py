@@ -7,8 +7,8 @@ import subprocess
 
 import pytest
 
-from conftest import make_lab, wait_for
-from https_lab import SWARM
+from helpers.cli import SWARM, swarm
+from helpers.lab import make_lab, wait_for
 
 FAST = ("--no-resolve-image", "--stop-grace-period", "0s", "--restart-delay", "100ms", "--update-monitor", "1s",
         "--rollback-monitor", "1s")
@@ -48,15 +48,6 @@ def remove_services(lab):
         lab.api("DELETE", "/services/" + s["ID"])
 
 
-def swarm(lab, *args, status=0, stdin=""):
-    """Returns stdout after a success, and otherwise stderr."""
-    r = subprocess.run([SWARM, "-H", "unix://" + lab.sock(1), *args], timeout=90, text=True, input=stdin,
-                       capture_output=True)
-    print(r.stdout + r.stderr)
-    assert r.returncode == status
-    return r.stderr if status else r.stdout
-
-
 @contextlib.contextmanager
 def waiting(lab, *args, until, node=1):
     """Starts a command, and reads its output up to a line that contains the text until."""
@@ -76,13 +67,13 @@ def result(client):
 
 
 def create(lab, name, *args, status=0):
-    return swarm(lab, "service", "create", "--name", name, *FAST, *args, status=status)
+    return swarm(lab, "service", "create", "--name", name, *FAST, *args, status=status).output
 
 
 def test_rollback_of_a_stack_fails_with_the_output_of_the_task(lab):
     def deploy(command, *options, status=0):
         return swarm(lab, "stack", "deploy", *options, "--resolve-image", "never", "-c", "-", "shop",
-                     stdin=STACK % command, status=status)
+                     stdin=STACK % command, status=status).output
 
     text = deploy("sleep 100000", "--wait")
     assert "shop_web: 1 of 1 tasks running\n" in text and "shop_migrate: 1 of 1 tasks complete\n" in text
@@ -92,19 +83,19 @@ def test_rollback_of_a_stack_fails_with_the_output_of_the_task(lab):
     assert "| no database" in text
     deploy("sleep 100000", "--wait")  # while the rollback is in progress
     deploy("exit 3", "--detach=false")
-    assert "Failure:\ttask: non-zero exit (3)" in swarm(lab, "service", "inspect", "--pretty", "shop_web")
-    assert "rollback completed; the cause: task: non-zero exit (3)" in swarm(lab, "service", "why", "shop_web")
+    assert "Failure:\ttask: non-zero exit (3)" in swarm(lab, "service", "inspect", "--pretty", "shop_web").stdout
+    assert "rollback completed; the cause: task: non-zero exit (3)" in swarm(lab, "service", "why", "shop_web").stdout
 
 
 def test_crash_loop_fails_a_creation_and_a_repeated_deploy(lab):
     created = create(lab, "web", "--wait", *CRASH, status=1)
-    for text in created, swarm(lab, "service", "update", "--wait", "web", status=1):
+    for text in created, swarm(lab, "service", "update", "--wait", "web", status=1).stderr:
         assert text.startswith("web: crash loop") and "| no database" in text
 
 
 def test_paused_update_fails_and_its_rollback_succeeds(lab):
     create(lab, "web", "--wait", "--replicas", "2", *SLEEP)
-    text = swarm(lab, "service", "update", "--wait", "--args", "nonsense", "web", status=1)
+    text = swarm(lab, "service", "update", "--wait", "--args", "nonsense", "web", status=1).stderr
     assert "web: update paused due to failure or early termination of task" in text and "not found" in text
     swarm(lab, "service", "rollback", "--wait", "web")
     assert "Failure" not in lab.service("web")["UpdateStatus"]
@@ -118,7 +109,7 @@ def test_paused_update_fails_and_its_rollback_succeeds(lab):
 def test_timeout_names_what_is_missing(lab):
     text = create(lab, "web", "--wait-timeout", "1s", "--constraint", "node.labels.gpu==1", *SLEEP, status=1)
     assert text.startswith("web: timed out after 1s: 0 of 1 tasks running (no suitable node")
-    assert "conflict with --detach" in swarm(lab, "service", "scale", "--wait", "-d", "web=2", status=1)
+    assert "conflict with --detach" in swarm(lab, "service", "scale", "--wait", "-d", "web=2", status=1).stderr
     assert lab.service("web")["Spec"]["Mode"]["Replicated"]["Replicas"] == 1
 
 
@@ -133,7 +124,7 @@ def test_later_change_and_removal_end_the_wait(lab):
 
 def test_deadline_ends_a_creation_for_both_clients(lab):
     text = swarm(lab, "service", "create", "--name", "job", "--mode", "replicated-job", "--update-deadline", "2s",
-                 "--no-resolve-image", *CRASH, status=1)
+                 "--no-resolve-image", *CRASH, status=1).stderr
     assert "creation failed: deadline of 2s exceeded" in text
     r = lab.docker("service", "create", "--name", "web", "--label", "swarm.update.deadline=1s", "--no-resolve-image",
                    "--constraint", "node.labels.gpu==1", *SLEEP, check=False)
@@ -144,10 +135,10 @@ def test_drain_waits_for_the_replacements(lab):
     create(lab, "web", "--wait", "--replicas", "3", *SLEEP)
     create(lab, "pinned", "--wait", "--constraint", "node.hostname==node3", *SLEEP)
     try:
-        text = swarm(lab, "node", "update", "--availability", "drain", "--wait-timeout", "4s", "node3", status=1)
+        text = swarm(lab, "node", "update", "--availability", "drain", "--wait-timeout", "4s", "node3", status=1).stderr
         assert "node3: timed out after 4s: " in text
         swarm(lab, "service", "update", "--detach", "--constraint-rm", "node.hostname==node3", "pinned")
-        assert "node3: drained" in swarm(lab, "node", "update", "--availability", "drain", "--wait", "node3")
+        assert "node3: drained" in swarm(lab, "node", "update", "--availability", "drain", "--wait", "node3").stdout
         tasks = lab.running("web") + lab.running("pinned")
         assert len(tasks) == 4 and 3 not in {lab.number_of(t["NodeID"]) for t in tasks}
     finally:

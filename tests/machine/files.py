@@ -63,7 +63,7 @@ class Packages:
         source = f"{self.folder}/{commit}"
         run("git", "-c", "safe.directory=*", "clone", "--quiet", "--shared", "--no-checkout", TOP, source)
         run("git", "-C", source, "checkout", "--quiet", commit)
-        # Without optimization, and with the options of tests/integration/earlier.py so that ccache has the objects.
+        # Without optimization, and with the options of tests/helpers/earlier.py so that ccache has the objects.
         ccache = ["-DCMAKE_C_COMPILER_LAUNCHER=ccache"] if shutil.which("ccache") else []
         run("cmake", "-S", source, "-B", f"{source}/build", "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Debug",
             "-DCMAKE_C_FLAGS_DEBUG=-O0", "-DBUILD_TESTING=OFF", "-DCMAKE_INSTALL_PREFIX=/usr", *ccache)

@@ -7,13 +7,14 @@ from machine import Machine
 from machines import Machines
 from systems import System
 
-FOLDERS = ("deploy", "tests/integration", "tests/compat", "tests/security", "tests/unit/agent/net/nft")
+SOURCES = ("deploy", ".pytest.ini", "tests/conftest.py", "tests/helpers", "tests/integration", "tests/compat",
+           "tests/security", "tests/unit/agent/net/nft")
 
 
 def boot(machines: Machines, system: System, more: Optional[dict[str, str]] = None) -> Machine:
     """Returns a new VM with the programs and the tests in /opt/swarm. more: as for Machines.template()."""
     source = f"{machines.folder}/source.tar"
-    files.run("tar", "-C", files.TOP, "-cf", source, *FOLDERS)
+    files.run("tar", "-C", files.TOP, "-cf", source, *SOURCES)
     m = machines.new(template=machines.template(system, {"source.tar": source, **(more or {})}))
     m.sh("test -e /sys/fs/cgroup/cgroup.controllers && systemd-sysusers --inline 'u swarm -'")
     m.sh("mkdir /opt/swarm && tar -C /opt/swarm -xf /files/source.tar && dpkg-deb -x /files/swarmd.deb /opt/swarm", 120)

@@ -1,16 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """What the cases "rpm" and "tarball" share."""
-import sys
 from pathlib import Path
 
-import files
 from machine import Machine, same
 from machines import Machines, start_swarm
+from releaselib import convert
+from releaselib.deb import Deb
 from systems import PC, System
-
-sys.path.append(f"{files.TOP}/deploy")
-from releaselib import convert  # noqa: E402
-from releaselib.deb import Deb  # noqa: E402
 
 SYSTEM = System("rpm", "bookworm", "amd64", PC, "ttyS0", ("rpm",), (), "docker.io")
 OLD_PROGRAMS = "ls -l /proc/[0-9]*/exe 2>/dev/null | grep 'swarm.*(deleted)' | grep -v swarm-shim"

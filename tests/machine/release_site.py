@@ -23,7 +23,7 @@ CONTAINERS = "swarm inspect -f '{{.Id}} {{.State.Pid}}' $(swarm ps -q)"
 ASSEMBLE = """import pathlib, sys
 from releaselib.convert import write_tarball
 from releaselib.deb import Deb
-from releases import assemble, make_key
+from helpers.releases import assemble, make_key
 
 work, deb, client = map(pathlib.Path, sys.argv[2:])
 assemble(work / "site/release", sys.argv[1], make_key(work / "key1"), deb, client, write_tarball(Deb(deb), work))
@@ -34,7 +34,7 @@ assemble(work / "site/other-key", sys.argv[1], make_key(work / "key2"), deb)
 def make_site(machines: Machines) -> dict[str, str]:
     """Returns the paths of the site's files by their names in /files."""
     work = pathlib.Path(tempfile.mkdtemp(dir=machines.folder))
-    run("env", f"PYTHONPATH={TOP}/deploy:{TOP}/tests/integration", "/usr/bin/python3", "-Bc", ASSEMBLE,
+    run(f"{TOP}/tests/python", "-c", ASSEMBLE,
         f"{SITE}/release", str(work), machines.packages.current("amd64"), machines.packages.client())
     shutil.copytree(work / "site/release", work / "site/changed")
     (deb,) = work.glob("site/changed/apt/pool/swarmd_*.deb")

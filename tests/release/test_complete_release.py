@@ -5,13 +5,11 @@ import json
 import os
 import pathlib
 import re
-import sys
 import tempfile
 
 import pytest
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "integration"))
-from releases import TOP, apt_download, checksums, make_key, run  # noqa: E402
+from helpers.releases import TOP, apt_download, checksums, make_key, run
 
 MACHINES = {"amd64": "x86_64", "arm64": "aarch64"}
 OMIT_SOURCES = ["--no-library-sources"] if os.environ.get("SWARM_NO_LIBRARY_SOURCES") else []

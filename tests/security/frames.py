@@ -4,7 +4,7 @@ import socket
 import struct
 import subprocess
 
-from inside import Netns
+from helpers.inside import Netns
 
 PORT = 7200
 IP4, ARP, IP6 = b"\x08\x00", b"\x08\x06", b"\x86\xdd"

@@ -4,14 +4,13 @@ import os
 import pathlib
 import re
 import subprocess
-import sys
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import make_lab, wait_for  # noqa: E402
-from earlier import TODAYS  # noqa: E402
-from steps import step  # noqa: E402
+from helpers import cli
+from helpers.earlier import TODAYS
+from helpers.lab import make_lab, wait_for
+from helpers.steps import step
 
 
 @pytest.fixture(scope="module")
@@ -31,8 +30,7 @@ def command(lab, node, *args):
 
 
 def swarm(lab, *args, node=1, stdin=""):
-    r = subprocess.run(command(lab, node, *args), input=stdin, text=True, capture_output=True, timeout=120)
-    return r.stdout + r.stderr
+    return cli.swarm(lab, *args, node=node, stdin=stdin, check=False).output
 
 
 def token(lab, role="Worker"):

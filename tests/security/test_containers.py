@@ -11,16 +11,14 @@ import resource
 import select
 import socket
 import subprocess
-import sys
 import tarfile
 import threading
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import ApiError, UnixHTTP, make_lab, wait_for  # noqa: E402
-from mock_registry import Odd  # noqa: E402
-from registries import digest, layer  # noqa: E402
+from helpers.lab import ApiError, UnixHTTP, make_lab, wait_for
+from helpers.mock_registry import Odd
+from helpers.registries import digest, layer
 
 IMAGE = "busybox:1"
 LIBC = ctypes.CDLL(None)

@@ -3,15 +3,13 @@
 import io
 import json
 import os
-import sys
 import tarfile
 import tempfile
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import ApiError, make_lab, wait_for  # noqa: E402
-from mock_registry import Odd  # noqa: E402
+from helpers.lab import ApiError, make_lab, wait_for
+from helpers.mock_registry import Odd
 
 
 @pytest.fixture(scope="module")

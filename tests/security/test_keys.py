@@ -3,13 +3,11 @@
 import os
 import pathlib
 import signal
-import sys
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import make_lab, wait_for  # noqa: E402
-from steps import step  # noqa: E402
+from helpers.lab import make_lab, wait_for
+from helpers.steps import step
 
 
 @pytest.fixture(scope="module")

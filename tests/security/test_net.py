@@ -9,14 +9,12 @@ import signal
 import socket
 import struct
 import subprocess
-import sys
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import make_lab, wait_for  # noqa: E402
-from frames import PORT, Endpoint, arp, arrives, icmp6, ip6, mac_of, udp  # noqa: E402
-from inside import Netns, ask  # noqa: E402
+from frames import PORT, Endpoint, arp, arrives, icmp6, ip6, mac_of, udp
+from helpers.inside import Netns, ask
+from helpers.lab import make_lab, wait_for
 
 DATA, PLAIN = 30000, 30001  # inside the range from which published ports are allocated
 OTHER_MAC = bytes.fromhex("024200000099")

@@ -1,16 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """The node policy, which managers cannot override, and the confinement of the manager process."""
 import itertools
-import os
 import pathlib
 import re
-import sys
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import Lab, wait_for  # noqa: E402
-from task_files import swarm  # noqa: E402
+from helpers.cli import swarm
+from helpers.lab import Lab, wait_for
 
 NUMBERS = itertools.count()
 

@@ -2,16 +2,13 @@
 """Root CA rotation during a rolling update, with three managers and twenty workers."""
 import http.client
 import itertools
-import os
-import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import Lab, wait_for  # noqa: E402
-from inside import Netns  # noqa: E402
+from helpers.inside import Netns
+from helpers.lab import Lab, wait_for
 
 pytestmark = pytest.mark.slow
 

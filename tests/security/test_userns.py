@@ -6,13 +6,11 @@ import io
 import os
 import pathlib
 import subprocess
-import sys
 import tarfile
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import make_lab, wait_for  # noqa: E402
+from helpers.lab import make_lab, wait_for
 
 IMAGE = "busybox:1"
 STOCK = "/usr/bin/docker"  # Debian's client supports BuildKit without a plugin

@@ -260,6 +260,12 @@ class Tree(unittest.TestCase):
         self.none([f"{folder}: {n} source files; divide it into subfolders by topic"
                    for folder, n in counts.items() if n > MAX_FILES])
 
+    def test_python_tests_share_code_only_through_the_helpers(self):
+        wrong = re.compile(r"^\s*(?:(?:from|import) (?:test_|slow_|conftest)|sys\.path\.).*", re.M)
+        self.none([f"{path}: {line}" for path in files("tests/compat", "tests/helpers", "tests/integration",
+                                                       "tests/security", ends=(".py",))
+                   for line in wrong.findall(text(path))])
+
     def test_nothing_is_left_for_later(self):
         bad = []
         for path in files(ends=(".c", ".h", ".py", ".proto", ".cmake", ".md", ".txt", ".js", ".css", ".html")):

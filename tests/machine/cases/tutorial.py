@@ -9,21 +9,17 @@ import dataclasses
 import itertools
 import pathlib
 import shutil
-import sys
 import threading
 import time
 import types
 
-import files
 import ssh_site
 from drbd_host import host, wait_for
+from helpers import tutorial_images
+from helpers.releases import assemble, make_key
+from helpers.snapshots import RestServer
+from helpers.tutorial_steps import Reader, sections, web_server
 from machine import Failed
-
-sys.path.append(f"{files.TOP}/tests/integration")
-import tutorial_images  # noqa: E402
-from releases import assemble, make_key  # noqa: E402
-from snapshots import RestServer  # noqa: E402
-from tutorial_steps import Reader, sections, web_server  # noqa: E402
 
 CURL = "curl -fsS -m 30 --cacert ca.pem --resolve book.example.com:443:192.168.150.50 https://book.example.com/"
 # Emulated nodes copy about 1 MiB/s, so the volume is smaller, and the images get /usr from a bind mount. Health checks

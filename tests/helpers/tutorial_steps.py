@@ -1,0 +1,74 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Follows deploy/docs/tutorial.md, for slow_tutorial.py in a lab and for the case "tutorial" of tests/machine."""
+import contextlib
+import functools
+import http.server
+import pathlib
+import re
+import shlex
+import threading
+import time
+
+from helpers.inside import Netns
+from helpers.manual import PLACEHOLDER, QUERY, match, parse
+from helpers.own_names import TOP
+
+FIRST_WITH_DRBD = 10  # this section and the later ones cannot run in a lab
+
+
+def sections():
+    """Returns the steps of each section, by the number in its heading."""
+    text = pathlib.Path(TOP, "deploy/docs/tutorial.md").read_text()
+    starts = {number: int(heading[1]) for number, line in enumerate(text.splitlines(), 1)
+              if (heading := re.match(r"## (\d+)\. ", line))}
+    steps = {section: [] for section in starts.values()}
+    for step in parse(text):
+        assert step.host == "client", f"line {step.line}"
+        steps[starts[max(line for line in starts if line < step.line)]].append(step)
+    return steps
+
+
+class Reader:
+    """client(script) runs a script on the reader's computer and returns its output. values: of the placeholders."""
+
+    def __init__(self, client, values, query_seconds=120):
+        self.client, self.values, self.query_seconds = client, values, query_seconds
+
+    def follow(self, step):
+        if step.action == "write":
+            content = shlex.quote("\n".join(step.lines))
+            self.client(f'mkdir -p $(dirname {step.text}); printf "%s\\n" {content} >{step.text}')
+            return
+        command = PLACEHOLDER.sub(lambda name: self.values[name[1]], step.text)
+        is_query = (QUERY.match(command) or "volume moves" in command) and " -d " not in command
+        deadline = time.monotonic() + (self.query_seconds if is_query else 0)
+        while True:
+            output = self.client(command + " || true" * command.startswith("curl -s "))  # its output decides
+            found = match(step.lines, output, self.values) if step.lines else {}
+            if found is not None or time.monotonic() >= deadline:
+                break
+            time.sleep(1)
+        print(f"{time.strftime('%X')} $ {command}\n{output}", flush=True)
+        assert found is not None, "\n".join([f"line {step.line} shows:", *step.lines])
+        self.values.update(found)
+
+
+class Handler(http.server.SimpleHTTPRequestHandler):
+    def do_POST(self):
+        self.server.alerts.append(self.rfile.read(int(self.headers["Content-Length"])))
+        self.send_response(204)
+        self.end_headers()
+
+
+@contextlib.contextmanager
+def web_server(namespace, address, port, directory):
+    """Serves the release in a directory, and receives the alerts."""
+    with Netns(name=namespace):
+        server = http.server.ThreadingHTTPServer((address, port), functools.partial(Handler, directory=directory))
+    server.url, server.alerts = f"http://{address}:{port}", []
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    try:
+        yield server
+    finally:
+        server.shutdown()
+        server.server_close()
