@@ -85,7 +85,6 @@ def test_invalid_request_is_refused(cluster, body, message):
         cluster.api("POST", "/addresses/create", body)
 
 
-@pytest.mark.slow
 def test_planned_move_and_restart_of_swarmd_lose_no_connect(lab):
     add_on_node2(lab)
     with always_answers(lab):

@@ -173,7 +173,6 @@ def test_rollback_scaling_and_renewal_lose_no_request(https, lab):
         wait_for("the new certificate", lambda: served() != before)
 
 
-@slow
 def test_replacing_the_proxy_and_draining_its_node_lose_no_request(https, lab):
     with posting(https):
         replace_tasks(https, "swarm-proxy", "restart")

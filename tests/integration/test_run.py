@@ -50,6 +50,14 @@ echo '</testsuite>' >>$1""")
     assert "\nskipped threads: a: no IPv6\n" in folder.run("threads")[0]
 
 
+def test_summary_names_the_ten_slowest_modules(folder):
+    cases = "".join(f'<testcase classname="tests.m{i}" time="{i}"/>' * 2 for i in range(12))
+    folder.script("tests/threads", f"echo '<testsuite>{cases}</testsuite>' >$1")
+    lines = folder.run("threads")[0].splitlines()
+    assert lines[-12].startswith("==== summary")
+    assert lines[-11:-1] == [f"{2 * i:5} s  threads: tests.m{i}" for i in range(11, 1, -1)]
+
+
 UNIT_PROJECT = f"""cmake_minimum_required(VERSION 3.18)
 project(units C)
 enable_testing()
@@ -93,7 +101,9 @@ def test_unit_tests_are_counted_by_case(folder):
         (folder.path / f"{name}.c").write_text(f"{UNIT_CASES}int main(void) {{ {main} }}\n")
         project += f"swarm_test({name} SOURCES {name}.c)\n"
     (folder.path / "CMakeLists.txt").write_text(project + "set_tests_properties(hanging PROPERTIES TIMEOUT 2)\n")
-    out, code = folder.run("unit")
+    folder.script("tests/threads", "touch started")
+    out, code = folder.run("unit", "threads")
+    assert not (folder.path / "started").exists()
     assert "==== summary" in out, out
     *lines, total = out.split("==== summary")[1].splitlines()[1:]
     assert {line.split(" (")[0] for line in lines if line.startswith("skipped")} == {
