@@ -421,7 +421,7 @@ void manager_stop(struct manager *m)
     alerts_stop(m->alerts);
     address_loop_stop(m->addresses);
     observed_loop_stop(m->observed);
-    certs_stop(m->certs);
+    cert_loop_stop(m->certs);
     roles_stop(m->roles);
     leader_announce_free(m->leader_announce);
     m->leader_announce = NULL;
@@ -499,7 +499,7 @@ void manager_free(struct manager *m)
     problem_monitor_free(m->problems);
     address_loop_free(m->addresses);
     observed_loop_free(m->observed);
-    certs_free(m->certs);
+    cert_loop_free(m->certs);
     store_free(m->store);
     control_fini(&m->control);
     view_free(m->view);

@@ -9,12 +9,12 @@ static bool is_leader(void *arg)
 
 void manager_certs_new(struct manager *m)
 {
-    const struct certs_options o = { .loop = m->loop,
-                                     .view = m->view,
-                                     .proposer = m->proposer,
-                                     .is_leader = is_leader,
-                                     .agent_conn = manager_webhook_conn,
-                                     .arg = m };
+    const struct cert_loop_options o = { .loop = m->loop,
+                                         .view = m->view,
+                                         .proposer = m->proposer,
+                                         .is_leader = is_leader,
+                                         .agent_conn = manager_webhook_conn,
+                                         .arg = m };
 
-    m->certs = certs_new(&o);
+    m->certs = cert_loop_new(&o);
 }

@@ -19,7 +19,7 @@ static void *on_session(void *arg, uint64_t node)
 
 static void want_certificate(void *arg, const char *host, bool wanted)
 {
-    certs_want(((struct manager *)arg)->certs, host, wanted);
+    cert_loop_want(((struct manager *)arg)->certs, host, wanted);
 }
 
 bool manager_proxy_is_current(void *arg, uint64_t node)

@@ -14,7 +14,7 @@
 #include "manager/daemon/write_check.h"
 #include "manager/dispatcher/dispatcher.h"
 #include "manager/dispatcher/image/pull_queue.h"
-#include "manager/https/acme/certs.h"
+#include "manager/https/acme/cert_loop.h"
 #include "manager/https/https.h"
 #include "manager/leader/announce.h"
 #include "manager/leader/driver.h"
@@ -98,7 +98,7 @@ struct manager {
     struct alerts *alerts;
     struct address_loop *addresses;
     struct observed_loop *observed;
-    struct certs *certs;
+    struct cert_loop *certs;
     struct leader_link *link;
     struct api *api;
     struct metrics *metrics;

@@ -93,7 +93,7 @@ static void on_leader(void *arg, bool is_leader, uint64_t term)
     https_set_leader(m->https, is_leader);
     snapshots_set_leading(m->snapshots, is_leader);
     alerts_changed(m->alerts);
-    certs_changed(m->certs);
+    cert_loop_changed(m->certs);
     observed_loop_restart(m->observed);
     if (is_leader) {
         manager_keys_update(m);

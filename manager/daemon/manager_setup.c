@@ -164,7 +164,7 @@ static void on_view_change(void *arg, const struct view *v, const struct view_ch
         manager_keys_cluster_changed(arg);
         https_cluster_changed(((struct manager *)arg)->https);
         alerts_changed(((struct manager *)arg)->alerts);
-        certs_changed(((struct manager *)arg)->certs);
+        cert_loop_changed(((struct manager *)arg)->certs);
     }
 }
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/https/acme/certs.h"
+#include "manager/https/acme/cert_loop.h"
 
 #include "common/base/alloc.h"
 #include "common/io/timer.h"
@@ -14,12 +14,12 @@
 
 struct job {
     struct acme_call call;
-    struct certs *certs;
+    struct cert_loop *certs;
     const Swarm__V1__AcmeRequest *request; /* borrowed from the planner */
 };
 
-struct certs {
-    struct certs_options o;
+struct cert_loop {
+    struct cert_loop_options o;
     bool stopped;
     bool proposing;
     struct cert_planner *planner; /* the following exist only together with it */
@@ -29,7 +29,7 @@ struct certs {
 };
 
 /* A timer of 0 ms that restarts itself would keep the loop from polling. */
-static void wake(struct certs *c, int64_t delay_ms)
+static void wake(struct cert_loop *c, int64_t delay_ms)
 {
     if (c->planner != NULL)
         sw_timer_start(&c->timer, (uint64_t)SW_MAX(SW_MIN(delay_ms, TIMER_MAX_MS), 1));
@@ -66,7 +66,7 @@ static void on_step_done(struct acme_call *call, Swarm__V1__AcmeReply *reply)
 static void start_step(void *arg, unsigned job, const Swarm__V1__AcmeRequest *request,
                        uint32_t failures)
 {
-    struct certs *c = arg;
+    struct cert_loop *c = arg;
     struct job *j = &c->jobs[job];
     struct sw_err err;
 
@@ -77,7 +77,7 @@ static void start_step(void *arg, unsigned job, const Swarm__V1__AcmeRequest *re
 
 static void on_decided(void *arg, uint64_t index, const struct sw_err *err)
 {
-    struct certs *c = arg;
+    struct cert_loop *c = arg;
 
     (void)index;
     c->proposing = false;
@@ -88,7 +88,7 @@ static void on_decided(void *arg, uint64_t index, const struct sw_err *err)
 
 static void run(void *arg)
 {
-    struct certs *c = arg;
+    struct cert_loop *c = arg;
     int64_t now_ns = sw_now_ns();
     struct sw_err err;
     int64_t due_ms;
@@ -111,14 +111,14 @@ static void run(void *arg)
 
 static void on_change(void *arg, const struct view *v, const struct view_change *change)
 {
-    struct certs *c = arg;
+    struct cert_loop *c = arg;
 
     (void)v;
     if (cert_planner_note(c->planner, change))
         wake(c, 0);
 }
 
-static void start_planner(struct certs *c)
+static void start_planner(struct cert_loop *c)
 {
     c->planner = cert_planner_new(&(struct cert_planner_options){
         .view = c->o.view, .now_ms = sw_now_ns() / SW_NS_PER_MS, .start = start_step, .arg = c });
@@ -128,7 +128,7 @@ static void start_planner(struct certs *c)
     wake(c, 0);
 }
 
-static void stop_planner(struct certs *c)
+static void stop_planner(struct cert_loop *c)
 {
     for (size_t i = 0; i < CERT_JOBS; i++)
         acme_call_cancel(&c->jobs[i].call);
@@ -137,7 +137,7 @@ static void stop_planner(struct certs *c)
     cert_planner_free(sw_steal(c->planner));
 }
 
-void certs_changed(struct certs *c)
+void cert_loop_changed(struct cert_loop *c)
 {
     const Swarm__V1__Cluster *cluster = view_cluster(c->o.view);
     bool leads = !c->stopped && c->o.is_leader(c->o.arg);
@@ -148,29 +148,29 @@ void certs_changed(struct certs *c)
         stop_planner(c);
 }
 
-void certs_want(struct certs *c, const char *host, bool wanted)
+void cert_loop_want(struct cert_loop *c, const char *host, bool wanted)
 {
-    certs_changed(c);
+    cert_loop_changed(c);
     if (c->planner != NULL)
         cert_planner_want(c->planner, host, wanted);
     wake(c, 0);
 }
 
-struct certs *certs_new(const struct certs_options *o)
+struct cert_loop *cert_loop_new(const struct cert_loop_options *o)
 {
-    struct certs *c = sw_calloc(1, sizeof(*c));
+    struct cert_loop *c = sw_calloc(1, sizeof(*c));
 
     c->o = *o;
     return c;
 }
 
-void certs_stop(struct certs *c)
+void cert_loop_stop(struct cert_loop *c)
 {
     c->stopped = true;
-    certs_changed(c);
+    cert_loop_changed(c);
 }
 
-void certs_free(struct certs *c)
+void cert_loop_free(struct cert_loop *c)
 {
     sw_free(c);
 }
