@@ -67,13 +67,15 @@ def result(client):
 
 
 def create(lab, name, *args, status=0):
-    return swarm(lab, "service", "create", "--name", name, *FAST, *args, status=status).output
+    r = swarm(lab, "service", "create", "--name", name, *FAST, *args, status=status)
+    return r.stderr if status else r.stdout
 
 
 def test_rollback_of_a_stack_fails_with_the_output_of_the_task(lab):
     def deploy(command, *options, status=0):
-        return swarm(lab, "stack", "deploy", *options, "--resolve-image", "never", "-c", "-", "shop",
-                     stdin=STACK % command, status=status).output
+        r = swarm(lab, "stack", "deploy", *options, "--resolve-image", "never", "-c", "-", "shop",
+                  stdin=STACK % command, status=status)
+        return r.stderr if status else r.stdout
 
     text = deploy("sleep 100000", "--wait")
     assert "shop_web: 1 of 1 tasks running\n" in text and "shop_migrate: 1 of 1 tasks complete\n" in text
