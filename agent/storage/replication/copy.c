@@ -216,6 +216,13 @@ static int prepare_job(struct volume_copy *c, struct replica_job *j, struct sw_e
     return step == REPLICA_COPY_OUT ? copy_out_begin(c, j, err) : 0;
 }
 
+/* Invariants 1 and 2: no step begins while the device is being changed, and at most one does I/O on the volume. */
+static void assert_job_is_free(const struct volume_copy *c, enum replica_step step)
+{
+    assert(c->device_job == NULL);
+    assert(!is_fs_step(step) || c->fs_job == NULL);
+}
+
 static void start_step(struct volume_copy *c, const struct replica_decision *d)
 {
     const struct replication_options *o = &c->all->o;
@@ -229,6 +236,7 @@ static void start_step(struct volume_copy *c, const struct replica_decision *d)
                                      .what = "change a replicated volume" };
     struct sw_err err;
 
+    assert_job_is_free(c, d->step);
     j->decision = *d;
     j->order = c->order != NULL ? pb_clone(c->order) : NULL;
     j->record = pb_clone(c->record);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * messages.c - the orders that nodes get, and the reports that they send. */
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -97,6 +98,18 @@ static bool is_former(const Swarm__V1__ReplicatedVolume *record, uint64_t node)
     return false;
 }
 
+/* Rules 9 and 10 of the protocol. */
+static void assert_order_is_safe(const struct view *v, const Swarm__V1__ReplicatedVolume *record,
+                                 const Swarm__V1__ReplicaOrder *o)
+{
+    if (record->config->state == REPLICA_STATE(REMOVING))
+        return;
+    assert(o->hold || replicated_volume_is_confirmed(v, record));
+    if (o->config->state == REPLICA_STATE(REMOVING))
+        assert(replicated_volume_is_paired(record) &&
+               !replicated_volume_is_member(record, o->node));
+}
+
 Swarm__V1__ReplicaOrders *replicator_orders(const struct replicator *r, uint64_t node)
 {
     Swarm__V1__ReplicaOrders *orders;
@@ -108,18 +121,22 @@ Swarm__V1__ReplicaOrders *replicator_orders(const struct replicator *r, uint64_t
     {
         const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(r->view, stored);
         bool hold = r->scheduler == NULL || !replicated_volume_is_confirmed(r->view, record);
+        Swarm__V1__ReplicaOrder *o;
 
         if (replicated_volume_is_member(record, node)) {
-            Swarm__V1__ReplicaOrder *o = add_order(orders, record, node);
-
+            o = add_order(orders, record, node);
             pb_set_string(&o->name, stored->name);
             o->hold = hold;
             fill_member(r->view, o, record);
             add_images(r, orders, stored->name, node);
         } else if (is_former(record, node) && may_delete_former(record, hold) &&
                    !replicated_volume_is_marker(stored)) {
-            add_order(orders, record, node)->config->state = REPLICA_STATE(REMOVING);
+            o = add_order(orders, record, node);
+            o->config->state = REPLICA_STATE(REMOVING);
+        } else {
+            continue;
         }
+        assert_order_is_safe(r->view, record, o);
     }
     return orders;
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * review.c - brings one record up to date with the tasks and the nodes' reports. */
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -404,6 +405,25 @@ void review_fini(struct review *w)
     sw_buf_fini(&w->why);
 }
 
+/* Rules 1, 9 and 12 of the protocol, for all that one review changes. A PENDING record may adopt a copy instead. */
+static void assert_config_follows(const struct review *w, const Swarm__V1__ReplicatedVolume *before)
+{
+    const Swarm__V1__ReplicaConfig *was = before->config, *is = w->record->config;
+
+    if (was->state == REPLICA_STATE(PENDING))
+        return;
+    if (replicated_volume_is_confirmed(w->r->view, before)) {
+        assert(is->epoch - was->epoch == 1 || pb_equal(is, was));
+        assert(is->promoted_ns == was->promoted_ns && is->confirmed_ns == was->confirmed_ns);
+    } else if (!replicated_volume_is_confirmed(w->r->view, w->record)) {
+        assert(is->epoch >= was->epoch);
+    } else if (is->state != REPLICA_STATE(PENDING)) {
+        const struct replica_input in = review_reports(w);
+
+        assert(in.primary != NULL && (in.standby != NULL || is->state == REPLICA_STATE(SINGLE)));
+    }
+}
+
 static void update(struct review *w, const Swarm__V1__ReplicatedVolume *before)
 {
     Swarm__V1__ReplicatedVolume *record = w->record;
@@ -416,6 +436,7 @@ static void update(struct review *w, const Swarm__V1__ReplicatedVolume *before)
         advance(w);
     else
         confirm(w);
+    assert_config_follows(w, before);
     record->from_local &= record->config->state <= REPLICA_STATE(CREATING);
     record->conversion_requested &= record->from_local;
     fill_identity(w);

@@ -2,8 +2,7 @@
  * protocol.c - one function for each state. Each returns true if it has changed the configuration. */
 #include "manager/volume/replicated/protocol.h"
 
-#include <assert.h>
-
+#include "manager/volume/replicated/rules.h"
 #include "proto/replica_config.h"
 
 /* A diverged copy may have the same epoch by coincidence. */
@@ -84,7 +83,6 @@ static bool continue_alone(Swarm__V1__ReplicaConfig *c, const Swarm__V1__Replica
 
 static bool fail_over(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
 {
-    assert(!c->doubted); /* rule 17 */
     swap_roles(c);
     return continue_alone(c, in->standby);
 }
@@ -325,11 +323,12 @@ static bool make_transition(Swarm__V1__ReplicaConfig *c, const struct replica_in
 
 bool replica_advance(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
 {
-    Swarm__V1__ReplicaConfig next = replica_in_effect(c);
+    const Swarm__V1__ReplicaConfig was = replica_in_effect(c);
+    Swarm__V1__ReplicaConfig next = was;
 
     if (!make_transition(&next, in))
         return false;
-    assert(next.epoch > c->epoch); /* rule 1 */
+    replica_assert_transition(&was, &next, in);
     next.proof_epoch = next.epoch;
     *c = next;
     return true;
@@ -377,6 +376,8 @@ static void skip_epochs(Swarm__V1__ReplicaConfig *c)
 
 bool replica_confirm(Swarm__V1__ReplicaConfig *c, const struct replica_input *in, bool all_reported)
 {
+    const uint64_t was_epoch = c->epoch;
+
     if (c->state <= REPLICA_STATE(CREATING)) {
         if (!all_reported)
             return false;
@@ -386,11 +387,14 @@ bool replica_confirm(Swarm__V1__ReplicaConfig *c, const struct replica_input *in
         return false;
     }
     skip_epochs(c);
+    replica_assert_epochs_skipped(was_epoch, c);
     return true;
 }
 
 void replica_force(Swarm__V1__ReplicaConfig *c, uint64_t node)
 {
+    const uint64_t was_epoch = c->epoch;
+
     if (node != c->primary)
         c->standby = c->primary;
     c->primary = node;
@@ -398,4 +402,5 @@ void replica_force(Swarm__V1__ReplicaConfig *c, uint64_t node)
     (void)enter(c, REPLICA_STATE(SINGLE));
     skip_epochs(c);
     c->accept_outdated = true;
+    replica_assert_epochs_skipped(was_epoch, c);
 }

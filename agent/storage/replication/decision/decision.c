@@ -3,6 +3,7 @@
  * manager/volume/replicated/README.md. */
 #include "agent/storage/replication/decision/decision.h"
 
+#include "agent/storage/replication/decision/rules.h"
 #include "proto/replica_config.h"
 
 #define STATE(x)  SWARM__V1__REPLICA_CONFIG__STATE__##x
@@ -379,5 +380,6 @@ struct replica_decision replica_decide(const Swarm__V1__ReplicaOrder *order,
 
     if (f->busy && needs_idle_device(d.step))
         d.step = REPLICA_WAIT;
+    replica_assert_decision(order, f, &d);
     return d;
 }
