@@ -75,7 +75,7 @@ static void count_containers(struct usage *u)
 
 static json_t *volume_usage(const struct agent_api *a, const struct volume_size *s)
 {
-    const struct volume *v = volume_find(a->volumes, s->name);
+    const struct local_volume *v = local_volume_find(a->volumes, s->name);
     bool known;
     json_t *o;
 

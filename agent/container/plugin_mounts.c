@@ -29,7 +29,7 @@ static Swarm__V1__ContainerSpec *spec_of(const struct ctr *ctr)
 static bool has_plugin_volumes(const struct ctr *ctr)
 {
     return ctr->table->o.volumes != NULL && spec_of(ctr) != NULL &&
-           mounts_have_plugin(spec_of(ctr));
+           volumes_need_mount(spec_of(ctr));
 }
 
 static bool is_standalone(const struct ctr *ctr)
@@ -95,7 +95,7 @@ static bool has_files_to_copy(const Swarm__V1__ContainerSpec *c, const struct im
     for (size_t i = 0; i < c->n_mounts; i++) {
         const Swarm__V1__Mount *m = c->mounts[i];
 
-        for (size_t k = 0; mount_has_plugin(m) && !m->volume_nocopy && k < image->n_lower; k++) {
+        for (size_t k = 0; volume_needs_mount(m) && !m->volume_nocopy && k < image->n_lower; k++) {
             if (layer_has_files(image->lower[k], m->target))
                 return true;
         }
@@ -116,8 +116,8 @@ static void on_step_done(void *arg, const struct sw_err *failed)
 
 void ctr_mount_volumes(struct ctr *ctr)
 {
-    ctr->plugins.request = plugin_volumes_mount(
-        ctr->table->o.volumes, spec_of(ctr), ctr_reserve_id(ctr), !ctr->reused, on_step_done, ctr);
+    ctr->plugins.request = volumes_mount(ctr->table->o.volumes, spec_of(ctr), ctr_reserve_id(ctr),
+                                         !ctr->reused, on_step_done, ctr);
 }
 
 /* --volumes-from can copy such a mount from a task. The leader could not stop this container for a move. */
@@ -201,8 +201,8 @@ void ctr_plugins_check_progress(void *arg)
 void ctr_plugins_unmount(struct ctr *ctr)
 {
     if (has_plugin_volumes(ctr))
-        (void)plugin_volumes_unmount(ctr->table->o.volumes, spec_of(ctr), ctr_reserve_id(ctr), 0,
-                                     NULL, NULL);
+        (void)volumes_unmount(ctr->table->o.volumes, spec_of(ctr), ctr_reserve_id(ctr), 0, NULL,
+                              NULL);
 }
 
 void ctr_plugins_hide_exit(struct ctr *ctr)
@@ -229,8 +229,8 @@ bool ctr_plugins_delay_stop(struct ctr *ctr)
 
     if (ctr->stage != CTR_DEAD || !has_plugin_volumes(ctr))
         return false;
-    ctr->plugins.request = plugin_volumes_unmount(ctr->table->o.volumes, spec_of(ctr), ctr->id,
-                                                  wait_ms, on_unmounted, ctr);
+    ctr->plugins.request =
+        volumes_unmount(ctr->table->o.volumes, spec_of(ctr), ctr->id, wait_ms, on_unmounted, ctr);
     return true;
 }
 

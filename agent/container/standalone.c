@@ -94,7 +94,7 @@ static bool has_auto_remove(const struct standalone *p)
 /* Such a container has no sandbox until it starts, because another node may need the disk. */
 static bool has_plugin_volumes(const struct standalone *p)
 {
-    return mounts_have_plugin(get_info(p).spec->container);
+    return volumes_need_mount(get_info(p).spec->container);
 }
 
 /* ---- jobs ------------------------------------------------------------------------------------ */

@@ -132,7 +132,8 @@ static int make(struct volumes *all, const char *name, const struct sw_buf *reco
 /* ---- create ---------------------------------------------------------------------------------- */
 
 /* An empty directory must not be taken for the copy whose files have vanished. */
-static int recreate_data(struct volumes *all, struct volume *v, bool requested, struct sw_err *err)
+static int recreate_data(struct volumes *all, struct local_volume *v, bool requested,
+                         struct sw_err *err)
 {
     if (volume_check_not_reserved(all, v->name, err) < 0 || volume_identity_revoke(all, v, err) < 0)
         return err->code;
@@ -153,7 +154,7 @@ static int create(struct volumes *all, const struct volume_wish *w, const char *
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf record = SW_BUF_INIT;
     int r = volume_name_check(name, err);
-    struct volume *v;
+    struct local_volume *v;
 
     if (r == 0 && w->driver != NULL && w->driver[0] != '\0' && strcmp(w->driver, "local") != 0)
         r = sw_err_set(err, SW_E_NOT_FOUND,
@@ -191,8 +192,8 @@ const char *volume_random_name(char out[VOLUME_RANDOM_BYTES])
     return out;
 }
 
-int volume_create(struct volumes *all, const struct volume_wish *w, const struct volume **out,
-                  struct sw_err *err)
+int local_volume_create(struct volumes *all, const struct volume_wish *w,
+                        const struct local_volume **out, struct sw_err *err)
 {
     char generated[VOLUME_RANDOM_BYTES];
     const char *name = w->name;
@@ -201,7 +202,7 @@ int volume_create(struct volumes *all, const struct volume_wish *w, const struct
         name = volume_random_name(generated);
     if (create(all, w, name, err) < 0)
         return sw_err_wrap(err, "create %s", name);
-    *out = volume_find(all, name);
+    *out = local_volume_find(all, name);
     return 0;
 }
 
@@ -229,7 +230,7 @@ int volume_take(struct volumes *all, const char *name, const char *dir, struct s
 static bool is_named_volume(const Swarm__V1__Mount *m)
 {
     return m->type == SWARM__V1__MOUNT__TYPE__VOLUME && m->source[0] != '\0' &&
-           m->volume_of[0] == '\0' && !mount_has_plugin(m);
+           m->volume_of[0] == '\0' && !volume_needs_mount(m);
 }
 
 struct volume_wish volume_wish_of(const Swarm__V1__Mount *m)
@@ -243,7 +244,7 @@ struct volume_wish volume_wish_of(const Swarm__V1__Mount *m)
 }
 
 /* Whether the volume @v has every driver option that @m asks for. */
-static bool has_options_of(const struct volume *v, const Swarm__V1__Mount *m)
+static bool has_options_of(const struct local_volume *v, const Swarm__V1__Mount *m)
 {
     size_t found = 0;
 
@@ -258,7 +259,8 @@ void volumes_settle(const struct volumes *all, Swarm__V1__ContainerSpec *c)
 {
     for (size_t i = 0; i < c->n_mounts; i++) {
         Swarm__V1__Mount *m = c->mounts[i];
-        const struct volume *v = is_named_volume(m) ? volume_find(all, m->source) : NULL;
+        const struct local_volume *v =
+            is_named_volume(m) ? local_volume_find(all, m->source) : NULL;
 
         if (v == NULL || !v->recorded)
             continue;
@@ -272,13 +274,13 @@ void volumes_settle(const struct volumes *all, Swarm__V1__ContainerSpec *c)
 
 int volumes_provide(struct volumes *all, const Swarm__V1__ContainerSpec *c, struct sw_err *err)
 {
-    const struct volume *ignored;
+    const struct local_volume *ignored;
     int r = 0;
 
     for (size_t i = 0; r == 0 && i < c->n_mounts; i++) {
         const Swarm__V1__Mount *m = c->mounts[i];
         const struct volume_wish w = volume_wish_of(m);
-        struct volume *v;
+        struct local_volume *v;
 
         if (!is_named_volume(m))
             continue;
@@ -286,7 +288,7 @@ int volumes_provide(struct volumes *all, const Swarm__V1__ContainerSpec *c, stru
             return err->code;
         v = volume_refresh(all, m->source);
         if (v == NULL)
-            r = volume_create(all, &w, &ignored, err);
+            r = local_volume_create(all, &w, &ignored, err);
         else if (v->missing)
             r = recreate_data(all, v, false, err);
     }

@@ -19,9 +19,9 @@ struct selection {
 };
 
 /* A volume with driver options does not need its "_data". */
-static bool is_reported(const struct volume *v)
+static bool is_reported(const struct local_volume *v)
 {
-    return v != NULL && !volume_is_anonymous(v) && (!v->missing || v->record->n_options > 0);
+    return v != NULL && !local_volume_is_anonymous(v) && (!v->missing || v->record->n_options > 0);
 }
 
 static bool take_room(struct selection *s, size_t name_bytes, size_t bytes)
@@ -34,7 +34,7 @@ static bool take_room(struct selection *s, size_t name_bytes, size_t bytes)
 }
 
 /* Return: false if @v should be reported but does not fit. */
-static bool select_one(struct selection *s, struct volume *v)
+static bool select_one(struct selection *s, struct local_volume *v)
 {
     size_t name_bytes, bytes;
 
@@ -58,13 +58,13 @@ static size_t select_all(struct selection *s, const struct volumes *all,
     *s = (struct selection){ .max_bytes = max_bytes };
     sw_map_init(&s->volumes);
     for (size_t i = 0; i < first->n; i++)
-        (void)select_one(s, volume_get(all, first->v[i]));
+        (void)select_one(s, local_volume_get(all, first->v[i]));
     for (size_t i = 0; i < all->n; i++)
         omitted += !select_one(s, all->v[i]);
     return omitted;
 }
 
-static void add_volume(const struct volume *v, Swarm__V1__NodeDescription *d)
+static void add_volume(const struct local_volume *v, Swarm__V1__NodeDescription *d)
 {
     Swarm__V1__NodeVolume *entry = pb_new(&swarm__v1__node_volume__descriptor);
 
@@ -94,7 +94,7 @@ static void add_plugin_volume(void *arg, const struct plugin_volume *v)
         if (strcmp(r->labels[i]->key, VOLUME_ANONYMOUS) == 0)
             return;
     }
-    if (v->stored != p->stored || volume_find(p->all, r->name) != NULL ||
+    if (v->stored != p->stored || local_volume_find(p->all, r->name) != NULL ||
         !take_room(p->room, bytes, bytes))
         return;
     entry = pb_new(&swarm__v1__node_volume__descriptor);

@@ -30,19 +30,19 @@ Swarm__V1__VolumeIdentity *volume_identity_new(void)
 /* ---- revoked ids ----------------------------------------------------------------------------- */
 
 /* The name contains the id, so a marker that outlasts a power failure does not affect the next id. */
-static char *revocation_path(const struct volumes *all, const struct volume *v, uint64_t id)
+static char *revocation_path(const struct volumes *all, const struct local_volume *v, uint64_t id)
 {
     return sw_asprintf("%s/%s/revoked-%016llx", all->dir, v->name, (unsigned long long)id);
 }
 
-static bool is_revoked(const struct volumes *all, const struct volume *v)
+static bool is_revoked(const struct volumes *all, const struct local_volume *v)
 {
     SW_CLEANUP(sw_free_ptr) char *path = revocation_path(all, v, v->identity->id);
 
     return access(path, F_OK) == 0;
 }
 
-int volume_identity_revoke(struct volumes *all, struct volume *v, struct sw_err *err)
+int volume_identity_revoke(struct volumes *all, struct local_volume *v, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = NULL;
     SW_CLEANUP(sw_close_ptr) int fd = -1;
@@ -57,7 +57,7 @@ int volume_identity_revoke(struct volumes *all, struct volume *v, struct sw_err 
     return 0;
 }
 
-void volume_identity_end_revocation(struct volumes *all, struct volume *v)
+void volume_identity_end_revocation(struct volumes *all, struct local_volume *v)
 {
     SW_CLEANUP(sw_free_ptr) char *path = revocation_path(all, v, v->save.revoked_id);
 
@@ -68,9 +68,9 @@ void volume_identity_end_revocation(struct volumes *all, struct volume *v)
 
 /* ---- reading --------------------------------------------------------------------------------- */
 
-static bool needs_identity(const struct volume *v)
+static bool needs_identity(const struct local_volume *v)
 {
-    return v->record->n_options == 0 && !volume_is_anonymous(v);
+    return v->record->n_options == 0 && !local_volume_is_anonymous(v);
 }
 
 /* @out is left alone if the file is absent, empty or malformed. */
@@ -86,7 +86,7 @@ static int read_message(const char *dir, const char *file, const ProtobufCMessag
     return r == SW_FILE_ABSENT || r == SW_E_PROTOCOL ? 0 : r;
 }
 
-static int read_identity(const struct volumes *all, const struct volume *v,
+static int read_identity(const struct volumes *all, const struct local_volume *v,
                          Swarm__V1__VolumeIdentity **out, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/%s", all->dir, v->name);
@@ -101,7 +101,7 @@ static int read_identity(const struct volumes *all, const struct volume *v,
     return 0;
 }
 
-void volume_identity_load(struct volumes *all, struct volume *v)
+void volume_identity_load(struct volumes *all, struct local_volume *v)
 {
     struct sw_err err;
 
@@ -128,7 +128,7 @@ void volume_identity_load(struct volumes *all, struct volume *v)
         volume_save(all, v, true);
 }
 
-bool volume_identity_was_replaced(const struct volumes *all, const struct volume *v)
+bool volume_identity_was_replaced(const struct volumes *all, const struct local_volume *v)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__VolumeIdentity *stored = NULL;
     struct sw_err ignored;
@@ -141,7 +141,7 @@ bool volume_identity_was_replaced(const struct volumes *all, const struct volume
 
 /* ---- changes --------------------------------------------------------------------------------- */
 
-void volume_identity_renew(struct volumes *all, struct volume *v, bool requested)
+void volume_identity_renew(struct volumes *all, struct local_volume *v, bool requested)
 {
     if (!needs_identity(v))
         return;
@@ -153,7 +153,7 @@ void volume_identity_renew(struct volumes *all, struct volume *v, bool requested
     volume_save(all, v, false);
 }
 
-void volume_identity_note_import(struct volumes *all, struct volume *v)
+void volume_identity_note_import(struct volumes *all, struct local_volume *v)
 {
     v->missing = false;
     if (v->identity == NULL)
@@ -166,7 +166,7 @@ void volume_identity_note_import(struct volumes *all, struct volume *v)
 
 int volume_check_claim(struct volumes *all, const Swarm__V1__VolumeClaim *claim, struct sw_err *err)
 {
-    const struct volume *v = volume_refresh(all, claim->name);
+    const struct local_volume *v = volume_refresh(all, claim->name);
     char hostname[VOLUME_HOSTNAME_BYTES];
     const struct volume_found found = {
         .exists = v != NULL ? !v->missing : plugin_volume_find(all, claim->name) != NULL,
@@ -179,7 +179,7 @@ int volume_check_claim(struct volumes *all, const Swarm__V1__VolumeClaim *claim,
 
 int volume_store_stamp(struct volumes *all, const Swarm__V1__VolumeClaim *claim, struct sw_err *err)
 {
-    struct volume *v = volume_get(all, claim->name);
+    struct local_volume *v = local_volume_get(all, claim->name);
     int error;
 
     if (v == NULL || v->identity == NULL || !volume_claim_has_newer_stamp(claim, v->durable))
@@ -199,7 +199,7 @@ int volume_store_stamp(struct volumes *all, const Swarm__V1__VolumeClaim *claim,
 
 void volume_store_writer(struct volumes *all, const Swarm__V1__VolumeClaim *claim)
 {
-    struct volume *v = volume_get(all, claim->name);
+    struct local_volume *v = local_volume_get(all, claim->name);
 
     if (v != NULL && v->identity != NULL && volume_claim_add_writer(claim, v->identity))
         volume_save(all, v, false);

@@ -28,7 +28,7 @@ static void job_free(struct volume_job *j)
     sw_free(j);
 }
 
-/* Unlike volume_remove(), this counts ended tasks, so a job keeps its volume between its runs. */
+/* Unlike local_volume_remove(), this counts ended tasks, so a job keeps its volume between its runs. */
 static bool is_unused(const struct volumes *all, const char *name)
 {
     bool known;
@@ -50,7 +50,7 @@ static size_t remove_measured(struct volume_job *j)
 
         if (!is_unused(j->all, one.name))
             continue;
-        if (volume_remove(j->all, one.name, false, &err) == 0) {
+        if (local_volume_remove(j->all, one.name, false, &err) == 0) {
             j->v[i] = j->v[n];
             j->v[n++] = one;
             sum += one.bytes;
@@ -89,13 +89,13 @@ void volume_jobs_forget(struct volumes *all)
 }
 
 /* Selects the volumes of the job. @paths must have room for all volumes. */
-static void choose(struct volume_job *j, bool (*wanted)(void *arg, const struct volume *v),
+static void choose(struct volume_job *j, bool (*wanted)(void *arg, const struct local_volume *v),
                    const char **paths)
 {
     const struct volumes *all = j->all;
 
     for (size_t i = 0; i < all->n; i++) {
-        const struct volume *v = all->v[i];
+        const struct local_volume *v = all->v[i];
 
         if (v->record->n_options > 0 || (wanted != NULL && !wanted(j->arg, v)) ||
             (j->prune && !is_unused(all, v->name)))
@@ -105,8 +105,9 @@ static void choose(struct volume_job *j, bool (*wanted)(void *arg, const struct 
     }
 }
 
-static int start(struct volumes *all, bool prune, bool (*wanted)(void *arg, const struct volume *v),
-                 volumes_done *done, void *arg, struct sw_err *err)
+static int start(struct volumes *all, bool prune,
+                 bool (*wanted)(void *arg, const struct local_volume *v), volumes_done *done,
+                 void *arg, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) const char **paths = sw_calloc(all->n + 1, sizeof(*paths));
     struct volume_job *j = sw_calloc(1, sizeof(*j));
@@ -123,13 +124,13 @@ static int start(struct volumes *all, bool prune, bool (*wanted)(void *arg, cons
     return 0;
 }
 
-int volumes_measure(struct volumes *all, bool (*wanted)(void *arg, const struct volume *v),
+int volumes_measure(struct volumes *all, bool (*wanted)(void *arg, const struct local_volume *v),
                     volumes_done *done, void *arg, struct sw_err *err)
 {
     return start(all, false, wanted, done, arg, err);
 }
 
-int volumes_prune(struct volumes *all, bool (*wanted)(void *arg, const struct volume *v),
+int volumes_prune(struct volumes *all, bool (*wanted)(void *arg, const struct local_volume *v),
                   volumes_done *done, void *arg, struct sw_err *err)
 {
     int r;

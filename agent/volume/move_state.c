@@ -286,16 +286,16 @@ static int install_one(struct volumes *all, const char *copies, const char *name
 {
     SW_CLEANUP(sw_free_ptr) char *from = sw_asprintf("%s/%s", copies, name);
     SW_CLEANUP(sw_free_ptr) char *to = sw_asprintf("%s/%s", all->dir, name);
-    struct volume *v;
+    struct local_volume *v;
 
     if (renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE) < 0 && errno != ENOENT)
         return sw_err_errno(err, errno, "rename the copy to '%s'", to);
-    if (volume_find(all, name) != NULL)
+    if (local_volume_find(all, name) != NULL)
         return 0;
     if (volume_load(all, name, err) < 0)
         return err->code;
     /* The copy is synced, and the rename is repeated after a power failure. */
-    v = volume_get(all, name);
+    v = local_volume_get(all, name);
     if (v->save.written)
         v->durable = pb_clone(v->identity);
     volume_emit(all, "create", name, "driver", "local");
@@ -354,7 +354,7 @@ int volume_move_remove(struct volumes *all, uint64_t id, const char *target, vol
         const char *name = s->now->volumes[i];
 
         volume_mark_moved(all, name, target);
-        if (volume_find(all, name) == NULL || (r = volume_discard(all, name, err)) < 0)
+        if (local_volume_find(all, name) == NULL || (r = volume_discard(all, name, err)) < 0)
             continue;
         volume_emit(all, "destroy", name, "driver", "local");
         volume_forget(all, name);

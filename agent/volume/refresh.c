@@ -41,7 +41,7 @@ static void watch_for_return(struct volumes *all, const char *name)
 }
 
 /* May free @v. Return: whether the table has changed. */
-static bool compare_with_disk(struct volumes *all, struct volume *v)
+static bool compare_with_disk(struct volumes *all, struct local_volume *v)
 {
     SW_CLEANUP(sw_free_ptr) char *name = sw_strdup(v->name);
     SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/%s", all->dir, name);
@@ -59,13 +59,13 @@ static bool compare_with_disk(struct volumes *all, struct volume *v)
     return true;
 }
 
-struct volume *volume_refresh(struct volumes *all, const char *name)
+struct local_volume *volume_refresh(struct volumes *all, const char *name)
 {
-    struct volume *v = volume_get(all, name);
+    struct local_volume *v = local_volume_get(all, name);
 
     if (v != NULL ? compare_with_disk(all, v) : load_if_present(all, name))
         volumes_notify(all);
-    return volume_get(all, name);
+    return local_volume_get(all, name);
 }
 
 void volumes_refresh(struct volumes *all)
@@ -73,7 +73,7 @@ void volumes_refresh(struct volumes *all)
     bool changed = false;
 
     for (size_t i = all->vanished.n; i-- > 0;) {
-        if (volume_find(all, all->vanished.v[i]) != NULL)
+        if (local_volume_find(all, all->vanished.v[i]) != NULL)
             sw_strs_remove(&all->vanished, i);
         else
             changed |= load_if_present(all, all->vanished.v[i]);
@@ -82,7 +82,7 @@ void volumes_refresh(struct volumes *all)
     if (all->next_refresh == 0 || all->next_refresh > all->n)
         all->next_refresh = all->n;
     for (unsigned n = 0; n < REFRESH_MAX && all->next_refresh > 0;) {
-        struct volume *v = all->v[--all->next_refresh];
+        struct local_volume *v = all->v[--all->next_refresh];
 
         if (v->identity == NULL)
             continue;

@@ -51,7 +51,7 @@ int volume_check_unused(const struct volumes *all, const char *name, const char 
     return 0;
 }
 
-static int remove_unchecked(struct volumes *all, const struct volume *v, bool by_user,
+static int remove_unchecked(struct volumes *all, const struct local_volume *v, bool by_user,
                             struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *name = sw_strdup(v->name);
@@ -67,9 +67,9 @@ static int remove_unchecked(struct volumes *all, const struct volume *v, bool by
     return 0;
 }
 
-int volume_remove(struct volumes *all, const char *name, bool force, struct sw_err *err)
+int local_volume_remove(struct volumes *all, const char *name, bool force, struct sw_err *err)
 {
-    const struct volume *v = volume_find(all, name);
+    const struct local_volume *v = local_volume_find(all, name);
 
     if (v == NULL && volume_replica_find(all, name) != NULL)
         return sw_err_set(err, SW_E_CONFLICT,
@@ -84,7 +84,7 @@ int volume_remove(struct volumes *all, const char *name, bool force, struct sw_e
 
 int volume_remove_converted(struct volumes *all, const char *name, struct sw_err *err)
 {
-    const struct volume *v = volume_find(all, name);
+    const struct local_volume *v = local_volume_find(all, name);
 
     return v != NULL ? remove_unchecked(all, v, false, err) : 0;
 }

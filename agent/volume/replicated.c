@@ -34,8 +34,9 @@ struct volume_replica *volume_replica_in_effect(const struct volumes *all, const
 {
     struct volume_replica *v = volume_replica_find(all, name);
 
-    return v != NULL && (volume_find(all, name) == NULL || (v->primary && !v->converting)) ? v
-                                                                                           : NULL;
+    return v != NULL && (local_volume_find(all, name) == NULL || (v->primary && !v->converting))
+               ? v
+               : NULL;
 }
 
 void volume_replicas_each(const struct volumes *all,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * replicated.h - the replicated volumes of which this node has a copy, as containers and the API see them.
- * agent/storage/replication maintains the list. volume_find() never returns them. Loop thread only. */
+ * agent/storage/replication maintains the list. local_volume_find() never returns them. Loop thread only. */
 #ifndef SWARM_AGENT_VOLUME_REPLICATED_H
 #define SWARM_AGENT_VOLUME_REPLICATED_H
 

@@ -33,7 +33,7 @@ static char *note_path(const struct volumes *all, const char *name)
 {
     if (volume_replica_in_effect(all, name) != NULL)
         return sw_asprintf("%s/." NOTE "-%s", all->dir, name);
-    return volume_find(all, name) != NULL ? sw_asprintf("%s/%s/" NOTE, all->dir, name) : NULL;
+    return local_volume_find(all, name) != NULL ? sw_asprintf("%s/%s/" NOTE, all->dir, name) : NULL;
 }
 
 char *volume_restored_by(const struct volumes *all, const char *name, const char *id)
@@ -66,23 +66,23 @@ static char *unused_kept_name(struct volumes *all, const char *name)
 }
 
 /* Return: the empty volume, borrowed; NULL with @err set. */
-static const struct volume *create_kept(const struct volume_staging *s, struct sw_err *err)
+static const struct local_volume *create_kept(const struct volume_staging *s, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *name = unused_kept_name(s->all, s->name);
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__VolumeRecord *record = pb_new(&swarm__v1__volume_record__descriptor);
     struct volume_wish wish = { .name = name };
-    const struct volume *kept;
+    const struct local_volume *kept;
 
     volume_add_label(&record->n_labels, &record->labels, SW_LABEL_BACKUP, "off");
     wish.labels = record->labels;
     wish.n_labels = record->n_labels;
-    return volume_create(s->all, &wish, &kept, err) < 0 ? NULL : kept;
+    return local_volume_create(s->all, &wish, &kept, err) < 0 ? NULL : kept;
 }
 
 static int move_to_kept(struct volume_staging *s, struct sw_err *err)
 {
-    const struct volume *kept = create_kept(s, err);
+    const struct local_volume *kept = create_kept(s, err);
 
     if (kept == NULL)
         return err->code;
@@ -130,7 +130,7 @@ static int exchange_with_kept(struct volume_staging *s, struct sw_err *err)
         return sw_err_errno(err, errno, "replace '%s'", s->target_data);
     sw_free(sw_steal(s->kept));
     sw_syncer_add(s->all->o.syncer, dir);
-    volume_identity_note_import(s->all, volume_get(s->all, s->name));
+    volume_identity_note_import(s->all, local_volume_get(s->all, s->name));
     return 0;
 }
 
@@ -162,7 +162,7 @@ int volumes_restore(const struct volume_restore *list, size_t n, const char *id,
         SW_CLEANUP(sw_free_ptr) char *unused = sw_steal(list[i].staging->kept);
 
         if (unused != NULL)
-            (void)volume_remove(list[i].staging->all, unused, true, &ignored);
+            (void)local_volume_remove(list[i].staging->all, unused, true, &ignored);
     }
     return r;
 }
@@ -226,7 +226,7 @@ int volume_replica_restore(struct volume_replica *v, struct volume_staging *s, c
     struct volume_replacement files = { .from = s->data,
                                         .discard = true,
                                         .done = on_replica_replaced };
-    const struct volume *kept =
+    const struct local_volume *kept =
         volume_replica_check_restore(s->all, v, err) < 0 ? NULL : create_kept(s, err);
     struct replica_restore *r;
     struct sw_err ignored;
@@ -238,7 +238,7 @@ int volume_replica_restore(struct volume_replica *v, struct volume_staging *s, c
     *r = (struct replica_restore){ s, sw_strdup(id), sw_strdup(kept->name), done, arg };
     if (v->replace_files(v, &files, err) == 0)
         return 0;
-    (void)volume_remove(s->all, r->kept, true, &ignored);
+    (void)local_volume_remove(s->all, r->kept, true, &ignored);
     replica_restore_free(r);
     return err->code;
 }
@@ -249,7 +249,7 @@ int volume_replica_undo_restore(const struct volumes *all, struct volume_replica
 {
     SW_CLEANUP(sw_free_ptr) char *name = volume_restored_by(all, v->name, id);
     SW_CLEANUP(sw_free_ptr) char *note = note_path(all, v->name);
-    const struct volume *kept = name != NULL ? volume_find(all, name) : NULL;
+    const struct local_volume *kept = name != NULL ? local_volume_find(all, name) : NULL;
     struct volume_replacement files = { .discard = true, .done = done, .arg = arg };
 
     if (name != NULL && sw_file_remove(note, err) < 0)

@@ -23,7 +23,7 @@
 #define BATCH_MAX 16 /* volumes; limits the open descriptors and the delay of the next batch */
 
 struct save_item {
-    struct volume *volume; /* loop thread only; NULL if the save was cancelled */
+    struct local_volume *volume; /* loop thread only; NULL if the save was cancelled */
     Swarm__V1__VolumeIdentity *identity;
     int dir;
     bool recorded;
@@ -119,7 +119,7 @@ static void mark_synced(struct volumes *all)
 static void start_batch(struct volumes *all);
 
 /* The task that waits for a new stamp will not start, so a retry must not store that stamp. */
-static void drop_new_stamp(struct volume *v, int error)
+static void drop_new_stamp(struct local_volume *v, int error)
 {
     const Swarm__V1__VolumeIdentity *stored = v->durable != NULL ? v->durable : v->record->identity;
 
@@ -131,7 +131,7 @@ static void drop_new_stamp(struct volume *v, int error)
 
 static void finish_item(struct volumes *all, struct save_item *item)
 {
-    struct volume *v = item->volume;
+    struct local_volume *v = item->volume;
 
     if (item->result == 0) {
         pb_free(v->durable);
@@ -192,7 +192,7 @@ static void on_saved(void *arg)
         wake_waiters(all);
 }
 
-static void prepare_item(const struct volumes *all, struct volume *v, struct save_item *item)
+static void prepare_item(const struct volumes *all, struct local_volume *v, struct save_item *item)
 {
     SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/%s", all->dir, v->name);
     Swarm__V1__VolumeRecord record = *v->record;
@@ -224,12 +224,12 @@ static void start_batch(struct volumes *all)
     b->all = all;
     b->volumes_dir = sw_strdup(all->dir);
     while (b->n < BATCH_MAX && (l = sw_list_pop_front(&all->unsaved)) != NULL)
-        prepare_item(all, sw_list_entry(l, struct volume, save.link), &b->items[b->n++]);
+        prepare_item(all, sw_list_entry(l, struct local_volume, save.link), &b->items[b->n++]);
     sw_work_queue(all->o.loop, SW_WORK_SHORT, save_all, on_saved, b);
 }
 
 /* The latest change goes first, so that a task does not wait for the volumes found at startup. */
-void volume_save(struct volumes *all, struct volume *v, bool written)
+void volume_save(struct volumes *all, struct local_volume *v, bool written)
 {
     v->save.written = written;
     sw_list_del(&v->save.link);
@@ -237,7 +237,7 @@ void volume_save(struct volumes *all, struct volume *v, bool written)
     start_batch(all);
 }
 
-void volume_save_cancel(struct volumes *all, struct volume *v)
+void volume_save_cancel(struct volumes *all, struct local_volume *v)
 {
     sw_list_del(&v->save.link);
     for (size_t i = 0; all->batch != NULL && i < all->batch->n; i++) {

@@ -139,7 +139,7 @@ static int exchange_files(const struct volume_staging *s, struct sw_err *err)
     if (renameat2(AT_FDCWD, s->data, AT_FDCWD, s->target_data, flags) < 0)
         return sw_err_errno(err, errno, "replace '%s'", s->target_data);
     sw_syncer_add(s->all->o.syncer, s->target_dir);
-    volume_identity_note_import(s->all, volume_get(s->all, s->name));
+    volume_identity_note_import(s->all, local_volume_get(s->all, s->name));
     return 0;
 }
 

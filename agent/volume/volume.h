@@ -41,7 +41,7 @@ struct volume_save {
 };
 
 /* Pointers to this struct are borrowed and valid until the next iteration of the loop. */
-struct volume {
+struct local_volume {
     char *name;
     char *path;                            /* directory of its files: ".../NAME/_data" */
     const Swarm__V1__VolumeRecord *record; /* never NULL */
@@ -78,13 +78,15 @@ int volumes_new(struct volumes **out, const struct volumes_options *o, struct sw
  * called with an empty list. */
 void volumes_free(struct volumes *all);
 
-size_t volumes_count(const struct volumes *all);
-const struct volume *volumes_at(const struct volumes *all, size_t i);          /* sorted by name */
-const struct volume *volume_find(const struct volumes *all, const char *name); /* NULL: none */
-bool volume_is_anonymous(const struct volume *v);
-/** volume_host_directory() - the directory of this machine that has the files of @v, borrowed from it; NULL
+size_t local_volumes_count(const struct volumes *all);
+const struct local_volume *local_volumes_at(const struct volumes *all,
+                                            size_t i); /* sorted by name */
+const struct local_volume *local_volume_find(const struct volumes *all,
+                                             const char *name); /* NULL: none */
+bool local_volume_is_anonymous(const struct local_volume *v);
+/** local_volume_host_directory() - the directory of this machine that has the files of @v, borrowed from it; NULL
  * if they are on a device or file server that only containers mount. */
-const char *volume_host_directory(const struct volume *v);
+const char *local_volume_host_directory(const struct local_volume *v);
 /** volume_users() - the number of containers that mount the volume or are about to. @known is set
  * to false if the number is only a lower bound. */
 size_t volume_users(const struct volumes *all, const char *name, bool *known);
@@ -133,14 +135,14 @@ struct volume_wish {
     bool requested; /* by "volume create", not for a mount */
 };
 /**
- * volume_create() - create a volume; an existing one is left unchanged, whatever @w specifies
- * @out: borrowed, as from volume_find()
+ * local_volume_create() - create a volume; an existing one is left unchanged, whatever @w specifies
+ * @out: borrowed, as from local_volume_find()
  *
  * Return: 0; SW_E_INVALID, or SW_E_NOT_FOUND for an unknown driver, with Docker's messages;
  * SW_E_CONFLICT if a move or a plugin has the name; -errno.
  */
-int volume_create(struct volumes *all, const struct volume_wish *w, const struct volume **out,
-                  struct sw_err *err);
+int local_volume_create(struct volumes *all, const struct volume_wish *w,
+                        const struct local_volume **out, struct sw_err *err);
 
 /** volume_take() - move @dir, which contains a "_data" directory, here as the anonymous volume
  * @name. It works on a full disk. Return: 0; -errno, in which case @dir was not moved. */
@@ -150,18 +152,18 @@ int volume_take(struct volumes *all, const char *name, const char *dir, struct s
  * it before the container is prepared. */
 void volumes_settle(const struct volumes *all, Swarm__V1__ContainerSpec *c);
 /** volumes_provide() - create the named volumes of @c that do not exist yet. Return: as
- * volume_create(); SW_E_CONFLICT also if an existing one is being moved. */
+ * local_volume_create(); SW_E_CONFLICT also if an existing one is being moved. */
 int volumes_provide(struct volumes *all, const Swarm__V1__ContainerSpec *c, struct sw_err *err);
 
 /**
- * volume_remove() - remove a volume; its files are deleted in the background
+ * local_volume_remove() - remove a volume; its files are deleted in the background
  * @force: a missing volume is not an error
  *
  * The containers of tasks that have ended do not count as users.
  *
  * Return: 0; SW_E_NOT_FOUND; SW_E_CONFLICT: "remove x: volume is in use - [id, id]"; -errno.
  */
-int volume_remove(struct volumes *all, const char *name, bool force, struct sw_err *err);
+int local_volume_remove(struct volumes *all, const char *name, bool force, struct sw_err *err);
 
 struct volume_size {
     char *name;
@@ -179,7 +181,7 @@ typedef void volumes_done(void *arg, const struct volume_size *v, size_t n);
  *
  * Return: 0, and @done will be called; -ENOMEM.
  */
-int volumes_measure(struct volumes *all, bool (*wanted)(void *arg, const struct volume *v),
+int volumes_measure(struct volumes *all, bool (*wanted)(void *arg, const struct local_volume *v),
                     volumes_done *done, void *arg, struct sw_err *err);
 /**
  * volumes_prune() - remove the volumes that no container uses and that have no driver options
@@ -188,7 +190,7 @@ int volumes_measure(struct volumes *all, bool (*wanted)(void *arg, const struct 
  *
  * Return: 0, and @done will be called; SW_E_CONFLICT if a prune is already running; -ENOMEM.
  */
-int volumes_prune(struct volumes *all, bool (*wanted)(void *arg, const struct volume *v),
+int volumes_prune(struct volumes *all, bool (*wanted)(void *arg, const struct local_volume *v),
                   volumes_done *done, void *arg, struct sw_err *err);
 
 #endif

@@ -23,7 +23,7 @@
 struct volumes {
     struct volumes_options o;
     char *dir;
-    struct volume **v; /* sorted by name */
+    struct local_volume **v; /* sorted by name */
     size_t n;
     struct sw_trash *trash; /* the entries VOLUME_GONE* of @dir */
     struct sw_list jobs;    /* measure.c */
@@ -53,8 +53,8 @@ struct volumes {
  * Return: 0; -errno. */
 int volume_load(struct volumes *all, const char *name, struct sw_err *err);
 void volume_forget(struct volumes *all, const char *name);
-struct volume *volume_get(const struct volumes *all, const char *name); /* NULL: none */
-void volumes_notify(const struct volumes *all);                         /* calls on_change() */
+struct local_volume *local_volume_get(const struct volumes *all, const char *name); /* NULL: none */
+void volumes_notify(const struct volumes *all); /* calls on_change() */
 /** volume_emit() - emit a volume event, as dockerd does. @name is NULL for "prune". */
 void volume_emit(const struct volumes *all, const char *action, const char *name, const char *key,
                  const char *value);
@@ -87,26 +87,26 @@ int volume_discard(struct volumes *all, const char *name, struct sw_err *err);
 /** volume_identity_new() - an identity with a random id. Returned; release with pb_free(). */
 Swarm__V1__VolumeIdentity *volume_identity_new(void);
 /** volume_identity_load() - set the identity of a volume that is being loaded, creating one if needed. */
-void volume_identity_load(struct volumes *all, struct volume *v);
+void volume_identity_load(struct volumes *all, struct local_volume *v);
 /** volume_identity_was_replaced() - whether another program has changed the stored identity. */
-bool volume_identity_was_replaced(const struct volumes *all, const struct volume *v);
+bool volume_identity_was_replaced(const struct volumes *all, const struct local_volume *v);
 /** volume_identity_revoke() - leave a marker that makes a later load of @v replace its present id.
  * Return: 0, or < 0 with @err set. */
-int volume_identity_revoke(struct volumes *all, struct volume *v, struct sw_err *err);
+int volume_identity_revoke(struct volumes *all, struct local_volume *v, struct sw_err *err);
 /** volume_identity_end_revocation() - remove that marker, if @v has one. */
-void volume_identity_end_revocation(struct volumes *all, struct volume *v);
+void volume_identity_end_revocation(struct volumes *all, struct local_volume *v);
 /** volume_identity_renew() - give @v a new identity, because its files are lost. */
-void volume_identity_renew(struct volumes *all, struct volume *v, bool requested);
+void volume_identity_renew(struct volumes *all, struct local_volume *v, bool requested);
 /** volume_identity_note_import() - record that an import has replaced the files of @v. */
-void volume_identity_note_import(struct volumes *all, struct volume *v);
+void volume_identity_note_import(struct volumes *all, struct local_volume *v);
 
 /* save.c */
 void volume_saves_init(struct volumes *all);
 void volume_saves_fini(struct volumes *all);
 /** volume_save() - make v->identity durable in the background. @written: it only needs a sync. */
-void volume_save(struct volumes *all, struct volume *v, bool written);
+void volume_save(struct volumes *all, struct local_volume *v, bool written);
 /** volume_save_cancel() - call it before @v is freed or gets another id. */
-void volume_save_cancel(struct volumes *all, struct volume *v);
+void volume_save_cancel(struct volumes *all, struct local_volume *v);
 /** volume_saves_resume() - start the saves that have failed or have waited for volumes_new(). */
 void volume_saves_resume(struct volumes *all);
 /** volumes_mark_unsynced() - call it before an identity that is not synced appears in a volume. */
@@ -117,7 +117,7 @@ void volumes_mark_unsynced(struct volumes *all);
 bool volume_path_is_missing(const char *path);
 /** volume_refresh() - make the table agree with the disk for @name, which may be invalid. Earlier
  * pointers to that volume become invalid. Return: the volume, or NULL. */
-struct volume *volume_refresh(struct volumes *all, const char *name);
+struct local_volume *volume_refresh(struct volumes *all, const char *name);
 
 /* removed.c */
 void volume_removed_load(struct volumes *all);

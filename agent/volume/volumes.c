@@ -18,7 +18,7 @@
 
 /* ---- one volume ------------------------------------------------------------------------------ */
 
-static void volume_free(struct volume *v)
+static void volume_free(struct local_volume *v)
 {
     if (v == NULL)
         return;
@@ -83,15 +83,15 @@ static size_t index_of(const struct volumes *all, const char *name, bool *found)
     return low;
 }
 
-static void add(struct volumes *all, struct volume *v)
+static void add(struct volumes *all, struct local_volume *v)
 {
-    struct volume **list = sw_realloc(all->v, (all->n + 1) * sizeof(struct volume *));
+    struct local_volume **list = sw_realloc(all->v, (all->n + 1) * sizeof(struct local_volume *));
     bool found;
     size_t at;
 
     all->v = list;
     at = index_of(all, v->name, &found);
-    memmove(&list[at + 1], &list[at], (all->n - at) * sizeof(struct volume *));
+    memmove(&list[at + 1], &list[at], (all->n - at) * sizeof(struct local_volume *));
     list[at] = v;
     all->n++;
 }
@@ -99,7 +99,7 @@ static void add(struct volumes *all, struct volume *v)
 int volume_load(struct volumes *all, const char *name, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/%s", all->dir, name);
-    struct volume *v;
+    struct local_volume *v;
     Swarm__V1__VolumeRecord *record = NULL;
     struct stat st;
 
@@ -130,10 +130,10 @@ void volume_forget(struct volumes *all, const char *name)
     volume_save_cancel(all, all->v[at]);
     volume_free(all->v[at]);
     all->n--;
-    memmove(&all->v[at], &all->v[at + 1], (all->n - at) * sizeof(struct volume *));
+    memmove(&all->v[at], &all->v[at + 1], (all->n - at) * sizeof(struct local_volume *));
 }
 
-const char *volume_host_directory(const struct volume *v)
+const char *local_volume_host_directory(const struct local_volume *v)
 {
     const char *device = NULL;
     bool bind = false;
@@ -150,7 +150,7 @@ const char *volume_host_directory(const struct volume *v)
     return bind ? device : NULL;
 }
 
-bool volume_is_anonymous(const struct volume *v)
+bool local_volume_is_anonymous(const struct local_volume *v)
 {
     for (size_t i = 0; i < v->record->n_labels; i++) {
         if (strcmp(v->record->labels[i]->key, VOLUME_ANONYMOUS) == 0)
@@ -273,22 +273,22 @@ void volumes_free(struct volumes *all)
     sw_free(all);
 }
 
-size_t volumes_count(const struct volumes *all)
+size_t local_volumes_count(const struct volumes *all)
 {
     return all->n;
 }
 
-const struct volume *volumes_at(const struct volumes *all, size_t i)
+const struct local_volume *local_volumes_at(const struct volumes *all, size_t i)
 {
     return all->v[i];
 }
 
-const struct volume *volume_find(const struct volumes *all, const char *name)
+const struct local_volume *local_volume_find(const struct volumes *all, const char *name)
 {
-    return volume_get(all, name);
+    return local_volume_get(all, name);
 }
 
-struct volume *volume_get(const struct volumes *all, const char *name)
+struct local_volume *local_volume_get(const struct volumes *all, const char *name)
 {
     bool found;
     size_t at = index_of(all, name, &found);

@@ -368,7 +368,7 @@ static int add_volume(struct capture *c, const struct writers *all, const json_t
                                         .previous = previous != NULL ? previous : "" };
     SW_CLEANUP(sw_free_ptr) char *path = NULL;
     const struct volume_replica *replica;
-    const struct volume *v;
+    const struct local_volume *v;
 
     if (name == NULL || sw_strs_has(&c->names, name))
         return sw_err_set(err, SW_E_INVALID, "each volume needs a Name of its own");
@@ -376,7 +376,7 @@ static int add_volume(struct capture *c, const struct writers *all, const json_t
         return err->code;
     source.path = path;
     replica = volume_replica_in_effect(c->b->a->volumes, name);
-    v = volume_find(c->b->a->volumes, name);
+    v = local_volume_find(c->b->a->volumes, name);
     if (replica != NULL) {
         source.may_freeze = true;
         source.generation = replica->mount_id;

@@ -109,10 +109,11 @@ void backup_on_plan(struct http_request *req, void *arg)
     writers_find(p.a, &p.writers);
     p.policy.code = policy_check_volume_transfer(p.a->policy, &p.policy);
     sw_text_repair(p.policy.msg);
-    for (size_t i = 0; i < volumes_count(p.a->volumes); i++) {
-        const struct volume *v = volumes_at(p.a->volumes, i);
+    for (size_t i = 0; i < local_volumes_count(p.a->volumes); i++) {
+        const struct local_volume *v = local_volumes_at(p.a->volumes, i);
 
-        if (!volume_is_anonymous(v) && volume_replica_in_effect(p.a->volumes, v->name) == NULL)
+        if (!local_volume_is_anonymous(v) &&
+            volume_replica_in_effect(p.a->volumes, v->name) == NULL)
             classify(&p, v->name, v->record->labels, v->record->n_labels, v->missing);
     }
     volume_replicas_each(p.a->volumes, classify_replica, &p);

@@ -239,8 +239,8 @@ static void reply_committed(struct http_request *req, const struct node_backup *
 {
     struct committed c = { b->a->volumes, http_arg(req, "restore"), json_array() };
 
-    for (size_t i = 0; i < volumes_count(c.volumes); i++)
-        add_if_committed(&c, volumes_at(c.volumes, i)->name);
+    for (size_t i = 0; i < local_volumes_count(c.volumes); i++)
+        add_if_committed(&c, local_volumes_at(c.volumes, i)->name);
     volume_replicas_each(c.volumes, add_replica_if_committed, &c);
     volume_reply_when_synced(req, b->a, json_pack("{s:o}", "Committed", c.list));
 }
@@ -396,14 +396,14 @@ static int add_to_commit(struct restore *r, const json_t *wanted, struct sw_err 
     const char *name = docker_json_str(wanted, "Name");
     SW_CLEANUP(sw_free_ptr) char *kept = NULL;
     const struct volume_replica *replica;
-    const struct volume *created;
+    const struct local_volume *created;
     struct staged *s;
 
     if (name == NULL || name[0] == '\0' || sw_strs_has(&r->names, name))
         return sw_err_set(err, SW_E_INVALID, "each volume needs a Name of its own");
     if (docker_json_bool(wanted, "Empty", false))
-        return volume_create(r->b->a->volumes, &(struct volume_wish){ .name = name }, &created,
-                             err);
+        return local_volume_create(r->b->a->volumes, &(struct volume_wish){ .name = name },
+                                   &created, err);
     s = find_staged(r, name);
     kept = volume_restored_by(r->b->a->volumes, name, r->id);
     if (kept != NULL) {

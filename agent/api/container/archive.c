@@ -43,7 +43,7 @@ static void transfer_free(struct transfer *t)
 {
     sw_close_ptr(&t->lease);
     if (t->mounted != NULL)
-        (void)plugin_volumes_unmount(t->node->volumes, t->mounted, t->mount_owner, 0, NULL, NULL);
+        (void)volumes_unmount(t->node->volumes, t->mounted, t->mount_owner, 0, NULL, NULL);
     pb_free(t->mounted);
     sw_free(t->container);
     sw_free(t);
@@ -273,7 +273,7 @@ static bool mount_plugin_volumes(struct transfer *t, const struct ctr *b)
 
     ctr_get_info(b, &i);
     if (t->what == ARCHIVE_WHOLE || i.stage == CTR_RUNNING || i.stage == CTR_PREPARED ||
-        !mounts_have_plugin(i.spec->container))
+        !volumes_need_mount(i.spec->container))
         return false;
     t->container = sw_strdup(i.id);
     t->mounted = pb_clone(i.spec->container);
@@ -283,8 +283,8 @@ static bool mount_plugin_volumes(struct transfer *t, const struct ctr *b)
         if (plugin_volume_find(t->node->volumes, t->mounted->mounts[k]->source) == NULL)
             pb_set_string(&t->mounted->mounts[k]->volume_driver, "");
     }
-    t->mounting = plugin_volumes_mount(t->node->volumes, t->mounted,
-                                       volume_random_name(t->mount_owner), false, on_mounted, t);
+    t->mounting = volumes_mount(t->node->volumes, t->mounted, volume_random_name(t->mount_owner),
+                                false, on_mounted, t);
     return true;
 }
 

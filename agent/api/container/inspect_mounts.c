@@ -92,8 +92,8 @@ static json_t *mount_json(size_t type, const struct container_mount *at, const c
                                   m != NULL && m->source[0] != '\0' ? json_string(m->source)
                                                                     : volume_name(from));
         (void)json_object_set_new(o, "Driver",
-                                  json_string(m == NULL || !mount_has_plugin(m) ? "local"
-                                              : m->replicated                   ? "replicated"
+                                  json_string(m == NULL || !volume_needs_mount(m) ? "local"
+                                              : m->replicated                     ? "replicated"
                                                               : m->volume_driver));
     }
     return o;

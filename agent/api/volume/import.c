@@ -109,7 +109,7 @@ static int check_volume(const struct import_job *x, struct sw_err *err)
 
     if (r < 0)
         return r == SW_E_NOT_FOUND ? 0 : r;
-    if (volume_find(x->a->volumes, x->name) == NULL &&
+    if (local_volume_find(x->a->volumes, x->name) == NULL &&
         volume_replica_find(x->a->volumes, x->name) == NULL)
         return sw_err_set(err, SW_E_PRECONDITION,
                           "volume %s is an anonymous volume of a container; import into a named "

@@ -54,7 +54,8 @@ int volume_each_user(const struct agent_api *a, const char *name, volume_user_vi
 {
     struct walk w = { a, visit, arg };
 
-    if (volume_find(a->volumes, name) == NULL && volume_replica_find(a->volumes, name) == NULL)
+    if (local_volume_find(a->volumes, name) == NULL &&
+        volume_replica_find(a->volumes, name) == NULL)
         return each_anonymous_user(&w, name, err);
     if (!ctr_table_volume_users(a->ctr_table, name, visit_id, &w))
         return sw_err_set(err, SW_E_CONFLICT,
@@ -94,7 +95,7 @@ static void find_mount_options(void *arg, const struct ctr *ctr, const struct ct
 
 int volume_find_files(const struct agent_api *a, const char *name, char **path, struct sw_err *err)
 {
-    const struct volume *v = volume_find(a->volumes, name);
+    const struct local_volume *v = local_volume_find(a->volumes, name);
     const struct plugin_volume *other = v == NULL ? plugin_volume_find(a->volumes, name) : NULL;
     const struct volume_replica *replica = volume_replica_in_effect(a->volumes, name);
     struct search s = { .name = name };

@@ -30,7 +30,7 @@ static json_t *labels_json(Swarm__V1__Label *const *labels, size_t n)
     return o;
 }
 
-json_t *api_volume(const struct volume *v)
+json_t *api_volume(const struct local_volume *v)
 {
     const Swarm__V1__VolumeRecord *r = v->record;
     char created[SW_RFC3339_MAX];
@@ -96,14 +96,15 @@ static void after_listing(struct http_request *req, const struct agent_api *a, c
 {
     struct waiting *w = waiting_new(req, a, name, next);
 
-    if (volume_find(a->volumes, name) != NULL ||
+    if (local_volume_find(a->volumes, name) != NULL ||
         plugin_volumes_list(a->volumes, on_waited, w) == NULL)
         on_waited(w, NULL);
 }
 
 static bool is_of_plugin(const struct agent_api *a, const char *name)
 {
-    return volume_find(a->volumes, name) == NULL && plugin_volume_find(a->volumes, name) != NULL;
+    return local_volume_find(a->volumes, name) == NULL &&
+           plugin_volume_find(a->volumes, name) != NULL;
 }
 
 static void reply_plugin_volume(struct http_request *req, const struct agent_api *a,
@@ -122,7 +123,7 @@ static void reply_plugin_volume(struct http_request *req, const struct agent_api
 
 static const char *label_of(const void *volume, const char *name)
 {
-    const Swarm__V1__VolumeRecord *r = ((const struct volume *)volume)->record;
+    const Swarm__V1__VolumeRecord *r = ((const struct local_volume *)volume)->record;
 
     for (size_t i = 0; i < r->n_labels; i++)
         if (strcmp(r->labels[i]->key, name) == 0)
@@ -249,8 +250,8 @@ static int list_volumes(const struct agent_api *a, const char *filters, const js
     }
     (void)docker_filters_get(f, "dangling", &asked);
     list = json_array();
-    for (size_t i = 0; i < volumes_count(a->volumes); i++) {
-        const struct volume *v = volumes_at(a->volumes, i);
+    for (size_t i = 0; i < local_volumes_count(a->volumes); i++) {
+        const struct local_volume *v = local_volumes_at(a->volumes, i);
         bool known;
 
         if (name_matches(f, v->name) && docker_filters_match(f, "driver", "local") &&
@@ -309,7 +310,7 @@ static void on_list(struct http_request *req, void *arg)
 
 static void inspect(struct http_request *req, const struct agent_api *a, const char *name)
 {
-    const struct volume *v = volume_find(a->volumes, name);
+    const struct local_volume *v = local_volume_find(a->volumes, name);
     struct search s = { .name = name };
     struct sw_err err = { 0 };
 
@@ -374,7 +375,7 @@ static int create_with_driver(struct http_request *req, const struct agent_api *
 {
     const bool anonymous = w.name == NULL || w.name[0] == '\0';
     char generated[VOLUME_RANDOM_BYTES];
-    const struct volume *v = NULL;
+    const struct local_volume *v = NULL;
 
     if (!anonymous && (w.driver == NULL || w.driver[0] == '\0') && is_of_plugin(a, w.name))
         w.driver = plugin_volume_find(a->volumes, w.name)->record->driver;
@@ -387,7 +388,7 @@ static int create_with_driver(struct http_request *req, const struct agent_api *
                                    waiting_new(req, a, w.name, reply_plugin_volume));
         return 0;
     }
-    if (volume_create(a->volumes, &w, &v, err) < 0)
+    if (local_volume_create(a->volumes, &w, &v, err) < 0)
         return err->code;
     http_reply_json(req, 201, api_volume(v));
     return 0;
@@ -457,18 +458,18 @@ static void remove_volume(struct http_request *req, const struct agent_api *a, c
                                    waiting_new(req, a, name, reply_removed));
         return;
     }
-    if (volume_find(a->volumes, s.name) == NULL &&
+    if (local_volume_find(a->volumes, s.name) == NULL &&
         api_anonymous_volumes_each(a, search_one, &s, &err) < 0) {
         http_reply_err(req, &err);
         return;
     }
-    if (s.found == NULL && volume_find(a->volumes, name) == NULL &&
+    if (s.found == NULL && local_volume_find(a->volumes, name) == NULL &&
         api_replicated_serve(req, a, name))
         return;
     json_decref(s.found);
     if (s.found != NULL)
         http_reply_error(req, 409, "remove %s: volume is in use - [%s]", s.name, s.user);
-    else if (volume_remove(a->volumes, s.name, force, &err) < 0)
+    else if (local_volume_remove(a->volumes, s.name, force, &err) < 0)
         http_reply_err(req, &err);
     else
         http_reply_empty(req, 204);
@@ -491,7 +492,7 @@ static void prune_free(struct prune *p)
     sw_free(p);
 }
 
-static bool prune_wants(void *arg, const struct volume *v)
+static bool prune_wants(void *arg, const struct local_volume *v)
 {
     const struct prune *p = arg;
     size_t spared;

@@ -127,9 +127,9 @@ static void list_volumes(void *arg, struct disk_places *places)
 {
     const struct volumes *all = ((const struct health *)arg)->o.volumes;
 
-    for (size_t i = 0; i < volumes_count(all); i++) {
-        const struct volume *v = volumes_at(all, i);
-        const char *dir = volume_host_directory(v);
+    for (size_t i = 0; i < local_volumes_count(all); i++) {
+        const struct local_volume *v = local_volumes_at(all, i);
+        const char *dir = local_volume_host_directory(v);
 
         if (dir != NULL)
             disk_places_add_volume(places, v->name, dir);

@@ -150,7 +150,7 @@ static const char *mounted_path(const struct spec_input *in, const Swarm__V1__Mo
 static int mount_volume(struct spec *s, const struct spec_input *in, const Swarm__V1__Mount *m,
                         struct container_mount *out, struct sw_err *err)
 {
-    if (in->plugins_unmounted && mount_has_plugin(m)) {
+    if (in->plugins_unmounted && volume_needs_mount(m)) {
         *out = (struct container_mount){ .type = CONTAINER_MOUNT_TMPFS, .target = out->target };
         return 0;
     }
@@ -159,7 +159,7 @@ static int mount_volume(struct spec *s, const struct spec_input *in, const Swarm
         out->subpath = m->volume_subpath;
         out->subpath_optional = in->provisional;
     }
-    if (!mount_has_plugin(m))
+    if (!volume_needs_mount(m))
         return mount_local_volume(s, in, m, out, err);
     /* The source is "" while the volume is not mounted, and no sandbox can be created with that. */
     out->type = CONTAINER_MOUNT_BIND;

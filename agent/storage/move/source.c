@@ -16,7 +16,7 @@
 static int list_records(const struct move *m, Swarm__V1__CopyHello *out, struct sw_err *err)
 {
     for (size_t i = 0; i < m->order->n_volumes; i++) {
-        const struct volume *v = volume_find(m->all->o.volumes, m->order->volumes[i]);
+        const struct local_volume *v = local_volume_find(m->all->o.volumes, m->order->volumes[i]);
         Swarm__V1__CopyVolume *entry;
 
         if (v == NULL)
@@ -49,7 +49,7 @@ static bool has_sent_current_records(const struct move *m)
 
 static int check_volume(const struct moves_options *o, const char *name, struct sw_err *err)
 {
-    const struct volume *v = volume_find(o->volumes, name);
+    const struct local_volume *v = local_volume_find(o->volumes, name);
     struct move_users users = { 0 };
 
     if (v == NULL)

@@ -97,7 +97,7 @@ static int replace_files(struct volume_replica *v, const struct volume_replaceme
 
 int copy_in_begin(const struct volume_copy *c, struct replica_job *j, struct sw_err *err)
 {
-    const struct volume *v = volume_find(c->all->o.volumes, c->order->name);
+    const struct local_volume *v = local_volume_find(c->all->o.volumes, c->order->name);
 
     if (v == NULL || v->missing || v->durable == NULL)
         return sw_err_set(err, SW_E_NOT_FOUND, "there is no local volume %s without driver options",
@@ -109,8 +109,9 @@ int copy_in_begin(const struct volume_copy *c, struct replica_job *j, struct sw_
 
 static bool has_converted_volume(const struct volume_copy *c)
 {
-    const struct volume *v =
-        c->record->copied_in != 0 ? volume_find(c->all->o.volumes, c->record->order->name) : NULL;
+    const struct local_volume *v =
+        c->record->copied_in != 0 ? local_volume_find(c->all->o.volumes, c->record->order->name)
+                                  : NULL;
 
     return v != NULL && v->identity != NULL && v->identity->id == c->record->copied_in;
 }

@@ -51,7 +51,7 @@ static bool add_listed(const struct listing *l, const json_t *volume)
     e = volume_entry_find(l->all, name);
     if (e != NULL && sw_plugin_name_equal(e->v.record->driver, l->driver))
         volume_entry_confirm(e, volume);
-    if (e != NULL || volume_find(l->all, name) != NULL ||
+    if (e != NULL || local_volume_find(l->all, name) != NULL ||
         volume_check_not_reserved(l->all, name, &ignored) < 0)
         return false;
     volume_entry_confirm(volume_entry_new(l->all, name, l->driver), volume);

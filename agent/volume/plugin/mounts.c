@@ -5,16 +5,16 @@
 #include "common/rules/plugin_name.h"
 #include "proto/pb.h"
 
-bool mount_has_plugin(const Swarm__V1__Mount *m)
+bool volume_needs_mount(const Swarm__V1__Mount *m)
 {
     return m->type == SWARM__V1__MOUNT__TYPE__VOLUME && m->volume_of[0] == '\0' &&
            (m->replicated || sw_driver_is_plugin(m->volume_driver));
 }
 
-bool mounts_have_plugin(const Swarm__V1__ContainerSpec *c)
+bool volumes_need_mount(const Swarm__V1__ContainerSpec *c)
 {
     for (size_t i = 0; i < c->n_mounts; i++) {
-        if (mount_has_plugin(c->mounts[i]))
+        if (volume_needs_mount(c->mounts[i]))
             return true;
     }
     return false;
@@ -24,7 +24,7 @@ static bool needs_driver(const struct volumes *all, const Swarm__V1__Mount *m)
 {
     return m->type == SWARM__V1__MOUNT__TYPE__VOLUME && m->source[0] != '\0' &&
            m->volume_of[0] == '\0' && m->volume_driver[0] == '\0' && !m->replicated &&
-           volume_find(all, m->source) == NULL;
+           local_volume_find(all, m->source) == NULL;
 }
 
 bool plugin_volumes_may_have(const struct volumes *all, const Swarm__V1__ContainerSpec *c)
@@ -48,7 +48,7 @@ void plugin_volumes_settle(const struct volumes *all, Swarm__V1__ContainerSpec *
 
         if (e != NULL && needs_driver(all, m))
             pb_set_string(&m->volume_driver, e->v.record->driver);
-        if (mount_has_plugin(m) && m->source[0] == '\0') {
+        if (volume_needs_mount(m) && m->source[0] == '\0') {
             pb_set_string(&m->source, volume_random_name(name));
             m->generated_source = true;
         }
@@ -64,15 +64,15 @@ struct volume_request *plugin_volumes_create(struct volumes *all, const Swarm__V
     for (size_t i = 0; i < c->n_mounts; i++) {
         const struct volume_wish w = volume_wish_of(c->mounts[i]);
 
-        if (mount_has_plugin(c->mounts[i]))
+        if (volume_needs_mount(c->mounts[i]))
             volume_entry_queue_create(all, &w, c->mounts[i]->generated_source, o);
     }
     return r;
 }
 
-struct volume_request *plugin_volumes_mount(struct volumes *all, const Swarm__V1__ContainerSpec *c,
-                                            const char *owner, bool create,
-                                            volume_request_done *done, void *arg)
+struct volume_request *volumes_mount(struct volumes *all, const Swarm__V1__ContainerSpec *c,
+                                     const char *owner, bool create, volume_request_done *done,
+                                     void *arg)
 {
     struct volume_request *r = volume_request_new(all, CHANGE_WAIT_MS, false, done, arg);
     const struct volume_op_options o = { .kind = VOLUME_OP_MOUNT, .request = r, .owner = owner };
@@ -83,9 +83,9 @@ struct volume_request *plugin_volumes_mount(struct volumes *all, const Swarm__V1
 
         if (m->replicated)
             volume_replica_acquire(all, m->source, owner, r);
-        else if (mount_has_plugin(m) && create)
+        else if (volume_needs_mount(m) && create)
             volume_entry_queue_create(all, &w, m->generated_source, o);
-        else if (mount_has_plugin(m))
+        else if (volume_needs_mount(m))
             volume_entry_queue(all, m->source, &o);
     }
     return r;
@@ -93,13 +93,12 @@ struct volume_request *plugin_volumes_mount(struct volumes *all, const Swarm__V1
 
 static struct volume_entry *entry_of(const struct volumes *all, const Swarm__V1__Mount *m)
 {
-    return mount_has_plugin(m) ? volume_entry_find(all, m->source) : NULL;
+    return volume_needs_mount(m) ? volume_entry_find(all, m->source) : NULL;
 }
 
-struct volume_request *plugin_volumes_unmount(struct volumes *all,
-                                              const Swarm__V1__ContainerSpec *c, const char *owner,
-                                              uint64_t wait_ms, volume_request_done *done,
-                                              void *arg)
+struct volume_request *volumes_unmount(struct volumes *all, const Swarm__V1__ContainerSpec *c,
+                                       const char *owner, uint64_t wait_ms,
+                                       volume_request_done *done, void *arg)
 {
     struct volume_request *r = volume_request_new(all, wait_ms, true, done, arg);
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * plugin_volume.h - the volumes of plugins. They share their names with the local volumes, but
- * volume_find() and the other functions of volume.h never return them.
+ * local_volume_find() and the other functions of volume.h never return them.
  *
  * Everything runs on the loop thread. Arguments are copied. */
 #ifndef SWARM_AGENT_VOLUME_PLUGIN_PLUGIN_VOLUME_H
@@ -59,16 +59,16 @@ struct volume_request *plugin_volume_create(struct volumes *all, const struct vo
 struct volume_request *plugin_volume_refresh(struct volumes *all, const char *name,
                                              volume_request_done *done, void *arg);
 /** plugin_volume_remove() - remove a volume. With @force, the node forgets it if its plugin is not
- * available. Further errors: as volume_remove(). */
+ * available. Further errors: as local_volume_remove(). */
 struct volume_request *plugin_volume_remove(struct volumes *all, const char *name, bool force,
                                             volume_request_done *done, void *arg);
 
 /* ---- the volumes of a container ---- */
 
-/** mount_has_plugin() - whether @m is a volume that names a plugin as its driver, or a replicated
+/** volume_needs_mount() - whether @m is a volume that names a plugin as its driver, or a replicated
  * volume. The functions below mount both kinds. */
-bool mount_has_plugin(const Swarm__V1__Mount *m);
-bool mounts_have_plugin(const Swarm__V1__ContainerSpec *c);
+bool volume_needs_mount(const Swarm__V1__Mount *m);
+bool volumes_need_mount(const Swarm__V1__ContainerSpec *c);
 /** plugin_volumes_may_have() - whether @c names a volume without a driver that is neither local nor stored,
  * so that plugin_volumes_list() must decide whether it is new. */
 bool plugin_volumes_may_have(const struct volumes *all, const Swarm__V1__ContainerSpec *c);
@@ -80,21 +80,20 @@ void plugin_volumes_settle(const struct volumes *all, Swarm__V1__ContainerSpec *
 struct volume_request *plugin_volumes_create(struct volumes *all, const Swarm__V1__ContainerSpec *c,
                                              volume_request_done *done, void *arg);
 /**
- * plugin_volumes_mount() - mount the plugin volumes of the settled @c
+ * volumes_mount() - mount the plugin volumes of the settled @c
  * @owner:  the container's id, or another unique text
  * @create: create those that do not exist
  *
- * plugin_volumes_unmount() must follow, also after an error or a cancellation.
+ * volumes_unmount() must follow, also after an error or a cancellation.
  */
-struct volume_request *plugin_volumes_mount(struct volumes *all, const Swarm__V1__ContainerSpec *c,
-                                            const char *owner, bool create,
-                                            volume_request_done *done, void *arg);
-/** plugin_volumes_unmount() - release the mounts of @owner, if it has any. Each Unmount is repeated until
+struct volume_request *volumes_mount(struct volumes *all, const Swarm__V1__ContainerSpec *c,
+                                     const char *owner, bool create, volume_request_done *done,
+                                     void *arg);
+/** volumes_unmount() - release the mounts of @owner, if it has any. Each Unmount is repeated until
  * its plugin answers. @done may be NULL; it waits up to @wait_ms for the plugins that are ready. */
-struct volume_request *plugin_volumes_unmount(struct volumes *all,
-                                              const Swarm__V1__ContainerSpec *c, const char *owner,
-                                              uint64_t wait_ms, volume_request_done *done,
-                                              void *arg);
+struct volume_request *volumes_unmount(struct volumes *all, const Swarm__V1__ContainerSpec *c,
+                                       const char *owner, uint64_t wait_ms,
+                                       volume_request_done *done, void *arg);
 /** plugin_volumes_discard() - remove the anonymous volumes of the container @owner in the background,
  * unless another container uses them. */
 void plugin_volumes_discard(struct volumes *all, const Swarm__V1__ContainerSpec *c,

@@ -78,16 +78,16 @@ static void named_volume_is_created_on_first_use_and_held_by_each_user(void **st
     struct ctr *second = run(w, "data");
     struct sw_err err;
 
-    assert_non_null(volume_find(w->volumes, "data"));
+    assert_non_null(local_volume_find(w->volumes, "data"));
     ctr_remove(first);
     world_settle(w);
-    assert_int_equal(volume_remove(w->volumes, "data", false, &err), SW_E_CONFLICT);
+    assert_int_equal(local_volume_remove(w->volumes, "data", false, &err), SW_E_CONFLICT);
     assert_non_null(strstr(err.msg, w->sandbox[1].id));
     assert_null(strstr(err.msg, w->sandbox[0].id));
-    assert_int_equal(volume_remove(w->volumes, "other", true, &err), 0);
+    assert_int_equal(local_volume_remove(w->volumes, "other", true, &err), 0);
     ctr_remove(second);
     world_settle(w);
-    assert_int_equal(volume_remove(w->volumes, "data", false, &err), 0);
+    assert_int_equal(local_volume_remove(w->volumes, "data", false, &err), 0);
     end(w);
 }
 
@@ -101,7 +101,7 @@ static void volume_is_mounted_with_the_options_it_was_created_with(void **state)
     Swarm__V1__Label *options[3];
     const struct volume_wish wish = { .name = "fast", .options = options, .n_options = 3 };
     struct world *w = begin(state);
-    const struct volume *v;
+    const struct local_volume *v;
     struct sw_err err;
 
     for (size_t i = 0; i < 3; i++) {
@@ -110,7 +110,7 @@ static void volume_is_mounted_with_the_options_it_was_created_with(void **state)
         option[i].value = (char *)(uintptr_t)words[i][1];
         options[i] = &option[i];
     }
-    assert_int_equal(volume_create(w->volumes, &wish, &v, &err), 0);
+    assert_int_equal(local_volume_create(w->volumes, &wish, &v, &err), 0);
     (void)run(w, "fast");
     assert_string_equal(w->mounted, "size=1m");
     end(w);
@@ -282,7 +282,7 @@ static void assign(struct world *w, Swarm__V1__TaskState desired)
 
 static void end_without_volume(struct world *w, const char *task_state)
 {
-    const struct volume *v = volume_find(w->volumes, "data");
+    const struct local_volume *v = local_volume_find(w->volumes, "data");
 
     assert_non_null(strstr(w->states, task_state));
     assert_non_null(strstr(w->why, "volume data is missing"));
@@ -302,11 +302,11 @@ static void task_that_expects_a_missing_volume_is_rejected(void **state)
 static void volume_that_is_removed_during_the_pull_is_not_created(void **state)
 {
     struct world *w = begin_task(state, 0);
-    const struct volume *v;
+    const struct local_volume *v;
     struct sw_err err;
 
-    assert_int_equal(volume_create(w->volumes, &(struct volume_wish){ .name = "data" }, &v, &err),
-                     0);
+    assert_int_equal(
+        local_volume_create(w->volumes, &(struct volume_wish){ .name = "data" }, &v, &err), 0);
     claim.must_exist = w->no_image = true;
     world_assign(w, STATE(RUNNING));
     assert_int_equal(rmdir(v->path), 0);
@@ -319,7 +319,7 @@ static void prepared_task_does_not_start_without_its_volume(void **state)
     struct world *w = begin_task(state, 0);
 
     assign(w, STATE(READY));
-    assert_int_equal(rmdir(volume_find(w->volumes, "data")->path), 0);
+    assert_int_equal(rmdir(local_volume_find(w->volumes, "data")->path), 0);
     assign(w, STATE(RUNNING));
     end_without_volume(w, "FAILED");
 }
@@ -332,7 +332,7 @@ static void task_gets_no_empty_volume_after_a_reboot(void **state)
     world_end(w);
     world_exit(b, 137);
     b->exit.interrupted = true;
-    assert_int_equal(rmdir(volume_find(w->volumes, "data")->path), 0);
+    assert_int_equal(rmdir(local_volume_find(w->volumes, "data")->path), 0);
     world_begin(w);
     world_settle(w);
     assert_false(worker_task_has_ended(w->worker, b->id));
@@ -346,7 +346,7 @@ static void stamp_is_synced_between_prepare_and_start(void **state)
     struct world *w = begin_task(state, 5);
 
     assign(w, STATE(READY));
-    assert_null(volume_find(w->volumes, "data")->identity->stamp);
+    assert_null(local_volume_find(w->volumes, "data")->identity->stamp);
     assign(w, STATE(RUNNING));
     test_clock_pass(100);
     assert_null(strstr(w->calls, "start"));
@@ -354,7 +354,7 @@ static void stamp_is_synced_between_prepare_and_start(void **state)
     test_clock_pass(100);
     world_settle(w);
     assert_int_equal(w->sandbox[0].state, CONTAINER_RUNNING);
-    assert_int_equal(volume_find(w->volumes, "data")->durable->stamp->epoch, 5);
+    assert_int_equal(local_volume_find(w->volumes, "data")->durable->stamp->epoch, 5);
     end(w);
 }
 
@@ -390,7 +390,7 @@ static void forgotten_task_of_a_restored_store_is_shut_down(void **state)
     assign(w, STATE(RUNNING));
     assign(w, STATE(RUNNING));
     world_expect_states(w, "SHUTDOWN, ");
-    assert_int_equal(w->n_sandboxes + volumes_count(w->volumes), 0);
+    assert_int_equal(w->n_sandboxes + local_volumes_count(w->volumes), 0);
     end(w);
 }
 

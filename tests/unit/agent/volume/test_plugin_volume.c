@@ -202,12 +202,12 @@ static int result_after(unsigned seconds, const struct volume_request *r)
 
 static struct volume_request *mount_for(const char *owner)
 {
-    return plugin_volumes_mount(f.all, f.spec, owner, true, done, NULL);
+    return volumes_mount(f.all, f.spec, owner, true, done, NULL);
 }
 
 static struct volume_request *unmount_for(const char *owner)
 {
-    return plugin_volumes_unmount(f.all, f.spec, owner, 10000, done, NULL);
+    return volumes_unmount(f.all, f.spec, owner, 10000, done, NULL);
 }
 
 static struct volume_request *remove_data(bool force)
@@ -246,14 +246,14 @@ static void restart_unmounts_only_for_owners_that_are_gone(void **state)
 static int create_local_without_plugins(void)
 {
     const struct volumes_options o = { .loop = &f.loop, .dir = f.dir, .users = no_users };
-    const struct volume *v;
+    const struct local_volume *v;
     struct volumes *all;
     struct sw_err err;
     int r;
 
     stop_agent();
     assert_int_equal(volumes_new(&all, &o, &err), 0);
-    r = volume_create(all, &(struct volume_wish){ .name = "data" }, &v, &err);
+    r = local_volume_create(all, &(struct volume_wish){ .name = "data" }, &v, &err);
     pass(0);
     volumes_free(all);
     start_agent();
@@ -318,7 +318,7 @@ static void unmount_is_repeated_until_the_plugin_answers(void **state)
 
 static void late_plugin_gets_old_unmounts_before_new_mounts(void **state)
 {
-    const struct volume *local;
+    const struct local_volume *local;
     struct sw_err err;
 
     (void)state;
@@ -326,8 +326,9 @@ static void late_plugin_gets_old_unmounts_before_new_mounts(void **state)
     stop_agent();
     f.down = true;
     start_agent();
-    assert_int_equal(volume_create(f.all, &(struct volume_wish){ .name = "data" }, &local, &err),
-                     SW_E_CONFLICT);
+    assert_int_equal(
+        local_volume_create(f.all, &(struct volume_wish){ .name = "data" }, &local, &err),
+        SW_E_CONFLICT);
     assert_int_equal(result_after(31, mount_for("c2")), SW_E_UNAVAILABLE);
     assert_true(problem_is_set("volume-plugin", 0));
     f.down = false;

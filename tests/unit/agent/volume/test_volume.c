@@ -146,8 +146,8 @@ static void put(const struct fixture *f, const char *path, const char *text)
 static int create(struct fixture *f, const char *name)
 {
     const struct volume_wish w = { .name = name };
-    const struct volume *v = NULL;
-    int r = volume_create(f->all, &w, &v, &f->err);
+    const struct local_volume *v = NULL;
+    int r = local_volume_create(f->all, &w, &v, &f->err);
 
     assert_true(r < 0 || strcmp(v->name, name) == 0);
     return r;
@@ -159,8 +159,8 @@ static const char *names(const struct fixture *f)
     static char buf[512];
 
     buf[0] = '\0';
-    for (size_t i = 0; i < volumes_count(f->all); i++)
-        strcat(strcat(buf, volumes_at(f->all, i)->name), ", ");
+    for (size_t i = 0; i < local_volumes_count(f->all); i++)
+        strcat(strcat(buf, local_volumes_at(f->all, i)->name), ", ");
     return buf;
 }
 
@@ -195,7 +195,7 @@ static void labels_and_options_survive_a_restart(void **state)
     Swarm__V1__Label *options[] = { &option[0], &option[1], &option[2] };
     struct volume_wish w = { "data", "local", labels, 1, options, 3, false };
     struct fixture *f = *state;
-    const struct volume *v;
+    const struct local_volume *v;
     int64_t created;
 
     label.key = TEXT("a");
@@ -205,13 +205,13 @@ static void labels_and_options_survive_a_restart(void **state)
     option[1].key = TEXT("device");
     option[2].key = TEXT("o");
     option[2].value = TEXT("size=1m");
-    assert_int_equal(volume_create(f->all, &w, &v, &f->err), 0);
+    assert_int_equal(local_volume_create(f->all, &w, &v, &f->err), 0);
     created = v->record->created_ns;
     assert_true(created > 0);
     assert_int_equal(create(f, "data"), 0); /* leaves it unchanged */
     end(f);
     begin(f);
-    v = volume_find(f->all, "data");
+    v = local_volume_find(f->all, "data");
     assert_non_null(v);
     assert_string_equal(v->path, at(f, "data/_data"));
     assert_true(is_there(f, "data/_data"));
@@ -227,9 +227,9 @@ static void anonymous_volume_gets_a_name_and_a_label(void **state)
 {
     const struct volume_wish w = { .name = "" };
     struct fixture *f = *state;
-    const struct volume *v;
+    const struct local_volume *v;
 
-    assert_int_equal(volume_create(f->all, &w, &v, &f->err), 0);
+    assert_int_equal(local_volume_create(f->all, &w, &v, &f->err), 0);
     assert_int_equal(strlen(v->name), 64);
     assert_int_equal(strspn(v->name, "0123456789abcdef"), 64);
     assert_int_equal(v->record->n_labels, 1);
@@ -261,7 +261,7 @@ static void invalid_names_are_refused(void **state)
     name[200] = '\0';
     assert_int_equal(create(f, name), 0);
     assert_int_equal(create(f, "0.a_b-C"), 0);
-    assert_int_equal(volumes_count(f->all), 2);
+    assert_int_equal(local_volumes_count(f->all), 2);
 }
 
 static void driver_options_are_validated(void **state)
@@ -284,7 +284,7 @@ static void driver_options_are_validated(void **state)
         Swarm__V1__Label o[3];
         Swarm__V1__Label *options[3];
         struct volume_wish w = { .name = "data", .options = options };
-        const struct volume *v;
+        const struct local_volume *v;
         int r;
 
         for (; w.n_options < 3 && cases[i].key[w.n_options] != NULL; w.n_options++) {
@@ -292,11 +292,11 @@ static void driver_options_are_validated(void **state)
             o[w.n_options].key = (char *)(uintptr_t)cases[i].key[w.n_options];
             options[w.n_options] = &o[w.n_options];
         }
-        r = volume_create(f->all, &w, &v, &f->err);
+        r = local_volume_create(f->all, &w, &v, &f->err);
         assert_int_equal(r, cases[i].why == NULL ? 0 : SW_E_INVALID);
         if (r < 0)
             assert_string_equal(f->err.msg, cases[i].why);
-        assert_int_equal(volume_remove(f->all, "data", true, &f->err), 0);
+        assert_int_equal(local_volume_remove(f->all, "data", true, &f->err), 0);
     }
 }
 
@@ -306,22 +306,22 @@ static void bind_volume_needs_no_type(void **state)
     Swarm__V1__Label *options[] = { &o[0], &o[1] };
     const struct volume_wish w = { .name = "data", .options = options, .n_options = 2 };
     struct fixture *f = *state;
-    const struct volume *v;
+    const struct local_volume *v;
 
     o[0].key = TEXT("device");
     o[0].value = TEXT("/srv");
     o[1].key = TEXT("o");
     o[1].value = TEXT("bind");
-    assert_int_equal(volume_create(f->all, &w, &v, &f->err), 0);
+    assert_int_equal(local_volume_create(f->all, &w, &v, &f->err), 0);
 }
 
 static void unknown_driver_is_refused(void **state)
 {
     const struct volume_wish w = { .name = "v9", .driver = "nodrv" };
     struct fixture *f = *state;
-    const struct volume *v;
+    const struct local_volume *v;
 
-    assert_int_equal(volume_create(f->all, &w, &v, &f->err), SW_E_NOT_FOUND);
+    assert_int_equal(local_volume_create(f->all, &w, &v, &f->err), SW_E_NOT_FOUND);
     assert_string_equal(
         f->err.msg, "create v9: error looking up volume plugin nodrv: plugin \"nodrv\" not found");
 }
@@ -337,8 +337,8 @@ static void volumes_of_earlier_versions_keep_their_files(void **state)
     assert_int_equal(mkdir(at(f, "half"), 0755), 0); /* interrupted before _data was created */
     begin(f);
     assert_string_equal(names(f), "half, old_data, ");
-    assert_false(volume_find(f->all, "old_data")->recorded);
-    assert_true(volume_find(f->all, "old_data")->record->created_ns > 0);
+    assert_false(local_volume_find(f->all, "old_data")->recorded);
+    assert_true(local_volume_find(f->all, "old_data")->record->created_ns > 0);
     assert_int_equal(create(f, "old_data"), 0);
     assert_true(is_there(f, "old_data/_data/file"));
 }
@@ -374,7 +374,7 @@ static void volume_with_a_corrupt_record_is_still_listed(void **state)
     end(f);
     begin(f);
     assert_string_equal(names(f), "data, ");
-    assert_false(volume_find(f->all, "data")->recorded);
+    assert_false(local_volume_find(f->all, "data")->recorded);
 }
 
 static void existing_directory_becomes_the_volume(void **state)
@@ -382,7 +382,7 @@ static void existing_directory_becomes_the_volume(void **state)
     struct fixture *f = *state;
 
     put(f, "backup/_data/file", "kept");
-    assert_null(volume_find(f->all, "backup"));
+    assert_null(local_volume_find(f->all, "backup"));
     assert_int_equal(create(f, "backup"), 0);
     settle(f);
     assert_true(is_there(f, "backup/_data/file"));
@@ -398,16 +398,16 @@ static void volume_in_use_is_not_removed(void **state)
     assert_int_equal(create(f, "data"), 0);
     f->used = "data";
     for (int force = 0; force < 2; force++) {
-        assert_int_equal(volume_remove(f->all, "data", force == 1, &f->err), SW_E_CONFLICT);
+        assert_int_equal(local_volume_remove(f->all, "data", force == 1, &f->err), SW_E_CONFLICT);
         assert_string_equal(f->err.msg, "remove data: volume is in use - [c1, c2]");
     }
     f->used = NULL;
     f->unreadable = true;
-    assert_int_equal(volume_remove(f->all, "data", false, &f->err), SW_E_CONFLICT);
+    assert_int_equal(local_volume_remove(f->all, "data", false, &f->err), SW_E_CONFLICT);
     assert_true(is_there(f, "data/_data"));
     f->unreadable = false;
-    assert_int_equal(volume_remove(f->all, "data", false, &f->err), 0);
-    assert_null(volume_find(f->all, "data"));
+    assert_int_equal(local_volume_remove(f->all, "data", false, &f->err), 0);
+    assert_null(local_volume_find(f->all, "data"));
     assert_false(is_there(f, "data"));
     settle(f);
     assert_int_equal(unlink(at(f, ".removed")), 0);
@@ -419,9 +419,9 @@ static void removing_a_missing_volume_fails_unless_forced(void **state)
 {
     struct fixture *f = *state;
 
-    assert_int_equal(volume_remove(f->all, "nosuch", false, &f->err), SW_E_NOT_FOUND);
+    assert_int_equal(local_volume_remove(f->all, "nosuch", false, &f->err), SW_E_NOT_FOUND);
     assert_string_equal(f->err.msg, "get nosuch: no such volume");
-    assert_int_equal(volume_remove(f->all, "nosuch", true, &f->err), 0);
+    assert_int_equal(local_volume_remove(f->all, "nosuch", true, &f->err), 0);
 }
 
 /* An administrator keeps a volume on another disk. */
@@ -435,13 +435,13 @@ static void removing_a_symlinked_volume_keeps_the_target(void **state)
     (void)snprintf(to, sizeof(to), "%s/elsewhere", f->dir);
     assert_int_equal(symlink(to, at(f, "data")), 0);
     begin(f);
-    assert_non_null(volume_find(f->all, "data"));
-    assert_int_equal(volume_remove(f->all, "data", false, &f->err), 0);
+    assert_non_null(local_volume_find(f->all, "data"));
+    assert_int_equal(local_volume_remove(f->all, "data", false, &f->err), 0);
     settle(f);
     assert_true(is_there(f, "elsewhere/_data/file"));
 }
 
-static bool begins_with_a(void *arg, const struct volume *v)
+static bool begins_with_a(void *arg, const struct local_volume *v)
 {
     (void)arg;
     return v->name[0] == 'a';
@@ -538,7 +538,7 @@ static void create_destroy_and_prune_emit_events(void **state)
     event_reader_go_on(r);
     assert_int_equal(create(f, "data"), 0);
     assert_int_equal(create(f, "data"), 0); /* nothing happens */
-    assert_int_equal(volume_remove(f->all, "data", false, &f->err), 0);
+    assert_int_equal(local_volume_remove(f->all, "data", false, &f->err), 0);
     assert_int_equal(create(f, "more"), 0);
     assert_string_equal(f->heard,
                         "create data driver=local, destroy data driver=local, create more "
@@ -564,7 +564,7 @@ static void mounts_get_the_options_of_their_volumes(void **state)
     Swarm__V1__ContainerSpec *c = pb_new(&swarm__v1__container_spec__descriptor);
     static const char *const sources[] = { "fast", "new", "old", "" };
     struct fixture *f = *state;
-    const struct volume *v;
+    const struct local_volume *v;
 
     end(f);
     put(f, "old/_data/file", "kept");
@@ -572,7 +572,7 @@ static void mounts_get_the_options_of_their_volumes(void **state)
     option[0].key = TEXT("type");
     option[1].key = TEXT("device");
     option[0].value = option[1].value = TEXT("tmpfs");
-    assert_int_equal(volume_create(f->all, &w, &v, &f->err), 0);
+    assert_int_equal(local_volume_create(f->all, &w, &v, &f->err), 0);
     assert_non_null(c);
     for (size_t i = 0; i < SW_ARRAY_LEN(sources); i++) {
         Swarm__V1__Mount *m = pb_new(&swarm__v1__mount__descriptor);
@@ -591,7 +591,7 @@ static void mounts_get_the_options_of_their_volumes(void **state)
     assert_int_equal(c->mounts[1]->n_volume_driver_opts, 0);
     assert_int_equal(volumes_provide(f->all, c, &f->err), 0);
     assert_string_equal(names(f), "fast, new, old, ");
-    assert_string_equal(volume_find(f->all, "new")->record->labels[0]->key, "a");
+    assert_string_equal(local_volume_find(f->all, "new")->record->labels[0]->key, "a");
     /* A volume from an earlier version keeps the options that the mount specifies. */
     assert_int_equal(pb_set_string(&c->mounts[2]->source, "fast"), 0);
     volumes_settle(f->all, c);
@@ -618,7 +618,7 @@ static void staged_files_do_not_replace_a_file_that_appeared_meanwhile(void **st
     struct volume_staging *careful = stage(f, "data", false);
     struct volume_staging *replacing = stage(f, "data", true);
 
-    assert_null(volume_find(f->all, "data"));
+    assert_null(local_volume_find(f->all, "data"));
     assert_int_equal(create(f, "data"), 0);
     put(f, "data/_data/old", "old");
     assert_int_equal(volume_staging_commit(careful, &f->err), SW_E_CONFLICT);
@@ -700,10 +700,10 @@ static void id_is_reported_only_after_it_was_synced(void **state)
 {
     const struct volume_wish w = { .name = "data", .requested = true };
     struct fixture *f = *state;
-    const struct volume *v;
+    const struct local_volume *v;
     uint64_t id;
 
-    assert_int_equal(volume_create(f->all, &w, &v, &f->err), 0);
+    assert_int_equal(local_volume_create(f->all, &w, &v, &f->err), 0);
     assert_null(reported(f));
     restart(f);
     assert_null(reported(f));
@@ -724,8 +724,8 @@ static void volume_without_a_record_gets_an_id_and_is_otherwise_unchanged(void *
     id = synced_id(f);
     restart(f);
     assert_int_equal(reported(f)->id, id);
-    assert_false(volume_find(f->all, "data")->recorded);
-    assert_int_equal(volume_find(f->all, "data")->record->created_ns, 5 * SW_NS_PER_S);
+    assert_false(local_volume_find(f->all, "data")->recorded);
+    assert_int_equal(local_volume_find(f->all, "data")->record->created_ns, 5 * SW_NS_PER_S);
 }
 
 static void latest_eight_writers_are_stored(void **state)
@@ -765,7 +765,7 @@ static void failed_write_is_retried_without_the_stamp(void **state)
     settle(f);
     restart(f);
     assert_null(reported(f)->stamp);
-    assert_int_equal(volume_find(f->all, "data")->record->created_ns, 5);
+    assert_int_equal(local_volume_find(f->all, "data")->record->created_ns, 5);
 }
 
 static void only_a_higher_epoch_replaces_the_stamp(void **state)
@@ -881,8 +881,8 @@ static void last_removed_ids_are_reported_after_a_restart(void **state)
 
     for (size_t i = 0; i < 66; i++) {
         assert_int_equal(create(f, "data"), 0);
-        ids[i] = volume_find(f->all, "data")->identity->id;
-        assert_int_equal(volume_remove(f->all, "data", false, &f->err), 0);
+        ids[i] = local_volume_find(f->all, "data")->identity->id;
+        assert_int_equal(local_volume_remove(f->all, "data", false, &f->err), 0);
     }
     settle(f);
     restart(f);
@@ -928,7 +928,7 @@ static void ended_tasks_prevent_a_prune_but_not_a_removal(void **state)
         f->used = "data";
         heard(f, "");
     }
-    assert_int_equal(volume_remove(f->all, "data", false, &f->err), 0);
+    assert_int_equal(local_volume_remove(f->all, "data", false, &f->err), 0);
     settle(f);
 }
 

@@ -263,7 +263,7 @@ static void prune_keeps_named_used_and_filtered_volumes(void **state)
     assert_int_equal(
         prune("v1.44", "%7B%22all%22%3A%5B%221%22%5D,%22label%22%3A%5B%22a=c%22%5D%7D", 0), 0);
     assert_int_equal(prune("v1.41", "", 7), 1);
-    assert_int_equal(volumes_count(t.volumes), 1);
+    assert_int_equal(local_volumes_count(t.volumes), 1);
 }
 
 static void disk_usage_is_reported_by_type(void **state)

@@ -170,7 +170,7 @@ static int setup(void **state)
     static const struct volume_wish wish = { .name = "log" };
     struct volumes_options o = { .loop = &t.loop, .users = no_users };
     SW_CLEANUP(sw_free_ptr) char *dir = NULL;
-    const struct volume *log;
+    const struct local_volume *log;
     struct sw_err err;
 
     (void)state;
@@ -181,7 +181,7 @@ static int setup(void **state)
     t.api = (struct agent_api){ .loop = &t.loop, .version = "1", .state_dir = t.dir };
     o.dir = dir = sw_asprintf("%s/volumes", t.dir);
     assert_int_equal(volumes_new(&t.api.volumes, &o, &err), 0);
-    assert_int_equal(volume_create(t.api.volumes, &wish, &log, &err), 0);
+    assert_int_equal(local_volume_create(t.api.volumes, &wish, &log, &err), 0);
     t.log = log->path;
     put(t.log, "present");
     (void)snprintf(t.db, sizeof(t.db), "%s/db", t.dir);

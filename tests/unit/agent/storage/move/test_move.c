@@ -206,11 +206,11 @@ static int create(struct node *n, const char *name)
     Swarm__V1__Label label = SWARM__V1__LABEL__INIT;
     Swarm__V1__Label *labels[] = { &label };
     const struct volume_wish wish = { .name = name, .labels = labels, .n_labels = 1 };
-    const struct volume *v;
+    const struct local_volume *v;
 
     label.key = TEXT("owner");
     label.value = TEXT("shop");
-    return volume_create(n->volumes, &wish, &v, &n->f->err);
+    return local_volume_create(n->volumes, &wish, &v, &n->f->err);
 }
 
 /* Return: the result of preparing the volume "data" for a container. */
@@ -240,8 +240,8 @@ static void assert_has(struct node *n, char byte)
     SW_CLEANUP(sw_buf_fini) struct sw_buf bytes = SW_BUF_INIT;
 
     assert_int_equal(use(n), 0);
-    assert_non_null(volume_find(n->volumes, "wal"));
-    assert_string_equal(volume_find(n->volumes, "data")->record->labels[0]->value, "shop");
+    assert_non_null(local_volume_find(n->volumes, "wal"));
+    assert_string_equal(local_volume_find(n->volumes, "data")->record->labels[0]->value, "shop");
     assert_int_equal(sw_file_read(path, BIG_BYTES, &bytes, &n->f->err), 0);
     assert_int_equal(strspn(sw_buf_str(&bytes), (char[]){ byte, 0 }), BIG_BYTES);
 }
@@ -312,20 +312,20 @@ static void move_all_the_way(struct fixture *f, bool restarts)
     assert_string_equal(f->image, "db:1@sha256:ab");
     put(&f->source, 'b');
     take(&f->source, STEP(FREEZE), restarts, SW_E_CONFLICT);
-    assert_int_equal(volume_remove(f->source.volumes, "data", true, &f->err), SW_E_CONFLICT);
+    assert_int_equal(local_volume_remove(f->source.volumes, "data", true, &f->err), SW_E_CONFLICT);
     take(&f->target, STEP(FINISH), restarts, SW_E_CONFLICT);
-    assert_int_equal(volumes_count(f->target.volumes), 0);
+    assert_int_equal(local_volumes_count(f->target.volumes), 0);
     take(&f->target, STEP(INSTALL), restarts, 0);
-    assert_int_equal(volume_remove(f->target.volumes, "data", true, &f->err), SW_E_CONFLICT);
+    assert_int_equal(local_volume_remove(f->target.volumes, "data", true, &f->err), SW_E_CONFLICT);
     take(&f->source, STEP(REMOVE), restarts, SW_E_CONFLICT);
     assert_int_equal(create(&f->source, "wal"), SW_E_CONFLICT);
     reach(&f->source, STEP(NONE));
     reach(&f->target, STEP(NONE));
-    assert_int_equal(volumes_count(f->source.volumes), 0);
+    assert_int_equal(local_volumes_count(f->source.volumes), 0);
     assert_has(&f->target, 'b');
     assert_no_state(&f->source);
     assert_no_state(&f->target);
-    assert_int_equal(volume_remove(f->target.volumes, "data", false, &f->err), 0);
+    assert_int_equal(local_volume_remove(f->target.volumes, "data", false, &f->err), 0);
 }
 
 static void volumes_arrive_with_their_last_changes_and_labels(void **state)
@@ -347,12 +347,12 @@ static void source_remembers_the_move_until_it_has_the_volume_again(void **state
     reach(n, STEP(REMOVE));
     reach(n, STEP(NONE));
     restart(n);
-    assert_int_equal(volumes_count(n->volumes), 0);
+    assert_int_equal(local_volumes_count(n->volumes), 0);
     assert_int_equal(volume_check_not_moved_away(n->volumes, "data", &f->err), SW_E_PRECONDITION);
     assert_non_null(strstr(f->err.msg, "volume data was moved to peer, "));
     assert_int_equal(volume_check_not_moved_away(n->volumes, "other", &f->err), 0);
     assert_int_equal(use(n), 0);
-    assert_int_equal(volume_remove(n->volumes, "data", false, &f->err), 0);
+    assert_int_equal(local_volume_remove(n->volumes, "data", false, &f->err), 0);
     assert_int_equal(volume_check_not_moved_away(n->volumes, "data", &f->err), 0);
     assert_int_equal(volume_check_not_moved_away(n->volumes, "wal", &f->err), SW_E_PRECONDITION);
 }
@@ -375,14 +375,14 @@ static void identity_arrives_with_a_stamp_that_was_stored_during_the_copy(void *
     reach(&f->source, STEP(FREEZE));
     reach(&f->target, STEP(INSTALL));
     for (size_t i = 0; i < 2; i++) {
-        const struct volume *from = volumes_at(f->source.volumes, i);
-        const struct volume *to = volumes_at(f->target.volumes, i);
+        const struct local_volume *from = local_volumes_at(f->source.volumes, i);
+        const struct local_volume *to = local_volumes_at(f->target.volumes, i);
 
         assert_int_equal(to->durable->id, from->identity->id);
         assert_int_equal(to->durable->move, MOVE_ID);
         assert_int_equal(to->recorded, from->recorded);
     }
-    assert_int_equal(volume_find(f->target.volumes, "data")->durable->stamp->epoch, 9);
+    assert_int_equal(local_volume_find(f->target.volumes, "data")->durable->stamp->epoch, 9);
 }
 
 static void abort_leaves_only_the_source(void **state)
@@ -397,7 +397,7 @@ static void abort_leaves_only_the_source(void **state)
         reach(&f->source, unlisted ? STEP(NONE) : STEP(RELEASE));
         reach(&f->target, unlisted ? STEP(NONE) : STEP(DISCARD));
         assert_has(&f->source, 'a');
-        assert_int_equal(volumes_count(f->target.volumes), 0);
+        assert_int_equal(local_volumes_count(f->target.volumes), 0);
         assert_no_state(&f->source);
         assert_no_state(&f->target);
     }
@@ -494,11 +494,11 @@ static void impossible_moves_are_reported(void **state)
     fails(&f->source, STEP(FREEZE),
           "volume data is in use by the standalone container 0123456789ab");
     f->source.users.standalone = NULL;
-    assert_int_equal(volume_remove(f->source.volumes, "wal", false, &f->err), 0);
+    assert_int_equal(local_volume_remove(f->source.volumes, "wal", false, &f->err), 0);
     fails(&f->source, STEP(SERVE), "the source node has no volume named wal");
     assert_int_equal(create(&f->target, "wal"), 0);
     fails(&f->target, STEP(COPY), "the target node already has a volume named wal");
-    assert_non_null(volume_find(f->target.volumes, "wal"));
+    assert_non_null(local_volume_find(f->target.volumes, "wal"));
     f->source.forbidden = f->target.forbidden = true;
     fails(&f->source, STEP(SERVE), "forbidden");
     fails(&f->target, STEP(COPY), "forbidden");

@@ -284,8 +284,8 @@ static void container_waits_until_the_volume_is_usable(void **state)
     spec.mounts = (Swarm__V1__Mount *[]){ &mount };
     spec.n_mounts = 1;
     assert_int_equal(volumes_provide(f->volumes, &spec, &f->err), 0);
-    assert_null(volume_find(f->volumes, "db"));
-    plugin_volumes_mount(f->volumes, &spec, "c1", true, on_mounted, f);
+    assert_null(local_volume_find(f->volumes, "db"));
+    volumes_mount(f->volumes, &spec, "c1", true, on_mounted, f);
     for (unsigned usable = 0; usable <= 1; usable++) {
         f->usable = usable;
         volume_replica_publish(f->volumes, &f->replica);
@@ -293,7 +293,7 @@ static void container_waits_until_the_volume_is_usable(void **state)
         assert_int_equal(f->mounts, usable);
         assert_int_equal(volume_replica_is_acquired(f->volumes, "db"), usable);
     }
-    plugin_volumes_unmount(f->volumes, &spec, "c1", 0, NULL, NULL);
+    volumes_unmount(f->volumes, &spec, "c1", 0, NULL, NULL);
     assert_false(volume_replica_is_acquired(f->volumes, "db"));
 }
 
@@ -302,17 +302,17 @@ static void only_a_conversion_creates_a_local_volume_of_the_same_name(void **sta
     struct fixture *f = *state;
     const struct volume_wish w = { .name = "db" };
     struct volume_staging *s;
-    const struct volume *v;
+    const struct local_volume *v;
 
     volume_replica_publish(f->volumes, &f->replica);
-    assert_int_equal(volume_create(f->volumes, &w, &v, &f->err), SW_E_CONFLICT);
+    assert_int_equal(local_volume_create(f->volumes, &w, &v, &f->err), SW_E_CONFLICT);
     f->replica.converting = true;
     assert_int_equal(volume_staging_new_converted(&s, f->volumes, &w, &f->err), 0);
     assert_int_equal(volume_staging_commit(s, &f->err), 0);
     volume_staging_free(s);
-    assert_non_null(volume_find(f->volumes, "db"));
+    assert_non_null(local_volume_find(f->volumes, "db"));
     assert_int_equal(volume_staging_new_converted(&s, f->volumes, &w, &f->err), SW_E_CONFLICT);
-    assert_int_equal(volume_remove(f->volumes, "db", true, &f->err), SW_E_CONFLICT);
+    assert_int_equal(local_volume_remove(f->volumes, "db", true, &f->err), SW_E_CONFLICT);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
