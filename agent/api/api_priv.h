@@ -63,8 +63,6 @@ void api_sizes_put(const struct agent_api *a, json_t *containers, const uint64_t
  * size=1 in the query, the sizes are measured and added first. */
 void api_reply_sized(struct http_request *req, const struct agent_api *a, json_t *answer);
 
-/** api_volume() - Return: a new object for @v, as in GET /volumes. */
-json_t *api_volume(const struct local_volume *v);
 /** api_anonymous_volumes_each() - visit the anonymous volumes until @visit returns false. @volume
  * is as in GET /volumes and @user is the ID of a container that mounts it; both are borrowed for
  * the call. Return: 0; -ENOMEM, before the first visit. */

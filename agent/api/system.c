@@ -140,7 +140,7 @@ static void info_host(const struct agent_api *a, json_t *info)
     set(info, "CgroupVersion", json_sprintf("%d", container_host_cgroup_version(a->host)));
 }
 
-static json_t *volume_drivers(const struct agent_api *a)
+static json_t *volume_driver_names(const struct agent_api *a)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
     json_t *list = json_pack("[s]", "local");
@@ -316,7 +316,7 @@ static json_t *make_info(const struct agent_api *a)
     set(info, "Driver", json_string("overlay2"));
     set(info, "DriverStatus", json_pack("[[s,s]]", "Supports d_type", "true"));
     set(info, "Plugins",
-        json_pack("{s:o, s:[s,s,s,s,s,s], s:n, s:o}", "Volume", volume_drivers(a), "Network",
+        json_pack("{s:o, s:[s,s,s,s,s,s], s:n, s:o}", "Volume", volume_driver_names(a), "Network",
                   "bridge", "host", "ipvlan", "macvlan", "null", "overlay", "Authorization", "Log",
                   log_drivers()));
     info_limits(a, info);

@@ -75,13 +75,13 @@ static void count_containers(struct usage *u)
 
 static json_t *volume_usage(const struct agent_api *a, const struct volume_size *s)
 {
-    const struct local_volume *v = local_volume_find(a->volumes, s->name);
+    const struct volume *v = volume_get(a->volumes, &volume_driver_local, s->name);
     bool known;
     json_t *o;
 
     if (v == NULL) /* removed meanwhile */
         return NULL;
-    o = api_volume(v);
+    o = v->driver->inspect(v);
     (void)json_object_set_new(o, "UsageData",
                               json_pack("{s:I, s:I}", "Size", (json_int_t)s->bytes, "RefCount",
                                         (json_int_t)volume_users(a->volumes, s->name, &known)));

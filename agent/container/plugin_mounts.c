@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
- * plugin_mounts.c - the volumes of plugins are mounted from just before a container's sandbox is created
- * until it has exited. The first sandbox of a standalone container is stopped without being started, so
- * it needs the volumes only to copy the image's files into them. */
+ * plugin_mounts.c - the volumes of plugins, and replicated ones, are mounted from just before a container's
+ * sandbox is created until it has exited. The first sandbox of a standalone container is stopped without being
+ * started, so it needs the volumes only to copy the image's files into them. */
 #include <fcntl.h>
 #include <signal.h>
 #include <string.h>

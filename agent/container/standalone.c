@@ -15,7 +15,7 @@
 #include <string.h>
 
 #include "agent/container/standalone_name.h"
-#include "agent/volume/plugin/plugin_volume.h"
+#include "agent/volume/mounts.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/io/timer.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * create.c - create a volume atomically: build it under a temporary name, then rename it. */
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h> /* renameat2(2) */
@@ -7,7 +8,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/volume/plugin/plugin_volume.h"
 #include "agent/volume/volume_priv.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
@@ -18,6 +18,15 @@
 #include "proto/pb.h"
 
 /* ---- the record ------------------------------------------------------------------------------ */
+
+bool volume_labels_are_anonymous(Swarm__V1__Label *const *labels, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (strcmp(labels[i]->key, VOLUME_ANONYMOUS) == 0)
+            return true;
+    }
+    return false;
+}
 
 void volume_add_label(size_t *n, Swarm__V1__Label ***list, const char *key, const char *value)
 {
@@ -46,7 +55,7 @@ static void pack_record(const struct volume_wish *w, bool imported, struct sw_bu
     record->created_ns = sw_now_ns();
     volume_set_labels(&record->n_labels, &record->labels, w->labels, w->n_labels);
     volume_set_labels(&record->n_options, &record->options, w->options, w->n_options);
-    if (w->name == NULL || w->name[0] == '\0') {
+    if (w->anonymous) {
         volume_add_label(&record->n_labels, &record->labels, VOLUME_ANONYMOUS, "");
     } else if (w->n_options == 0) {
         record->identity = volume_identity_new();
@@ -114,6 +123,9 @@ static int make(struct volumes *all, const char *name, const struct sw_buf *reco
     struct sw_err ignored;
     int r;
 
+    /* Invariants 3, 6 and 8. */
+    assert(volume_find(all, name, VOLUME_FOR_COMMAND) == NULL);
+    assert(volume_check_not_reserved(all, name, &ignored) == 0);
     r = fill(temporary, record, err);
     if (r == 0 && renameat2(AT_FDCWD, temporary, AT_FDCWD, target, RENAME_NOREPLACE) == 0) {
         r = volume_load(all, name, err);
@@ -135,7 +147,8 @@ static int make(struct volumes *all, const char *name, const struct sw_buf *reco
 static int recreate_data(struct volumes *all, struct local_volume *v, bool requested,
                          struct sw_err *err)
 {
-    if (volume_check_not_reserved(all, v->name, err) < 0 || volume_identity_revoke(all, v, err) < 0)
+    if (volume_check_not_reserved(all, v->base.name, err) < 0 ||
+        volume_identity_revoke(all, v, err) < 0)
         return err->code;
     if (mkdir(v->path, 0755) < 0) {
         const int error = errno;
@@ -149,9 +162,9 @@ static int recreate_data(struct volumes *all, struct local_volume *v, bool reque
     return 0;
 }
 
-static int create(struct volumes *all, const struct volume_wish *w, const char *name,
-                  struct sw_err *err)
+static int create(struct volumes *all, const struct volume_wish *w, struct sw_err *err)
 {
+    const char *name = w->name;
     SW_CLEANUP(sw_buf_fini) struct sw_buf record = SW_BUF_INIT;
     int r = volume_name_check(name, err);
     struct local_volume *v;
@@ -173,7 +186,7 @@ static int create(struct volumes *all, const struct volume_wish *w, const char *
     if (r < 0)
         return r;
     pack_record(w, false, &record);
-    if (name == w->name && w->n_options == 0)
+    if (!w->anonymous && w->n_options == 0)
         volumes_mark_unsynced(all);
     r = make(all, name, &record, err);
     if (r == 0)
@@ -195,14 +208,9 @@ const char *volume_random_name(char out[VOLUME_RANDOM_BYTES])
 int local_volume_create(struct volumes *all, const struct volume_wish *w,
                         const struct local_volume **out, struct sw_err *err)
 {
-    char generated[VOLUME_RANDOM_BYTES];
-    const char *name = w->name;
-
-    if (name == NULL || name[0] == '\0')
-        name = volume_random_name(generated);
-    if (create(all, w, name, err) < 0)
-        return sw_err_wrap(err, "create %s", name);
-    *out = local_volume_find(all, name);
+    if (create(all, w, err) < 0)
+        return sw_err_wrap(err, "create %s", w->name);
+    *out = local_volume_find(all, w->name);
     return 0;
 }
 
@@ -213,7 +221,7 @@ int volume_take(struct volumes *all, const char *name, const char *dir, struct s
     SW_CLEANUP(sw_free_ptr) char *target = sw_asprintf("%s/%s", all->dir, name);
     struct sw_err nonfatal;
 
-    pack_record(&(struct volume_wish){ 0 }, false, &record);
+    pack_record(&(struct volume_wish){ .anonymous = true }, false, &record);
     /* If the disk is full, the volume only lacks its label. */
     (void)volume_write_file(path, &record, &nonfatal);
     if (renameat2(AT_FDCWD, dir, AT_FDCWD, target, RENAME_NOREPLACE) < 0)
@@ -227,10 +235,9 @@ int volume_take(struct volumes *all, const char *name, const char *dir, struct s
 
 /* ---- volumes of a container ------------------------------------------------------------------ */
 
-static bool is_named_volume(const Swarm__V1__Mount *m)
+static bool is_named_local_volume(const Swarm__V1__Mount *m)
 {
-    return m->type == SWARM__V1__MOUNT__TYPE__VOLUME && m->source[0] != '\0' &&
-           m->volume_of[0] == '\0' && !volume_needs_mount(m);
+    return volume_mount_driver(m) == &volume_driver_local && m->source[0] != '\0';
 }
 
 struct volume_wish volume_wish_of(const Swarm__V1__Mount *m)
@@ -260,13 +267,13 @@ void volumes_settle(const struct volumes *all, Swarm__V1__ContainerSpec *c)
     for (size_t i = 0; i < c->n_mounts; i++) {
         Swarm__V1__Mount *m = c->mounts[i];
         const struct local_volume *v =
-            is_named_volume(m) ? local_volume_find(all, m->source) : NULL;
+            is_named_local_volume(m) ? local_volume_find(all, m->source) : NULL;
 
         if (v == NULL || !v->recorded)
             continue;
         if (!has_options_of(v, m))
             log_warn("existing volume keeps its driver options, not those of the mount volume=%s",
-                     v->name);
+                     v->base.name);
         volume_set_labels(&m->n_volume_driver_opts, &m->volume_driver_opts, v->record->options,
                           v->record->n_options);
     }
@@ -282,7 +289,7 @@ int volumes_provide(struct volumes *all, const Swarm__V1__ContainerSpec *c, stru
         const struct volume_wish w = volume_wish_of(m);
         struct local_volume *v;
 
-        if (!is_named_volume(m))
+        if (!is_named_local_volume(m))
             continue;
         if (volume_check_not_reserved(all, m->source, err) < 0)
             return err->code;

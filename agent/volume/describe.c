@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "agent/volume/plugin/plugin_volume.h"
 #include "agent/volume/volume_priv.h"
 #include "common/base/alloc.h"
 #include "common/base/map.h"
@@ -38,14 +37,14 @@ static bool select_one(struct selection *s, struct local_volume *v)
 {
     size_t name_bytes, bytes;
 
-    if (!is_reported(v) || sw_strmap_get(&s->volumes, v->name) != NULL)
+    if (!is_reported(v) || sw_strmap_get(&s->volumes, v->base.name) != NULL)
         return true;
-    bytes = name_bytes = strlen(v->name) + ITEM_BYTES;
+    bytes = name_bytes = strlen(v->base.name) + ITEM_BYTES;
     if (v->durable != NULL)
         bytes += protobuf_c_message_get_packed_size(&v->durable->base);
     if (!take_room(s, name_bytes, bytes))
         return false;
-    sw_strmap_set(&s->volumes, v->name, v);
+    sw_strmap_set(&s->volumes, v->base.name, v);
     return true;
 }
 
@@ -59,8 +58,8 @@ static size_t select_all(struct selection *s, const struct volumes *all,
     sw_map_init(&s->volumes);
     for (size_t i = 0; i < first->n; i++)
         (void)select_one(s, local_volume_get(all, first->v[i]));
-    for (size_t i = 0; i < all->n; i++)
-        omitted += !select_one(s, all->v[i]);
+    for (size_t i = 0; i < local_volumes_count(all); i++)
+        omitted += !select_one(s, local_volume_get_at(all, i));
     return omitted;
 }
 
@@ -68,7 +67,7 @@ static void add_volume(const struct local_volume *v, Swarm__V1__NodeDescription 
 {
     Swarm__V1__NodeVolume *entry = pb_new(&swarm__v1__node_volume__descriptor);
 
-    pb_set_string(&entry->name, v->name);
+    pb_set_string(&entry->name, v->base.name);
     entry->mounted = v->record->n_options > 0;
     if (v->durable != NULL)
         entry->identity = pb_clone(v->durable);
@@ -83,23 +82,19 @@ struct plugin_selection {
 };
 
 /* These get the room that is left. The leader keeps no record of them, so an omitted one is not lost. */
-static void add_plugin_volume(void *arg, const struct plugin_volume *v)
+static void add_plugin_volume(void *arg, const struct volume *v)
 {
     const struct plugin_selection *p = arg;
-    const Swarm__V1__PluginVolumeRecord *r = v->record;
-    const size_t bytes = strlen(r->name) + strlen(r->driver) + (size_t)2 * ITEM_BYTES;
+    const struct volume_info info = v->driver->describe(v);
+    const size_t bytes = strlen(v->name) + strlen(info.driver) + (size_t)2 * ITEM_BYTES;
     Swarm__V1__NodeVolume *entry;
 
-    for (size_t i = 0; i < r->n_labels; i++) {
-        if (strcmp(r->labels[i]->key, VOLUME_ANONYMOUS) == 0)
-            return;
-    }
-    if (v->stored != p->stored || local_volume_find(p->all, r->name) != NULL ||
-        !take_room(p->room, bytes, bytes))
+    if (info.anonymous || plugin_volume_is_stored(v) != p->stored ||
+        volume_find(p->all, v->name, VOLUME_FOR_COMMAND) != v || !take_room(p->room, bytes, bytes))
         return;
     entry = pb_new(&swarm__v1__node_volume__descriptor);
-    pb_set_string(&entry->name, r->name);
-    pb_set_string(&entry->driver, r->driver);
+    pb_set_string(&entry->name, v->name);
+    pb_set_string(&entry->driver, info.driver);
     entry->mounted = true;
     pb_add(&p->d->n_volumes, &p->d->volumes, entry);
 }
@@ -130,12 +125,16 @@ size_t volumes_describe(const struct volumes *all, const struct volumes_describe
         o->preferred(o->arg, &first);
         omitted = select_all(&s, all, &first, max_bytes);
     }
-    for (size_t i = 0; i < all->n; i++) {
-        if (sw_strmap_get(&s.volumes, all->v[i]->name) != NULL)
-            add_volume(all->v[i], d);
+    for (size_t i = 0; i < local_volumes_count(all); i++) {
+        const struct local_volume *v = local_volumes_at(all, i);
+
+        if (sw_strmap_get(&s.volumes, v->base.name) != NULL)
+            add_volume(v, d);
     }
-    plugin_volumes_each(all, add_plugin_volume, &(struct plugin_selection){ all, &s, true, d });
-    plugin_volumes_each(all, add_plugin_volume, &(struct plugin_selection){ all, &s, false, d });
+    volumes_each(all, &volume_driver_plugin, add_plugin_volume,
+                 &(struct plugin_selection){ all, &s, true, d });
+    volumes_each(all, &volume_driver_plugin, add_plugin_volume,
+                 &(struct plugin_selection){ all, &s, false, d });
     sw_map_fini(&s.volumes);
     return omitted;
 }

@@ -8,7 +8,6 @@
 #include <unistd.h>
 
 #include "agent/volume/claim.h"
-#include "agent/volume/plugin/plugin_volume.h"
 #include "agent/volume/volume_priv.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
@@ -32,7 +31,7 @@ Swarm__V1__VolumeIdentity *volume_identity_new(void)
 /* The name contains the id, so a marker that outlasts a power failure does not affect the next id. */
 static char *revocation_path(const struct volumes *all, const struct local_volume *v, uint64_t id)
 {
-    return sw_asprintf("%s/%s/revoked-%016llx", all->dir, v->name, (unsigned long long)id);
+    return sw_asprintf("%s/%s/revoked-%016llx", all->dir, v->base.name, (unsigned long long)id);
 }
 
 static bool is_revoked(const struct volumes *all, const struct local_volume *v)
@@ -89,7 +88,7 @@ static int read_message(const char *dir, const char *file, const ProtobufCMessag
 static int read_identity(const struct volumes *all, const struct local_volume *v,
                          Swarm__V1__VolumeIdentity **out, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/%s", all->dir, v->name);
+    SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/%s", all->dir, v->base.name);
     SW_CLEANUP(pb_free_ptr) Swarm__V1__VolumeRecord *record = NULL;
 
     if (read_message(dir, VOLUME_RECORD, &swarm__v1__volume_record__descriptor, &record, err) < 0)
@@ -111,7 +110,7 @@ void volume_identity_load(struct volumes *all, struct local_volume *v)
         v->identity = pb_clone(v->record->identity);
     /* An I/O error may be temporary, so it must not lead to a new id. */
     if (!v->recorded && read_identity(all, v, &v->identity, &err) < 0) {
-        log_error("cannot read the identity of a volume volume=%s: %s", v->name, err.msg);
+        log_error("cannot read the identity of a volume volume=%s: %s", v->base.name, err.msg);
         return;
     }
     if (v->identity != NULL && is_revoked(all, v))
@@ -168,11 +167,11 @@ int volume_check_claim(struct volumes *all, const Swarm__V1__VolumeClaim *claim,
 {
     const struct local_volume *v = volume_refresh(all, claim->name);
     char hostname[VOLUME_HOSTNAME_BYTES];
-    const struct volume_found found = {
-        .exists = v != NULL ? !v->missing : plugin_volume_find(all, claim->name) != NULL,
-        .identity = v != NULL ? v->identity : NULL,
-        .moved_to = volume_moved_to(all, claim->name, hostname)
-    };
+    const struct volume_found found = { .exists = v != NULL ? !v->missing
+                                                            : volume_get(all, &volume_driver_plugin,
+                                                                         claim->name) != NULL,
+                                        .identity = v != NULL ? v->identity : NULL,
+                                        .moved_to = volume_moved_to(all, claim->name, hostname) };
 
     return volume_claim_check(claim, &found, err);
 }
@@ -187,7 +186,8 @@ int volume_store_stamp(struct volumes *all, const Swarm__V1__VolumeClaim *claim,
     error = v->save.stamp_error;
     v->save.stamp_error = 0;
     if (error < 0)
-        return sw_err_errno(err, -error, "record that this copy of volume %s is current", v->name);
+        return sw_err_errno(err, -error, "record that this copy of volume %s is current",
+                            v->base.name);
     if (volume_claim_has_newer_stamp(claim, v->identity)) {
         pb_free(v->identity->stamp);
         v->identity->stamp = pb_clone(claim->stamp);

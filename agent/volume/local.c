@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
- * local.c - validate the names and options of the "local" volume driver, with Docker's messages. */
+ * local.c - the "local" driver: its row, and the validation of names and options with Docker's messages. */
+#include "agent/volume/local.h"
+
 #include <string.h>
 
 #include "agent/volume/volume_priv.h"
 #include "common/base/macro.h"
+
+/* ---- validation ---- */
 
 static bool is_alnum(char c)
 {
@@ -72,3 +76,123 @@ int volume_options_check(Swarm__V1__Label *const *options, size_t n, struct sw_e
     }
     return 0;
 }
+
+/* ---- lookup ---- */
+
+static struct local_volume *local_of(const struct volume *v)
+{
+    return v != NULL ? sw_container_of(v, struct local_volume, base) : NULL;
+}
+
+size_t local_volumes_count(const struct volumes *all)
+{
+    return volume_table_count(all, &volume_driver_local);
+}
+
+struct local_volume *local_volume_get_at(const struct volumes *all, size_t i)
+{
+    return local_of(volume_table_at(all, &volume_driver_local, i));
+}
+
+const struct local_volume *local_volumes_at(const struct volumes *all, size_t i)
+{
+    return local_volume_get_at(all, i);
+}
+
+struct local_volume *local_volume_get(const struct volumes *all, const char *name)
+{
+    return local_of(volume_get(all, &volume_driver_local, name));
+}
+
+const struct local_volume *local_volume_find(const struct volumes *all, const char *name)
+{
+    return local_volume_get(all, name);
+}
+
+/* ---- the driver ---- */
+
+static const char *host_directory(const struct local_volume *v)
+{
+    const char *device = NULL;
+    bool bind = false;
+
+    if (v->record->n_options == 0)
+        return v->path;
+    for (size_t i = 0; i < v->record->n_options; i++) {
+        const Swarm__V1__Label *option = v->record->options[i];
+
+        bind |= strcmp(option->key, "o") == 0 && strstr(option->value, "bind") != NULL;
+        if (strcmp(option->key, "device") == 0 && option->value[0] == '/')
+            device = option->value;
+    }
+    return bind ? device : NULL;
+}
+
+bool local_volume_is_anonymous(const struct local_volume *v)
+{
+    return volume_labels_are_anonymous(v->record->labels, v->record->n_labels);
+}
+
+static struct volume_info describe(const struct volume *base)
+{
+    const struct local_volume *v = local_of(base);
+
+    return (struct volume_info){ .driver = base->driver->name,
+                                 .labels = v->record->labels,
+                                 .n_labels = v->record->n_labels,
+                                 .host_directory = host_directory(v),
+                                 .anonymous = local_volume_is_anonymous(v),
+                                 .missing = v->missing,
+                                 .options_in_mounts = !v->recorded };
+}
+
+static json_t *inspect(const struct volume *v)
+{
+    const Swarm__V1__VolumeRecord *r = local_of(v)->record;
+    const struct volume_json_fields f = { .mountpoint = local_of(v)->path,
+                                          .options = volume_labels_json(r->options, r->n_options),
+                                          .created = volume_time_json(r->created_ns) };
+
+    return volume_json(v, &f);
+}
+
+static int create(struct volumes *all, const struct volume_wish *w, volume_done *done, void *arg,
+                  struct sw_err *err)
+{
+    const struct local_volume *v;
+
+    (void)done, (void)arg;
+    return local_volume_create(all, w, &v, err);
+}
+
+static int remove_volume(struct volumes *all, const char *name, bool force, volume_done *done,
+                         void *arg, struct sw_err *err)
+{
+    (void)done, (void)arg;
+    return local_volume_remove(all, name, force, err);
+}
+
+int volume_refuse_driver_options(const char *name, struct sw_err *err)
+{
+    return sw_err_set(err, SW_E_PRECONDITION,
+                      "volume %s has driver options, so its files are not stored on the node; "
+                      "copy them where they are, such as on the NFS server",
+                      name);
+}
+
+static int files(const struct volume *v, const char **path, struct sw_err *err)
+{
+    if (local_of(v)->record->n_options > 0)
+        return volume_refuse_driver_options(v->name, err);
+    *path = local_of(v)->path;
+    return 0;
+}
+
+const struct volume_driver volume_driver_local = {
+    .name = "local",
+    .describe = describe,
+    .inspect = inspect,
+    .create = create,
+    .remove = remove_volume,
+    .files = files,
+};

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * measure.c - compute the disk usage of volumes, and prune unused volumes. */
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -45,6 +46,7 @@ static size_t remove_measured(struct volume_job *j)
     struct sw_err err;
     size_t n = 0;
 
+    assert(j->all->pruning); /* invariant 5 */
     for (size_t i = 0; i < j->n; i++) {
         struct volume_size one = j->v[i];
 
@@ -89,25 +91,24 @@ void volume_jobs_forget(struct volumes *all)
 }
 
 /* Selects the volumes of the job. @paths must have room for all volumes. */
-static void choose(struct volume_job *j, bool (*wanted)(void *arg, const struct local_volume *v),
+static void choose(struct volume_job *j, bool (*wanted)(void *arg, const struct volume *v),
                    const char **paths)
 {
     const struct volumes *all = j->all;
 
-    for (size_t i = 0; i < all->n; i++) {
-        const struct local_volume *v = all->v[i];
+    for (size_t i = 0; i < local_volumes_count(all); i++) {
+        const struct local_volume *v = local_volumes_at(all, i);
 
-        if (v->record->n_options > 0 || (wanted != NULL && !wanted(j->arg, v)) ||
-            (j->prune && !is_unused(all, v->name)))
+        if (v->record->n_options > 0 || (wanted != NULL && !wanted(j->arg, &v->base)) ||
+            (j->prune && !is_unused(all, v->base.name)))
             continue;
-        j->v[j->n].name = sw_strdup(v->name);
+        j->v[j->n].name = sw_strdup(v->base.name);
         paths[j->n++] = v->path;
     }
 }
 
-static int start(struct volumes *all, bool prune,
-                 bool (*wanted)(void *arg, const struct local_volume *v), volumes_done *done,
-                 void *arg, struct sw_err *err)
+static int start(struct volumes *all, bool prune, bool (*wanted)(void *arg, const struct volume *v),
+                 volumes_done *done, void *arg, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) const char **paths = sw_calloc(all->n + 1, sizeof(*paths));
     struct volume_job *j = sw_calloc(1, sizeof(*j));
@@ -124,13 +125,13 @@ static int start(struct volumes *all, bool prune,
     return 0;
 }
 
-int volumes_measure(struct volumes *all, bool (*wanted)(void *arg, const struct local_volume *v),
+int volumes_measure(struct volumes *all, bool (*wanted)(void *arg, const struct volume *v),
                     volumes_done *done, void *arg, struct sw_err *err)
 {
     return start(all, false, wanted, done, arg, err);
 }
 
-int volumes_prune(struct volumes *all, bool (*wanted)(void *arg, const struct local_volume *v),
+int volumes_prune(struct volumes *all, bool (*wanted)(void *arg, const struct volume *v),
                   volumes_done *done, void *arg, struct sw_err *err)
 {
     int r;

@@ -43,7 +43,7 @@ static void watch_for_return(struct volumes *all, const char *name)
 /* May free @v. Return: whether the table has changed. */
 static bool compare_with_disk(struct volumes *all, struct local_volume *v)
 {
-    SW_CLEANUP(sw_free_ptr) char *name = sw_strdup(v->name);
+    SW_CLEANUP(sw_free_ptr) char *name = sw_strdup(v->base.name);
     SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/%s", all->dir, name);
     const bool was_missing = v->missing;
     struct sw_err ignored;
@@ -79,10 +79,10 @@ void volumes_refresh(struct volumes *all)
             changed |= load_if_present(all, all->vanished.v[i]);
     }
     /* Backwards, because a volume may leave the table. */
-    if (all->next_refresh == 0 || all->next_refresh > all->n)
-        all->next_refresh = all->n;
+    if (all->next_refresh == 0 || all->next_refresh > local_volumes_count(all))
+        all->next_refresh = local_volumes_count(all);
     for (unsigned n = 0; n < REFRESH_MAX && all->next_refresh > 0;) {
-        struct local_volume *v = all->v[--all->next_refresh];
+        struct local_volume *v = local_volume_get_at(all, --all->next_refresh);
 
         if (v->identity == NULL)
             continue;

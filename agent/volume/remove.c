@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * remove.c - remove a volume. Its directory is renamed atomically and emptied in the background. */
+#include <assert.h>
 #include <string.h>
 
 #include "agent/volume/replicated.h"
@@ -54,9 +55,12 @@ int volume_check_unused(const struct volumes *all, const char *name, const char 
 static int remove_unchecked(struct volumes *all, const struct local_volume *v, bool by_user,
                             struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *name = sw_strdup(v->name);
+    SW_CLEANUP(sw_free_ptr) char *name = sw_strdup(v->base.name);
     const uint64_t id = v->identity != NULL ? v->identity->id : 0;
 
+    /* Invariants 4 and 6. The containers of a converted volume go on with the replicated one. */
+    assert(!by_user || volume_check_unused(all, name, "", err) == 0);
+    assert(!by_user || volume_check_not_moving(all, name, err) == 0);
     if (volume_discard(all, name, err) < 0)
         return sw_err_wrap(err, "remove %s", name);
     volume_emit(all, "destroy", name, "driver", "local");
@@ -71,10 +75,6 @@ int local_volume_remove(struct volumes *all, const char *name, bool force, struc
 {
     const struct local_volume *v = local_volume_find(all, name);
 
-    if (v == NULL && volume_replica_find(all, name) != NULL)
-        return sw_err_set(err, SW_E_CONFLICT,
-                          "remove %s: it is a replicated volume; run the command on a manager",
-                          name);
     if (v == NULL)
         return force ? 0 : sw_err_set(err, SW_E_NOT_FOUND, "get %s: no such volume", name);
     if (volume_check_not_moving(all, name, err) < 0 || volume_check_unused(all, name, "", err) < 0)

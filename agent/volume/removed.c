@@ -57,8 +57,10 @@ static void delete_at(struct volumes *all, size_t i)
 void volume_removed_add(struct volumes *all, uint64_t id)
 {
     /* A directory that was copied to another name has the id of the original. */
-    for (size_t i = 0; i < all->n; i++) {
-        if (all->v[i]->identity != NULL && all->v[i]->identity->id == id)
+    for (size_t i = 0; i < local_volumes_count(all); i++) {
+        const struct local_volume *v = local_volumes_at(all, i);
+
+        if (v->identity != NULL && v->identity->id == id)
             return;
     }
     if (all->n_removed == DESCRIPTION_REMOVED_VOLUMES_MAX)

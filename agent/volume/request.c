@@ -1,16 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0
  * request.c - a caller that waits for several operations or lists, with a deadline of its own. */
-#include "agent/volume/plugin/priv.h"
+#include "agent/volume/request.h"
+
+#include "agent/volume/volume_priv.h"
 #include "common/base/alloc.h"
+#include "common/io/timer.h"
 
 struct volume_request {
-    struct sw_list link; /* plugin_volumes.requests; in no list once it is answered or canceled */
+    struct sw_list link; /* volumes.requests; in no list once it is answered or canceled */
     struct sw_timer answer;
     uint64_t wait_ms;
     bool optional;
     size_t parts;
     struct sw_err err; /* the first one; its code is 0 until then */
-    volume_request_done *done;
+    volume_done *done;
     void *arg;
 };
 
@@ -39,14 +42,14 @@ static void answer(void *arg)
 }
 
 struct volume_request *volume_request_new(struct volumes *all, uint64_t wait_ms, bool optional,
-                                          volume_request_done *done, void *arg)
+                                          volume_done *done, void *arg)
 {
     struct volume_request *r = sw_malloc(sizeof(*r));
 
     *r = (struct volume_request){
         .wait_ms = wait_ms, .optional = optional, .done = done, .arg = arg
     };
-    sw_list_push_back(&all->of_plugins->requests, &r->link);
+    sw_list_push_back(&all->requests, &r->link);
     sw_timer_init(&r->answer, all->o.loop, answer, r);
     sw_timer_start(&r->answer, 0);
     return r;
@@ -88,7 +91,7 @@ void volume_requests_abort(struct volumes *all)
 {
     struct sw_list *l;
 
-    while ((l = sw_list_pop_front(&all->of_plugins->requests)) != NULL) {
+    while ((l = sw_list_pop_front(&all->requests)) != NULL) {
         struct volume_request *r = sw_list_entry(l, struct volume_request, link);
 
         (void)sw_err_set(&r->err, SW_E_UNAVAILABLE, "the node agent is shutting down");

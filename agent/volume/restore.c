@@ -15,7 +15,6 @@
 #include <time.h>
 
 #include "agent/volume/copy/local.h"
-#include "agent/volume/replicated.h"
 #include "agent/volume/staging_priv.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
@@ -28,12 +27,15 @@
 #define NOTE_MAX_BYTES 512
 #define KEPT_NAME_MAX  160 /* characters of the volume's name, before the suffix */
 
-/* The loop must not access the file system of a replicated volume, so its note is next to the volumes. */
+/* The loop must not access a file system that may freeze, so the note is then next to the volumes. */
 static char *note_path(const struct volumes *all, const char *name)
 {
-    if (volume_replica_in_effect(all, name) != NULL)
-        return sw_asprintf("%s/." NOTE "-%s", all->dir, name);
-    return local_volume_find(all, name) != NULL ? sw_asprintf("%s/%s/" NOTE, all->dir, name) : NULL;
+    const struct volume *v = volume_find(all, name, VOLUME_FOR_FILES);
+
+    if (v == NULL || v->driver->files == NULL)
+        return NULL;
+    return v->driver->describe(v).may_freeze ? sw_asprintf("%s/." NOTE "-%s", all->dir, name)
+                                             : sw_asprintf("%s/%s/" NOTE, all->dir, name);
 }
 
 char *volume_restored_by(const struct volumes *all, const char *name, const char *id)
@@ -86,7 +88,7 @@ static int move_to_kept(struct volume_staging *s, struct sw_err *err)
 
     if (kept == NULL)
         return err->code;
-    s->kept = sw_strdup(kept->name);
+    s->kept = sw_strdup(kept->base.name);
     return rename(s->data, kept->path) < 0 ? sw_err_errno(err, errno, "create '%s'", kept->path)
                                            : 0;
 }
@@ -167,25 +169,25 @@ int volumes_restore(const struct volume_restore *list, size_t n, const char *id,
     return r;
 }
 
-/* ---- replicated volumes ---------------------------------------------------------------------- */
+/* ---- volumes whose files are copied ---------------------------------------------------------- */
 
-struct replica_restore {
+struct copy_restore {
     struct volume_staging *staging;
     char *id, *kept;
-    void (*done)(void *arg, const struct sw_err *err);
+    volume_done *done;
     void *arg;
 };
 
-static void replica_restore_free(struct replica_restore *r)
+static void copy_restore_free(struct copy_restore *r)
 {
     sw_free(r->id);
     sw_free(r->kept);
     sw_free(r);
 }
 
-static void on_replica_replaced(void *arg, const struct sw_err *failed)
+static void on_files_replaced(void *arg, const struct sw_err *failed)
 {
-    struct replica_restore *r = arg;
+    struct copy_restore *r = arg;
     struct volumes *all = r->staging->all;
     SW_CLEANUP(sw_free_ptr) char *path = failed == NULL ? note_path(all, r->staging->name) : NULL;
     SW_CLEANUP(sw_buf_fini) struct sw_buf note = SW_BUF_INIT;
@@ -201,51 +203,57 @@ static void on_replica_replaced(void *arg, const struct sw_err *failed)
                          "volume %s: %s; if it still has its former files, remove volume %s",
                          r->staging->name, failed->msg, r->kept);
     r->done(r->arg, failed != NULL ? &err : NULL);
-    replica_restore_free(r);
+    copy_restore_free(r);
 }
 
-int volume_replica_check_restore(const struct volumes *all, const struct volume_replica *v,
+const struct volume *volume_replaced_by_copy(const struct volumes *all, const char *name)
+{
+    const struct volume *v = volume_find(all, name, VOLUME_FOR_FILES);
+
+    return v != NULL && v->driver->replace_files != NULL ? v : NULL;
+}
+
+int volume_check_restore_by_copy(const struct volumes *all, const struct volume *v,
                                  struct sw_err *err)
 {
     const struct local_copy_room room = local_copy_room(all->dir);
     struct statvfs fs; /* ext4 answers from memory */
+    const char *path;
 
-    if (volume_replica_check_usable(v, err) < 0)
+    if (volume_files(v, &path, err) < 0)
         return err->code;
-    if (statvfs(v->path, &fs) == 0 &&
+    if (statvfs(path, &fs) == 0 &&
         (fs.f_blocks - fs.f_bfree) * fs.f_frsize + room.reserve_bytes / 2 > room.available_bytes)
         return sw_err_set(err, SW_E_CONFLICT,
                           "the node has no room to keep the present files of volume %s", v->name);
     return 0;
 }
 
-int volume_replica_restore(struct volume_replica *v, struct volume_staging *s, const char *id,
-                           void (*done)(void *arg, const struct sw_err *err), void *arg,
-                           struct sw_err *err)
+int volume_restore_by_copy(const struct volume *v, struct volume_staging *s, const char *id,
+                           volume_done *done, void *arg, struct sw_err *err)
 {
     struct volume_replacement files = { .from = s->data,
                                         .discard = true,
-                                        .done = on_replica_replaced };
+                                        .done = on_files_replaced };
     const struct local_volume *kept =
-        volume_replica_check_restore(s->all, v, err) < 0 ? NULL : create_kept(s, err);
-    struct replica_restore *r;
+        volume_check_restore_by_copy(s->all, v, err) < 0 ? NULL : create_kept(s, err);
+    struct copy_restore *r;
     struct sw_err ignored;
 
     if (kept == NULL)
         return err->code;
     files.keep = kept->path;
     files.arg = r = sw_malloc(sizeof(*r));
-    *r = (struct replica_restore){ s, sw_strdup(id), sw_strdup(kept->name), done, arg };
-    if (v->replace_files(v, &files, err) == 0)
+    *r = (struct copy_restore){ s, sw_strdup(id), sw_strdup(kept->base.name), done, arg };
+    if (v->driver->replace_files(v, &files, err) == 0)
         return 0;
     (void)local_volume_remove(s->all, r->kept, true, &ignored);
-    replica_restore_free(r);
+    copy_restore_free(r);
     return err->code;
 }
 
-int volume_replica_undo_restore(const struct volumes *all, struct volume_replica *v, const char *id,
-                                void (*done)(void *arg, const struct sw_err *err), void *arg,
-                                struct sw_err *err)
+int volume_undo_restore_by_copy(const struct volumes *all, const struct volume *v, const char *id,
+                                volume_done *done, void *arg, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *name = volume_restored_by(all, v->name, id);
     SW_CLEANUP(sw_free_ptr) char *note = note_path(all, v->name);
@@ -258,5 +266,5 @@ int volume_replica_undo_restore(const struct volumes *all, struct volume_replica
         return sw_err_set(err, SW_E_NOT_FOUND, "its former files were removed");
     sw_syncer_add(all->o.syncer, all->dir);
     files.from = kept->path;
-    return v->replace_files(v, &files, err);
+    return v->driver->replace_files(v, &files, err);
 }

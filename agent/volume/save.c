@@ -139,7 +139,7 @@ static void finish_item(struct volumes *all, struct save_item *item)
         v->save.stamp_error = 0;
         volume_identity_end_revocation(all, v);
     } else if (!v->save.failed) {
-        log_warn("cannot save the identity of a volume volume=%s: %s", v->name,
+        log_warn("cannot save the identity of a volume volume=%s: %s", v->base.name,
                  strerror(-item->result));
     }
     v->save.failed = item->result < 0;
@@ -194,7 +194,7 @@ static void on_saved(void *arg)
 
 static void prepare_item(const struct volumes *all, struct local_volume *v, struct save_item *item)
 {
-    SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/%s", all->dir, v->name);
+    SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/%s", all->dir, v->base.name);
     Swarm__V1__VolumeRecord record = *v->record;
 
     item->volume = v;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/volume/staging.h"
 
+#include <assert.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -153,6 +154,9 @@ int volume_staging_commit(struct volume_staging *s, struct sw_err *err)
         return exchange_files(s, err);
     if (!s->converted && volume_check_not_replicated(all, s->name, err) < 0)
         return err->code;
+    /* Invariants 6 and 8. */
+    assert(s->converted || volume_check_not_reserved(all, s->name, err) == 0);
+    assert(s->converted || volume_find(all, s->name, VOLUME_FOR_COMMAND) == NULL);
     volumes_mark_unsynced(all);
     if (renameat2(AT_FDCWD, s->dir, AT_FDCWD, s->target_dir, RENAME_NOREPLACE) < 0)
         return sw_err_errno(err, errno, "create '%s'", s->target_dir);

@@ -55,20 +55,20 @@ struct volume_restore {             /* borrowed */
 int volumes_restore(const struct volume_restore *list, size_t n, const char *id,
                     struct sw_err *err);
 
-struct volume_replica;
-/** volume_replica_check_restore() - Return: 0 if @v is usable, and the node has room for a copy of its files. */
-int volume_replica_check_restore(const struct volumes *all, const struct volume_replica *v,
+/** volume_replaced_by_copy() - the volume that has the files of @name, if its driver replaces them with
+ * replace_files(). Return: NULL if the functions above apply. */
+const struct volume *volume_replaced_by_copy(const struct volumes *all, const char *name);
+/** volume_check_restore_by_copy() - Return: 0 if @v is usable, and the node has room for a copy of its files. */
+int volume_check_restore_by_copy(const struct volumes *all, const struct volume *v,
                                  struct sw_err *err);
-/** volume_replica_restore() - volumes_restore() for the replicated volume @v, whose files must be copied. @s is
+/** volume_restore_by_copy() - volumes_restore() for such a volume @v. @s is
  * borrowed until @done, which is called once and later, with NULL on success. Return: 0; < 0 without @done. */
-int volume_replica_restore(struct volume_replica *v, struct volume_staging *s, const char *id,
-                           void (*done)(void *arg, const struct sw_err *err), void *arg,
-                           struct sw_err *err);
-/** volume_replica_undo_restore() - give @v the files back that the restore @id has kept. The volume that has
+int volume_restore_by_copy(const struct volume *v, struct volume_staging *s, const char *id,
+                           volume_done *done, void *arg, struct sw_err *err);
+/** volume_undo_restore_by_copy() - give @v the files back that the restore @id has kept. The volume that has
  * them stays. volume_restored_by() returns NULL from now on, also after a failure. @done and the result are as above. */
-int volume_replica_undo_restore(const struct volumes *all, struct volume_replica *v, const char *id,
-                                void (*done)(void *arg, const struct sw_err *err), void *arg,
-                                struct sw_err *err);
+int volume_undo_restore_by_copy(const struct volumes *all, const struct volume *v, const char *id,
+                                volume_done *done, void *arg, struct sw_err *err);
 
 /** volume_restored_by() - Return: NULL unless the last volumes_restore() of the volume @name had this @id.
  * Otherwise the name of the volume with the former files, or ""; release with sw_free(). */

@@ -1,57 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0
- * volume.h - the volumes of this node ("local" driver). See also plugin/plugin_volume.h.
+ * volume.h - the volumes of this node, of all drivers (driver.h).
  *
- * A volume is a directory that outlives the containers that write to it. Creation and removal are
- * atomic renames, so a power failure leaves either a complete volume or none. There is no reference
- * count: the container table is asked each time which containers use a volume. A change is on disk
- * when sw_syncer_wait() has completed after it.
+ * A volume holds files that outlive the containers that write to them. There is no reference count:
+ * the container table is asked each time which containers use a volume. A change is on disk when
+ * sw_syncer_wait() has completed after it.
  *
- * Volumes created by earlier versions have no record. They have no labels, and the driver options
- * in a container's mount apply, as they did in those versions.
- *
- * Everything runs on the loop thread. Source: moby volume/service and volume/local. */
+ * Everything runs on the loop thread. Source: moby volume/service. */
 #ifndef SWARM_AGENT_VOLUME_VOLUME_H
 #define SWARM_AGENT_VOLUME_VOLUME_H
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include "common/base/err.h"
-#include "common/base/list.h"
-#include "swarm/v1/volume.pb-c.h"
+#include "agent/volume/driver.h"
 
 struct event_log;
 struct plugins;
 struct sw_syncer;
 struct uv_loop_s;
-struct volumes; /* all volumes of a node; opaque */
 
 #define VOLUME_NAME_MAX  200                           /* characters */
 #define VOLUME_ANONYMOUS "com.docker.volume.anonymous" /* label of anonymous volumes */
-
-/* The progress of writing a volume's identity. Private to the folder. */
-struct volume_save {
-    struct sw_list link; /* volumes.unsaved or volumes.failed */
-    bool written;        /* the file has volume.identity, at least in the page cache */
-    bool failed;         /* the last attempt has failed */
-    bool new_stamp;      /* a task waits for the stamp in volume.identity */
-    uint64_t revoked_id; /* the file may still have this former id; 0: none */
-    int stamp_error;     /* -errno for the next volume_store_stamp(); or 0 */
-};
-
-/* Pointers to this struct are borrowed and valid until the next iteration of the loop. */
-struct local_volume {
-    char *name;
-    char *path;                            /* directory of its files: ".../NAME/_data" */
-    const Swarm__V1__VolumeRecord *record; /* never NULL */
-    bool recorded; /* false if it has no readable record, as with earlier versions */
-    bool missing;  /* @path did not exist when it was last checked */
-    /* NULL for anonymous volumes and those with driver options. The one in @record may be older. */
-    Swarm__V1__VolumeIdentity *identity;
-    Swarm__V1__VolumeIdentity *durable; /* the last value that was synced; or NULL */
-    struct volume_save save;
-};
 
 struct volumes_options {
     struct uv_loop_s *loop;   /* borrowed */
@@ -78,18 +44,64 @@ int volumes_new(struct volumes **out, const struct volumes_options *o, struct sw
  * called with an empty list. */
 void volumes_free(struct volumes *all);
 
-size_t local_volumes_count(const struct volumes *all);
-const struct local_volume *local_volumes_at(const struct volumes *all,
-                                            size_t i); /* sorted by name */
-const struct local_volume *local_volume_find(const struct volumes *all,
-                                             const char *name); /* NULL: none */
-bool local_volume_is_anonymous(const struct local_volume *v);
-/** local_volume_host_directory() - the directory of this machine that has the files of @v, borrowed from it; NULL
- * if they are on a device or file server that only containers mount. */
-const char *local_volume_host_directory(const struct local_volume *v);
+/* ---- lookup ---- */
+
+/* Two drivers can have the same name on a node, for example during a conversion. */
+enum volume_purpose {
+    VOLUME_FOR_COMMAND, /* inspect and remove: the local volume, else a plugin's, else the replicated one */
+    /* Export, import, backup and restore: the replicated volume, else the local one, else a plugin's. A
+     * local volume goes first on the standby and during a conversion. */
+    VOLUME_FOR_FILES,
+};
+/** volume_find() - the volume that @name stands for, of any driver. Return: NULL if there is none. */
+const struct volume *volume_find(const struct volumes *all, const char *name,
+                                 enum volume_purpose purpose);
+/** volume_get() - the same for a caller that knows the driver. @all may be NULL. */
+const struct volume *volume_get(const struct volumes *all, const struct volume_driver *driver,
+                                const char *name);
+/** volumes_each() - visit the volumes of @driver, or with NULL of all drivers, sorted by driver and name.
+ * That includes those that volume_find() passes over. @visit must not create or remove any. */
+void volumes_each(const struct volumes *all, const struct volume_driver *driver,
+                  void (*visit)(void *arg, const struct volume *v), void *arg);
+
+/** volume_files() - get the directory with the files of @v. @path: borrowed from it. Return: 0;
+ * SW_E_PRECONDITION if they are elsewhere; SW_E_UNAVAILABLE if they cannot be opened now. */
+int volume_files(const struct volume *v, const char **path, struct sw_err *err);
+/** volume_refuse_driver_options() - Return: the error of volume_files() for a volume with such options. */
+int volume_refuse_driver_options(const char *name, struct sw_err *err);
 /** volume_users() - the number of containers that mount the volume or are about to. @known is set
  * to false if the number is only a lower bound. */
 size_t volume_users(const struct volumes *all, const char *name, bool *known);
+
+/* ---- creation and removal ----
+ *
+ * These return 0 or < 0 if they have finished, and otherwise VOLUME_PENDING. Only then is @done called,
+ * at the latest at a deadline or in volumes_free(). For a plugin's errors see plugin/client/call.h. */
+
+#define VOLUME_RANDOM_BYTES 65
+/** volume_random_name() - generate 64 hexadecimal digits. Return: @out. */
+const char *volume_random_name(char out[VOLUME_RANDOM_BYTES]);
+
+/** volume_driver_for() - the driver with which volume_create() creates @w. */
+const struct volume_driver *volume_driver_for(const struct volumes *all,
+                                              const struct volume_wish *w);
+/** volume_create() - create the volume @w (copied); an existing one is left unchanged, whatever @w specifies.
+ * Errors: SW_E_INVALID, or SW_E_NOT_FOUND for an unknown driver, with Docker's messages; SW_E_CONFLICT if
+ * a move or another driver has the name; -errno. */
+int volume_create(struct volumes *all, const struct volume_wish *w, volume_done *done, void *arg,
+                  struct sw_err *err);
+/**
+ * volume_remove() - remove the volume that VOLUME_FOR_COMMAND finds
+ * @force: a missing volume is not an error, and one whose plugin is not available is forgotten
+ *
+ * The containers of tasks that have ended do not count as users.
+ *
+ * Errors: SW_E_NOT_FOUND; SW_E_CONFLICT: "remove x: volume is in use - [id, id]"; -errno.
+ */
+int volume_remove(struct volumes *all, const char *name, bool force, volume_done *done, void *arg,
+                  struct sw_err *err);
+
+/* ---- the rest acts only on local volumes ---- */
 
 /** volume_check_not_moving() - may the volume @name be removed or replaced? Return: 0; SW_E_CONFLICT
  * while a move protects it (move_state.h). */
@@ -99,12 +111,11 @@ int volume_check_not_moving(const struct volumes *all, const char *name, struct 
  * since. */
 int volume_check_not_moved_away(const struct volumes *all, const char *name, struct sw_err *err);
 
-/** volume_check_claim() - look at the disk, and apply volume_claim_check() of claim.h. Return: as
- * that function. */
+/** volume_check_claim() - look at the disk, and apply volume_claim_check() of claim.h. A plugin's volume
+ * counts as existing, a replicated one does not. Return: as that function. */
 int volume_check_claim(struct volumes *all, const Swarm__V1__VolumeClaim *claim,
                        struct sw_err *err);
 
-#define VOLUME_PENDING 1
 /** volume_store_stamp() - store the stamp of @claim (copied), unless the volume has one with at least
  * that epoch. Return: 0 if nothing remains to be synced; VOLUME_PENDING, call it again later;
  * -errno. */
@@ -121,29 +132,6 @@ void volumes_wait_saved(struct volumes *all, void (*done)(void *arg), void *arg)
  * volumes, and retry failed writes of identities. Call it periodically. */
 void volumes_refresh(struct volumes *all);
 
-#define VOLUME_RANDOM_BYTES 65
-/** volume_random_name() - generate 64 hexadecimal digits. Return: @out. */
-const char *volume_random_name(char out[VOLUME_RANDOM_BYTES]);
-
-struct volume_wish {
-    const char *name;   /* NULL or "": an anonymous volume with a generated name */
-    const char *driver; /* NULL or "": "local" */
-    Swarm__V1__Label *const *labels;
-    size_t n_labels;
-    Swarm__V1__Label *const *options; /* type, o, device */
-    size_t n_options;
-    bool requested; /* by "volume create", not for a mount */
-};
-/**
- * local_volume_create() - create a volume; an existing one is left unchanged, whatever @w specifies
- * @out: borrowed, as from local_volume_find()
- *
- * Return: 0; SW_E_INVALID, or SW_E_NOT_FOUND for an unknown driver, with Docker's messages;
- * SW_E_CONFLICT if a move or a plugin has the name; -errno.
- */
-int local_volume_create(struct volumes *all, const struct volume_wish *w,
-                        const struct local_volume **out, struct sw_err *err);
-
 /** volume_take() - move @dir, which contains a "_data" directory, here as the anonymous volume
  * @name. It works on a full disk. Return: 0; -errno, in which case @dir was not moved. */
 int volume_take(struct volumes *all, const char *name, const char *dir, struct sw_err *err);
@@ -154,16 +142,6 @@ void volumes_settle(const struct volumes *all, Swarm__V1__ContainerSpec *c);
 /** volumes_provide() - create the named volumes of @c that do not exist yet. Return: as
  * local_volume_create(); SW_E_CONFLICT also if an existing one is being moved. */
 int volumes_provide(struct volumes *all, const Swarm__V1__ContainerSpec *c, struct sw_err *err);
-
-/**
- * local_volume_remove() - remove a volume; its files are deleted in the background
- * @force: a missing volume is not an error
- *
- * The containers of tasks that have ended do not count as users.
- *
- * Return: 0; SW_E_NOT_FOUND; SW_E_CONFLICT: "remove x: volume is in use - [id, id]"; -errno.
- */
-int local_volume_remove(struct volumes *all, const char *name, bool force, struct sw_err *err);
 
 struct volume_size {
     char *name;
@@ -181,7 +159,7 @@ typedef void volumes_done(void *arg, const struct volume_size *v, size_t n);
  *
  * Return: 0, and @done will be called; -ENOMEM.
  */
-int volumes_measure(struct volumes *all, bool (*wanted)(void *arg, const struct local_volume *v),
+int volumes_measure(struct volumes *all, bool (*wanted)(void *arg, const struct volume *v),
                     volumes_done *done, void *arg, struct sw_err *err);
 /**
  * volumes_prune() - remove the volumes that no container uses and that have no driver options
@@ -190,7 +168,7 @@ int volumes_measure(struct volumes *all, bool (*wanted)(void *arg, const struct 
  *
  * Return: 0, and @done will be called; SW_E_CONFLICT if a prune is already running; -ENOMEM.
  */
-int volumes_prune(struct volumes *all, bool (*wanted)(void *arg, const struct local_volume *v),
+int volumes_prune(struct volumes *all, bool (*wanted)(void *arg, const struct volume *v),
                   volumes_done *done, void *arg, struct sw_err *err);
 
 #endif

@@ -3,7 +3,7 @@
 #ifndef SWARM_AGENT_VOLUME_VOLUME_PRIV_H
 #define SWARM_AGENT_VOLUME_VOLUME_PRIV_H
 
-#include "agent/volume/volume.h"
+#include "agent/volume/local.h"
 #include "common/base/buf.h"
 #include "common/base/list.h"
 #include "common/base/strs.h"
@@ -23,13 +23,14 @@
 struct volumes {
     struct volumes_options o;
     char *dir;
-    struct local_volume **v; /* sorted by name */
+    struct volume **v; /* table.c */
     size_t n;
     struct sw_trash *trash; /* the entries VOLUME_GONE* of @dir */
     struct sw_list jobs;    /* measure.c */
     struct sw_list moves;   /* move_state.c */
     struct plugin_volumes *of_plugins;
-    struct sw_list replicas, replica_users; /* replicated.c */
+    struct sw_list replica_users; /* replicated.c */
+    struct sw_list requests;      /* request.c */
     bool pruning;
     bool loading; /* inside volumes_new() */
 
@@ -41,25 +42,53 @@ struct volumes {
 
     /* refresh.c */
     struct sw_strs vanished; /* the names of volumes whose directories have vanished */
-    size_t next_refresh;     /* index into @v */
+    size_t next_refresh;     /* for local_volumes_at() */
 
     /* removed.c */
     uint64_t removed[DESCRIPTION_REMOVED_VOLUMES_MAX]; /* oldest first */
     size_t n_removed;
 };
 
+/* table.c. These also see the volumes that only reserve a name. */
+/** volume_table_add() - @v: zeroed, and borrowed until volume_table_remove(). @name: copied. If the driver
+ * has that name already, lookups go on finding the earlier volume. */
+void volume_table_add(struct volumes *all, struct volume *v, const struct volume_driver *driver,
+                      const char *name);
+void volume_table_remove(struct volumes *all, struct volume *v);
+struct volume *volume_table_get(const struct volumes *all, const struct volume_driver *driver,
+                                const char *name); /* NULL: none */
+size_t volume_table_count(const struct volumes *all, const struct volume_driver *driver);
+struct volume *volume_table_at(const struct volumes *all, const struct volume_driver *driver,
+                               size_t i); /* sorted by name */
+
+/* json.c. The JSON values in the struct are owned, and those that are returned are new. */
+struct volume_json_fields {
+    const char *mountpoint;
+    json_t *options;
+    json_t *created, *status; /* NULL: omitted */
+    bool global;
+};
+json_t *volume_json(const struct volume *v, const struct volume_json_fields *f);
+json_t *volume_labels_json(Swarm__V1__Label *const *labels, size_t n); /* JSON null if @n is 0 */
+json_t *volume_time_json(int64_t ns);
+
+/* mounts.c */
+/** volume_mount_driver() - Return: NULL if @m is no volume, or the anonymous one of another container. */
+const struct volume_driver *volume_mount_driver(const Swarm__V1__Mount *m);
+
 /* volumes.c */
 /** volume_load() - add the directory @name to the table, and delete the marker of an earlier move.
  * Return: 0; -errno. */
 int volume_load(struct volumes *all, const char *name, struct sw_err *err);
 void volume_forget(struct volumes *all, const char *name);
-struct local_volume *local_volume_get(const struct volumes *all, const char *name); /* NULL: none */
 void volumes_notify(const struct volumes *all); /* calls on_change() */
 /** volume_emit() - emit a volume event, as dockerd does. @name is NULL for "prune". */
 void volume_emit(const struct volumes *all, const char *action, const char *name, const char *key,
                  const char *value);
 
 /* create.c */
+/** volume_labels_are_anonymous() - whether @labels include VOLUME_ANONYMOUS. */
+bool volume_labels_are_anonymous(Swarm__V1__Label *const *labels, size_t n);
 void volume_add_label(size_t *n, Swarm__V1__Label ***list, const char *key, const char *value);
 /** volume_set_labels() - replace @list with a copy of @from. */
 void volume_set_labels(size_t *n, Swarm__V1__Label ***list, Swarm__V1__Label *const *from,
@@ -151,18 +180,27 @@ void volume_unmark_moved(const struct volumes *all, const char *name);
 /** plugin_volumes_init() - load the records. plugin_volumes_fini() is due in any case. Return: 0; -errno. */
 int plugin_volumes_init(struct volumes *all, struct sw_err *err);
 void plugin_volumes_fini(struct volumes *all);
+/** plugin_volume_is_stored() - whether @v was created or used on this node, and not only listed. */
+bool plugin_volume_is_stored(const struct volume *v);
 /** volume_check_not_of_plugin() - may a local volume get @name? Return: 0; SW_E_CONFLICT. */
 int volume_check_not_of_plugin(const struct volumes *all, const char *name, struct sw_err *err);
 /** volume_refuse_other_driver() - Return: SW_E_CONFLICT, because @driver has the volume @name. */
 int volume_refuse_other_driver(const char *name, const char *driver, struct sw_err *err);
 
-/* replicated.c. Both return 0 or SW_E_CONFLICT. */
+/* replicated.c */
+/** volume_replica_supersedes_local() - whether @v takes precedence over a local volume of its name. */
+bool volume_replica_supersedes_local(const struct volume *v);
+/** volume_replicas_fini() - release all users, and take the copies out of the table. */
+void volume_replicas_fini(struct volumes *all);
+/* These two return 0 or SW_E_CONFLICT. */
 /** volume_check_not_replicated() - may a new local volume get @name? */
 int volume_check_not_replicated(const struct volumes *all, const char *name, struct sw_err *err);
 /** volume_check_not_converting() - may the local volume @name be used or changed? */
 int volume_check_not_converting(const struct volumes *all, const char *name, struct sw_err *err);
 
-/* local.c: validation for the "local" driver. Pure. */
+/* local.c */
+struct local_volume *local_volume_get(const struct volumes *all, const char *name); /* NULL: none */
+struct local_volume *local_volume_get_at(const struct volumes *all, size_t i);
 int volume_name_check(const char *name, struct sw_err *err);
 int volume_options_check(Swarm__V1__Label *const *options, size_t n, struct sw_err *err);
 

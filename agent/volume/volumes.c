@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * volumes.c - the sorted table of a node's volumes: loading, lookup and users. */
+ * volumes.c - load a node's volumes, and ask for their users. */
 #include <dirent.h>
 #include <errno.h>
 #include <string.h>
@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "agent/base/event/event.h"
-#include "agent/volume/replicated.h"
+#include "agent/volume/request.h"
 #include "agent/volume/volume_priv.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
@@ -18,14 +18,12 @@
 
 /* ---- one volume ------------------------------------------------------------------------------ */
 
-static void volume_free(struct local_volume *v)
+static void volume_free(struct volumes *all, struct local_volume *v)
 {
-    if (v == NULL)
-        return;
+    volume_table_remove(all, &v->base);
     pb_free((void *)(uintptr_t)v->record);
     pb_free(v->identity);
     pb_free(v->durable);
-    sw_free(v->name);
     sw_free(v->path);
     sw_free(v);
 }
@@ -60,42 +58,6 @@ static Swarm__V1__VolumeRecord *make_record(const struct stat *st)
     return record;
 }
 
-/* Binary search. Return: the index of @name, or the index at which to insert it. */
-static size_t index_of(const struct volumes *all, const char *name, bool *found)
-{
-    size_t low = 0;
-    size_t high = all->n;
-
-    *found = false;
-    while (low < high && !*found) {
-        size_t mid = low + (high - low) / 2;
-        int order = strcmp(name, all->v[mid]->name);
-
-        if (order == 0) {
-            *found = true;
-            return mid;
-        }
-        if (order < 0)
-            high = mid;
-        else
-            low = mid + 1;
-    }
-    return low;
-}
-
-static void add(struct volumes *all, struct local_volume *v)
-{
-    struct local_volume **list = sw_realloc(all->v, (all->n + 1) * sizeof(struct local_volume *));
-    bool found;
-    size_t at;
-
-    all->v = list;
-    at = index_of(all, v->name, &found);
-    memmove(&list[at + 1], &list[at], (all->n - at) * sizeof(struct local_volume *));
-    list[at] = v;
-    all->n++;
-}
-
 int volume_load(struct volumes *all, const char *name, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/%s", all->dir, name);
@@ -110,11 +72,12 @@ int volume_load(struct volumes *all, const char *name, struct sw_err *err)
     v = sw_calloc(1, sizeof(*v));
     v->recorded = record != NULL;
     v->record = record != NULL ? record : make_record(&st);
-    v->name = sw_strdup(name);
     v->path = sw_asprintf("%s/" VOLUME_DATA, dir);
     v->missing = volume_path_is_missing(v->path);
     sw_list_init(&v->save.link);
-    add(all, v);
+    /* An entry whose directory has vanished may still have the name. */
+    volume_forget(all, name);
+    volume_table_add(all, &v->base, &volume_driver_local, name);
     volume_identity_load(all, v);
     volume_unmark_moved(all, name);
     return 0;
@@ -122,41 +85,12 @@ int volume_load(struct volumes *all, const char *name, struct sw_err *err)
 
 void volume_forget(struct volumes *all, const char *name)
 {
-    bool found;
-    size_t at = index_of(all, name, &found);
+    struct local_volume *v = local_volume_get(all, name);
 
-    if (!found)
+    if (v == NULL)
         return;
-    volume_save_cancel(all, all->v[at]);
-    volume_free(all->v[at]);
-    all->n--;
-    memmove(&all->v[at], &all->v[at + 1], (all->n - at) * sizeof(struct local_volume *));
-}
-
-const char *local_volume_host_directory(const struct local_volume *v)
-{
-    const char *device = NULL;
-    bool bind = false;
-
-    if (v->record->n_options == 0)
-        return v->path;
-    for (size_t i = 0; i < v->record->n_options; i++) {
-        const Swarm__V1__Label *option = v->record->options[i];
-
-        bind |= strcmp(option->key, "o") == 0 && strstr(option->value, "bind") != NULL;
-        if (strcmp(option->key, "device") == 0 && option->value[0] == '/')
-            device = option->value;
-    }
-    return bind ? device : NULL;
-}
-
-bool local_volume_is_anonymous(const struct local_volume *v)
-{
-    for (size_t i = 0; i < v->record->n_labels; i++) {
-        if (strcmp(v->record->labels[i]->key, VOLUME_ANONYMOUS) == 0)
-            return true;
-    }
-    return false;
+    volume_save_cancel(all, v);
+    volume_free(all, v);
 }
 
 void volumes_notify(const struct volumes *all)
@@ -232,7 +166,7 @@ int volumes_new(struct volumes **out, const struct volumes_options *o, struct sw
     all->o = *o;
     sw_list_init(&all->jobs);
     sw_list_init(&all->moves);
-    sw_list_init(&all->replicas);
+    sw_list_init(&all->requests);
     sw_list_init(&all->replica_users);
     all->dir = sw_strdup(o->dir);
     all->loading = true;
@@ -259,41 +193,19 @@ void volumes_free(struct volumes *all)
 {
     if (all == NULL)
         return;
-    volume_replicas_release(all, NULL);
+    volume_replicas_fini(all);
     plugin_volumes_fini(all);
+    volume_requests_abort(all);
     sw_trash_unref(all->trash);
     volume_jobs_forget(all);
     volume_moves_forget(all);
     volume_saves_fini(all);
     sw_strs_fini(&all->vanished);
-    for (size_t i = 0; i < all->n; i++)
-        volume_free(all->v[i]);
+    for (size_t i = local_volumes_count(all); i-- > 0;)
+        volume_free(all, local_volume_get_at(all, i));
     sw_free(all->v);
     sw_free(all->dir);
     sw_free(all);
-}
-
-size_t local_volumes_count(const struct volumes *all)
-{
-    return all->n;
-}
-
-const struct local_volume *local_volumes_at(const struct volumes *all, size_t i)
-{
-    return all->v[i];
-}
-
-const struct local_volume *local_volume_find(const struct volumes *all, const char *name)
-{
-    return local_volume_get(all, name);
-}
-
-struct local_volume *local_volume_get(const struct volumes *all, const char *name)
-{
-    bool found;
-    size_t at = index_of(all, name, &found);
-
-    return found ? all->v[at] : NULL;
 }
 
 static void count(void *arg, const char *id)

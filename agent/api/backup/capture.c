@@ -18,7 +18,6 @@
 #include "agent/api/volume/pause.h"
 #include "agent/api/volume/users.h"
 #include "agent/volume/copy/local.h"
-#include "agent/volume/replicated.h"
 #include "agent/volume/staging.h"
 #include "common/base/alloc.h"
 #include "common/base/text.h"
@@ -344,19 +343,19 @@ static void on_tick(void *arg)
 /* ---- POST /nodes/{id}/captures --------------------------------------------------------------- */
 
 static void add_source(struct capture *c, const struct writers *all,
-                       struct local_copy_source *source, Swarm__V1__Label *const *labels,
-                       size_t n_labels)
+                       struct local_copy_source *source, const struct volume_info info)
 {
-    source->live = writers_mode(all, source->name, labels, n_labels) == SW_BACKUP_LIVE;
+    source->may_freeze = info.may_freeze;
+    source->generation = info.mount_id;
+    source->live = writers_mode(all, source->name, info.labels, info.n_labels) == SW_BACKUP_LIVE;
     local_copy_add(c->copy, source);
     sw_strs_add(&c->names, source->name);
     if (!source->live)
         sw_strs_add(&c->paused_names, source->name);
     (void)json_array_append_new(c->volumes,
                                 json_pack("{s:s,s:s,s:b,s:o?}", "Name", source->name, "Driver",
-                                          source->may_freeze ? VOLUME_REPLICATED_DRIVER : "local",
-                                          "Live", source->live, "Labels",
-                                          codec_labels(n_labels, (void *const *)labels)));
+                                          info.driver, "Live", source->live, "Labels",
+                                          codec_labels(info.n_labels, (void *const *)info.labels)));
 }
 
 static int add_volume(struct capture *c, const struct writers *all, const json_t *wanted,
@@ -367,25 +366,17 @@ static int add_volume(struct capture *c, const struct writers *all, const json_t
     struct local_copy_source source = { .name = name,
                                         .previous = previous != NULL ? previous : "" };
     SW_CLEANUP(sw_free_ptr) char *path = NULL;
-    const struct volume_replica *replica;
-    const struct local_volume *v;
+    const struct volume *v;
 
     if (name == NULL || sw_strs_has(&c->names, name))
         return sw_err_set(err, SW_E_INVALID, "each volume needs a Name of its own");
     if (volume_find_files(c->b->a, name, &path, err) < 0)
         return err->code;
     source.path = path;
-    replica = volume_replica_in_effect(c->b->a->volumes, name);
-    v = local_volume_find(c->b->a->volumes, name);
-    if (replica != NULL) {
-        source.may_freeze = true;
-        source.generation = replica->mount_id;
-        add_source(c, all, &source, replica->labels, replica->n_labels);
-    } else if (v != NULL) {
-        add_source(c, all, &source, v->record->labels, v->record->n_labels);
-    } else {
+    v = volume_find(c->b->a->volumes, name, VOLUME_FOR_FILES);
+    if (v == NULL)
         return sw_err_set(err, SW_E_PRECONDITION, "volume %s is anonymous", name);
-    }
+    add_source(c, all, &source, v->driver->describe(v));
     return 0;
 }
 

@@ -7,8 +7,6 @@
 #include "agent/api/backup/writers.h"
 #include "agent/api/volume/users.h"
 #include "agent/container/policy.h"
-#include "agent/volume/plugin/plugin_volume.h"
-#include "agent/volume/replicated.h"
 #include "common/base/alloc.h"
 #include "common/base/text.h"
 
@@ -26,16 +24,7 @@ static void exclude(struct plan *p, const char *name, const char *cause, const c
         p->excluded, json_pack("{s:s,s:s,s:s}", "Name", name, "Cause", cause, "Reason", reason));
 }
 
-static void exclude_plugin_volume(void *arg, const struct plugin_volume *v)
-{
-    SW_CLEANUP(sw_free_ptr)
-    char *reason = sw_asprintf("it belongs to the plugin %s", v->record->driver);
-
-    exclude(arg, v->record->name, "plugin", reason);
-}
-
-static void classify(struct plan *p, const char *name, Swarm__V1__Label *const *labels,
-                     size_t n_labels, bool missing)
+static void classify(struct plan *p, const char *name, const struct volume_info *info)
 {
     SW_CLEANUP(sw_free_ptr) char *path = NULL;
     struct sw_err ignored;
@@ -43,24 +32,32 @@ static void classify(struct plan *p, const char *name, Swarm__V1__Label *const *
     if (volume_find_files(p->a, name, &path, &ignored) == SW_E_PRECONDITION)
         exclude(p, name, "options",
                 "it has driver options, so its files are not stored on the node");
-    else if (writers_mode(&p->writers, name, labels, n_labels) == SW_BACKUP_OFF)
+    else if (writers_mode(&p->writers, name, info->labels, info->n_labels) == SW_BACKUP_OFF)
         exclude(p, name, "label",
                 sw_backup_is_replaced(name) ? SW_BACKUP_REPLACED_REASON
                                             : "the label " SW_LABEL_BACKUP " is \"off\"");
     else if (p->policy.code != 0)
         exclude(p, name, "policy", p->policy.msg);
-    else if (missing)
+    else if (info->missing)
         exclude(p, name, "missing", "its directory has vanished");
     else
         (void)json_object_set_new(p->included, name, json_true());
 }
 
-static void classify_replica(void *arg, const struct volume_replica *v)
+static void add_to_plan(void *arg, const struct volume *v)
 {
     struct plan *p = arg;
+    const struct volume_info info = v->driver->describe(v);
 
-    if (v->primary && volume_replica_in_effect(p->a->volumes, v->name) == v)
-        classify(p, v->name, v->labels, v->n_labels, false);
+    if (v->driver->files == NULL) {
+        SW_CLEANUP(sw_free_ptr)
+        char *reason = sw_asprintf("it belongs to the plugin %s", info.driver);
+
+        exclude(p, v->name, "plugin", reason);
+    } else if (!info.anonymous && !info.standby &&
+               volume_find(p->a->volumes, v->name, VOLUME_FOR_FILES) == v) {
+        classify(p, v->name, &info);
+    }
 }
 
 static void add_volumes_of(struct plan *p, const struct writer *w, struct sw_strs *group)
@@ -109,15 +106,7 @@ void backup_on_plan(struct http_request *req, void *arg)
     writers_find(p.a, &p.writers);
     p.policy.code = policy_check_volume_transfer(p.a->policy, &p.policy);
     sw_text_repair(p.policy.msg);
-    for (size_t i = 0; i < local_volumes_count(p.a->volumes); i++) {
-        const struct local_volume *v = local_volumes_at(p.a->volumes, i);
-
-        if (!local_volume_is_anonymous(v) &&
-            volume_replica_in_effect(p.a->volumes, v->name) == NULL)
-            classify(&p, v->name, v->record->labels, v->record->n_labels, v->missing);
-    }
-    volume_replicas_each(p.a->volumes, classify_replica, &p);
-    plugin_volumes_each(p.a->volumes, exclude_plugin_volume, &p);
+    volumes_each(p.a->volumes, NULL, add_to_plan, &p);
     while (json_object_size(p.included) > 0)
         (void)json_array_append_new(groups, take_group(&p));
     http_reply_json(req, 200, json_pack("{s:o,s:o}", "Groups", groups, "Excluded", p.excluded));

@@ -15,7 +15,7 @@
 #include "agent/api/backup/stop_users.h"
 #include "agent/api/volume/archive.h"
 #include "agent/volume/copy/local.h"
-#include "agent/volume/replicated.h"
+#include "agent/volume/local.h"
 #include "agent/volume/staging.h"
 #include "common/base/alloc.h"
 #include "common/io/timer.h"
@@ -222,26 +222,21 @@ struct committed {
     json_t *list;
 };
 
-static void add_if_committed(const struct committed *c, const char *name)
+static void add_if_committed(void *arg, const struct volume *v)
 {
-    SW_CLEANUP(sw_free_ptr) char *kept = volume_restored_by(c->volumes, name, c->id);
+    const struct committed *c = arg;
+    SW_CLEANUP(sw_free_ptr)
+    char *kept = v->driver->files != NULL ? volume_restored_by(c->volumes, v->name, c->id) : NULL;
 
     if (kept != NULL)
-        (void)json_array_append_new(c->list, json_pack("{s:s,s:s}", "Name", name, "Kept", kept));
-}
-
-static void add_replica_if_committed(void *arg, const struct volume_replica *v)
-{
-    add_if_committed(arg, v->name);
+        (void)json_array_append_new(c->list, json_pack("{s:s,s:s}", "Name", v->name, "Kept", kept));
 }
 
 static void reply_committed(struct http_request *req, const struct node_backup *b)
 {
     struct committed c = { b->a->volumes, http_arg(req, "restore"), json_array() };
 
-    for (size_t i = 0; i < local_volumes_count(c.volumes); i++)
-        add_if_committed(&c, local_volumes_at(c.volumes, i)->name);
-    volume_replicas_each(c.volumes, add_replica_if_committed, &c);
+    volumes_each(c.volumes, NULL, add_if_committed, &c);
     volume_reply_when_synced(req, b->a, json_pack("{s:o}", "Committed", c.list));
 }
 
@@ -281,7 +276,7 @@ static bool roll_back_volume(struct restore *r, const char *name)
 {
     const struct volumes *all = r->b->a->volumes;
     SW_CLEANUP(sw_free_ptr) char *kept = volume_restored_by(all, name, r->id);
-    struct volume_replica *replica = volume_replica_in_effect(all, name);
+    const struct volume *by_copy = volume_replaced_by_copy(all, name);
     struct sw_err err;
 
     if (kept == NULL) {
@@ -289,13 +284,14 @@ static bool roll_back_volume(struct restore *r, const char *name)
         return false;
     }
     /* After a replacement, a replicated volume is busy until agent/storage/replication has polled it. */
-    if (replica != NULL && !replica->is_usable(replica) && r->rollback.waits++ < ROLLBACK_WAITS) {
+    if (by_copy != NULL && by_copy->driver->is_busy(by_copy) &&
+        r->rollback.waits++ < ROLLBACK_WAITS) {
         sw_timer_start(&r->rollback_wait, ROLLBACK_WAIT_MS);
         return true;
     }
-    if (replica == NULL)
+    if (by_copy == NULL)
         (void)sw_err_set(&err, SW_E_UNSUPPORTED, "it is a local volume");
-    else if (volume_replica_undo_restore(all, replica, r->id, on_rolled_back, r, &err) == 0)
+    else if (volume_undo_restore_by_copy(all, by_copy, r->id, on_rolled_back, r, &err) == 0)
         return true;
     end_volume_rollback(r, &err);
     return false;
@@ -327,16 +323,16 @@ static int replace_next(struct restore *r, struct sw_err *err)
     size_t n_local = 0;
 
     for (size_t i = 0; i < r->names.n; i++) {
-        struct volume_replica *replica = volume_replica_in_effect(r->b->a->volumes, r->names.v[i]);
+        const struct volume *by_copy = volume_replaced_by_copy(r->b->a->volumes, r->names.v[i]);
         struct staged *s = find_staged(r, r->names.v[i]);
 
         if (s == NULL)
             continue;
-        if (replica == NULL) {
+        if (by_copy == NULL) {
             local[n_local++] = (struct volume_restore){ s->staging, s->record };
             continue;
         }
-        if (volume_replica_restore(replica, s->staging, r->id, continue_commit, r, err) < 0)
+        if (volume_restore_by_copy(by_copy, s->staging, r->id, continue_commit, r, err) < 0)
             return err->code;
         r->copying = s;
         return 0;
@@ -395,7 +391,7 @@ static int add_to_commit(struct restore *r, const json_t *wanted, struct sw_err 
 {
     const char *name = docker_json_str(wanted, "Name");
     SW_CLEANUP(sw_free_ptr) char *kept = NULL;
-    const struct volume_replica *replica;
+    const struct volume *by_copy;
     const struct local_volume *created;
     struct staged *s;
 
@@ -417,8 +413,8 @@ static int add_to_commit(struct restore *r, const json_t *wanted, struct sw_err 
     if (read_labels(s, docker_json_get(wanted, "Labels"), err) < 0)
         return err->code;
     sw_strs_add(&r->names, name);
-    replica = volume_replica_in_effect(r->b->a->volumes, name);
-    return replica != NULL ? volume_replica_check_restore(r->b->a->volumes, replica, err) : 0;
+    by_copy = volume_replaced_by_copy(r->b->a->volumes, name);
+    return by_copy != NULL ? volume_check_restore_by_copy(r->b->a->volumes, by_copy, err) : 0;
 }
 
 static int read_commit(struct restore *r, struct sw_err *err)

@@ -15,7 +15,7 @@
 #include "agent/container/copy.h"
 #include "agent/container/ctr.h"
 #include "agent/image/unpack/unpack.h"
-#include "agent/volume/plugin/plugin_volume.h"
+#include "agent/volume/mounts.h"
 #include "common/base/alloc.h"
 #include "common/base/base64.h"
 #include "common/log/log.h"
@@ -280,7 +280,8 @@ static bool mount_plugin_volumes(struct transfer *t, const struct ctr *b)
     /* The volume of a task that has ended may have been removed. It is left out, like a local one. */
     for (size_t k = 0; i.spec->owner[0] != '\0' && k < t->mounted->n_mounts; k++) {
         t->mounted->mounts[k]->replicated = false; /* it is mounted already, or on another node */
-        if (plugin_volume_find(t->node->volumes, t->mounted->mounts[k]->source) == NULL)
+        if (volume_get(t->node->volumes, &volume_driver_plugin, t->mounted->mounts[k]->source) ==
+            NULL)
             pb_set_string(&t->mounted->mounts[k]->volume_driver, "");
     }
     t->mounting = volumes_mount(t->node->volumes, t->mounted, volume_random_name(t->mount_owner),

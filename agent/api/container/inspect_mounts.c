@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "agent/api/container/inspect.h"
-#include "agent/volume/plugin/plugin_volume.h"
+#include "agent/volume/mounts.h"
 #include "common/base/macro.h"
 #include "common/json/member.h"
 
@@ -92,9 +92,7 @@ static json_t *mount_json(size_t type, const struct container_mount *at, const c
                                   m != NULL && m->source[0] != '\0' ? json_string(m->source)
                                                                     : volume_name(from));
         (void)json_object_set_new(o, "Driver",
-                                  json_string(m == NULL || !volume_needs_mount(m) ? "local"
-                                              : m->replicated                     ? "replicated"
-                                                              : m->volume_driver));
+                                  json_string(m != NULL ? volume_mount_driver_name(m) : "local"));
     }
     return o;
 }

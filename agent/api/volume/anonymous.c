@@ -35,7 +35,7 @@ static bool is_named(const struct agent_api *a, const json_t *mount)
     const char *source = text(mount, "Source");
 
     return strcmp(text(mount, "Driver"), "local") != 0 ||
-           local_volume_find(a->volumes, text(mount, "Name")) != NULL ||
+           volume_get(a->volumes, &volume_driver_local, text(mount, "Name")) != NULL ||
            (strncmp(source, dir, strlen(dir)) == 0 && source[strlen(dir)] == '/');
 }
 

@@ -14,7 +14,6 @@
 #include "agent/api/volume/archive.h"
 #include "agent/api/volume/users.h"
 #include "agent/container/copy.h"
-#include "agent/volume/replicated.h"
 #include "agent/volume/staging.h"
 #include "common/base/alloc.h"
 #include "common/io/syncer.h"
@@ -109,8 +108,7 @@ static int check_volume(const struct import_job *x, struct sw_err *err)
 
     if (r < 0)
         return r == SW_E_NOT_FOUND ? 0 : r;
-    if (local_volume_find(x->a->volumes, x->name) == NULL &&
-        volume_replica_find(x->a->volumes, x->name) == NULL)
+    if (volume_find(x->a->volumes, x->name, VOLUME_FOR_FILES) == NULL)
         return sw_err_set(err, SW_E_PRECONDITION,
                           "volume %s is an anonymous volume of a container; import into a named "
                           "volume",
@@ -161,7 +159,7 @@ void volume_reply_when_synced(struct http_request *req, const struct agent_api *
     volumes_wait_saved(a->volumes, on_identity_saved, c);
 }
 
-static void on_replica_replaced(void *arg, const struct sw_err *failed)
+static void on_files_replaced(void *arg, const struct sw_err *failed)
 {
     struct import_job *x = arg;
 
@@ -173,16 +171,16 @@ static void on_replica_replaced(void *arg, const struct sw_err *failed)
 }
 
 /* The files are copied into the volume's own file system, which the loop must not touch. */
-static void commit_to_replica(struct import_job *x, struct volume_replica *v)
+static void commit_by_copy(struct import_job *x, const struct volume *v)
 {
     const struct volume_replacement r = { .from = volume_staging_path(x->staging),
                                           .discard = http_query_bool(x->req, "replace", false),
-                                          .done = on_replica_replaced,
+                                          .done = on_files_replaced,
                                           .arg = x };
     struct sw_err err;
 
     x->force = x->force && r.discard; /* otherwise the users might be killed for nothing */
-    if (check_volume(x, &err) < 0 || v->replace_files(v, &r, &err) < 0) {
+    if (check_volume(x, &err) < 0 || v->driver->replace_files(v, &r, &err) < 0) {
         import_fail(x, &err);
         return;
     }
@@ -194,13 +192,13 @@ static void commit_to_replica(struct import_job *x, struct volume_replica *v)
 static void on_files_synced(void *arg, void *data, const struct sw_err *failed)
 {
     struct import_job *x = arg;
+    const struct volume *by_copy = volume_replaced_by_copy(x->a->volumes, x->name);
     struct sw_err err;
 
     (void)data;
     x->sync = NULL;
-    if (failed == NULL && x->events.staged == NULL &&
-        volume_replica_in_effect(x->a->volumes, x->name) != NULL) {
-        commit_to_replica(x, volume_replica_find(x->a->volumes, x->name));
+    if (failed == NULL && x->events.staged == NULL && by_copy != NULL) {
+        commit_by_copy(x, by_copy);
         return;
     }
     if (failed == NULL && x->events.staged != NULL) {

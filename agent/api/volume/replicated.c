@@ -6,7 +6,6 @@
 #include "agent/cluster/member/member.h"
 #include "agent/cluster/member/topic.h"
 #include "agent/volume/plugin/client/plugin.h"
-#include "agent/volume/replicated.h"
 #include "common/base/alloc.h"
 
 #define LIST_MAX_BYTES ((size_t)16 << 20)
@@ -18,27 +17,20 @@ static bool asks_manager(const struct agent_api *a)
            api_has_manager(a);
 }
 
-static void append_copy(void *list, const struct volume_replica *v)
+static void append_copy(void *list, const struct volume *v)
 {
-    json_t *labels = v->n_labels > 0 ? json_object() : json_null();
-
-    for (size_t i = 0; i < v->n_labels; i++)
-        (void)json_object_set_new(labels, v->labels[i]->key, json_string(v->labels[i]->value));
-    (void)json_array_append_new(
-        list,
-        json_pack("{s:s,s:o,s:s,s:s,s:{s:o},s:s,s:{s:s,s:s}}", "Driver", VOLUME_REPLICATED_DRIVER,
-                  "Labels", labels, "Mountpoint", v->primary ? v->path : "", "Name", v->name,
-                  "Options", "size",
-                  json_sprintf("%lluM", (unsigned long long)(v->size_bytes >> 20)), "Scope",
-                  "global", "Status", "Role", v->primary ? "primary" : "standby", "Peer", v->peer));
+    (void)json_array_append_new(list, v->driver->inspect(v));
 }
 
-bool api_replicated_create(struct http_request *req, const struct agent_api *a, const char *driver)
+bool api_replicated_create(struct http_request *req, const struct agent_api *a,
+                           const struct volume_wish *w)
 {
+    const struct volume *v = volume_find(a->volumes, w->name, VOLUME_FOR_COMMAND);
     struct member_facts facts;
 
-    if (driver == NULL || strcmp(driver, VOLUME_REPLICATED_DRIVER) != 0 || a->member == NULL ||
-        (a->plugins != NULL && plugins_state(a->plugins, driver) != PLUGIN_UNKNOWN))
+    if (w->driver == NULL || strcmp(w->driver, volume_driver_replicated.name) != 0 ||
+        a->member == NULL || (v != NULL && v->driver == &volume_driver_plugin) ||
+        (a->plugins != NULL && plugins_state(a->plugins, w->driver) != PLUGIN_UNKNOWN))
         return false;
     member_facts(a->member, &facts);
     if (facts.belongs)
@@ -48,10 +40,9 @@ bool api_replicated_create(struct http_request *req, const struct agent_api *a, 
 
 bool api_replicated_serve(struct http_request *req, const struct agent_api *a, const char *name)
 {
-    const struct volume_replica *v = volume_replica_find(a->volumes, name);
+    const struct volume *v = volume_get(a->volumes, &volume_driver_replicated, name);
     /* "NODE/NAME" arrives through the leader, and means one copy, not the volume. */
     bool is_for_copy = strstr(http_path(req), "/nodes/") != NULL;
-    json_auto_t *list = NULL;
 
     if (!is_for_copy && asks_manager(a)) {
         api_proxy(req, (void *)(uintptr_t)a);
@@ -59,14 +50,12 @@ bool api_replicated_serve(struct http_request *req, const struct agent_api *a, c
     }
     if (v == NULL)
         return false;
-    list = json_array();
-    append_copy(list, v);
     if (strcmp(http_method(req), "DELETE") == 0)
         http_reply_error(
             req, 409,
             "remove %s: the volume is replicated; remove it on a manager, by its name alone", name);
     else
-        http_reply_json(req, 200, json_incref(json_array_get(list, 0)));
+        http_reply_json(req, 200, v->driver->inspect(v));
     return true;
 }
 
@@ -96,7 +85,7 @@ void api_replicated_list(struct http_request *req, const struct agent_api *a,
     if (!asks_manager(a)) {
         json_auto_t *list = json_array();
 
-        volume_replicas_each(a->volumes, append_copy, list);
+        volumes_each(a->volumes, &volume_driver_replicated, append_copy, list);
         done(req, a, list);
         return;
     }

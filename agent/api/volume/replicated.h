@@ -6,9 +6,10 @@
 
 #include "agent/api/api_priv.h"
 
-/** api_replicated_create() - take @req over if @driver (may be NULL) is the built-in driver. A plugin of
- * the same name takes precedence. Return: true if so. */
-bool api_replicated_create(struct http_request *req, const struct agent_api *a, const char *driver);
+/** api_replicated_create() - take @req over if @w asks for the built-in driver. A plugin of the driver's name
+ * takes precedence, and so does a plugin's volume of the volume's name. Return: true if so. */
+bool api_replicated_create(struct http_request *req, const struct agent_api *a,
+                           const struct volume_wish *w);
 /** api_replicated_serve() - take over a GET or DELETE of @name, which is no other volume of this node,
  * if it may be a replicated one. Return: true if so. */
 bool api_replicated_serve(struct http_request *req, const struct agent_api *a, const char *name);

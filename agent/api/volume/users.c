@@ -4,8 +4,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "agent/volume/plugin/plugin_volume.h"
-#include "agent/volume/replicated.h"
 #include "common/base/alloc.h"
 #include "common/json/member.h"
 
@@ -54,8 +52,7 @@ int volume_each_user(const struct agent_api *a, const char *name, volume_user_vi
 {
     struct walk w = { a, visit, arg };
 
-    if (local_volume_find(a->volumes, name) == NULL &&
-        volume_replica_find(a->volumes, name) == NULL)
+    if (volume_find(a->volumes, name, VOLUME_FOR_FILES) == NULL)
         return each_anonymous_user(&w, name, err);
     if (!ctr_table_volume_users(a->ctr_table, name, visit_id, &w))
         return sw_err_set(err, SW_E_CONFLICT,
@@ -95,26 +92,16 @@ static void find_mount_options(void *arg, const struct ctr *ctr, const struct ct
 
 int volume_find_files(const struct agent_api *a, const char *name, char **path, struct sw_err *err)
 {
-    const struct local_volume *v = local_volume_find(a->volumes, name);
-    const struct plugin_volume *other = v == NULL ? plugin_volume_find(a->volumes, name) : NULL;
-    const struct volume_replica *replica = volume_replica_in_effect(a->volumes, name);
+    const struct volume *v = volume_find(a->volumes, name, VOLUME_FOR_FILES);
     struct search s = { .name = name };
     struct sw_err ignored;
 
-    if (replica != NULL) {
-        if (volume_replica_check_usable(replica, err) < 0)
-            return err->code;
-        *path = sw_strdup(replica->path);
-        return 0;
-    }
-    if (other != NULL)
-        return sw_err_set(err, SW_E_PRECONDITION,
-                          "volume %s belongs to the plugin %s, so its files are not stored on the "
-                          "node; copy them through a container",
-                          name, other->record->driver);
     if (v != NULL) {
-        s.path = sw_strdup(v->path);
-        s.has_options = v->record->n_options > 0;
+        const char *files;
+
+        if (volume_files(v, &files, err) < 0)
+            return err->code;
+        s.path = sw_strdup(files);
     } else {
         if (api_anonymous_volumes_each(a, find_anonymous, &s, err) < 0)
             return err->code;
@@ -123,18 +110,14 @@ int volume_find_files(const struct agent_api *a, const char *name, char **path, 
                               name);
         s.name = "";
     }
-    /* Without a record, the options are those of a container's mount. */
-    if ((v == NULL || !v->recorded) &&
+    if ((v == NULL || v->driver->describe(v).options_in_mounts) &&
         volume_each_user(a, name, find_mount_options, &s, &ignored) == -ENOMEM) {
         sw_free(s.path);
         return sw_err_set(err, -ENOMEM, "out of memory");
     }
     if (s.has_options) {
         sw_free(s.path);
-        return sw_err_set(err, SW_E_PRECONDITION,
-                          "volume %s has driver options, so its files are not stored on the node; "
-                          "copy them where they are, such as on the NFS server",
-                          name);
+        return volume_refuse_driver_options(name, err);
     }
     *path = s.path;
     return 0;

@@ -14,9 +14,8 @@ typedef void volume_user_visit(void *arg, const struct ctr *ctr, const struct ct
 int volume_each_user(const struct agent_api *a, const char *name, volume_user_visit *visit,
                      void *arg, struct sw_err *err);
 
-/** volume_find_files() - get the directory of the volume @name. @path: returned; release with
- * sw_free(). Return: 0; SW_E_NOT_FOUND; SW_E_PRECONDITION if the volume has driver options, so that
- * its files are not stored on this node; -ENOMEM. */
+/** volume_find_files() - volume_files() for the volume @name, which may be the anonymous one of a container.
+ * @path: returned; release with sw_free(). Return: as that function; SW_E_NOT_FOUND; -ENOMEM. */
 int volume_find_files(const struct agent_api *a, const char *name, char **path, struct sw_err *err);
 
 #endif

@@ -11,60 +11,20 @@
 #include "agent/volume/plugin/plugin_volume.h"
 #include "common/base/alloc.h"
 #include "common/base/pattern.h"
-#include "common/base/time.h"
 #include "common/json/codec.h"
 #include "common/rules/plugin_name.h"
 #include "proto/pb.h"
 
-/* ---- JSON ---- */
+/* ---- requests that wait for a driver ---- */
 
-static json_t *labels_json(Swarm__V1__Label *const *labels, size_t n)
-{
-    json_t *o;
-
-    if (n == 0)
-        return json_null();
-    o = json_object();
-    for (size_t i = 0; i < n; i++)
-        (void)json_object_set_new(o, labels[i]->key, json_string(labels[i]->value));
-    return o;
-}
-
-json_t *api_volume(const struct local_volume *v)
-{
-    const Swarm__V1__VolumeRecord *r = v->record;
-    char created[SW_RFC3339_MAX];
-
-    sw_rfc3339(r->created_ns / SW_NS_PER_S * SW_NS_PER_S, created);
-    return json_pack("{s:s, s:s, s:o, s:s, s:s, s:o, s:s}", "CreatedAt", created, "Driver", "local",
-                     "Labels", labels_json(r->labels, r->n_labels), "Mountpoint", v->path, "Name",
-                     v->name, "Options", labels_json(r->options, r->n_options), "Scope", "local");
-}
-
-static json_t *plugin_volume_json(const struct agent_api *a, const struct plugin_volume *v)
-{
-    const Swarm__V1__PluginVolumeRecord *r = v->record;
-    const char *path = plugin_volume_path(a->volumes, r->name, "");
-    char created[SW_RFC3339_MAX] = "0001-01-01T00:00:00Z";
-
-    if (v->stored)
-        sw_rfc3339(r->created_ns / SW_NS_PER_S * SW_NS_PER_S, created);
-    if (path[0] == '\0' && v->mountpoint != NULL)
-        path = v->mountpoint;
-    return json_pack("{s:s, s:s, s:o, s:s, s:s, s:o, s:s, s:O*}", "CreatedAt", created, "Driver",
-                     r->driver, "Labels", labels_json(r->labels, r->n_labels), "Mountpoint", path,
-                     "Name", r->name, "Options", labels_json(r->options, r->n_options), "Scope",
-                     r->global ? "global" : "local", "Status", v->status);
-}
-
-/* ---- requests that wait for plugins ---- */
-
-typedef void continuation(struct http_request *req, const struct agent_api *a, const char *name);
+struct waiting;
+typedef void continuation(const struct waiting *w);
 
 struct waiting {
     struct http_request *req;
     const struct agent_api *a;
     char *name;
+    const struct volume_driver *driver; /* for reply_volume() */
     continuation *next;
 };
 
@@ -74,7 +34,7 @@ static struct waiting *waiting_new(struct http_request *req, const struct agent_
 {
     struct waiting *w = sw_malloc(sizeof(*w));
 
-    *w = (struct waiting){ req, a, sw_strdup(name), next };
+    *w = (struct waiting){ .req = req, .a = a, .name = sw_strdup(name), .next = next };
     return w;
 }
 
@@ -85,9 +45,16 @@ static void on_waited(void *arg, const struct sw_err *err)
     if (err != NULL)
         http_reply_err(w->req, err);
     else
-        w->next(w->req, w->a, w->name);
+        w->next(w);
     sw_free(w->name);
     sw_free(w);
+}
+
+/* @r: the result of a driver's operation that got on_waited() and @w. */
+static void continue_unless_pending(struct waiting *w, int r, const struct sw_err *err)
+{
+    if (r != VOLUME_PENDING)
+        on_waited(w, r < 0 ? err : NULL);
 }
 
 /* Calls @next when the plugins have listed their volumes, or at once if @name is a local volume. */
@@ -96,38 +63,31 @@ static void after_listing(struct http_request *req, const struct agent_api *a, c
 {
     struct waiting *w = waiting_new(req, a, name, next);
 
-    if (local_volume_find(a->volumes, name) != NULL ||
+    if (volume_get(a->volumes, &volume_driver_local, name) != NULL ||
         plugin_volumes_list(a->volumes, on_waited, w) == NULL)
         on_waited(w, NULL);
 }
 
-static bool is_of_plugin(const struct agent_api *a, const char *name)
+static void reply_volume(const struct waiting *w)
 {
-    return local_volume_find(a->volumes, name) == NULL &&
-           plugin_volume_find(a->volumes, name) != NULL;
-}
-
-static void reply_plugin_volume(struct http_request *req, const struct agent_api *a,
-                                const char *name)
-{
-    const struct plugin_volume *v = plugin_volume_find(a->volumes, name);
+    const struct volume *v = volume_get(w->a->volumes, w->driver, w->name);
 
     if (v == NULL)
-        http_reply_error(req, 404, "get %s: no such volume", name);
+        http_reply_error(w->req, 404, "get %s: no such volume", w->name);
     else
-        http_reply_json(req, strcmp(http_method(req), "POST") == 0 ? 201 : 200,
-                        plugin_volume_json(a, v));
+        http_reply_json(w->req, strcmp(http_method(w->req), "POST") == 0 ? 201 : 200,
+                        v->driver->inspect(v));
 }
 
 /* ---- filters --------------------------------------------------------------------------------- */
 
 static const char *label_of(const void *volume, const char *name)
 {
-    const Swarm__V1__VolumeRecord *r = ((const struct local_volume *)volume)->record;
+    const struct volume_info *info = volume;
 
-    for (size_t i = 0; i < r->n_labels; i++)
-        if (strcmp(r->labels[i]->key, name) == 0)
-            return r->labels[i]->value;
+    for (size_t i = 0; i < info->n_labels; i++)
+        if (strcmp(info->labels[i]->key, name) == 0)
+            return info->labels[i]->value;
     return NULL;
 }
 
@@ -150,11 +110,14 @@ static bool name_matches(const struct docker_filters *f, const char *name)
     return found;
 }
 
+/* Only the name of a plugin may have a tag. */
 static bool driver_matches(const struct docker_filters *f, const char *driver)
 {
     size_t n;
     const char *const *v = docker_filters_get(f, "driver", &n);
 
+    if (!sw_driver_is_plugin(driver))
+        return docker_filters_match(f, "driver", driver);
     for (size_t i = 0; i < n; i++) {
         if (sw_plugin_name_equal(v[i], driver))
             return true;
@@ -176,30 +139,35 @@ static const char *label_in(const void *volume, const char *name)
     return json_string_value(json_object_get(json_object_get(volume, "Labels"), name));
 }
 
+/* These volumes are never dangling, so that "volume rm $(volume ls -qf dangling=true)" spares them, as a
+ * prune does: the anonymous ones of containers, and those that the leader manages. */
+static void list_object(const struct listing *l, const json_t *v)
+{
+    if (name_matches(l->f, docker_json_str(v, "Name")) &&
+        driver_matches(l->f, docker_json_str(v, "Driver")) &&
+        docker_filters_labels(l->f, "label", label_in, v) && (l->dangling == NULL || !*l->dangling))
+        (void)json_array_append(l->list, (json_t *)(uintptr_t)v);
+}
+
 static bool list_anonymous(void *arg, const json_t *v, const char *user)
 {
-    const struct listing *l = arg;
-
     (void)user;
-    if (name_matches(l->f, json_string_value(json_object_get(v, "Name"))) &&
-        docker_filters_match(l->f, "driver", "local") &&
-        docker_filters_labels(l->f, "label", label_in, v))
-        (void)json_array_append(l->list, (json_t *)(uintptr_t)v);
+    list_object(arg, v);
     return true;
 }
 
-static void list_plugin_volume(void *arg, const struct plugin_volume *v)
+static void list_volume(void *arg, const struct volume *v)
 {
     const struct listing *l = arg;
-    const char *name = v->record->name;
-    json_auto_t *o = plugin_volume_json(l->a, v);
+    const struct volume_info info = v->driver->describe(v);
     bool known;
 
-    if (is_of_plugin(l->a, name) && name_matches(l->f, name) &&
-        driver_matches(l->f, v->record->driver) &&
-        docker_filters_labels(l->f, "label", label_in, o) &&
-        (l->dangling == NULL || *l->dangling == (volume_users(l->a->volumes, name, &known) == 0)))
-        (void)json_array_append(l->list, o);
+    if (volume_find(l->a->volumes, v->name, VOLUME_FOR_COMMAND) == v &&
+        name_matches(l->f, v->name) && driver_matches(l->f, info.driver) &&
+        docker_filters_labels(l->f, "label", label_of, &info) &&
+        (l->dangling == NULL ||
+         *l->dangling == (volume_users(l->a->volumes, v->name, &known) == 0)))
+        (void)json_array_append_new(l->list, v->driver->inspect(v));
 }
 
 struct search {
@@ -219,21 +187,6 @@ static bool search_one(void *arg, const json_t *v, const char *user)
     return false;
 }
 
-/* None is dangling, so that "volume rm $(volume ls -qf dangling=true)" spares them, as a prune does. */
-static void list_replicated(const struct listing *l, const json_t *volumes)
-{
-    json_t *v;
-    size_t i;
-
-    json_array_foreach(volumes, i, v)
-    {
-        if (name_matches(l->f, docker_json_str(v, "Name")) &&
-            driver_matches(l->f, docker_json_str(v, "Driver")) &&
-            docker_filters_labels(l->f, "label", label_in, v) && !*l->dangling)
-            (void)json_array_append(l->list, v);
-    }
-}
-
 static int list_volumes(const struct agent_api *a, const char *filters, const json_t *replicated,
                         json_t **out, struct sw_err *err)
 {
@@ -241,7 +194,7 @@ static int list_volumes(const struct agent_api *a, const char *filters, const js
     struct docker_filters *f = NULL;
     bool dangling = false;
     size_t asked = 0;
-    json_t *list;
+    struct listing l;
 
     if (docker_filters_parse(&f, filters, allowed, err) < 0 ||
         docker_filters_bool(f, "dangling", false, &dangling, err) < 0) {
@@ -249,27 +202,19 @@ static int list_volumes(const struct agent_api *a, const char *filters, const js
         return err->code;
     }
     (void)docker_filters_get(f, "dangling", &asked);
-    list = json_array();
-    for (size_t i = 0; i < local_volumes_count(a->volumes); i++) {
-        const struct local_volume *v = local_volumes_at(a->volumes, i);
-        bool known;
-
-        if (name_matches(f, v->name) && docker_filters_match(f, "driver", "local") &&
-            docker_filters_labels(f, "label", label_of, v) &&
-            (asked == 0 || dangling == (volume_users(a->volumes, v->name, &known) == 0)))
-            (void)json_array_append_new(list, api_volume(v));
+    l = (struct listing){ f, json_array(), a, asked > 0 ? &dangling : NULL };
+    for (const struct volume_driver *const *d = volume_drivers; *d != NULL; d++) {
+        if (!(*d)->cluster_wide)
+            volumes_each(a->volumes, *d, list_volume, &l);
+        for (size_t i = 0; (*d)->cluster_wide && i < json_array_size(replicated); i++)
+            list_object(&l, json_array_get(replicated, i));
     }
-    list_replicated(&(struct listing){ f, list, a, &dangling }, replicated);
-    plugin_volumes_each(a->volumes, list_plugin_volume,
-                        &(struct listing){ f, list, a, asked > 0 ? &dangling : NULL });
-    if ((asked == 0 || !dangling) &&
-        api_anonymous_volumes_each(a, list_anonymous, &(struct listing){ f, list, a, NULL }, err) <
-            0)
-        json_decref(sw_steal(list));
+    if (!dangling && api_anonymous_volumes_each(a, list_anonymous, &l, err) < 0)
+        json_decref(sw_steal(l.list));
     docker_filters_free(f);
-    if (list == NULL)
+    if (l.list == NULL)
         return sw_err_set(err, -ENOMEM, "list volumes: out of memory");
-    *out = list;
+    *out = l.list;
     return 0;
 }
 
@@ -297,10 +242,9 @@ static void reply_list(struct http_request *req, const struct agent_api *a,
                                   warnings.n > 0 ? codec_strings(warnings.n, warnings.v) : NULL));
 }
 
-static void fetch_and_list(struct http_request *req, const struct agent_api *a, const char *name)
+static void fetch_and_list(const struct waiting *w)
 {
-    (void)name;
-    api_replicated_list(req, a, reply_list);
+    api_replicated_list(w->req, w->a, reply_list);
 }
 
 static void on_list(struct http_request *req, void *arg)
@@ -308,21 +252,44 @@ static void on_list(struct http_request *req, void *arg)
     after_listing(req, arg, "", fetch_and_list);
 }
 
-static void inspect(struct http_request *req, const struct agent_api *a, const char *name)
+/* For a GET or DELETE of a name that none of the node's own volumes has: it may be the anonymous volume of
+ * a container, or a volume that the leader manages. Return: true if it replies, now or later. */
+static bool serve_other(const struct waiting *w)
 {
-    const struct local_volume *v = local_volume_find(a->volumes, name);
-    struct search s = { .name = name };
+    const struct volume *v = volume_find(w->a->volumes, w->name, VOLUME_FOR_COMMAND);
+    struct search s = { .name = w->name };
     struct sw_err err = { 0 };
 
-    if (is_of_plugin(a, name))
-        (void)plugin_volume_refresh(a->volumes, name, on_waited,
-                                    waiting_new(req, a, name, reply_plugin_volume));
-    else if (v == NULL && api_anonymous_volumes_each(a, search_one, &s, &err) < 0)
-        http_reply_err(req, &err);
-    else if (v != NULL || s.found != NULL)
-        http_reply_json(req, 200, v != NULL ? api_volume(v) : s.found);
-    else if (!api_replicated_serve(req, a, name))
-        http_reply_error(req, 404, "get %s: no such volume", name);
+    if (v != NULL && !v->driver->cluster_wide)
+        return false;
+    if (api_anonymous_volumes_each(w->a, search_one, &s, &err) < 0)
+        http_reply_err(w->req, &err);
+    else if (s.found == NULL)
+        return api_replicated_serve(w->req, w->a, w->name);
+    else if (strcmp(http_method(w->req), "DELETE") == 0)
+        http_reply_error(w->req, 409, "remove %s: volume is in use - [%s]", s.name, s.user);
+    else
+        http_reply_json(w->req, 200, sw_steal(s.found));
+    json_decref(s.found);
+    return true;
+}
+
+static void inspect(const struct waiting *listed)
+{
+    const struct volume *v = volume_find(listed->a->volumes, listed->name, VOLUME_FOR_COMMAND);
+    struct waiting *w;
+
+    if (serve_other(listed))
+        return;
+    if (v == NULL) {
+        http_reply_error(listed->req, 404, "get %s: no such volume", listed->name);
+        return;
+    }
+    w = waiting_new(listed->req, listed->a, v->name, reply_volume);
+    w->driver = v->driver;
+    if (v->driver->refresh == NULL ||
+        v->driver->refresh(w->a->volumes, w->name, on_waited, w) != VOLUME_PENDING)
+        on_waited(w, NULL);
 }
 
 void volume_on_inspect(struct http_request *req, void *arg)
@@ -369,29 +336,21 @@ static int read_labels(const json_t *body, const char *key, size_t *n, Swarm__V1
     return 0;
 }
 
-/* Return: 0 if it replies, now or later. */
-static int create_with_driver(struct http_request *req, const struct agent_api *a,
-                              struct volume_wish w, struct sw_err *err)
+static void create_and_reply(struct http_request *req, const struct agent_api *a,
+                             struct volume_wish wish)
 {
-    const bool anonymous = w.name == NULL || w.name[0] == '\0';
     char generated[VOLUME_RANDOM_BYTES];
-    const struct local_volume *v = NULL;
+    struct waiting *w;
+    struct sw_err err;
 
-    if (!anonymous && (w.driver == NULL || w.driver[0] == '\0') && is_of_plugin(a, w.name))
-        w.driver = plugin_volume_find(a->volumes, w.name)->record->driver;
-    if ((anonymous || !is_of_plugin(a, w.name)) && api_replicated_create(req, a, w.driver))
-        return 0;
-    if (sw_driver_is_plugin(w.driver)) {
-        if (anonymous)
-            w.name = volume_random_name(generated);
-        (void)plugin_volume_create(a->volumes, &w, anonymous, on_waited,
-                                   waiting_new(req, a, w.name, reply_plugin_volume));
-        return 0;
-    }
-    if (local_volume_create(a->volumes, &w, &v, err) < 0)
-        return err->code;
-    http_reply_json(req, 201, api_volume(v));
-    return 0;
+    wish.anonymous = wish.name == NULL || wish.name[0] == '\0';
+    if (wish.anonymous)
+        wish.name = volume_random_name(generated);
+    if (api_replicated_create(req, a, &wish))
+        return;
+    w = waiting_new(req, a, wish.name, reply_volume);
+    w->driver = volume_driver_for(a->volumes, &wish);
+    continue_unless_pending(w, volume_create(a->volumes, &wish, on_waited, w, &err), &err);
 }
 
 static int create(struct http_request *req, const struct agent_api *a, const json_t *body,
@@ -416,20 +375,19 @@ static int create(struct http_request *req, const struct agent_api *a, const jso
     w.labels = labels;
     w.options = options;
     if (r == 0)
-        r = create_with_driver(req, a, w, err);
+        create_and_reply(req, a, w);
     free_labels(w.n_labels, labels);
     free_labels(w.n_options, options);
     return r;
 }
 
-static void read_and_create(struct http_request *req, const struct agent_api *a, const char *name)
+static void read_and_create(const struct waiting *w)
 {
     struct sw_err err = { 0 };
     json_t *body = NULL;
 
-    (void)name;
-    if (http_body_json(req, false, &body, &err) < 0 || create(req, a, body, &err) != 0)
-        http_reply_err(req, &err);
+    if (http_body_json(w->req, false, &body, &err) < 0 || create(w->req, w->a, body, &err) != 0)
+        http_reply_err(w->req, &err);
     json_decref(body);
 }
 
@@ -440,39 +398,22 @@ static void on_create(struct http_request *req, void *arg)
 
 /* ---- delete, prune --------------------------------------------------------------------------- */
 
-static void reply_removed(struct http_request *req, const struct agent_api *a, const char *name)
+static void reply_removed(const struct waiting *w)
 {
-    (void)a;
-    (void)name;
-    http_reply_empty(req, 204);
+    http_reply_empty(w->req, 204);
 }
 
-static void remove_volume(struct http_request *req, const struct agent_api *a, const char *name)
+static void remove_volume(const struct waiting *listed)
 {
-    const bool force = http_query_bool(req, "force", false);
-    struct search s = { .name = name };
-    struct sw_err err = { 0 };
+    const bool force = http_query_bool(listed->req, "force", false);
+    struct waiting *w;
+    struct sw_err err;
 
-    if (is_of_plugin(a, name)) {
-        (void)plugin_volume_remove(a->volumes, name, force, on_waited,
-                                   waiting_new(req, a, name, reply_removed));
+    if (serve_other(listed))
         return;
-    }
-    if (local_volume_find(a->volumes, s.name) == NULL &&
-        api_anonymous_volumes_each(a, search_one, &s, &err) < 0) {
-        http_reply_err(req, &err);
-        return;
-    }
-    if (s.found == NULL && local_volume_find(a->volumes, name) == NULL &&
-        api_replicated_serve(req, a, name))
-        return;
-    json_decref(s.found);
-    if (s.found != NULL)
-        http_reply_error(req, 409, "remove %s: volume is in use - [%s]", s.name, s.user);
-    else if (local_volume_remove(a->volumes, s.name, force, &err) < 0)
-        http_reply_err(req, &err);
-    else
-        http_reply_empty(req, 204);
+    w = waiting_new(listed->req, listed->a, listed->name, reply_removed);
+    continue_unless_pending(w, volume_remove(w->a->volumes, w->name, force, on_waited, w, &err),
+                            &err);
 }
 
 void volume_on_delete(struct http_request *req, void *arg)
@@ -492,15 +433,15 @@ static void prune_free(struct prune *p)
     sw_free(p);
 }
 
-static bool prune_wants(void *arg, const struct local_volume *v)
+static bool prune_wants(void *arg, const struct volume *v)
 {
     const struct prune *p = arg;
+    const struct volume_info info = v->driver->describe(v);
     size_t spared;
 
     (void)docker_filters_get(p->f, "label!", &spared);
-    return (p->all || label_of(v, VOLUME_ANONYMOUS) != NULL) &&
-           docker_filters_labels(p->f, "label", label_of, v) &&
-           (spared == 0 || !docker_filters_labels(p->f, "label!", label_of, v));
+    return (p->all || info.anonymous) && docker_filters_labels(p->f, "label", label_of, &info) &&
+           (spared == 0 || !docker_filters_labels(p->f, "label!", label_of, &info));
 }
 
 static void on_pruned(void *arg, const struct volume_size *v, size_t n)

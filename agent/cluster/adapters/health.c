@@ -123,17 +123,17 @@ static void on_tick(void *arg)
     publish(h);
 }
 
+static void add_volume(void *places, const struct volume *v)
+{
+    const char *dir = v->driver->describe(v).host_directory;
+
+    if (dir != NULL)
+        disk_places_add_volume(places, v->name, dir);
+}
+
 static void list_volumes(void *arg, struct disk_places *places)
 {
-    const struct volumes *all = ((const struct health *)arg)->o.volumes;
-
-    for (size_t i = 0; i < local_volumes_count(all); i++) {
-        const struct local_volume *v = local_volumes_at(all, i);
-        const char *dir = local_volume_host_directory(v);
-
-        if (dir != NULL)
-            disk_places_add_volume(places, v->name, dir);
-    }
+    volumes_each(((const struct health *)arg)->o.volumes, NULL, add_volume, places);
 }
 
 static void on_disk_usage(void *arg)

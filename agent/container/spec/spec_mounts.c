@@ -3,8 +3,7 @@
 #include <string.h>
 
 #include "agent/container/spec/spec_priv.h"
-#include "agent/volume/plugin/plugin_volume.h"
-#include "agent/volume/replicated.h"
+#include "agent/volume/mounts.h"
 #include "common/base/alloc.h"
 #include "common/base/id.h"
 #include "common/base/macro.h"
@@ -137,16 +136,6 @@ static int mount_local_volume(struct spec *s, const struct spec_input *in,
     return 0;
 }
 
-static const char *mounted_path(const struct spec_input *in, const Swarm__V1__Mount *m)
-{
-    const struct volume_replica *v;
-
-    if (!m->replicated)
-        return plugin_volume_path(in->volumes, m->source, in->container_id);
-    v = volume_replica_find(in->volumes, m->source);
-    return v != NULL ? v->path : "";
-}
-
 static int mount_volume(struct spec *s, const struct spec_input *in, const Swarm__V1__Mount *m,
                         struct container_mount *out, struct sw_err *err)
 {
@@ -163,7 +152,7 @@ static int mount_volume(struct spec *s, const struct spec_input *in, const Swarm
         return mount_local_volume(s, in, m, out, err);
     /* The source is "" while the volume is not mounted, and no sandbox can be created with that. */
     out->type = CONTAINER_MOUNT_BIND;
-    out->source = spec_keep(s, sw_strdup(mounted_path(in, m)));
+    out->source = spec_keep(s, sw_strdup(volume_mounted_path(in->volumes, m, in->container_id)));
     out->keep_owners = m->replicated;
     return 0;
 }

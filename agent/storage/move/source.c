@@ -5,6 +5,7 @@
 
 #include "agent/storage/move/move_priv.h"
 #include "agent/storage/move/transfer.h"
+#include "agent/volume/local.h"
 #include "common/base/alloc.h"
 #include "common/log/log.h"
 #include "common/rpc/rpc.h"

@@ -11,6 +11,7 @@
 #include "agent/storage/replication/replication_priv.h"
 #include "agent/volume/staging.h"
 #include "common/base/id.h"
+#include "common/base/macro.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
 
@@ -376,7 +377,6 @@ struct volume_copy *copy_load(struct replication *all, const char *id)
     /* The previous swarmd may have grown only the files. */
     if (c->note.minor != 0 && drbd_loops_grow(c->note.minor, &err) < 0)
         log_warn("cannot check the loop devices volume=%s: %s", name_of(c), err.msg);
-    sw_list_init(&c->volume.link);
     sw_list_push_back(&all->copies, &c->link);
     return c;
 }

@@ -9,6 +9,7 @@
 #include "agent/storage/replication/step.h"
 #include "agent/storage/replication/watch/watch.h"
 #include "agent/volume/replicated.h"
+#include "common/base/list.h"
 #include "common/io/timer.h"
 #include "common/io/work.h"
 

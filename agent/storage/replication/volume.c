@@ -3,6 +3,7 @@
 #include "agent/container/ctr.h"
 #include "agent/storage/replication/drbd/filesystem.h"
 #include "agent/storage/replication/replication_priv.h"
+#include "agent/volume/local.h"
 #include "agent/volume/staging.h"
 #include "common/base/alloc.h"
 #include "common/log/log.h"
@@ -160,12 +161,11 @@ void copy_publish(struct volume_copy *c)
     const Swarm__V1__ReplicaOrder *o = c->order;
 
     if (o == NULL || o->name[0] == '\0') {
-        sw_list_del(&c->volume.link);
+        volume_replica_unpublish(c->all->o.volumes, &c->volume);
         return;
     }
     c->volume = (struct volume_replica){
-        .link = c->volume.link,
-        .name = o->name,
+        .base = c->volume.base,
         .path = c->path,
         .peer = o->peer_hostname,
         .labels = o->labels,
@@ -177,12 +177,12 @@ void copy_publish(struct volume_copy *c)
         .is_usable = is_usable,
         .replace_files = replace_files,
     };
-    volume_replica_publish(c->all->o.volumes, &c->volume);
+    volume_replica_publish(c->all->o.volumes, &c->volume, o->name);
 }
 
 void copy_unpublish(struct volume_copy *c)
 {
-    sw_list_del(&c->volume.link);
+    volume_replica_unpublish(c->all->o.volumes, &c->volume);
     c->fs_job_is_void = true;
     end_replacement(c, NULL);
 }

@@ -49,7 +49,7 @@ static bool add_listed(const struct listing *l, const json_t *volume)
     if (!plugin_volume_name_is_valid(name) || sw_strs_has(&l->removed, name))
         return false;
     e = volume_entry_find(l->all, name);
-    if (e != NULL && sw_plugin_name_equal(e->v.record->driver, l->driver))
+    if (e != NULL && sw_plugin_name_equal(e->record->driver, l->driver))
         volume_entry_confirm(e, volume);
     if (e != NULL || local_volume_find(l->all, name) != NULL ||
         volume_check_not_reserved(l->all, name, &ignored) < 0)
@@ -62,15 +62,15 @@ static bool add_listed(const struct listing *l, const json_t *volume)
  * state. Return: whether an entry was removed. */
 static bool drop_unlisted(const struct listing *l)
 {
-    struct volume_entry *e;
     bool changed = false;
-    size_t it = 0;
 
-    while ((e = sw_map_next(&l->all->of_plugins->entries, &it)) != NULL) {
-        if (e->seen >= l->clock || !sw_plugin_name_equal(e->v.record->driver, l->driver))
+    for (size_t i = volume_entries_count(l->all); i-- > 0;) {
+        struct volume_entry *e = volume_entry_at(l->all, i);
+
+        if (e->seen >= l->clock || !sw_plugin_name_equal(e->record->driver, l->driver))
             continue;
         e->listed = false;
-        if (!e->v.stored && !e->dirty && sw_list_empty(&e->ops)) {
+        if (!e->stored && !e->dirty && sw_list_empty(&e->ops)) {
             volume_entry_free(e);
             changed = true;
         }
@@ -157,8 +157,7 @@ static bool is_slow(const struct listing *l)
            (l->call != NULL && plugin_now_ms() - l->began_ms >= QUERY_WAIT_MS);
 }
 
-struct volume_request *plugin_volumes_list(struct volumes *all, volume_request_done *done,
-                                           void *arg)
+struct volume_request *plugin_volumes_list(struct volumes *all, volume_done *done, void *arg)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs drivers = { 0 };
     struct volume_request *r = NULL;
@@ -229,10 +228,10 @@ void plugin_volumes_warnings(const struct volumes *all, struct sw_strs *out)
 
 void volume_listings_note_removal(const struct volume_entry *e)
 {
-    struct listing *l = find_listing(e->all, e->v.record->driver);
+    struct listing *l = find_listing(e->all, e->record->driver);
 
     if (l != NULL && l->call != NULL)
-        sw_strs_add(&l->removed, e->v.record->name);
+        sw_strs_add(&l->removed, e->record->name);
 }
 
 void volume_listings_init(struct volumes *all)

@@ -117,7 +117,7 @@ static void on_created(void *arg, const json_t *reply, const struct sw_err *err)
 /* If the plugin has lost a stored volume, and the request has no options, the stored ones apply. */
 static bool uses_stored_options(const struct op *op)
 {
-    return op->e->v.stored && (op->o.wanted == NULL || op->found || op->o.wanted->n_options == 0);
+    return op->e->stored && (op->o.wanted == NULL || op->found || op->o.wanted->n_options == 0);
 }
 
 static bool create(struct op *op)
@@ -139,7 +139,7 @@ static bool store(struct op *op)
     const Swarm__V1__PluginVolumeRecord *wanted = op->o.wanted;
     Swarm__V1__PluginVolumeRecord *r = op->record;
 
-    if (!op->e->v.stored && !op->e->listed) { /* an earlier operation has removed it */
+    if (!op->e->stored && !op->e->listed) { /* an earlier operation has removed it */
         (void)sw_err_set(&op->err, SW_E_NOT_FOUND, "no such volume");
         return false;
     }
@@ -152,7 +152,7 @@ static bool store(struct op *op)
         volume_set_labels(&r->n_options, &r->options, wanted->options, wanted->n_options);
     }
     r->created_ns = sw_now_ns();
-    op->e->v.stored = op->e->dirty = true;
+    op->e->stored = op->e->dirty = true;
     volumes_notify(op->e->all);
     return false;
 }
@@ -246,7 +246,7 @@ static void on_marked(void *arg, const struct sw_err *err)
 
 static bool mark_discarded(struct op *op)
 {
-    if (!op->o.discard || !op->e->v.stored)
+    if (!op->o.discard || !op->e->stored)
         return false;
     op->record->remove = true;
     volume_entry_save(op->e, on_marked, op);
@@ -311,8 +311,8 @@ static void forget(struct op *op)
 
     while (op->record->n_mounts > 0)
         drop_mount(op, 0);
-    e->dirty |= e->v.stored;
-    e->v.stored = e->listed = false;
+    e->dirty |= e->stored;
+    e->stored = e->listed = false;
     op->record->remove = false;
     volume_listings_note_removal(e);
     volume_emit(e->all, "destroy", op->record->name, "driver", op->record->driver);
@@ -338,7 +338,7 @@ static void on_removed(void *arg, const json_t *reply, const struct sw_err *err)
 
 static bool remove_volume(struct op *op)
 {
-    return (op->e->v.stored || op->e->listed) &&
+    return (op->e->stored || op->e->listed) &&
            call(op, "VolumeDriver.Remove", json_object(), on_removed);
 }
 
@@ -385,7 +385,7 @@ static void op_free(struct op *op)
 
 static bool needs_cleanup(const struct volume_entry *e)
 {
-    return e->dirty || e->v.record->remove || find_mount(e->v.record, "") < e->v.record->n_mounts;
+    return e->dirty || e->record->remove || find_mount(e->record, "") < e->record->n_mounts;
 }
 
 static void finish(void *arg, const struct sw_err *unsaved)
@@ -402,7 +402,7 @@ static void finish(void *arg, const struct sw_err *unsaved)
         sw_timer_start(&e->next, 0);
     else if (needs_cleanup(e))
         sw_timer_start(&e->next, RETRY_MS);
-    else if (!e->v.stored && !e->listed)
+    else if (!e->stored && !e->listed)
         volume_entry_free(e);
 }
 
@@ -429,7 +429,7 @@ void volume_ops_on_timer(void *arg)
     struct op *op;
 
     if (sw_list_empty(&e->ops)) {
-        if (e->dirty || plugins_state(e->all->o.plugins, e->v.record->driver) == PLUGIN_READY)
+        if (e->dirty || plugins_state(e->all->o.plugins, e->record->driver) == PLUGIN_READY)
             volume_op_queue(e, &(struct volume_op_options){ .kind = VOLUME_OP_CLEAN_UP });
         else
             sw_timer_start(&e->next, RETRY_MS);
@@ -447,7 +447,7 @@ void volume_op_queue(struct volume_entry *e, const struct volume_op_options *o)
     struct op *op = sw_malloc(sizeof(*op));
 
     *op = (struct op){ .e = e,
-                       .record = e->v.record,
+                       .record = e->record,
                        .o = *o,
                        .owner = sw_strdup(o->owner != NULL ? o->owner : ""),
                        .step = programs[o->kind].steps };

@@ -23,7 +23,7 @@
 
 struct entry_save {
     struct volume_entry *entry; /* NULL if it has been freed */
-    volume_request_done *done;
+    volume_done *done;
     void *arg;
 
     /* These belong to the thread. */
@@ -63,8 +63,8 @@ static void load_one(struct volumes *all, const char *file)
         return;
     }
     e = volume_entry_add(all, sw_steal(record));
-    e->v.stored = e->listed = true;
-    plugins_expect(all->o.plugins, e->v.record->driver);
+    e->stored = e->listed = true;
+    plugins_expect(all->o.plugins, e->record->driver);
 }
 
 int volume_entries_load(struct volumes *all, struct sw_err *err)
@@ -142,7 +142,7 @@ static void on_saved(void *arg)
     sw_free(s);
 }
 
-void volume_entry_save(struct volume_entry *e, volume_request_done *done, void *arg)
+void volume_entry_save(struct volume_entry *e, volume_done *done, void *arg)
 {
     struct entry_save *s = e->save = sw_malloc(sizeof(*s));
     struct sw_err ignored;
@@ -152,11 +152,11 @@ void volume_entry_save(struct volume_entry *e, volume_request_done *done, void *
                               .arg = arg,
                               .parent = sw_strdup(e->all->dir),
                               .dir = sw_strdup(e->all->of_plugins->dir),
-                              .path = path_of(e->all, e->v.record->name),
+                              .path = path_of(e->all, e->record->name),
                               .content = SW_BUF_INIT };
-    if (volume_name_check(e->v.record->name, &ignored) == 0)
-        s->link = sw_asprintf("%s/%s", e->all->dir, e->v.record->name);
-    if (e->v.stored && pb_pack(e->v.record, &s->content) < 0)
+    if (volume_name_check(e->record->name, &ignored) == 0)
+        s->link = sw_asprintf("%s/%s", e->all->dir, e->record->name);
+    if (e->stored && pb_pack(e->record, &s->content) < 0)
         sw_out_of_memory();
     e->dirty = false;
     sw_work_queue(e->all->o.loop, SW_WORK_SHORT, save, on_saved, s);

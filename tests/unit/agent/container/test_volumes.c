@@ -8,6 +8,7 @@
 #include <uv.h>
 
 #include "agent/container/ctr.h"
+#include "agent/volume/local.h"
 #include "agent/volume/volume.h"
 #include "common/io/file.h"
 #include "proto/pb.h"

@@ -12,6 +12,7 @@
 #include <uv.h>
 
 #include "agent/base/problem/problem.h"
+#include "agent/volume/local.h"
 #include "agent/volume/plugin/client/call.h"
 #include "agent/volume/plugin/client/decode.h"
 #include "agent/volume/plugin/plugin_volume.h"
@@ -210,9 +211,12 @@ static struct volume_request *unmount_for(const char *owner)
     return volumes_unmount(f.all, f.spec, owner, 10000, done, NULL);
 }
 
-static struct volume_request *remove_data(bool force)
+static int remove_data(unsigned seconds, bool force)
 {
-    return plugin_volume_remove(f.all, "data", force, done, NULL);
+    assert_int_equal(volume_remove(f.all, "data", force, done, NULL, &f.result), VOLUME_PENDING);
+    f.result.code = PENDING;
+    pass(seconds);
+    return f.result.code;
 }
 
 #define assert_calls(text) assert_string_equal(sw_buf_str(&f.calls), text)
@@ -239,8 +243,8 @@ static void restart_unmounts_only_for_owners_that_are_gone(void **state)
     stop_agent();
     start_agent();
     assert_calls("Create Mount Mount Unmount ");
-    assert_string_equal(plugin_volume_path(f.all, "data", "c1"), "/host/data");
-    assert_int_equal(result_after(0, remove_data(true)), SW_E_CONFLICT);
+    assert_string_equal(volume_mounted_path(f.all, f.spec->mounts[0], "c1"), "/host/data");
+    assert_int_equal(remove_data(0, true), SW_E_CONFLICT);
 }
 
 static int create_local_without_plugins(void)
@@ -265,7 +269,7 @@ static void downgrade_creates_no_local_volume_of_the_same_name(void **state)
     (void)state;
     assert_int_equal(result_after(0, plugin_volumes_create(f.all, f.spec, done, NULL)), 0);
     assert_int_equal(create_local_without_plugins(), -ENOTDIR);
-    assert_int_equal(result_after(0, remove_data(false)), 0);
+    assert_int_equal(remove_data(0, false), 0);
     assert_int_equal(create_local_without_plugins(), 0);
 }
 
@@ -349,7 +353,7 @@ static void anonymous_volume_is_removed_when_the_plugin_returns(void **state)
     f.down = false;
     start_agent();
     assert_calls("Create Mount Unmount Remove ");
-    assert_null(plugin_volume_find(f.all, "data"));
+    assert_null(volume_find(f.all, "data", VOLUME_FOR_COMMAND));
 }
 
 static void only_force_forgets_the_volume_of_a_missing_plugin(void **state)
@@ -358,9 +362,9 @@ static void only_force_forgets_the_volume_of_a_missing_plugin(void **state)
     assert_int_equal(result_after(0, mount_for("c2")), 0);
     f.down = true;
     assert_int_equal(result_after(20, unmount_for("c2")), 0);
-    assert_int_equal(result_after(15, remove_data(false)), SW_E_UNAVAILABLE);
+    assert_int_equal(remove_data(15, false), SW_E_UNAVAILABLE);
     assert_int_equal(plugin_volumes_count(f.all, "disks"), 1);
-    assert_int_equal(result_after(15, remove_data(true)), 0);
+    assert_int_equal(remove_data(15, true), 0);
     stop_agent();
     start_agent();
     assert_int_equal(plugin_volumes_count(f.all, "disks"), 0);

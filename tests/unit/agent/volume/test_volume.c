@@ -17,6 +17,7 @@
 
 #include "agent/base/event/event.h"
 #include "agent/volume/describe.h"
+#include "agent/volume/local.h"
 #include "agent/volume/replicated.h"
 #include "agent/volume/staging.h"
 #include "agent/volume/volume.h"
@@ -149,7 +150,7 @@ static int create(struct fixture *f, const char *name)
     const struct local_volume *v = NULL;
     int r = local_volume_create(f->all, &w, &v, &f->err);
 
-    assert_true(r < 0 || strcmp(v->name, name) == 0);
+    assert_true(r < 0 || strcmp(v->base.name, name) == 0);
     return r;
 }
 
@@ -160,7 +161,7 @@ static const char *names(const struct fixture *f)
 
     buf[0] = '\0';
     for (size_t i = 0; i < local_volumes_count(f->all); i++)
-        strcat(strcat(buf, local_volumes_at(f->all, i)->name), ", ");
+        strcat(strcat(buf, local_volumes_at(f->all, i)->base.name), ", ");
     return buf;
 }
 
@@ -193,7 +194,7 @@ static void labels_and_options_survive_a_restart(void **state)
                                    SWARM__V1__LABEL__INIT };
     Swarm__V1__Label *labels[] = { &label };
     Swarm__V1__Label *options[] = { &option[0], &option[1], &option[2] };
-    struct volume_wish w = { "data", "local", labels, 1, options, 3, false };
+    struct volume_wish w = { "data", "local", labels, 1, options, 3, false, false };
     struct fixture *f = *state;
     const struct local_volume *v;
     int64_t created;
@@ -225,13 +226,14 @@ static void labels_and_options_survive_a_restart(void **state)
 
 static void anonymous_volume_gets_a_name_and_a_label(void **state)
 {
-    const struct volume_wish w = { .name = "" };
+    char name[VOLUME_RANDOM_BYTES];
+    const struct volume_wish w = { .name = volume_random_name(name), .anonymous = true };
     struct fixture *f = *state;
     const struct local_volume *v;
 
     assert_int_equal(local_volume_create(f->all, &w, &v, &f->err), 0);
-    assert_int_equal(strlen(v->name), 64);
-    assert_int_equal(strspn(v->name, "0123456789abcdef"), 64);
+    assert_int_equal(strlen(v->base.name), 64);
+    assert_int_equal(strspn(v->base.name, "0123456789abcdef"), 64);
     assert_int_equal(v->record->n_labels, 1);
     assert_string_equal(v->record->labels[0]->key, "com.docker.volume.anonymous");
     assert_string_equal(v->record->labels[0]->value, "");
@@ -441,7 +443,7 @@ static void removing_a_symlinked_volume_keeps_the_target(void **state)
     assert_true(is_there(f, "elsewhere/_data/file"));
 }
 
-static bool begins_with_a(void *arg, const struct local_volume *v)
+static bool begins_with_a(void *arg, const struct volume *v)
 {
     (void)arg;
     return v->name[0] == 'a';

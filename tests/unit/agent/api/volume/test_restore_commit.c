@@ -14,6 +14,7 @@
 #include "agent/api/backup/stop_users.h"
 #include "agent/api/volume/archive.h"
 #include "agent/volume/copy/local.h"
+#include "agent/volume/local.h"
 #include "agent/volume/replicated.h"
 #include "agent/volume/staging.h"
 #include "common/base/alloc.h"
@@ -186,13 +187,10 @@ static int setup(void **state)
     put(t.log, "present");
     (void)snprintf(t.db, sizeof(t.db), "%s/db", t.dir);
     put(t.db, "present");
-    t.replica = (struct volume_replica){ .name = "db",
-                                         .path = t.db,
-                                         .primary = true,
-                                         .is_usable = is_usable,
-                                         .replace_files = replace_files };
-    sw_list_init(&t.replica.link);
-    volume_replica_publish(t.api.volumes, &t.replica);
+    t.replica = (struct volume_replica){
+        .path = t.db, .primary = true, .is_usable = is_usable, .replace_files = replace_files
+    };
+    volume_replica_publish(t.api.volumes, &t.replica, "db");
     assert_int_equal(agent_api_init(&t.api, &err), 0);
     return node_backup_new(&t.backup, &t.api, &err);
 }
@@ -202,7 +200,7 @@ static int teardown(void **state)
     struct sw_err err;
 
     (void)state;
-    sw_list_del(&t.replica.link);
+    volume_replica_unpublish(t.api.volumes, &t.replica);
     node_backup_stop(t.backup);
     volumes_free(t.api.volumes);
     (void)uv_run(&t.loop, UV_RUN_DEFAULT);

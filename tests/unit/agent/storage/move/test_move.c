@@ -13,6 +13,7 @@
 #include <uv.h>
 
 #include "agent/storage/move/move_priv.h"
+#include "agent/volume/local.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/crypto/secret.h"

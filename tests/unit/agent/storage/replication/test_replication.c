@@ -15,7 +15,8 @@
 #include "agent/storage/replication/drbd/program.h"
 #include "agent/storage/replication/drbd/status.h"
 #include "agent/storage/replication/step.h"
-#include "agent/volume/plugin/plugin_volume.h"
+#include "agent/volume/local.h"
+#include "agent/volume/mounts.h"
 #include "agent/volume/replicated.h"
 #include "agent/volume/staging.h"
 #include "common/io/remove.h"
@@ -46,10 +47,7 @@ static int setup(void **state)
     assert_non_null(mkdtemp(f->dir));
     assert_int_equal(uv_loop_init(&f->loop), 0);
     replica_device_init(&f->device, f->dir, f->dir, "0123456789abcdef");
-    f->replica = (struct volume_replica){
-        .name = "db", .peer = "two", .primary = true, .is_usable = is_usable
-    };
-    sw_list_init(&f->replica.link);
+    f->replica = (struct volume_replica){ .peer = "two", .primary = true, .is_usable = is_usable };
     return volumes_new(&f->volumes, &o, &f->err);
 }
 
@@ -288,7 +286,7 @@ static void container_waits_until_the_volume_is_usable(void **state)
     volumes_mount(f->volumes, &spec, "c1", true, on_mounted, f);
     for (unsigned usable = 0; usable <= 1; usable++) {
         f->usable = usable;
-        volume_replica_publish(f->volumes, &f->replica);
+        volume_replica_publish(f->volumes, &f->replica, "db");
         uv_run(&f->loop, UV_RUN_NOWAIT);
         assert_int_equal(f->mounts, usable);
         assert_int_equal(volume_replica_is_acquired(f->volumes, "db"), usable);
@@ -304,7 +302,7 @@ static void only_a_conversion_creates_a_local_volume_of_the_same_name(void **sta
     struct volume_staging *s;
     const struct local_volume *v;
 
-    volume_replica_publish(f->volumes, &f->replica);
+    volume_replica_publish(f->volumes, &f->replica, "db");
     assert_int_equal(local_volume_create(f->volumes, &w, &v, &f->err), SW_E_CONFLICT);
     f->replica.converting = true;
     assert_int_equal(volume_staging_new_converted(&s, f->volumes, &w, &f->err), 0);

@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * local.h - the "local" driver, for the code that must not get a volume of another driver: moves,
+ * conversions and prunes.
+ *
+ * A local volume is a directory. Creation and removal are atomic renames, so a power failure leaves
+ * either a complete volume or none.
+ *
+ * Volumes created by earlier versions have no record. They have no labels, and the driver options
+ * in a container's mount apply, as they did in those versions.
+ *
+ * Loop thread only. Source: moby volume/local. */
+#ifndef SWARM_AGENT_VOLUME_LOCAL_H
+#define SWARM_AGENT_VOLUME_LOCAL_H
+
+#include "agent/volume/volume.h"
+#include "common/base/list.h"
+
+/* The progress of writing a volume's identity. Private to the folder. */
+struct volume_save {
+    struct sw_list link; /* volumes.unsaved or volumes.failed */
+    bool written;        /* the file has volume.identity, at least in the page cache */
+    bool failed;         /* the last attempt has failed */
+    bool new_stamp;      /* a task waits for the stamp in volume.identity */
+    uint64_t revoked_id; /* the file may still have this former id; 0: none */
+    int stamp_error;     /* -errno for the next volume_store_stamp(); or 0 */
+};
+
+struct local_volume {
+    struct volume base;
+    char *path;                            /* directory of its files: ".../NAME/_data" */
+    const Swarm__V1__VolumeRecord *record; /* never NULL */
+    bool recorded; /* false if it has no readable record, as with earlier versions */
+    bool missing;  /* @path did not exist when it was last checked */
+    /* NULL for anonymous volumes and those with driver options. The one in @record may be older. */
+    Swarm__V1__VolumeIdentity *identity;
+    Swarm__V1__VolumeIdentity *durable; /* the last value that was synced; or NULL */
+    struct volume_save save;
+};
+
+size_t local_volumes_count(const struct volumes *all);
+const struct local_volume *local_volumes_at(const struct volumes *all,
+                                            size_t i); /* sorted by name */
+const struct local_volume *local_volume_find(const struct volumes *all,
+                                             const char *name); /* NULL: none */
+bool local_volume_is_anonymous(const struct local_volume *v);
+
+/** local_volume_create() - as volume_create(), but never pending. @out: as from local_volume_find(). */
+int local_volume_create(struct volumes *all, const struct volume_wish *w,
+                        const struct local_volume **out, struct sw_err *err);
+/** local_volume_remove() - as volume_remove(), but never pending. The files are deleted in the background. */
+int local_volume_remove(struct volumes *all, const char *name, bool force, struct sw_err *err);
+
+#endif
