@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * The volumes of plugins, with a fake clock and a fake HTTP client in place of the plugin. */
+ * The volumes of plugins, with a fake clock and a mock plugin. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -16,11 +16,10 @@
 #include "agent/volume/plugin/client/call.h"
 #include "agent/volume/plugin/client/decode.h"
 #include "agent/volume/plugin/plugin_volume.h"
-#include "common/http/client.h"
 #include "common/io/remove.h"
-#include "common/io/timer.h"
 #include "proto/pb.h"
 #include "tests/lib/test_clock.h"
+#include "tests/unit/agent/volume/mock_plugin.h"
 
 #define PENDING 1
 
@@ -31,83 +30,7 @@ static struct {
     struct volumes *all;
     Swarm__V1__ContainerSpec *spec; /* mounts the volume "data" */
     struct sw_err result;
-
-    bool down, exists;
-    const char *hangs, *fails; /* a method, or "" */
-    struct sw_buf calls;       /* those that change something */
 } f;
-
-/* ---- the plugin ---- */
-
-struct http_call {
-    struct sw_timer timer;
-    char method[32];
-    const struct http_call_ops *ops;
-    void *arg;
-};
-
-__typeof__(http_call_start) __wrap_http_call_start;
-__typeof__(http_call_write) __wrap_http_call_write;
-__typeof__(http_call_cancel) __wrap_http_call_cancel;
-
-static const char *reply_to(const char *method)
-{
-    if (strstr("Create Mount Unmount Remove", method) != NULL)
-        sw_buf_printf(&f.calls, "%s ", method);
-    if (strcmp(method, f.fails) == 0)
-        return "{\"Err\":\"disk is busy\\n\"}";
-    if (strcmp(method, "Activate") == 0)
-        return "{\"Implements\":[\"VolumeDriver\"]}";
-    if (strstr("Create Remove", method) != NULL)
-        f.exists = method[0] == 'C';
-    return f.exists
-               ? "{\"Mountpoint\":\"/mnt/data\",\"Volume\":{},\"Volumes\":[{\"Name\":\"data\"},7]}"
-               : "{}";
-}
-
-static void serve(void *arg)
-{
-    static const struct sw_err refused = { SW_E_UNAVAILABLE, "refused" };
-    struct http_call *c = arg;
-
-    if (!f.down) {
-        const char *body = reply_to(c->method);
-
-        if (strcmp(c->method, f.hangs) == 0)
-            return;
-        c->ops->on_head(c, &(struct http_call_head){ .status = 200 }, c->arg);
-        c->ops->on_body(c, body, strlen(body), c->arg);
-    }
-    c->ops->on_end(c, f.down ? &refused : NULL, c->arg);
-    __wrap_http_call_cancel(c);
-}
-
-int __wrap_http_call_start(struct http_call **out, struct uv_loop_s *loop,
-                           const struct http_call_options *opt, const struct http_call_ops *ops,
-                           void *arg, struct sw_err *err)
-{
-    struct http_call *c = *out = sw_malloc(sizeof(*c));
-
-    (void)err;
-    *c = (struct http_call){ .ops = ops, .arg = arg };
-    (void)snprintf(c->method, sizeof(c->method), "%s", strchr(opt->target, '.') + 1);
-    sw_timer_init(&c->timer, loop, serve, c);
-    return 0;
-}
-
-size_t __wrap_http_call_write(struct http_call *c, const void *data, size_t len)
-{
-    (void)data;
-    sw_timer_start(&c->timer, 0);
-    return len;
-}
-
-void __wrap_http_call_cancel(struct http_call *c)
-{
-    if (c != NULL)
-        sw_timer_fini(&c->timer);
-    sw_free(c);
-}
 
 /* ---- fixture ---- */
 
@@ -141,9 +64,7 @@ static void start_agent(void)
     struct volumes_options o = { .loop = &f.loop, .dir = f.dir, .users = no_users };
     struct sw_err err;
 
-    o.plugins = f.plugins = plugins_new(&(struct plugins_options){ .loop = &f.loop });
-    plugins_register(f.plugins, &(struct plugin_registration){ "disks:latest", "/unused", "/mnt/",
-                                                               "/host", "/rootfs" });
+    o.plugins = f.plugins = mock_plugins_new(&f.loop);
     assert_int_equal(volumes_new(&f.all, &o, &err), 0);
     plugin_volumes_recover(f.all, only_c1_is_alive, NULL);
     pass(0);
@@ -163,7 +84,8 @@ static int setup(void **state)
     Swarm__V1__Mount *m = pb_new(&swarm__v1__mount__descriptor);
 
     (void)state;
-    f = (__typeof__(f)){ .dir = "/tmp/swarm-plugin-volume-XXXXXX", .hangs = "", .fails = "" };
+    f = (__typeof__(f)){ .dir = "/tmp/swarm-plugin-volume-XXXXXX" };
+    mock_plugin_reset();
     assert_non_null(mkdtemp(f.dir));
     assert_int_equal(uv_loop_init(&f.loop), 0);
     f.spec = pb_new(&swarm__v1__container_spec__descriptor);
@@ -181,7 +103,7 @@ static int teardown(void **state)
     stop_agent();
     assert_int_equal(uv_loop_close(&f.loop), 0);
     pb_free(f.spec);
-    sw_buf_fini(&f.calls);
+    mock_plugin_reset();
     assert_int_equal(sw_remove_tree(f.dir, &f.result), 0);
     return 0;
 }
@@ -219,7 +141,7 @@ static int remove_data(unsigned seconds, bool force)
     return f.result.code;
 }
 
-#define assert_calls(text) assert_string_equal(sw_buf_str(&f.calls), text)
+#define assert_calls(text) assert_string_equal(sw_buf_str(&mock_plugin.calls), text)
 
 /* ---- tests ---- */
 
@@ -276,7 +198,7 @@ static void downgrade_creates_no_local_volume_of_the_same_name(void **state)
 static void refused_mount_gets_no_unmount(void **state)
 {
     (void)state;
-    f.fails = "Mount";
+    mock_plugin.fails = "Mount";
     assert_int_equal(result_after(0, mount_for("c1")), SW_E_INTERNAL);
     assert_string_equal(f.result.msg,
                         "mount data: volume plugin disks:latest: VolumeDriver.Mount: disk is busy");
@@ -287,7 +209,7 @@ static void refused_mount_gets_no_unmount(void **state)
 static void timed_out_mount_gets_an_unmount_and_is_a_problem(void **state)
 {
     (void)state;
-    f.hangs = "Mount";
+    mock_plugin.hangs = "Mount";
     assert_int_equal(result_after(123, mount_for("c1")), SW_E_DEADLINE);
     assert_true(problem_is_set("volume-plugin", 0));
     assert_int_equal(result_after(200, unmount_for("c1")), 0);
@@ -300,22 +222,22 @@ static void mount_that_is_canceled_while_it_waits_is_not_sent(void **state)
     struct volume_request *r = mount_for("c1");
 
     (void)state;
-    f.down = true;
+    mock_plugin.down = true;
     assert_int_equal(result_after(5, r), PENDING);
     volume_request_cancel(r);
-    f.down = false;
+    mock_plugin.down = false;
     pass(5);
-    assert_null(strstr(sw_buf_str(&f.calls), "Mount"));
+    assert_null(strstr(sw_buf_str(&mock_plugin.calls), "Mount"));
 }
 
 static void unmount_is_repeated_until_the_plugin_answers(void **state)
 {
     (void)state;
     assert_int_equal(result_after(0, mount_for("c1")), 0);
-    f.hangs = "Unmount";
+    mock_plugin.hangs = "Unmount";
     assert_int_equal(result_after(10, unmount_for("c1")), 0);
-    f.hangs = "";
-    f.fails = "Unmount";
+    mock_plugin.hangs = "";
+    mock_plugin.fails = "Unmount";
     pass(600);
     assert_calls("Create Mount Unmount Unmount ");
 }
@@ -328,14 +250,14 @@ static void late_plugin_gets_old_unmounts_before_new_mounts(void **state)
     (void)state;
     assert_int_equal(result_after(0, mount_for("c2")), 0);
     stop_agent();
-    f.down = true;
+    mock_plugin.down = true;
     start_agent();
     assert_int_equal(
         local_volume_create(f.all, &(struct volume_wish){ .name = "data" }, &local, &err),
         SW_E_CONFLICT);
     assert_int_equal(result_after(31, mount_for("c2")), SW_E_UNAVAILABLE);
     assert_true(problem_is_set("volume-plugin", 0));
-    f.down = false;
+    mock_plugin.down = false;
     assert_int_equal(result_after(3, mount_for("c2")), 0);
     assert_calls("Create Mount Unmount Mount ");
     assert_false(problem_is_set("volume-plugin", 0));
@@ -346,11 +268,11 @@ static void anonymous_volume_is_removed_when_the_plugin_returns(void **state)
     (void)state;
     f.spec->mounts[0]->generated_source = true;
     assert_int_equal(result_after(0, mount_for("c2")), 0);
-    f.down = true;
+    mock_plugin.down = true;
     plugin_volumes_discard(f.all, f.spec, "c2");
     pass(1);
     stop_agent();
-    f.down = false;
+    mock_plugin.down = false;
     start_agent();
     assert_calls("Create Mount Unmount Remove ");
     assert_null(volume_find(f.all, "data", VOLUME_FOR_COMMAND));
@@ -360,7 +282,7 @@ static void only_force_forgets_the_volume_of_a_missing_plugin(void **state)
 {
     (void)state;
     assert_int_equal(result_after(0, mount_for("c2")), 0);
-    f.down = true;
+    mock_plugin.down = true;
     assert_int_equal(result_after(20, unmount_for("c2")), 0);
     assert_int_equal(remove_data(15, false), SW_E_UNAVAILABLE);
     assert_int_equal(plugin_volumes_count(f.all, "disks"), 1);
@@ -373,9 +295,9 @@ static void only_force_forgets_the_volume_of_a_missing_plugin(void **state)
 static void hung_list_is_waited_for_only_once(void **state)
 {
     (void)state;
-    f.exists = true;
+    mock_plugin.exists = true;
     assert_int_equal(result_after(0, plugin_volumes_list(f.all, done, NULL)), 0);
-    f.hangs = "List";
+    mock_plugin.hangs = "List";
     assert_int_equal(result_after(3, plugin_volumes_list(f.all, done, NULL)), 0);
     assert_null(plugin_volumes_list(f.all, done, NULL));
     pass(130);
@@ -388,7 +310,7 @@ static void hung_list_is_waited_for_only_once(void **state)
 static void shutdown_and_disabling_end_pending_requests(void **state)
 {
     (void)state;
-    f.hangs = "Mount";
+    mock_plugin.hangs = "Mount";
     assert_int_equal(result_after(1, mount_for("c2")), PENDING);
     stop_agent();
     assert_int_equal(f.result.code, SW_E_UNAVAILABLE);
