@@ -157,8 +157,22 @@ int tmpl_exec(const struct tmpl *t, const json_t *dot, const struct tmpl_options
 char *tmpl_unescape(const char *s)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+    bool in_action = false;
+    char quote = '\0'; /* of the literal that @s is in */
 
     for (; *s != '\0'; s++) {
+        if (s[0] == '\\' && s[1] != '\0' && quote != '\0' && quote != '`') {
+            sw_buf_add(&b, s++, 2); /* the parser decodes it, and would refuse a newline here */
+            continue;
+        }
+        if (quote != '\0')
+            quote = *s == quote ? '\0' : quote;
+        else if (in_action && strchr("\"'`", *s) != NULL)
+            quote = *s;
+        else if (in_action && strncmp(s, "/*", 2) == 0) /* a comment fills its action */
+            in_action = false;
+        else if (strncmp(s, in_action ? "}}" : "{{", 2) == 0)
+            in_action = !in_action;
         if (s[0] == '\\' && (s[1] == 't' || s[1] == 'n'))
             sw_buf_putc(&b, *++s == 't' ? '\t' : '\n');
         else

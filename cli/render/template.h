@@ -31,7 +31,8 @@ SW_DEFINE_CLEANUP(tmpl_free, struct tmpl *);
 int tmpl_exec(const struct tmpl *t, const json_t *dot, const struct tmpl_options *opt,
               struct sw_buf *out, struct sw_err *err);
 
-/** tmpl_unescape() - "\t" and "\n" written as two characters become the control characters. */
+/** tmpl_unescape() - "\t" and "\n" written as two characters become the control characters,
+ * except in the quoted literals of an action. */
 char *tmpl_unescape(const char *s);
 
 #endif

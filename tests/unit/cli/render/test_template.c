@@ -193,6 +193,9 @@ static void a_header_keeps_its_words(void **state)
     got = tmpl_unescape("{{.A}}\\t{{.B}}\\n\\x");
     assert_string_equal(got, "{{.A}}\t{{.B}}\n\\x");
     sw_free(got);
+    got = tmpl_unescape("\"\\n{{\"}}\\\"\\n\"}}{{'\"'}}\\t{{`\\t`}}{{/* it's */}}\\n");
+    assert_string_equal(got, "\"\n{{\"}}\\\"\\n\"}}{{'\"'}}\t{{`\t`}}{{/* it's */}}\n");
+    sw_free(got);
 }
 
 static void variables_cannot_take_all_memory(void **state)
