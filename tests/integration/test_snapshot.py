@@ -149,6 +149,16 @@ def test_ages_are_shown(lab):
 
 
 @step(test_a_backup_has_the_state_new_volumes_and_images)
+def test_doctor_does_not_blame_restic_for_a_missing_directory(lab):
+    moved = lab.repository.rename(lab.work / "moved")
+    try:
+        report = swarm(lab, "doctor", check=False).stdout
+    finally:
+        moved.rename(lab.repository)
+    assert f"the repository {lab.repository} is not accessible" in report and "install" not in report
+
+
+@step(test_a_backup_has_the_state_new_volumes_and_images)
 def test_the_password_is_in_no_file_log_or_status(lab):
     folders = [lab.api("GET", "/info", node=i)["DockerRootDir"] for i in (1, 2)] + [f"/run/swarm-lab/{lab.name}"]
     assert subprocess.run(["grep", "-rlsF", PASSWORD, *folders], stdout=subprocess.PIPE, timeout=60).stdout == b""

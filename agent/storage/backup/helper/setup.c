@@ -23,9 +23,15 @@
 int setup_probe(struct operation *op, json_t **result, struct sw_err *err)
 {
     static const char prefix[] = "restic 0.";
+    const char *repository = snapshot_key_get(op->key, SNAPSHOT_KEY_REPOSITORY);
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    struct stat st;
 
     (void)result;
+    /* The jail cannot be made without the directory, which would look like a failure of restic. */
+    if (snapshot_key_backend(op->key) == SNAPSHOT_DIRECTORY && stat(repository, &st) < 0)
+        return sw_err_set(err, SW_E_INVALID, "the repository %s is not accessible: %s", repository,
+                          strerror(errno));
     op->timeout_ns = SW_MIN(op->timeout_ns, TIMEOUT_NS);
     if (restic_run(op, RESTIC_ARGS("version"), &text, err) < 0)
         return err->code;
