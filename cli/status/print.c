@@ -14,10 +14,11 @@
 #define NAME_COLUMNS   36u /* of the first column of a list; a longer name shifts its own line */
 #define ROWS_SHOWN     4u  /* of services or routes */
 #define DATA_SHOWN     8u  /* rows, without problems */
-#define PROBLEMS_SHOWN 5u
+#define PROBLEMS_SHOWN 8u
 #define PENDING_SHOWN  2u
 #define NAMES_SHOWN    5u /* on one line */
-#define TEXT_LINES     2u /* of a problem's summary, detail or remedy */
+#define TEXT_LINES     2u
+#define RESULT_LINES   2u /* with the empty line before it */
 
 struct page {
     struct sw_buf *out;
@@ -427,7 +428,7 @@ static size_t print_data(const struct page *p, const json_t *items)
 
 /* ---- problems ---- */
 
-static void print_problem(const struct page *p, const json_t *problem)
+static void print_cause(const struct page *p, const json_t *problem, size_t lines)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     int64_t since_ns = time_ns(problem, "Since");
@@ -435,14 +436,55 @@ static void print_problem(const struct page *p, const json_t *problem)
     sw_buf_puts(&text, js_str(problem, js_get(problem, "Summary") != NULL ? "Summary" : "Kind"));
     if (since_ns != 0)
         add_span(&text, ", for ", p->now_ns - since_ns, "");
-    print_line(p, is_equal(problem, "Severity", "warning") ? "WARNING" : "ERROR", &text);
-    print_text(p, "", js_str(problem, "Detail"), TEXT_LINES);
+    if (!is_equal(problem, "Detail", ""))
+        sw_buf_printf(&text, ": %s", js_str(problem, "Detail"));
+    print_text(p, is_equal(problem, "Severity", "warning") ? "WARNING" : "ERROR", sw_buf_str(&text),
+               lines);
+}
+
+static void print_problem(const struct page *p, const json_t *problem)
+{
+    print_cause(p, problem, TEXT_LINES + 1);
     print_text(p, "", js_str(problem, "Remedy"), TEXT_LINES + 1);
     if (is_equal(problem, "Command", ""))
         return;
     sw_buf_printf(p->out, "%*s$ ", (int)LABEL_COLUMNS, "");
     escape_value(p->out, js_str(problem, "Command")); /* not wrapped, so that it can be copied */
     sw_buf_putc(p->out, '\n');
+}
+
+static size_t count_lines(const struct sw_buf *text)
+{
+    size_t n = 0;
+
+    for (const char *s = sw_buf_str(text); (s = strchr(s, '\n')) != NULL; s++)
+        n++;
+    return n;
+}
+
+/* Shows as many problems with their remedies as fit on @room lines, but at least the first. The others
+ * take one line each. Return: true if one is shown without its remedy. */
+static bool print_problems(const struct page *p, size_t room)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    const json_t *list = js_get(p->report, "Problems");
+    size_t n = shown(p, json_array_size(list), PROBLEMS_SHOWN);
+    struct page draft = *p;
+    size_t in_full = n;
+
+    draft.out = &text;
+    for (;; in_full--) {
+        sw_buf_clear(&text);
+        for (size_t i = 0; i < in_full; i++)
+            print_problem(&draft, json_array_get(list, i));
+        for (size_t i = in_full; i < n; i++)
+            print_cause(&draft, json_array_get(list, i), 1);
+        print_more(&draft, json_array_size(list) - n);
+        if (p->all || in_full <= 1 || count_lines(&text) <= room)
+            break;
+    }
+    sw_buf_puts(p->out, sw_buf_str(&text));
+    return in_full < n;
 }
 
 static void print_pending(const struct page *p, const json_t *pending)
@@ -472,7 +514,7 @@ static void print_list(const struct page *p, const char *member, size_t most,
     print_more(p, json_array_size(list) - n);
 }
 
-static void print_result(const struct page *p, size_t unprotected)
+static void print_result(const struct page *p, size_t unprotected, bool lacks_remedies)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     int64_t problems = (int64_t)js_len(p->report, "Problems");
@@ -480,8 +522,9 @@ static void print_result(const struct page *p, size_t unprotected)
     int64_t routes = (int64_t)js_len(p->report, "Routes.Failing");
 
     if (problems > 0) {
-        sw_buf_printf(p->out, "%lld problem%s.%s\n", (long long)problems, plural(problems),
-                      js_len(p->report, "Unchecked") > 0 ? " There may be others." : "");
+        sw_buf_printf(p->out, "%lld problem%s.%s%s\n", (long long)problems, plural(problems),
+                      js_len(p->report, "Unchecked") > 0 ? " There may be others." : "",
+                      lacks_remedies ? " For all remedies, run \"swarm status --all\"." : "");
         return;
     }
     if (status_result(p->report) == STATUS_INCOMPLETE) {
@@ -523,20 +566,26 @@ static size_t print_summary(const struct page *p)
     return print_data(p, js_get(r, "Data.Items"));
 }
 
-void status_print(struct sw_buf *out, const json_t *report, bool all, int64_t now_ns)
+void status_print(struct sw_buf *out, const json_t *report, bool all, size_t lines, int64_t now_ns)
 {
+    SW_CLEANUP(sw_buf_fini) struct sw_buf others = SW_BUF_INIT;
     const int64_t time_of_report_ns = time_ns(report, "Time");
     const struct page p = { out, report, all, time_of_report_ns != 0 ? time_of_report_ns : now_ns };
+    const struct page after_problems = { &others, report, all, p.now_ns };
     size_t start = out->len;
     size_t unprotected = print_summary(&p);
+    size_t used;
+    bool lacks_remedies;
 
     if (out->len > start)
         sw_buf_putc(out, '\n');
     start = out->len;
-    print_list(&p, "Problems", PROBLEMS_SHOWN, print_problem);
-    print_list(&p, "Pending", PENDING_SHOWN, print_pending);
-    print_list(&p, "Unchecked", ROWS_SHOWN, print_unchecked);
+    print_list(&after_problems, "Pending", PENDING_SHOWN, print_pending);
+    print_list(&after_problems, "Unchecked", ROWS_SHOWN, print_unchecked);
+    used = count_lines(out) + count_lines(&others) + RESULT_LINES;
+    lacks_remedies = print_problems(&p, lines > used ? lines - used : 0);
+    sw_buf_puts(out, sw_buf_str(&others));
     if (out->len > start)
         sw_buf_putc(out, '\n');
-    print_result(&p, unprotected);
+    print_result(&p, unprotected, lacks_remedies);
 }

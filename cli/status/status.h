@@ -29,7 +29,8 @@ struct status_responses {
 json_t *status_report(const struct status_responses *r);
 enum status_result status_result(const json_t *report);
 /** status_print() - append @report to @out. Without @all, lists and long texts are shortened.
+ * @lines: the height of the screen; remedies are left out, from the last problem on, until @out fits
  * @now_ns: the time for ages, if the report has none of its own */
-void status_print(struct sw_buf *out, const json_t *report, bool all, int64_t now_ns);
+void status_print(struct sw_buf *out, const json_t *report, bool all, size_t lines, int64_t now_ns);
 
 #endif

@@ -136,7 +136,7 @@ def test_status_and_doctor_show_five_problems_and_then_none(lab):
         assert problems(node=2, socket="read-only.sock") == expected
         r = status(lab, node=2)
         print(r.stdout)
-        assert r.returncode == 1 and len(r.stdout.splitlines()) < 45
+        assert r.returncode == 1 and len(r.stdout.splitlines()) <= 30
         for text in "with problems: shop", "node1/rows  not protected", "$ swarm service why crash-loop":
             assert text in r.stdout
         shell(lab, 1, "swarm stack ls --format '{{.Name}} {{.Problems}}' | grep -x 'shop crash-loop'")

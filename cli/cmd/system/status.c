@@ -4,6 +4,8 @@
 #include "cli/cmd/system/status.h"
 
 #include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
 
 #include "cli/base/text.h"
 #include "cli/cmd/common.h"
@@ -14,6 +16,7 @@
 
 #define LOCAL_PING_MS 5000
 #define REQUEST_MS    30000 /* longer than the daemon's deadlines; enough to type an SSH password */
+#define DEFAULT_LINES 30    /* if the output is not a terminal */
 
 const struct option status_options[] = {
     { "all", 'a', OPT_BOOL, NULL, "Do not shorten lists and messages", NULL, NULL, false },
@@ -60,6 +63,15 @@ static void responses_fini(struct status_responses *r)
     json_decref(r->info.body);
 }
 
+static size_t screen_lines(void)
+{
+    struct winsize size;
+
+    if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) < 0 || size.ws_row == 0)
+        return DEFAULT_LINES;
+    return size.ws_row - 1u; /* the shell's prompt follows */
+}
+
 int status_run(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     SW_CLEANUP(responses_fini) struct status_responses responses = { 0 };
@@ -74,7 +86,7 @@ int status_run(struct cli *cli, const struct args *args, struct sw_err *err)
     collect(c, text_prefix(cli->host, "unix://"), &responses);
     report = status_report(&responses);
     if (format[0] == '\0' || strcmp(format, "text") == 0) {
-        status_print(&out, report, args_bool(args, "all"), sw_now_ns());
+        status_print(&out, report, args_bool(args, "all"), screen_lines(), sw_now_ns());
         fputs(sw_buf_str(&out), stdout);
     } else if (system_format(format, report, err) < 0) {
         return err->code;

@@ -13,6 +13,7 @@
 static struct status_responses r;
 static struct sw_buf text;
 static json_t *report;
+static size_t screen_lines;
 
 /* JSON with ' for ". */
 __attribute__((format(printf, 1, 2))) static json_t *parse(const char *format, ...)
@@ -35,6 +36,7 @@ static int setup(void **state)
 {
     (void)state;
     js_setup();
+    screen_lines = 30;
     r = (struct status_responses){ 0 };
     r.problems.body = parse("{'Problems':[],'Pending':[],'Current':true}");
     r.summary.body = parse(
@@ -80,7 +82,7 @@ static const char *run(enum status_result expected, bool all)
     json_decref(report);
     report = status_report(&r);
     sw_buf_clear(&text);
-    status_print(&text, report, all, 0);
+    status_print(&text, report, all, screen_lines, 0);
     assert_int_equal(status_result(report), expected);
     return sw_buf_str(&text);
 }
@@ -121,8 +123,7 @@ static void problem_is_shown_with_its_remedy_and_its_stack(void **state)
     add(r.summary.body, "Services.Unconverged",
         parse("{'Name':'blog_web','Stack':'blog','RunningTasks':1,'DesiredTasks':2,"
               "'UpdateState':'paused','AwaitsPromotion':true}"));
-    expect(STATUS_PROBLEMS, "\nERROR     S, for 5 minutes\n"
-                            "          D\\x1b[2J\n"
+    expect(STATUS_PROBLEMS, "\nERROR     S, for 5 minutes: D\\x1b[2J\n"
                             "          R.\n"
                             "          $ swarm c\n"
                             "\n"
@@ -170,10 +171,33 @@ static void text_is_bounded_unless_all_is_asked_for(void **state)
         add(r.summary.body, "Routes.Failing", parse("{'Name':'r','Problem':'%s'}", word));
         add(r.summary.body, "Data.Items", parse("{'Name':'v%d'}", i));
     }
-    expect(STATUS_PROBLEMS, "and 295 more; see \"swarm status --all\"");
+    expect(STATUS_PROBLEMS, "and 292 more; see \"swarm status --all\"");
     assert_in_range(count_lines(100), 1, 50);
     assert_null(strstr(run(STATUS_PROBLEMS, true), " more;"));
     assert_non_null(strstr(sw_buf_str(&text), "v299 "));
+}
+
+static void remedies_are_left_out_until_all_problems_fit_the_screen(void **state)
+{
+    (void)state;
+    for (int i = 1; i <= 6; i++)
+        add(r.problems.body, "Problems",
+            parse("{'Summary':'S%d','Detail':'D','Remedy':'R%d','Command':'c'}", i, i));
+    add(r.problems.body, "Pending", parse("{'Summary':'P'}"));
+    screen_lines = 32;
+    expect(STATUS_PROBLEMS, "R6\n          $ c\nPENDING   P\n\n6 problems.\n");
+    assert_int_equal(count_lines(100), 32);
+
+    screen_lines = 24;
+    expect(STATUS_PROBLEMS, "R2\n          $ c\n"
+                            "ERROR     S3: D\nERROR     S4: D\nERROR     S5: D\nERROR     S6: D\n"
+                            "PENDING   P\n\n"
+                            "6 problems. For all remedies, run \"swarm status --all\".\n");
+    assert_int_equal(count_lines(100), 24);
+
+    screen_lines = 5;
+    expect(STATUS_PROBLEMS, "R1\n          $ c\nERROR     S2: D\nERROR     S3: D\n");
+    assert_non_null(strstr(run(STATUS_PROBLEMS, true), "R6\n"));
 }
 
 static void outdated_or_partial_state_is_never_healthy(void **state)
@@ -224,6 +248,7 @@ int main(void)
         TEST(problem_is_shown_with_its_remedy_and_its_stack),
         TEST(pending_conditions_and_unprotected_data_are_no_problem),
         TEST(text_is_bounded_unless_all_is_asked_for),
+        TEST(remedies_are_left_out_until_all_problems_fit_the_screen),
         TEST(outdated_or_partial_state_is_never_healthy),
         TEST(node_without_a_summary_says_why),
     };

@@ -195,7 +195,7 @@ static bool status_shows(json_t *api, const struct sw_problem_kind *k)
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     json_auto_t *report = status_report(&(struct status_responses){ .problems.body = api });
 
-    status_print(&text, report, true, world.m.now_ns);
+    status_print(&text, report, true, 0, world.m.now_ns);
     return status_result(report) == STATUS_PROBLEMS &&
            find(json_object_get(report, "Problems"), "Kind", k->name) != NULL &&
            strstr(sw_buf_str(&text), k->predicate) != NULL;
