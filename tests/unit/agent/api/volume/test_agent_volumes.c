@@ -13,10 +13,10 @@
 
 #include "agent/api/api_priv.h"
 #include "agent/image/disk.h"
+#include "agent/volume/local.h"
 #include "common/base/macro.h"
 #include "common/io/file.h"
 #include "tests/unit/manager/api/answer.h"
-#include "agent/volume/local.h"
 
 #define CREATE(body) "POST", "/volumes/create", body
 
