@@ -3,23 +3,20 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
-#include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/syscall.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "agent/sandbox/container.h"
 #include "common/base/alloc.h"
+#include "common/base/macro.h"
+#include "common/io/run.h"
 
-#define ENABLED   "/sys/module/apparmor/parameters/enabled"
-#define PROFILES  "/sys/kernel/security/apparmor/profiles"
-#define PARSER    "/sbin/apparmor_parser"
-#define PARSER_MS 30000
+#define ENABLED     "/sys/module/apparmor/parameters/enabled"
+#define PROFILES    "/sys/kernel/security/apparmor/profiles"
+#define PARSER      "/sbin/apparmor_parser"
+#define PARSER_MS   30000
+#define MESSAGE_MAX 159u /* bytes of its first line */
 
 extern const char apparmor_default_text[];
 
@@ -47,61 +44,34 @@ static bool is_loaded(const char *profile)
     return found;
 }
 
-/* Start apparmor_parser with stdin @text, and @output as stdout and stderr. Return: 0 or a positive
- * errno. */
-static int start_parser(int text, int output, pid_t *pid)
-{
-    char *argv[] = { (char[]){ PARSER }, (char[]){ "--replace" }, (char[]){ "--skip-cache" },
-                     (char[]){ "--quiet" }, NULL };
-    char *env[] = { NULL };
-    posix_spawn_file_actions_t fa;
-    int r = posix_spawn_file_actions_init(&fa);
-
-    if (r != 0)
-        return r;
-    for (int fd = 0; fd < 3 && r == 0; fd++)
-        r = posix_spawn_file_actions_adddup2(&fa, fd == 0 ? text : output, fd);
-    if (r == 0)
-        r = posix_spawn(pid, PARSER, &fa, NULL, argv, env);
-    (void)posix_spawn_file_actions_destroy(&fa);
-    return r;
-}
-
-/* Wait for @pid and kill it after PARSER_MS. Return: whether it exited with status 0. */
-static bool wait_for_success(pid_t pid)
-{
-    SW_CLEANUP(sw_close_ptr) int fd = (int)syscall(SYS_pidfd_open, pid, 0);
-    struct pollfd end = { .fd = fd, .events = POLLIN };
-    int status = -1;
-
-    if (fd < 0 || TEMP_FAILURE_RETRY(poll(&end, 1, PARSER_MS)) != 1)
-        (void)kill(pid, SIGKILL);
-    return TEMP_FAILURE_RETRY(waitpid(pid, &status, 0)) == pid && status == 0;
-}
-
 int apparmor_load_default(struct sw_err *err)
 {
-    SW_CLEANUP(sw_close_ptr) int text = memfd_create("profile", MFD_CLOEXEC);
-    SW_CLEANUP(sw_close_ptr) int output = memfd_create("output", MFD_CLOEXEC);
-    size_t len = strlen(apparmor_default_text);
-    char message[160] = "";
-    pid_t pid;
+    static const char *const argv[] = { PARSER, "--replace", "--skip-cache", "--quiet", NULL };
+    static const char *const env[] = { NULL };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf output = SW_BUF_INIT;
+    const struct sw_run_options o = { .argv = argv,
+                                      .env = env,
+                                      .input = apparmor_default_text,
+                                      .output = &output,
+                                      .errors = &output,
+                                      .timeout_ms = PARSER_MS };
+    const char *message;
     int r;
 
     if (access(PROFILES, R_OK) < 0)
         return sw_err_set(err, SW_E_UNSUPPORTED, PROFILES " can't be read");
-    if (text < 0 || output < 0 || pwrite(text, apparmor_default_text, len, 0) != (ssize_t)len)
-        return sw_err_errno(err, errno, "write the profile");
-    r = start_parser(text, output, &pid);
-    if (r == ENOENT)
-        return sw_err_set(err, SW_E_UNSUPPORTED, PARSER " is missing: install apparmor");
-    if (r != 0)
-        return sw_err_errno(err, r, "start " PARSER);
-    if (wait_for_success(pid))
+    r = sw_run(&o, err);
+    if (r == 0)
         return 0;
-    if (pread(output, message, sizeof(message) - 1, 0) <= 0)
+    if (r == -ENOENT)
+        return sw_err_set(err, SW_E_UNSUPPORTED, PARSER " is missing: install apparmor");
+    if (r < 0 && r != SW_E_DEADLINE)
+        return sw_err_errno(err, -r, "start " PARSER);
+    if (output.len == 0)
         return sw_err_set(err, SW_E_UNSUPPORTED, PARSER " failed or took too long");
-    return sw_err_set(err, SW_E_UNSUPPORTED, PARSER ": %.*s", (int)strcspn(message, "\n"), message);
+    message = sw_buf_str(&output);
+    return sw_err_set(err, SW_E_UNSUPPORTED, PARSER ": %.*s",
+                      (int)SW_MIN(strcspn(message, "\n"), MESSAGE_MAX), message);
 }
 
 int apparmor_provide(const char *profile, struct sw_err *err)

@@ -224,6 +224,11 @@ class Tree(unittest.TestCase):
         self.none([f"{path}: use common/base/parse.h" for path in files(*CODE)
                    if path != "common/base/parse.c" and call.search(text(path))])
 
+    def test_programs_are_run_by_one_function(self):
+        allowed = ("common/io/run.c", "agent/image/child.c", "agent/sandbox/host.c")  # the last two do not wait
+        self.none([f"{path}: use common/io/run.h or common/io/helper.h" for path in files(*CODE)
+                   if path not in allowed and "#include <spawn.h>" in text(path)])
+
     def test_each_included_folder_is_used_by_the_target(self):
         made, uses = cmake_targets()
         bad = []

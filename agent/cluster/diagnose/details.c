@@ -4,18 +4,16 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <signal.h>
-#include <spawn.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/utsname.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
+#include "common/io/run.h"
 #include "common/rules/journal.h"
 
 #define LOG_MAX    (96u << 10) /* bytes */
@@ -98,44 +96,36 @@ static bool read_limited(int fd, size_t max, int timeout_ms, struct sw_buf *text
     return false;
 }
 
-static json_t *read_lines(int fd, size_t max, int timeout_ms)
+static json_t *limited_lines(struct sw_buf *text, bool complete)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    bool complete = read_limited(fd, max, timeout_ms, &text);
     json_t *lines;
 
-    if (complete && text.len > 0 && text.data[text.len - 1] != '\n')
-        sw_buf_putc(&text, '\n');
-    lines = lines_json(&text);
+    if (complete && text->len > 0 && text->data[text->len - 1] != '\n')
+        sw_buf_putc(text, '\n');
+    lines = lines_json(text);
     if (!complete)
         (void)json_array_append_new(lines, json_string("(truncated)"));
     return lines;
 }
 
-/* Return: the lines of the standard output; NULL if the program cannot be run. */
-static json_t *command_lines(const char *const *argv, size_t max, int timeout_ms)
+static json_t *read_lines(int fd, size_t max, int timeout_ms)
 {
-    posix_spawn_file_actions_t actions;
-    json_t *lines = NULL;
-    int ends[2] = { -1, -1 };
-    pid_t pid;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
 
-    if (posix_spawn_file_actions_init(&actions) != 0)
-        return NULL;
-    if (pipe2(ends, O_CLOEXEC) == 0 &&
-        posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO) == 0 &&
-        posix_spawn_file_actions_addopen(&actions, STDERR_FILENO, "/dev/null", O_WRONLY, 0) == 0 &&
-        posix_spawnp(&pid, argv[0], &actions, NULL, (char *const *)(uintptr_t)argv, environ) == 0) {
-        sw_close_ptr(&ends[1]);
-        lines = read_lines(ends[0], max, timeout_ms);
-        (void)kill(pid, SIGKILL);
-        while (waitpid(pid, NULL, 0) < 0 && errno == EINTR)
-            continue;
-    }
-    sw_close_ptr(&ends[0]);
-    sw_close_ptr(&ends[1]);
-    (void)posix_spawn_file_actions_destroy(&actions);
-    return lines;
+    return limited_lines(&text, read_limited(fd, max, timeout_ms, &text));
+}
+
+/* Return: the lines of the standard output; NULL if the program cannot be run. */
+static json_t *command_lines(const char *const *argv, size_t max, unsigned timeout_ms)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    const struct sw_run_options o = {
+        .argv = argv, .output = &text, .max_bytes = max, .timeout_ms = timeout_ms
+    };
+    struct sw_err ignored;
+    const int r = sw_run(&o, &ignored);
+
+    return r >= 0 || r == -EFBIG || r == SW_E_DEADLINE ? limited_lines(&text, r >= 0) : NULL;
 }
 
 /* Asks for the newest lines first, so that a limit drops the oldest. */

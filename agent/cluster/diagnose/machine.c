@@ -2,20 +2,14 @@
 #include "agent/cluster/diagnose/machine.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <poll.h>
-#include <signal.h>
-#include <spawn.h>
+#include <stdio.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/syscall.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
 #include "agent/cluster/diagnose/diagnose.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/io/file.h"
+#include "common/io/run.h"
 
 #define WAIT_MS       11000
 #define ARGUMENTS_MAX (1u << 20) /* bytes */
@@ -27,9 +21,9 @@ struct machine {
 };
 
 /* Return: the words of @line, which each end with a NUL, and "--check". Release with sw_free(). */
-static char **check_arguments(struct sw_buf *line)
+static const char **check_arguments(struct sw_buf *line)
 {
-    char **argv;
+    const char **argv;
     size_t n = 0;
 
     sw_buf_add(line, "--check", sizeof("--check"));
@@ -39,70 +33,37 @@ static char **check_arguments(struct sw_buf *line)
         n += line->data[i] == '\0';
     argv = sw_calloc(n + 1, sizeof(*argv));
     for (size_t i = 0, at = 0; i < n; at += strlen(argv[i++]) + 1)
-        argv[i] = (char *)line->data + at;
+        argv[i] = sw_buf_str(line) + at;
     return argv;
-}
-
-/* /proc/self/exe is the running version even after an upgrade, so the child notices that the other
- * programs have been replaced. Return: 0 or an errno. */
-static int spawn(char **argv, int output, int errors, pid_t *pid)
-{
-    posix_spawn_file_actions_t files;
-    int r = posix_spawn_file_actions_init(&files);
-
-    if (r != 0)
-        return r;
-    r = posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO);
-    if (r == 0)
-        r = posix_spawn_file_actions_adddup2(&files, errors, STDERR_FILENO);
-    if (r == 0)
-        r = posix_spawn(pid, "/proc/self/exe", &files, NULL, argv, environ);
-    (void)posix_spawn_file_actions_destroy(&files);
-    return r;
-}
-
-/* Return: false if the child had to be killed. */
-static bool wait_for(pid_t pid)
-{
-    SW_CLEANUP(sw_close_ptr) int fd = (int)syscall(SYS_pidfd_open, pid, 0);
-    struct pollfd p = { .fd = fd, .events = POLLIN };
-    int ready = 0;
-
-    while (fd >= 0 && (ready = poll(&p, 1, WAIT_MS)) < 0 && errno == EINTR)
-        continue;
-    if (ready <= 0)
-        (void)kill(pid, SIGKILL);
-    while (waitpid(pid, NULL, 0) < 0 && errno == EINTR)
-        continue;
-    return ready > 0;
 }
 
 static int run_check(void *data, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf line = SW_BUF_INIT;
-    SW_CLEANUP(sw_close_ptr) int output = memfd_create("output", MFD_CLOEXEC);
-    SW_CLEANUP(sw_close_ptr) int errors = memfd_create("errors", MFD_CLOEXEC);
-    SW_CLEANUP(sw_free_ptr) char **argv = NULL;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf output = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf errors = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr) const char **argv = NULL;
+    /* /proc/self/exe is the running version even after an upgrade, so the child notices that the
+     * other programs have been replaced. */
+    struct sw_run_options o = {
+        .path = "/proc/self/exe", .output = &output, .errors = &errors, .timeout_ms = WAIT_MS
+    };
     struct machine *m = data;
-    pid_t pid;
     int r;
 
-    if (output < 0 || errors < 0)
-        return sw_err_errno(err, errno, "run swarmd --check");
     if (sw_file_read("/proc/self/cmdline", ARGUMENTS_MAX, &line, err) != 0)
         return sw_err_set(err, -EIO, "cannot read /proc/self/cmdline");
     argv = check_arguments(&line);
-    r = spawn(argv, output, errors, &pid);
-    if (r != 0)
-        return sw_err_errno(err, r, "run swarmd --check");
-    if (!wait_for(pid))
-        return sw_err_set(err, SW_E_DEADLINE, "swarmd --check did not finish in %d s",
-                          WAIT_MS / 1000);
-    if (pread(output, m->output, sizeof(m->output) - 1, 0) < 0 ||
-        pread(errors, m->errors, sizeof(m->errors) - 1, 0) < 0)
-        return sw_err_errno(err, errno, "read the output of swarmd --check");
-    if (m->output[0] == '\0' && m->errors[0] == '\0')
+    o.argv = argv;
+    r = sw_run(&o, err);
+    if (r == SW_E_DEADLINE)
+        return sw_err_set(err, r, "swarmd --check did not finish in %d s", WAIT_MS / 1000);
+    if (r < 0)
+        return sw_err_errno(err, -r, "run swarmd --check");
+    if (output.len == 0 && errors.len == 0)
         return sw_err_set(err, SW_E_INTERNAL, "swarmd --check ended without a result");
+    (void)snprintf(m->output, sizeof(m->output), "%s", sw_buf_str(&output));
+    (void)snprintf(m->errors, sizeof(m->errors), "%s", sw_buf_str(&errors));
     m->errors[strcspn(m->errors, "\n")] = '\0';
     return 0;
 }

@@ -10,7 +10,7 @@
 /** machine_start() - run this program with its own arguments and --check. @out, @done and the
  * result are those of sw_work_start().
  *
- * syscalls: posix_spawn, memfd_create, pidfd_open, poll, waitpid */
+ * syscalls: those of sw_run() */
 int machine_start(struct sw_work **out, struct uv_loop_s *loop,
                   void (*done)(void *arg, void *data, const struct sw_err *err), void *arg,
                   struct sw_err *err);

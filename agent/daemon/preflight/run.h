@@ -9,7 +9,7 @@
  * @p:   name is set; the rest is filled
  * @dir: NULL: unknown, counts as absent
  *
- * syscalls: posix_spawn, poll, waitpid */
+ * syscalls: those of sw_run() */
 void preflight_ask_version(struct preflight_program *p, const char *dir, const char *version);
 
 #endif

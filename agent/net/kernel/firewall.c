@@ -15,16 +15,9 @@
  * only its policy is known. */
 #include <ctype.h>
 #include <errno.h>
-#include <fcntl.h>
-#include <poll.h>
-#include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
-#include <sys/mman.h>
-#include <sys/syscall.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "agent/net/kernel/firewall.h"
@@ -33,7 +26,7 @@
 #include "agent/net/netlink/nft.h"
 #include "agent/net/netlink/ns.h"
 #include "common/base/alloc.h"
-#include "common/io/file.h"
+#include "common/io/run.h"
 #include "common/log/log.h"
 
 #define PROGRAM_TIMEOUT_MS 20000
@@ -41,8 +34,6 @@
 
 #define PLACES(name)                                                                               \
     ((const char *const[]){ "/usr/sbin/" name, "/sbin/" name, "/usr/bin/" name, NULL })
-
-extern char **environ;
 
 static const char *first_executable(const char *const *paths)
 {
@@ -57,43 +48,22 @@ static const char *firewall_program(size_t family)
     return first_executable(family == RULES_IP6 ? PLACES("ip6tables") : PLACES("iptables"));
 }
 
-/* Start the program @args with stdin @in and stdout @out; -1 means /dev/null. Return: the pid or
- * -errno. */
-static pid_t firewall_spawn(const char *const *args, int in, int out)
+/* Run @args with @input, and append its output to @out; both may be NULL.
+ * Return: its exit status or -errno. */
+static int firewall_run(const char *const *args, const char *input, struct sw_buf *out)
 {
-    const struct {
-        int fd, as, flags;
-    } io[] = { { in, STDIN_FILENO, O_RDONLY }, { out, STDOUT_FILENO, O_WRONLY } };
-    posix_spawn_file_actions_t files;
-    pid_t pid = 0;
-    int r = posix_spawn_file_actions_init(&files);
+    const struct sw_run_options o = { .argv = args,
+                                      .input = input,
+                                      .input_fd = -1,
+                                      .output = out,
+                                      .max_bytes = LISTING_MAX_BYTES,
+                                      .timeout_ms = PROGRAM_TIMEOUT_MS };
+    struct sw_err ignored;
+    const int r = sw_run(&o, &ignored);
 
-    if (r != 0)
-        return -r;
-    r = posix_spawn_file_actions_addopen(&files, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
-    for (size_t i = 0; r == 0 && i < SW_ARRAY_LEN(io); i++)
-        r = io[i].fd >= 0
-                ? posix_spawn_file_actions_adddup2(&files, io[i].fd, io[i].as)
-                : posix_spawn_file_actions_addopen(&files, io[i].as, "/dev/null", io[i].flags, 0);
-    if (r == 0)
-        r = posix_spawn(&pid, args[0], &files, NULL, (char **)(uintptr_t)args, environ);
-    (void)posix_spawn_file_actions_destroy(&files);
-    return r != 0 ? -r : pid;
-}
-
-/* Wait for @pid, and kill it after PROGRAM_TIMEOUT_MS. Return: its exit status or -errno. */
-static int firewall_wait(pid_t pid)
-{
-    SW_CLEANUP(sw_close_ptr) int pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
-    struct pollfd exited = { .fd = pidfd, .events = POLLIN };
-    int status = 0;
-
-    if (pidfd >= 0 && TEMP_FAILURE_RETRY(poll(&exited, 1, PROGRAM_TIMEOUT_MS)) == 0)
-        (void)kill(pid, SIGKILL);
-    while (waitpid(pid, &status, 0) < 0)
-        if (errno != EINTR)
-            return -errno;
-    return WIFEXITED(status) ? WEXITSTATUS(status) : -ECHILD;
+    if (r >= SW_RUN_SIGNALED || r == SW_E_DEADLINE)
+        return -ECHILD;
+    return out != NULL && sw_buf_failed(out) ? -ENOMEM : r;
 }
 
 /* Apply @steps atomically with iptables-restore, which waits up to 5 s for the xtables lock.
@@ -102,9 +72,7 @@ static int firewall_change(const char *program, const struct firewall_step *step
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     SW_CLEANUP(sw_free_ptr) char *restore = sw_asprintf("%s-restore", program);
-    SW_CLEANUP(sw_close_ptr) int in = memfd_create("iptables", MFD_CLOEXEC);
     const char *const args[] = { restore, "-w", "5", "--noflush", NULL };
-    pid_t pid;
 
     sw_buf_puts(&text, "*filter\n");
     for (size_t i = 0; i < n; i++)
@@ -112,30 +80,12 @@ static int firewall_change(const char *program, const struct firewall_step *step
             sw_buf_printf(&text, "%s%c", steps[i].args[k],
                           steps[i].args[k + 1] != NULL ? ' ' : '\n');
     sw_buf_puts(&text, "COMMIT\n");
-    if (sw_buf_failed(&text))
-        return -ENOMEM;
-    if (in < 0 || write(in, text.data, text.len) != (ssize_t)text.len ||
-        lseek(in, 0, SEEK_SET) != 0)
-        return -EIO;
-    pid = firewall_spawn(args, in, -1);
-    return pid < 0 ? pid : firewall_wait(pid);
-}
-
-/* Run @args and append its output to @out. Return: its exit status or a negative code. */
-static int firewall_output(const char *const *args, struct sw_buf *out)
-{
-    SW_CLEANUP(sw_close_ptr) int fd = memfd_create("listing", MFD_CLOEXEC);
-    pid_t pid = fd < 0 ? -EIO : firewall_spawn(args, -1, fd);
-    int r = pid < 0 ? pid : firewall_wait(pid);
-
-    if (r != 0)
-        return r;
-    return lseek(fd, 0, SEEK_SET) != 0 ? -EIO : sw_fd_read(fd, LISTING_MAX_BYTES, out);
+    return sw_buf_failed(&text) ? -ENOMEM : firewall_run(args, sw_buf_str(&text), NULL);
 }
 
 static int firewall_list(const char *program, struct sw_buf *out)
 {
-    return firewall_output((const char *const[]){ program, "-w", "5", "-S", NULL }, out);
+    return firewall_run((const char *const[]){ program, "-w", "5", "-S", NULL }, NULL, out);
 }
 
 /* Add or remove swarmd's iptables rules. Return: whether FORWARD now accepts swarmd's
@@ -147,7 +97,7 @@ static bool firewall_iptables(const char *program, bool add, bool replication)
     size_t n;
     int r;
 
-    if (firewall_list(program, &now) != 0 || sw_buf_failed(&now))
+    if (firewall_list(program, &now) != 0)
         return false; /* iptables is not in use, or cannot parse a filter table written with nft */
     n = firewall_plan(sw_buf_str(&now), add, steps);
     n += firewall_plan_replication(sw_buf_str(&now), add && replication, steps + n);
@@ -183,7 +133,7 @@ static bool foreign_list(const struct nft_base_chain *c, bool table, struct sw_b
                                  NULL };
 
     return nft != NULL && is_identifier(c->table) && is_identifier(c->name) &&
-           firewall_output(args, out) == 0;
+           firewall_run(args, NULL, out) == 0;
 }
 
 static bool is_own_table(const char *table)

@@ -20,7 +20,7 @@ bool program_exists(const char *name);
  * @max_ok:    the highest exit status that means success
  *
  * Return: 0; SW_E_INTERNAL with the end of its output; SW_E_NOT_FOUND; SW_E_DEADLINE; -errno.
- * syscalls: clone, execve, memfd_create, pidfd_open
+ * syscalls: those of sw_run()
  */
 int program_run(const char *const *args, int input, unsigned timeout_s, int max_ok,
                 struct sw_err *err);
