@@ -10,6 +10,7 @@
 #include "common/backup/key.h"
 #include "common/backup/manifest.h"
 #include "common/base/alloc.h"
+#include "common/json/member.h"
 #include "swarm/v1/snapshot.pb-c.h"
 
 static struct snapshot_process_options options_for(const struct agent_api *a, const json_t *request)
@@ -94,12 +95,11 @@ static int authorize(const struct agent_api *a, const json_t *request, struct sw
 
     if (!api_has_manager(a))
         return sw_err_set(err, SW_E_PERMISSION, "only a manager can open the repository");
-    if (strcmp(manifest_str(request, "Operation"), "restore") == 0 &&
+    if (strcmp(sw_json_text(request, "Operation"), "restore") == 0 &&
         policy_check_volume_transfer(a->policy, err) < 0)
         return err->code;
     if (snapshot_key_backend(key) == SNAPSHOT_DIRECTORY)
-        return policy_check_directory(a->policy, snapshot_key_get(key, SNAPSHOT_KEY_REPOSITORY),
-                                      err);
+        return policy_check_directory(a->policy, sw_json_text(key, SNAPSHOT_KEY_REPOSITORY), err);
     return 0;
 }
 
@@ -194,7 +194,7 @@ static void on_fetch(struct http_request *req, void *arg)
         return;
     }
     f = sw_malloc(sizeof(*f));
-    *f = (struct fetch){ req, arg, sw_strdup(manifest_str(body, "Reference")),
+    *f = (struct fetch){ req, arg, sw_strdup(sw_json_text(body, "Reference")),
                          docker_json_bool(body, "Local", false) };
     answer = describe_local(f, &err);
     if (answer != NULL || image_locate(f->a->swarm, f->reference, on_located, f, &err) < 0)

@@ -12,14 +12,9 @@
 #define PORTS       "EndpointSpec.Ports"
 #define NO_NODE     "node.id==held-by-swarm-adopt"
 
-static const char *text_of(const json_t *v)
-{
-    return json_is_string(v) ? json_string_value(v) : "";
-}
-
 const char *translate_label(const json_t *labels, const char *name)
 {
-    return text_of(json_object_get(labels, name));
+    return js_text(json_object_get(labels, name));
 }
 
 json_t *translate_find(const json_t *array, const char *path, const char *text)
@@ -99,7 +94,7 @@ json_t *translate_network(const json_t *network)
 
 char *translate_link(const json_t *link)
 {
-    const char *name = text_of(link) + (text_of(link)[0] == '/');
+    const char *name = js_text(link) + (js_text(link)[0] == '/');
     const char *alias = strrchr(name, '/');
 
     return alias != NULL ? cli_printf("%.*s:%s", (int)strcspn(name, ":"), name, alias + 1)
@@ -136,7 +131,7 @@ static void request_mount(json_t *host, const json_t *has)
     }
     json_array_foreach(js_get(host, "Binds"), i, o)
     {
-        const char *colon = strchr(text_of(o), ':');
+        const char *colon = strchr(js_text(o), ':');
 
         if (colon != NULL && is_mount_target(colon + 1, place))
             return;
@@ -173,8 +168,8 @@ static void request_networks(json_t *body, const json_t *container)
             copy_field(endpoint, has, "GwPriority");
         json_array_foreach(js_get(has, "Aliases"), i, alias)
         {
-            if (!is_short_id(container, text_of(alias)))
-                js_append_str(js_arr(endpoint, "Aliases"), text_of(alias));
+            if (!is_short_id(container, js_text(alias)))
+                js_append_str(js_arr(endpoint, "Aliases"), js_text(alias));
         }
         (void)json_object_set_new(js_obj(body, "NetworkingConfig.EndpointsConfig"), name, endpoint);
         if (json_object_get(all, js_str(body, "HostConfig.NetworkMode")) == NULL)
@@ -252,7 +247,7 @@ static void unhold(json_t *spec)
     if (js_len(spec, PORTS) == 0)
         copy_field(spec, had, PORTS);
     for (size_t i = json_array_size(constraints); i-- > 0;)
-        if (strcmp(text_of(json_array_get(constraints, i)), NO_NODE) == 0)
+        if (strcmp(js_text(json_array_get(constraints, i)), NO_NODE) == 0)
             (void)json_array_remove(constraints, i);
     (void)json_object_del(labels, LABEL_HELD);
     (void)json_object_del(labels, LABEL_DRAFT);

@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/json/member.h"
 
 #define S3   SW_BIT(SNAPSHOT_S3)
 #define SFTP SW_BIT(SNAPSHOT_SFTP)
@@ -46,16 +47,9 @@ static const struct scheme {
     { "", SNAPSHOT_UNSUPPORTED },
 };
 
-const char *snapshot_key_get(const json_t *key, const char *name)
-{
-    const char *value = json_string_value(json_object_get(key, name));
-
-    return value != NULL ? value : "";
-}
-
 static const struct scheme *scheme_of(const json_t *key)
 {
-    const char *repository = snapshot_key_get(key, SNAPSHOT_KEY_REPOSITORY);
+    const char *repository = sw_json_text(key, SNAPSHOT_KEY_REPOSITORY);
     const struct scheme *s = schemes;
 
     while (strncmp(repository, s->prefix, strlen(s->prefix)) != 0)
@@ -80,8 +74,7 @@ bool snapshot_key_allows(enum snapshot_backend backend, const char *name)
 /* The part of the repository after the scheme and the user information. */
 static const char *host_and_path(const json_t *key)
 {
-    const char *rest =
-        snapshot_key_get(key, SNAPSHOT_KEY_REPOSITORY) + strlen(scheme_of(key)->prefix);
+    const char *rest = sw_json_text(key, SNAPSHOT_KEY_REPOSITORY) + strlen(scheme_of(key)->prefix);
     const char *at = strrchr(rest, '@');
 
     return at != NULL && snapshot_key_backend(key) != SNAPSHOT_DIRECTORY ? at + 1 : rest;
@@ -90,7 +83,7 @@ static const char *host_and_path(const json_t *key)
 static int check_repository(const json_t *key, struct sw_err *err)
 {
     const struct scheme *s = scheme_of(key);
-    const char *repository = snapshot_key_get(key, SNAPSHOT_KEY_REPOSITORY);
+    const char *repository = sw_json_text(key, SNAPSHOT_KEY_REPOSITORY);
 
     /* ssh would take a host or user that starts with '-' for an option. */
     if (s->backend == SNAPSHOT_UNSUPPORTED || strchr("/:-", *host_and_path(key)) != NULL ||
@@ -145,7 +138,7 @@ int snapshot_key_check(const json_t *key, struct sw_err *err)
         const struct variable *v = &variables[i];
 
         if (v->required != NULL && (v->backends & SW_BIT(backend)) &&
-            *snapshot_key_get(key, v->name) == '\0')
+            *sw_json_text(key, v->name) == '\0')
             return sw_err_set(err, SW_E_INVALID, "%s is missing: %s", v->name, v->required);
     }
     return 0;
@@ -177,7 +170,7 @@ void snapshot_key_format(const json_t *key, struct sw_buf *out)
                      "in the backups.\n"
                      "# Use it with: swarm snapshot restore --key-file FILE\n");
     for (size_t i = 0; i < SW_ARRAY_LEN(variables); i++) {
-        const char *value = snapshot_key_get(key, variables[i].name);
+        const char *value = sw_json_text(key, variables[i].name);
 
         if (*value != '\0')
             format_variable(variables[i].name, value, out);

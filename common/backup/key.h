@@ -31,8 +31,6 @@ enum snapshot_backend {
     SNAPSHOT_REST,
 };
 
-/** snapshot_key_get() - the value of a variable. Borrowed; "" if it is not set. */
-const char *snapshot_key_get(const json_t *key, const char *name);
 /** snapshot_key_backend() - the kind of the key's repository. */
 enum snapshot_backend snapshot_key_backend(const json_t *key);
 /** snapshot_key_allows() - true if the variable @name can be used with @backend. */

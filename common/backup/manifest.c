@@ -5,24 +5,13 @@
 
 #include "common/base/alloc.h"
 #include "common/base/time.h"
-
-const char *manifest_str(const json_t *object, const char *member)
-{
-    const char *s = json_string_value(json_object_get(object, member));
-
-    return s != NULL ? s : "";
-}
-
-int64_t manifest_int(const json_t *object, const char *member)
-{
-    return json_integer_value(json_object_get(object, member));
-}
+#include "common/json/member.h"
 
 int64_t manifest_time_ns(const json_t *object, const char *member)
 {
     int64_t ns;
 
-    return sw_rfc3339_parse(manifest_str(object, member), &ns) && ns > 0 ? ns : 0;
+    return sw_rfc3339_parse(sw_json_text(object, member), &ns) && ns > 0 ? ns : 0;
 }
 
 bool manifest_is_id(const char *s)
@@ -32,9 +21,9 @@ bool manifest_is_id(const char *s)
 
 bool manifest_has_item(const json_t *entry)
 {
-    return manifest_is_id(manifest_str(entry, "Snapshot")) &&
-           manifest_is_id(manifest_str(entry, "SHA256")) && manifest_str(entry, "File")[0] == '/' &&
-           manifest_int(entry, "Size") > 0;
+    return manifest_is_id(sw_json_text(entry, "Snapshot")) &&
+           manifest_is_id(sw_json_text(entry, "SHA256")) && sw_json_text(entry, "File")[0] == '/' &&
+           sw_json_int(entry, "Size") > 0;
 }
 
 json_t *manifest_entries(const json_t *manifest)
@@ -51,11 +40,11 @@ char *manifest_entry_name(const json_t *entry)
 {
     const char *image = json_string_value(json_array_get(json_object_get(entry, "Names"), 0));
 
-    if (*manifest_str(entry, "Name") != '\0')
-        return sw_asprintf("volume %s/%s", manifest_str(entry, "Hostname"),
-                           manifest_str(entry, "Name"));
-    if (*manifest_str(entry, "Digest") != '\0' || image != NULL)
-        return sw_asprintf("image %s", image != NULL ? image : manifest_str(entry, "Digest"));
+    if (*sw_json_text(entry, "Name") != '\0')
+        return sw_asprintf("volume %s/%s", sw_json_text(entry, "Hostname"),
+                           sw_json_text(entry, "Name"));
+    if (*sw_json_text(entry, "Digest") != '\0' || image != NULL)
+        return sw_asprintf("image %s", image != NULL ? image : sw_json_text(entry, "Digest"));
     return sw_strdup("cluster state");
 }
 
@@ -68,11 +57,11 @@ static bool list_is_valid(const json_t *list, const char *identifier, const char
     json_array_foreach(list, i, entry)
     {
         bool never_saved =
-            json_object_get(entry, "Snapshot") == NULL && *manifest_str(entry, "Error") != '\0';
+            json_object_get(entry, "Snapshot") == NULL && *sw_json_text(entry, "Error") != '\0';
 
-        if (never_saved && fallback != NULL && *manifest_str(entry, fallback) != '\0')
+        if (never_saved && fallback != NULL && *sw_json_text(entry, fallback) != '\0')
             continue;
-        if (*manifest_str(entry, identifier) == '\0' || !(never_saved || manifest_has_item(entry)))
+        if (*sw_json_text(entry, identifier) == '\0' || !(never_saved || manifest_has_item(entry)))
             return false;
     }
     return json_is_array(list);
@@ -82,9 +71,9 @@ int manifest_decode(const void *text, size_t len, json_t **out, struct sw_err *e
 {
     json_auto_t *m = len <= MANIFEST_MAX_BYTES ? json_loadb(text, len, 0, NULL) : NULL;
 
-    if (manifest_int(m, "Version") > MANIFEST_VERSION)
+    if (sw_json_int(m, "Version") > MANIFEST_VERSION)
         return sw_err_set(err, SW_E_UNSUPPORTED, "the backup was made by a newer version of swarm");
-    if (manifest_int(m, "Version") < 1 || manifest_time_ns(m, "CreatedAt") == 0 ||
+    if (sw_json_int(m, "Version") < 1 || manifest_time_ns(m, "CreatedAt") == 0 ||
         !manifest_has_item(json_object_get(m, "State")) ||
         !list_is_valid(json_object_get(m, "Volumes"), "Name", NULL) ||
         !list_is_valid(json_object_get(m, "Images"), "Digest", "Reference"))

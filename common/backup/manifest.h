@@ -22,10 +22,6 @@
 /** manifest_decode() - decode and validate. @out: returned, release with json_decref().
  * Return: 0; SW_E_CORRUPT; SW_E_UNSUPPORTED for a later version. */
 int manifest_decode(const void *text, size_t len, json_t **out, struct sw_err *err);
-/** manifest_str() - a string member of a manifest or an entry. Borrowed; "" if there is none. */
-const char *manifest_str(const json_t *object, const char *member);
-/** manifest_int() - an integer member; 0 if there is none. */
-int64_t manifest_int(const json_t *object, const char *member);
 /** manifest_time_ns() - an RFC 3339 member, in nanoseconds since 1970; 0 if there is none. */
 int64_t manifest_time_ns(const json_t *object, const char *member);
 /** manifest_is_id() - true if @s is a full restic ID or a SHA-256 digest: 64 hexadecimal digits. */

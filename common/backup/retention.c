@@ -4,25 +4,26 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/json/member.h"
 
 /* A volume that was lost and created again has a new ID, and must not replace the backup of the old
  * data. A move keeps the ID, but so does cloning a machine, so a copy on another node counts only if it
  * is the current one. */
 static bool supersedes(const json_t *newer, const json_t *older)
 {
-    const char *id = manifest_str(older, "CopyID");
-    bool same_id = strcmp(manifest_str(newer, "CopyID"), id) == 0;
+    const char *id = sw_json_text(older, "CopyID");
+    bool same_id = strcmp(sw_json_text(newer, "CopyID"), id) == 0;
 
-    if (strcmp(manifest_str(newer, "NodeID"), manifest_str(older, "NodeID")) == 0)
+    if (strcmp(sw_json_text(newer, "NodeID"), sw_json_text(older, "NodeID")) == 0)
         return same_id || *id == '\0';
-    return same_id && *id != '\0' && strcmp(manifest_str(newer, "CopyState"), "current") == 0 &&
-           strcmp(manifest_str(older, "CopyState"), "diverged") != 0;
+    return same_id && *id != '\0' && strcmp(sw_json_text(newer, "CopyState"), "current") == 0 &&
+           strcmp(sw_json_text(older, "CopyState"), "diverged") != 0;
 }
 
 /* @seen: for each name, an array of the distinct copies in newer backups. */
 static bool is_seen(const json_t *seen, const json_t *volume)
 {
-    const json_t *copies = json_object_get(seen, manifest_str(volume, "Name"));
+    const json_t *copies = json_object_get(seen, sw_json_text(volume, "Name"));
 
     for (size_t i = 0; i < json_array_size(copies); i++) {
         if (supersedes(json_array_get(copies, i), volume))
@@ -38,7 +39,7 @@ static void find_last_copies(struct retention_entry *b, json_t *seen)
 
     json_array_foreach(json_object_get(b->manifest, "Volumes"), i, volume)
     {
-        const char *name = manifest_str(volume, "Name");
+        const char *name = sw_json_text(volume, "Name");
 
         if (!manifest_has_item(volume) || is_seen(seen, volume))
             continue;
@@ -64,7 +65,7 @@ void retention_decide(struct retention_entry *backups, size_t n, const char *clu
 
         b->expired = false;
         b->last_copy = NULL;
-        if (b->manifest == NULL || strcmp(manifest_str(b->manifest, "ClusterID"), cluster_id) != 0)
+        if (b->manifest == NULL || strcmp(sw_json_text(b->manifest, "ClusterID"), cluster_id) != 0)
             continue;
         find_last_copies(b, seen);
         b->expired = (complete ? n_complete : n_intact) >= keep && b->last_copy == NULL;

@@ -4,6 +4,21 @@
 #include <stdint.h>
 #include <strings.h>
 
+static const char *text_or_empty(const json_t *v)
+{
+    return json_is_string(v) ? json_string_value(v) : "";
+}
+
+const char *sw_json_text(const json_t *object, const char *key)
+{
+    return text_or_empty(json_object_get(object, key));
+}
+
+int64_t sw_json_int(const json_t *object, const char *key)
+{
+    return json_integer_value(json_object_get(object, key));
+}
+
 json_t *docker_json_get(const json_t *object, const char *key)
 {
     json_t *v = json_object_get(object, key);
@@ -21,6 +36,11 @@ json_t *docker_json_get(const json_t *object, const char *key)
 const char *docker_json_str(const json_t *object, const char *key)
 {
     return json_string_value(docker_json_get(object, key));
+}
+
+const char *docker_json_text(const json_t *object, const char *key)
+{
+    return text_or_empty(docker_json_get(object, key));
 }
 
 int64_t docker_json_int(const json_t *object, const char *key, int64_t absent)

@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
+#include "common/json/member.h"
 
 enum kind {
     KIND_PLAIN,    /* an object is compared by member, anything else as a whole */
@@ -268,17 +269,10 @@ json_t *spec_diff(const json_t *before, const json_t *after)
     return NULL;
 }
 
-static const char *path_of(const json_t *change)
-{
-    const char *path = json_string_value(json_object_get(change, "Path"));
-
-    return path != NULL ? path : "";
-}
-
 bool spec_diff_replaces_tasks(const json_t *changes)
 {
     for (size_t i = 0; i < json_array_size(changes); i++) {
-        const char *path = path_of(json_array_get(changes, i));
+        const char *path = sw_json_text(json_array_get(changes, i), "Path");
 
         if (starts_with(path, "EndpointSpec.") ||
             (starts_with(path, "TaskTemplate.") && !starts_with(path, "TaskTemplate.Placement.")))
@@ -346,7 +340,7 @@ static void put_value(struct sw_buf *out, const char *path, const json_t *v)
 
 void spec_diff_format(struct sw_buf *out, const json_t *change)
 {
-    const char *path = short_path(path_of(change));
+    const char *path = short_path(sw_json_text(change, "Path"));
     const json_t *was = json_object_get(change, "Old");
     const json_t *is = json_object_get(change, "New");
 

@@ -26,7 +26,7 @@ LAYERS = {
     "common/template": ["common/base", "proto"],
     "common/metrics": ["common/base"],
     "common/yaml": ["common/base"],
-    "common/backup": ["common/base"],
+    "common/backup": ["common/base", "common/json"],
     "common/log": ["common/base"],
     "common/conf": ["common/base"],
     "common/confine": ["common/base"],
@@ -228,6 +228,13 @@ class Tree(unittest.TestCase):
         allowed = ("common/io/run.c", "agent/image/child.c", "agent/sandbox/host.c")  # the last two do not wait
         self.none([f"{path}: use common/io/run.h or common/io/helper.h" for path in files(*CODE)
                    if path not in allowed and "#include <spawn.h>" in text(path)])
+
+    def test_json_members_have_one_reader(self):
+        reader = re.compile(r'\{\n.* (\w+) = (json_string_value\(json_object_get|docker_json_str)\(\w+, [\w"]+\)+;\s+'
+                            r'return \1 [!=]= NULL \? (\1 : ""|"" : \1);')
+        older = ("agent/api/container/containers.c", "agent/api/container/list_filter.c", "agent/image/manifest.c")
+        self.none([f"{path}: use common/json/member.h" for path in files(*CODE)
+                   if path not in older and reader.search(text(path))])
 
     def test_each_included_folder_is_used_by_the_target(self):
         made, uses = cmake_targets()

@@ -19,6 +19,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/http/object_name.h"
+#include "common/json/member.h"
 #include "common/rules/signal_name.h"
 #include "proto/pb.h"
 
@@ -112,13 +113,6 @@ static void on_created(void *arg, const char *id, const struct sw_err *err)
     creation_free(c);
 }
 
-static const char *wanted_image(const json_t *body)
-{
-    const char *image = docker_json_str(body, "Image");
-
-    return image != NULL ? image : "";
-}
-
 static int decode(const struct agent_api *n, json_t *body, const struct image_config *image,
                   const struct creation *c, Swarm__V1__ContainerConfig **out, struct sw_err *err)
 {
@@ -155,8 +149,8 @@ static int create(struct http_request *req, const struct agent_api *n, json_t *b
     c->api = n;
     c->req = req;
     c->warnings = create_label_warnings(body);
-    if (image_resolve(n->images, wanted_image(body), &image, err) < 0)
-        (void)snprintf(c->image, sizeof(c->image), "%s", wanted_image(body));
+    if (image_resolve(n->images, docker_json_text(body, "Image"), &image, err) < 0)
+        (void)snprintf(c->image, sizeof(c->image), "%s", docker_json_text(body, "Image"));
     r = decode(n, body, image, c, &s, err);
     image_config_free(image);
     if (r == 0 && name != NULL)
@@ -204,7 +198,7 @@ static void on_create(struct http_request *req, void *arg)
     if (r == 0)
         r = http_body_json(req, false, &body, &err);
     if (r == 0)
-        r = check_platform(n, platform, wanted_image(body), &err);
+        r = check_platform(n, platform, docker_json_text(body, "Image"), &err);
     if (r == 0)
         r = create(req, n, body, &err);
     json_decref(body);

@@ -5,13 +5,7 @@
 
 #include "agent/api/api_priv.h"
 #include "common/base/alloc.h"
-
-static const char *text(const json_t *o, const char *key)
-{
-    const char *s = json_string_value(json_object_get(o, key));
-
-    return s == NULL ? "" : s;
-}
+#include "common/json/member.h"
 
 /* The writable layer is containers/ID/upper in the state directory. */
 int api_sizes_start(struct sw_sizes **out, const struct agent_api *a, const json_t *containers,
@@ -22,7 +16,7 @@ int api_sizes_start(struct sw_sizes **out, const struct agent_api *a, const json
 
     for (size_t i = 0; i < n; i++) {
         paths[i] = sw_asprintf("%s/containers/%s/upper", a->state_dir,
-                               text(json_array_get(containers, i), "Id"));
+                               sw_json_text(json_array_get(containers, i), "Id"));
     }
     (void)err;
     *out = sw_sizes_start(a->loop, (const char *const *)paths, n, done, arg);
@@ -38,12 +32,12 @@ void api_sizes_put(const struct agent_api *a, json_t *containers, const uint64_t
 
     json_array_foreach(containers, i, c)
     {
-        const char *id = text(c, "ImageID"); /* only list entries have this field */
+        const char *id = sw_json_text(c, "ImageID"); /* only list entries have this field */
         const struct image *img = NULL;
         struct sw_err ignored;
         uint64_t whole = bytes[i];
 
-        if (image_find(a->images, *id != '\0' ? id : text(c, "Image"), &img, &ignored) == 0)
+        if (image_find(a->images, *id != '\0' ? id : sw_json_text(c, "Image"), &img, &ignored) == 0)
             whole += image_size(img);
         if (bytes[i] > 0 || *id == '\0') /* list entries omit a size of 0 */
             (void)json_object_set_new(c, "SizeRw", json_integer((json_int_t)bytes[i]));

@@ -5,26 +5,19 @@
 
 #include "common/json/member.h"
 
-static const char *text_of(const json_t *o, const char *key)
-{
-    const char *s = docker_json_str(o, key);
-
-    return s != NULL ? s : "";
-}
-
 /* "os.version" and "os.features" matter only on Windows. */
 static int parse(const char *json, struct platform *out, struct sw_err *err)
 {
     json_auto_t *o = json_loads(json, 0, NULL);
-    const char *variant = text_of(o, "variant");
+    const char *variant = docker_json_text(o, "variant");
     char text[128];
 
     if (!json_is_object(o))
         return sw_err_set(err, SW_E_INVALID, "failed to parse platform: a JSON object is expected");
-    if (*text_of(o, "os") == '\0' || *text_of(o, "architecture") == '\0')
+    if (*docker_json_text(o, "os") == '\0' || *docker_json_text(o, "architecture") == '\0')
         return sw_err_set(err, SW_E_INVALID, "both OS and Architecture must be provided");
-    (void)snprintf(text, sizeof(text), "%s/%s%s%s", text_of(o, "os"), text_of(o, "architecture"),
-                   *variant != '\0' ? "/" : "", variant);
+    (void)snprintf(text, sizeof(text), "%s/%s%s%s", docker_json_text(o, "os"),
+                   docker_json_text(o, "architecture"), *variant != '\0' ? "/" : "", variant);
     return platform_parse(out, text, err);
 }
 
@@ -54,7 +47,7 @@ int platform_query_find(const struct agent_api *a, const char *name, const struc
         r = image_config_load(a->images, img, &config, err);
     if (r < 0)
         return r;
-    variant = text_of(config, "variant");
+    variant = docker_json_text(config, "variant");
     if (want->os[0] == '\0' || platform_fit(want, img->os, img->architecture, variant) >= 0) {
         *out = img;
         return 0;

@@ -12,6 +12,7 @@
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/time.h"
+#include "common/json/member.h"
 #include "common/log/log.h"
 
 #define LIST_TIMEOUT_MS   10000
@@ -63,13 +64,6 @@ static bool is_wanted(const struct prune *p, const json_t *n)
             (created != NULL && sw_rfc3339_parse(created, &made_ns) && made_ns < p->until_ns));
 }
 
-static const char *text_of(const json_t *n, const char *key)
-{
-    const char *text = json_string_value(json_object_get(n, key));
-
-    return text != NULL ? text : "";
-}
-
 static void add_deleted(struct prune *p)
 {
     const json_t *n = json_array_get(p->left, p->at);
@@ -113,7 +107,7 @@ static void on_end(struct http_call *c, const struct sw_err *err, void *arg)
 static bool remove_from_swarm(struct prune *p, const json_t *n)
 {
     static const struct http_call_ops ops = { on_head, on_body, NULL, on_end };
-    SW_CLEANUP(sw_free_ptr) char *target = sw_asprintf("/networks/%s", text_of(n, "Id"));
+    SW_CLEANUP(sw_free_ptr) char *target = sw_asprintf("/networks/%s", sw_json_text(n, "Id"));
     struct http_call_options o = { .method = "DELETE",
                                    .target = target,
                                    .head_timeout_ms = DELETE_TIMEOUT_MS };
@@ -138,8 +132,8 @@ static void next_of_swarm(struct prune *p)
 static void add_candidate(struct prune *p, const json_t *n)
 {
     if (!json_is_true(json_object_get(n, "Ingress")) && is_wanted(p, n))
-        (void)json_array_append_new(
-            p->left, json_pack("{s:s,s:s}", "Id", text_of(n, "Id"), "Name", text_of(n, "Name")));
+        (void)json_array_append_new(p->left, json_pack("{s:s,s:s}", "Id", sw_json_text(n, "Id"),
+                                                       "Name", sw_json_text(n, "Name")));
 }
 
 /* The list may be long, so its elements are decoded as they arrive. */
@@ -208,8 +202,8 @@ static void on_removed(void *arg, const Swarm__V1__NetworkTable *t, const struct
 
     (void)t;
     if (err == NULL) {
-        network_local_emit(p->a->events, "destroy", text_of(n, "Id"), text_of(n, "Name"),
-                           text_of(n, "Driver"));
+        network_local_emit(p->a->events, "destroy", sw_json_text(n, "Id"), sw_json_text(n, "Name"),
+                           sw_json_text(n, "Driver"));
         add_deleted(p);
     }
     p->at++;
@@ -220,7 +214,7 @@ static void next_of_node(struct prune *p)
 {
     for (; p->at < json_array_size(p->left); p->at++) {
         const json_t *n = json_array_get(p->left, p->at);
-        const Swarm__V1__NetworkTable *t = net_local_find(p->a->net, text_of(n, "Id"));
+        const Swarm__V1__NetworkTable *t = net_local_find(p->a->net, sw_json_text(n, "Id"));
         struct sw_err err;
 
         if (t != NULL && !t->local->config_only && is_wanted(p, n) &&

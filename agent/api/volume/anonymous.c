@@ -10,13 +10,6 @@
 #include "common/base/time.h"
 #include "common/json/member.h"
 
-static const char *text(const json_t *o, const char *name)
-{
-    const char *s = docker_json_str(o, name);
-
-    return s != NULL ? s : "";
-}
-
 /* @c: an entry of GET /containers/json */
 static json_t *volume_json(const json_t *c, const json_t *mount)
 {
@@ -24,18 +17,19 @@ static json_t *volume_json(const json_t *c, const json_t *mount)
 
     sw_rfc3339(docker_json_int(c, "Created", 0) * SW_NS_PER_S, created);
     return json_pack("{s:s, s:s, s:{s:s}, s:s, s:s, s:n, s:s}", "CreatedAt", created, "Driver",
-                     "local", "Labels", VOLUME_ANONYMOUS, "", "Mountpoint", text(mount, "Source"),
-                     "Name", text(mount, "Name"), "Options", "Scope", "local");
+                     "local", "Labels", VOLUME_ANONYMOUS, "", "Mountpoint",
+                     docker_json_text(mount, "Source"), "Name", docker_json_text(mount, "Name"),
+                     "Options", "Scope", "local");
 }
 
 /* A stopped container may still name a volume that has been moved to another node. */
 static bool is_named(const struct agent_api *a, const json_t *mount)
 {
     const char *dir = volumes_dir(a->volumes);
-    const char *source = text(mount, "Source");
+    const char *source = docker_json_text(mount, "Source");
 
-    return strcmp(text(mount, "Driver"), "local") != 0 ||
-           volume_get(a->volumes, &volume_driver_local, text(mount, "Name")) != NULL ||
+    return strcmp(docker_json_text(mount, "Driver"), "local") != 0 ||
+           volume_get(a->volumes, &volume_driver_local, docker_json_text(mount, "Name")) != NULL ||
            (strncmp(source, dir, strlen(dir)) == 0 && source[strlen(dir)] == '/');
 }
 
@@ -57,14 +51,14 @@ int api_anonymous_volumes_each(const struct agent_api *a,
     {
         json_array_foreach(docker_json_get(c, "Mounts"), k, m)
         {
-            const char *name = text(m, "Name");
+            const char *name = docker_json_text(m, "Name");
             json_t *v;
 
-            if (!more || strcmp(text(m, "Type"), "volume") != 0 || name[0] == '\0' ||
+            if (!more || strcmp(docker_json_text(m, "Type"), "volume") != 0 || name[0] == '\0' ||
                 json_object_get(seen, name) != NULL || is_named(a, m))
                 continue;
             v = volume_json(c, m);
-            more = visit(arg, v, text(c, "Id"));
+            more = visit(arg, v, docker_json_text(c, "Id"));
             (void)json_object_set_new(seen, name, v);
         }
     }

@@ -6,25 +6,19 @@
 
 #include "common/base/macro.h"
 #include "common/base/time.h"
+#include "common/json/member.h"
 
 #define LINE_MAX_BYTES ((size_t)16 << 20)
 #define ATTRIBUTES_MAX 32
 #define CLOCK_SKEW_NS  (60 * SW_NS_PER_S) /* tolerated clock skew between nodes */
 
-static const char *text(const json_t *o, const char *name)
-{
-    const char *s = json_string_value(json_object_get(o, name));
-
-    return s != NULL ? s : "";
-}
-
 static void emit_json(struct event_decoder *d, const json_t *o)
 {
     struct event_attribute attributes[ATTRIBUTES_MAX];
     struct event e = {
-        .type = text(o, "type"),
-        .action = text(o, "action"),
-        .id = text(o, "id"),
+        .type = sw_json_text(o, "type"),
+        .action = sw_json_text(o, "action"),
+        .id = sw_json_text(o, "id"),
         .attributes = attributes,
         .scope = "swarm",
         .time_ns = json_integer_value(json_object_get(o, "time")),

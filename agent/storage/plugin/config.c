@@ -12,13 +12,6 @@
 #define VOLUME_DRIVER "docker.volumedriver/"
 #define HTTP_SCHEME   "moby.plugins.http/v1"
 
-const char *plugin_text(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-
-    return text != NULL ? text : "";
-}
-
 json_t *plugin_member(const json_t *config, const char *section, const char *key)
 {
     return json_object_get(json_object_get(config, section), key);
@@ -155,8 +148,8 @@ static int refuse_type(const char *type, struct sw_err *err)
 static int check_interface(const json_t *interface, struct sw_err *err)
 {
     const json_t *types = json_object_get(interface, "Types");
-    const char *scheme = plugin_text(interface, "ProtocolScheme");
-    const char *socket = plugin_text(interface, "Socket");
+    const char *scheme = sw_json_text(interface, "ProtocolScheme");
+    const char *socket = sw_json_text(interface, "Socket");
 
     if (json_array_size(types) == 0)
         return sw_err_set(err, SW_E_INVALID, "Interface.Types must have " VOLUME_DRIVER "1.0");

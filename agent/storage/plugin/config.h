@@ -23,8 +23,6 @@
  */
 int plugin_config_parse(json_t **out, const char *text, size_t len, struct sw_err *err);
 
-/** plugin_text() - the string @key of @object; "" if it is absent or null. Borrowed. */
-const char *plugin_text(const json_t *object, const char *key);
 /** plugin_member() - the member @key of the object @section of @config, or NULL. Borrowed. */
 json_t *plugin_member(const json_t *config, const char *section, const char *key);
 /** plugin_list_has() - whether the array @list, which may be NULL, has the string @text. */

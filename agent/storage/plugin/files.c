@@ -13,6 +13,7 @@
 #include "common/io/file.h"
 #include "common/io/remove.h"
 #include "common/io/work.h"
+#include "common/json/member.h"
 #include "common/log/log.h"
 
 #define RECORDS "%s/plugins"
@@ -29,23 +30,24 @@ char *managed_record_path(const struct managed_plugins *all, const char *id)
 
 char *managed_bundle(const struct managed_plugin *p)
 {
-    return sw_asprintf(BUNDLES "/%s", p->all->o.state_dir, plugin_text(p->record, "Sandbox"));
+    return sw_asprintf(BUNDLES "/%s", p->all->o.state_dir, sw_json_text(p->record, "Sandbox"));
 }
 
 char *managed_upper_dir(const struct managed_plugin *p)
 {
-    return sw_asprintf(BUNDLES "/%s/upper", p->all->o.state_dir, plugin_text(p->record, "Sandbox"));
+    return sw_asprintf(BUNDLES "/%s/upper", p->all->o.state_dir,
+                       sw_json_text(p->record, "Sandbox"));
 }
 
 char *managed_mount_dir(const struct managed_plugin *p)
 {
-    return sw_asprintf(MOUNTS "/%s", p->all->o.state_dir, plugin_text(p->record, "Id"));
+    return sw_asprintf(MOUNTS "/%s", p->all->o.state_dir, sw_json_text(p->record, "Id"));
 }
 
 /* The ID is shortened, because the path of a socket has at most 107 bytes. */
 char *managed_socket_dir(const struct managed_plugin *p)
 {
-    return sw_asprintf("%s/plugins/%.12s", p->all->o.run_dir, plugin_text(p->record, "Id"));
+    return sw_asprintf("%s/plugins/%.12s", p->all->o.run_dir, sw_json_text(p->record, "Id"));
 }
 
 char *managed_socket(const struct managed_plugin *p)
@@ -53,7 +55,7 @@ char *managed_socket(const struct managed_plugin *p)
     SW_CLEANUP(sw_free_ptr) char *dir = managed_socket_dir(p);
 
     return sw_asprintf("%s/%s", dir,
-                       plugin_text(plugin_member(p->record, "Config", "Interface"), "Socket"));
+                       sw_json_text(plugin_member(p->record, "Config", "Interface"), "Socket"));
 }
 
 bool managed_has_sandbox(const struct managed_plugins *all, const char *id)
@@ -108,8 +110,8 @@ static int load_record(struct managed_plugins *all, const char *id, record_visit
     char *text;
     int r;
 
-    if (strcmp(plugin_text(record, "Id"), id) != 0 || !is_id(plugin_text(record, "Sandbox"), "") ||
-        plugin_text(record, "Name")[0] == '\0' ||
+    if (strcmp(sw_json_text(record, "Id"), id) != 0 ||
+        !is_id(sw_json_text(record, "Sandbox"), "") || sw_json_text(record, "Name")[0] == '\0' ||
         !json_is_object(json_object_get(record, "Values")) ||
         !json_is_object(json_object_get(record, "Config")))
         return sw_err_set(err, SW_E_CORRUPT, "%s is damaged or unreadable", path);

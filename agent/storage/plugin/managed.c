@@ -4,6 +4,7 @@
 
 #include "agent/storage/plugin/managed_priv.h"
 #include "agent/volume/plugin/client/plugin.h"
+#include "common/json/member.h"
 
 struct managed_plugins *managed_new(const struct managed_options *o)
 {
@@ -64,11 +65,11 @@ bool managed_is_enabled(const struct managed_plugin *p)
 
 void managed_register(const struct managed_plugin *p)
 {
-    const char *propagated = plugin_text(json_object_get(p->record, "Config"), "PropagatedMount");
+    const char *propagated = sw_json_text(json_object_get(p->record, "Config"), "PropagatedMount");
     SW_CLEANUP(sw_free_ptr) char *socket = managed_socket(p);
     SW_CLEANUP(sw_free_ptr) char *mount_dir = managed_mount_dir(p);
     SW_CLEANUP(sw_free_ptr) char *upper = managed_upper_dir(p);
-    const struct plugin_registration r = { .name = plugin_text(p->record, "Name"),
+    const struct plugin_registration r = { .name = sw_json_text(p->record, "Name"),
                                            .socket = socket,
                                            .propagated_mount =
                                                propagated[0] != '\0' ? propagated : NULL,
@@ -86,7 +87,7 @@ struct managed_plugin *managed_find_by(const struct managed_plugins *all, const 
     {
         struct managed_plugin *p = sw_list_entry(l, struct managed_plugin, link);
 
-        if (strcmp(plugin_text(p->record, key), value) == 0)
+        if (strcmp(sw_json_text(p->record, key), value) == 0)
             return p;
     }
     return NULL;
@@ -112,7 +113,7 @@ static size_t find_matches(const struct managed_plugins *all, const char *name,
     {
         struct managed_plugin *p = sw_list_entry(l, struct managed_plugin, link);
 
-        if (strncmp(plugin_text(p->record, "Id"), name, strlen(name)) == 0) {
+        if (strncmp(sw_json_text(p->record, "Id"), name, strlen(name)) == 0) {
             *out = p;
             n++;
         }
@@ -141,8 +142,8 @@ json_t *managed_inspect(const struct managed_plugin *p)
 
     return json_pack(
         "{s:O, s:b, s:s, s:s, s:s, s:o}", "Config", config, "Enabled", managed_is_enabled(p), "Id",
-        plugin_text(p->record, "Id"), "Name", plugin_text(p->record, "Name"), "PluginReference",
-        plugin_text(p->record, "Reference"), "Settings", plugin_config_settings(applied));
+        sw_json_text(p->record, "Id"), "Name", sw_json_text(p->record, "Name"), "PluginReference",
+        sw_json_text(p->record, "Reference"), "Settings", plugin_config_settings(applied));
 }
 
 json_t *managed_list(const struct managed_plugins *all)

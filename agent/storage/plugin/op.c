@@ -10,6 +10,7 @@
 #include "agent/storage/plugin/spec.h"
 #include "common/io/file.h"
 #include "common/io/work.h"
+#include "common/json/member.h"
 #include "common/log/log.h"
 
 struct managed_op *managed_op_new(struct managed_plugins *all, const struct managed_op_cb *cb,
@@ -51,7 +52,7 @@ int managed_op_open(struct managed_op *op, const char *name, struct sw_err *err)
     if (managed_find(op->all, name, &op->plugin, err) < 0)
         return err->code;
     op->record = json_copy(op->plugin->record);
-    return managed_op_lock(op, plugin_text(op->record, "Name"), err);
+    return managed_op_lock(op, sw_json_text(op->record, "Name"), err);
 }
 
 int managed_op_check(const struct managed_op *op, const char *policy, struct sw_err *err)
@@ -62,7 +63,7 @@ int managed_op_check(const struct managed_op *op, const char *policy, struct sw_
     if (plugin_spec_init(&spec, json_object_get(op->record, "Config"),
                          json_object_get(op->record, "Values"), err) < 0)
         return err->code;
-    return policy_check_plugin(policy, pulled ? plugin_text(op->record, "Reference") : NULL,
+    return policy_check_plugin(policy, pulled ? sw_json_text(op->record, "Reference") : NULL,
                                &spec.container, err);
 }
 
@@ -108,7 +109,7 @@ static void on_saved(void *arg, void *data, const struct sw_err *err)
 
 int managed_op_save(struct managed_op *op, managed_step *next, struct sw_err *err)
 {
-    const char *id = plugin_text(op->record != NULL ? op->record : op->plugin->record, "Id");
+    const char *id = sw_json_text(op->record != NULL ? op->record : op->plugin->record, "Id");
     struct save_job *job = sw_calloc(1, sizeof(*job));
     const struct sw_work_ops ops = { .work = save_work,
                                      .done = on_saved,
@@ -135,12 +136,12 @@ static void emit(const struct managed_op *op)
     const struct event_attribute name = { "name", op->name };
     struct event e = { .type = "plugin",
                        .action = op->action,
-                       .id = plugin_text(op->record, "Id"),
+                       .id = sw_json_text(op->record, "Id"),
                        .attributes = &name,
                        .n_attributes = 1 };
 
     if (strcmp(op->action, "pull") == 0) /* as in dockerd */
-        e.id = sw_image_name_familiar(plugin_text(op->record, "Reference"));
+        e.id = sw_image_name_familiar(sw_json_text(op->record, "Reference"));
     event_emit(op->all->o.events, &e);
     log_info("plugin operation completed plugin=%s action=%s", op->name, op->action);
 }

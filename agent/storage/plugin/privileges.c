@@ -32,7 +32,7 @@ static void add_paths(json_t *list, const char *name, const char *description,
 
 json_t *plugin_config_privileges(const json_t *config)
 {
-    const char *network = plugin_text(json_object_get(config, "Network"), "Type");
+    const char *network = sw_json_text(json_object_get(config, "Network"), "Type");
     json_t *capabilities = plugin_member(config, "Linux", "Capabilities");
     json_t *list = json_array();
 
@@ -71,7 +71,7 @@ int plugin_config_check_granted(const json_t *config, const json_t *granted, str
     json_auto_t *needed = plugin_config_privileges(config);
 
     for (size_t i = 0; i < json_array_size(needed); i++) {
-        const char *name = plugin_text(json_array_get(needed, i), "Name");
+        const char *name = sw_json_text(json_array_get(needed, i), "Name");
         const json_t *values = json_object_get(json_array_get(needed, i), "Value");
 
         for (size_t k = 0; k < json_array_size(values); k++) {

@@ -31,6 +31,7 @@
 #include "common/io/timer.h"
 #include "common/io/unixsock.h"
 #include "common/io/work.h"
+#include "common/json/member.h"
 #include "common/log/log.h"
 #include "common/rules/shown_text.h"
 
@@ -86,7 +87,7 @@ struct plugin_process {
 
 static const char *name_of(const struct plugin_process *p)
 {
-    return plugin_text(p->plugin->record, "Name");
+    return sw_json_text(p->plugin->record, "Name");
 }
 
 static int64_t elapsed_ms(const struct plugin_process *p)
@@ -288,7 +289,7 @@ static int adopt_sandbox(struct plugin_process *p, struct sw_err *err)
     SW_CLEANUP(sw_free_ptr) char *bundle = managed_bundle(p->plugin);
 
     return container_adopt(&p->sandbox, p->plugin->all->o.host,
-                           plugin_text(p->plugin->record, "Sandbox"), bundle, &events, err);
+                           sw_json_text(p->plugin->record, "Sandbox"), bundle, &events, err);
 }
 
 static int find_layers(const struct managed_plugin *plugin, struct sw_strs *out, struct sw_err *err)
@@ -296,7 +297,7 @@ static int find_layers(const struct managed_plugin *plugin, struct sw_strs *out,
     struct image_config *image = NULL;
 
     if (managed_open_images(plugin->all, err) < 0 ||
-        image_resolve(plugin->all->images, plugin_text(plugin->record, "Image"), &image, err) < 0)
+        image_resolve(plugin->all->images, sw_json_text(plugin->record, "Image"), &image, err) < 0)
         return err->code;
     for (size_t i = 0; i < image->n_lower; i++)
         sw_strs_add(out, image->lower[i]);
@@ -327,7 +328,7 @@ static int create_sandbox(struct plugin_process *p, const struct mount_job *dirs
     /* The plugins of cloud providers look up their server by its host name. */
     (void)gethostname(hostname, sizeof(hostname) - 1);
     spec.container.hostname = hostname;
-    spec.container.id = plugin_text(record, "Sandbox");
+    spec.container.id = sw_json_text(record, "Sandbox");
     spec.container.bundle = dirs->bundle;
     spec.container.lower = (const char *const *)layers.v;
     spec.container.upper = upper;

@@ -5,6 +5,7 @@
 #include "agent/storage/plugin/config.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/json/member.h"
 
 struct setting {
     json_t *entry;      /* of the config; borrowed */
@@ -15,7 +16,7 @@ struct setting {
 /* @key is "NAME" or "NAME.FIELD". */
 static bool has_name(const json_t *entry, const char *key)
 {
-    const char *name = plugin_text(entry, "Name");
+    const char *name = sw_json_text(entry, "Name");
     const size_t n = strlen(name);
 
     return n > 0 && strncmp(key, name, n) == 0 && (key[n] == '\0' || key + n == strrchr(key, '.'));
@@ -42,7 +43,7 @@ static int find_setting(const json_t *config, const char *key, struct setting *o
     bool exists = false;
 
     for (size_t i = 0; i < SW_ARRAY_LEN(found); i++) {
-        const char *suffix = key + strlen(plugin_text(found[i].entry, "Name"));
+        const char *suffix = key + strlen(sw_json_text(found[i].entry, "Name"));
 
         exists = exists || found[i].entry != NULL;
         if (plugin_list_has(json_object_get(found[i].entry, "Settable"), found[i].field) &&
@@ -67,7 +68,7 @@ int plugin_config_set(const json_t *config, json_t *values, const char *assignme
 
     if (find_setting(config, key, &s, err) < 0)
         return err->code;
-    full_key = sw_asprintf("%s.%s", plugin_text(s.entry, "Name"), s.field);
+    full_key = sw_asprintf("%s.%s", sw_json_text(s.entry, "Name"), s.field);
     (void)json_object_set_new(values, full_key,
                               json_string(assignment[n] == '=' ? assignment + n + 1 : ""));
     return 0;
@@ -122,8 +123,8 @@ json_t *plugin_config_settings(const json_t *config)
     json_array_foreach(json_object_get(config, "Env"), i, entry)
     {
         if (json_is_string(json_object_get(entry, "Value")))
-            (void)json_array_append_new(env, json_sprintf("%s=%s", plugin_text(entry, "Name"),
-                                                          plugin_text(entry, "Value")));
+            (void)json_array_append_new(env, json_sprintf("%s=%s", sw_json_text(entry, "Name"),
+                                                          sw_json_text(entry, "Value")));
     }
     return json_pack("{s:o, s:o, s:o, s:o}", "Args",
                      array_or_empty(plugin_member(config, "Args", "Value")), "Devices",

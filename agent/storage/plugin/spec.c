@@ -9,6 +9,7 @@
 #include "agent/storage/plugin/config.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
+#include "common/json/member.h"
 
 #define STANDARD_MOUNTS 4
 
@@ -61,8 +62,8 @@ static int add_bind(struct plugin_spec *s, const json_t *entry, struct sw_err *e
 {
     const json_t *options = json_object_get(entry, "Options");
     /* As under dockerd, the plugin sees what the host mounts below the source later. */
-    struct container_mount m = { .source = plugin_text(entry, "Source"),
-                                 .target = plugin_text(entry, "Destination"),
+    struct container_mount m = { .source = sw_json_text(entry, "Source"),
+                                 .target = sw_json_text(entry, "Destination"),
                                  .non_recursive = true,
                                  .propagation = "rslave" };
 
@@ -89,7 +90,7 @@ static int add_tmpfs(struct plugin_spec *s, const json_t *entry, struct sw_err *
         sw_buf_printf(&text, ",%s", json_string_value(json_array_get(options, i)));
     sw_strs_add(&s->tmpfs_options, sw_buf_str(&text));
     m->type = CONTAINER_MOUNT_TMPFS;
-    m->target = plugin_text(entry, "Destination");
+    m->target = sw_json_text(entry, "Destination");
     m->tmpfs_options = s->tmpfs_options.v[s->tmpfs_options.n - 1];
     return spec_tmpfs_parse(m, &parsed, err) < 0 ? sw_err_wrap(err, "Mounts.Options") : 0;
 }
@@ -97,9 +98,9 @@ static int add_tmpfs(struct plugin_spec *s, const json_t *entry, struct sw_err *
 static int add_mount(struct plugin_spec *s, const json_t *entry, struct sw_err *err)
 {
     const json_t *options = json_object_get(entry, "Options");
-    const char *type = plugin_text(entry, "Type");
+    const char *type = sw_json_text(entry, "Type");
 
-    if (check_absolute("Mounts.Destination", plugin_text(entry, "Destination"), err) < 0)
+    if (check_absolute("Mounts.Destination", sw_json_text(entry, "Destination"), err) < 0)
         return err->code;
     if (strcmp(type, "bind") == 0 || plugin_list_has(options, "bind") ||
         plugin_list_has(options, "rbind"))
@@ -112,7 +113,7 @@ static int add_mount(struct plugin_spec *s, const json_t *entry, struct sw_err *
 static int set_mounts(struct plugin_spec *s, struct sw_err *err)
 {
     const json_t *list = json_object_get(s->config, "Mounts");
-    const char *propagated = plugin_text(s->config, "PropagatedMount");
+    const char *propagated = sw_json_text(s->config, "PropagatedMount");
 
     s->mounts = sw_calloc(json_array_size(list) + STANDARD_MOUNTS, sizeof(*s->mounts));
     s->container.mounts = s->mounts;
@@ -132,7 +133,7 @@ static int set_devices(struct plugin_spec *s, struct sw_err *err)
     if (json_is_true(plugin_member(s->config, "Linux", "AllowAllDevices")))
         s->container.device_rules = all;
     for (size_t i = 0; i < json_array_size(list); i++) {
-        const char *path = plugin_text(json_array_get(list, i), "Path");
+        const char *path = sw_json_text(json_array_get(list, i), "Path");
 
         if (path[0] == '\0')
             continue;
@@ -148,7 +149,7 @@ static int set_devices(struct plugin_spec *s, struct sw_err *err)
 static int set_command(struct plugin_spec *s, struct sw_err *err)
 {
     json_auto_t *settings = plugin_config_settings(s->config);
-    const char *cwd = plugin_text(s->config, "WorkDir");
+    const char *cwd = sw_json_text(s->config, "WorkDir");
 
     (void)append(&s->argv, json_object_get(s->config, "Entrypoint"));
     s->container.argv = append(&s->argv, json_object_get(settings, "Args"));
@@ -169,7 +170,7 @@ static enum container_ns host_if(bool host)
 
 static int set_isolation(struct plugin_spec *s, struct sw_err *err)
 {
-    const char *network = plugin_text(json_object_get(s->config, "Network"), "Type");
+    const char *network = sw_json_text(json_object_get(s->config, "Network"), "Type");
     struct container_spec *c = &s->container;
 
     /* dockerd does not connect a plugin to a bridge either; it has only a loopback interface. */
@@ -212,7 +213,7 @@ static void add_host_file(struct plugin_spec *s, const char *path)
 void plugin_spec_add_standard_mounts(struct plugin_spec *s, const char *socket_dir,
                                      const char *propagated_dir)
 {
-    const char *propagated = plugin_text(s->config, "PropagatedMount");
+    const char *propagated = sw_json_text(s->config, "PropagatedMount");
 
     s->mounts[s->container.mounts_len++] =
         (struct container_mount){ .source = socket_dir, .target = "/run/docker/plugins" };

@@ -6,6 +6,7 @@
 #include "agent/sandbox/container.h"
 #include "agent/storage/plugin/managed_priv.h"
 #include "common/base/id.h"
+#include "common/json/member.h"
 
 static int parse_reference(struct image_ref *out, const char *text, struct sw_err *err)
 {
@@ -219,7 +220,7 @@ int managed_push(struct managed_op *op, const char *name, const char *auth, stru
     if (managed_op_open(op, name, err) < 0 || parse_reference(&ref, op->name, err) < 0 ||
         open_remote(op->all, &ref, auth, &what.to, err) < 0)
         return err->code;
-    what.id = plugin_text(op->record, "Image");
+    what.id = sw_json_text(op->record, "Image");
     op->action = "push";
     return image_push(op->all->images, &op->transfer, &what, &cb, op, err);
 }

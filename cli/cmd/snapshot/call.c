@@ -8,6 +8,7 @@
 #include "cli/cmd/common.h"
 #include "cli/yaml/dotenv.h"
 #include "common/backup/key.h"
+#include "common/json/member.h"
 #include "common/rules/shown_text.h"
 
 #define ENV_FILE_MAX_BYTES (4 * SNAPSHOT_KEY_VALUE_MAX)
@@ -113,7 +114,7 @@ int snapshot_key_read(const char *path, json_t **out, struct sw_err *err)
 
     if (snapshot_env_read(path, key, err) < 0)
         return sw_err_wrap(err, "read the recovery key");
-    if (*snapshot_key_get(key, SNAPSHOT_KEY_REPOSITORY) == '\0')
+    if (*sw_json_text(key, SNAPSHOT_KEY_REPOSITORY) == '\0')
         return sw_err_set(err, SW_E_INVALID,
                           "%s is not a recovery key: it has no " SNAPSHOT_KEY_REPOSITORY
                           ". While the cluster exists, \"swarm snapshot key\" prints the key",

@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/http/object_name.h"
+#include "common/json/member.h"
 #include "manager/api/backup/lines.h"
 #include "manager/api/backup/setup.h"
 #include "manager/api/backup/status_json.h"
@@ -146,14 +147,14 @@ static int start_operation(const struct api *a, struct http_request *req, struct
         return err->code;
     o.body = body;
     if (strcmp(o.operation, "probe") == 0) {
-        o.node = view_as_node(view_by_id(a->view, VIEW_NODE, manifest_str(body, "NodeID")));
+        o.node = view_as_node(view_by_id(a->view, VIEW_NODE, sw_json_text(body, "NodeID")));
         if (o.node == NULL)
             return sw_err_set(err, SW_E_INVALID, "NodeID is not the ID of a node");
     }
     if (api_snapshot_job(a, &job, &o, err) < 0)
         return err->code;
-    if (*manifest_str(body, "ID") != '\0')
-        http_set_object_name(req, manifest_str(body, "ID"));
+    if (*sw_json_text(body, "ID") != '\0')
+        http_set_object_name(req, sw_json_text(body, "ID"));
     http_on_close(req, on_client_gone, job);
     http_stream_start(req, 200, API_LINES_TYPE);
     return 0;

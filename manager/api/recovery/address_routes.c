@@ -89,25 +89,25 @@ static int make_address(const struct api_change *c, struct sw_err *err)
     Swarm__V1__FloatingAddress *a = pb_new(&swarm__v1__floating_address__descriptor);
     SW_CLEANUP(sw_strs_fini) struct sw_strs constraints = { 0 };
 
-    http_set_object_name(c->req, api_text(c->body, "Address"));
+    http_set_object_name(c->req, docker_json_text(c->body, "Address"));
     if (docker_json_check(c->body, "Hook", JSON_STRING, "Hook", err) < 0 ||
         docker_json_check(c->body, "Interface", JSON_STRING, "Interface", err) < 0 ||
         api_read_strings(c->body, "Constraints", &constraints, err) < 0)
         return err->code;
     for (size_t i = 0; i < constraints.n; i++)
         pb_add(&a->n_constraints, &a->constraints, sw_strdup(constraints.v[i]));
-    pb_set_string(&a->hook, api_text(c->body, "Hook"));
-    pb_set_string(&a->interface, api_text(c->body, "Interface"));
-    return address_add(c->view, api_text(c->body, "Address"), a, sw_now_ns(), c->txn, err);
+    pb_set_string(&a->hook, docker_json_text(c->body, "Hook"));
+    pb_set_string(&a->interface, docker_json_text(c->body, "Interface"));
+    return address_add(c->view, docker_json_text(c->body, "Address"), a, sw_now_ns(), c->txn, err);
 }
 
 static int make_move(const struct api_change *c, struct sw_err *err)
 {
     struct view_object *node;
 
-    if (api_text(c->body, "Node")[0] == '\0')
+    if (docker_json_text(c->body, "Node")[0] == '\0')
         return sw_err_set(err, SW_E_INVALID, "Node must be the name or ID of a node");
-    if (api_find_node(c->view, api_text(c->body, "Node"), true, &node, err) < 0)
+    if (api_find_node(c->view, docker_json_text(c->body, "Node"), true, &node, err) < 0)
         return err->code;
     return address_move(c->view, http_arg(c->req, "address"), view_as_node(node), sw_now_ns(),
                         c->txn, err);

@@ -98,15 +98,15 @@ static int read_volume(const json_t *entry, Swarm__V1__Restore *given, struct sw
     Swarm__V1__RestoreVolume *volume = pb_new(&swarm__v1__restore_volume__descriptor);
 
     pb_add(&given->n_volumes, &given->volumes, volume);
-    pb_set_string(&volume->name, api_text(entry, "Name"));
-    pb_set_string(&volume->node_id, api_text(entry, "NodeID"));
-    pb_set_string(&volume->hostname, api_text(entry, "Hostname"));
-    volume->reason = sw_asprintf("%.*s", REASON_BYTES_MAX, api_text(entry, "Reason"));
+    pb_set_string(&volume->name, docker_json_text(entry, "Name"));
+    pb_set_string(&volume->node_id, docker_json_text(entry, "NodeID"));
+    pb_set_string(&volume->hostname, docker_json_text(entry, "Hostname"));
+    volume->reason = sw_asprintf("%.*s", REASON_BYTES_MAX, docker_json_text(entry, "Reason"));
     sw_text_repair(volume->reason);
     volume->size_bytes = (uint64_t)docker_json_int(entry, "Size", 0);
     volume->current = docker_json_bool(entry, "Current", false);
     while (volume->state < SW_ARRAY_LEN(states) &&
-           strcmp(states[volume->state], api_text(entry, "State")) != 0)
+           strcmp(states[volume->state], docker_json_text(entry, "State")) != 0)
         volume->state++;
     if (volume->state == SW_ARRAY_LEN(states) || volume->name[0] == '\0' ||
         volume->node_id[0] == '\0')

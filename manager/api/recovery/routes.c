@@ -6,13 +6,6 @@
 #include "common/base/time.h"
 #include "common/json/member.h"
 
-const char *api_text(const json_t *object, const char *name)
-{
-    const char *text = docker_json_str(object, name);
-
-    return text != NULL ? text : "";
-}
-
 int api_read_strings(const json_t *body, const char *name, struct sw_strs *out, struct sw_err *err)
 {
     const json_t *item;

@@ -24,7 +24,5 @@ void api_commit(struct api *a, struct http_request *req, const char *const *memb
                 int (*make)(const struct api_change *c, struct sw_err *err));
 /** api_read_strings() - append the array @name of @body, if there is one. Return: 0; SW_E_INVALID. */
 int api_read_strings(const json_t *body, const char *name, struct sw_strs *out, struct sw_err *err);
-/** api_text() - the string @name of @object, borrowed; "" if there is none. */
-const char *api_text(const json_t *object, const char *name);
 
 #endif

@@ -6,6 +6,7 @@
 #include "common/backup/manifest.h"
 #include "common/base/alloc.h"
 #include "common/crypto/secret.h"
+#include "common/json/member.h"
 #include "manager/backup/scheduled/policy/status.h"
 #include "manager/view/node_index.h"
 
@@ -55,7 +56,7 @@ static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len
     if (json_object_get(line, "aux") != NULL)
         finish(job, json_object_get(line, "aux"), NULL);
     else if (json_object_get(line, "error") != NULL)
-        fail(job, manifest_int(line, "code"), manifest_str(line, "error"));
+        fail(job, sw_json_int(line, "code"), sw_json_text(line, "error"));
     else if (line != NULL && job->on_progress != NULL)
         job->on_progress(job->arg, line);
 }

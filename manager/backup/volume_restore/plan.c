@@ -4,6 +4,7 @@
 
 #include "common/backup/manifest.h"
 #include "common/base/alloc.h"
+#include "common/json/member.h"
 #include "manager/backup/volume_restore/restore.h"
 #include "manager/storage/use/use.h"
 #include "manager/view/level.h"
@@ -30,7 +31,7 @@ struct plan {
 
 static bool has(const json_t *entry, const char *member, const char *value)
 {
-    return strcmp(manifest_str(entry, member), value) == 0;
+    return strcmp(sw_json_text(entry, member), value) == 0;
 }
 
 static bool is_planned(const struct plan *p, const char *name)
@@ -45,7 +46,7 @@ static bool is_planned(const struct plan *p, const char *name)
 /* Return: NULL if that node has been removed. */
 static const struct view_node *source_of(const struct plan *p, const json_t *entry)
 {
-    const struct view_object *o = view_by_id(p->v, VIEW_NODE, manifest_str(entry, "NodeID"));
+    const struct view_object *o = view_by_id(p->v, VIEW_NODE, sw_json_text(entry, "NodeID"));
 
     return o != NULL ? view_as_node(o) : NULL;
 }
@@ -83,7 +84,7 @@ static int find_entry(const struct plan *p, const char *reference, const json_t 
 
     json_array_foreach(p->entries, i, entry)
     {
-        const char *state = manifest_str(entry, "CopyState");
+        const char *state = sw_json_text(entry, "CopyState");
 
         if (!is_meant(entry, reference))
             continue;
@@ -92,8 +93,8 @@ static int find_entry(const struct plan *p, const char *reference, const json_t 
             replicated = entry;
         any = entry;
         sw_buf_printf(&choices, "%s%s/%s (%s)", n++ > 0 ? ", " : "",
-                      manifest_str(entry, strchr(reference, '/') != NULL ? "NodeID" : "Hostname"),
-                      manifest_str(entry, "Name"), state[0] != '\0' ? state : "unused");
+                      sw_json_text(entry, strchr(reference, '/') != NULL ? "NodeID" : "Hostname"),
+                      sw_json_text(entry, "Name"), state[0] != '\0' ? state : "unused");
         if (strcmp(state, "current") == 0 || strcmp(state, "diverged") == 0) {
             used = entry;
             n_used++;
@@ -113,7 +114,7 @@ static int find_entry(const struct plan *p, const char *reference, const json_t 
 /* Return: the current copy of the slots that had the data of @entry, or NULL. */
 static const Swarm__V1__VolumeCopy *find_replaced(const struct plan *p, const json_t *entry)
 {
-    const Swarm__V1__Volume *record = volume_record(p->v, manifest_str(entry, "Name"));
+    const Swarm__V1__Volume *record = volume_record(p->v, sw_json_text(entry, "Name"));
     const Swarm__V1__VolumeCopy *only = NULL, *successor = NULL;
     size_t n_current = 0;
 
@@ -344,7 +345,7 @@ static int add_companion(struct plan *p, const struct item *of, const char *name
                          const Swarm__V1__VolumeCopy *copy, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr)
-    char *reference = sw_asprintf("%s/%s", manifest_str(of->entry, "NodeID"), name);
+    char *reference = sw_asprintf("%s/%s", sw_json_text(of->entry, "NodeID"), name);
     struct item item = { .name = name, .replaced = copy };
     struct sw_err absent;
 
@@ -407,17 +408,17 @@ static int add_companions(struct plan *p, struct sw_err *err)
 static int check_group(const struct plan *p, const struct item *item, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf others = SW_BUF_INIT;
-    const char *group = manifest_str(item->entry, "Group");
+    const char *group = sw_json_text(item->entry, "Group");
     const json_t *entry;
     size_t i;
 
     json_array_foreach(p->entries, i, entry)
     {
         if (group[0] != '\0' && has(entry, "Group", group) &&
-            has(entry, "NodeID", manifest_str(item->entry, "NodeID")) &&
+            has(entry, "NodeID", sw_json_text(item->entry, "NodeID")) &&
             !json_is_true(json_object_get(entry, "Live")) &&
-            !is_planned(p, manifest_str(entry, "Name")))
-            sw_buf_printf(&others, " %s", manifest_str(entry, "Name"));
+            !is_planned(p, sw_json_text(entry, "Name")))
+            sw_buf_printf(&others, " %s", sw_json_text(entry, "Name"));
     }
     if (others.len == 0 || json_is_true(json_object_get(item->entry, "Live")))
         return 0;
@@ -448,7 +449,7 @@ static int check_not_stale(const struct plan *p, const char *reference, const js
                 err, SW_E_CONFLICT,
                 "backup %s has only the %s copy %s/%s: name that, or %s/%s for the last "
                 "backup of the copy that was in use",
-                p->r->backup_id, manifest_str(entry, "CopyState"), manifest_str(entry, "Hostname"),
+                p->r->backup_id, sw_json_text(entry, "CopyState"), sw_json_text(entry, "Hostname"),
                 reference, copy->hostname, reference);
     }
     return 0;
@@ -464,7 +465,7 @@ static int check_not_namesake(const struct plan *p, const char *reference, const
     return sw_err_set(err, SW_E_CONFLICT,
                       "backup %s has only the unused local volume %s/%s: name that, or choose a "
                       "backup of the replicated one with --at",
-                      p->r->backup_id, manifest_str(entry, "Hostname"), reference);
+                      p->r->backup_id, sw_json_text(entry, "Hostname"), reference);
 }
 
 static int add_reference(struct plan *p, const char *reference, struct sw_err *err)
@@ -477,7 +478,7 @@ static int add_reference(struct plan *p, const char *reference, struct sw_err *e
         check_not_namesake(p, reference, item.entry, err) < 0)
         return err->code;
     if (item.name[0] == '\0') {
-        item.name = manifest_str(item.entry, "Name");
+        item.name = sw_json_text(item.entry, "Name");
         item.replaced =
             replicated_volume_find(p->v, item.name) == NULL ? find_replaced(p, item.entry) : NULL;
     } else if (replicated_volume_find(p->v, item.name) != NULL) {
@@ -494,7 +495,7 @@ int volume_restore_plan(const struct view *v, const json_t *manifest, Swarm__V1_
 {
     struct plan p = { .v = v, .entries = json_object_get(manifest, "Volumes"), .r = r };
 
-    pb_set_string(&r->backup_id, manifest_str(manifest, "ID"));
+    pb_set_string(&r->backup_id, sw_json_text(manifest, "ID"));
     for (size_t i = 0; i < r->n_references; i++) {
         if (add_reference(&p, r->references[i], err) < 0)
             return err->code;

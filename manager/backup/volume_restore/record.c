@@ -5,6 +5,7 @@
 #include "common/backup/manifest.h"
 #include "common/base/alloc.h"
 #include "common/base/text.h"
+#include "common/json/member.h"
 #include "manager/backup/volume_restore/restore.h"
 #include "manager/storage/use/use.h"
 #include "manager/volume/record.h"
@@ -135,9 +136,9 @@ void volume_restore_committed(Swarm__V1__VolumeRestore *r, const json_t *reply)
         pb_set_string(&r->volumes[i]->entry, "");
         json_array_foreach(json_object_get(reply, "Committed"), k, committed)
         {
-            const char *kept = manifest_str(committed, "Kept");
+            const char *kept = sw_json_text(committed, "Kept");
 
-            if (strcmp(manifest_str(committed, "Name"), r->volumes[i]->name) == 0 &&
+            if (strcmp(sw_json_text(committed, "Name"), r->volumes[i]->name) == 0 &&
                 is_volume_name(kept))
                 pb_set_string(&r->volumes[i]->kept, kept);
         }

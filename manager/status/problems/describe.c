@@ -6,6 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/time.h"
+#include "common/json/member.h"
 #include "common/rules/label.h"
 #include "manager/status/problems/entry.h"
 #include "manager/status/problems/object_state.h"
@@ -47,17 +48,16 @@ static json_t *describe(const struct view *v, const json_t *problem, const struc
     SW_CLEANUP(sw_buf_fini) struct sw_buf summary = SW_BUF_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf command = SW_BUF_INIT;
     const struct sw_problem_kind *k = problem_kind(problem);
-    const struct view_object *o = view_object(v, (uint64_t)problem_number(problem, "key"));
-    const char *name = problem_text(problem, "name");
+    const struct view_object *o = view_object(v, (uint64_t)sw_json_int(problem, "key"));
+    const char *name = sw_json_text(problem, "name");
     json_t *j;
 
     if (k->source == SW_PROBLEM_LOCAL) {
         o = self != NULL ? self->o : NULL;
         name = self != NULL ? description_hostname(self->n->description) : "on this node";
     }
-    problem_summarize(&(struct problem_summary){ k, name,
-                                                 (uint32_t)problem_number(problem, "count"),
-                                                 problem_number(problem, "run") != 0 },
+    problem_summarize(&(struct problem_summary){ k, name, (uint32_t)sw_json_int(problem, "count"),
+                                                 sw_json_int(problem, "run") != 0 },
                       &summary);
     sw_problem_command(k, name, o != NULL ? o->id : "", &command);
     j = json_pack("{s:s,s:s,s:s,s:s,s:o}", "Kind", k->name, "Severity",
@@ -67,11 +67,11 @@ static json_t *describe(const struct view *v, const json_t *problem, const struc
     if (o != NULL && o->kind == VIEW_SERVICE)
         text_put(j, "Stack", view_label(view_annotations(VIEW_SERVICE, o->msg), SW_LABEL_STACK),
                  STATE_NAME_MAX);
-    put_time(j, "Since", problem_number(problem, "since"));
-    put_time(j, "Until", problem_number(problem, "until"));
-    put_time(j, "RunStartedAt", problem_number(problem, "run"));
+    put_time(j, "Since", sw_json_int(problem, "since"));
+    put_time(j, "Until", sw_json_int(problem, "until"));
+    put_time(j, "RunStartedAt", sw_json_int(problem, "run"));
     text_put(j, "Summary", sw_buf_str(&summary), SIZE_MAX);
-    text_put(j, "Detail", problem_text(problem, "error"), SIZE_MAX);
+    text_put(j, "Detail", sw_json_text(problem, "error"), SIZE_MAX);
     text_put(j, "Remedy", k->remedy, SIZE_MAX);
     text_put(j, "Command", sw_buf_str(&command), SIZE_MAX);
     return j;
@@ -86,7 +86,7 @@ json_t *problems_describe(const struct view *v, const json_t *list, const struct
         for (size_t i = 0; i < json_array_size(list); i++) {
             const json_t *problem = json_array_get(list, i);
 
-            if (strcmp(problem_text(problem, "kind"), sw_problem_code(k)) == 0)
+            if (strcmp(sw_json_text(problem, "kind"), sw_problem_code(k)) == 0)
                 (void)json_array_append_new(problem_is_pending(problem) ? pending : problems,
                                             describe(v, problem, self));
         }

@@ -3,6 +3,7 @@
 
 #include <assert.h>
 
+#include "common/json/member.h"
 #include "manager/status/problems/object_state.h"
 #include "manager/status/problems/problems.h"
 #include "manager/status/problems/text.h"
@@ -36,21 +37,9 @@ void problem_defer(json_t *problem, int64_t until_ms, int64_t now_ms, int64_t *d
     problem_note_due(due_ms, until_ms);
 }
 
-const char *problem_text(const json_t *problem, const char *member)
-{
-    const char *s = json_string_value(json_object_get(problem, member));
-
-    return s != NULL ? s : "";
-}
-
-int64_t problem_number(const json_t *problem, const char *member)
-{
-    return json_integer_value(json_object_get(problem, member));
-}
-
 const struct sw_problem_kind *problem_kind(const json_t *problem)
 {
-    const struct sw_problem_kind *k = sw_problem_kind_by_code(problem_text(problem, "kind"));
+    const struct sw_problem_kind *k = sw_problem_kind_by_code(sw_json_text(problem, "kind"));
 
     assert(k != NULL);
     return k;
@@ -58,5 +47,5 @@ const struct sw_problem_kind *problem_kind(const json_t *problem)
 
 bool problem_is_pending(const json_t *problem)
 {
-    return problem_number(problem, "until") != 0;
+    return sw_json_int(problem, "until") != 0;
 }

@@ -21,9 +21,6 @@ void problem_defer(json_t *problem, int64_t until_ms, int64_t now_ms, int64_t *d
 /** problem_note_due() - lower @due_ms to @at_ms. In both, 0 means never. */
 void problem_note_due(int64_t *due_ms, int64_t at_ms);
 
-/** problem_text(), problem_number() - a member, borrowed; "" and 0 if it is absent. */
-const char *problem_text(const json_t *problem, const char *member);
-int64_t problem_number(const json_t *problem, const char *member);
 const struct sw_problem_kind *problem_kind(const json_t *problem); /* never NULL */
 bool problem_is_pending(const json_t *problem);
 

@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/time.h"
+#include "common/json/member.h"
 #include "common/rules/node_status.h"
 #include "manager/status/problems/entry.h"
 #include "manager/status/problems/object_state.h"
@@ -111,9 +112,9 @@ static bool is_listed(const json_t *list, const struct view_node *n, const char 
     for (size_t i = json_array_size(list); i-- > 0;) {
         const json_t *problem = json_array_get(list, i);
 
-        if ((uint64_t)problem_number(problem, "key") != n->o->key)
+        if ((uint64_t)sw_json_int(problem, "key") != n->o->key)
             break;
-        if (strcmp(problem_text(problem, "kind"), code) == 0)
+        if (strcmp(sw_json_text(problem, "kind"), code) == 0)
             return true;
     }
     return false;
@@ -225,6 +226,6 @@ json_t *nodes_examine(const struct view *v, const struct view_node *n, json_t *l
         return NULL;
     }
     if (is_expected)
-        problem_defer(j, problem_number(j, "since") + PROBLEM_MAINTENANCE_MS, now_ms, due_ms);
+        problem_defer(j, sw_json_int(j, "since") + PROBLEM_MAINTENANCE_MS, now_ms, due_ms);
     return is_down ? j : NULL;
 }

@@ -7,6 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/time.h"
+#include "common/json/member.h"
 #include "manager/status/problems/redact.h"
 #include "manager/status/problems/text.h"
 #include "manager/status/visualizer/past.h"
@@ -538,41 +539,29 @@ void changes_reset(struct changes *c, const struct view *v)
 
 /* ---- from a saved list ----------------------------------------------------------------------- */
 
-static uint64_t saved_number(const json_t *saved, const char *field)
-{
-    return (uint64_t)json_integer_value(json_object_get(saved, field));
-}
-
-static const char *saved_text(const json_t *saved, const char *field)
-{
-    const char *text = json_string_value(json_object_get(saved, field));
-
-    return text != NULL ? text : "";
-}
-
 static int restore_entry(struct changes *c, const json_t *saved)
 {
     static const char *const kinds[] = { "task", "service", "node" };
     struct news w = {
-        .key = saved_number(saved, "key"),
-        .service = saved_number(saved, "service"),
-        .node = saved_number(saved, "node"),
-        .name = saved_text(saved, "name"), /* includes the slot */
-        .from = saved_text(saved, "from"),
-        .to = saved_text(saved, "to"),
-        .error = saved_text(saved, "error"),
-        .at_ms = (int64_t)saved_number(saved, "at"),
+        .key = (uint64_t)sw_json_int(saved, "key"),
+        .service = (uint64_t)sw_json_int(saved, "service"),
+        .node = (uint64_t)sw_json_int(saved, "node"),
+        .name = sw_json_text(saved, "name"), /* includes the slot */
+        .from = sw_json_text(saved, "from"),
+        .to = sw_json_text(saved, "to"),
+        .error = sw_json_text(saved, "error"),
+        .at_ms = (int64_t)(uint64_t)sw_json_int(saved, "at"),
     };
 
     for (size_t i = 0; i < SW_ARRAY_LEN(kinds); i++) {
-        if (strcmp(saved_text(saved, "kind"), kinds[i]) == 0)
+        if (strcmp(sw_json_text(saved, "kind"), kinds[i]) == 0)
             w.kind = kinds[i];
     }
     if (w.kind == NULL || !past_is_time(w.at_ms))
         return SW_E_CORRUPT;
     note(c, &w, false);
-    set_counts(c, (uint32_t)saved_number(saved, "failures"),
-               (uint32_t)saved_number(saved, "exits"));
+    set_counts(c, (uint32_t)(uint64_t)sw_json_int(saved, "failures"),
+               (uint32_t)(uint64_t)sw_json_int(saved, "exits"));
     if (w.kind == kinds[0] && !is_folded(c->list[c->n - 1].e))
         c->list[c->n - 1].task = w.key;
     return 0;

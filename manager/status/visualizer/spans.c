@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/json/member.h"
 #include "manager/status/problems/text.h"
 #include "manager/status/visualizer/state.h"
 
@@ -18,13 +19,6 @@ struct span {
     char kind[32];
     char name[STATE_NAME_MAX + 1];
 };
-
-static const char *text_of(const json_t *problem, const char *field)
-{
-    const char *text = json_string_value(json_object_get(problem, field));
-
-    return text != NULL ? text : "";
-}
 
 static void drop(struct spans *s, struct span *span)
 {
@@ -52,8 +46,8 @@ static struct span *add(struct spans *s, const json_t *named, int64_t from_ms)
 
     span->key = json_integer_value(json_object_get(named, "key"));
     span->from_ms = from_ms;
-    (void)snprintf(span->kind, sizeof(span->kind), "%s", text_of(named, "kind"));
-    (void)snprintf(span->name, sizeof(span->name), "%s", text_of(named, "name"));
+    (void)snprintf(span->kind, sizeof(span->kind), "%s", sw_json_text(named, "kind"));
+    (void)snprintf(span->name, sizeof(span->name), "%s", sw_json_text(named, "name"));
     sw_list_push_back(&s->list, &span->link);
     s->n++;
     return span;
@@ -63,7 +57,7 @@ static struct span *add(struct spans *s, const json_t *named, int64_t from_ms)
 static struct span *span_of(struct spans *s, const json_t *problem, int64_t now_ms)
 {
     json_int_t key = json_integer_value(json_object_get(problem, "key"));
-    const char *kind = text_of(problem, "kind");
+    const char *kind = sw_json_text(problem, "kind");
 
     sw_list_each(l, &s->list)
     {
@@ -186,8 +180,8 @@ static int restore_span(struct spans *s, const json_t *saved, int64_t end_ms)
         json_integer_value(json_object_get(saved, problem != NULL ? "changed" : "to"));
     struct span *span;
 
-    if (text_of(saved, "kind")[0] == '\0' || !past_is_time(from_ms) || !past_is_time(changed_ms) ||
-        (problem != NULL && !json_is_object(problem)))
+    if (sw_json_text(saved, "kind")[0] == '\0' || !past_is_time(from_ms) ||
+        !past_is_time(changed_ms) || (problem != NULL && !json_is_object(problem)))
         return SW_E_CORRUPT;
     span = add(s, saved, from_ms);
     span->changed_ms = problem != NULL ? end_ms : changed_ms;

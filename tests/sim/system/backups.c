@@ -7,6 +7,7 @@
 #include "common/backup/manifest.h"
 #include "common/base/alloc.h"
 #include "common/base/parse.h"
+#include "common/json/member.h"
 #include "manager/backup/scheduled/policy/status.h"
 #include "tests/sim/system/cluster.h"
 #include "tests/sim/system/scenario.h"
@@ -61,7 +62,7 @@ static void on_call(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, v
     (void)arg;
     if (!n->is_manager)
         sim_fail("O19: the worker %s got the recovery key", n->host.name);
-    if (strcmp(manifest_str(request, "Operation"), "create") != 0) {
+    if (strcmp(sw_json_text(request, "Operation"), "create") != 0) {
         reply(s, json_pack("{s:{}}", "aux"));
         return;
     }

@@ -2,6 +2,7 @@
  * account.c - the ACME account (RFC 8555, 7.3). */
 #include "agent/https/acme/helper/jws.h"
 #include "agent/https/acme/helper/steps.h"
+#include "common/json/member.h"
 #include "proto/pb.h"
 
 static json_t *contact_of(const Swarm__V1__AcmeSettings *settings)
@@ -15,7 +16,7 @@ static int post_new_account(struct acme_step *s, const json_t *payload, struct s
 {
     struct acme_client *c = &s->client;
 
-    if (acme_post(c, acme_json_string(c->directory, "newAccount"), payload, err) < 0)
+    if (acme_post(c, sw_json_text(c->directory, "newAccount"), payload, err) < 0)
         return err->code;
     if (c->response.location[0] == '\0')
         return sw_err_set(err, SW_E_PROTOCOL, "the CA did not send the account's URL");
@@ -37,7 +38,7 @@ static json_t *external_binding(const struct acme_client *c)
 {
     json_auto_t *jwk = jws_public_key(c->key);
     json_auto_t *header = json_pack("{s:s,s:s}", "kid", c->settings->eab_key_id, "url",
-                                    acme_json_string(c->directory, "newAccount"));
+                                    sw_json_text(c->directory, "newAccount"));
 
     return jws_mac(c->settings->eab_key.data, c->settings->eab_key.len, header, jwk);
 }
@@ -63,7 +64,7 @@ static int create(struct acme_step *s, const char *key, struct sw_err *err)
 /* RFC 8555, 7.3.5 */
 static int change_key(struct acme_client *c, const char *next_pem, struct sw_err *err)
 {
-    const char *url = acme_json_string(c->directory, "keyChange");
+    const char *url = sw_json_text(c->directory, "keyChange");
     SW_CLEANUP(EVP_PKEY_free_ptr) EVP_PKEY *next = NULL;
     json_auto_t *header = NULL;
     json_auto_t *inner = NULL;

@@ -3,13 +3,14 @@
 
 #include "agent/https/acme/helper/jws.h"
 #include "agent/https/acme/helper/network.h"
+#include "common/json/member.h"
 
 #define ERROR_PREFIX   "urn:ietf:params:acme:error:"
 #define NONCE_ATTEMPTS 16
 
 bool acme_problem_is(const struct acme_client *c, const char *type)
 {
-    const char *s = acme_json_string(c->response.json, "type");
+    const char *s = sw_json_text(c->response.json, "type");
 
     return strncmp(s, ERROR_PREFIX, strlen(ERROR_PREFIX)) == 0 &&
            strcmp(s + strlen(ERROR_PREFIX), type) == 0;
@@ -18,9 +19,9 @@ bool acme_problem_is(const struct acme_client *c, const char *type)
 const char *acme_problem_detail(const json_t *problem)
 {
     const char *choices[] = {
-        acme_json_string(json_array_get(json_object_get(problem, "subproblems"), 0), "detail"),
-        acme_json_string(problem, "detail"),
-        acme_json_string(problem, "type"),
+        sw_json_text(json_array_get(json_object_get(problem, "subproblems"), 0), "detail"),
+        sw_json_text(problem, "detail"),
+        sw_json_text(problem, "type"),
     };
 
     for (size_t i = 0; i < sizeof(choices) / sizeof(choices[0]); i++) {
@@ -76,7 +77,7 @@ static int post_once(struct acme_client *c, const char *url, const json_t *paylo
     json_auto_t *jws = NULL;
 
     if (c->response.nonce[0] == '\0' &&
-        request(c, "HEAD", acme_json_string(c->directory, "newNonce"), NULL, err) < 0)
+        request(c, "HEAD", sw_json_text(c->directory, "newNonce"), NULL, err) < 0)
         return err->code;
     header =
         json_pack("{s:s,s:s,s:s*,s:o*}", "url", url, "nonce", c->response.nonce, "kid",
@@ -112,7 +113,7 @@ int acme_client_open(struct acme_client *c, const Swarm__V1__AcmeSettings *setti
     c->settings = settings;
     if (acme_get(c, settings->url, err) < 0 && err->code != SW_E_FORBIDDEN)
         return err->code;
-    if (!acme_is_url(acme_json_string(c->response.json, "newOrder")))
+    if (!acme_is_url(sw_json_text(c->response.json, "newOrder")))
         return sw_err_set(err, SW_E_PROTOCOL,
                           "%.200s is not an ACME directory (status %ld): check --acme-url",
                           settings->url, c->response.status);

@@ -3,6 +3,7 @@
 #include "agent/https/acme/helper/dns.h"
 #include "agent/https/acme/helper/network.h"
 #include "agent/https/acme/helper/steps.h"
+#include "common/json/member.h"
 #include "common/rules/tls/acme.h"
 
 #define API_URL   "https://api.cloudflare.com/client/v4"
@@ -33,7 +34,7 @@ static int call(struct acme_step *s, const char *method, const char *url, const 
     s->reply->retry_after_s = r.retry_after_s;
     first = json_array_get(json_object_get(r.json, "errors"), 0);
     return sw_err_set(err, SW_E_UNAVAILABLE, "Cloudflare responded with status %ld%s%.200s%s",
-                      r.status, first != NULL ? ": " : "", acme_json_string(first, "message"),
+                      r.status, first != NULL ? ": " : "", sw_json_text(first, "message"),
                       r.status == 401 || r.status == 403 ? "; " PERMISSIONS : "");
 }
 
@@ -67,7 +68,7 @@ static int find_zone(struct acme_step *s, char **out, struct sw_err *err)
 
         if (zone[0] != '_' && list(s, url, zones, err) < 0)
             return err->code;
-        id = acme_json_string(json_array_get(zones, 0), "id");
+        id = sw_json_text(json_array_get(zones, 0), "id");
         if (sw_acme_is_token(id)) {
             *out = sw_asprintf(API_URL "/zones/%s/dns_records", id);
             return 0;
@@ -92,8 +93,8 @@ static int find_records(struct acme_step *s, const char *records_url, struct sw_
         const json_t *r = json_array_get(records, i);
 
         if ((acme_json_is(r, "content", quoted) || acme_json_is(r, "content", txt->value)) &&
-            sw_acme_is_token(acme_json_string(r, "id")))
-            sw_strs_take(out, sw_asprintf("%s/%s", records_url, acme_json_string(r, "id")));
+            sw_acme_is_token(sw_json_text(r, "id")))
+            sw_strs_take(out, sw_asprintf("%s/%s", records_url, sw_json_text(r, "id")));
     }
     return 0;
 }

@@ -3,6 +3,7 @@
 #include "agent/https/acme/helper/jws.h"
 #include "agent/https/acme/helper/steps.h"
 #include "common/base/time.h"
+#include "common/json/member.h"
 #include "proto/pb.h"
 
 #define REASON_KEY_COMPROMISE 1 /* RFC 5280, 5.3.1 */
@@ -11,7 +12,7 @@
 int acme_renewal_info(struct acme_step *s, struct sw_err *err)
 {
     struct acme_client *c = &s->client;
-    const char *base = acme_json_string(c->directory, "renewalInfo");
+    const char *base = sw_json_text(c->directory, "renewalInfo");
     SW_CLEANUP(sw_free_ptr) char *url = NULL;
     const json_t *window;
     int64_t start_ns, end_ns;
@@ -23,8 +24,8 @@ int acme_renewal_info(struct acme_step *s, struct sw_err *err)
     if (acme_get(c, url, err) < 0)
         return err->code;
     window = json_object_get(c->response.json, "suggestedWindow");
-    if (!sw_rfc3339_parse(acme_json_string(window, "start"), &start_ns) ||
-        !sw_rfc3339_parse(acme_json_string(window, "end"), &end_ns) || end_ns <= start_ns)
+    if (!sw_rfc3339_parse(sw_json_text(window, "start"), &start_ns) ||
+        !sw_rfc3339_parse(sw_json_text(window, "end"), &end_ns) || end_ns <= start_ns)
         return sw_err_set(err, SW_E_PROTOCOL, "the CA sent an invalid renewal window");
     s->reply->renewal_info = pb_new(&swarm__v1__acme_renewal_info__descriptor);
     s->reply->renewal_info->start_ms = start_ns / SW_NS_PER_MS;
@@ -51,7 +52,7 @@ int acme_revoke(struct acme_step *s, struct sw_err *err)
     text = jws_base64(der, (size_t)len);
     OPENSSL_free(der);
     payload = json_pack("{s:s,s:i}", "certificate", text, "reason", REASON_KEY_COMPROMISE);
-    if (acme_post(c, acme_json_string(c->directory, "revokeCert"), payload, err) < 0 &&
+    if (acme_post(c, sw_json_text(c->directory, "revokeCert"), payload, err) < 0 &&
         !acme_problem_is(c, "alreadyRevoked"))
         return err->code;
     return 0;

@@ -8,19 +8,12 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-
-/** acme_json_string() - a string member, borrowed; "" if it is absent or has another type. */
-static inline const char *acme_json_string(const json_t *object, const char *member)
-{
-    const char *s = json_string_value(json_object_get(object, member));
-
-    return s != NULL ? s : "";
-}
+#include "common/json/member.h"
 
 /** acme_json_is() - true if @member is the string @value. */
 static inline bool acme_json_is(const json_t *object, const char *member, const char *value)
 {
-    return strcmp(acme_json_string(object, member), value) == 0;
+    return strcmp(sw_json_text(object, member), value) == 0;
 }
 
 /** acme_json_text() - @j without spaces and with sorted keys, or "" for NULL. For sw_free(). */

@@ -9,6 +9,7 @@
 #include "agent/https/acme/helper/json.h"
 #include "agent/https/acme/helper/x509.h"
 #include "common/base/base64.h"
+#include "common/json/member.h"
 
 #define P256_BYTES 32
 
@@ -82,8 +83,7 @@ static char *signing_input(json_t *jws, const char *alg, json_t *header, const j
     head = acme_json_text(header);
     set_base64(jws, "protected", head, strlen(head));
     set_base64(jws, "payload", body, strlen(body));
-    return sw_asprintf("%s.%s", acme_json_string(jws, "protected"),
-                       acme_json_string(jws, "payload"));
+    return sw_asprintf("%s.%s", sw_json_text(jws, "protected"), sw_json_text(jws, "payload"));
 }
 
 json_t *jws_sign(EVP_PKEY *key, json_t *header, const json_t *payload)

@@ -6,6 +6,7 @@
 #include "agent/https/acme/helper/network.h"
 #include "agent/https/acme/helper/steps.h"
 #include "common/base/macro.h"
+#include "common/json/member.h"
 #include "common/rules/tls/acme.h"
 #include "proto/pb.h"
 
@@ -73,7 +74,7 @@ static int post_new_order(struct acme_step *s, struct sw_err *err)
 {
     const Swarm__V1__TlsKeyPair *old = s->request->pair;
     struct acme_client *c = &s->client;
-    const char *url = acme_json_string(c->directory, "newOrder");
+    const char *url = sw_json_text(c->directory, "newOrder");
     json_auto_t *payload =
         json_pack("{s:[{s:s,s:s}]}", "identifiers", "type", "dns", "value", s->request->name);
     int r;
@@ -100,15 +101,15 @@ static int choose_challenge(struct acme_step *s, Swarm__V1__AcmeOrder *o, struct
     bool by_dns = c->settings->dns[0] != '\0';
     const char *type = by_dns ? "dns-01" : "http-01";
     const json_t *challenge = find_challenge(c->response.json, "type", type);
-    const char *token = acme_json_string(challenge, "token");
+    const char *token = sw_json_text(challenge, "token");
     SW_CLEANUP(sw_free_ptr) char *thumbprint = jws_thumbprint(c->key);
     SW_CLEANUP(sw_free_ptr) char *response = sw_asprintf("%s.%s", token, thumbprint);
 
     if (challenge == NULL)
         return sw_err_set(err, SW_E_FORBIDDEN, "the CA does not offer the challenge %s", type);
-    if (!sw_acme_is_token(token) || !acme_is_url(acme_json_string(challenge, "url")))
+    if (!sw_acme_is_token(token) || !acme_is_url(sw_json_text(challenge, "url")))
         return sw_err_set(err, SW_E_PROTOCOL, "the CA sent an invalid challenge");
-    pb_set_string(&o->challenge_url, acme_json_string(challenge, "url"));
+    pb_set_string(&o->challenge_url, sw_json_text(challenge, "url"));
     if (!by_dns) {
         pb_set_string(&o->token, token);
         pb_set_string(&o->key_authorization, response);
@@ -178,7 +179,7 @@ static int finalize(struct acme_step *s, struct sw_err *err)
         return err->code;
     csr = x509_csr(s->request->name, key);
     payload = json_pack("{s:s}", "csr", csr);
-    if (acme_post(c, acme_json_string(c->response.json, "finalize"), payload, err) < 0 &&
+    if (acme_post(c, sw_json_text(c->response.json, "finalize"), payload, err) < 0 &&
         !acme_problem_is(c, "orderNotReady"))
         return err->code;
     return ACME_PENDING;
@@ -190,7 +191,7 @@ static int download(struct acme_step *s, struct sw_err *err)
     SW_CLEANUP(sw_free_ptr) char *pem = NULL;
     struct acme_client *c = &s->client;
 
-    if (acme_post(c, acme_json_string(c->response.json, "certificate"), NULL, err) < 0)
+    if (acme_post(c, sw_json_text(c->response.json, "certificate"), NULL, err) < 0)
         return err->code;
     pem = sw_asprintf("%s\n%s", sw_buf_str(&c->response.body), s->request->order->key);
     if (import_pair(pem, &pair, err) < 0)

@@ -11,6 +11,7 @@
 #include "agent/storage/backup/helper/restic.h"
 #include "agent/storage/backup/helper/volumes.h"
 #include "common/base/time.h"
+#include "common/json/member.h"
 
 static void backup_fini(struct backup *b)
 {
@@ -45,8 +46,8 @@ static int begin(struct backup *b, struct sw_err *err)
         return err->code;
     b->manifest =
         json_pack("{s:i,s:s,s:s,s:s,s:b,s:{},s:[],s:[],s:[],s:[],s:o}", "Version", MANIFEST_VERSION,
-                  "ClusterID", manifest_str(request, "ClusterID"), "NodeID",
-                  manifest_str(request, "NodeID"), "CreatedAt", now, "Complete", true, "State",
+                  "ClusterID", sw_json_text(request, "ClusterID"), "NodeID",
+                  sw_json_text(request, "NodeID"), "CreatedAt", now, "Complete", true, "State",
                   "Volumes", "Images", "Excluded", "Warnings", "Nodes", nodes);
     return b->manifest == NULL ? sw_err_set(err, SW_E_PROTOCOL, "the list of nodes is not JSON")
                                : 0;
@@ -61,7 +62,7 @@ static int save_state(struct backup *b, struct sw_err *err)
     int r = item_save(b->op, &source, "cluster.backup", entry, err);
 
     return r == ITEM_SOURCE_FAILED ? sw_err_set(err, SW_E_UNAVAILABLE, "read the cluster state: %s",
-                                                manifest_str(entry, "Error"))
+                                                sw_json_text(entry, "Error"))
                                    : r;
 }
 
@@ -93,7 +94,7 @@ static int save_manifest(struct backup *b, json_t *item, struct sw_err *err)
     if (catalog_load(&now, b->op, err) < 0 || check_entries(b, &now, err) < 0)
         return err->code;
     tags = sw_asprintf(TAG_MANIFEST "," TAG_CLUSTER "%s," TAG_SEQUENCE "%lld",
-                       manifest_str(b->manifest, "ClusterID"),
+                       sw_json_text(b->manifest, "ClusterID"),
                        now.n > 0 ? (long long)now.backups[0].sequence + 1 : 1);
     text = sw_allocated(json_dumps(b->manifest, JSON_INDENT(1)));
     if (strlen(text) > MANIFEST_MAX_BYTES)
@@ -126,7 +127,7 @@ int backup_create(struct operation *op, json_t **result, struct sw_err *err)
         operation_status(op, id, json_string_value(warning));
     }
     (void)json_object_del(b.manifest, "Nodes");
-    *result = json_pack("{s:s#,s:O}", "ID", manifest_str(item, "Snapshot"), MANIFEST_ID_CHARS,
+    *result = json_pack("{s:s#,s:O}", "ID", sw_json_text(item, "Snapshot"), MANIFEST_ID_CHARS,
                         "Manifest", b.manifest);
     (void)json_object_set(*result, "Warning", b.volume_warning);
     if (prune_and_check(op, &failure) < 0) {

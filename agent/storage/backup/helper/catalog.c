@@ -12,6 +12,7 @@
 #include "common/base/parse.h"
 #include "common/base/strs.h"
 #include "common/io/file.h"
+#include "common/json/member.h"
 
 #define CACHE_DIR "%s/manifests"
 
@@ -70,24 +71,24 @@ int catalog_load(struct catalog *c, struct operation *op, struct sw_err *err)
     json_array_foreach(list, i, s)
     {
         const char *cluster = find_tag(s, TAG_CLUSTER);
-        struct catalog_backup b = { .snapshot = manifest_str(s, "id"),
+        struct catalog_backup b = { .snapshot = sw_json_text(s, "id"),
                                     .time_ns = manifest_time_ns(s, "time") };
 
         if (!manifest_is_id(b.snapshot) || json_object_get(c->snapshots, b.snapshot) != NULL)
             continue;
         (void)json_object_set(c->snapshots, b.snapshot, s);
         (void)sw_int_parse(find_tag(s, TAG_SEQUENCE), 0, INT64_MAX - 1, &b.sequence);
-        if (manifest_is_id(manifest_str(s, "original")))
-            (void)json_object_set(c->new_ids, manifest_str(s, "original"),
+        if (manifest_is_id(sw_json_text(s, "original")))
+            (void)json_object_set(c->new_ids, sw_json_text(s, "original"),
                                   json_object_get(s, "id"));
         b.new_ids = c->new_ids;
-        b.own = cluster != NULL && strcmp(cluster, manifest_str(op->request, "ClusterID")) == 0;
+        b.own = cluster != NULL && strcmp(cluster, sw_json_text(op->request, "ClusterID")) == 0;
         if (find_tag(s, TAG_MANIFEST) != NULL)
             c->backups[c->n++] = b;
     }
     json_array_foreach(list, i, s) /* an original that still exists takes precedence */
     {
-        (void)json_object_del(c->new_ids, manifest_str(s, "id"));
+        (void)json_object_del(c->new_ids, sw_json_text(s, "id"));
     }
     qsort(c->backups, c->n, sizeof(*c->backups), newest_first);
     return 0;
@@ -118,7 +119,7 @@ static void apply_new_ids(const struct catalog_backup *b)
 
     json_array_foreach(entries, i, entry)
     {
-        json_t *id = json_object_get(b->new_ids, manifest_str(entry, "Snapshot"));
+        json_t *id = json_object_get(b->new_ids, sw_json_text(entry, "Snapshot"));
 
         if (id != NULL)
             (void)json_object_set(entry, "Snapshot", id);
@@ -151,7 +152,7 @@ int catalog_read(struct catalog_backup *b, struct operation *op, struct sw_err *
 
 bool catalog_has(const struct catalog *c, const json_t *entry)
 {
-    return json_object_get(c->snapshots, manifest_str(entry, "Snapshot")) != NULL;
+    return json_object_get(c->snapshots, sw_json_text(entry, "Snapshot")) != NULL;
 }
 
 bool catalog_is_damaged(const struct catalog *c, const json_t *manifest)
@@ -172,7 +173,7 @@ int catalog_judge(struct catalog *c, struct operation *op, struct retention_entr
                   struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) struct retention_entry *entries = sw_calloc(c->n + 1, sizeof(*entries));
-    int64_t keep = manifest_int(op->request, "Keep");
+    int64_t keep = sw_json_int(op->request, "Keep");
 
     for (size_t i = 0; i < c->n; i++) {
         int r = catalog_read(&c->backups[i], op, err);
@@ -182,7 +183,7 @@ int catalog_judge(struct catalog *c, struct operation *op, struct retention_entr
         entries[i].manifest = c->backups[i].manifest;
         entries[i].damaged = catalog_is_damaged(c, entries[i].manifest);
     }
-    retention_decide(entries, c->n, manifest_str(op->request, "ClusterID"),
+    retention_decide(entries, c->n, sw_json_text(op->request, "ClusterID"),
                      keep > 0 ? (size_t)keep : SIZE_MAX);
     *out = sw_steal(entries);
     return 0;
@@ -190,7 +191,7 @@ int catalog_judge(struct catalog *c, struct operation *op, struct retention_entr
 
 int catalog_resolve(const struct catalog *c, json_t *entry, struct sw_err *err)
 {
-    const char *prefix = manifest_str(entry, "Snapshot");
+    const char *prefix = sw_json_text(entry, "Snapshot");
     const char *id, *found = NULL;
     const json_t *snapshot;
     size_t matches = 0;

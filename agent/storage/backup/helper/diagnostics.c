@@ -7,6 +7,7 @@
 #include "common/backup/key.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/json/member.h"
 #include "common/rules/shown_text.h"
 
 #define FATAL "Fatal: "
@@ -60,7 +61,7 @@ static size_t secret_len(const json_t *key, const char *line, const char *s)
     if (at != NULL)
         return (size_t)(at - s);
     for (size_t i = 0; i < SW_ARRAY_LEN(secrets); i++) {
-        const char *value = snapshot_key_get(key, secrets[i]);
+        const char *value = sw_json_text(key, secrets[i]);
 
         if (*value != '\0' && strncmp(s, value, strlen(value)) == 0)
             return strlen(value);

@@ -10,6 +10,7 @@
 #include "common/base/buf.h"
 #include "common/base/time.h"
 #include "common/crypto/backup.h"
+#include "common/json/member.h"
 
 #define IDLE_S             120
 #define TOTAL_S            (48 * 3600L) /* also ends the response of a node that keeps sending */
@@ -184,8 +185,8 @@ int engine_send(struct operation *op, const struct engine_request *req, json_t *
 
     if (t.failed)
         return sw_err_set(err, t.failure.code, "%s", t.failure.msg);
-    if (status >= 300 && *manifest_str(response, "message") != '\0')
-        return sw_err_set(err, code_of(status), "%s", manifest_str(response, "message"));
+    if (status >= 300 && *sw_json_text(response, "message") != '\0')
+        return sw_err_set(err, code_of(status), "%s", sw_json_text(response, "message"));
     if (status >= 300)
         return sw_err_set(err, code_of(status), "the daemon responded with status %ld", status);
     if (code == CURLE_PARTIAL_FILE)

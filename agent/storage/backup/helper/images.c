@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/storage/backup/helper/item.h"
+#include "common/json/member.h"
 
 #define FETCH_S     3600 /* swarmd responds when it has the image */
 #define IN_REGISTRY 2
@@ -19,7 +20,7 @@ static json_t *find_previous(const struct backup *b, const char *digest)
 
     json_array_foreach(json_object_get(b->previous, "Images"), i, entry)
     {
-        if (strcmp(manifest_str(entry, "Digest"), digest) == 0 && catalog_has(&b->catalog, entry))
+        if (strcmp(sw_json_text(entry, "Digest"), digest) == 0 && catalog_has(&b->catalog, entry))
             return entry;
     }
     return NULL;
@@ -32,7 +33,7 @@ static int fetch_and_save(struct backup *b, const json_t *candidate, json_t *ent
     const struct engine_request fetch = {
         .method = "POST", .path = "/snapshots/images/fetch", .body = candidate, .idle_s = FETCH_S
     };
-    SW_CLEANUP(sw_free_ptr) char *reference = engine_escape(manifest_str(candidate, "Reference"));
+    SW_CLEANUP(sw_free_ptr) char *reference = engine_escape(sw_json_text(candidate, "Reference"));
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/images/get?names=%s", reference);
     json_auto_t *image = NULL;
     struct sw_err failure;
@@ -50,11 +51,11 @@ static int fetch_and_save(struct backup *b, const json_t *candidate, json_t *ent
 
 static int save_image(struct backup *b, const json_t *candidate, struct sw_err *err)
 {
-    json_auto_t *entry = json_pack("{s:s,s:s,s:O*}", "Digest", manifest_str(candidate, "Digest"),
-                                   "Reference", manifest_str(candidate, "Reference"), "Names",
+    json_auto_t *entry = json_pack("{s:s,s:s,s:O*}", "Digest", sw_json_text(candidate, "Digest"),
+                                   "Reference", sw_json_text(candidate, "Reference"), "Names",
                                    json_object_get(candidate, "Names"));
     SW_CLEANUP(sw_free_ptr) char *name = manifest_entry_name(entry);
-    json_t *previous = find_previous(b, manifest_str(entry, "Digest"));
+    json_t *previous = find_previous(b, sw_json_text(entry, "Digest"));
     int r = 0;
 
     if (previous != NULL)
@@ -64,7 +65,7 @@ static int save_image(struct backup *b, const json_t *candidate, struct sw_err *
     else
         return 0;
     if (r == ITEM_SOURCE_FAILED)
-        operation_status(b->op, name, manifest_str(entry, "Error"));
+        operation_status(b->op, name, sw_json_text(entry, "Error"));
     if (r != IN_REGISTRY)
         (void)json_array_append(json_object_get(b->manifest, "Images"), entry);
     return r < 0 ? r : 0;
@@ -74,7 +75,7 @@ static int save_image(struct backup *b, const json_t *candidate, struct sw_err *
 static void report_worker_tag(struct backup *b, const json_t *candidate)
 {
     json_auto_t *entry =
-        json_pack("{s:s,s:O*,s:s}", "Reference", manifest_str(candidate, "Reference"), "Names",
+        json_pack("{s:s,s:O*,s:s}", "Reference", sw_json_text(candidate, "Reference"), "Names",
                   json_object_get(candidate, "Names"), "Error", WORKER_TAG_ERROR);
     SW_CLEANUP(sw_free_ptr) char *name = manifest_entry_name(entry);
 
@@ -97,7 +98,7 @@ int images_save(struct backup *b, struct sw_err *err)
         return sw_err_wrap(err, "list the images");
     json_array_foreach(candidates, i, candidate)
     {
-        if (*manifest_str(candidate, "Digest") == '\0')
+        if (*sw_json_text(candidate, "Digest") == '\0')
             report_worker_tag(b, candidate);
         else if (save_image(b, candidate, err) < 0)
             return err->code;

@@ -7,6 +7,7 @@
 #include "common/base/id.h"
 #include "common/base/macro.h"
 #include "common/crypto/secret.h"
+#include "common/json/member.h"
 
 #define TAIL_BYTES 16384 /* more than the end-of-archive marker of tar with its padding */
 #define SYNC_S     1800  /* a node syncs what it has received before it responds */
@@ -76,7 +77,7 @@ static int write_data(struct stream *s, const void *data, size_t len, struct sw_
 static int on_response_data(void *arg, const void *data, size_t len, struct sw_err *err)
 {
     struct stream *s = arg;
-    int64_t estimate = manifest_int(s->entry, "Bytes");
+    int64_t estimate = sw_json_int(s->entry, "Bytes");
 
     operation_progress(s->op, s->name, "saving", SW_MIN(s->bytes, estimate), estimate);
     s->restic_failed = write_data(s, data, len, err) < 0;
@@ -95,13 +96,13 @@ static int commit(struct stream *s, json_t *entry, struct sw_err *err)
     line = strstr(sw_buf_str(&output), "{\"message_type\":\"summary\"");
     if (line != NULL)
         summary = json_loads(line, JSON_DISABLE_EOF_CHECK, NULL);
-    if (strlen(manifest_str(summary, "snapshot_id")) < MANIFEST_ID_CHARS ||
-        manifest_int(summary, "total_bytes_processed") != s->bytes)
+    if (strlen(sw_json_text(summary, "snapshot_id")) < MANIFEST_ID_CHARS ||
+        sw_json_int(summary, "total_bytes_processed") != s->bytes)
         return sw_err_set(err, SW_E_PROTOCOL, "restic did not confirm that it has stored %s",
                           s->file);
     final_digest(s, digest);
     (void)json_object_update_new(
-        entry, json_pack("{s:s,s:s+,s:I,s:s}", "Snapshot", manifest_str(summary, "snapshot_id"),
+        entry, json_pack("{s:s,s:s+,s:I,s:s}", "Snapshot", sw_json_text(summary, "snapshot_id"),
                          "File", "/", s->file, "Size", (json_int_t)s->bytes, "SHA256", digest));
     return 0;
 }
@@ -151,8 +152,8 @@ static int start_dump(struct stream *s, const char *status, struct sw_err *err)
     s->status = status;
     return restic_start(&s->restic, s->op,
                         RESTIC_ARGS("dump", "--no-lock", "--quiet",
-                                    manifest_str(s->entry, "Snapshot"),
-                                    manifest_str(s->entry, "File")),
+                                    sw_json_text(s->entry, "Snapshot"),
+                                    sw_json_text(s->entry, "File")),
                         err);
 }
 
@@ -164,8 +165,8 @@ static int verify_with_tail(struct stream *s, struct sw_err *err)
         return err->code;
     count(s, sw_buf_str(&s->tail), s->tail.len);
     final_digest(s, digest);
-    s->verified = s->bytes == manifest_int(s->entry, "Size") &&
-                  strcmp(digest, manifest_str(s->entry, "SHA256")) == 0;
+    s->verified = s->bytes == sw_json_int(s->entry, "Size") &&
+                  strcmp(digest, sw_json_text(s->entry, "SHA256")) == 0;
     return s->verified
                ? 0
                : sw_err_set(err, SW_E_CORRUPT,
@@ -175,7 +176,7 @@ static int verify_with_tail(struct stream *s, struct sw_err *err)
 static ssize_t read_data(void *arg, void *data, size_t room, struct sw_err *err)
 {
     struct stream *s = arg;
-    int64_t size = manifest_int(s->entry, "Size");
+    int64_t size = sw_json_int(s->entry, "Size");
     int64_t before_tail = size - TAIL_BYTES - s->bytes;
     ssize_t n =
         before_tail > 0 ? restic_read(s->restic, data, SW_MIN(room, (size_t)before_tail), err) : 0;
@@ -222,8 +223,8 @@ int item_restore(struct operation *op, const json_t *entry, const char *path, js
 
     if (start_dump(&s, "restoring", err) < 0 || engine_send(op, &req, &response, err) < 0)
         return err->code;
-    if (*manifest_str(response, "error") != '\0') /* /images/load fails with status 200 */
-        return sw_err_set(err, SW_E_INTERNAL, "%s", manifest_str(response, "error"));
+    if (*sw_json_text(response, "error") != '\0') /* /images/load fails with status 200 */
+        return sw_err_set(err, SW_E_INTERNAL, "%s", sw_json_text(response, "error"));
     if (!s.verified)
         return sw_err_set(err, SW_E_PROTOCOL, "the daemon did not read all of %s", s.name);
     if (out != NULL)

@@ -19,6 +19,7 @@
 #include "common/base/strs.h"
 #include "common/confine/confine.h"
 #include "common/io/file.h"
+#include "common/json/member.h"
 
 #define MEMORY_MIN_BYTES ((rlim_t)1 << 30)
 #define NICE             5
@@ -125,7 +126,7 @@ static int write_configuration(const json_t *key, const struct sw_privileges *us
     for (size_t i = 0; i < SW_ARRAY_LEN(files); i++) {
         SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
 
-        (void)sw_base64_scan(snapshot_key_get(key, files[i][0]), &text);
+        (void)sw_base64_scan(sw_json_text(key, files[i][0]), &text);
         if (write_file(files[i][1], sw_buf_str(&text), user->uid, err) < 0)
             return err->code;
     }
@@ -178,8 +179,8 @@ static void add_percent_encoded(struct sw_buf *out, const char *s)
 /* Before 0.16.1, restic takes the credentials of a REST server only from the URL. */
 static char *repository_variable(const json_t *key)
 {
-    const char *rest = snapshot_key_get(key, SNAPSHOT_KEY_REPOSITORY);
-    const char *user = snapshot_key_get(key, SNAPSHOT_KEY_REST_USER);
+    const char *rest = sw_json_text(key, SNAPSHOT_KEY_REPOSITORY);
+    const char *user = sw_json_text(key, SNAPSHOT_KEY_REST_USER);
     const char *slashes = strstr(rest, "//");
     struct sw_buf out = SW_BUF_INIT;
 
@@ -188,7 +189,7 @@ static char *repository_variable(const json_t *key)
         sw_buf_add(&out, rest, (size_t)(slashes + 2 - rest));
         add_percent_encoded(&out, user);
         sw_buf_putc(&out, ':');
-        add_percent_encoded(&out, snapshot_key_get(key, SNAPSHOT_KEY_REST_PASSWORD));
+        add_percent_encoded(&out, sw_json_text(key, SNAPSHOT_KEY_REST_PASSWORD));
         sw_buf_putc(&out, '@');
         rest = slashes + 2;
     }
@@ -230,7 +231,7 @@ static void limit_resources(rlim_t memory_bytes)
 static int set_hostname(const struct operation *op, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr)
-    char *name = sw_asprintf("swarm-%.32s", manifest_str(op->request, "NodeID"));
+    char *name = sw_asprintf("swarm-%.32s", sw_json_text(op->request, "NodeID"));
 
     if (unshare(CLONE_NEWUTS) < 0 || sethostname(name, strlen(name)) < 0)
         return sw_err_errno(err, errno, "set restic's hostname");
@@ -243,7 +244,7 @@ int jail_exec(const struct operation *op, const char *const *args, pid_t parent,
     const rlim_t memory_bytes = SW_MAX(
         (rlim_t)sysconf(_SC_PHYS_PAGES) * (rlim_t)sysconf(_SC_PAGESIZE) / 2, MEMORY_MIN_BYTES);
     const char *directory = snapshot_key_backend(op->key) == SNAPSHOT_DIRECTORY
-                                ? snapshot_key_get(op->key, SNAPSHOT_KEY_REPOSITORY)
+                                ? sw_json_text(op->key, SNAPSHOT_KEY_REPOSITORY)
                                 : NULL;
     SW_CLEANUP(sw_strs_fini) struct sw_strs argv = { 0 };
     SW_CLEANUP(sw_strs_fini) struct sw_strs env = { 0 };
@@ -265,7 +266,7 @@ int jail_exec(const struct operation *op, const char *const *args, pid_t parent,
     sw_strs_add(&argv,
                 directory != NULL || op->bypass_cache ? "--no-cache" : "--cache-dir=/cache/restic");
     sw_strs_add(&argv, "--cleanup-cache");
-    if (*snapshot_key_get(op->key, SNAPSHOT_KEY_CA_CERT) != '\0')
+    if (*sw_json_text(op->key, SNAPSHOT_KEY_CA_CERT) != '\0')
         sw_strs_add(&argv, "--cacert=/etc/cacert.pem");
     for (; *args != NULL; args++)
         sw_strs_add(&argv, *args);

@@ -24,6 +24,7 @@
 #include "common/base/version.h"
 #include "common/crypto/secret.h"
 #include "common/io/file.h"
+#include "common/json/member.h"
 
 #define OUTPUT_FD          3
 #define DEFAULT_TIMEOUT_NS (120 * SW_NS_PER_S)
@@ -52,7 +53,7 @@ static const struct command {
 
 static int dispatch(struct operation *op, json_t **result, struct sw_err *err)
 {
-    const char *name = manifest_str(op->request, "Operation");
+    const char *name = sw_json_text(op->request, "Operation");
     SW_CLEANUP(sw_close_ptr) int lock = -1;
 
     for (const struct command *c = commands; c < commands + SW_ARRAY_LEN(commands); c++) {
@@ -75,7 +76,7 @@ static int run(const char *api_socket, const char *directory, json_t **result, s
                             .key = json_object_get(request, "Key"),
                             .api_socket = api_socket,
                             .work_dir = work_dir,
-                            .timeout_ns = manifest_int(request, "Timeout"),
+                            .timeout_ns = sw_json_int(request, "Timeout"),
                             .output_fd = OUTPUT_FD };
 
     if (snapshot_key_check(op.key, err) < 0 || restic_find(&restic, err) < 0 ||

@@ -13,6 +13,7 @@
 #include "common/base/text.h"
 #include "common/base/time.h"
 #include "common/crypto/secret.h"
+#include "common/json/member.h"
 
 #define HEARTBEAT_NS (5 * SW_NS_PER_S)
 #define PROGRESS_NS  (500 * SW_NS_PER_MS)
@@ -86,7 +87,7 @@ int operation_lock(struct operation *op, const char *name, int how, struct sw_er
 
 void operation_state_key(const struct operation *op, char out[SW_UNLOCK_KEY_CHARS + 1])
 {
-    const char *password = snapshot_key_get(op->key, SNAPSHOT_KEY_PASSWORD);
+    const char *password = sw_json_text(op->key, SNAPSHOT_KEY_PASSWORD);
     uint8_t key[SW_UNLOCK_KEY_BYTES];
     struct sw_err ignored;
 

@@ -9,6 +9,7 @@
 #include "common/base/macro.h"
 #include "common/base/strs.h"
 #include "common/base/time.h"
+#include "common/json/member.h"
 
 /* A snapshot that no manifest has ever named may belong to a run in progress on another machine. */
 #define ORPHAN_AGE_NS (SW_NS_PER_S * 48 * 3600)
@@ -45,7 +46,7 @@ static void add_snapshots(json_t *set, const struct catalog_backup *b)
 
     (void)json_object_set(set, b->snapshot, json_true());
     for (size_t i = 0; i < json_array_size(entries); i++)
-        (void)json_object_set(set, manifest_str(json_array_get(entries, i), "Snapshot"),
+        (void)json_object_set(set, sw_json_text(json_array_get(entries, i), "Snapshot"),
                               json_true());
 }
 
@@ -115,9 +116,9 @@ static int remove_expired(struct operation *op, struct catalog *c,
 int prune_and_check(struct operation *op, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr)
-    char *subset = sw_asprintf("--read-data-subset=%u/%u",
-                               (unsigned)manifest_int(op->request, "CheckPart") % CHECK_PARTS + 1,
-                               CHECK_PARTS);
+    char *subset =
+        sw_asprintf("--read-data-subset=%u/%u",
+                    (unsigned)sw_json_int(op->request, "CheckPart") % CHECK_PARTS + 1, CHECK_PARTS);
     SW_CLEANUP(sw_free_ptr) struct retention_entry *judged = NULL;
     SW_CLEANUP(catalog_fini) struct catalog c = { 0 };
 
@@ -140,16 +141,16 @@ int prune_remove(struct operation *op, json_t **result, struct sw_err *err)
     (void)result;
     op->strict = true;
     at = catalog_load(&c, op, err) < 0 ? err->code
-                                       : catalog_find(&c, manifest_str(op->request, "ID"), err);
+                                       : catalog_find(&c, sw_json_text(op->request, "ID"), err);
     if (at < 0 || catalog_judge(&c, op, &judged, err) < 0)
         return err->code;
-    retention_decide(judged, c.n, manifest_str(judged[at].manifest, "ClusterID"), SIZE_MAX);
+    retention_decide(judged, c.n, sw_json_text(judged[at].manifest, "ClusterID"), SIZE_MAX);
     if (judged[at].last_copy != NULL && !json_is_true(json_object_get(op->request, "Force"))) {
         SW_CLEANUP(sw_free_ptr) char *name = manifest_entry_name(judged[at].last_copy);
 
         return sw_err_set(err, SW_E_CONFLICT,
                           "backup %s has the last copy of %s: use --force to remove it",
-                          manifest_str(op->request, "ID"), name);
+                          sw_json_text(op->request, "ID"), name);
     }
     judged[at].expired = true;
     return remove_expired(op, &c, judged, err);

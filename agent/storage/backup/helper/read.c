@@ -8,6 +8,7 @@
 #include "agent/storage/backup/helper/item.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
+#include "common/json/member.h"
 
 static json_int_t total_size(const json_t *manifest)
 {
@@ -15,18 +16,18 @@ static json_int_t total_size(const json_t *manifest)
     uint64_t size = 0;
 
     for (size_t i = 0; i < json_array_size(entries); i++)
-        size += (uint64_t)manifest_int(json_array_get(entries, i), "Size");
+        size += (uint64_t)sw_json_int(json_array_get(entries, i), "Size");
     return (json_int_t)size;
 }
 
 static json_t *note_of(const struct operation *op, const struct retention_entry *e, bool newest)
 {
-    const char *cluster = manifest_str(op->request, "ClusterID");
+    const char *cluster = sw_json_text(op->request, "ClusterID");
     SW_CLEANUP(sw_free_ptr) char *name = manifest_entry_name(e->last_copy);
 
     if (e->manifest == NULL)
         return json_string("its manifest cannot be read");
-    if (*cluster != '\0' && strcmp(cluster, manifest_str(e->manifest, "ClusterID")) != 0)
+    if (*cluster != '\0' && strcmp(cluster, sw_json_text(e->manifest, "ClusterID")) != 0)
         return json_string("made by another cluster");
     if (e->last_copy != NULL && !newest)
         return json_sprintf("last copy of %s", name);
@@ -57,7 +58,7 @@ int read_list(struct operation *op, json_t **result, struct sw_err *err)
         sw_rfc3339(m != NULL ? manifest_time_ns(m, "CreatedAt") : c.backups[i].time_ns, created);
         (void)json_array_append_new(
             *result, json_pack("{s:s#,s:s,s:s,s:s,s:i,s:i,s:I,s:o}", "ID", c.backups[i].snapshot,
-                               MANIFEST_ID_CHARS, "ClusterID", manifest_str(m, "ClusterID"),
+                               MANIFEST_ID_CHARS, "ClusterID", sw_json_text(m, "ClusterID"),
                                "CreatedAt", created, "State", state_of(&judged[i]), "Volumes",
                                (int)json_array_size(json_object_get(m, "Volumes")), "Images",
                                (int)json_array_size(json_object_get(m, "Images")), "Size",
@@ -76,10 +77,10 @@ static bool has_volume(const struct catalog *c, const json_t *manifest, const ch
 
     json_array_foreach(json_object_get(manifest, "Volumes"), i, v)
     {
-        if (strcmp(manifest_str(v, "Name"), slash != NULL ? slash + 1 : reference) == 0 &&
+        if (strcmp(sw_json_text(v, "Name"), slash != NULL ? slash + 1 : reference) == 0 &&
             catalog_has(c, v) &&
-            (node == NULL || strcmp(node, manifest_str(v, "Hostname")) == 0 ||
-             strcmp(node, manifest_str(v, "NodeID")) == 0))
+            (node == NULL || strcmp(node, sw_json_text(v, "Hostname")) == 0 ||
+             strcmp(node, sw_json_text(v, "NodeID")) == 0))
             return true;
     }
     return false;
@@ -88,7 +89,7 @@ static bool has_volume(const struct catalog *c, const json_t *manifest, const ch
 /* Return: as catalog_find(). The first pass considers only this cluster's backups. */
 static int find_newest(struct catalog *c, struct operation *op, struct sw_err *err)
 {
-    const char *volume = manifest_str(op->request, "Volume");
+    const char *volume = sw_json_text(op->request, "Volume");
 
     for (int pass = 1; pass <= 2; pass++) {
         for (size_t i = 0; i < c->n; i++) {
@@ -108,7 +109,7 @@ static int find_newest(struct catalog *c, struct operation *op, struct sw_err *e
 int read_manifest(struct operation *op, json_t **result, struct sw_err *err)
 {
     SW_CLEANUP(catalog_fini) struct catalog c = { 0 };
-    const char *id = manifest_str(op->request, "ID");
+    const char *id = sw_json_text(op->request, "ID");
     int at;
 
     if (catalog_load(&c, op, err) < 0)
@@ -116,7 +117,7 @@ int read_manifest(struct operation *op, json_t **result, struct sw_err *err)
     at = *id != '\0' ? catalog_find(&c, id, err) : find_newest(&c, op, err);
     if (at < 0 || catalog_read(&c.backups[at], op, err) < 0)
         return err->code;
-    if (*id == '\0' && *manifest_str(op->request, "Volume") == '\0' &&
+    if (*id == '\0' && *sw_json_text(op->request, "Volume") == '\0' &&
         catalog_is_damaged(&c, c.backups[at].manifest))
         return sw_err_set(
             err, SW_E_CORRUPT,
@@ -149,27 +150,27 @@ int read_verify(struct operation *op, json_t **result, struct sw_err *err)
             operation_status(op, name, err->msg);
         else
             operation_status(op, name,
-                             *manifest_str(entry, "Error") != '\0'
+                             *sw_json_text(entry, "Error") != '\0'
                                  ? "intact, but from an earlier backup"
                                  : "intact");
     }
     if (n_damaged > 0)
         return sw_err_set(err, SW_E_CORRUPT,
                           "backup %s is damaged: %zu of %zu items cannot be read",
-                          manifest_str(manifest, "ID"), n_damaged, json_array_size(entries));
+                          sw_json_text(manifest, "ID"), n_damaged, json_array_size(entries));
     if (!json_is_true(json_object_get(manifest, "Complete")))
         return sw_err_set(err, SW_E_PRECONDITION,
                           "backup %s is partial; what it contains is intact",
-                          manifest_str(manifest, "ID"));
+                          sw_json_text(manifest, "ID"));
     *result =
-        json_pack("{s:s,s:I}", "ID", manifest_str(manifest, "ID"), "Size", total_size(manifest));
+        json_pack("{s:s,s:I}", "ID", sw_json_text(manifest, "ID"), "Size", total_size(manifest));
     return 0;
 }
 
 /* The node that saved the image may have had it only by its digest. */
 static int tag_image(struct operation *op, const json_t *entry, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *id = engine_escape(manifest_str(entry, "ImageID"));
+    SW_CLEANUP(sw_free_ptr) char *id = engine_escape(sw_json_text(entry, "ImageID"));
     const json_t *name;
     size_t i;
 
@@ -201,7 +202,7 @@ static bool takes_archive(const char *route)
 int read_restore(struct operation *op, json_t **result, struct sw_err *err)
 {
     const json_t *entry = json_object_get(op->request, "Item");
-    const char *path = manifest_str(op->request, "Path");
+    const char *path = sw_json_text(op->request, "Path");
     SW_CLEANUP(sw_free_ptr) char *route = sw_strndup(path, strcspn(path, "?#"));
 
     if (!takes_archive(route))

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/storage/backup/helper/item.h"
+#include "common/json/member.h"
 
 #define COMMIT_S 3900 /* longer than a node waits for its containers to stop */
 
@@ -14,7 +15,7 @@ static bool is_committed(const json_t *state, const char *name)
 
     json_array_foreach(json_object_get(state, "Committed"), i, volume)
     {
-        if (strcmp(manifest_str(volume, "Name"), name) == 0)
+        if (strcmp(sw_json_text(volume, "Name"), name) == 0)
             return true;
     }
     return false;
@@ -29,7 +30,7 @@ static int stage_all(struct operation *op, const char *node, const char *id, con
     json_array_foreach(json_object_get(op->request, "Volumes"), i, volume)
     {
         const json_t *item = json_object_get(volume, "Item");
-        const char *name = manifest_str(volume, "Name");
+        const char *name = sw_json_text(volume, "Name");
         const bool empty = json_is_true(json_object_get(volume, "Empty"));
         SW_CLEANUP(sw_free_ptr) char *escaped = engine_escape(name);
         SW_CLEANUP(sw_free_ptr)
@@ -46,8 +47,8 @@ static int stage_all(struct operation *op, const char *node, const char *id, con
 
 int restore_volumes(struct operation *op, json_t **result, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *node = engine_escape(manifest_str(op->request, "Target"));
-    SW_CLEANUP(sw_free_ptr) char *id = engine_escape(manifest_str(op->request, "Restore"));
+    SW_CLEANUP(sw_free_ptr) char *node = engine_escape(sw_json_text(op->request, "Target"));
+    SW_CLEANUP(sw_free_ptr) char *id = engine_escape(sw_json_text(op->request, "Restore"));
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/nodes/%s/restores/%s", node, id);
     SW_CLEANUP(sw_free_ptr) char *commit_path = sw_asprintf("%s/commit", path);
     json_auto_t *body = json_pack("{s:[]}", "Volumes");

@@ -17,13 +17,14 @@
 #include "common/base/strs.h"
 #include "common/base/time.h"
 #include "common/io/file.h"
+#include "common/json/member.h"
 
 #define TIMEOUT_NS (30 * SW_NS_PER_S) /* a user is waiting, perhaps with a mistyped address */
 
 int setup_probe(struct operation *op, json_t **result, struct sw_err *err)
 {
     static const char prefix[] = "restic 0.";
-    const char *repository = snapshot_key_get(op->key, SNAPSHOT_KEY_REPOSITORY);
+    const char *repository = sw_json_text(op->key, SNAPSHOT_KEY_REPOSITORY);
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     struct stat st;
 
@@ -45,7 +46,7 @@ int setup_probe(struct operation *op, json_t **result, struct sw_err *err)
 
 static int prepare_directory(const struct operation *op, json_t *warnings, struct sw_err *err)
 {
-    const char *path = snapshot_key_get(op->key, SNAPSHOT_KEY_REPOSITORY);
+    const char *path = sw_json_text(op->key, SNAPSHOT_KEY_REPOSITORY);
     SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
     SW_CLEANUP(sw_close_ptr) int dir = -1;
     struct stat st, state;

@@ -5,6 +5,7 @@
 
 #include "agent/storage/backup/helper/item.h"
 #include "common/base/time.h"
+#include "common/json/member.h"
 
 #define NODE_VOLUMES_MAX   1000
 #define PLAN_MAX_BYTES     ((size_t)256 << 10)
@@ -29,16 +30,16 @@ static void index_entries(json_t *by_name, const json_t *entries, const char *no
 
     json_array_foreach(entries, i, entry)
     {
-        if (strcmp(manifest_str(entry, "NodeID"), node_id) == 0)
-            (void)json_object_set(by_name, manifest_str(entry, "Name"), entry);
+        if (strcmp(sw_json_text(entry, "NodeID"), node_id) == 0)
+            (void)json_object_set(by_name, sw_json_text(entry, "Name"), entry);
     }
 }
 
 static struct node node_for(struct backup *b, const json_t *object)
 {
     struct node n = { .b = b,
-                      .id = manifest_str(object, "ID"),
-                      .hostname = manifest_str(json_object_get(object, "Description"), "Hostname"),
+                      .id = sw_json_text(object, "ID"),
+                      .hostname = sw_json_text(json_object_get(object, "Description"), "Hostname"),
                       .previous = json_object(),
                       .listed = json_object() };
 
@@ -140,19 +141,19 @@ static int check_plan(const json_t *plan, struct sw_err *err)
 /* A volume whose directory has vanished is lost data, not a user's choice. */
 static void add_excluded(const struct node *n, const json_t *excluded)
 {
-    const char *name = manifest_str(excluded, "Name");
-    const char *cause = manifest_str(excluded, "Cause");
+    const char *name = sw_json_text(excluded, "Name");
+    const char *cause = sw_json_text(excluded, "Cause");
     json_t *entry;
 
     if (*name == '\0' || json_object_get(n->listed, name) != NULL)
         return;
     if (strcmp(cause, "missing") == 0 && reusable(n, name) != NULL) {
-        add_failed(n, name, manifest_str(excluded, "Reason"));
+        add_failed(n, name, sw_json_text(excluded, "Reason"));
         return;
     }
     entry = new_entry(n, name);
     (void)json_object_update_new(
-        entry, json_pack("{s:s,s:s}", "Cause", cause, "Reason", manifest_str(excluded, "Reason")));
+        entry, json_pack("{s:s,s:s}", "Cause", cause, "Reason", sw_json_text(excluded, "Reason")));
     append(n, "Excluded", entry);
 }
 
@@ -211,8 +212,8 @@ static void fail_node(struct node *n, const char *error)
     (void)json_object_update(names, n->known);
     json_array_foreach(json_object_get(n->b->previous, "Excluded"), i, entry)
     {
-        if (strcmp(manifest_str(entry, "NodeID"), n->id) == 0) {
-            (void)json_object_del(names, manifest_str(entry, "Name"));
+        if (strcmp(sw_json_text(entry, "NodeID"), n->id) == 0) {
+            (void)json_object_del(names, sw_json_text(entry, "Name"));
             add_excluded(n, entry);
         }
     }
@@ -244,14 +245,14 @@ static int capture_group(struct node *n, const json_t *group, json_t **out, stru
         (void)json_array_append_new(
             json_object_get(body, "Volumes"),
             json_pack("{s:O,s:s}", "Name", each, "Fingerprint",
-                      manifest_str(reusable(n, json_string_value(each)), "Fingerprint")));
+                      sw_json_text(reusable(n, json_string_value(each)), "Fingerprint")));
     }
     if (engine_call(n->b->op, "POST", path, body, &capture, err) < 0)
         return err->code;
-    if (*manifest_str(capture, "Error") != '\0')
-        return sw_err_set(err, SW_E_INTERNAL, "%s", manifest_str(capture, "Error"));
+    if (*sw_json_text(capture, "Error") != '\0')
+        return sw_err_set(err, SW_E_INTERNAL, "%s", sw_json_text(capture, "Error"));
     n->capture_bytes += json_dumpb(capture, NULL, 0, JSON_INDENT(1));
-    if (!is_volume_name(manifest_str(capture, "ID")) || n->capture_bytes > CAPTURES_MAX_BYTES)
+    if (!is_volume_name(sw_json_text(capture, "ID")) || n->capture_bytes > CAPTURES_MAX_BYTES)
         return sw_err_set(err, SW_E_PROTOCOL,
                           "the node's description of its volumes is malformed or too large");
     json_array_foreach(json_object_get(capture, "Warnings"), i, each)
@@ -273,7 +274,7 @@ static const json_t *find_captured(const json_t *capture, const char *name)
 
     json_array_foreach(json_object_get(capture, "Volumes"), i, volume)
     {
-        if (strcmp(manifest_str(volume, "Name"), name) == 0)
+        if (strcmp(sw_json_text(volume, "Name"), name) == 0)
             return volume;
     }
     return NULL;
@@ -286,11 +287,11 @@ static int save_volume(const struct node *n, const json_t *capture, json_t *entr
     static const char *const description[] = { "Labels", "Options", "Fingerprint",
                                                "Live",   "Bytes",   NULL };
     static const char *const item[] = { "Snapshot", "File", "Size", "SHA256", NULL };
-    const char *name = manifest_str(entry, "Name");
+    const char *name = sw_json_text(entry, "Name");
     const json_t *volume = find_captured(capture, name);
     SW_CLEANUP(sw_free_ptr)
     char *path = sw_asprintf("/nodes/%s/captures/%s/volumes/%s/export", n->id,
-                             manifest_str(capture, "ID"), name);
+                             sw_json_text(capture, "ID"), name);
     SW_CLEANUP(sw_free_ptr) char *file = sw_asprintf("%s.tar", name);
     SW_CLEANUP(sw_free_ptr) char *shown = manifest_entry_name(entry);
 
@@ -315,7 +316,7 @@ static void fail_group(const struct node *n, const json_t *group, const char *er
 static int release_capture(const struct node *n, const json_t *capture, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr)
-    char *path = sw_asprintf("/nodes/%s/captures/%s", n->id, manifest_str(capture, "ID"));
+    char *path = sw_asprintf("/nodes/%s/captures/%s", n->id, sw_json_text(capture, "ID"));
 
     return engine_call(n->b->op, "DELETE", path, NULL, NULL, err);
 }
@@ -334,16 +335,16 @@ static int save_capture(const struct node *n, const json_t *group, const json_t 
         int r;
 
         (void)json_array_append_new(entries, entry);
-        (void)json_object_update_new(
-            entry,
-            json_pack("{s:s,s:s,s:s,s:I}", "Driver", "local", "Group", manifest_str(capture, "ID"),
-                      "CapturedAt", now, "PauseMs", (json_int_t)manifest_int(capture, "PauseMs")));
+        (void)json_object_update_new(entry, json_pack("{s:s,s:s,s:s,s:I}", "Driver", "local",
+                                                      "Group", sw_json_text(capture, "ID"),
+                                                      "CapturedAt", now, "PauseMs",
+                                                      (json_int_t)sw_json_int(capture, "PauseMs")));
         r = save_volume(n, capture, entry, err);
         if (r == ITEM_SOURCE_FAILED)
             fail_group(n, group,
                        release_capture(n, capture, &why) == SW_E_CONFLICT
                            ? why.msg
-                           : manifest_str(entry, "Error"));
+                           : sw_json_text(entry, "Error"));
         if (r != 0)
             return r < 0 ? r : 0;
     }
@@ -406,8 +407,8 @@ static bool is_saved_elsewhere(const json_t *volumes, const json_t *failed)
 /* An equal CopyID alone is no proof: a cloned machine has the IDs of its original. */
 static bool may_have_moved(const json_t *entry)
 {
-    return strcmp(manifest_str(entry, "Driver"), "replicated") == 0 ||
-           strcmp(manifest_str(entry, "CopyState"), "outdated") == 0;
+    return strcmp(sw_json_text(entry, "Driver"), "replicated") == 0 ||
+           strcmp(sw_json_text(entry, "CopyState"), "outdated") == 0;
 }
 
 /* A volume that has moved or failed over is not missing just because its former node is down. */

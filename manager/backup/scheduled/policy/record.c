@@ -7,6 +7,7 @@
 #include "common/base/macro.h"
 #include "common/base/map.h"
 #include "common/base/parse.h"
+#include "common/json/member.h"
 #include "common/rules/shown_text.h"
 #include "manager/backup/scheduled/policy/status.h"
 #include "manager/view/resource/resource.h"
@@ -32,20 +33,20 @@ static void collect_volumes(struct sw_map *nodes, const json_t *entries)
 
     json_array_foreach(entries, i, entry)
     {
-        Swarm__V1__SnapshotNode *node = sw_strmap_get(nodes, manifest_str(entry, "NodeID"));
+        Swarm__V1__SnapshotNode *node = sw_strmap_get(nodes, sw_json_text(entry, "NodeID"));
         Swarm__V1__SnapshotVolume *volume;
 
         if (node == NULL) {
             node = pb_new(&swarm__v1__snapshot_node__descriptor);
-            sw_strmap_set(nodes, manifest_str(entry, "NodeID"), node);
+            sw_strmap_set(nodes, sw_json_text(entry, "NodeID"), node);
         }
         volume = snapshot_node_add(node, "");
         volume->saved_ns = manifest_time_ns(entry, "CapturedAt");
-        volume->copy_id = sw_uint_or(manifest_str(entry, "CopyID"), 0);
-        volume->by_label = strcmp(manifest_str(entry, "Cause"), "label") == 0;
-        set_text(&volume->name, manifest_str(entry, "Name"));
-        set_text(&volume->error, manifest_str(entry, "Error"));
-        set_text(&volume->excluded, manifest_str(entry, "Reason"));
+        volume->copy_id = sw_uint_or(sw_json_text(entry, "CopyID"), 0);
+        volume->by_label = strcmp(sw_json_text(entry, "Cause"), "label") == 0;
+        set_text(&volume->name, sw_json_text(entry, "Name"));
+        set_text(&volume->error, sw_json_text(entry, "Error"));
+        set_text(&volume->excluded, sw_json_text(entry, "Reason"));
     }
 }
 
@@ -89,23 +90,23 @@ static void set_missing(Swarm__V1__SnapshotStatus *s, const json_t *manifest)
     }
     name = manifest_entry_name(first);
     if (n == 1)
-        sw_buf_printf(&text, "%s was not saved: %s", name, manifest_str(first, "Error"));
+        sw_buf_printf(&text, "%s was not saved: %s", name, sw_json_text(first, "Error"));
     else if (n > 1)
         sw_buf_printf(&text, "%s and %zu more were not saved: %s", name, n - 1,
-                      manifest_str(first, "Error"));
+                      sw_json_text(first, "Error"));
     set_text(&s->missing, sw_buf_str(&text));
 }
 
 static void set_backup(Swarm__V1__SnapshotStatus *s, const struct snapshot_outcome *o)
 {
-    set_text(&s->backup_id, manifest_str(o->result, "ID"));
+    set_text(&s->backup_id, sw_json_text(o->result, "ID"));
     s->backup_ns = o->started_ns;
     s->duration_ns = SW_MAX(o->ended_ns - o->started_ns, 0);
     set_missing(s, json_object_get(o->result, "Manifest"));
     if (s->warning[0] == '\0')
         s->warning_ns = o->ended_ns;
-    set_text(&s->warning, manifest_str(o->result, "Warning"));
-    set_text(&s->maintenance_error, manifest_str(o->result, "MaintenanceError"));
+    set_text(&s->warning, sw_json_text(o->result, "Warning"));
+    set_text(&s->maintenance_error, sw_json_text(o->result, "MaintenanceError"));
     s->locked = json_is_true(json_object_get(o->result, "Locked"));
     if (s->maintenance_error[0] == '\0') {
         s->maintenance_ns = 0;

@@ -7,6 +7,7 @@
 #include "common/backup/manifest.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
+#include "common/json/member.h"
 #include "common/rules/calendar/schedule.h"
 #include "manager/view/resource/resource.h"
 #include "proto/pb.h"
@@ -95,7 +96,7 @@ static int merge_key(Swarm__V1__SnapshotSchedule *s, const json_t *body, const c
     json_auto_t *old = snapshot_schedule_key(s);
     json_auto_t *key =
         json_pack("{s:s}", SNAPSHOT_KEY_PASSWORD,
-                  s->n_key > 0 ? snapshot_key_get(old, SNAPSHOT_KEY_PASSWORD) : password);
+                  s->n_key > 0 ? sw_json_text(old, SNAPSHOT_KEY_PASSWORD) : password);
 
     if (!has_repository || same_location(old, given))
         (void)json_object_update(key, old);
@@ -104,7 +105,7 @@ static int merge_key(Swarm__V1__SnapshotSchedule *s, const json_t *body, const c
         return err->code;
     if (has_repository)
         pb_set_string(&s->node_id, snapshot_key_backend(key) == SNAPSHOT_DIRECTORY
-                                       ? manifest_str(body, "NodeID")
+                                       ? sw_json_text(body, "NodeID")
                                        : "");
     snapshot_schedule_set_key(s, key);
     return 0;
@@ -112,13 +113,13 @@ static int merge_key(Swarm__V1__SnapshotSchedule *s, const json_t *body, const c
 
 static int merge_settings(Swarm__V1__SnapshotSchedule *s, const json_t *body, struct sw_err *err)
 {
-    int64_t keep = json_object_get(body, "Keep") != NULL ? manifest_int(body, "Keep") : s->keep;
+    int64_t keep = json_object_get(body, "Keep") != NULL ? sw_json_int(body, "Keep") : s->keep;
     struct sw_schedule parsed;
 
     if (json_object_get(body, "Cron") != NULL)
-        pb_set_string(&s->cron, manifest_str(body, "Cron"));
+        pb_set_string(&s->cron, sw_json_text(body, "Cron"));
     if (json_object_get(body, "Timeout") != NULL)
-        s->timeout_ns = manifest_int(body, "Timeout");
+        s->timeout_ns = sw_json_int(body, "Timeout");
     if (json_object_get(body, "Suspended") != NULL)
         s->suspended = json_is_true(json_object_get(body, "Suspended"));
     if (keep < 1 || keep > SNAPSHOT_KEEP_MAX)

@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/json/member.h"
 #include "manager/status/problems/entry.h"
 #include "manager/status/problems/failed_drain.h"
 #include "manager/status/problems/nodes.h"
@@ -69,8 +70,8 @@ static bool is_pending(const struct alert_findings *f, const Swarm__V1__AlertPro
     for (size_t i = 0; i < json_array_size(f->result); i++) {
         const json_t *j = json_array_get(f->result, i);
 
-        if ((uint64_t)problem_number(j, "key") == p->key && problem_is_pending(j) &&
-            strcmp(problem_text(j, "kind"), p->kind) == 0)
+        if ((uint64_t)sw_json_int(j, "key") == p->key && problem_is_pending(j) &&
+            strcmp(sw_json_text(j, "kind"), p->kind) == 0)
             return true;
     }
     return false;
@@ -197,18 +198,18 @@ static int64_t hold_until(const void *arg, const Swarm__V1__AlertProblem *p)
 static Swarm__V1__AlertProblem *convert(const struct view *v, const json_t *j)
 {
     Swarm__V1__AlertProblem *p = pb_new(&swarm__v1__alert_problem__descriptor);
-    uint64_t key = (uint64_t)problem_number(j, "key");
+    uint64_t key = (uint64_t)sw_json_int(j, "key");
     const struct view_object *o = view_object(v, key);
 
-    pb_set_string(&p->kind, problem_text(j, "kind"));
+    pb_set_string(&p->kind, sw_json_text(j, "kind"));
     pb_set_string(&p->id, o != NULL ? o->id : "");
-    pb_set_string(&p->name, problem_text(j, "name"));
-    pb_set_string(&p->error, problem_text(j, "error"));
+    pb_set_string(&p->name, sw_json_text(j, "name"));
+    pb_set_string(&p->error, sw_json_text(j, "error"));
     p->key = key;
-    p->since_ms = problem_number(j, "since");
-    p->exit_code = (int32_t)problem_number(j, "exit");
-    p->replicas = (uint32_t)problem_number(j, "count");
-    p->of_run = problem_number(j, "run") != 0;
+    p->since_ms = sw_json_int(j, "since");
+    p->exit_code = (int32_t)sw_json_int(j, "exit");
+    p->replicas = (uint32_t)sw_json_int(j, "count");
+    p->of_run = sw_json_int(j, "run") != 0;
     if (strcmp(p->kind, "loop") == 0)
         p->task_spec = task_spec_hash(view_service(v, key));
     return p;

@@ -29,10 +29,27 @@ static void keys_of_bodies_are_found_in_any_case(void **state)
     json_decref(o);
 }
 
+static void absent_or_mistyped_members_read_as_empty(void **state)
+{
+    json_auto_t *o = json_pack("{s:s,s:I,s:n}", "Name", "a", "Size", (json_int_t)1 << 40, "Null");
+
+    (void)state;
+    assert_string_equal(sw_json_text(o, "Name"), "a");
+    assert_string_equal(sw_json_text(o, "name"), "");
+    assert_string_equal(sw_json_text(o, "Size"), "");
+    assert_string_equal(sw_json_text(NULL, "Name"), "");
+    assert_string_equal(docker_json_text(o, "name"), "a");
+    assert_string_equal(docker_json_text(o, "Null"), "");
+    assert_int_equal(sw_json_int(o, "Size"), (int64_t)1 << 40);
+    assert_int_equal(sw_json_int(o, "size"), 0);
+    assert_int_equal(sw_json_int(o, "Name"), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(keys_of_bodies_are_found_in_any_case),
+        cmocka_unit_test(absent_or_mistyped_members_read_as_empty),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

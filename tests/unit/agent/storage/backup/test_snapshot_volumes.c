@@ -9,6 +9,7 @@
 #include "agent/storage/backup/helper/engine.h"
 #include "agent/storage/backup/helper/volumes.h"
 #include "common/backup/manifest.h"
+#include "common/json/member.h"
 
 __typeof__(engine_call) __wrap_engine_call;
 __typeof__(operation_status) __wrap_operation_status;
@@ -49,9 +50,9 @@ static void lost_volume_fails_and_keeps_its_previous_copy(void **state)
     json_auto_t *entry = save_after(previous);
 
     (void)state;
-    assert_string_not_equal(manifest_str(entry, "Error"), "");
-    assert_string_equal(manifest_str(entry, "Snapshot"), "s1");
-    assert_string_equal(manifest_str(entry, "NodeID"), "id0");
+    assert_string_not_equal(sw_json_text(entry, "Error"), "");
+    assert_string_equal(sw_json_text(entry, "Snapshot"), "s1");
+    assert_string_equal(sw_json_text(entry, "NodeID"), "id0");
 }
 
 static void lost_volume_fails_in_the_first_backup(void **state)
@@ -59,8 +60,8 @@ static void lost_volume_fails_in_the_first_backup(void **state)
     json_auto_t *entry = save_after(NULL);
 
     (void)state;
-    assert_string_not_equal(manifest_str(entry, "Error"), "");
-    assert_string_equal(manifest_str(entry, "NodeID"), "removed");
+    assert_string_not_equal(sw_json_text(entry, "Error"), "");
+    assert_string_equal(sw_json_text(entry, "NodeID"), "removed");
 }
 
 int main(void)

@@ -14,6 +14,7 @@
 #include "agent/storage/plugin/spec.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/json/member.h"
 
 #define BASE                                                                                       \
     "'entrypoint':['/p'], 'interface':{'socket':'p.sock', 'types':['docker.volumedriver/1.0']}"
@@ -90,7 +91,7 @@ static void configs_in_the_style_of_published_plugins_are_accepted(void **state)
         json_auto_t *config = parse(cases[i].members);
         json_auto_t *privileges = plugin_config_privileges(config);
 
-        assert_string_equal(plugin_text(config, "PropagatedMount"), "/mnt");
+        assert_string_equal(sw_json_text(config, "PropagatedMount"), "/mnt");
         assert_int_equal(json_array_size(privileges), cases[i].privileges);
         assert_int_equal(plugin_spec_init(&s, config, NULL, &err), 0);
         assert_int_equal(s.container.mounts_len, cases[i].mounts);

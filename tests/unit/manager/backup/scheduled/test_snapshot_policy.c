@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "common/backup/key.h"
+#include "common/json/member.h"
 #include "manager/backup/scheduled/policy/record.h"
 #include "manager/backup/scheduled/policy/status.h"
 #include "manager/status/problems/resources.h"
@@ -151,7 +152,7 @@ static void another_repository_gets_the_password_but_no_credentials_or_history(v
     assert_int_equal(
         change(AT(1, 1, 0), "{\"Variables\":{\"RESTIC_REPOSITORY\":\"rest:http://b.test\"}}"), 0);
     key = snapshot_schedule_key(snapshot_schedule(m.view));
-    assert_string_equal(snapshot_key_get(key, SNAPSHOT_KEY_PASSWORD), "own");
+    assert_string_equal(sw_json_text(key, SNAPSHOT_KEY_PASSWORD), "own");
     assert_int_equal(json_object_size(key), 2);
     assert_int_equal(snapshot_status(m.view)->complete_ns, 0);
 }

@@ -13,6 +13,7 @@
 #include "cli/status/status.h"
 #include "common/base/alloc.h"
 #include "common/base/level.h"
+#include "common/json/member.h"
 #include "manager/api/metrics/problems.h"
 #include "manager/status/alerts/policy/findings.h"
 #include "manager/status/alerts/policy/format.h"
@@ -45,17 +46,17 @@ static void post(void *arg, struct alert_delivery *d, const Swarm__V1__AlertWebh
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__WebhookRequest *request = alert_format(hook, m, "id");
     json_auto_t *body = json_loads(request->body, 0, NULL);
-    int change = strcmp(problem_text(body, "event"), "begin") == 0 ? 1 : -1;
+    int change = strcmp(sw_json_text(body, "event"), "begin") == 0 ? 1 : -1;
     const json_t *p;
     size_t i;
 
     (void)arg;
     json_array_foreach(json_object_get(body, "problems"), i, p)
     {
-        const char *kind = problem_text(p, "kind");
+        const char *kind = sw_json_text(p, "kind");
 
         json_object_set_new(open_alerts, kind,
-                            json_integer(problem_number(open_alerts, kind) + change));
+                            json_integer(sw_json_int(open_alerts, kind) + change));
     }
     world.messages++;
     d->result.status = 200;
@@ -184,7 +185,7 @@ static json_t *get_problems(void)
 static const json_t *find(const json_t *list, const char *member, const char *value)
 {
     for (size_t i = 0; i < json_array_size(list); i++) {
-        if (strcmp(problem_text(json_array_get(list, i), member), value) == 0)
+        if (strcmp(sw_json_text(json_array_get(list, i), member), value) == 0)
             return json_array_get(list, i);
     }
     return NULL;
@@ -210,7 +211,7 @@ static bool doctor_shows(json_t *api, const struct sw_problem_kind *k)
 
     json_array_foreach(json_object_get(report, "Findings"), i, finding)
     {
-        if (strstr(problem_text(finding, "Summary"), k->predicate) != NULL)
+        if (strstr(sw_json_text(finding, "Summary"), k->predicate) != NULL)
             return doctor_status(report) == DOCTOR_FINDINGS;
     }
     return false;
@@ -239,7 +240,7 @@ unsigned outlets_showing(const char *name)
     found |= metric_shows(k) ? OUTLET_METRIC : 0;
     if (find(json_object_get(page, "problems"), "kind", sw_problem_code(k)) != NULL)
         found |= OUTLET_VISUALIZER;
-    return found | (problem_number(open_alerts, name) > 0 ? OUTLET_ALERT : 0);
+    return found | (sw_json_int(open_alerts, name) > 0 ? OUTLET_ALERT : 0);
 }
 
 const char *outlets_detail(const char *name)
@@ -250,6 +251,6 @@ const char *outlets_detail(const char *name)
 
     if (p == NULL)
         p = find(json_object_get(api, "Pending"), "Kind", name);
-    (void)snprintf(text, sizeof(text), "%s", problem_text(p, "Detail"));
+    (void)snprintf(text, sizeof(text), "%s", sw_json_text(p, "Detail"));
     return text;
 }
