@@ -19,11 +19,11 @@
 #include <unistd.h>
 
 #include "cli/base/text.h"
+#include "cli/client/process.h"
 #include "cli/client/ssh.h"
 #include "cli/client/ssh_masters.h"
 #include "cli/provision/control_socket.h"
 #include "cli/provision/password.h"
-#include "cli/provision/process.h"
 #include "cli/render/human.h"
 #include "common/crypto/secret.h"
 

@@ -5,8 +5,8 @@
 #include <sys/utsname.h>
 
 #include "cli/base/text.h"
+#include "cli/client/process.h"
 #include "cli/doctor/fault_report.h"
-#include "cli/provision/process.h"
 #include "common/base/time.h"
 #include "common/base/version.h"
 #include "common/rules/journal.h"

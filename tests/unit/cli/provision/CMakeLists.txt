@@ -1,3 +1,2 @@
 swarm_test(test_cli_provision SOURCES test_decisions.c USES cli_provision)
-swarm_test(test_cli_provision_process SOURCES test_process.c USES cli_provision)
 swarm_test(test_cli_provision_control_socket SOURCES test_control_socket.c USES cli_provision)

@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
+#include "cli/client/process.h"
 #include "cli/client/ssh.h"
-#include "cli/provision/process.h"
 
 static struct sw_err err;
 

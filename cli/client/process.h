@@ -3,8 +3,8 @@
  *
  * Unlike client/program.h, input and output flow at the same time, so both may be large. All calls
  * block. */
-#ifndef SWARM_CLI_PROVISION_PROCESS_H
-#define SWARM_CLI_PROVISION_PROCESS_H
+#ifndef SWARM_CLI_CLIENT_PROCESS_H
+#define SWARM_CLI_CLIENT_PROCESS_H
 
 #include <sys/types.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/provision/process.h"
+#include "cli/client/process.h"
 
 #include <errno.h>
 #include <fcntl.h>
