@@ -8,7 +8,7 @@
 #include "cli/base/base64.h"
 #include "cli/base/text.h"
 #include "cli/client/config.h"
-#include "cli/client/program.h"
+#include "cli/client/process.h"
 #include "cli/render/gojson.h"
 #include "common/base/macro.h"
 
@@ -81,12 +81,12 @@ static int helper_run(const char *helper, const char *verb, const char *input, j
     SW_CLEANUP(sw_free_ptr) char *program = cli_printf("docker-credential-%s", helper);
     const char *argv[] = { program, verb, NULL };
     SW_CLEANUP(sw_buf_fini) struct sw_buf output = SW_BUF_INIT;
-    int r = program_ask(argv, NULL, input, &output, err);
+    int r = process_ask(argv, NULL, input, &output, err);
     const char *text = sw_buf_str(&output);
 
     if (r < 0)
         return r;
-    if (r == PROGRAM_ABSENT)
+    if (r == PROCESS_ABSENT)
         return sw_err_set(err, SW_E_INVALID,
                           "%s is configured in config.json but not found in $PATH", program);
     if (r > 0 && text_prefix(text, NOT_FOUND_MESSAGE) && strcmp(verb, "store") != 0)

@@ -6,6 +6,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
@@ -14,28 +15,37 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 
-#define OUTPUT_MAX   (256u << 20)
-#define LINE_MAX_LEN 4096
-#define POLL_MS      100 /* how soon an exit is noticed while a grandchild keeps the pipes open */
-#define EXIT_POLL_MS 2   /* the same, once they are closed */
-#define TERM_WAIT_MS 2000
+#define OUTPUT_MAX     (256u << 20)
+#define ASK_OUTPUT_MAX (1u << 20)
+#define ASK_TIMEOUT_S  300
+#define LINE_MAX_LEN   4096
+#define POLL_MS        100 /* how soon an exit is noticed while a grandchild keeps the pipes open */
+#define EXIT_POLL_MS   2   /* the same, once they are closed */
+#define TERM_WAIT_MS   2000
 
-int process_start(struct process *p, const struct strv *argv, bool terminal, struct sw_err *err)
+int process_start(struct process *p, const char *const *argv, struct process_options o,
+                  struct sw_err *err)
 {
     int in[2] = { -1, -1 }, out[2] = { -1, -1 }, errors[2] = { -1, -1 };
     bool piped = pipe2(in, O_CLOEXEC) == 0 && pipe2(out, O_CLOEXEC) == 0 &&
-                 pipe2(errors, O_CLOEXEC) == 0 && fcntl(in[1], F_SETFL, O_NONBLOCK) == 0;
+                 (o.share_errors || pipe2(errors, O_CLOEXEC) == 0) &&
+                 fcntl(in[1], F_SETFL, O_NONBLOCK) == 0;
     pid_t pid = piped ? fork() : -1;
-    int r = pid < 0 ? sw_err_errno(err, errno, "start %s", argv->v[0]) : 0;
+    int r = pid < 0 ? sw_err_errno(err, errno, "start %s", argv[0]) : 0;
 
     if (pid == 0) {
         (void)prctl(PR_SET_PDEATHSIG, SIGTERM);
-        if (!terminal)
+        if (o.no_new_privs)
+            (void)prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
+        if (o.no_terminal)
             (void)setsid();
+        if (o.variable != NULL)
+            (void)putenv(cli_strdup(o.variable));
         if (dup2(in[0], STDIN_FILENO) >= 0 && dup2(out[1], STDOUT_FILENO) >= 0 &&
-            dup2(errors[1], STDERR_FILENO) >= 0)
-            (void)execvp(argv->v[0], argv->v);
-        (void)dprintf(STDERR_FILENO, "%s: %s\n", argv->v[0], strerror(errno));
+            (o.share_errors || dup2(errors[1], STDERR_FILENO) >= 0))
+            (void)execvp(argv[0], (char *const *)(uintptr_t)argv);
+        if (!o.share_errors)
+            (void)dprintf(STDERR_FILENO, "%s: %s\n", argv[0], strerror(errno));
         _exit(PROCESS_ABSENT);
     }
     sw_close_ptr(&in[0]);
@@ -115,7 +125,8 @@ int process_wait(struct process *p, const struct process_io *io, struct sw_err *
         if (fds[2].revents != 0)
             receive(&p->errors, &errors);
         report_lines(&errors, io, false);
-        if (io->output->len > OUTPUT_MAX || sw_buf_failed(io->output))
+        if (io->output->len > (io->max_bytes > 0 ? io->max_bytes : OUTPUT_MAX) ||
+            sw_buf_failed(io->output))
             return sw_err_set(err, -EFBIG, "the command produced too much output");
         if (io->until != NULL && strstr(sw_buf_str(io->output), io->until) != NULL)
             return PROCESS_RUNNING;
@@ -141,4 +152,24 @@ void process_fini(struct process *p)
         (void)usleep(EXIT_POLL_MS * 1000);
     }
     p->pid = 0;
+}
+
+int process_ask(const char *const *argv, const char *variable, const char *input,
+                struct sw_buf *output, struct sw_err *err)
+{
+    SW_CLEANUP(process_fini) struct process p = PROCESS_INIT;
+    /* Not a copy, because it may be a password. */
+    const struct sw_buf text = { .data = (uint8_t *)(uintptr_t)input, .len = strlen(input) };
+    const struct process_options o = { .variable = variable, .share_errors = true };
+    const struct process_io io = {
+        .input = &text, .output = output, .max_bytes = ASK_OUTPUT_MAX, .timeout_s = ASK_TIMEOUT_S
+    };
+    int r = process_start(&p, argv, o, err);
+
+    if (r < 0)
+        return r;
+    r = process_wait(&p, &io, err);
+    if (r < 0)
+        return sw_err_set(err, SW_E_DEADLINE, "%s timed out or produced too much output", argv[0]);
+    return r;
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  * process.h - a child process with pipes for all three standard streams, and a deadline.
  *
- * Unlike client/program.h, input and output flow at the same time, so both may be large. All calls
- * block. */
+ * Input and output flow at the same time, so both may be large. Unlike with common/io/run.h, the
+ * child ends with this process, and its output is seen while it runs. All calls block. */
 #ifndef SWARM_CLI_CLIENT_PROCESS_H
 #define SWARM_CLI_CLIENT_PROCESS_H
 
@@ -23,26 +23,49 @@ struct process { /* initialize with PROCESS_INIT */
         0, -1, -1, -1                                                                              \
     }
 
+struct process_options {
+    const char *variable; /* an additional environment variable, "NAME=value"; may be NULL */
+    bool no_terminal;     /* it cannot prompt on our terminal, and Ctrl-C does not reach it */
+    bool share_errors;    /* it writes to our standard error; on_error_line() is not called */
+    /* Without this, executing a set-group-ID program such as ssh-agent clears the parent-death
+     * signal (prctl(2)). */
+    bool no_new_privs;
+};
+
 struct process_io {
     const struct sw_buf *input; /* borrowed; followed by EOF. NULL leaves standard input open */
     struct sw_buf *output;      /* standard output is appended */
     const char *until;          /* stop waiting once the output contains this; may be NULL */
     void (*on_error_line)(void *arg, const char *line); /* without the line ending */
     void *arg;
+    size_t max_bytes; /* of output; 0: 256 MiB */
     unsigned timeout_s;
 };
 
-/** process_start() - run @argv (borrowed). The child receives SIGTERM when this process exits.
- * @terminal: it may prompt on our terminal; otherwise it has none, and Ctrl-C does not reach it
+/** process_start() - run @argv (borrowed, NULL-terminated). The child receives SIGTERM when this
+ * process exits.
  * Return: 0; -errno. */
-int process_start(struct process *p, const struct strv *argv, bool terminal, struct sw_err *err);
+int process_start(struct process *p, const char *const *argv, struct process_options o,
+                  struct sw_err *err);
 
 /** process_wait() - exchange data with the child until it exits.
  * Return: its exit status, or 128 plus a signal number; PROCESS_RUNNING; SW_E_DEADLINE; -EFBIG
- * after 256 MiB of output. */
+ * after too much output. */
 int process_wait(struct process *p, const struct process_io *io, struct sw_err *err);
 
 /** process_fini() - terminate the child if it still runs, and reap it. Usable with SW_CLEANUP(). */
 void process_fini(struct process *p);
+
+/**
+ * process_ask() - run @argv to completion, with @input as its standard input
+ * @variable: as in struct process_options
+ * @output:   its standard output is appended; it shares our standard error
+ *
+ * The timeout is long because the program may prompt the user for a passphrase.
+ *
+ * Return: its exit status; SW_E_DEADLINE after five minutes or 1 MiB of output; -errno.
+ */
+int process_ask(const char *const *argv, const char *variable, const char *input,
+                struct sw_buf *output, struct sw_err *err);
 
 #endif

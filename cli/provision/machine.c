@@ -146,7 +146,8 @@ static int run(struct machine *m, const char *command, struct process_io io, str
     io.on_error_line = on_error_line;
     io.arg = said;
     if (command_line(m, false, prefixed, &argv, err) < 0 ||
-        process_start(&p, &argv, false, err) < 0)
+        process_start(&p, (const char *const *)argv.v,
+                      (struct process_options){ .no_terminal = true }, err) < 0)
         return err->code;
     r = process_wait(&p, &io, err);
     if (r == SSH_FAILED && m->destination != NULL)
@@ -354,7 +355,8 @@ static int log_in(struct machine *m, struct sw_err *err)
     int r;
 
     if (command_line(m, true, LOGIN_COMMAND, &argv, err) < 0 ||
-        process_start(&m->master, &argv, true, err) < 0)
+        process_start(&m->master, (const char *const *)argv.v, (struct process_options){ 0 }, err) <
+            0)
         return err->code;
     r = process_wait(&m->master, &io, err);
     if (r < 0)

@@ -10,7 +10,7 @@
 
 #include "cli/base/base64.h"
 #include "cli/base/text.h"
-#include "cli/client/program.h"
+#include "cli/client/process.h"
 #include "cli/cmd/builder/build_session.h"
 #include "cli/cmd/common.h"
 #include "common/base/macro.h"
@@ -61,7 +61,7 @@ void build_agents_fini(struct build_agents *agents)
     for (size_t i = 0; i < agents->n; i++) {
         SW_CLEANUP(sw_free_ptr) char *path = cli_printf("%s/%zu", agents->dir, i);
 
-        program_stop(agents->pids[i]);
+        process_fini(&agents->processes[i]);
         (void)unlink(path);
     }
     if (agents->dir != NULL)
@@ -74,14 +74,12 @@ void build_agents_fini(struct build_agents *agents)
 static int start_agent(struct build_agents *agents, const char *path, struct sw_err *err)
 {
     const char *argv[] = { "ssh-agent", "-D", "-a", path, NULL };
-    SW_CLEANUP(sw_close_ptr) int in = -1;
-    SW_CLEANUP(sw_close_ptr) int out = -1;
-    pid_t pid = program_start(argv, &in, &out, err);
-    struct pollfd p = { .fd = out, .events = POLLIN };
+    const struct process_options o = { .share_errors = true, .no_new_privs = true };
+    struct pollfd p = { .events = POLLIN };
 
-    if (pid < 0)
-        return pid;
-    agents->pids[agents->n++] = pid;
+    if (process_start(&agents->processes[agents->n], argv, o, err) < 0)
+        return err->code;
+    p.fd = agents->processes[agents->n++].out;
     if (poll(&p, 1, 30000) <= 0 || (p.revents & POLLIN) == 0)
         return sw_err_set(err, SW_E_INVALID, "failed to start ssh-agent, which key files require");
     return 0;
@@ -96,7 +94,7 @@ static int load_keys(struct build_agents *agents, const char *files, char **path
     SW_CLEANUP(sw_free_ptr) char *variable = NULL;
     SW_CLEANUP(sw_buf_fini) struct sw_buf output = SW_BUF_INIT;
 
-    if (agents->n == SW_ARRAY_LEN(agents->pids))
+    if (agents->n == SW_ARRAY_LEN(agents->processes))
         return sw_err_set(err, SW_E_INVALID, "at most %zu ids can use key files", agents->n);
     if (agents->dir == NULL) {
         char dir[] = "/tmp/swarm-ssh-XXXXXX";
@@ -112,7 +110,7 @@ static int load_keys(struct build_agents *agents, const char *files, char **path
     text_split(files, ',', &keys);
     for (size_t i = 0; i < keys.n; i++) {
         const char *argv[] = { "ssh-add", "-q", "--", keys.v[i], NULL };
-        int r = program_ask(argv, variable, "", &output, err);
+        int r = process_ask(argv, variable, "", &output, err);
 
         if (r != 0)
             return r < 0 ? r

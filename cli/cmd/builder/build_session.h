@@ -5,6 +5,7 @@
 #define SWARM_CLI_CMD_BUILDER_BUILD_SESSION_H
 
 #include "cli/buildkit/solve.h"
+#include "cli/client/process.h"
 #include "cli/cmd/builder/build.h"
 #include "cli/cmd/output_file.h"
 #include "cli/cmd/pack.h"
@@ -20,7 +21,7 @@ int build_sources(struct solve_request *o, const struct args *args, const char *
 /* The ssh-agent processes that were started for key files. Initialize with {0}. */
 struct build_agents {
     char *dir; /* temporary directory with their sockets */
-    pid_t pids[8];
+    struct process processes[8];
     size_t n;
 };
 /** build_secrets() - apply --secret and --ssh. Call build_agents_fini() even after a failure. */

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "cli/base/text.h"
-#include "cli/client/program.h"
+#include "cli/client/process.h"
 #include "cli/cmd/common.h"
 #include "cli/cmd/endpoint.h"
 #include "cli/cmd/names.h"
@@ -78,7 +78,7 @@ static json_t *startup_checks(void)
     if (readlink("/proc/self/exe", self, sizeof(self) - 1) <= 0)
         return NULL;
     swarmd = cli_printf("%s/swarmd", dirname(self));
-    if (access(swarmd, X_OK) < 0 || program_ask((const char *const[]){ swarmd, "--check", NULL },
+    if (access(swarmd, X_OK) < 0 || process_ask((const char *const[]){ swarmd, "--check", NULL },
                                                 NULL, "", &output, &ignored) < 0)
         return NULL;
     return json_loadb(sw_buf_str(&output), output.len, 0, NULL);

@@ -61,7 +61,6 @@ static void collect_journal(json_t *facts, json_t *node)
     static const char *const command[] = { SW_JOURNAL_COMMAND, NULL };
     SW_CLEANUP(process_fini) struct process p = PROCESS_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    SW_CLEANUP(strv_fini) struct strv argv = { 0 };
     SW_CLEANUP(strv_fini) struct strv lines = { 0 };
     const struct process_io io = { .output = &text,
                                    .on_error_line = ignore_line,
@@ -71,10 +70,8 @@ static void collect_journal(json_t *facts, json_t *node)
 
     if (uname(&name) == 0)
         js_set_str(node, "Facts.Details.Kernel", name.release);
-    for (size_t i = 0; command[i] != NULL; i++)
-        strv_add(&argv, command[i]);
-    if (process_start(&p, &argv, false, &ignored) < 0 || process_wait(&p, &io, &ignored) != 0 ||
-        text.len == 0) {
+    if (process_start(&p, command, (struct process_options){ .no_terminal = true }, &ignored) < 0 ||
+        process_wait(&p, &io, &ignored) != 0 || text.len == 0) {
         js_set_str(facts, "Errors.Journal", "it is empty, or only root can read it");
         return;
     }

@@ -26,12 +26,10 @@ static int shell(const char *script, const struct sw_buf *input, struct sw_buf *
                                    .arg = output,
                                    .timeout_s = timeout_s };
     SW_CLEANUP(process_fini) struct process p = PROCESS_INIT;
-    SW_CLEANUP(strv_fini) struct strv argv = { 0 };
+    const char *const argv[] = { "sh", "-c", script, NULL };
 
-    strv_add(&argv, "sh");
-    strv_add(&argv, "-c");
-    strv_add(&argv, script);
-    assert_int_equal(process_start(&p, &argv, false, &err), 0);
+    assert_int_equal(process_start(&p, argv, (struct process_options){ .no_terminal = true }, &err),
+                     0);
     return process_wait(&p, &io, &err);
 }
 
@@ -65,6 +63,22 @@ static void child_that_does_not_finish_hits_the_deadline(void **state)
     assert_int_equal(shell("exec cat", NULL, &output, 1), SW_E_DEADLINE);
 }
 
+static void helper_gets_input_and_a_variable_and_has_an_output_limit(void **state)
+{
+    static const char *const echo[] = { "sh", "-c", "cat; printf $A; exit 2", NULL };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf output = SW_BUF_INIT;
+
+    (void)state;
+    assert_int_equal(process_ask(echo, "A=b", "a", &output, &err), 2);
+    assert_string_equal(sw_buf_str(&output), "ab");
+    assert_int_equal(
+        process_ask((const char *const[]){ "/nonexistent", NULL }, NULL, "", &output, &err),
+        PROCESS_ABSENT);
+    assert_int_equal(process_ask((const char *const[]){ "yes", NULL }, NULL, "", &output, &err),
+                     SW_E_DEADLINE);
+    assert_string_equal(err.msg, "yes timed out or produced too much output");
+}
+
 static void quoted_text_reaches_a_shell_unchanged(void **state)
 {
     static const char text[] = "it's $HOME `a` $(b) \"c\" \\ *\n; d";
@@ -84,6 +98,7 @@ int main(void)
         cmocka_unit_test(input_larger_than_a_pipe_is_exchanged_or_dropped),
         cmocka_unit_test(error_output_arrives_as_lines),
         cmocka_unit_test(child_that_does_not_finish_hits_the_deadline),
+        cmocka_unit_test(helper_gets_input_and_a_variable_and_has_an_output_limit),
         cmocka_unit_test(quoted_text_reaches_a_shell_unchanged),
     };
 
