@@ -55,8 +55,8 @@ json_t *api_images_usage(const struct agent_api *a, const struct http_request *r
 /* ---- sizes.c ---- */
 /** api_sizes_start() - measure the writable layer of each of @containers (from
  * api_container_list()). The callback is that of sw_sizes_start(). */
-int api_sizes_start(struct sw_sizes **out, const struct agent_api *a, const json_t *containers,
-                    void (*done)(void *arg, const uint64_t *bytes), void *arg, struct sw_err *err);
+void api_sizes_start(struct sw_sizes **out, const struct agent_api *a, const json_t *containers,
+                     void (*done)(void *arg, const uint64_t *bytes), void *arg);
 /** api_sizes_put() - set SizeRw and SizeRootFs of each container from the measured @bytes. */
 void api_sizes_put(const struct agent_api *a, json_t *containers, const uint64_t *bytes);
 /** api_reply_sized() - reply 200 with @answer (owned), which is one container or a list. With

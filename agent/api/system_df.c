@@ -65,10 +65,7 @@ static void on_client_left(struct http_request *req, void *arg)
 
 static void count_containers(struct usage *u)
 {
-    struct sw_err err;
-
-    if (api_sizes_start(&u->counting, u->a, u->containers, on_containers, u, &err) < 0)
-        refuse(u, &err);
+    api_sizes_start(&u->counting, u->a, u->containers, on_containers, u);
 }
 
 /* ---- volumes --------------------------------------------------------------------------------- */

@@ -75,8 +75,6 @@ static int process_start(struct net *net, struct sw_err *err)
     };
     int pid;
 
-    if (path == NULL)
-        return sw_err_set(err, -ENOMEM, "start swarm-netd");
     if (sw_helper_spawn(&net->netd.process, &o, err) < 0)
         return err->code;
     pid = sw_helper_pid(net->netd.process);

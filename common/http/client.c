@@ -287,7 +287,7 @@ void http_call_write_end(struct http_call *c)
     }
     c->write_ended = true;
     req = sw_malloc(sizeof(*req));
-    if (req == NULL || uv_shutdown(req, &c->socket.stream, on_shutdown) < 0)
+    if (uv_shutdown(req, &c->socket.stream, on_shutdown) < 0)
         sw_free(req);
 }
 

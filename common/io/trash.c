@@ -50,9 +50,9 @@ static void remove_item(const struct sw_trash *t, const struct item *it)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s", t->path, it->name);
     struct sw_err err;
-    int r = -ENOMEM;
+    int r = 0;
 
-    for (int i = 0; path != NULL && i < TRASH_TRIES; i++) {
+    for (int i = 0; i < TRASH_TRIES; i++) {
         /* Remove a symbolic link itself, never its target. */
         r = unlink(path) == 0 ? 0 : sw_remove_tree_until(path, &t->closing, &err);
         if (r != -ENOTEMPTY)
@@ -60,8 +60,7 @@ static void remove_item(const struct sw_trash *t, const struct item *it)
         (void)usleep(TRASH_WAIT_US);
     }
     if (r < 0 && r != -ECANCELED)
-        log_warn("removal postponed until the next start: %s",
-                 path != NULL ? err.msg : "no memory");
+        log_warn("removal postponed until the next start: %s", err.msg);
 }
 
 static void empty(void *arg)

@@ -330,15 +330,10 @@ static void set_limits(struct sw_rpc_limits *l, const struct sw_rpc_limits *give
     l->now_ns = g->now_ns != NULL ? g->now_ns : sw_now_ns;
 }
 
-struct sw_rpc_conn *rpc_conn_new(struct uv_loop_s *loop, const struct sw_rpc_limits *limits,
-                                 struct sw_err *err)
+struct sw_rpc_conn *rpc_conn_new(struct uv_loop_s *loop, const struct sw_rpc_limits *limits)
 {
     struct sw_rpc_conn *c = sw_calloc(1, sizeof(*c));
 
-    if (c == NULL) {
-        (void)sw_err_set(err, -ENOMEM, "no memory for a connection");
-        return NULL;
-    }
     sw_turn_init(&c->kick, loop, on_kick, c);
     sw_timer_init(&c->tick, loop, on_tick, c);
     c->hold = 1;

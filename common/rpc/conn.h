@@ -170,8 +170,7 @@ struct sw_rpc_stream {
 };
 
 /* conn.c: life */
-struct sw_rpc_conn *rpc_conn_new(struct uv_loop_s *loop, const struct sw_rpc_limits *limits,
-                                 struct sw_err *err);
+struct sw_rpc_conn *rpc_conn_new(struct uv_loop_s *loop, const struct sw_rpc_limits *limits);
 void rpc_conn_hold(struct sw_rpc_conn *c);
 void rpc_conn_release(struct sw_rpc_conn *c);
 /** rpc_conn_go() - the one function that moves between states. */

@@ -309,11 +309,11 @@ int sw_rpc_dial(struct sw_rpc_conn **out, const struct sw_rpc_dial *dial, struct
     if (d == NULL)
         return sw_err_set(err, -ENOMEM, "no memory for a connection");
     r = fill(d, dial, is_unix, err);
-    c = r == 0 ? rpc_conn_new(dial->loop, dial->limits, err) : NULL;
-    if (c == NULL) {
+    if (r != 0) {
         dial_destroy(d);
         return err->code;
     }
+    c = rpc_conn_new(dial->loop, dial->limits);
     d->conn = c;
     c->dial = d;
     set_up_conn(c, dial);

@@ -3,13 +3,10 @@
 
 #include "common/rpc/conn.h"
 
-static struct sw_rpc_conn *make_end(struct uv_loop_s *loop, const struct sw_rpc_end *e, bool dialer,
-                                    struct sw_err *err)
+static struct sw_rpc_conn *make_end(struct uv_loop_s *loop, const struct sw_rpc_end *e, bool dialer)
 {
-    struct sw_rpc_conn *c = rpc_conn_new(loop, e->limits, err);
+    struct sw_rpc_conn *c = rpc_conn_new(loop, e->limits);
 
-    if (c == NULL)
-        return NULL;
     c->state = CONN_WELCOME;
     c->dialer = dialer;
     c->next_id = dialer ? 1 : 2;
@@ -26,10 +23,10 @@ int sw_rpc_pair(struct uv_loop_s *loop, const struct sw_rpc_end *a, const struct
                 struct sw_rpc_conn *out[2], struct sw_err *err)
 {
     struct transport *t[2];
-    struct sw_rpc_conn *x = make_end(loop, a, true, err);
-    struct sw_rpc_conn *y = x != NULL ? make_end(loop, b, false, err) : NULL;
+    struct sw_rpc_conn *x = make_end(loop, a, true);
+    struct sw_rpc_conn *y = make_end(loop, b, false);
 
-    if (y == NULL || rpc_transport_pair(t, loop, err) < 0) {
+    if (rpc_transport_pair(t, loop, err) < 0) {
         sw_rpc_conn_close(x);
         sw_rpc_conn_close(y);
         return sw_err_set(err, -ENOMEM, "no memory for a connection");

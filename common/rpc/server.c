@@ -246,12 +246,10 @@ static bool may_try(struct sw_rpc_server *s, const char *address)
            test_host(s, s->knows, address) || is_preferred(s, address) || drop_oldest(s) == 0;
 }
 
-static struct sw_rpc_conn *new_conn(struct sw_rpc_server *s, struct sw_err *err)
+static struct sw_rpc_conn *new_conn(struct sw_rpc_server *s)
 {
-    struct sw_rpc_conn *c = rpc_conn_new(s->loop, &s->limits, err);
+    struct sw_rpc_conn *c = rpc_conn_new(s->loop, &s->limits);
 
-    if (c == NULL)
-        return NULL;
     c->state = CONN_HANDSHAKE;
     c->server = s;
     c->methods = s->methods;
@@ -284,13 +282,9 @@ static int accept_tcp(struct sw_rpc_server *s, struct transport *t, const char *
                                            .now_ns = s->limits.now_ns != NULL ? s->limits.now_ns()
                                                                               : sw_now_ns() };
     bool preferred = is_preferred(s, address);
-    struct sw_rpc_conn *c = new_conn(s, err);
+    struct sw_rpc_conn *c = new_conn(s);
     int r;
 
-    if (c == NULL) {
-        t->ops->close(t, false);
-        return err->code;
-    }
     (void)snprintf(c->peer.address, sizeof(c->peer.address), "%s", address);
     c->own_not_after_ns = s->identity->cert.not_after_ns;
     c->deferred.intake = &s->intake;
@@ -422,9 +416,7 @@ static int accept_unix(struct sw_rpc_server *s, int fd, struct sw_err *err)
     r = sw_unix_cred(fd, &cred, err);
     if (r < 0)
         return r;
-    c = new_conn(s, err);
-    if (c == NULL)
-        return err->code;
+    c = new_conn(s);
     (void)snprintf(c->peer.address, sizeof(c->peer.address), "unix");
     c->peer.purpose = SW_RPC_UNIX;
     c->peer.kind = SW_RPC_LOCAL;

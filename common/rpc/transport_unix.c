@@ -239,9 +239,6 @@ int rpc_transport_unix_new(struct transport **out, struct uv_loop_s *loop, int f
     struct unix_conn *t = sw_calloc(1, sizeof(*t));
     int r;
 
-    if (t == NULL) {
-        return sw_err_set(err, -ENOMEM, "no memory for a connection");
-    }
     sw_turn_init(&t->drained, loop, on_drained_later, t);
     t->base.ops = &unix_ops;
     t->fd = fd;

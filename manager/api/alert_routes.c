@@ -94,7 +94,7 @@ static void create(struct http_request *req, void *arg)
     hook.interval_ns = docker_json_int(body, "Interval", 0);
     http_set_object_name(req, hook.name);
     w = api_write_new(a, req, ok_created);
-    if (w != NULL && control_webhook_add(a->control, &hook, api_done, w, &err) < 0)
+    if (control_webhook_add(a->control, &hook, api_done, w, &err) < 0)
         api_refuse(w, &err);
 }
 

@@ -275,10 +275,6 @@ struct api_write *api_write_new(struct api *a, struct http_request *req,
 {
     struct api_write *w = sw_calloc(1, sizeof(*w));
 
-    if (w == NULL) {
-        http_reply_error(req, 500, "out of memory");
-        return NULL;
-    }
     sw_timer_init(&w->deadline, a->o.loop, on_deadline, w);
     w->a = a;
     w->req = req;

@@ -188,9 +188,7 @@ static void store(struct api *a, struct http_request *req, Swarm__V1__HttpsSetti
     struct api_write *w = api_write_new(a, req, api_ok_no_content);
     struct sw_err err;
 
-    if (w == NULL)
-        pb_free(next);
-    else if (control_https_set(a->control, next, api_done, w, &err) < 0)
+    if (control_https_set(a->control, next, api_done, w, &err) < 0)
         api_refuse(w, &err);
 }
 

@@ -330,11 +330,8 @@ static void create(struct http_request *req, void *arg)
     }
     api_report_name(req, spec->annotations);
     w = api_write_new(a, req, api_ok_network);
-    if (w != NULL)
-        add_warning(w, spec, &warnings);
-    if (w == NULL)
-        pb_free(spec);
-    else if (control_network_create(a->control, spec, api_create_done, w, &err) < 0)
+    add_warning(w, spec, &warnings);
+    if (control_network_create(a->control, spec, api_create_done, w, &err) < 0)
         api_refuse(w, &err);
 }
 
@@ -374,8 +371,7 @@ static void enlarge(struct http_request *req, void *arg)
     }
     api_report_name_of_id(a, req, VIEW_NETWORK);
     w = api_write_new(a, req, api_ok_empty);
-    if (w != NULL &&
-        control_network_enlarge(a->control, http_arg(req, "id"), subnet, api_done, w, &err) < 0)
+    if (control_network_enlarge(a->control, http_arg(req, "id"), subnet, api_done, w, &err) < 0)
         api_refuse(w, &err);
 }
 

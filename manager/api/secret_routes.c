@@ -198,7 +198,7 @@ static void update(struct http_request *req, void *arg)
         return;
     }
     w = api_write_new(a, req, api_ok_empty);
-    if (w != NULL && control_data_update(a->control, o->id, &u, api_done, w, &err) < 0)
+    if (control_data_update(a->control, o->id, &u, api_done, w, &err) < 0)
         api_refuse(w, &err);
     sw_wipe(u.data.data, u.data.len);
 }

@@ -200,7 +200,7 @@ static void keep_members(struct manager *m)
     size_t n = 0;
     bool same;
 
-    if (m->file == NULL || node_list == NULL || manager_list_managers(m, &n, &list) < 0)
+    if (m->file == NULL || manager_list_managers(m, &n, &list) < 0)
         return;
     same = n == m->file->n_members && pb_equal(node_list, m->file->managers);
     for (size_t i = 0; i < n; i++) {

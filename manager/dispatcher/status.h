@@ -18,7 +18,7 @@
 struct uv_loop_s;
 struct status_queue; /* opaque */
 
-/** status_queue_new() - all arguments are borrowed; @turns may be NULL. Return: NULL without memory. */
+/** status_queue_new() - all arguments are borrowed; @turns may be NULL. */
 struct status_queue *status_queue_new(struct uv_loop_s *loop, struct sw_turn_queue *turns,
                                       struct view *view, struct proposer *proposer);
 void status_queue_free(struct status_queue *q); /* asynchronous as every uv handle */

@@ -62,9 +62,8 @@ static void reply(struct join *j)
     const struct roles_options *o = &j->r->o;
     struct sw_err err;
 
-    if (m != NULL)
-        m->managers = o->node_list(o->arg);
-    if (m == NULL || m->managers == NULL || o->managers(o->arg, &m->n_members, &m->members) < 0 ||
+    m->managers = o->node_list(o->arg);
+    if (m->managers == NULL || o->managers(o->arg, &m->n_members, &m->members) < 0 ||
         o->data_key(o->arg, m) < 0) {
         (void)sw_err_set(&err, -ENOMEM, "answer a new manager");
         join_end(j, &err);

@@ -341,9 +341,8 @@ static void start_session(struct agent *a, const Swarm__V1__JoinReply *reply)
 
     for (size_t i = 0; i < n; i++)
         managers[i] = reply->managers[i]->addr;
-    require(session_new(&a->session, &o, &err) == 0 &&
-                session_start(a->session, managers, n, &err) == 0,
-            err.msg);
+    require(session_new(&a->session, &o, &err) == 0, err.msg);
+    session_start(a->session, managers, n);
 }
 
 /* ---- joining --------------------------------------------------------------------------------- */

@@ -178,7 +178,8 @@ static int measure(struct prune *p, struct sw_err *err)
             (void)json_array_append(p->candidates, c);
     }
     json_decref(all);
-    return api_sizes_start(&p->measuring, p->n, p->candidates, on_measured, p, err);
+    api_sizes_start(&p->measuring, p->n, p->candidates, on_measured, p);
+    return 0;
 }
 
 static void on_prune(struct http_request *req, void *arg)

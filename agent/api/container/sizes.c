@@ -8,8 +8,8 @@
 #include "common/json/member.h"
 
 /* The writable layer is containers/ID/upper in the state directory. */
-int api_sizes_start(struct sw_sizes **out, const struct agent_api *a, const json_t *containers,
-                    void (*done)(void *arg, const uint64_t *bytes), void *arg, struct sw_err *err)
+void api_sizes_start(struct sw_sizes **out, const struct agent_api *a, const json_t *containers,
+                     void (*done)(void *arg, const uint64_t *bytes), void *arg)
 {
     size_t n = json_array_size(containers);
     SW_CLEANUP(sw_free_ptr) char **paths = sw_calloc(n + 1, sizeof(*paths));
@@ -18,11 +18,9 @@ int api_sizes_start(struct sw_sizes **out, const struct agent_api *a, const json
         paths[i] = sw_asprintf("%s/containers/%s/upper", a->state_dir,
                                sw_json_text(json_array_get(containers, i), "Id"));
     }
-    (void)err;
     *out = sw_sizes_start(a->loop, (const char *const *)paths, n, done, arg);
     for (size_t i = 0; i < n; i++)
         sw_free(paths[i]);
-    return 0;
 }
 
 void api_sizes_put(const struct agent_api *a, json_t *containers, const uint64_t *bytes)
@@ -83,7 +81,6 @@ static void on_gone(struct http_request *req, void *arg)
 void api_reply_sized(struct http_request *req, const struct agent_api *a, json_t *answer)
 {
     struct sized *s = http_query_bool(req, "size", false) ? sw_calloc(1, sizeof(*s)) : NULL;
-    struct sw_err err;
 
     if (s == NULL) {
         http_reply_json(req, 200, answer);
@@ -91,10 +88,6 @@ void api_reply_sized(struct http_request *req, const struct agent_api *a, json_t
     }
     *s = (struct sized){ .a = a, .req = req, .answer = answer };
     s->containers = json_is_array(answer) ? json_incref(answer) : json_pack("[O]", answer);
-    if (api_sizes_start(&s->counting, a, s->containers, on_counted, s, &err) < 0) {
-        http_reply_err(req, &err);
-        sized_free(s);
-        return;
-    }
+    api_sizes_start(&s->counting, a, s->containers, on_counted, s);
     http_on_close(req, on_gone, s);
 }

@@ -214,7 +214,7 @@ static void encode_error_source(const struct solve_failure *f, struct sw_buf *ou
     json_t *o;
     char *json;
 
-    if (f->line == 0 || text == NULL)
+    if (f->line == 0)
         return;
     o = json_pack("{s:{s:s, s:s, s:s}, s:[{s:{s:i}, s:{s:i}}]}", "info", "filename", f->source.name,
                   "data", text, "language", "Dockerfile", "ranges", "start", "line", (int)f->line,

@@ -364,13 +364,11 @@ int member_active_begin(struct member *m, struct sw_err *err)
         r = image_fetcher_new(&m->fetcher, m->o.loop, m->with.images, m->identity, err);
     if (r == 0)
         r = moved_watch(m, err);
-    if (r == 0)
-        r = session_start(m->session, (const char *const *)m->node->managers, m->node->n_managers,
-                          err);
     if (r < 0) {
         member_active_end(m);
         return r;
     }
+    session_start(m->session, (const char *const *)m->node->managers, m->node->n_managers);
     image_fetcher_set_leader(m->fetcher, leader_address, m);
     m->state = MEMBER_IN;
     renew_schedule(m);

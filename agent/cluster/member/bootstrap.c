@@ -91,11 +91,9 @@ int bootstrap_fill(struct member *m, const json_t *body, const struct sw_root_ke
     if (spec != NULL)
         fill_spec(spec, b);
     b->description = describe_node(m);
-    if (b->description == NULL ||
-        pb_set_bytes(&b->root_record, root->root.record, root->root.record_len) < 0 ||
-        pb_set_bytes(&b->root_key, root->key.secret, sizeof(root->key.secret)) < 0 ||
-        pb_set_bytes(&b->node_id, m->identity->cert.node_id.b, SW_ID_BYTES) < 0)
-        return sw_err_set(err, -ENOMEM, "make the cluster");
+    pb_set_bytes(&b->root_record, root->root.record, root->root.record_len);
+    pb_set_bytes(&b->root_key, root->key.secret, sizeof(root->key.secret));
+    pb_set_bytes(&b->node_id, m->identity->cert.node_id.b, SW_ID_BYTES);
     return 0;
 }
 

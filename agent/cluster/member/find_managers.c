@@ -12,7 +12,6 @@ static void on_reply(const uint8_t *bytes, size_t len, const struct sw_err *err,
 {
     struct member *m = arg;
     struct member_request *r = &m->member_request;
-    struct sw_err why;
 
     (void)bytes;
     (void)len;
@@ -23,8 +22,7 @@ static void on_reply(const uint8_t *bytes, size_t len, const struct sw_err *err,
     }
     r->on_timeout = NULL;
     /* The other known addresses may be outdated, and the local manager will name the leader. */
-    if (session_start(m->session, (const char *const *)&m->node->advertise_addr, 1, &why) < 0)
-        log_error("%s", why.msg);
+    session_start(m->session, (const char *const *)&m->node->advertise_addr, 1);
 }
 
 static void poll_manager(void *arg)

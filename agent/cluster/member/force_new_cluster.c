@@ -26,7 +26,8 @@ static int only_this_manager(struct member *m, struct sw_err *err)
     pb_add(&m->node->n_managers, &m->node->managers, sw_strdup(own[0]));
     if (member_files_save(&m->files, m->identity, m->node, err) < 0)
         return err->code;
-    return session_start(m->session, own, 1, err);
+    session_start(m->session, own, 1);
+    return 0;
 }
 
 /* The manager removes the other Raft members early, so a failure or timeout usually comes after
@@ -56,9 +57,9 @@ static void on_forced(void *arg, const Swarm__V1__ManagerLocalStatus *st, const 
         (void)only_this_manager(m, &local);
     if (local.code == 0) {
         log_warn("this node is the only manager of its swarm now");
-        if (answer == NULL ||
-            member_request_wait(m, answer, m->member_request.answer_arg, &local) == 0)
-            return;
+        if (answer != NULL)
+            member_request_wait(m, answer, m->member_request.answer_arg);
+        return;
     }
     add_retry_hint(&local);
     log_error("force a new cluster: %s", local.msg);
@@ -136,11 +137,9 @@ void force_new_cluster_start(struct member *m, const json_t *body, member_answer
         duplicate_override(m);
     r = check(m, &err);
     if (r == 0 && may_have_leader(m)) {
-        r = member_request_wait(m, answer, arg, &err);
-        if (r == 0) {
-            m->member_request.on_timeout = m->member_request.on_session_up = retry;
-            m->member_request.body = json_deep_copy(body);
-        }
+        member_request_wait(m, answer, arg);
+        m->member_request.on_timeout = m->member_request.on_session_up = retry;
+        m->member_request.body = json_deep_copy(body);
     } else if (r == 0) {
         r = begin(m, body, &err);
         if (r == 0) {

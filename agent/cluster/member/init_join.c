@@ -369,9 +369,7 @@ static void on_redirect_timeout(struct member *m)
 {
     struct sw_err err;
 
-    if (session_start(m->session, (const char *const *)m->node->managers, m->node->n_managers,
-                      &err) < 0)
-        log_error("%s", err.msg);
+    session_start(m->session, (const char *const *)m->node->managers, m->node->n_managers);
     (void)sw_err_set(
         &err, SW_E_UNAVAILABLE,
         "This node is already part of a swarm, and no manager of that swarm answers "
@@ -386,19 +384,20 @@ static void on_redirect_timeout(struct member *m)
 static int redirect_session(struct member *m, const json_t *body, member_answer *answer, void *arg,
                             struct sw_err *err)
 {
-    int r = read_remotes(m, body, err);
+    const int r = read_remotes(m, body, err);
 
-    if (r == 0 && m->node->manager)
+    m->member_request.trust_remotes = false;
+    if (r < 0)
+        return r;
+    if (m->node->manager)
         find_managers_start(m);
-    else if (r == 0)
-        r = session_start(m->session, (const char *const *)m->member_request.remotes,
-                          m->member_request.n_remotes, err);
-    if (r == 0)
-        r = member_request_wait(m, answer, arg, err);
-    m->member_request.trust_remotes = r == 0 && !m->node->manager;
-    if (r == 0)
-        m->member_request.on_timeout = on_redirect_timeout;
-    return r;
+    else
+        session_start(m->session, (const char *const *)m->member_request.remotes,
+                      m->member_request.n_remotes);
+    member_request_wait(m, answer, arg);
+    m->member_request.trust_remotes = !m->node->manager;
+    m->member_request.on_timeout = on_redirect_timeout;
+    return 0;
 }
 
 static bool has_token(const json_t *body)

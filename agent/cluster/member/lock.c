@@ -164,9 +164,10 @@ void member_unlock(struct member *m, const char *text, member_answer *answer, vo
     uint8_t key[SW_UNLOCK_KEY_BYTES];
     struct sw_err err;
 
-    if (check(m, text, key, &err) < 0 || member_request_wait(m, answer, arg, &err) < 0) {
+    if (check(m, text, key, &err) < 0) {
         answer(arg, NULL, &err);
     } else {
+        member_request_wait(m, answer, arg);
         m->member_request.on_timeout = on_unlock_timeout;
         m->member_request.on_session_up = ignore_session_up;
         manager_process_unlock(m->manager, key);

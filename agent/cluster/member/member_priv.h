@@ -158,7 +158,7 @@ void diagnose_on_call(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len,
 void member_request_take(struct member *m, member_answer *answer, void *arg);
 /** member_request_wait() - like member_request_take(), and answer with the node's ID when a session
  * is up or after a timeout. */
-int member_request_wait(struct member *m, member_answer *answer, void *arg, struct sw_err *err);
+void member_request_wait(struct member *m, member_answer *answer, void *arg);
 /** member_request_defer() - for a member of a swarm: if it is still adopting its containers, keep the
  * request and a copy of @body, and pass them to @handler when member_request_resume() is called.
  * After MEMBER_START_WAIT_MS the request fails instead.

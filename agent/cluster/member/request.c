@@ -103,12 +103,10 @@ void member_request_continue(struct member *m)
     sw_timer_start(&m->member_request.limit, SESSION_WAIT_MS);
 }
 
-int member_request_wait(struct member *m, member_answer *answer, void *arg, struct sw_err *err)
+void member_request_wait(struct member *m, member_answer *answer, void *arg)
 {
-    (void)err;
     member_request_take(m, answer, arg);
     member_request_continue(m);
-    return 0;
 }
 
 static void on_start_timeout(struct member *m)

@@ -639,15 +639,13 @@ int session_new(struct session **out, const struct session_options *o, struct sw
     return 0;
 }
 
-int session_start(struct session *s, const char *const *managers, size_t n, struct sw_err *err)
+void session_start(struct session *s, const char *const *managers, size_t n)
 {
-    (void)err;
     session_stop(s);
     table_receiver_reset(&s->tables);
     session_keep_managers(s, managers, n);
     s->down_ns = sw_mono_ns();
     session_again(s);
-    return 0;
 }
 
 void session_stop(struct session *s)

@@ -65,7 +65,7 @@ int session_new(struct session **out, const struct session_options *o, struct sw
 void session_free(struct session *s);
 
 /** session_start() - @managers: "host:2377", copied. The owner is assumed to have no tables. */
-int session_start(struct session *s, const char *const *managers, size_t n, struct sw_err *err);
+void session_start(struct session *s, const char *const *managers, size_t n);
 void session_stop(struct session *s);
 /** session_again() - close and connect anew, with the identity as of now. */
 void session_again(struct session *s);

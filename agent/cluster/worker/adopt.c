@@ -111,11 +111,10 @@ static void restore_task(struct unit *u)
         describe_ctr(u, &i, &adopt);
     }
     u->task = task_new(u->old_task, &unit_ops, u, &adopt);
-    if (u->task != NULL &&
-        adopt.found == TASK_FOUND_STARTED) /* swarmd may have ended during the start */
+    if (adopt.found == TASK_FOUND_STARTED) { /* swarmd may have ended during the start */
         unit_store_writers(u);
-    if (u->task != NULL && adopt.found == TASK_FOUND_STARTED)
         unit_proxy_started(u);
+    }
     pb_free(u->old_task);
     pb_free(u->old_status);
     u->old_task = NULL;

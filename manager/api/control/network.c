@@ -124,7 +124,7 @@ int control_network_create(struct control *c, Swarm__V1__NetworkSpec *spec, cont
     if (r < 0)
         return r;
     x = control_txn(c);
-    if (x != NULL && use_level(c->view, spec, x, err) < 0) {
+    if (use_level(c->view, spec, x, err) < 0) {
         txn_free(x);
         return err->code;
     }

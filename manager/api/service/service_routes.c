@@ -365,12 +365,8 @@ static void create(struct http_request *req, void *arg)
         return;
     }
     w = api_write_new(a, req, api_ok_created);
-    if (w != NULL)
-        api_write_warn(w, api_service_warnings(a, spec, NULL, &warnings));
-    if (w == NULL)
-        pb_free(spec);
-    else if (control_service_create_by(a->control, spec, http_author(req), api_create_done, w,
-                                       &err) < 0)
+    api_write_warn(w, api_service_warnings(a, spec, NULL, &warnings));
+    if (control_service_create_by(a->control, spec, http_author(req), api_create_done, w, &err) < 0)
         api_refuse(w, &err);
 }
 
@@ -407,14 +403,12 @@ static void update(struct http_request *req, void *arg)
         return;
     }
     w = api_write_new(a, req, api_ok_warnings);
-    if (w != NULL && u.spec != NULL)
+    if (u.spec != NULL)
         api_write_warn(w, api_service_warnings(a, u.spec, view_as_service(o)->s->spec, &warnings));
-    else if (w != NULL)
+    else
         api_write_warn(
             w, api_rollback_warnings(a, view_as_service(o), view_as_service(o)->s->previous_spec));
-    if (w == NULL)
-        pb_free(u.spec);
-    else if (control_service_update(a->control, &u, api_done, w, &err) < 0)
+    if (control_service_update(a->control, &u, api_done, w, &err) < 0)
         api_refuse(w, &err);
 }
 

@@ -167,8 +167,7 @@ static void start(struct http_request *req, void *arg)
     }
     http_set_object_name(req, request.volume);
     w = api_write_new(a, req, api_ok_created);
-    if (w != NULL &&
-        control_volume_move(a->control, a->o.volume_moves, &request, api_done, w, &err) < 0)
+    if (control_volume_move(a->control, a->o.volume_moves, &request, api_done, w, &err) < 0)
         api_refuse(w, &err);
 }
 

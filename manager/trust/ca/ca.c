@@ -103,10 +103,11 @@ static int fill_reply(struct grant *g, Swarm__V1__JoinReply *r)
     r->node_key = g->node_key;
     r->role = g->cert.role == SW_ROLE_MANAGER ? SWARM__V1__NODE_ROLE__MANAGER
                                               : SWARM__V1__NODE_ROLE__WORKER;
-    if (c == NULL || pb_set_bytes(&r->certificate, g->cert.bytes, g->cert.len) < 0 ||
-        pb_set_bytes(&r->node_id, g->node_id.b, sizeof(g->node_id.b)) < 0 ||
-        pb_set_bytes(&r->cluster_id, c->meta->id.data, c->meta->id.len) < 0)
+    if (c == NULL)
         return -ENOMEM;
+    pb_set_bytes(&r->certificate, g->cert.bytes, g->cert.len);
+    pb_set_bytes(&r->node_id, g->node_id.b, sizeof(g->node_id.b));
+    pb_set_bytes(&r->cluster_id, c->meta->id.data, c->meta->id.len);
     cert_status_roots(g->ca->o.view, &r->n_roots, &r->roots, &r->succession);
     r->data_path_port = c->data_path_port;
     r->feature_level = c->feature_level;

@@ -310,9 +310,9 @@ static void open_session(void *arg)
     methods[3] = acme_method;
     https_agent_started(n);
     memset(n->key_epochs, 0, sizeof(n->key_epochs));
-    if (session_new(&n->session, &options, &err) < 0 || listen_for_leader(n, &err) < 0 ||
-        session_start(n->session, (const char *const *)n->managers.v, n->managers.n, &err) < 0)
+    if (session_new(&n->session, &options, &err) < 0 || listen_for_leader(n, &err) < 0)
         sim_fail("start a session: %s", err.msg);
+    session_start(n->session, (const char *const *)n->managers.v, n->managers.n);
 }
 
 /* ---- joining --------------------------------------------------------------------------------- */

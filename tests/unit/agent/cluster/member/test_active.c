@@ -65,12 +65,11 @@ bool session_is_up(const struct session *s)
     return true;
 }
 
-int session_start(struct session *s, const char *const *managers, size_t n, struct sw_err *err)
+void session_start(struct session *s, const char *const *managers, size_t n)
 {
     (void)s;
     (void)managers;
     (void)n;
-    return sw_err_set(err, -EINVAL, "not here");
 }
 
 void session_stop(struct session *s)

@@ -68,13 +68,11 @@ void join_cancel(struct join *j)
     assert_null(j);
 }
 
-int session_start(struct session *s, const char *const *managers, size_t n, struct sw_err *err)
+void session_start(struct session *s, const char *const *managers, size_t n)
 {
     (void)s;
     (void)managers;
     (void)n;
-    (void)err;
-    return 0;
 }
 
 bool session_is_up(const struct session *s)

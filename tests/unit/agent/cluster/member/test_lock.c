@@ -39,10 +39,9 @@ void member_active_resume(void *arg)
     (void)arg;
 }
 
-int member_request_wait(struct member *m, member_answer *answer, void *arg, struct sw_err *err)
+void member_request_wait(struct member *m, member_answer *answer, void *arg)
 {
-    (void)m, (void)answer, (void)arg, (void)err;
-    return 0;
+    (void)m, (void)answer, (void)arg;
 }
 
 void member_request_end(struct member *m, const char *node_id, const struct sw_err *err)

@@ -286,7 +286,7 @@ static void begin(struct meeting *t, unsigned managers)
 {
     const char *list[MANAGERS] = { t->m[0].address, t->m[1].address };
 
-    assert_int_equal(session_start(t->s, list, managers, &t->w.err), 0);
+    session_start(t->s, list, managers);
     run_until(&t->w, &t->m[0].requests, 1);
 }
 
@@ -557,7 +557,7 @@ static void announced_manager_is_dialed(void **state)
     Swarm__V1__ManagerPeer *list[] = { &peer };
     const char *const nowhere[] = { "127.0.0.1:1" };
 
-    assert_int_equal(session_start(t->s, nowhere, 1, &t->w.err), 0);
+    session_start(t->s, nowhere, 1);
     run_for(&t->w, FAITH_MS + 1);
     info.managers = list;
     info.n_managers = 1;
