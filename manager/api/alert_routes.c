@@ -131,7 +131,7 @@ static void on_client_gone(struct http_request *req, void *arg)
 {
     struct test *t = arg;
 
-    alert_post_cancel(&t->post);
+    node_request_cancel(&t->post.request);
     http_abort(req);
     sw_free(t);
 }
@@ -156,11 +156,9 @@ static void test(struct http_request *req, void *arg)
     m.time_ms = sw_now_ns() / SW_NS_PER_MS;
     t->req = req;
     t->post = (struct alert_post){ .result = &t->result, .done = on_tested, .arg = t };
-    if (alert_post_start(&t->post, a->o.webhook_conn(a->o.arg, 0),
-                         view_object(a->view, view_cluster(a->view)->meta->key)->id, w, &m))
-        http_on_close(req, on_client_gone, t);
-    else
-        on_tested(t);
+    alert_post_start(&t->post, a->o.conns,
+                     view_object(a->view, view_cluster(a->view)->meta->key)->id, w, &m);
+    http_on_close(req, on_client_gone, t);
 }
 
 const struct http_route api_alert_routes[] = {

@@ -51,7 +51,7 @@ int api_new(struct api **out, const struct api_options *o, struct sw_err *err)
         .loop = o->loop,
         .view = a->view,
         .proposer = a->control->proposer,
-        .sessions = { a->view, o->self, o->node_conn, o->arg },
+        .sessions = { a->view, o->conns, o->self, o->arg },
         .is_leader = o->is_leader,
     });
     *out = a;

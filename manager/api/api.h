@@ -14,6 +14,7 @@
 #include "common/http/http.h"
 #include "common/rpc/rpc.h"
 #include "manager/api/control/control.h"
+#include "manager/leader/node_request.h"
 #include "manager/view/view.h"
 
 struct alerts;
@@ -39,6 +40,7 @@ struct api_options {
     struct sw_turn_queue *turns;       /* borrowed for the call, may be NULL; see turn_queue.h */
     struct volume_moves *volume_moves; /* borrowed: the control loop of this manager */
     struct replicator *replicator;     /* likewise */
+    const struct node_conns *conns;    /* borrowed */
     bool (*is_leader)(void *arg);
     /** has_leader() - does anybody lead, as far as is known here? */
     bool (*has_leader)(void *arg);
@@ -58,8 +60,6 @@ struct api_options {
     const char *(*trouble)(void *arg, uint64_t raft_id);
     uint64_t (*leader)(void *arg);   /* raft id, 0: unknown */
     struct sw_id (*self)(void *arg); /* this node */
-    /** node_conn() - the connection of a node's session, NULL: it has none now. */
-    struct sw_rpc_conn *(*node_conn)(void *arg, uint64_t node);
     /** images_only_on() - image_copies_only_on() of the dispatcher. May be NULL. */
     bool (*images_only_on)(void *arg, uint64_t node, struct sw_strs *out);
     /** image_is_missing() - image_copies_is_missing() of the dispatcher. May be NULL. */
@@ -73,9 +73,6 @@ struct api_options {
     struct snapshots *snapshots;      /* borrowed */
     const struct alerts *alerts;      /* borrowed; may be NULL */
     struct problem_monitor *problems; /* borrowed */
-    /** webhook_conn() - a connection to a swarmd that can post an alert; NULL if there is none.
-     * @attempts: how often the message has failed so far */
-    struct sw_rpc_conn *(*webhook_conn)(void *arg, uint32_t attempts);
     /** visualizer_addr() - "host:port" of this manager's visualizer, borrowed; "" if it is off. The
      * callback itself may be NULL. */
     const char *(*visualizer_addr)(void *arg);

@@ -108,6 +108,8 @@ static void on_imported(struct acme_call *call, Swarm__V1__AcmeReply *reply)
     http_on_close(i->req, NULL, NULL);
     if (reply->outcome == SWARM__V1__ACME_REPLY__OUTCOME__OK)
         store(i->api, i->req, reply->pair);
+    else if (call->request.unreachable)
+        http_reply_error(i->req, 503, "%s", reply->error);
     else
         http_reply_error(i->req,
                          reply->outcome == SWARM__V1__ACME_REPLY__OUTCOME__REFUSED ? 400 : 500,
@@ -119,7 +121,7 @@ static void on_client_gone(struct http_request *req, void *arg)
 {
     struct import *i = arg;
 
-    acme_call_cancel(&i->call);
+    node_request_cancel(&i->call.request);
     http_abort(req);
     sw_free(i);
 }
@@ -148,10 +150,8 @@ static void create(struct http_request *req, void *arg)
     q->step = SWARM__V1__ACME_REQUEST__STEP__IMPORT;
     pb_set_string(&q->pem, pem);
     *i = (struct import){ .call.done = on_imported, .api = a, .req = req };
-    if (acme_call_start(&i->call, a->o.webhook_conn(a->o.arg, 0), q, &err) < 0)
-        http_reply_err(req, &err);
-    else
-        http_on_close(req, on_client_gone, sw_steal(i));
+    acme_call_start(&i->call, a->o.conns, 0, q);
+    http_on_close(req, on_client_gone, sw_steal(i));
 }
 
 const struct http_route api_certificate_routes[] = {

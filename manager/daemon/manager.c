@@ -104,11 +104,6 @@ static const char *visualizer_addr(void *arg)
     return m->visualizer != NULL ? m->file->visualizer_addr : "";
 }
 
-static struct sw_rpc_conn *node_conn(void *arg, uint64_t node)
-{
-    return dispatcher_conn(((struct manager *)arg)->dispatcher, node);
-}
-
 static bool has_session(void *arg, uint64_t node)
 {
     return dispatcher_conn(((struct manager *)arg)->dispatcher, node) != NULL;
@@ -241,13 +236,14 @@ static int build_core(struct manager *m, struct sw_err *err)
     m->control.arg = m;
     if (dispatcher_new(&m->dispatcher, &d, err) < 0)
         return err->code;
+    manager_conns_init(m);
     m->pull_queue = pull_queue_new(m->loop, m->view, m->dispatcher);
     if (driver_new(&m->driver, m->loop, m->turns, m->view, m->proposer, err) < 0 ||
         roles_new(&m->roles, &r, err) < 0 || ca_new(&m->ca, &c, err) < 0 ||
         leader_link_new(&m->link, &l, err) < 0)
         return err->code;
     m->snapshots = snapshots_new(m->loop, m->view, m->proposer,
-                                 &(struct snapshot_sessions){ m->view, self, node_conn, m });
+                                 &(struct snapshot_sessions){ m->view, &m->conns, self, m });
     m->leader_announce = leader_announce_new(&y);
     manager_https_new(m);
     m->problems = problem_monitor_new(m->view);
@@ -301,7 +297,7 @@ static int build_api(struct manager *m, struct sw_err *err)
                              .trouble = trouble,
                              .leader = leader,
                              .self = self,
-                             .node_conn = node_conn,
+                             .conns = &m->conns,
                              .images_only_on = images_only_on,
                              .image_is_missing = image_is_missing,
                              .node_usage = node_usage,
@@ -313,7 +309,6 @@ static int build_api(struct manager *m, struct sw_err *err)
                              .lock = manager_autolock_state,
                              .unlock_key = manager_autolock_fetch,
                              .proxy_is_current = manager_proxy_is_current,
-                             .webhook_conn = manager_webhook_conn,
                              .arg = m };
     char path[512];
 

@@ -13,7 +13,7 @@ void manager_certs_new(struct manager *m)
                                          .view = m->view,
                                          .proposer = m->proposer,
                                          .is_leader = is_leader,
-                                         .agent_conn = manager_webhook_conn,
+                                         .conns = &m->conns,
                                          .arg = m };
 
     m->certs = cert_loop_new(&o);

@@ -4,11 +4,6 @@
 #include "manager/daemon/manager_priv.h"
 #include "manager/dispatcher/topic.h"
 
-static struct sw_rpc_conn *node_conn(void *arg, uint64_t node)
-{
-    return dispatcher_conn(((struct manager *)arg)->dispatcher, node);
-}
-
 /* The dispatcher asks at the start of each session. The proxy's state is too large to be sent whole
  * with every change, so it has a stream of its own. */
 static void *on_session(void *arg, uint64_t node)
@@ -33,7 +28,7 @@ void manager_https_new(struct manager *m)
                                      .turns = m->turns,
                                      .view = m->view,
                                      .proposer = m->proposer,
-                                     .node_conn = node_conn,
+                                     .conns = &m->conns,
                                      .want_certificate = want_certificate,
                                      .resize_proxy = control_https_resize,
                                      .attach_service = control_https_attach,

@@ -19,6 +19,7 @@
 #include "manager/leader/announce.h"
 #include "manager/leader/driver.h"
 #include "manager/leader/link.h"
+#include "manager/leader/node_request.h"
 #include "manager/leader/proposer.h"
 #include "manager/leader/roles.h"
 #include "manager/state/consensus/consensus.h"
@@ -86,6 +87,7 @@ struct manager {
     struct discovery *discovery; /* NULL unless Raft is running */
     struct control control;
     struct dispatcher *dispatcher;
+    struct node_conns conns;
     struct pull_queue *pull_queue;
     size_t located; /* number of requests to locate an image so far */
     struct driver *driver;
@@ -166,8 +168,10 @@ bool manager_proxy_is_current(void *arg, uint64_t node);
 /* manager_alerts.c */
 /* manager_alerts_new() - create m->alerts. */
 void manager_alerts_new(struct manager *m);
-/* manager_webhook_conn() - agent_conn() of struct alerts_options; @arg is the manager. */
-struct sw_rpc_conn *manager_webhook_conn(void *arg, uint32_t attempts);
+
+/* manager_conns.c */
+/* manager_conns_init() - set m->conns. */
+void manager_conns_init(struct manager *m);
 
 /* manager_alert_files.c */
 /* manager_alert_files_load() - call it once m->file is loaded and the keys are started. */

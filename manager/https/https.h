@@ -6,7 +6,7 @@
 #ifndef SWARM_MANAGER_HTTPS_HTTPS_H
 #define SWARM_MANAGER_HTTPS_HTTPS_H
 
-#include "common/rpc/rpc.h"
+#include "manager/leader/node_request.h"
 #include "manager/leader/proposer.h"
 #include "manager/view/view.h"
 
@@ -18,8 +18,7 @@ struct https_options { /* all borrowed */
     struct sw_turn_queue *turns; /* may be NULL */
     struct view *view;
     struct proposer *proposer;
-    /** node_conn() - the connection of the session of @node, or NULL. */
-    struct sw_rpc_conn *(*node_conn)(void *arg, uint64_t node);
+    const struct node_conns *conns;
     /** want_certificate() - @host has got its first, or lost its last route that uses HTTPS. After an
      * election, it is called for all hosts. */
     void (*want_certificate)(void *arg, const char *host, bool wanted);

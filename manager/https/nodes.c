@@ -147,7 +147,7 @@ static bool run_node(struct node *n)
 {
     const struct https_options *o = n->all->o;
     const struct view_node *vn = view_node(o->view, n->key);
-    struct sw_rpc_conn *conn = o->node_conn(o->arg, n->key);
+    struct sw_rpc_conn *conn = node_conn(o->conns, n->key);
     struct sw_err err;
 
     if (vn == NULL || conn == NULL || level_of_node(vn->n) < SW_LEVEL_AVAILABILITY) {
@@ -189,7 +189,7 @@ void https_nodes_add(struct https_nodes *all, uint64_t node)
         sw_map_set(&all->by_key, node, n);
     }
     /* After a reboot of the node, its old connection may not have timed out yet. */
-    if (n->stream != NULL && sw_rpc_stream_conn(n->stream) != all->o->node_conn(all->o->arg, node))
+    if (n->stream != NULL && sw_rpc_stream_conn(n->stream) != node_conn(all->o->conns, node))
         close_stream(n);
     n->reopen_ns = 0;
     all->wake(all->arg);

@@ -21,5 +21,5 @@ int api_snapshot_job(const struct api *a, struct snapshot_job **out,
                      const struct snapshot_job_options *o, struct sw_err *err)
 {
     return snapshot_job_start(
-        out, &(struct snapshot_sessions){ a->view, a->o.self, a->o.node_conn, a->o.arg }, o, err);
+        out, &(struct snapshot_sessions){ a->view, a->o.conns, a->o.self, a->o.arg }, o, err);
 }

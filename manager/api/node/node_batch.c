@@ -5,12 +5,11 @@
 #include "common/base/text.h"
 #include "common/base/time.h"
 #include "manager/api/api_priv.h"
-#include "proto/pb.h"
 
 struct node_call {
     struct batch *batch;
-    struct sw_rpc_stream *stream; /* NULL unless the reply is awaited */
-    json_t *result;               /* borrowed from batch.results */
+    struct node_request request;
+    json_t *result; /* borrowed from batch.results */
     int64_t sent_ns;
 };
 
@@ -51,30 +50,18 @@ static void reply_if_complete(struct batch *b)
     sw_free(b);
 }
 
-static int read_reply(const struct node_call *c, const uint8_t *bytes, size_t len,
-                      struct sw_err *err)
-{
-    const struct node_batch_kind *kind = c->batch->kind;
-    SW_CLEANUP(pb_free_ptr) void *reply = NULL;
-
-    if (len > kind->reply_max_bytes)
-        return sw_err_set(err, SW_E_PROTOCOL, "the node's reply is too long");
-    if (pb_unpack(kind->reply, bytes, len, &reply, err) < 0)
-        return err->code;
-    return kind->decode(&(struct node_answer){ c->batch->a->view, reply, c->sent_ns, c->result },
-                        err);
-}
-
-static void on_reply(const uint8_t *bytes, size_t len, const struct sw_err *failed, void *arg)
+static void on_reply(void *arg, const void *reply, const struct sw_err *failed)
 {
     struct node_call *c = arg;
+    const struct node_answer answer = { c->batch->a->view, reply, c->sent_ns, c->result };
     struct sw_err err;
 
-    c->stream = NULL;
-    if (failed != NULL)
+    if (c->request.unreachable)
+        set_error(c->result, "disconnected", failed->msg);
+    else if (failed != NULL)
         set_error(c->result, failed->code == SW_E_UNSUPPORTED ? "unsupported" : "failed",
                   failed->msg);
-    else if (read_reply(c, bytes, len, &err) < 0)
+    else if (c->batch->kind->decode(&answer, &err) < 0)
         set_error(c->result, "failed", err.msg);
     c->batch->pending--;
     reply_if_complete(c->batch);
@@ -85,8 +72,7 @@ static void on_client_gone(struct http_request *req, void *arg)
     struct batch *b = arg;
 
     for (size_t i = 0; i < NODE_BATCH_MAX; i++)
-        if (b->calls[i].stream != NULL)
-            sw_rpc_stream_cancel(b->calls[i].stream);
+        node_request_cancel(&b->calls[i].request);
     http_abort(req);
     json_decref(b->results);
     sw_free(b);
@@ -95,38 +81,30 @@ static void on_client_gone(struct http_request *req, void *arg)
 static void ask(struct batch *b, struct node_call *c, const json_t *body, const json_t *entry)
 {
     const struct view_node *n = node_batch_find(b->a->view, json_object_get(entry, "ID"));
-    struct sw_rpc_conn *conn = n != NULL ? b->a->o.node_conn(b->a->o.arg, n->o->key) : NULL;
     const struct node_question question = { b->a->view, n, body, entry };
     SW_CLEANUP(sw_buf_fini) struct sw_buf message = SW_BUF_INIT;
-    struct sw_rpc_call call = { .method = b->kind->method,
-                                .deadline_ms = b->kind->deadline_ms,
-                                .done = on_reply,
-                                .arg = c,
-                                .handle = &c->stream };
-    struct sw_err err;
+    struct node_request_options o = { .conns = b->a->o.conns,
+                                      .method = b->kind->method,
+                                      .deadline_ms = b->kind->deadline_ms,
+                                      .reply_type = b->kind->reply,
+                                      .reply_max_bytes = b->kind->reply_max_bytes,
+                                      .done = on_reply,
+                                      .arg = c };
 
     if (n == NULL) {
         set_error(c->result, "failed", "there is no such node");
-        return;
-    }
-    if (conn == NULL) {
-        set_error(c->result, "disconnected", "the node is not connected to the leader");
         return;
     }
     if (b->kind->encode != NULL && b->kind->encode(&question, &message) < 0) {
         set_error(c->result, "failed", "out of memory");
         return;
     }
-    call.bytes = sw_buf_str(&message);
-    call.len = message.len;
+    o.node = n->o->key;
+    o.bytes = (struct node_bytes){ (const uint8_t *)sw_buf_str(&message), message.len };
     c->batch = b;
     c->sent_ns = sw_now_ns();
-    if (sw_rpc_call(conn, &call, &err) == 0) {
-        b->pending++;
-        return;
-    }
-    c->stream = NULL;
-    set_error(c->result, "failed", err.msg);
+    b->pending++;
+    node_request_start(&c->request, &o);
 }
 
 static int check_nodes(const json_t *nodes, struct sw_err *err)

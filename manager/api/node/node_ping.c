@@ -4,7 +4,6 @@
 #include "common/base/alloc.h"
 #include "common/io/hostport.h"
 #include "manager/api/api_priv.h"
-#include "proto/pb.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 #include "swarm/v1/paths.pb-c.h"
 
@@ -14,7 +13,7 @@
 struct ping {
     struct api *a;
     struct http_request *req;
-    struct sw_rpc_stream *call;
+    struct node_request request;
 };
 
 static const char *kind_text(Swarm__V1__PeerPath__Kind kind)
@@ -53,17 +52,15 @@ static json_t *path_json(const struct view *v, const Swarm__V1__PeerPath *p)
     return o;
 }
 
-static void on_report(const uint8_t *bytes, size_t len, const struct sw_err *failed, void *arg)
+static void on_report(void *arg, const void *reply, const struct sw_err *failed)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__PathsReport *report = NULL;
+    const Swarm__V1__PathsReport *report = reply;
     SW_CLEANUP(sw_free_ptr) struct ping *p = arg;
-    struct sw_err err;
     json_t *paths;
 
-    if (failed != NULL)
-        err = *failed;
-    if (failed != NULL ||
-        pb_unpack(&swarm__v1__paths_report__descriptor, bytes, len, &report, &err) < 0) {
+    if (failed != NULL) {
+        struct sw_err err = *failed;
+
         (void)sw_err_wrap(&err, err.code == SW_E_UNSUPPORTED
                                     ? "the node must be upgraded to probe its paths"
                                     : "the node cannot probe its paths");
@@ -81,7 +78,7 @@ static void on_client_gone(struct http_request *req, void *arg)
 {
     struct ping *p = arg;
 
-    sw_rpc_stream_cancel(p->call);
+    node_request_cancel(&p->request);
     http_abort(req);
     sw_free(p);
 }
@@ -107,13 +104,14 @@ static int start(struct api *a, struct http_request *req, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) struct ping *p = sw_calloc(1, sizeof(*p));
     Swarm__V1__PathsRequest m = SWARM__V1__PATHS_REQUEST__INIT;
-    struct sw_rpc_call call = { .method = SWARM__V1__METHOD__METHOD_PING_PEERS,
-                                .deadline_ms = DEADLINE_MS,
-                                .msg = &m.base,
-                                .done = on_report,
-                                .arg = p };
+    struct node_request_options request = { .conns = a->o.conns,
+                                            .method = SWARM__V1__METHOD__METHOD_PING_PEERS,
+                                            .deadline_ms = DEADLINE_MS,
+                                            .message = &m,
+                                            .reply_type = &swarm__v1__paths_report__descriptor,
+                                            .done = on_report,
+                                            .arg = p };
     uint64_t peers[PEERS_MAX];
-    struct sw_rpc_conn *conn;
     struct view_object *o;
 
     m.nodes = peers;
@@ -124,15 +122,13 @@ static int start(struct api *a, struct http_request *req, struct sw_err *err)
         if (peers[i] == o->key)
             return sw_err_set(err, SW_E_INVALID, "node %s cannot be its own peer",
                               api_node_name(view_as_node(o)));
-    conn = a->o.node_conn(a->o.arg, o->key);
-    if (conn == NULL)
+    if (node_conn(a->o.conns, o->key) == NULL)
         return sw_err_set(err, SW_E_UNAVAILABLE, "node %s is not connected to the leader",
                           api_node_name(view_as_node(o)));
     p->a = a;
     p->req = req;
-    call.handle = &p->call;
-    if (sw_rpc_call(conn, &call, err) < 0)
-        return err->code;
+    request.node = o->key;
+    node_request_start(&p->request, &request);
     http_on_close(req, on_client_gone, sw_steal(p));
     return 0;
 }

@@ -292,7 +292,7 @@ static int ask(struct source *s, struct sw_err *err)
 {
     static const struct sw_rpc_stream_cb cb = { on_message, on_end, NULL, on_close };
     const struct merge *m = s->m;
-    struct sw_rpc_conn *conn = m->a->o.node_conn(m->a->o.arg, s->node);
+    struct sw_rpc_conn *conn = node_conn(m->a->o.conns, s->node);
     Swarm__V1__LogsRequest q = SWARM__V1__LOGS_REQUEST__INIT;
     struct sw_rpc_open open = {
         .method = SWARM__V1__METHOD__METHOD_LOGS, .priority = SW_RPC_BULK, .cb = &cb, .arg = s

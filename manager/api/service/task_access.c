@@ -206,7 +206,7 @@ static void send_to_leader(struct api *a, struct http_request *req)
 
 static void send_to_node(struct api *a, struct http_request *req, const struct view_node *n)
 {
-    struct sw_rpc_conn *conn = a->o.node_conn(a->o.arg, n->o->key);
+    struct sw_rpc_conn *conn = node_conn(a->o.conns, n->o->key);
     struct sw_err err;
 
     if (conn != NULL) {

@@ -84,7 +84,7 @@ static int step(struct api_list *l, struct sw_err *err)
         return API_LIST_MORE;
     }
     o = api_list_advance(l, nodes);
-    if (o != NULL && l->a->o.node_conn(l->a->o.arg, o->key) == NULL)
+    if (o != NULL && node_conn(l->a->o.conns, o->key) == NULL)
         add_unrecorded(l, view_as_node(o));
     return o != NULL ? API_LIST_MORE : API_LIST_END;
 }

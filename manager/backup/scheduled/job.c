@@ -11,7 +11,7 @@
 #include "manager/view/node_index.h"
 
 struct snapshot_job {
-    struct sw_rpc_stream *stream;
+    struct node_request request;
     char *where; /* the node, for messages */
     void (*on_progress)(void *arg, json_t *line);
     void (*done)(void *arg, json_t *result, const struct sw_err *failed);
@@ -22,8 +22,7 @@ void snapshot_job_cancel(struct snapshot_job *job)
 {
     if (job == NULL)
         return;
-    if (job->stream != NULL)
-        sw_rpc_stream_cancel(job->stream);
+    node_request_cancel(&job->request);
     sw_free(job->where);
     sw_free(job);
 }
@@ -47,12 +46,12 @@ static void fail(struct snapshot_job *job, int64_t code, const char *message)
     finish(job, NULL, &err);
 }
 
-static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
+static void on_line(void *arg, const void *part)
 {
-    json_auto_t *line = json_loadb((const char *)bytes, len, 0, NULL);
+    const struct node_bytes *bytes = part;
+    json_auto_t *line = json_loadb((const char *)bytes->data, bytes->len, 0, NULL);
     struct snapshot_job *job = arg;
 
-    (void)s;
     if (json_object_get(line, "aux") != NULL)
         finish(job, json_object_get(line, "aux"), NULL);
     else if (json_object_get(line, "error") != NULL)
@@ -61,12 +60,9 @@ static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len
         job->on_progress(job->arg, line);
 }
 
-static void on_close(struct sw_rpc_stream *s, const struct sw_err *err, void *arg)
+static void on_ended(void *job, const void *reply, const struct sw_err *err)
 {
-    struct snapshot_job *job = arg;
-
-    (void)s;
-    job->stream = NULL;
+    (void)reply;
     fail(job, err != NULL ? err->code : SW_E_UNAVAILABLE,
          err != NULL ? err->msg : "swarm-snapshot ended without a result");
 }
@@ -74,7 +70,7 @@ static void on_close(struct sw_rpc_stream *s, const struct sw_err *err, void *ar
 static bool can_run(const struct snapshot_sessions *s, const struct view_node *node)
 {
     return node != NULL && node->n->role == SWARM__V1__NODE_ROLE__MANAGER &&
-           s->node_conn(s->arg, node->o->key) != NULL;
+           node_conn(s->conns, node->o->key) != NULL;
 }
 
 /* Another manager may have a directory too, if that is on shared storage. If not, the job fails. */
@@ -113,26 +109,31 @@ static json_t *build_request(const struct view *v, const struct snapshot_job_opt
 }
 
 /* @request is owned. */
-static int send_request(struct sw_rpc_stream *stream, json_t *request, struct sw_err *err)
+static void send_request(struct snapshot_job *job, const struct node_conns *conns, uint64_t node,
+                         json_t *request)
 {
     size_t len = json_dumpb(request, NULL, 0, JSON_COMPACT);
-    SW_CLEANUP(sw_free_ptr) char *text = sw_malloc(len + 1);
-    int r = sw_rpc_stream_send(stream, text, json_dumpb(request, text, len, JSON_COMPACT), err);
+    SW_CLEANUP(sw_free_ptr) void *text = sw_malloc(len + 1);
+    const struct node_request_options o = {
+        .conns = conns,
+        .node = node,
+        .method = SWARM__V1__SNAPSHOT_METHOD__SNAPSHOT_METHOD_RUN,
+        .bytes = { text, json_dumpb(request, text, len, JSON_COMPACT) },
+        .on_part = on_line,
+        .done = on_ended,
+        .arg = job,
+    };
 
+    node_request_start(&job->request, &o);
     sw_wipe(text, len);
     json_decref(request);
-    sw_rpc_stream_end(stream);
-    return r;
 }
 
 int snapshot_job_start(struct snapshot_job **out, const struct snapshot_sessions *s,
                        const struct snapshot_job_options *o, struct sw_err *err)
 {
-    static const struct sw_rpc_stream_cb cb = { .on_message = on_message, .on_close = on_close };
     const Swarm__V1__SnapshotSchedule *schedule =
         o->schedule != NULL ? o->schedule : snapshot_schedule(s->view);
-    struct sw_rpc_open open = { .method = SWARM__V1__SNAPSHOT_METHOD__SNAPSHOT_METHOD_RUN,
-                                .cb = &cb };
     const struct view_node *preferred, *node;
     struct snapshot_job *job;
 
@@ -143,18 +144,14 @@ int snapshot_job_start(struct snapshot_job **out, const struct snapshot_sessions
     if (!can_run(s, node))
         return sw_err_set(err, SW_E_UNAVAILABLE,
                           "the manager that would run restic is not connected");
-    open.arg = job = sw_malloc(sizeof(*job));
+    job = sw_malloc(sizeof(*job));
     *job = (struct snapshot_job){ .on_progress = o->on_progress, .done = o->done, .arg = o->arg };
     job->where = sw_asprintf(
         "%s%s", node->n->description != NULL ? node->n->description->hostname : node->o->id,
         schedule->node_id[0] != '\0' && node != preferred
             ? ", because the manager with the directory is unavailable"
             : "");
-    if (sw_rpc_stream_open(&job->stream, s->node_conn(s->arg, node->o->key), &open, err) < 0 ||
-        send_request(job->stream, build_request(s->view, o, schedule, node), err) < 0) {
-        snapshot_job_cancel(job);
-        return err->code;
-    }
+    send_request(job, s->conns, node->o->key, build_request(s->view, o, schedule, node));
     *out = job;
     return 0;
 }

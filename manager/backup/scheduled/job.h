@@ -9,7 +9,7 @@
 
 #include <jansson.h>
 
-#include "common/rpc/rpc.h"
+#include "manager/leader/node_request.h"
 #include "manager/view/view.h"
 #include "swarm/v1/snapshot.pb-c.h"
 
@@ -17,9 +17,8 @@ struct snapshot_job; /* opaque */
 
 struct snapshot_sessions { /* all borrowed */
     const struct view *view;
+    const struct node_conns *conns;
     struct sw_id (*self)(void *arg);
-    /** node_conn() - the connection of a node's session; NULL if it has none. */
-    struct sw_rpc_conn *(*node_conn)(void *arg, uint64_t node);
     void *arg;
 };
 

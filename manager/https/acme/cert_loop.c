@@ -6,7 +6,6 @@
 #include "common/log/log.h"
 #include "manager/https/acme/call.h"
 #include "manager/https/certs/planner.h"
-#include "manager/https/certs/reply.h"
 #include "manager/https/certs/summary.h"
 
 #define RETRY_MS     200   /* after a refused commit */
@@ -68,11 +67,9 @@ static void start_step(void *arg, unsigned job, const Swarm__V1__AcmeRequest *re
 {
     struct cert_loop *c = arg;
     struct job *j = &c->jobs[job];
-    struct sw_err err;
 
     *j = (struct job){ .call.done = on_step_done, .certs = c, .request = request };
-    if (acme_call_start(&j->call, c->o.agent_conn(c->o.arg, failures), request, &err) < 0)
-        on_step_done(&j->call, cert_reply_failed(err.msg));
+    acme_call_start(&j->call, c->o.conns, failures, request);
 }
 
 static void on_decided(void *arg, uint64_t index, const struct sw_err *err)
@@ -131,7 +128,7 @@ static void start_planner(struct cert_loop *c)
 static void stop_planner(struct cert_loop *c)
 {
     for (size_t i = 0; i < CERT_JOBS; i++)
-        acme_call_cancel(&c->jobs[i].call);
+        node_request_cancel(&c->jobs[i].call.request);
     sw_timer_fini(&c->timer);
     view_unobserve(&c->observer);
     cert_planner_free(sw_steal(c->planner));

@@ -5,7 +5,7 @@
 #ifndef SWARM_MANAGER_HTTPS_ACME_CERT_LOOP_H
 #define SWARM_MANAGER_HTTPS_ACME_CERT_LOOP_H
 
-#include "common/rpc/rpc.h"
+#include "manager/leader/node_request.h"
 #include "manager/leader/proposer.h"
 
 struct cert_loop; /* opaque */
@@ -14,10 +14,8 @@ struct cert_loop_options { /* all borrowed */
     struct uv_loop_s *loop;
     struct view *view;
     struct proposer *proposer;
+    const struct node_conns *conns;
     bool (*is_leader)(void *arg);
-    /** agent_conn() - a connection to a manager's swarmd; NULL if there is none.
-     * @attempts: how often the work has failed so far */
-    struct sw_rpc_conn *(*agent_conn)(void *arg, uint32_t attempts);
     void *arg;
 };
 

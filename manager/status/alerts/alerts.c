@@ -126,14 +126,14 @@ static void on_timer(void *arg)
 
 /* ---- channels -------------------------------------------------------------------------------- */
 
-static bool start_post(const struct alerts *a, struct alert_post *p,
+static void start_post(const struct alerts *a, struct alert_post *p,
                        const Swarm__V1__AlertWebhook *w, const Swarm__V1__AlertMessage *m)
 {
     const struct sw_id id = a->o.swarm_id(a->o.arg);
     char swarm_id[SW_ID_CHARS + 1];
 
     sw_id_format(&id, swarm_id);
-    return alert_post_start(p, a->o.agent_conn(a->o.arg, p->result->attempts), swarm_id, w, m);
+    alert_post_start(p, a->o.conns, swarm_id, w, m);
 }
 
 /* The local state has no names and addresses. Return: NULL if the webhook has been removed. */
@@ -166,8 +166,7 @@ static void post(void *arg, struct alert_delivery *d, const Swarm__V1__AlertWebh
 
     (void)w;
     *s = (struct slot){ { .result = &d->result, .done = on_posted, .arg = s }, c, d };
-    if (!start_post(c->alerts, &s->post, webhook_of(c, d), m))
-        on_posted(s);
+    start_post(c->alerts, &s->post, webhook_of(c, d), m);
 }
 
 static struct channel *channel_new(struct alerts *a)
@@ -186,7 +185,7 @@ static void channel_free(struct channel *c)
     if (c == NULL)
         return;
     for (size_t i = 0; i < SW_ARRAY_LEN(c->slots); i++)
-        alert_post_cancel(&c->slots[i].post);
+        node_request_cancel(&c->slots[i].post.request);
     alert_notifier_fini(&c->notifier);
     sw_free(c);
 }
@@ -212,8 +211,7 @@ static void ping(void *arg, struct alert_ping *p, const Swarm__V1__AlertWebhook 
     struct ping_slot *s = &a->heartbeats->slots[p - a->heartbeats->pinger.pings];
 
     *s = (struct ping_slot){ { .result = &p->result, .done = on_pinged, .arg = s }, a, p };
-    if (!start_post(a, &s->post, w, NULL))
-        on_pinged(s);
+    start_post(a, &s->post, w, NULL);
 }
 
 static bool may_ping(const struct alerts *a)
@@ -257,7 +255,7 @@ static void step_heartbeats(struct alerts *a, int64_t now_ms, int64_t *due_ms)
 static void stop_heartbeats(struct alerts *a)
 {
     for (size_t i = 0; a->heartbeats != NULL && i < SW_ARRAY_LEN(a->heartbeats->slots); i++)
-        alert_post_cancel(&a->heartbeats->slots[i].post);
+        node_request_cancel(&a->heartbeats->slots[i].post.request);
     sw_free(sw_steal(a->heartbeats));
 }
 

@@ -6,7 +6,7 @@
 #ifndef SWARM_MANAGER_STATUS_ALERTS_ALERTS_H
 #define SWARM_MANAGER_STATUS_ALERTS_ALERTS_H
 
-#include "common/rpc/rpc.h"
+#include "manager/leader/node_request.h"
 #include "manager/leader/proposer.h"
 #include "manager/view/view.h"
 
@@ -20,6 +20,7 @@ struct alerts_options { /* all borrowed */
     struct view *view;
     struct problem_monitor *problems;
     struct proposer *proposer;
+    const struct node_conns *conns;
     bool (*is_leader)(void *arg);
     /** read_barrier() - consensus_read_barrier(). */
     int (*read_barrier)(void *arg, consensus_done_cb *done, void *done_arg, struct sw_err *err);
@@ -27,9 +28,6 @@ struct alerts_options { /* all borrowed */
     struct sw_id (*swarm_id)(void *arg);
     /** self() - this manager's node; NULL while the view is not loaded. */
     const struct view_node *(*self)(void *arg);
-    /** agent_conn() - a connection to a swarmd that can post a message; NULL if there is none.
-     * @attempts: how often the message has failed so far */
-    struct sw_rpc_conn *(*agent_conn)(void *arg, uint32_t attempts);
     /** reports_quorum() - true if this manager, and not another one that it can reach, is to report
      * that there is no leader. */
     bool (*reports_quorum)(void *arg);

@@ -32,47 +32,32 @@ static void set_response(struct alert_result *r, const Swarm__V1__WebhookReply *
     set_error(r, error);
 }
 
-static void on_reply(const uint8_t *bytes, size_t len, const struct sw_err *failed, void *arg)
+static void on_reply(void *arg, const void *reply, const struct sw_err *failed)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__WebhookReply *reply = NULL;
     struct alert_post *p = arg;
-    struct sw_err err;
 
-    p->call = NULL;
     if (failed != NULL)
         set_error(p->result, failed->msg[0] != '\0' ? failed->msg : "the request failed");
-    else if (pb_unpack(&swarm__v1__webhook_reply__descriptor, bytes, len, &reply, &err) < 0)
-        set_error(p->result, err.msg);
     else
         set_response(p->result, reply);
     p->done(p->arg);
 }
 
-bool alert_post_start(struct alert_post *p, struct sw_rpc_conn *agent, const char *swarm_id,
+void alert_post_start(struct alert_post *p, const struct node_conns *conns, const char *swarm_id,
                       const Swarm__V1__AlertWebhook *w, const Swarm__V1__AlertMessage *m)
 {
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__WebhookRequest *request =
         alert_is_heartbeat(w) ? alert_ping_request(w) : alert_format(w, m, swarm_id);
-    const struct sw_rpc_call call = { .method = SWARM__V1__METHOD__METHOD_WEBHOOK,
-                                      .deadline_ms = DEADLINE_MS,
-                                      .msg = &request->base,
-                                      .done = on_reply,
-                                      .arg = p,
-                                      .handle = &p->call };
-    struct sw_err err;
+    const struct node_request_options o = { .conns = conns,
+                                            .node = NODE_ANY_MANAGER,
+                                            .failures = p->result->attempts,
+                                            .method = SWARM__V1__METHOD__METHOD_WEBHOOK,
+                                            .deadline_ms = DEADLINE_MS,
+                                            .message = request,
+                                            .reply_type = &swarm__v1__webhook_reply__descriptor,
+                                            .done = on_reply,
+                                            .arg = p };
 
-    if (agent == NULL)
-        (void)sw_err_set(&err, SW_E_UNAVAILABLE, "the manager has no connection to a swarmd");
-    else if (sw_rpc_call(agent, &call, &err) == 0)
-        return true;
-    p->call = NULL;
-    set_error(p->result, err.msg);
-    return false;
-}
-
-void alert_post_cancel(struct alert_post *p)
-{
-    if (p->call != NULL)
-        sw_rpc_stream_cancel(sw_steal(p->call));
+    node_request_start(&p->request, &o);
 }

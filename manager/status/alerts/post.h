@@ -3,7 +3,7 @@
 #ifndef SWARM_MANAGER_STATUS_ALERTS_POST_H
 #define SWARM_MANAGER_STATUS_ALERTS_POST_H
 
-#include "common/rpc/rpc.h"
+#include "manager/leader/node_request.h"
 #include "manager/status/alerts/policy/outbox.h"
 
 struct alert_post {
@@ -11,20 +11,16 @@ struct alert_post {
     struct alert_result *result; /* borrowed; gets the time, status, delay and error */
     void (*done)(void *arg);     /* runs once, unless the post is canceled; may free this struct */
     void *arg;
-    struct sw_rpc_stream *call; /* private; NULL unless the post is in flight */
+    struct node_request request; /* zeroed; for node_request_cancel() */
 };
 
 /**
  * alert_post_start() - post @m to @w, or ping @w if it is a heartbeat; @m may then be NULL
- * @agent:    the connection to a swarmd; NULL if there is none, which is a failure
  * @swarm_id: the cluster's ID as text; borrowed for the call, as are @w and @m
  *
  * The error in the result never contains a part of the address or of the server's response.
- * Return: true if done() will run; false if the post has failed at once and the result is set.
  */
-bool alert_post_start(struct alert_post *p, struct sw_rpc_conn *agent, const char *swarm_id,
+void alert_post_start(struct alert_post *p, const struct node_conns *conns, const char *swarm_id,
                       const Swarm__V1__AlertWebhook *w, const Swarm__V1__AlertMessage *m);
-/** alert_post_cancel() - done() will not run. Legal if no post is in flight. */
-void alert_post_cancel(struct alert_post *p);
 
 #endif

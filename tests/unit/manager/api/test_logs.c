@@ -147,7 +147,7 @@ static bool yes(void *arg)
     return true;
 }
 
-static struct sw_rpc_conn *node_conn(void *arg, uint64_t node)
+static struct sw_rpc_conn *of_session(void *arg, uint64_t node)
 {
     (void)arg;
     (void)node;
@@ -163,12 +163,11 @@ static void on_down(struct sw_rpc_conn *conn, const struct sw_err *err, void *ar
 
 static int setup(void **state)
 {
+    static const struct node_conns conns = { .of_session = of_session };
     struct http_router_options ro = { .engine = true };
-    struct api_options o = { .loop = &t.loop,
-                             .control = &f.c,
-                             .is_leader = yes,
-                             .has_leader = yes,
-                             .node_conn = node_conn };
+    struct api_options o = {
+        .loop = &t.loop, .control = &f.c, .is_leader = yes, .has_leader = yes, .conns = &conns
+    };
     struct sw_rpc_end manager = { .on_down = on_down };
     struct sw_rpc_end node;
     struct sw_err err;

@@ -44,7 +44,7 @@ static struct sw_id self(void *arg)
     return t.self;
 }
 
-static struct sw_rpc_conn *node_conn(void *arg, uint64_t node)
+static struct sw_rpc_conn *of_session(void *arg, uint64_t node)
 {
     (void)arg;
     (void)node;
@@ -72,6 +72,7 @@ static void set_container_id(struct view_task *task, const char *id)
 
 static int setup(void **state)
 {
+    static const struct node_conns conns = { .of_session = of_session };
     const struct http_router_options ro = { .engine = true };
     const struct api_options o = { .loop = &t.loop,
                                    .control = &f.c,
@@ -79,7 +80,7 @@ static int setup(void **state)
                                    .has_leader = leads,
                                    .is_loaded = is_loaded,
                                    .self = self,
-                                   .node_conn = node_conn };
+                                   .conns = &conns };
     const struct sw_rpc_end end = { .sees = { .purpose = SW_RPC_NODE, .kind = SW_RPC_MANAGER },
                                     .on_down = on_down };
     struct sw_err err;
