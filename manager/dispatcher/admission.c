@@ -14,6 +14,7 @@
 
 #define CANDIDATES_MAX 8
 #define CHECK_MS       50
+#define PROBE_MS       30000
 #define WAIT_MS        5000 /* longer than a node's reconnect back-off */
 /* With an unchanged boot ID the machine has moved, unless a VM was copied with its memory. */
 #define SAME_BOOT_WAIT_MS 1000
@@ -29,15 +30,14 @@ struct candidate {
     Swarm__V1__Machine *machine;
     struct sw_timer timer;
     unsigned waited_ms; /* counted in checks, so that a stall of this process does not count */
-    struct sw_rpc_stream *probe; /* the call to the machine that has the session */
-    int64_t probed_ns;           /* monotonic */
-    struct liveness *liveness;   /* may be NULL */
+    struct node_request probe; /* to the machine that has the session */
+    int64_t probed_ns;         /* monotonic */
+    struct liveness *liveness; /* may be NULL */
 };
 
 static void candidate_free(struct candidate *c)
 {
-    if (c->probe != NULL)
-        sw_rpc_stream_cancel(c->probe);
+    node_request_cancel(&c->probe);
     liveness_free(c->liveness);
     sw_list_del(&c->link);
     sw_timer_fini(&c->timer);
@@ -112,18 +112,18 @@ static void accept_candidate(struct candidate *c)
 
 /* ---- calling the machine that has the session ------------------------------------------------ */
 
-static void on_probe_reply(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
+static void on_probe_reply(void *arg, const void *reply, const struct sw_err *err)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Machine *first = NULL;
+    const struct node_bytes *bytes = reply;
     struct candidate *c = arg;
 
-    c->probe = NULL;
     if (err == NULL)
-        first = machine_unpack(bytes, len);
+        first = machine_unpack(bytes->data, bytes->len);
     else if (err->code == SW_E_UNSUPPORTED) /* the answer of an earlier version */
         first = pb_clone(c->s->admission.machine);
     if (first == NULL)
-        return;
+        return; /* the next check asks again */
     if (machine_equal(first, c->machine))
         accept_candidate(c);
     else
@@ -132,16 +132,17 @@ static void on_probe_reply(const uint8_t *bytes, size_t len, const struct sw_err
 
 static void probe(struct candidate *c)
 {
-    const struct sw_rpc_call call = { .method = SWARM__V1__METHOD__METHOD_COMPARE_MACHINE,
-                                      .priority = SW_RPC_URGENT,
-                                      .msg = &c->machine->base,
-                                      .done = on_probe_reply,
-                                      .arg = c,
-                                      .handle = &c->probe };
-    struct sw_err ignored; /* the next check tries again */
+    const struct node_request_options o = { .conns = &c->s->d->conns,
+                                            .node = c->s->node,
+                                            .method = SWARM__V1__METHOD__METHOD_COMPARE_MACHINE,
+                                            .priority = SW_RPC_URGENT,
+                                            .deadline_ms = PROBE_MS,
+                                            .message = c->machine,
+                                            .done = on_probe_reply,
+                                            .arg = c };
 
     c->probed_ns = sw_mono_ns();
-    (void)sw_rpc_call(sw_rpc_stream_conn(c->s->stream), &call, &ignored);
+    node_request_start(&c->probe, &o);
 }
 
 /* ---- the decision ---------------------------------------------------------------------------- */
@@ -235,7 +236,7 @@ static void check(void *arg)
         sw_rpc_stream_pause(c->stream);
         sw_timer_init(&c->timer, c->s->d->loop, check, c);
     }
-    if (c->s->stream != NULL && c->probe == NULL)
+    if (c->s->stream != NULL && !node_request_in_flight(&c->probe))
         probe(c);
     if (!is_down(n) && !has_conflict(c->s))
         session_touch(c->s);

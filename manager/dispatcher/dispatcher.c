@@ -279,6 +279,11 @@ struct sw_rpc_conn *dispatcher_conn(struct dispatcher *d, uint64_t node)
     return s != NULL && s->stream != NULL ? sw_rpc_stream_conn(s->stream) : NULL;
 }
 
+static struct sw_rpc_conn *of_session(void *d, uint64_t node)
+{
+    return dispatcher_conn(d, node);
+}
+
 /* ---- life ------------------------------------------------------------------------------------ */
 
 int dispatcher_new(struct dispatcher **out, const struct dispatcher_options *o, struct sw_err *err)
@@ -289,6 +294,7 @@ int dispatcher_new(struct dispatcher **out, const struct dispatcher_options *o, 
         return sw_err_set(err, -ENOMEM, "create the dispatcher");
     d->o = *o;
     d->loop = o->loop;
+    d->conns = (struct node_conns){ .loop = o->loop, .of_session = of_session, .arg = d };
     d->view = o->view;
     d->proposer = o->proposer;
     d->statuses = status_queue_new(o->loop, o->turns, o->view, o->proposer);

@@ -5,7 +5,6 @@
 #include "common/base/time.h"
 #include "manager/dispatcher/session.h"
 #include "manager/dispatcher/tables.h"
-#include "proto/pb.h"
 #include "swarm/v1/paths.pb-c.h"
 
 #define PINGS       2 /* so that one slow or failed peer does not delay the result */
@@ -19,8 +18,8 @@
 
 struct ping {
     struct liveness *check;
-    uint64_t peer;              /* 0: none was found */
-    struct sw_rpc_stream *call; /* NULL: none is in progress */
+    uint64_t peer; /* 0: none was found */
+    struct node_request request;
     int64_t started_ns;
     bool answered;
     bool manager_only;
@@ -109,18 +108,15 @@ static uint64_t search(const struct ping *p)
 
 /* ---- pings ----------------------------------------------------------------------------------- */
 
-static void on_report(const uint8_t *bytes, size_t len, const struct sw_err *failure, void *arg)
+static void on_report(void *arg, const void *reply, const struct sw_err *failed)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__PathsReport *report = NULL;
+    const Swarm__V1__PathsReport *report = reply;
     const Swarm__V1__PeerPath *path;
     struct ping *p = arg;
     struct liveness *c = p->check;
-    struct sw_err err;
 
-    p->call = NULL;
-    if (failure != NULL ||
-        pb_unpack(&swarm__v1__paths_report__descriptor, bytes, len, &report, &err) < 0)
-        return; /* this says nothing about the node */
+    if (failed != NULL)
+        return; /* this says nothing about the node; the next ping uses another peer */
     path = report->n_paths == 1 && report->paths[0]->node == c->node ? report->paths[0] : NULL;
     /* Without a key no probe was sent, and the counters are those of an earlier ping. */
     if (path == NULL || path->kind == SWARM__V1__PEER_PATH__KIND__NO_KEY ||
@@ -139,15 +135,15 @@ static void ping_start(struct ping *p, int64_t now_ns)
 {
     struct liveness *c = p->check;
     Swarm__V1__PathsRequest request = SWARM__V1__PATHS_REQUEST__INIT;
-    const struct sw_rpc_call call = { .method = SWARM__V1__METHOD__METHOD_PING_PEERS,
+    struct node_request_options o = { .conns = &c->d->conns,
+                                      .method = SWARM__V1__METHOD__METHOD_PING_PEERS,
                                       .priority = SW_RPC_URGENT,
                                       .deadline_ms = DEADLINE_MS,
-                                      .msg = &request.base,
+                                      .message = &request,
+                                      .reply_type = &swarm__v1__paths_report__descriptor,
                                       .done = on_report,
-                                      .arg = p,
-                                      .handle = &p->call };
+                                      .arg = p };
     uint64_t other = p->answered ? 0 : search(p);
-    struct sw_err ignored; /* the next ping uses another peer */
 
     if (other != 0)
         p->peer = other;
@@ -156,14 +152,14 @@ static void ping_start(struct ping *p, int64_t now_ns)
     request.n_nodes = 1;
     request.nodes = &c->node;
     request.wait_ms = WAIT_MS;
+    o.node = p->peer;
     if (p->peer != 0)
-        (void)sw_rpc_call(dispatcher_conn(c->d, p->peer), &call, &ignored);
+        node_request_start(&p->request, &o);
 }
 
 static void ping_cancel(struct ping *p)
 {
-    if (p->call != NULL)
-        sw_rpc_stream_cancel(p->call);
+    node_request_cancel(&p->request);
     *p = (struct ping){ .check = p->check, .manager_only = p->manager_only };
 }
 
@@ -176,7 +172,7 @@ static bool start_due_pings(struct liveness *c, bool search_now)
     for (struct ping *p = c->pings; p < c->pings + PINGS; p++) {
         if (p->peer != 0 && !can_be_asked(c, p->peer))
             ping_cancel(p);
-        if (p->call == NULL &&
+        if (!node_request_in_flight(&p->request) &&
             (now_ns - p->started_ns >= INTERVAL_NS || (search_now && p->peer == 0)))
             ping_start(p, now_ns);
         has_peer |= p->peer != 0;

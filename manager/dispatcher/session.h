@@ -23,6 +23,7 @@
 #include "manager/dispatcher/task_usage.h"
 #include "manager/dispatcher/topic.h"
 #include "manager/dispatcher/write_limit.h"
+#include "manager/leader/node_request.h"
 
 struct session {
     struct sw_list link; /* dispatcher.sessions */
@@ -60,6 +61,7 @@ struct dispatcher {
     struct view *view;
     struct proposer *proposer;
     struct dispatcher_options o;
+    struct node_conns conns; /* only the sessions */
     struct view_observer observer;
     struct status_queue *statuses;
     struct names *names;

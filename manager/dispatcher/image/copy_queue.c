@@ -10,7 +10,6 @@
 #include "manager/dispatcher/session.h"
 #include "manager/view/description.h"
 #include "manager/view/status.h"
-#include "proto/pb.h"
 
 #define DELAYS             7u
 #define ATTEMPTS_PER_DELAY 3u
@@ -26,9 +25,9 @@ struct job {
     struct copy_queue *q;
     int64_t due_ns; /* monotonic */
     unsigned attempts;
-    uint64_t node;              /* of the last attempt */
-    struct sw_rpc_stream *call; /* while it is running */
-    bool blocked;
+    uint64_t node; /* of the last attempt */
+    struct node_request request;
+    bool running, blocked;
     char digest[];
 };
 
@@ -56,6 +55,7 @@ static void job_move(struct job *j, struct sw_list *list)
 {
     sw_list_del(&j->link);
     sw_list_push_back(list, &j->link);
+    j->running = list == &j->q->running;
     j->blocked = list == &j->q->blocked;
 }
 
@@ -80,6 +80,7 @@ static void job_add(struct copy_queue *q, const char *digest)
 
 static void job_free(struct job *j)
 {
+    node_request_cancel(&j->request);
     sw_list_del(&j->link);
     sw_free(sw_strmap_del(&j->q->jobs, j->digest));
 }
@@ -178,21 +179,15 @@ static void log_attempt(const struct job *j, const struct sw_err *err)
                  j->attempts, err->msg);
 }
 
-static void on_reply(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
+static void on_reply(void *arg, const void *reply, const struct sw_err *err)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__CopyImageReply *reply = NULL;
     struct job *j = arg;
     struct copy_queue *q = j->q;
-    struct sw_err malformed;
 
-    j->call = NULL;
     q->n_running--;
-    if (err == NULL &&
-        pb_unpack(&swarm__v1__copy_image_reply__descriptor, bytes, len, &reply, &malformed) < 0)
-        err = &malformed;
-    if (err == NULL && reply->in_registry)
+    if (err == NULL && ((const Swarm__V1__CopyImageReply *)reply)->in_registry)
         inventory_set_origin(q->inv, j->digest, IMAGE_ORIGIN(REGISTRY));
-    else
+    else if (!j->request.unreachable)
         log_attempt(j, err);
     /* A copy counts only when the node's description lists it. */
     if (lacks_copy(sw_strmap_get(&q->inv->images, j->digest)))
@@ -205,24 +200,20 @@ static void on_reply(const uint8_t *bytes, size_t len, const struct sw_err *err,
 static void call_node(struct job *j, const struct inventory_image *image, uint64_t node)
 {
     Swarm__V1__NeededImage request = SWARM__V1__NEEDED_IMAGE__INIT;
-    const struct sw_rpc_call call = { .method = SWARM__V1__METHOD__METHOD_COPY_IMAGE,
-                                      .deadline_ms = DEADLINE_MS,
-                                      .msg = &request.base,
-                                      .done = on_reply,
-                                      .arg = j,
-                                      .handle = &j->call };
-    struct sw_rpc_conn *conn = dispatcher_conn(j->q->d, node);
-    struct sw_err ignored;
+    const struct node_request_options o = { .conns = &j->q->d->conns,
+                                            .node = node,
+                                            .method = SWARM__V1__METHOD__METHOD_COPY_IMAGE,
+                                            .deadline_ms = DEADLINE_MS,
+                                            .message = &request,
+                                            .reply_type = &swarm__v1__copy_image_reply__descriptor,
+                                            .done = on_reply,
+                                            .arg = j };
 
     request.reference = image->reference;
     request.known_local = image->origin == IMAGE_ORIGIN(LOCAL);
     j->node = node;
     j->attempts++;
-    if (conn == NULL || sw_rpc_call(conn, &call, &ignored) < 0) {
-        j->call = NULL;
-        job_delay(j);
-        return;
-    }
+    node_request_start(&j->request, &o);
     j->q->n_running++;
     job_move(j, &j->q->running);
 }
@@ -267,7 +258,7 @@ static void review(void *arg, const struct inventory_image *image)
 
     if (j == NULL && lacks_copy(image))
         job_add(q, image->key);
-    else if (j != NULL && j->call == NULL && !lacks_copy(image))
+    else if (j != NULL && !j->running && !lacks_copy(image))
         job_free(j);
     else if (j != NULL && j->blocked)
         job_delay(j);
@@ -337,11 +328,8 @@ void copy_queue_free(struct copy_queue *q)
 
     if (q == NULL)
         return;
-    for (size_t it = 0; (j = sw_map_next(&q->jobs, &it)) != NULL;) {
-        if (j->call != NULL)
-            sw_rpc_stream_cancel(j->call);
+    for (size_t it = 0; (j = sw_map_next(&q->jobs, &it)) != NULL;)
         job_free(j);
-    }
     sw_map_fini(&q->jobs);
     sw_timer_fini(&q->timer);
     sw_free(q);

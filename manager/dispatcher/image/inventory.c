@@ -78,10 +78,16 @@ static uint64_t hash_of(const char *text)
     return sw_hash_bytes(text, strlen(text));
 }
 
+bool inventory_can_tell(const struct inventory_node *node)
+{
+    return node->ready && node->supported && node->n_listings > 0;
+}
+
 void inventory_mark_outdated(struct inventory *inv, struct inventory_node *node)
 {
     sw_list_del(&node->outdated);
-    if (node->ready && node->supported && node->n_listings > 0)
+    node->postponed = false;
+    if (inventory_can_tell(node))
         sw_list_push_back(&inv->outdated, &node->outdated);
 }
 
@@ -404,8 +410,8 @@ static void update_node(struct inventory *inv, struct inventory_node *node,
         node->supported = supported;
         add_listings(inv, node, description);
         inventory_mark_outdated(inv, node);
-    } else if (!sw_list_empty(&node->outdated)) {
-        inventory_mark_outdated(inv, node); /* if it was postponed, it may have a session now */
+    } else if (node->postponed) {
+        inventory_mark_outdated(inv, node); /* it may have a session now */
     }
     node->arch_hash = hash_of(description->arch);
     /* A node with a full description might not list the copy. */
@@ -449,7 +455,6 @@ struct inventory *inventory_new(void)
     sw_list_init(&inv->targets);
     sw_list_init(&inv->changed);
     sw_list_init(&inv->outdated);
-    sw_list_init(&inv->postponed);
     return inv;
 }
 

@@ -48,8 +48,9 @@ struct inventory_listing {
 
 struct inventory_node {
     uint64_t key;
-    struct sw_list outdated; /* in inventory.outdated or inventory.postponed */
+    struct sw_list outdated; /* in inventory.outdated */
     struct sw_list target;   /* in inventory.targets */
+    bool postponed;          /* set by the owner while it waits to tell the node again */
     bool ready;
     bool counted;   /* ready and not drained */
     bool supported; /* its build keeps and copies images */
@@ -63,9 +64,8 @@ struct inventory {
     struct sw_map nodes;    /* by key */
     struct sw_list targets; /* nodes that may be asked to fetch a copy; the owner may rotate it */
     struct sw_list changed; /* images whose need, counts or origin may have changed */
-    /* The owner takes entries off these lists and resets the flag. */
-    struct sw_list outdated;  /* nodes whose needed images may have changed */
-    struct sw_list postponed; /* outdated nodes that the owner could not reach */
+    /* The owner takes entries off this list and resets the flag. */
+    struct sw_list outdated; /* nodes whose needed images may have changed */
     bool target_added;
     size_t n_ids[64 + 1]; /* by number of digits: how often services name an image by its ID */
 };
@@ -80,6 +80,8 @@ void inventory_note(struct inventory *inv, const struct view_change *c);
  * @n, @description: borrowed for the call; the node is removed if either is NULL */
 void inventory_put_node(struct inventory *inv, uint64_t key, const Swarm__V1__Node *n,
                         const Swarm__V1__NodeDescription *description);
+/** inventory_can_tell() - true if @node is ready, has images and can keep them. */
+bool inventory_can_tell(const struct inventory_node *node);
 /** inventory_mark_outdated() - move @node to the end of the outdated nodes, if it can be told. */
 void inventory_mark_outdated(struct inventory *inv, struct inventory_node *node);
 /** inventory_set_origin() - record what a node says about the image with this @reference. LOCAL

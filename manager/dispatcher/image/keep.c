@@ -6,7 +6,7 @@
 #include "manager/dispatcher/session.h"
 #include "proto/pb.h"
 
-#define CALLS_MAX   32
+#define CALLS_MAX   32 /* first attempts at a time */
 #define DEADLINE_MS 10000
 #define RETRY_MS    10000
 
@@ -14,64 +14,56 @@ struct keep_calls {
     struct dispatcher *d;
     struct inventory *inv;
     struct sw_timer *step;
-    struct sw_timer retry;
     struct sw_map by_node; /* one call for each node, so that its requests arrive in order */
+    size_t n_failed;       /* of those calls */
 };
 
 struct call {
     struct keep_calls *all;
     uint64_t node;
-    struct sw_rpc_stream *stream;
-    Swarm__V1__KeepImagesRequest *request;
+    Swarm__V1__KeepImagesRequest *message;
+    struct node_request request;
+    bool failed;   /* its first attempt */
     bool outdated; /* the node needs another request after this one */
 };
 
 static void call_free(struct call *c)
 {
+    node_request_cancel(&c->request);
+    c->all->n_failed -= c->failed;
     (void)sw_map_del(&c->all->by_node, c->node);
-    pb_free(c->request);
+    pb_free(c->message);
     sw_free(c);
 }
 
-static void postpone(struct keep_calls *all, struct inventory_node *node)
+static void call_retry(struct call *c, struct inventory_node *node)
 {
-    sw_list_del(&node->outdated);
-    sw_list_push_back(&all->inv->postponed, &node->outdated);
-    if (!sw_timer_is_running(&all->retry))
-        sw_timer_start(&all->retry, RETRY_MS);
+    c->all->n_failed += !c->failed;
+    c->failed = node->postponed = true;
+    node_request_retry(&c->request, RETRY_MS);
 }
 
-static void on_retry(void *arg)
+static void on_reply(void *arg, const void *message, const struct sw_err *err)
 {
-    struct keep_calls *all = arg;
-
-    sw_list_each_safe(l, &all->inv->postponed)
-    {
-        inventory_mark_outdated(all->inv, sw_list_entry(l, struct inventory_node, outdated));
-    }
-    keep_calls_step(all);
-}
-
-static void on_reply(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
-{
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__KeepImagesReply *reply = NULL;
+    const Swarm__V1__KeepImagesReply *reply = message;
     struct call *c = arg;
     struct inventory *inv = c->all->inv;
     struct inventory_node *node = sw_map_get(&inv->nodes, c->node);
-    struct sw_err ignored;
-    bool valid =
-        err == NULL &&
-        pb_unpack(&swarm__v1__keep_images_reply__descriptor, bytes, len, &reply, &ignored) == 0 &&
-        reply->n_origins == c->request->n_images;
+    bool valid = err == NULL && reply->n_origins == c->message->n_images;
+    bool settled = valid || (err != NULL && err->code == SW_E_UNSUPPORTED);
 
     for (size_t i = 0; valid && i < reply->n_origins; i++)
-        inventory_set_origin(inv, c->request->images[i]->reference, reply->origins[i]);
-    if (node != NULL && c->outdated)
-        inventory_mark_outdated(inv, node);
-    else if (node != NULL && !valid && (err == NULL || err->code != SW_E_UNSUPPORTED))
-        postpone(c->all, node);
+        inventory_set_origin(inv, c->message->images[i]->reference, reply->origins[i]);
     if (!sw_timer_is_running(c->all->step))
         sw_timer_start(c->all->step, 1);
+    if (node != NULL && !settled && !c->outdated && inventory_can_tell(node)) {
+        call_retry(c, node);
+        return;
+    }
+    if (node != NULL)
+        node->postponed = false;
+    if (node != NULL && c->outdated)
+        inventory_mark_outdated(inv, node);
     call_free(c);
 }
 
@@ -93,42 +85,39 @@ static Swarm__V1__KeepImagesRequest *request_for(const struct inventory_node *no
     return request;
 }
 
-/* Return: false if the node cannot be called now. */
-static bool call_start(struct keep_calls *all, const struct inventory_node *node)
+static void call_start(struct keep_calls *all, const struct inventory_node *node)
 {
-    struct sw_rpc_conn *conn = dispatcher_conn(all->d, node->key);
-    struct sw_rpc_call call = { .method = SWARM__V1__METHOD__METHOD_KEEP_IMAGES,
-                                .deadline_ms = DEADLINE_MS,
-                                .done = on_reply };
-    struct sw_err ignored;
-    struct call *c;
+    struct call *c = sw_calloc(1, sizeof(*c));
+    struct node_request_options o = { .conns = &all->d->conns,
+                                      .node = node->key,
+                                      .method = SWARM__V1__METHOD__METHOD_KEEP_IMAGES,
+                                      .deadline_ms = DEADLINE_MS,
+                                      .reply_type = &swarm__v1__keep_images_reply__descriptor,
+                                      .done = on_reply,
+                                      .arg = c };
 
-    if (conn == NULL)
-        return false;
-    c = sw_calloc(1, sizeof(*c));
-    *c = (struct call){ .all = all, .node = node->key, .request = request_for(node) };
+    *c = (struct call){ .all = all, .node = node->key, .message = request_for(node) };
     sw_map_set(&all->by_node, node->key, c);
-    call.msg = &c->request->base;
-    call.arg = c;
-    call.handle = &c->stream;
-    if (sw_rpc_call(conn, &call, &ignored) == 0)
-        return true;
-    call_free(c);
-    return false;
+    o.message = c->message;
+    node_request_start(&c->request, &o);
 }
 
 void keep_calls_step(struct keep_calls *all)
 {
     struct sw_list *l;
 
-    while (all->by_node.len < CALLS_MAX && (l = sw_list_pop_front(&all->inv->outdated)) != NULL) {
+    while (all->by_node.len - all->n_failed < CALLS_MAX &&
+           (l = sw_list_pop_front(&all->inv->outdated)) != NULL) {
         struct inventory_node *node = sw_list_entry(l, struct inventory_node, outdated);
-        struct call *running = sw_map_get(&all->by_node, node->key);
+        struct call *earlier = sw_map_get(&all->by_node, node->key);
 
-        if (running != NULL)
-            running->outdated = true;
-        else if (!call_start(all, node))
-            postpone(all, node);
+        if (earlier != NULL && node_request_in_flight(&earlier->request)) {
+            earlier->outdated = true;
+            continue;
+        }
+        if (earlier != NULL)
+            call_free(earlier);
+        call_start(all, node);
     }
 }
 
@@ -138,7 +127,6 @@ struct keep_calls *keep_calls_new(struct dispatcher *d, struct inventory *inv,
     struct keep_calls *all = sw_calloc(1, sizeof(*all));
 
     *all = (struct keep_calls){ .d = d, .inv = inv, .step = step };
-    sw_timer_init(&all->retry, d->loop, on_retry, all);
     return all;
 }
 
@@ -148,11 +136,8 @@ void keep_calls_free(struct keep_calls *all)
 
     if (all == NULL)
         return;
-    for (size_t it = 0; (c = sw_map_next(&all->by_node, &it)) != NULL;) {
-        sw_rpc_stream_cancel(c->stream);
+    for (size_t it = 0; (c = sw_map_next(&all->by_node, &it)) != NULL;)
         call_free(c);
-    }
     sw_map_fini(&all->by_node);
-    sw_timer_fini(&all->retry);
     sw_free(all);
 }

@@ -30,7 +30,7 @@
 struct node {
     uint64_t key;
     Swarm__V1__KeepImagesReply__Origin origin;
-    bool fails, slow;
+    bool fails, slow, absent;
     size_t n_kept;
     unsigned keep_calls, copy_calls;
 };
@@ -49,15 +49,14 @@ static struct {
     struct call calls[CALLS];
 } f;
 
-__typeof__(dispatcher_conn) __wrap_dispatcher_conn;
 __typeof__(sw_rpc_call) __wrap_sw_rpc_call;
 __typeof__(sw_rpc_stream_cancel) __wrap_sw_rpc_stream_cancel;
 
-struct sw_rpc_conn *__wrap_dispatcher_conn(struct dispatcher *d, uint64_t node)
+static struct sw_rpc_conn *of_session(void *arg, uint64_t node)
 {
-    (void)d;
+    (void)arg;
     for (size_t i = 0; i < NODES; i++)
-        if (f.n[i].key == node)
+        if (f.n[i].key == node && !f.n[i].absent)
             return (void *)&f.n[i];
     return NULL;
 }
@@ -178,6 +177,7 @@ static int setup(void **state)
         dispatcher_new(&f.d, &(struct dispatcher_options){ .loop = &f.loop, .view = f.m.view },
                        &err),
         0);
+    f.d->conns.of_session = of_session;
     image_copies_start(f.d);
     pass_s(1);
     return 0;
@@ -308,6 +308,34 @@ static void failed_calls_are_repeated_with_backoff(void **state)
     assert_int_equal(f.n[0].n_kept, 1);
 }
 
+static void node_without_a_session_is_told_once_when_it_returns(void **state)
+{
+    (void)state;
+    f.n[0].absent = true;
+    f.n[0].keep_calls = 0;
+    create("s", "web@" A);
+    pass_s(25);
+    f.n[0].absent = false;
+    image_copies_on_node(f.d, f.n[0].key);
+    pass_s(1);
+    assert_int_equal(f.n[0].n_kept, 1);
+    pass_s(30);
+    assert_int_equal(f.n[0].keep_calls, 1);
+}
+
+static void retries_end_when_the_node_is_down(void **state)
+{
+    (void)state;
+    f.n[0].fails = true;
+    f.n[0].keep_calls = 0;
+    create("s", "web@" A);
+    pass_s(25);
+    assert_int_equal(f.n[0].keep_calls, 3);
+    model_node_state(&f.m, f.n[0].key, SWARM__V1__NODE_STATE__NODE_DOWN);
+    pass_s(60);
+    assert_int_equal(f.n[0].keep_calls, 4); /* the one that was waiting */
+}
+
 static void transfers_are_limited_and_a_new_leader_completes_them(void **state)
 {
     char name[8], image[80];
@@ -358,6 +386,8 @@ int main(void)
         TEST(image_of_an_older_node_is_copied_to_its_architecture),
         TEST(node_with_a_task_of_the_service_is_preferred),
         TEST(failed_calls_are_repeated_with_backoff),
+        TEST(node_without_a_session_is_told_once_when_it_returns),
+        TEST(retries_end_when_the_node_is_down),
         TEST(transfers_are_limited_and_a_new_leader_completes_them),
         TEST(change_that_needs_no_other_image_calls_no_node),
     };
