@@ -4,13 +4,13 @@
 #define SWARM_PROTO_TOPIC_H
 
 enum sw_topic {
-    SW_TOPIC_BACKUP = 0,
-    SW_TOPIC_RESTORE = 1,
-    SW_TOPIC_PROXY = 2,
-    SW_TOPIC_CERTIFICATES = 3,
+    /* 0, 1 and 3 are reserved. */
+    SW_TOPIC_PROXY = 2, /* never sent: its desired() opens the METHOD_HTTPS stream */
     SW_TOPIC_FLOATING_ADDRESSES = 4,
     SW_TOPIC_REPLICATED_VOLUMES = 5,
     SW_TOPIC_BUSY_TASKS = 6,
+    /* Older than TopicMessage: it is sent as SessionDown.volume_moves and NodeUp.volume_move. */
+    SW_TOPIC_VOLUME_MOVES = 7,
     SW_TOPICS
 };
 

@@ -170,11 +170,6 @@ static void on_usage(void *arg, uint64_t node, const Swarm__V1__TaskUsageReport 
     driver_report_usage(((struct manager *)arg)->driver, node, report);
 }
 
-static void on_volume_move(void *arg, uint64_t node, const Swarm__V1__VolumeMoveReport *report)
-{
-    driver_report_volume_move(((struct manager *)arg)->driver, node, report);
-}
-
 static bool is_reachable(void *arg, uint64_t raft_id)
 {
     const struct manager *m = arg;
@@ -204,7 +199,6 @@ static int build_core(struct manager *m, struct sw_err *err)
                                     .is_behind = is_behind,
                                     .on_described = on_described,
                                     .on_usage = on_usage,
-                                    .on_volume_move = on_volume_move,
                                     .arg = m };
     struct leader_link_options l = {
         .loop = m->loop, .identity = identity, .on_up = on_link_up, .arg = m
@@ -252,6 +246,7 @@ static int build_core(struct manager *m, struct sw_err *err)
     m->addresses = address_loop_new(m);
     m->observed = observed_loop_new(m);
     manager_replicas_init(m);
+    manager_volume_moves_init(m);
     manager_certs_new(m);
     driver_set_sessions(m->driver, &(struct orchestrator_sessions){ is_connected, m });
     driver_set_usage_source(m->driver, &(struct autoscaler_source){ request_usage, m });

@@ -197,6 +197,10 @@ void manager_writable_failed(struct manager *m, const struct sw_err *err);
 /* manager_certs_new() - create m->certs. */
 void manager_certs_new(struct manager *m);
 
+/* manager_volume_moves.c */
+/* manager_volume_moves_init() - register SW_TOPIC_VOLUME_MOVES. */
+void manager_volume_moves_init(struct manager *m);
+
 /* manager_backup.c */
 http_handler manager_on_backup;
 void manager_on_index(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);

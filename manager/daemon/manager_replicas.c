@@ -30,8 +30,10 @@ static void on_orders_changed(void *arg, uint64_t node)
 
 void manager_replicas_init(struct manager *m)
 {
-    const struct dispatcher_topic topic = { desired, on_report,
-                                            &swarm__v1__replica_reports__descriptor, m };
+    const struct dispatcher_topic topic = { .desired = desired,
+                                            .on_report = on_report,
+                                            .report_type = &swarm__v1__replica_reports__descriptor,
+                                            .arg = m };
 
     dispatcher_set_topic(m->dispatcher, SW_TOPIC_REPLICATED_VOLUMES, &topic);
     replicator_watch_orders(driver_replicator(m->driver), on_orders_changed, m);

@@ -96,6 +96,7 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
         node_changed(d, c->key, c->before, c->after);
     else if (c->kind == VIEW_SERVICE && c->before != NULL && c->after != NULL)
         push_backup_labels(d, c);
+    topics_on_change(d, c);
     push_on_change(d, c);
     drains_on_change(d, c);
 }
@@ -155,9 +156,8 @@ static void on_up_message(struct session *s, const uint8_t *bytes, size_t len)
         drain_on_announcement(s, up->announcement);
     } else if (up->what_case == SWARM__V1__NODE_UP__WHAT_USAGE && up->usage != NULL) {
         task_usage_on_report(s, up->usage);
-    } else if (up->what_case == SWARM__V1__NODE_UP__WHAT_VOLUME_MOVE && up->volume_move != NULL &&
-               s->d->o.on_volume_move != NULL) {
-        s->d->o.on_volume_move(s->d->o.arg, s->node, up->volume_move);
+    } else if (up->what_case == SWARM__V1__NODE_UP__WHAT_VOLUME_MOVE && up->volume_move != NULL) {
+        session_on_report(s, SW_TOPIC_VOLUME_MOVES, up->volume_move);
     } else if (up->what_case == SWARM__V1__NODE_UP__WHAT_TOPIC && up->topic != NULL) {
         session_on_topic(s, up->topic);
     }

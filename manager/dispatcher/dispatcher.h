@@ -38,8 +38,6 @@ struct dispatcher_options {
     /** on_usage() - @node has answered dispatcher_request_usage(). @report is borrowed, and may name
      * any tasks. May be NULL. */
     void (*on_usage)(void *arg, uint64_t node, const Swarm__V1__TaskUsageReport *report);
-    /** on_volume_move() - @node has sent @report, which is borrowed and unchecked. May be NULL. */
-    void (*on_volume_move)(void *arg, uint64_t node, const Swarm__V1__VolumeMoveReport *report);
     void *arg;
     /* Up to this many nodes, each gets the whole node list and all members of the ingress network
      * (table/subscription.h). 0 means DISPATCHER_SMALL_CLUSTER. */

@@ -6,7 +6,6 @@
 #include "common/base/alloc.h"
 #include "common/log/log.h"
 #include "manager/dispatcher/session.h"
-#include "manager/storage/move/orders.h"
 #include "manager/trust/ca/cert_status.h"
 #include "manager/view/description.h"
 #include "manager/volume/replicated/record.h"
@@ -22,7 +21,7 @@
 
 void outbox_init(struct session *s)
 {
-    s->out = (struct outbox){ .info = true, .epochs = true, .volume_moves = true, .review = true };
+    s->out = (struct outbox){ .info = true, .epochs = true, .review = true };
     sw_list_init(&s->out.link);
     sw_list_init(&s->out.paced_link);
     subscriptions_init(&s->out.tables, s);
@@ -100,12 +99,6 @@ void outbox_mark_info(struct session *s)
 void outbox_mark_epochs(struct session *s)
 {
     s->out.epochs = true;
-    outbox_wake(s);
-}
-
-void outbox_mark_volume_moves(struct session *s)
-{
-    s->out.volume_moves = true;
     outbox_wake(s);
 }
 
@@ -253,10 +246,6 @@ static int fill(struct message *m)
     if (out->info && fill_info(m) < 0)
         return -ENOMEM;
     out->info = false;
-    /* An empty list is sent too: after a restore, a node may be in a move that the store lacks. */
-    if (out->volume_moves)
-        m->head->volume_moves = volume_move_orders(m->s->d->view, m->s->node);
-    out->volume_moves = false;
     session_fill_topics(m->s, m->node->n, m->head);
     drain_fill_tasks(m->s, m->head);
     task_usage_fill(&m->s->usage, m->head);

@@ -23,7 +23,6 @@ struct outbox {                /* part of a session */
     bool full;        /* the stream has no credit */
     bool info;
     bool epochs;
-    bool volume_moves;
     bool review;        /* the tables that it needs may have changed */
     bool has_images;    /* at some time during this session */
     bool synced;        /* SessionDown.synced has been sent */
@@ -53,7 +52,6 @@ void outbox_on_writable(struct session *s);
 void outbox_mark_task(struct session *s, uint64_t task);
 void outbox_mark_info(struct session *s);
 void outbox_mark_epochs(struct session *s);
-void outbox_mark_volume_moves(struct session *s);
 /** outbox_review() - the set of tables that the node needs may have changed. */
 void outbox_review(struct session *s);
 /** outbox_resend() - start a complete copy of @table: the key of a network, or

@@ -9,7 +9,6 @@
 #include "common/log/log.h"
 #include "manager/dispatcher/session.h"
 #include "manager/dispatcher/tables.h"
-#include "manager/storage/move/orders.h"
 #include "manager/trust/ca/cert_status.h"
 #include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
@@ -122,36 +121,6 @@ static void refresh_cluster(struct dispatcher *d)
     sw_list_each(l, &d->sessions) outbox_mark_epochs(sw_list_entry(l, struct session, link));
 }
 
-static void mark_volume_moves(struct dispatcher *d, const Swarm__V1__Cluster *c)
-{
-    for (size_t i = 0; c != NULL && i < c->n_volume_moves; i++) {
-        struct session *source = sw_map_get(&d->by_node, c->volume_moves[i]->source);
-        struct session *target = sw_map_get(&d->by_node, c->volume_moves[i]->target);
-
-        if (source != NULL && moving_volume_is_active(c->volume_moves[i]))
-            outbox_mark_volume_moves(source);
-        if (target != NULL && moving_volume_is_active(c->volume_moves[i]))
-            outbox_mark_volume_moves(target);
-    }
-}
-
-static const char *peer_addr_of(const Swarm__V1__Node *n)
-{
-    return n != NULL && n->description != NULL ? n->description->peer_addr : "";
-}
-
-/* An order depends on the stage of its move and on the address of the other node. */
-static void refresh_volume_moves(struct dispatcher *d, const struct view_change *change)
-{
-    if (change->kind == VIEW_CLUSTER && moving_volume_changed(change->before, change->after)) {
-        mark_volume_moves(d, change->before);
-        mark_volume_moves(d, change->after);
-    } else if (change->kind == VIEW_NODE && change->before != NULL &&
-               strcmp(peer_addr_of(change->before), peer_addr_of(change->after)) != 0) {
-        mark_volume_moves(d, view_cluster(d->view));
-    }
-}
-
 /* ---- the catalog ----------------------------------------------------------------------------- */
 
 static void on_node(void *arg, uint64_t node)
@@ -196,7 +165,6 @@ void push_on_change(struct dispatcher *d, const struct view_change *change)
     struct catalog *c = p->catalog;
 
     packed_clear(&p->packed);
-    refresh_volume_moves(d, change);
     if (c == NULL)
         return;
     catalog_on_change(c, change);

@@ -83,9 +83,13 @@ void session_detach(struct session *s);
 /* session_close() - end the stream with an error, keep the lease. */
 void session_close(struct session *s, const struct sw_err *err);
 
+/* topics_on_change() - topic.c: pass @change to the topics. */
+void topics_on_change(struct dispatcher *d, const struct view_change *change);
 /* session_fill_topics() - topic.c: add the desired states that have changed for the node @n. */
 void session_fill_topics(struct session *s, const Swarm__V1__Node *n, Swarm__V1__SessionDown *down);
-/* session_on_topic() - topic.c: pass a report to its feature. A malformed one closes the session. */
+/* session_on_report() - topic.c: pass @report, which is borrowed, to its feature. */
+void session_on_report(struct session *s, enum sw_topic topic, const void *report);
+/* session_on_topic() - topic.c: likewise for an encoded report. A malformed one closes the session. */
 void session_on_topic(struct session *s, const Swarm__V1__TopicMessage *m);
 
 /* session_note_usage() - usage.c: record the usage and the time in @heartbeat, which is borrowed. */

@@ -30,6 +30,14 @@ void dispatcher_mark_topic_all(struct dispatcher *d, enum sw_topic topic)
     sw_list_each(l, &d->sessions) mark(sw_list_entry(l, struct session, link), topic);
 }
 
+void topics_on_change(struct dispatcher *d, const struct view_change *change)
+{
+    for (enum sw_topic topic = 0; topic < SW_TOPICS; topic++) {
+        if (d->topics[topic].on_change != NULL)
+            d->topics[topic].on_change(d->topics[topic].arg, change);
+    }
+}
+
 static void fill_topic(struct session *s, enum sw_topic topic, Swarm__V1__SessionDown *down)
 {
     const struct dispatcher_topic *handler = &s->d->topics[topic];
@@ -52,15 +60,29 @@ static void fill_topic(struct session *s, enum sw_topic topic, Swarm__V1__Sessio
 void session_fill_topics(struct session *s, const Swarm__V1__Node *n, Swarm__V1__SessionDown *down)
 {
     const Swarm__V1__NodeDescription *description = dispatcher_description(s->d, n);
+    const bool has_topics =
+        description != NULL && description->feature_level >= SW_LEVEL_AVAILABILITY;
 
-    if (description == NULL || description->feature_level < SW_LEVEL_AVAILABILITY)
-        return;
     for (enum sw_topic topic = 0; topic < SW_TOPICS; topic++) {
-        if (s->out.topics[topic].current || s->d->topics[topic].desired == NULL)
+        const struct dispatcher_topic *handler = &s->d->topics[topic];
+
+        if (s->out.topics[topic].current || handler->desired == NULL ||
+            (!has_topics && topic != SW_TOPIC_VOLUME_MOVES))
             continue;
         s->out.topics[topic].current = true;
-        fill_topic(s, topic, down);
+        if (topic == SW_TOPIC_VOLUME_MOVES)
+            down->volume_moves = handler->desired(handler->arg, s->node);
+        else
+            fill_topic(s, topic, down);
     }
+}
+
+void session_on_report(struct session *s, enum sw_topic topic, const void *report)
+{
+    const struct dispatcher_topic *handler = &s->d->topics[topic];
+
+    if (handler->on_report != NULL)
+        handler->on_report(handler->arg, s->node, report);
 }
 
 void session_on_topic(struct session *s, const Swarm__V1__TopicMessage *m)
@@ -74,5 +96,5 @@ void session_on_topic(struct session *s, const Swarm__V1__TopicMessage *m)
     if (pb_unpack(handler->report_type, m->payload.data, m->payload.len, &report, &err) < 0)
         session_close(s, &err);
     else
-        handler->on_report(handler->arg, s->node, report);
+        session_on_report(s, m->topic, report);
 }

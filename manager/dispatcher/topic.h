@@ -6,6 +6,8 @@
  * built when the stream has credit, so a node may skip intermediate states. It can arrive before the
  * node's network tables and tasks. Nodes below feature level 10 get nothing.
  *
+ * SW_TOPIC_VOLUME_MOVES is sent to nodes of every level, and after every mark.
+ *
  * The node's side is agent/cluster/member/topic.h. Loop thread only. */
 #ifndef SWARM_MANAGER_DISPATCHER_TOPIC_H
 #define SWARM_MANAGER_DISPATCHER_TOPIC_H
@@ -16,10 +18,14 @@
 #include "proto/topic.h"
 
 struct dispatcher;
+struct view_change;
 
 struct dispatcher_topic {
     /** desired() - the state for @node, returned (pb_free()); NULL if it has none. May be NULL. */
     void *(*desired)(void *arg, uint64_t node);
+    /** on_change() - on the leader, the view has changed: mark the nodes that it affects. May be
+     * NULL. */
+    void (*on_change)(void *arg, const struct view_change *change);
     /** on_report() - @node has sent @report, a borrowed message of @report_type. Its contents are
      * untrusted. May be NULL. */
     void (*on_report)(void *arg, uint64_t node, const void *report);

@@ -2,9 +2,8 @@
 #include "agent/cluster/adapters/volume_mover.h"
 
 #include "agent/cluster/adapters/image_source.h"
-#include "agent/cluster/member/member.h"
+#include "agent/cluster/member/topic.h"
 #include "agent/cluster/member/volume_moves.h"
-#include "agent/cluster/session/session.h"
 #include "agent/container/ctr.h"
 #include "agent/container/policy.h"
 #include "agent/image/image.h"
@@ -48,15 +47,19 @@ static void get_image(void *arg, const char *reference, uint64_t task,
 
 static void report(void *arg, Swarm__V1__VolumeMoveReport *r)
 {
-    struct session *s = member_session(member_of(arg));
-
-    if (s != NULL)
-        session_report_move(s, r);
+    member_report_topic(member_of(arg), SW_TOPIC_VOLUME_MOVES, r);
 }
 
-static void assign(void *arg, const Swarm__V1__VolumeMoveOrders *orders)
+static void on_desired(void *moves, const void *orders, bool new_session)
 {
-    moves_assign(arg, orders);
+    (void)new_session;
+    moves_assign(moves, orders);
+}
+
+/* Undoes the moves that are incomplete. */
+static void on_left(void *moves)
+{
+    moves_assign(moves, &(Swarm__V1__VolumeMoveOrders)SWARM__V1__VOLUME_MOVE_ORDERS__INIT);
 }
 
 void volume_mover_init(struct volume_mover *v)
@@ -69,15 +72,19 @@ void volume_mover_init(struct volume_mover *v)
                                      .get_image = get_image,
                                      .report = report,
                                      .arg = v };
+    const struct member_topic topic = { .on_desired = on_desired,
+                                        .on_left = on_left,
+                                        .desired_type = &swarm__v1__volume_move_orders__descriptor,
+                                        .arg = moves_new(&o) };
 
-    v->moves = moves_new(&o);
-    member_set_volume_moves(
-        member_of(v), &(struct member_volume_moves){ assign, moves_on_copy_stream, v->moves });
+    v->moves = topic.arg;
+    member_set_topic(member_of(v), SW_TOPIC_VOLUME_MOVES, &topic);
+    member_serve_volume_copies(member_of(v), moves_on_copy_stream, v->moves);
 }
 
 void volume_mover_fini(struct volume_mover *v)
 {
     if (v->moves != NULL)
-        member_set_volume_moves(member_of(v), &(struct member_volume_moves){ 0 });
+        member_set_topic(member_of(v), SW_TOPIC_VOLUME_MOVES, &(struct member_topic){ 0 });
     moves_free(sw_steal(v->moves));
 }

@@ -141,8 +141,7 @@ static void on_down(void *arg, const Swarm__V1__SessionDown *down)
     worker_drain(m->with.worker, down);
     if (down->assignments != NULL)
         worker_assign(m->with.worker, down->assignments);
-    if (down->volume_moves != NULL && m->volume_moves.assign != NULL)
-        m->volume_moves.assign(m->volume_moves.arg, down->volume_moves);
+    member_deliver_volume_moves(m, down);
     if (down->info != NULL)
         apply_info(m, down->info);
     if (down->n_sample > 0)
@@ -332,13 +331,8 @@ int member_active_listen(struct member *m, struct sw_err *err)
                                 .on_call = on_leader_announce,
                                 .arg = m };
     m->peer_methods[l.n_methods++] = duplicate_method(m);
-    if (m->volume_moves.on_copy_stream != NULL)
-        m->peer_methods[l.n_methods++] =
-            (struct sw_rpc_method){ .method = SWARM__V1__METHOD__METHOD_VOLUME_COPY,
-                                    .name = "node.volume-copy",
-                                    .allow = SW_RPC_MEMBER,
-                                    .on_open = m->volume_moves.on_copy_stream,
-                                    .arg = m->volume_moves.arg };
+    if (m->volume_copy_method.on_open != NULL)
+        m->peer_methods[l.n_methods++] = m->volume_copy_method;
     return sw_rpc_server_new(&m->peers, &l, err);
 }
 

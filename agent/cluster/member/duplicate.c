@@ -198,7 +198,6 @@ void duplicate_enforce(struct member *m)
     none.complete = true;
     worker_assign(m->with.worker, &none);
     net_retain_networks(m->with.net, &(uint64_t){ 0 }, 0);
-    member_end_volume_moves(m);
     member_end_topics(m);
     sw_timer_start(&m->duplicate.remind, REMIND_MS);
 }

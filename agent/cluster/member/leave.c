@@ -56,7 +56,6 @@ static void on_purged(void *arg, const struct sw_err *err)
     if (err->code != 0)
         log_warn("some networks could not be removed: %s", err->msg);
     member_files_remove(&m->files);
-    member_end_volume_moves(m);
     member_end_topics(m);
     renew_set_identity(m, NULL);
     /* Otherwise the first session after another join would offer keys signed by this identity. */

@@ -145,10 +145,8 @@ static void start(struct member *m)
 {
     m->worker_ready = true;
     if (m->identity == NULL) {
-        if (m->node == NULL && !m->files.sealed) { /* after a crash during "swarm leave" */
-            member_end_volume_moves(m);
+        if (m->node == NULL && !m->files.sealed) /* after a crash during "swarm leave" */
             member_end_topics(m);
-        }
         enter_ready(m);
     } else {
         if (m->node->manager && !manager_process_is_wanted(m->manager))

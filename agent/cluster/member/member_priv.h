@@ -24,7 +24,6 @@
 #include "agent/cluster/member/manager_process.h"
 #include "agent/cluster/member/member.h"
 #include "agent/cluster/member/topic.h"
-#include "agent/cluster/member/volume_moves.h"
 #include "agent/cluster/session/session.h"
 #include "agent/cluster/worker/worker.h"
 #include "agent/image/peer/peer.h"
@@ -94,7 +93,7 @@ struct member {
     struct image_fetcher *fetcher;
     struct sw_rpc_server *peers; /* server on the peer port, 7946 by default */
     struct sw_rpc_method peer_methods[IMAGE_PEER_METHODS + 3];
-    struct member_volume_moves volume_moves; /* zero if the node has none */
+    struct sw_rpc_method volume_copy_method; /* zero if the node has none */
     struct member_topic topics[SW_TOPICS];
     bool has_topic[SW_TOPICS];
     struct sw_map node_list;      /* NodeListEntry by the hash of its id; see peers.c */
@@ -134,13 +133,10 @@ void moved_unwatch(struct member *m); /* legal without a watch */
 
 /** member_deliver_topics() - pass the desired states in @down to their features. */
 void member_deliver_topics(struct member *m, const Swarm__V1__SessionDown *down);
+/** member_deliver_volume_moves() - likewise for the topic that has a field of its own. */
+void member_deliver_volume_moves(struct member *m, const Swarm__V1__SessionDown *down);
 /** member_end_topics() - notify the features that this node belongs to no swarm. */
 void member_end_topics(struct member *m);
-
-/* ---- volume_moves.c ---- */
-
-/** member_end_volume_moves() - undo the moves of a swarm that this node no longer belongs to. */
-void member_end_volume_moves(struct member *m);
 
 /* ---- ping.c ---- */
 

@@ -18,7 +18,8 @@ struct member_topic {
      * @new_session: this is the start of a session, and the leader may know no earlier report
      *
      * It is called at the start of every session and for each change, before the tasks of the same
-     * message are assigned.
+     * message are assigned. For SW_TOPIC_VOLUME_MOVES, it is called after that, and never with
+     * NULL.
      */
     void (*on_desired)(void *arg, const void *desired, bool new_session);
     /** on_left() - the node has left its swarm, or starts without one. May be NULL. */

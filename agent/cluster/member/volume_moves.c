@@ -3,17 +3,14 @@
 
 #include "agent/cluster/member/member_priv.h"
 
-void member_set_volume_moves(struct member *m, const struct member_volume_moves *moves)
+void member_serve_volume_copies(struct member *m,
+                                void (*on_open)(struct sw_rpc_stream *s, void *arg), void *arg)
 {
-    m->volume_moves = *moves;
-}
-
-void member_end_volume_moves(struct member *m)
-{
-    const Swarm__V1__VolumeMoveOrders none = SWARM__V1__VOLUME_MOVE_ORDERS__INIT;
-
-    if (m->volume_moves.assign != NULL)
-        m->volume_moves.assign(m->volume_moves.arg, &none);
+    m->volume_copy_method = (struct sw_rpc_method){ .method = SWARM__V1__METHOD__METHOD_VOLUME_COPY,
+                                                    .name = "node.volume-copy",
+                                                    .allow = SW_RPC_MEMBER,
+                                                    .on_open = on_open,
+                                                    .arg = arg };
 }
 
 int member_dial(struct member *m, struct sw_rpc_conn **out, struct sw_rpc_dial *dial,

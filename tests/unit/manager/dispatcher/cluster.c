@@ -68,6 +68,8 @@ static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len
     n->drained += down->n_drained;
     n->announced += down->n_announced;
     n->sampled += down->n_sample;
+    n->topics += down->n_topics;
+    n->volume_moves += down->volume_moves != NULL;
     n->messages++;
     n->bytes += len;
     n->largest_bytes = SW_MAX(n->largest_bytes, len);

@@ -24,6 +24,7 @@ struct node {
     uint64_t to_acknowledge;             /* the last message that asked for it */
     size_t draining, drained, announced; /* entries received in these lists */
     size_t sampled;                      /* entries of SessionDown.sample */
+    size_t topics, volume_moves; /* entries of SessionDown.topics; messages with that field */
     struct table_receiver tables;
     struct task_receiver tasks;
     struct replica replica;

@@ -58,6 +58,58 @@ static void only_changed_states_are_sent_and_only_to_upgraded_nodes(void **state
     }
 }
 
+static void *move_orders(void *arg, uint64_t node)
+{
+    (void)arg, (void)node;
+    return pb_new(&swarm__v1__volume_move_orders__descriptor);
+}
+
+static void mark_changed_node(void *arg, const struct view_change *change)
+{
+    (void)arg;
+    if (change->kind == VIEW_NODE)
+        dispatcher_mark_topic(c->d, SW_TOPIC_VOLUME_MOVES, change->key);
+}
+
+static void note_move_report(void *arg, uint64_t node, const void *report)
+{
+    assert_int_equal(node, c->n[0].key);
+    *(uint64_t *)arg = ((const Swarm__V1__VolumeMoveReport *)report)->id;
+}
+
+/* The nodes of this cluster report no feature level. */
+static void volume_moves_use_the_fields_that_earlier_nodes_know(void **state)
+{
+    Swarm__V1__VolumeMoveReport report = SWARM__V1__VOLUME_MOVE_REPORT__INIT;
+    Swarm__V1__NodeUp up = SWARM__V1__NODE_UP__INIT;
+    static uint64_t reported;
+    const struct dispatcher_topic topic = { .desired = move_orders,
+                                            .on_change = mark_changed_node,
+                                            .on_report = note_move_report,
+                                            .arg = &reported };
+    struct sw_err err;
+
+    (void)state;
+    c = cluster_new(1, 2, 100);
+    dispatcher_set_topic(c->d, SW_TOPIC_VOLUME_MOVES, &topic);
+    cluster_connect(c, &c->n[0]);
+    cluster_connect(c, &c->n[1]);
+    cluster_flush(c);
+    assert_int_equal(c->n[0].volume_moves, 1);
+    model_node_label(&c->m, c->n[0].key, "zone", "a");
+    cluster_flush(c);
+    assert_int_equal(c->n[0].volume_moves, 2); /* although the orders are the same */
+    assert_int_equal(c->n[1].volume_moves, 1);
+    assert_int_equal(c->n[0].topics, 0);
+
+    report.id = 9;
+    up.what_case = SWARM__V1__NODE_UP__WHAT_VOLUME_MOVE;
+    up.volume_move = &report;
+    assert_int_equal(sw_rpc_stream_send_msg(c->n[0].stream, &up.base, &err), 0);
+    cluster_flush(c);
+    assert_int_equal(reported, 9);
+}
+
 static void nodes_of_a_replicated_volume_are_peers_in_a_large_cluster(void **state)
 {
     Swarm__V1__ReplicatedVolume record = SWARM__V1__REPLICATED_VOLUME__INIT;
@@ -84,6 +136,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(only_changed_states_are_sent_and_only_to_upgraded_nodes,
                                   teardown),
+        cmocka_unit_test_teardown(volume_moves_use_the_fields_that_earlier_nodes_know, teardown),
         cmocka_unit_test_teardown(nodes_of_a_replicated_volume_are_peers_in_a_large_cluster,
                                   teardown),
     };

@@ -188,6 +188,12 @@ void session_report_topic(struct session *s, Swarm__V1__TopicMessage *message)
     record("topic", 0);
 }
 
+void session_report_move(struct session *s, Swarm__V1__VolumeMoveReport *report)
+{
+    (void)s;
+    record("move", report->id);
+}
+
 void session_report_usage(struct session *s, Swarm__V1__TaskUsageReport *report)
 {
     (void)s;
@@ -490,6 +496,40 @@ static void keys_and_networks_are_applied_before_tasks(void **state)
     expect_calls("keys, apply 5, remove 6, assign, ");
 }
 
+static void on_desired(void *name, const void *desired, bool new_session)
+{
+    (void)new_session;
+    record(name, desired != NULL);
+}
+
+static void volume_moves_are_a_topic_with_fields_of_its_own(void **state)
+{
+    Swarm__V1__VolumeMoveOrders orders = SWARM__V1__VOLUME_MOVE_ORDERS__INIT;
+    Swarm__V1__VolumeMoveReport report = SWARM__V1__VOLUME_MOVE_REPORT__INIT;
+    Swarm__V1__SessionDown down = SWARM__V1__SESSION_DOWN__INIT;
+    Swarm__V1__Assignments a = SWARM__V1__ASSIGNMENTS__INIT;
+
+    (void)state;
+    member_set_topic(f.m, SW_TOPIC_VOLUME_MOVES,
+                     &(struct member_topic){ .on_desired = on_desired, .arg = TEXT("moves") });
+    member_set_topic(f.m, SW_TOPIC_FLOATING_ADDRESSES,
+                     &(struct member_topic){ .on_desired = on_desired, .arg = TEXT("addresses") });
+    down.sequence = 1;
+    down.assignments = &a;
+    f.session.on_down(f.session.arg, &down); /* from a leader that knows neither */
+    expect_calls("addresses, assign, ");
+    down.sequence = 2;
+    down.volume_moves = &orders;
+    f.session.on_down(f.session.arg, &down);
+    expect_calls("assign, moves 1, ");
+
+    f.m->session = (void *)&f;
+    report.id = 9;
+    member_report_topic(f.m, SW_TOPIC_VOLUME_MOVES, &report);
+    member_report_topic(f.m, SW_TOPIC_FLOATING_ADDRESSES, &report);
+    expect_calls("move 9, topic, ");
+}
+
 static void manager_addresses_are_saved_when_they_change(void **state)
 {
     Swarm__V1__SessionDown down = SWARM__V1__SESSION_DOWN__INIT;
@@ -538,6 +578,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T(first_complete_message_of_a_session_prunes_networks),
         T(keys_and_networks_are_applied_before_tasks),
+        T(volume_moves_are_a_topic_with_fields_of_its_own),
         T(networks_are_pruned_however_many_remain),
         T(complete_assignment_after_differences_removes_no_network),
         T(manager_addresses_are_saved_when_they_change),
