@@ -84,7 +84,7 @@ static void receive(int *fd, struct sw_buf *into)
 /* Passes on the complete lines of @text, or with @all everything. */
 static void report_lines(struct sw_buf *text, const struct process_io *io, bool all)
 {
-    while (text->len > 0) {
+    while (io->on_error_line != NULL && text->len > 0) {
         const uint8_t *end = memchr(text->data, '\n', text->len);
         size_t len = end != NULL ? (size_t)(end - text->data) : text->len;
         SW_CLEANUP(sw_free_ptr) char *line = NULL;
