@@ -3,6 +3,7 @@
  *
  * All work on a move starts in step(), from its timer. Callbacks only record a result and wake the
  * move, so a new order takes effect at the next step, whatever was in progress. */
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -33,8 +34,24 @@ void move_wake(struct move *m)
     sw_timer_start(&m->timer, 0);
 }
 
+/* Invariant 1. */
+static void assert_step_is_stored(const struct move *m)
+{
+    const Swarm__V1__VolumeMoveOrder__Step step = m->order->step;
+
+    if (step == STEP(FREEZE))
+        assert(m->freeze_saved);
+    if (step == STEP(FINISH))
+        assert(move_stage(m) == VOLUME_MOVE_VERIFIED || move_stage(m) == VOLUME_MOVE_INSTALLED);
+    if (step == STEP(INSTALL))
+        assert(move_stage(m) == VOLUME_MOVE_INSTALLED);
+    if (step == STEP(RELEASE) || step == STEP(DISCARD))
+        assert(move_stage(m) == VOLUME_MOVE_NONE);
+}
+
 void move_reach(struct move *m)
 {
+    assert_step_is_stored(m);
     if (m->reached != m->order->step && m->order->step != STEP(NONE))
         log_info("volume move reached a step move=%" PRIu64 " step=%s", m->order->id, step_name(m));
     m->reached = m->order->step;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * target.c - the node that volumes move to: get the images, copy, verify, install. */
+#include <assert.h>
 #include <string.h>
 
 #include "agent/storage/move/move_priv.h"
@@ -160,6 +161,13 @@ static int dial(struct move *m, struct sw_err *err)
     return m->all->o.dial(m->all->o.arg, &m->conn, &d, err);
 }
 
+/* Invariants 3 and 5. */
+static void assert_copy_is_writable(const struct move *m)
+{
+    assert(move_stage(m) == VOLUME_MOVE_RECEIVING && !m->saving);
+    assert(m->transfer == NULL || !transfer_is_running(m->transfer));
+}
+
 /* One step towards running @job. A thread that has lost its connection ends before the next starts,
  * so there is never more than one that writes to the copy. */
 static void run(struct move *m, enum transfer_job job)
@@ -169,6 +177,7 @@ static void run(struct move *m, enum transfer_job job)
 
     if (m->transfer != NULL && transfer_is_running(m->transfer))
         return;
+    assert_copy_is_writable(m);
     if (m->transfer != NULL && !transfer_is_connected(m->transfer))
         move_disconnect(m);
     if (m->conn == NULL)
@@ -201,6 +210,7 @@ static void start_receiving(struct move *m)
 /* The images come first, so that the last of these passes is recent when the tasks stop. */
 void target_copy(struct move *m)
 {
+    m->copied = false; /* restored managers may order this step after a final pass */
     if (move_stage(m) != VOLUME_MOVE_RECEIVING)
         start_receiving(m);
     else if (m->image == NULL && m->n_images < m->order->n_images)

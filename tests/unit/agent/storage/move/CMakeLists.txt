@@ -1,1 +1,1 @@
-swarm_test(test_agent_move SOURCES test_move.c USES agent_move)
+swarm_test(test_agent_move SOURCES test_move.c USES agent_move test_arbitrary)

@@ -21,6 +21,7 @@
 #include "common/io/remove.h"
 #include "common/rpc/rpc.h"
 #include "swarm/v1/dispatcher.pb-c.h"
+#include "tests/lib/test_arbitrary.h"
 
 #define MOVE_ID   7
 #define BIG_BYTES (6u << 20) /* more than the socket and the stream hold */
@@ -505,6 +506,58 @@ static void impossible_moves_are_reported(void **state)
     fails(&f->target, STEP(COPY), "forbidden");
 }
 
+/* The move was aborted while the target was cut off, and the managers are restored to its first stage. */
+static void final_pass_is_repeated_after_the_leader_has_gone_back_to_copying(void **state)
+{
+    struct fixture *f = *state;
+
+    reach(&f->source, STEP(FREEZE));
+    reach(&f->target, STEP(FINISH));
+    reach(&f->source, STEP(RELEASE));
+    reach(&f->source, STEP(SERVE));
+    reach(&f->target, STEP(COPY));
+    put(&f->source, 'b');
+    reach(&f->source, STEP(FREEZE));
+    reach(&f->target, STEP(FINISH));
+    reach(&f->target, STEP(INSTALL));
+    assert_has(&f->target, 'b');
+}
+
+static unsigned n_reached;
+
+static void give_any_orders(uint64_t seed)
+{
+    static const Swarm__V1__VolumeMoveOrder__Step usual[] = { STEP(SERVE),   STEP(COPY),
+                                                              STEP(FREEZE),  STEP(FINISH),
+                                                              STEP(INSTALL), STEP(REMOVE) };
+    struct arbitrary a = { .state = seed };
+    struct fixture *f;
+
+    (void)setup((void **)&f);
+    for (size_t i = 0, next = 0; i < 16; i++) {
+        const bool is_usual = next < SW_ARRAY_LEN(usual) && arbitrary_one_in(&a, 2);
+        const Swarm__V1__VolumeMoveOrder__Step step =
+            is_usual ? usual[next++] : arbitrary_below(&a, STEP(DISCARD) + 2);
+        const bool is_source = step == STEP(NONE) ? arbitrary_one_in(&a, 2) : step < STEP(COPY);
+        struct node *n = is_source ? &f->source : &f->target;
+
+        order(n, step);
+        for (uint64_t k = arbitrary_below(&a, 12); k > 0; k--)
+            (void)uv_run(&f->loop, n->reached == step || k > 2 ? UV_RUN_NOWAIT : UV_RUN_ONCE);
+        /* on_served_down() is not called for a connection that the next order ends before it is up. */
+        RUN_UNTIL(f, f->served == NULL || sw_rpc_conn_is_up(f->served));
+        n_reached += step != STEP(NONE) && n->reached == step;
+    }
+    (void)teardown((void **)&f);
+}
+
+static void no_sequence_of_orders_makes_an_assertion_fail(void **state)
+{
+    (void)state;
+    arbitrary_seeds(10, give_any_orders);
+    assert_true(n_reached > 0);
+}
+
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -522,6 +575,8 @@ int main(void)
         T(remove_deletes_nothing_that_is_not_frozen),
         T(impossible_moves_are_reported),
         T(identity_arrives_with_a_stamp_that_was_stored_during_the_copy),
+        T(final_pass_is_repeated_after_the_leader_has_gone_back_to_copying),
+        cmocka_unit_test(no_sequence_of_orders_makes_an_assertion_fail),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
