@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/volume/batch.h"
 
+#include <assert.h>
+
 #include "manager/volume/record.h"
 #include "proto/pb.h"
 
@@ -37,6 +39,13 @@ Swarm__V1__Volume *volume_batch_edit(struct volume_batch *b, const char *name)
     return record;
 }
 
+/* Rules 4 and 6. @stored may be NULL. One that is inconsistent already is no mistake of this step. */
+static void assert_record_follows(const Swarm__V1__Volume *stored, const Swarm__V1__Volume *next)
+{
+    assert(stored == NULL || next->epoch >= stored->epoch);
+    assert(volume_record_is_consistent(next) || !volume_record_is_consistent(stored));
+}
+
 void volume_batch_write(struct volume_batch *b, struct txn *x, bool separately)
 {
     for (size_t i = 0; i < b->n_records; i++) {
@@ -46,8 +55,10 @@ void volume_batch_write(struct volume_batch *b, struct txn *x, bool separately)
             if (stored != NULL)
                 txn_delete(x, VIEW_VOLUME, stored);
         } else if (stored == NULL) {
+            assert_record_follows(NULL, b->records[i]);
             (void)txn_create(x, VIEW_VOLUME, sw_steal(b->records[i]));
         } else if (!pb_equal(stored, b->records[i])) {
+            assert_record_follows(stored, b->records[i]);
             txn_update(x, VIEW_VOLUME, sw_steal(b->records[i]));
         }
         if (separately)

@@ -2,6 +2,8 @@
  * claims.c - write an answer of placement.c into the task: its claims, its note, or why it is pending.
  *
  * Clients show only the first 30 characters of a message by default. */
+#include <assert.h>
+
 #include "common/base/time.h"
 #include "common/rules/task_status.h"
 #include "manager/volume/edit.h"
@@ -91,6 +93,18 @@ static Swarm__V1__VolumeClaim *claim_new(const struct volume_need *n, uint64_t n
     return claim;
 }
 
+/* Rules 1 and 4. */
+static void assert_claim_protects_data(const struct volume_need *n, uint64_t node,
+                                       const Swarm__V1__VolumeClaim *claim)
+{
+    const Swarm__V1__VolumeCopy *here = volume_copy_on(n->record, node);
+
+    if (n->is_bound && n->copy == here && here->has_data)
+        assert(claim->must_exist && claim->id == volume_copy_id(here) && !claim->left);
+    if (claim->left && n->record != NULL)
+        assert(claim->epoch > n->record->epoch || claim->epoch == UINT64_MAX);
+}
+
 static char *describe_departure(const struct volume_need *n, const struct view_task *task,
                                 const struct view_node *node)
 {
@@ -151,6 +165,7 @@ void volume_answer_apply(const struct volume_answer *a, struct volume_tracker *t
     for (const struct volume_need *n = a->needs; n < a->needs + a->volumes.n; n++) {
         Swarm__V1__VolumeClaim *claim = claim_new(n, edit->node, t->batch.now_ns);
 
+        assert_claim_protects_data(n, edit->node, claim);
         if (!local_volume_is_read_only(task->service->s->spec, n->name) &&
             (edit->slot <= VOLUME_WRITER_SLOT_MAX || a->volumes.of_slot))
             claim->slot_hash =

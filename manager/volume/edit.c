@@ -13,7 +13,9 @@
 /* The clock makes sure that a store which was restored from a backup reuses no epoch. */
 uint64_t volume_epoch_after(const Swarm__V1__Volume *record, int64_t now_ns)
 {
-    return SW_MAX(record != NULL ? record->epoch + 1 : 1, (uint64_t)(now_ns / SW_NS_PER_MS));
+    const uint64_t last = record != NULL ? SW_MIN(record->epoch, UINT64_MAX - 1) : 0;
+
+    return SW_MAX(last + 1, (uint64_t)(now_ns / SW_NS_PER_MS));
 }
 
 void volume_edit_new_epoch(Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *copy, int64_t now_ns)

@@ -37,7 +37,7 @@ bool moving_volume_changed(const Swarm__V1__Cluster *before, const Swarm__V1__Cl
 
 bool moving_volume_is_active(const Swarm__V1__VolumeMove *move)
 {
-    return move->stage != MOVE_STAGE(COMPLETE) && move->stage != MOVE_STAGE(ABORTED);
+    return move->stage != MOVE_STAGE(COMPLETE) && (unsigned)move->stage < MOVE_STAGE(ABORTED);
 }
 
 bool moving_volume_stops_tasks(const Swarm__V1__VolumeMove *move)

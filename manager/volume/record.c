@@ -41,6 +41,57 @@ const Swarm__V1__Volume *volume_record(const struct view *v, const char *name)
     return o != NULL ? o->msg : NULL;
 }
 
+/* @bound: service -> the set of its slots so far. */
+static bool add_bound_slots(struct sw_map *bound, const Swarm__V1__VolumeUser *user)
+{
+    struct sw_map *slots = sw_strmap_get(bound, user->service);
+    size_t expected;
+
+    if (slots == NULL) {
+        slots = sw_calloc(1, sizeof(*slots));
+        sw_strmap_set(bound, user->service, slots);
+    }
+    expected = slots->len + user->n_slots;
+    for (size_t i = 0; i < user->n_slots; i++)
+        sw_map_set(slots, user->slots[i], slots);
+    return slots->len == expected;
+}
+
+static bool are_well_formed(Swarm__V1__VolumeUser *const *users, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (users[i]->n_slots == 0 || volume_users_find(users, i, users[i]->service) != NULL)
+            return false;
+        for (size_t k = 1; k < users[i]->n_slots; k++) {
+            if (users[i]->slots[k - 1] >= users[i]->slots[k])
+                return false;
+        }
+    }
+    return true;
+}
+
+bool volume_record_is_consistent(const Swarm__V1__Volume *record)
+{
+    SW_CLEANUP(sw_map_fini) struct sw_map nodes = { 0 };
+    SW_CLEANUP(sw_map_fini) struct sw_map bound = { 0 };
+    struct sw_map *slots;
+    bool ok = true;
+
+    for (size_t i = 0; ok && record != NULL && i < record->n_copies; i++) {
+        Swarm__V1__VolumeCopy *copy = record->copies[i];
+
+        ok = (copy->node == 0 || sw_map_get(&nodes, copy->node) == NULL) &&
+             are_well_formed(copy->users, copy->n_users) &&
+             are_well_formed(copy->departed, copy->n_departed);
+        sw_map_set(&nodes, copy->node, copy);
+        for (size_t k = 0; ok && k < copy->n_users; k++)
+            ok = add_bound_slots(&bound, copy->users[k]);
+    }
+    for (size_t it = 0; (slots = sw_map_next(&bound, &it)) != NULL; sw_free(slots))
+        sw_map_fini(slots);
+    return ok;
+}
+
 bool volume_node_is_down(const struct view_node *node)
 {
     return node == NULL ||

@@ -23,6 +23,10 @@ void volume_object_name(const char *name, char out[VOLUME_OBJECT_NAME_BYTES]);
 /** volume_record() - the record of the volume @name, or NULL. Constant time. */
 const Swarm__V1__Volume *volume_record(const struct view *v, const char *name);
 
+/** volume_record_is_consistent() - true if @record (may be NULL) has at most one copy on each node, binds each slot
+ * at most once, and has its users as the comments of VolumeUser describe. It reads all slots. */
+bool volume_record_is_consistent(const Swarm__V1__Volume *record);
+
 /** volume_copy_on() - the copy on the node with the key @node, or NULL. @record may be NULL. */
 Swarm__V1__VolumeCopy *volume_copy_on(const Swarm__V1__Volume *record, uint64_t node);
 /** volume_copy_of() - the copy that is current for @slot, or NULL. @record may be NULL. */

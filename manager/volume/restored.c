@@ -32,7 +32,8 @@ static void bind(struct volume_batch *b, const Swarm__V1__RestoreVolume *volume)
             const struct volume_slot slot = { former->users[i]->service,
                                               former->users[i]->slots[k] };
 
-            volume_edit_bind(volume_copy_of(record, slot), copy, slot);
+            if (volume_copy_of(record, slot) != copy)
+                volume_edit_bind(volume_copy_of(record, slot), copy, slot);
         }
     }
     for (size_t i = 0; i < former->n_departed; i++) {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/volume/usage.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "common/base/macro.h"
@@ -352,8 +353,28 @@ static bool was_rejected_as_missing(const Swarm__V1__Task *t)
             strstr(t->status->err, SW_TASK_VOLUME_MOVED) != NULL);
 }
 
+/* Rules 2 to 5. @was: the fields of u->bound before the task was applied, without its lists. */
+static void assert_binding_follows_task(const struct usage *u, const Swarm__V1__VolumeCopy *was,
+                                        bool has_run)
+{
+    if (has_run && !status_ended(u->task))
+        assert(u->here->has_data || u->here->outdated);
+    if (u->bound == NULL || volume_users_have(u->bound->users, u->bound->n_users, u->slot))
+        return;
+    if (u->bound == u->here) {
+        assert(!has_run && status_ended(u->task) && !volume_node_is_down(u->node));
+        return;
+    }
+    assert(u->claim.epoch > was->epoch);
+    assert(has_run || !was->has_data);
+    if (has_run && u->claim.left)
+        assert(u->bound->n_departed > 0 ||
+               !volume_record_is_consistent(volume_record(u->view, u->record->name)));
+}
+
 static void apply(struct usage *u)
 {
+    const Swarm__V1__VolumeCopy was = u->bound != NULL ? *u->bound : (Swarm__V1__VolumeCopy){ 0 };
     bool has_run = local_volume_task_has_run(u->task);
     bool may_bind = u->service != NULL && (u->bound == NULL || u->bound != u->here) &&
                     !is_overruled(u->claim.epoch, u->bound, u->here);
@@ -375,6 +396,7 @@ static void apply(struct usage *u)
     /* The volume may have vanished before its node first reported it. From now on, the list decides. */
     if (was_rejected_as_missing(u->task) && u->claim.must_exist && u->claim.epoch == u->here->epoch)
         u->here->listed = true;
+    assert_binding_follows_task(u, &was, has_run);
 }
 
 size_t volume_usage_apply(struct volume_batch *b, const struct volume_holders *h,

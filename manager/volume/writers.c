@@ -149,6 +149,7 @@ static bool reconcile_users(const struct view *v, Swarm__V1__Volume *record,
             const struct volume_slot slot = { user->service, user->slots[k] };
 
             if (sw_map_get(hashes, volume_writer_hash(slot)) != NULL &&
+                volume_copy_of(record, slot) == bound &&
                 !reconcile_slot(v, record, bound, slot, now_ns))
                 return false;
         }

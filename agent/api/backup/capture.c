@@ -66,9 +66,18 @@ struct capture {
     unsigned idle_s;
 };
 
-static void go(struct capture *c, enum state next)
+/* Rules 1, 2 and 4. */
+static void assert_may_enter(const struct capture *c, enum state next)
 {
     assert(states[c->state].next & SW_BIT(next));
+    assert(next == PAUSED || c->pause == NULL);
+    assert(c->b->capture == c);
+    assert(c->owes_after == (next != BEFORE && next != READY));
+}
+
+static void go(struct capture *c, enum state next)
+{
+    assert_may_enter(c, next);
     c->state = next;
     (void)http_stream_json(c->req, json_pack("{s:s}", "Stage", states[next].name));
 }

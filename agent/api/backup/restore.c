@@ -433,6 +433,13 @@ static int read_commit(struct restore *r, struct sw_err *err)
     return i == 0 ? sw_err_set(err, SW_E_INVALID, "Volumes must not be empty") : 0;
 }
 
+/* Rule 1. */
+static void assert_all_files_are_staged(const struct restore *r)
+{
+    for (size_t i = 0; i < r->names.n; i++)
+        assert(find_staged(r, r->names.v[i]) != NULL);
+}
+
 /* The users are stopping by now, so a commit goes on if its client disconnects. */
 void backup_on_restore_commit(struct http_request *req, void *arg)
 {
@@ -447,8 +454,10 @@ void backup_on_restore_commit(struct http_request *req, void *arg)
         return;
     r->req = req;
     sw_timer_stop(&r->idle);
-    if (read_commit(r, &err) < 0)
+    if (read_commit(r, &err) < 0) {
         fail_commit(r, &err);
-    else
-        r->users = stop_users_new(b->a, &r->names, continue_commit, r);
+        return;
+    }
+    assert_all_files_are_staged(r);
+    r->users = stop_users_new(b->a, &r->names, continue_commit, r);
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * convert.c - turn the state of a backup into that of a cluster without nodes. */
+#include <assert.h>
 #include <string.h>
 
 #include "common/base/macro.h"
@@ -236,6 +237,25 @@ static uint64_t former_position(const struct conversion *c, uint64_t key)
     return 0;
 }
 
+/* Rule 1. */
+static void assert_former_node_is_gone(struct conversion *c, const struct view_object *o)
+{
+    assert(txn_is_deleted(c->txn, o->key));
+    sw_list_each(l, &view_as_node(o)->tasks)
+    {
+        const uint64_t key = sw_list_entry(l, struct view_task, of_node)->o->key;
+        const Swarm__V1__Task *kept = txn_peek(c->txn, key);
+
+        assert(txn_is_deleted(c->txn, key) || (kept != NULL && kept->node == 0));
+    }
+}
+
+/* Rule 2. */
+static void assert_service_is_unchanged(struct conversion *c, const struct view_object *o)
+{
+    assert(txn_peek(c->txn, o->key) == NULL && !txn_is_deleted(c->txn, o->key));
+}
+
 void restore_convert(const struct view *v, const char *backup_id, int64_t now_ns, struct txn *x)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Restore *r = pb_new(&swarm__v1__restore__descriptor);
@@ -252,6 +272,8 @@ void restore_convert(const struct view *v, const char *backup_id, int64_t now_ns
     convert_all(&c, VIEW_VOLUME, convert_volume);
     convert_all(&c, VIEW_RESOURCE, convert_resource);
     replicated_volumes_reset(v, x);
+    convert_all(&c, VIEW_NODE, assert_former_node_is_gone);
+    convert_all(&c, VIEW_SERVICE, assert_service_is_unchanged);
     restore_index_fini(&c.volumes);
     for (size_t i = 0; i < h->n_missing; i++)
         h->missing[i]->node = former_position(&c, h->missing[i]->node);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * plan.c - assign the former nodes and their volumes to the new machines. */
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -415,6 +416,22 @@ static void resolve_names(struct plan *p)
     }
 }
 
+/* Rules 3 and 4. restore_finish() holds the slots of a copy that is displaced, and binds the others by its name. */
+static void assert_saved_copies_have_own_names(const struct plan *p)
+{
+    for (size_t i = 0; i < p->restore->n_volumes; i++) {
+        const Swarm__V1__RestoreVolume *volume = p->restore->volumes[i];
+        const struct view_node *target = view_node(p->view, volume->target);
+
+        assert(target != NULL);
+        if (!is_saved(volume))
+            continue;
+        assert(restore_index_get(&p->targets, target->o->id, volume->target_name) == volume);
+        assert(volume->displaced || volume->copy->n_users == 0 ||
+               strcmp(volume->target_name, volume->name) == 0);
+    }
+}
+
 int restore_plan(const struct view *v, const Swarm__V1__Restore *given, struct txn *x,
                  struct sw_err *err)
 {
@@ -429,6 +446,7 @@ int restore_plan(const struct view *v, const Swarm__V1__Restore *given, struct t
         return err->code;
     choose_targets(&p);
     resolve_names(&p);
+    assert_saved_copies_have_own_names(&p);
     resource_put(x, v, RESOURCE_RESTORE, "", p.restore);
     return 0;
 }

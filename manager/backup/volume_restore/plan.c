@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * plan.c - decide which entries of a manifest a restore takes, and which node gets them. */
+#include <assert.h>
 #include <string.h>
 
 #include "common/backup/manifest.h"
@@ -490,11 +491,24 @@ static int add_reference(struct plan *p, const char *reference, struct sw_err *e
     return add_item(p, item, err);
 }
 
+/* Rule 4. The first @n_named volumes are those of the request. */
+static void assert_only_named_data_is_replaced(const struct plan *p, size_t n_named)
+{
+    for (size_t i = 0; i < p->r->n_volumes; i++) {
+        if (i >= n_named || p->r->new_name[0] != '\0')
+            assert(local_volume_on(p->target, p->items[i].name) == NULL);
+        if (i >= n_named)
+            assert(volume_copy_is_unavailable(p->v, p->items[i].replaced));
+    }
+}
+
 int volume_restore_plan(const struct view *v, const json_t *manifest, Swarm__V1__VolumeRestore *r,
                         struct sw_err *err)
 {
     struct plan p = { .v = v, .entries = json_object_get(manifest, "Volumes"), .r = r };
 
+    while (r->n_volumes > 0) /* items[] has the same positions */
+        pb_free(r->volumes[--r->n_volumes]);
     pb_set_string(&r->backup_id, sw_json_text(manifest, "ID"));
     for (size_t i = 0; i < r->n_references; i++) {
         if (add_reference(&p, r->references[i], err) < 0)
@@ -506,6 +520,7 @@ int volume_restore_plan(const struct view *v, const json_t *manifest, Swarm__V1_
         if (check_group(&p, &p.items[i], err) < 0)
             return err->code;
     }
+    assert_only_named_data_is_replaced(&p, r->n_references);
     r->node = p.target->o->key;
     pb_set_string(&r->hostname, volume_node_name(p.target));
     r->stage = RESTORE_STAGE(RESTORING);

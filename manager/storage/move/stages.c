@@ -5,6 +5,8 @@
  * it has the volumes. The source is told to remove its copy only when the target's report that it has
  * installed its own is in the store. */
 
+#include <assert.h>
+
 #include "common/base/alloc.h"
 #include "manager/storage/move/loop.h"
 #include "manager/storage/move/orders.h"
@@ -25,8 +27,29 @@ struct move {
     const struct view_node *source, *target; /* NULL if it was removed */
 };
 
+/* Rules 2 to 4, and the last column of the table of stages. */
+static void assert_stage_is_reached(const struct move *m, Swarm__V1__VolumeMove__Stage stage)
+{
+    const struct node_report *source = &m->reports->source, *target = &m->reports->target;
+
+    if (stage == MOVE_STAGE(FINISHING))
+        assert(source->reached == MOVE_STEP(FREEZE));
+    if (stage == MOVE_STAGE(COMMITTED))
+        assert(target->reached == MOVE_STEP(FINISH) && !volume_node_is_down(m->target) &&
+               stages_blocking_task(m->s->view, m->record) == NULL);
+    if (stage == MOVE_STAGE(CLEANING))
+        assert(m->target != NULL && target->reached == MOVE_STEP(INSTALL));
+    if (stage == MOVE_STAGE(COMPLETE) && m->record->stage == MOVE_STAGE(CLEANING))
+        assert(m->target == NULL || !volume_node_is_down(m->target));
+    if (stage == MOVE_STAGE(DISCARDING))
+        assert(m->source == NULL || source->reached == MOVE_STEP(RELEASE));
+    if (stage == MOVE_STAGE(ABORTED))
+        assert(m->source == NULL || !volume_node_is_down(m->source));
+}
+
 static Swarm__V1__VolumeMove *enter(const struct move *m, Swarm__V1__VolumeMove__Stage stage)
 {
+    assert_stage_is_reached(m, stage);
     return record_set_stage(m->s->view, m->record, stage, m->s->now_ns, m->s->txn);
 }
 
@@ -101,6 +124,8 @@ static bool is_still_possible(const struct move *m)
     if (r == 0 && plan.n_volumes > move->n_volumes)
         r = sw_err_set(&err, SW_E_PRECONDITION, "a service now uses volume %s too",
                        plan.volumes[move->n_volumes]);
+    if (r == 0 && m->source == m->target)
+        r = sw_err_set(&err, SW_E_CORRUPT, "its record has the same node as source and target");
     if (r == 0)
         r = plan_check_users(&plan, m->s->m->scheduler, m->target, &err);
     if (r == 0)
@@ -178,6 +203,20 @@ static void on_stopping(const struct move *m)
         (void)enter(m, MOVE_STAGE(FINISHING));
 }
 
+/* Rules 1 and 5: the transaction with the stage also takes every volume from the source. */
+static void assert_all_volumes_are_committed(const struct move *m)
+{
+    for (size_t i = 0; i < m->record->n_volumes; i++) {
+        const Swarm__V1__Volume *stored = volume_record(m->s->view, m->record->volumes[i]);
+        const Swarm__V1__Volume *next = txn_peek(m->s->txn, stored->meta->key);
+        const Swarm__V1__VolumeCopy *from = volume_copy_on(next, m->record->source);
+
+        assert(from != NULL && from->outdated && from->n_users == 0);
+        assert(volume_copy_on(next, m->record->target) != NULL);
+        assert(volume_record_is_consistent(next) || !volume_record_is_consistent(stored));
+    }
+}
+
 static void on_finishing(const struct move *m)
 {
     if (m->reports->target.reached != MOVE_STEP(FINISH) ||
@@ -186,6 +225,7 @@ static void on_finishing(const struct move *m)
         return;
     enter(m, MOVE_STAGE(COMMITTED))->committed_key = view_next_key(m->s->view);
     transfer_commit(m->s->view, m->record, m->s->now_ns, m->s->txn);
+    assert_all_volumes_are_committed(m);
 }
 
 /* ---- after the commit or the abort ----------------------------------------------------------- */

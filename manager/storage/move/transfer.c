@@ -87,8 +87,8 @@ void transfer_undo(const struct view *v, const Swarm__V1__VolumeMove *move, int6
             continue;
         to->outdated = false;
         for (size_t k = 0; k < record->n_copies; k++) {
-            if (record->copies[k]->node == move->target ||
-                record->copies[k]->former_node == move->target)
+            if (record->copies[k] != to && (record->copies[k]->node == move->target ||
+                                            record->copies[k]->former_node == move->target))
                 volume_edit_hand_over(record, record->copies[k], to, now_ns);
         }
         /* The target may return with the only copy: if the source was removed too, or if a restore has

@@ -221,7 +221,8 @@ int volume_moves_cancel(const struct view *v, uint64_t id, int64_t now_ns, struc
     if (move == NULL)
         return sw_err_set(err, SW_E_NOT_FOUND, "volume move %llu not found",
                           (unsigned long long)id);
-    if (move->committed_key != 0)
+    if (move->committed_key != 0 ||
+        (move->stage >= MOVE_STAGE(COMMITTED) && move->stage <= MOVE_STAGE(COMPLETE)))
         return sw_err_set(err, SW_E_CONFLICT,
                           "the move cannot be canceled: volume %s already belongs to %s",
                           move->volumes[0], move->target_hostname);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/storage/use/use.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "manager/service/scheduler/constraint.h"
@@ -284,6 +285,19 @@ static void add_reported_copies(const struct use *u, Swarm__V1__Volume *record)
     }
 }
 
+/* Rule 4. A choice only adds copies, so the others keep their positions. */
+static void assert_choice_keeps_copies(const struct choice *c)
+{
+    assert(c->record->n_copies >= c->before->n_copies);
+    assert(!c->target->outdated && c->target->epoch == c->record->epoch);
+    for (size_t i = 0; i < c->before->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *was = c->before->copies[i], *is = c->record->copies[i];
+
+        assert(is->node == was->node && (is->has_data || !was->has_data));
+        assert(was->outdated || !is->outdated || is->n_users + is->n_departed == 0);
+    }
+}
+
 static int switch_volume(struct use *u, Swarm__V1__Volume *record, struct sw_err *err)
 {
     struct choice c = { .record = record, .before = volume_record(u->batch.view, record->name) };
@@ -304,6 +318,7 @@ static int switch_volume(struct use *u, Swarm__V1__Volume *record, struct sw_err
     if (switch_users(u, &c, err) < 0)
         return err->code;
     record_decision(&c, u->batch.now_ns);
+    assert_choice_keeps_copies(&c);
     add_companions(u, &c);
     return 0;
 }

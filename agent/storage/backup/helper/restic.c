@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/storage/backup/helper/restic.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -96,6 +97,18 @@ static int spawn(struct restic *r, const char *const *args, int child[3], struct
     return r->pidfd < 0 ? sw_err_errno(err, -r->pidfd, "start restic") : 0;
 }
 
+/* Rules 4 and 5. The first two words of a command never come from a repository or a request. */
+static void assert_command_is_safe(const char *const *args)
+{
+    const char *option = args[1] != NULL ? args[1] : "";
+
+    if (strcmp(args[0], "snapshots") == 0 || strcmp(args[0], "dump") == 0 ||
+        strcmp(args[0], "cat") == 0)
+        assert(strcmp(option, "--no-lock") == 0);
+    if (strcmp(args[0], "unlock") == 0)
+        assert(args[1] == NULL);
+}
+
 int restic_start(struct restic **out, struct operation *op, const char *const *args,
                  struct sw_err *err)
 {
@@ -103,6 +116,7 @@ int restic_start(struct restic **out, struct operation *op, const char *const *a
     int child[3] = { -1, -1, -1 };
     int status;
 
+    assert_command_is_safe(args);
     *r = (struct restic){ .op = op, .command = args[0], .pidfd = -1, .stdio = { -1, -1, -1 } };
     status = operation_tick(op, err) < 0 ? err->code : spawn(r, args, child, err);
     for (int i = 0; i < 3; i++)

@@ -4,6 +4,7 @@
 #include "manager/backup/scheduled/policy/status.h"
 #include "manager/service/scheduler/constraint.h"
 #include "manager/volume/replicated/record.h"
+#include "swarm/v1/volume_restore.pb-c.h"
 #include "tests/unit/manager/volume/fixture.h"
 
 static uint64_t machines[3];
@@ -242,12 +243,27 @@ static void backup_is_not_late_right_after_the_release(void **state)
     assert_int_not_equal(snapshot_problem(m.view, m.now_ns + MODEL_S(2 * 86400), &problem), 0);
 }
 
+static void restore_that_a_backup_had_is_not_continued(void **state)
+{
+    Swarm__V1__VolumeRestore in_progress = SWARM__V1__VOLUME_RESTORE__INIT;
+    struct txn *x = model_begin(&m);
+
+    (void)state;
+    in_progress.stage = SWARM__V1__VOLUME_RESTORE__STAGE__RESTORING;
+    resource_put(x, m.view, RESOURCE_VOLUME_RESTORE, "r1", &in_progress);
+    model_commit(&m, x);
+    assert_non_null(resource_find(m.view, RESOURCE_VOLUME_RESTORE, "r1"));
+    restore(1, 0);
+    assert_null(resource_find(m.view, RESOURCE_VOLUME_RESTORE, "r1"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T(machine_meets_the_constraints_of_each_node_but_no_mixture),
         T(constraints_survive_a_second_restore),
         T(slots_keep_their_numbers),
+        T(restore_that_a_backup_had_is_not_continued),
         T(volume_that_moved_during_the_backup_is_followed),
         T(policy_applies_again_once_a_task_has_run),
         T(external_volume_is_not_replaced_by_an_empty_one),
