@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/https/nodes.h"
 
+#include <assert.h>
+
 #include "common/base/time.h"
 #include "common/log/log.h"
 #include "manager/https/policy/proxy_service.h"
@@ -98,6 +100,15 @@ static int open_stream(struct node *n, struct sw_rpc_conn *conn, uint64_t deadli
     return sw_rpc_stream_open(&n->stream, conn, &open, err);
 }
 
+/* Rules 1, 2 and 6. */
+static void assert_node_may_get(const struct node *n, const Swarm__V1__HttpsUpdate *u)
+{
+    const struct view_node *node = view_node(n->all->o->view, n->key);
+
+    assert(node != NULL && https_node_qualifies(node->n));
+    assert(u->complete == (u->sequence == 1));
+}
+
 static int send_updates(struct node *n, struct sw_rpc_conn *conn, struct sw_err *err)
 {
     if (n->stream == NULL) {
@@ -112,6 +123,7 @@ static int send_updates(struct node *n, struct sw_rpc_conn *conn, struct sw_err 
 
         if (u == NULL)
             break;
+        assert_node_may_get(n, u);
         r = sw_rpc_stream_send_msg(n->stream, &u->base, err);
         if (r < 0)
             return r;

@@ -7,6 +7,7 @@
  * repeated. */
 #include "manager/https/certs/planner.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -112,6 +113,22 @@ static unsigned free_job(const struct cert_planner *p, Swarm__V1__AcmeRequest__S
     return CERT_JOBS;
 }
 
+/* Invariants 1 to 3 and 5: a step has only keys and orders that are committed, and respects the stored limits. */
+static void assert_step_is_committed(const struct cert_planner *p, const struct entry *e,
+                                     const Swarm__V1__AcmeRequest *q)
+{
+    const Swarm__V1__TlsName *stored = e->name != NULL ? cert_record(p->o.view, e->name) : NULL;
+
+    assert(q->step < CERT_STEP(REGISTER) || !p->context.held);
+    assert(q->account == NULL || pb_equal(q->account, cert_issuers(p->o.view)->account));
+    if (q->step < CERT_STEP(CREATE_ORDER) || q->step > CERT_STEP(COMPLETE_ORDER))
+        return;
+    assert(stored != NULL && stored->order != NULL);
+    assert(q->step != CERT_STEP(COMPLETE_ORDER) || pb_equal(q->order, stored->order));
+    assert(p->context.now_ms >= cert_backoff_end_ms(stored->backoff));
+    assert(p->context.now_ms >= cert_order_allowed_ms(stored));
+}
+
 /* The record is unchanged. @q is owned, and may be NULL. */
 static void start(struct cert_planner *p, struct entry *e, Swarm__V1__AcmeRequest *q,
                   const Swarm__V1__TlsBackoff *backoff)
@@ -125,6 +142,7 @@ static void start(struct cert_planner *p, struct entry *e, Swarm__V1__AcmeReques
         pb_free(q);
         return;
     }
+    assert_step_is_committed(p, e, q);
     p->jobs[job] = e;
     e->request = q;
     e->version = version_of(p, e);

@@ -5,6 +5,7 @@
  * and hosts that stay are never removed in between. The proxy state drops what has not changed. */
 #include "manager/https/policy/table.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "manager/https/certs/records.h"
@@ -222,6 +223,22 @@ static bool is_preferred(const struct route_table *t, const struct route_claim *
     return strcmp(a->label, b->label) <= 0;
 }
 
+/* Rules 3 and 4 of manager/https, for the claim that is about to be the @owner of @e. */
+static void assert_route_keeps_its_owner(const struct route_table *t, const struct route_entry *e,
+                                         const struct route_claim *owner)
+{
+    sw_list_each(l, &e->claims)
+    {
+        const struct route_claim *c = sw_list_entry(l, struct route_claim, of_entry);
+
+        assert(owner != NULL && owner->route->blocked == (owner->error != NULL));
+        if (t->loading)
+            assert(!c->stored_owner || owner->stored_owner);
+        else if (c->route->service == e->owner_service)
+            assert(owner->route->service == e->owner_service);
+    }
+}
+
 /* Chooses the owner of @e and publishes its route. An entry without claims is freed. */
 static void update_entry(struct route_table *t, struct route_entry *e)
 {
@@ -235,6 +252,7 @@ static void update_entry(struct route_table *t, struct route_entry *e)
             owner = c;
         t->o.status_changed(t->o.arg, c->route->service);
     }
+    assert_route_keeps_its_owner(t, e, owner);
     proxy_state_set(t->o.out, PROXY_ROUTE, e->name, owner != NULL ? pb_clone(owner->route) : NULL);
     set_wanting(t, e, owner != NULL && wants_certificate(t, owner));
     if (owner != NULL) {

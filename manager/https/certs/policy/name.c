@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * name.c - what one name needs next: a new certificate, a revocation, the removal of a TXT record, or
  * the CA's renewal information. */
+#include <assert.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -94,10 +95,15 @@ static void correct_future_times(const struct cert_context *c, Swarm__V1__TlsNam
         r->backoff->retry_ms = c->now_ms + CERT_HOUR_MS;
 }
 
+static const char *directory_for(const struct cert_context *c, const Swarm__V1__TlsName *r)
+{
+    return cert_uses_acme(c->settings, r->name) ? c->settings->url : "";
+}
+
 /* Corrected settings are tried at once, but the limits of the same CA still apply. */
 static void follow_settings(const struct cert_context *c, Swarm__V1__TlsName *r)
 {
-    const char *directory = cert_uses_acme(c->settings, r->name) ? c->settings->url : "";
+    const char *directory = directory_for(c, r);
 
     if (r->settings_hash != c->settings_hash) {
         r->settings_hash = c->settings_hash;
@@ -231,7 +237,7 @@ static Swarm__V1__AcmeRequest *ask_renewal_info(struct cert_context *c, const Sw
     return q;
 }
 
-Swarm__V1__AcmeRequest *cert_name_decide(struct cert_context *c, Swarm__V1__TlsName *r)
+static Swarm__V1__AcmeRequest *decide(struct cert_context *c, Swarm__V1__TlsName *r)
 {
     Swarm__V1__AcmeRequest *q;
 
@@ -245,6 +251,43 @@ Swarm__V1__AcmeRequest *cert_name_decide(struct cert_context *c, Swarm__V1__TlsN
     if (q == NULL)
         q = clean_up(c, r);
     return q != NULL ? q : ask_renewal_info(c, r);
+}
+
+/* True if the CA may have issued a certificate for the order of @r, and the account can still fetch it. */
+static bool must_finish_order(const struct cert_context *c, const Swarm__V1__TlsName *r)
+{
+    const Swarm__V1__AcmeAccount *account = cert_issuers(c->view)->account;
+
+    return r->order != NULL && r->order->stage == CERT_STAGE(COMPLETE) &&
+           r->order->stage_ms > c->now_ms - ORDER_MAX_AGE_MS &&
+           strcmp(r->directory, directory_for(c, r)) == 0 &&
+           (account == NULL || strcmp(account->url, r->order->account_url) == 0);
+}
+
+/* Invariant 4. */
+static void assert_only_exposed_key_is_revoked(const struct cert_context *c,
+                                               const Swarm__V1__TlsName *r,
+                                               const Swarm__V1__AcmeRequest *q)
+{
+    bool is_replaced = false;
+
+    if (q == NULL || q->step != CERT_STEP(REVOKE))
+        return;
+    for (size_t i = 0; i < r->n_replaced; i++)
+        is_replaced |= pb_equal(q->pair, r->replaced[i]);
+    assert(is_replaced && q->pair->generation < cert_issuers(c->view)->generation);
+}
+
+Swarm__V1__AcmeRequest *cert_name_decide(struct cert_context *c, Swarm__V1__TlsName *r)
+{
+    const bool must_finish = must_finish_order(c, r);
+    const bool must_serve = r->in_use && r->issued != NULL;
+    Swarm__V1__AcmeRequest *q = decide(c, r);
+
+    assert(!must_finish || must_finish_order(c, r)); /* invariant 2 */
+    assert(!must_serve || r->issued != NULL); /* invariant 4: it is served until it is replaced */
+    assert_only_exposed_key_is_revoked(c, r, q);
+    return q;
 }
 
 /* Removing a route and adding it again must not reset the count of failed validations. */

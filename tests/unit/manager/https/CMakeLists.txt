@@ -1,1 +1,1 @@
-swarm_test(test_route_table SOURCES test_route_table.c USES sim_model manager_https_policy manager_control)
+swarm_test(test_route_table SOURCES test_route_table.c USES sim_model manager_https_policy manager_control test_arbitrary)

@@ -19,6 +19,7 @@
 #include "manager/view/https/settings.h"
 #include "manager/view/update/attempt.h"
 #include "proto/pb.h"
+#include "tests/lib/test_arbitrary.h"
 #include "tests/sim/model.h"
 
 static struct model m;
@@ -354,6 +355,50 @@ static void a_bad_password_file_is_refused_without_quoting_it(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
+static unsigned n_blocked;
+
+static void change_any_routes(uint64_t seed)
+{
+    static const char *const labels[] = { "a.test",           "a.test",        "a.test/x",
+                                          "a.test,auth=none", "a.test,port=x", NULL };
+    struct arbitrary a = { .state = seed };
+    uint64_t services[3];
+
+    (void)setup(NULL);
+    for (size_t i = 0; i < SW_ARRAY_LEN(services); i++)
+        services[i] = create((const char *[]){ "s0", "s1", "s2" }[i], "a.test");
+    for (int i = 0; i < 40; i++) {
+        const uint64_t key = services[arbitrary_below(&a, SW_ARRAY_LEN(services))];
+        int64_t due_ms = INT64_MAX;
+        Swarm__V1__Service *s;
+        struct txn *x;
+
+        set_label(key, arbitrary_one_in(&a, 2) ? "swarm.route" : "swarm.route.b",
+                  labels[arbitrary_below(&a, SW_ARRAY_LEN(labels))]);
+        for (size_t k = 0; receive() != NULL && k < update->n_routes; k++)
+            n_blocked += update->routes[k]->blocked;
+        route_status_update(
+            &(struct route_status_input){ m.view, table, &failures, false, 1000, &due_ms },
+            view_service(m.view, key), x = model_begin(&m));
+        s = txn_edit_service(x, view_service(m.view, key));
+        for (size_t k = 0; k < s->n_routes; k++)
+            s->routes[k]->owner = arbitrary_one_in(&a, 2);
+        model_commit(&m, x);
+        if (arbitrary_one_in(&a, 3)) {
+            stop_leader();
+            start_leader();
+        }
+    }
+    (void)teardown(NULL);
+}
+
+static void no_labels_or_stored_owners_make_an_assertion_fail(void **state)
+{
+    (void)state;
+    arbitrary_seeds(100, change_any_routes);
+    assert_true(n_blocked > 100);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -367,6 +412,7 @@ int main(void)
         TEST(no_rollback_undoes_the_attachment),
         TEST(a_password_file_may_be_saved_in_any_usual_way),
         TEST(a_bad_password_file_is_refused_without_quoting_it),
+        cmocka_unit_test(no_labels_or_stored_owners_make_an_assertion_fail),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,1 +1,2 @@
 swarm_test(test_certificates SOURCES test_certificates.c world.c USES manager_certs manager_problems sim_model)
+swarm_test(test_certificates_arbitrary SOURCES test_certificates_arbitrary.c USES manager_certs sim_model test_arbitrary)
