@@ -11,6 +11,8 @@
   variable parts.
 - The pages and anchors in published_links.txt exist, and the index of the reference lists all its pages.
 - The page "API extensions" has every route that Docker lacks, and no route that the source lacks.
+- Each numbered rule about volumes, replication, backups and HTTPS ends with "Checked by", and the assertions or
+  tests named there exist. A name with "()" is a function of the product that contains an assertion.
 - Only the page "Upgrading" mentions other versions and feature levels, and it has a version for every level."""
 import fnmatch
 import functools
@@ -49,6 +51,8 @@ DOCKER_ROUTES = {
 # swarmd sends the first three to its manager. The others are served on the ports for metrics and the visualizer.
 OTHER_ROUTES = {"GET /containers/*/tasks", "GET /metrics/targets", "GET /metrics", "GET /targets", "GET /",
                 "GET /state.json", "GET /past.json", "GET /why.json"}
+RULE_FOLDERS = ("manager/volume/", "manager/storage/", "manager/backup/", "manager/https/", "agent/api/backup/",
+                "agent/storage/backup/", "agent/storage/move/", "agent/storage/replication/")
 Fault = tuple[int, str]
 
 
@@ -203,10 +207,36 @@ def unmapped_levels(top: pathlib.Path) -> Iterator[Fault]:
         yield 1, f"the table of versions has the levels {mapped}, but common/base/level.h has {levels}"
 
 
+def rule_checks(top: pathlib.Path, paths: list[str]) -> set[str]:
+    """What a rule may name: "f()" for a function with an assertion, the name of a test, or a file in tests/."""
+    found = {name for name in paths if name.startswith("tests/") and name.endswith((".c", ".py"))}
+    for name in sorted(found):
+        text = (top / name).read_text()
+        found.update(re.findall(r"^static void\s+(\w+)\(\s*void \*\*", text, re.M), re.findall(r"def (test_\w+)", text))
+    for name in paths:
+        if name.startswith(RULE_FOLDERS) and name.endswith(".c"):
+            functions = re.findall(r"^\w[^(\n;]*?(\w+)\([^{;]*\n\{\n(.*?)^\}", (top / name).read_text(), re.M | re.S)
+            found.update(f"{function}()" for function, body in functions if "assert(" in body)
+    return found
+
+
+def unchecked_rules(page: pathlib.Path, checks: set[str]) -> Iterator[Fault]:
+    text = page.read_text()
+    for section in re.finditer(r"^## (?:Rules|Invariants|Guarantees)\n.*?(?=^## |\Z)", text, re.M | re.S):
+        for rule in re.finditer(r"^(\d+)\. .*\n(?: .*\n|\n(?= ))*", section[0], re.M):
+            number = text.count("\n", 0, section.start() + rule.start()) + 1
+            names = re.findall("`(.*?)`", rule[0].partition("Checked by ")[2])
+            if not names:
+                yield number, f'rule {rule[1]} names no assertion or test after "Checked by"'
+            for name in set(names) - checks:
+                yield number, f"there is no assertion or test {name}"
+
+
 def main() -> int:
     top = pathlib.Path(sys.argv[1])
     paths = tree(top)
     known = abbreviations(paths)
+    checks = rule_checks(top, paths)
     faults = [(MESSAGES, *fault) for fault in unknown_messages(top / MESSAGES, string_literals(top))]
     for name, check in ((PUBLISHED, lost_links), (INDEX, unlisted_pages), (API, wrong_routes),
                         (UPGRADING, unmapped_levels)):
@@ -214,6 +244,8 @@ def main() -> int:
     for name in paths:
         if name.endswith(".md"):
             faults += [(name, *fault) for fault in (*broken_links(top / name), *missing_paths(top / name, known))]
+            if name.startswith(RULE_FOLDERS):
+                faults += [(name, *fault) for fault in unchecked_rules(top / name, checks)]
             if name.startswith((MANUAL, "README.md")) and name not in (UPGRADING, PERFORMANCE):
                 faults += [(name, *fault) for fault in version_remarks(top / name)]
     for name, number, text in sorted(faults):
