@@ -99,7 +99,7 @@ static void assert_claim_protects_data(const struct volume_need *n, uint64_t nod
 {
     const Swarm__V1__VolumeCopy *here = volume_copy_on(n->record, node);
 
-    if (n->is_bound && n->copy == here && here->has_data)
+    if (n->is_bound && here != NULL && n->copy == here && here->has_data)
         assert(claim->must_exist && claim->id == volume_copy_id(here) && !claim->left);
     if (claim->left && n->record != NULL)
         assert(claim->epoch > n->record->epoch || claim->epoch == UINT64_MAX);

@@ -12,12 +12,13 @@
 
 #define ITEMS_MAX 3
 
-static volatile uint64_t running_seed;
+static char seed_line[48];
+static volatile size_t seed_line_len;
 
 static void print_seed(int number)
 {
     (void)number;
-    (void)dprintf(STDERR_FILENO, "ARBITRARY_SEED=%llu\n", (unsigned long long)running_seed);
+    (void)!write(STDERR_FILENO, seed_line, seed_line_len);
 }
 
 void arbitrary_seeds(uint64_t n, void (*run)(uint64_t seed))
@@ -26,8 +27,11 @@ void arbitrary_seeds(uint64_t n, void (*run)(uint64_t seed))
     const uint64_t last = only != 0 ? only : n * sw_uint_or(getenv("ARBITRARY_FACTOR"), 1);
     void (*previous)(int) = signal(SIGABRT, print_seed);
 
-    for (running_seed = only != 0 ? only : 1; running_seed <= last; running_seed++)
-        run(running_seed);
+    for (uint64_t seed = only != 0 ? only : 1; seed <= last; seed++) {
+        seed_line_len = (size_t)snprintf(seed_line, sizeof(seed_line), "ARBITRARY_SEED=%llu\n",
+                                         (unsigned long long)seed);
+        run(seed);
+    }
     (void)signal(SIGABRT, previous);
 }
 
