@@ -23,7 +23,6 @@
 #include "manager/api/volume/replicated_routes.h"
 #include "manager/api/volume/restore_routes.h"
 #include "manager/api/volume/volume_routes.h"
-#include "manager/backup/scheduled/volume_restores.h"
 #include "manager/status/why/why.h"
 
 int api_new(struct api **out, const struct api_options *o, struct sw_err *err)
@@ -47,13 +46,6 @@ int api_new(struct api **out, const struct api_options *o, struct sw_err *err)
     a->why = why_new(o->loop, a->view, o->turns);
     a->lists = api_lists_new(o->loop, o->turns, o->list_stall_ms);
     a->barrier = api_barrier_new(a);
-    a->volume_restores = volume_restores_new(&(struct volume_restores_options){
-        .loop = o->loop,
-        .view = a->view,
-        .proposer = a->control->proposer,
-        .sessions = { a->view, o->conns, o->self, o->arg },
-        .is_leader = o->is_leader,
-    });
     *out = a;
     return 0;
 }
@@ -67,7 +59,6 @@ void api_stop(struct api *a)
     a->barrier = NULL;
     api_lists_free(a->lists);
     a->lists = NULL;
-    volume_restores_free(sw_steal(a->volume_restores));
     why_free(sw_steal(a->why));
     if (a->events != NULL)
         api_events_stop(a->events);

@@ -26,6 +26,7 @@ struct snapshots;
 struct sw_strs;
 struct sw_turn_queue;
 struct volume_moves;
+struct volume_restores;
 struct api; /* opaque */
 
 enum api_lock {
@@ -70,9 +71,10 @@ struct api_options {
     bool (*proxy_is_current)(void *arg, uint64_t node);
     /** unpublished_images() - image_copies_unpublished() of the dispatcher. */
     struct json_t *(*unpublished_images)(void *arg);
-    struct snapshots *snapshots;      /* borrowed */
-    const struct alerts *alerts;      /* borrowed; may be NULL */
-    struct problem_monitor *problems; /* borrowed */
+    struct snapshots *snapshots;             /* borrowed */
+    struct volume_restores *volume_restores; /* borrowed */
+    const struct alerts *alerts;             /* borrowed; may be NULL */
+    struct problem_monitor *problems;        /* borrowed */
     /** visualizer_addr() - "host:port" of this manager's visualizer, borrowed; "" if it is off. The
      * callback itself may be NULL. */
     const char *(*visualizer_addr)(void *arg);

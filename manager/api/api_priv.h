@@ -32,9 +32,8 @@ struct api {
     struct view_observer observer;
     struct sw_list follows; /* logs of services that new tasks join: logs.c */
     struct api_events *events;
-    struct sw_list zones;                    /* time zones that were read recently: zones.c */
-    struct why *why;                         /* NULL once stopped */
-    struct volume_restores *volume_restores; /* NULL once stopped */
+    struct sw_list zones; /* time zones that were read recently: zones.c */
+    struct why *why;      /* NULL once stopped */
     struct interrupted_execs interrupted_execs;
     struct read_only *read_only; /* NULL until its first request, and once stopped */
 };

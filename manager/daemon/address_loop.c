@@ -22,11 +22,9 @@ struct report { /* a node's latest one for an address, until it is stored */
 
 struct address_loop {
     struct manager *m;
-    struct view_observer observer;
-    struct sw_timer timer;
+    struct leader_loop *loop;
     int64_t refilled_ns; /* monotonic; when a whole burst is allowed again */
     struct sw_list reports;
-    bool proposing;
 };
 
 static void report_free(struct report *r)
@@ -47,26 +45,10 @@ static void drop_reports(struct address_loop *l, bool all)
     }
 }
 
-void address_loop_wake(struct address_loop *l)
+static void on_outcome(void *arg, const struct sw_err *err)
 {
-    int64_t delay_ns;
-
-    if (!l->m->leading || l->m->stopping || l->proposing || sw_timer_is_running(&l->timer) ||
-        resource_after(l->m->view, RESOURCE_FLOATING_ADDRESS, 0) == NULL)
-        return;
-    delay_ns = l->refilled_ns - RUN_BURST * RUN_INTERVAL_NS - sw_mono_ns();
-    sw_timer_start(&l->timer, delay_ns > 0 ? (uint64_t)(delay_ns / SW_NS_PER_MS) : 0);
-}
-
-static void on_decided(void *arg, uint64_t index, const struct sw_err *err)
-{
-    struct address_loop *l = arg;
-
-    (void)index;
-    l->proposing = false;
-    if (err->code == 0 || !l->m->leading)
-        drop_reports(l, !l->m->leading);
-    address_loop_wake(l);
+    if (err->code == 0)
+        drop_reports(arg, false);
 }
 
 static void update(struct address_loop *l, const Swarm__V1__Resource *r, struct txn *x)
@@ -88,23 +70,19 @@ static void update(struct address_loop *l, const Swarm__V1__Resource *r, struct 
     txn_mark(x);
 }
 
-static void run(void *arg)
+static int64_t step(void *arg, struct txn *x)
 {
     struct address_loop *l = arg;
-    struct txn *x = txn_new(proposer_keys(l->m->proposer), sw_now_ns(), proposer_random());
     const int64_t mono_ns = sw_mono_ns();
-    struct sw_err err;
+    const int64_t wait_ns = l->refilled_ns - RUN_BURST * RUN_INTERVAL_NS - mono_ns;
 
+    if (wait_ns > 0)
+        return wait_ns / SW_NS_PER_MS + 1;
     l->refilled_ns = SW_MAX(l->refilled_ns, mono_ns) + RUN_INTERVAL_NS;
     resource_each(r, l->m->view, RESOURCE_FLOATING_ADDRESS) update(l, r, x);
-    if (txn_len(x) == 0 || !l->m->leading) {
-        txn_free(x);
+    if (txn_len(x) == 0)
         drop_reports(l, true);
-        return;
-    }
-    l->proposing = true;
-    if (proposer_propose_all(l->m->proposer, x, on_decided, l, &err) < 0)
-        on_decided(l, 0, &err);
+    return LEADER_LOOP_NEVER;
 }
 
 static void on_report(void *arg, uint64_t node, const void *message)
@@ -127,7 +105,7 @@ static void on_report(void *arg, uint64_t node, const void *message)
     report = sw_malloc(sizeof(*report));
     *report = (struct report){ .address = r->meta->key, .node = node, .msg = pb_clone(msg) };
     sw_list_push_back(&l->reports, &report->link);
-    address_loop_wake(l);
+    leader_loop_wake(l->loop, 0);
 }
 
 static void *orders(void *arg, uint64_t node)
@@ -144,19 +122,43 @@ static void mark_nodes(struct dispatcher *d, const Swarm__V1__FloatingAddress *a
         dispatcher_mark_topic(d, SW_TOPIC_FLOATING_ADDRESSES, a->failures[i]->node);
 }
 
-static void on_change(void *arg, const struct view *v, const struct view_change *c)
+static bool on_change(void *arg, const struct view_change *c)
 {
-    struct address_loop *l = arg;
+    const struct manager *m = ((struct address_loop *)arg)->m;
 
     if (resource_changed(c, RESOURCE_FLOATING_ADDRESS) != NULL) {
-        mark_nodes(l->m->dispatcher, address_record(v, c->after));
-        mark_nodes(l->m->dispatcher, address_record(v, c->before));
+        mark_nodes(m->dispatcher, address_record(m->view, c->after));
+        mark_nodes(m->dispatcher, address_record(m->view, c->before));
     }
-    if (address_is_affected(c))
-        address_loop_wake(l);
+    return address_is_affected(c);
 }
 
-struct address_loop *address_loop_new(struct manager *m)
+static void stop(void *arg)
+{
+    drop_reports(arg, true);
+}
+
+static void address_loop_free(void *arg)
+{
+    drop_reports(arg, true);
+    sw_free(arg);
+}
+
+static bool is_needed(const struct view *v)
+{
+    return resource_after(v, RESOURCE_FLOATING_ADDRESS, 0) != NULL;
+}
+
+const struct leader_loop_ops address_loop_ops = {
+    .is_needed = is_needed,
+    .stop = stop,
+    .on_change = on_change,
+    .step = step,
+    .on_outcome = on_outcome,
+    .free = address_loop_free,
+};
+
+void *address_loop_new(void *manager, struct leader_loop *loop)
 {
     struct address_loop *l = sw_calloc(1, sizeof(*l));
     const struct dispatcher_topic topic = { .desired = orders,
@@ -164,23 +166,9 @@ struct address_loop *address_loop_new(struct manager *m)
                                             .report_type = &swarm__v1__address_report__descriptor,
                                             .arg = l };
 
-    l->m = m;
-    l->observer = (struct view_observer){ .on_change = on_change, .arg = l };
+    l->m = manager;
+    l->loop = loop;
     sw_list_init(&l->reports);
-    sw_timer_init(&l->timer, m->loop, run, l);
-    view_observe(m->view, &l->observer);
-    dispatcher_set_topic(m->dispatcher, SW_TOPIC_FLOATING_ADDRESSES, &topic);
+    dispatcher_set_topic(l->m->dispatcher, SW_TOPIC_FLOATING_ADDRESSES, &topic);
     return l;
-}
-
-void address_loop_stop(struct address_loop *l)
-{
-    view_unobserve(&l->observer);
-    sw_timer_fini(&l->timer);
-}
-
-void address_loop_free(struct address_loop *l)
-{
-    drop_reports(l, true);
-    sw_free(l);
 }

@@ -11,9 +11,8 @@
 #include "common/io/turn_queue.h"
 #include "common/log/log.h"
 #include "manager/api/metrics/metrics.h"
-#include "manager/daemon/address_loop.h"
+#include "manager/backup/scheduled/volume_restores.h"
 #include "manager/daemon/manager_priv.h"
-#include "manager/daemon/observed_loop.h"
 #include "manager/dispatcher/image/copies.h"
 #include "manager/status/problems/monitor.h"
 #include "manager/trust/ca/cert_status.h"
@@ -190,6 +189,52 @@ static bool is_behind(void *arg)
     return m->server != NULL && sw_rpc_server_is_behind(m->server);
 }
 
+void *manager_driver_new(void *manager, struct leader_loop *loop)
+{
+    struct manager *m = manager;
+
+    m->driver = driver_new(loop, m->view, m->proposer);
+    driver_set_sessions(m->driver, &(struct orchestrator_sessions){ is_connected, m });
+    driver_set_usage_source(m->driver, &(struct autoscaler_source){ request_usage, m });
+    manager_replicas_init(m);
+    manager_volume_moves_init(m);
+    return m->driver;
+}
+
+void *manager_roles_new(void *manager, struct leader_loop *loop)
+{
+    struct manager *m = manager;
+    const struct roles_options o = { .loop = m->loop,
+                                     .view = m->view,
+                                     .proposer = m->proposer,
+                                     .consensus = &m->consensus,
+                                     .identity = identity,
+                                     .managers = managers,
+                                     .node_list = node_list,
+                                     .data_key = data_key,
+                                     .arg = m };
+
+    m->roles = roles_new(loop, &o);
+    return m->roles;
+}
+
+void *manager_backups_new(void *manager, struct leader_loop *loop)
+{
+    struct manager *m = manager;
+
+    m->snapshots = snapshots_new(loop, &(struct snapshot_sessions){ m->view, &m->conns, self, m });
+    return m->snapshots;
+}
+
+void *manager_volume_restores_new(void *manager, struct leader_loop *loop)
+{
+    struct manager *m = manager;
+
+    m->volume_restores =
+        volume_restores_new(loop, &(struct snapshot_sessions){ m->view, &m->conns, self, m });
+    return m->volume_restores;
+}
+
 static int build_core(struct manager *m, struct sw_err *err)
 {
     struct dispatcher_options d = { .loop = m->loop,
@@ -203,12 +248,6 @@ static int build_core(struct manager *m, struct sw_err *err)
     struct leader_link_options l = {
         .loop = m->loop, .identity = identity, .on_up = on_link_up, .arg = m
     };
-    struct roles_options r = { .loop = m->loop,
-                               .identity = identity,
-                               .managers = managers,
-                               .node_list = node_list,
-                               .data_key = data_key,
-                               .arg = m };
     struct leader_announce_options y = { .loop = m->loop,
                                          .identity = identity,
                                          .has_session = has_session,
@@ -224,32 +263,20 @@ static int build_core(struct manager *m, struct sw_err *err)
     if (store_new(&m->store, m->view, err) < 0 ||
         proposer_new(&m->proposer, m->store, m->view, on_store_fatal, m, err) < 0)
         return err->code;
-    d.view = r.view = y.view = c.view = m->control.view = m->view;
-    d.proposer = r.proposer = c.proposer = m->control.proposer = m->proposer;
+    d.view = y.view = c.view = m->control.view = m->view;
+    d.proposer = c.proposer = m->control.proposer = m->proposer;
     m->control.prepare_lock = manager_autolock_prepare;
     m->control.arg = m;
     if (dispatcher_new(&m->dispatcher, &d, err) < 0)
         return err->code;
     manager_conns_init(m);
     m->pull_queue = pull_queue_new(m->loop, m->view, m->dispatcher);
-    if (driver_new(&m->driver, m->loop, m->turns, m->view, m->proposer, err) < 0 ||
-        roles_new(&m->roles, &r, err) < 0 || ca_new(&m->ca, &c, err) < 0 ||
-        leader_link_new(&m->link, &l, err) < 0)
+    if (ca_new(&m->ca, &c, err) < 0 || leader_link_new(&m->link, &l, err) < 0)
         return err->code;
-    m->snapshots = snapshots_new(m->loop, m->view, m->proposer,
-                                 &(struct snapshot_sessions){ m->view, &m->conns, self, m });
     m->leader_announce = leader_announce_new(&y);
-    manager_https_new(m);
     m->problems = problem_monitor_new(m->view);
     problem_monitor_set_leader(m->problems, false, sw_now_ns() / SW_NS_PER_MS);
-    manager_alerts_new(m);
-    m->addresses = address_loop_new(m);
-    m->observed = observed_loop_new(m);
-    manager_replicas_init(m);
-    manager_volume_moves_init(m);
-    manager_certs_new(m);
-    driver_set_sessions(m->driver, &(struct orchestrator_sessions){ is_connected, m });
-    driver_set_usage_source(m->driver, &(struct autoscaler_source){ request_usage, m });
+    manager_loops_new(m);
     return 0;
 }
 
@@ -298,6 +325,7 @@ static int build_api(struct manager *m, struct sw_err *err)
                              .node_usage = node_usage,
                              .unpublished_images = unpublished_images,
                              .snapshots = m->snapshots,
+                             .volume_restores = m->volume_restores,
                              .alerts = m->alerts,
                              .problems = m->problems,
                              .visualizer_addr = visualizer_addr,
@@ -406,16 +434,10 @@ void manager_stop(struct manager *m)
     sw_timer_fini(&m->keys.timer);
     sw_timer_fini(&m->write_timer);
     discovery_free(sw_steal(m->discovery));
-    https_stop(m->https);
-    snapshots_stop(m->snapshots);
+    runner_stop(m->runner);
     alerts_stop(m->alerts);
-    address_loop_stop(m->addresses);
-    observed_loop_stop(m->observed);
-    cert_loop_stop(m->certs);
-    roles_stop(m->roles);
     leader_announce_free(m->leader_announce);
     m->leader_announce = NULL;
-    driver_stop(m->driver);
     dispatcher_stop(m->dispatcher);
     visualizer_free(m->visualizer);
     m->visualizer = NULL;
@@ -435,8 +457,6 @@ void manager_stop(struct manager *m)
         consensus_close(sw_steal(m->loading), on_raft_closed, m);
     else
         on_raft_closed(m); /* it was never opened, or that failed: only its network is there */
-    roles_free(m->roles);
-    driver_free(m->driver);
     dispatcher_free(m->dispatcher);
     sw_turn_queue_free(sw_steal(m->turns));
 }
@@ -483,13 +503,8 @@ void manager_free(struct manager *m)
     api_free(m->api);
     ca_free(m->ca);
     proposer_free(m->proposer);
-    https_free(m->https);
-    snapshots_free(m->snapshots);
-    alerts_free(m->alerts);
+    runner_free(m->runner);
     problem_monitor_free(m->problems);
-    address_loop_free(m->addresses);
-    observed_loop_free(m->observed);
-    cert_loop_free(m->certs);
     store_free(m->store);
     control_fini(&m->control);
     view_free(m->view);

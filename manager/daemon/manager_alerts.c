@@ -4,11 +4,6 @@
 #include "manager/status/alerts/alerts.h"
 #include "manager/view/node_index.h"
 
-static bool is_leader(void *arg)
-{
-    return ((struct manager *)arg)->leading;
-}
-
 static const struct view_node *self(void *arg)
 {
     struct manager *m = arg;
@@ -39,14 +34,12 @@ static struct sw_id swarm_id(void *arg)
     return ((struct manager *)arg)->identity->cert.cluster_id;
 }
 
-void manager_alerts_new(struct manager *m)
+void *manager_alerts_new(void *manager, struct leader_loop *loop)
 {
+    struct manager *m = manager;
     const struct alerts_options o = { .loop = m->loop,
-                                      .turns = m->turns,
                                       .view = m->view,
                                       .problems = m->problems,
-                                      .proposer = m->proposer,
-                                      .is_leader = is_leader,
                                       .read_barrier = manager_read_barrier,
                                       .swarm_id = swarm_id,
                                       .self = self,
@@ -58,5 +51,6 @@ void manager_alerts_new(struct manager *m)
                                       .save_own_webhooks = manager_save_own_webhooks,
                                       .arg = m };
 
-    m->alerts = alerts_new(&o);
+    m->alerts = alerts_new(loop, &o);
+    return m->alerts;
 }

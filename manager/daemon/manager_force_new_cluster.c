@@ -4,8 +4,8 @@
  *
  * 1. Set ManagerFile.force_new_cluster, then give the Raft log a configuration with this member only.
  * 2. As the leader, commit Cluster.restored_ns, which tells the control loops that the store may
- *    have lost writes. Then start them, and remove the nodes of all managers that are not Raft
- *    members, one by one.
+ *    have lost writes. Then start the leader's loops, and remove the nodes of all managers that
+ *    are not Raft members, one by one.
  * 3. Clear ManagerFile.force_new_cluster.
  *
  * The manager does no other work until step 2 is done. If there are other members, because step 1
@@ -131,7 +131,7 @@ static void on_restored_written(void *arg, uint64_t index, const struct sw_err *
         return;
     }
     dispatcher_note_restore(m->dispatcher);
-    driver_start(m->driver);
+    runner_set_leading(m->runner, true);
     if (!m->dropping)
         drop_next(m);
 }

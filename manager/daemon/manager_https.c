@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * manager_https.c - connect manager/https to the nodes' sessions and to the certificates. */
+ * manager_https.c - connect the loops for routes and for certificates to the nodes and to each other. */
 #include "manager/api/control/https/settings.h"
 #include "manager/daemon/manager_priv.h"
 #include "manager/dispatcher/topic.h"
@@ -22,19 +22,27 @@ bool manager_proxy_is_current(void *arg, uint64_t node)
     return https_node_is_current(((struct manager *)arg)->https, node);
 }
 
-void manager_https_new(struct manager *m)
+void *manager_certs_new(void *manager, struct leader_loop *loop)
 {
-    const struct https_options o = { .loop = m->loop,
-                                     .turns = m->turns,
-                                     .view = m->view,
-                                     .proposer = m->proposer,
+    struct manager *m = manager;
+    const struct cert_loop_options o = { .view = m->view, .conns = &m->conns };
+
+    m->certs = cert_loop_new(loop, &o);
+    return m->certs;
+}
+
+void *manager_https_new(void *manager, struct leader_loop *loop)
+{
+    struct manager *m = manager;
+    const struct https_options o = { .view = m->view,
                                      .conns = &m->conns,
                                      .want_certificate = want_certificate,
                                      .resize_proxy = control_https_resize,
                                      .attach_service = control_https_attach,
                                      .arg = m };
 
-    m->https = https_new(&o);
+    m->https = https_new(loop, &o);
     dispatcher_set_topic(m->dispatcher, SW_TOPIC_PROXY,
                          &(struct dispatcher_topic){ .desired = on_session, .arg = m });
+    return m->https;
 }

@@ -89,17 +89,17 @@ struct manager {
     struct dispatcher *dispatcher;
     struct node_conns conns;
     struct pull_queue *pull_queue;
-    size_t located; /* number of requests to locate an image so far */
+    size_t located;        /* number of requests to locate an image so far */
+    struct runner *runner; /* owns the state of the loops in manager_loops.c */
     struct driver *driver;
     struct roles *roles;
     struct leader_announce *leader_announce;
     struct ca *ca;
     struct https *https;
     struct snapshots *snapshots;
+    struct volume_restores *volume_restores;
     struct problem_monitor *problems;
     struct alerts *alerts;
-    struct address_loop *addresses;
-    struct observed_loop *observed;
     struct cert_loop *certs;
     struct leader_link *link;
     struct api *api;
@@ -142,15 +142,25 @@ struct manager {
 };
 
 /* manager.c */
+/* manager_driver_new(), manager_roles_new(), manager_backups_new(), manager_volume_restores_new() - like
+ * the other functions with this signature, create() of a row in manager_loops.c. */
+void *manager_driver_new(void *manager, struct leader_loop *loop);
+void *manager_roles_new(void *manager, struct leader_loop *loop);
+void *manager_backups_new(void *manager, struct leader_loop *loop);
+void *manager_volume_restores_new(void *manager, struct leader_loop *loop);
 /* manager_read_barrier() - consensus_read_barrier(); @arg is the manager. */
 int manager_read_barrier(void *arg, consensus_done_cb *done, void *done_arg, struct sw_err *err);
+
+/* manager_loops.c */
+/* manager_loops_new() - create m->runner and all loops. */
+void manager_loops_new(struct manager *m);
 
 /* manager_force_new_cluster.c */
 /* manager_force_new_cluster() - make this manager the only Raft member. Call it before Raft is
  * opened. */
 int manager_force_new_cluster(struct manager *m, struct sw_err *err);
 /* manager_drop_others() - called on becoming the leader: after --force-new-cluster or a restore,
- * commit Cluster.restored_ns, start the control loops, and remove the lost managers' nodes. */
+ * commit Cluster.restored_ns, start the leader's loops, and remove the lost managers' nodes. */
 void manager_drop_others(struct manager *m);
 /* manager_is_clearing() - true while that removal is pending and other work must wait for it. */
 bool manager_is_clearing(const struct manager *m);
@@ -160,14 +170,13 @@ bool manager_is_clearing(const struct manager *m);
 uint64_t manager_lost_numbers(const struct manager *m);
 
 /* manager_https.c */
-/* manager_https_new() - create m->https. */
-void manager_https_new(struct manager *m);
+void *manager_certs_new(void *manager, struct leader_loop *loop);
+void *manager_https_new(void *manager, struct leader_loop *loop);
 /* manager_proxy_is_current() - proxy_is_current() of struct api_options; @arg is the manager. */
 bool manager_proxy_is_current(void *arg, uint64_t node);
 
 /* manager_alerts.c */
-/* manager_alerts_new() - create m->alerts. */
-void manager_alerts_new(struct manager *m);
+void *manager_alerts_new(void *manager, struct leader_loop *loop);
 
 /* manager_conns.c */
 /* manager_conns_init() - set m->conns. */
@@ -192,10 +201,6 @@ void manager_writable_start(struct manager *m);
 /* manager_writable_failed() - this process ends because of @err. If that is a disk error, the next one
  * reports it. */
 void manager_writable_failed(struct manager *m, const struct sw_err *err);
-
-/* manager_certs.c */
-/* manager_certs_new() - create m->certs. */
-void manager_certs_new(struct manager *m);
 
 /* manager_volume_moves.c */
 /* manager_volume_moves_init() - register SW_TOPIC_VOLUME_MOVES. */

@@ -9,10 +9,8 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
-#include "manager/daemon/address_loop.h"
 #include "manager/daemon/manager_members.h"
 #include "manager/daemon/manager_priv.h"
-#include "manager/daemon/observed_loop.h"
 #include "manager/status/problems/monitor.h"
 #include "manager/trust/ca/cert_status.h"
 #include "manager/view/node_index.h"
@@ -90,26 +88,18 @@ static void on_leader(void *arg, bool is_leader, uint64_t term)
     log_info("raft leadership %s term=%llu", is_leader ? "gained" : "lost",
              (unsigned long long)term);
     m->leading = is_leader;
-    https_set_leader(m->https, is_leader);
-    snapshots_set_leading(m->snapshots, is_leader);
-    alerts_changed(m->alerts);
-    cert_loop_changed(m->certs);
-    observed_loop_restart(m->observed);
     if (is_leader) {
         manager_keys_update(m);
         start_dispatcher(m);
-        if (!m->file->force_new_cluster) /* otherwise manager_drop_others() starts it */
-            driver_start(m->driver);
-        roles_start(m->roles, m->consensus);
+        if (!m->file->force_new_cluster) /* otherwise manager_drop_others() starts them */
+            runner_set_leading(m->runner, true);
         leader_announce_start(m->leader_announce);
-        address_loop_wake(m->addresses);
         manager_drop_others(m);
         api_leader_found(m->api);
     } else {
         if (m->leader_announce != NULL)
             leader_announce_stop(m->leader_announce);
-        roles_stop(m->roles);
-        driver_stop(m->driver);
+        runner_set_leading(m->runner, false);
         dispatcher_stop(m->dispatcher);
     }
     manager_setup_progress(m);

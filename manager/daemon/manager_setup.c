@@ -162,9 +162,7 @@ static void on_view_change(void *arg, const struct view *v, const struct view_ch
     if (c->kind == VIEW_CLUSTER) {
         manager_raft_configure(arg);
         manager_keys_cluster_changed(arg);
-        https_cluster_changed(((struct manager *)arg)->https);
         alerts_changed(((struct manager *)arg)->alerts);
-        cert_loop_changed(((struct manager *)arg)->certs);
     }
 }
 

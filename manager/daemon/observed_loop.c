@@ -3,7 +3,6 @@
 
 #include "common/base/alloc.h"
 #include "common/base/time.h"
-#include "common/log/log.h"
 #include "manager/daemon/manager_priv.h"
 #include "manager/status/problems/observed.h"
 
@@ -13,9 +12,7 @@
 struct observed_loop {
     struct manager *m;
     struct observed *observed; /* NULL on a follower */
-    struct sw_timer timer;
-    int64_t due_ns; /* monotonic */
-    bool proposing;
+    int64_t due_ns;            /* monotonic */
 };
 
 static struct observed_sample sample(void *arg, const Swarm__V1__Node *n)
@@ -39,71 +36,43 @@ static struct observed_sample sample(void *arg, const Swarm__V1__Node *n)
     return s;
 }
 
-/* The next round repeats what was not committed. */
-static void on_decided(void *arg, uint64_t index, const struct sw_err *err)
-{
-    (void)index;
-    ((struct observed_loop *)arg)->proposing = false;
-    if (err->code != 0)
-        log_debug("observed problems of nodes not stored: %s", err->msg);
-}
-
-static void schedule(struct observed_loop *l)
-{
-    l->due_ns = sw_mono_ns() + OBSERVED_ROUND_MS * SW_NS_PER_MS;
-    sw_timer_start(&l->timer, OBSERVED_ROUND_MS);
-}
-
-static void run(void *arg)
+/* Rounds are counted, so an earlier step runs none. The next one repeats what was not committed. */
+static int64_t step(void *arg, struct txn *x)
 {
     struct observed_loop *l = arg;
-    struct manager *m = l->m;
-    const bool stalled = sw_mono_ns() - l->due_ns > STALLED_NS;
-    struct sw_err err;
-    struct txn *x;
+    const struct observed_source source = { sample, l->m };
+    const int64_t late_ns = sw_mono_ns() - l->due_ns;
 
-    schedule(l);
-    if (stalled || l->proposing || manager_is_clearing(m))
-        return;
-    x = txn_new(proposer_keys(m->proposer), sw_now_ns(), proposer_random());
-    observed_round(l->observed, m->view, &(struct observed_source){ sample, m }, sw_now_ns(), x);
-    if (txn_len(x) == 0) {
-        txn_free(x);
-        return;
-    }
-    l->proposing = true;
-    if (proposer_propose_all(m->proposer, x, on_decided, l, &err) < 0)
-        on_decided(l, 0, &err);
+    if (late_ns < 0)
+        return -late_ns / SW_NS_PER_MS + 1;
+    l->due_ns = sw_mono_ns() + OBSERVED_ROUND_MS * SW_NS_PER_MS;
+    if (late_ns <= STALLED_NS && !manager_is_clearing(l->m))
+        observed_round(l->observed, l->m->view, &source, sw_now_ns(), x);
+    return OBSERVED_ROUND_MS;
 }
 
-struct observed_loop *observed_loop_new(struct manager *m)
+static void start(void *arg)
+{
+    struct observed_loop *l = arg;
+
+    l->observed = observed_new();
+    l->due_ns = sw_mono_ns() + OBSERVED_ROUND_MS * SW_NS_PER_MS;
+}
+
+static void stop(void *arg)
+{
+    observed_free(sw_steal(((struct observed_loop *)arg)->observed));
+}
+
+const struct leader_loop_ops observed_loop_ops = {
+    .start = start, .stop = stop, .step = step, .free = sw_free
+};
+
+void *observed_loop_new(void *manager, struct leader_loop *loop)
 {
     struct observed_loop *l = sw_calloc(1, sizeof(*l));
 
-    l->m = m;
-    sw_timer_init(&l->timer, m->loop, run, l);
+    (void)loop;
+    l->m = manager;
     return l;
-}
-
-void observed_loop_restart(struct observed_loop *l)
-{
-    if (l->m->stopping)
-        return;
-    observed_free(sw_steal(l->observed));
-    sw_timer_stop(&l->timer);
-    if (!l->m->leading)
-        return;
-    l->observed = observed_new();
-    schedule(l);
-}
-
-void observed_loop_stop(struct observed_loop *l)
-{
-    sw_timer_fini(&l->timer);
-}
-
-void observed_loop_free(struct observed_loop *l)
-{
-    observed_free(l->observed);
-    sw_free(l);
 }

@@ -1,23 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0
  * https.h - the leader's loop for HTTPS routes: it supplies the proxies and stores each route's status.
  *
- * Every manager has one struct https. It has no timer and does not observe the view unless this
- * manager leads a cluster in which HTTPS has been enabled at some time. Loop thread only. */
+ * It runs once HTTPS has been enabled at some time. Loop thread only. */
 #ifndef SWARM_MANAGER_HTTPS_HTTPS_H
 #define SWARM_MANAGER_HTTPS_HTTPS_H
 
 #include "manager/leader/node_request.h"
-#include "manager/leader/proposer.h"
+#include "manager/leader/runner.h"
 #include "manager/view/view.h"
 
-struct sw_turn_queue;
 struct https; /* opaque */
 
 struct https_options { /* all borrowed */
-    struct uv_loop_s *loop;
-    struct sw_turn_queue *turns; /* may be NULL */
     struct view *view;
-    struct proposer *proposer;
     const struct node_conns *conns;
     /** want_certificate() - @host has got its first, or lost its last route that uses HTTPS. After an
      * election, it is called for all hosts. */
@@ -29,17 +24,11 @@ struct https_options { /* all borrowed */
     void *arg;
 };
 
-/** https_new() - @o is copied. Release the result with https_free(). */
-struct https *https_new(const struct https_options *o);
-/** https_stop() - cancel all work, and start none from now on. */
-void https_stop(struct https *h);
-/** https_free() - call it after https_stop(), when the proposer has nothing pending. */
-void https_free(struct https *h);
+extern const struct leader_loop_ops https_loop_ops;
 
-/** https_set_leader() - this manager has gained or lost the leadership. */
-void https_set_leader(struct https *h, bool leading);
-/** https_cluster_changed() - the cluster object has changed. An observer of the view may call it. */
-void https_cluster_changed(struct https *h);
+/** https_new() - the state for https_loop_ops. @o is copied. */
+struct https *https_new(struct leader_loop *loop, const struct https_options *o);
+
 /** https_on_session() - @node has opened a session. */
 void https_on_session(struct https *h, uint64_t node);
 /** https_node_is_current() - true if @node has acknowledged all routes and certificates. */

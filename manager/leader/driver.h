@@ -1,23 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0
- * driver.h - runs the pure control loops while this manager leads.
+ * driver.h - the leader's loop that runs the pure control loops in rounds.
  *
- * A round: every loop steps over the same view and adds to one collection; its transactions are
- * proposed together; when all are decided the next round may begin. A transaction that was refused
- * (an API write was faster) is handed back to the loops, which look again, at once a few times,
- * then with pauses: each proposal is an entry of the log. Between rounds the driver sleeps until a
- * commit or until the earliest time a loop asked for. One loop thread. */
+ * A round is one step (runner.h): every control loop steps over the same view and adds to one
+ * collection. A transaction that was refused (an API write was faster) is handed back to them, and
+ * they look again. Every commit causes a round. One loop thread. */
 #ifndef SWARM_MANAGER_LEADER_DRIVER_H
 #define SWARM_MANAGER_LEADER_DRIVER_H
 
-#include "common/base/err.h"
-#include "common/io/turn_queue.h"
 #include "manager/leader/proposer.h"
+#include "manager/leader/runner.h"
 #include "manager/service/autoscaler/autoscaler.h"
 #include "manager/service/orchestrator/orchestrator.h"
 #include "manager/storage/move/volume_move.h"
 #include "manager/view/view.h"
 
-struct sw_histogram;
 struct driver; /* opaque */
 
 /* The clock of the control loops. It follows the wall clock but never goes back or stands still, so
@@ -27,13 +23,10 @@ struct driver_clock {
 };
 int64_t driver_clock_read(struct driver_clock *c, int64_t wall_ns, int64_t mono_ns);
 
-/** driver_new() - @turns runs the rounds, and may be NULL. @loop, @view and @proposer are borrowed.
- * Return: 0; -ENOMEM. */
-int driver_new(struct driver **out, struct uv_loop_s *loop, struct sw_turn_queue *turns,
-               struct view *view, struct proposer *proposer, struct sw_err *err);
-/** driver_free() - memory goes when the loop has run the close callback and the last transaction
- * under way was decided. */
-void driver_free(struct driver *d);
+extern const struct leader_loop_ops driver_loop_ops;
+
+/** driver_new() - the state for driver_loop_ops. The arguments are borrowed. */
+struct driver *driver_new(struct leader_loop *loop, struct view *view, struct proposer *proposer);
 /** driver_set_sessions() - see orchestrator_set_sessions(). */
 void driver_set_sessions(struct driver *d, const struct orchestrator_sessions *sessions);
 /** driver_set_usage_source() - how the autoscaler requests samples. @source is copied. */
@@ -45,18 +38,16 @@ void driver_answer_leases(struct driver *d, uint64_t node,
                           const Swarm__V1__TaskLeaseRequest *request,
                           Swarm__V1__TaskLeaseReply *reply);
 /** driver_measure() - add the duration of each further round to @h, which is borrowed until
- * driver_free(). */
+ * runner_free(). */
 void driver_measure(struct driver *d, struct sw_histogram *h);
 /** driver_report_volume_move() - pass @report (borrowed) of @node to the loop that moves volumes. */
 void driver_report_volume_move(struct driver *d, uint64_t node,
                                const Swarm__V1__VolumeMoveReport *report);
-/** driver_volume_moves() - that loop, borrowed until driver_free(). */
+/** driver_volume_moves() - that loop, borrowed until runner_free(). */
 struct volume_moves *driver_volume_moves(const struct driver *d);
-/** driver_replicator() - the loop for replicated volumes, borrowed until driver_free(). */
+/** driver_replicator() - the loop for replicated volumes, borrowed until runner_free(). */
 struct replicator *driver_replicator(const struct driver *d);
 /** driver_wake() - run a round soon, because a loop has input that is not in the view. */
 void driver_wake(struct driver *d);
-void driver_start(struct driver *d); /* this manager leads */
-void driver_stop(struct driver *d);
 
 #endif

@@ -21,7 +21,6 @@
 #define WRITE_TRIES 8 /* a new node is changed by others, too: addresses, status */
 
 struct join {
-    struct sw_list link;
     struct roles *r;
     struct sw_rpc_stream *stream; /* NULL: the joiner went away */
     struct sw_rpc_conn *probe;
@@ -33,17 +32,13 @@ struct join {
 
 static void join_end(struct join *j, const struct sw_err *err)
 {
-    struct roles *r = j->r;
-
     if (err != NULL) {
         log_warn("manager not admitted to raft addr=%s: %s", j->addr, err->msg);
         if (j->stream != NULL)
             sw_rpc_stream_fail(j->stream, err);
     }
     sw_rpc_conn_close(j->probe);
-    sw_list_del(&j->link);
     sw_free(j);
-    (void)roles_release(r);
 }
 
 static void on_stream_close(struct sw_rpc_stream *s, const struct sw_err *err, void *arg)
@@ -212,7 +207,6 @@ void roles_on_raft_join(struct sw_rpc_stream *s, const uint8_t *bytes, size_t le
         sw_random(&j->raft_id, sizeof(j->raft_id));
     while (j->raft_id == 0 || consensus_is_removed(r->consensus, j->raft_id));
     (void)snprintf(j->addr, sizeof(j->addr), "%s", req->addr);
-    sw_list_push_back(&r->joins, &j->link);
     sw_rpc_stream_set_cb(s, &join_cb, j);
     if (probe(j, &err) < 0)
         join_end(j, &err);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/leader/roles_priv.h"
 
-#include <errno.h>
 #include <string.h>
+#include <uv.h>
 
 #include "common/base/alloc.h"
 #include "common/base/time.h"
@@ -20,26 +20,6 @@
 #define ABANDONED_NS (10 * 60 * SW_NS_PER_S)
 #define SWEEP_NODES  64 /* examined for that by one look() */
 
-static void look(struct roles *r);
-
-static void soon(struct roles *r)
-{
-    if (r->leading && !r->freed)
-        (void)uv_timer_start(&r->timer, roles_on_timer, 1, LOOK_MS);
-}
-
-static void written(void *arg, uint64_t index, const struct sw_err *err)
-{
-    struct roles *r = arg;
-
-    (void)index;
-    r->busy = false;
-    if (err->code != 0)
-        log_debug("change of a role not written: %s", err->msg);
-    if (!roles_release(r) && (err->code == 0 || err->code == SW_E_SEQUENCE))
-        soon(r); /* after another failure at the next look */
-}
-
 static void membership_changed(void *arg, int status, uint64_t index, int result)
 {
     struct roles *r = arg;
@@ -49,8 +29,7 @@ static void membership_changed(void *arg, int status, uint64_t index, int result
     r->busy = false;
     if (status != 0)
         log_info("raft membership change: %s", sw_err_name(status));
-    if (!roles_release(r) && status == 0)
-        soon(r);
+    leader_loop_wake(r->loop, status == 0 ? 0 : LOOK_MS);
 }
 
 static void transferred(void *arg, int status, uint64_t index, int result)
@@ -62,16 +41,10 @@ static void transferred(void *arg, int status, uint64_t index, int result)
     membership_changed(arg, status, index, result);
 }
 
-static void write_role(struct roles *r, struct view_node *n, Swarm__V1__NodeRole role)
+static void write_role(struct view_node *n, Swarm__V1__NodeRole role, struct txn *x)
 {
-    struct txn *x = txn_new(proposer_keys(r->o.proposer), sw_now_ns(), proposer_random());
-    Swarm__V1__Node *copy = x != NULL ? txn_edit_node(x, n) : NULL;
-    struct sw_err err;
+    Swarm__V1__Node *copy = txn_edit_node(x, n);
 
-    if (copy == NULL) {
-        txn_free(x);
-        return;
-    }
     copy->role = role;
     if (role == SWARM__V1__NODE_ROLE__WORKER) {
         pb_free(copy->manager);
@@ -82,7 +55,6 @@ static void write_role(struct roles *r, struct view_node *n, Swarm__V1__NodeRole
     log_info("role changed node=%s hostname=%s role=%s", n->o->id,
              description_hostname(n->n->description),
              role == SWARM__V1__NODE_ROLE__MANAGER ? "manager" : "worker");
-    r->busy = proposer_propose_all(r->o.proposer, x, written, r, &err) == 0;
 }
 
 static void leave_raft(struct roles *r, const struct view_node *n, uint64_t member)
@@ -94,7 +66,7 @@ static void leave_raft(struct roles *r, const struct view_node *n, uint64_t memb
     if (member == r->self && uv_now(r->o.loop) < r->transfer_after)
         return;
     if (wait_ms > 0) {
-        (void)uv_timer_start(&r->timer, roles_on_timer, (uint64_t)wait_ms, LOOK_MS);
+        leader_loop_wake(r->loop, wait_ms);
         return;
     }
     if (member == r->self)
@@ -141,22 +113,14 @@ static const char *address_of(const struct roles *r, const struct view_node *n)
 }
 
 /* A manager said where it is now: workers and managers that are away learn it from its node. */
-static void write_address(struct roles *r, struct view_node *n, const char *address)
+static void write_address(struct view_node *n, const char *address, struct txn *x)
 {
-    struct txn *x = txn_new(proposer_keys(r->o.proposer), sw_now_ns(), proposer_random());
-    Swarm__V1__Node *copy = x != NULL ? txn_edit_node(x, n) : NULL;
-    struct sw_err err;
-
-    if (copy == NULL || pb_set_string(&copy->manager->addr, address) < 0) {
-        txn_free(x);
-        return;
-    }
+    pb_set_string(&txn_edit_node(x, n)->manager->addr, address);
     log_info("manager moved node=%s hostname=%s addr=%s", n->o->id,
              description_hostname(n->n->description), address);
-    r->busy = proposer_propose_all(r->o.proposer, x, written, r, &err) == 0;
 }
 
-static void look_at_node(struct roles *r, struct view_node *n)
+static void look_at_node(struct roles *r, struct view_node *n, struct txn *x)
 {
     Swarm__V1__NodeRole wanted = n->n->spec != NULL ? n->n->spec->desired_role : n->n->role;
 
@@ -164,11 +128,11 @@ static void look_at_node(struct roles *r, struct view_node *n)
         /* Promoted again while its demotion was under way: a Raft id that was removed never comes
          * back, so that the demotion is finished first. */
         if (n->n->manager != NULL && consensus_is_removed(r->consensus, n->n->manager->raft_id))
-            write_role(r, n, SWARM__V1__NODE_ROLE__WORKER);
+            write_role(n, SWARM__V1__NODE_ROLE__WORKER, x);
         else if (n->n->role != wanted)
-            write_role(r, n, wanted);
+            write_role(n, wanted, x);
         else if (address_of(r, n)[0] != '\0' && strcmp(address_of(r, n), n->n->manager->addr) != 0)
-            write_address(r, n, address_of(r, n));
+            write_address(n, address_of(r, n), x);
         return;
     }
     if (n->n->role == SWARM__V1__NODE_ROLE__WORKER && n->n->manager == NULL)
@@ -176,54 +140,53 @@ static void look_at_node(struct roles *r, struct view_node *n)
     if (n->n->manager != NULL && is_member(r, n->n->manager->raft_id))
         leave_raft(r, n, n->n->manager->raft_id);
     else
-        write_role(r, n, SWARM__V1__NODE_ROLE__WORKER);
+        write_role(n, SWARM__V1__NODE_ROLE__WORKER, x);
 }
 
 /* The node's age was recorded with an earlier leader's clock, which may have been wrong. So the
  * node is removed only after this manager has itself been the leader for that long. */
-static void forget_abandoned(struct roles *r, const struct view_node *n)
+static void forget_abandoned(struct roles *r, const struct view_node *n, struct txn *x)
 {
     const Swarm__V1__NodeStatus *s = n->n->status;
     int64_t now = sw_now_ns();
-    struct sw_err err;
-    struct txn *x;
 
     if (((int64_t)uv_now(r->o.loop) - r->since_ms) * SW_NS_PER_MS < ABANDONED_NS ||
         (s != NULL && s->since_ns != 0) || now - (int64_t)n->n->meta->created_ns < ABANDONED_NS ||
         (n->n->manager != NULL && is_member(r, n->n->manager->raft_id)))
         return;
-    x = txn_new(proposer_keys(r->o.proposer), now, proposer_random());
-    if (x == NULL)
-        return;
     log_info("node=%s was admitted and never came: its record goes", n->o->id);
     txn_delete(x, VIEW_NODE, n->n);
-    r->busy = proposer_propose_all(r->o.proposer, x, written, r, &err) == 0;
+}
+
+static bool has_begun_change(const struct roles *r, const struct txn *x)
+{
+    return r->busy || txn_len(x) > 0;
 }
 
 /* Continues after the node that was examined last. */
-static void sweep_abandoned(struct roles *r)
+static void sweep_abandoned(struct roles *r, struct txn *x)
 {
-    for (unsigned i = 0; i < SWEEP_NODES && !r->busy; i++) {
+    for (unsigned i = 0; i < SWEEP_NODES && !has_begun_change(r, x); i++) {
         const struct view_object *o = view_after(r->o.view, VIEW_NODE, r->swept);
 
         r->swept = o != NULL ? o->key : 0;
         if (o == NULL)
             return;
-        forget_abandoned(r, view_as_node(o));
+        forget_abandoned(r, view_as_node(o), x);
     }
 }
 
-static void look(struct roles *r)
+static void look(struct roles *r, struct txn *x)
 {
     r->n_members = consensus_members(r->consensus, r->members, CONSENSUS_MEMBERS_MAX);
     sw_list_each(l, view_managers(r->o.view))
     {
-        if (r->busy)
+        if (has_begun_change(r, x))
             return;
-        look_at_node(r, sw_list_entry(l, struct view_node, of_managers));
+        look_at_node(r, sw_list_entry(l, struct view_node, of_managers), x);
     }
-    sweep_abandoned(r);
-    for (size_t i = 0; !r->busy && i < r->n_members; i++) {
+    sweep_abandoned(r, x);
+    for (size_t i = 0; !has_begun_change(r, x) && i < r->n_members; i++) {
         uint64_t member = r->members[i].member;
 
         /* A member that is joining has its node written before it is added: none is missed here. */
@@ -232,79 +195,48 @@ static void look(struct roles *r)
     }
 }
 
-void roles_on_timer(uv_timer_t *t)
+static int64_t step(void *arg, struct txn *x)
 {
-    struct roles *r = t->data;
+    struct roles *r = arg;
 
-    if (r->leading && !r->busy)
-        look(r);
+    if (!r->busy)
+        look(r, x);
+    return LOOK_MS;
 }
 
-static void on_change(void *arg, const struct view *v, const struct view_change *c)
+static bool on_change(void *arg, const struct view_change *c)
 {
-    (void)v;
-    if (c->kind == VIEW_NODE && ((c->before != NULL && view_node_is_manager(c->before)) ||
-                                 (c->after != NULL && view_node_is_manager(c->after))))
-        soon(arg);
+    (void)arg;
+    return c->kind == VIEW_NODE && ((c->before != NULL && view_node_is_manager(c->before)) ||
+                                    (c->after != NULL && view_node_is_manager(c->after)));
 }
 
-int roles_new(struct roles **out, const struct roles_options *o, struct sw_err *err)
+static void start(void *arg)
 {
-    struct roles *r = sw_calloc(1, sizeof(*r));
-
-    if (r == NULL)
-        return sw_err_set(err, -ENOMEM, "create the role manager");
-    r->o = *o;
-    (void)uv_timer_init(o->loop, &r->timer);
-    r->timer.data = r;
-    sw_list_init(&r->joins);
-    r->observer.on_change = on_change;
-    r->observer.arg = r;
-    view_observe(o->view, &r->observer);
-    *out = r;
-    return 0;
-}
-
-void roles_start(struct roles *r, struct consensus *c)
-{
+    struct roles *r = arg;
     struct consensus_status st;
 
-    consensus_status(c, &st);
-    r->consensus = c;
+    r->consensus = *r->o.consensus;
+    consensus_status(r->consensus, &st);
     r->self = st.member;
     r->since_ms = (int64_t)uv_now(r->o.loop);
     r->leading = true;
-    (void)uv_timer_start(&r->timer, roles_on_timer, 1, LOOK_MS);
 }
 
-void roles_stop(struct roles *r)
+static void stop(void *arg)
 {
-    r->leading = false;
-    (void)uv_timer_stop(&r->timer);
+    ((struct roles *)arg)->leading = false;
 }
 
-bool roles_release(struct roles *r)
-{
-    if (!r->freed)
-        return false;
-    if (!r->busy && sw_list_empty(&r->joins))
-        sw_free(r);
-    return true;
-}
+const struct leader_loop_ops roles_loop_ops = {
+    .start = start, .stop = stop, .on_change = on_change, .step = step, .free = sw_free
+};
 
-static void on_closed(uv_handle_t *h)
+struct roles *roles_new(struct leader_loop *loop, const struct roles_options *o)
 {
-    struct roles *r = h->data;
+    struct roles *r = sw_calloc(1, sizeof(*r));
 
-    r->freed = true;
-    (void)roles_release(r);
-}
-
-void roles_free(struct roles *r)
-{
-    if (r == NULL)
-        return;
-    roles_stop(r);
-    view_unobserve(&r->observer);
-    uv_close((uv_handle_t *)&r->timer, on_closed);
+    r->o = *o;
+    r->loop = loop;
+    return r;
 }

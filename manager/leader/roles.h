@@ -18,6 +18,7 @@
 #include "common/base/err.h"
 #include "common/rpc/rpc.h"
 #include "manager/leader/proposer.h"
+#include "manager/leader/runner.h"
 #include "manager/view/view.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 
@@ -27,6 +28,7 @@ struct roles_options {
     struct uv_loop_s *loop; /* all borrowed */
     struct view *view;
     struct proposer *proposer;
+    struct consensus *const *consensus; /* set while the loop runs */
     /** identity() - this node's, for dialing a joiner. Borrowed. */
     struct sw_identity *(*identity)(void *arg);
     /** managers() - append the managers as known to a list. Return: 0, -ENOMEM. */
@@ -38,10 +40,10 @@ struct roles_options {
     void *arg;
 };
 
-int roles_new(struct roles **out, const struct roles_options *o, struct sw_err *err);
-void roles_free(struct roles *r);
-void roles_start(struct roles *r, struct consensus *c); /* this manager leads */
-void roles_stop(struct roles *r);
+extern const struct leader_loop_ops roles_loop_ops;
+
+/** roles_new() - the state for roles_loop_ops. @o is copied. */
+struct roles *roles_new(struct leader_loop *loop, const struct roles_options *o);
 
 /** roles_on_raft_join() - on_call of METHOD_RAFT_JOIN; @arg is the roles. */
 void roles_on_raft_join(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);

@@ -42,7 +42,7 @@ static json_t *restore_json(const struct api *a, const Swarm__V1__Resource *stor
                   texts_json(r->references, r->n_references), "Backup", why_text(r->backup_id),
                   "Node", why_text(r->hostname), "Volumes", volumes, "Notes",
                   texts_json(r->notes, r->n_notes), "Error", why_text(r->error), "Progress",
-                  volume_restores_progress(a->volume_restores, stored->meta->key));
+                  volume_restores_progress(a->o.volume_restores, stored->meta->key));
     if (node != NULL)
         (void)json_object_set_new(j, "NodeID", json_string(node->o->id));
     api_set_time(j, "StartedAt", (uint64_t)r->started_ns);
@@ -146,7 +146,7 @@ static void on_cancel(struct http_request *req, void *arg)
     if (stored == NULL)
         return;
     if (volume_restore_of(a->view, stored)->stage > RESTORE_STAGE(RESTORING) ||
-        volume_restores_may_have_committed(a->volume_restores, stored->meta->key)) {
+        volume_restores_may_have_committed(a->o.volume_restores, stored->meta->key)) {
         http_reply_error(req, 409, "the restore has ended, or is already replacing the files");
         return;
     }

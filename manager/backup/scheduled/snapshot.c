@@ -1,34 +1,31 @@
 /* SPDX-License-Identifier: Apache-2.0
  * snapshot.c - one run at a time.
  *
- *   IDLE --due or requested--> RUNNING --job ended--> RECORDING --committed or refused--> IDLE
- *                              RUNNING --leadership lost, schedule removed or suspended--> IDLE */
+ *   IDLE --due or requested--> RUNNING --job ended--> RECORDING --committed, or time is up--> IDLE
+ *                    RUNNING or RECORDING --leadership lost, schedule removed or suspended--> IDLE */
 #include "manager/backup/scheduled/snapshot.h"
 
 #include <assert.h>
 
+#include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/crypto/secret.h"
-#include "common/io/timer.h"
 #include "common/log/log.h"
 #include "manager/backup/scheduled/policy/record.h"
 #include "manager/backup/scheduled/policy/status.h"
 #include "manager/view/resource/holds.h"
 #include "proto/pb.h"
 
-#define SETTLE_NS  (10 * SW_NS_PER_S) /* the nodes reconnect after an election */
-#define RECHECK_NS (60 * SW_NS_PER_S) /* the wall clock may be set while the timer runs */
+#define SETTLE_NS (10 * SW_NS_PER_S) /* the nodes reconnect after an election */
+#define RECORD_NS (10 * SW_NS_PER_S) /* for the outcome to be committed; clients are waiting */
+#define REPEAT_NS (60 * SW_NS_PER_S) /* until a run whose outcome was lost is repeated */
 
 enum state { IDLE, RUNNING, RECORDING };
 
 struct snapshots {
-    struct view *view;
-    struct proposer *proposer;
+    struct leader_loop *loop;
+    const struct view *view;
     struct snapshot_sessions sessions;
-    struct view_observer observer;
-    struct sw_timer timer;
-    bool leading;
-    bool stopped;
     int64_t not_before_ns; /* monotonic; for scheduled runs */
     struct sw_list queued; /* waiters for the next run */
     char password[SW_UNLOCK_KEY_CHARS + 1];
@@ -38,13 +35,12 @@ struct snapshots {
     Swarm__V1__SnapshotSchedule *schedule; /* as at the start of the run */
     int64_t started_ns;                    /* monotonic */
     struct sw_list waiters;
-};
 
-static void step_soon(struct snapshots *s)
-{
-    if (!s->stopped)
-        sw_timer_start(&s->timer, 0);
-}
+    struct snapshot_outcome outcome; /* points to the next two */
+    json_t *result;
+    struct sw_err failure;
+    int64_t record_until_ns; /* monotonic */
+};
 
 static void notify(struct sw_list *waiters, json_t *result, const struct sw_err *failed)
 {
@@ -63,13 +59,14 @@ static void end_run(struct snapshots *s, json_t *result, const struct sw_err *fa
     s->state = IDLE;
     snapshot_job_cancel(sw_steal(s->job));
     pb_free(sw_steal(s->schedule));
+    json_decref(sw_steal(s->result));
     if (failed != NULL)
         log_warn("backup failed error=\"%s\"", failed->msg);
     notify(&s->waiters, result, failed);
-    step_soon(s);
+    leader_loop_wake(s->loop, 0);
 }
 
-static void on_recorded(void *arg, uint64_t index, const struct sw_err *outcome)
+static void on_outcome(void *arg, const struct sw_err *outcome)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf problem = SW_BUF_INIT;
     struct snapshots *s = arg;
@@ -77,9 +74,11 @@ static void on_recorded(void *arg, uint64_t index, const struct sw_err *outcome)
     json_auto_t *result = NULL;
     struct sw_err err = *outcome;
 
-    (void)index;
+    assert(s->state == RECORDING);
+    if (err.code != 0 && sw_mono_ns() < s->record_until_ns)
+        return;
     if (err.code != 0) {
-        s->not_before_ns = sw_mono_ns() + RECHECK_NS; /* the run is still due */
+        s->not_before_ns = sw_mono_ns() + REPEAT_NS; /* the run is still due */
         (void)sw_err_wrap(&err, "store the outcome of the backup");
     } else if (status->error[0] != '\0') {
         (void)sw_err_set(&err, SW_E_INTERNAL, "%s", status->error);
@@ -105,7 +104,7 @@ int snapshots_check_writable(const struct view *v, struct sw_err *err)
 
 static int check_may_start(const struct snapshots *s, struct sw_err *err)
 {
-    if (!s->leading)
+    if (!leader_loop_is_running(s->loop))
         return sw_err_set(err, SW_E_UNAVAILABLE,
                           "the backup was interrupted by a change of the leader");
     return snapshots_check_writable(s->view, err);
@@ -125,22 +124,17 @@ static void on_job_done(void *arg, json_t *result, const struct sw_err *failed)
 {
     struct snapshots *s = arg;
     const int64_t now_ns = sw_now_ns();
-    const struct snapshot_outcome outcome = { now_ns - (sw_mono_ns() - s->started_ns), now_ns,
-                                              failed != NULL ? failed->msg : NULL, result };
-    struct sw_err err;
-    struct txn *x;
 
     assert(s->state == RUNNING);
-    s->job = NULL;
-    if (check_may_continue(s, &err) < 0) {
-        end_run(s, NULL, &err);
-        return;
-    }
     s->state = RECORDING;
-    x = txn_new(proposer_keys(s->proposer), now_ns, proposer_random());
-    snapshot_record_run(s->view, &outcome, x);
-    if (proposer_propose_all(s->proposer, x, on_recorded, s, &err) < 0)
-        on_recorded(s, 0, &err);
+    s->job = NULL;
+    s->result = json_incref(result);
+    if (failed != NULL)
+        s->failure = *failed;
+    s->outcome = (struct snapshot_outcome){ now_ns - (sw_mono_ns() - s->started_ns), now_ns,
+                                            failed != NULL ? s->failure.msg : NULL, s->result };
+    s->record_until_ns = sw_mono_ns() + RECORD_NS;
+    leader_loop_wake(s->loop, 0);
 }
 
 static void on_job_progress(void *arg, json_t *line)
@@ -173,84 +167,97 @@ static void start_run(struct snapshots *s)
         on_job_done(s, NULL, &err);
 }
 
-static void step(void *arg)
+/* Ends the run and refuses the requests if they are no longer possible. Return: true if runs are. */
+static bool enforce_conditions(struct snapshots *s)
+{
+    struct sw_err err;
+
+    if (s->state != IDLE && check_may_continue(s, &err) < 0)
+        end_run(s, NULL, &err);
+    if (check_may_start(s, &err) == 0)
+        return true;
+    notify(&s->queued, NULL, &err);
+    return false;
+}
+
+static int64_t step(void *arg, struct txn *x)
 {
     struct snapshots *s = arg;
     const int64_t now_ns = sw_now_ns();
     const int64_t due_ns = snapshot_due_ns(s->view, now_ns);
     const int64_t wait_ns = SW_MAX(due_ns - now_ns, s->not_before_ns - sw_mono_ns());
-    struct sw_err err;
 
-    if (s->state == RUNNING && check_may_continue(s, &err) < 0)
-        end_run(s, NULL, &err);
-    if (check_may_start(s, &err) < 0)
-        notify(&s->queued, NULL, &err);
-    else if (s->state == IDLE && (!sw_list_empty(&s->queued) || (due_ns != 0 && wait_ns <= 0)))
+    if (!enforce_conditions(s) || s->state == RUNNING)
+        return LEADER_LOOP_NEVER;
+    if (s->state == RECORDING)
+        snapshot_record_run(s->view, &s->outcome, x);
+    else if (!sw_list_empty(&s->queued) || (due_ns != 0 && wait_ns <= 0))
         start_run(s);
-    else if (s->state == IDLE && due_ns != 0)
-        sw_timer_start(&s->timer, (uint64_t)(SW_MIN(wait_ns, RECHECK_NS) / SW_NS_PER_MS) + 1);
+    else if (due_ns != 0)
+        return wait_ns / SW_NS_PER_MS + 1;
+    return LEADER_LOOP_NEVER;
 }
 
-static void on_change(void *arg, const struct view *v, const struct view_change *c)
+static void forget_used_password(struct snapshots *s)
+{
+    if (snapshot_schedule(s->view) != NULL)
+        sw_wipe(s->password, sizeof(s->password));
+}
+
+static bool on_change(void *arg, const struct view_change *c)
+{
+    if (!snapshot_changed(c))
+        return false;
+    forget_used_password(arg);
+    return true;
+}
+
+static void start(void *arg)
 {
     struct snapshots *s = arg;
 
-    if (!snapshot_changed(c))
-        return;
-    if (snapshot_schedule(v) != NULL)
-        sw_wipe(s->password, sizeof(s->password));
-    step_soon(s);
+    s->not_before_ns = sw_mono_ns() + SETTLE_NS;
+    forget_used_password(s);
 }
 
-struct snapshots *snapshots_new(struct uv_loop_s *loop, struct view *view,
-                                struct proposer *proposer, const struct snapshot_sessions *sessions)
+static void stop(void *arg)
+{
+    (void)enforce_conditions(arg);
+}
+
+const struct leader_loop_ops snapshots_loop_ops = {
+    .start = start,
+    .stop = stop,
+    .on_change = on_change,
+    .step = step,
+    .on_outcome = on_outcome,
+    .free = sw_free,
+};
+
+struct snapshots *snapshots_new(struct leader_loop *loop, const struct snapshot_sessions *sessions)
 {
     struct snapshots *s = sw_malloc(sizeof(*s));
 
-    *s = (struct snapshots){ .view = view,
-                             .proposer = proposer,
-                             .sessions = *sessions,
-                             .observer = { .on_change = on_change, .arg = s } };
+    *s = (struct snapshots){ .loop = loop, .view = sessions->view, .sessions = *sessions };
     sw_list_init(&s->queued);
     sw_list_init(&s->waiters);
-    sw_timer_init(&s->timer, loop, step, s);
-    view_observe(view, &s->observer);
     return s;
-}
-
-void snapshots_set_leading(struct snapshots *s, bool leading)
-{
-    s->leading = leading && !s->stopped;
-    s->not_before_ns = sw_mono_ns() + SETTLE_NS;
-    step_soon(s);
-}
-
-void snapshots_stop(struct snapshots *s)
-{
-    if (s == NULL || s->stopped)
-        return;
-    s->stopped = true;
-    s->leading = false;
-    step(s);
-    sw_timer_fini(&s->timer);
-    view_unobserve(&s->observer);
-}
-
-void snapshots_free(struct snapshots *s)
-{
-    snapshots_stop(s);
-    sw_free(s);
 }
 
 void snapshots_request(struct snapshots *s, struct snapshot_waiter *w)
 {
     json_auto_t *line =
         json_pack("{s:s,s:s}", "id", "backup", "status", "waiting for the one in progress");
+    struct sw_err err;
 
+    if (check_may_start(s, &err) < 0) {
+        w->done(w->arg, NULL, &err);
+        return;
+    }
     if (s->state != IDLE)
         w->on_progress(w->arg, line);
     sw_list_push_back(&s->queued, &w->link);
-    step_soon(s);
+    leader_loop_wake(s->loop, 0);
 }
 
 bool snapshots_is_running(const struct snapshots *s)

@@ -6,7 +6,7 @@
 #define SWARM_MANAGER_BACKUP_SCHEDULED_SNAPSHOT_H
 
 #include "manager/backup/scheduled/job.h"
-#include "manager/leader/proposer.h"
+#include "manager/leader/runner.h"
 
 struct snapshots; /* opaque */
 
@@ -19,21 +19,16 @@ struct snapshot_waiter {
     void *arg;
 };
 
-/** snapshots_new() - @sessions is copied, and the rest borrowed. */
-struct snapshots *snapshots_new(struct uv_loop_s *loop, struct view *view,
-                                struct proposer *proposer,
-                                const struct snapshot_sessions *sessions);
-/** snapshots_stop() - cancel the run, and start none from now on. NULL is legal. */
-void snapshots_stop(struct snapshots *s);
-/** snapshots_free() - call it after snapshots_stop(), when the proposer has nothing pending. */
-void snapshots_free(struct snapshots *s);
-/** snapshots_set_leading() - this manager has gained or lost the leadership. */
-void snapshots_set_leading(struct snapshots *s, bool leading);
+extern const struct leader_loop_ops snapshots_loop_ops;
+
+/** snapshots_new() - the state for snapshots_loop_ops. @sessions is copied. */
+struct snapshots *snapshots_new(struct leader_loop *loop, const struct snapshot_sessions *sessions);
 
 /** snapshots_check_writable() - Return: 0; SW_E_NOT_FOUND without a schedule; SW_E_PRECONDITION while
  * backups are held after a restore. */
 int snapshots_check_writable(const struct view *v, struct sw_err *err);
-/** snapshots_request() - make a backup that begins after this call. @w is borrowed until done(). */
+/** snapshots_request() - make a backup that begins after this call. @w is borrowed until done(),
+ * which runs inside this call if no backup can be made. */
 void snapshots_request(struct snapshots *s, struct snapshot_waiter *w);
 /** snapshots_is_running() - true during a run. */
 bool snapshots_is_running(const struct snapshots *s);

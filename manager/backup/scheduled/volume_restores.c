@@ -6,29 +6,27 @@
 #include "common/base/alloc.h"
 #include "common/base/text.h"
 #include "common/base/time.h"
-#include "common/io/timer.h"
 #include "common/log/log.h"
 #include "manager/backup/volume_restore/restore.h"
-#include "manager/leader/proposer.h"
 #include "proto/pb.h"
 
-#define POLL_MS  100
+#define POLL_MS  100 /* until the node has reported the volumes */
 #define RETRY_NS (2 * SW_NS_PER_S)
 /* A stage is given up when it has failed both this often and for this long. */
 #define FAILURES_MAX 3
 #define PATIENCE_NS  (60 * SW_NS_PER_S)
 
 struct volume_restores {
-    struct volume_restores_options o;
-    struct view_observer observer;
-    struct sw_timer poll;
-    bool proposing;
-    bool freed; /* while @proposing */
+    struct leader_loop *loop;
+    const struct view *view;
+    struct snapshot_sessions sessions;
 
     /* The work on one stage of one restore. */
     uint64_t key; /* 0: none */
     Swarm__V1__VolumeRestore__Stage stage;
     struct snapshot_job *job;
+    json_t *result;       /* of the job, until the next stage is committed */
+    struct sw_err reason; /* for giving up; code 0 otherwise */
     json_t *progress;
     bool commit_sent;
     unsigned failures;
@@ -39,16 +37,20 @@ struct volume_restores {
 static const Swarm__V1__Resource *current(const struct volume_restores *all)
 {
     const Swarm__V1__Resource *stored =
-        resource_by_key(all->o.view, RESOURCE_VOLUME_RESTORE, all->key);
+        resource_by_key(all->view, RESOURCE_VOLUME_RESTORE, all->key);
 
-    return stored != NULL && volume_restore_of(all->o.view, stored)->stage == all->stage ? stored
-                                                                                         : NULL;
+    return stored != NULL && volume_restore_of(all->view, stored)->stage == all->stage ? stored
+                                                                                       : NULL;
 }
 
-static void end_stage(struct volume_restores *all)
+static void end_stage(void *arg)
 {
+    struct volume_restores *all = arg;
+
     snapshot_job_cancel(sw_steal(all->job));
+    json_decref(sw_steal(all->result));
     json_decref(sw_steal(all->progress));
+    all->reason.code = 0;
     all->key = 0;
     all->commit_sent = false;
     all->failures = 0;
@@ -57,37 +59,12 @@ static void end_stage(struct volume_restores *all)
 
 /* ---- writing --------------------------------------------------------------------------------- */
 
-static struct txn *begin(const struct volume_restores *all)
+static void give_up(struct volume_restores *all, const Swarm__V1__Resource *stored,
+                    const struct sw_err *reason)
 {
-    return txn_new(proposer_keys(all->o.proposer), sw_now_ns(), proposer_random());
-}
-
-static void on_proposed(void *arg, uint64_t index, const struct sw_err *err)
-{
-    struct volume_restores *all = arg;
-
-    (void)index;
-    (void)err;
-    all->proposing = false;
-    if (all->freed)
-        sw_free(all);
-}
-
-/* If @x is not committed, the stage is repeated. */
-static void propose(struct volume_restores *all, struct txn *x)
-{
-    struct sw_err ignored;
-
-    all->proposing = proposer_propose_all(all->o.proposer, x, on_proposed, all, &ignored) == 0;
-}
-
-static void give_up(struct volume_restores *all, const Swarm__V1__Resource *stored, const char *why)
-{
-    struct txn *x = begin(all);
-
-    log_warn("volume restore failed restore=%s error=\"%s\"", stored->name, why);
-    volume_restore_fail(all->o.view, stored, why, x);
-    propose(all, x);
+    log_warn("volume restore failed restore=%s error=\"%s\"", stored->name, reason->msg);
+    all->reason = *reason;
+    leader_loop_wake(all->loop, 0);
 }
 
 static void on_failure(struct volume_restores *all, const Swarm__V1__Resource *stored,
@@ -106,38 +83,36 @@ static void on_failure(struct volume_restores *all, const Swarm__V1__Resource *s
         if (all->commit_sent && !permanent)
             (void)sw_err_wrap(
                 &err, "the files may have been replaced, but the node has not confirmed it");
-        give_up(all, stored, err.msg);
+        give_up(all, stored, &err);
     } else if (all->stage != RESTORE_STAGE(ACTIVATING)) {
         sw_text_repair(err.msg);
         json_decref(all->progress);
         all->progress = json_pack("{s:s+}", "status", "trying again: ", err.msg);
         all->retry_ns = sw_mono_ns() + RETRY_NS;
     }
+    leader_loop_wake(all->loop, POLL_MS);
 }
 
-/* @result: of the stage's job; ACTIVATING has none. */
-static void advance(struct volume_restores *all, const Swarm__V1__Resource *stored,
-                    const json_t *result)
+static void advance(struct volume_restores *all, const Swarm__V1__Resource *stored, struct txn *x)
 {
     SW_CLEANUP(pb_free_ptr)
-    Swarm__V1__VolumeRestore *next = pb_clone(volume_restore_of(all->o.view, stored));
-    struct txn *x = begin(all);
+    Swarm__V1__VolumeRestore *next = pb_clone(volume_restore_of(all->view, stored));
     struct sw_err err;
     int r = 0;
 
     if (all->stage == RESTORE_STAGE(PLANNING))
-        r = volume_restore_plan(all->o.view, result, next, &err);
+        r = volume_restore_plan(all->view, all->result, next, &err);
     else if (all->stage == RESTORE_STAGE(RESTORING))
-        volume_restore_committed(next, result);
+        volume_restore_committed(next, all->result);
     else
-        r = volume_restore_activate(all->o.view, next, sw_now_ns(), x, &err);
+        r = volume_restore_activate(all->view, next, sw_now_ns(), x, &err);
     if (r < 0) {
-        txn_free(x);
+        leader_loop_discard(all->loop);
+        json_decref(sw_steal(all->result));
         on_failure(all, stored, &err);
         return;
     }
     resource_update(x, stored, next);
-    propose(all, x);
 }
 
 /* ---- jobs ------------------------------------------------------------------------------------ */
@@ -162,7 +137,8 @@ static void on_job_done(void *arg, json_t *result, const struct sw_err *failed)
     if (stored != NULL && failed != NULL)
         on_failure(all, stored, failed);
     else if (stored != NULL)
-        advance(all, stored, result);
+        all->result = json_incref(result);
+    leader_loop_wake(all->loop, 0);
 }
 
 static json_t *restore_body(const char *id, const Swarm__V1__VolumeRestore *r,
@@ -181,8 +157,8 @@ static json_t *restore_body(const char *id, const Swarm__V1__VolumeRestore *r,
 static int start_job(struct volume_restores *all, const Swarm__V1__Resource *stored,
                      struct sw_err *err)
 {
-    const Swarm__V1__VolumeRestore *r = volume_restore_of(all->o.view, stored);
-    const struct view_node *node = view_node(all->o.view, r->node);
+    const Swarm__V1__VolumeRestore *r = volume_restore_of(all->view, stored);
+    const struct view_node *node = view_node(all->view, r->node);
     struct snapshot_job_options job = { .on_progress = on_progress,
                                         .done = on_job_done,
                                         .arg = all };
@@ -198,75 +174,66 @@ static int start_job(struct volume_restores *all, const Swarm__V1__Resource *sto
         return sw_err_set(err, SW_E_NOT_FOUND, "node %s was removed", r->hostname);
     }
     job.body = body;
-    return snapshot_job_start(&all->job, &all->o.sessions, &job, err);
+    return snapshot_job_start(&all->job, &all->sessions, &job, err);
 }
 
 /* ---- the loop -------------------------------------------------------------------------------- */
 
-/* Followers poll too while there is a restore, and so notice when they have been elected. */
-static void on_poll(void *arg)
+static int64_t step(void *arg, struct txn *x)
 {
     struct volume_restores *all = arg;
-    const Swarm__V1__Resource *stored = volume_restore_next(all->o.view);
-    const bool has_work = stored != NULL && all->o.is_leader(all->o.sessions.arg);
+    const Swarm__V1__Resource *stored = volume_restore_next(all->view);
     const Swarm__V1__VolumeRestore *r;
     struct sw_err err;
 
-    if (stored != NULL)
-        sw_timer_start(&all->poll, POLL_MS);
-    if (!has_work || stored != current(all))
+    if (stored == NULL || stored != current(all))
         end_stage(all);
-    if (!has_work || all->job != NULL || all->proposing || sw_mono_ns() < all->retry_ns)
-        return;
-    r = volume_restore_of(all->o.view, stored);
+    if (stored == NULL || all->job != NULL)
+        return LEADER_LOOP_NEVER;
+    if (sw_mono_ns() < all->retry_ns)
+        return (all->retry_ns - sw_mono_ns()) / SW_NS_PER_MS + 1;
+    r = volume_restore_of(all->view, stored);
     all->key = stored->meta->key;
     all->stage = r->stage;
-    if (r->restored_ns != view_cluster(all->o.view)->restored_ns)
-        give_up(all, stored, "the cluster was restored from a backup meanwhile");
-    else if (r->stage == RESTORE_STAGE(ACTIVATING))
-        advance(all, stored, NULL);
-    else if (start_job(all, stored, &err) < 0)
+    if (all->reason.code != 0) {
+        volume_restore_fail(all->view, stored, all->reason.msg, x);
+    } else if (r->restored_ns != view_cluster(all->view)->restored_ns) {
+        (void)sw_err_set(&err, SW_E_CANCELED, "the cluster was restored from a backup meanwhile");
+        give_up(all, stored, &err);
+    } else if (all->result != NULL || r->stage == RESTORE_STAGE(ACTIVATING)) {
+        advance(all, stored, x);
+    } else if (start_job(all, stored, &err) < 0) {
         on_failure(all, stored, &err);
+    }
+    return LEADER_LOOP_NEVER;
 }
 
-static void poll_soon(void *arg, const struct view *v)
+static bool on_change(void *arg, const struct view_change *c)
 {
-    struct volume_restores *all = arg;
-
-    (void)v;
-    sw_timer_start(&all->poll, 0);
+    (void)arg;
+    return resource_changed(c, RESOURCE_VOLUME_RESTORE) != NULL;
 }
 
-static void on_change(void *arg, const struct view *v, const struct view_change *c)
+static bool is_needed(const struct view *v)
 {
-    if (resource_changed(c, RESOURCE_VOLUME_RESTORE) != NULL)
-        poll_soon(arg, v);
+    return resource_after(v, RESOURCE_VOLUME_RESTORE, 0) != NULL;
 }
 
-struct volume_restores *volume_restores_new(const struct volume_restores_options *o)
-{
-    struct volume_restores *all = sw_calloc(1, sizeof(*all));
+const struct leader_loop_ops volume_restores_loop_ops = {
+    .is_needed = is_needed,
+    .stop = end_stage,
+    .on_change = on_change,
+    .step = step,
+    .free = sw_free,
+};
 
-    all->o = *o;
-    all->observer =
-        (struct view_observer){ .on_change = on_change, .on_reset = poll_soon, .arg = all };
-    view_observe(o->view, &all->observer);
-    sw_timer_init(&all->poll, o->loop, on_poll, all);
-    if (volume_restore_next(o->view) != NULL)
-        poll_soon(all, o->view);
+struct volume_restores *volume_restores_new(struct leader_loop *loop,
+                                            const struct snapshot_sessions *sessions)
+{
+    struct volume_restores *all = sw_malloc(sizeof(*all));
+
+    *all = (struct volume_restores){ .loop = loop, .view = sessions->view, .sessions = *sessions };
     return all;
-}
-
-void volume_restores_free(struct volume_restores *all)
-{
-    if (all == NULL)
-        return;
-    end_stage(all);
-    view_unobserve(&all->observer);
-    sw_timer_fini(&all->poll);
-    all->freed = true;
-    if (!all->proposing)
-        sw_free(all);
 }
 
 json_t *volume_restores_progress(const struct volume_restores *all, uint64_t key)

@@ -5,21 +5,15 @@
 #define SWARM_MANAGER_BACKUP_SCHEDULED_VOLUME_RESTORES_H
 
 #include "manager/backup/scheduled/job.h"
+#include "manager/leader/runner.h"
 
-struct proposer;
 struct volume_restores; /* opaque */
 
-struct volume_restores_options { /* the members are borrowed */
-    struct uv_loop_s *loop;
-    struct view *view;
-    struct proposer *proposer;
-    struct snapshot_sessions sessions;
-    bool (*is_leader)(void *arg); /* with @sessions.arg */
-};
+extern const struct leader_loop_ops volume_restores_loop_ops;
 
-/** volume_restores_new() - @o is copied. Return: release with volume_restores_free(). */
-struct volume_restores *volume_restores_new(const struct volume_restores_options *o);
-void volume_restores_free(struct volume_restores *all);
+/** volume_restores_new() - the state for volume_restores_loop_ops. @sessions is copied. */
+struct volume_restores *volume_restores_new(struct leader_loop *loop,
+                                            const struct snapshot_sessions *sessions);
 
 /** volume_restores_progress() - the last progress line of the restore whose resource has @key. Borrowed; NULL
  * if there is none. */

@@ -3,8 +3,8 @@
  * How it works. There are two channels, each with a notifier (policy/notifier.h). The leader runs
  * one for the problems of nodes and services, whose state is in the cluster object. Every manager
  * runs one for what keeps it from committing, whose state is its own (policy/local.h). The leader also
- * pings the heartbeats. Every event only schedules run(), which steps all three and sets the timer to
- * the earliest time that they ask for. */
+ * pings the heartbeats. The leader's two parts are a loop of manager/leader/runner.h. The local channel
+ * has a timer of its own, because it must work without a leader, a view or a commit. */
 #include "manager/status/alerts/alerts.h"
 
 #include <errno.h>
@@ -14,7 +14,6 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/io/timer.h"
-#include "common/io/turn_queue.h"
 #include "common/log/log.h"
 #include "manager/status/alerts/policy/findings.h"
 #include "manager/status/alerts/policy/heartbeat.h"
@@ -57,30 +56,26 @@ struct heartbeats {
 
 struct alerts {
     struct alerts_options o;
-    struct sw_timer timer; /* the timer and the turn are created on first use */
-    int64_t timer_at_ms;   /* monotonic */
-    struct sw_turn turn;
-
+    struct leader_loop *loop;
     struct alert_findings
         *findings;           /* NULL unless this manager leads and a webhook gets messages */
     struct channel *cluster; /* likewise */
 
     struct heartbeats *heartbeats; /* NULL unless this manager leads and there is a webhook */
 
+    struct sw_timer timer; /* for @local; created on first use */
     struct channel *local; /* NULL until it is needed */
     int64_t leaderless_ms; /* since when there has been no leader; 0 if there is one */
     int64_t unwritable_ms; /* since when this manager cannot write; 0 if it can */
     char unwritable[SW_ERR_MSG_MAX];
 
     bool stopped;
-    bool proposing;
     bool confirming; /* a read barrier is pending */
     bool had_leader; /* at some time since the start */
     bool knows_writable;
 };
 
-static void on_timer(void *arg);
-static void run(void *arg);
+static void run_local(void *arg);
 
 static int64_t wall_ms(void)
 {
@@ -88,40 +83,25 @@ static int64_t wall_ms(void)
 }
 
 /* Return: NULL if there is no webhook, or alerts are held. */
+static const Swarm__V1__Alerts *stored_state(const struct view *v)
+{
+    const Swarm__V1__Cluster *c = view_cluster(v);
+
+    return c != NULL && !holds_is_held(v, HOLD_ALERTS) ? c->alerts : NULL;
+}
+
 static const Swarm__V1__Alerts *cluster_state(const struct alerts *a)
 {
-    const Swarm__V1__Cluster *c = view_cluster(a->o.view);
-
-    return c != NULL && !holds_is_held(a->o.view, HOLD_ALERTS) ? c->alerts : NULL;
+    return stored_state(a->o.view);
 }
 
-static void init_timer(struct alerts *a)
+static void wake_local(struct alerts *a)
 {
-    if (a->turn.handle == NULL) {
-        sw_turn_init(&a->turn, a->o.loop, run, a);
-        sw_turn_share(&a->turn, a->o.turns);
-    }
-    if (a->timer.handle == NULL)
-        sw_timer_init(&a->timer, a->o.loop, on_timer, a);
-}
-
-/* Schedules run() in @delay_ms at the latest. */
-static void wake(struct alerts *a, int64_t delay_ms)
-{
-    int64_t at_ms = sw_mono_ns() / SW_NS_PER_MS + delay_ms;
-
     if (a->stopped)
         return;
-    init_timer(a);
-    if (sw_timer_is_running(&a->timer) && a->timer_at_ms <= at_ms)
-        return;
-    a->timer_at_ms = at_ms;
-    sw_timer_start(&a->timer, (uint64_t)delay_ms);
-}
-
-static void on_timer(void *arg)
-{
-    sw_turn_ask(&((struct alerts *)arg)->turn);
+    if (a->timer.handle == NULL)
+        sw_timer_init(&a->timer, a->o.loop, run_local, a);
+    sw_timer_start(&a->timer, 0);
 }
 
 /* ---- channels -------------------------------------------------------------------------------- */
@@ -148,6 +128,7 @@ static const Swarm__V1__AlertWebhook *webhook_of(const struct channel *c, struct
 static void on_posted(void *arg)
 {
     struct slot *s = arg;
+    struct alerts *a = s->channel->alerts;
     struct alert_delivery *d = s->delivery;
     const Swarm__V1__AlertWebhook *w = webhook_of(s->channel, d);
 
@@ -155,7 +136,10 @@ static void on_posted(void *arg)
         log_warn("alert not delivered webhook=%s attempt=%u: %s", w->name, d->result.attempts + 1,
                  d->result.error);
     d->state = ALERT_DELIVERY_DONE;
-    wake(s->channel->alerts, 0);
+    if (s->channel == a->local)
+        wake_local(a);
+    else
+        leader_loop_wake(a->loop, 0);
 }
 
 static void post(void *arg, struct alert_delivery *d, const Swarm__V1__AlertWebhook *w,
@@ -202,7 +186,7 @@ static void on_pinged(void *arg)
     if (w != NULL && p->result.error[0] != '\0' && !p->failing)
         log_warn("heartbeat not delivered webhook=%s: %s", w->name, p->result.error);
     alert_ping_done(p);
-    wake(s->alerts, 0);
+    leader_loop_wake(s->alerts->loop, 0);
 }
 
 static void ping(void *arg, struct alert_ping *p, const Swarm__V1__AlertWebhook *w)
@@ -229,7 +213,7 @@ static void on_confirmed(void *arg, int status, uint64_t index, int result)
     a->confirming = false;
     if (status == 0 && may_ping(a))
         alert_pinger_start(&a->heartbeats->pinger, cluster_state(a), wall_ms());
-    wake(a, status == 0 ? 0 : RETRY_MS);
+    leader_loop_wake(a->loop, status == 0 ? 0 : RETRY_MS);
 }
 
 /* A leader that is cut off does not know that at once, so a quorum confirms it before each ping. */
@@ -269,34 +253,16 @@ void alerts_describe(const struct alerts *a, Swarm__V1__AlertWebhook *w)
 
 static void on_problems_changed(void *arg)
 {
-    wake(arg, SEARCH_PAUSE_MS);
-}
-
-static void on_decided(void *arg, uint64_t index, const struct sw_err *err)
-{
-    struct alerts *a = arg;
-
-    (void)index;
-    a->proposing = false;
-    if (err->code != 0)
-        log_debug("alerts not stored: %s", err->msg);
-    wake(a, err->code == 0 ? 0 : RETRY_MS);
+    leader_loop_wake(((struct alerts *)arg)->loop, SEARCH_PAUSE_MS);
 }
 
 /* @next is owned. The change is conditional on the version of the cluster object. */
-static int propose(struct alerts *a, Swarm__V1__Alerts *next)
+static void store_state(const struct view *v, Swarm__V1__Alerts *next, struct txn *x)
 {
-    const struct view_object *o = view_object(a->o.view, view_cluster(a->o.view)->meta->key);
-    struct txn *x = txn_new(proposer_keys(a->o.proposer), sw_now_ns(), proposer_random());
-    Swarm__V1__Cluster *copy = txn_edit(x, o);
-    struct sw_err err;
-    int r;
+    Swarm__V1__Cluster *copy = txn_edit(x, view_object(v, view_cluster(v)->meta->key));
 
     pb_free(copy->alerts);
     copy->alerts = next;
-    r = proposer_propose_all(a->o.proposer, x, on_decided, a, &err);
-    a->proposing = r == 0;
-    return r;
 }
 
 static void stop_cluster(struct alerts *a)
@@ -306,7 +272,8 @@ static void stop_cluster(struct alerts *a)
 }
 
 /* Return: the state to commit, for pb_free(); NULL if nothing changes. */
-static Swarm__V1__Alerts *step_cluster(struct alerts *a, int64_t now_ms, int64_t *due_ms)
+static Swarm__V1__Alerts *step_cluster(struct alerts *a, bool may_commit, int64_t now_ms,
+                                       int64_t *due_ms)
 {
     const Swarm__V1__Alerts *stored = cluster_state(a);
     Swarm__V1__Alerts *next = NULL;
@@ -324,29 +291,48 @@ static Swarm__V1__Alerts *step_cluster(struct alerts *a, int64_t now_ms, int64_t
         a->cluster = channel_new(a);
     r = alert_findings_update(a->findings, now_ms, &in, &search_ms);
     if (r == ALERT_FINDINGS_MORE)
-        sw_turn_ask(&a->turn);
+        leader_loop_wake(a->loop, 0);
     if (search_ms != 0)
         alert_note_due(due_ms, SW_MAX(search_ms, now_ms + SEARCH_PAUSE_MS));
-    if (r == 0 && !a->proposing)
+    if (r == 0 && may_commit)
         alert_notifier_step(&a->cluster->notifier, stored, &in, &next, due_ms);
     return next;
 }
 
-static int step_leader(struct alerts *a, int64_t now_ms, int64_t *due_ms)
+static int64_t step(void *arg, struct txn *x)
 {
+    struct alerts *a = arg;
+    const int64_t now_ms = wall_ms();
     Swarm__V1__Alerts *next;
+    int64_t due_ms = 0;
 
-    if (cluster_state(a) == NULL || !a->o.is_leader(a->o.arg)) {
-        stop_cluster(a);
-        stop_heartbeats(a);
-        return 0;
-    }
-    step_heartbeats(a, now_ms, due_ms);
-    next = step_cluster(a, now_ms, due_ms);
-    if (!a->proposing)
+    step_heartbeats(a, now_ms, &due_ms);
+    next = step_cluster(a, x != NULL, now_ms, &due_ms);
+    if (x != NULL)
         alert_pinger_record(&a->heartbeats->pinger, cluster_state(a), &next);
-    return next != NULL ? propose(a, next) : 0;
+    if (next != NULL)
+        store_state(a->o.view, next, x);
+    return due_ms != 0 ? due_ms - now_ms : LEADER_LOOP_NEVER;
 }
+
+static void stop(void *arg)
+{
+    stop_cluster(arg);
+    stop_heartbeats(arg);
+}
+
+static bool is_needed(const struct view *v)
+{
+    return stored_state(v) != NULL;
+}
+
+const struct leader_loop_ops alerts_loop_ops = {
+    .is_needed = is_needed,
+    .stop = stop,
+    .step = step,
+    .free = sw_free,
+    .steps_while_proposing = true,
+};
 
 /* ---- this manager's own problems ------------------------------------------------------------- */
 
@@ -445,26 +431,25 @@ bool alerts_is_reporting(const struct alerts *a)
 
 /* ---- running --------------------------------------------------------------------------------- */
 
-static void run(void *arg)
+static void run_local(void *arg)
 {
     struct alerts *a = arg;
-    int64_t now_ms = wall_ms();
+    const int64_t now_ms = wall_ms();
     int64_t due_ms = 0;
 
-    if (step_leader(a, now_ms, &due_ms) < 0)
-        wake(a, RETRY_MS);
     if (update_own_webhooks(a) < 0)
-        wake(a, RETRY_MS);
+        due_ms = now_ms + RETRY_MS;
     step_local(a, now_ms, &due_ms);
-    if (due_ms != 0)
-        wake(a, SW_MIN(due_ms - now_ms, (int64_t)TIMER_MAX_MS));
+    if (due_ms != 0 && !sw_timer_is_running(&a->timer))
+        sw_timer_start(&a->timer, (uint64_t)SW_MIN(SW_MAX(due_ms - now_ms, 1), TIMER_MAX_MS));
 }
 
 void alerts_changed(struct alerts *a)
 {
-    if (cluster_state(a) != NULL || a->heartbeats != NULL || a->o.own_webhooks(a->o.arg) != NULL ||
+    leader_loop_wake(a->loop, 0);
+    if (cluster_state(a) != NULL || a->o.own_webhooks(a->o.arg) != NULL ||
         a->o.own_state(a->o.arg) != NULL)
-        wake(a, 0);
+        wake_local(a);
 }
 
 void alerts_set_leader(struct alerts *a, bool has_leader)
@@ -485,25 +470,18 @@ void alerts_set_unwritable(struct alerts *a, int64_t since_ms, const char *error
     alerts_changed(a);
 }
 
-struct alerts *alerts_new(const struct alerts_options *o)
+struct alerts *alerts_new(struct leader_loop *loop, const struct alerts_options *o)
 {
     struct alerts *a = sw_calloc(1, sizeof(*a));
 
     a->o = *o;
+    a->loop = loop;
     return a;
 }
 
 void alerts_stop(struct alerts *a)
 {
     a->stopped = true;
-    stop_cluster(a);
-    stop_heartbeats(a);
     channel_free(sw_steal(a->local));
     sw_timer_fini(&a->timer);
-    sw_turn_fini(&a->turn);
-}
-
-void alerts_free(struct alerts *a)
-{
-    sw_free(a);
 }

@@ -7,21 +7,18 @@
 #define SWARM_MANAGER_STATUS_ALERTS_ALERTS_H
 
 #include "manager/leader/node_request.h"
-#include "manager/leader/proposer.h"
+#include "manager/leader/runner.h"
+#include "manager/state/consensus/consensus.h"
 #include "manager/view/view.h"
 
 struct problem_monitor;
-struct sw_turn_queue;
 struct alerts; /* opaque */
 
 struct alerts_options { /* all borrowed */
     struct uv_loop_s *loop;
-    struct sw_turn_queue *turns; /* may be NULL */
     struct view *view;
     struct problem_monitor *problems;
-    struct proposer *proposer;
     const struct node_conns *conns;
-    bool (*is_leader)(void *arg);
     /** read_barrier() - consensus_read_barrier(). */
     int (*read_barrier)(void *arg, consensus_done_cb *done, void *done_arg, struct sw_err *err);
     /** swarm_id() - the cluster's ID, which is known even while the view is empty. */
@@ -42,15 +39,15 @@ struct alerts_options { /* all borrowed */
     void *arg;
 };
 
-/** alerts_new() - @o is copied. Release the result with alerts_free(). */
-struct alerts *alerts_new(const struct alerts_options *o);
-/** alerts_stop() - cancel all work, and start none from now on. */
-void alerts_stop(struct alerts *a);
-/** alerts_free() - call it after alerts_stop(), when the proposer has nothing pending. */
-void alerts_free(struct alerts *a);
+extern const struct leader_loop_ops alerts_loop_ops;
 
-/** alerts_changed() - the cluster object has changed, or this manager has gained or lost the
- * leadership. It may be called from an observer of the view. */
+/** alerts_new() - the state for alerts_loop_ops. @o is copied. */
+struct alerts *alerts_new(struct leader_loop *loop, const struct alerts_options *o);
+/** alerts_stop() - stop reporting this manager's own problems, which does not depend on the runner.
+ * Call it before runner_free(). */
+void alerts_stop(struct alerts *a);
+
+/** alerts_changed() - the cluster object or a hold has changed. An observer of the view may call it. */
 void alerts_changed(struct alerts *a);
 /** alerts_set_leader() - whether this manager knows of a leader, which may be itself. The first call
  * begins the wait for one. */

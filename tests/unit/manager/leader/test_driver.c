@@ -91,10 +91,26 @@ static void decide(uv_check_t *check)
     }
 }
 
+int proposer_propose_all(struct proposer *p, struct txn *x, proposer_done *done, void *arg,
+                         struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Transaction *txn = NULL;
+
+    proposer_claim(p, txn_next_key(x));
+    assert_int_equal(txn_take(x, &txn), 0);
+    txn_free(x);
+    return proposer_propose(p, txn, done, arg, err);
+}
+
+static void *create(void *owner, struct leader_loop *loop)
+{
+    (void)owner;
+    return driver_new(loop, t.m.view, NULL);
+}
+
 static int setup(void **state)
 {
-    struct driver *d;
-    struct sw_err err;
+    static const struct leader_loop_row row = { "driver", &driver_loop_ops, create };
 
     memset(&t, 0, sizeof(t));
     model_init(&t.m, 5);
@@ -104,21 +120,22 @@ static int setup(void **state)
     (void)uv_check_start(&t.check, decide);
     (void)model_node(&t.m, "n1", 8000000000, 8ll << 30);
     (void)model_create(&t.m, VIEW_SERVICE, build_service("web", 1));
-    assert_int_equal(driver_new(&d, &t.loop, NULL, t.m.view, NULL, &err), 0);
-    *state = d;
+    *state = runner_new(
+        &(struct runner_options){ .loop = &t.loop, .view = t.m.view, .rows = &row, .n_rows = 1 });
     return 0;
 }
 
 static int teardown(void **state)
 {
     t.refuse = 0;
-    driver_free(*state);
+    runner_stop(*state);
     while (t.n > 0)
         (void)uv_run(&t.loop, UV_RUN_NOWAIT);
     uv_close((uv_handle_t *)&t.check, NULL);
     uv_close((uv_handle_t *)&t.idle, NULL);
     (void)uv_run(&t.loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&t.loop), 0);
+    runner_free(*state);
     model_fini(&t.m);
     return 0;
 }
@@ -146,7 +163,7 @@ static void run_for(uint64_t ms)
 static void what_is_refused_for_ever_is_not_proposed_without_pause(void **state)
 {
     t.refuse = UINT_MAX;
-    driver_start(*state);
+    runner_set_leading(*state, true);
     run_for(500);
     assert_in_range(t.proposed, 2, 40);
 }
@@ -154,7 +171,7 @@ static void what_is_refused_for_ever_is_not_proposed_without_pause(void **state)
 static void what_lost_a_race_is_proposed_again(void **state)
 {
     t.refuse = 2;
-    driver_start(*state);
+    runner_set_leading(*state, true);
     while (view_count(t.m.view, VIEW_TASK) == 0)
         (void)uv_run(&t.loop, UV_RUN_ONCE);
     assert_in_range(t.proposed, 3, 8);

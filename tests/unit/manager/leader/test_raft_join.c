@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "common/base/time.h"
 #include "manager/leader/roles_priv.h"
 #include "proto/pb.h"
 #include "tests/unit/common/rpc/world.h"
@@ -69,7 +70,13 @@ void consensus_status(const struct consensus *c, struct consensus_status *out)
     memset(out, 0, sizeof(*out));
 }
 
-/* ---- the leader ---- */
+/* ---- the leader, without its loop ---- */
+
+void leader_loop_wake(struct leader_loop *l, int64_t delay_ms)
+{
+    (void)l;
+    (void)delay_ms;
+}
 
 static struct {
     struct world w;
@@ -126,9 +133,11 @@ static uint64_t joining_node(const struct sw_identity *id)
 
 static int begin(void **state)
 {
+    static struct consensus *const consensus = NULL;
     static struct sw_rpc_method method;
     struct sw_rpc_listen listen;
     struct roles_options o = { .loop = &t.w.loop,
+                               .consensus = &consensus,
                                .identity = identity,
                                .managers = managers,
                                .node_list = node_list,
@@ -138,8 +147,8 @@ static int begin(void **state)
     (void)fake_setup(state);
     world_init(&t.w);
     o.view = f.m.view;
-    assert_int_equal(roles_new(&t.roles, &o, &t.err), 0);
-    roles_start(t.roles, NULL);
+    t.roles = roles_new(NULL, &o);
+    roles_loop_ops.start(t.roles);
     method = (struct sw_rpc_method){ .method = SWARM__V1__METHOD__METHOD_RAFT_JOIN,
                                      .name = "raft.join",
                                      .allow = SW_RPC_MEMBER,
@@ -166,8 +175,8 @@ static int end(void **state)
     sw_rpc_conn_close(t.conn);
     sw_rpc_server_free(t.leader);
     sw_rpc_server_free(t.joiner);
-    roles_free(t.roles);
     world_fini(&t.w);
+    roles_loop_ops.free(t.roles);
     return fake_teardown(state);
 }
 
@@ -184,6 +193,18 @@ static void on_reply(const uint8_t *bytes, size_t len, const struct sw_err *err,
     assert_int_equal(pb_unpack(&swarm__v1__raft_join_reply__descriptor, bytes, len, &reply, &t.err),
                      0);
     t.raft_id = reply->raft_id;
+}
+
+/* What the runner does with the loop. */
+static void step(void)
+{
+    struct txn *x = txn_new(proposer_keys(NULL), sw_now_ns(), proposer_random());
+
+    (void)roles_loop_ops.step(t.roles, x);
+    if (txn_len(x) > 0)
+        model_commit(&f.m, x);
+    else
+        txn_free(x);
 }
 
 static void ask_to_join(void)
@@ -235,12 +256,10 @@ static void new_leader_does_not_remove_a_joining_node(void **state)
     (void)state;
     txn_edit_node(x, view_node(f.m.view, t.node))->status->since_ns = 0;
     model_commit(&f.m, x);
-    roles_on_timer(&t.roles->timer);
-    assert_int_equal(f.n, 0);
+    step();
+    assert_non_null(view_node(f.m.view, t.node));
     t.roles->since_ms -= 10 * 60 * 1000;
-    roles_on_timer(&t.roles->timer);
-    assert_int_equal(f.n, 1);
-    decide();
+    step();
     assert_null(view_node(f.m.view, t.node));
 }
 
