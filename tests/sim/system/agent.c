@@ -19,6 +19,7 @@
 #include "tests/sim/system/cluster.h"
 #include "tests/sim/system/data_plane.h"
 #include "tests/sim/system/https.h"
+#include "tests/sim/system/loops.h"
 #include "tests/sim/system/volume/copies.h"
 #include "tests/sim/system/volume/moves.h"
 #include "tests/sim/system/wrap.h"
@@ -285,7 +286,7 @@ static const char *own_address(void *arg)
 
 static void open_session(void *arg)
 {
-    static struct sw_rpc_method methods[4];
+    static struct sw_rpc_method methods[5];
     struct node *n = arg;
     const struct session_options options = { .loop = &sim.current->loop,
                                              .identity = identity,
@@ -308,6 +309,7 @@ static void open_session(void *arg)
     methods[1] = https_method;
     methods[2] = backups_method;
     methods[3] = acme_method;
+    methods[4] = loops_webhook_method;
     https_agent_started(n);
     memset(n->key_epochs, 0, sizeof(n->key_epochs));
     if (session_new(&n->session, &options, &err) < 0 || listen_for_leader(n, &err) < 0)

@@ -53,6 +53,15 @@ static void on_close(struct sw_rpc_stream *s, const struct sw_err *err, void *ar
     sim_cancel(&((struct run *)arg)->end);
 }
 
+#define DIGEST "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
+
+static json_t *manifest(void)
+{
+    return json_pack("{s:s,s:[{s:s,s:s,s:s,s:s,s:s,s:i}]}", "ID", "0", "Volumes", "NodeID",
+                     workload_pick(VIEW_NODE)->id, "Name", "db", "Snapshot", DIGEST, "SHA256",
+                     DIGEST, "File", "/db.tar", "Size", 1);
+}
+
 static void on_call(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
 {
     static const struct sw_rpc_stream_cb cb = { .on_close = on_close };
@@ -62,6 +71,10 @@ static void on_call(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, v
     (void)arg;
     if (!n->is_manager)
         sim_fail("O19: the worker %s got the recovery key", n->host.name);
+    if (strcmp(sw_json_text(request, "Operation"), "manifest") == 0) {
+        reply(s, json_pack("{s:o}", "aux", manifest()));
+        return;
+    }
     if (strcmp(sw_json_text(request, "Operation"), "create") != 0) {
         reply(s, json_pack("{s:{}}", "aux"));
         return;

@@ -14,6 +14,7 @@
 #include "tests/sim/oracle.h"
 #include "tests/sim/system/cluster.h"
 #include "tests/sim/system/disk.h"
+#include "tests/sim/system/loops.h"
 #include "tests/sim/system/wrap.h"
 
 /* A hash of all objects of a view, kept up to date by an observer. */
@@ -226,8 +227,11 @@ int __wrap_consensus_propose(struct consensus *c, const void *data, size_t len,
                              consensus_done_cb *done, void *arg, struct sw_err *err)
 {
     const struct node *n = sim.current->owner;
-    struct proposal *p = sim_alloc(sizeof(*p));
+    struct proposal *p;
 
+    if (loops_refuses())
+        return loops_refuse(done, arg, err);
+    p = sim_alloc(sizeof(*p));
     *p = (struct proposal){ sim.steps, view_index(n->manager->view) };
     free(sw_map_del(&proposals, sw_hash_bytes(data, len)));
     put(&proposals, sw_hash_bytes(data, len), p);

@@ -24,6 +24,7 @@ static const char usage[] =
     "usage: sim_system [--seed N] [--seeds COUNT] [--replay] [--keep-going] [--summary] [-v]\n"
     "                  [--replaced-leader] [--cron] [--https] [--exclusive] [--volumes] "
     "[--combinations]\n"
+    "                  [--backups] [--loops]\n"
     "  --seed N        the first seed (default 1)\n"
     "  --seeds COUNT   how many consecutive seeds to run (default 1)\n"
     "  --replay        run each seed twice and compare the hashes of the traces\n"
@@ -36,6 +37,7 @@ static const char usage[] =
     "  --volumes       run services with local volumes, and check their data\n"
     "  --combinations  run services with random combinations of settings, and check progress\n"
     "  --backups       run only scheduled backups, and check what the leader records\n"
+    "  --loops         refuse the commits of each loop of the leader, and change the leader\n"
     "  --cron          run scheduled jobs instead of the random operator\n";
 
 static const struct scenario {
@@ -45,6 +47,7 @@ static const struct scenario {
     { "", scenario_run },
     { "replaced-leader", scenario_replaced_leader },
     { "backups", scenario_backups },
+    { "loops", scenario_loops },
     { "cron", scenario_cron },
     { "https", scenario_https },
     { "exclusive", scenario_exclusive },
@@ -155,19 +158,13 @@ static const struct scenario *find_scenario(const char *option)
 static bool parse_options(int argc, char **argv, struct options *o)
 {
     static const struct option known[] = {
-        { "seed", required_argument, NULL, 's' },
-        { "seeds", required_argument, NULL, 'n' },
-        { "replay", no_argument, NULL, 'r' },
-        { "keep-going", no_argument, NULL, 'k' },
-        { "summary", no_argument, NULL, 'm' },
-        { "replaced-leader", no_argument, NULL, 'c' },
-        { "backups", no_argument, NULL, 'c' },
-        { "cron", no_argument, NULL, 'c' },
-        { "https", no_argument, NULL, 'c' },
-        { "exclusive", no_argument, NULL, 'c' },
-        { "volumes", no_argument, NULL, 'c' },
-        { "combinations", no_argument, NULL, 'c' },
-        { NULL, 0, NULL, 0 },
+        { "seed", required_argument, NULL, 's' },   { "seeds", required_argument, NULL, 'n' },
+        { "replay", no_argument, NULL, 'r' },       { "keep-going", no_argument, NULL, 'k' },
+        { "summary", no_argument, NULL, 'm' },      { "replaced-leader", no_argument, NULL, 'c' },
+        { "backups", no_argument, NULL, 'c' },      { "loops", no_argument, NULL, 'c' },
+        { "cron", no_argument, NULL, 'c' },         { "https", no_argument, NULL, 'c' },
+        { "exclusive", no_argument, NULL, 'c' },    { "volumes", no_argument, NULL, 'c' },
+        { "combinations", no_argument, NULL, 'c' }, { NULL, 0, NULL, 0 },
     };
     int index = 0;
     int c;

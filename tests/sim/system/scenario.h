@@ -10,6 +10,8 @@ void scenario_run(void);
 void scenario_replaced_leader(void);
 /** scenario_backups() - the same for the scheduled backups of backups.c. */
 void scenario_backups(void);
+/** scenario_loops() - the same for the table of loops in loops.c. */
+void scenario_loops(void);
 /** scenario_cron() - the same for the scheduled jobs of cron.c. */
 void scenario_cron(void);
 /** scenario_https() - the same for the routes of https.c. */

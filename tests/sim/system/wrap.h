@@ -61,6 +61,9 @@ WRAP(task_stream_write);
 /* check_log.c */
 WRAP(consensus_propose);
 
+/* loops.c */
+WRAP(runner_new);
+
 /* check_session.c */
 WRAP(manager_on_session);
 WRAP(dispatcher_on_session);
