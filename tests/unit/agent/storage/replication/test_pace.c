@@ -70,6 +70,28 @@ static void rate_does_not_collapse_if_drbd_always_misses_it(void **state)
     assert_in_range(copied_kib / SECONDS, 25000, 50000);
 }
 
+/* Measured on a busy machine: each doubling gains a little, until the limit is eight times what the path carries. */
+static void held_rate_is_half_of_what_was_achieved_however_high_the_limit_was(void **state)
+{
+    static const uint64_t achieved_kib[] = { 933, 1244, 1604, 2015, 1165 };
+    struct pace p = { .rate_kib = PACE_FIRST_KIB };
+
+    (void)state;
+    for (size_t i = 0; i < SW_ARRAY_LEN(achieved_kib); i++)
+        pace_update(&p, achieved_kib[i], true);
+    assert_int_equal(p.rate_kib, 1007);
+}
+
+static void one_slow_interval_does_not_decide_the_held_rate(void **state)
+{
+    struct pace p = { .rate_kib = 8000 };
+
+    (void)state;
+    pace_update(&p, 8000, true);
+    pace_update(&p, 500, true);
+    assert_int_equal(p.rate_kib, 4000);
+}
+
 static void rate_falls_when_writes_begin_and_never_to_zero(void **state)
 {
     struct pace p = { .rate_kib = PACE_FIRST_KIB };
@@ -90,6 +112,8 @@ int main(void)
         cmocka_unit_test(idle_volume_is_copied_as_fast_as_the_path_allows),
         cmocka_unit_test(volume_that_is_written_leaves_half_of_the_path_most_of_the_time),
         cmocka_unit_test(rate_does_not_collapse_if_drbd_always_misses_it),
+        cmocka_unit_test(held_rate_is_half_of_what_was_achieved_however_high_the_limit_was),
+        cmocka_unit_test(one_slow_interval_does_not_decide_the_held_rate),
         cmocka_unit_test(rate_falls_when_writes_begin_and_never_to_zero),
     };
 
