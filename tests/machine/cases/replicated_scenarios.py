@@ -224,7 +224,7 @@ def standby_gets_only_differing_chunks_after_a_power_cut(c, db):
 def resync(c, db, primary, standby, mib):
     """Returns the seconds that a resync of random data takes, and the commits during it."""
     standby.shut_down()
-    db.wait_commits(primary)
+    c.wait_state(VOLUME, "single", primary)
     db.write_random(primary, mib)
     c.boot()
     primary.until("grep cs:SyncSource /proc/drbd", 120)
@@ -235,28 +235,40 @@ def resync(c, db, primary, standby, mib):
     return seconds, commits
 
 
+def resync_during_commits(c, db, primary, standby, mib):
+    """Checks the latency of the commits. Returns the seconds of the resync, and the share of the time that commits
+    took before it."""
+    usual = db.wait_commits(count=40)
+    seconds, commits = resync(c, db, primary, standby, mib)
+    assert len(commits) >= 20, f"{len(commits)} commits in {seconds:.0f} s"
+    before, during = (statistics.median(commit.seconds for commit in some) for some in (usual, commits))
+    print(f"{mib} MiB in {seconds:.0f} s; median commit {during * 1000:.0f} ms, and {before * 1000:.0f} ms before")
+    assert during <= 3 * before
+    return seconds, sum(commit.seconds for commit in usual[1:]) / (usual[-1].acknowledged - usual[0].acknowledged)
+
+
 @scenario
 def resync_on_a_slow_link(c, db):
     primary, standby = db.deploy("48M")
     c.limit_links("8mbit")
-    before = statistics.median(commit.seconds for commit in db.wait_commits(count=40))
-    seconds, commits = resync(c, db, primary, standby, 24)
-    assert len(commits) >= 20, f"{len(commits)} commits in {seconds:.0f} s"
-    during = statistics.median(commit.seconds for commit in commits)
-    print(f"24 MiB in {seconds:.0f} s; median commit {during * 1000:.0f} ms, and {before * 1000:.0f} ms before")
-    assert during <= 3 * before
+    resync_during_commits(c, db, primary, standby, 24)
 
 
 @scenario
 def resync_on_an_unlimited_link(c, db):
-    """The emulated CPUs limit the rate, so it is compared with that of replicated writes."""
-    primary, standby = db.deploy("96M")
-    began = time.monotonic()
-    db.write_random(primary, 64)
-    written = time.monotonic() - began
-    seconds, commits = resync(c, db, primary, standby, 64)
-    print(f"64 MiB in {seconds:.0f} s with {len(commits)} commits; writing them to both copies took {written:.0f} s")
-    assert commits and seconds <= 2 * written + 10
+    """The emulated CPUs limit the rate, so it is compared with that of replicated writes. While there are commits, a
+    resync gets half of the time that they leave."""
+    primary, standby = db.deploy("64M")
+    with db.paused():
+        began = time.monotonic()
+        db.write_random(primary, 32)
+        written = time.monotonic() - began
+        idle, _ = resync(c, db, primary, standby, 32)
+    print(f"32 MiB in {idle:.0f} s without commits; writing them to both copies took {written:.0f} s")
+    assert idle <= 2 * written + 10
+    seconds, busy = resync_during_commits(c, db, primary, standby, 32)
+    limit = (2 * written + 10) / (1 - busy)
+    assert seconds <= limit, f"the limit is {limit:.0f} s, because commits take {busy:.0%} of the time"
 
 
 # Comparing the copies
