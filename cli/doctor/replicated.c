@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * replicated.c - the conditions of replicated volumes that are worth a warning, but are no problem. */
+ * replicated.c - advice about replicated volumes: which wait for a node, and which have little room to grow. */
 #include "cli/doctor/judge.h"
 
 #define LIST "swarm volume ls --all-nodes"
@@ -25,20 +25,8 @@ bool replicated_waits_for_node(const struct judge *j, const json_t *node)
     return false;
 }
 
-static void add(struct judge *j, const struct finding *f, const json_t *volume, const char *detail)
-{
-    report_add(j, f, NULL, "%s%s%s", js_str(volume, "Name"), detail[0] != '\0' ? ": " : "", detail);
-}
-
 void judge_replicated(struct judge *j)
 {
-    static const struct finding unverified = {
-        SEVERITY_WARNING, "volumes", "The copies of a replicated volume have not been compared yet",
-        .inspect = LIST
-    };
-    static const struct finding pinned = { SEVERITY_WARNING, "volumes",
-                                           "The tasks of a replicated volume cannot fail over",
-                                           .inspect = LIST };
     static const struct finding low = {
         SEVERITY_WARNING, "volumes", "A node with a replicated volume has little free disk space",
         .advice = "Free some space on the volume's nodes, or move the volume.", .inspect = LIST
@@ -48,11 +36,7 @@ void judge_replicated(struct judge *j)
 
     json_array_foreach(js_get(j->facts, "ReplicatedVolumes"), i, volume)
     {
-        if (is_equal(volume, "State", "unverified"))
-            add(j, &unverified, volume, js_str(volume, "NextStep"));
-        if (is_equal(volume, "State", "pinned"))
-            add(j, &pinned, volume, js_str(volume, "NextStep"));
         if (js_bool(volume, "LowDiskSpace"))
-            add(j, &low, volume, "");
+            report_add(j, &low, NULL, "%s", js_str(volume, "Name"));
     }
 }

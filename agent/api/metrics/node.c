@@ -7,6 +7,7 @@
 
 #include <uv.h>
 
+#include "agent/api/tls/expiry.h"
 #include "agent/api/tls/supervisor.h"
 #include "agent/base/disk/disk.h"
 #include "agent/base/event/event.h"
@@ -160,11 +161,6 @@ static int64_t clamped_ns(int64_t seconds)
 
 static void write_api_certificates(struct sw_buf *out, const struct tls_supervisor *tls)
 {
-    static const char *const options[TLS_CERT_FILES] = {
-        [TLS_FILE_CERT] = "tlscert",
-        [TLS_FILE_CA] = "tlscacert",
-        [TLS_FILE_READ_ONLY_CA] = "tlscacert-read-only",
-    };
     static const struct sw_metric remaining = {
         "swarm_api_certificate_remaining_seconds", SW_METRIC_GAUGE,
         "Time until the first certificate in a TLS file of the remote API expires."
@@ -183,9 +179,10 @@ static void write_api_certificates(struct sw_buf *out, const struct tls_supervis
                 metrics[m] == &remaining ? sw_now_ns() : clamped_ns(v.not_before_s);
 
             if (v.not_after_s != 0)
-                sw_metric_sample_nano(out, metrics[m],
-                                      SW_METRIC_LABELS({ "option", options[file] }),
-                                      clamped_ns(v.not_after_s) - from_ns);
+                sw_metric_sample_nano(
+                    out, metrics[m],
+                    SW_METRIC_LABELS({ "option", tls_file_option((enum tls_cert_file)file) }),
+                    clamped_ns(v.not_after_s) - from_ns);
         }
     }
 }

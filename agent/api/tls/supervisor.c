@@ -20,11 +20,13 @@
 #include <unistd.h>
 #include <uv.h>
 
+#include "agent/api/tls/expiry.h"
 #include "agent/api/tls/protocol.h"
 #include "common/base/alloc.h"
 #include "common/base/list.h"
 #include "common/base/macro.h"
 #include "common/base/parse.h"
+#include "common/base/time.h"
 #include "common/io/helper.h"
 #include "common/io/timer.h"
 #include "common/io/unixsock.h"
@@ -293,6 +295,8 @@ static void on_check(void *arg)
     take_stamps(d, now);
     if (d->serving != NULL && memcmp(now, d->stamps, sizeof(now)) != 0)
         tls_supervisor_renew(d);
+    if (d->serving != NULL)
+        tls_expiry_check(d->serving->validity, sw_now_ns() / SW_NS_PER_S);
     sw_timer_start(&d->check, CHECK_MS);
 }
 

@@ -11,6 +11,7 @@
  * cannot write to its disk keeps its old keys. */
 #include <string.h>
 
+#include "agent/base/problem/problem.h"
 #include "agent/cluster/member/files.h"
 #include "agent/cluster/member/member_priv.h"
 #include "agent/net/netd/netd_client.h"
@@ -18,6 +19,8 @@
 #include "common/io/backoff.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
+
+#define PROBLEM_KIND "node-certificate"
 
 #define CHECK_MS   20000
 #define RETRY_MS   5000
@@ -133,6 +136,19 @@ int renew_sign_data_key(void *arg, Swarm__V1__NodeDataKey *key)
     return sw_sign(&id->sign, NETD_KEY_DOMAIN, msg, sizeof(msg), key->signature.data);
 }
 
+/* A renewal is first tried long before, so most failures need nobody. */
+static void note_failure(const struct sw_cert *cert, const struct sw_err *err)
+{
+    char until[SW_RFC3339_MAX];
+
+    if (sw_now_ns() < cert->not_after_ns - (cert->not_after_ns - cert->not_before_ns) / 10)
+        return;
+    sw_rfc3339(cert->not_after_ns / SW_NS_PER_S * SW_NS_PER_S, until);
+    problem_set(PROBLEM_KIND, 0, PROBLEM_WARNING,
+                "the node's certificate is valid until %s and cannot be renewed: %s", until,
+                err->msg);
+}
+
 static void on_renewed(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__JoinReply *r = NULL;
@@ -150,6 +166,7 @@ static void on_renewed(const uint8_t *bytes, size_t len, const struct sw_err *er
     m->renew_paused = local.code != 0 && r != NULL;
     if (local.code != 0) {
         log_warn("certificate not renewed: %s", local.msg);
+        note_failure(&m->identity->cert, &local);
         if (!sw_cert_is_current(&m->identity->cert, sw_now_ns()))
             m->trouble = local;
         /* A certificate that this node rejects, for example because of clock skew, has cost an
@@ -159,6 +176,7 @@ static void on_renewed(const uint8_t *bytes, size_t len, const struct sw_err *er
     }
     log_info("certificate renewed role=%s serial=%llu", sw_role_name(m->identity->cert.role),
              (unsigned long long)m->identity->cert.serial);
+    problem_clear(PROBLEM_KIND, 0);
     manager_process_set_identity(m->manager);
     m->renew_at_ns = sw_cert_renew_at(&m->identity->cert, sw_random_unit());
     /* not at once: with clock skew it may already be due again */
@@ -232,6 +250,7 @@ void renew_now(struct member *m)
 
 void renew_stop(struct member *m)
 {
+    problem_clear(PROBLEM_KIND, 0);
     sw_timer_stop(&m->renew);
     sw_identity_unref(sw_steal(m->fresh));
     if (m->renewal != NULL) {

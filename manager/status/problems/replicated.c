@@ -13,7 +13,8 @@
 #include "manager/volume/replicated/conversion.h"
 #include "manager/volume/replicated/record.h"
 
-#define FAILOVER_MS 15000 /* a failover or a short resynchronization needs nobody */
+#define FAILOVER_MS   15000 /* a failover or a short resynchronization needs nobody */
+#define COMPARISON_MS (24 * 3600 * INT64_C(1000))
 /* Large volumes take days, and those of one node are compared in turn. */
 #define OVERDUE_MS ((REPLICATED_COMPARE_S + 7 * 24 * 3600) * INT64_C(1000))
 
@@ -38,14 +39,14 @@ static void add_conflict(struct resource_search *s, const char *name,
     resource_problem_add(s, "conflict", name, state_ms(record->diverged_ns), text);
 }
 
-static void add_with_advice(struct resource_search *s, const char *kind,
-                            const Swarm__V1__Resource *r, int64_t since_ms, const char *what)
+static json_t *add_with_advice(struct resource_search *s, const char *kind,
+                               const Swarm__V1__Resource *r, int64_t since_ms, const char *what)
 {
     const char *advice = replicated_volume_of(s->view, r)->next_step;
     SW_CLEANUP(sw_free_ptr)
     char *text = sw_asprintf("%s%s%s", what, advice[0] != '\0' ? "; " : "", advice);
 
-    resource_problem_add(s, kind, r->name, since_ms, text);
+    return resource_problem_add(s, kind, r->name, since_ms, text);
 }
 
 static void add_difference(struct resource_search *s, const Swarm__V1__Resource *r)
@@ -71,6 +72,20 @@ static void add_overdue(struct resource_search *s, const Swarm__V1__Resource *r)
 
     if (record->config->standby != 0 && resource_problem_is_due(s, due_ms))
         resource_problem_add(s, "volume-not-compared", r->name, due_ms, record->next_step);
+}
+
+static void add_no_failover(struct resource_search *s, const Swarm__V1__Resource *r)
+{
+    const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(s->view, r);
+    const int64_t since_ms = state_ms(record->no_failover_ns);
+    const char *state = replicated_volume_state(s->view, record);
+    SW_CLEANUP(sw_free_ptr) char *what = sw_asprintf("it is %s", state);
+
+    /* A leader of an earlier release does not clear the time. */
+    if (since_ms != 0 && replicated_volume_may_not_fail_over(s->view, record))
+        resource_problem_defer(
+            s, add_with_advice(s, "volume-no-failover", r, since_ms, what),
+            since_ms + (strcmp(state, "pinned") == 0 ? PROBLEM_MAINTENANCE_MS : COMPARISON_MS));
 }
 
 static void add_degraded(struct resource_search *s, const Swarm__V1__Resource *r, int64_t since_ms)
@@ -111,6 +126,7 @@ void replicated_examine(struct resource_search *s, const Swarm__V1__Resource *r)
     add_conflict(s, r->name, record);
     add_difference(s, r);
     add_overdue(s, r);
+    add_no_failover(s, r);
     if (record->incident_ns != 0)
         resource_problem_add(s, "faulty", r->name, state_ms(record->incident_ns), record->incident);
     if (replicated_conversion_volume(r) != NULL)

@@ -318,3 +318,11 @@ void replicated_volumes_reset(const struct view *v, struct txn *x)
         txn_mark(x);
     }
 }
+
+bool replicated_volume_may_not_fail_over(const struct view *v,
+                                         const Swarm__V1__ReplicatedVolume *record)
+{
+    const char *state = replicated_volume_state(v, record);
+
+    return strcmp(state, "pinned") == 0 || strcmp(state, "unverified") == 0;
+}

@@ -49,6 +49,9 @@ void replicated_volume_note_failover(Swarm__V1__ReplicatedVolume *record, uint64
 /** replicated_volume_state() - the state that users see, such as "protected". Static. */
 const char *replicated_volume_state(const struct view *v,
                                     const Swarm__V1__ReplicatedVolume *record);
+/** replicated_volume_may_not_fail_over() - true if that state is "pinned" or "unverified". */
+bool replicated_volume_may_not_fail_over(const struct view *v,
+                                         const Swarm__V1__ReplicatedVolume *record);
 
 /** replicated_volume_check_name() - Return: 0 if a volume can be named @name; SW_E_INVALID. */
 int replicated_volume_check_name(const char *name, struct sw_err *err);

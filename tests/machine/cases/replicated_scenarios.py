@@ -597,6 +597,7 @@ def pinned_to_the_primary(c, db):
     c.swarm("service", "update", "--detach", "--constraint-add", constraint, SERVICE)
     c.wait_state(VOLUME, "pinned", primary)
     assert c.volume(VOLUME)["NextStep"]
+    wait_for("the finding", lambda: any("it is pinned" in text for text in findings(c)), 30)
     c.swarm("service", "update", "--detach", "--constraint-rm", constraint, SERVICE)
 
 

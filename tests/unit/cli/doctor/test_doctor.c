@@ -513,23 +513,15 @@ static void node_that_a_volume_waits_for_is_not_to_be_removed(void **state)
     expect_member(0, "Summary", "A node is down");
 }
 
-static void each_condition_of_a_replicated_volume_is_one_finding(void **state)
+static void little_space_for_a_replicated_volume_is_a_warning(void **state)
 {
-    static const char *const cases[][3] = {
-        { "'State':'unverified'", "warning", "a" },
-        { "'State':'pinned','NextStep':'z'", "warning", "a: z" },
-        { "'State':'protected','LowDiskSpace':true", "warning", "a" },
-    };
-
     (void)state;
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        js_set(facts, "ReplicatedVolumes", parse("[{'Name':'a',%s}]", cases[i][0]));
-        json_decref(report);
-        report = doctor_judge(facts);
-        assert_int_equal(js_len(report, "Findings"), 1);
-        expect_member(0, "Severity", cases[i][1]);
-        expect_member(0, "Detail", cases[i][2]);
-    }
+    js_set(facts, "ReplicatedVolumes", parse("[{'Name':'a','LowDiskSpace':true},{'Name':'b'}]"));
+    json_decref(report);
+    report = doctor_judge(facts);
+    assert_int_equal(js_len(report, "Findings"), 1);
+    expect_member(0, "Severity", "warning");
+    expect_member(0, "Detail", "a");
 }
 
 static void part_that_failed_is_not_called_healthy(void **state)
@@ -699,7 +691,7 @@ int main(void)
         TEST(node_that_has_left_is_to_be_removed),
         TEST(list_that_is_absent_outdated_or_truncated_is_unchecked),
         TEST(node_that_a_volume_waits_for_is_not_to_be_removed),
-        TEST(each_condition_of_a_replicated_volume_is_one_finding),
+        TEST(little_space_for_a_replicated_volume_is_a_warning),
         TEST(part_that_failed_is_not_called_healthy),
         TEST(own_manager_that_is_locked_or_silent_is_found_without_a_leader),
         TEST(startup_checks_are_shown_without_a_daemon),

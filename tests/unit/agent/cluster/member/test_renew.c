@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "agent/base/problem/problem.h"
 #include "agent/cluster/member/files.h"
 #include "agent/cluster/member/member_priv.h"
 #include "common/base/time.h"
@@ -108,10 +109,14 @@ static void renewal_needs_a_trusted_root_and_saves_new_keys_first(void **state)
         sw_root_key_make(&other, &f->w.worker->cert.cluster_id, sw_now_ns(), &f->w.err), 0);
     answer(m, &other);
     assert_int_equal(m->identity->cert.serial, 7);
+    assert_false(problem_is_set("node-certificate", 0));
+    m->identity->cert.not_after_ns = sw_now_ns() + 1;
     disk_full = true;
     answer(m, &f->w.root); /* new keys that cannot be saved are not used */
     assert_int_equal(m->identity->cert.serial, 7);
+    assert_true(problem_is_set("node-certificate", 0));
     answer(m, &f->w.root);
+    assert_false(problem_is_set("node-certificate", 0));
     assert_memory_equal(m->identity->dh.public_key, f->w.worker->dh.public_key, SW_KEY_BYTES);
     assert_int_equal(m->identity->cert.serial, 8);
     assert_memory_equal(m->identity->roots[0].digest, f->w.root.root.digest, SW_SHA256_BYTES);

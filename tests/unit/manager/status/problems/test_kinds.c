@@ -347,6 +347,10 @@ static void harm_volume(void)
     r->diverged_node = is_kind("volume-conflict") ? world.nodes[1] : 0;
     r->differing_blocks = is_kind("volume-differed");
     r->incident_ns = is_kind("volume-primary-failed") ? now_ns() : 0;
+    r->pinned = r->config->proven = is_kind("volume-no-failover");
+    r->no_failover_ns = r->pinned ? now_ns() : 0;
+    if (r->pinned)
+        r->config->state = REPLICA_STATE(PROTECTED);
     r->nearly_full_ns = is_kind("volume-full") ? now_ns() : 0;
     put(RESOURCE_REPLICATED_VOLUME, is_kind("volume-not-converted") ? "/unconverted/data" : "data",
         r);
@@ -502,6 +506,7 @@ static const struct scenario {
     { "volume-conflict", harm_volume, heal_volume, 0 },
     { "volume-differed", harm_volume, heal_volume, 0 },
     { "volume-primary-failed", harm_volume, heal_volume, 0 },
+    { "volume-no-failover", harm_volume, heal_volume, 1800 },
     { "volume-full", harm_volume, heal_volume, 0 },
     { "volume-not-converted", harm_volume, remove_object, 0 },
     { "volume-not-compared", heal_volume, heal_volume, DAYS(37) },

@@ -535,6 +535,7 @@ static void service_that_is_pinned_to_the_primary_is_not_protected(void **state)
     model_update(&w.m, s);
     world_run(&w, 20);
     assert_state("pinned n0 n1");
+    assert_int_not_equal(record("data")->no_failover_ns, 0);
     assert_contains(record("data")->next_step, "change the constraints");
 }
 
