@@ -363,15 +363,18 @@ static bool is_unknown_to_backup(const struct use *p)
     return p->begin_ns < cluster.restored_ns;
 }
 
-/* True if the managers knew of no run of @owner at @index, and had assigned it to @node before. */
-static bool was_expected_on(const struct use *owner, const struct node *node, uint64_t index)
+/* True if the managers knew of no run of @owner when they placed @sharer, and had assigned one of the
+ * two to @node before. */
+static bool was_expected_on(const struct use *owner, const struct use *sharer,
+                            const struct node *node)
 {
     bool found = false;
 
     for (const struct use *p = owner->older; p != NULL; p = p->older) {
+        found |= p->service == sharer->service && p->task != sharer->task && p->node == node;
         if (p->task == 0 || p->service != owner->service)
             continue;
-        if (p->confirmed_index != 0 && p->confirmed_index <= index)
+        if (p->confirmed_index != 0 && p->confirmed_index <= sharer->decided_index)
             return false;
         found |= p->node == node;
     }
@@ -403,9 +406,8 @@ static void check_copy(const struct use *use, const struct copy *c)
 {
     const struct use u = owner_of(use);
     const struct predecessors before = predecessors_of(&u);
-    bool allowed =
-        (u.service != use->service && was_expected_on(&u, c->node, use->decided_index)) ||
-        (u.may_leave.if_separated && has_separated_volumes(u.service));
+    bool allowed = (u.service != use->service && was_expected_on(&u, use, c->node)) ||
+                   (u.may_leave.if_separated && has_separated_volumes(u.service));
 
     if (before.n == 0 || !has_written_before(&u, NULL))
         return;
