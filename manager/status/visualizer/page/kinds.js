@@ -27,6 +27,7 @@ export const KINDS = {
   "faulty": {"severity": "warning", "object": "volume", "subject": "Volume", "predicate": "had a primary that could not serve", "remedy": "Check the disk and the kernel's log of that node."},
   "unmoved": {"severity": "warning", "object": "volume", "subject": "Volume", "predicate": "cannot leave its drained node", "remedy": "Remove the cause, or make the node active again."},
   "volume-not-compared": {"severity": "warning", "object": "volume", "subject": "Volume", "predicate": "is overdue for a comparison of its copies", "remedy": "Run \"swarm volume verify\", which shows its progress or why it cannot start."},
+  "volume-no-failover": {"severity": "warning", "object": "volume", "subject": "Volume", "predicate": "may be unable to fail over", "remedy": "Let its services run on its standby, or let the comparison of its copies finish."},
   "full": {"severity": "warning", "object": "volume", "subject": "Volume", "predicate": "is nearly full", "remedy": "Delete some files, or enlarge it with \"swarm volume resize\"."},
   "drain": {"severity": "warning", "object": "node", "subject": "Node", "predicate": "cannot be drained", "remedy": "Remove the cause, or make the node active again."},
   "paused": {"severity": "warning", "object": "service", "subject": "Service", "predicate": "has a paused update", "remedy": "Deploy a corrected version, or run \"swarm service rollback\"."},
