@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * list.h - the volumes of this node, named and anonymous, as GET /volumes shows them. */
+ * list.h - the volumes of this node, named and anonymous, in the format of GET /volumes. */
 #ifndef SWARM_AGENT_API_VOLUME_LIST_H
 #define SWARM_AGENT_API_VOLUME_LIST_H
 

@@ -55,9 +55,10 @@ void why_volume_advice(const struct view *v, const struct inspect_volume *awaite
         sw_buf_printf(out, "; to continue with another copy, run \"swarm volume use %s/%s\"",
                       choice, awaited->name);
     else if (volume_node_is_down(node))
-        sw_buf_printf(
-            out, "; to continue from a backup, run \"swarm volume import --use -i FILE NODE/%s\"",
-            awaited->name);
+        sw_buf_printf(out,
+                      "; to continue from a scheduled backup, run \"swarm volume restore %s\", or "
+                      "from an export, \"swarm volume import --use -i FILE NODE/%s\"",
+                      awaited->name, awaited->name);
 }
 
 /* These are the cases in which the label takes effect: a task still waits for a node that is full,
