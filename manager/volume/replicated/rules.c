@@ -18,7 +18,11 @@ struct change {
 static const Swarm__V1__ReplicaReport *of_epoch(const Swarm__V1__ReplicaConfig *c,
                                                 const Swarm__V1__ReplicaReport *report)
 {
-    return report != NULL && report->accepted->epoch == c->epoch ? report : NULL;
+    /* The protocol ignores a diverged copy that has the same epoch by coincidence. */
+    return report != NULL && report->accepted->epoch == c->epoch &&
+                   report->accepted->promoted_ns == c->promoted_ns
+               ? report
+               : NULL;
 }
 
 static bool reports(const Swarm__V1__ReplicaReport *report, Swarm__V1__ReplicaReport__Status status)

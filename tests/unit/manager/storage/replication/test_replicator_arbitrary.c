@@ -60,6 +60,8 @@ static Swarm__V1__ReplicaReport *any_report(const Swarm__V1__ReplicaConfig *c)
 
     pb_free(r->accepted);
     r->accepted = rarely() ? any_config() : pb_clone(c);
+    if (rarely()) /* a diverged copy with the same epoch */
+        r->accepted->promoted_ns = arbitrary_number(&a);
     if (flag())
         r->status = flag() ? REPLICA_STATUS(READY) : REPLICA_STATUS(EXAMINED);
     return r;
@@ -91,6 +93,30 @@ static void run_protocol(uint64_t seed)
         (void)replica_catch_up(&next, primary);
     (void)replica_confirm(&next, &in, flag());
     replica_force(c, arbitrary_number(&a));
+}
+
+static void report_of_a_diverged_copy_with_the_same_epoch_is_ignored(void **state)
+{
+    Swarm__V1__ReplicaConfig c = SWARM__V1__REPLICA_CONFIG__INIT, stored, diverged;
+    Swarm__V1__ReplicaReport primary = SWARM__V1__REPLICA_REPORT__INIT, standby = primary;
+    const struct replica_input in = {
+        .primary = &primary, .standby = &standby, .wanted_primary = 1, .wanted_standby = 2
+    };
+
+    (void)state;
+    c.state = REPLICA_STATE(RECOVERING);
+    c.epoch = 7;
+    c.primary = 1;
+    c.standby = 2;
+    stored = diverged = c;
+    diverged.promoted_ns = 1;
+    primary.accepted = &diverged;
+    primary.status = REPLICA_STATUS(CURRENT);
+    primary.closed = 5;
+    standby.accepted = &stored;
+    standby.status = REPLICA_STATUS(STALE);
+    assert_true(replica_advance(&c, &in));
+    assert_int_equal(c.min_closed, 0);
 }
 
 static void leader_accepts_any_configuration_and_reports(void **state)
@@ -254,6 +280,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(leader_accepts_any_configuration_and_reports),
+        cmocka_unit_test(report_of_a_diverged_copy_with_the_same_epoch_is_ignored),
         cmocka_unit_test(node_accepts_any_order_and_facts),
         TEST(loop_accepts_any_record_and_reports),
     };
