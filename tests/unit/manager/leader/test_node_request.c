@@ -117,8 +117,9 @@ static void node_connects(void)
     static const struct sw_rpc_method method = {
         .method = METHOD, .name = "test", .allow = SW_RPC_MANAGER, .on_open = node_on_open
     };
-    const struct sw_rpc_end leader = { .sees = { SW_RPC_NODE, SW_RPC_WORKER }, .on_down = on_down };
-    const struct sw_rpc_end node = { .sees = { SW_RPC_NODE, SW_RPC_MANAGER },
+    const struct sw_rpc_end leader = { .sees = { .purpose = SW_RPC_NODE, .kind = SW_RPC_WORKER },
+                                       .on_down = on_down };
+    const struct sw_rpc_end node = { .sees = { .purpose = SW_RPC_NODE, .kind = SW_RPC_MANAGER },
                                      .methods = &method,
                                      .n_methods = 1,
                                      .on_down = on_down };

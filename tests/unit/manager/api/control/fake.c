@@ -34,6 +34,25 @@ const struct txn_random *proposer_random(void)
     return &r;
 }
 
+/* The runner is linked with the API. A test that starts a loop defines these two itself. */
+__attribute__((weak)) void proposer_claim(struct proposer *p, uint64_t next_key)
+{
+    (void)p;
+    (void)next_key;
+    fail();
+}
+
+__attribute__((weak)) int proposer_propose(struct proposer *p, const Swarm__V1__Transaction *txn,
+                                           proposer_done *done, void *arg, struct sw_err *err)
+{
+    (void)p;
+    (void)txn;
+    (void)done;
+    (void)arg;
+    fail();
+    return sw_err_set(err, SW_E_UNAVAILABLE, "not written");
+}
+
 int proposer_propose_all(struct proposer *p, struct txn *x, proposer_done *done, void *arg,
                          struct sw_err *err)
 {
