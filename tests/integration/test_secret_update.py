@@ -146,8 +146,8 @@ def test_maximum_size_content_is_updated_and_survives_a_manager_restart(lab):
         lab.docker(kind, "create", "large", "-", stdin="a" * sizes[kind])
         more = {"stdin": "a" * (sizes[kind] + 1), "check": False}
         assert words in lab.docker(kind, "create", "larger", "-", **more).stderr
-        assert words in swarm(lab, kind, "create", "larger", "-", env=more).stderr
-        assert words in swarm(lab, kind, "update", "large", "-", env=more).stderr
+        assert words in swarm(lab, kind, "create", "larger", "-", **more).stderr
+        assert words in swarm(lab, kind, "update", "large", "-", **more).stderr
     lab.docker("service", "create", *QUICK, "--name", "large", "--secret", "large", "--config", "large",
                "busybox:1", "sleep", "100000")
     for kind, size in sizes.items():
