@@ -22,7 +22,8 @@ enum sw_level {
     /* scheduled backups, HTTPS, floating addresses and replicated volumes; see the manual */
     SW_LEVEL_AVAILABILITY = 10,
     SW_LEVEL_HEARTBEAT = 11, /* webhooks of the type "heartbeat"; see the manual */
-    SW_LEVEL_OWN = SW_LEVEL_HEARTBEAT,
+    SW_LEVEL_MOUNTS = 12,    /* tasks that wait for a folder or a renamed service; see the manual */
+    SW_LEVEL_OWN = SW_LEVEL_MOUNTS,
 };
 
 #endif

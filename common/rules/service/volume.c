@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "common/rules/service/volume.h"
 
+#include <string.h>
 #include <strings.h>
 
 #include "common/base/time.h"
@@ -78,6 +79,39 @@ bool sw_drain_moves_volumes(const struct sw_labels *l)
     bool moves;
 
     return parse(l, &moves, &e) == 0 && moves;
+}
+
+static size_t path_len(const char *path)
+{
+    size_t len = strlen(path);
+
+    while (len > 1 && path[len - 1] == '/')
+        len--;
+    return len;
+}
+
+enum sw_mount_use sw_mount_use(const struct sw_labels *l, const char *target)
+{
+    const size_t prefix = strlen(SW_LABEL_MOUNT);
+    const size_t len = path_len(target);
+
+    for (size_t i = 0; i < l->n; i++) {
+        struct sw_label label = l->at(l->source, i);
+
+        if (strncmp(label.key, SW_LABEL_MOUNT, prefix) == 0 &&
+            path_len(label.key + prefix) == len && memcmp(label.key + prefix, target, len) == 0)
+            return (enum sw_mount_use)sw_setting_value(label.key, label.value);
+    }
+    return SW_MOUNT_DATA;
+}
+
+int sw_mount_label_check(const struct sw_labels *l, struct sw_label label, struct sw_label_err *e)
+{
+    (void)l;
+    if (label.key[strlen(SW_LABEL_MOUNT)] == '/')
+        return 0;
+    return sw_label_fail(e, label.key,
+                         "must end with a path in the container, as in " SW_LABEL_MOUNT "/cache");
 }
 
 static struct sw_label only_label(const void *label, size_t i)

@@ -8,6 +8,7 @@
 #define SW_LABEL_DRAIN_VOLUME  "swarm.drain-volume"
 #define SW_LABEL_FOLLOW_VOLUME "swarm.follow-volume"
 #define SW_LABEL_LOST_VOLUME   "swarm.lost-volume"
+#define SW_LABEL_MOUNT         "swarm.mount." /* followed by a path in the container */
 
 #define SW_LOST_VOLUME_WAIT INT64_MAX
 
@@ -25,6 +26,18 @@ int sw_drain_volume_check(const struct sw_labels *l, struct sw_label label, stru
 /** sw_drain_moves_volumes() - true if @l asks a drain to move the volumes; false if the label is
  * invalid. */
 bool sw_drain_moves_volumes(const struct sw_labels *l);
+
+enum sw_mount_use {                      /* in the order of the label's choices */
+                    SW_MOUNT_DATA,       /* the default */
+                    SW_MOUNT_DISPOSABLE, /* its content may be left behind or deleted */
+                    SW_MOUNT_SHARED, /* several services write to it on purpose, or all nodes see the same folder */
+};
+
+/** sw_mount_use() - what @l declares for the mount at @target. Trailing slashes do not count. The
+ * time is proportional to the labels. */
+enum sw_mount_use sw_mount_use(const struct sw_labels *l, const char *target);
+/** sw_mount_label_check() - the check of the label's row; @l is unused. Return: 0; SW_E_INVALID. */
+int sw_mount_label_check(const struct sw_labels *l, struct sw_label label, struct sw_label_err *e);
 
 /** sw_volume_default_check() - check swarm.lost-volume or swarm.drain-volume as a label of the cluster.
  * Return: 0; SW_E_INVALID. */

@@ -116,6 +116,10 @@
     LABEL("swarm.drain-volume", CHOICE, "leave",                                                   \
           "What a drain does with the local volumes of the tasks",                                 \
           SERVICE(OPERATIONS), CHOICES("leave", "move"), .check = sw_drain_volume_check)           \
+    LABEL("swarm.mount.*", CHOICE, NULL,                                                           \
+          "Declare what the mount holds whose path in the container ends the key",                 \
+          SERVICE(FIRST), CHOICES("data", "disposable", "shared"), ANY_CASE,                       \
+          .check = sw_mount_label_check)                                                           \
     /* backups */                                                                                  \
     LABEL("swarm.backup", CHOICE, "on",                                                            \
           "Back up a volume with a pause (\"on\"), without one (\"live\"), or not (\"off\")",      \
