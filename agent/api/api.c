@@ -6,9 +6,9 @@
 
 #include "agent/api/api_priv.h"
 #include "agent/api/audit.h"
+#include "agent/api/backup_repository.h"
 #include "agent/api/engine_id.h"
 #include "agent/api/read_only/read_only.h"
-#include "agent/api/snapshots.h"
 #include "agent/api/task/access.h"
 #include "agent/api/volume/archive.h"
 #include "agent/container/ctr.h"

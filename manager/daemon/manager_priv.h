@@ -8,7 +8,7 @@
 #include "common/io/timer.h"
 #include "common/rpc/rpc.h"
 #include "manager/api/api.h"
-#include "manager/backup/scheduled/snapshot.h"
+#include "manager/backup/scheduled/scheduled.h"
 #include "manager/daemon/discovery.h"
 #include "manager/daemon/manager.h"
 #include "manager/daemon/write_check.h"

@@ -12,7 +12,7 @@
 #include "manager/api/backup/setup.h"
 #include "manager/api/backup/status_json.h"
 #include "manager/backup/scheduled/policy/record.h"
-#include "manager/backup/scheduled/snapshot.h"
+#include "manager/backup/scheduled/scheduled.h"
 
 /* Like api_enter(), but responds with 404 if there is no schedule. */
 static bool enter(struct api *a, struct http_request *req)

@@ -10,7 +10,7 @@
 #include "manager/api/backup/lines.h"
 #include "manager/api/backup/status_json.h"
 #include "manager/backup/scheduled/policy/record.h"
-#include "manager/backup/scheduled/snapshot.h"
+#include "manager/backup/scheduled/scheduled.h"
 #include "manager/status/why/text.h"
 #include "manager/view/resource/holds.h"
 #include "manager/view/resource/resource.h"

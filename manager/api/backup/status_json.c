@@ -5,7 +5,7 @@
 #include "common/base/time.h"
 #include "common/rules/service/backup.h"
 #include "manager/backup/scheduled/policy/status.h"
-#include "manager/backup/scheduled/snapshot.h"
+#include "manager/backup/scheduled/scheduled.h"
 #include "manager/status/why/text.h"
 #include "manager/view/resource/holds.h"
 #include "manager/volume/record.h"

@@ -1,1 +1,1 @@
-swarm_test(test_snapshot_formats SOURCES test_snapshot_formats.c USES swarm_snapshot agent_snapshot_helper cli_yaml)
+swarm_test(test_backup_formats SOURCES test_backup_formats.c USES swarm_snapshot agent_snapshot_helper cli_yaml)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "agent/api/snapshots.h"
+#include "agent/api/backup_repository.h"
 
 #include <string.h>
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * snapshot.c - one run at a time.
+ * scheduled.c - one run at a time.
  *
  *   IDLE --due or requested--> RUNNING --job ended--> RECORDING --committed, or time is up--> IDLE
  *                    RUNNING or RECORDING --leadership lost, schedule removed or suspended--> IDLE */
-#include "manager/backup/scheduled/snapshot.h"
+#include "manager/backup/scheduled/scheduled.h"
 
 #include <assert.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
- * snapshots.h - operations on a backup repository, for clients that have its key and for the leader. */
-#ifndef SWARM_AGENT_API_SNAPSHOTS_H
-#define SWARM_AGENT_API_SNAPSHOTS_H
+ * backup_repository.h - operations on a backup repository, for clients that have its key and for the leader. */
+#ifndef SWARM_AGENT_API_BACKUP_REPOSITORY_H
+#define SWARM_AGENT_API_BACKUP_REPOSITORY_H
 
 #include "common/rpc/rpc.h"
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * snapshot.h - on the leader, start backups when they are due or requested, and store their outcome.
+ * scheduled.h - on the leader, start backups when they are due or requested, and store their outcome.
  *
  * Without a schedule, no timer runs. Loop thread only. */
-#ifndef SWARM_MANAGER_BACKUP_SCHEDULED_SNAPSHOT_H
-#define SWARM_MANAGER_BACKUP_SCHEDULED_SNAPSHOT_H
+#ifndef SWARM_MANAGER_BACKUP_SCHEDULED_SCHEDULED_H
+#define SWARM_MANAGER_BACKUP_SCHEDULED_SCHEDULED_H
 
 #include "manager/backup/scheduled/job.h"
 #include "manager/leader/runner.h"
