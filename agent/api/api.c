@@ -17,12 +17,14 @@
 /* The first route that matches is taken, so the order matters where patterns overlap: api_services
  * comes before the wildcards of api_swarm, and api_absent comes last. */
 static const struct api_table *const tables[] = {
-    &api_system,          &api_images,        &api_transfer,    &api_registry,   &api_search,
-    &api_distribution,    &api_build,         &api_build_cache, &api_containers, &api_lifecycle,
-    &api_container_prune, &api_commit,        &api_logs_stats,  &api_attach,     &api_archive,
-    &api_top_resize,      &api_execs,         &api_services,    &api_swarm,      &api_networks,
-    &api_network_connect, &api_network_prune, &api_volumes,     &api_system_df,  &api_events,
-    &api_audit,           &api_plugins,       &api_snapshots,   &api_absent,
+    &api_system,          &api_images,        &api_transfer,        &api_registry,
+    &api_search,          &api_distribution,  &api_build,           &api_build_cache,
+    &api_containers,      &api_lifecycle,     &api_container_prune, &api_commit,
+    &api_logs_stats,      &api_attach,        &api_archive,         &api_top_resize,
+    &api_execs,           &api_services,      &api_swarm,           &api_networks,
+    &api_network_connect, &api_network_prune, &api_volumes,         &api_system_df,
+    &api_events,          &api_audit,         &api_plugins,         &api_backup_repository,
+    &api_absent,
 };
 
 const struct http_route *api_table_find(const struct api_table *table, const char *method,

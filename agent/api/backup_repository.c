@@ -13,13 +13,13 @@
 #include "common/json/member.h"
 #include "swarm/v1/snapshot.pb-c.h"
 
-static struct snapshot_process_options options_for(const struct agent_api *a, const json_t *request)
+static struct backup_process_options options_for(const struct agent_api *a, const json_t *request)
 {
-    return (struct snapshot_process_options){ .loop = a->loop,
-                                              .libexec_dir = a->libexec_dir,
-                                              .state_dir = a->state_dir,
-                                              .api_socket = a->socket,
-                                              .request = request };
+    return (struct backup_process_options){ .loop = a->loop,
+                                            .libexec_dir = a->libexec_dir,
+                                            .state_dir = a->state_dir,
+                                            .api_socket = a->socket,
+                                            .request = request };
 }
 
 /* ---- POST /snapshots/local/OPERATION ---- */
@@ -36,14 +36,14 @@ static void on_client_end(void *arg)
 
 static void on_client_gone(struct http_request *req, void *arg)
 {
-    snapshot_process_cancel(arg);
+    backup_process_cancel(arg);
     http_abort(req);
 }
 
 static void on_local(struct http_request *req, void *arg)
 {
-    struct snapshot_process *process = NULL;
-    struct snapshot_process_options o;
+    struct backup_process *process = NULL;
+    struct backup_process_options o;
     json_auto_t *body = NULL;
     struct sw_err err;
 
@@ -57,8 +57,8 @@ static void on_local(struct http_request *req, void *arg)
     o.on_line = on_client_line;
     o.on_end = on_client_end;
     o.arg = req;
-    if (snapshot_key_check(json_object_get(body, "Key"), &err) < 0 ||
-        snapshot_process_start(&process, &o, &err) < 0) {
+    if (backup_key_check(json_object_get(body, "Key"), &err) < 0 ||
+        backup_process_start(&process, &o, &err) < 0) {
         http_reply_err(req, &err);
         return;
     }
@@ -85,7 +85,7 @@ static void on_leader_gone(struct sw_rpc_stream *s, const struct sw_err *err, vo
 {
     (void)s;
     (void)err;
-    snapshot_process_cancel(arg);
+    backup_process_cancel(arg);
 }
 
 /* The helper uses this node's socket, to which the node's policy does not apply. */
@@ -98,8 +98,8 @@ static int authorize(const struct agent_api *a, const json_t *request, struct sw
     if (strcmp(sw_json_text(request, "Operation"), "restore") == 0 &&
         policy_check_volume_transfer(a->policy, err) < 0)
         return err->code;
-    if (snapshot_key_backend(key) == SNAPSHOT_DIRECTORY)
-        return policy_check_directory(a->policy, sw_json_text(key, SNAPSHOT_KEY_REPOSITORY), err);
+    if (backup_key_backend(key) == BACKUP_DIRECTORY)
+        return policy_check_directory(a->policy, sw_json_text(key, BACKUP_KEY_REPOSITORY), err);
     return 0;
 }
 
@@ -107,21 +107,21 @@ static void on_leader_call(struct sw_rpc_stream *s, const uint8_t *bytes, size_t
 {
     static const struct sw_rpc_stream_cb cb = { .on_close = on_leader_gone };
     json_auto_t *request = json_loadb((const char *)bytes, len, 0, NULL);
-    struct snapshot_process_options o = options_for(arg, request);
-    struct snapshot_process *process = NULL;
+    struct backup_process_options o = options_for(arg, request);
+    struct backup_process *process = NULL;
     struct sw_err err;
 
     o.on_line = on_leader_line;
     o.on_end = on_leader_end;
     o.arg = s;
-    if (snapshot_key_check(json_object_get(request, "Key"), &err) < 0 ||
-        authorize(arg, request, &err) < 0 || snapshot_process_start(&process, &o, &err) < 0)
+    if (backup_key_check(json_object_get(request, "Key"), &err) < 0 ||
+        authorize(arg, request, &err) < 0 || backup_process_start(&process, &o, &err) < 0)
         sw_rpc_stream_fail(s, &err);
     else
         sw_rpc_stream_set_cb(s, &cb, process);
 }
 
-struct sw_rpc_method api_snapshot_method(struct agent_api *a)
+struct sw_rpc_method api_backup_method(struct agent_api *a)
 {
     return (struct sw_rpc_method){ .method = SWARM__V1__SNAPSHOT_METHOD__SNAPSHOT_METHOD_RUN,
                                    .name = "node.snapshot",
@@ -209,4 +209,4 @@ static const struct http_route routes[] = {
     { "POST", "/snapshots/images/fetch", on_fetch, HTTP_BODY_WHOLE, 0 },
     { "*", "/snapshots/{rest:.*}", api_proxy, HTTP_BODY_STREAM, 0 },
 };
-const struct api_table api_snapshots = { routes, SW_ARRAY_LEN(routes) };
+const struct api_table api_backup_repository = { routes, SW_ARRAY_LEN(routes) };

@@ -9,9 +9,9 @@ struct agent_api;
 struct api_table;
 
 /** The routes below /snapshots. Those that this node does not serve itself go to its manager. */
-extern const struct api_table api_snapshots;
+extern const struct api_table api_backup_repository;
 
-/** api_snapshot_method() - the row of SNAPSHOT_METHOD_RUN for the session. @a is borrowed. */
-struct sw_rpc_method api_snapshot_method(struct agent_api *a);
+/** api_backup_method() - the row of SNAPSHOT_METHOD_RUN for the session. @a is borrowed. */
+struct sw_rpc_method api_backup_method(struct agent_api *a);
 
 #endif

@@ -422,7 +422,7 @@ static int open_member(struct agent *a, struct sw_err *err)
         .volumes = a->volumes,
         .plugins = a->plugins,
         .proxy = https_proxy_hooks(a->proxy),
-        .snapshot_method = api_snapshot_method(&a->api),
+        .backup_method = api_backup_method(&a->api),
         .task_api_method = { .method = SWARM__V1__METHOD__METHOD_TASK_API,
                              .name = "node.task-api",
                              .allow = SW_RPC_MANAGER,

@@ -7,49 +7,49 @@
 #include "common/base/macro.h"
 #include "common/json/member.h"
 
-#define S3   SW_BIT(SNAPSHOT_S3)
-#define SFTP SW_BIT(SNAPSHOT_SFTP)
-#define REST SW_BIT(SNAPSHOT_REST)
-#define ANY  (SW_BIT(SNAPSHOT_DIRECTORY) | S3 | SFTP | REST)
+#define S3   SW_BIT(BACKUP_S3)
+#define SFTP SW_BIT(BACKUP_SFTP)
+#define REST SW_BIT(BACKUP_REST)
+#define ANY  (SW_BIT(BACKUP_DIRECTORY) | S3 | SFTP | REST)
 
 static const struct variable {
     const char *name;
     unsigned backends;
     const char *required; /* how users supply it; NULL if it is optional */
 } variables[] = {
-    { SNAPSHOT_KEY_REPOSITORY, ANY, "it is part of the recovery key" },
-    { SNAPSHOT_KEY_PASSWORD, ANY, "it is part of the recovery key" },
+    { BACKUP_KEY_REPOSITORY, ANY, "it is part of the recovery key" },
+    { BACKUP_KEY_PASSWORD, ANY, "it is part of the recovery key" },
     { "AWS_ACCESS_KEY_ID", S3, "S3 needs both keys in --env-file" },
     { "AWS_SECRET_ACCESS_KEY", S3, "S3 needs both keys in --env-file" },
     { "AWS_SESSION_TOKEN", S3, NULL },
     { "AWS_DEFAULT_REGION", S3, NULL },
-    { SNAPSHOT_KEY_REST_USER, REST, NULL },
-    { SNAPSHOT_KEY_REST_PASSWORD, REST, NULL },
+    { BACKUP_KEY_REST_USER, REST, NULL },
+    { BACKUP_KEY_REST_PASSWORD, REST, NULL },
     { "HTTP_PROXY", S3 | REST, NULL },
     { "HTTPS_PROXY", S3 | REST, NULL },
     { "NO_PROXY", S3 | REST, NULL },
     { "RESTIC_COMPRESSION", ANY, NULL },
     { "RESTIC_PACK_SIZE", ANY, NULL },
-    { SNAPSHOT_KEY_CA_CERT, S3 | REST, NULL },
-    { SNAPSHOT_KEY_SSH_KEY, SFTP, "SFTP needs --ssh-key" },
-    { SNAPSHOT_KEY_KNOWN_HOSTS, SFTP, "SFTP needs --ssh-known-hosts" },
+    { BACKUP_KEY_CA_CERT, S3 | REST, NULL },
+    { BACKUP_KEY_SSH_KEY, SFTP, "SFTP needs --ssh-key" },
+    { BACKUP_KEY_KNOWN_HOSTS, SFTP, "SFTP needs --ssh-known-hosts" },
 };
 
 /* The first match counts. */
 static const struct scheme {
     const char *prefix;
-    enum snapshot_backend backend;
+    enum backup_backend backend;
 } schemes[] = {
-    { "/", SNAPSHOT_DIRECTORY },        { "s3:https://", SNAPSHOT_S3 },
-    { "s3:http://", SNAPSHOT_S3 },      { "s3:", SNAPSHOT_S3 },
-    { "sftp://", SNAPSHOT_SFTP },       { "sftp:", SNAPSHOT_SFTP },
-    { "rest:https://", SNAPSHOT_REST }, { "rest:http://", SNAPSHOT_REST },
-    { "", SNAPSHOT_UNSUPPORTED },
+    { "/", BACKUP_DIRECTORY },        { "s3:https://", BACKUP_S3 },
+    { "s3:http://", BACKUP_S3 },      { "s3:", BACKUP_S3 },
+    { "sftp://", BACKUP_SFTP },       { "sftp:", BACKUP_SFTP },
+    { "rest:https://", BACKUP_REST }, { "rest:http://", BACKUP_REST },
+    { "", BACKUP_UNSUPPORTED },
 };
 
 static const struct scheme *scheme_of(const json_t *key)
 {
-    const char *repository = sw_json_text(key, SNAPSHOT_KEY_REPOSITORY);
+    const char *repository = sw_json_text(key, BACKUP_KEY_REPOSITORY);
     const struct scheme *s = schemes;
 
     while (strncmp(repository, s->prefix, strlen(s->prefix)) != 0)
@@ -57,12 +57,12 @@ static const struct scheme *scheme_of(const json_t *key)
     return s;
 }
 
-enum snapshot_backend snapshot_key_backend(const json_t *key)
+enum backup_backend backup_key_backend(const json_t *key)
 {
     return scheme_of(key)->backend;
 }
 
-bool snapshot_key_allows(enum snapshot_backend backend, const char *name)
+bool backup_key_allows(enum backup_backend backend, const char *name)
 {
     for (size_t i = 0; i < SW_ARRAY_LEN(variables); i++) {
         if (strcmp(variables[i].name, name) == 0)
@@ -74,19 +74,19 @@ bool snapshot_key_allows(enum snapshot_backend backend, const char *name)
 /* The part of the repository after the scheme and the user information. */
 static const char *host_and_path(const json_t *key)
 {
-    const char *rest = sw_json_text(key, SNAPSHOT_KEY_REPOSITORY) + strlen(scheme_of(key)->prefix);
+    const char *rest = sw_json_text(key, BACKUP_KEY_REPOSITORY) + strlen(scheme_of(key)->prefix);
     const char *at = strrchr(rest, '@');
 
-    return at != NULL && snapshot_key_backend(key) != SNAPSHOT_DIRECTORY ? at + 1 : rest;
+    return at != NULL && backup_key_backend(key) != BACKUP_DIRECTORY ? at + 1 : rest;
 }
 
 static int check_repository(const json_t *key, struct sw_err *err)
 {
     const struct scheme *s = scheme_of(key);
-    const char *repository = sw_json_text(key, SNAPSHOT_KEY_REPOSITORY);
+    const char *repository = sw_json_text(key, BACKUP_KEY_REPOSITORY);
 
     /* ssh would take a host or user that starts with '-' for an option. */
-    if (s->backend == SNAPSHOT_UNSUPPORTED || strchr("/:-", *host_and_path(key)) != NULL ||
+    if (s->backend == BACKUP_UNSUPPORTED || strchr("/:-", *host_and_path(key)) != NULL ||
         repository[strlen(s->prefix)] == '-')
         return sw_err_set(err, SW_E_INVALID,
                           "the repository must be s3:https://HOST/BUCKET, sftp:USER@HOST:PATH, "
@@ -105,9 +105,9 @@ static int check_value(const char *name, const json_t *value, struct sw_err *err
 {
     const char *s = json_string_value(value);
 
-    if (s == NULL || json_string_length(value) > SNAPSHOT_KEY_VALUE_MAX)
+    if (s == NULL || json_string_length(value) > BACKUP_KEY_VALUE_MAX)
         return sw_err_set(err, SW_E_INVALID, "%s must be a string of at most %d bytes", name,
-                          SNAPSHOT_KEY_VALUE_MAX);
+                          BACKUP_KEY_VALUE_MAX);
     for (size_t i = 0; i < json_string_length(value); i++) {
         if ((unsigned char)s[i] < ' ')
             return sw_err_set(err, SW_E_INVALID, "%s contains a control character", name);
@@ -118,9 +118,9 @@ static int check_value(const char *name, const json_t *value, struct sw_err *err
     return 0;
 }
 
-int snapshot_key_check(const json_t *key, struct sw_err *err)
+int backup_key_check(const json_t *key, struct sw_err *err)
 {
-    enum snapshot_backend backend = snapshot_key_backend(key);
+    enum backup_backend backend = backup_key_backend(key);
     const json_t *value;
     const char *name;
 
@@ -128,7 +128,7 @@ int snapshot_key_check(const json_t *key, struct sw_err *err)
         return err->code;
     json_object_foreach((json_t *)(uintptr_t)key, name, value)
     {
-        if (!snapshot_key_allows(backend, name))
+        if (!backup_key_allows(backend, name))
             return sw_err_set(err, SW_E_INVALID,
                               "%.64s is not supported for this kind of repository", name);
         if (check_value(name, value, err) < 0)
@@ -144,7 +144,7 @@ int snapshot_key_check(const json_t *key, struct sw_err *err)
     return 0;
 }
 
-char *snapshot_key_location(const json_t *key)
+char *backup_key_location(const json_t *key)
 {
     return sw_asprintf("%s%s", scheme_of(key)->prefix, host_and_path(key));
 }
@@ -164,7 +164,7 @@ static void format_variable(const char *name, const char *value, struct sw_buf *
     sw_buf_puts(out, "\"\n");
 }
 
-void snapshot_key_format(const json_t *key, struct sw_buf *out)
+void backup_key_format(const json_t *key, struct sw_buf *out)
 {
     sw_buf_puts(out, "# Recovery key of a swarm cluster. It gives access to all data and secrets "
                      "in the backups.\n"

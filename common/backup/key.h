@@ -12,35 +12,35 @@
 #include "common/base/buf.h"
 #include "common/base/err.h"
 
-#define SNAPSHOT_KEY_REPOSITORY    "RESTIC_REPOSITORY"
-#define SNAPSHOT_KEY_PASSWORD      "RESTIC_PASSWORD"
-#define SNAPSHOT_KEY_REST_USER     "RESTIC_REST_USERNAME"
-#define SNAPSHOT_KEY_REST_PASSWORD "RESTIC_REST_PASSWORD"
+#define BACKUP_KEY_REPOSITORY    "RESTIC_REPOSITORY"
+#define BACKUP_KEY_PASSWORD      "RESTIC_PASSWORD"
+#define BACKUP_KEY_REST_USER     "RESTIC_REST_USERNAME"
+#define BACKUP_KEY_REST_PASSWORD "RESTIC_REST_PASSWORD"
 /* These three are the contents of files, in base64. */
-#define SNAPSHOT_KEY_CA_CERT     "SWARM_CA_CERT"
-#define SNAPSHOT_KEY_SSH_KEY     "SWARM_SSH_KEY"
-#define SNAPSHOT_KEY_KNOWN_HOSTS "SWARM_SSH_KNOWN_HOSTS"
+#define BACKUP_KEY_CA_CERT     "SWARM_CA_CERT"
+#define BACKUP_KEY_SSH_KEY     "SWARM_SSH_KEY"
+#define BACKUP_KEY_KNOWN_HOSTS "SWARM_SSH_KNOWN_HOSTS"
 
-#define SNAPSHOT_KEY_VALUE_MAX 65536 /* bytes */
+#define BACKUP_KEY_VALUE_MAX 65536 /* bytes */
 
-enum snapshot_backend {
-    SNAPSHOT_UNSUPPORTED,
-    SNAPSHOT_DIRECTORY,
-    SNAPSHOT_S3,
-    SNAPSHOT_SFTP,
-    SNAPSHOT_REST,
+enum backup_backend {
+    BACKUP_UNSUPPORTED,
+    BACKUP_DIRECTORY,
+    BACKUP_S3,
+    BACKUP_SFTP,
+    BACKUP_REST,
 };
 
-/** snapshot_key_backend() - the kind of the key's repository. */
-enum snapshot_backend snapshot_key_backend(const json_t *key);
-/** snapshot_key_allows() - true if the variable @name can be used with @backend. */
-bool snapshot_key_allows(enum snapshot_backend backend, const char *name);
-/** snapshot_key_check() - check that @key is complete and has only allowed variables.
+/** backup_key_backend() - the kind of the key's repository. */
+enum backup_backend backup_key_backend(const json_t *key);
+/** backup_key_allows() - true if the variable @name can be used with @backend. */
+bool backup_key_allows(enum backup_backend backend, const char *name);
+/** backup_key_check() - check that @key is complete and has only allowed variables.
  * Return: 0; SW_E_INVALID, with a message that contains no value. */
-int snapshot_key_check(const json_t *key, struct sw_err *err);
-/** snapshot_key_location() - the repository without credentials. Release with sw_free(). */
-char *snapshot_key_location(const json_t *key);
-/** snapshot_key_format() - append a checked key as text that is both a shell script and an env file. */
-void snapshot_key_format(const json_t *key, struct sw_buf *out);
+int backup_key_check(const json_t *key, struct sw_err *err);
+/** backup_key_location() - the repository without credentials. Release with sw_free(). */
+char *backup_key_location(const json_t *key);
+/** backup_key_format() - append a checked key as text that is both a shell script and an env file. */
+void backup_key_format(const json_t *key, struct sw_buf *out);
 
 #endif

@@ -120,7 +120,7 @@ int api_add_routes(struct api *a, struct http_router *router, struct sw_err *err
         { api_certificate_routes, api_certificate_routes_n },
         { api_secret_routes, api_secret_routes_n },
         { api_task_access_routes, api_task_access_routes_n },
-        { api_snapshot_routes, api_snapshot_routes_n },
+        { api_backup_routes, api_backup_routes_n },
         { api_volume_routes, api_volume_routes_n },
         { api_volume_backup_routes, api_volume_backup_routes_n },
     };

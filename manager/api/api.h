@@ -22,7 +22,7 @@ struct Swarm__V1__NodeUsage;
 struct problem_monitor;
 struct replicator;
 struct json_t;
-struct snapshots;
+struct backups;
 struct sw_strs;
 struct sw_turn_queue;
 struct volume_moves;
@@ -71,7 +71,7 @@ struct api_options {
     bool (*proxy_is_current)(void *arg, uint64_t node);
     /** unpublished_images() - image_copies_unpublished() of the dispatcher. */
     struct json_t *(*unpublished_images)(void *arg);
-    struct snapshots *snapshots;             /* borrowed */
+    struct backups *backups;                 /* borrowed */
     struct volume_restores *volume_restores; /* borrowed */
     const struct alerts *alerts;             /* borrowed; may be NULL */
     struct problem_monitor *problems;        /* borrowed */

@@ -222,8 +222,8 @@ void *manager_backups_new(void *manager, struct leader_loop *loop)
 {
     struct manager *m = manager;
 
-    m->snapshots = snapshots_new(loop, &(struct snapshot_sessions){ m->view, &m->conns, self, m });
-    return m->snapshots;
+    m->backups = backups_new(loop, &(struct backup_sessions){ m->view, &m->conns, self, m });
+    return m->backups;
 }
 
 void *manager_volume_restores_new(void *manager, struct leader_loop *loop)
@@ -231,7 +231,7 @@ void *manager_volume_restores_new(void *manager, struct leader_loop *loop)
     struct manager *m = manager;
 
     m->volume_restores =
-        volume_restores_new(loop, &(struct snapshot_sessions){ m->view, &m->conns, self, m });
+        volume_restores_new(loop, &(struct backup_sessions){ m->view, &m->conns, self, m });
     return m->volume_restores;
 }
 
@@ -324,7 +324,7 @@ static int build_api(struct manager *m, struct sw_err *err)
                              .image_is_missing = image_is_missing,
                              .node_usage = node_usage,
                              .unpublished_images = unpublished_images,
-                             .snapshots = m->snapshots,
+                             .backups = m->backups,
                              .volume_restores = m->volume_restores,
                              .alerts = m->alerts,
                              .problems = m->problems,

@@ -12,7 +12,7 @@ static const struct leader_loop_row loops[] = {
     { "roles", &roles_loop_ops, manager_roles_new },
     { "certificates", &cert_loop_ops, manager_certs_new },
     { "routes", &https_loop_ops, manager_https_new },
-    { "backups", &snapshots_loop_ops, manager_backups_new },
+    { "backups", &backups_loop_ops, manager_backups_new },
     { "volume-restores", &volume_restores_loop_ops, manager_volume_restores_new },
     { "alerts", &alerts_loop_ops, manager_alerts_new },
     { "addresses", &address_loop_ops, address_loop_new },

@@ -96,7 +96,7 @@ struct manager {
     struct leader_announce *leader_announce;
     struct ca *ca;
     struct https *https;
-    struct snapshots *snapshots;
+    struct backups *backups;
     struct volume_restores *volume_restores;
     struct problem_monitor *problems;
     struct alerts *alerts;

@@ -20,9 +20,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         retention_decide(backups, 2, "", 1);
         sw_free(manifest_entry_name(backups[0].last_copy));
     }
-    if (snapshot_key_check(key, &err) == 0)
-        snapshot_key_format(key, &text);
-    sw_free(snapshot_key_location(key));
+    if (backup_key_check(key, &err) == 0)
+        backup_key_format(key, &text);
+    sw_free(backup_key_location(key));
     diagnostics_add(&d, (const char *)data, size);
     (void)diagnostics_error(&d, key, "restic", &err);
     return 0;

@@ -114,7 +114,7 @@ static void count_place(struct count *c, const struct disk_place *p)
         [DISK_PLACE_MANAGER] = DISK_PART_MANAGER,
         [DISK_PLACE_REPLICATED] = DISK_PART_REPLICATED,
         [DISK_PLACE_PLUGINS] = DISK_PART_PLUGINS,
-        [DISK_PLACE_SNAPSHOT] = DISK_PART_VOLUME_COPIES,
+        [DISK_PLACE_BACKUP] = DISK_PART_VOLUME_COPIES,
         [DISK_PLACE_VOLUME] = DISK_PART_SMALL_VOLUMES,
     };
 

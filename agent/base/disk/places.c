@@ -28,7 +28,7 @@ struct disk_places *disk_places_new(const char *state_dir)
         [DISK_PLACE_STATE] = "",           [DISK_PLACE_CONTAINERS] = "/containers",
         [DISK_PLACE_IMAGES] = "/image",    [DISK_PLACE_BUILD] = "/build",
         [DISK_PLACE_MANAGER] = "/manager", [DISK_PLACE_REPLICATED] = "/replicated",
-        [DISK_PLACE_PLUGINS] = "/plugins", [DISK_PLACE_SNAPSHOT] = "/snapshot",
+        [DISK_PLACE_PLUGINS] = "/plugins", [DISK_PLACE_BACKUP] = "/snapshot",
         [DISK_PLACE_VOLUMES] = "/volumes",
     };
     struct disk_places *p = sw_calloc(1, sizeof(*p));

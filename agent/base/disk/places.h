@@ -18,7 +18,7 @@ enum disk_place_kind {
     DISK_PLACE_MANAGER,
     DISK_PLACE_REPLICATED,
     DISK_PLACE_PLUGINS,
-    DISK_PLACE_SNAPSHOT,
+    DISK_PLACE_BACKUP,
     DISK_PLACE_VOLUMES, /* the directory of the volumes */
     DISK_PLACE_VOLUME,
 };

@@ -282,7 +282,7 @@ int member_active_new_session(struct member *m, struct sw_err *err)
     for (size_t i = 0; i < MEMBER_DISK_METHODS; i++)
         m->session_methods[4 + IMAGE_PEER_METHODS + i] = m->with.disk_methods[i];
     m->session_methods[4 + IMAGE_PEER_METHODS + MEMBER_DISK_METHODS] = m->with.proxy.method;
-    m->session_methods[SW_ARRAY_LEN(m->session_methods) - 4] = m->with.snapshot_method;
+    m->session_methods[SW_ARRAY_LEN(m->session_methods) - 4] = m->with.backup_method;
     m->session_methods[SW_ARRAY_LEN(m->session_methods) - 3] = m->o.acme_method;
     m->session_methods[SW_ARRAY_LEN(m->session_methods) - 2] = duplicate_method(m);
     m->session_methods[SW_ARRAY_LEN(m->session_methods) - 1] = m->o.webhook_method;

@@ -75,7 +75,7 @@ struct member_modules {
     struct member_proxy proxy;
     struct plugins *plugins;                                /* may be NULL */
     struct sw_rpc_method disk_methods[MEMBER_DISK_METHODS]; /* served over the session */
-    struct sw_rpc_method snapshot_method;                   /* likewise */
+    struct sw_rpc_method backup_method;                     /* likewise */
     struct sw_rpc_method task_api_method;                   /* likewise */
 };
 

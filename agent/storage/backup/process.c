@@ -17,7 +17,7 @@
 #define READ_BYTES 65536
 #define SILENCE_MS 120000 /* it sends a line every 5 s unless it hangs, as on a dead NFS mount */
 
-struct snapshot_process {
+struct backup_process {
     uv_pipe_t pipe;
     struct sw_timer watchdog;
     struct sw_helper *helper;
@@ -29,22 +29,22 @@ struct snapshot_process {
 
 static void on_closed(uv_handle_t *handle)
 {
-    struct snapshot_process *p = handle->data;
+    struct backup_process *p = handle->data;
 
     sw_buf_fini(&p->pending);
     sw_free(p);
 }
 
-void snapshot_process_cancel(struct snapshot_process *p)
+void backup_process_cancel(struct backup_process *p)
 {
     sw_helper_detach(p->helper);
     sw_timer_fini(&p->watchdog);
     uv_close((uv_handle_t *)&p->pipe, on_closed);
 }
 
-static void finish(struct snapshot_process *p)
+static void finish(struct backup_process *p)
 {
-    snapshot_process_cancel(p);
+    backup_process_cancel(p);
     p->on_end(p->arg);
 }
 
@@ -52,7 +52,7 @@ static void on_silence(void *arg)
 {
     static const char line[] =
         "{\"error\":\"swarm-snapshot does not respond; a file system may hang\"}\n";
-    struct snapshot_process *p = arg;
+    struct backup_process *p = arg;
 
     if (p->helper != NULL)
         sw_helper_kill(p->helper, SIGKILL);
@@ -62,7 +62,7 @@ static void on_silence(void *arg)
 
 static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
 {
-    struct snapshot_process *p = handle->data;
+    struct backup_process *p = handle->data;
 
     (void)suggested;
     *buf = uv_buf_init((char *)sw_buf_reserve(&p->pending, READ_BYTES), READ_BYTES);
@@ -70,7 +70,7 @@ static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
 
 static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 {
-    struct snapshot_process *p = stream->data;
+    struct backup_process *p = stream->data;
     const uint8_t *end;
 
     if (n < 0) {
@@ -97,7 +97,7 @@ static void on_helper_exit(void *arg, int64_t status, int signo)
 }
 
 /* The request contains the key, so it is neither an argument nor a file on a disk. */
-static int spawn(struct snapshot_process *p, const struct snapshot_process_options *o, int output,
+static int spawn(struct backup_process *p, const struct backup_process_options *o, int output,
                  struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *program = sw_asprintf("%s/swarm-snapshot", o->libexec_dir);
@@ -117,17 +117,17 @@ static int spawn(struct snapshot_process *p, const struct snapshot_process_optio
     return sw_helper_spawn(&p->helper, &helper, err);
 }
 
-int snapshot_process_start(struct snapshot_process **out, const struct snapshot_process_options *o,
-                           struct sw_err *err)
+int backup_process_start(struct backup_process **out, const struct backup_process_options *o,
+                         struct sw_err *err)
 {
-    struct snapshot_process *p;
+    struct backup_process *p;
     int ends[2];
     int r;
 
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0)
         return sw_err_errno(err, errno, "create a socket for swarm-snapshot");
     p = sw_calloc(1, sizeof(*p));
-    *p = (struct snapshot_process){ .on_line = o->on_line, .on_end = o->on_end, .arg = o->arg };
+    *p = (struct backup_process){ .on_line = o->on_line, .on_end = o->on_end, .arg = o->arg };
     (void)uv_pipe_init(o->loop, &p->pipe, 0);
     (void)uv_pipe_open(&p->pipe, ends[0]);
     p->pipe.data = p;
@@ -135,7 +135,7 @@ int snapshot_process_start(struct snapshot_process **out, const struct snapshot_
     r = spawn(p, o, ends[1], err);
     (void)close(ends[1]);
     if (r < 0) {
-        snapshot_process_cancel(p);
+        backup_process_cancel(p);
         return r;
     }
     (void)uv_read_start((uv_stream_t *)&p->pipe, on_alloc, on_read);

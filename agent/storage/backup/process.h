@@ -7,9 +7,9 @@
 
 #include "common/base/err.h"
 
-struct snapshot_process; /* opaque */
+struct backup_process; /* opaque */
 
-struct snapshot_process_options { /* borrowed for the call, except for @loop and @arg */
+struct backup_process_options { /* borrowed for the call, except for @loop and @arg */
     struct uv_loop_s *loop;
     const char *libexec_dir;
     const char *state_dir;
@@ -22,11 +22,11 @@ struct snapshot_process_options { /* borrowed for the call, except for @loop and
     void *arg;
 };
 
-/** snapshot_process_start() - @out is valid until on_end() or snapshot_process_cancel().
+/** backup_process_start() - @out is valid until on_end() or backup_process_cancel().
  * Return: 0; -errno. syscalls: memfd_create, socketpair */
-int snapshot_process_start(struct snapshot_process **out, const struct snapshot_process_options *o,
-                           struct sw_err *err);
-/** snapshot_process_cancel() - make the helper stop restic and exit. No callback follows. */
-void snapshot_process_cancel(struct snapshot_process *p);
+int backup_process_start(struct backup_process **out, const struct backup_process_options *o,
+                         struct sw_err *err);
+/** backup_process_cancel() - make the helper stop restic and exit. No callback follows. */
+void backup_process_cancel(struct backup_process *p);
 
 #endif

@@ -11,7 +11,7 @@
 #include "common/json/member.h"
 #include "common/rules/shown_text.h"
 
-#define ENV_FILE_MAX_BYTES (4 * SNAPSHOT_KEY_VALUE_MAX)
+#define ENV_FILE_MAX_BYTES (4 * BACKUP_KEY_VALUE_MAX)
 
 struct response {
     struct progress *progress;
@@ -114,12 +114,12 @@ int snapshot_key_read(const char *path, json_t **out, struct sw_err *err)
 
     if (snapshot_env_read(path, key, err) < 0)
         return sw_err_wrap(err, "read the recovery key");
-    if (*sw_json_text(key, SNAPSHOT_KEY_REPOSITORY) == '\0')
+    if (*sw_json_text(key, BACKUP_KEY_REPOSITORY) == '\0')
         return sw_err_set(err, SW_E_INVALID,
-                          "%s is not a recovery key: it has no " SNAPSHOT_KEY_REPOSITORY
+                          "%s is not a recovery key: it has no " BACKUP_KEY_REPOSITORY
                           ". While the cluster exists, \"swarm snapshot key\" prints the key",
                           path);
-    if (snapshot_key_check(key, err) < 0)
+    if (backup_key_check(key, err) < 0)
         return sw_err_wrap(err, "%s", path);
     *out = json_incref(key);
     return 0;

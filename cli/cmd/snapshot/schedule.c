@@ -13,7 +13,7 @@
 #include "common/base/text.h"
 #include "common/rules/shown_text.h"
 
-#define FILE_MAX_BYTES (SNAPSHOT_KEY_VALUE_MAX / 2)
+#define FILE_MAX_BYTES (BACKUP_KEY_VALUE_MAX / 2)
 #define OPTION_KEY_OUTPUT                                                                          \
     {                                                                                              \
         "output", 'o', OPT_STRING, "file", "Write the recovery key to a file, instead of STDOUT",  \
@@ -113,9 +113,9 @@ static int write_key(struct cli *cli, struct output_file *out, struct sw_err *er
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     json_auto_t *key = NULL;
 
-    if (cli_get(cli, "/snapshots/key", &key, err) < 0 || snapshot_key_check(key, err) < 0)
+    if (cli_get(cli, "/snapshots/key", &key, err) < 0 || backup_key_check(key, err) < 0)
         return err->code;
-    snapshot_key_format(key, &text);
+    backup_key_format(key, &text);
     return key_file_commit(out, sw_buf_str(&text), err);
 }
 
@@ -158,12 +158,12 @@ static int build_request(const struct args *args, json_t *body, struct sw_err *e
         return err->code;
     if (args_set(args, "env-file") && json_object_size(variables) == 0)
         return sw_err_set(err, SW_E_INVALID, "%s has no variables", args_str(args, "env-file"));
-    if (add_file(variables, SNAPSHOT_KEY_CA_CERT, args, "cacert", err) < 0 ||
-        add_file(variables, SNAPSHOT_KEY_SSH_KEY, args, "ssh-key", err) < 0 ||
-        add_file(variables, SNAPSHOT_KEY_KNOWN_HOSTS, args, "ssh-known-hosts", err) < 0)
+    if (add_file(variables, BACKUP_KEY_CA_CERT, args, "cacert", err) < 0 ||
+        add_file(variables, BACKUP_KEY_SSH_KEY, args, "ssh-key", err) < 0 ||
+        add_file(variables, BACKUP_KEY_KNOWN_HOSTS, args, "ssh-known-hosts", err) < 0)
         return err->code;
     if (args->pos.n > 0)
-        js_put(variables, SNAPSHOT_KEY_REPOSITORY, args->pos.v[0]);
+        js_put(variables, BACKUP_KEY_REPOSITORY, args->pos.v[0]);
     if (json_object_size(variables) > 0)
         js_set(body, "Variables", json_incref(variables));
     if (args_set(args, "cron"))

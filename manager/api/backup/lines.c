@@ -17,9 +17,9 @@ void api_lines_done(void *req, json_t *result, const struct sw_err *failed)
     http_stream_end(req);
 }
 
-int api_snapshot_job(const struct api *a, struct snapshot_job **out,
-                     const struct snapshot_job_options *o, struct sw_err *err)
+int api_backup_job(const struct api *a, struct backup_job **out, const struct backup_job_options *o,
+                   struct sw_err *err)
 {
-    return snapshot_job_start(
-        out, &(struct snapshot_sessions){ a->view, a->o.conns, a->o.self, a->o.arg }, o, err);
+    return backup_job_start(
+        out, &(struct backup_sessions){ a->view, a->o.conns, a->o.self, a->o.arg }, o, err);
 }

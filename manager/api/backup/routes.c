@@ -19,16 +19,16 @@ static bool enter(struct api *a, struct http_request *req)
 {
     if (!api_enter(a, req))
         return false;
-    if (snapshot_schedule(a->view) != NULL)
+    if (backup_schedule(a->view) != NULL)
         return true;
-    http_reply_error(req, 404, SNAPSHOT_NO_SCHEDULE);
+    http_reply_error(req, 404, BACKUP_NO_SCHEDULE);
     return false;
 }
 
 static void get_status(struct http_request *req, void *arg)
 {
     if (enter(arg, req))
-        http_reply_json(req, 200, api_snapshot_status_json(arg));
+        http_reply_json(req, 200, api_backup_status_json(arg));
 }
 
 static void get_key(struct http_request *req, void *arg)
@@ -36,7 +36,7 @@ static void get_key(struct http_request *req, void *arg)
     struct api *a = arg;
 
     if (enter(a, req))
-        http_reply_json(req, 200, snapshot_schedule_key(snapshot_schedule(a->view)));
+        http_reply_json(req, 200, backup_schedule_key(backup_schedule(a->view)));
 }
 
 static void get_images(struct http_request *req, void *arg)
@@ -53,7 +53,7 @@ static void get_node(struct http_request *req, void *arg)
     const struct view_object *o = enter(a, req) ? api_find(a, req, VIEW_NODE) : NULL;
 
     if (o != NULL)
-        http_reply_json(req, 200, api_snapshot_node_json(a->view, view_as_node(o)));
+        http_reply_json(req, 200, api_backup_node_json(a->view, view_as_node(o)));
 }
 
 static void get_lost_volumes(struct http_request *req, void *arg)
@@ -61,7 +61,7 @@ static void get_lost_volumes(struct http_request *req, void *arg)
     struct api *a = arg;
 
     if (enter(a, req))
-        http_reply_json(req, 200, api_snapshot_lost_json(a->view));
+        http_reply_json(req, 200, api_backup_lost_json(a->view));
 }
 
 static void on_removed(void *arg, uint64_t index, const struct sw_err *err)
@@ -80,7 +80,7 @@ static void remove_schedule(struct http_request *req, void *arg)
     if (w == NULL)
         return;
     x = txn_new(proposer_keys(a->control->proposer), sw_now_ns(), proposer_random());
-    snapshot_record_removal(a->view, x);
+    backup_record_removal(a->view, x);
     if (proposer_propose_all(a->control->proposer, x, on_removed, w, &err) < 0)
         api_refuse(w, &err);
 }
@@ -88,7 +88,7 @@ static void remove_schedule(struct http_request *req, void *arg)
 /* ---- a backup, which continues without its client ---- */
 
 struct creation {
-    struct snapshot_waiter waiter;
+    struct backup_waiter waiter;
     struct http_request *req;
 };
 
@@ -122,28 +122,28 @@ static void create(struct http_request *req, void *arg)
                             req };
     http_on_close(req, on_creator_gone, c);
     http_stream_start(req, 200, API_LINES_TYPE);
-    snapshots_request(a->o.snapshots, &c->waiter);
+    backups_request(a->o.backups, &c->waiter);
 }
 
 /* ---- the other operations, which end with their client ---- */
 
 static void on_client_gone(struct http_request *req, void *arg)
 {
-    snapshot_job_cancel(arg);
+    backup_job_cancel(arg);
     http_abort(req);
 }
 
 static int start_operation(const struct api *a, struct http_request *req, struct sw_err *err)
 {
-    struct snapshot_job_options o = { .operation = http_path(req) + strlen("/snapshots/"),
-                                      .on_progress = api_lines_progress,
-                                      .done = api_lines_done,
-                                      .arg = req };
-    struct snapshot_job *job = NULL;
+    struct backup_job_options o = { .operation = http_path(req) + strlen("/snapshots/"),
+                                    .on_progress = api_lines_progress,
+                                    .done = api_lines_done,
+                                    .arg = req };
+    struct backup_job *job = NULL;
     json_auto_t *body = NULL;
 
     if (http_body_json(req, true, &body, err) < 0 ||
-        (strcmp(o.operation, "remove") == 0 && snapshots_check_writable(a->view, err) < 0))
+        (strcmp(o.operation, "remove") == 0 && backups_check_writable(a->view, err) < 0))
         return err->code;
     o.body = body;
     if (strcmp(o.operation, "probe") == 0) {
@@ -151,7 +151,7 @@ static int start_operation(const struct api *a, struct http_request *req, struct
         if (o.node == NULL)
             return sw_err_set(err, SW_E_INVALID, "NodeID is not the ID of a node");
     }
-    if (api_snapshot_job(a, &job, &o, err) < 0)
+    if (api_backup_job(a, &job, &o, err) < 0)
         return err->code;
     if (*sw_json_text(body, "ID") != '\0')
         http_set_object_name(req, sw_json_text(body, "ID"));
@@ -168,9 +168,9 @@ static void run_operation(struct http_request *req, void *arg)
         http_reply_err(req, &err);
 }
 
-const struct http_route api_snapshot_routes[] = {
+const struct http_route api_backup_routes[] = {
     { "GET", "/snapshots/schedule", get_status, HTTP_BODY_WHOLE, 0 },
-    { "POST", "/snapshots/schedule", api_on_snapshot_setup, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/snapshots/schedule", api_on_backup_setup, HTTP_BODY_WHOLE, 0 },
     { "DELETE", "/snapshots/schedule", remove_schedule, HTTP_BODY_WHOLE, 0 },
     { "GET", "/snapshots/key", get_key, HTTP_BODY_WHOLE, 0 },
     { "GET", "/snapshots/images", get_images, HTTP_BODY_WHOLE, 0 },
@@ -184,4 +184,4 @@ const struct http_route api_snapshot_routes[] = {
     { "POST", "/snapshots/restore", run_operation, HTTP_BODY_WHOLE, 0 },
     { "POST", "/snapshots/remove", run_operation, HTTP_BODY_WHOLE, 0 },
 };
-const size_t api_snapshot_routes_n = SW_ARRAY_LEN(api_snapshot_routes);
+const size_t api_backup_routes_n = SW_ARRAY_LEN(api_backup_routes);

@@ -5,7 +5,7 @@
 
 #include "common/http/http.h"
 
-extern const struct http_route api_snapshot_routes[];
-extern const size_t api_snapshot_routes_n;
+extern const struct http_route api_backup_routes[];
+extern const size_t api_backup_routes_n;
 
 #endif

@@ -23,7 +23,7 @@ struct setup {
     struct http_request *req;
     Swarm__V1__SnapshotSchedule *schedule;
     uint64_t base_version; /* of the schedule that it was derived from */
-    struct snapshot_job *job;
+    struct backup_job *job;
     json_t *survey;
     uint64_t probed; /* the key of the last node */
     unsigned attempts;
@@ -41,7 +41,7 @@ static uint64_t stored_version(const struct view *v)
 
 static void finish(struct setup *s, const struct sw_err *failed)
 {
-    json_auto_t *status = failed == NULL ? api_snapshot_status_json(s->a) : NULL;
+    json_auto_t *status = failed == NULL ? api_backup_status_json(s->a) : NULL;
 
     (void)json_object_set(status, "Warnings", json_object_get(s->survey, "Warnings"));
     api_lines_done(s->req, status, failed);
@@ -69,7 +69,7 @@ static int propose(struct setup *s, struct sw_err *err)
     if (stored_version(s->a->view) != s->base_version)
         return sw_err_set(err, SW_E_CONFLICT, "the schedule was changed meanwhile: try again");
     x = txn_new(proposer_keys(proposer), sw_now_ns(), proposer_random());
-    if (snapshot_record_schedule(s->a->view, s->schedule, s->survey, x, err) < 0) {
+    if (backup_record_schedule(s->a->view, s->schedule, s->survey, x, err) < 0) {
         txn_free(x);
         return err->code;
     }
@@ -100,7 +100,7 @@ static void on_probed(void *arg, json_t *result, const struct sw_err *failed)
 /* Any manager may become the leader. No job starts on a worker or on a node that is down. */
 static void probe_next(struct setup *s)
 {
-    struct snapshot_job_options o = {
+    struct backup_job_options o = {
         .operation = "probe", .schedule = s->schedule, .done = on_probed, .arg = s
     };
     struct sw_err ignored;
@@ -108,7 +108,7 @@ static void probe_next(struct setup *s)
     while (s->schedule->node_id[0] == '\0' &&
            (o.node = view_as_node(view_after(s->a->view, VIEW_NODE, s->probed))) != NULL) {
         s->probed = o.node->o->key;
-        if (api_snapshot_job(s->a, &s->job, &o, &ignored) == 0)
+        if (api_backup_job(s->a, &s->job, &o, &ignored) == 0)
             return;
     }
     commit(s);
@@ -128,16 +128,16 @@ static void on_opened(void *arg, json_t *result, const struct sw_err *failed)
 static void open_repository(struct setup *s)
 {
     json_auto_t *body = json_pack("{s:b}", "Held", holds_is_held(s->a->view, HOLD_BACKUPS));
-    const struct snapshot_job_options o = { .operation = "setup",
-                                            .body = body,
-                                            .schedule = s->schedule,
-                                            .node = view_as_node(view_by_id(s->a->view, VIEW_NODE,
-                                                                            s->schedule->node_id)),
-                                            .done = on_opened,
-                                            .arg = s };
+    const struct backup_job_options o = { .operation = "setup",
+                                          .body = body,
+                                          .schedule = s->schedule,
+                                          .node = view_as_node(view_by_id(s->a->view, VIEW_NODE,
+                                                                          s->schedule->node_id)),
+                                          .done = on_opened,
+                                          .arg = s };
     struct sw_err err;
 
-    if (api_snapshot_job(s->a, &s->job, &o, &err) < 0)
+    if (api_backup_job(s->a, &s->job, &o, &err) < 0)
         finish(s, &err);
 }
 
@@ -160,7 +160,7 @@ static int read_body(const struct api *a, const struct http_request *req, json_t
     return 0;
 }
 
-void api_on_snapshot_setup(struct http_request *req, void *arg)
+void api_on_backup_setup(struct http_request *req, void *arg)
 {
     Swarm__V1__SnapshotSchedule *schedule = NULL;
     json_auto_t *body = NULL;
@@ -170,10 +170,9 @@ void api_on_snapshot_setup(struct http_request *req, void *arg)
 
     if (!api_enter(a, req))
         return;
-    if (read_body(a, req, &body, &err) < 0 || level_check(a->view, &snapshot_feature, &err) < 0 ||
-        snapshot_schedule_merge(snapshot_schedule(a->view), body,
-                                snapshots_new_password(a->o.snapshots), sw_now_ns(), &schedule,
-                                &err) < 0) {
+    if (read_body(a, req, &body, &err) < 0 || level_check(a->view, &backup_feature, &err) < 0 ||
+        backup_schedule_merge(backup_schedule(a->view), body, backups_new_password(a->o.backups),
+                              sw_now_ns(), &schedule, &err) < 0) {
         http_reply_err(req, &err);
         return;
     }

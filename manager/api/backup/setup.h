@@ -5,7 +5,7 @@
 
 #include "common/http/http.h"
 
-/** api_on_snapshot_setup() - its argument is the struct api. */
-http_handler api_on_snapshot_setup;
+/** api_on_backup_setup() - its argument is the struct api. */
+http_handler api_on_backup_setup;
 
 #endif

@@ -26,7 +26,7 @@ static void set_text(json_t *o, const char *name, const char *text)
 
 static void add_volumes(json_t *list, const struct view *v, const struct view_node *node)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__SnapshotNode *all = snapshot_node_volumes(v, node);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__SnapshotNode *all = backup_node_volumes(v, node);
 
     for (size_t i = 0; i < all->n_volumes; i++) {
         const Swarm__V1__SnapshotVolume *volume = all->volumes[i];
@@ -47,26 +47,26 @@ static const char *state_of(const struct api *a, const Swarm__V1__SnapshotSchedu
 {
     if (holds_is_held(a->view, HOLD_BACKUPS))
         return "held";
-    if (snapshots_is_running(a->o.snapshots))
+    if (backups_is_running(a->o.backups))
         return "running";
     return s->suspended ? "suspended" : "scheduled";
 }
 
 static void add_times(json_t *j, const struct view *v, int64_t now_ns)
 {
-    set_time(j, "NextRunAt", snapshot_due_ns(v, now_ns) / SW_NS_PER_S * SW_NS_PER_S);
-    set_time(j, "LastCompleteAt", snapshot_status(v)->complete_ns);
+    set_time(j, "NextRunAt", backup_due_ns(v, now_ns) / SW_NS_PER_S * SW_NS_PER_S);
+    set_time(j, "LastCompleteAt", backup_status(v)->complete_ns);
 }
 
 static void add_runs(json_t *j, const struct view *v)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf problem = SW_BUF_INIT;
-    const Swarm__V1__SnapshotStatus *s = snapshot_status(v);
+    const Swarm__V1__SnapshotStatus *s = backup_status(v);
     int64_t now_ns = sw_now_ns();
     json_t *last;
 
     add_times(j, v, now_ns);
-    set_time(j, "ProblemSince", snapshot_problem(v, now_ns, &problem));
+    set_time(j, "ProblemSince", backup_problem(v, now_ns, &problem));
     set_text(j, "Problem", sw_buf_str(&problem));
     if (s->backup_ns == 0)
         return;
@@ -77,11 +77,11 @@ static void add_runs(json_t *j, const struct view *v)
     (void)json_object_set_new(j, "LastBackup", last);
 }
 
-json_t *api_snapshot_status_json(const struct api *a)
+json_t *api_backup_status_json(const struct api *a)
 {
-    const Swarm__V1__SnapshotSchedule *s = snapshot_schedule(a->view);
-    json_auto_t *key = snapshot_schedule_key(s);
-    SW_CLEANUP(sw_free_ptr) char *location = snapshot_key_location(key);
+    const Swarm__V1__SnapshotSchedule *s = backup_schedule(a->view);
+    json_auto_t *key = backup_schedule_key(s);
+    SW_CLEANUP(sw_free_ptr) char *location = backup_key_location(key);
     const struct view_node *node;
     json_t *j;
 
@@ -100,9 +100,9 @@ json_t *api_snapshot_status_json(const struct api *a)
     return j;
 }
 
-json_t *api_snapshot_summary_json(const struct api *a)
+json_t *api_backup_summary_json(const struct api *a)
 {
-    const Swarm__V1__SnapshotSchedule *s = snapshot_schedule(a->view);
+    const Swarm__V1__SnapshotSchedule *s = backup_schedule(a->view);
     json_t *j = json_pack("{s:s}", "State", s != NULL ? state_of(a, s) : "off");
 
     if (s != NULL)
@@ -116,7 +116,7 @@ static json_t *replicated_json(const Swarm__V1__ReplicatedVolume *volume)
                      "CopyID", "replicated-", volume->id);
 }
 
-json_t *api_snapshot_node_json(const struct view *v, const struct view_node *node)
+json_t *api_backup_node_json(const struct view *v, const struct view_node *node)
 {
     const Swarm__V1__NodeDescription *d = node->n->description;
     json_t *by_name = json_object();
@@ -155,7 +155,7 @@ static bool is_lost(const struct view *v, const Swarm__V1__ReplicatedVolume *vol
            sw_backup_mode(view_label(&a, SW_LABEL_BACKUP)) != SW_BACKUP_OFF;
 }
 
-json_t *api_snapshot_lost_json(const struct view *v)
+json_t *api_backup_lost_json(const struct view *v)
 {
     json_t *list = json_array();
 

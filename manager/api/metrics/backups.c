@@ -20,21 +20,21 @@ void backup_metrics_write(const struct view *v, int64_t now_ns, struct sw_buf *o
                                                "Duration of the run that made the newest backup." };
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
 
-    if (snapshot_schedule(v) == NULL) {
+    if (backup_schedule(v) == NULL) {
         sw_metric_header(out, &problem);
         sw_metric_header(out, &complete);
         sw_metric_header(out, &duration);
         return;
     }
-    sw_metric_single(out, &problem, snapshot_problem(v, now_ns, &text) != 0);
-    sw_metric_single_nano(out, &complete, snapshot_status(v)->complete_ns);
-    sw_metric_single_nano(out, &duration, snapshot_status(v)->duration_ns);
+    sw_metric_single(out, &problem, backup_problem(v, now_ns, &text) != 0);
+    sw_metric_single_nano(out, &complete, backup_status(v)->complete_ns);
+    sw_metric_single_nano(out, &duration, backup_status(v)->duration_ns);
 }
 
 void backup_metrics_write_volumes(const struct view *v, const struct view_node *node,
                                   const struct sw_metric *m, struct sw_buf *out)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__SnapshotNode *all = snapshot_node_volumes(v, node);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__SnapshotNode *all = backup_node_volumes(v, node);
 
     for (size_t i = 0; i < all->n_volumes; i++) {
         if (all->volumes[i]->excluded[0] == '\0')

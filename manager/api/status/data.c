@@ -89,7 +89,7 @@ static void add_node(struct status_data *s, struct api_list *l, const struct vie
 {
     const struct view *v = l->a->view;
     const Swarm__V1__NodeDescription *d = node->n->description;
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__SnapshotNode *saved = snapshot_node_volumes(v, node);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__SnapshotNode *saved = backup_node_volumes(v, node);
     SW_CLEANUP(sw_map_fini) struct sw_map by_name = { 0 };
 
     for (size_t i = 0; i < saved->n_volumes; i++) {
@@ -145,7 +145,7 @@ bool status_data_step(struct status_data *s, struct api_list *l)
     if (s->nodes.view == NULL) {
         view_cursor_open(&s->nodes, v, VIEW_NODE);
         s->incomplete = json_array();
-        status_write_member(l, "Backups", api_snapshot_summary_json(l->a));
+        status_write_member(l, "Backups", api_backup_summary_json(l->a));
         status_open_list(l, "Data", "Items");
     }
     if (!s->nodes_done) {

@@ -10,7 +10,7 @@
 #include "manager/backup/scheduled/policy/status.h"
 #include "manager/view/node_index.h"
 
-struct snapshot_job {
+struct backup_job {
     struct node_request request;
     char *where; /* the node, for messages */
     void (*on_progress)(void *arg, json_t *line);
@@ -18,7 +18,7 @@ struct snapshot_job {
     void *arg;
 };
 
-void snapshot_job_cancel(struct snapshot_job *job)
+void backup_job_cancel(struct backup_job *job)
 {
     if (job == NULL)
         return;
@@ -27,15 +27,15 @@ void snapshot_job_cancel(struct snapshot_job *job)
     sw_free(job);
 }
 
-static void finish(struct snapshot_job *job, json_t *result, const struct sw_err *failed)
+static void finish(struct backup_job *job, json_t *result, const struct sw_err *failed)
 {
-    const struct snapshot_job copy = *job;
+    const struct backup_job copy = *job;
 
-    snapshot_job_cancel(job);
+    backup_job_cancel(job);
     copy.done(copy.arg, result, failed);
 }
 
-static void fail(struct snapshot_job *job, int64_t code, const char *message)
+static void fail(struct backup_job *job, int64_t code, const char *message)
 {
     struct sw_err err;
 
@@ -50,7 +50,7 @@ static void on_line(void *arg, const void *part)
 {
     const struct node_bytes *bytes = part;
     json_auto_t *line = json_loadb((const char *)bytes->data, bytes->len, 0, NULL);
-    struct snapshot_job *job = arg;
+    struct backup_job *job = arg;
 
     if (json_object_get(line, "aux") != NULL)
         finish(job, json_object_get(line, "aux"), NULL);
@@ -67,14 +67,14 @@ static void on_ended(void *job, const void *reply, const struct sw_err *err)
          err != NULL ? err->msg : "swarm-snapshot ended without a result");
 }
 
-static bool can_run(const struct snapshot_sessions *s, const struct view_node *node)
+static bool can_run(const struct backup_sessions *s, const struct view_node *node)
 {
     return node != NULL && node->n->role == SWARM__V1__NODE_ROLE__MANAGER &&
            node_conn(s->conns, node->o->key) != NULL;
 }
 
 /* Another manager may have a directory too, if that is on shared storage. If not, the job fails. */
-static const struct view_node *choose_node(const struct snapshot_sessions *s,
+static const struct view_node *choose_node(const struct backup_sessions *s,
                                            const struct view_node *preferred)
 {
     const struct sw_id self = s->self(s->arg);
@@ -91,7 +91,7 @@ static const struct view_node *choose_node(const struct snapshot_sessions *s,
     return NULL;
 }
 
-static json_t *build_request(const struct view *v, const struct snapshot_job_options *o,
+static json_t *build_request(const struct view *v, const struct backup_job_options *o,
                              const Swarm__V1__SnapshotSchedule *schedule,
                              const struct view_node *node)
 {
@@ -101,15 +101,15 @@ static json_t *build_request(const struct view *v, const struct snapshot_job_opt
     (void)json_object_update_new(
         request,
         json_pack("{s:s,s:o,s:s,s:s,s:I,s:I,s:I}", "Operation", o->operation, "Key",
-                  snapshot_schedule_key(schedule), "ClusterID",
+                  backup_schedule_key(schedule), "ClusterID",
                   view_object(v, view_cluster(v)->meta->key)->id, "NodeID", node->o->id, "Keep",
                   (json_int_t)schedule->keep, "Timeout", (json_int_t)schedule->timeout_ns,
-                  "CheckPart", (json_int_t)snapshot_status(v)->check_part));
+                  "CheckPart", (json_int_t)backup_status(v)->check_part));
     return request;
 }
 
 /* @request is owned. */
-static void send_request(struct snapshot_job *job, const struct node_conns *conns, uint64_t node,
+static void send_request(struct backup_job *job, const struct node_conns *conns, uint64_t node,
                          json_t *request)
 {
     size_t len = json_dumpb(request, NULL, 0, JSON_COMPACT);
@@ -129,23 +129,23 @@ static void send_request(struct snapshot_job *job, const struct node_conns *conn
     json_decref(request);
 }
 
-int snapshot_job_start(struct snapshot_job **out, const struct snapshot_sessions *s,
-                       const struct snapshot_job_options *o, struct sw_err *err)
+int backup_job_start(struct backup_job **out, const struct backup_sessions *s,
+                     const struct backup_job_options *o, struct sw_err *err)
 {
     const Swarm__V1__SnapshotSchedule *schedule =
-        o->schedule != NULL ? o->schedule : snapshot_schedule(s->view);
+        o->schedule != NULL ? o->schedule : backup_schedule(s->view);
     const struct view_node *preferred, *node;
-    struct snapshot_job *job;
+    struct backup_job *job;
 
     if (schedule == NULL)
-        return sw_err_set(err, SW_E_NOT_FOUND, SNAPSHOT_NO_SCHEDULE);
+        return sw_err_set(err, SW_E_NOT_FOUND, BACKUP_NO_SCHEDULE);
     preferred = view_as_node(view_by_id(s->view, VIEW_NODE, schedule->node_id));
     node = o->node != NULL ? o->node : choose_node(s, preferred);
     if (!can_run(s, node))
         return sw_err_set(err, SW_E_UNAVAILABLE,
                           "the manager that would run restic is not connected");
     job = sw_malloc(sizeof(*job));
-    *job = (struct snapshot_job){ .on_progress = o->on_progress, .done = o->done, .arg = o->arg };
+    *job = (struct backup_job){ .on_progress = o->on_progress, .done = o->done, .arg = o->arg };
     job->where = sw_asprintf(
         "%s%s", node->n->description != NULL ? node->n->description->hostname : node->o->id,
         schedule->node_id[0] != '\0' && node != preferred

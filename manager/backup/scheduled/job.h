@@ -13,16 +13,16 @@
 #include "manager/view/view.h"
 #include "swarm/v1/snapshot.pb-c.h"
 
-struct snapshot_job; /* opaque */
+struct backup_job; /* opaque */
 
-struct snapshot_sessions { /* all borrowed */
+struct backup_sessions { /* all borrowed */
     const struct view *view;
     const struct node_conns *conns;
     struct sw_id (*self)(void *arg);
     void *arg;
 };
 
-struct snapshot_job_options { /* borrowed for the call, except for @arg */
+struct backup_job_options { /* borrowed for the call, except for @arg */
     const char *operation;
     const json_t *body;                          /* the operation's parameters; may be NULL */
     const Swarm__V1__SnapshotSchedule *schedule; /* NULL: the stored one */
@@ -35,11 +35,11 @@ struct snapshot_job_options { /* borrowed for the call, except for @arg */
     void *arg;
 };
 
-/** snapshot_job_start() - @out is valid until done() or snapshot_job_cancel().
+/** backup_job_start() - @out is valid until done() or backup_job_cancel().
  * Return: 0; SW_E_NOT_FOUND if there is no schedule; SW_E_UNAVAILABLE if no swarmd is connected. */
-int snapshot_job_start(struct snapshot_job **out, const struct snapshot_sessions *s,
-                       const struct snapshot_job_options *o, struct sw_err *err);
-/** snapshot_job_cancel() - stop and free it; no callback follows. NULL is legal. */
-void snapshot_job_cancel(struct snapshot_job *job);
+int backup_job_start(struct backup_job **out, const struct backup_sessions *s,
+                     const struct backup_job_options *o, struct sw_err *err);
+/** backup_job_cancel() - stop and free it; no callback follows. NULL is legal. */
+void backup_job_cancel(struct backup_job *job);
 
 #endif

@@ -22,21 +22,21 @@
 
 enum state { IDLE, RUNNING, RECORDING };
 
-struct snapshots {
+struct backups {
     struct leader_loop *loop;
     const struct view *view;
-    struct snapshot_sessions sessions;
+    struct backup_sessions sessions;
     int64_t not_before_ns; /* monotonic; for scheduled runs */
     struct sw_list queued; /* waiters for the next run */
     char password[SW_UNLOCK_KEY_CHARS + 1];
 
     enum state state;
-    struct snapshot_job *job;
+    struct backup_job *job;
     Swarm__V1__SnapshotSchedule *schedule; /* as at the start of the run */
     int64_t started_ns;                    /* monotonic */
     struct sw_list waiters;
 
-    struct snapshot_outcome outcome; /* points to the next two */
+    struct backup_outcome outcome; /* points to the next two */
     json_t *result;
     struct sw_err failure;
     int64_t record_until_ns; /* monotonic */
@@ -47,17 +47,17 @@ static void notify(struct sw_list *waiters, json_t *result, const struct sw_err 
     struct sw_list *l;
 
     while ((l = sw_list_pop_front(waiters)) != NULL) {
-        const struct snapshot_waiter *w = sw_list_entry(l, struct snapshot_waiter, link);
+        const struct backup_waiter *w = sw_list_entry(l, struct backup_waiter, link);
 
         w->done(w->arg, result, failed);
     }
 }
 
-static void end_run(struct snapshots *s, json_t *result, const struct sw_err *failed)
+static void end_run(struct backups *s, json_t *result, const struct sw_err *failed)
 {
     assert(s->state != IDLE);
     s->state = IDLE;
-    snapshot_job_cancel(sw_steal(s->job));
+    backup_job_cancel(sw_steal(s->job));
     pb_free(sw_steal(s->schedule));
     json_decref(sw_steal(s->result));
     if (failed != NULL)
@@ -69,8 +69,8 @@ static void end_run(struct snapshots *s, json_t *result, const struct sw_err *fa
 static void on_outcome(void *arg, const struct sw_err *outcome)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf problem = SW_BUF_INIT;
-    struct snapshots *s = arg;
-    const Swarm__V1__SnapshotStatus *status = snapshot_status(s->view);
+    struct backups *s = arg;
+    const Swarm__V1__SnapshotStatus *status = backup_status(s->view);
     json_auto_t *result = NULL;
     struct sw_err err = *outcome;
 
@@ -83,7 +83,7 @@ static void on_outcome(void *arg, const struct sw_err *outcome)
     } else if (status->error[0] != '\0') {
         (void)sw_err_set(&err, SW_E_INTERNAL, "%s", status->error);
     } else {
-        (void)snapshot_failure(status, &problem);
+        (void)backup_failure(status, &problem);
         log_info("backup finished id=%s problem=\"%s\"", status->backup_id, sw_buf_str(&problem));
         result = sw_allocated(
             json_pack("{s:s,s:s}", "ID", status->backup_id, "Problem", sw_buf_str(&problem)));
@@ -91,10 +91,10 @@ static void on_outcome(void *arg, const struct sw_err *outcome)
     end_run(s, result, result == NULL ? &err : NULL);
 }
 
-int snapshots_check_writable(const struct view *v, struct sw_err *err)
+int backups_check_writable(const struct view *v, struct sw_err *err)
 {
-    if (snapshot_schedule(v) == NULL)
-        return sw_err_set(err, SW_E_NOT_FOUND, SNAPSHOT_NO_SCHEDULE);
+    if (backup_schedule(v) == NULL)
+        return sw_err_set(err, SW_E_NOT_FOUND, BACKUP_NO_SCHEDULE);
     if (holds_is_held(v, HOLD_BACKUPS))
         return sw_err_set(
             err, SW_E_PRECONDITION,
@@ -102,19 +102,19 @@ int snapshots_check_writable(const struct view *v, struct sw_err *err)
     return 0;
 }
 
-static int check_may_start(const struct snapshots *s, struct sw_err *err)
+static int check_may_start(const struct backups *s, struct sw_err *err)
 {
     if (!leader_loop_is_running(s->loop))
         return sw_err_set(err, SW_E_UNAVAILABLE,
                           "the backup was interrupted by a change of the leader");
-    return snapshots_check_writable(s->view, err);
+    return backups_check_writable(s->view, err);
 }
 
-static int check_may_continue(const struct snapshots *s, struct sw_err *err)
+static int check_may_continue(const struct backups *s, struct sw_err *err)
 {
-    const Swarm__V1__SnapshotSchedule *now = snapshot_schedule(s->view);
+    const Swarm__V1__SnapshotSchedule *now = backup_schedule(s->view);
 
-    if (!snapshot_same_repository(now, s->schedule) || (now->suspended && !s->schedule->suspended))
+    if (!backup_same_repository(now, s->schedule) || (now->suspended && !s->schedule->suspended))
         return sw_err_set(err, SW_E_CANCELED,
                           "the backup was canceled by a change of the schedule");
     return check_may_start(s, err);
@@ -122,7 +122,7 @@ static int check_may_continue(const struct snapshots *s, struct sw_err *err)
 
 static void on_job_done(void *arg, json_t *result, const struct sw_err *failed)
 {
-    struct snapshots *s = arg;
+    struct backups *s = arg;
     const int64_t now_ns = sw_now_ns();
 
     assert(s->state == RUNNING);
@@ -131,27 +131,27 @@ static void on_job_done(void *arg, json_t *result, const struct sw_err *failed)
     s->result = json_incref(result);
     if (failed != NULL)
         s->failure = *failed;
-    s->outcome = (struct snapshot_outcome){ now_ns - (sw_mono_ns() - s->started_ns), now_ns,
-                                            failed != NULL ? s->failure.msg : NULL, s->result };
+    s->outcome = (struct backup_outcome){ now_ns - (sw_mono_ns() - s->started_ns), now_ns,
+                                          failed != NULL ? s->failure.msg : NULL, s->result };
     s->record_until_ns = sw_mono_ns() + RECORD_NS;
     leader_loop_wake(s->loop, 0);
 }
 
 static void on_job_progress(void *arg, json_t *line)
 {
-    struct snapshots *s = arg;
+    struct backups *s = arg;
 
     sw_list_each(l, &s->waiters)
     {
-        const struct snapshot_waiter *w = sw_list_entry(l, struct snapshot_waiter, link);
+        const struct backup_waiter *w = sw_list_entry(l, struct backup_waiter, link);
 
         w->on_progress(w->arg, line);
     }
 }
 
-static void start_run(struct snapshots *s)
+static void start_run(struct backups *s)
 {
-    const struct snapshot_job_options o = {
+    const struct backup_job_options o = {
         .operation = "create", .on_progress = on_job_progress, .done = on_job_done, .arg = s
     };
     struct sw_list *l;
@@ -162,13 +162,13 @@ static void start_run(struct snapshots *s)
         sw_list_push_back(&s->waiters, l);
     s->state = RUNNING;
     s->started_ns = sw_mono_ns();
-    s->schedule = pb_clone(snapshot_schedule(s->view));
-    if (snapshot_job_start(&s->job, &s->sessions, &o, &err) < 0)
+    s->schedule = pb_clone(backup_schedule(s->view));
+    if (backup_job_start(&s->job, &s->sessions, &o, &err) < 0)
         on_job_done(s, NULL, &err);
 }
 
 /* Ends the run and refuses the requests if they are no longer possible. Return: true if runs are. */
-static bool enforce_conditions(struct snapshots *s)
+static bool enforce_conditions(struct backups *s)
 {
     struct sw_err err;
 
@@ -182,15 +182,15 @@ static bool enforce_conditions(struct snapshots *s)
 
 static int64_t step(void *arg, struct txn *x)
 {
-    struct snapshots *s = arg;
+    struct backups *s = arg;
     const int64_t now_ns = sw_now_ns();
-    const int64_t due_ns = snapshot_due_ns(s->view, now_ns);
+    const int64_t due_ns = backup_due_ns(s->view, now_ns);
     const int64_t wait_ns = SW_MAX(due_ns - now_ns, s->not_before_ns - sw_mono_ns());
 
     if (!enforce_conditions(s) || s->state == RUNNING)
         return LEADER_LOOP_NEVER;
     if (s->state == RECORDING)
-        snapshot_record_run(s->view, &s->outcome, x);
+        backup_record_run(s->view, &s->outcome, x);
     else if (!sw_list_empty(&s->queued) || (due_ns != 0 && wait_ns <= 0))
         start_run(s);
     else if (due_ns != 0)
@@ -198,15 +198,15 @@ static int64_t step(void *arg, struct txn *x)
     return LEADER_LOOP_NEVER;
 }
 
-static void forget_used_password(struct snapshots *s)
+static void forget_used_password(struct backups *s)
 {
-    if (snapshot_schedule(s->view) != NULL)
+    if (backup_schedule(s->view) != NULL)
         sw_wipe(s->password, sizeof(s->password));
 }
 
 static bool on_change(void *arg, const struct view_change *c)
 {
-    if (!snapshot_changed(c))
+    if (!backup_changed(c))
         return false;
     forget_used_password(arg);
     return true;
@@ -214,7 +214,7 @@ static bool on_change(void *arg, const struct view_change *c)
 
 static void start(void *arg)
 {
-    struct snapshots *s = arg;
+    struct backups *s = arg;
 
     s->not_before_ns = sw_mono_ns() + SETTLE_NS;
     forget_used_password(s);
@@ -225,7 +225,7 @@ static void stop(void *arg)
     (void)enforce_conditions(arg);
 }
 
-const struct leader_loop_ops snapshots_loop_ops = {
+const struct leader_loop_ops backups_loop_ops = {
     .start = start,
     .stop = stop,
     .on_change = on_change,
@@ -234,17 +234,17 @@ const struct leader_loop_ops snapshots_loop_ops = {
     .free = sw_free,
 };
 
-struct snapshots *snapshots_new(struct leader_loop *loop, const struct snapshot_sessions *sessions)
+struct backups *backups_new(struct leader_loop *loop, const struct backup_sessions *sessions)
 {
-    struct snapshots *s = sw_malloc(sizeof(*s));
+    struct backups *s = sw_malloc(sizeof(*s));
 
-    *s = (struct snapshots){ .loop = loop, .view = sessions->view, .sessions = *sessions };
+    *s = (struct backups){ .loop = loop, .view = sessions->view, .sessions = *sessions };
     sw_list_init(&s->queued);
     sw_list_init(&s->waiters);
     return s;
 }
 
-void snapshots_request(struct snapshots *s, struct snapshot_waiter *w)
+void backups_request(struct backups *s, struct backup_waiter *w)
 {
     json_auto_t *line =
         json_pack("{s:s,s:s}", "id", "backup", "status", "waiting for the one in progress");
@@ -260,12 +260,12 @@ void snapshots_request(struct snapshots *s, struct snapshot_waiter *w)
     leader_loop_wake(s->loop, 0);
 }
 
-bool snapshots_is_running(const struct snapshots *s)
+bool backups_is_running(const struct backups *s)
 {
     return s->state != IDLE;
 }
 
-const char *snapshots_new_password(struct snapshots *s)
+const char *backups_new_password(struct backups *s)
 {
     uint8_t key[SW_UNLOCK_KEY_BYTES];
 

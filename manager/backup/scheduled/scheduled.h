@@ -8,32 +8,32 @@
 #include "manager/backup/scheduled/job.h"
 #include "manager/leader/runner.h"
 
-struct snapshots; /* opaque */
+struct backups; /* opaque */
 
 /* A client that waits for a backup. It leaves with sw_list_del(); a run that has begun continues. */
-struct snapshot_waiter {
+struct backup_waiter {
     struct sw_list link;
-    /* As in struct snapshot_job_options. The result has ID, and Problem if there is one. */
+    /* As in struct backup_job_options. The result has ID, and Problem if there is one. */
     void (*on_progress)(void *arg, json_t *line);
     void (*done)(void *arg, json_t *result, const struct sw_err *failed);
     void *arg;
 };
 
-extern const struct leader_loop_ops snapshots_loop_ops;
+extern const struct leader_loop_ops backups_loop_ops;
 
-/** snapshots_new() - the state for snapshots_loop_ops. @sessions is copied. */
-struct snapshots *snapshots_new(struct leader_loop *loop, const struct snapshot_sessions *sessions);
+/** backups_new() - the state for backups_loop_ops. @sessions is copied. */
+struct backups *backups_new(struct leader_loop *loop, const struct backup_sessions *sessions);
 
-/** snapshots_check_writable() - Return: 0; SW_E_NOT_FOUND without a schedule; SW_E_PRECONDITION while
+/** backups_check_writable() - Return: 0; SW_E_NOT_FOUND without a schedule; SW_E_PRECONDITION while
  * backups are held after a restore. */
-int snapshots_check_writable(const struct view *v, struct sw_err *err);
-/** snapshots_request() - make a backup that begins after this call. @w is borrowed until done(),
+int backups_check_writable(const struct view *v, struct sw_err *err);
+/** backups_request() - make a backup that begins after this call. @w is borrowed until done(),
  * which runs inside this call if no backup can be made. */
-void snapshots_request(struct snapshots *s, struct snapshot_waiter *w);
-/** snapshots_is_running() - true during a run. */
-bool snapshots_is_running(const struct snapshots *s);
-/** snapshots_new_password() - a random password for a first repository. It stays the same, so that a
+void backups_request(struct backups *s, struct backup_waiter *w);
+/** backups_is_running() - true during a run. */
+bool backups_is_running(const struct backups *s);
+/** backups_new_password() - a random password for a first repository. It stays the same, so that a
  * setup that failed after creating the repository can be repeated. Borrowed. */
-const char *snapshots_new_password(struct snapshots *s);
+const char *backups_new_password(struct backups *s);
 
 #endif

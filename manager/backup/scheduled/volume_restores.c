@@ -19,12 +19,12 @@
 struct volume_restores {
     struct leader_loop *loop;
     const struct view *view;
-    struct snapshot_sessions sessions;
+    struct backup_sessions sessions;
 
     /* The work on one stage of one restore. */
     uint64_t key; /* 0: none */
     Swarm__V1__VolumeRestore__Stage stage;
-    struct snapshot_job *job;
+    struct backup_job *job;
     json_t *result;       /* of the job, until the next stage is committed */
     struct sw_err reason; /* for giving up; code 0 otherwise */
     json_t *progress;
@@ -47,7 +47,7 @@ static void end_stage(void *arg)
 {
     struct volume_restores *all = arg;
 
-    snapshot_job_cancel(sw_steal(all->job));
+    backup_job_cancel(sw_steal(all->job));
     json_decref(sw_steal(all->result));
     json_decref(sw_steal(all->progress));
     all->reason.code = 0;
@@ -159,9 +159,7 @@ static int start_job(struct volume_restores *all, const Swarm__V1__Resource *sto
 {
     const Swarm__V1__VolumeRestore *r = volume_restore_of(all->view, stored);
     const struct view_node *node = view_node(all->view, r->node);
-    struct snapshot_job_options job = { .on_progress = on_progress,
-                                        .done = on_job_done,
-                                        .arg = all };
+    struct backup_job_options job = { .on_progress = on_progress, .done = on_job_done, .arg = all };
     json_auto_t *body = NULL;
 
     if (r->stage == RESTORE_STAGE(PLANNING)) {
@@ -174,7 +172,7 @@ static int start_job(struct volume_restores *all, const Swarm__V1__Resource *sto
         return sw_err_set(err, SW_E_NOT_FOUND, "node %s was removed", r->hostname);
     }
     job.body = body;
-    return snapshot_job_start(&all->job, &all->sessions, &job, err);
+    return backup_job_start(&all->job, &all->sessions, &job, err);
 }
 
 /* ---- the loop -------------------------------------------------------------------------------- */
@@ -228,7 +226,7 @@ const struct leader_loop_ops volume_restores_loop_ops = {
 };
 
 struct volume_restores *volume_restores_new(struct leader_loop *loop,
-                                            const struct snapshot_sessions *sessions)
+                                            const struct backup_sessions *sessions)
 {
     struct volume_restores *all = sw_malloc(sizeof(*all));
 

@@ -13,7 +13,7 @@ extern const struct leader_loop_ops volume_restores_loop_ops;
 
 /** volume_restores_new() - the state for volume_restores_loop_ops. @sessions is copied. */
 struct volume_restores *volume_restores_new(struct leader_loop *loop,
-                                            const struct snapshot_sessions *sessions);
+                                            const struct backup_sessions *sessions);
 
 /** volume_restores_progress() - the last progress line of the restore whose resource has @key. Borrowed; NULL
  * if there is none. */

@@ -9,11 +9,11 @@ void backups_examine(struct resource_search *s, const Swarm__V1__Resource *r)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     const int64_t now_ns = s->now_ms * SW_NS_PER_MS;
-    const int64_t since_ns = snapshot_problem(s->view, now_ns, &text);
+    const int64_t since_ns = backup_problem(s->view, now_ns, &text);
 
     (void)r;
     if (since_ns != 0)
         resource_problem_add(s, "backup", "schedule", since_ns / SW_NS_PER_MS, sw_buf_str(&text));
     else
-        (void)resource_problem_is_due(s, snapshot_late_ns(s->view, now_ns) / SW_NS_PER_MS + 1);
+        (void)resource_problem_is_due(s, backup_late_ns(s->view, now_ns) / SW_NS_PER_MS + 1);
 }

@@ -64,7 +64,7 @@ static const struct source {
     { RESOURCE_HOLD, examine_holds, NULL },
     { RESOURCE_REPLICATED_VOLUME, replicated_examine, replicated_depends_on },
     { RESOURCE_FLOATING_ADDRESS, examine_address, holds_changed },
-    { RESOURCE_BACKUP_SCHEDULE, backups_examine, snapshot_changed },
+    { RESOURCE_BACKUP_SCHEDULE, backups_examine, backup_changed },
     { RESOURCE_CERTIFICATE, examine_certificate, cert_issuers_changed },
 };
 

@@ -13,9 +13,9 @@ void backups_put(json_t *node, const struct view *v, uint64_t key)
     SW_CLEANUP(pb_free_ptr) Swarm__V1__SnapshotNode *all = NULL;
     json_auto_t *list = NULL;
 
-    if (snapshot_schedule(v) == NULL || view_node(v, key) == NULL)
+    if (backup_schedule(v) == NULL || view_node(v, key) == NULL)
         return;
-    all = snapshot_node_volumes(v, view_node(v, key));
+    all = backup_node_volumes(v, view_node(v, key));
     list = json_array();
     for (size_t i = 0; i < all->n_volumes && i < VOLUMES_SHOWN_MAX; i++) {
         const Swarm__V1__SnapshotVolume *volume = all->volumes[i];

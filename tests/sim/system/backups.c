@@ -96,7 +96,7 @@ const struct sw_rpc_method backups_method = { .method =
 static void on_commit(void *arg, const struct view *v)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    const Swarm__V1__SnapshotStatus *s = snapshot_status(v);
+    const Swarm__V1__SnapshotStatus *s = backup_status(v);
     size_t index = sw_uint_or(s->backup_id, RUNS_MAX);
 
     (void)arg;
@@ -105,7 +105,7 @@ static void on_commit(void *arg, const struct view *v)
     if (index >= n_runs || index < recorded || runs[index].outcome < PARTIAL)
         sim_fail("O19: run %s is recorded as the newest backup, which it is not", s->backup_id);
     if (runs[index].outcome == PARTIAL &&
-        (snapshot_failure(s, &text) == 0 || s->complete_ns == s->backup_ns))
+        (backup_failure(s, &text) == 0 || s->complete_ns == s->backup_ns))
         sim_fail("O19: the partial backup %s counts as complete", s->backup_id);
     recorded = index;
 }
@@ -130,7 +130,7 @@ static void check_backups_resume(void)
     sim_run(SIM_S(5 * PERIOD_S));
     if (n_runs - before != 5)
         sim_fail("O19: %zu runs in five periods", n_runs - before);
-    if (snapshot_problem(cluster.committed, host_wall_ns(&manager_leader()->host), &text) != 0)
+    if (backup_problem(cluster.committed, host_wall_ns(&manager_leader()->host), &text) != 0)
         sim_fail("O19: a problem remains: %s", sw_buf_str(&text));
 }
 
@@ -146,7 +146,7 @@ void scenario_backups(void)
     cluster.plan.calm = cluster.plan.role_changes = cluster.plan.late_manager = false;
     scenario_form_cluster();
     view_observe(cluster.committed, &observer);
-    for (int i = 0; i < 10 && snapshot_schedule(cluster.committed) == NULL; i++) {
+    for (int i = 0; i < 10 && backup_schedule(cluster.committed) == NULL; i++) {
         change_schedule(json_pack("{s:o,s:{s:s}}", "Cron", json_sprintf("*/%d * * * * *", PERIOD_S),
                                   "Variables", "RESTIC_REPOSITORY",
                                   SIM_PICK("/backup", "rest:http://backup.test/")));

@@ -146,7 +146,7 @@ static void request_backups(void)
 
 static bool backup_is_recorded(void)
 {
-    return snapshot_status(cluster.committed)->backup_id[0] != '\0';
+    return backup_status(cluster.committed)->backup_id[0] != '\0';
 }
 
 /* The simulated helper restores no files, so the nodes must have the volume already. */

@@ -53,7 +53,7 @@ void diagnostics_add(struct diagnostics *d, const char *data, size_t len)
 /* Return: the length of the secret at @s, which points into @line; 0 if there is none. */
 static size_t secret_len(const json_t *key, const char *line, const char *s)
 {
-    static const char *const secrets[] = { SNAPSHOT_KEY_PASSWORD, SNAPSHOT_KEY_REST_PASSWORD,
+    static const char *const secrets[] = { BACKUP_KEY_PASSWORD, BACKUP_KEY_REST_PASSWORD,
                                            "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN" };
     const char *at =
         s - line >= 3 && memcmp(s - 3, "://", 3) == 0 ? memrchr(s, '@', strcspn(s, "\"")) : NULL;
@@ -88,7 +88,7 @@ int diagnostics_error(struct diagnostics *d, const json_t *key, const char *summ
 
     end_line(d);
     /* The hint comes first, because a long message is truncated. */
-    if (d->unauthorized && snapshot_key_backend(key) == SNAPSHOT_REST)
+    if (d->unauthorized && backup_key_backend(key) == BACKUP_REST)
         sw_buf_puts(&text, " (check the REST server's user name and password)");
     add_redacted(&text, key, d->fatal);
     if (d->fatal[0] == '\0' || strstr(d->first, "retrying after") == NULL)

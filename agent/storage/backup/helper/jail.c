@@ -116,9 +116,9 @@ static int write_configuration(const json_t *key, const struct sw_privileges *us
                                struct sw_err *err)
 {
     static const char *const files[][2] = {
-        { SNAPSHOT_KEY_CA_CERT, "etc/cacert.pem" },
-        { SNAPSHOT_KEY_SSH_KEY, "etc/ssh/identity" },
-        { SNAPSHOT_KEY_KNOWN_HOSTS, "etc/ssh/ssh_known_hosts" },
+        { BACKUP_KEY_CA_CERT, "etc/cacert.pem" },
+        { BACKUP_KEY_SSH_KEY, "etc/ssh/identity" },
+        { BACKUP_KEY_KNOWN_HOSTS, "etc/ssh/ssh_known_hosts" },
     };
     SW_CLEANUP(sw_free_ptr)
     char *passwd = sw_asprintf("swarm:x:%u:%u::/:/bin/false\n", user->uid, user->gid);
@@ -179,21 +179,21 @@ static void add_percent_encoded(struct sw_buf *out, const char *s)
 /* Before 0.16.1, restic takes the credentials of a REST server only from the URL. */
 static char *repository_variable(const json_t *key)
 {
-    const char *rest = sw_json_text(key, SNAPSHOT_KEY_REPOSITORY);
-    const char *user = sw_json_text(key, SNAPSHOT_KEY_REST_USER);
+    const char *rest = sw_json_text(key, BACKUP_KEY_REPOSITORY);
+    const char *user = sw_json_text(key, BACKUP_KEY_REST_USER);
     const char *slashes = strstr(rest, "//");
     struct sw_buf out = SW_BUF_INIT;
 
-    sw_buf_puts(&out, SNAPSHOT_KEY_REPOSITORY "=");
+    sw_buf_puts(&out, BACKUP_KEY_REPOSITORY "=");
     if (*user != '\0' && slashes != NULL && strchr(rest, '@') == NULL) {
         sw_buf_add(&out, rest, (size_t)(slashes + 2 - rest));
         add_percent_encoded(&out, user);
         sw_buf_putc(&out, ':');
-        add_percent_encoded(&out, sw_json_text(key, SNAPSHOT_KEY_REST_PASSWORD));
+        add_percent_encoded(&out, sw_json_text(key, BACKUP_KEY_REST_PASSWORD));
         sw_buf_putc(&out, '@');
         rest = slashes + 2;
     }
-    sw_buf_puts(&out, snapshot_key_backend(key) == SNAPSHOT_DIRECTORY ? "/repository" : rest);
+    sw_buf_puts(&out, backup_key_backend(key) == BACKUP_DIRECTORY ? "/repository" : rest);
     return sw_buf_steal(&out);
 }
 
@@ -208,7 +208,7 @@ static void build_environment(const json_t *key, rlim_t memory_bytes, struct sw_
     sw_strs_take(env, repository_variable(key));
     json_object_foreach((json_t *)(uintptr_t)key, name, value)
     {
-        if (strcmp(name, SNAPSHOT_KEY_REPOSITORY) != 0 &&
+        if (strcmp(name, BACKUP_KEY_REPOSITORY) != 0 &&
             strncmp(name, "SWARM_", strlen("SWARM_")) != 0)
             sw_strs_take(env, sw_asprintf("%s=%s", name, json_string_value(value)));
     }
@@ -243,8 +243,8 @@ int jail_exec(const struct operation *op, const char *const *args, pid_t parent,
     static const struct sw_calls *const tables[] = { restic_calls, sw_calls_network_client, NULL };
     const rlim_t memory_bytes = SW_MAX(
         (rlim_t)sysconf(_SC_PHYS_PAGES) * (rlim_t)sysconf(_SC_PAGESIZE) / 2, MEMORY_MIN_BYTES);
-    const char *directory = snapshot_key_backend(op->key) == SNAPSHOT_DIRECTORY
-                                ? sw_json_text(op->key, SNAPSHOT_KEY_REPOSITORY)
+    const char *directory = backup_key_backend(op->key) == BACKUP_DIRECTORY
+                                ? sw_json_text(op->key, BACKUP_KEY_REPOSITORY)
                                 : NULL;
     SW_CLEANUP(sw_strs_fini) struct sw_strs argv = { 0 };
     SW_CLEANUP(sw_strs_fini) struct sw_strs env = { 0 };
@@ -266,7 +266,7 @@ int jail_exec(const struct operation *op, const char *const *args, pid_t parent,
     sw_strs_add(&argv,
                 directory != NULL || op->bypass_cache ? "--no-cache" : "--cache-dir=/cache/restic");
     sw_strs_add(&argv, "--cleanup-cache");
-    if (*sw_json_text(op->key, SNAPSHOT_KEY_CA_CERT) != '\0')
+    if (*sw_json_text(op->key, BACKUP_KEY_CA_CERT) != '\0')
         sw_strs_add(&argv, "--cacert=/etc/cacert.pem");
     for (; *args != NULL; args++)
         sw_strs_add(&argv, *args);

@@ -79,7 +79,7 @@ static int run(const char *api_socket, const char *directory, json_t **result, s
                             .timeout_ns = sw_json_int(request, "Timeout"),
                             .output_fd = OUTPUT_FD };
 
-    if (snapshot_key_check(op.key, err) < 0 || restic_find(&restic, err) < 0 ||
+    if (backup_key_check(op.key, err) < 0 || restic_find(&restic, err) < 0 ||
         sw_crypto_init(err) < 0 || sw_dir_make(directory, 0700, err) < 0)
         return err->code;
     if (realpath(directory, work_dir) == NULL)

@@ -87,7 +87,7 @@ int operation_lock(struct operation *op, const char *name, int how, struct sw_er
 
 void operation_state_key(const struct operation *op, char out[SW_UNLOCK_KEY_CHARS + 1])
 {
-    const char *password = sw_json_text(op->key, SNAPSHOT_KEY_PASSWORD);
+    const char *password = sw_json_text(op->key, BACKUP_KEY_PASSWORD);
     uint8_t key[SW_UNLOCK_KEY_BYTES];
     struct sw_err ignored;
 

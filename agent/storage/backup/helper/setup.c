@@ -24,13 +24,13 @@
 int setup_probe(struct operation *op, json_t **result, struct sw_err *err)
 {
     static const char prefix[] = "restic 0.";
-    const char *repository = sw_json_text(op->key, SNAPSHOT_KEY_REPOSITORY);
+    const char *repository = sw_json_text(op->key, BACKUP_KEY_REPOSITORY);
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     struct stat st;
 
     (void)result;
     /* The jail cannot be made without the directory, which would look like a failure of restic. */
-    if (snapshot_key_backend(op->key) == SNAPSHOT_DIRECTORY && stat(repository, &st) < 0)
+    if (backup_key_backend(op->key) == BACKUP_DIRECTORY && stat(repository, &st) < 0)
         return sw_err_set(err, SW_E_INVALID, "the repository %s is not accessible: %s", repository,
                           strerror(errno));
     op->timeout_ns = SW_MIN(op->timeout_ns, TIMEOUT_NS);
@@ -46,7 +46,7 @@ int setup_probe(struct operation *op, json_t **result, struct sw_err *err)
 
 static int prepare_directory(const struct operation *op, json_t *warnings, struct sw_err *err)
 {
-    const char *path = sw_json_text(op->key, SNAPSHOT_KEY_REPOSITORY);
+    const char *path = sw_json_text(op->key, BACKUP_KEY_REPOSITORY);
     SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
     SW_CLEANUP(sw_close_ptr) int dir = -1;
     struct stat st, state;
@@ -102,7 +102,7 @@ int setup_repository(struct operation *op, json_t **result, struct sw_err *err)
     json_auto_t *report = json_pack("{s:[],s:[]}", "Excluded", "Warnings");
 
     op->timeout_ns = SW_MIN(op->timeout_ns, TIMEOUT_NS);
-    if (snapshot_key_backend(op->key) == SNAPSHOT_DIRECTORY &&
+    if (backup_key_backend(op->key) == BACKUP_DIRECTORY &&
         prepare_directory(op, json_object_get(report, "Warnings"), err) < 0)
         return err->code;
     if (setup_probe(op, NULL, err) < 0 || volumes_survey(op, report, err) < 0 ||

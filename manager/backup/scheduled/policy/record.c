@@ -13,7 +13,7 @@
 #include "manager/view/resource/resource.h"
 #include "proto/pb.h"
 
-const struct level_feature snapshot_feature = { "a backup schedule", SW_LEVEL_AVAILABILITY, false };
+const struct level_feature backup_feature = { "a backup schedule", SW_LEVEL_AVAILABILITY, false };
 
 /* Workers and the repository's server supply parts of these texts. */
 static void set_text(char **field, const char *text)
@@ -40,7 +40,7 @@ static void collect_volumes(struct sw_map *nodes, const json_t *entries)
             node = pb_new(&swarm__v1__snapshot_node__descriptor);
             sw_strmap_set(nodes, sw_json_text(entry, "NodeID"), node);
         }
-        volume = snapshot_node_add(node, "");
+        volume = backup_node_add(node, "");
         volume->saved_ns = manifest_time_ns(entry, "CapturedAt");
         volume->copy_id = sw_uint_or(sw_json_text(entry, "CopyID"), 0);
         volume->by_label = strcmp(sw_json_text(entry, "Cause"), "label") == 0;
@@ -97,7 +97,7 @@ static void set_missing(Swarm__V1__SnapshotStatus *s, const json_t *manifest)
     set_text(&s->missing, sw_buf_str(&text));
 }
 
-static void set_backup(Swarm__V1__SnapshotStatus *s, const struct snapshot_outcome *o)
+static void set_backup(Swarm__V1__SnapshotStatus *s, const struct backup_outcome *o)
 {
     set_text(&s->backup_id, sw_json_text(o->result, "ID"));
     s->backup_ns = o->started_ns;
@@ -116,9 +116,9 @@ static void set_backup(Swarm__V1__SnapshotStatus *s, const struct snapshot_outco
     }
 }
 
-void snapshot_record_run(const struct view *v, const struct snapshot_outcome *o, struct txn *x)
+void backup_record_run(const struct view *v, const struct backup_outcome *o, struct txn *x)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__SnapshotStatus *s = pb_clone(snapshot_status(v));
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__SnapshotStatus *s = pb_clone(backup_status(v));
 
     s->ended_ns = o->ended_ns;
     set_text(&s->error, o->error != NULL ? o->error : "");
@@ -144,20 +144,20 @@ static void delete_all(const struct view *v, enum resource_type type, struct txn
     }
 }
 
-int snapshot_record_schedule(const struct view *v, const Swarm__V1__SnapshotSchedule *s,
-                             const json_t *survey, struct txn *x, struct sw_err *err)
+int backup_record_schedule(const struct view *v, const Swarm__V1__SnapshotSchedule *s,
+                           const json_t *survey, struct txn *x, struct sw_err *err)
 {
-    if (level_use(v, &snapshot_feature, x, err) < 0)
+    if (level_use(v, &backup_feature, x, err) < 0)
         return err->code;
     resource_put(x, v, RESOURCE_BACKUP_SCHEDULE, "", s);
-    if (!snapshot_same_repository(snapshot_schedule(v), s)) {
+    if (!backup_same_repository(backup_schedule(v), s)) {
         delete_all(v, RESOURCE_BACKUP_STATUS, x);
         replace_volumes(v, survey, x);
     }
     return 0;
 }
 
-void snapshot_record_removal(const struct view *v, struct txn *x)
+void backup_record_removal(const struct view *v, struct txn *x)
 {
     replace_volumes(v, NULL, x);
     delete_all(v, RESOURCE_BACKUP_STATUS, x);

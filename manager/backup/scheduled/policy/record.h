@@ -6,23 +6,23 @@
 #include "manager/backup/scheduled/policy/schedule.h"
 #include "manager/view/level.h"
 
-extern const struct level_feature snapshot_feature;
+extern const struct level_feature backup_feature;
 
-struct snapshot_outcome {
+struct backup_outcome {
     int64_t started_ns;
     int64_t ended_ns;
     const char *error;    /* NULL if a backup was made */
     const json_t *result; /* of the operation "create" in that case */
 };
 
-/** snapshot_record_run() - add the outcome of a run to @x. */
-void snapshot_record_run(const struct view *v, const struct snapshot_outcome *o, struct txn *x);
-/** snapshot_record_schedule() - store a copy of @s. If it has another repository, the records of earlier
+/** backup_record_run() - add the outcome of a run to @x. */
+void backup_record_run(const struct view *v, const struct backup_outcome *o, struct txn *x);
+/** backup_record_schedule() - store a copy of @s. If it has another repository, the records of earlier
  * runs are replaced by @survey, the result of the operation "setup" or NULL.
  * Return: 0; the errors of level_use(). */
-int snapshot_record_schedule(const struct view *v, const Swarm__V1__SnapshotSchedule *s,
-                             const json_t *survey, struct txn *x, struct sw_err *err);
-/** snapshot_record_removal() - delete the schedule and all records. */
-void snapshot_record_removal(const struct view *v, struct txn *x);
+int backup_record_schedule(const struct view *v, const Swarm__V1__SnapshotSchedule *s,
+                           const json_t *survey, struct txn *x, struct sw_err *err);
+/** backup_record_removal() - delete the schedule and all records. */
+void backup_record_removal(const struct view *v, struct txn *x);
 
 #endif

@@ -16,12 +16,12 @@
 #define DEFAULT_KEEP       14
 #define DEFAULT_TIMEOUT_NS (300 * SW_NS_PER_S)
 
-const Swarm__V1__SnapshotSchedule *snapshot_schedule(const struct view *v)
+const Swarm__V1__SnapshotSchedule *backup_schedule(const struct view *v)
 {
     return resource_get(v, RESOURCE_BACKUP_SCHEDULE, "", &swarm__v1__snapshot_schedule__descriptor);
 }
 
-json_t *snapshot_schedule_key(const Swarm__V1__SnapshotSchedule *s)
+json_t *backup_schedule_key(const Swarm__V1__SnapshotSchedule *s)
 {
     json_t *key = sw_allocated(json_object());
 
@@ -30,7 +30,7 @@ json_t *snapshot_schedule_key(const Swarm__V1__SnapshotSchedule *s)
     return key;
 }
 
-void snapshot_schedule_set_key(Swarm__V1__SnapshotSchedule *s, json_t *key)
+void backup_schedule_set_key(Swarm__V1__SnapshotSchedule *s, json_t *key)
 {
     const json_t *value;
     const char *name;
@@ -52,17 +52,17 @@ void snapshot_schedule_set_key(Swarm__V1__SnapshotSchedule *s, json_t *key)
 
 static bool same_location(const json_t *a, const json_t *b)
 {
-    SW_CLEANUP(sw_free_ptr) char *of_a = snapshot_key_location(a);
-    SW_CLEANUP(sw_free_ptr) char *of_b = snapshot_key_location(b);
+    SW_CLEANUP(sw_free_ptr) char *of_a = backup_key_location(a);
+    SW_CLEANUP(sw_free_ptr) char *of_b = backup_key_location(b);
 
     return strcmp(of_a, of_b) == 0;
 }
 
-bool snapshot_same_repository(const Swarm__V1__SnapshotSchedule *a,
-                              const Swarm__V1__SnapshotSchedule *b)
+bool backup_same_repository(const Swarm__V1__SnapshotSchedule *a,
+                            const Swarm__V1__SnapshotSchedule *b)
 {
-    json_auto_t *of_a = snapshot_schedule_key(a);
-    json_auto_t *of_b = snapshot_schedule_key(b);
+    json_auto_t *of_a = backup_schedule_key(a);
+    json_auto_t *of_b = backup_schedule_key(b);
 
     return a != NULL && b != NULL && same_location(of_a, of_b) &&
            strcmp(a->node_id, b->node_id) == 0;
@@ -92,22 +92,21 @@ static int merge_key(Swarm__V1__SnapshotSchedule *s, const json_t *body, const c
                      struct sw_err *err)
 {
     json_t *given = json_object_get(body, "Variables");
-    bool has_repository = json_object_get(given, SNAPSHOT_KEY_REPOSITORY) != NULL;
-    json_auto_t *old = snapshot_schedule_key(s);
-    json_auto_t *key =
-        json_pack("{s:s}", SNAPSHOT_KEY_PASSWORD,
-                  s->n_key > 0 ? sw_json_text(old, SNAPSHOT_KEY_PASSWORD) : password);
+    bool has_repository = json_object_get(given, BACKUP_KEY_REPOSITORY) != NULL;
+    json_auto_t *old = backup_schedule_key(s);
+    json_auto_t *key = json_pack("{s:s}", BACKUP_KEY_PASSWORD,
+                                 s->n_key > 0 ? sw_json_text(old, BACKUP_KEY_PASSWORD) : password);
 
     if (!has_repository || same_location(old, given))
         (void)json_object_update(key, old);
     (void)json_object_update(key, given);
-    if (snapshot_key_check(key, err) < 0)
+    if (backup_key_check(key, err) < 0)
         return err->code;
     if (has_repository)
-        pb_set_string(&s->node_id, snapshot_key_backend(key) == SNAPSHOT_DIRECTORY
+        pb_set_string(&s->node_id, backup_key_backend(key) == BACKUP_DIRECTORY
                                        ? sw_json_text(body, "NodeID")
                                        : "");
-    snapshot_schedule_set_key(s, key);
+    backup_schedule_set_key(s, key);
     return 0;
 }
 
@@ -122,18 +121,18 @@ static int merge_settings(Swarm__V1__SnapshotSchedule *s, const json_t *body, st
         s->timeout_ns = sw_json_int(body, "Timeout");
     if (json_object_get(body, "Suspended") != NULL)
         s->suspended = json_is_true(json_object_get(body, "Suspended"));
-    if (keep < 1 || keep > SNAPSHOT_KEEP_MAX)
+    if (keep < 1 || keep > BACKUP_KEEP_MAX)
         return sw_err_set(err, SW_E_INVALID, "the number of backups to keep must be from 1 to %d",
-                          SNAPSHOT_KEEP_MAX);
+                          BACKUP_KEEP_MAX);
     if (s->timeout_ns < SW_NS_PER_S || s->timeout_ns > 3600 * SW_NS_PER_S)
         return sw_err_set(err, SW_E_INVALID, "the timeout must be from 1s to 1h");
     s->keep = (uint32_t)keep;
     return sw_schedule_parse(s->cron, &parsed, err) < 0 ? sw_err_wrap(err, "invalid schedule") : 0;
 }
 
-int snapshot_schedule_merge(const Swarm__V1__SnapshotSchedule *old, json_t *body,
-                            const char *password, int64_t now_ns, Swarm__V1__SnapshotSchedule **out,
-                            struct sw_err *err)
+int backup_schedule_merge(const Swarm__V1__SnapshotSchedule *old, json_t *body,
+                          const char *password, int64_t now_ns, Swarm__V1__SnapshotSchedule **out,
+                          struct sw_err *err)
 {
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__SnapshotSchedule *s =
@@ -148,7 +147,7 @@ int snapshot_schedule_merge(const Swarm__V1__SnapshotSchedule *old, json_t *body
     }
     if (old == NULL) {
         if (json_object_get(body, "Variables") == NULL)
-            return sw_err_set(err, SW_E_NOT_FOUND, SNAPSHOT_NO_SCHEDULE);
+            return sw_err_set(err, SW_E_NOT_FOUND, BACKUP_NO_SCHEDULE);
         pb_set_string(&s->cron, DEFAULT_CRON);
         s->keep = DEFAULT_KEEP;
         s->timeout_ns = DEFAULT_TIMEOUT_NS;
@@ -156,7 +155,7 @@ int snapshot_schedule_merge(const Swarm__V1__SnapshotSchedule *old, json_t *body
     if (merge_key(s, body, password, err) < 0 || merge_settings(s, body, err) < 0)
         return err->code;
     if (old == NULL || old->suspended || strcmp(old->cron, s->cron) != 0 ||
-        !snapshot_same_repository(old, s))
+        !backup_same_repository(old, s))
         s->since_ns = now_ns;
     *out = sw_steal(s);
     return 0;

@@ -18,7 +18,7 @@
 #define RETRY_DOUBLINGS  6u /* from one minute to about an hour */
 #define RETRY_PARTIAL_NS (15 * MINUTE_NS)
 
-const Swarm__V1__SnapshotStatus *snapshot_status(const struct view *v)
+const Swarm__V1__SnapshotStatus *backup_status(const struct view *v)
 {
     static const Swarm__V1__SnapshotStatus empty = SWARM__V1__SNAPSHOT_STATUS__INIT;
     const Swarm__V1__SnapshotStatus *s =
@@ -27,7 +27,7 @@ const Swarm__V1__SnapshotStatus *snapshot_status(const struct view *v)
     return s != NULL ? s : &empty;
 }
 
-bool snapshot_changed(const struct view_change *c)
+bool backup_changed(const struct view_change *c)
 {
     return resource_changed(c, RESOURCE_BACKUP_SCHEDULE) != NULL ||
            resource_changed(c, RESOURCE_BACKUP_STATUS) != NULL || holds_changed(c);
@@ -45,10 +45,10 @@ static int64_t next_firing_ns(const Swarm__V1__SnapshotSchedule *s, int64_t afte
     return sw_schedule_next(&cron, &utc, after_ns / SW_NS_PER_S) * SW_NS_PER_S;
 }
 
-int64_t snapshot_due_ns(const struct view *v, int64_t now_ns)
+int64_t backup_due_ns(const struct view *v, int64_t now_ns)
 {
-    const Swarm__V1__SnapshotSchedule *s = snapshot_schedule(v);
-    const Swarm__V1__SnapshotStatus *last = snapshot_status(v);
+    const Swarm__V1__SnapshotSchedule *s = backup_schedule(v);
+    const Swarm__V1__SnapshotStatus *last = backup_status(v);
     int64_t after_ns, due_ns;
 
     if (s == NULL || s->suspended || holds_is_held(v, HOLD_BACKUPS))
@@ -65,21 +65,21 @@ int64_t snapshot_due_ns(const struct view *v, int64_t now_ns)
     return last->failures == 1 ? SW_MIN(due_ns, after_ns + RETRY_PARTIAL_NS) : due_ns;
 }
 
-int64_t snapshot_late_ns(const struct view *v, int64_t now_ns)
+int64_t backup_late_ns(const struct view *v, int64_t now_ns)
 {
-    int64_t due_ns = snapshot_due_ns(v, now_ns);
+    int64_t due_ns = backup_due_ns(v, now_ns);
     int64_t next_ns, period_ns;
 
     if (due_ns == 0)
         return 0;
-    next_ns = next_firing_ns(snapshot_schedule(v), due_ns);
-    period_ns = next_firing_ns(snapshot_schedule(v), next_ns) - next_ns;
-    return due_ns + 2 * snapshot_status(v)->duration_ns +
+    next_ns = next_firing_ns(backup_schedule(v), due_ns);
+    period_ns = next_firing_ns(backup_schedule(v), next_ns) - next_ns;
+    return due_ns + 2 * backup_status(v)->duration_ns +
            SW_MIN(SW_MAX(period_ns, MINUTE_NS / 2), HOUR_NS);
 }
 
 /* The lock of a failed leader expires after 30 minutes, and needs nobody's attention. */
-int64_t snapshot_failure(const Swarm__V1__SnapshotStatus *status, struct sw_buf *text)
+int64_t backup_failure(const Swarm__V1__SnapshotStatus *status, struct sw_buf *text)
 {
     if (status->error[0] != '\0') {
         sw_buf_printf(text, "the last backup failed: %s", status->error);
@@ -101,20 +101,20 @@ int64_t snapshot_failure(const Swarm__V1__SnapshotStatus *status, struct sw_buf 
     return status->maintenance_ns;
 }
 
-int64_t snapshot_problem(const struct view *v, int64_t now_ns, struct sw_buf *text)
+int64_t backup_problem(const struct view *v, int64_t now_ns, struct sw_buf *text)
 {
-    int64_t late_ns = snapshot_late_ns(v, now_ns);
-    int64_t since_ns = late_ns != 0 ? snapshot_failure(snapshot_status(v), text) : 0;
+    int64_t late_ns = backup_late_ns(v, now_ns);
+    int64_t since_ns = late_ns != 0 ? backup_failure(backup_status(v), text) : 0;
     char due[SW_RFC3339_MAX];
 
     if (since_ns != 0 || late_ns == 0 || now_ns < late_ns)
         return since_ns;
-    sw_rfc3339(snapshot_due_ns(v, now_ns), due);
+    sw_rfc3339(backup_due_ns(v, now_ns), due);
     sw_buf_printf(text, "the backup is late: it was due at %s and has not finished", due);
     return late_ns;
 }
 
-Swarm__V1__SnapshotVolume *snapshot_node_add(Swarm__V1__SnapshotNode *node, const char *name)
+Swarm__V1__SnapshotVolume *backup_node_add(Swarm__V1__SnapshotNode *node, const char *name)
 {
     Swarm__V1__SnapshotVolume *volume = pb_new(&swarm__v1__snapshot_volume__descriptor);
 
@@ -175,11 +175,10 @@ static void drop_unreported(const struct view *v, const struct view_node *node,
     all->n_volumes = n;
 }
 
-Swarm__V1__SnapshotNode *snapshot_node_volumes(const struct view *v, const struct view_node *node)
+Swarm__V1__SnapshotNode *backup_node_volumes(const struct view *v, const struct view_node *node)
 {
     const Swarm__V1__SnapshotNode *stored = stored_volumes(v, node->o->id);
-    const Swarm__V1__NodeDescription *d =
-        snapshot_schedule(v) != NULL ? node->n->description : NULL;
+    const Swarm__V1__NodeDescription *d = backup_schedule(v) != NULL ? node->n->description : NULL;
     Swarm__V1__SnapshotNode *all =
         stored != NULL ? pb_clone(stored) : pb_new(&swarm__v1__snapshot_node__descriptor);
     SW_CLEANUP(sw_map_fini) struct sw_map by_name = { 0 };
@@ -192,7 +191,7 @@ Swarm__V1__SnapshotNode *snapshot_node_volumes(const struct view *v, const struc
         Swarm__V1__SnapshotVolume *volume = sw_strmap_get(&by_name, reported->name);
 
         if (volume == NULL) {
-            volume = snapshot_node_add(all, reported->name);
+            volume = backup_node_add(all, reported->name);
             sw_strmap_set(&by_name, volume->name, volume);
             if (reported->driver[0] != '\0')
                 pb_set_string(&volume->excluded, "it belongs to a volume plugin");

@@ -17,8 +17,7 @@
 
 static json_t *new_key(const char *repository, const char *password)
 {
-    return json_pack("{s:s,s:s}", SNAPSHOT_KEY_REPOSITORY, repository, SNAPSHOT_KEY_PASSWORD,
-                     password);
+    return json_pack("{s:s,s:s}", BACKUP_KEY_REPOSITORY, repository, BACKUP_KEY_PASSWORD, password);
 }
 
 static const char *no_variable(void *arg, const char *name)
@@ -40,10 +39,10 @@ static void a_printed_key_is_read_back_unchanged(void **state)
         json_auto_t *key = new_key("/backup", passwords[i]);
         struct sw_err err;
 
-        assert_int_equal(snapshot_key_check(key, &err), 0);
-        snapshot_key_format(key, &text);
+        assert_int_equal(backup_key_check(key, &err), 0);
+        backup_key_format(key, &text);
         assert_int_equal(dotenv_parse(&text, "key", no_variable, NULL, &pairs, &err), 0);
-        assert_string_equal(dotenv_get(&pairs, SNAPSHOT_KEY_PASSWORD), passwords[i]);
+        assert_string_equal(dotenv_get(&pairs, BACKUP_KEY_PASSWORD), passwords[i]);
     }
 }
 
@@ -64,7 +63,7 @@ static void a_repository_needs_a_known_scheme_and_a_host(void **state)
         json_auto_t *key = new_key(bad[i], "x");
         struct sw_err err;
 
-        assert_int_equal(snapshot_key_check(key, &err), SW_E_INVALID);
+        assert_int_equal(backup_key_check(key, &err), SW_E_INVALID);
         assert_non_null(strstr(err.msg, "the repository must be"));
     }
 }
@@ -74,7 +73,7 @@ static void messages_have_no_credentials(void **state)
     static const char output[] =
         "Fatal: Head \"https://ann:p/w@host.test/config\": hunter2\x1b\nIs there a repository?\n";
     json_auto_t *key = new_key("rest:https://ann:p/w@host.test/", "hunter2");
-    SW_CLEANUP(sw_free_ptr) char *location = snapshot_key_location(key);
+    SW_CLEANUP(sw_free_ptr) char *location = backup_key_location(key);
     struct diagnostics d = { 0 };
     struct sw_err err;
 

@@ -254,9 +254,9 @@ static void each_volume_is_listed_with_what_protects_it(void **state)
     report_volume(n, "nfs")->mounted = true;
     add_replicated(x, "paired", key, true);
     add_replicated(x, "recreated", key, false);
-    snapshot_node_add(saved, "saved")->saved_ns = MODEL_S(4000000000);
-    snapshot_node_add(saved, "paired")->saved_ns = MODEL_S(4000000000);
-    snapshot_node_add(saved, "recreated")->saved_ns = 1;
+    backup_node_add(saved, "saved")->saved_ns = MODEL_S(4000000000);
+    backup_node_add(saved, "paired")->saved_ns = MODEL_S(4000000000);
+    backup_node_add(saved, "recreated")->saved_ns = 1;
     (void)resource_create(x, RESOURCE_BACKUP_VOLUME, id_of(key), saved);
     model_commit(&f.m, x);
     expect("Data",

@@ -239,8 +239,8 @@ static void backup_is_not_late_right_after_the_release(void **state)
     restore(1, 0);
     assert_int_equal(restore_release(m.view, NULL, 0, x = model_begin(&m), &err), 0);
     model_commit(&m, x);
-    assert_int_equal(snapshot_problem(m.view, m.now_ns, &problem), 0);
-    assert_int_not_equal(snapshot_problem(m.view, m.now_ns + MODEL_S(2 * 86400), &problem), 0);
+    assert_int_equal(backup_problem(m.view, m.now_ns, &problem), 0);
+    assert_int_not_equal(backup_problem(m.view, m.now_ns + MODEL_S(2 * 86400), &problem), 0);
 }
 
 static void restore_that_a_backup_had_is_not_continued(void **state)

@@ -31,9 +31,8 @@ static int change(int64_t now_ns, const char *text)
     struct txn *x = model_begin(&m);
     struct sw_err err;
 
-    if (snapshot_schedule_merge(snapshot_schedule(m.view), body, "generated", now_ns, &s, &err) <
-            0 ||
-        snapshot_record_schedule(m.view, s, NULL, x, &err) < 0) {
+    if (backup_schedule_merge(backup_schedule(m.view), body, "generated", now_ns, &s, &err) < 0 ||
+        backup_record_schedule(m.view, s, NULL, x, &err) < 0) {
         txn_free(x);
         return err.code;
     }
@@ -47,18 +46,18 @@ static int64_t run(int64_t now_ns, const char *text)
     json_auto_t *result = json_loads(text, 0, NULL);
     struct txn *x = model_begin(&m);
 
-    snapshot_record_run(
-        m.view, &(struct snapshot_outcome){ now_ns, now_ns, text == NULL ? "full" : NULL, result },
+    backup_record_run(
+        m.view, &(struct backup_outcome){ now_ns, now_ns, text == NULL ? "full" : NULL, result },
         x);
     model_commit(&m, x);
-    return snapshot_due_ns(m.view, now_ns);
+    return backup_due_ns(m.view, now_ns);
 }
 
 static int64_t problem_since(int64_t now_ns)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
 
-    return snapshot_problem(m.view, now_ns, &text);
+    return backup_problem(m.view, now_ns, &text);
 }
 
 static int setup(void **state)
@@ -95,7 +94,7 @@ static void failures_are_retried_with_backoff_and_a_partial_backup_once(void **s
     assert_int_equal(run(AT(2, 0, 0), PARTIAL), AT(2, 0, 15));
     assert_int_equal(run(AT(2, 0, 15), PARTIAL), AT(3, 0, 0));
     assert_int_equal(problem_since(AT(2, 1, 0)), AT(2, 0, 0));
-    assert_int_equal(snapshot_status(m.view)->complete_ns, AT(1, 3, 0));
+    assert_int_equal(backup_status(m.view)->complete_ns, AT(1, 3, 0));
 }
 
 static size_t count_problems(struct resource_problems *p, int64_t now_ms, int64_t *due_ms)
@@ -120,7 +119,7 @@ static void a_backup_becomes_late_without_any_write(void **state)
     assert_int_equal(change(AT(1, 2, 0), "{\"Suspended\":true}"), 0);
     assert_int_equal(problem_since(AT(9, 0, 0)), 0);
     assert_int_equal(change(AT(9, 2, 0), "{\"Suspended\":false}"), 0);
-    assert_int_equal(snapshot_due_ns(m.view, AT(9, 2, 0)), AT(10, 0, 0));
+    assert_int_equal(backup_due_ns(m.view, AT(9, 2, 0)), AT(10, 0, 0));
 }
 
 static void a_clock_that_was_ahead_does_not_stop_backups(void **state)
@@ -128,7 +127,7 @@ static void a_clock_that_was_ahead_does_not_stop_backups(void **state)
     (void)state;
     assert_int_equal(change(AT(900, 0, 0), "{\"Cron\":\"@hourly\"}"), 0);
     (void)run(AT(900, 1, 0), COMPLETE);
-    assert_int_equal(snapshot_due_ns(m.view, AT(1, 0, 5)), AT(1, 0, 5));
+    assert_int_equal(backup_due_ns(m.view, AT(1, 0, 5)), AT(1, 0, 5));
     assert_int_equal(run(AT(1, 0, 5), COMPLETE), AT(1, 1, 0));
 }
 
@@ -139,7 +138,7 @@ static void a_lock_is_a_problem_only_if_it_lasts(void **state)
     assert_int_equal(problem_since(AT(1, 9, 0)), 0);
     (void)run(AT(2, 0, 0), LOCKED);
     assert_int_equal(problem_since(AT(2, 0, 0)), AT(1, 0, 0));
-    assert_int_equal(snapshot_status(m.view)->check_part, 0);
+    assert_int_equal(backup_status(m.view)->check_part, 0);
 }
 
 static void another_repository_gets_the_password_but_no_credentials_or_history(void **state)
@@ -151,10 +150,10 @@ static void another_repository_gets_the_password_but_no_credentials_or_history(v
     assert_int_equal(change(AT(1, 1, 0), "{\"Keep\":\"3\"}"), SW_E_INVALID);
     assert_int_equal(
         change(AT(1, 1, 0), "{\"Variables\":{\"RESTIC_REPOSITORY\":\"rest:http://b.test\"}}"), 0);
-    key = snapshot_schedule_key(snapshot_schedule(m.view));
-    assert_string_equal(sw_json_text(key, SNAPSHOT_KEY_PASSWORD), "own");
+    key = backup_schedule_key(backup_schedule(m.view));
+    assert_string_equal(sw_json_text(key, BACKUP_KEY_PASSWORD), "own");
     assert_int_equal(json_object_size(key), 2);
-    assert_int_equal(snapshot_status(m.view)->complete_ns, 0);
+    assert_int_equal(backup_status(m.view)->complete_ns, 0);
 }
 
 static void an_older_manager_prevents_a_schedule(void **state)

@@ -84,7 +84,7 @@ static void replicated_volume_with_data_is_lost_when_its_primary_is_removed(void
     put_replicated("empty", REPLICA_STATE(CREATING), n[0]);
     put_replicated("pending", REPLICA_STATE(PENDING), 0);
     model_delete(&m, n[0]);
-    lost = api_snapshot_lost_json(m.view);
+    lost = api_backup_lost_json(m.view);
     assert_int_equal(json_array_size(lost), 1);
     assert_string_equal(json_string_value(json_object_get(json_array_get(lost, 0), "Name")),
                         "lost");

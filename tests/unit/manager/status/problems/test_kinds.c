@@ -388,8 +388,8 @@ static void schedule_backups(void)
     struct txn *x = model_begin(&world.m);
     struct sw_err err;
 
-    if (snapshot_schedule_merge(NULL, body, "generated", world.m.now_ns, &s, &err) < 0 ||
-        snapshot_record_schedule(world.m.view, s, NULL, x, &err) < 0)
+    if (backup_schedule_merge(NULL, body, "generated", world.m.now_ns, &s, &err) < 0 ||
+        backup_record_schedule(world.m.view, s, NULL, x, &err) < 0)
         fail_msg("%s", err.msg);
     model_commit(&world.m, x);
 }
@@ -399,9 +399,8 @@ static void make_backup(void)
     json_auto_t *result = json_pack("{s:s}", "ID", "a");
     struct txn *x = model_begin(&world.m);
 
-    snapshot_record_run(world.m.view,
-                        &(struct snapshot_outcome){ world.m.now_ns, world.m.now_ns, NULL, result },
-                        x);
+    backup_record_run(world.m.view,
+                      &(struct backup_outcome){ world.m.now_ns, world.m.now_ns, NULL, result }, x);
     model_commit(&world.m, x);
 }
 
