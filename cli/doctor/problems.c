@@ -84,7 +84,8 @@ static const char *check_of(const struct sw_problem_kind *k, const json_t *probl
     if (js_get(problem, "RunStartedAt") != NULL)
         return "jobs";
     if (is_equal(problem, "Kind", "replicas-waiting") &&
-        (text_prefix(detail, "waiting for volume ") || text_prefix(detail, SW_TASK_WAIT_REPLICA)))
+        (text_prefix(detail, "waiting for volume ") || text_prefix(detail, "waiting for folder ") ||
+         text_prefix(detail, SW_TASK_WAIT_REPLICA)))
         return "volumes";
     return k->check;
 }

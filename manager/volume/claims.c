@@ -7,6 +7,7 @@
 #include "common/base/time.h"
 #include "common/rules/task_status.h"
 #include "manager/volume/edit.h"
+#include "manager/volume/folder.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/placement.h"
 #include "manager/volume/policy.h"
@@ -38,6 +39,41 @@ static void explain_move(const Swarm__V1__VolumeMove *move, const struct volume_
                       moving_volume_is_active(move) ? "has not ended" : "had only just ended");
 }
 
+static bool is_apart(const struct volume_answer *a)
+{
+    for (size_t i = 0; i < a->volumes.n; i++) {
+        if (a->needs[i].verdict >= VOLUME_GO && a->needs[i].node != a->cause->node)
+            return true;
+    }
+    return false;
+}
+
+static bool has_candidate(const struct volume_need *n)
+{
+    for (size_t i = 0; n->record != NULL && i < n->record->n_copies; i++) {
+        if (n->record->copies[i]->candidate)
+            return true;
+    }
+    return false;
+}
+
+static void advise(const struct volume_answer *a, struct sw_buf *out)
+{
+    const struct volume_need *n = a->cause;
+
+    if (folder_is_name(n->name))
+        sw_buf_printf(out,
+                      "; %scopy the folder to another node and run \"swarm volume use NODE/%s\"",
+                      is_apart(a) ? "run \"swarm volume move\" for the task's volumes, or "
+                                  : "to run elsewhere, ",
+                      n->name);
+    else if (n->advice != NULL)
+        sw_buf_printf(out, "; %s", n->advice);
+    else if (n->node == 0 && has_candidate(n))
+        sw_buf_puts(
+            out, "; another node now has a copy: run \"swarm volume use\" to continue with that");
+}
+
 void volume_answer_explain(const struct volume_answer *a, struct sw_buf *out)
 {
     const struct volume_need *n = a->cause;
@@ -49,12 +85,12 @@ void volume_answer_explain(const struct volume_answer *a, struct sw_buf *out)
     }
     if (n->why == NULL) {
         sw_buf_printf(
-            out, "waiting for volume %s: a node may still report it, because " SW_TASK_WAIT_RESTORE,
-            n->name);
+            out, "waiting for %s %s: a node may still report it, because " SW_TASK_WAIT_RESTORE,
+            folder_noun(n->name), n->name);
         return;
     }
-    sw_buf_printf(out, "waiting for volume %s: it %s on %s, which %s", n->name, tense(n),
-                  n->hostname, n->why);
+    sw_buf_printf(out, "waiting for %s %s: it %s on %s, which %s", folder_noun(n->name), n->name,
+                  tense(n), n->hostname, n->why);
     if (n->wait_ns == SW_LOST_VOLUME_WAIT) {
         sw_buf_puts(out, " (" SW_LABEL_LOST_VOLUME "=wait)");
     } else if (n->wait_ns != 0) {
@@ -64,8 +100,7 @@ void volume_answer_explain(const struct volume_answer *a, struct sw_buf *out)
             "; after %s the task may start elsewhere without its data (" SW_LABEL_LOST_VOLUME ")",
             limit);
     }
-    if (n->advice != NULL)
-        sw_buf_printf(out, "; %s", n->advice);
+    advise(a, out);
 }
 
 static Swarm__V1__VolumeClaim *claim_new(const struct volume_need *n, uint64_t node, int64_t now_ns)
@@ -80,6 +115,7 @@ static Swarm__V1__VolumeClaim *claim_new(const struct volume_need *n, uint64_t n
     claim->epoch = arrives && n->is_bound ? n->copy->epoch : volume_epoch_after(n->record, now_ns);
     /* Otherwise an empty volume would be taken for the current copy of the other slots. */
     claim->must_exist |= claim->left && here != NULL && here->n_users > 0 && here->has_data;
+    claim->must_exist &= !folder_is_name(n->name); /* the node would look for a volume */
     if (claim->must_exist && here != NULL)
         claim->id = volume_copy_id(here);
     if (here != NULL && here->n_users > 0) {
@@ -99,7 +135,8 @@ static void assert_claim_protects_data(const struct volume_need *n, uint64_t nod
 {
     const Swarm__V1__VolumeCopy *here = volume_copy_on(n->record, node);
 
-    if (n->is_bound && here != NULL && n->copy == here && here->has_data)
+    if (n->is_bound && here != NULL && n->copy == here && here->has_data &&
+        !folder_is_name(n->name))
         assert(claim->must_exist && claim->id == volume_copy_id(here) && !claim->left);
     if (claim->left && n->record != NULL)
         assert(claim->epoch > n->record->epoch || claim->epoch == UINT64_MAX);
@@ -114,11 +151,12 @@ static char *describe_departure(const struct volume_need *n, const struct view_t
         volume_users_have(here->departed, here->n_departed,
                           (struct volume_slot){ task->service->o->name, task->t->slot }))
         return sw_asprintf(
-            "returned to its earlier volume %s: what it has written since %s on %s, which %s",
-            n->name, tense(n), n->hostname, n->why);
-    return sw_asprintf("started with %s volume %s: its data %s on %s, which %s",
-                       local_volume_on(node, n->name) != NULL ? "another" : "an empty", n->name,
-                       tense(n), n->hostname, n->why);
+            "returned to its earlier %s %s: what it has written since %s on %s, which %s",
+            folder_noun(n->name), n->name, tense(n), n->hostname, n->why);
+    return sw_asprintf(
+        "started with %s %s %s: its data %s on %s, which %s",
+        folder_is_name(n->name) || local_volume_on(node, n->name) != NULL ? "another" : "an empty",
+        folder_noun(n->name), n->name, tense(n), n->hostname, n->why);
 }
 
 /* From now on, the task may write. That must count as a use after the restore even before it is reported,
@@ -179,14 +217,15 @@ void volume_answer_apply(const struct volume_answer *a, struct volume_tracker *t
         pb_add(&placed->n_claims, &placed->claims, claim);
     }
     if (!placed->left && a->cause != NULL && a->cause->node == edit->node)
-        placed->note =
-            sw_asprintf("placed on %s, which has volume %s", a->cause->hostname, a->cause->name);
+        placed->note = sw_asprintf("placed on %s, which has %s %s", a->cause->hostname,
+                                   folder_noun(a->cause->name), a->cause->name);
     for (const struct volume_need *n = a->needs;
          n < a->needs + a->volumes.n && placed->note[0] == '\0'; n++) {
         const Swarm__V1__VolumeCopy *here = volume_copy_on(n->record, edit->node);
 
         if (here != NULL && here->outdated)
-            placed->note = sw_asprintf("started with an outdated copy of volume %s", n->name);
+            placed->note = sw_asprintf("started with an outdated copy of %s %s",
+                                       folder_noun(n->name), n->name);
     }
     (void)volume_usage_apply(&t->batch, &t->holders, task, edit);
     for (size_t i = 0; i < placed->n_claims; i++) {

@@ -5,6 +5,7 @@
 
 #include "manager/view/level.h"
 #include "manager/volume/edit.h"
+#include "manager/volume/folder.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/recognize.h"
@@ -165,7 +166,7 @@ static bool tidy(const struct view *v, int64_t now_ns, const Swarm__V1__Volume *
     if (node == NULL) /* a move that is undone needs the entry of its source */
         return copy->has_data && (has_service || was_left ||
                                   moving_volume_find(v, record->name, copy->former_node) != NULL);
-    if (reported != NULL && reported->mounted)
+    if ((reported != NULL && reported->mounted) || folder_is_exempt(node, record->name))
         return false;
     if (moving_volume_find(v, record->name, copy->node) != NULL)
         return true;
@@ -175,7 +176,7 @@ static bool tidy(const struct view *v, int64_t now_ns, const Swarm__V1__Volume *
         while (copy->n_users > 0) /* their tasks have ended without running */
             volume_edit_remove_user(copy->users, &copy->n_users, 0);
     }
-    if (reported != NULL)
+    if (reported != NULL || (copy->has_data && folder_is_name(record->name)))
         return true;
     if (copy->has_data &&
         (has_service || (was_left && !copy->listed) || !local_volume_list_is_complete(node)))

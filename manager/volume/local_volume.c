@@ -8,6 +8,7 @@
 #include "common/base/alloc.h"
 #include "common/template/service.h"
 #include "manager/view/status.h"
+#include "manager/volume/folder.h"
 #include "proto/pb.h"
 
 #define NAME_CHARS_MAX 200 /* a node refuses longer names */
@@ -41,23 +42,64 @@ static bool expand(const char *source, const struct sw_template *values, char **
     return r == 0;
 }
 
-/* A name that depends on the task or its node is left out. */
-static void add(struct local_volumes *l, const char *source, const struct sw_template *values)
+static bool lists(char *const *names, size_t n, const char *name)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (strcmp(names[i], name) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool depends_on_slot(const char *source, const struct sw_template *values)
 {
     SW_CLEANUP(sw_free_ptr) char *name = NULL;
     struct sw_template any_slot = *values;
 
-    if (!expand(source, values, &name) || name[0] == '\0' || strlen(name) > NAME_CHARS_MAX ||
-        local_volumes_has(l, name))
-        return;
-    pb_add(&l->n, &l->names, sw_steal(name));
     any_slot.task_slot = NULL;
-    l->of_slot |= strstr(source, "{{") != NULL && !expand(source, &any_slot, &name);
+    return strstr(source, "{{") != NULL && !expand(source, &any_slot, &name);
+}
+
+/* A name that depends on the task or its node is left out. */
+static void add_volume(struct local_volumes *l, const char *source, bool is_disposable,
+                       const struct sw_template *values)
+{
+    SW_CLEANUP(sw_free_ptr) char *name = NULL;
+
+    if (!expand(source, values, &name) || name[0] == '\0' || strlen(name) > NAME_CHARS_MAX ||
+        folder_is_name(name) || local_volumes_has(l, name))
+        return;
+    if (is_disposable) {
+        pb_add(&l->n_disposable, &l->disposable, sw_steal(name));
+        return;
+    }
+    pb_add(&l->n, &l->names, sw_steal(name));
+    l->of_slot |= depends_on_slot(source, values);
+}
+
+/* A path that depends on the node is the same for all tasks there, so it is recorded with its template. */
+static void add_folder(struct local_volumes *l, const char *source,
+                       const struct sw_template *values)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = NULL;
+    bool is_first = l->n == 0 || !folder_is_name(l->names[l->n - 1]);
+    char name[FOLDER_NAME_BYTES];
+
+    if (!expand(source, values, &path) &&
+        (strstr(source, ".Task.ID") != NULL || strstr(source, ".Task.Name") != NULL))
+        return;
+    if (local_volumes_has(l, folder_name(path != NULL ? path : source, name)))
+        return;
+    pb_add(&l->n, &l->names, sw_strdup(name));
+    l->folders_of_slot =
+        (is_first || l->folders_of_slot) && path != NULL && depends_on_slot(source, values);
 }
 
 static void collect(const Swarm__V1__TaskSpec *spec, const Swarm__V1__Annotations *service,
-                    const char *service_id, uint64_t slot, struct local_volumes *out)
+                    const char *service_id, uint64_t slot, bool with_folders,
+                    struct local_volumes *out)
 {
+    const Swarm__V1__ContainerSpec *c = spec != NULL ? spec->container : NULL;
     char number[24];
     const struct sw_template values = {
         .service_id = service_id,
@@ -68,38 +110,67 @@ static void collect(const Swarm__V1__TaskSpec *spec, const Swarm__V1__Annotation
     };
 
     *out = (struct local_volumes){ 0 };
-    if (!local_volume_any(spec))
+    if (c == NULL || c->n_mounts == 0)
         return;
     (void)snprintf(number, sizeof(number), "%llu", (unsigned long long)slot);
-    for (size_t i = 0; i < spec->container->n_mounts; i++) {
-        const Swarm__V1__Mount *m = spec->container->mounts[i];
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        const Swarm__V1__Mount *m = c->mounts[i];
 
         if (is_local(m))
-            add(out, m->source, &values);
+            add_volume(out, m->source, folder_mount_use(service, m) == SW_MOUNT_DISPOSABLE,
+                       &values);
+    }
+    for (size_t i = 0; with_folders && i < c->n_mounts; i++) {
+        const char *path = folder_of_mount(service, c->mounts[i]);
+
+        if (path != NULL)
+            add_folder(out, path, &values);
     }
 }
 
-void local_volumes_of(const struct view_task *t, struct local_volumes *out)
+static void collect_of_task(const struct view_task *t, bool with_folders, struct local_volumes *out)
 {
     char id[SW_ID_CHARS + 1];
 
     collect(view_task_spec(t, NULL), view_task_service(t), view_task_service_id(t, id), t->t->slot,
-            out);
+            with_folders, out);
+}
+
+void local_volumes_of(const struct view_task *t, struct local_volumes *out)
+{
+    collect_of_task(t, false, out);
 }
 
 void local_volumes_of_slot(const Swarm__V1__ServiceSpec *spec, const char *service_id,
                            uint64_t slot, struct local_volumes *out)
 {
-    collect(spec->task, spec->annotations, service_id, slot, out);
+    collect(spec->task, spec->annotations, service_id, slot, false, out);
+}
+
+void local_data_of(const struct view_task *t, struct local_volumes *out)
+{
+    collect_of_task(t, true, out);
+}
+
+void local_data_of_slot(const Swarm__V1__ServiceSpec *spec, const char *service_id, uint64_t slot,
+                        struct local_volumes *out)
+{
+    collect(spec->task, spec->annotations, service_id, slot, true, out);
+}
+
+bool local_data_any(const Swarm__V1__Service *service, const Swarm__V1__TaskSpec *task)
+{
+    return local_volume_any(task) || (service != NULL && folder_any(service->spec, task));
+}
+
+bool local_data_is_of_slot(const struct local_volumes *l, const char *name)
+{
+    return folder_is_name(name) ? l->folders_of_slot : l->of_slot;
 }
 
 bool local_volumes_has(const struct local_volumes *l, const char *name)
 {
-    for (size_t i = 0; i < l->n; i++) {
-        if (strcmp(l->names[i], name) == 0)
-            return true;
-    }
-    return false;
+    return lists(l->names, l->n, name);
 }
 
 bool local_volume_is_follower(const Swarm__V1__ServiceSpec *spec, const char *name)
@@ -121,7 +192,7 @@ bool local_volume_is_read_only(const Swarm__V1__ServiceSpec *spec, const char *n
             strncmp(source, name, literal + (source[literal] == '\0')) == 0)
             return false;
     }
-    return true;
+    return !folder_is_name(name);
 }
 
 bool local_volume_task_has_run(const Swarm__V1__Task *t)
@@ -141,10 +212,13 @@ bool local_volume_is_mounted_by(const struct view_task *t, const char *name)
         if (strcmp(placed->claims[i]->name, name) == 0)
             return true;
     }
-    spec = placed == NULL || placed->n_claims == 0 ? view_task_spec(t, NULL) : NULL;
-    if (local_volume_any(spec))
-        local_volumes_of(t, &volumes);
-    return local_volumes_has(&volumes, name);
+    /* The labels at the time of the placement may have left a mount without a claim. */
+    spec = view_task_spec(t, NULL);
+    if (spec != NULL && spec->container != NULL &&
+        spec->container->n_mounts > (placed != NULL ? placed->n_claims : 0))
+        collect_of_task(t, folder_is_name(name), &volumes);
+    return local_volumes_has(&volumes, name) ||
+           lists(volumes.disposable, volumes.n_disposable, name);
 }
 
 bool local_volume_is_in_use(const struct view_node *node, const char *name)
@@ -177,6 +251,9 @@ void local_volumes_fini(struct local_volumes *l)
     for (size_t i = 0; i < l->n; i++)
         sw_free(l->names[i]);
     sw_free(l->names);
+    for (size_t i = 0; i < l->n_disposable; i++)
+        sw_free(l->disposable[i]);
+    sw_free(l->disposable);
     *l = (struct local_volumes){ 0 };
 }
 

@@ -12,28 +12,39 @@ bool local_volume_any(const Swarm__V1__TaskSpec *spec);
 struct local_volumes { /* {0} is the empty list */
     char **names;
     size_t n;
-    bool of_slot; /* one of the names contains the slot number */
+    bool of_slot;         /* one of the volumes' names contains the slot number */
+    bool folders_of_slot; /* all of the folders' paths do */
+    char **disposable;    /* volumes that are mounted, but are not among @names */
+    size_t n_disposable;
 };
 
 /** local_volumes_of() - the local volumes of @t, with templates expanded. A volume that is named
- * after its task or node is left out, since no later task can return to it. Release @out with
- * local_volumes_fini(). */
+ * after its task or node is left out, since no later task can return to it. So is one that
+ * the service declares disposable. Release @out with local_volumes_fini(). */
 void local_volumes_of(const struct view_task *t, struct local_volumes *out);
 /** local_volumes_of_slot() - likewise for a task of @spec in @slot. @service_id may be NULL. */
 void local_volumes_of_slot(const Swarm__V1__ServiceSpec *spec, const char *service_id,
                            uint64_t slot, struct local_volumes *out);
+/** local_data_of(), local_data_of_slot() - likewise, followed by the folders (folder.h). */
+void local_data_of(const struct view_task *t, struct local_volumes *out);
+void local_data_of_slot(const Swarm__V1__ServiceSpec *spec, const char *service_id, uint64_t slot,
+                        struct local_volumes *out);
+/** local_data_any() - local_volume_any() or folder_any(). @service may be NULL. */
+bool local_data_any(const Swarm__V1__Service *service, const Swarm__V1__TaskSpec *task);
+/** local_data_is_of_slot() - true if @name, which is in @l, is to be treated as one slot's own. */
+bool local_data_is_of_slot(const struct local_volumes *l, const char *name);
 void local_volumes_fini(struct local_volumes *l);
 /** local_volumes_has() - true if @name is in @l. */
 bool local_volumes_has(const struct local_volumes *l, const char *name);
 
-/** local_volume_is_read_only() - true unless @spec may mount the volume @name for writing. */
+/** local_volume_is_read_only() - true unless @spec may mount the volume @name for writing. False for a folder. */
 bool local_volume_is_read_only(const Swarm__V1__ServiceSpec *spec, const char *name);
 /** local_volume_is_follower() - true if @spec is a job, or mounts the volume @name only read-only. Such
  * a service needs the data of others, and has no use for a copy of its own. */
 bool local_volume_is_follower(const Swarm__V1__ServiceSpec *spec, const char *name);
 /** local_volume_task_has_run() - true if the task's process has started, and so may have written data. */
 bool local_volume_task_has_run(const Swarm__V1__Task *t);
-/** local_volume_is_mounted_by() - true if @name is one of the local volumes of @t. */
+/** local_volume_is_mounted_by() - true if @name is one of the local volumes or folders of @t. */
 bool local_volume_is_mounted_by(const struct view_task *t, const char *name);
 /** local_volume_is_in_use() - true if a task on @node (may be NULL) that has not ended mounts @name. The time is proportional to the node's tasks. */
 bool local_volume_is_in_use(const struct view_node *node, const char *name);

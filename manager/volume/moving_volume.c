@@ -83,7 +83,8 @@ bool moving_volume_is_used_by(const Swarm__V1__VolumeMove *move, const struct vi
     SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
 
     local_volumes_of(t, &volumes);
-    return moving_volume_among(move, volumes.names, volumes.n) != NULL;
+    return moving_volume_among(move, volumes.names, volumes.n) != NULL ||
+           moving_volume_among(move, volumes.disposable, volumes.n_disposable) != NULL;
 }
 
 const Swarm__V1__VolumeMove *moving_volume_of_task(const struct view *v, const struct view_task *t)

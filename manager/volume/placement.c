@@ -83,7 +83,8 @@ static void want(const struct placement *p, struct volume_need *n,
 static bool insists(const struct placement *p, const struct volume_need *n,
                     const Swarm__V1__VolumeCopy *copy)
 {
-    return n->was_written || p->slot.number == (p->is_job ? 0 : 1) || p->answer->volumes.of_slot ||
+    return n->was_written || p->slot.number == (p->is_job ? 0 : 1) ||
+           local_data_is_of_slot(&p->answer->volumes, n->name) ||
            (p->is_job &&
             (p->service->spec->replicated_job->max_concurrent == 1 || is_shared(p, n, copy)));
 }
@@ -121,7 +122,7 @@ static uint64_t rank_of(const struct placement *p, const struct volume_need *n,
         (copy->outdated || copy->n_departed > 0 || node == 0 || !(copy->listed || has_data)))
         return UINT64_MAX;
     /* The other slots of the service keep their own copies. */
-    if (is_current && !p->answer->volumes.of_slot && copy->n_users == 1 &&
+    if (is_current && !local_data_is_of_slot(&p->answer->volumes, n->name) && copy->n_users == 1 &&
         volume_users_find(copy->users, 1, p->slot.service) != NULL && has_replica)
         return UINT64_MAX;
     fit = fit_of(p, node);
@@ -558,6 +559,9 @@ static void add_need(const struct placement *p, struct volume_need *n)
     n->verdict = judge(p, n);
     if (is_apart && (n->verdict == VOLUME_GO || n->verdict == VOLUME_CROWDED))
         n->verdict = judge_apart(p, n);
+    if (n->verdict == VOLUME_WAIT && n->wait_ns != SW_LOST_VOLUME_WAIT &&
+        volume_copy_is_blank(p->q->view, n->record, n->copy))
+        n->verdict = VOLUME_ANYWHERE;
     if (n->verdict <= a->verdict)
         return;
     a->verdict = n->verdict;
@@ -566,7 +570,7 @@ static void add_need(const struct placement *p, struct volume_need *n)
         a->node = n->node;
 }
 
-/* A task that leaves its data prefers an earlier copy of its own, an import, or the node to which
+/* A task that leaves its data prefers an earlier copy of its own, one with the same ID, or the node to which
  * another service has gone with the same volume. */
 static uint64_t preferred_node(const struct placement *p, const struct volume_need *n)
 {
@@ -577,12 +581,13 @@ static uint64_t preferred_node(const struct placement *p, const struct volume_ne
         /* A slot that is not known to have run joins the other services, like a new one. */
         bool joins = n->copy->used_ns == 0 && is_shared(p, n, copy);
         bool is_successor = copy->node == n->copy->successor && !joins;
+        bool is_same = copy->candidate && volume_copy_id(copy) == volume_copy_id(n->copy);
         bool may_have_rejoined =
             n->copy->identity == NULL && copy->listed && strcmp(copy->hostname, n->hostname) == 0;
         struct volume_fit fit;
 
         if (copy == n->copy ||
-            !(has_left(p, copy) || copy->candidate || joins || is_successor || may_have_rejoined))
+            !(has_left(p, copy) || is_same || joins || is_successor || may_have_rejoined))
             continue;
         fit = fit_of(p, copy->node);
         if (fit.refusal != NULL ||
@@ -769,13 +774,15 @@ void volume_place(const struct volume_tracker *t, const struct volume_question *
     p.service = s->s;
     p.slot = (struct volume_slot){ s->o->name, q->task->t->slot };
     p.is_job = s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB;
-    local_volumes_of(q->task, &out->volumes);
-    out->needs = sw_calloc(out->volumes.n + 1, sizeof(*out->needs));
+    local_data_of(q->task, &out->volumes);
+    out->needs = sw_calloc(out->volumes.n + out->volumes.n_disposable + 1, sizeof(*out->needs));
     for (size_t i = 0; i < out->volumes.n; i++)
         out->needs[i].name = out->volumes.names[i];
+    for (size_t i = 0; i < out->volumes.n_disposable; i++)
+        out->needs[out->volumes.n + i].name = out->volumes.disposable[i];
     if (volume_policy_follows(s->s->spec))
         add_needs(&p);
-    for (size_t i = 0; i < out->volumes.n; i++)
+    for (size_t i = 0; i < out->volumes.n + out->volumes.n_disposable; i++)
         wait_for_move(q->view, out, &out->needs[i]);
     if (out->verdict == VOLUME_LEAVE)
         out->node = preferred_node(&p, out->cause);

@@ -278,14 +278,13 @@ static bool may_be_new(const struct view *v, const Swarm__V1__Volume *record,
     return copy->successor == other->node;
 }
 
-/* Return: the copy that takes the place of the unavailable @copy, or NULL. @is_only: no other current
- * copy is unavailable, so an import can only be meant for this one. */
+/* Return: the copy that takes the place of the unavailable @copy, or NULL. Any node can report an import under the
+ * volume's name, so one on another node than that of @copy needs "volume use". */
 static Swarm__V1__VolumeCopy *find_replacement(const struct view *v,
                                                const Swarm__V1__Volume *record,
-                                               const Swarm__V1__VolumeCopy *copy, bool is_only)
+                                               const Swarm__V1__VolumeCopy *copy)
 {
     Swarm__V1__VolumeCopy *supplied = NULL;
-    size_t n_supplied = 0;
     int64_t since_ns = unavailable_since_ns(v, copy);
 
     for (size_t i = 0; i < record->n_copies; i++) {
@@ -304,14 +303,10 @@ static Swarm__V1__VolumeCopy *find_replacement(const struct view *v,
             (copy->identity != NULL || !may_be_new(v, record, copy, other)) &&
             (copy->node == 0 || strcmp(copy->hostname, other->hostname) == 0))
             return other;
-        if (other->node == copy->former_node
-                ? identity->requested || identity->imported_ns != 0
-                : is_only && other->candidate && identity->imported_ns != 0) {
+        if (other->node == copy->former_node && (identity->requested || identity->imported_ns != 0))
             supplied = other;
-            n_supplied++;
-        }
     }
-    return n_supplied == 1 && copy->node == 0 && copy->n_users > 0 ? supplied : NULL;
+    return copy->node == 0 && copy->n_users > 0 ? supplied : NULL;
 }
 
 static void replace(Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *copy,
@@ -419,7 +414,7 @@ void volume_recognize(const struct view *v, Swarm__V1__Volume *record, int64_t n
         if (copy->n_users + copy->n_departed == 0 || !volume_copy_is_unavailable(v, copy))
             continue;
         /* This also notes the candidates, which must be known when a move ends much later. */
-        other = find_replacement(v, record, copy, unavailable == 1);
+        other = find_replacement(v, record, copy);
         if (other != NULL && !is_being_moved(v, record, copy))
             replace(record, copy, other, now_ns);
     }

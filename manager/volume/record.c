@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "manager/view/status.h"
+#include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
 
 #define TASKS_SEARCHED_MAX 256
@@ -161,7 +162,7 @@ const struct view_service *volume_user_service(const struct view *v,
 
     if (s == NULL || user->n_slots == 0 || !volume_policy_follows(s->s->spec))
         return NULL;
-    local_volumes_of_slot(s->s->spec, o->id, user->slots[0], &volumes);
+    local_data_of_slot(s->s->spec, o->id, user->slots[0], &volumes);
     return local_volumes_has(&volumes, record->name) ? s : NULL;
 }
 
@@ -172,7 +173,7 @@ bool volume_visit_users(const struct view *v, uint64_t node,
     {
         struct volume_visit at = { .record = sw_list_entry(l, struct view_object, link)->msg };
 
-        at.copy = volume_copy_on(at.record, node);
+        at.copy = folder_is_name(at.record->name) ? NULL : volume_copy_on(at.record, node);
         for (size_t i = 0; at.copy != NULL && i < at.copy->n_users; i++) {
             at.user = at.copy->users[i];
             at.service = volume_user_service(v, at.record, at.user);
@@ -289,6 +290,26 @@ bool volume_copy_is_unwritten(const struct view *v, const Swarm__V1__Volume *rec
             return false;
     }
     return copy->n_users > 0 && copy->n_departed == 0;
+}
+
+bool volume_copy_is_blank(const struct view *v, const Swarm__V1__Volume *record,
+                          const Swarm__V1__VolumeCopy *copy)
+{
+    const Swarm__V1__NodeVolume *reported;
+
+    if (copy == NULL || !volume_copy_was_only_read(v, copy))
+        return false;
+    reported = local_volume_on(view_node(v, copy->node), record->name);
+    if (reported == NULL || reported->content == SWARM__V1__MOUNT_CONTENT__MOUNT_UNKNOWN)
+        return volume_copy_is_unwritten(v, record, copy);
+    /* A writer that is bound there may have started since the report. */
+    for (size_t i = 0; i < copy->n_users; i++) {
+        const struct view_service *s = volume_user_service(v, record, copy->users[i]);
+
+        if (s == NULL || !local_volume_is_read_only(s->s->spec, record->name))
+            return false;
+    }
+    return reported->content == SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY;
 }
 
 bool volume_copy_has_replicas(const struct view *v, const Swarm__V1__Volume *record,

@@ -55,6 +55,10 @@ bool volume_copy_was_only_read(const struct view *v, const Swarm__V1__VolumeCopy
  * happens when they are placed before the service that writes. False if a replicated follower is older than ten minutes. */
 bool volume_copy_is_unwritten(const struct view *v, const Swarm__V1__Volume *record,
                               const Swarm__V1__VolumeCopy *copy);
+/** volume_copy_is_blank() - true if it was only read, and is not worth waiting for: its node has found it empty, or has
+ * not looked and it is unwritten. @copy may be NULL. */
+bool volume_copy_is_blank(const struct view *v, const Swarm__V1__Volume *record,
+                          const Swarm__V1__VolumeCopy *copy);
 /** volume_copy_last_used_ns() - when a task last used it: @now_ns if one does, 0 if none has. The time
  * is proportional to the tasks of its node. */
 int64_t volume_copy_last_used_ns(const struct view *v, const Swarm__V1__Volume *record,
@@ -83,7 +87,7 @@ struct volume_visit {
 };
 
 /** volume_visit_users() - call @visit for each user of each copy on the node with the key @node, until it
- * returns true. It reads all records. Return: the last result of @visit. */
+ * returns true. It reads all records, and skips those of folders. Return: the last result of @visit. */
 bool volume_visit_users(const struct view *v, uint64_t node,
                         bool (*visit)(void *arg, const struct volume_visit *at), void *arg);
 

@@ -5,6 +5,7 @@
 
 #include "common/base/macro.h"
 #include "manager/view/status.h"
+#include "manager/volume/folder.h"
 #include "manager/volume/migrate.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/policy.h"
@@ -60,6 +61,36 @@ static bool is_down(const Swarm__V1__Node *n)
     return n != NULL && n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN;
 }
 
+static bool has_same_mounts(const Swarm__V1__NodeDescription *a,
+                            const Swarm__V1__NodeDescription *b)
+{
+    for (size_t i = 0; a->n_mounts == b->n_mounts && i < a->n_mounts; i++) {
+        if (!pb_equal(a->mounts[i], b->mounts[i]))
+            return false;
+    }
+    return a->n_mounts == b->n_mounts;
+}
+
+/* Several services may report one path. @is_present: false for the node's former description. */
+static void note_folders(struct volume_tracker *t, uint64_t node,
+                         const Swarm__V1__NodeDescription *d, bool is_present)
+{
+    char name[FOLDER_NAME_BYTES];
+
+    for (size_t i = 0; i < d->n_mounts; i++) {
+        const Swarm__V1__NodeMount *m = d->mounts[i];
+
+        if (!folder_is_name(m->host_path))
+            continue;
+        work_add_name(&t->todo, folder_name(m->host_path, name));
+        if (m->remote || m->content != SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA)
+            continue;
+        volume_holders_remove(&t->holders, name, node);
+        if (is_present)
+            volume_holders_add(&t->holders, name, node);
+    }
+}
+
 static void note_node(struct volume_tracker *t, const struct view_change *c)
 {
     const Swarm__V1__NodeDescription *was = description_of(c->before);
@@ -84,6 +115,10 @@ static void note_node(struct volume_tracker *t, const struct view_change *c)
         if (!is->volumes[i]->mounted)
             volume_holders_add(&t->holders, is->volumes[i]->name, c->key);
         work_add_name(&t->todo, is->volumes[i]->name);
+    }
+    if (!has_same_mounts(was, is)) {
+        note_folders(t, c->key, was, false);
+        note_folders(t, c->key, is, true);
     }
     /* These also concern copies that the node does not list, and the slot records. */
     t->wants_sweep |= c->after == NULL || t->slot_records.len > 0 ||
@@ -120,8 +155,18 @@ static bool changes_interest(const Swarm__V1__Service *was, const Swarm__V1__Ser
 {
     if (was == NULL || is == NULL)
         return is == NULL;
-    return was->spec_version != is->spec_version && local_volume_any(was->spec->task) &&
-           (!local_volume_any(is->spec->task) ||
+    return was->spec_version != is->spec_version && local_data_any(was, was->spec->task) &&
+           (!local_data_any(is, is->spec->task) ||
+            !pb_equal(was->spec->annotations, is->spec->annotations));
+}
+
+/* Return: true if its labels may now cover a mount of its existing tasks that they did not. */
+static bool may_follow_more(const Swarm__V1__Service *was, const Swarm__V1__Service *is)
+{
+    if (was == NULL || is == NULL || !volume_policy_follows(is->spec))
+        return false;
+    return !volume_policy_follows(was->spec) ||
+           (local_data_any(is, was->spec->task) &&
             !pb_equal(was->spec->annotations, is->spec->annotations));
 }
 
@@ -131,8 +176,7 @@ static void note_service(struct volume_tracker *t, const struct view_change *c)
     const Swarm__V1__Service *is = c->after;
 
     t->wants_sweep |= changes_interest(was, is);
-    if (was != NULL && is != NULL && !volume_policy_follows(was->spec) &&
-        volume_policy_follows(is->spec))
+    if (may_follow_more(was, is))
         keys_push(&t->todo.tasks, c->key);
 }
 

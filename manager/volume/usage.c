@@ -9,6 +9,7 @@
 #include "common/rules/task_status.h"
 #include "manager/view/status.h"
 #include "manager/volume/edit.h"
+#include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/writers.h"
 #include "proto/pb.h"
@@ -16,6 +17,7 @@
 /* For each copy of the volume, so that restarts rewrite a large record less often. */
 #define USED_RESOLUTION_NS  (60 * SW_NS_PER_S)
 #define SMALL_RECORD_COPIES 16
+#define TASKS_SEARCHED_MAX  256
 
 struct usage { /* of one volume by one task */
     const struct view *view;
@@ -31,7 +33,7 @@ struct usage { /* of one volume by one task */
     Swarm__V1__VolumeCopy *here;  /* the copy on the task's node, or NULL */
 };
 
-/* A task has no claims if an earlier leader placed it, or if it did not follow its volumes then. The result has
+/* A task has no claims if an earlier leader placed it, or if it did not follow this volume then. The result has
  * no name in that case. */
 static Swarm__V1__VolumeClaim claim_of(const Swarm__V1__Task *t, const char *name)
 {
@@ -42,7 +44,8 @@ static Swarm__V1__VolumeClaim claim_of(const Swarm__V1__Task *t, const char *nam
             return *t->volume->claims[i];
     }
     implied.epoch = t->meta->created_ns / SW_NS_PER_MS + 1;
-    implied.left = t->volume != NULL && t->volume->left;
+    implied.left =
+        t->volume != NULL && t->volume->left && t->volume->n_claims == 0 && !folder_is_name(name);
     return implied;
 }
 
@@ -69,10 +72,11 @@ bool volume_usage_is_overruled(const struct view *v, const struct view_task *t,
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
 
-    if (t->node == NULL || t->service == NULL || !local_volume_any(view_task_spec(t, NULL)) ||
+    if (t->node == NULL || t->service == NULL ||
+        !local_data_any(t->service->s, view_task_spec(t, NULL)) ||
         !volume_policy_follows(t->service->s->spec))
         return false;
-    local_volumes_of(t, &volumes);
+    local_data_of(t, &volumes);
     for (size_t i = 0; i < volumes.n; i++) {
         const Swarm__V1__VolumeCopy *bound;
 
@@ -184,6 +188,12 @@ static void rebind_followers(const struct usage *u, const Swarm__V1__VolumeCopy 
     }
 }
 
+static bool is_created_for_reader(const struct usage *u)
+{
+    return u->read_only && !u->here->has_data && !u->here->listed &&
+           local_volume_list_is_complete(u->node);
+}
+
 /* A slot that leaves its data stays bound to it until the task runs, since the task may be rejected or
  * the node may return. Other slots are bound at once, so that services which share a new volume meet. */
 static void on_assigned(struct usage *u)
@@ -204,9 +214,10 @@ static void on_assigned(struct usage *u)
         volume_edit_bind(u->bound, u->here, u->slot);
         u->here->has_data |= u->claim.must_exist;
         u->here->epoch = SW_MAX(u->here->epoch, u->claim.epoch);
-        u->here->unwritten |= u->read_only && !u->here->has_data && !u->here->listed &&
-                              local_volume_list_is_complete(u->node);
+        u->here->unwritten |= is_created_for_reader(u);
         rebind_followers(u, u->bound);
+    } else if (u->bound != NULL && u->bound->unwritten) {
+        u->here->unwritten |= is_created_for_reader(u);
     }
 }
 
@@ -236,6 +247,22 @@ static bool has_current_copy(const Swarm__V1__Volume *record)
     return false;
 }
 
+/* True if no later task of the slot has run. Always false for a service with hundreds of tasks. */
+static bool is_last_run(const struct usage *u)
+{
+    if (u->service->n_tasks > TASKS_SEARCHED_MAX)
+        return false;
+    sw_list_each(l, &u->service->tasks)
+    {
+        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+
+        if (t->slot == u->task->slot && t->meta->key > u->task->meta->key &&
+            local_volume_task_has_run(t))
+            return false;
+    }
+    return true;
+}
+
 /* A new leader sees the task history again, in which a volume may have been removed or replaced since. */
 static bool is_evidence(const struct usage *u)
 {
@@ -243,6 +270,8 @@ static bool is_evidence(const struct usage *u)
 
     if (is_live(u->task))
         return has_claim || u->bound == NULL || !volume_node_is_down(u->node);
+    if (!has_claim && folder_is_name(u->record->name)) /* the label was added after the run */
+        return u->bound == NULL && is_last_run(u);
     if (u->here == NULL)
         return false;
     if (has_claim && u->bound == NULL && !u->claim.left && u->claim.epoch < u->record->epoch &&
@@ -271,6 +300,8 @@ static void on_run(struct usage *u)
     if (left == NULL && u->bound != NULL && u->bound->has_data && u->claim.name[0] != '\0' &&
         !u->claim.must_exist && !u->read_only)
         left = u->bound; /* its first task was reported only after this one had been placed */
+    if (u->bound != NULL && u->bound->has_data && folder_is_name(u->record->name))
+        left = u->bound; /* also if it was placed without the label, or by an earlier leader */
     if (u->here->n_users == 0 && u->claim.stamp != NULL)
         volume_edit_set_stamp(u->here, u->claim.stamp);
     volume_edit_bind(u->bound, u->here, u->slot);
@@ -414,7 +445,7 @@ size_t volume_usage_apply(struct volume_batch *b, const struct volume_holders *h
     if (u.node == NULL || t->slot > VOLUME_SLOTS_MAX ||
         (u.service != NULL && !volume_policy_follows(u.service->s->spec)))
         return 0;
-    local_volumes_of(vt, &volumes);
+    local_data_of(vt, &volumes);
     for (size_t i = 0; i < volumes.n; i++) {
         const Swarm__V1__Volume *known = volume_batch_get(b, volumes.names[i]);
 
@@ -423,7 +454,8 @@ size_t volume_usage_apply(struct volume_batch *b, const struct volume_holders *h
         if (volume_copy_on(known, t->node) == NULL) {
             const Swarm__V1__NodeVolume *reported = local_volume_on(u.node, volumes.names[i]);
 
-            if (reported != NULL && reported->mounted)
+            if ((reported != NULL && reported->mounted) ||
+                folder_is_exempt(u.node, volumes.names[i]))
                 continue;
         }
         u.claim = claim_of(t, volumes.names[i]);

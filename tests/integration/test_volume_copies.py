@@ -205,6 +205,22 @@ def test_other_options_for_an_existing_volume_get_a_warning(lab: Lab) -> None:
             lab, "scratch", "--mount-add", f"target=/data,source={changed}")
 
 
+def test_task_stays_with_its_folder_until_another_node_is_chosen(lab: Lab, tmp_path: pathlib.Path) -> None:
+    """The nodes of a lab share the folder, so its log shows where each task has run."""
+    swarm(lab, "service", "create", *QUICK, "--name", "folder", "--mount", f"type=bind,source={tmp_path},target=/data",
+          "--constraint", ON_2, "-e", "NODE={{.Node.Hostname}}", "busybox:1", "sh", "-c", SCRIPT)
+    wait_log(lab, "folder", 2)
+    update(lab, "folder", "--label-add", "swarm.lost-volume=wait", "--constraint-rm", ON_2, "--constraint-add", ON_1)
+    wait_for("the wait", lambda: any(f"waiting for folder {tmp_path}: it is on node2" in t["Status"].get("Err", "")
+                                     for t in lab.tasks("folder")))
+    assert f"volume use NODE/{tmp_path}" in swarm(lab, "service", "why", "folder", check=False).stdout
+    assert str(tmp_path) not in swarm(lab, "volume", "ls", "--all-nodes").stdout
+    assert "writes to folder /srv/typo" in refusal(lab, "volume", "use", "node1//srv/typo")
+    assert f"now uses folder {tmp_path} on node1" in swarm(lab, "volume", "use", f"node1/{tmp_path}/").stdout
+    wait_log(lab, "folder", 2, 1)
+    swarm(lab, "service", "rm", "folder")
+
+
 def test_defaults_of_the_cluster_are_validated_and_kept(lab: Lab) -> None:
     assert "must be new or wait" in refusal(lab, "update", "--lost-volume", "weight")
     assert "must be leave or move" in refusal(lab, "update", "--drain-volume", "copy")

@@ -267,7 +267,8 @@ const struct command cmd_volume[] = {
       .usage = "[OPTIONS] NODE/VOLUME",
       .summary = "Make a copy of a volume the current one",
       .more =
-          "The services that use the volume restart on that node. No data is copied or deleted.",
+          "The services that use the volume restart on that node. No data is copied or deleted.\n"
+          "For a folder of the host that swarm.lost-volume covers, write NODE//PATH.",
       .options = use_options,
       .min = 1,
       .max = 1,

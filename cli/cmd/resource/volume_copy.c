@@ -155,7 +155,8 @@ int volume_copy_inspect(struct cli *cli, const char *ref, struct sw_buf *raw, st
 
 static int use(struct cli *cli, const char *ref, const char *from, struct sw_err *err)
 {
-    const char *name = name_of(ref, err);
+    const char *slash = strchr(ref, '/');
+    const char *name = slash != NULL && slash[1] == '/' ? slash + 1 : name_of(ref, err);
     json_auto_t *body = json_object();
     json_auto_t *answer = NULL;
     const json_t *change;

@@ -133,7 +133,7 @@ static void step_status(struct service_list *l)
         return;
     }
     s = view_service(l->list.a->view, l->tasks.owner);
-    if (s != NULL && local_volume_any(s->s->spec->task) &&
+    if (s != NULL && local_data_any(s->s, s->s->spec->task) &&
         !diverged_index_load(&l->diverged, l->list.a->view))
         return;
     view_cursor_close(&l->tasks);

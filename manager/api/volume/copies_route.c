@@ -5,6 +5,7 @@
 #include "common/base/time.h"
 #include "manager/api/api_priv.h"
 #include "manager/status/why/text.h"
+#include "manager/volume/folder.h"
 #include "manager/volume/record.h"
 #include "manager/volume/restored.h"
 
@@ -48,7 +49,8 @@ static json_t *copy_json(const struct view *v, const Swarm__V1__Volume *record,
 
 static void add_record(struct api_list *l, const Swarm__V1__Volume *record)
 {
-    for (size_t i = 0; record != NULL && i < record->n_copies; i++) {
+    for (size_t i = 0; record != NULL && !folder_is_name(record->name) && i < record->n_copies;
+         i++) {
         api_list_add(l, copy_json(l->a->view, record, record->copies[i]));
         l->work += WORK_OF_COPY;
     }

@@ -3,11 +3,13 @@
 
 #include <string.h>
 
+#include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/http/object_name.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/control/volume_use.h"
 #include "manager/api/volume/resolve.h"
+#include "manager/volume/folder.h"
 #include "manager/volume/record.h"
 
 /* A node that was removed is known only by the hostname in the record. */
@@ -25,9 +27,26 @@ static const char *hostname_of(const struct view *v, const char *volume, const c
                                                             : node;
 }
 
-/* @out borrows from @body and @v. */
-static int read_request(const struct view *v, json_t *body, struct volume_use_request *out,
-                        struct sw_err *err)
+/* Also accepts NODE//PATH, for which the name is written to @folder. */
+static int resolve(const struct view *v, const char *ref, char folder[FOLDER_NAME_BYTES],
+                   struct resolved_volume *out, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *node = NULL;
+    const char *slash = strchr(ref, '/');
+    struct view_object *o = NULL;
+
+    if (slash == ref || !folder_is_name(slash + 1))
+        return volume_resolve(v, ref, out, err);
+    node = sw_strndup(ref, (size_t)(slash - ref));
+    if (api_find_node(v, node, false, &o, err) < 0)
+        return err->code;
+    *out = (struct resolved_volume){ view_as_node(o), folder_name(slash + 1, folder), NULL };
+    return 0;
+}
+
+/* @out borrows from @body, @folder and @v. */
+static int read_request(const struct view *v, json_t *body, char folder[FOLDER_NAME_BYTES],
+                        struct volume_use_request *out, struct sw_err *err)
 {
     struct resolved_volume volume;
     const char *from = "";
@@ -38,7 +57,7 @@ static int read_request(const struct view *v, json_t *body, struct volume_use_re
         return sw_err_set(err, SW_E_INVALID, "invalid request: %s", why.text);
     if (strchr(ref, '/') == NULL)
         return sw_err_set(err, SW_E_INVALID, "invalid volume \"%.200s\": expected NODE/NAME", ref);
-    if (volume_resolve(v, ref, &volume, err) < 0)
+    if (resolve(v, ref, folder, &volume, err) < 0)
         return err->code;
     *out = (struct volume_use_request){
         .volume = volume.name,
@@ -55,13 +74,14 @@ void api_on_volume_use(struct http_request *req, void *arg)
     struct volume_use_request request = { 0 };
     json_auto_t *body = NULL;
     struct api *a = arg;
+    char folder[FOLDER_NAME_BYTES];
     struct api_write *w;
     struct sw_err err;
 
     if (!api_enter(a, req))
         return;
     if (http_body_json(req, false, &body, &err) < 0 ||
-        read_request(a->view, body, &request, &err) < 0 ||
+        read_request(a->view, body, folder, &request, &err) < 0 ||
         volume_use(a->view, &request, NULL, &notes, &err) < 0) {
         http_reply_err(req, &err);
         return;

@@ -8,6 +8,7 @@
 #include "manager/service/address/address.h"
 #include "manager/service/scheduler/policy/restore_hold.h"
 #include "manager/view/status.h"
+#include "manager/volume/folder.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
@@ -137,6 +138,8 @@ static void convert_volume(struct conversion *c, const struct view_object *o)
 {
     const Swarm__V1__Volume *record = o->msg;
 
+    if (folder_is_name(record->name))
+        return; /* its tasks wait for the removed node, until a user chooses another */
     for (size_t i = 0; i < record->n_copies; i++) {
         const Swarm__V1__VolumeCopy *copy = record->copies[i];
         const struct view_node *node = view_node(c->view, copy->node);

@@ -4,7 +4,8 @@
  * The order is the reverse of the scheduler's. Slots without a node go first. The others are taken
  * from the group of nodes with the most tasks of the service, for each placement preference in
  * turn, and within that from the node with the most; for a packed service, the fewest. Among equals,
- * a slot that is not running goes first, then the one with the higher number.
+ * a slot that is not running goes first, then the one with the higher number. Slots with data are
+ * all added without a node, so that only their numbers count.
  *
  * Add all candidates, rank until that is finished, then take them out. Each call takes logarithmic
  * time, so that the caller can spread a large service over several steps. Pure. */

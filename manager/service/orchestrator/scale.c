@@ -5,8 +5,9 @@
 #include "common/base/macro.h"
 #include "manager/service/orchestrator/removal_order.h"
 #include "manager/service/orchestrator/step.h"
+#include "manager/volume/local_volume.h"
 #include "manager/volume/policy.h"
-#include "manager/volume/record.h"
+#include "manager/volume/replicated/tasks.h"
 
 uint64_t scale_lowest_free(struct svc *s)
 {
@@ -51,22 +52,15 @@ static void scale_up(struct orch_step *x, struct svc *s, uint64_t missing)
         cache_dirty_svc(x->o, s);
 }
 
-/* Return: the node that has or had the data of the slot of @t; 0 if it has none. */
-static uint64_t node_with_data(const struct view *v, const struct view_task *t)
+/* Slots are filled from the lowest number, so the highest has the newest data, and scaling up returns to it. */
+static bool slots_have_data(const struct view_task *t)
 {
-    SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
+    SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
 
-    if (t->service != NULL && volume_policy_follows(t->service->s->spec))
-        local_volumes_of(t, &volumes);
-    for (size_t i = 0; i < volumes.n; i++) {
-        const Swarm__V1__VolumeCopy *copy =
-            volume_copy_of(volume_record(v, volumes.names[i]),
-                           (struct volume_slot){ t->service->o->name, t->t->slot });
-
-        if (copy != NULL && copy->has_data)
-            return copy->node != 0 ? copy->node : copy->former_node;
-    }
-    return 0;
+    if (t->service == NULL || !volume_policy_follows(t->service->s->spec))
+        return false;
+    local_data_of_slot(t->service->s->spec, t->service->o->id, t->t->slot, &data);
+    return data.n > 0 || replicated_mounts_any(t->service->s->spec->task);
 }
 
 static struct removal_candidate candidate_of(struct orch_step *x, struct slot *slot)
@@ -76,19 +70,13 @@ static struct removal_candidate candidate_of(struct orch_step *x, struct slot *s
     uint32_t n = slot_entries(x, slot, &e);
     unsigned wanted = 0;
 
+    if (n > 0 && slots_have_data(e[0].vt))
+        return c; /* candidates without a node are ordered by their number */
     for (uint32_t i = 0; i < n; i++) {
         if (!status_wanted(e[i].t))
             continue;
         c.node = wanted++ == 0 ? e[i].t->node : 0;
         c.running |= status_current_state(e[i].t) == SWARM__V1__TASK_STATE__TASK_RUNNING;
-    }
-    /* A database that was scaled up by mistake keeps its first slot, even if that waits for its data. */
-    if (n > 0 && slot->id == 1 && slot->svc->msg->spec->replicated != NULL &&
-        slot->svc->msg->spec->replicated->replicas == 1) {
-        uint64_t node = node_with_data(x->view, e[n - 1].vt);
-
-        if (node != 0)
-            c = (struct removal_candidate){ .slot = slot->id, .node = node, .running = true };
     }
     return c;
 }

@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "manager/service/orchestrator/step.h"
+#include "manager/volume/folder.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/replicated/tasks.h"
 #include "manager/volume/usage.h"
@@ -42,8 +43,8 @@ static bool stop_if_needed(struct slot_eval *v, struct entry *e)
         note =
             sw_asprintf("stopped to move volume %s to %s", move->volumes[0], move->target_hostname);
     else if (volume_usage_is_overruled(v->x->view, e->vt, &record))
-        note =
-            sw_asprintf("stopped because another copy of volume %s is now current", record->name);
+        note = sw_asprintf("stopped because another copy of %s %s is now current",
+                           folder_noun(record->name), record->name);
     else
         note = replicated_task_stop_reason(v->x->view, e->vt);
     if (note == NULL)

@@ -301,7 +301,7 @@ static bool try_volume_node(struct attempt *a, const struct view_task *vt, uint6
     SW_CLEANUP(volume_answer_fini) struct volume_answer answer = { 0 };
     const struct view_task *old;
 
-    if (local_volume_any(a->spec->task) && volume_tracker_is_behind(&a->s->volumes)) {
+    if (local_data_any(a->svc->msg, a->spec->task) && volume_tracker_is_behind(&a->s->volumes)) {
         retry_volumes_at(a->s, a->now_ns);
         keep_waiting(a, vt, 0);
         return true;
@@ -442,7 +442,8 @@ static void explain_group(struct attempt *a, const struct view_task **todo, size
     compared = n > REFRESHED_TASKS_MAX && stable_len < why.len ? stable_len : why.len + 1;
     hash = sw_hash_bytes(why.data, stable_len) | 1;
     for (size_t i = 0; i < n; i++) {
-        bool ordinary = predecessor(a, todo[i]) == NULL && !local_volume_any(a->spec->task);
+        bool ordinary =
+            predecessor(a, todo[i]) == NULL && !local_data_any(a->svc->msg, a->spec->task);
 
         explain(a, todo[i], sw_buf_str(&why), compared);
         keep_waiting(a, todo[i], ordinary ? hash : 0);

@@ -8,6 +8,7 @@
 #include "manager/service/scheduler/volume_affinity.h"
 #include "manager/view/description.h"
 #include "manager/view/status.h"
+#include "manager/volume/folder.h"
 #include "manager/volume/replicated/tasks.h"
 #include "proto/pb.h"
 
@@ -37,10 +38,12 @@ static struct filter_run run_of(const struct scheduler *s, const struct view *v,
 /* The reason is stored only as the text of volume_answer_explain(). */
 bool inspect_waits_for_volume(const Swarm__V1__Task *t)
 {
-    static const char prefix[] = "waiting for volume ";
+    static const char volume[] = "waiting for volume ";
+    static const char folder[] = "waiting for folder ";
 
     return status_state(t) == SWARM__V1__TASK_STATE__TASK_PENDING && status_wanted(t) &&
-           strncmp(t->status->err, prefix, sizeof(prefix) - 1) == 0 &&
+           (strncmp(t->status->err, volume, sizeof(volume) - 1) == 0 ||
+            strncmp(t->status->err, folder, sizeof(folder) - 1) == 0) &&
            strstr(t->status->err, ": it") != NULL;
 }
 
@@ -80,7 +83,8 @@ static void refuse_for_volume(const struct inspect_query *q, uint64_t node)
     else
         sw_buf_puts(&reason, "no node has the task's data");
     if (volume_copy_on(volume_record(q->view, q->volume.name), node) != NULL)
-        sw_buf_printf(&reason, "; this node has another copy of volume %s", q->volume.name);
+        sw_buf_printf(&reason, "; this node has another copy of %s %s", folder_noun(q->volume.name),
+                      q->volume.name);
     q->refuses(q->arg, "volume", sw_buf_str(&reason));
 }
 

@@ -214,7 +214,7 @@ static bool may_have_volumes(const struct scheduler *s, const Swarm__V1__Task *t
     const struct service_specs *svc = specs_service(&s->specs, t->service);
     const struct spec *p = svc != NULL ? specs_find(svc, t->spec_version) : NULL;
 
-    return t->volume != NULL || (p != NULL && local_volume_any(p->task));
+    return t->volume != NULL || (p != NULL && local_data_any(svc->msg, p->task));
 }
 
 /* True for most new statuses of a running task. */
@@ -413,7 +413,8 @@ static void enqueue_drafts(struct scheduler *s, const struct txn *txn)
 
     for (size_t i = 0; (draft = txn_draft_at(txn, i)) != NULL; i++) {
         if (status_state(draft->t) == SWARM__V1__TASK_STATE__TASK_PENDING &&
-            !local_volume_any(view_task_spec(draft, NULL)) &&
+            !local_data_any(draft->service != NULL ? draft->service->s : NULL,
+                            view_task_spec(draft, NULL)) &&
             !replicated_mounts_any(view_task_spec(draft, NULL)))
             enqueue(s, draft->t);
     }

@@ -82,6 +82,6 @@ void volume_affinity_find(const struct volume_tracker *volumes, const struct fil
     const struct volume_question q = { f->view, t, now_ns, fit, has_replica, f };
 
     *out = (struct volume_answer){ 0 };
-    if (t->t->node == 0 && local_volume_any(f->spec->task))
+    if (t->t->node == 0 && local_data_any(f->svc->msg, f->spec->task))
         volume_place(volumes, &q, out);
 }

@@ -7,6 +7,7 @@
 #include "common/base/time.h"
 #include "manager/storage/use/use.h"
 #include "manager/view/description.h"
+#include "manager/volume/folder.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/record.h"
@@ -234,7 +235,7 @@ void diverged_describe(const struct view *v, const struct view_service *s, const
     const Swarm__V1__VolumeCopy *current =
         volume_copy_of(d->record, (struct volume_slot){ s->o->name, d->slot });
 
-    sw_buf_printf(out, "it uses volume %s ", d->record->name);
+    sw_buf_printf(out, "it uses %s %s ", folder_noun(d->record->name), d->record->name);
     if (current != NULL)
         sw_buf_printf(out, "on %s, ", diverged_node_name(v, current));
     describe_former(v, s, d, out);
@@ -279,7 +280,7 @@ static const char *stored_note(const struct view *v, const struct view_task *t)
         return t->t->volume->note;
     if (!volume_policy_follows(t->service->s->spec))
         return NULL;
-    local_volumes_of(t, &volumes);
+    local_data_of(t, &volumes);
     for (size_t i = 0; i < volumes.n; i++) {
         const Swarm__V1__Volume *record = volume_record(v, volumes.names[i]);
 
@@ -287,7 +288,7 @@ static const char *stored_note(const struct view *v, const struct view_task *t)
             return t->t->volume->note;
         recorded |= record != NULL;
     }
-    return recorded ? NULL : t->t->volume->note;
+    return recorded || volumes.n == 0 ? NULL : t->t->volume->note;
 }
 
 /* True if @holds for an existing node with a copy that the slot of @t has left, or is about to leave. */
@@ -297,7 +298,7 @@ static bool holds_for_former_node(const struct view *v, const struct view_task *
     SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
     const struct volume_slot slot = { t->service->o->name, t->t->slot };
 
-    local_volumes_of(t, &volumes);
+    local_data_of(t, &volumes);
     for (size_t i = 0; i < volumes.n; i++) {
         const Swarm__V1__Volume *record = volume_record(v, volumes.names[i]);
 

@@ -2,6 +2,7 @@
 #include "manager/status/why/volumes.h"
 
 #include "manager/status/problems/diverged.h"
+#include "manager/volume/folder.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/record.h"
@@ -34,6 +35,13 @@ void why_volume_advice(const struct view *v, const struct inspect_volume *awaite
 
     if (awaited->name[0] == '\0' || moving_volume_find(v, awaited->name, 0) != NULL)
         return;
+    if (folder_is_name(awaited->name)) {
+        sw_buf_printf(
+            out,
+            "to run the task elsewhere, copy folder %s there and run \"swarm volume use NODE/%s\"",
+            awaited->name, awaited->name);
+        return;
+    }
     advise_on_node(node, awaited->name, out);
     for (size_t i = 0; record != NULL && i < record->n_copies; i++) {
         const Swarm__V1__VolumeCopy *copy = record->copies[i];

@@ -9,6 +9,7 @@
 #include "manager/view/description.h"
 #include "manager/view/level.h"
 #include "manager/view/status.h"
+#include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/record.h"
 #include "proto/pb.h"
@@ -77,8 +78,9 @@ static bool add_slot(void *arg, const struct volume_visit *at)
     struct move_user *u = NULL;
 
     if (at->service != NULL) {
-        local_volumes_of_slot(at->service->s->spec, at->service->o->id, at->user->slots[0],
-                              &add_user(p, at->service, NULL)->volumes);
+        u = add_user(p, at->service, NULL);
+        u->slot = at->user->slots[0];
+        local_volumes_of_slot(at->service->s->spec, at->service->o->id, u->slot, &u->volumes);
         return false;
     }
     for (size_t i = 0; u == NULL && i < p->n_all; i++) {
@@ -274,7 +276,9 @@ int plan_check_users(const struct move_plan *p, struct scheduler *scheduler,
 
         if (u->service == NULL)
             continue;
-        if (check_user(p, u, err) < 0)
+        if (check_user(p, u, err) < 0 ||
+            folder_check_move(p->view, u->service, u->task != NULL ? u->task->t->slot : u->slot,
+                              target->o->key, err) < 0)
             return err->code;
         members[n].service = u->service->o->key;
         members[n++].runs = u->task != NULL && is_replicated(u->service) && is_first_of_slot(p, i);

@@ -15,6 +15,7 @@ struct move_user {                       /* a task on the source, or a slot that
     const struct view_service *service;  /* NULL if it was removed */
     const struct view_task *task;        /* NULL for a slot */
     const Swarm__V1__VolumeUser *former; /* of a slot without @service */
+    uint64_t slot; /* without @task: the first one that is bound to the source */
     struct local_volumes volumes;
 };
 

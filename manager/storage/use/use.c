@@ -9,6 +9,7 @@
 #include "manager/view/level.h"
 #include "manager/volume/batch.h"
 #include "manager/volume/edit.h"
+#include "manager/volume/folder.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/recognize.h"
@@ -104,12 +105,11 @@ static int switch_user(struct use *u, struct choice *c, Swarm__V1__VolumeCopy *f
                           "the constraints of service %s exclude %s: change them first",
                           s->s->spec->annotations->name, c->target->hostname);
     sw_strs_take(&u->notes,
-                 sw_asprintf(allowed
-                                 ? "service %s now uses volume %s on %s instead of the copy on %s"
-                                 : "service %s cannot use volume %s on %s because of its "
-                                   "constraints, and keeps the copy on %s",
-                             s->s->spec->annotations->name, c->record->name, c->target->hostname,
-                             from->hostname));
+                 sw_asprintf(allowed ? "service %s now uses %s %s on %s instead of the copy on %s"
+                                     : "service %s cannot use %s %s on %s because of its "
+                                       "constraints, and keeps the copy on %s",
+                             s->s->spec->annotations->name, folder_noun(c->record->name),
+                             c->record->name, c->target->hostname, from->hostname));
     return 0;
 }
 
@@ -154,11 +154,37 @@ static void record_decision(const struct choice *c, int64_t now_ns)
         volume_edit_set_stamp(c->target, &stamp);
 }
 
+/* The managers cannot look at a folder, so the user's word counts. This only catches a wrong path. */
+static int check_folder(const struct view *v, const Swarm__V1__Volume *record, struct sw_err *err)
+{
+    if (record->n_copies > 0)
+        return 0;
+    sw_list_each(l, view_list(v, VIEW_SERVICE))
+    {
+        SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
+        const struct view_object *o = sw_list_entry(l, struct view_object, link);
+        const Swarm__V1__ServiceSpec *spec = view_as_service(o)->s->spec;
+
+        for (uint64_t slot = 0; slot <= CONSTRAINED_SLOTS_MAX && folder_any(spec, spec->task);
+             slot++) {
+            local_volumes_fini(&data);
+            local_data_of_slot(spec, o->id, slot, &data);
+            if (local_volumes_has(&data, record->name))
+                return 0;
+        }
+    }
+    return sw_err_set(err, SW_E_NOT_FOUND,
+                      "no service with the label " SW_LABEL_LOST_VOLUME " writes to folder %s",
+                      record->name);
+}
+
 static int check_target(const struct use *u, const Swarm__V1__Volume *record, struct sw_err *err)
 {
     const Swarm__V1__NodeVolume *reported = local_volume_on(u->node, record->name);
     const Swarm__V1__VolumeCopy *copy = volume_copy_on(record, u->node->o->key);
 
+    if (folder_is_name(record->name))
+        return check_folder(u->batch.view, record, err);
     if (moving_volume_find(u->batch.view, record->name, 0) != NULL)
         return sw_err_set(err, SW_E_CONFLICT,
                           "volume %s is being moved: see \"swarm volume moves\"", record->name);
@@ -251,6 +277,20 @@ static int switch_users(struct use *u, struct choice *c, struct sw_err *err)
     return 0;
 }
 
+/* A folder and a volume reach another node by different commands, so neither may require the other to be there. Nor
+ * does the choice of one folder say that another was copied. */
+static bool stays_behind(const struct use *u, const struct choice *c, const char *name,
+                         struct volume_slot slot)
+{
+    const Swarm__V1__VolumeCopy *here =
+        volume_copy_on(volume_batch_get(&u->batch, name), u->node->o->key);
+
+    if (!folder_is_name(name) && !folder_is_name(c->record->name))
+        return false;
+    return here == NULL || !(volume_users_have(here->departed, here->n_departed, slot) ||
+                             volume_users_have(here->users, here->n_users, slot));
+}
+
 /* Adds the other volumes of the target's users to the batch. */
 static void add_companions(struct use *u, const struct choice *c)
 {
@@ -260,15 +300,22 @@ static void add_companions(struct use *u, const struct choice *c)
 
         for (size_t k = 0; s != NULL && k < user->n_slots; k++) {
             SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
+            const struct volume_slot slot = { user->service, user->slots[k] };
 
-            local_volumes_of_slot(spec_of(u, s), s->o->id, user->slots[k], &volumes);
+            local_data_of_slot(spec_of(u, s), s->o->id, slot.number, &volumes);
             for (size_t n = 0; n < volumes.n; n++) {
                 const Swarm__V1__VolumeCopy *copy =
-                    volume_copy_of(volume_batch_get(&u->batch, volumes.names[n]),
-                                   (struct volume_slot){ user->service, user->slots[k] });
+                    volume_copy_of(volume_batch_get(&u->batch, volumes.names[n]), slot);
 
-                if (copy != NULL && copy->has_data)
+                if (copy == NULL || !copy->has_data)
+                    continue;
+                if (!stays_behind(u, c, volumes.names[n], slot))
                     (void)volume_batch_edit(&u->batch, volumes.names[n]);
+                else if (k == 0)
+                    sw_strs_take(&u->notes,
+                                 sw_asprintf("service %s also needs %s %s, which is still on %s",
+                                             user->service, folder_noun(volumes.names[n]),
+                                             volumes.names[n], copy->hostname));
             }
         }
     }
@@ -371,7 +418,7 @@ static void note_outdated(struct use *u, const Swarm__V1__Volume *record)
     for (size_t i = 0; i < record->n_copies; i++) {
         const Swarm__V1__VolumeCopy *copy = record->copies[i];
 
-        if (view_node(u->batch.view, copy->node) != NULL &&
+        if (view_node(u->batch.view, copy->node) != NULL && !folder_is_name(record->name) &&
             strcmp(volume_copy_state(copy), "outdated") == 0 &&
             strcmp(copy->hostname, volume_node_name(u->node)) != 0)
             sw_strs_take(&u->notes, sw_asprintf("%s/%s is outdated, and is kept until you remove "
@@ -401,7 +448,7 @@ int volume_use(const struct view *v, const struct volume_use_request *request, s
     if (switch_all(&u, request->volume, err) < 0 ||
         (x != NULL ? level_use(v, &feature, x, err) : level_check(v, &feature, err)) < 0)
         return err->code;
-    if (!has_service(&u, u.batch.records[0]))
+    if (!folder_is_name(request->volume) && !has_service(&u, u.batch.records[0]))
         sw_strs_take(&u.notes, sw_asprintf("no service uses a volume named %s", request->volume));
     for (size_t i = 0; i < u.batch.n_records; i++)
         note_outdated(&u, u.batch.records[i]);

@@ -13,6 +13,7 @@
 #include "manager/service/scheduler/volume_affinity.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/status.h"
+#include "manager/volume/folder.h"
 
 struct movable {
     const struct view_task *task;
@@ -54,16 +55,17 @@ static bool is_portable(const Swarm__V1__Mount *m)
     return !m->replicated && m->volume_driver[0] != '\0' && strcmp(m->volume_driver, "local") != 0;
 }
 
-/* True if a volume of @vt, named or anonymous, may keep its data on the task's node. */
-static bool has_local_data(const struct view_task *vt)
+/* True if a folder or a volume of @vt, named or anonymous, may keep its data on the task's node. */
+static bool has_local_data(const struct view *v, const struct view_task *vt)
 {
     const Swarm__V1__ContainerSpec *c = view_task_spec(vt, NULL)->container;
 
     for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
-        if (c->mounts[i]->type == SWARM__V1__MOUNT__TYPE__VOLUME && !is_portable(c->mounts[i]))
+        if (c->mounts[i]->type == SWARM__V1__MOUNT__TYPE__VOLUME && !is_portable(c->mounts[i]) &&
+            folder_mount_use(view_task_service(vt), c->mounts[i]) != SW_MOUNT_DISPOSABLE)
             return true;
     }
-    return false;
+    return folder_holds_task(v, vt);
 }
 
 static void find_movable(struct planner *p)
@@ -79,7 +81,7 @@ static void find_movable(struct planner *p)
         if (!status_wanted(vt->t) || node == NODES_NONE || !p->f.nodes->ready[node] ||
             view_task_spec(vt, NULL) == NULL)
             continue;
-        if (!has_local_data(vt))
+        if (!has_local_data(p->f.view, vt))
             p->tasks[p->n_tasks++] = (struct movable){ vt, node };
     }
     qsort(p->tasks, p->n_tasks, sizeof(*p->tasks), compare_movable);
@@ -413,7 +415,7 @@ void move_plan_explain(const struct view *v, const struct view_service *s, int64
                           vt->t->slot, to->n->description->hostname);
             return;
         }
-        held = held || (settings.rebalance && has_local_data(vt));
+        held = held || (settings.rebalance && has_local_data(v, vt));
     }
     if (held)
         sw_buf_puts(out, "rebalancing does not move the tasks that have a local volume");

@@ -4,6 +4,7 @@
 
 #include "manager/storage/use/use.h"
 #include "manager/view/constraint_history.h"
+#include "manager/volume/folder.h"
 
 struct model m;
 uint64_t n[3];
@@ -90,7 +91,8 @@ void run(void)
              i++) {
             const Swarm__V1__VolumeClaim *claim = t->t->volume->claims[i];
 
-            if (local_volume_on(t->node, claim->name) == NULL && !claim->must_exist)
+            if (local_volume_on(t->node, claim->name) == NULL && !claim->must_exist &&
+                !folder_is_name(claim->name))
                 report(t->t->node, claim->name, IDENTITY(.id = ++last_id, .stamp = claim->stamp));
         }
     }

@@ -82,7 +82,7 @@ static void rejoined_node_is_recognized_after_another_replica_was_placed_there(v
     assert_int_equal(task(db, 1)->node, again);
 }
 
-static void import_during_an_outage_is_used_when_the_node_is_removed(void **state)
+static void import_during_an_outage_is_used_only_when_it_is_chosen(void **state)
 {
     uint64_t db = database("wait");
 
@@ -92,7 +92,10 @@ static void import_during_an_outage_is_used_when_the_node_is_removed(void **stat
     pass(3600);
     assert_int_equal(task(db, 1)->node, 0);
     model_node_remove(&m, n[0]);
-    run();
+    pass(3600);
+    assert_int_equal(task(db, 1)->node, 0);
+    assert_non_null(strstr(task(db, 1)->status->err, "run \"swarm volume use\""));
+    assert_string_equal(use(n[2], NULL), "");
     assert_int_equal(task(db, 1)->node, n[2]);
 }
 
@@ -235,7 +238,7 @@ int main(void)
         T(rejoined_node_is_recognized_before_its_move_is_committed),
         T(rejoined_node_is_recognized_after_a_decision_for_another_replica),
         T(rejoined_node_is_recognized_after_another_replica_was_placed_there),
-        T(import_during_an_outage_is_used_when_the_node_is_removed),
+        T(import_during_an_outage_is_used_only_when_it_is_chosen),
         T(original_that_returns_after_its_clone_has_joined_is_diverged),
         T(source_is_recognized_after_both_nodes_of_a_move_were_removed),
         T(target_is_recognized_after_both_nodes_of_a_move_were_removed),

@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/volume/folder.h"
+
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "manager/volume/policy.h"
+#include "proto/data_mount.h"
+
+const char *folder_name(const char *path, char out[FOLDER_NAME_BYTES])
+{
+    size_t len = 0;
+
+    for (; *path != '\0' && len < FOLDER_NAME_BYTES - 1; path++) {
+        if (*path != '/' || len == 0 || out[len - 1] != '/')
+            out[len++] = *path;
+    }
+    /* Do not keep a part of a UTF-8 sequence. */
+    for (char next = *path; len > 1 && (next & 0xc0) == 0x80;)
+        next = out[--len];
+    if (len > 1 && out[len - 1] == '/')
+        len--;
+    out[len] = '\0';
+    return out;
+}
+
+static struct sw_label label_at(const void *source, size_t i)
+{
+    const Swarm__V1__Annotations *a = source;
+
+    return (struct sw_label){ a->labels[i]->key, a->labels[i]->value };
+}
+
+enum sw_mount_use folder_mount_use(const Swarm__V1__Annotations *service, const Swarm__V1__Mount *m)
+{
+    const struct sw_labels labels = { .n = service != NULL ? service->n_labels : 0,
+                                      .at = label_at,
+                                      .source = service };
+
+    return sw_mount_use(&labels, m->target);
+}
+
+const char *folder_of_mount(const Swarm__V1__Annotations *service, const Swarm__V1__Mount *m)
+{
+    const char *label =
+        service != NULL && !m->read_only ? view_label(service, SW_LABEL_LOST_VOLUME) : NULL;
+    const char *path =
+        label != NULL && sw_lost_volume_ns(label) != 0 ? data_mount_host_path(m) : NULL;
+
+    return path != NULL && folder_is_name(path) && folder_mount_use(service, m) == SW_MOUNT_DATA
+               ? path
+               : NULL;
+}
+
+bool folder_any(const Swarm__V1__ServiceSpec *service, const Swarm__V1__TaskSpec *task)
+{
+    const Swarm__V1__ContainerSpec *c = service != NULL && task != NULL ? task->container : NULL;
+
+    for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
+        if (folder_of_mount(service->annotations, c->mounts[i]) != NULL)
+            return volume_policy_follows(service);
+    }
+    return false;
+}
+
+bool folder_is_exempt(const struct view_node *node, const char *name)
+{
+    const Swarm__V1__NodeDescription *d =
+        node != NULL && folder_is_name(name) ? node->n->description : NULL;
+    char reported[FOLDER_NAME_BYTES];
+
+    for (size_t i = 0; d != NULL && i < d->n_mounts; i++) {
+        const Swarm__V1__NodeMount *m = d->mounts[i];
+
+        if ((m->remote || m->content == SWARM__V1__MOUNT_CONTENT__MOUNT_SPECIAL) &&
+            strcmp(folder_name(m->host_path, reported), name) == 0)
+            return true;
+    }
+    return false;
+}
+
+const Swarm__V1__VolumeCopy *folder_copy_of(const struct view *v, const char *path,
+                                            struct volume_slot slot)
+{
+    char name[FOLDER_NAME_BYTES];
+
+    return volume_copy_of(volume_record(v, folder_name(path, name)), slot);
+}
+
+bool folder_holds_task(const struct view *v, const struct view_task *t)
+{
+    SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
+
+    if (t->node == NULL || t->service == NULL ||
+        !folder_any(t->service->s->spec, view_task_spec(t, NULL)))
+        return false;
+    local_data_of(t, &data);
+    for (size_t i = 0; i < data.n; i++) {
+        const Swarm__V1__VolumeCopy *bound;
+
+        if (!folder_is_name(data.names[i]) || folder_is_exempt(t->node, data.names[i]))
+            continue;
+        bound = folder_copy_of(v, data.names[i],
+                               (struct volume_slot){ t->service->o->name, t->t->slot });
+        if (bound == NULL || bound->node == t->t->node)
+            return true;
+    }
+    return false;
+}
+
+int folder_check_move(const struct view *v, const struct view_service *s, uint64_t slot,
+                      uint64_t target, struct sw_err *err)
+{
+    SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
+
+    if (folder_any(s->s->spec, s->s->spec->task))
+        local_data_of_slot(s->s->spec, s->o->id, slot, &data);
+    for (size_t i = 0; i < data.n; i++) {
+        const Swarm__V1__VolumeCopy *bound =
+            folder_is_name(data.names[i])
+                ? folder_copy_of(v, data.names[i], (struct volume_slot){ s->o->name, slot })
+                : NULL;
+
+        if (bound != NULL && bound->node != target)
+            return sw_err_set(err, SW_E_PRECONDITION,
+                              "service %s also has data in folder %s on %s: copy it to the target "
+                              "and run \"swarm volume use NODE/%s\" first",
+                              s->s->spec->annotations->name, data.names[i], bound->hostname,
+                              data.names[i]);
+    }
+    return 0;
+}

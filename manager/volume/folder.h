@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * folder.h - the paths of the host that tie a slot to its node.
+ *
+ * A service's own swarm.lost-volume, unless it is "new", covers its writable bind mounts and its volumes that
+ * are bound to a path, except for those that swarm.mount.PATH declares disposable or shared. Such a *folder* has
+ * a record like a volume's, whose name is the path. README.md lists the differences. Pure. */
+#ifndef SWARM_MANAGER_VOLUME_FOLDER_H
+#define SWARM_MANAGER_VOLUME_FOLDER_H
+
+#include "common/rules/service/volume.h"
+#include "manager/volume/record.h"
+
+#define FOLDER_NAME_BYTES 201
+
+/** folder_is_name() - true if the record, need or claim with @name is about a folder. */
+static inline bool folder_is_name(const char *name)
+{
+    return name[0] == '/';
+}
+
+/** folder_noun() - "folder" or "volume", for a message about @name. Static. */
+static inline const char *folder_noun(const char *name)
+{
+    return folder_is_name(name) ? "folder" : "volume";
+}
+
+/** folder_name() - the name of the record for the absolute @path. It has no repeated or trailing slashes. Paths that
+ * differ only after 200 bytes count as one folder. Return: @out. */
+const char *folder_name(const char *path, char out[FOLDER_NAME_BYTES]);
+
+/** folder_mount_use() - sw_mount_use() for @m, a mount of any kind. @service may be NULL. */
+enum sw_mount_use folder_mount_use(const Swarm__V1__Annotations *service,
+                                   const Swarm__V1__Mount *m);
+/** folder_of_mount() - the path of @m if the labels of @service (may be NULL) make it a folder, borrowed and with its
+ * templates; otherwise NULL. The caller checks volume_policy_follows(). */
+const char *folder_of_mount(const Swarm__V1__Annotations *service, const Swarm__V1__Mount *m);
+/** folder_any() - true if a task with @task, of a service that now has @service, has a folder. Either may be NULL. */
+bool folder_any(const Swarm__V1__ServiceSpec *service, const Swarm__V1__TaskSpec *task);
+
+/** folder_is_exempt() - true if @node (may be NULL) reports that the folder @name is a socket or a device, or is on a
+ * network file system. It then ties no task to that node. */
+bool folder_is_exempt(const struct view_node *node, const char *name);
+
+/** folder_holds_task() - true if a path of the host ties @t to its node. That ends when a user chooses the folder of
+ * another node. @t may have ended. */
+bool folder_holds_task(const struct view *v, const struct view_task *t);
+/** folder_copy_of() - the entry of the node on which @slot has the folder at @path, borrowed; NULL if none is recorded.
+ * @path has no templates. The entry's node is 0 if that was removed. */
+const Swarm__V1__VolumeCopy *folder_copy_of(const struct view *v, const char *path,
+                                            struct volume_slot slot);
+/** folder_check_move() - check that no folder keeps @slot of @s from following its volumes to the node with the key
+ * @target. Return: 0; SW_E_PRECONDITION, naming the folder and the next step. */
+int folder_check_move(const struct view *v, const struct view_service *s, uint64_t slot,
+                      uint64_t target, struct sw_err *err);
+
+#endif

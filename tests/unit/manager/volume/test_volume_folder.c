@@ -1,0 +1,344 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * Paths of the host that a service's own swarm.lost-volume covers. */
+#include "manager/storage/use/use.h"
+#include "manager/volume/folder.h"
+#include "tests/unit/manager/volume/fixture.h"
+
+#define PATH "/srv/db"
+
+static Swarm__V1__Mount *last_mount(Swarm__V1__Service *s)
+{
+    return s->spec->task->container->mounts[s->spec->task->container->n_mounts - 1];
+}
+
+static Swarm__V1__Service *binding(Swarm__V1__Service *s, const char *path, const char *policy)
+{
+    Swarm__V1__Mount *mount = last_mount(mounting(s, path));
+
+    mount->type = SWARM__V1__MOUNT__TYPE__BIND;
+    pb_set_string(&mount->target, "/folder");
+    build_label(s, "swarm.lost-volume", policy);
+    return s;
+}
+
+static uint64_t start(Swarm__V1__Service *s)
+{
+    uint64_t key = model_create(&m, VIEW_SERVICE, s);
+
+    run();
+    return key;
+}
+
+static uint64_t folder_db(const char *policy)
+{
+    return start(binding(build_service("db", 1), PATH, policy));
+}
+
+/* Any task that is free to choose now avoids n0. */
+static void fill_n0(void)
+{
+    Swarm__V1__Service *s = build_service("other", 3);
+
+    build_constraint(s, "node.hostname==n0");
+    (void)start(s);
+}
+
+static void update(uint64_t service, const char *image, const char *policy)
+{
+    Swarm__V1__Service *s = model_edit(&m, service);
+
+    if (image != NULL)
+        build_image(s, image);
+    build_label(s, "swarm.lost-volume", policy);
+    model_update(&m, s);
+    run();
+    pass(30);
+}
+
+static const char *use_folder(uint64_t node, const char *path)
+{
+    static struct sw_err err;
+    const struct volume_use_request request = { path, node, NULL, m.now_ns };
+    struct txn *x = model_begin(&m);
+
+    if (volume_use(m.view, &request, x, NULL, &err) < 0) {
+        txn_free(x);
+        return err.msg;
+    }
+    model_commit(&m, x);
+    run();
+    return "";
+}
+
+static const char *folder_on(uint64_t node)
+{
+    const Swarm__V1__VolumeCopy *copy = volume_copy_on(volume_record(m.view, PATH), node);
+
+    return copy != NULL ? volume_copy_state(copy) : "none";
+}
+
+static void report_folder(uint64_t node, Swarm__V1__MountContent content, bool remote)
+{
+    struct txn *x = model_begin(&m);
+    Swarm__V1__NodeDescription *d = describe(x, node);
+    Swarm__V1__NodeMount *mount = pb_new(&swarm__v1__node_mount__descriptor);
+
+    mount->host_path = sw_strdup(PATH "/");
+    mount->content = content;
+    mount->remote = remote;
+    pb_add(&d->n_mounts, &d->mounts, mount);
+    model_commit(&m, x);
+    run();
+}
+
+static bool is_held(uint64_t service)
+{
+    return folder_holds_task(m.view, view_task(m.view, model_in_slot(&m, service, 1)));
+}
+
+static void slot_stays_through_an_update_scaling_and_a_new_deploy(void **state)
+{
+    uint64_t db = folder_db("wait");
+
+    (void)state;
+    assert_int_equal(task(db, 1)->node, n[0]);
+    assert_true(is_held(db));
+    fill_n0();
+    update(db, "next", "wait");
+    assert_int_equal(task(db, 1)->node, n[0]);
+    assert_string_equal(task(db, 1)->volume->note, "placed on n0, which has folder " PATH);
+    assert_string_equal(task(db, 1)->volume->expected, "");
+    assert_false(task(db, 1)->volume->claims[0]->must_exist);
+    scale(db, 0);
+    model_new_leader(&m);
+    scale(db, 1);
+    assert_int_equal(task(db, 1)->node, n[0]);
+    model_delete(&m, db);
+    pass(7 * 86400);
+    assert_int_equal(task(start(binding(build_service("renamed", 1), PATH "//", "wait")), 1)->node,
+                     n[0]);
+}
+
+static void task_waits_for_its_node_until_a_user_chooses_another(void **state)
+{
+    uint64_t db = folder_db("wait");
+
+    (void)state;
+    set_state(n[0], NODE_STATE(DOWN));
+    pass(86400);
+    assert_string_equal(task(db, 1)->status->err,
+                        "waiting for folder " PATH ": it is on n0, which is down "
+                        "(swarm.lost-volume=wait); to run elsewhere, copy the folder to another "
+                        "node and run \"swarm volume use NODE/" PATH "\"");
+    model_node_remove(&m, n[0]);
+    (void)join("n0"); /* a hostname proves nothing */
+    pass(86400);
+    assert_int_equal(task(db, 1)->node, 0);
+    assert_string_equal(use_folder(n[2], "/srv/typo"),
+                        "no service with the label swarm.lost-volume writes to folder /srv/typo");
+    assert_string_equal(use_folder(n[2], PATH), "");
+    assert_int_equal(task(db, 1)->node, n[2]);
+    assert_false(task(db, 1)->volume->left);
+}
+
+static void duration_ends_the_wait_and_the_folder_diverges(void **state)
+{
+    uint64_t db = folder_db("5m");
+    uint64_t second;
+
+    (void)state;
+    set_state(n[0], NODE_STATE(DOWN));
+    pass(240);
+    assert_int_equal(task(db, 1)->node, 0);
+    pass(120);
+    second = task(db, 1)->node;
+    assert_string_equal(task(db, 1)->volume->note,
+                        "started with another folder " PATH ": its data is on n0, which is down");
+    set_state(n[0], NODE_STATE(READY));
+    assert_string_equal(folder_on(n[0]), "diverged");
+    assert_string_equal(use_folder(n[0], PATH), "");
+    assert_int_equal(task(db, 1)->node, n[0]);
+    assert_string_equal(folder_on(second), "outdated");
+}
+
+static void label_that_comes_with_an_update_keeps_the_slot_where_it_runs(void **state)
+{
+    uint64_t db = folder_db(NULL);
+
+    (void)state;
+    assert_null(volume_record(m.view, PATH));
+    fill_n0();
+    update(db, "next", "wait");
+    assert_int_equal(task(db, 1)->node, n[0]);
+}
+
+static void label_on_a_stopped_slot_finds_its_last_run(void **state)
+{
+    uint64_t db = folder_db(NULL);
+    uint64_t last;
+
+    (void)state;
+    set_state(n[0], NODE_STATE(DOWN));
+    pass(60);
+    last = task(db, 1)->node;
+    for (size_t i = 1; i < 3; i++)
+        model_node_state(&m, n[i], NODE_STATE(DOWN));
+    pass(60);
+    update(db, NULL, "wait");
+    set_state(n[0], NODE_STATE(READY));
+    assert_int_equal(task(db, 1)->node, 0);
+    set_state(last, NODE_STATE(READY));
+    assert_int_equal(task(db, 1)->node, last);
+}
+
+static void run_elsewhere_without_the_label_is_kept_and_reported(void **state)
+{
+    uint64_t db = folder_db("wait");
+    uint64_t key;
+
+    (void)state;
+    fill_n0();
+    update(db, "next", NULL);
+    key = model_in_slot(&m, db, 1);
+    assert_int_not_equal(task(db, 1)->node, n[0]);
+    update(db, NULL, "wait");
+    assert_int_equal(model_in_slot(&m, db, 1), key);
+    assert_string_equal(folder_on(task(db, 1)->node), "current");
+    assert_string_equal(folder_on(n[0]), "diverged");
+}
+
+static void other_mounts_and_labels_do_not_hold_a_task(void **state)
+{
+    Swarm__V1__Service *s[] = {
+        binding(build_service("a", 1), PATH, "new"),
+        binding(build_service("b", 1), "/var/run/docker.sock", "wait"),
+        binding(build_service("c", 1), PATH, "wait"),
+        binding(build_service("d", 1), PATH, "wait"),
+        binding(build_service("e", 1), PATH, "wait"),
+        binding(build_service("f", 1), PATH, "wait"),
+        binding(build_service("g", 1), "/srv/{{.Task.ID}}", "wait"),
+    };
+
+    (void)state;
+    last_mount(s[2])->read_only = true;
+    build_label(s[3], "swarm.mount./folder", "shared");
+    build_label(s[4], "swarm.mount./folder", "disposable");
+    build_label(s[5], "swarm.follow-volume", "false");
+    for (size_t i = 0; i < sizeof(s) / sizeof(s[0]); i++)
+        assert_false(is_held(start(s[i])));
+    (void)start(binding(build_global("h"), PATH, "wait"));
+    assert_int_equal(view_count(m.view, VIEW_VOLUME), 0);
+}
+
+static void folder_on_a_network_file_system_does_not_hold_a_task(void **state)
+{
+    uint64_t db = folder_db("wait");
+
+    (void)state;
+    report_folder(n[0], SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA, true);
+    assert_false(is_held(db));
+    set_state(n[0], NODE_STATE(DOWN));
+    pass(60);
+    assert_int_not_equal(task(db, 1)->node, 0);
+    assert_false(task(db, 1)->volume->left);
+}
+
+static void reported_data_is_used_if_nothing_is_recorded(void **state)
+{
+    (void)state;
+    report_folder(n[1], SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY, false);
+    report_folder(n[2], SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA, false);
+    assert_int_equal(task(folder_db("wait"), 1)->node, n[2]);
+}
+
+static void replicas_spread_and_each_keeps_its_node(void **state)
+{
+    uint64_t db = start(binding(mounting(build_service("db", 3), "d{{.Task.Slot}}"), PATH, "wait"));
+    uint64_t nodes[3];
+
+    (void)state;
+    for (uint64_t i = 0; i < 3; i++)
+        nodes[i] = task(db, i + 1)->node;
+    assert_true(nodes[0] != nodes[1] && nodes[1] != nodes[2] && nodes[0] != nodes[2]);
+    scale(db, 0);
+    fill_n0();
+    scale(db, 3);
+    for (uint64_t i = 0; i < 3; i++)
+        assert_int_equal(task(db, i + 1)->node, nodes[i]);
+}
+
+static void job_returns_to_its_folder(void **state)
+{
+    uint64_t job = start(binding(build_job("job", 1, 1), PATH, "wait"));
+
+    (void)state;
+    assert_int_equal(task(job, 0)->node, n[0]);
+    model_delete(&m, job);
+    fill_n0();
+    assert_int_equal(task(start(binding(build_job("job", 1, 1), PATH, "wait")), 0)->node, n[0]);
+}
+
+static void volume_may_move_once_the_folder_has_been_chosen_there(void **state)
+{
+    uint64_t db = start(binding(mounting(build_service("db", 1), "data"), PATH, "wait"));
+    struct sw_err err;
+
+    (void)state;
+    assert_int_equal(folder_check_move(m.view, view_service(m.view, db), 1, n[1], &err),
+                     SW_E_PRECONDITION);
+    assert_non_null(strstr(err.msg, "folder " PATH " on n0"));
+    assert_string_equal(use_folder(n[1], PATH), "");
+    assert_int_equal(task(db, 1)->node, 0);
+    assert_non_null(strstr(task(db, 1)->status->err, "run \"swarm volume move\""));
+    assert_int_equal(folder_check_move(m.view, view_service(m.view, db), 1, n[1], &err), 0);
+    report(n[1], "data", IDENTITY(.id = 7));
+    assert_string_equal(use(n[1], NULL), "");
+    assert_int_equal(task(db, 1)->node, n[1]);
+}
+
+static void choice_of_a_diverged_volume_includes_the_folder(void **state)
+{
+    uint64_t db = start(binding(mounting(build_service("db", 1), "data"), PATH, "1m"));
+
+    (void)state;
+    set_state(n[0], NODE_STATE(DOWN));
+    pass(120);
+    set_state(n[0], NODE_STATE(READY));
+    assert_string_equal(use(n[0], NULL), "");
+    assert_int_equal(task(db, 1)->node, n[0]);
+    assert_string_equal(folder_on(n[0]), "current");
+}
+
+static void long_path_is_cut_between_characters(void **state)
+{
+    char path[300] = "/";
+    char name[FOLDER_NAME_BYTES];
+
+    (void)state;
+    for (size_t i = 1; i < 280; i += 2)
+        memcpy(path + i, "\xc3\xa4", 3);
+    assert_int_equal(strlen(folder_name(path, name)), 199);
+    assert_string_equal(folder_name("//srv//db/", name), PATH);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        T(slot_stays_through_an_update_scaling_and_a_new_deploy),
+        T(task_waits_for_its_node_until_a_user_chooses_another),
+        T(duration_ends_the_wait_and_the_folder_diverges),
+        T(label_that_comes_with_an_update_keeps_the_slot_where_it_runs),
+        T(label_on_a_stopped_slot_finds_its_last_run),
+        T(run_elsewhere_without_the_label_is_kept_and_reported),
+        T(other_mounts_and_labels_do_not_hold_a_task),
+        T(folder_on_a_network_file_system_does_not_hold_a_task),
+        T(reported_data_is_used_if_nothing_is_recorded),
+        T(replicas_spread_and_each_keeps_its_node),
+        T(job_returns_to_its_folder),
+        T(volume_may_move_once_the_folder_has_been_chosen_there),
+        T(choice_of_a_diverged_volume_includes_the_folder),
+        T(long_path_is_cut_between_characters),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
