@@ -21,7 +21,7 @@
 #include "manager/service/exclusive/labels.h"
 #include "manager/service/scheduler/constraint.h"
 #include "manager/service/scheduler/preference.h"
-#include "manager/storage/use/preview.h"
+#include "manager/storage/check/check.h"
 #include "manager/view/cron_job.h"
 #include "manager/view/problems.h"
 #include "manager/view/rollout.h"

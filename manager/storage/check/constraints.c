@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/storage/use/preview.h"
+#include "manager/storage/check/check.h"
 
 #include <ctype.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
- * preview.h - predict what a new specification of a service means for its data. Pure. */
-#ifndef SWARM_MANAGER_STORAGE_USE_PREVIEW_H
-#define SWARM_MANAGER_STORAGE_USE_PREVIEW_H
+ * check.h - predict what a new specification of a service means for its data. Pure. */
+#ifndef SWARM_MANAGER_STORAGE_CHECK_CHECK_H
+#define SWARM_MANAGER_STORAGE_CHECK_CHECK_H
 
 #include "common/base/strs.h"
 #include "manager/view/view.h"
