@@ -241,7 +241,8 @@ static int make(struct adopt *a, struct item *it, struct sw_err *err)
     }
     if (it->draft != NULL)
         return update(&a->here, js_str(it->draft, "ID"), spec, err);
-    return side_post(&a->here, "/services/create", NULL, spec, err);
+    /* The parameter says that no service of its stack was renamed. */
+    return side_post(&a->here, "/services/create?dropped=", NULL, spec, err);
 }
 
 struct stopping {

@@ -245,8 +245,9 @@ struct api_write {
     struct http_request *req; /* NULL: already answered */
     struct sw_timer deadline;
     void (*ok)(struct http_request *req, const char *id);
-    json_t *warnings; /* may be NULL */
-    json_t *created;  /* may be NULL */
+    json_t *warnings;     /* may be NULL */
+    json_t *without_data; /* may be NULL */
+    json_t *created;      /* may be NULL */
 };
 
 static void on_deadline(void *arg)
@@ -276,7 +277,25 @@ struct api_write *api_write_new(struct api *a, struct http_request *req,
 
 void api_write_warn(struct api_write *w, json_t *warnings)
 {
-    w->warnings = warnings;
+    if (w->warnings == NULL)
+        w->warnings = json_array();
+    (void)json_array_extend(w->warnings, warnings);
+    json_decref(warnings);
+}
+
+void api_write_check_data(struct api_write *w, struct data_change change)
+{
+    SW_CLEANUP(data_answer_fini) struct data_answer answer = { 0 };
+    SW_CLEANUP(sw_free_ptr) char *text = NULL;
+
+    change.view = w->a->view;
+    change.now_ns = sw_now_ns();
+    data_check(&change, &answer);
+    api_write_warn(w, api_warnings_json(&answer.warnings));
+    if (answer.without_data != NULL) {
+        text = sw_shown_copy(answer.without_data);
+        w->without_data = json_string(text);
+    }
 }
 
 void api_write_created(struct api_write *w, json_t *body)
@@ -307,9 +326,13 @@ static void reply_committed(const struct api_write *w, const char *id)
             w->req, 201,
             json_pack("{s:s,s:O}", "Id", id, "Warning", json_array_get(w->warnings, 0)));
     else if (w->ok == api_ok_created)
-        http_reply_json(w->req, 201, json_pack("{s:s,s:O}", "ID", id, "Warnings", w->warnings));
+        http_reply_json(w->req, 201,
+                        json_pack("{s:s,s:O,s:O*}", "ID", id, "Warnings", w->warnings,
+                                  "WithoutData", w->without_data));
     else
-        http_reply_json(w->req, 200, json_pack("{s:O}", "Warnings", w->warnings));
+        http_reply_json(
+            w->req, 200,
+            json_pack("{s:O,s:O*}", "Warnings", w->warnings, "WithoutData", w->without_data));
 }
 
 void api_done(void *arg, const char *id, const struct sw_err *err)
@@ -326,6 +349,7 @@ void api_done(void *arg, const char *id, const struct sw_err *err)
     }
     sw_timer_fini(&w->deadline);
     json_decref(w->warnings);
+    json_decref(w->without_data);
     json_decref(w->created);
     sw_free(w);
 }

@@ -14,6 +14,7 @@
 #include "manager/api/list.h"
 #include "manager/api/service/task_access.h"
 #include "manager/api/wait.h"
+#include "manager/storage/check/check.h"
 
 #define API_NO_LEADER_TEXT                                                                         \
     "rpc error: code = Unknown desc = The swarm does not have a leader. It's possible that too "   \
@@ -54,6 +55,8 @@ struct api_write *api_write_new(struct api *a, struct http_request *req,
 /** api_write_warn() - add the array @warnings (owned) to the response of api_ok_created() or
  * api_ok_warnings(), unless it is empty. That of api_ok_network() gets the first one. */
 void api_write_warn(struct api_write *w, json_t *warnings);
+/** api_write_check_data() - likewise add the answer of data_check(). The view and the time are filled in. */
+void api_write_check_data(struct api_write *w, struct data_change change);
 /** api_write_created() - respond with status 201 and @body (owned), instead of calling ok(). */
 void api_write_created(struct api_write *w, json_t *body);
 /** api_warnings_json() - @texts as an array for api_write_warn(), without control characters. Returned. */

@@ -38,7 +38,7 @@ class Database:
 
     def __init__(self, lab, node, *options):
         self.lab, self.folder = lab, tempfile.TemporaryDirectory()
-        self.bench, self.runs, self.committed = None, 0, {}
+        self.service, self.bench, self.runs, self.committed = "db", None, 0, {}
         swarm(lab, "service", "create", "--detach", "--no-resolve-image", "--name", "db", "--stop-signal", "SIGINT",
               "--stop-grace-period", "5m", "--mount", "source=pgdata,target=/data", *DEBIAN, *options,
               "--constraint", f"node.hostname==node{node}", "--update-monitor", "1ms", "busybox:1", "sh", "-c", SERVER)
@@ -65,7 +65,7 @@ class Database:
     def wait_ready(self):
         """Waits until a server answers. Returns the number of its node."""
         def answers():
-            for self.task in self.lab.running("db"):
+            for self.task in self.lab.running(self.service):
                 return self.query("select 1") == "1" and self.lab.number_of(self.task["NodeID"])
             return None
         return wait_for("PostgreSQL", answers, 120, every=0.1)

@@ -80,10 +80,10 @@ void service_warn_unresolved(const char *image);
 /** service_auth() - X-Registry-Auth for the spec's image, NULL when nobody is logged in. Returned.
  */
 char *service_auth(const json_t *spec);
-/** service_send() - POST a spec to @path, print warnings. @id: "ID" of the answer, returned; or
- * NULL */
-int service_send(struct cli *cli, const char *path, const json_t *spec, const char *auth, char **id,
-                 struct sw_err *err);
+/** service_send() - POST a spec to @path, print warnings. @answer: must point to NULL; returned, possibly
+ * also with an error. */
+int service_send(struct cli *cli, const char *path, const json_t *spec, const char *auth,
+                 json_t **answer, struct sw_err *err);
 /** service_post() - like service_send(), but does not print the warnings. @answer: the response,
  * returned; it is also set if the service was stored without its host addresses, which is an error. */
 int service_post(struct cli *cli, const char *path, const json_t *spec, const char *auth,

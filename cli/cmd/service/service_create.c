@@ -300,6 +300,7 @@ int service_run_create(struct cli *cli, const struct args *args, struct sw_err *
     SW_CLEANUP(sw_free_ptr) char *tagged = NULL;
     SW_CLEANUP(sw_free_ptr) char *auth = NULL;
     SW_CLEANUP(sw_free_ptr) char *id = NULL;
+    json_auto_t *answer = NULL;
     SW_CLEANUP(verdict_fini) struct verdict verdict = { 0 };
     bool resolved = true;
 
@@ -311,8 +312,9 @@ int service_run_create(struct cli *cli, const struct args *args, struct sw_err *
         auth = service_auth(spec);
     if (!args_bool(args, "no-resolve-image"))
         resolved = service_resolve_image(cli, spec, auth);
-    if (service_send(cli, "/services/create", spec, auth, &id, err) < 0)
+    if (service_send(cli, "/services/create", spec, auth, &answer, err) < 0)
         return err->code;
+    id = cli_strdup(js_str(answer, "ID"));
     if (!resolved)
         service_warn_unresolved(tagged);
     printf("%s\n", id);

@@ -160,14 +160,11 @@ int service_post(struct cli *cli, const char *path, const json_t *spec, const ch
         cli, *js_str(*answer, "ID") != '\0' ? js_str(*answer, "ID") : js_str(spec, "Name"), err);
 }
 
-int service_send(struct cli *cli, const char *path, const json_t *spec, const char *auth, char **id,
-                 struct sw_err *err)
+int service_send(struct cli *cli, const char *path, const json_t *spec, const char *auth,
+                 json_t **answer, struct sw_err *err)
 {
-    json_auto_t *answer = NULL;
-    int r = service_post(cli, path, spec, auth, &answer, err);
+    int r = service_post(cli, path, spec, auth, answer, err);
 
-    cmd_warnings(answer);
-    if (r == 0 && id != NULL)
-        *id = cli_strdup(js_str(answer, "ID"));
+    cmd_warnings(*answer);
     return r;
 }

@@ -16,7 +16,9 @@
 #include "cli/spec/ports.h"
 #include "cli/stackfile/dependencies.h"
 
-#define IMAGE "TaskTemplate.ContainerSpec.Image"
+#define IMAGE             "TaskTemplate.ContainerSpec.Image"
+#define MOUNTS            "TaskTemplate.ContainerSpec.Mounts"
+#define DROPPED_BYTES_MAX 4096 /* of the names in a URL */
 
 bool stack_is_wanted(const struct deploy *d, const char *service)
 {
@@ -31,6 +33,23 @@ bool stack_is_wanted(const struct deploy *d, const char *service)
     return false;
 }
 
+void stack_name_dropped(const struct deploy *d, const json_t *spec, struct sw_buf *url)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf names = SW_BUF_INIT;
+    const char *name;
+    json_t *old;
+
+    if (js_len(spec, MOUNTS) == 0)
+        return;
+    json_object_foreach(d->services, name, old)
+    {
+        if (js_len(old, "Spec." MOUNTS) > 0 && names.len < DROPPED_BYTES_MAX &&
+            !stack_is_wanted(d, name))
+            sw_buf_printf(&names, "%s%s", names.len > 0 ? "," : "", name);
+    }
+    url_query(url, "dropped", sw_buf_str(&names));
+}
+
 static int prune(struct deploy *d, struct sw_err *err)
 {
     const char *name;
@@ -40,13 +59,15 @@ static int prune(struct deploy *d, struct sw_err *err)
     json_object_foreach_safe(d->services, next, name, old)
     {
         SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+        json_auto_t *answer = NULL;
 
         if (stack_is_wanted(d, name))
             continue;
         printf("Removing service %s\n", name);
         url_path(&url, "/services/", js_str(old, "ID"), "");
-        if (client_call(d->client, "DELETE", sw_buf_str(&url), NULL, NULL, err) < 0)
+        if (client_call(d->client, "DELETE", sw_buf_str(&url), NULL, &answer, err) < 0)
             return sw_err_wrap(err, "failed to remove service %s", name);
+        cmd_warnings(answer);
         json_object_del(d->services, name);
     }
     return 0;
@@ -207,24 +228,26 @@ static void print_warning(const struct deploy *d, const char *service, const cha
 }
 
 /* As service_send(). */
-static int send_service(const struct deploy *d, struct stack_post post, char **id,
+static int send_service(const struct deploy *d, struct stack_post post, json_t **answer,
                         struct sw_err *err)
 {
-    json_auto_t *answer = NULL;
-    int r = stack_post_service(d, &post, &answer, err);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     const json_t *warning;
     size_t i;
+    int r;
 
-    json_array_foreach(js_get(answer, "Warnings"), i, warning)
+    sw_buf_puts(&url, post.path);
+    stack_name_dropped(d, post.spec, &url);
+    post.path = sw_buf_str(&url);
+    r = stack_post_service(d, &post, answer, err);
+    json_array_foreach(js_get(*answer, "Warnings"), i, warning)
         print_warning(d, js_str(post.spec, "Name"), js_text(warning));
-    if (r == 0 && id != NULL)
-        *id = sw_strdup(js_str(answer, "ID"));
     return r;
 }
 
 /* @before: the service as it was read for the request; NULL if that has created it. */
 static void expect(struct deploy *d, struct verdict *v, const char *id, const json_t *spec,
-                   const json_t *before)
+                   const json_t *before, const json_t *answer)
 {
     const char *name = js_str(spec, "Name");
 
@@ -232,6 +255,7 @@ static void expect(struct deploy *d, struct verdict *v, const char *id, const js
                    &(struct verdict_request){ .id = id,
                                               .name = name,
                                               .before = before,
+                                              .answer = answer,
                                               .until_complete = compose_must_complete(
                                                   js_get(d->wanted, "services"), name) });
 }
@@ -248,6 +272,7 @@ static int update_service(struct deploy *d, json_t *spec, const json_t *old, con
         SW_CLEANUP(sw_free_ptr)
         char *version = cli_printf("%lld", (long long)js_int(now, "Version.Index"));
         SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+        json_auto_t *answer = NULL;
         int r;
 
         js_set_int(spec, "TaskTemplate.ForceUpdate",
@@ -256,10 +281,11 @@ static int update_service(struct deploy *d, json_t *spec, const json_t *old, con
             ports_mark_open(spec);
         url_path(&url, "/services/", js_str(old, "ID"), "/update");
         url_query(&url, "version", version);
-        r = send_service(
-            d, (struct stack_post){ sw_buf_str(&url), spec, js_get(now, "Spec"), auth }, NULL, err);
+        r = send_service(d,
+                         (struct stack_post){ sw_buf_str(&url), spec, js_get(now, "Spec"), auth },
+                         &answer, err);
         if (r == 0)
-            expect(d, verdict, js_str(old, "ID"), spec, now);
+            expect(d, verdict, js_str(old, "ID"), spec, now, answer);
         if (!cmd_lost_race(r, err, &tries))
             return r;
         json_decref(now);
@@ -274,7 +300,7 @@ static int put_service(struct deploy *d, json_t *spec, struct verdict *verdict, 
     const char *name = js_str(spec, "Name");
     const json_t *old = json_object_get(d->services, name);
     SW_CLEANUP(sw_free_ptr) char *auth = NULL;
-    SW_CLEANUP(sw_free_ptr) char *id = NULL;
+    json_auto_t *answer = NULL;
     json_auto_t *changes = NULL;
 
     if (args_bool(d->args, "with-registry-auth"))
@@ -283,11 +309,11 @@ static int put_service(struct deploy *d, json_t *spec, struct verdict *verdict, 
         printf("Creating service %s\n", name);
         fflush(stdout);
         stack_pin_image(d, spec, NULL, auth);
-        if (send_service(d, (struct stack_post){ "/services/create", spec, NULL, auth }, &id, err) <
-            0)
+        if (send_service(d, (struct stack_post){ "/services/create", spec, NULL, auth }, &answer,
+                         err) < 0)
             return stack_fail(d, "service", name, "create", err);
-        strv_add(&d->ids, id);
-        expect(d, verdict, id, spec, NULL);
+        strv_add(&d->ids, js_str(answer, "ID"));
+        expect(d, verdict, js_str(answer, "ID"), spec, NULL, answer);
         return 0;
     }
     printf("Updating service %s (id: %s)\n", name, js_str(old, "ID"));

@@ -31,6 +31,9 @@ int stack_with_deploy(struct cli *cli, const struct args *args,
                       int (*run)(struct deploy *d, struct sw_err *err), struct sw_err *err);
 /** stack_is_wanted() - whether the files have the service with this full name. */
 bool stack_is_wanted(const struct deploy *d, const char *service);
+/** stack_name_dropped() - add the parameter "dropped" to @url, a request about @spec. It names the services of
+ * the stack that the files no longer have, so that the leader can tell whether @spec is one of them. */
+void stack_name_dropped(const struct deploy *d, const json_t *spec, struct sw_buf *url);
 /** stack_pin_image() - set the image of @spec as --build and --resolve-image say.
  * @old: the existing service, or NULL. @auth: X-Registry-Auth, or NULL. */
 void stack_pin_image(struct deploy *d, json_t *spec, const json_t *old, const char *auth);

@@ -92,26 +92,32 @@ static const char *reason_without_change(const json_t *spec, const json_t *old)
         json_object_get(js_get(spec, "Labels"), "swarm.cron") == NULL)
         return "a job runs again on every deploy";
     if (text_suffix(js_str(old, "UpdateStatus.State"), "paused") &&
+        js_get(old, "UpdateStatus.StartedAt") != NULL && /* or it waits for its former name */
         !js_bool(old, "UpdateStatus.AwaitsPromotion"))
         return "its paused update continues";
     return NULL;
 }
 
-/* Return: what the leader expects for the tasks and volumes of @spec, or NULL. */
-static json_t *get_preview(const struct deploy *d, const json_t *spec)
+/* Return: what the leader expects for the tasks and data of the service @name, or NULL.
+ * @spec: NULL for its removal. */
+static json_t *get_preview(const struct deploy *d, const char *name, const json_t *spec)
 {
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     json_t *preview = NULL;
     struct sw_err err;
 
-    if (js_len(spec, "TaskTemplate.Placement.Constraints") +
-            js_len(spec, "TaskTemplate.ContainerSpec.Mounts") ==
-        0)
-        return NULL;
-    /* An earlier release does not have the route. */
-    if (client_call(d->client, "POST", "/services/preview", spec, &preview, &err) < 0 &&
+    if (spec == NULL)
+        url_path(&url, "/services/", name, "/preview-removal");
+    else
+        sw_buf_puts(&url, "/services/preview");
+    stack_name_dropped(d, spec, &url);
+    if (args_bool(d->args, "prune"))
+        url_query(&url, "prune", "1");
+    /* An earlier release does not have the routes. */
+    if (client_call(d->client, spec != NULL ? "POST" : "GET", sw_buf_str(&url), spec, &preview,
+                    &err) < 0 &&
         err.code != SW_E_NOT_FOUND)
-        escape_printf(stderr, "cannot check the placement of service %s: %s\n",
-                      js_str(spec, "Name"), err.msg);
+        escape_printf(stderr, "cannot check the placement of service %s: %s\n", name, err.msg);
     return preview;
 }
 
@@ -138,7 +144,7 @@ static int diff_service(struct diff *x, json_t *spec, struct sw_err *err)
     bool changed;
 
     if (old == NULL) {
-        preview = get_preview(d, spec);
+        preview = get_preview(d, name, spec);
         print_action(x, CREATE, "service", name);
         print_preview(preview);
         return 0;
@@ -148,7 +154,7 @@ static int diff_service(struct diff *x, json_t *spec, struct sw_err *err)
     stack_pin_image(d, spec, old, auth);
     if (stack_compare_service(d, spec, old, &changes, err) < 0)
         return stack_fail(d, "service", name, "compare", err);
-    preview = get_preview(d, spec);
+    preview = get_preview(d, name, spec);
     changed = json_array_size(changes) > 0;
     if (!stopped && (reason != NULL || strv_has(&d->restarted, name) ||
                      (changed && js_bool(preview, "EvictsTasks"))))
@@ -202,7 +208,10 @@ static int diff_other_services(struct diff *x, struct sw_err *err)
         if (stack_is_wanted(x->d, name))
             continue;
         if (in_stack && args_bool(x->d->args, "prune")) {
+            json_auto_t *preview = get_preview(x->d, name, NULL);
+
             print_action(x, REMOVE, "service", name);
+            print_preview(preview);
         } else if (file != NULL) {
             print_action(x, RESTART, "service", name);
             printf("        it gets the new content of %s\n", file);

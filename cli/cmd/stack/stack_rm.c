@@ -34,8 +34,10 @@ struct deletion {
 static int try_delete(void *arg, struct sw_err *err)
 {
     const struct deletion *d = arg;
-    int r = client_call(d->client, "DELETE", d->path, NULL, NULL, err);
+    json_auto_t *answer = NULL;
+    int r = client_call(d->client, "DELETE", d->path, NULL, &answer, err);
 
+    cmd_warnings(answer);
     if (r == 0 || r == SW_E_NOT_FOUND)
         return 0;
     if (is_busy(err->msg))

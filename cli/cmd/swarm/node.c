@@ -210,6 +210,10 @@ static int edit_once(struct cli *cli, const char *name, const struct args *args,
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     SW_CLEANUP(sw_free_ptr) char *version = NULL;
     json_auto_t *node = NULL;
+    json_auto_t *answer = NULL;
+    struct client *c = NULL;
+    const json_t *warning;
+    size_t i;
     int r;
 
     if (cmd_get(cli, "/nodes/", name, &node, err) < 0)
@@ -222,7 +226,12 @@ static int edit_once(struct cli *cli, const char *name, const struct args *args,
     version = cli_printf("%lld", (long long)js_int(node, "Version.Index"));
     url_path(&url, "/nodes/", js_str(node, "ID"), "/update");
     url_query(&url, "version", version);
-    return cmd_post(cli, sw_buf_str(&url), js_get(node, "Spec"), err);
+    if (cli_client(cli, &c, err) < 0 ||
+        client_call(c, "POST", sw_buf_str(&url), js_get(node, "Spec"), &answer, err) < 0)
+        return err->code;
+    json_array_foreach(js_get(answer, "Warnings"), i, warning)
+        escape_printf(stderr, "WARNING: %s\n", js_text(warning));
+    return 0;
 }
 
 static int edit(struct cli *cli, const char *name, const struct args *args,

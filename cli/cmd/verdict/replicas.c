@@ -2,10 +2,12 @@
 #include "cli/cmd/verdict/replicas.h"
 
 #include <string.h>
+#include <strings.h>
 
 #include "cli/cmd/service/converge.h"
 #include "cli/cmd/service/service.h"
 #include "common/base/macro.h"
+#include "common/rules/service/volume.h"
 
 #define MONITOR_NS     (5 * SW_NS_PER_S) /* the default */
 #define LOOP_FAILURES  3
@@ -18,6 +20,7 @@ struct count {
     json_t *tasks;    /* the next replicas.tasks */
     json_t *waiting;  /* borrowed; a task that should run and does not */
     size_t leaving;   /* tasks that are outdated or have been told to stop, and have not ended */
+    json_t *without_data; /* a task that has started on another copy than its own */
     size_t complete;
     int64_t monitor_ns; /* how much longer a task must run */
 };
@@ -195,6 +198,18 @@ static bool is_leaving(const struct replicas_input *in, const json_t *task)
     return !task_has_ended(task) && has(node_of(in, task), "Status.State", "ready");
 }
 
+/* The note of such a task is its error too, until a user has chosen a copy. */
+static bool has_left_data(const struct replicas_input *in, const json_t *task)
+{
+    const json_t *labels = js_get(in->service, "Spec.Labels");
+
+    if (strcasecmp(js_text(json_object_get(labels, SW_LABEL_LOST_VOLUME)), "new") == 0 ||
+        (in->only_these &&
+         strcmp(js_text(json_object_get(labels, SW_LABEL_DRAIN_VOLUME)), "leave") == 0))
+        return false;
+    return !has(task, "VolumeNote", "") && has(task, "Status.Err", js_str(task, "VolumeNote"));
+}
+
 static void count_current(struct replicas *r, const struct replicas_input *in, struct count *c,
                           json_t *task)
 {
@@ -216,6 +231,8 @@ static void count_current(struct replicas *r, const struct replicas_input *in, s
     } else if (!done && is_wanted(task) && (c->waiting == NULL || !has(task, "Status.Err", ""))) {
         c->waiting = task;
     }
+    if ((runs || done) && has_left_data(in, task))
+        c->without_data = task;
     c->complete += done;
     /* Tasks are listed oldest first, and one that is wanted supersedes one that has completed. */
     if (runs || done || is_wanted(task) || json_object_get(c->replicas, replica) == NULL)
@@ -379,6 +396,11 @@ enum finding_state replicas_judge(struct replicas *r, const struct replicas_inpu
         r->earlier = json_object();
     }
     count_tasks(r, in, &c);
+    if (c.without_data != NULL) {
+        set_suspect(r, NULL, false);
+        return finding_set(out, FINDING_FAILED, "a task has started without its data: %s",
+                           error_of(c.without_data));
+    }
     if (is_crash_loop(r, in->service))
         return finding_set(
             out, FINDING_FAILED, "crash loop: a replica has failed %d times: %s", LOOP_FAILURES,

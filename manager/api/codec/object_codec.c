@@ -5,9 +5,11 @@
 
 #include "common/base/ip.h"
 #include "common/base/time.h"
+#include "common/rules/shown_text.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/codec/cron_json.h"
 #include "manager/view/subnets.h"
+#include "manager/volume/rename.h"
 #include "proto/pb.h"
 
 void api_set_time(json_t *o, const char *name, uint64_t ns)
@@ -158,6 +160,20 @@ static json_t *update_status_json(const Swarm__V1__UpdateStatus *u)
     return o;
 }
 
+/* A paused update is the only state that makes Docker's client stop waiting and print a reason. It has
+ * no StartedAt, because no update has begun. */
+static void add_rename_status(json_t *o, const struct view *v, const Swarm__V1__Service *s)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr) char *text = NULL;
+
+    if (!rename_holds(v, s, &why))
+        return;
+    text = sw_shown_copy(sw_buf_str(&why));
+    (void)json_object_set_new(o, "UpdateStatus",
+                              json_pack("{s:s,s:s}", "State", "paused", "Message", text));
+}
+
 static json_t *autoscale_status_json(const Swarm__V1__AutoscaleStatus *s)
 {
     json_t *o = json_pack("{s:I,s:I,s:s}", "Replicas", (json_int_t)s->replicas, "PreviousReplicas",
@@ -183,6 +199,7 @@ json_t *api_service_json(const struct api *a, const struct view_service *s, bool
         api_set_time(o, "StoppedAt", s->s->stopped_ns);
     if (s->s->update_status != NULL && s->s->update_status->state != 0)
         (void)json_object_set_new(o, "UpdateStatus", update_status_json(s->s->update_status));
+    add_rename_status(o, a->view, s->s);
     if (s->s->autoscale_status != NULL)
         (void)json_object_set_new(o, "AutoscaleStatus",
                                   autoscale_status_json(s->s->autoscale_status));

@@ -38,9 +38,14 @@ typedef void control_done(void *arg, const char *id, const struct sw_err *err);
 int control_service_create(struct control *c, Swarm__V1__ServiceSpec *spec, control_done *done,
                            void *arg, struct sw_err *err);
 
-/** control_service_create_by() - the same, and record @author (copied; may be NULL) for the history. */
-int control_service_create_by(struct control *c, Swarm__V1__ServiceSpec *spec, const char *author,
-                              control_done *done, void *arg, struct sw_err *err);
+struct control_origin {
+    const char *author;  /* for the history; copied. NULL: unknown */
+    const char *dropped; /* see manager/volume/rename.h; borrowed during the call */
+};
+/** control_service_create_by() - the same, for a request from @by. */
+int control_service_create_by(struct control *c, Swarm__V1__ServiceSpec *spec,
+                              const struct control_origin *by, control_done *done, void *arg,
+                              struct sw_err *err);
 
 struct control_service_update {
     const char *what;             /* id, name or prefix */
@@ -48,7 +53,8 @@ struct control_service_update {
     bool rollback;                /* to the previous specification; @spec is ignored */
     Swarm__V1__ServiceSpec *spec; /* owned */
     uint64_t to; /* with @rollback: this version of the history instead; @version is then ignored */
-    const char *author; /* for the history; copied. NULL: unknown */
+    const char *author;  /* for the history; copied. NULL: unknown */
+    const char *dropped; /* see manager/volume/rename.h; copied */
 };
 int control_service_update(struct control *c, const struct control_service_update *u,
                            control_done *done, void *arg, struct sw_err *err);

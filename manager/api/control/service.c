@@ -33,6 +33,7 @@
 #include "manager/view/spec_history.h"
 #include "manager/view/update/attempt.h"
 #include "manager/view/update/creation.h"
+#include "manager/volume/rename.h"
 #include "proto/pb.h"
 
 #define INVALID   "rpc error: code = InvalidArgument desc = "
@@ -259,6 +260,8 @@ static int check(struct control *c, Swarm__V1__ServiceSpec *spec, const Swarm__V
 
 #define NAME_TRIES 16
 
+static const struct level_feature rename_feature = { "a renamed service", SW_LEVEL_MOUNTS, false };
+
 /* A service whose user gave no name gets one, as with Docker's daemon. */
 static int give_name(struct control *c, Swarm__V1__ServiceSpec *spec, struct sw_err *err)
 {
@@ -293,18 +296,20 @@ static bool is_job(const Swarm__V1__ServiceSpec *s)
 int control_service_create(struct control *c, Swarm__V1__ServiceSpec *spec, control_done *done,
                            void *arg, struct sw_err *err)
 {
-    return control_service_create_by(c, spec, NULL, done, arg, err);
+    return control_service_create_by(c, spec, &(struct control_origin){ 0 }, done, arg, err);
 }
 
-int control_service_create_by(struct control *c, Swarm__V1__ServiceSpec *spec, const char *author,
-                              control_done *done, void *arg, struct sw_err *err)
+int control_service_create_by(struct control *c, Swarm__V1__ServiceSpec *spec,
+                              const struct control_origin *by, control_done *done, void *arg,
+                              struct sw_err *err)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *s = pb_new(&swarm__v1__service__descriptor);
+    struct sw_err ignored;
     struct txn *x;
     int r;
 
-    if (author != NULL)
-        pb_set_string(&s->created_by, author);
+    if (by->author != NULL)
+        pb_set_string(&s->created_by, by->author);
     s->spec = spec;
     s->spec_version = 1;
     s->spec_base = 1; /* below every version a client can have read of it */
@@ -340,6 +345,10 @@ int control_service_create_by(struct control *c, Swarm__V1__ServiceSpec *spec, c
         txn_free(x);
         return err->code;
     }
+    rename_begin(c->view, s, by->dropped, sw_now_ns());
+    /* While a manager is older, the tasks are held only as long as it does not lead. */
+    if (s->n_renamed_from > 0)
+        (void)level_use(c->view, &rename_feature, x, &ignored);
     return control_create_in(c, x, VIEW_SERVICE, sw_steal(s), done, arg, err);
 }
 
@@ -511,6 +520,7 @@ struct update {
     Swarm__V1__ServiceSpec *spec;
     uint64_t to;
     char *author;
+    char *dropped;
 };
 
 static void update_free(void *op)
@@ -519,6 +529,7 @@ static void update_free(void *op)
 
     pb_free(u->spec);
     sw_free(u->author);
+    sw_free(u->dropped);
     sw_free(u);
 }
 
@@ -617,7 +628,7 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
     const struct view_service *vs = view_as_service(o);
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *next = NULL;
     Swarm__V1__SpecChange change = SWARM__V1__SPEC_CHANGE__INIT;
-    const Swarm__V1__Service *copy;
+    Swarm__V1__Service *copy;
     int r = requested_spec(u, o, &next, err);
 
     if (r == SW_E_SEQUENCE && repeats_rolled_back_update(c, u, vs)) {
@@ -653,6 +664,8 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
     change.restored = u->to;
     change.author = u->author;
     copy = control_respecify(x, vs, sw_steal(next), &change);
+    rename_continue(c->view, copy, vs->s, u->dropped);
+    rename_note_update(c->view, vs, sw_now_ns(), x);
     if (copy->stopped_ns != 0 && copy->job_status != NULL && copy->cron == NULL)
         return sw_err_set(err, SW_E_CONFLICT,
                           "service %s is stopped, and a job without a schedule runs at once: start "
@@ -668,7 +681,9 @@ int control_service_update(struct control *c, const struct control_service_updat
     char *author = sw_strdup(u->author != NULL ? u->author : "");
     struct update *op = sw_malloc(sizeof(*op));
 
-    *op = (struct update){ u->version, u->rollback, u->spec, u->to, author };
+    *op = (struct update){ u->version, u->rollback,
+                           u->spec,    u->to,
+                           author,     u->dropped != NULL ? sw_strdup(u->dropped) : NULL };
     return control_change(c, &how, u->what, op, done, arg, err);
 }
 

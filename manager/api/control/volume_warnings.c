@@ -6,16 +6,11 @@
 #include "common/base/alloc.h"
 #include "common/rules/limit.h"
 #include "common/rules/plugin_name.h"
-#include "manager/api/control/replicated/mounts.h"
 #include "manager/view/description.h"
 #include "manager/view/level.h"
-#include "manager/volume/policy.h"
 #include "manager/volume/record.h"
 
 #define MOUNTS_MAX 32
-#define NAMED_MAX  20 /* volumes of a removed node */
-
-/* ---- driver options -------------------------------------------------------------------------- */
 
 static const Swarm__V1__Mount *find_mount(const Swarm__V1__ServiceSpec *spec, const char *volume)
 {
@@ -157,86 +152,4 @@ void volume_warn_of_level(const struct view *v, const Swarm__V1__ContainerSpec *
                                           "other nodes with an empty local volume",
                                           m->source, why.msg));
     }
-}
-
-/* ---- removing a node ------------------------------------------------------------------------- */
-
-struct removal {
-    const struct view *view;
-    const struct view_node *node;
-    struct sw_map elsewhere; /* names of the volumes that other nodes have */
-    struct sw_map named;
-    size_t n;
-    struct sw_strs *out;
-};
-
-static void removal_fini(struct removal *r)
-{
-    sw_map_fini(&r->elsewhere);
-    sw_map_fini(&r->named);
-}
-
-static void name_copy(struct removal *r, const char *volume, const char *kind, const char *result)
-{
-    sw_strmap_set(&r->named, volume, r);
-    if (r->n++ < NAMED_MAX)
-        sw_strs_take(r->out,
-                     sw_asprintf("node %s has %s copy of volume %s%s", volume_node_name(r->node),
-                                 sw_strmap_get(&r->elsewhere, volume) == NULL ? "the only" : kind,
-                                 volume, result));
-}
-
-static bool name_current(void *arg, const struct volume_visit *at)
-{
-    SW_CLEANUP(sw_free_ptr) char *result = NULL;
-    const Swarm__V1__ServiceSpec *spec = at->service != NULL ? at->service->s->spec : NULL;
-    struct removal *r = arg;
-
-    if (spec == NULL)
-        return false;
-    result = sw_asprintf(
-        volume_policy_wait_ns(r->view, spec, at->record, at->copy) == SW_LOST_VOLUME_WAIT
-            ? ": service %s waits until that data is imported or the machine joins again"
-            : ": service %s continues without that data, unless it was imported elsewhere",
-        spec->annotations->name);
-    name_copy(r, at->record->name, "the current", result);
-    return false;
-}
-
-static void name_other(struct removal *r, const char *volume)
-{
-    const Swarm__V1__VolumeCopy *copy =
-        volume_copy_on(volume_record(r->view, volume), r->node->o->key);
-
-    if (copy != NULL && copy->n_departed > 0)
-        name_copy(r, volume, "a diverged", "");
-    else if ((copy != NULL && copy->n_users > 0) || sw_strmap_get(&r->elsewhere, volume) == NULL)
-        name_copy(r, volume, "the current", "");
-}
-
-void volume_warn_node_removal(const struct view *v, const struct view_node *node,
-                              struct sw_strs *out)
-{
-    SW_CLEANUP(removal_fini) struct removal r = { .view = v, .node = node, .out = out };
-    const Swarm__V1__NodeDescription *own = node->n->description;
-
-    replicated_mounts_warn_removal(v, node->o->key, out);
-    if (own == NULL || own->n_volumes == 0)
-        return;
-    sw_list_each(l, view_list(v, VIEW_NODE))
-    {
-        const Swarm__V1__NodeDescription *d =
-            view_as_node(sw_list_entry(l, struct view_object, link))->n->description;
-
-        for (size_t i = 0; d != NULL && d != own && i < d->n_volumes; i++)
-            sw_strmap_set(&r.elsewhere, d->volumes[i]->name, &r);
-    }
-    (void)volume_visit_users(v, node->o->key, name_current, &r);
-    for (size_t i = 0; i < own->n_volumes; i++) {
-        if (!own->volumes[i]->mounted && sw_strmap_get(&r.named, own->volumes[i]->name) == NULL)
-            name_other(&r, own->volumes[i]->name);
-    }
-    if (r.n > NAMED_MAX)
-        sw_strs_take(out, sw_asprintf("node %s has %zu more such copies", volume_node_name(node),
-                                      r.n - NAMED_MAX));
 }

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * volume_warnings.h - warnings about requests that do not do to a volume what a user may expect.
- * Pure. */
+ * volume_warnings.h - warnings about the drivers and driver options of a service's volumes. Pure. */
 #ifndef SWARM_MANAGER_API_CONTROL_VOLUME_WARNINGS_H
 #define SWARM_MANAGER_API_CONTROL_VOLUME_WARNINGS_H
 
@@ -17,10 +16,5 @@ void volume_warn_options(const struct view *v, const Swarm__V1__ServiceSpec *spe
  * the first 32 mounts of @c that names a plugin's volume but no driver. */
 void volume_warn_of_level(const struct view *v, const Swarm__V1__ContainerSpec *c,
                           struct sw_strs *out);
-
-/** volume_warn_node_removal() - add lines to @out that name the current, diverged and only copies on
- * @node. It reads all records and the volumes of all nodes. */
-void volume_warn_node_removal(const struct view *v, const struct view_node *node,
-                              struct sw_strs *out);
 
 #endif

@@ -5,7 +5,6 @@
 #include "common/base/alloc.h"
 #include "common/http/object_name.h"
 #include "manager/api/api_priv.h"
-#include "manager/api/control/volume_warnings.h"
 #include "manager/api/node/node_diagnose.h"
 #include "manager/api/node/node_disk.h"
 #include "manager/status/why/why.h"
@@ -228,15 +227,13 @@ static void update(struct http_request *req, void *arg)
     }
     http_set_object_name(req, api_node_name(view_as_node(o)));
     w = api_write_new(a, req, api_ok_empty);
-    if (w == NULL)
-        pb_free(spec);
-    else if (control_node_update(a->control, o->id, version, spec, api_done, w, &err) < 0)
+    api_write_check_data(w, (struct data_change){ .node = view_as_node(o), .next_node = spec });
+    if (control_node_update(a->control, o->id, version, spec, api_done, w, &err) < 0)
         api_refuse(w, &err);
 }
 
 static void remove_node(struct http_request *req, void *arg)
 {
-    SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
     struct view_object *o;
     struct api *a = arg;
     struct api_write *w;
@@ -251,8 +248,7 @@ static void remove_node(struct http_request *req, void *arg)
     }
     http_set_object_name(req, api_node_name(view_as_node(o)));
     w = api_write_new(a, req, api_ok_empty);
-    volume_warn_node_removal(a->view, view_as_node(o), &warnings);
-    api_write_warn(w, api_warnings_json(&warnings));
+    api_write_check_data(w, (struct data_change){ .node = view_as_node(o) });
     if (control_node_remove(a->control, o->id, http_query_bool(req, "force", false), api_done, w,
                             &err) < 0)
         api_refuse(w, &err);

@@ -155,7 +155,7 @@ static void rollback(struct http_request *req, void *arg)
         return;
     }
     w = api_write_new(a, req, api_ok_warnings);
-    api_write_warn(w, api_rollback_warnings(a, view_as_service(o), spec));
+    api_rollback_warn(a, w, view_as_service(o), spec);
     if (control_service_update(a->control, &u, api_done, w, &err) < 0)
         api_refuse(w, &err);
 }

@@ -346,6 +346,7 @@ static bool refuse_settings_for_earlier_leader(struct api *a, struct http_reques
 static void create(struct http_request *req, void *arg)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
+    const struct control_origin by = { http_author(req), http_query(req, "dropped") };
     Swarm__V1__ServiceSpec *spec;
     struct api *a = arg;
     struct api_write *w;
@@ -365,8 +366,8 @@ static void create(struct http_request *req, void *arg)
         return;
     }
     w = api_write_new(a, req, api_ok_created);
-    api_write_warn(w, api_service_warnings(a, spec, NULL, &warnings));
-    if (control_service_create_by(a->control, spec, http_author(req), api_create_done, w, &err) < 0)
+    api_service_warn(a, w, &(struct api_service_request){ NULL, spec, &warnings, by.dropped });
+    if (control_service_create_by(a->control, spec, &by, api_create_done, w, &err) < 0)
         api_refuse(w, &err);
 }
 
@@ -374,7 +375,8 @@ static void update(struct http_request *req, void *arg)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
     const char *rollback = http_query(req, "rollback");
-    struct control_service_update u = { .author = http_author(req) };
+    struct control_service_update u = { .author = http_author(req),
+                                        .dropped = http_query(req, "dropped") };
     struct api *a = arg;
     struct view_object *o = NULL;
     struct api_write *w;
@@ -404,10 +406,11 @@ static void update(struct http_request *req, void *arg)
     }
     w = api_write_new(a, req, api_ok_warnings);
     if (u.spec != NULL)
-        api_write_warn(w, api_service_warnings(a, u.spec, view_as_service(o)->s->spec, &warnings));
+        api_service_warn(
+            a, w,
+            &(struct api_service_request){ view_as_service(o), u.spec, &warnings, u.dropped });
     else
-        api_write_warn(
-            w, api_rollback_warnings(a, view_as_service(o), view_as_service(o)->s->previous_spec));
+        api_rollback_warn(a, w, view_as_service(o), view_as_service(o)->s->previous_spec);
     if (control_service_update(a->control, &u, api_done, w, &err) < 0)
         api_refuse(w, &err);
 }
@@ -423,11 +426,27 @@ static void preview(struct http_request *req, void *arg)
     if (read_spec(req, NULL, &spec, &ignored, &err) < 0)
         http_reply_err(req, &err);
     else
-        http_reply_json(req, 200, api_service_preview(arg, spec));
+        http_reply_json(
+            req, 200,
+            api_service_preview(
+                arg, (struct data_change){ .next = spec,
+                                           .dropped = http_query(req, "dropped"),
+                                           .prunes = http_query_bool(req, "prune", false) }));
+}
+
+static void preview_removal(struct http_request *req, void *arg)
+{
+    const struct view_object *o = api_enter(arg, req) ? api_find(arg, req, VIEW_SERVICE) : NULL;
+
+    if (o != NULL)
+        http_reply_json(
+            req, 200,
+            api_service_preview(arg, (struct data_change){ .service = view_as_service(o) }));
 }
 
 static void remove_service(struct http_request *req, void *arg)
 {
+    struct view_object *o;
     struct api *a = arg;
     struct api_write *w;
     struct sw_err err;
@@ -436,7 +455,9 @@ static void remove_service(struct http_request *req, void *arg)
         return;
     api_report_name_of_id(a, req, VIEW_SERVICE);
     w = api_write_new(a, req, api_ok_empty);
-    if (w != NULL && control_service_remove(a->control, http_arg(req, "id"), api_done, w, &err) < 0)
+    if (view_find(a->view, VIEW_SERVICE, http_arg(req, "id"), &o, &err) == 0)
+        api_write_check_data(w, (struct data_change){ .service = view_as_service(o) });
+    if (control_service_remove(a->control, http_arg(req, "id"), api_done, w, &err) < 0)
         api_refuse(w, &err);
 }
 
@@ -485,6 +506,7 @@ const struct http_route api_service_routes[] = {
     { "GET", "/services/{id}", inspect, HTTP_BODY_WHOLE, 0 },
     { "POST", "/services/{id}/update", update, HTTP_BODY_WHOLE, 0 },
     { "DELETE", "/services/{id}", remove_service, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/services/{id}/preview-removal", preview_removal, HTTP_BODY_WHOLE, 0 },
     { "GET", "/services/{id}/why", why, HTTP_BODY_WHOLE, 0 },
     { "GET", "/services/{id}/logs", service_logs, HTTP_BODY_WHOLE, 0 },
     { "GET", "/stacks/{name}/logs", api_on_stack_logs, HTTP_BODY_WHOLE, 0 },

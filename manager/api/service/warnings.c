@@ -172,15 +172,15 @@ static const struct view_service *service_of(const struct api *a,
     return view_as_service(view_by_name(a->view, VIEW_SERVICE, spec->annotations->name));
 }
 
-json_t *api_service_warnings(const struct api *a, const Swarm__V1__ServiceSpec *request,
-                             const Swarm__V1__ServiceSpec *was, const struct sw_strs *ignored)
+void api_service_warn(const struct api *a, struct api_write *w, const struct api_service_request *r)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = pb_clone(request);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = pb_clone(r->spec);
+    const Swarm__V1__ServiceSpec *was = r->service != NULL ? r->service->s->spec : NULL;
     SW_CLEANUP(sw_strs_fini) struct sw_strs found = { 0 };
     struct sw_err refused;
 
     if (host_ip_resolve(spec, was, &refused) < 0)
-        return json_array();
+        return;
     if (hides_visualizer(a, spec) && !hides_visualizer(a, was))
         sw_strs_add(&found, VISUALIZER_WARNING);
     if (publishes_ssh(spec) && !publishes_ssh(was))
@@ -196,8 +196,8 @@ json_t *api_service_warnings(const struct api *a, const Swarm__V1__ServiceSpec *
         sw_strs_take(&found,
                      sw_asprintf("With more than %d mounts, tasks may be slow to start or fail.",
                                  SW_MOUNTS_MAX));
-    for (size_t i = 0; i < ignored->n; i++)
-        sw_strs_add(&found, ignored->v[i]);
+    for (size_t i = 0; i < r->ignored->n; i++)
+        sw_strs_add(&found, r->ignored->v[i]);
     unusable_fields_drop(spec, was, &found);
     exclusive_warn(a->view, spec, &found);
     host_ip_warn(a->view, spec, was, &found);
@@ -209,9 +209,9 @@ json_t *api_service_warnings(const struct api *a, const Swarm__V1__ServiceSpec *
     replicated_mounts_warn_reserve(a->view, a->o.replicator, spec, &found);
     volume_warn_of_level(a->view, spec->task->container, &found);
     volume_warn_options(a->view, spec, was, &found);
-    volume_preview_warn(
-        &(struct volume_preview){ a->view, service_of(a, was), spec, false, sw_now_ns() }, &found);
-    return api_warnings_json(&found);
+    api_write_warn(w, api_warnings_json(&found));
+    api_write_check_data(
+        w, (struct data_change){ .service = r->service, .next = spec, .dropped = r->dropped });
 }
 
 static bool restores_content(const struct view *v, const Swarm__V1__Service *s,
@@ -239,30 +239,37 @@ static void warn_of_missing_image(const struct api *a, const Swarm__V1__Containe
                         (int)strcspn(c->image, "@"), c->image, digest));
 }
 
-json_t *api_rollback_warnings(const struct api *a, const struct view_service *s,
-                              const Swarm__V1__ServiceSpec *spec)
+void api_rollback_warn(const struct api *a, struct api_write *w, const struct view_service *s,
+                       const Swarm__V1__ServiceSpec *spec)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs found = { 0 };
 
     if (spec == NULL || spec->task == NULL || spec->task->container == NULL)
-        return json_array();
+        return;
     if (spec != s->s->previous_spec && !restores_content(a->view, s->s, spec))
         sw_strs_add(&found, "The content that a secret or config had in that version is no longer "
                             "kept. The service uses the newest content.");
     if (spec != s->s->previous_spec)
         warn_of_missing_image(a, spec->task->container, &found);
     warn_of_labels(a->view, spec, s->s->spec, &found);
-    volume_preview_warn(&(struct volume_preview){ a->view, s, spec, true, sw_now_ns() }, &found);
-    return api_warnings_json(&found);
+    api_write_warn(w, api_warnings_json(&found));
+    api_write_check_data(w, (struct data_change){ .service = s, .next = spec, .rollback = true });
 }
 
-json_t *api_service_preview(const struct api *a, const Swarm__V1__ServiceSpec *spec)
+json_t *api_service_preview(const struct api *a, struct data_change change)
 {
-    SW_CLEANUP(sw_strs_fini) struct sw_strs found = { 0 };
-    const struct volume_preview preview = { a->view, service_of(a, spec), spec, false,
-                                            sw_now_ns() };
+    SW_CLEANUP(data_answer_fini) struct data_answer answer = { 0 };
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *next = NULL;
 
-    volume_preview_warn(&preview, &found);
-    return json_pack("{s:b,s:o}", "EvictsTasks", volume_preview_evicts(&preview), "Warnings",
-                     api_warnings_json(&found));
+    if (change.next != NULL) {
+        change.service = service_of(a, change.next);
+        change.next = next = pb_clone(change.next);
+        replicated_mounts_resolve(a->view, next,
+                                  change.service != NULL ? change.service->s->spec : NULL, NULL);
+    }
+    change.view = a->view;
+    change.now_ns = sw_now_ns();
+    data_check(&change, &answer);
+    return json_pack("{s:b,s:o}", "EvictsTasks", answer.evicts, "Warnings",
+                     api_warnings_json(&answer.warnings));
 }

@@ -5,19 +5,24 @@
 
 #include "manager/api/api_priv.h"
 
-/** api_service_warnings() - what will not work as @request, after api_zones_attach(), says. It has a
- * container but need not be valid. @was: the specification that it replaces, or NULL.
- * @ignored: the warnings of codec_read_request(), which are included.
- * Return: an array of strings, which may be empty; release with json_decref(). */
-json_t *api_service_warnings(const struct api *a, const Swarm__V1__ServiceSpec *request,
-                             const Swarm__V1__ServiceSpec *was, const struct sw_strs *ignored);
+struct api_service_request {            /* all borrowed */
+    const struct view_service *service; /* NULL if it is being created */
+    const Swarm__V1__ServiceSpec
+        *spec; /* after api_zones_attach(); has a container but need not be valid */
+    const struct sw_strs *ignored; /* the warnings of codec_read_request() */
+    const char *dropped;           /* the query parameter, or NULL */
+};
 
-/** api_rollback_warnings() - likewise for a rollback of @s to @spec, which may be NULL. */
-json_t *api_rollback_warnings(const struct api *a, const struct view_service *s,
-                              const Swarm__V1__ServiceSpec *spec);
+/** api_service_warn() - add warnings to @w about what will not work as @r says. */
+void api_service_warn(const struct api *a, struct api_write *w,
+                      const struct api_service_request *r);
 
-/** api_service_preview() - the response to POST /services/preview: what creating or updating the
- * service that @spec names would do to its tasks and volumes. Release with json_decref(). */
-json_t *api_service_preview(const struct api *a, const Swarm__V1__ServiceSpec *spec);
+/** api_rollback_warn() - likewise for a rollback of @s to @spec, which may be NULL. */
+void api_rollback_warn(const struct api *a, struct api_write *w, const struct view_service *s,
+                       const Swarm__V1__ServiceSpec *spec);
+
+/** api_service_preview() - the response of the preview routes: data_check() of @change, whose view and time
+ * are filled in. If it has a specification, that names the service. Release with json_decref(). */
+json_t *api_service_preview(const struct api *a, struct data_change change);
 
 #endif

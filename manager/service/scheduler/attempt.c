@@ -13,6 +13,7 @@
 #include "manager/view/status.h"
 #include "manager/volume/local_volume.h"
 #include "manager/volume/moving_volume.h"
+#include "manager/volume/rename.h"
 #include "manager/volume/replicated/mount.h"
 #include "manager/volume/replicated/tasks.h"
 #include "proto/pb.h"
@@ -235,11 +236,12 @@ static bool waits_for_writer(struct attempt *a, const struct view_task *vt)
     return true;
 }
 
-static bool waits_for_restore(struct attempt *a, const struct view_task *vt)
+static bool is_held(struct attempt *a, const struct view_task *vt)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
 
-    if (!restore_hold_applies(a->f.view, vt, &why))
+    if (!restore_hold_applies(a->f.view, vt, &why) &&
+        (vt->service == NULL || !rename_holds(a->f.view, vt->service->s, &why)))
         return false;
     explain(a, vt, sw_buf_str(&why), SIZE_MAX);
     keep_waiting(a, vt, 0);
@@ -506,7 +508,7 @@ size_t attempt_run(struct attempt *a, size_t budget)
         if (sw_map_get(&seen, key) != NULL)
             continue;
         sw_map_set(&seen, key, p);
-        if (waits_for_restore(a, vt))
+        if (is_held(a, vt))
             continue;
         if (waits_for_replica(a, vt, &primary))
             continue;

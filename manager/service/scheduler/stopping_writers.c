@@ -9,6 +9,8 @@
 #include "common/base/macro.h"
 #include "common/rules/task_status.h"
 #include "manager/view/status.h"
+#include "manager/volume/rename.h"
+#include "proto/data_mount.h"
 
 #define DEFAULT_GRACE_NS (10 * 1000000000ll)
 
@@ -55,6 +57,17 @@ static char *source_key(const Swarm__V1__Mount *m, const char *service, uint64_t
         return sw_asprintf("slot %s %llu %s", service, (unsigned long long)slot, m->source);
     return is_bind(m) ? sw_asprintf("bind %s %s", service, m->source)
                       : sw_asprintf("volume %s", m->source);
+}
+
+/* A service that was renamed has the same image. Return: NULL unless @m binds a path that can hold data. */
+static char *program_key(const Swarm__V1__Mount *m, const Swarm__V1__ContainerSpec *c)
+{
+    SW_CLEANUP(sw_free_ptr) char *image = NULL;
+
+    if (data_mount_kind(m) != DATA_MOUNT_BIND || is_template(m))
+        return NULL;
+    image = rename_image_name(c->image);
+    return sw_asprintf("image %s %s", image, m->source);
 }
 
 /* ---- the index ------------------------------------------------------------------------------- */
@@ -125,24 +138,36 @@ static bool may_be_remote(const Swarm__V1__Mount *m, const Swarm__V1__NodeDescri
     return false;
 }
 
+/* @key: owned; may be NULL. */
+static void writer_add_source(struct stopping_writers *w, struct writer *writer, char *key)
+{
+    struct writer_mount *m = &writer->mounts[writer->n_mounts];
+
+    if (key == NULL)
+        return;
+    m->source = source_get(w, key);
+    m->writer = writer;
+    sw_list_push_back(&m->source->mounts, &m->link);
+    writer->n_mounts++;
+}
+
 static void writer_add(struct stopping_writers *w, const Swarm__V1__Task *t, const char *service,
                        const Swarm__V1__ContainerSpec *c, const Swarm__V1__NodeDescription *node)
 {
-    struct writer *writer = sw_calloc(1, sizeof(*writer) + c->n_mounts * sizeof(writer->mounts[0]));
+    struct writer *writer =
+        sw_calloc(1, sizeof(*writer) + 2 * c->n_mounts * sizeof(writer->mounts[0]));
 
     sw_map_set(&w->by_task, t->meta->key, writer);
     writer->task = t->meta->key;
     writer->since_ns = (int64_t)t->meta->updated_ns;
     writer->grace_ns = c->stop_grace_ns != NULL ? c->stop_grace_ns->value : DEFAULT_GRACE_NS;
     for (size_t i = 0; i < c->n_mounts; i++) {
-        struct writer_mount *m = &writer->mounts[writer->n_mounts];
-
         if (!is_writable(c->mounts[i]) || !may_be_remote(c->mounts[i], node))
             continue;
-        m->source = source_get(w, source_key(c->mounts[i], service, t->slot));
-        m->writer = writer;
-        sw_list_push_back(&m->source->mounts, &m->link);
-        writer->n_mounts++;
+        writer_add_source(w, writer, source_key(c->mounts[i], service, t->slot));
+        /* Only a removal can be half of a rename. */
+        if (t->origin != NULL)
+            writer_add_source(w, writer, program_key(c->mounts[i], c));
     }
 }
 
@@ -236,6 +261,7 @@ int stopping_writers_check(struct stopping_writers *w, const struct filter_run *
     for (size_t i = 0; i < c->n_mounts; i++) {
         const Swarm__V1__Mount *m = c->mounts[i];
         SW_CLEANUP(sw_free_ptr) char *key = NULL;
+        SW_CLEANUP(sw_free_ptr) char *program = NULL;
         const struct view_task *writer;
         const struct source *s;
 
@@ -243,6 +269,9 @@ int stopping_writers_check(struct stopping_writers *w, const struct filter_run *
             continue;
         key = source_key(m, f->svc->msg->spec->annotations->name, t->t->slot);
         s = sw_strmap_get(&w->by_source, key);
+        program = s == NULL ? program_key(m, c) : NULL;
+        if (program != NULL)
+            s = sw_strmap_get(&w->by_source, program);
         if (s == NULL || (!is_template(m) && has_active_task(f->svc)))
             continue;
         writer = find_writer(w, f->view, s, now_ns);

@@ -1,26 +1,37 @@
 /* SPDX-License-Identifier: Apache-2.0
- * check.h - predict what a new specification of a service means for its data. Pure. */
+ * check.h - the question before each change of a service or a node: does it delete, leave or share data?
+ * README.md lists the answers. Pure. */
 #ifndef SWARM_MANAGER_STORAGE_CHECK_CHECK_H
 #define SWARM_MANAGER_STORAGE_CHECK_CHECK_H
 
 #include "common/base/strs.h"
 #include "manager/view/view.h"
 
-struct volume_preview { /* all borrowed */
+/* A change of either a service or a node. Everything is borrowed. */
+struct data_change {
     const struct view *view;
-    const struct view_service *service; /* NULL if it is being created */
-    const Swarm__V1__ServiceSpec *next; /* has a container, but need not be valid */
-    bool rollback;
     int64_t now_ns;
+
+    const struct view_service *service; /* NULL if it is being created */
+    const Swarm__V1__ServiceSpec
+        *next; /* has a container, but need not be valid; NULL: a removal */
+    bool rollback;
+    const char *dropped; /* as for rename_begin() */
+    bool prunes;         /* those services will be removed first */
+
+    const struct view_node *node;
+    const Swarm__V1__NodeSpec *next_node; /* NULL: a removal */
 };
 
-/** volume_preview_warn() - add a line to @out for each copy that the service would switch to, wait
- * for or leave, and for each volume of another service that it would not share. It examines 64 slots
- * and 32 volumes of each, and stops after about 8 lines. */
-void volume_preview_warn(const struct volume_preview *request, struct sw_strs *out);
+struct data_answer {
+    struct sw_strs warnings; /* each names the data and the way out */
+    /* One of them, if a service that must wait for its data would start on a new, empty volume; or NULL. */
+    const char *without_data;
+    bool evicts; /* the new constraints exclude the node of a task that has not ended */
+};
 
-/** volume_preview_evicts() - true if the new constraints exclude the node of a task that has not
- * ended. */
-bool volume_preview_evicts(const struct volume_preview *request);
+/** data_check() - answer for @c. Release @out with data_answer_fini(). README.md has the cost. */
+void data_check(const struct data_change *c, struct data_answer *out);
+void data_answer_fini(struct data_answer *a);
 
 #endif

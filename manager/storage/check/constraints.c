@@ -1,21 +1,21 @@
-/* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/storage/check/check.h"
-
+/* SPDX-License-Identifier: Apache-2.0
+ * constraints.c - the copies that a service would switch to, wait for or leave because of its constraints. */
 #include <ctype.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "manager/service/scheduler/constraint.h"
+#include "manager/storage/check/parts.h"
 #include "manager/storage/use/use.h"
 #include "manager/view/constraint_history.h"
 #include "manager/view/status.h"
+#include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/record.h"
+#include "proto/pb.h"
 
-#define SLOTS_MAX   64
-#define VOLUMES_MAX 32
-#define LINES_MAX   8
+#define LINES_MAX 8
 
 #define WAITS                                                                                      \
     "its task waits until you change the constraints, or run \"swarm volume move\" or \"swarm "    \
@@ -25,7 +25,7 @@
 struct preview {
     const struct view *view;
     const struct view_service *service;
-    Swarm__V1__ServiceSpec spec; /* a shallow copy that has a mode */
+    Swarm__V1__ServiceSpec spec; /* a shallow copy */
     char *name;                  /* in lower case */
     struct constraint_set constraints;
     bool is_job, is_constrained;
@@ -70,8 +70,9 @@ static void add_line(struct preview *p, char *line)
 static void warn_excluded(struct preview *p, const char *volume, const char *hostname,
                           const char *result)
 {
-    add_line(p, sw_asprintf("volume %s is on %s, which the constraints of service %s exclude: %s",
-                            volume, hostname, p->spec.annotations->name, result));
+    add_line(p,
+             sw_asprintf("%s %s is on %s, which the constraints of service %s exclude: %s",
+                         folder_noun(volume), volume, hostname, p->spec.annotations->name, result));
 }
 
 static void warn_separate(struct preview *p, const char *volume, const char *other)
@@ -95,7 +96,7 @@ static bool can_return(const struct preview *p, const Swarm__V1__Volume *record)
     return false;
 }
 
-/* This and check_unbound() predict judge_excluded() of ../placement.c, which needs a stored task. */
+/* This and check_unbound() predict judge_excluded() of manager/volume/placement.c, which needs a stored task. */
 static void check_bound(struct preview *p, const Swarm__V1__Volume *record,
                         const Swarm__V1__VolumeCopy *copy)
 {
@@ -242,22 +243,24 @@ static void check_slots(struct preview *p)
     uint64_t last = first;
 
     if (p->spec.mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED)
-        last = SW_MAX(first, SW_MIN(p->spec.replicated->replicas, (uint64_t)SLOTS_MAX));
+        last = SW_MAX(first, SW_MIN(p->spec.replicated->replicas, (uint64_t)CHECK_SLOTS_MAX));
     for (uint64_t number = first; number <= last && p->lines.n < LINES_MAX; number++) {
-        bool needs_data = number == first || p->volumes.of_slot;
+        bool needs_data = number == first || p->volumes.of_slot || p->volumes.folders_of_slot;
 
         p->slot = (struct volume_slot){ p->name, number };
         if (needs_data) {
             local_volumes_fini(&p->volumes);
-            local_volumes_of_slot(&p->spec, p->service != NULL ? p->service->o->id : NULL, number,
-                                  &p->volumes);
+            local_data_of_slot(&p->spec, p->service != NULL ? p->service->o->id : NULL, number,
+                               &p->volumes);
         }
-        for (size_t i = 0; i < p->volumes.n && i < VOLUMES_MAX; i++) {
+        for (size_t i = 0; i < p->volumes.n && i < CHECK_MOUNTS_MAX; i++) {
             const Swarm__V1__Volume *record = volume_record(p->view, p->volumes.names[i]);
             const Swarm__V1__VolumeCopy *bound = volume_copy_of(record, p->slot);
 
             if (bound != NULL)
                 check_bound(p, record, bound);
+            else if (folder_is_name(p->volumes.names[i]))
+                continue;
             else if (needs_data && p->is_constrained)
                 check_unbound(p, p->volumes.names[i], record);
             else if (!needs_data && number == last)
@@ -277,53 +280,21 @@ static bool restores_constraints(struct preview *p, bool rollback)
     return next.constraints_restored;
 }
 
-void volume_preview_warn(const struct volume_preview *request, struct sw_strs *out)
-{
-    SW_CLEANUP(preview_fini)
-    struct preview p = { .view = request->view,
-                         .service = request->service,
-                         .spec = *request->next };
-    Swarm__V1__Annotations named = SWARM__V1__ANNOTATIONS__INIT;
-    char unnamed[] = "(unnamed)";
-
-    if (p.spec.annotations != NULL)
-        named = *p.spec.annotations;
-    if (named.name[0] == '\0')
-        named.name = unnamed;
-    p.spec.annotations = &named;
-    if (p.service != NULL && p.spec.mode_case == SWARM__V1__SERVICE_SPEC__MODE__NOT_SET) {
-        p.spec.mode_case = p.service->s->spec->mode_case;
-        p.spec.replicated = p.service->s->spec->replicated; /* or another member of the union */
-    }
-    if (!local_volume_any(p.spec.task) || !volume_policy_follows(&p.spec))
-        return;
-    p.name = sw_strdup(named.name);
-    for (char *c = p.name; *c != '\0'; c++)
-        *c = (char)tolower((unsigned char)*c);
-    p.is_job = p.spec.mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB;
-    p.is_constrained = parse_constraints(&p.spec, &p.constraints);
-    if (p.service != NULL && p.is_constrained) {
-        p.restored = restores_constraints(&p, request->rollback);
-        if (!request->rollback)
-            p.switched = volume_use_by_constraint(p.view, p.service, &p.spec, request->now_ns, NULL,
-                                                  &p.lines);
-    }
-    for (size_t i = 0; i < p.lines.n; i++)
-        sw_strs_take(
-            out, sw_asprintf("the new constraint acts as \"swarm volume use\": %s", p.lines.v[i]));
-    sw_strs_fini(&p.lines);
-    check_slots(&p);
-    for (size_t i = 0; i < p.lines.n; i++)
-        sw_strs_add(out, p.lines.v[i]);
-}
-
-bool volume_preview_evicts(const struct volume_preview *request)
+bool check_allows(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Node *node)
 {
     SW_CLEANUP(constraint_fini) struct constraint_set constraints = { 0 };
 
-    if (request->service == NULL || !parse_constraints(request->next, &constraints))
+    return !parse_constraints(spec, &constraints) || constraint_match(&constraints, node);
+}
+
+static bool evicts(const struct data_change *c)
+{
+    SW_CLEANUP(constraint_fini) struct constraint_set constraints = { 0 };
+
+    if (c->service == NULL || !parse_constraints(c->next, &constraints) ||
+        pb_equal(c->next->task->placement, c->service->s->spec->task->placement))
         return false;
-    sw_list_each(l, &request->service->tasks)
+    sw_list_each(l, &c->service->tasks)
     {
         const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
 
@@ -332,4 +303,33 @@ bool volume_preview_evicts(const struct volume_preview *request)
             return true;
     }
     return false;
+}
+
+void check_constraints(const struct data_change *c, struct data_answer *a)
+{
+    SW_CLEANUP(preview_fini)
+    struct preview p = { .view = c->view, .service = c->service, .spec = *c->next };
+
+    a->evicts = evicts(c);
+    if ((!local_volume_any(p.spec.task) && !folder_any(&p.spec, p.spec.task)) ||
+        !volume_policy_follows(&p.spec))
+        return;
+    p.name = sw_strdup(p.spec.annotations->name);
+    for (char *at = p.name; *at != '\0'; at++)
+        *at = (char)tolower((unsigned char)*at);
+    p.is_job = p.spec.mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB;
+    p.is_constrained = parse_constraints(&p.spec, &p.constraints);
+    if (p.service != NULL && p.is_constrained) {
+        p.restored = restores_constraints(&p, c->rollback);
+        if (!c->rollback)
+            p.switched =
+                volume_use_by_constraint(p.view, p.service, &p.spec, c->now_ns, NULL, &p.lines);
+    }
+    for (size_t i = 0; i < p.lines.n; i++)
+        (void)check_warn(
+            a, sw_asprintf("the new constraint acts as \"swarm volume use\": %s", p.lines.v[i]));
+    sw_strs_fini(&p.lines);
+    check_slots(&p);
+    for (size_t i = 0; i < p.lines.n; i++)
+        (void)check_warn(a, sw_strdup(p.lines.v[i]));
 }

@@ -207,15 +207,3 @@ void replicated_mounts_warn_reserve(const struct view *v, struct replicator *r,
             replicator_warn_of_reserve(r, name, size, spec->task->placement, out);
     }
 }
-
-void replicated_mounts_warn_removal(const struct view *v, uint64_t node, struct sw_strs *out)
-{
-    replicated_volume_each(r, v)
-    {
-        const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(v, r);
-
-        if (record->config->primary == node && record->degraded[0] != '\0' && out->n < WARNINGS_MAX)
-            sw_strs_take(out, sw_asprintf("node %s may have the only current copy of volume %s",
-                                          record->primary_hostname, r->name));
-    }
-}

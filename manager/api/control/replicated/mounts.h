@@ -20,8 +20,6 @@ void replicated_mounts_resolve(const struct view *v, Swarm__V1__ServiceSpec *spe
  * resolved @spec would create. */
 void replicated_mounts_warn_reserve(const struct view *v, struct replicator *r,
                                     const Swarm__V1__ServiceSpec *spec, struct sw_strs *out);
-/** replicated_mounts_warn_removal() - add a line to @out for each volume whose only current copy is on @node. */
-void replicated_mounts_warn_removal(const struct view *v, uint64_t node, struct sw_strs *out);
 /** replicated_mounts_warn_managers() - add a line to @out if there are too few managers for a failover. */
 void replicated_mounts_warn_managers(const struct view *v, struct sw_strs *out);
 

@@ -1,0 +1,157 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * task_mounts.c - anonymous volumes and paths of the host, whose data a service's next task may not find.
+ * Only what the nodes have reported counts, so an empty folder or a socket causes no warning. */
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "manager/storage/check/parts.h"
+#include "manager/view/service_labels.h"
+#include "manager/view/spec_compare.h"
+#include "manager/volume/folder.h"
+#include "manager/volume/policy.h"
+#include "manager/volume/record.h"
+#include "proto/data_mount.h"
+
+static bool is_declared(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__NodeMount *m)
+{
+    const struct sw_labels labels = service_labels(spec);
+    enum sw_mount_use use = sw_mount_use(&labels, m->target);
+
+    return use == SW_MOUNT_DISPOSABLE || (use == SW_MOUNT_SHARED && m->host_path[0] != '\0') ||
+           !sw_setting_value(SW_LABEL_FOLLOW_VOLUME, sw_label_get(&labels, SW_LABEL_FOLLOW_VOLUME));
+}
+
+static bool mounts_path(const Swarm__V1__ServiceSpec *spec, const char *path)
+{
+    const Swarm__V1__ContainerSpec *c = spec->task->container;
+
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        const char *own = data_mount_host_path(c->mounts[i]);
+
+        /* The node reports a template as it has expanded it. */
+        if (own != NULL && (strcmp(own, path) == 0 || strstr(own, "{{") != NULL))
+            return true;
+    }
+    return false;
+}
+
+static bool allows_other_node(const struct data_change *c, const struct view_node *node)
+{
+    sw_list_each(l, view_list(c->view, VIEW_NODE))
+    {
+        const struct view_object *o = sw_list_entry(l, struct view_object, link);
+
+        if (o != node->o && check_allows(c->next, o->msg))
+            return true;
+    }
+    return false;
+}
+
+static void check_anonymous(const struct data_change *c, const struct view_node *node,
+                            const Swarm__V1__NodeMount *m, struct data_answer *a)
+{
+    if (c->next == NULL)
+        (void)check_warn(a, sw_asprintf("removing service %s deletes the data in its anonymous "
+                                        "volume at %s on %s. A named volume would outlive it",
+                                        m->service, m->target, volume_node_name(node)));
+    else if (!m->ended && !spec_same_tasks(c->service->s->spec, c->next))
+        (void)check_warn(
+            a, sw_asprintf("the new tasks of service %s start without the data in its anonymous "
+                           "volume at %s. Save it with \"swarm volume export %s/%s\", or set the "
+                           "service label " SW_LABEL_MOUNT "%s=disposable",
+                           m->service, m->target, volume_node_name(node), m->volume, m->target));
+}
+
+static void check_path(const struct data_change *c, const struct view_node *node,
+                       const Swarm__V1__NodeMount *m, struct data_answer *a)
+{
+    const Swarm__V1__ServiceSpec *was = c->service->s->spec;
+    const char *name = volume_node_name(node);
+
+    if (c->next == NULL || m->ended || !mounts_path(was, m->host_path))
+        return;
+    if (!mounts_path(c->next, m->host_path))
+        (void)check_warn(a, sw_asprintf("service %s no longer mounts %s, whose data stays on %s",
+                                        m->service, m->host_path, name));
+    else if (!m->remote && volume_policy_follows(c->next) && !local_volume_any(c->next->task) &&
+             view_label(c->next->annotations, SW_LABEL_LOST_VOLUME) == NULL &&
+             (!spec_same_tasks(was, c->next) || a->evicts) && allows_other_node(c, node))
+        (void)check_warn(
+            a,
+            sw_asprintf("service %s has data in %s on %s, but its new tasks may start on other "
+                        "nodes. To keep them with it, set the service label " SW_LABEL_LOST_VOLUME
+                        "=wait; otherwise set " SW_LABEL_MOUNT "%s=disposable or shared",
+                        m->service, m->host_path, name, m->target));
+}
+
+/* A large service gets the lines of one node. Return: true if this one has caused any. */
+static bool check_node(const struct data_change *c, const struct view_node *node,
+                       struct data_answer *a)
+{
+    const Swarm__V1__NodeDescription *d = node != NULL ? node->n->description : NULL;
+    const Swarm__V1__ServiceSpec *spec = c->next != NULL ? c->next : c->service->s->spec;
+    const size_t before = a->warnings.n;
+
+    for (size_t i = 0; d != NULL && i < d->n_mounts; i++) {
+        const Swarm__V1__NodeMount *m = d->mounts[i];
+
+        if (m->content == SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA &&
+            strcmp(m->service, c->service->s->spec->annotations->name) == 0 &&
+            !is_declared(spec, m))
+            (m->host_path[0] == '\0' ? check_anonymous : check_path)(c, node, m, a);
+    }
+    return a->warnings.n > before;
+}
+
+void check_task_mounts(const struct data_change *c, struct data_answer *a)
+{
+    size_t n = 0;
+
+    for (struct sw_list *l = c->service->tasks.prev; l != &c->service->tasks; l = l->prev) {
+        if (n++ == 4 * CHECK_SLOTS_MAX ||
+            check_node(c, sw_list_entry(l, struct view_task, of_service)->node, a))
+            return;
+    }
+}
+
+static bool admits(const Swarm__V1__Node *node, const Swarm__V1__ServiceSpec *spec)
+{
+    return node->spec->availability != SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN &&
+           check_allows(spec, node);
+}
+
+static bool is_evicted(const struct data_change *c, const Swarm__V1__ServiceSpec *spec)
+{
+    Swarm__V1__Node next = *c->node->n;
+    Swarm__V1__NodeSpec next_spec = *c->next_node;
+
+    next.spec = &next_spec;
+    next.role = next_spec.desired_role;
+    return admits(c->node->n, spec) && !admits(&next, spec);
+}
+
+/* The tasks of a global service have nowhere else to go, so they leave nothing. */
+void check_node_mounts(const struct data_change *c, struct data_answer *a)
+{
+    const Swarm__V1__NodeDescription *d = c->node->n->description;
+
+    for (size_t i = 0; d != NULL && i < d->n_mounts; i++) {
+        const Swarm__V1__NodeMount *m = d->mounts[i];
+        const struct view_service *s =
+            view_as_service(view_by_name(c->view, VIEW_SERVICE, m->service));
+        const Swarm__V1__ServiceSpec *spec = s != NULL ? s->s->spec : NULL;
+        const bool is_path = m->host_path[0] != '\0';
+
+        if (s == NULL || m->content != SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA || m->remote ||
+            m->ended || !volume_policy_follows(spec) || is_declared(spec, m) ||
+            (is_path && folder_any(spec, spec->task)) ||
+            (c->next_node != NULL && !is_evicted(c, spec)))
+            continue;
+        (void)check_warn(
+            a,
+            sw_asprintf("service %s has data in %s%s on %s, which cannot go along with its task. "
+                        "Copy it by hand, or set the service label " SW_LABEL_MOUNT "%s=disposable",
+                        m->service, is_path ? "" : "its anonymous volume at ",
+                        is_path ? m->host_path : m->target, volume_node_name(c->node), m->target));
+    }
+}

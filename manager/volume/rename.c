@@ -1,0 +1,167 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/volume/rename.h"
+
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/rules/image_ref.h"
+#include "common/rules/label.h"
+#include "common/rules/service/volume.h"
+#include "manager/volume/shared_mount.h"
+
+#define RENAMED_FROM_MAX 8
+
+const struct view_service *rename_next_dropped(const struct view *v, const char **rest)
+{
+    while (*rest != NULL && **rest != '\0') {
+        size_t len = strcspn(*rest, ",");
+        SW_CLEANUP(sw_free_ptr) char *name = sw_strndup(*rest, len);
+        const struct view_object *o = view_by_name(v, VIEW_SERVICE, name);
+
+        *rest += len + ((*rest)[len] == ',');
+        if (o != NULL)
+            return view_as_service(o);
+    }
+    return NULL;
+}
+
+char *rename_image_name(const char *image)
+{
+    const char *name = sw_image_name_familiar(image);
+    char *copy = sw_strndup(name, strcspn(name, "@"));
+    char *colon = strrchr(copy, ':');
+
+    if (colon != NULL && strchr(colon, '/') == NULL) /* otherwise it precedes a port */
+        *colon = '\0';
+    return copy;
+}
+
+static bool has_same_words(char *const *a, size_t n_a, char *const *b, size_t n_b)
+{
+    for (size_t i = 0; i < n_a && n_a == n_b; i++) {
+        if (strcmp(a[i], b[i]) != 0)
+            return false;
+    }
+    return n_a == n_b;
+}
+
+bool rename_runs_same_program(const Swarm__V1__ServiceSpec *a, const Swarm__V1__ServiceSpec *b)
+{
+    const Swarm__V1__ContainerSpec *x = a->task->container;
+    const Swarm__V1__ContainerSpec *y = b->task->container;
+    SW_CLEANUP(sw_free_ptr) char *x_image = rename_image_name(x->image);
+    SW_CLEANUP(sw_free_ptr) char *y_image = rename_image_name(y->image);
+
+    return strcmp(x_image, y_image) == 0 &&
+           has_same_words(x->command, x->n_command, y->command, y->n_command) &&
+           has_same_words(x->args, x->n_args, y->args, y->n_args);
+}
+
+static void add_key(Swarm__V1__Service *s, uint64_t key)
+{
+    s->renamed_from = sw_realloc(s->renamed_from, (s->n_renamed_from + 1) * sizeof(key));
+    s->renamed_from[s->n_renamed_from++] = key;
+}
+
+static void add_if_same(Swarm__V1__Service *s, const struct view_service *old)
+{
+    if (s->n_renamed_from < RENAMED_FROM_MAX && shared_mount_find(s->spec, old->s->spec) != NULL &&
+        rename_runs_same_program(s->spec, old->s->spec))
+        add_key(s, old->o->key);
+}
+
+static bool has_mount_for_one_writer(const Swarm__V1__ServiceSpec *spec)
+{
+    return shared_mount_find(spec, spec) != NULL;
+}
+
+void rename_begin(const struct view *v, Swarm__V1__Service *s, const char *dropped, int64_t now_ns)
+{
+    const char *stack = view_label(s->spec->annotations, SW_LABEL_STACK);
+    const struct view_service *old;
+
+    for (const char *rest = dropped; (old = rename_next_dropped(v, &rest)) != NULL;)
+        add_if_same(s, old);
+    if (dropped != NULL || stack == NULL || !has_mount_for_one_writer(s->spec))
+        return;
+    sw_list_each(l, view_list(v, VIEW_SERVICE))
+    {
+        const char *its_stack;
+
+        old = view_as_service(sw_list_entry(l, struct view_object, link));
+        if ((int64_t)old->s->meta->updated_ns > now_ns - RENAME_DEPLOY_NS)
+            continue;
+        its_stack = view_label(old->s->spec->annotations, SW_LABEL_STACK);
+        if (its_stack != NULL && strcmp(its_stack, stack) == 0)
+            add_if_same(s, old);
+    }
+    s->rename_presumed = s->n_renamed_from > 0;
+}
+
+bool rename_is_dropped(const struct view *v, const char *dropped, uint64_t key)
+{
+    const struct view_service *s;
+
+    while ((s = rename_next_dropped(v, &dropped)) != NULL && s->o->key != key)
+        continue;
+    return s != NULL;
+}
+
+void rename_continue(const struct view *v, Swarm__V1__Service *s, const Swarm__V1__Service *was,
+                     const char *dropped)
+{
+    s->n_renamed_from = 0;
+    for (size_t i = 0; i < was->n_renamed_from; i++) {
+        const struct view_service *old = view_service(v, was->renamed_from[i]);
+
+        /* Once the tasks have been let go, they must not be held again. */
+        if (old != NULL && shared_mount_find(s->spec, old->s->spec) != NULL &&
+            (dropped == NULL || rename_is_dropped(v, dropped, old->o->key)))
+            add_key(s, old->o->key);
+    }
+    s->rename_presumed = was->rename_presumed && dropped == NULL && s->n_renamed_from > 0;
+}
+
+void rename_note_update(const struct view *v, const struct view_service *s, int64_t now_ns,
+                        struct txn *x)
+{
+    const struct sw_list *all = view_list(v, VIEW_SERVICE);
+
+    for (struct sw_list *l = all->prev; l != &s->o->link; l = l->prev) {
+        const struct view_service *later =
+            view_as_service(sw_list_entry(l, struct view_object, link));
+
+        if ((int64_t)later->s->meta->created_ns < now_ns - RENAME_DEPLOY_NS)
+            return;
+        for (size_t i = 0; later->s->rename_presumed && i < later->s->n_renamed_from; i++) {
+            Swarm__V1__Service *copy;
+
+            if (later->s->renamed_from[i] != s->o->key)
+                continue;
+            copy = txn_edit_service(x, later);
+            copy->renamed_from[i] = copy->renamed_from[--copy->n_renamed_from];
+            break;
+        }
+    }
+}
+
+bool rename_holds(const struct view *v, const Swarm__V1__Service *s, struct sw_buf *why)
+{
+    for (size_t i = 0; i < s->n_renamed_from; i++) {
+        const struct view_service *old = view_service(v, s->renamed_from[i]);
+        const Swarm__V1__Mount *m = old != NULL ? shared_mount_find(s->spec, old->s->spec) : NULL;
+        SW_CLEANUP(sw_free_ptr) char *place = m != NULL ? shared_mount_describe(m) : NULL;
+
+        if (m == NULL)
+            continue;
+        sw_buf_printf(
+            why,
+            "waiting until service %s is removed, which %s no longer in the stack file and writes "
+            "to %s with the same program: deploy with --prune. To run both, set the service "
+            "label " SW_LABEL_MOUNT "%s=shared",
+            old->s->spec->annotations->name, s->rename_presumed ? "seems to be" : "is", place,
+            m->target);
+        return true;
+    }
+    return false;
+}

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * rename.h - keeps a service that was renamed in a stack file from becoming a second writer. Pure.
+ *
+ * A deploy without --prune leaves the service with the old name running. A new service is taken for a
+ * dropped one under another name if both write to the same directory with the same command and image name.
+ * Its tasks then stay pending while the old one exists and they have that directory in common.
+ *
+ * Our client says which services its file has dropped. Docker's does not, but it updates every service of
+ * the file. A service of the same stack is therefore presumed to be dropped if nobody has changed it within
+ * RENAME_DEPLOY_NS before the new one is created, and nobody updates it within that time afterwards.
+ *
+ * A @dropped argument is a list of service names with commas, or NULL if the client has sent none. */
+#ifndef SWARM_MANAGER_VOLUME_RENAME_H
+#define SWARM_MANAGER_VOLUME_RENAME_H
+
+#include "common/base/buf.h"
+#include "common/base/time.h"
+#include "manager/view/txn.h"
+
+#define RENAME_DEPLOY_NS (300 * SW_NS_PER_S) /* the longest deploy that is expected */
+
+/** rename_begin() - set renamed_from in @s, which is about to be created. If @dropped is NULL and @s is in a
+ * stack and has a writable mount, it reads all services. */
+void rename_begin(const struct view *v, Swarm__V1__Service *s, const char *dropped, int64_t now_ns);
+
+/** rename_continue() - set renamed_from in @s, the next version of @was: a service that the file has again
+ * is no longer waited for. An update never begins a wait, because the tasks may already run. */
+void rename_continue(const struct view *v, Swarm__V1__Service *s, const Swarm__V1__Service *was,
+                     const char *dropped);
+
+/** rename_note_update() - a user updates @s. In @x, end the waits for it that were only presumed. It reads the
+ * services that were created within RENAME_DEPLOY_NS. */
+void rename_note_update(const struct view *v, const struct view_service *s, int64_t now_ns,
+                        struct txn *x);
+
+/** rename_holds() - true if the tasks of @s must wait, with the reason and the way out appended to @why. */
+bool rename_holds(const struct view *v, const Swarm__V1__Service *s, struct sw_buf *why);
+
+/** rename_runs_same_program() - true if both have the same command and image name, whatever the tag. */
+bool rename_runs_same_program(const Swarm__V1__ServiceSpec *a, const Swarm__V1__ServiceSpec *b);
+/** rename_image_name() - @image without tag and digest, and as short as it can be; for sw_free(). */
+char *rename_image_name(const char *image);
+
+/** rename_next_dropped() - iterate over the existing services of a @dropped list, from *@rest = @dropped.
+ * Return: NULL at the end. */
+const struct view_service *rename_next_dropped(const struct view *v, const char **rest);
+/** rename_is_dropped() - true if the service with @key is in the list @dropped. */
+bool rename_is_dropped(const struct view *v, const char *dropped, uint64_t key);
+
+#endif

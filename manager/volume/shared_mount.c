@@ -1,0 +1,80 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/volume/shared_mount.h"
+
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/rules/limit.h"
+#include "common/rules/service/volume.h"
+#include "manager/view/service_labels.h"
+#include "proto/data_mount.h"
+
+#define SHARED_MOUNTS_MAX 64 /* each is compared with all mounts of the other service */
+
+/* Only the slot and the node can be the same for the tasks of two services. */
+static bool is_own_to_service(const char *source)
+{
+    const char *template = strstr(source, "{{");
+
+    return template != NULL &&
+           (strstr(template, ".Service.") != NULL || strstr(template, ".Task.ID") != NULL ||
+            strstr(template, ".Task.Name") != NULL);
+}
+
+bool shared_mount_needs_one_writer(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Mount *m)
+{
+    const struct sw_labels labels = service_labels(spec);
+
+    return !m->read_only && m->source[0] != '\0' && data_mount_kind(m) != DATA_MOUNT_NONE &&
+           !is_own_to_service(m->source) && sw_mount_use(&labels, m->target) == SW_MOUNT_DATA;
+}
+
+static bool is_same_path(const char *a, const char *b)
+{
+    while (*a != '\0' && *a == *b)
+        a++, b++;
+    return a[strspn(a, "/")] == '\0' && b[strspn(b, "/")] == '\0';
+}
+
+static bool is_same_directory(const Swarm__V1__Mount *a, const Swarm__V1__Mount *b)
+{
+    const char *path = data_mount_host_path(a);
+
+    if (a->volume_subpath[0] != '\0' && b->volume_subpath[0] != '\0' &&
+        !is_same_path(a->volume_subpath, b->volume_subpath))
+        return false;
+    if (a->type == b->type && strcmp(a->source, b->source) == 0)
+        return true;
+    return path != NULL && data_mount_host_path(b) != NULL &&
+           is_same_path(path, data_mount_host_path(b));
+}
+
+bool shared_mount_is_written_by(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Mount *m)
+{
+    const Swarm__V1__ContainerSpec *c = spec->task->container;
+
+    for (size_t i = 0; i < c->n_mounts && i < SW_MOUNTS_MAX; i++) {
+        if (is_same_directory(m, c->mounts[i]) && shared_mount_needs_one_writer(spec, c->mounts[i]))
+            return true;
+    }
+    return false;
+}
+
+const Swarm__V1__Mount *shared_mount_find(const Swarm__V1__ServiceSpec *spec,
+                                          const Swarm__V1__ServiceSpec *other)
+{
+    const Swarm__V1__ContainerSpec *c = spec->task->container;
+
+    for (size_t i = 0; i < c->n_mounts && i < SHARED_MOUNTS_MAX; i++) {
+        if (shared_mount_needs_one_writer(spec, c->mounts[i]) &&
+            shared_mount_is_written_by(other, c->mounts[i]))
+            return c->mounts[i];
+    }
+    return NULL;
+}
+
+char *shared_mount_describe(const Swarm__V1__Mount *m)
+{
+    return sw_asprintf("%s%s", m->type == SWARM__V1__MOUNT__TYPE__VOLUME ? "volume " : "",
+                       m->source);
+}

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * shared_mount.h - whether the mounts of two services are the same directory on a node. Pure. */
+#ifndef SWARM_MANAGER_VOLUME_SHARED_MOUNT_H
+#define SWARM_MANAGER_VOLUME_SHARED_MOUNT_H
+
+#include "manager/view/view.h"
+
+/** shared_mount_needs_one_writer() - true if @m, a mount of @spec, is writable, can hold data that another
+ * service could mount too, and is declared neither shared nor disposable. */
+bool shared_mount_needs_one_writer(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Mount *m);
+
+/** shared_mount_is_written_by() - true if @spec has such a mount of the same directory as @m, for which
+ * that holds too. */
+bool shared_mount_is_written_by(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Mount *m);
+
+/** shared_mount_find() - the first mount of @spec that needs one writer and is written by @other,
+ * borrowed; or NULL. */
+const Swarm__V1__Mount *shared_mount_find(const Swarm__V1__ServiceSpec *spec,
+                                          const Swarm__V1__ServiceSpec *other);
+
+/** shared_mount_describe() - "volume NAME", or the path of a bind mount; for sw_free(). */
+char *shared_mount_describe(const Swarm__V1__Mount *m);
+
+#endif

@@ -1,0 +1,77 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Changes that would leave or share a service's data: what the clients print, and what then runs."""
+import json
+
+import pytest
+
+from helpers.cli import swarm
+from helpers.lab import make_lab, wait_for
+from helpers.moving_database import DEBIAN, SERVER, Database
+from helpers.task_files import QUICK
+
+
+@pytest.fixture(scope="module")
+def lab():
+    lab = make_lab("check", 2, managers=1)
+    try:
+        yield lab
+    finally:
+        lab.down()
+
+
+def stack_file(folder, name, volumes, command=("sleep", "9999"), top=None, **labels):
+    path = folder / "stack.json"
+    path.write_text(json.dumps({
+        "services": {name: {"image": "busybox:1", "command": [word.replace("$", "$$") for word in command],
+                            "volumes": volumes, "stop_grace_period": "0s",
+                            "deploy": {"update_config": {"monitor": "1ms"}, "labels": labels}}},
+        "volumes": top or {volumes[0].split(":")[0]: {}}}))
+    return "--resolve-image", "never", "-c", str(path)
+
+
+def test_renamed_database_starts_only_when_the_old_one_is_gone(lab, tmp_path):
+    db = Database(lab, 2, "--label", "com.docker.stack.namespace=shop", "--stop-grace-period", "30s")
+    try:
+        db.start_bench()
+        binds = [",".join(m.split(",")[1:3]).replace("source=", "").replace(",target=", ":") + ":ro" for m in DEBIAN]
+        file = stack_file(tmp_path, "postgres", ["pgdata:/data", *binds], ("sh", "-c", SERVER),
+                          {"pgdata": {"external": True}})
+        assert "is waiting until service db is removed" in swarm(lab, "stack", "diff", *file, "shop").stdout
+        assert "waiting" not in swarm(lab, "stack", "diff", "--prune", *file, "shop").stdout
+        for waiting in "--wait", "--detach=false":
+            said = swarm(lab, "stack", "deploy", waiting, *file, "shop", fails=True, timeout=30).stderr
+            assert "volume pgdata" in said and "--prune" in said.splitlines()[-1]
+        assert "--prune" in lab.docker("service", "update", "--detach=false", "shop_postgres", check=False).stderr
+        assert [t.get("NodeID") for t in lab.tasks("shop_postgres")] == [None]
+        assert "No changes" in swarm(lab, "stack", "diff", *file, "shop").stdout
+
+        swarm(lab, "stack", "deploy", "--prune", "--wait", *file, "shop")
+        db.service = "shop_postgres"
+        assert db.wait_ready() == 2
+        db.check()
+    finally:
+        db.close()
+        swarm(lab, "stack", "rm", "shop")
+
+
+def test_renamed_volume_is_named_by_every_client_and_fails_the_wait(lab, tmp_path):
+    wait = {"swarm.lost-volume": "wait"}
+    assert not swarm(lab, "stack", "deploy", "--wait", *stack_file(tmp_path, "db", ["one:/data"], **wait), "s").stderr
+    file = stack_file(tmp_path, "db", ["two:/data"], **wait)
+    assert "its data stays in volume s_one on node" in swarm(lab, "stack", "diff", *file, "s").stdout
+    assert "stays in volume s_one" in swarm(lab, "stack", "deploy", "--wait", *file, "s", fails=True).stderr
+    wait_for("the new task", lambda: any("s_two" in str(t["Spec"]) for t in lab.running("s_db")))
+    said = lab.docker("service", "update", "-d", "--mount-add", "source=three,target=/data", "s_db").stderr
+    assert "stays in volume s_two" in said
+    swarm(lab, "stack", "rm", "s")
+
+
+def test_wait_fails_if_a_task_has_started_without_its_data(lab):
+    swarm(lab, "service", "create", *QUICK, "--name", "files", "--constraint", "node.hostname==node1",
+          "--mount", "source=files,target=/data", "busybox:1", "sleep", "9999")
+    lab.wait_running("files", 1)
+    said = swarm(lab, "service", "update", "--wait", "--constraint-rm", "node.hostname==node1", "--constraint-add",
+                 "node.hostname==node2", "files", fails=True).stderr
+    assert "volume files is on node1" in said and "a task has started without its data" in said
+    swarm(lab, "volume", "use", "node2/files")
+    swarm(lab, "service", "update", "--wait", "files")

@@ -1,0 +1,366 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <stdio.h>
+
+#include "common/rules/label.h"
+#include "manager/storage/check/check.h"
+#include "manager/volume/rename.h"
+#include "tests/unit/manager/volume/fixture.h"
+
+static char answered[4096];
+static bool without_data;
+
+/* Return: the warnings, one on each line. */
+static const char *ask(struct data_change c)
+{
+    SW_CLEANUP(data_answer_fini) struct data_answer a = { 0 };
+    size_t len = 0;
+
+    c.view = m.view;
+    c.now_ns = m.now_ns;
+    data_check(&c, &a);
+    answered[0] = '\0';
+    for (size_t i = 0; i < a.warnings.n; i++)
+        len += (size_t)snprintf(answered + len, sizeof(answered) - len, "%s\n", a.warnings.v[i]);
+    without_data = a.without_data != NULL;
+    return answered;
+}
+
+/* @s is freed. It is an update if a service has its name. */
+static const char *ask_about(Swarm__V1__Service *s, const char *dropped)
+{
+    const struct view_object *o = view_by_name(m.view, VIEW_SERVICE, s->spec->annotations->name);
+
+    ask((struct data_change){ .service = view_as_service(o), .next = s->spec, .dropped = dropped });
+    pb_free(s);
+    return answered;
+}
+
+static void expect(const char *text, const char *part)
+{
+    if (strstr(text, part) == NULL)
+        fail_msg("\"%s\" is not in \"%s\"", part, text);
+}
+
+static Swarm__V1__Mount *last_mount(Swarm__V1__Service *s)
+{
+    return s->spec->task->container->mounts[s->spec->task->container->n_mounts - 1];
+}
+
+/* A service in the stack that its name begins with. A @source with a slash is a path of the host. */
+static Swarm__V1__Service *with(const char *name, const char *source)
+{
+    Swarm__V1__Service *s = mounting(build_service(name, 1), source);
+    SW_CLEANUP(sw_free_ptr) char *stack = sw_strndup(name, strcspn(name, "_"));
+
+    build_image(s, "postgres:16");
+    build_label(s, SW_LABEL_STACK, stack);
+    pb_set_string(&last_mount(s)->target, "/data");
+    if (source[0] == '/')
+        last_mount(s)->type = SWARM__V1__MOUNT__TYPE__BIND;
+    return s;
+}
+
+static Swarm__V1__Service *labelled(Swarm__V1__Service *s, const char *key, const char *value)
+{
+    build_label(s, key, value);
+    return s;
+}
+
+static Swarm__V1__Service *imaged(Swarm__V1__Service *s, const char *image)
+{
+    build_image(s, image);
+    return s;
+}
+
+static Swarm__V1__Service *waiting(Swarm__V1__Service *s)
+{
+    return labelled(s, "swarm.lost-volume", "wait");
+}
+
+static uint64_t deploy(Swarm__V1__Service *s, const char *dropped)
+{
+    uint64_t key;
+
+    rename_begin(m.view, s, dropped, m.now_ns);
+    key = model_create(&m, VIEW_SERVICE, s);
+    run();
+    return key;
+}
+
+static bool runs(uint64_t service)
+{
+    return status_state(task(service, 1)) == TASK_STATE(RUNNING);
+}
+
+static void report_mount(uint64_t service, const char *host_path, Swarm__V1__MountContent content)
+{
+    struct txn *x = model_begin(&m);
+    Swarm__V1__NodeDescription *d = describe(x, task(service, 1)->node);
+    Swarm__V1__NodeMount *mount = pb_new(&swarm__v1__node_mount__descriptor);
+
+    pb_set_string(&mount->service, view_service(m.view, service)->s->spec->annotations->name);
+    pb_set_string(&mount->target, "/data");
+    pb_set_string(&mount->host_path, host_path);
+    pb_set_string(&mount->volume, host_path[0] == '\0' ? "0123" : "");
+    mount->content = content;
+    pb_add(&d->n_mounts, &d->mounts, mount);
+    model_commit(&m, x);
+}
+
+/* ---- data that is left ----------------------------------------------------------------------- */
+
+static void renamed_volume_names_the_data_that_stays(void **state)
+{
+    (void)state;
+    deploy(with("s_db", "s_old"), "");
+    assert_string_equal(ask_about(with("s_db", "s_old"), ""), "");
+    assert_string_equal(ask_about(with("s_db", "s_new"), ""),
+                        "service s_db starts with the new, empty volume s_new at /data, and its "
+                        "data stays in volume s_old on n0. To continue with that data, mount s_old "
+                        "instead (in a stack file, give the volume \"name: s_old\")\n");
+    assert_false(without_data);
+    ask_about(waiting(with("s_db", "s_new")), "");
+    assert_true(without_data);
+    assert_string_equal(
+        ask_about(labelled(with("s_db", "s_new"), "swarm.mount./data/", "disposable"), ""), "");
+}
+
+static void switch_to_an_existing_volume_is_no_start_without_data(void **state)
+{
+    (void)state;
+    deploy(with("s_db", "s_old"), "");
+    report(n[1], "imported", IDENTITY(.id = 7, .imported_ns = 1));
+    assert_string_equal(ask_about(waiting(with("s_db", "imported")), ""),
+                        "service s_db no longer mounts volume s_old, whose data stays on n0 until "
+                        "you remove it\n");
+    assert_false(without_data);
+}
+
+static void volume_of_a_slot_is_found_by_its_template(void **state)
+{
+    (void)state;
+    deploy(with("s_db", "old-{{.Task.Slot}}"), "");
+    expect(ask_about(with("s_db", "new-{{.Task.Slot}}"), ""), "stays in volume old-1 on n0");
+}
+
+static void renamed_stack_names_the_volume_of_the_former_one(void **state)
+{
+    uint64_t db = deploy(with("old_db", "old_data"), "");
+
+    (void)state;
+    assert_string_equal(ask_about(with("new_db", "new_data"), ""), "");
+    expect(ask_about(waiting(with("new_db", "new_data")), ""), "in volume old_data on n0");
+    model_delete(&m, db);
+    run();
+    expect(ask_about(with("new_db", "new_data"), ""), "service old_db's data stays in volume");
+    assert_string_equal(ask_about(with("new_web", "new_data"), ""), "");
+    assert_string_equal(ask_about(with("old_db", "old_data"), ""), "");
+}
+
+static void service_and_volume_are_renamed_together(void **state)
+{
+    (void)state;
+    deploy(with("s_db", "s_db"), "");
+    expect(ask_about(with("s_pg", "s_pg"), "s_db"), "service s_db's data stays in volume s_db");
+    assert_string_equal(ask_about(imaged(with("s_pg", "s_pg"), "redis"), "s_db"), "");
+}
+
+static void update_warns_of_a_folder_only_if_it_has_data(void **state)
+{
+    uint64_t db = deploy(with("s_db", "/srv/db"), "");
+
+    (void)state;
+    report_mount(db, "/srv/db", SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY);
+    assert_string_equal(ask_about(imaged(with("s_db", "/srv/db"), "postgres:17"), ""), "");
+    report_mount(db, "/srv/db", SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA);
+    assert_string_equal(ask_about(with("s_db", "/srv/db"), ""), "");
+    expect(ask_about(imaged(with("s_db", "/srv/db"), "postgres:17"), ""),
+           "service s_db has data in /srv/db on n0, but its new tasks may start on other nodes");
+    assert_string_equal(ask_about(waiting(imaged(with("s_db", "/srv/db"), "postgres:17")), ""), "");
+    assert_string_equal(ask_about(labelled(imaged(with("s_db", "/srv/db"), "postgres:17"),
+                                           "swarm.mount./data", "Shared"),
+                                  ""),
+                        "");
+    expect(ask_about(with("s_db", "/srv/pg"), ""), "no longer mounts /srv/db, whose data stays");
+    expect(ask((struct data_change){ .node = view_node(m.view, n[0]) }),
+           "service s_db has data in /srv/db on n0");
+}
+
+static void anonymous_volume_is_named_before_an_update_and_a_removal(void **state)
+{
+    uint64_t db = deploy(with("s_db", ""), "");
+
+    (void)state;
+    assert_string_equal(ask((struct data_change){ .service = view_service(m.view, db) }), "");
+    report_mount(db, "", SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA);
+    expect(ask_about(with("s_db", "named"), ""), "\"swarm volume export n0/0123\"");
+    expect(ask((struct data_change){ .service = view_service(m.view, db) }),
+           "removing service s_db deletes the data in its anonymous volume at /data on n0");
+}
+
+/* ---- data that is shared --------------------------------------------------------------------- */
+
+static void second_writer_is_warned_of_once(void **state)
+{
+    Swarm__V1__Service *s = with("t_reader", "data");
+
+    (void)state;
+    deploy(with("s_db", "data"), "");
+    expect(ask_about(with("t_db", "data"), ""), "services t_db and s_db both write to volume data");
+    last_mount(s)->read_only = true;
+    assert_string_equal(ask_about(s, ""), "");
+    assert_string_equal(
+        ask_about(labelled(with("t_db", "data"), "swarm.mount./data", "shared"), ""), "");
+    assert_true(runs(deploy(with("t_db", "data"), "")));
+    assert_string_equal(ask_about(imaged(with("t_db", "data"), "postgres:17"), ""), "");
+}
+
+static void system_paths_and_separate_nodes_are_not_shared(void **state)
+{
+    Swarm__V1__Service *s = with("t_db", "/srv/db/");
+
+    (void)state;
+    deploy(with("s_agent", "/var/run/docker.sock"), "");
+    assert_string_equal(ask_about(with("s_other", "/var/run/docker.sock"), "s_agent"), "");
+    deploy(on_n2(with("s_db", "/srv/db")), "");
+    expect(ask_about(with("t_db", "/srv/db/"), ""), "both write to /srv/db/");
+    build_constraint(s, "node.hostname!=n2");
+    assert_string_equal(ask_about(s, ""), "");
+    deploy(with("s_own", "{{.Service.Name}}"), "");
+    assert_string_equal(ask_about(with("t_own", "{{.Service.Name}}"), ""), "");
+}
+
+static void renamed_service_waits_until_the_old_one_is_gone(void **state)
+{
+    uint64_t db = deploy(with("s_db", "data"), "");
+    uint64_t node = task(db, 1)->node;
+    uint64_t pg;
+
+    (void)state;
+    assert_string_equal(
+        ask_about(imaged(with("s_pg", "data"), "docker.io/library/postgres:17@sha256:0"), "x,s_db"),
+        "service s_pg is waiting until service s_db is removed, which is no longer in the stack "
+        "file and writes to volume data with the same program: deploy with --prune. To run both, "
+        "set the service label swarm.mount./data=shared\n");
+    pg = deploy(imaged(with("s_pg", "data"), "postgres:17"), "s_db");
+    pass(3600);
+    model_new_leader(&m);
+    run();
+    assert_int_equal(task(pg, 1)->node, 0);
+    expect(task(pg, 1)->status->err, "deploy with --prune");
+    model_delete(&m, db);
+    run();
+    assert_true(runs(pg));
+    assert_int_equal(task(pg, 1)->node, node);
+}
+
+static void other_program_or_a_service_of_the_file_is_no_rename(void **state)
+{
+    Swarm__V1__Service *s = with("s_dump", "data");
+    Swarm__V1__ContainerSpec *c = s->spec->task->container;
+
+    (void)state;
+    deploy(with("s_db", "data"), "");
+    pass(3600);
+    pb_add(&c->n_args, &c->args, sw_strdup("pg_dump"));
+    assert_true(runs(deploy(s, "s_db")));
+    assert_true(runs(deploy(imaged(with("s_a", "data"), "host:5000/postgres"), "s_db")));
+    assert_true(runs(deploy(with("s_twin", "data"), "")));
+}
+
+static void file_that_has_both_services_again_ends_the_wait(void **state)
+{
+    uint64_t pg;
+    Swarm__V1__Service *s;
+
+    (void)state;
+    deploy(with("s_db", "data"), "");
+    pg = deploy(with("s_pg", "data"), "s_db");
+    expect(ask_about(with("s_pg", "data"), NULL), "is waiting until service s_db is removed");
+    expect(ask_about(with("s_pg", "data"), ""), "services s_pg and s_db both write");
+    s = model_edit(&m, pg);
+    rename_continue(m.view, s, view_service(m.view, pg)->s, "");
+    model_update(&m, s);
+    run();
+    assert_true(runs(pg));
+}
+
+static void note_update(uint64_t service)
+{
+    struct txn *x = model_begin(&m);
+
+    rename_note_update(m.view, view_service(m.view, service), m.now_ns, x);
+    (void)txn_edit_service(x, view_service(m.view, service));
+    model_commit(&m, x);
+    run();
+}
+
+static void rename_by_dockers_client_is_presumed_unless_the_deploy_updates_both(void **state)
+{
+    uint64_t db = deploy(with("s_db", "data"), NULL);
+    uint64_t twin, pg;
+
+    (void)state;
+    twin = deploy(with("s_twin", "data"), NULL);
+    assert_true(runs(twin));
+    model_delete(&m, twin);
+    pass(600);
+    assert_true(runs(deploy(with("t_db", "data"), NULL)));
+    twin = deploy(with("s_twin", "data"), NULL);
+    assert_false(runs(twin));
+    note_update(db);
+    assert_true(runs(twin));
+    model_delete(&m, twin);
+    pass(600);
+    pg = deploy(with("s_pg", "data"), NULL);
+    pass(600);
+    note_update(db);
+    assert_false(runs(pg));
+}
+
+static void update_of_the_old_service_does_not_end_a_known_rename(void **state)
+{
+    uint64_t db = deploy(with("s_db", "data"), "");
+    uint64_t pg = deploy(with("s_pg", "data"), "s_db");
+
+    (void)state;
+    note_update(db);
+    assert_false(runs(pg));
+}
+
+static void renamed_service_waits_for_the_stopping_task_in_its_folder(void **state)
+{
+    uint64_t db = deploy(with("s_db", "/srv/db"), "");
+    uint64_t pg;
+
+    (void)state;
+    model_delete(&m, db);
+    pg = model_create(&m, VIEW_SERVICE, with("s_pg", "/srv/db"));
+    model_settle(&m);
+    expect(task(pg, 1)->status->err, "is still stopping");
+    run();
+    assert_true(runs(pg));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        T(renamed_volume_names_the_data_that_stays),
+        T(switch_to_an_existing_volume_is_no_start_without_data),
+        T(volume_of_a_slot_is_found_by_its_template),
+        T(renamed_stack_names_the_volume_of_the_former_one),
+        T(service_and_volume_are_renamed_together),
+        T(update_warns_of_a_folder_only_if_it_has_data),
+        T(anonymous_volume_is_named_before_an_update_and_a_removal),
+        T(second_writer_is_warned_of_once),
+        T(system_paths_and_separate_nodes_are_not_shared),
+        T(renamed_service_waits_until_the_old_one_is_gone),
+        T(other_program_or_a_service_of_the_file_is_no_rename),
+        T(file_that_has_both_services_again_ends_the_wait),
+        T(rename_by_dockers_client_is_presumed_unless_the_deploy_updates_both),
+        T(update_of_the_old_service_does_not_end_a_known_rename),
+        T(renamed_service_waits_for_the_stopping_task_in_its_folder),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
