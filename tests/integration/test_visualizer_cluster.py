@@ -265,6 +265,7 @@ def test_last_hour_survives_a_kill_of_the_manager(lab, chrome):
     assert b"crasher" not in file.read_bytes()
 
     lab.run("kill", 1, "swarm-manager")
+    wait_for("the state is loaded", lambda: get(1, "/state.json")[0] == 200, 60)
     after = wait_for("the history is back", lambda: (s := state())["kept"] == before["kept"] and any(
         span["kind"] == "gap" for span in s["spans"]) and s, 60)
     assert loop in after["spans"]
