@@ -8,7 +8,7 @@ foreach(dir base/problem base/disk base/hook base/event
             container/cdi container/logger container
             storage/backup storage/move storage/replication storage/plugin
             https/acme https/proxy
-            cluster/task cluster/session cluster/worker cluster/diagnose cluster/member cluster/adapters
+            cluster/task cluster/session cluster/worker cluster/mounts cluster/diagnose cluster/member cluster/adapters
             build build/buildkit
             api/tls api/socket api/audit api/metrics api
             daemon/dockerd daemon/preflight daemon)

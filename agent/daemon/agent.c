@@ -30,6 +30,7 @@
 #include "agent/cluster/adapters/webhook_requests.h"
 #include "agent/cluster/member/member.h"
 #include "agent/cluster/member/topic.h"
+#include "agent/cluster/mounts/mounts.h"
 #include "agent/cluster/session/content.h"
 #include "agent/cluster/session/session.h"
 #include "agent/cluster/worker/worker.h"
@@ -103,6 +104,7 @@ struct agent {
     struct buildkit *buildkit;
     struct proxy *proxy;
     struct worker *worker;
+    struct task_mounts *mounts;
     struct member *member;
     struct managed_plugins *managed_plugins;
     struct health *health;
@@ -129,6 +131,7 @@ static void report(void *arg, uint64_t task, const Swarm__V1__TaskStatus *status
     if (a->health != NULL && (status->state == SWARM__V1__TASK_STATE__TASK_FAILED ||
                               status->state == SWARM__V1__TASK_STATE__TASK_REJECTED))
         health_task_failed(a->health);
+    task_mounts_refresh(a->mounts);
     sw_timer_start(&a->tidy, TIDY_MS);
 }
 
@@ -250,6 +253,12 @@ static void describe_again(void *arg)
         member_describe(a->member);
 }
 
+static void on_volumes_changed(void *arg)
+{
+    describe_again(arg);
+    task_mounts_refresh(((struct agent *)arg)->mounts);
+}
+
 /* A helper that outlives swarmd must leave the cgroup of its unit. */
 static void on_program_started(void *arg, int pid)
 {
@@ -293,6 +302,7 @@ static void on_worker_started(void *arg)
     node_backup_start(a->backup);
     a->addresses =
         floating_addresses_start(a->loop, a->o.state_dir, a->o.hook_dir, a->o.policy, a->member);
+    task_mounts_start(a->mounts, a->worker);
     member_start(a->member);
     release_api(a);
     sw_timer_start(&a->tidy, TIDY_MS);
@@ -420,6 +430,7 @@ static int open_member(struct agent *a, struct sw_err *err)
         .net = a->net,
         .worker = a->worker,
         .volumes = a->volumes,
+        .mounts = a->mounts,
         .plugins = a->plugins,
         .proxy = https_proxy_hooks(a->proxy),
         .backup_method = api_backup_method(&a->api),
@@ -545,7 +556,7 @@ static int build_volumes(struct agent *a, struct sw_err *err)
                                  .plugins = a->plugins,
                                  .users = volume_users_of,
                                  .has_ended = task_has_ended,
-                                 .on_change = describe_again,
+                                 .on_change = on_volumes_changed,
                                  .arg = a };
 
     (void)snprintf(dir, sizeof(dir), "%s/volumes", a->o.state_dir);
@@ -571,6 +582,44 @@ static int store_stamp(void *arg, const Swarm__V1__VolumeClaim *claim, struct sw
 static void store_writer(void *arg, const Swarm__V1__VolumeClaim *claim)
 {
     volume_store_writer(((struct agent *)arg)->volumes, claim);
+}
+
+static void keep_anonymous_volumes(void *arg, const struct worker_task *t)
+{
+    task_mounts_keep(((struct agent *)arg)->mounts, t);
+}
+
+static void report_kept_volumes(void *arg, const Swarm__V1__ServicePaths *paths)
+{
+    member_report_topic(((const struct agent *)arg)->member, SW_TOPIC_KEPT_VOLUMES, paths);
+}
+
+static void release_kept_volumes(void *arg, const void *paths, bool new_session)
+{
+    task_mounts_release(((struct agent *)arg)->mounts, paths, new_session);
+}
+
+static void end_kept_volumes(void *arg)
+{
+    task_mounts_on_left(((struct agent *)arg)->mounts);
+}
+
+static void build_mounts(struct agent *a)
+{
+    const struct task_mounts_options o = { .loop = a->loop,
+                                           .state_dir = a->o.state_dir,
+                                           .images = a->images,
+                                           .volumes = a->volumes,
+                                           .on_change = describe_again,
+                                           .report = report_kept_volumes,
+                                           .arg = a };
+    const struct member_topic topic = { .on_desired = release_kept_volumes,
+                                        .on_left = end_kept_volumes,
+                                        .desired_type = &swarm__v1__service_paths__descriptor,
+                                        .arg = a };
+
+    a->mounts = task_mounts_new(&o);
+    member_set_topic(a->member, SW_TOPIC_KEPT_VOLUMES, &topic);
 }
 
 static bool is_plugin_sandbox(void *arg, const char *id)
@@ -615,6 +664,7 @@ static int build_containers(struct agent *a, struct sw_err *err)
         .check_claim = check_claim,
         .store_stamp = store_stamp,
         .store_writer = store_writer,
+        .before_removal = keep_anonymous_volumes,
         .arg = a,
     };
     int r;
@@ -885,6 +935,8 @@ int agent_new(struct agent **out, uv_loop_t *loop, const struct agent_options *o
     if (r == 0)
         r = build_volumes(a, err);
     if (r == 0)
+        build_mounts(a);
+    if (r == 0)
         r = build_containers(a, err);
     if (r == 0)
         r = build_builds(a, err);
@@ -936,6 +988,7 @@ static void on_end(void *arg)
     a->swarm_events = NULL;
     worker_free(a->worker);
     a->worker = NULL;
+    task_mounts_free(sw_steal(a->mounts));
     proxy_free(sw_steal(a->proxy));
     buildkit_free(a->buildkit);
     a->buildkit = NULL;

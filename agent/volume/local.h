@@ -30,6 +30,7 @@ struct local_volume {
     char *path;                            /* directory of its files: ".../NAME/_data" */
     const Swarm__V1__VolumeRecord *record; /* never NULL */
     bool recorded; /* false if it has no readable record, as with earlier versions */
+    bool kept;     /* see local_volume_set_kept() */
     bool missing;  /* @path did not exist when it was last checked */
     /* NULL for anonymous volumes and those with driver options. The one in @record may be older. */
     Swarm__V1__VolumeIdentity *identity;
@@ -43,6 +44,9 @@ const struct local_volume *local_volumes_at(const struct volumes *all,
 const struct local_volume *local_volume_find(const struct volumes *all,
                                              const char *name); /* NULL: none */
 bool local_volume_is_anonymous(const struct local_volume *v);
+/** local_volume_set_kept() - whether the anonymous volume @name has the data of a service's former task, so
+ * that a prune in a swarm spares it. This is not stored. */
+void local_volume_set_kept(struct volumes *all, const char *name, bool kept);
 
 /** local_volume_create() - as volume_create(), but never pending. @out: as from local_volume_find(). */
 int local_volume_create(struct volumes *all, const struct volume_wish *w,

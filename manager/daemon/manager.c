@@ -12,6 +12,7 @@
 #include "common/log/log.h"
 #include "manager/api/metrics/metrics.h"
 #include "manager/backup/scheduled/volume_restores.h"
+#include "manager/daemon/manager_kept_volumes.h"
 #include "manager/daemon/manager_priv.h"
 #include "manager/dispatcher/image/copies.h"
 #include "manager/status/problems/monitor.h"
@@ -198,6 +199,7 @@ void *manager_driver_new(void *manager, struct leader_loop *loop)
     driver_set_usage_source(m->driver, &(struct autoscaler_source){ request_usage, m });
     manager_replicas_init(m);
     manager_volume_moves_init(m);
+    m->kept_volumes = kept_volumes_new(m->view, m->dispatcher);
     return m->driver;
 }
 
@@ -458,6 +460,7 @@ void manager_stop(struct manager *m)
     else
         on_raft_closed(m); /* it was never opened, or that failed: only its network is there */
     dispatcher_free(m->dispatcher);
+    kept_volumes_free(sw_steal(m->kept_volumes));
     sw_turn_queue_free(sw_steal(m->turns));
 }
 

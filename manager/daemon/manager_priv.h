@@ -87,6 +87,7 @@ struct manager {
     struct discovery *discovery; /* NULL unless Raft is running */
     struct control control;
     struct dispatcher *dispatcher;
+    struct kept_volumes *kept_volumes;
     struct node_conns conns;
     struct pull_queue *pull_queue;
     size_t located;        /* number of requests to locate an image so far */

@@ -2,11 +2,16 @@
  * anonymous.c - anonymous volumes. They are stored in their container's directory, not by
  * agent/volume, so they are found through the containers' mounts and listed with the named
  * volumes. */
+#include "agent/api/volume/anonymous.h"
+
 #include <errno.h>
 #include <string.h>
 
 #include "agent/api/api_priv.h"
+#include "agent/cluster/worker/worker.h"
+#include "agent/volume/local.h"
 #include "agent/volume/move_state.h"
+#include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/json/member.h"
 
@@ -63,4 +68,44 @@ int api_anonymous_volumes_each(const struct agent_api *a,
         }
     }
     return 0;
+}
+
+struct removal {
+    struct http_request *req;
+    struct volumes *volumes;
+    char *name;
+};
+
+/* The container has left its anonymous volumes to the node. */
+static void on_container_removed(void *arg, const struct sw_err *failed)
+{
+    struct removal *r = arg;
+    struct sw_err err;
+
+    if (failed != NULL)
+        http_reply_err(r->req, failed);
+    else if (local_volume_remove(r->volumes, r->name, true, &err) < 0)
+        http_reply_err(r->req, &err);
+    else
+        http_reply_empty(r->req, 204);
+    sw_free(r->name);
+    sw_free(r);
+}
+
+void api_anonymous_volume_remove(struct http_request *req, const struct agent_api *a,
+                                 const char *name, const char *user)
+{
+    struct worker_request request = { .remove = true, .done = on_container_removed };
+    struct sw_err err;
+    bool known;
+
+    if (a->worker == NULL || !worker_task_has_ended(a->worker, user) ||
+        volume_users(a->volumes, name, &known) > 0) {
+        http_reply_error(req, 409, "remove %s: volume is in use - [%s]", name, user);
+        return;
+    }
+    request.arg =
+        sw_memdup(&(struct removal){ req, a->volumes, sw_strdup(name) }, sizeof(struct removal));
+    if (worker_request(a->worker, user, &request, &err) < 0)
+        on_container_removed(request.arg, &err);
 }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/api/volume/anonymous.h"
 #include "agent/api/volume/list.h"
 #include "agent/api/volume/replicated.h"
 #include "agent/api/volume/volumes.h"
@@ -267,7 +268,7 @@ static bool serve_other(const struct waiting *w)
     else if (s.found == NULL)
         return api_replicated_serve(w->req, w->a, w->name);
     else if (strcmp(http_method(w->req), "DELETE") == 0)
-        http_reply_error(w->req, 409, "remove %s: volume is in use - [%s]", s.name, s.user);
+        api_anonymous_volume_remove(w->req, w->a, s.name, s.user);
     else
         http_reply_json(w->req, 200, sw_steal(s.found));
     json_decref(s.found);

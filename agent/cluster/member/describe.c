@@ -10,6 +10,7 @@
 #include "agent/base/problem/problem.h"
 #include "agent/cluster/member/address.h"
 #include "agent/cluster/member/member_priv.h"
+#include "agent/cluster/mounts/mounts.h"
 #include "agent/cluster/worker/worker.h"
 #include "agent/net/host_routes.h"
 #include "agent/volume/describe.h"
@@ -201,6 +202,7 @@ static void fill_description(struct member *m, Swarm__V1__NodeDescription *d)
     /* These get the room that is left. */
     add_volumes_and_problems(m, d);
     add_images(m, d);
+    task_mounts_describe(m->with.mounts, d);
 }
 
 Swarm__V1__NodeDescription *describe_node(void *arg)

@@ -72,6 +72,7 @@ struct member_modules {
     struct net *net;
     struct worker *worker;
     struct volumes *volumes;
+    struct task_mounts *mounts; /* may be NULL */
     struct member_proxy proxy;
     struct plugins *plugins;                                /* may be NULL */
     struct sw_rpc_method disk_methods[MEMBER_DISK_METHODS]; /* served over the session */

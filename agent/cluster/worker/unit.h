@@ -133,6 +133,9 @@ extern const struct ctr_ops unit_ctr_ops;
 /* adopt.c */
 void adopt_all(struct worker *w);
 
+/** unit_visit() - call @visit, which may be NULL, as worker_each() does. */
+void unit_visit(const struct unit *u, void (*visit)(void *arg, const struct worker_task *t),
+                void *arg);
 void worker_unit_gone(struct worker *w); /* a unit was freed */
 
 #endif

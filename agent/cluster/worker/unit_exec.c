@@ -68,6 +68,8 @@ static void remove_ctr(void *arg, struct task *t)
     struct unit *u = arg;
 
     (void)t;
+    if (u->ctr != NULL && !u->removing)
+        unit_visit(u, u->w->o.before_removal, u->w->o.arg);
     if (u->ctr != NULL)
         unit_remove_ctr(u);
     else

@@ -50,6 +50,8 @@ static void begin_removal(struct unit *u, struct pending *p)
 {
     struct sw_err err;
 
+    if (!p->r.volumes)
+        unit_visit(u, u->w->o.before_removal, u->w->o.arg);
     if (!p->r.volumes && ctr_keep_volumes(u->ctr, true, &err) < 0) {
         answer(p, &err);
         return;

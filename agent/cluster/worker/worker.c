@@ -318,21 +318,23 @@ static void describe_container(const struct unit *u, struct worker_task *t)
     t->n_probes = i.n_probes;
 }
 
+void unit_visit(const struct unit *u, void (*visit)(void *arg, const struct worker_task *t),
+                void *arg)
+{
+    char bundle[PATH_MAX];
+    struct worker_task t = { .bundle = u->ctr != NULL ? bundle : "" };
+
+    if (u->task == NULL || visit == NULL)
+        return;
+    if (u->ctr != NULL)
+        ctr_bundle_path(u->ctr, bundle, sizeof(bundle));
+    t.assigned = task_assigned(u->task);
+    t.status = task_status(u->task);
+    describe_container(u, &t);
+    visit(arg, &t);
+}
+
 void worker_each(struct worker *w, void (*visit)(void *arg, const struct worker_task *t), void *arg)
 {
-    sw_list_each(l, &w->units)
-    {
-        const struct unit *u = sw_list_entry(l, struct unit, link);
-        char bundle[PATH_MAX];
-        struct worker_task t = { .bundle = u->ctr != NULL ? bundle : "" };
-
-        if (u->task == NULL)
-            continue;
-        if (u->ctr != NULL)
-            ctr_bundle_path(u->ctr, bundle, sizeof(bundle));
-        t.assigned = task_assigned(u->task);
-        t.status = task_status(u->task);
-        describe_container(u, &t);
-        visit(arg, &t);
-    }
+    sw_list_each(l, &w->units) unit_visit(sw_list_entry(l, struct unit, link), visit, arg);
 }

@@ -16,6 +16,7 @@
 struct proxy;
 struct uv_loop_s;
 struct worker; /* opaque */
+struct worker_task;
 
 struct worker_options {
     struct uv_loop_s *loop;      /* all borrowed */
@@ -50,6 +51,9 @@ struct worker_options {
     int (*store_stamp)(void *arg, const Swarm__V1__VolumeClaim *claim, struct sw_err *err);
     /** store_writer() - a container with @claim (borrowed) has started. May be NULL. */
     void (*store_writer)(void *arg, const Swarm__V1__VolumeClaim *claim);
+    /** before_removal() - the container of @t has ended, and is about to be removed with the anonymous
+     * volumes that are still in its bundle. It is not called for "rm -v". May be NULL. */
+    void (*before_removal)(void *arg, const struct worker_task *t);
     void *arg;
 };
 

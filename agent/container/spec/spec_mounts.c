@@ -2,12 +2,14 @@
  * spec_mounts.c - the mounts of a container: binds, tmpfs, volumes and images. */
 #include <string.h>
 
+#include "agent/container/spec/anonymous.h"
 #include "agent/container/spec/spec_priv.h"
 #include "agent/volume/mounts.h"
 #include "common/base/alloc.h"
 #include "common/base/id.h"
 #include "common/base/macro.h"
 #include "common/crypto/secret.h"
+#include "common/rules/service/container_path.h"
 
 static bool is_valid_volume_name(const char *s)
 {
@@ -23,18 +25,24 @@ static bool is_valid_volume_name(const char *s)
     return true;
 }
 
-/* The name is not stored, so it is derived from the container id and the target. */
-static const char *anonymous_name(struct spec *s, const struct spec_input *in, const char *target)
+void spec_anonymous_name(const char *container_id, const char *target,
+                         char out[SPEC_ANONYMOUS_BYTES])
 {
     struct sw_sha256 hash;
     uint8_t digest[SW_SHA256_BYTES];
-    char hex[2 * SW_SHA256_BYTES + 1];
 
     sw_sha256_init(&hash);
-    sw_sha256_add(&hash, in->container_id, strlen(in->container_id) + 1);
+    sw_sha256_add(&hash, container_id, strlen(container_id) + 1);
     sw_sha256_add(&hash, target, strlen(target));
     sw_sha256_final(&hash, digest);
-    sw_hex(digest, sizeof(digest), hex);
+    sw_hex(digest, sizeof(digest), out);
+}
+
+static const char *anonymous_name(struct spec *s, const struct spec_input *in, const char *target)
+{
+    char hex[SPEC_ANONYMOUS_BYTES];
+
+    spec_anonymous_name(in->container_id, target, hex);
     return spec_keep(s, sw_strdup(hex));
 }
 
@@ -277,6 +285,17 @@ static bool is_taken(const struct spec *s, size_t n, const char *target)
     return false;
 }
 
+/* With "VOLUME /data/" and a mount at "/data", the anonymous volume would hide the mount. A standalone
+ * container may have its data in such a volume already, so only a task goes without it. */
+static bool is_covered_in_task(const struct spec *s, const struct spec_input *in,
+                               const char *target)
+{
+    for (size_t i = 0; in->ctr->options == NULL && i < in->ctr->container->n_mounts; i++)
+        if (sw_container_path_equal(s->mounts[i].target, target))
+            return true;
+    return false;
+}
+
 int spec_mounts(struct spec *s, const struct spec_input *in, struct sw_err *err)
 {
     const Swarm__V1__ContainerSpec *c = in->ctr->container;
@@ -298,7 +317,7 @@ int spec_mounts(struct spec *s, const struct spec_input *in, struct sw_err *err)
         int r;
 
         own.target = in->image->volumes[i];
-        if (is_taken(s, n, own.target))
+        if (is_taken(s, n, own.target) || is_covered_in_task(s, in, own.target))
             continue;
         r = build_mount(s, in, &own, &s->mounts[n], err);
         if (r < 0)

@@ -223,6 +223,12 @@ static void volumes_of_the_image_become_anonymous_volumes(void **state)
     assert_string_equal(c->mounts[1].target, "/log");
     assert_true(c->mounts[1].copy_up);
     assert_memory_equal(c->mounts[1].source, "/containers/c0ffee/volumes/", 27);
+
+    own.target = (char[]){ "/log/" };
+    assert_int_equal(build(f), 0);
+    c = spec_container(f->out);
+    assert_int_equal(c->mounts_len, 2);
+    assert_string_equal(c->mounts[1].target, volumes[0]);
 }
 
 /* A volume with type, o and device never uses a local directory of its name. */

@@ -1,0 +1,264 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * How it works. A round updates the table of places from the tasks and volumes, lets the scanner examine
+ * those that are due, trims the kept volumes, and publishes the report. The next round begins when a place
+ * is due, or a second after a change. A node without places has no timer. */
+#include "agent/cluster/mounts/mounts.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <uv.h>
+
+#include "agent/cluster/mounts/kept.h"
+#include "agent/cluster/mounts/report.h"
+#include "agent/cluster/mounts/scanner.h"
+#include "agent/cluster/mounts/task_places.h"
+#include "agent/cluster/worker/worker.h"
+#include "agent/volume/local.h"
+#include "common/base/fd.h"
+#include "common/base/macro.h"
+#include "common/base/time.h"
+#include "common/io/file.h"
+#include "proto/pb.h"
+
+#define ROUND_MIN_MS 1000
+#define ROUND_MAX_MS 60000 /* the report also depends on the time */
+
+/* Each change of the report is a write to the Raft log. */
+#define PUBLISH_MS    UINT64_C(30000)
+#define PUBLISH_BURST 20
+
+#define SAVED_BYTES_MAX ((size_t)16 << 20)
+
+struct task_mounts {
+    struct task_mounts_options o;
+    struct worker *worker; /* NULL before task_mounts_start() */
+    struct sw_map places;
+    struct task_places finder;
+    struct scanner scanner;
+    struct sw_timer round;
+    bool changed; /* since the last round began */
+    bool left;
+
+    Swarm__V1__NodeDescription *published;
+    uint64_t charged_ms; /* loop time up to which the rate limit is used */
+
+    Swarm__V1__ServicePaths *reported; /* NULL: nothing in this session */
+    Swarm__V1__ServicePaths *released; /* may be NULL */
+};
+
+/* ---- the table ------------------------------------------------------------------------------- */
+
+static void list_task(void *finder, const struct worker_task *t)
+{
+    task_places_list(finder, t);
+}
+
+static void list_volume(struct task_mounts *m, const struct local_volume *v)
+{
+    SW_CLEANUP(sw_free_ptr) char *key = sw_asprintf("/%s", v->base.name);
+    struct place *p = sw_strmap_get(&m->places, key);
+
+    if (m->left || v->identity == NULL || v->missing)
+        return;
+    if (p == NULL)
+        p = place_add(&m->places, PLACE_NAMED, key, v->path, v->base.name);
+    if (p->mount->created_ns != v->record->created_ns) { /* it was removed and created again */
+        p->mount->created_ns = v->record->created_ns;
+        p->content = MOUNT_CONTENT(UNKNOWN);
+        p->added_ms = 0;
+        scanner_forget(p);
+    }
+    p->listed = true;
+}
+
+static void update_table(struct task_mounts *m)
+{
+    struct place *p;
+
+    for (size_t it = 0; (p = sw_map_next(&m->places, &it)) != NULL;)
+        p->listed = false;
+    worker_each(m->worker, list_task, &m->finder);
+    task_places_trim_cache(&m->finder);
+    for (size_t i = 0; i < local_volumes_count(m->o.volumes); i++)
+        list_volume(m, local_volumes_at(m->o.volumes, i));
+    for (size_t it = 0; (p = sw_map_next(&m->places, &it)) != NULL;) {
+        if (p->kept ? local_volume_find(m->o.volumes, p->volume) != NULL : p->listed)
+            continue;
+        scanner_forget(p);
+        place_remove(&m->places, p);
+    }
+}
+
+/* ---- the report ------------------------------------------------------------------------------ */
+
+/* The next process reports this until its first round has ended. Otherwise each restart would resolve the
+ * problems for a moment. It is not synced, because it can be found out again. */
+static void save_report(const struct task_mounts *m)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/mounts.pb", m->o.state_dir);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf bytes = SW_BUF_INIT;
+    SW_CLEANUP(sw_close_ptr) int fd = -1;
+
+    (void)unlink(path);
+    if (pb_pack(m->published, &bytes) < 0 || bytes.len == 0)
+        return;
+    fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (fd >= 0 && sw_write_all(fd, bytes.data, bytes.len) < 0)
+        (void)unlink(path);
+}
+
+static Swarm__V1__NodeDescription *load_report(const char *state_dir)
+{
+    const ProtobufCMessageDescriptor *type = &swarm__v1__node_description__descriptor;
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/mounts.pb", state_dir);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf bytes = SW_BUF_INIT;
+    Swarm__V1__NodeDescription *report;
+    struct sw_err ignored;
+
+    if (sw_file_read(path, SAVED_BYTES_MAX, &bytes, &ignored) != 0 ||
+        pb_unpack(type, bytes.data, bytes.len, &report, &ignored) < 0)
+        return pb_new(type);
+    return report;
+}
+
+/* Return: the loop time at which a change that had to wait can be published; UINT64_MAX if there is none. */
+static uint64_t publish(struct task_mounts *m)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__NodeDescription *report = mount_report_build(&m->places, sw_now_ns());
+    const uint64_t now_ms = uv_now(m->o.loop);
+
+    if (pb_equal(report, m->published))
+        return UINT64_MAX;
+    if (m->charged_ms > now_ms + PUBLISH_BURST * PUBLISH_MS)
+        return m->charged_ms - PUBLISH_BURST * PUBLISH_MS;
+    m->charged_ms = SW_MAX(m->charged_ms, now_ms) + PUBLISH_MS;
+    pb_free(m->published);
+    m->published = sw_steal(report);
+    save_report(m);
+    m->o.on_change(m->o.arg);
+    return UINT64_MAX;
+}
+
+static void report_kept(struct task_mounts *m)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServicePaths *paths = kept_paths(&m->places);
+
+    if (m->reported != NULL ? pb_equal(paths, m->reported) : paths->n_paths == 0)
+        return;
+    pb_free(m->reported);
+    m->reported = sw_steal(paths);
+    m->o.report(m->o.arg, m->reported);
+}
+
+void task_mounts_describe(const struct task_mounts *m, Swarm__V1__NodeDescription *d)
+{
+    if (m != NULL)
+        mount_report_apply(m->published, d);
+}
+
+/* ---- rounds ---------------------------------------------------------------------------------- */
+
+static void on_round(void *arg)
+{
+    struct task_mounts *m = arg;
+
+    m->changed = false;
+    update_table(m);
+    scanner_run(&m->scanner, &m->places);
+}
+
+static void on_scanned(void *arg)
+{
+    struct task_mounts *m = arg;
+    const uint64_t now_ms = uv_now(m->o.loop);
+    const struct place *p;
+    uint64_t due_ms;
+
+    kept_trim(&m->places, m->o.volumes, m->released);
+    report_kept(m);
+    due_ms = publish(m);
+    for (size_t it = 0; (p = sw_map_next(&m->places, &it)) != NULL;)
+        due_ms = SW_MIN(due_ms, SW_MIN(p->due_ms, now_ms + ROUND_MAX_MS));
+    if (m->changed)
+        due_ms = 0;
+    if (due_ms != UINT64_MAX)
+        sw_timer_start(&m->round, SW_MAX(due_ms, now_ms + ROUND_MIN_MS) - now_ms);
+}
+
+void task_mounts_refresh(struct task_mounts *m)
+{
+    if (m == NULL || m->worker == NULL || m->changed)
+        return;
+    m->changed = true;
+    if (!scanner_is_busy(&m->scanner))
+        sw_timer_start(&m->round, ROUND_MIN_MS);
+}
+
+void task_mounts_start(struct task_mounts *m, struct worker *w)
+{
+    m->worker = w;
+    task_mounts_refresh(m);
+}
+
+/* ---- kept volumes ---------------------------------------------------------------------------- */
+
+void task_mounts_keep(struct task_mounts *m, const struct worker_task *t)
+{
+    task_places_keep(&m->finder, t);
+    task_mounts_refresh(m);
+}
+
+void task_mounts_release(struct task_mounts *m, const Swarm__V1__ServicePaths *paths,
+                         bool new_session)
+{
+    pb_free(m->released);
+    m->released = paths != NULL ? pb_clone(paths) : NULL;
+    m->left = false;
+    if (new_session)
+        pb_free(sw_steal(m->reported));
+    task_mounts_refresh(m);
+}
+
+void task_mounts_on_left(struct task_mounts *m)
+{
+    task_mounts_release(m, NULL, true);
+    m->left = true;
+}
+
+/* ---- creation -------------------------------------------------------------------------------- */
+
+struct task_mounts *task_mounts_new(const struct task_mounts_options *o)
+{
+    struct task_mounts *m = sw_calloc(1, sizeof(*m));
+
+    m->o = *o;
+    m->finder =
+        (struct task_places){ .places = &m->places, .images = o->images, .volumes = o->volumes };
+    scanner_init(&m->scanner, o->loop, on_scanned, m);
+    sw_timer_init(&m->round, o->loop, on_round, m);
+    m->published = load_report(o->state_dir);
+    kept_load(&m->places, o->volumes);
+    return m;
+}
+
+void task_mounts_free(struct task_mounts *m)
+{
+    struct place *p;
+
+    if (m == NULL)
+        return;
+    scanner_fini(&m->scanner);
+    sw_timer_fini(&m->round);
+    for (size_t it = 0; (p = sw_map_next(&m->places, &it)) != NULL;)
+        place_remove(&m->places, p);
+    sw_map_fini(&m->places);
+    task_places_trim_cache(&m->finder);
+    task_places_trim_cache(&m->finder);
+    pb_free(m->published);
+    pb_free(m->reported);
+    pb_free(m->released);
+    sw_free(m);
+}

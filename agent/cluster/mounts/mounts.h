@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * mounts.h - report where the tasks of this node write, and keep the data in their anonymous volumes.
+ * Loop thread only. */
+#ifndef SWARM_AGENT_CLUSTER_MOUNTS_MOUNTS_H
+#define SWARM_AGENT_CLUSTER_MOUNTS_MOUNTS_H
+
+#include <stdbool.h>
+
+#include "swarm/v1/anonymous_volume.pb-c.h"
+#include "swarm/v1/objects.pb-c.h"
+
+struct image_store;
+struct task_mounts; /* opaque */
+struct uv_loop_s;
+struct volumes;
+struct worker;
+struct worker_task;
+
+struct task_mounts_options {
+    struct uv_loop_s *loop; /* all borrowed until task_mounts_free() */
+    const char *state_dir;
+    const struct image_store *images;
+    struct volumes *volumes;
+    /** on_change() - what task_mounts_describe() reports has changed. */
+    void (*on_change)(void *arg);
+    /** report() - tell the leader the paths that have kept volumes. @paths is borrowed. */
+    void (*report)(void *arg, const Swarm__V1__ServicePaths *paths);
+    void *arg;
+};
+
+/** task_mounts_new() - load the last report and the kept volumes. Release with task_mounts_free(). */
+struct task_mounts *task_mounts_new(const struct task_mounts_options *o);
+void task_mounts_free(struct task_mounts *m); /* NULL is legal */
+/** task_mounts_start() - @w, which is borrowed, has adopted its containers. */
+void task_mounts_start(struct task_mounts *m, struct worker *w);
+
+/** task_mounts_refresh() - a task or a volume has changed; look at all of them soon. @m may be NULL. */
+void task_mounts_refresh(struct task_mounts *m);
+/** task_mounts_keep() - implements worker_options.before_removal. */
+void task_mounts_keep(struct task_mounts *m, const struct worker_task *t);
+/** task_mounts_describe() - add `mounts` and the contents of `volumes` to @d, which is complete
+ * otherwise. It does no I/O. @m may be NULL. */
+void task_mounts_describe(const struct task_mounts *m, Swarm__V1__NodeDescription *d);
+
+/** task_mounts_release() - implements member_topic.on_desired. @paths is copied, and may be NULL. */
+void task_mounts_release(struct task_mounts *m, const Swarm__V1__ServicePaths *paths,
+                         bool new_session);
+/** task_mounts_on_left() - the node is in no swarm, until the next task_mounts_release(). */
+void task_mounts_on_left(struct task_mounts *m);
+
+#endif

@@ -1,0 +1,225 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/cluster/mounts/probe.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/base/macro.h"
+#include "common/base/time.h"
+
+#define DEPTH_MAX 32            /* each level needs a descriptor */
+#define STAGING   ".swarm-fill" /* see agent/sandbox/core/mounts_copy.c */
+
+/* ---- network file systems -------------------------------------------------------------------- */
+
+static bool is_remote_type(const char *type)
+{
+    static const char *const types[] = {
+        "9p",      "afs",   "beegfs", "blobfuse", "blobfuse2", "ceph",   "ceph-fuse", "cifs",
+        "gcsfuse", "gfs2",  "gpfs",   "juicefs",  "glusterfs", "lustre", "mfs",       "nfs",
+        "nfs4",    "ocfs2", "pvfs2",  "rclone",   "seaweedfs", "s3fs",   "smb3",      "sshfs",
+    };
+
+    if (strncmp(type, "fuse.", strlen("fuse.")) == 0)
+        type += strlen("fuse.");
+    for (size_t i = 0; i < SW_ARRAY_LEN(types); i++) {
+        if (strcmp(type, types[i]) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* @field ends with a blank, and has other blanks as octal escapes. Return: the length of that mount point if
+ * @path is at or below it; otherwise 0. */
+static size_t match_mount_point(const char *field, const char *path)
+{
+    size_t n = 0;
+
+    for (; *field != ' ' && *field != '\0'; field++, n++) {
+        char c = *field;
+
+        if (c == '\\' && strspn(field + 1, "01234567") >= 3) {
+            c = (char)((field[1] - '0') << 6 | (field[2] - '0') << 3 | (field[3] - '0'));
+            field += 3;
+        }
+        if (path[n] == '\0' || path[n] != c)
+            return 0;
+    }
+    return n == 1 || path[n] == '\0' || path[n] == '/' ? n : 0;
+}
+
+bool mount_is_remote(FILE *mountinfo, const char *path)
+{
+    size_t longest = 1;
+    bool remote = false;
+    char *line = NULL;
+    size_t size = 0;
+
+    while (getline(&line, &size, mountinfo) > 0) {
+        const char *rest = strstr(line, " - ");
+        char type[32];
+        size_t n;
+        int at = 0;
+
+        if (sscanf(line, "%*s %*s %*s %*s %n", &at) != 0 || at == 0 || rest == NULL ||
+            sscanf(rest, " - %31s", type) != 1)
+            continue;
+        n = match_mount_point(line + at, path);
+        if (n < longest) /* of equal ones, the later is mounted on top */
+            continue;
+        longest = n;
+        remote = is_remote_type(type);
+    }
+    free(line);
+    return remote;
+}
+
+static bool is_remote(const char *path)
+{
+    FILE *mountinfo = fopen("/proc/self/mountinfo", "re");
+    bool remote;
+
+    if (mountinfo == NULL)
+        return false;
+    remote = mount_is_remote(mountinfo, path);
+    (void)fclose(mountinfo);
+    return remote;
+}
+
+/* ---- directories ----------------------------------------------------------------------------- */
+
+typedef Swarm__V1__MountContent entry_fn(struct mount_probe *p, int dir, const struct dirent *e,
+                                         unsigned depth);
+
+static bool is_ignored(const char *name, unsigned depth)
+{
+    return strcmp(name, ".") == 0 || strcmp(name, "..") == 0 ||
+           (depth == 0 && (strcmp(name, "lost+found") == 0 || strcmp(name, STAGING) == 0));
+}
+
+static Swarm__V1__MountContent content_after_error(void)
+{
+    return errno == ENOENT ? MOUNT_CONTENT(EMPTY) : MOUNT_CONTENT(UNKNOWN);
+}
+
+/* @fd: owned; the result of open(2). */
+static Swarm__V1__MountContent search(struct mount_probe *p, int fd, unsigned depth,
+                                      entry_fn *examine)
+{
+    Swarm__V1__MountContent result = MOUNT_CONTENT(EMPTY);
+    DIR *d;
+
+    if (fd < 0)
+        return content_after_error();
+    d = fdopendir(fd);
+    if (d == NULL) {
+        (void)close(fd);
+        return MOUNT_CONTENT(UNKNOWN);
+    }
+    while (result != MOUNT_CONTENT(HAS_DATA)) {
+        Swarm__V1__MountContent found;
+        const struct dirent *e;
+
+        errno = 0;
+        e = readdir(d);
+        if (e == NULL && errno == 0)
+            break;
+        if (e != NULL && is_ignored(e->d_name, depth))
+            continue;
+        if (e == NULL || p->entries == p->max_entries) {
+            result = MOUNT_CONTENT(UNKNOWN);
+            break;
+        }
+        p->entries++;
+        found = examine(p, fd, e, depth);
+        if (found != MOUNT_CONTENT(EMPTY))
+            result = found;
+    }
+    (void)closedir(d);
+    return result;
+}
+
+static Swarm__V1__MountContent examine_any(struct mount_probe *p, int dir, const struct dirent *e,
+                                           unsigned depth)
+{
+    (void)p;
+    (void)dir;
+    (void)depth;
+    return e->d_type == DT_SOCK || e->d_type == DT_FIFO ? MOUNT_CONTENT(EMPTY)
+                                                        : MOUNT_CONTENT(HAS_DATA);
+}
+
+void mount_probe_directory(struct mount_probe *p)
+{
+    p->content = search(p, open(p->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC), 0, examine_any);
+}
+
+void mount_probe_host_path(struct mount_probe *p)
+{
+    char real[PATH_MAX];
+    struct stat st;
+
+    p->content = MOUNT_CONTENT(UNKNOWN);
+    p->remote = is_remote(p->path);
+    if (p->remote)
+        return;
+    if (stat(p->path, &st) < 0)
+        p->content = content_after_error();
+    else if (S_ISDIR(st.st_mode))
+        mount_probe_directory(p);
+    else if (S_ISREG(st.st_mode))
+        p->content = st.st_size > 0 ? MOUNT_CONTENT(HAS_DATA) : MOUNT_CONTENT(EMPTY);
+    else
+        p->content = MOUNT_CONTENT(SPECIAL);
+    /* The path may contain a symbolic link, or have been mounted by autofs just now. */
+    p->remote = realpath(p->path, real) != NULL && is_remote(real);
+}
+
+/* ---- anonymous volumes ----------------------------------------------------------------------- */
+
+static int64_t ns_of(struct statx_timestamp t)
+{
+    const int64_t limit = INT64_MAX / SW_NS_PER_S - 1; /* a task can set any time */
+
+    return SW_MAX(SW_MIN(t.tv_sec, limit), -limit) * SW_NS_PER_S + t.tv_nsec;
+}
+
+/* A copy from the image keeps its mtime, which is before the creation of the volume, or after its own ctime
+ * if the builder's clock was ahead. The ctime alone is no evidence, because entrypoints run chown.
+ * Programs such as tar set an old mtime too, but create the file after the start. */
+static bool was_written(const struct mount_probe *p, const struct statx *x)
+{
+    const int64_t modified_ns = ns_of(x->stx_mtime);
+
+    return (modified_ns >= p->created_ns && modified_ns <= ns_of(x->stx_ctime)) ||
+           ((x->stx_mask & STATX_BTIME) != 0 && p->started_ns != 0 &&
+            ns_of(x->stx_btime) > p->started_ns);
+}
+
+static Swarm__V1__MountContent examine_written(struct mount_probe *p, int dir,
+                                               const struct dirent *e, unsigned depth)
+{
+    struct statx x;
+
+    if (statx(dir, e->d_name, AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT,
+              STATX_BASIC_STATS | STATX_BTIME, &x) < 0)
+        return content_after_error();
+    if (!S_ISDIR(x.stx_mode))
+        return S_ISREG(x.stx_mode) && x.stx_size > 0 && was_written(p, &x) ? MOUNT_CONTENT(HAS_DATA)
+                                                                           : MOUNT_CONTENT(EMPTY);
+    if (depth == DEPTH_MAX)
+        return MOUNT_CONTENT(UNKNOWN);
+    return search(p, openat(dir, e->d_name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC),
+                  depth + 1, examine_written);
+}
+
+void mount_probe_anonymous(struct mount_probe *p)
+{
+    p->content = search(p, open(p->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC), 0, examine_written);
+}

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * probe.h - find out whether one path holds data. These functions block, and on a network file system
+ * they may never return. Any thread. syscalls: statx, getdents64, readlink */
+#ifndef SWARM_AGENT_CLUSTER_MOUNTS_PROBE_H
+#define SWARM_AGENT_CLUSTER_MOUNTS_PROBE_H
+
+#include <stdbool.h>
+#include <stdio.h>
+
+#include "swarm/v1/objects.pb-c.h"
+
+#define MOUNT_CONTENT(x) SWARM__V1__MOUNT_CONTENT__MOUNT_##x
+
+struct mount_probe {
+    char *path;
+    /* For an anonymous volume, in nanoseconds since 1970: */
+    int64_t created_ns;
+    int64_t started_ns; /* of its container; 0 if that is not known */
+    size_t max_entries; /* to read; the content is unknown if that is not enough */
+
+    /* The result: */
+    Swarm__V1__MountContent content;
+    bool remote;
+    size_t entries; /* that were read */
+};
+
+/** mount_probe_directory() - any entry counts as data, except sockets, FIFOs and "lost+found". */
+void mount_probe_directory(struct mount_probe *p);
+/** mount_probe_host_path() - likewise, but it may also be a file or a device. A path on a network file
+ * system is only reported as remote. */
+void mount_probe_host_path(struct mount_probe *p);
+/** mount_probe_anonymous() - only a regular file counts that is not empty, and that was not just copied from
+ * the image. */
+void mount_probe_anonymous(struct mount_probe *p);
+
+/** mount_is_remote() - true if @path is on a network or cluster file system according to @mountinfo,
+ * which is borrowed and read to its end. Source: proc_pid_mountinfo(5). */
+bool mount_is_remote(FILE *mountinfo, const char *path);
+
+#endif

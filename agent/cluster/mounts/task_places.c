@@ -1,0 +1,191 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/cluster/mounts/task_places.h"
+
+#include <string.h>
+#include <sys/stat.h>
+
+#include "agent/cluster/mounts/kept.h"
+#include "agent/cluster/mounts/scanner.h"
+#include "agent/cluster/worker/worker.h"
+#include "agent/container/spec/anonymous.h"
+#include "agent/image/image.h"
+#include "common/base/time.h"
+#include "common/rules/service/container_path.h"
+#include "proto/data_mount.h"
+#include "proto/pb.h"
+
+struct image_volumes {
+    char *id;
+    struct sw_strs paths;
+    bool used;
+};
+
+struct visit {
+    struct task_places *f;
+    const struct worker_task *t;
+    int64_t ended_ns; /* 0 if it has not ended */
+    bool keep;
+};
+
+static const struct sw_strs *volumes_of_image(struct task_places *f, const char *id)
+{
+    struct image_volumes *known = sw_strmap_get(&f->image_volumes, id);
+    struct image_config *config = NULL;
+    struct sw_err ignored;
+
+    if (known == NULL) {
+        if (image_resolve(f->images, id, &config, &ignored) < 0)
+            return NULL;
+        known = sw_calloc(1, sizeof(*known));
+        known->id = sw_strdup(id);
+        for (size_t i = 0; i < config->n_volumes; i++) {
+            if (!sw_container_path_is_temporary(config->volumes[i]))
+                sw_strs_add(&known->paths, config->volumes[i]);
+        }
+        image_config_free(config);
+        sw_strmap_set(&f->image_volumes, known->id, known);
+    }
+    known->used = true;
+    return &known->paths;
+}
+
+void task_places_trim_cache(struct task_places *f)
+{
+    struct image_volumes *known;
+
+    for (size_t it = 0; (known = sw_map_next(&f->image_volumes, &it)) != NULL;) {
+        if (known->used) {
+            known->used = false;
+            continue;
+        }
+        (void)sw_strmap_del(&f->image_volumes, known->id);
+        sw_strs_fini(&known->paths);
+        sw_free(known->id);
+        sw_free(known);
+    }
+    if (f->image_volumes.len == 0) {
+        sw_map_fini(&f->image_volumes);
+        sw_map_init(&f->image_volumes);
+    }
+}
+
+static struct place *add(const struct visit *v, enum place_kind kind, const char *key,
+                         const char *path, const char *volume, const char *target)
+{
+    struct place *p = place_add(v->f->places, kind, key, path, volume);
+
+    pb_set_string(&p->mount->service, v->t->assigned->service_name);
+    pb_set_string(&p->mount->service_id, v->t->assigned->service_id);
+    pb_set_string(&p->mount->target, target);
+    return p;
+}
+
+/* Several tasks share the place. It has ended when the last of them has. */
+static void visit_host_path(const struct visit *v, const Swarm__V1__Mount *m, const char *path)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *key = sw_asprintf("%s\n%s\n%s", v->t->assigned->service_name, m->target, path);
+    struct place *p = sw_strmap_get(v->f->places, key);
+
+    if (p == NULL)
+        p = add(v, PLACE_HOST_PATH, key, path,
+                m->type == SWARM__V1__MOUNT__TYPE__VOLUME ? m->source : NULL, m->target);
+    if (!p->listed || v->ended_ns == 0 ||
+        (p->mount->ended_ns != 0 && v->ended_ns > p->mount->ended_ns))
+        p->mount->ended_ns = v->ended_ns;
+    p->listed = true;
+}
+
+/* Return: NULL if the container has no such volume, for example because a mount hides the path. */
+static struct place *add_anonymous(const struct visit *v, const char *name, const char *target)
+{
+    SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/volumes/%s", v->t->bundle, name);
+    SW_CLEANUP(sw_free_ptr) char *data = sw_asprintf("%s/_data", dir);
+    struct place *p;
+    struct stat st;
+
+    if (stat(dir, &st) < 0)
+        return NULL;
+    p = add(v, PLACE_ANONYMOUS, name, data, name, target);
+    /* Nothing changes this directory after "_data" was created in it. */
+    p->mount->created_ns = st.st_mtim.tv_sec * SW_NS_PER_S + st.st_mtim.tv_nsec;
+    return p;
+}
+
+static void visit_anonymous(const struct visit *v, const char *target, bool from_image)
+{
+    char name[SPEC_ANONYMOUS_BYTES];
+    struct place *p;
+
+    spec_anonymous_name(v->t->container_id, target, name);
+    p = sw_strmap_get(v->f->places, name);
+    if (p == NULL)
+        p = add_anonymous(v, name, target);
+    if (p == NULL || p->kept)
+        return;
+    p->listed = true;
+    p->mount->from_image = from_image;
+    if (p->mount->started_ns == 0)
+        p->mount->started_ns = v->t->started_ns;
+    if (p->mount->ended_ns == 0 && v->ended_ns != 0) {
+        p->mount->ended_ns = v->ended_ns;
+        scanner_forget(p);
+    }
+    if (v->keep)
+        kept_take(p, v->f->volumes);
+}
+
+static bool has_mount_at(const Swarm__V1__ContainerSpec *c, const char *target)
+{
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        if (strcmp(c->mounts[i]->target, target) == 0)
+            return true;
+    }
+    return false;
+}
+
+static void visit_mount(const struct visit *v, const Swarm__V1__Mount *m)
+{
+    const enum data_mount_kind kind = data_mount_kind(m);
+    struct place *p = kind == DATA_MOUNT_NAMED ? sw_strmap_get(v->f->places, m->source) : NULL;
+
+    if (m->read_only)
+        return;
+    /* A service that writes to a kept volume by its name must not lose it to the limit. */
+    if (p != NULL && p->kept)
+        kept_give_up(p, v->f->volumes);
+    if (kind == DATA_MOUNT_ANONYMOUS)
+        visit_anonymous(v, m->target, false);
+    else if (data_mount_host_path(m) != NULL)
+        visit_host_path(v, m, data_mount_host_path(m));
+}
+
+static void visit_task(struct task_places *f, const struct worker_task *t, bool keep)
+{
+    struct visit v = { .f = f, .t = t, .keep = keep };
+    const struct sw_strs *paths;
+
+    if (t->container_id[0] == '\0' || t->spec->https_proxy || t->assigned->service_name[0] == '\0')
+        return;
+    if (t->status->state > SWARM__V1__TASK_STATE__TASK_RUNNING)
+        v.ended_ns = (int64_t)t->status->timestamp_ns;
+    if (keep && v.ended_ns == 0)
+        v.ended_ns = sw_now_ns();
+    for (size_t i = 0; i < t->spec->container->n_mounts; i++)
+        visit_mount(&v, t->spec->container->mounts[i]);
+    paths = volumes_of_image(f, t->image_id);
+    for (size_t i = 0; paths != NULL && i < paths->n; i++) {
+        if (!has_mount_at(t->spec->container, paths->v[i]))
+            visit_anonymous(&v, paths->v[i], true);
+    }
+}
+
+void task_places_list(struct task_places *f, const struct worker_task *t)
+{
+    visit_task(f, t, false);
+}
+
+void task_places_keep(struct task_places *f, const struct worker_task *t)
+{
+    visit_task(f, t, true);
+}
