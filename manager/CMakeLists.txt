@@ -8,7 +8,7 @@ foreach(dir view
             leader
             trust/keys trust/ca
             https/certs https/acme https/policy https
-            backup/volume_restore backup/cluster_restore backup/scheduled/policy backup/scheduled
+            backup/volume_restore backup/cluster_restore backup/scheduled/policy backup/data_places backup/scheduled
             dispatcher
             status/problems status/alerts status/why status/visualizer
             api/control api api/metrics

@@ -326,7 +326,19 @@ static void print_backups(const struct page *p, const json_t *backups)
 }
 
 /* In the order in which items are shown. */
-enum protection { UNPROTECTED, ONLY_REPLICATED, ONLY_BACKED_UP, BOTH, EXTERNAL, PROTECTIONS };
+enum protection {
+    UNPROTECTED,
+    ONLY_REPLICATED,
+    ONLY_BACKED_UP,
+    BOTH,
+    EXTERNAL,
+    NO_DATA,
+    PROTECTIONS
+};
+
+struct unprotected {
+    int64_t volumes, bind_mounts;
+};
 
 static enum protection protection_of(const json_t *item)
 {
@@ -334,6 +346,10 @@ static enum protection protection_of(const json_t *item)
 
     if (js_bool(item, "External"))
         return EXTERNAL;
+    /* A named volume is meant for data, even while it has none. */
+    if (is_equal(item, "Declared", "disposable") ||
+        (is_equal(item, "Content", "empty") && !is_equal(item, "Type", "volume")))
+        return NO_DATA;
     if (js_array_has(js_get(item, "Protection"), "backup"))
         return replicated ? BOTH : ONLY_BACKED_UP;
     return replicated ? ONLY_REPLICATED : UNPROTECTED;
@@ -353,6 +369,29 @@ static void describe_backup(const struct page *p, const json_t *item, struct sw_
         sw_buf_puts(state, ", the last attempt failed");
 }
 
+/* Backups and replication do not cover these. */
+static void describe_mount(const struct page *p, const json_t *item, struct sw_buf *state)
+{
+    sw_buf_puts(state, is_equal(item, "Type", "bind") ? "bind mount" : "anonymous volume");
+    if (p->all && js_get(item, "Volume") != NULL)
+        sw_buf_printf(state, " %s", js_str(item, "Volume"));
+    add_names(p, state, js_bool(item, "Ended") ? " of an ended task of " : " of ",
+              js_get(item, "Services"));
+}
+
+static void describe_volume(const struct page *p, const json_t *item, struct sw_buf *state)
+{
+    if (js_get(item, "Device") != NULL) {
+        sw_buf_printf(state, "bound to %s", js_str(item, "Device"));
+        return;
+    }
+    if (js_get(item, "Replication") != NULL)
+        sw_buf_printf(state, "replicated (%s), ", js_str(item, "Replication"));
+    else if (protection_of(item) == UNPROTECTED)
+        sw_buf_puts(state, "one copy, ");
+    describe_backup(p, item, state);
+}
+
 static void describe_data(const struct page *p, const json_t *item, struct sw_buf *name,
                           struct sw_buf *state)
 {
@@ -366,11 +405,17 @@ static void describe_data(const struct page *p, const json_t *item, struct sw_bu
     }
     if (protection_of(item) == UNPROTECTED)
         sw_buf_puts(state, "not protected: ");
-    if (js_get(item, "Replication") != NULL)
-        sw_buf_printf(state, "replicated (%s), ", js_str(item, "Replication"));
-    else if (protection_of(item) == UNPROTECTED)
-        sw_buf_puts(state, "one copy, ");
-    describe_backup(p, item, state);
+    else if (protection_of(item) == NO_DATA)
+        sw_buf_puts(state, is_equal(item, "Declared", "disposable") ? "disposable: " : "empty: ");
+    if (is_equal(item, "Type", "volume"))
+        describe_volume(p, item, state);
+    else
+        describe_mount(p, item, state);
+    if (is_equal(item, "Declared", "shared"))
+        sw_buf_puts(state, "; shared");
+    if (protection_of(item) == UNPROTECTED && js_get(item, "Hostname") != NULL &&
+        js_get(item, "Content") != NULL && !is_equal(item, "Content", "data"))
+        sw_buf_puts(state, is_equal(item, "Content", "empty") ? "; empty" : "; content unknown");
     if (js_bool(item, "NodeDown"))
         sw_buf_puts(state, "; its node is down");
 }
@@ -405,14 +450,22 @@ static size_t select_data(json_t *sorted, const json_t *items, enum protection p
     return n;
 }
 
-/* Return: the number of items that nothing protects. */
-static size_t print_data(const struct page *p, const json_t *items)
+static void print_unreported(const struct page *p, const json_t *nodes)
 {
-    static const char *const names[PROTECTIONS] = { "not protected", "replicated", "backed up",
-                                                    "replicated and backed up",
-                                                    "on other storage" };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+
+    add_names(p, &text, "anonymous volumes are unknown on nodes with an earlier version: ", nodes);
+    print_line(p, "", &text);
+}
+
+static struct unprotected print_data(const struct page *p, const json_t *items)
+{
+    static const char *const names[PROTECTIONS] = { "not protected",    "replicated",
+                                                    "backed up",        "replicated and backed up",
+                                                    "on other storage", "empty or disposable" };
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     json_auto_t *sorted = json_array();
+    struct unprotected unprotected = { 0 };
     size_t counts[PROTECTIONS];
 
     for (enum protection i = 0; i < PROTECTIONS; i++) {
@@ -423,7 +476,11 @@ static size_t print_data(const struct page *p, const json_t *items)
     print_line(p, "Data", &text);
     print_rows(p, sorted, js_len(p->report, "Problems") > 0 ? ROWS_SHOWN : DATA_SHOWN,
                describe_data);
-    return counts[UNPROTECTED];
+    print_unreported(p, js_get(p->report, "Data.UnreportedNodes"));
+    for (size_t i = 0; i < counts[UNPROTECTED]; i++)
+        unprotected.bind_mounts += is_equal(json_array_get(sorted, i), "Type", "bind");
+    unprotected.volumes = (int64_t)counts[UNPROTECTED] - unprotected.bind_mounts;
+    return unprotected;
 }
 
 /* ---- problems ---- */
@@ -514,7 +571,7 @@ static void print_list(const struct page *p, const char *member, size_t most,
     print_more(p, json_array_size(list) - n);
 }
 
-static void print_result(const struct page *p, size_t unprotected, bool lacks_remedies)
+static void print_result(const struct page *p, struct unprotected unprotected, bool lacks_remedies)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     int64_t problems = (int64_t)js_len(p->report, "Problems");
@@ -534,15 +591,17 @@ static void print_result(const struct page *p, size_t unprotected, bool lacks_re
     add_count(&text, services,
               services == 1 ? "service is not as specified" : "services are not as specified");
     add_count(&text, routes, routes == 1 ? "route is not working" : "routes are not working");
-    add_count(&text, (int64_t)unprotected,
-              unprotected == 1 ? "volume is not protected" : "volumes are not protected");
+    add_count(&text, unprotected.volumes,
+              unprotected.volumes == 1 ? "volume is not protected" : "volumes are not protected");
+    add_count(&text, unprotected.bind_mounts,
+              unprotected.bind_mounts == 1 ? "bind mount is not protected"
+                                           : "bind mounts are not protected");
     sw_buf_printf(p->out, "No problems%s%s.\n", text.len > 0 ? ", but " : "", sw_buf_str(&text));
 }
 
 /* ---- the page ---- */
 
-/* Return: as print_data(). */
-static size_t print_summary(const struct page *p)
+static struct unprotected print_summary(const struct page *p)
 {
     const json_t *r = p->report;
 
@@ -557,7 +616,7 @@ static size_t print_summary(const struct page *p)
     if (js_get(r, "FullestDisk") != NULL)
         print_disk(p, js_get(r, "FullestDisk"));
     if (js_get(r, "Services") == NULL)
-        return 0;
+        return (struct unprotected){ 0 };
     print_services(p, js_get(r, "Services"));
     if (js_int(r, "Stacks.Total") > 0)
         print_stacks(p, js_get(r, "Stacks"));
@@ -573,7 +632,7 @@ void status_print(struct sw_buf *out, const json_t *report, bool all, size_t lin
     const struct page p = { out, report, all, time_of_report_ns != 0 ? time_of_report_ns : now_ns };
     const struct page after_problems = { &others, report, all, p.now_ns };
     size_t start = out->len;
-    size_t unprotected = print_summary(&p);
+    struct unprotected unprotected = print_summary(&p);
     size_t used;
     bool lacks_remedies;
 

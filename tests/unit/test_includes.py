@@ -51,7 +51,8 @@ PURE = """
     agent/net/model agent/net/netd/dns agent/net/netd/packet agent/net/netd/path agent/net/nft
     cli/base cli/composefile cli/doctor cli/schema cli/spec cli/stackfile cli/status cli/yaml
     common/backup common/json common/metrics common/rules common/template common/yaml
-    manager/backup/cluster_restore manager/backup/scheduled/policy manager/backup/volume_restore manager/https/certs
+    manager/backup/cluster_restore manager/backup/data_places manager/backup/scheduled/policy
+    manager/backup/volume_restore manager/https/certs
     manager/https/policy manager/service manager/status/alerts/policy manager/status/problems manager/storage
     manager/view manager/volume""".split()
 NOT_PURE = re.compile(r"uv\.h|uv/|sqlite3\.h|raft\.h|raft/|curl/|microhttpd\.h|time\.h|sys/time\.h|"

@@ -189,10 +189,12 @@ static const struct json_field summary[] = {
     OBJECT("Routes", VALUE("Total"), VALUE("Working"), VALUE("Stopped"),
            OBJECT("Failing", VALUE("Name"), VALUE("ServiceName"), VALUE("Cause"))),
     OBJECT("Backups", VALUE("State"), VALUE("NextRunAt"), VALUE("LastCompleteAt")),
-    OBJECT("Data", VALUE("IncompleteNodes"),
+    OBJECT("Data", VALUE("IncompleteNodes"), VALUE("UnreportedNodes"),
            OBJECT("Items", VALUE("Type"), VALUE("Name"), VALUE("NodeID"), VALUE("Hostname"),
                   VALUE("NodeDown"), VALUE("External"), VALUE("Protection"), VALUE("Replication"),
-                  VALUE("SavedAt"), VALUE("BackupFailed"), VALUE("BackupExcluded"))),
+                  VALUE("SavedAt"), VALUE("BackupFailed"), VALUE("BackupExcluded"),
+                  VALUE("Services"), VALUE("Content"), VALUE("Declared"), VALUE("Ended"),
+                  VALUE("Volume"))),
     END,
 };
 

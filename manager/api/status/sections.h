@@ -7,9 +7,9 @@
 #ifndef SWARM_MANAGER_API_STATUS_SECTIONS_H
 #define SWARM_MANAGER_API_STATUS_SECTIONS_H
 
-#include "common/base/map.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/service/task_counts.h"
+#include "manager/backup/data_places/data_places.h"
 
 /* ---- nodes.c: "Nodes", "Managers" and "FullestDisk" ---- */
 
@@ -50,11 +50,9 @@ void status_routes_fini(struct status_routes *s);
 /* ---- data.c: "Backups" and "Data" ---- */
 
 struct status_data {
-    struct view_cursor nodes;
-    bool nodes_done;
-    uint64_t replicated_key; /* of the last replicated volume that was written */
-    struct sw_map backups;   /* name of a replicated volume -> its newest SnapshotVolume, owned */
-    json_t *incomplete;      /* the nodes that have not reported all their volumes */
+    struct data_places places;
+    json_t *incomplete; /* the nodes that have too many volumes or mounts to report */
+    json_t *unreported; /* those that run a version which reports no mounts */
 };
 
 bool status_data_step(struct status_data *s, struct api_list *l);

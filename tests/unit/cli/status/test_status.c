@@ -148,6 +148,34 @@ static void pending_conditions_and_unprotected_data_are_no_problem(void **state)
            "            new          not protected: replicated (syncing), no backup\n");
 }
 
+static void mounts_are_listed_and_only_those_with_data_count_as_unprotected(void **state)
+{
+    static const char *const items[] = {
+        "{'Type':'anonymous','Name':'/data','Content':'empty','Services':['redis']}",
+        "{'Type':'bind','Name':'/srv/logs','Content':'data','Declared':'disposable'}",
+        "{'Type':'bind','Name':'/srv/db','Content':'unknown','Services':['db','dump']}",
+        "{'Type':'anonymous','Name':'/pg','Content':'data','Ended':true,'Services':['pg']}",
+    };
+
+    (void)state;
+    js_set(r.summary.body, "Data", parse("{'Items':[],'UnreportedNodes':['old']}"));
+    for (size_t i = 0; i < sizeof(items) / sizeof(items[0]); i++) {
+        json_t *item = parse("%s", items[i]);
+
+        js_set_str(item, "Hostname", "n");
+        add(r.summary.body, "Data.Items", item);
+    }
+    expect(STATUS_HEALTHY,
+           "Data      2 not protected, 2 empty or disposable:\n"
+           "            n:/pg        not protected: anonymous volume of an ended task of pg\n"
+           "            n:/srv/db    not protected: bind mount of db, dump; content unknown\n"
+           "            n:/data      empty: anonymous volume of redis\n"
+           "            n:/srv/logs  disposable: bind mount\n"
+           "          anonymous volumes are unknown on nodes with an earlier version: old\n"
+           "\n"
+           "No problems, but 1 volume is not protected, 1 bind mount is not protected.\n");
+}
+
 static size_t count_lines(size_t columns)
 {
     size_t lines = 0;
@@ -247,6 +275,7 @@ int main(void)
         TEST(healthy_cluster_is_shown_on_a_few_lines),
         TEST(problem_is_shown_with_its_remedy_and_its_stack),
         TEST(pending_conditions_and_unprotected_data_are_no_problem),
+        TEST(mounts_are_listed_and_only_those_with_data_count_as_unprotected),
         TEST(text_is_bounded_unless_all_is_asked_for),
         TEST(remedies_are_left_out_until_all_problems_fit_the_screen),
         TEST(outdated_or_partial_state_is_never_healthy),

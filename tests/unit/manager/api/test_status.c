@@ -10,9 +10,11 @@
 #include <uv.h>
 
 #include "common/base/alloc.h"
+#include "common/base/level.h"
 #include "common/rules/label.h"
 #include "manager/api/api.h"
 #include "manager/backup/scheduled/policy/status.h"
+#include "manager/volume/node_mounts.h"
 #include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
 #include "swarm/v1/dispatcher.pb-c.h"
@@ -261,13 +263,105 @@ static void each_volume_is_listed_with_what_protects_it(void **state)
     model_commit(&f.m, x);
     expect("Data",
            "{'IncompleteNodes':[],'Items':["
-           "{'Hostname':'node1','Name':'new','Protection':[],'Type':'volume'},"
-           "{'Hostname':'node1','Name':'saved','Protection':['backup'],"
-           "'SavedAt':'2096-10-02T07:06:40Z','Type':'volume'},"
-           "{'External':true,'Hostname':'node1','Name':'nfs','Protection':[],'Type':'volume'},"
-           "{'Name':'paired','Protection':['replication','backup'],'Replication':'protected',"
-           "'SavedAt':'2096-10-02T07:06:40Z','Type':'volume'},"
-           "{'Name':'recreated','Protection':[],'Replication':'single','Type':'volume'}]}");
+           "{'Content':'unknown','Hostname':'node1','Name':'new','Protection':[],'Services':[],"
+           "'Type':'volume'},"
+           "{'Content':'unknown','Hostname':'node1','Name':'saved','Protection':['backup'],"
+           "'SavedAt':'2096-10-02T07:06:40Z','Services':[],'Type':'volume'},"
+           "{'Content':'unknown','External':true,'Hostname':'node1','Name':'nfs','Protection':[],"
+           "'Services':[],'Type':'volume'},"
+           "{'Content':'unknown','Name':'paired','Protection':['replication','backup'],"
+           "'Replication':'protected','SavedAt':'2096-10-02T07:06:40Z','Services':[],"
+           "'Type':'volume'},"
+           "{'Content':'unknown','Name':'recreated','Protection':[],'Replication':'single',"
+           "'Services':[],'Type':'volume'}],'UnreportedNodes':[]}");
+}
+
+static Swarm__V1__Mount *add_mount(Swarm__V1__Service *s, const char *source, const char *target)
+{
+    Swarm__V1__Mount *m = pb_new(&swarm__v1__mount__descriptor);
+
+    m->type = source[0] == '/' ? SWARM__V1__MOUNT__TYPE__BIND : SWARM__V1__MOUNT__TYPE__VOLUME;
+    pb_set_string(&m->source, source);
+    pb_set_string(&m->target, target);
+    pb_add(&s->spec->task->container->n_mounts, &s->spec->task->container->mounts, m);
+    return m;
+}
+
+static Swarm__V1__NodeMount *report_mount(Swarm__V1__Node *n, const char *target,
+                                          const char *host_path, Swarm__V1__MountContent content)
+{
+    Swarm__V1__NodeMount *m = pb_new(&swarm__v1__node_mount__descriptor);
+
+    pb_set_string(&m->service, "db");
+    pb_set_string(&m->target, target);
+    pb_set_string(&m->host_path, host_path);
+    m->content = content;
+    pb_add(&n->description->n_mounts, &n->description->mounts, m);
+    return m;
+}
+
+static void mounts_on_an_earlier_version_are_listed_from_the_tasks_as_unknown(void **state)
+{
+    uint64_t key = add_node("node1", 1);
+    Swarm__V1__Service *s = build_service("db", 2);
+    struct txn *x = model_begin(&f.m);
+
+    (void)state;
+    edit_node(x, key)->description->feature_level = SW_LEVEL_HEARTBEAT;
+    model_commit(&f.m, x);
+    (void)add_mount(s, "/srv/db", "/db");
+    (void)add_mount(s, "", "/cache");
+    (void)add_mount(s, "/var/run/docker.sock", "/var/run/docker.sock");
+    add_mount(s, "/srv/settings", "/settings")->read_only = true;
+    build_label(s, "swarm.mount./cache", "disposable");
+    (void)model_create(&f.m, VIEW_SERVICE, s);
+    model_run(&f.m);
+    expect("Data", "{'IncompleteNodes':[],'Items':["
+                   "{'Content':'unknown','Hostname':'node1','Name':'/srv/db','Protection':[],"
+                   "'Services':['db'],'Type':'bind'},"
+                   "{'Content':'unknown','Declared':'disposable','Hostname':'node1',"
+                   "'Name':'/cache','Protection':[],'Services':['db'],'Type':'anonymous'}],"
+                   "'UnreportedNodes':['node1']}");
+}
+
+static void reported_mounts_are_listed_with_their_content(void **state)
+{
+    uint64_t key = add_node("node1", 1);
+    Swarm__V1__Service *s = build_service("db", 1);
+    Swarm__V1__NodeMount *m;
+    Swarm__V1__Node *n;
+    struct txn *x;
+
+    (void)state;
+    (void)add_mount(s, "rows-{{.Task.Slot}}", "/rows");
+    (void)add_mount(s, "folder", "/folder");
+    (void)add_mount(s, "/srv/agent", "/socket");
+    (void)add_mount(s, "/mnt/nas", "/nas");
+    (void)model_create(&f.m, VIEW_SERVICE, s);
+    model_run(&f.m);
+    x = model_begin(&f.m);
+    n = edit_node(x, key);
+    n->description->feature_level = SW_LEVEL_MOUNTS;
+    report_volume(n, "rows-1")->content = MOUNT_CONTENT(EMPTY);
+    report_volume(n, "folder")->mounted = true;
+    pb_set_string(&report_mount(n, "/folder", "/srv/f", MOUNT_CONTENT(HAS_DATA))->volume, "folder");
+    (void)report_mount(n, "/socket", "/srv/agent", MOUNT_CONTENT(SPECIAL));
+    report_mount(n, "/nas", "/mnt/nas", MOUNT_CONTENT(UNKNOWN))->remote = true;
+    m = report_mount(n, "/data", "", MOUNT_CONTENT(HAS_DATA));
+    pb_set_string(&m->volume, "abc");
+    m->ended = true;
+    pb_set_string(&report_mount(n, "", "", MOUNT_CONTENT(UNKNOWN))->service, "");
+    model_commit(&f.m, x);
+    expect("Data", "{'IncompleteNodes':['node1'],'Items':["
+                   "{'Content':'empty','Hostname':'node1','Name':'rows-1','Protection':[],"
+                   "'Services':['db'],'Type':'volume'},"
+                   "{'Content':'data','Device':'/srv/f','Hostname':'node1','Name':'folder',"
+                   "'Protection':[],'Services':['db'],'Type':'volume'},"
+                   "{'Content':'unknown','External':true,'Hostname':'node1','Name':'/mnt/nas',"
+                   "'Protection':[],'Services':['db'],'Type':'bind'},"
+                   "{'Content':'data','Ended':true,'Hostname':'node1','Name':'/data',"
+                   "'Protection':[],'Services':['db'],'Type':'anonymous','Volume':'abc'}],"
+                   "'UnreportedNodes':[]}");
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -280,6 +374,8 @@ int main(void)
         TEST(only_services_that_are_not_as_specified_are_listed),
         TEST(many_tasks_are_counted_over_several_turns),
         TEST(each_volume_is_listed_with_what_protects_it),
+        TEST(mounts_on_an_earlier_version_are_listed_from_the_tasks_as_unknown),
+        TEST(reported_mounts_are_listed_with_their_content),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * data_places.h - list the places that hold data, and what protects each. README.md has the rules. Pure. */
+#ifndef SWARM_MANAGER_BACKUP_DATA_PLACES_DATA_PLACES_H
+#define SWARM_MANAGER_BACKUP_DATA_PLACES_DATA_PLACES_H
+
+#include "common/base/strs.h"
+#include "common/rules/service/volume.h"
+#include "manager/volume/node_mounts.h"
+#include "proto/data_mount.h"
+#include "swarm/v1/snapshot.pb-c.h"
+
+struct data_place {            /* borrowed for the call; a string is NULL where it does not apply */
+    enum data_mount_kind kind; /* never DATA_MOUNT_NONE */
+    const struct view_node *node;    /* NULL for a replicated volume */
+    const char *volume;              /* an anonymous one has a name only if it is not empty */
+    const char *host_path;           /* a template if the node has not reported it */
+    const char *target;              /* of an anonymous volume: the path in the container */
+    struct sw_strs services;         /* that write to it and have a task on its node; sorted */
+    Swarm__V1__MountContent content; /* never MOUNT_SPECIAL */
+    bool ended; /* only tasks that have ended mount this path or anonymous volume */
+
+    /* What protects it: */
+    enum sw_mount_use use;
+    bool remote;                             /* its files are on other storage than the node's */
+    const char *replication;                 /* the state of a replicated volume */
+    bool has_standby;                        /* a second copy is current */
+    const Swarm__V1__SnapshotVolume *backup; /* the outcome of the last attempt; may be NULL */
+    int64_t saved_ns;                        /* when this data was last saved; 0: never */
+};
+
+enum data_places_gap {
+    DATA_PLACES_TRUNCATED,  /* the node has more volumes or mounts than it can report */
+    DATA_PLACES_UNREPORTED, /* it runs a version that reports no mounts */
+};
+
+struct data_places_visitor {
+    void (*on_place)(void *arg, const struct data_place *place);
+    /** on_gap() - places on @node may be missing. */
+    void (*on_gap)(void *arg, const struct view_node *node, enum data_places_gap gap);
+    void *arg;
+};
+
+struct data_places { /* {0} is the start of the list. The members are private. */
+    uint64_t key;    /* of the last node or replicated volume */
+    bool nodes_done;
+    struct sw_map replicated; /* name -> what the nodes have shown of that volume */
+};
+
+/** data_places_step() - visit the places of the next node, or the next replicated volume. The visitor must
+ * not change @v. Return: the number of objects that were examined; 0 at the end. */
+size_t data_places_step(struct data_places *list, const struct view *v,
+                        const struct data_places_visitor *visitor);
+void data_places_fini(struct data_places *list);
+
+#endif
