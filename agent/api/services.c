@@ -14,18 +14,47 @@
 #include "agent/image/peer/locate.h"
 #include "common/base/alloc.h"
 
+#define VOLUMES_HEADER_MAX 2048
+
 struct posting {
     const struct agent_api *a;
     struct http_request *req;
+    char *name;
     char here[IMAGE_DIGEST_LEN + 1]; /* the digest of the local image with that name; "" if none */
 };
 
-static void pass_on(struct http_request *req, const struct agent_api *a, const char *digest)
+/* @image may be NULL. Return: NULL if this node lacks it, or it has no VOLUME; release with sw_free(). */
+static char *volumes_header(const struct agent_api *a, const char *image)
 {
-    const struct http_header header = { DOCKER_IMAGE_DIGEST_HEADER, digest };
-    struct sw_err err = { 0 };
-    struct http_proxy_options opt = { .add = &header, .n_add = digest != NULL ? 1 : 0 };
+    json_auto_t *paths = json_array();
+    struct image_config *config = NULL;
+    char json[VOLUMES_HEADER_MAX];
+    struct sw_err ignored;
+    size_t len;
 
+    if (image == NULL || a->images == NULL ||
+        image_resolve(a->images, image, &config, &ignored) < 0)
+        return NULL;
+    for (size_t i = 0; i < config->n_volumes; i++)
+        (void)json_array_append_new(paths, json_string(config->volumes[i]));
+    image_config_free(config);
+    len = json_dumpb(paths, json, sizeof(json), JSON_COMPACT | JSON_ENSURE_ASCII);
+    return json_array_size(paths) > 0 && len <= sizeof(json) ? sw_strndup(json, len) : NULL;
+}
+
+/* @digest and @image, which is a reference to the same image, may be NULL. */
+static void pass_on(struct http_request *req, const struct agent_api *a, const char *digest,
+                    const char *image)
+{
+    SW_CLEANUP(sw_free_ptr) char *volumes = volumes_header(a, image);
+    struct http_header headers[2];
+    struct sw_err err = { 0 };
+    struct http_proxy_options opt = { .add = headers };
+
+    if (digest != NULL)
+        headers[opt.n_add++] = (struct http_header){ DOCKER_IMAGE_DIGEST_HEADER, digest };
+    if (volumes != NULL)
+        headers[opt.n_add++] = (struct http_header){ DOCKER_IMAGE_VOLUMES_HEADER, volumes };
     if (api_manager(a, &opt.to, &err))
         http_proxy(req, a->loop, &opt);
     else
@@ -35,21 +64,28 @@ static void pass_on(struct http_request *req, const struct agent_api *a, const c
 static void on_digest(void *arg, const struct image_facts *facts, const char *why)
 {
     struct posting *p = arg;
-    const char *digest = facts != NULL ? facts->manifest : NULL;
+    const char *digest = facts != NULL ? facts->manifest : p->here[0] != '\0' ? p->here : NULL;
+    SW_CLEANUP(sw_free_ptr) char *image = NULL;
 
     (void)why;
-    pass_on(p->req, p->a, digest != NULL || p->here[0] == '\0' ? digest : p->here);
+    /* While swarmd stops, the image store may be closed. */
+    if (digest != NULL && !http_is_gone(p->req))
+        image = sw_asprintf("%s@%s", p->name, digest);
+    pass_on(p->req, p->a, digest, image);
+    sw_free(p->name);
     sw_free(p);
 }
 
-/* The name to look up; NULL: none, or it says itself which image it is. */
-static const char *open_name(const json_t *body)
+static const char *image_of(const json_t *body)
 {
-    const json_t *container =
-        docker_json_get(docker_json_get(body, "TaskTemplate"), "ContainerSpec");
-    const char *name = docker_json_str(container, "Image");
+    return docker_json_str(docker_json_get(docker_json_get(body, "TaskTemplate"), "ContainerSpec"),
+                           "Image");
+}
 
-    return name != NULL && strchr(name, '@') == NULL && image_id_prefix(name) == NULL ? name : NULL;
+/* False if @name says itself which image it is. */
+static bool needs_digest(const char *name)
+{
+    return strchr(name, '@') == NULL && image_id_prefix(name) == NULL;
 }
 
 static void look_up(struct http_request *req, const struct agent_api *a, const char *name)
@@ -60,6 +96,7 @@ static void look_up(struct http_request *req, const struct agent_api *a, const c
 
     p->a = a;
     p->req = req;
+    p->name = sw_strdup(name);
     if (image_find(a->images, name, &img, &ignored) == 0)
         strcpy(p->here, img->manifest);
     if (image_locate_digest(a->swarm, name, on_digest, p, &ignored) < 0)
@@ -74,9 +111,11 @@ static void on_post(struct http_request *req, void *arg)
     json_t *body = NULL;
 
     if (http_body_json(req, true, &body, &ignored) == 0)
-        name = open_name(body); /* what is no JSON the manager refuses in its own words */
+        name = image_of(body); /* what is no JSON the manager refuses in its own words */
     if (name == NULL || !api_has_manager(a))
-        pass_on(req, a, NULL);
+        pass_on(req, a, NULL, NULL);
+    else if (!needs_digest(name))
+        pass_on(req, a, NULL, name);
     else
         look_up(req, a, name);
     json_decref(body);

@@ -16,6 +16,8 @@
 /* From swarmd to its manager, beside a service's specification: what its image's name stands for.
  */
 #define DOCKER_IMAGE_DIGEST_HEADER "X-Swarm-Image-Digest"
+/* Likewise, if the node has that image: the paths of its VOLUME instructions, as a JSON array. */
+#define DOCKER_IMAGE_VOLUMES_HEADER "X-Swarm-Image-Volumes"
 /* From swarmd to its manager: the ID of the task to whose node a request is passed. */
 #define DOCKER_TASK_HEADER "X-Swarm-Task"
 /* From swarmd to its manager, and from there to the leader and to a task's node: who has sent the

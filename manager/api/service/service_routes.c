@@ -13,6 +13,7 @@
 #include "manager/api/control/host_options.h"
 #include "manager/api/control/label_settings.h"
 #include "manager/api/object_name.h"
+#include "manager/api/service/image_volumes.h"
 #include "manager/api/service/task_counts.h"
 #include "manager/api/service/warnings.h"
 #include "manager/api/service/zones.h"
@@ -287,6 +288,8 @@ static int read_spec(struct http_request *req, const Swarm__V1__ServiceSpec *was
         r = take_digest(req, spec->task->container, err);
     if (r == 0)
         r = take_auth(req, spec, err);
+    if (r == 0)
+        image_volumes_warn(http_header(req, DOCKER_IMAGE_VOLUMES_HEADER), spec, was, warnings);
     if (r == 0)
         *out = sw_steal(spec);
     return r;

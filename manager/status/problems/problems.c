@@ -21,6 +21,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
+#include "manager/status/problems/anonymous.h"
 #include "manager/status/problems/cluster.h"
 #include "manager/status/problems/diverged.h"
 #include "manager/status/problems/entry.h"
@@ -101,6 +102,7 @@ struct problems {
     uint64_t unseen_key;    /* all services from this key on are dirty */
     struct sw_map findings; /* service key -> struct finding, owned */
     struct diverged_index diverged;
+    struct anonymous_index anonymous;
     struct resource_problems *resources;
 
     struct cluster_problems cluster;
@@ -440,6 +442,17 @@ static void add_diverged(struct problems *p, json_t *list, const struct view_ser
     text_put(j, "error", sw_buf_str(&text), DIVERGED_TEXT_MAX);
 }
 
+static void add_anonymous(struct problems *p, json_t *list, const struct view_service *v)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    const uint64_t since_ns = anonymous_describe(&p->anonymous, p->view, v, &text);
+
+    if (since_ns != 0)
+        text_put(problem_add(list, "volume-anonymous", v->o->key, state_service_name(v->s),
+                             state_ms(since_ns)),
+                 "error", sw_buf_str(&text), PROBLEMS_ERROR_MAX);
+}
+
 static void add_failed_run(json_t *list, const struct view_service *v, const struct group *replicas)
 {
     const Swarm__V1__CronRun *run = runs_failed(v->s);
@@ -479,6 +492,7 @@ static void add_routes(json_t *list, const struct view_service *v)
 static void add_service(struct problems *p, json_t *list, const struct view_service *v)
 {
     add_diverged(p, list, v);
+    add_anonymous(p, list, v);
     if (v->s->stopped_ns != 0)
         return;
     add_paused(list, v, &p->scan.latest);
@@ -778,8 +792,9 @@ static void task_changed(struct problems *p, const Swarm__V1__Task *before,
     }
 }
 
-static void mark_service_named(struct problems *p, const char *name)
+static void mark_service_named(void *arg, const char *name)
 {
+    struct problems *p = arg;
     const struct view_object *o = view_by_name(p->view, VIEW_SERVICE, name);
 
     if (o != NULL)
@@ -858,6 +873,7 @@ void problems_note(struct problems *p, const struct view_change *c)
         task_changed(p, c->before, c->after);
     } else if (c->kind == VIEW_NODE) {
         node_changed(p, c->before, c->after);
+        anonymous_index_note(&p->anonymous, c->key, c->before, c->after, mark_service_named, p);
     } else if (c->kind == VIEW_VOLUME) {
         diverged_index_note(&p->diverged, c);
         mark_departed(p, c->before);
@@ -869,6 +885,7 @@ void problems_note(struct problems *p, const struct view_change *c)
             mark_nodes(p);
     } else if (c->kind == VIEW_SERVICE &&
                (needs_search(c->before, c->after) || may_be_diverged(p, c->key) ||
+                anonymous_index_has(&p->anonymous, c->after) ||
                 sw_map_get(&p->findings, c->key) != NULL)) {
         mark_service(p, c->key);
     }
@@ -887,7 +904,7 @@ void problems_note_commit(struct problems *p)
                           &due_ms);
 }
 
-void problems_reset(struct problems *p)
+static void forget_all(struct problems *p)
 {
     struct finding *f;
 
@@ -896,6 +913,7 @@ void problems_reset(struct problems *p)
     sw_map_fini(&p->findings);
     sw_map_init(&p->findings);
     diverged_index_fini(&p->diverged);
+    anonymous_index_fini(&p->anonymous);
     resource_problems_free(p->resources);
     p->resources = resource_problems_new(p->view);
     json_decref(sw_steal(p->of_cluster));
@@ -907,6 +925,12 @@ void problems_reset(struct problems *p)
     p->phase = PHASE_IDLE;
     p->unseen_key = 0;
     mark_nodes(p);
+}
+
+void problems_reset(struct problems *p)
+{
+    forget_all(p);
+    anonymous_index_load(&p->anonymous, p->view);
 }
 
 struct problems *problems_new(const struct view *v, struct failures *failures)
@@ -923,7 +947,7 @@ void problems_free(struct problems *p)
 {
     if (p == NULL)
         return;
-    problems_reset(p);
+    forget_all(p);
     resource_problems_free(p->resources);
     sw_free(p);
 }

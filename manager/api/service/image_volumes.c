@@ -1,0 +1,115 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/api/service/image_volumes.h"
+
+#include <string.h>
+
+#include <jansson.h>
+
+#include "common/rules/service/container_path.h"
+#include "common/rules/service/volume.h"
+#include "manager/view/service_labels.h"
+#include "manager/volume/mount_advice.h"
+#include "proto/data_mount.h"
+#include "proto/pb.h"
+
+#define VOLUMES_MAX  32
+#define WARNINGS_MAX 3
+
+static bool has_control_character(const char *text)
+{
+    while ((unsigned char)*text >= ' ' && *text != 0x7f)
+        text++;
+    return *text != '\0';
+}
+
+static bool has_mount_at(const Swarm__V1__ContainerSpec *c, const char *path)
+{
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        if (sw_container_path_equal(c->mounts[i]->target, path))
+            return true;
+    }
+    return false;
+}
+
+static bool is_for_data(const Swarm__V1__Mount *m, const struct sw_labels *labels)
+{
+    const enum data_mount_kind kind = data_mount_kind(m);
+
+    return !m->read_only && kind != DATA_MOUNT_NONE && kind != DATA_MOUNT_ANONYMOUS &&
+           !sw_container_path_is_temporary(m->target) &&
+           sw_mount_use(labels, m->target) == SW_MOUNT_DATA;
+}
+
+/* True if @target is below @path, or has the same parent other than the root. */
+static bool is_near(const char *target, const char *path)
+{
+    size_t len = strlen(path);
+    SW_CLEANUP(sw_free_ptr) char *parent = NULL;
+
+    while (len > 0 && path[len - 1] == '/')
+        len--;
+    while (len > 0 && path[len - 1] != '/')
+        len--;
+    parent = sw_strndup(path, len);
+    return sw_container_path_contains(len > 1 ? parent : path, target);
+}
+
+/* A mount above @path is always meant for it. Any other is not if the service covers another VOLUME, as
+ * with the two of MongoDB. A bind mount far from @path is usually for configuration or logs. */
+static const Swarm__V1__Mount *mount_meant_for(const Swarm__V1__ServiceSpec *spec, const char *path,
+                                               bool covers_another)
+{
+    const Swarm__V1__ContainerSpec *c = spec->task->container;
+    const struct sw_labels labels = service_labels(spec);
+    const Swarm__V1__Mount *beside = NULL;
+
+    if (sw_container_path_is_temporary(path) || has_mount_at(c, path) ||
+        sw_mount_use(&labels, path) != SW_MOUNT_DATA)
+        return NULL;
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        const Swarm__V1__Mount *m = c->mounts[i];
+
+        if (!is_for_data(m, &labels))
+            continue;
+        if (sw_container_path_contains(m->target, path))
+            return m;
+        if (beside == NULL && (data_mount_kind(m) != DATA_MOUNT_BIND || is_near(m->target, path)))
+            beside = m;
+    }
+    return covers_another ? NULL : beside;
+}
+
+void image_volumes_warn(const char *volumes, const Swarm__V1__ServiceSpec *spec,
+                        const Swarm__V1__ServiceSpec *was, struct sw_strs *out)
+{
+    json_auto_t *list = volumes != NULL ? json_loads(volumes, 0, NULL) : NULL;
+    const size_t n = SW_MIN(json_array_size(list), (size_t)VOLUMES_MAX);
+    const size_t limit = out->n + WARNINGS_MAX;
+    bool covers_one = false;
+
+    if (n == 0 || (was != NULL && pb_equal(spec->task, was->task)))
+        return;
+    for (size_t i = 0; i < n; i++) {
+        const char *path = json_string_value(json_array_get(list, i));
+
+        if (path == NULL || has_control_character(path))
+            return;
+        covers_one |=
+            !sw_container_path_is_temporary(path) && has_mount_at(spec->task->container, path);
+    }
+    for (size_t i = 0; i < n && out->n < limit; i++) {
+        SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+        const char *path = json_string_value(json_array_get(list, i));
+        const Swarm__V1__Mount *m = mount_meant_for(spec, path, covers_one);
+
+        if (m == NULL)
+            continue;
+        sw_buf_printf(&text,
+                      "The image declares VOLUME %s, and the mount at %s does not hold what is "
+                      "written there. Each new task starts with an empty anonymous volume: ",
+                      path, m->target);
+        mount_advice_describe(spec, path, &text);
+        sw_buf_putc(&text, '.');
+        sw_strs_add(out, sw_buf_str(&text));
+    }
+}
