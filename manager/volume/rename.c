@@ -122,26 +122,54 @@ void rename_continue(const struct view *v, Swarm__V1__Service *s, const Swarm__V
     s->rename_presumed = was->rename_presumed && dropped == NULL && s->n_renamed_from > 0;
 }
 
-void rename_note_update(const struct view *v, const struct view_service *s, int64_t now_ns,
-                        struct txn *x)
+size_t rename_position(const Swarm__V1__Service *s, uint64_t key)
 {
-    const struct sw_list *all = view_list(v, VIEW_SERVICE);
+    size_t i = 0;
 
-    for (struct sw_list *l = all->prev; l != &s->o->link; l = l->prev) {
+    while (i < s->n_renamed_from && s->renamed_from[i] != key)
+        i++;
+    return i;
+}
+
+static bool scales_to_zero(const Swarm__V1__ServiceSpec *was, const Swarm__V1__ServiceSpec *next)
+{
+    return was->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED &&
+           next->mode_case == was->mode_case && next->replicated->replicas == 0 &&
+           was->replicated->replicas != 0;
+}
+
+const struct view_service *rename_next_released(const struct view *v, const struct view_service *s,
+                                                const Swarm__V1__ServiceSpec *next, int64_t now_ns,
+                                                const struct view_service *previous)
+{
+    const struct sw_list *from = previous != NULL ? &previous->o->link : view_list(v, VIEW_SERVICE);
+
+    if (next->task->force_update != s->s->spec->task->force_update ||
+        scales_to_zero(s->s->spec, next))
+        return NULL;
+    for (struct sw_list *l = from->prev; l != &s->o->link; l = l->prev) {
         const struct view_service *later =
             view_as_service(sw_list_entry(l, struct view_object, link));
 
         if ((int64_t)later->s->meta->created_ns < now_ns - RENAME_DEPLOY_NS)
-            return;
-        for (size_t i = 0; later->s->rename_presumed && i < later->s->n_renamed_from; i++) {
-            Swarm__V1__Service *copy;
-
-            if (later->s->renamed_from[i] != s->o->key)
-                continue;
-            copy = txn_edit_service(x, later);
-            copy->renamed_from[i] = copy->renamed_from[--copy->n_renamed_from];
             break;
-        }
+        if (later->s->rename_presumed &&
+            rename_position(later->s, s->o->key) < later->s->n_renamed_from)
+            return later;
+    }
+    return NULL;
+}
+
+void rename_note_update(const struct view *v, const struct view_service *s,
+                        const Swarm__V1__ServiceSpec *next, int64_t now_ns, struct txn *x)
+{
+    const struct view_service *later = NULL;
+
+    while ((later = rename_next_released(v, s, next, now_ns, later)) != NULL) {
+        Swarm__V1__Service *copy = txn_edit_service(x, later);
+        size_t i = rename_position(copy, s->o->key);
+
+        copy->renamed_from[i] = copy->renamed_from[--copy->n_renamed_from];
     }
 }
 

@@ -28,10 +28,18 @@ void rename_begin(const struct view *v, Swarm__V1__Service *s, const char *dropp
 void rename_continue(const struct view *v, Swarm__V1__Service *s, const Swarm__V1__Service *was,
                      const char *dropped);
 
-/** rename_note_update() - a user updates @s. In @x, end the waits for it that were only presumed. It reads the
- * services that were created within RENAME_DEPLOY_NS. */
-void rename_note_update(const struct view *v, const struct view_service *s, int64_t now_ns,
-                        struct txn *x);
+/** rename_next_released() - iterate over the services whose presumed wait for @s ends with its update to @next,
+ * from @previous = NULL. A forced update or a scaling to zero is not part of a deploy. It reads the services that were
+ * created within RENAME_DEPLOY_NS. Return: NULL at the end. */
+const struct view_service *rename_next_released(const struct view *v, const struct view_service *s,
+                                                const Swarm__V1__ServiceSpec *next, int64_t now_ns,
+                                                const struct view_service *previous);
+/** rename_note_update() - end those waits in @x. */
+void rename_note_update(const struct view *v, const struct view_service *s,
+                        const Swarm__V1__ServiceSpec *next, int64_t now_ns, struct txn *x);
+
+/** rename_position() - the index of @key in s->renamed_from; n_renamed_from if it is absent. */
+size_t rename_position(const Swarm__V1__Service *s, uint64_t key);
 
 /** rename_holds() - true if the tasks of @s must wait, with the reason and the way out appended to @why. */
 bool rename_holds(const struct view *v, const Swarm__V1__Service *s, struct sw_buf *why);

@@ -63,6 +63,10 @@ def test_renamed_volume_is_named_by_every_client_and_fails_the_wait(lab, tmp_pat
     wait_for("the new task", lambda: any("s_two" in str(t["Spec"]) for t in lab.running("s_db")))
     said = lab.docker("service", "update", "-d", "--mount-add", "source=three,target=/data", "s_db").stderr
     assert "stays in volume s_two" in said
+    wait_for("the new task", lambda: any("three" in str(t["Spec"]) for t in lab.running("s_db")))
+    file = stack_file(tmp_path, "other", ["four:/data"], **wait)
+    said = swarm(lab, "stack", "deploy", "--prune", "--wait", *file, "s", fails=True).stderr
+    assert "service s_db's data stays in volume three" in said
     swarm(lab, "stack", "rm", "s")
 
 

@@ -16,9 +16,7 @@
 #include "cli/spec/ports.h"
 #include "cli/stackfile/dependencies.h"
 
-#define IMAGE             "TaskTemplate.ContainerSpec.Image"
-#define MOUNTS            "TaskTemplate.ContainerSpec.Mounts"
-#define DROPPED_BYTES_MAX 4096 /* of the names in a URL */
+#define IMAGE "TaskTemplate.ContainerSpec.Image"
 
 bool stack_is_wanted(const struct deploy *d, const char *service)
 {
@@ -31,23 +29,6 @@ bool stack_is_wanted(const struct deploy *d, const char *service)
             return true;
     }
     return false;
-}
-
-void stack_name_dropped(const struct deploy *d, const json_t *spec, struct sw_buf *url)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf names = SW_BUF_INIT;
-    const char *name;
-    json_t *old;
-
-    if (js_len(spec, MOUNTS) == 0)
-        return;
-    json_object_foreach(d->services, name, old)
-    {
-        if (js_len(old, "Spec." MOUNTS) > 0 && names.len < DROPPED_BYTES_MAX &&
-            !stack_is_wanted(d, name))
-            sw_buf_printf(&names, "%s%s", names.len > 0 ? "," : "", name);
-    }
-    url_query(url, "dropped", sw_buf_str(&names));
 }
 
 static int prune(struct deploy *d, struct sw_err *err)
@@ -240,6 +221,8 @@ static int send_service(const struct deploy *d, struct stack_post post, json_t *
     stack_name_dropped(d, post.spec, &url);
     post.path = sw_buf_str(&url);
     r = stack_post_service(d, &post, answer, err);
+    if (r == 0)
+        stack_add_preview(*answer, json_object_get(d->previews, js_str(post.spec, "Name")));
     json_array_foreach(js_get(*answer, "Warnings"), i, warning)
         print_warning(d, js_str(post.spec, "Name"), js_text(warning));
     return r;
@@ -395,8 +378,10 @@ static int run(struct deploy *d, struct sw_err *err)
     SW_CLEANUP(strv_fini) struct strv secrets = { 0 };
     SW_CLEANUP(strv_fini) struct strv configs = { 0 };
     SW_CLEANUP(verdict_fini) struct verdict verdict = { 0 };
+    json_auto_t *previews = args_bool(d->args, "prune") ? stack_preview_new_services(d) : NULL;
     bool wait = args_set(d->args, "detach") && !args_bool(d->args, "detach");
 
+    d->previews = previews;
     if (stack_build(d, err) < 0 || (args_bool(d->args, "prune") && prune(d, err) < 0))
         return err->code;
     if (create_networks(d, err) < 0 ||

@@ -18,6 +18,7 @@ struct deploy {
     json_t
         *builds;   /* service -> {"image", "build", "platform", "secrets"}; empty without --build */
     json_t *built; /* tag -> the manifest that this run built, as the API lists it */
+    json_t *previews;      /* borrowed; of stack_preview_new_services(), or NULL */
     struct strv restarted; /* the compared services whose tasks are replaced */
     struct strv ids;       /* IDs of the deployed services, to wait for */
     struct strv made;      /* API paths of the other objects that this run created */
@@ -31,9 +32,6 @@ int stack_with_deploy(struct cli *cli, const struct args *args,
                       int (*run)(struct deploy *d, struct sw_err *err), struct sw_err *err);
 /** stack_is_wanted() - whether the files have the service with this full name. */
 bool stack_is_wanted(const struct deploy *d, const char *service);
-/** stack_name_dropped() - add the parameter "dropped" to @url, a request about @spec. It names the services of
- * the stack that the files no longer have, so that the leader can tell whether @spec is one of them. */
-void stack_name_dropped(const struct deploy *d, const json_t *spec, struct sw_buf *url);
 /** stack_pin_image() - set the image of @spec as --build and --resolve-image say.
  * @old: the existing service, or NULL. @auth: X-Registry-Auth, or NULL. */
 void stack_pin_image(struct deploy *d, json_t *spec, const json_t *old, const char *auth);
@@ -87,6 +85,20 @@ int stack_compare_service(struct deploy *d, const json_t *spec, const json_t *ol
 /** stack_restarts_with() - a dependency of @service with "restart: true" that is in d->restarted.
  * Borrowed; NULL if there is none. */
 const char *stack_restarts_with(const struct deploy *d, const char *service);
+
+/* ---- stack_preview.c ------------------------------------------------------------------------- */
+
+/** stack_name_dropped() - add the parameter "dropped" to @url, a request about @spec. It names the services of
+ * the stack that the files no longer have, so that the leader can tell whether @spec is one of them. */
+void stack_name_dropped(const struct deploy *d, const json_t *spec, struct sw_buf *url);
+/** stack_preview() - what the leader expects for the tasks and data of the service @name. @spec: NULL for its
+ * removal. Return: for json_decref(); NULL if the leader cannot say. */
+json_t *stack_preview(const struct deploy *d, const char *name, const json_t *spec);
+/** stack_preview_new_services() - service name -> stack_preview(), for those that could take the place of one that
+ * --prune is about to remove. Afterwards the leader could not compare them. Release with json_decref(). */
+json_t *stack_preview_new_services(const struct deploy *d);
+/** stack_add_preview() - add the findings of @preview (may be NULL) to the @answer of a request. */
+void stack_add_preview(json_t *answer, const json_t *preview);
 
 /* ---- stack_levels.c -------------------------------------------------------------------------- */
 

@@ -98,29 +98,6 @@ static const char *reason_without_change(const json_t *spec, const json_t *old)
     return NULL;
 }
 
-/* Return: what the leader expects for the tasks and data of the service @name, or NULL.
- * @spec: NULL for its removal. */
-static json_t *get_preview(const struct deploy *d, const char *name, const json_t *spec)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-    json_t *preview = NULL;
-    struct sw_err err;
-
-    if (spec == NULL)
-        url_path(&url, "/services/", name, "/preview-removal");
-    else
-        sw_buf_puts(&url, "/services/preview");
-    stack_name_dropped(d, spec, &url);
-    if (args_bool(d->args, "prune"))
-        url_query(&url, "prune", "1");
-    /* An earlier release does not have the routes. */
-    if (client_call(d->client, spec != NULL ? "POST" : "GET", sw_buf_str(&url), spec, &preview,
-                    &err) < 0 &&
-        err.code != SW_E_NOT_FOUND)
-        escape_printf(stderr, "cannot check the placement of service %s: %s\n", name, err.msg);
-    return preview;
-}
-
 static void print_preview(const json_t *preview)
 {
     const json_t *line;
@@ -144,7 +121,7 @@ static int diff_service(struct diff *x, json_t *spec, struct sw_err *err)
     bool changed;
 
     if (old == NULL) {
-        preview = get_preview(d, name, spec);
+        preview = stack_preview(d, name, spec);
         print_action(x, CREATE, "service", name);
         print_preview(preview);
         return 0;
@@ -154,7 +131,7 @@ static int diff_service(struct diff *x, json_t *spec, struct sw_err *err)
     stack_pin_image(d, spec, old, auth);
     if (stack_compare_service(d, spec, old, &changes, err) < 0)
         return stack_fail(d, "service", name, "compare", err);
-    preview = get_preview(d, name, spec);
+    preview = stack_preview(d, name, spec);
     changed = json_array_size(changes) > 0;
     if (!stopped && (reason != NULL || strv_has(&d->restarted, name) ||
                      (changed && js_bool(preview, "EvictsTasks"))))
@@ -208,7 +185,7 @@ static int diff_other_services(struct diff *x, struct sw_err *err)
         if (stack_is_wanted(x->d, name))
             continue;
         if (in_stack && args_bool(x->d->args, "prune")) {
-            json_auto_t *preview = get_preview(x->d, name, NULL);
+            json_auto_t *preview = stack_preview(x->d, name, NULL);
 
             print_action(x, REMOVE, "service", name);
             print_preview(preview);

@@ -2,7 +2,6 @@
 #include "cli/cmd/verdict/replicas.h"
 
 #include <string.h>
-#include <strings.h>
 
 #include "cli/cmd/service/converge.h"
 #include "cli/cmd/service/service.h"
@@ -198,16 +197,13 @@ static bool is_leaving(const struct replicas_input *in, const json_t *task)
     return !task_has_ended(task) && has(node_of(in, task), "Status.State", "ready");
 }
 
-/* The note of such a task is its error too, until a user has chosen a copy. */
 static bool has_left_data(const struct replicas_input *in, const json_t *task)
 {
-    const json_t *labels = js_get(in->service, "Spec.Labels");
+    const json_t *label =
+        json_object_get(js_get(in->service, "Spec.Labels"), SW_LABEL_DRAIN_VOLUME);
 
-    if (strcasecmp(js_text(json_object_get(labels, SW_LABEL_LOST_VOLUME)), "new") == 0 ||
-        (in->only_these &&
-         strcmp(js_text(json_object_get(labels, SW_LABEL_DRAIN_VOLUME)), "leave") == 0))
-        return false;
-    return !has(task, "VolumeNote", "") && has(task, "Status.Err", js_str(task, "VolumeNote"));
+    return js_bool(task, "WithoutData") &&
+           !(in->only_these && strcmp(js_text(label), "leave") == 0);
 }
 
 static void count_current(struct replicas *r, const struct replicas_input *in, struct count *c,

@@ -11,6 +11,7 @@
 #include "manager/status/problems/diverged.h"
 #include "manager/view/status.h"
 #include "manager/view/subnets.h"
+#include "manager/volume/policy.h"
 
 #define SLOTS        4096
 #define CACHED_BYTES ((size_t)8 << 20)
@@ -399,6 +400,9 @@ size_t task_json_write(struct task_json *j, const struct view_task *t, struct sw
         PUT(out, ",\"VolumeNote\":");
         put_string(j, out, task->volume->note);
     }
+    if (left != NULL && t->service != NULL &&
+        volume_policy_wait_ns(j->view, t->service->s->spec, NULL, NULL) != 0) /* an extension */
+        PUT(out, ",\"WithoutData\":true");
     if (task->n_networks > 0)
         put_attachments(j, out, task);
     if (task->n_assigned_generic > 0) {

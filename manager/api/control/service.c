@@ -665,7 +665,8 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
     change.author = u->author;
     copy = control_respecify(x, vs, sw_steal(next), &change);
     rename_continue(c->view, copy, vs->s, u->dropped);
-    rename_note_update(c->view, vs, sw_now_ns(), x);
+    if (!u->rollback)
+        rename_note_update(c->view, vs, copy->spec, sw_now_ns(), x);
     if (copy->stopped_ns != 0 && copy->job_status != NULL && copy->cron == NULL)
         return sw_err_set(err, SW_E_CONFLICT,
                           "service %s is stopped, and a job without a schedule runs at once: start "

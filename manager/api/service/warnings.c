@@ -10,6 +10,7 @@
 #include "common/rules/port_conflict.h"
 #include "common/rules/service/cron.h"
 #include "common/rules/settings/warnings.h"
+#include "common/rules/shown_text.h"
 #include "manager/api/control/host_ip.h"
 #include "manager/api/control/label_settings.h"
 #include "manager/api/control/replicated/mounts.h"
@@ -260,6 +261,7 @@ json_t *api_service_preview(const struct api *a, struct data_change change)
 {
     SW_CLEANUP(data_answer_fini) struct data_answer answer = { 0 };
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *next = NULL;
+    SW_CLEANUP(sw_free_ptr) char *without_data = NULL;
 
     if (change.next != NULL) {
         change.service = service_of(a, change.next);
@@ -270,6 +272,8 @@ json_t *api_service_preview(const struct api *a, struct data_change change)
     change.view = a->view;
     change.now_ns = sw_now_ns();
     data_check(&change, &answer);
-    return json_pack("{s:b,s:o}", "EvictsTasks", answer.evicts, "Warnings",
-                     api_warnings_json(&answer.warnings));
+    if (answer.without_data != NULL)
+        without_data = sw_shown_copy(answer.without_data);
+    return json_pack("{s:b,s:o,s:s*}", "EvictsTasks", answer.evicts, "Warnings",
+                     api_warnings_json(&answer.warnings), "WithoutData", without_data);
 }

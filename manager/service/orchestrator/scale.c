@@ -60,7 +60,11 @@ static bool slots_have_data(const struct view_task *t)
     if (t->service == NULL || !volume_policy_follows(t->service->s->spec))
         return false;
     local_data_of_slot(t->service->s->spec, t->service->o->id, t->t->slot, &data);
-    return data.n > 0 || replicated_mounts_any(t->service->s->spec->task);
+    for (size_t i = 0; i < data.n; i++) {
+        if (!local_volume_is_read_only(t->service->s->spec, data.names[i]))
+            return true;
+    }
+    return replicated_mounts_any(t->service->s->spec->task);
 }
 
 static struct removal_candidate candidate_of(struct orch_step *x, struct slot *slot)

@@ -43,8 +43,7 @@ static void check_service(const struct data_change *request, struct data_answer 
     check_former_volumes(&c, a);
     check_constraints(&c, a);
     check_sharing(&c, a);
-    if (c.service != NULL)
-        check_task_mounts(&c, a);
+    check_task_mounts(&c, a);
 }
 
 void data_check(const struct data_change *c, struct data_answer *out)
@@ -55,5 +54,5 @@ void data_check(const struct data_change *c, struct data_answer *out)
     else if (c->next != NULL)
         check_service(c, out);
     else
-        check_task_mounts(c, out);
+        check_service_removal(c, out);
 }

@@ -20,6 +20,7 @@ bool check_allows(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Node *nod
 void check_constraints(const struct data_change *c, struct data_answer *a);
 void check_former_volumes(const struct data_change *c, struct data_answer *a);
 void check_task_mounts(const struct data_change *c, struct data_answer *a);
+void check_service_removal(const struct data_change *c, struct data_answer *a);
 void check_node_mounts(const struct data_change *c, struct data_answer *a);
 void check_sharing(const struct data_change *c, struct data_answer *a);
 void check_node_removal(const struct data_change *c, struct data_answer *a);

@@ -23,13 +23,29 @@ static bool can_meet(const struct data_change *c, const Swarm__V1__ServiceSpec *
     return false;
 }
 
-static bool is_renamed_from(const Swarm__V1__Service *s, uint64_t key)
+static void warn(const struct data_change *c, const struct view_service *other,
+                 const Swarm__V1__Mount *m, struct data_answer *a)
 {
-    for (size_t i = 0; i < s->n_renamed_from; i++) {
-        if (s->renamed_from[i] == key)
-            return true;
+    SW_CLEANUP(sw_free_ptr) char *place = shared_mount_describe(m);
+
+    (void)check_warn(
+        a, sw_asprintf("services %s and %s both write to %s, which destroys the data of a "
+                       "database. If they share it on purpose, mount it read-only or set the "
+                       "service label " SW_LABEL_MOUNT "%s=shared",
+                       c->next->annotations->name, other->s->spec->annotations->name, place,
+                       m->target));
+}
+
+static void check_released(const struct data_change *c, struct data_answer *a)
+{
+    const struct view_service *s = NULL;
+
+    while ((s = rename_next_released(c->view, c->service, c->next, c->now_ns, s)) != NULL) {
+        const Swarm__V1__Mount *m = shared_mount_find(c->next, s->s->spec);
+
+        if (m != NULL)
+            warn(c, s, m, a);
     }
-    return false;
 }
 
 /* @next: the service as it would be stored. */
@@ -39,21 +55,14 @@ static void check_mount(const struct data_change *c, const Swarm__V1__Service *n
     sw_list_each(l, view_list(c->view, VIEW_SERVICE))
     {
         const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
-        SW_CLEANUP(sw_free_ptr) char *place = NULL;
 
         if (s == c->service || !shared_mount_is_written_by(s->s->spec, m) ||
-            is_renamed_from(next, s->o->key))
+            rename_position(next, s->o->key) < next->n_renamed_from)
             continue;
         if ((c->prunes && rename_is_dropped(c->view, c->dropped, s->o->key)) ||
             !can_meet(c, s->s->spec, m))
             continue;
-        place = shared_mount_describe(m);
-        (void)check_warn(
-            a, sw_asprintf("services %s and %s both write to %s, which destroys the data of a "
-                           "database. If they share it on purpose, mount it read-only or set the "
-                           "service label " SW_LABEL_MOUNT "%s=shared",
-                           c->next->annotations->name, s->s->spec->annotations->name, place,
-                           m->target));
+        warn(c, s, m, a);
         return;
     }
 }
@@ -82,5 +91,7 @@ void check_sharing(const struct data_change *c, struct data_answer *a)
             (c->service == NULL || was_held || !shared_mount_is_written_by(c->service->s->spec, m)))
             check_mount(c, &next, m, a);
     }
+    if (c->service != NULL && !c->rollback)
+        check_released(c, a);
     sw_free(next.renamed_from);
 }

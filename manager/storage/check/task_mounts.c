@@ -10,6 +10,7 @@
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/record.h"
+#include "manager/volume/rename.h"
 #include "proto/data_mount.h"
 
 static bool is_declared(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__NodeMount *m)
@@ -54,12 +55,13 @@ static void check_anonymous(const struct data_change *c, const struct view_node 
         (void)check_warn(a, sw_asprintf("removing service %s deletes the data in its anonymous "
                                         "volume at %s on %s. A named volume would outlive it",
                                         m->service, m->target, volume_node_name(node)));
-    else if (!m->ended && !spec_same_tasks(c->service->s->spec, c->next))
+    else if (!m->ended && (c->service == NULL || !spec_same_tasks(c->service->s->spec, c->next)))
         (void)check_warn(
-            a, sw_asprintf("the new tasks of service %s start without the data in its anonymous "
+            a, sw_asprintf("the new tasks of service %s start without the data in the anonymous "
                            "volume at %s. Save it with \"swarm volume export %s/%s\", or set the "
                            "service label " SW_LABEL_MOUNT "%s=disposable",
-                           m->service, m->target, volume_node_name(node), m->volume, m->target));
+                           c->next->annotations->name, m->target, volume_node_name(node), m->volume,
+                           m->target));
 }
 
 static void check_path(const struct data_change *c, const struct view_node *node,
@@ -84,9 +86,26 @@ static void check_path(const struct data_change *c, const struct view_node *node
                         m->service, m->host_path, name, m->target));
 }
 
-/* A large service gets the lines of one node. Return: true if this one has caused any. */
-static bool check_node(const struct data_change *c, const struct view_node *node,
-                       struct data_answer *a)
+/* A label of the new service comes too late, because the folder has no record yet. */
+static void check_path_of_dropped(const struct data_change *c, const struct view_node *node,
+                                  const Swarm__V1__NodeMount *m, struct data_answer *a)
+{
+    char name[FOLDER_NAME_BYTES];
+
+    if (m->remote || !mounts_path(c->next, m->host_path) || !volume_policy_follows(c->next) ||
+        local_volume_any(c->next->task) || !allows_other_node(c, node) ||
+        (folder_any(c->next, c->next->task) &&
+         volume_record(c->view, folder_name(m->host_path, name)) != NULL))
+        return;
+    (void)check_warn(a, sw_asprintf("service %s has data in %s on %s, but service %s may start on "
+                                    "another node. Give it the constraint node.hostname==%s",
+                                    m->service, m->host_path, volume_node_name(node),
+                                    c->next->annotations->name, volume_node_name(node)));
+}
+
+/* @s is the service that changes, or a dropped one. Return: true if @node has caused a line. */
+static bool check_node(const struct data_change *c, const struct view_service *s,
+                       const struct view_node *node, struct data_answer *a)
 {
     const Swarm__V1__NodeDescription *d = node != NULL ? node->n->description : NULL;
     const Swarm__V1__ServiceSpec *spec = c->next != NULL ? c->next : c->service->s->spec;
@@ -95,22 +114,51 @@ static bool check_node(const struct data_change *c, const struct view_node *node
     for (size_t i = 0; d != NULL && i < d->n_mounts; i++) {
         const Swarm__V1__NodeMount *m = d->mounts[i];
 
-        if (m->content == SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA &&
-            strcmp(m->service, c->service->s->spec->annotations->name) == 0 &&
-            !is_declared(spec, m))
-            (m->host_path[0] == '\0' ? check_anonymous : check_path)(c, node, m, a);
+        if (m->content != SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA ||
+            strcmp(m->service, s->s->spec->annotations->name) != 0 || is_declared(spec, m))
+            continue;
+        if (m->host_path[0] == '\0')
+            check_anonymous(c, node, m, a);
+        else
+            (s == c->service ? check_path : check_path_of_dropped)(c, node, m, a);
     }
     return a->warnings.n > before;
 }
 
-void check_task_mounts(const struct data_change *c, struct data_answer *a)
+/* A large service gets the lines of one node. */
+static void check_tasks(const struct data_change *c, const struct view_service *s,
+                        struct data_answer *a)
 {
     size_t n = 0;
 
-    for (struct sw_list *l = c->service->tasks.prev; l != &c->service->tasks; l = l->prev) {
+    for (struct sw_list *l = s->tasks.prev; l != &s->tasks; l = l->prev) {
         if (n++ == 4 * CHECK_SLOTS_MAX ||
-            check_node(c, sw_list_entry(l, struct view_task, of_service)->node, a))
+            check_node(c, s, sw_list_entry(l, struct view_task, of_service)->node, a))
             return;
+    }
+}
+
+void check_task_mounts(const struct data_change *c, struct data_answer *a)
+{
+    const struct view_service *s;
+
+    if (c->service != NULL) {
+        check_tasks(c, c->service, a);
+        return;
+    }
+    for (const char *rest = c->dropped; (s = rename_next_dropped(c->view, &rest)) != NULL;) {
+        if (rename_runs_same_program(s->s->spec, c->next))
+            check_tasks(c, s, a);
+    }
+}
+
+/* Nodes keep anonymous volumes after their tasks have left the history. */
+void check_service_removal(const struct data_change *c, struct data_answer *a)
+{
+    sw_list_each(l, view_list(c->view, VIEW_NODE))
+    {
+        (void)check_node(c, c->service, view_as_node(sw_list_entry(l, struct view_object, link)),
+                         a);
     }
 }
 

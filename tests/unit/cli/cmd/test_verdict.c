@@ -143,19 +143,17 @@ static void earlier_crash_loop_needs_a_longer_run_and_is_no_failure(void **state
     assert_int_equal(after(f, 1), FINDING_READY);
 }
 
-static void task_without_its_data_fails_unless_the_service_asks_for_that(void **state)
+static void task_without_its_data_is_a_failure(void **state)
 {
     struct fixture *f = *state;
     json_t *task = add(f->current, 1, "running", "2030-01-01T11:00:00Z");
 
     js_set_str(task, "VolumeNote", "placed on n1, which has volume data");
     assert_int_equal(after(f, 0), FINDING_READY);
-    js_set_str(task, "VolumeNote", "its data is on n2");
+    js_set_bool(task, "WithoutData", true);
     js_set_str(task, "Status.Err", "its data is on n2");
     assert_int_equal(after(f, 0), FINDING_FAILED);
     assert_string_equal(f->finding.text, "a task has started without its data: its data is on n2");
-    set(f, "Spec.Labels", "{'swarm.lost-volume':'new'}");
-    assert_int_equal(after(f, 0), FINDING_READY);
 }
 
 static void three_failures_of_one_replica_are_a_crash_loop(void **state)
@@ -372,7 +370,7 @@ int main(void)
         T(new_task_must_last_for_the_monitoring_period),
         T(task_that_has_long_been_running_is_ready_at_once),
         T(earlier_crash_loop_needs_a_longer_run_and_is_no_failure),
-        T(task_without_its_data_fails_unless_the_service_asks_for_that),
+        T(task_without_its_data_is_a_failure),
         T(three_failures_of_one_replica_are_a_crash_loop),
         T(crash_loop_is_found_without_a_task_history),
         T(job_gets_all_its_attempts),

@@ -28,7 +28,8 @@ def check(path, generated):
 
 def manual_row(k):
     name = f"[`{k.name}`]({k.page})" if k.page else f"`{k.name}`"
-    return f"| {name} | {k.severity} | {k.meaning} | {k.remedy} See `{k.command}`. |\n".replace('"', "`")
+    remedy = k.remedy.replace("|", r"\|")
+    return f"| {name} | {k.severity} | {k.meaning} | {remedy} See `{k.command}`. |\n".replace('"', "`")
 
 
 def page_row(k):

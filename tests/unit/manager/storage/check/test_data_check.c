@@ -181,6 +181,7 @@ static void update_warns_of_a_folder_only_if_it_has_data(void **state)
                                            "swarm.mount./data", "Shared"),
                                   ""),
                         "");
+    expect(ask_about(waiting(with("s_pg", "/srv/db")), "s_db"), "constraint node.hostname==n0");
     expect(ask_about(with("s_db", "/srv/pg"), ""), "no longer mounts /srv/db, whose data stays");
     expect(ask((struct data_change){ .node = view_node(m.view, n[0]) }),
            "service s_db has data in /srv/db on n0");
@@ -288,9 +289,10 @@ static void file_that_has_both_services_again_ends_the_wait(void **state)
 static void note_update(uint64_t service)
 {
     struct txn *x = model_begin(&m);
+    const struct view_service *s = view_service(m.view, service);
 
-    rename_note_update(m.view, view_service(m.view, service), m.now_ns, x);
-    (void)txn_edit_service(x, view_service(m.view, service));
+    rename_note_update(m.view, s, s->s->spec, m.now_ns, x);
+    (void)txn_edit_service(x, s);
     model_commit(&m, x);
     run();
 }
@@ -298,6 +300,7 @@ static void note_update(uint64_t service)
 static void rename_by_dockers_client_is_presumed_unless_the_deploy_updates_both(void **state)
 {
     uint64_t db = deploy(with("s_db", "data"), NULL);
+    Swarm__V1__Service *forced = with("s_db", "data");
     uint64_t twin, pg;
 
     (void)state;
@@ -308,6 +311,9 @@ static void rename_by_dockers_client_is_presumed_unless_the_deploy_updates_both(
     assert_true(runs(deploy(with("t_db", "data"), NULL)));
     twin = deploy(with("s_twin", "data"), NULL);
     assert_false(runs(twin));
+    forced->spec->task->force_update = 1;
+    assert_string_equal(ask_about(forced, NULL), "");
+    expect(ask_about(with("s_db", "data"), NULL), "services s_db and s_twin both write");
     note_update(db);
     assert_true(runs(twin));
     model_delete(&m, twin);
