@@ -486,6 +486,7 @@ static void build_image_gc(struct agent *a)
                                         .threshold_percent = (unsigned)a->o.image_gc_threshold,
                                         .min_age_ns = a->o.image_gc_min_age_ns,
                                         .on_removed = describe_again,
+                                        .pull = pull_image,
                                         .arg = a };
 
     a->swarm.images = a->images;

@@ -107,7 +107,7 @@ struct image {
     bool automatic;
     bool peer_pulled; /* it came from another node, which knew that a registry has it */
     bool peer_built;  /* it came from another node, which knew it as the result of a build */
-    bool needed;      /* the leader last said that a service needs it, and no registry has it */
+    bool needed;      /* the leader last said that a service needs it */
     int64_t used_ns;  /* of an automatic or built image: when it was last added or used */
 };
 

@@ -12,6 +12,7 @@
 #include "manager/daemon/manager_members.h"
 #include "manager/daemon/manager_priv.h"
 #include "manager/dispatcher/content.h"
+#include "manager/dispatcher/image/copies.h"
 #include "manager/dispatcher/image/holders.h"
 #include "manager/dispatcher/image/relay.h"
 #include "manager/dispatcher/image/release.h"
@@ -156,7 +157,10 @@ static void on_content(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len
 
     if (r == 0)
         r = pb_unpack(&swarm__v1__content_request__descriptor, bytes, len, &req, &err);
-    if (r == 0)
+    if (r == 0 && req->registry_auth && n != NULL &&
+        image_copies_is_pulling(m->dispatcher, n->o->key, req->task))
+        reply = content_registry_auth(m->view, req->task);
+    else if (r == 0)
         r = content_for(m->view, n != NULL ? n->o->key : 0, req, &reply, &err);
     if (r < 0) {
         sw_rpc_stream_fail(s, &err);

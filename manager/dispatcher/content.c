@@ -82,6 +82,16 @@ int content_for(const struct view *v, uint64_t node, const Swarm__V1__ContentReq
     return 0;
 }
 
+Swarm__V1__ContentReply *content_registry_auth(const struct view *v, uint64_t service)
+{
+    const struct view_service *s = view_service(v, service);
+    Swarm__V1__ContentReply *r = pb_new(&swarm__v1__content_reply__descriptor);
+
+    if (s != NULL)
+        pb_set_bytes(&r->data, s->s->spec->registry_auth, strlen(s->s->spec->registry_auth));
+    return r;
+}
+
 void content_free(Swarm__V1__ContentReply *r)
 {
     if (r == NULL)

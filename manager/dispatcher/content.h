@@ -19,6 +19,9 @@
  */
 int content_for(const struct view *v, uint64_t node, const Swarm__V1__ContentRequest *req,
                 Swarm__V1__ContentReply **out, struct sw_err *err);
+/** content_registry_auth() - the registry credentials of @service; empty if it has none or is gone.
+ * The caller authorizes the request. Return: release with content_free(). */
+Swarm__V1__ContentReply *content_registry_auth(const struct view *v, uint64_t service);
 /** content_free() - wipe and release; NULL is legal. */
 void content_free(Swarm__V1__ContentReply *r);
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""An image that a service needs and no registry has stays on two nodes. The tests continue in one lab."""
+"""An image that a service needs stays on two nodes. The tests continue in one lab."""
 import json
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
@@ -70,7 +70,7 @@ def test_prune_keeps_the_only_copy(lab, archive, image):
     assert ids(lab, 3) == {image}
 
 
-def test_prune_removes_a_pulled_image_unless_a_service_uses_a_local_tag_of_it(lab, image):
+def test_prune_keeps_a_pulled_image_while_a_service_uses_it(lab, image):
     registry = Odd(lab, 5000)
     try:
         for tag in ("pulled", "tagged"):
@@ -82,7 +82,8 @@ def test_prune_removes_a_pulled_image_unless_a_service_uses_a_local_tag_of_it(la
     lab.create("pulled", "127.0.0.1:5000/app:pulled", SLEEP, replicas=0)
     lab.create("tagged", "tagged:1", SLEEP, replicas=0)
     prune(lab, 1)
-    assert ids(lab, 1) == {lab.api("GET", "/images/tagged:1/json")["Id"]}
+    assert ids(lab, 1) == {lab.api("GET", f"/images/{name}/json")["Id"]
+                           for name in ("tagged:1", "127.0.0.1:5000/app:pulled")}
     lab.docker("service", "rm", "pulled", "tagged")
     prune(lab, 1)
     assert not ids(lab, 1)

@@ -19,6 +19,7 @@ NODES = 5
 def lab():
     with pytest.MonkeyPatch.context() as m:
         m.setenv("SWARMD_INSECURE_REGISTRY", "192.168.150.0/24")
+        m.setenv("SWARMD_IMAGE_GC_THRESHOLD", "100")  # the machine's disk may be above the default
         lab = make_lab("service-images", NODES, managers=1, images=())
     yield lab
     lab.down()
@@ -58,6 +59,36 @@ def test_registry_credentials_are_sent_to_the_pulling_node(lab, tmp_path, monkey
         assert "auth" not in str(lab.service("known")).lower()
     finally:
         registry.end()
+
+
+def test_stopped_service_gets_two_copies_and_starts_without_its_registry(lab, tmp_path, monkeypatch):
+    """No task pulls the image. One node does so with the service's credentials, and the other fetches it from there."""
+    monkeypatch.setenv("DOCKER_CONFIG", str(tmp_path))
+    name = f"{lab.ip(1)}:5005/nightly"
+    registry = Registry(lab, str(tmp_path), port=5005, address=lab.ip(1))
+    made = registry.image("nightly", "1", {"busybox": "/bin/busybox", "nightly": b"x"})
+    registry.end()
+    (tmp_path / "users").write_text(ANN)
+    registry = Registry(lab, str(tmp_path), port=5005, address=lab.ip(1),
+                        more=f"auth:\n  htpasswd: {{realm: ours, path: {tmp_path}/users}}\n")
+
+    def holders():
+        return [n for n in range(1, NODES + 1) if made["digest"] in str(lab.api("GET", "/images/json", node=n))]
+
+    try:
+        lab.docker("login", "-u", "ann", "--password-stdin", f"{lab.ip(1)}:5005", stdin="secret")
+        lab.docker("service", "create", "-d", "--name", "nightly", "--replicas=0", "--with-registry-auth",
+                   *(f"--constraint=node.hostname!=node{n}" for n in (1, 2, 3)), name + ":1",
+                   "/busybox", "sleep", "1000")
+        wait_for("the pull", holders, 60, 0.3)
+    finally:
+        registry.end()
+    wait_for("the copy", lambda: len(holders()) == 2, 60, 0.3)
+    for node in (4, 5):
+        lab.docker("image", "prune", "--all", "--force", node=node)
+    assert holders() == [4, 5]
+    lab.docker("service", "update", "-d", "--replicas=2", "--replicas-max-per-node=1", "nightly")
+    lab.wait_running("nightly", 2)
 
 
 def test_swarm_pulls_each_layer_from_the_registry_once(lab):

@@ -25,6 +25,10 @@ struct image_gc_options {
     int64_t min_age_ns;              /* automatic runs keep images that were used more recently */
     /** on_removed() - images have left the store, possibly before its index is written. */
     void (*on_removed)(void *arg);
+    /** pull() - get @reference from another node or else from its registry, with the credentials of
+     * @service. @done is called once; its @err has the code 0 on success. */
+    void (*pull)(void *arg, const char *reference, uint64_t service,
+                 void (*done)(void *done_arg, const struct sw_err *err), void *done_arg);
     void *arg;
 };
 

@@ -50,12 +50,11 @@ void image_on_keep_call(struct sw_rpc_stream *s, const uint8_t *bytes, size_t le
 
         if (store_find(o->swarm->images, needed->reference, &img, &by_name, &err) < 0)
             continue;
-        if (!needed->several_repositories && image_can_be_pulled(img, needed->reference)) {
-            reply.origins[i] = SWARM__V1__KEEP_IMAGES_REPLY__ORIGIN__REGISTRY;
-        } else {
-            reply.origins[i] = SWARM__V1__KEEP_IMAGES_REPLY__ORIGIN__LOCAL;
-            sw_strmap_set(&by_id, img->id, img);
-        }
+        reply.origins[i] =
+            !needed->several_repositories && image_can_be_pulled(img, needed->reference)
+                ? SWARM__V1__KEEP_IMAGES_REPLY__ORIGIN__REGISTRY
+                : SWARM__V1__KEEP_IMAGES_REPLY__ORIGIN__LOCAL;
+        sw_strmap_set(&by_id, img->id, img);
     }
     set_needed(o->swarm->images, &by_id);
     sw_rpc_reply_msg(s, &reply.base);
@@ -114,7 +113,13 @@ static void on_located(void *arg, const struct image_facts *facts, const char *w
     struct copy *c = arg;
     struct sw_err err = { 0 };
 
-    if (facts == NULL) {
+    if (c->request->service != 0) {
+        /* Without a holder, the size is not known in advance. */
+        if (c->stream != NULL && check_disk(c, facts != NULL ? facts->blob_bytes : 0, &err) == 0) {
+            c->o->pull(c->o->arg, c->request->reference, c->request->service, copy_end, c);
+            return;
+        }
+    } else if (facts == NULL) {
         (void)sw_err_set(&err, SW_E_UNAVAILABLE, "%s", why);
     } else if (facts->in_registry && !c->request->known_local) {
         c->reply.in_registry = true;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * needed.h - this node's part in keeping the images that services need and no registry has
+ * needed.h - this node's part in keeping the images that services need
  * (manager/dispatcher/image/copies.h). Loop thread only. */
 #ifndef SWARM_AGENT_IMAGE_GC_NEEDED_H
 #define SWARM_AGENT_IMAGE_GC_NEEDED_H

@@ -72,14 +72,6 @@ static void ask_next(void *arg)
     c->done(c->arg);
 }
 
-static bool may_be_local(const struct image *img)
-{
-    for (size_t i = 0; i < img->names.n; i++)
-        if (!image_can_be_pulled(img, img->names.v[i]))
-            return true;
-    return img->needed || !image_is_in_registry(img);
-}
-
 struct prune_check *prune_check_start(const struct image_swarm *swarm, void (*done)(void *arg),
                                       void *arg)
 {
@@ -90,7 +82,7 @@ struct prune_check *prune_check_start(const struct image_swarm *swarm, void (*do
     for (size_t i = 0; i < image_count(swarm->images); i++) {
         const struct image *img = image_at(swarm->images, i);
 
-        if (image_is_step(img) || !may_be_local(img) || image_is_used(swarm->images, img))
+        if (image_is_step(img) || image_is_used(swarm->images, img))
             continue;
         gc_add_to_batch(c->all, img);
         /* A leader that does not know for_prune would otherwise also look for another copy. */

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * prune_check.h - find the images that "image prune" must keep, because a service refers to them and
- * no registry has them.
+ * prune_check.h - find the images that "image prune" must keep, because a service refers to them.
  *
  * The leader is asked, because a service may have been created or removed a moment ago, and because
  * the node's description may lack images. For an image without an answer, image.needed decides.

@@ -5,6 +5,7 @@
 #include "common/io/timer.h"
 #include "common/rules/image_ref.h"
 #include "manager/dispatcher/image/copy_queue.h"
+#include "manager/dispatcher/image/failover.h"
 #include "manager/dispatcher/image/keep.h"
 #include "manager/dispatcher/image/unpublished.h"
 #include "manager/dispatcher/session.h"
@@ -174,6 +175,12 @@ bool image_copies_is_missing(const struct dispatcher *d, const char *digest)
     return image == NULL || image->n_ready == 0;
 }
 
+bool image_copies_is_pulling(const struct dispatcher *d, uint64_t node, uint64_t service)
+{
+    return d->copies != NULL && d->copies->queue != NULL &&
+           copy_queue_is_pulling(d->copies->queue, node, service);
+}
+
 bool image_copies_only_on(const struct dispatcher *d, uint64_t node, struct sw_strs *out)
 {
     const struct inventory_node *n;
@@ -183,10 +190,17 @@ bool image_copies_only_on(const struct dispatcher *d, uint64_t node, struct sw_s
     n = sw_map_get(&d->copies->inv->nodes, node);
     for (size_t i = 0; n != NULL && i < n->n_listings; i++) {
         const struct inventory_image *image = n->listings[i].image;
+        const struct inventory_image *content =
+            image->digest != NULL ? sw_strmap_get(&d->copies->inv->images, image->digest) : image;
+        bool only_holder = content != NULL && content->n_ready == (n->ready ? 1u : 0u);
 
-        /* A tag with a digest is judged by the entry of that digest. */
-        if (image->n_needs > 0 && image->digest == NULL &&
-            image->origin != IMAGE_ORIGIN(REGISTRY) && image->n_ready == (n->ready ? 1u : 0u))
+        if (image->n_needs == 0)
+            continue;
+        /* A tag with a digest is judged by the entry of that digest, which has no uses. */
+        if (image->digest != NULL
+                ? only_holder && image->n_uses > 0 && content->origin == IMAGE_ORIGIN(REGISTRY)
+                : (only_holder && image->origin != IMAGE_ORIGIN(REGISTRY)) ||
+                      failover_depends_on(d->view, image, n))
             sw_strs_insert(out, sw_image_name_familiar(image->reference));
     }
     return true;

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * copies.h - keep each image that a service needs and no registry has on at least two nodes.
+ * copies.h - keep the images of services on two nodes, so that a failover needs no registry.
  *
  * How it works. The leader keeps an inventory of the needed images and their holders (inventory.h).
- * It tells each node which of its images are needed (keep.h), and the node protects those that no
- * registry has from prunes. Every holder does so, not only two, so simultaneous prunes need no
- * coordination. If fewer than two holders are ready and not drained, another node is asked to fetch
- * the image (copy_queue.h).
+ * It tells each node which of its images are needed (keep.h), and the node protects those from
+ * prunes. Every holder does so, not only two, so simultaneous prunes need no coordination. If a copy
+ * is missing, another node is asked to fetch the image (copy_queue.h).
  *
  * Nothing is replicated: a new leader loads the inventory from its view, in steps, and tells all
  * nodes again. Loop thread only. */
@@ -34,8 +33,11 @@ bool image_copies_is_reachable(struct dispatcher *d, const char *digest, bool wi
 /** image_copies_is_missing() - whether no ready node lists @digest; false until the inventory is
  * loaded. */
 bool image_copies_is_missing(const struct dispatcher *d, const char *digest);
-/** image_copies_only_on() - add to the sorted list @out the needed images that @node has, and neither
- * another ready node nor, as far as is known, a registry.
+/** image_copies_is_pulling() - true while @node has been asked to pull an image of @service, for
+ * which it may have the service's registry credentials. */
+bool image_copies_is_pulling(const struct dispatcher *d, uint64_t node, uint64_t service);
+/** image_copies_only_on() - add to the sorted list @out the images of services that @node has and
+ * that no other ready node could supply. An earlier version counts only if it is from no registry.
  * Return: false if the inventory is not loaded. */
 bool image_copies_only_on(const struct dispatcher *d, uint64_t node, struct sw_strs *out);
 /** image_copies_unpublished() - unpublished_images(). It finishes loading the inventory first. */

@@ -7,6 +7,7 @@
 #include "common/base/time.h"
 #include "common/io/timer.h"
 #include "common/log/log.h"
+#include "manager/dispatcher/image/failover.h"
 #include "manager/dispatcher/session.h"
 #include "manager/view/description.h"
 #include "manager/view/status.h"
@@ -19,34 +20,46 @@
 #define RUNNING_PER_NODE   2  /* a node fetches three images at a time; one is left for its tasks */
 #define CANDIDATES_MAX     64 /* nodes or tasks that are looked at for one attempt */
 #define JOBS_PER_STEP      1024
+#define LOOKS_PER_STEP     8192 /* comparisons of a node with a service's constraints */
 
 struct job {
     struct sw_list link;
     struct copy_queue *q;
     int64_t due_ns; /* monotonic */
     unsigned attempts;
-    uint64_t node; /* of the last attempt */
+    uint64_t node;    /* of the last attempt */
+    uint64_t service; /* whose registry credentials that attempt may use; 0: none */
     struct node_request request;
     bool running, blocked;
-    char digest[];
+    /* The check of the image's services can take several steps. */
+    uint32_t n_checked;
+    bool no_node; /* one of those lacks a copy, and no node can take it */
+    bool changed; /* the image has changed since the check began */
+    char key[];   /* of the image */
 };
 
 struct copy_queue {
     struct dispatcher *d;
     struct inventory *inv;
     struct sw_timer timer;
-    struct sw_map jobs;             /* by digest */
+    struct sw_map jobs;             /* by key */
     struct sw_list delayed[DELAYS]; /* one for each length of delay, so each is sorted */
     struct sw_list due, running, blocked;
     size_t n_running;
+    size_t looks; /* in this step */
 };
 
-/* A tag is copied by the digest that the managers have for it. @image may be NULL. */
+/* The rule for images that no registry has. A tag is copied by the digest that the managers have for it. */
 static bool lacks_copy(const struct inventory_image *image)
 {
-    return image != NULL && image->n_needs > 0 && image->origin != IMAGE_ORIGIN(REGISTRY) &&
-           image->n_ready > 0 && image->n_counted < IMAGE_COPIES_WANTED &&
-           strchr(image->key, '/') == NULL;
+    return image->n_needs > 0 && image->origin != IMAGE_ORIGIN(REGISTRY) && image->n_ready > 0 &&
+           image->n_counted < IMAGE_COPIES_WANTED && strchr(image->key, '/') == NULL;
+}
+
+/* @image may be NULL. */
+static bool needs_job(const struct inventory_image *image)
+{
+    return image != NULL && (image->n_uses > 0 || lacks_copy(image));
 }
 
 /* ---- jobs ---- */
@@ -63,18 +76,20 @@ static void job_delay(struct job *j)
 {
     unsigned doublings = SW_MIN(j->attempts / ATTEMPTS_PER_DELAY, DELAYS - 1);
 
+    j->n_checked = 0;
+    j->no_node = j->changed = false;
     j->due_ns = sw_mono_ns() + (IMAGE_COPY_DELAY_MS * SW_NS_PER_MS << doublings);
     job_move(j, &j->q->delayed[doublings]);
 }
 
-static void job_add(struct copy_queue *q, const char *digest)
+static void job_add(struct copy_queue *q, const char *key)
 {
-    struct job *j = sw_calloc(1, sizeof(*j) + strlen(digest) + 1);
+    struct job *j = sw_calloc(1, sizeof(*j) + strlen(key) + 1);
 
     j->q = q;
-    strcpy(j->digest, digest);
+    strcpy(j->key, key);
     sw_list_init(&j->link);
-    sw_strmap_set(&q->jobs, j->digest, j);
+    sw_strmap_set(&q->jobs, j->key, j);
     job_delay(j);
 }
 
@@ -82,25 +97,27 @@ static void job_free(struct job *j)
 {
     node_request_cancel(&j->request);
     sw_list_del(&j->link);
-    sw_free(sw_strmap_del(&j->q->jobs, j->digest));
+    sw_free(sw_strmap_del(&j->q->jobs, j->key));
 }
 
 /* ---- choosing a node ---- */
 
-static const struct inventory_node *holder_at(struct sw_list *link)
+/* @use is NULL if any node will do. */
+static bool is_candidate(struct copy_queue *q, const struct inventory_image *image,
+                         const struct inventory_use *use, const struct inventory_node *node)
 {
-    return sw_list_entry(link, struct inventory_listing, link)->node;
+    q->looks++;
+    return !sw_list_empty(&node->target) &&
+           (use == NULL || failover_can_run(q->d->view, use, node)) &&
+           !inventory_node_lists(node, image);
 }
 
-/* Since a copy is missing, at most one of the targets has the image. Return: it, or NULL. */
-static const struct inventory_node *counted_holder(const struct inventory_image *image)
+static bool has_arch_of_holder(const struct inventory_image *image,
+                               const struct inventory_node *node)
 {
-    sw_list_each(l, &image->listings)
-    {
-        if (holder_at(l)->counted)
-            return holder_at(l);
-    }
-    return NULL;
+    return sw_list_empty(&image->listings) ||
+           sw_list_entry(image->listings.next, struct inventory_listing, link)->node->arch_hash ==
+               node->arch_hash;
 }
 
 static bool is_busy(const struct copy_queue *q, const struct inventory_node *node)
@@ -112,11 +129,12 @@ static bool is_busy(const struct copy_queue *q, const struct inventory_node *nod
 }
 
 /* A node with a new task of the service is probably fetching the image already. */
-static struct inventory_node *node_with_task(const struct copy_queue *q,
+static struct inventory_node *node_with_task(struct copy_queue *q,
                                              const struct inventory_image *image,
-                                             const struct inventory_node *holder)
+                                             const struct inventory_use *use)
 {
-    const struct view_service *s = view_service(q->d->view, image->service);
+    const struct view_service *s =
+        view_service(q->d->view, use != NULL ? use->service : image->service);
     size_t looks = 0;
 
     if (s == NULL)
@@ -126,7 +144,7 @@ static struct inventory_node *node_with_task(const struct copy_queue *q,
         const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
         struct inventory_node *node = sw_map_get(&q->inv->nodes, t->node);
 
-        if (node != NULL && node != holder && status_wanted(t) && !sw_list_empty(&node->target) &&
+        if (node != NULL && status_wanted(t) && is_candidate(q, image, use, node) &&
             !is_busy(q, node))
             return node;
     }
@@ -134,10 +152,10 @@ static struct inventory_node *node_with_task(const struct copy_queue *q,
 }
 
 /* Goes through the targets in a circle. The first attempts prefer the architecture of a holder, so
- * that the node can run the image too; any node can serve it. *@busy is set if one was skipped
+ * that the node can run the holder's copy; any node can serve it. *@busy is set if one was skipped
  * because of its transfers. */
 static struct inventory_node *next_target(const struct job *j, const struct inventory_image *image,
-                                          const struct inventory_node *holder, bool *busy)
+                                          const struct inventory_use *use, bool *busy)
 {
     struct inventory *inv = j->q->inv;
     struct inventory_node *last = sw_map_get(&inv->nodes, j->node);
@@ -145,19 +163,19 @@ static struct inventory_node *next_target(const struct job *j, const struct inve
         last != NULL && !sw_list_empty(&last->target) ? &last->target : &inv->targets;
     struct inventory_node *other_arch = NULL;
 
-    for (size_t looks = 0; looks < CANDIDATES_MAX; looks++) {
+    for (size_t i = 0, candidates = 0; i <= inv->nodes.len && candidates < CANDIDATES_MAX; i++) {
         struct inventory_node *node;
 
         l = l->next;
         if (l == &inv->targets)
             continue;
         node = sw_list_entry(l, struct inventory_node, target);
-        if (node == holder)
+        if (!is_candidate(j->q, image, use, node))
             continue;
+        candidates++;
         if (is_busy(j->q, node))
             *busy = true;
-        else if (j->attempts >= ATTEMPTS_PER_DELAY ||
-                 node->arch_hash == holder_at(image->listings.next)->arch_hash)
+        else if (j->attempts >= ATTEMPTS_PER_DELAY || has_arch_of_holder(image, node))
             return node;
         else if (other_arch == NULL)
             other_arch = node;
@@ -173,9 +191,9 @@ static void log_attempt(const struct job *j, const struct sw_err *err)
     const char *hostname = description_hostname(n != NULL ? n->n->description : NULL);
 
     if (err == NULL)
-        log_info("image copied image=%s hostname=%s", j->digest, hostname);
+        log_info("image copied image=%s hostname=%s", j->key, hostname);
     else if ((j->attempts & (j->attempts - 1)) == 0) /* attempts 1, 2, 4, 8, ... */
-        log_warn("image not copied image=%s hostname=%s attempt=%u: %s", j->digest, hostname,
+        log_warn("image not copied image=%s hostname=%s attempt=%u: %s", j->key, hostname,
                  j->attempts, err->msg);
 }
 
@@ -184,24 +202,24 @@ static void on_reply(void *arg, const void *reply, const struct sw_err *err)
     struct job *j = arg;
     struct copy_queue *q = j->q;
 
+    (void)reply;
     q->n_running--;
-    if (err == NULL && ((const Swarm__V1__CopyImageReply *)reply)->in_registry)
-        inventory_set_origin(q->inv, j->digest, IMAGE_ORIGIN(REGISTRY));
-    else if (!j->request.unreachable)
+    if (!j->request.unreachable)
         log_attempt(j, err);
     /* A copy counts only when the node's description lists it. */
-    if (lacks_copy(sw_strmap_get(&q->inv->images, j->digest)))
+    if (needs_job(sw_strmap_get(&q->inv->images, j->key)))
         job_delay(j);
     else
         job_free(j);
     sw_timer_start(&q->timer, 1);
 }
 
-static void call_node(struct job *j, const struct inventory_image *image, uint64_t node)
+static void call_node(struct job *j, const struct inventory_image *image,
+                      const struct inventory_use *use, const struct inventory_node *node)
 {
     Swarm__V1__NeededImage request = SWARM__V1__NEEDED_IMAGE__INIT;
     const struct node_request_options o = { .conns = &j->q->d->conns,
-                                            .node = node,
+                                            .node = node->key,
                                             .method = SWARM__V1__METHOD__METHOD_COPY_IMAGE,
                                             .deadline_ms = DEADLINE_MS,
                                             .message = &request,
@@ -210,42 +228,85 @@ static void call_node(struct job *j, const struct inventory_image *image, uint64
                                             .arg = j };
 
     request.reference = image->reference;
-    request.known_local = image->origin == IMAGE_ORIGIN(LOCAL);
-    j->node = node;
+    request.known_local = true;
+    request.service = use != NULL && failover_needs_registry(image, node) ? use->service : 0;
+    j->service = request.service;
+    j->node = node->key;
     j->attempts++;
     node_request_start(&j->request, &o);
     j->q->n_running++;
     job_move(j, &j->q->running);
 }
 
-/* Return: false if @j stays due, because it has to wait for the end of another transfer. */
+/* Continues the check of the services. Those without need of a copy go to the end of the list.
+ * Return: the first that needs one; NULL at the end, or if the step has used its budget. */
+static const struct inventory_use *next_use(struct job *j, struct inventory_image *image)
+{
+    struct copy_queue *q = j->q;
+
+    for (; j->n_checked < image->n_uses && q->looks < LOOKS_PER_STEP; j->n_checked++) {
+        struct inventory_use *use = sw_list_entry(image->uses.next, struct inventory_use, link);
+        enum failover_verdict verdict = failover_check(q->inv, q->d->view, use, &q->looks);
+
+        if (verdict == FAILOVER_NEEDS_COPY)
+            return use;
+        j->no_node = j->no_node || verdict == FAILOVER_NO_NODE;
+        sw_list_del(&use->link);
+        sw_list_push_back(&image->uses, &use->link);
+    }
+    return NULL;
+}
+
+/* No node is called. Failed attempts for one service must not delay later ones. */
+static void job_end_check(struct job *j, bool no_node)
+{
+    j->attempts = 0;
+    if (j->changed)
+        job_delay(j);
+    else if (no_node)
+        job_move(j, &j->q->blocked);
+    else
+        job_free(j);
+}
+
+/* Return: false if @j stays due, because it has to wait for the end of another transfer or for the
+ * next step. */
 static bool job_run(struct job *j)
 {
     struct copy_queue *q = j->q;
-    const struct inventory_image *image = sw_strmap_get(&q->inv->images, j->digest);
-    const struct inventory_node *holder;
+    struct inventory_image *image = sw_strmap_get(&q->inv->images, j->key);
+    const struct inventory_use *use;
     struct inventory_node *node;
     bool busy = false;
 
-    if (!lacks_copy(image)) {
+    if (!needs_job(image)) {
         job_free(j);
         return true;
     }
     if (q->n_running >= RUNNING_MIN + q->inv->nodes.len / NODES_PER_TRANSFER)
         return false;
-    holder = counted_holder(image);
-    node = j->attempts == 0 ? node_with_task(q, image, holder) : NULL;
+    use = next_use(j, image);
+    if (use == NULL && j->n_checked < image->n_uses)
+        return false;
+    if (use == NULL && !lacks_copy(image)) {
+        job_end_check(j, j->no_node);
+        return true;
+    }
+    node = j->attempts == 0 ? node_with_task(q, image, use) : NULL;
     if (node == NULL)
-        node = next_target(j, image, holder, &busy);
+        node = next_target(j, image, use, &busy);
     if (node == NULL) {
         if (!busy)
-            job_move(j, &q->blocked);
+            job_end_check(j, true);
         return !busy;
     }
+    /* A service whose nodes keep failing must not hold up the others with this image. */
+    if (use != NULL)
+        sw_list_push_back(&image->uses, sw_list_pop_front(&image->uses));
     /* The next image starts after this node. Moving the head keeps the order of the circle. */
     sw_list_del(&q->inv->targets);
     sw_list_insert_after(&node->target, &q->inv->targets);
-    call_node(j, image, node->key);
+    call_node(j, image, use, node);
     return true;
 }
 
@@ -256,12 +317,14 @@ static void review(void *arg, const struct inventory_image *image)
     struct copy_queue *q = arg;
     struct job *j = sw_strmap_get(&q->jobs, image->key);
 
-    if (j == NULL && lacks_copy(image))
+    if (j == NULL && needs_job(image))
         job_add(q, image->key);
-    else if (j != NULL && !j->running && !lacks_copy(image))
+    else if (j != NULL && !j->running && !needs_job(image))
         job_free(j);
     else if (j != NULL && j->blocked)
         job_delay(j);
+    else if (j != NULL && j->n_checked > 0)
+        j->changed = true;
 }
 
 /* Return: the time at which the next delay ends; INT64_MAX if there is none. */
@@ -292,14 +355,29 @@ void copy_queue_step(struct copy_queue *q)
 
     while (q->inv->target_added && !sw_list_empty(&q->blocked))
         job_delay(sw_list_entry(q->blocked.next, struct job, link));
+    if (q->inv->target_added && !sw_list_empty(&q->due)) /* only the first can be partly checked */
+        sw_list_entry(q->due.next, struct job, link)->changed = true;
     q->inv->target_added = false;
     (void)end_delays(q, now_ns);
-    while (budget > 0 && !sw_list_empty(&q->due) &&
+    q->looks = 0;
+    while (budget > 0 && q->looks < LOOKS_PER_STEP && !sw_list_empty(&q->due) &&
            job_run(sw_list_entry(q->due.next, struct job, link)))
         budget--;
-    next_ns = budget == 0 ? now_ns : end_delays(q, now_ns);
+    next_ns = budget == 0 || q->looks >= LOOKS_PER_STEP ? now_ns : end_delays(q, now_ns);
     if (next_ns != INT64_MAX)
         sw_timer_start(&q->timer, (uint64_t)((next_ns - now_ns) / SW_NS_PER_MS) + 1);
+}
+
+bool copy_queue_is_pulling(const struct copy_queue *q, uint64_t node, uint64_t service)
+{
+    sw_list_each(l, &q->running)
+    {
+        const struct job *j = sw_list_entry(l, struct job, link);
+
+        if (service != 0 && j->service == service && j->node == node)
+            return true;
+    }
+    return false;
 }
 
 static void on_timer(void *arg)

@@ -9,6 +9,7 @@
 #include "common/rules/image_ref.h"
 #include "common/rules/route.h"
 #include "manager/view/description.h"
+#include "manager/view/https/settings.h"
 #include "manager/view/problems.h"
 #include "manager/view/update/attempt.h"
 #include "proto/pb.h"
@@ -27,6 +28,7 @@ static struct inventory_image *entry_get(struct inventory *inv, const char *key)
     strcpy(image->key, key);
     sw_list_init(&image->listings);
     sw_list_init(&image->changed);
+    sw_list_init(&image->uses);
     sw_strmap_set(&inv->images, image->key, image);
     return image;
 }
@@ -104,9 +106,63 @@ static void mark_holders_outdated(struct inventory *inv, const struct inventory_
 struct need {
     struct inventory *inv;
     uint64_t service;
-    bool add;     /* otherwise it is removed */
-    bool current; /* it comes from the service's current specification */
+    bool add;   /* otherwise it is removed */
+    bool older; /* it comes from neither the current nor the previous specification */
+    const Swarm__V1__Service *current; /* set if it comes from the current specification */
 };
+
+static void use_add(const struct need *need, struct inventory_image *image, bool resolved)
+{
+    const Swarm__V1__ServiceSpec *spec = need->current->spec;
+    const Swarm__V1__Placement *p = spec->task->placement;
+    struct inventory_use *use = sw_calloc(1, sizeof(*use));
+    struct inventory_use *last = sw_map_get(&need->inv->uses, need->service);
+    struct sw_err ignored;
+
+    use->image = image;
+    use->service = need->service;
+    use->resolved = resolved;
+    use->idle = need->current->stopped_ns != 0 || need->current->cron != NULL ||
+                (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED &&
+                 spec->replicated->replicas == 0);
+    if (p != NULL) {
+        use->placement = pb_clone(p);
+        use->unsatisfiable =
+            constraint_parse(p->constraints, p->n_constraints, &use->constraints, &ignored) < 0;
+    }
+    sw_list_push_back(&image->uses, &use->link);
+    image->n_uses++;
+    while (last != NULL && last->next != NULL)
+        last = last->next;
+    if (last != NULL)
+        last->next = use;
+    else
+        sw_map_set(&need->inv->uses, need->service, use);
+}
+
+/* Return: the next use of the same service. */
+static struct inventory_use *use_free(struct inventory_use *use)
+{
+    struct inventory_use *next = use->next;
+
+    constraint_fini(&use->constraints);
+    pb_free(use->placement);
+    sw_free(use);
+    return next;
+}
+
+/* The uses of a specification are removed in the order in which they were added. */
+static void use_remove(const struct need *need, struct inventory_image *image)
+{
+    struct inventory_use *use = sw_map_del(&need->inv->uses, need->service);
+
+    assert(use != NULL && use->image == image);
+    sw_list_del(&use->link);
+    image->n_uses--;
+    use = use_free(use);
+    if (use != NULL)
+        sw_map_set(&need->inv->uses, need->service, use);
+}
 
 static void count_reference(const struct need *need, const char *text, const char *digest);
 
@@ -120,15 +176,21 @@ static void count_mention(const struct need *need, const char *key)
 }
 
 static void count_need(const struct need *need, const char *key, const char *reference,
-                       const char *repository)
+                       const char *repository, bool resolved)
 {
     struct inventory_image *image = entry_get(need->inv, key);
     bool was_needed = image->n_needs > 0;
 
     assert(need->add || was_needed);
     image->n_needs = need->add ? image->n_needs + 1 : image->n_needs - 1;
+    if (need->older)
+        image->n_older = need->add ? image->n_older + 1 : image->n_older - 1;
     if (need->add)
         image->service = need->service;
+    if (need->current != NULL && need->add)
+        use_add(need, image, resolved);
+    else if (need->current != NULL)
+        use_remove(need, image);
     if (!was_needed) {
         sw_free(image->reference);
         image->reference = sw_strdup(reference);
@@ -143,7 +205,9 @@ static void count_need(const struct need *need, const char *key, const char *ref
     if (was_needed != (image->n_needs > 0)) {
         mark_holders_outdated(need->inv, image);
         if (image->digest != NULL)
-            count_reference(need, image->key, image->digest);
+            count_reference(
+                &(struct need){ .inv = need->inv, .service = need->service, .add = need->add },
+                image->key, image->digest);
     }
     mark_changed(need->inv, image);
 }
@@ -171,11 +235,7 @@ static void count_reference(const struct need *need, const char *text, const cha
     repository = sw_asprintf("%s/%s%s", ref.domain, ref.library, ref.path);
     tag = sw_asprintf("%s:%s", repository, ref.tag != NULL ? ref.tag : "latest");
     if (ref.digest == NULL && digest[0] == '\0') {
-        struct inventory_image *image = entry_get(need->inv, tag);
-
-        if (need->current)
-            image->n_current = need->add ? image->n_current + 1 : image->n_current - 1;
-        count_need(need, tag, tag, repository);
+        count_need(need, tag, tag, repository, false);
         return;
     }
     if (ref.digest == NULL)
@@ -183,7 +243,7 @@ static void count_reference(const struct need *need, const char *text, const cha
     else
         digest = ref.digest;
     pinned = sw_asprintf("%s@%s", ref.tag != NULL ? tag : repository, digest);
-    count_need(need, digest, pinned, repository);
+    count_need(need, digest, pinned, repository, ref.digest != NULL);
 }
 
 static void count_task_spec(const struct need *need, const Swarm__V1__TaskSpec *task)
@@ -201,16 +261,18 @@ static void count_task_spec(const struct need *need, const Swarm__V1__TaskSpec *
 static void count_service(const struct need *need, const Swarm__V1__Service *s)
 {
     struct need current = *need;
+    struct need older = *need;
 
     if (s == NULL)
         return;
-    current.current = true;
+    current.current = s;
+    older.older = true;
     count_task_spec(&current, s->spec != NULL ? s->spec->task : NULL);
     count_task_spec(need, s->previous_spec != NULL ? s->previous_spec->task : NULL);
     if (update_attempt_target(s) != s->previous_spec)
         count_task_spec(need, update_attempt_target(s)->task);
     for (size_t i = 0; i < s->n_history; i++)
-        count_task_spec(need, s->history[i]->task);
+        count_task_spec(&older, s->history[i]->task);
 }
 
 static bool has_version(const Swarm__V1__Service *s, ProtobufCBinaryData spec, uint64_t number)
@@ -301,8 +363,11 @@ void inventory_set_origin(struct inventory *inv, const char *reference,
     const char *at = strchr(reference, '@');
     struct inventory_image *image = sw_strmap_get(&inv->images, at != NULL ? at + 1 : reference);
 
-    if (image != NULL && origin == IMAGE_ORIGIN(REGISTRY))
+    if (image != NULL && origin == IMAGE_ORIGIN(REGISTRY) && !image->pulled) {
         image->pulled = true;
+        if (image->n_needs > 0)
+            mark_changed(inv, image);
+    }
     if (image == NULL || image->origin == origin || image->origin == IMAGE_ORIGIN(LOCAL) ||
         (origin != IMAGE_ORIGIN(LOCAL) && origin != IMAGE_ORIGIN(REGISTRY)))
         return;
@@ -314,7 +379,9 @@ static bool is_referenced(const struct inventory *inv, const char *key)
 {
     const struct inventory_image *image = sw_strmap_get(&inv->images, key);
 
-    return image != NULL && (image->n_needs > 0 || image->n_mentions > 0);
+    return image != NULL &&
+           (image->n_mentions > 0 ||
+            image->n_needs > (image->origin == IMAGE_ORIGIN(REGISTRY) ? image->n_older : 0));
 }
 
 bool inventory_is_referenced(const struct inventory *inv, const char *key)
@@ -371,6 +438,14 @@ static void add_listings(struct inventory *inv, struct inventory_node *node,
     }
 }
 
+bool inventory_node_lists(const struct inventory_node *node, const struct inventory_image *image)
+{
+    for (size_t i = 0; i < node->n_listings; i++)
+        if (node->listings[i].image == image)
+            return true;
+    return false;
+}
+
 static bool has_same_listings(const struct inventory_node *node,
                               const Swarm__V1__NodeDescription *description)
 {
@@ -393,6 +468,54 @@ static bool has_problem_for_all_tasks(const Swarm__V1__Node *n)
     return false;
 }
 
+static uint64_t hash_with(uint64_t hash, const char *text)
+{
+    return hash * 31 + hash_of(text);
+}
+
+static uint64_t hash_with_labels(uint64_t hash, Swarm__V1__Label *const *labels, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        hash = hash_with(hash_with(hash, labels[i]->key), labels[i]->value);
+    return hash;
+}
+
+static uint64_t hash_of_facts(const Swarm__V1__Node *n)
+{
+    const Swarm__V1__Annotations *a = n->spec != NULL ? n->spec->annotations : NULL;
+    const Swarm__V1__NodeDescription *d = n->description;
+    uint64_t hash = (uint64_t)n->role * 2 + https_node_qualifies(n);
+
+    hash = hash_with(hash, n->status != NULL ? n->status->addr : "");
+    if (a != NULL)
+        hash = hash_with_labels(hash, a->labels, a->n_labels);
+    if (d == NULL)
+        return hash;
+    hash = hash_with(hash_with(hash_with(hash, d->hostname), d->os), d->arch);
+    return hash_with_labels(hash, d->engine_labels, d->n_engine_labels);
+}
+
+static void mark_node_changed(struct inventory *inv, struct inventory_node *node)
+{
+    node->version = ++inv->version;
+    sw_list_del(&node->by_change);
+    sw_list_push_back(&inv->by_change, &node->by_change);
+}
+
+/* The services that the node can run may have changed. */
+static void set_facts(struct inventory *inv, struct inventory_node *node, bool schedulable,
+                      uint64_t facts_hash)
+{
+    if (schedulable == node->schedulable && facts_hash == node->facts_hash)
+        return;
+    node->schedulable = schedulable;
+    node->facts_hash = facts_hash;
+    inv->target_added = inv->target_added || schedulable;
+    mark_node_changed(inv, node);
+    for (size_t i = 0; i < node->n_listings; i++)
+        entry_changed(inv, node->listings[i].image);
+}
+
 static void update_node(struct inventory *inv, struct inventory_node *node,
                         const Swarm__V1__Node *n, const Swarm__V1__NodeDescription *description)
 {
@@ -409,18 +532,23 @@ static void update_node(struct inventory *inv, struct inventory_node *node,
         node->counted = counted;
         node->supported = supported;
         add_listings(inv, node, description);
+        mark_node_changed(inv, node);
         inventory_mark_outdated(inv, node);
     } else if (node->postponed) {
         inventory_mark_outdated(inv, node); /* it may have a session now */
     }
     node->arch_hash = hash_of(description->arch);
+    set_facts(inv, node,
+              ready && availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE &&
+                  !has_problem_for_all_tasks(n),
+              hash_of_facts(n));
     /* A node with a full description might not list the copy. */
-    if (!ready || !supported || availability != SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE ||
-        has_problem_for_all_tasks(n) || description_is_full(description)) {
+    if (!node->schedulable || !supported || description_is_full(description)) {
         sw_list_del(&node->target);
     } else if (sw_list_empty(&node->target)) {
         sw_list_push_back(&inv->targets, &node->target);
         inv->target_added = true;
+        mark_node_changed(inv, node);
     }
 }
 
@@ -434,6 +562,7 @@ void inventory_put_node(struct inventory *inv, uint64_t key, const Swarm__V1__No
         node->key = key;
         sw_list_init(&node->outdated);
         sw_list_init(&node->target);
+        sw_list_init(&node->by_change);
         sw_map_set(&inv->nodes, key, node);
     }
     if (n != NULL && description != NULL) {
@@ -443,6 +572,7 @@ void inventory_put_node(struct inventory *inv, uint64_t key, const Swarm__V1__No
     remove_listings(inv, node);
     sw_list_del(&node->outdated);
     sw_list_del(&node->target);
+    sw_list_del(&node->by_change);
     sw_free(sw_map_del(&inv->nodes, key));
 }
 
@@ -453,6 +583,7 @@ struct inventory *inventory_new(void)
     struct inventory *inv = sw_calloc(1, sizeof(*inv));
 
     sw_list_init(&inv->targets);
+    sw_list_init(&inv->by_change);
     sw_list_init(&inv->changed);
     sw_list_init(&inv->outdated);
     return inv;
@@ -462,9 +593,15 @@ void inventory_free(struct inventory *inv)
 {
     struct inventory_image *image;
     struct inventory_node *node;
+    struct inventory_use *use;
 
     if (inv == NULL)
         return;
+    for (size_t it = 0; (use = sw_map_next(&inv->uses, &it)) != NULL;) {
+        while (use != NULL)
+            use = use_free(use);
+    }
+    sw_map_fini(&inv->uses);
     for (size_t it = 0; (image = sw_map_next(&inv->images, &it)) != NULL;)
         entry_free(image);
     for (size_t it = 0; (node = sw_map_next(&inv->nodes, &it)) != NULL;) {

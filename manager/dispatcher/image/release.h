@@ -2,7 +2,8 @@
  * release.h - decide which of its unused images a node may remove (METHOD_RELEASE_IMAGES).
  *
  * An image must stay if the current, the previous or a still running specification of any service
- * refers to it, on whichever node the service runs. An image that no registry is known to have must
+ * refers to it, on whichever node the service runs; for one from a registry, only the first two count.
+ * An image that no registry is known to have must
  * also stay unless another node keeps a copy, or the request is for a user's prune. The last copy of a
  * build may go once no tag refers to it and, in an automatic run, no version in a service's history.
  *

@@ -40,10 +40,10 @@ json_t *unpublished_images(const struct inventory *inv)
         if (strncmp(image->key, "sha256:", strlen("sha256:")) == 0)
             (void)entry_for(by_digest, image, image->reference);
         else if (image->origin == IMAGE_ORIGIN(LOCAL))
-            (void)json_array_append_new(
-                list, json_pack("{s:s,s:[s],s:b}", "Reference", image->reference, "Names",
-                                sw_image_name_familiar(image->reference), "Required",
-                                image->n_current > 0 && !image->pulled));
+            (void)json_array_append_new(list,
+                                        json_pack("{s:s,s:[s],s:b}", "Reference", image->reference,
+                                                  "Names", sw_image_name_familiar(image->reference),
+                                                  "Required", image->n_uses > 0 && !image->pulled));
     }
     for (size_t it = 0; (image = sw_map_next(&inv->images, &it)) != NULL;) {
         const struct inventory_image *target =

@@ -138,6 +138,22 @@ bool constraint_same_arch(const char *a, const char *b)
     return strcasecmp(plain_arch(a), plain_arch(b)) == 0;
 }
 
+bool constraint_match_platform(const Swarm__V1__Placement *p, const Swarm__V1__Node *n)
+{
+    if (p == NULL || p->n_platforms == 0)
+        return true;
+    if (n->description == NULL)
+        return false;
+    for (size_t i = 0; i < p->n_platforms; i++) {
+        const Swarm__V1__Platform *w = p->platforms[i];
+
+        if ((w->os[0] == '\0' || strcasecmp(w->os, n->description->os) == 0) &&
+            (w->arch[0] == '\0' || constraint_same_arch(w->arch, n->description->arch)))
+            return true;
+    }
+    return false;
+}
+
 /* Is @node the address or inside of the subnet @want? Return: -1 when @want is neither. */
 static int ip_within(const char *node, const char *want)
 {

@@ -43,6 +43,9 @@ bool constraint_match(const struct constraint_set *s, const Swarm__V1__Node *nod
 void constraint_describe(const struct constraint_set *s, char *const *exprs,
                          const Swarm__V1__Node *node, bool redact, struct sw_buf *out);
 
+/** constraint_match_platform() - does @n have one of the platforms of @p, if that lists any? @p may be
+ * NULL. */
+bool constraint_match_platform(const Swarm__V1__Placement *p, const Swarm__V1__Node *n);
 /** constraint_same_arch() - x86_64 is amd64, aarch64 is arm64; compared without case. */
 bool constraint_same_arch(const char *a, const char *b);
 /** constraint_label() - value of a label, "" when missing. */

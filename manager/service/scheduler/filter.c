@@ -203,21 +203,7 @@ static void describe_constraints(const struct filter_run *f, uint32_t i, struct 
 
 static bool platform_fits(const struct filter_run *f, uint32_t node)
 {
-    const Swarm__V1__Node *n = node_of(f, node);
-    const Swarm__V1__Placement *p = f->spec->task->placement;
-
-    if (p == NULL || p->n_platforms == 0)
-        return true;
-    if (n->description == NULL)
-        return false;
-    for (size_t i = 0; i < p->n_platforms; i++) {
-        const Swarm__V1__Platform *w = p->platforms[i];
-
-        if ((w->os[0] == '\0' || strcasecmp(w->os, n->description->os) == 0) &&
-            (w->arch[0] == '\0' || constraint_same_arch(w->arch, n->description->arch)))
-            return true;
-    }
-    return false;
+    return constraint_match_platform(f->spec->task->placement, node_of(f, node));
 }
 
 static void describe_platform(const struct filter_run *f, uint32_t node, struct sw_buf *out)

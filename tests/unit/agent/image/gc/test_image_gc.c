@@ -80,7 +80,10 @@ static void on_collected(void *arg, const struct image_gc_result *result, const 
 
 static void start_gc(struct fixture *f)
 {
-    const struct image_gc_options o = { &w.swarm, 85, MIN_AGE_MS * SW_NS_PER_MS, on_removed, NULL };
+    const struct image_gc_options o = { .swarm = &w.swarm,
+                                        .threshold_percent = 85,
+                                        .min_age_ns = MIN_AGE_MS * SW_NS_PER_MS,
+                                        .on_removed = on_removed };
 
     w.swarm =
         (struct image_swarm){ .loop = &f->loop, .ask_leader = ask_leader, .images = f->store };

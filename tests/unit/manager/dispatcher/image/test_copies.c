@@ -33,6 +33,7 @@ struct node {
     bool fails, slow, absent;
     size_t n_kept;
     unsigned keep_calls, copy_calls;
+    uint64_t pulled_for; /* the service in the last request for a copy */
 };
 
 struct call {
@@ -71,6 +72,8 @@ int __wrap_sw_rpc_call(struct sw_rpc_conn *conn, const struct sw_rpc_call *call,
     *c = (struct call){ (void *)conn, *call, pb_clone(call->msg) };
     c->node->keep_calls += call->method == SWARM__V1__METHOD__METHOD_KEEP_IMAGES;
     c->node->copy_calls += call->method == SWARM__V1__METHOD__METHOD_COPY_IMAGE;
+    if (call->method == SWARM__V1__METHOD__METHOD_COPY_IMAGE)
+        c->node->pulled_for = ((Swarm__V1__NeededImage *)c->request)->service;
     *call->handle = (void *)c;
     return 0;
 }
@@ -108,7 +111,10 @@ static void answer(struct call *c)
     if (c->node->fails) {
         c->call.done(NULL, 0, &failed, c->call.arg);
     } else if (c->call.method == SWARM__V1__METHOD__METHOD_COPY_IMAGE) {
-        add_image(c->node, strchr(((Swarm__V1__NeededImage *)c->request)->reference, '@') + 1);
+        const char *reference = ((Swarm__V1__NeededImage *)c->request)->reference;
+        const char *at = strchr(reference, '@');
+
+        add_image(c->node, at != NULL ? at + 1 : reference);
         c->call.done(bytes, 0, NULL, c->call.arg);
     } else {
         reply.n_origins = c->node->n_kept = ((Swarm__V1__KeepImagesRequest *)c->request)->n_images;
@@ -229,13 +235,131 @@ static void rollback_target_is_kept_until_the_service_is_removed(void **state)
     assert_int_equal(f.n[0].n_kept + f.n[1].n_kept + f.n[2].n_kept, 0);
 }
 
-static void image_in_a_registry_is_not_copied(void **state)
+static void all_images_are_from_a_registry(void)
+{
+    for (size_t i = 0; i < NODES; i++)
+        f.n[i].origin = IMAGE_ORIGIN(REGISTRY);
+}
+
+static uint64_t create_in_zone(const char *name, const char *image)
+{
+    Swarm__V1__Service *s = build_service(name, 1);
+
+    build_image(s, image);
+    build_constraint(s, "node.labels.zone==a");
+    return model_create(&f.m, VIEW_SERVICE, s);
+}
+
+static void set_zone(size_t node, const char *zone)
+{
+    model_node_label(&f.m, f.n[node].key, "zone", zone);
+}
+
+static void image_from_a_registry_is_copied_to_the_nodes_that_can_run_it(void **state)
 {
     (void)state;
-    f.n[0].origin = IMAGE_ORIGIN(REGISTRY);
-    create("s", "web@" A);
+    all_images_are_from_a_registry();
+    set_zone(0, "a");
+    create_in_zone("s", "web@" A);
     assert_string_equal(copies_after(60), "00000");
+    assert_int_equal(only_on(0), 1);
+    set_zone(3, "a");
+    assert_string_equal(copies_after(6), "00010");
+    assert_int_equal(f.n[3].pulled_for, 0);
     assert_int_equal(only_on(0), 0);
+    set_zone(2, "a");
+    assert_string_equal(copies_after(60), "00010");
+    set_zone(3, "b");
+    assert_string_equal(copies_after(6), "00110");
+    set_zone(4, "a");
+    model_node_availability(&f.m, f.n[2].key, AVAILABILITY(DRAIN));
+    assert_string_equal(copies_after(60), "00111");
+}
+
+static void each_service_of_a_shared_image_gets_its_copies(void **state)
+{
+    char name[16];
+
+    (void)state;
+    all_images_are_from_a_registry();
+    add_image(&f.n[1], A);
+    for (unsigned i = 0; i < 3000; i++) { /* more than one step checks */
+        (void)snprintf(name, sizeof(name), "s%u", i);
+        create(name, "web@" A);
+    }
+    set_zone(2, "a");
+    set_zone(4, "a");
+    create_in_zone("zoned", "web@" A);
+    assert_string_equal(copies_after(30), "00101");
+}
+
+static void node_of_another_platform_pulls_only_if_the_service_lists_it(void **state)
+{
+    Swarm__V1__Service *s = build_service("s", 1);
+    Swarm__V1__Platform *platform = pb_new(&swarm__v1__platform__descriptor);
+    Swarm__V1__Placement *p = build_placement(s);
+    uint64_t key;
+
+    (void)state;
+    all_images_are_from_a_registry();
+    DESCRIBE(&f.n[0], pb_set_string(&d->arch, "s390x"));
+    DESCRIBE(&f.n[3], pb_set_string(&d->arch, "riscv64"));
+    pb_set_string(&platform->arch, "riscv64");
+    pb_add(&p->n_platforms, &p->platforms, platform);
+    build_image(s, "web@" A);
+    key = model_create(&f.m, VIEW_SERVICE, s);
+    assert_string_equal(copies_after(60), "00010");
+    assert_int_equal(f.n[3].pulled_for, key);
+}
+
+static void service_without_tasks_is_pulled_once_with_its_credentials(void **state)
+{
+    uint64_t key;
+
+    (void)state;
+    all_images_are_from_a_registry();
+    f.n[0].slow = true;
+    create("unresolved", "other:1");
+    key = create("s", "web@" B);
+    assert_string_equal(copies_after(6), "10000");
+    assert_true(image_copies_is_pulling(f.d, f.n[0].key, key));
+    assert_false(image_copies_is_pulling(f.d, f.n[1].key, key));
+    f.n[0].slow = false;
+    assert_string_equal(copies_after(60), "11000");
+    assert_false(image_copies_is_pulling(f.d, f.n[0].key, key));
+    assert_int_equal(f.n[1].pulled_for, 0);
+}
+
+static void tag_that_a_worker_has_pulled_is_pulled_by_a_second_node(void **state)
+{
+    uint64_t key;
+
+    (void)state;
+    all_images_are_from_a_registry();
+    add_image(&f.n[0], TAG);
+    key = create("s", "web:1");
+    pass_s(1);
+    assert_int_equal(only_on(0), 1);
+    assert_string_equal(copies_after(60), "01000");
+    assert_int_equal(f.n[1].pulled_for, key);
+    assert_int_equal(only_on(0), 0);
+}
+
+static void version_before_the_previous_one_is_released_if_a_registry_has_it(void **state)
+{
+    Swarm__V1__ServiceSpecVersion *old = pb_new(&swarm__v1__service_spec_version__descriptor);
+    Swarm__V1__Service *s = build_service("s", 1);
+
+    (void)state;
+    all_images_are_from_a_registry();
+    build_image(s, "web@" A);
+    old->task = pb_clone(s->spec->task);
+    pb_add(&s->n_history, &s->history, old);
+    build_image(s, "web@" B);
+    model_create(&f.m, VIEW_SERVICE, s);
+    assert_string_equal(copies_after(60), "00000");
+    assert_false(image_copies_is_referenced(f.d, A));
+    assert_true(image_copies_is_referenced(f.d, B));
 }
 
 static void tag_is_copied_only_by_its_digest_in_the_table_of_names(void **state)
@@ -367,7 +491,7 @@ static void change_that_needs_no_other_image_calls_no_node(void **state)
     f.n[0].keep_calls = 0;
     model_scale(&f.m, key, 3);
     create("same", "web@" A);
-    create("other", "web@" B);
+    create("other", "other:1");
     model_node_label(&f.m, f.n[0].key, "zone", "a");
     assert_string_equal(copies_after(60), "01000");
     assert_int_equal(f.n[0].keep_calls, 0);
@@ -380,7 +504,12 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(image_is_copied_again_when_a_holder_is_down_drained_or_removed),
         TEST(rollback_target_is_kept_until_the_service_is_removed),
-        TEST(image_in_a_registry_is_not_copied),
+        TEST(image_from_a_registry_is_copied_to_the_nodes_that_can_run_it),
+        TEST(each_service_of_a_shared_image_gets_its_copies),
+        TEST(node_of_another_platform_pulls_only_if_the_service_lists_it),
+        TEST(service_without_tasks_is_pulled_once_with_its_credentials),
+        TEST(tag_that_a_worker_has_pulled_is_pulled_by_a_second_node),
+        TEST(version_before_the_previous_one_is_released_if_a_registry_has_it),
         TEST(tag_is_copied_only_by_its_digest_in_the_table_of_names),
         TEST(older_paused_drained_and_full_nodes_get_no_copy),
         TEST(image_of_an_older_node_is_copied_to_its_architecture),
