@@ -126,11 +126,12 @@ static void on_unlock(struct http_request *req, void *arg)
     json_decref(body);
 }
 
-static void on_left(void *arg, const char *node_id, const struct sw_err *err)
+static void on_left(void *arg, const char *warning, const struct sw_err *err)
 {
-    (void)node_id;
     if (err != NULL)
         http_reply_error(arg, 503, "%s", err->msg);
+    else if (warning != NULL)
+        http_reply_json(arg, 200, json_pack("{s:[s]}", "Warnings", warning));
     else
         http_reply_empty(arg, 200);
 }

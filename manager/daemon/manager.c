@@ -429,6 +429,7 @@ void manager_stop(struct manager *m)
     m->stopping = true;
     log_info("manager stopping");
     manager_setup_cancel(m);
+    sw_timer_fini(&m->excluded.timer);
     sw_timer_fini(&m->outcast_timer);
     sw_timer_fini(&m->sweep_timer);
     sw_timer_fini(&m->retired);

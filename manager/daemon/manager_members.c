@@ -57,6 +57,8 @@ int manager_members_verify(const struct view *view, const Swarm__V1__ManagerFile
 {
     int r = sw_node_list_verify(file != NULL ? file->managers : NULL, peer, err);
 
+    if (r < 0 && peer->purpose == SW_RPC_RAFT)
+        return err->code = SW_E_FORBIDDEN;
     if (r < 0)
         return r;
     if (file == NULL || peer->purpose != SW_RPC_RAFT || peer->role != SW_ROLE_MANAGER)
@@ -78,6 +80,28 @@ bool manager_members_keeps(const struct view *view, const Swarm__V1__ManagerFile
 
     return manager_members_verify(view, file, current, &now, &err) == 0 && now.kind == peer->kind &&
            now.retired == peer->retired;
+}
+
+bool manager_members_is_later(const struct view *view, int64_t opened_ns,
+                              const struct sw_rpc_peer *peer)
+{
+    const Swarm__V1__Cluster *c = view_cluster(view);
+    const struct view_node *n = view_node_by_id(view, peer->node_id.b);
+
+    /* The record of a removal expires after the node's certificate, and earlier versions wrote none. */
+    if (c == NULL || c->restored_ns != 0 || peer->role != SW_ROLE_MANAGER || peer->outdated ||
+        peer->issued_ns <= opened_ns)
+        return false;
+    if (n != NULL) /* a demotion sets min_serial */
+        return n->n->role != SWARM__V1__NODE_ROLE__MANAGER && n->n->certificate != NULL &&
+               n->n->certificate->min_serial == 0 && peer->serial > n->n->certificate->serial;
+    for (size_t i = 0; i < c->n_removed_nodes; i++) {
+        const ProtobufCBinaryData *id = &c->removed_nodes[i]->node_id;
+
+        if (id->len == SW_ID_BYTES && memcmp(id->data, peer->node_id.b, SW_ID_BYTES) == 0)
+            return false;
+    }
+    return true;
 }
 
 int manager_members_may_admit(const Swarm__V1__ManagerSetup *setup, const struct sw_rpc_peer *peer,

@@ -66,9 +66,17 @@ uint64_t manager_members_raft_id(const struct view *view, const Swarm__V1__Manag
                                  bool current, const struct sw_rpc_peer *peer, uint64_t claimed);
 
 /** manager_members_verify() - ca_verify(), but for Raft from listed nodes while not @current, and
- * from those whose certificate is news. */
+ * from those whose certificate is news. A Raft peer is refused with SW_E_FORBIDDEN if, and only if, it
+ * is known that its node was removed or its key replaced. */
 int manager_members_verify(const struct view *view, const Swarm__V1__ManagerFile *file,
                            bool current, struct sw_rpc_peer *peer, struct sw_err *err);
+
+/** manager_members_is_later() - true if @peer has a valid manager's certificate from after @opened_ns,
+ * the time of the state when it was opened, although @view has no trace that its node ever was a manager.
+ * For a view with all committed entries, that proves that the state is an outdated copy. Always false
+ * after a restore or --force-new-cluster, which drop entries on purpose. */
+bool manager_members_is_later(const struct view *view, int64_t opened_ns,
+                              const struct sw_rpc_peer *peer);
 
 /** manager_members_may_admit() - check whether a manager that joins by @setup may trust @reply from
  * @peer. The reply is refused if @peer was removed, or if it has no list of managers although the

@@ -59,6 +59,14 @@ struct manager_alert_files {
     int64_t failed_ns;           /* CLOCK_MONOTONIC; 0 unless the last write has failed */
 };
 
+struct manager_excluded {  /* manager_excluded.c */
+    struct sw_timer timer; /* stops the manager */
+    struct sw_err why;
+    uint64_t serial;       /* of the certificate that was refused; 0 if @why holds for any */
+    bool ignores_refusals; /* one came while there was a leader */
+    int64_t opened_ns;     /* view_time() when this process first became the leader */
+};
+
 struct manager {
     uv_loop_t *loop;
     const char *state_dir;
@@ -73,6 +81,7 @@ struct manager {
     Swarm__V1__ManagerFile *file;
     struct manager_keys keys;
     struct manager_alert_files alert_files;
+    struct manager_excluded excluded;
     struct write_check write_check;
     struct sw_timer write_timer; /* runs while Raft does */
 
@@ -273,6 +282,14 @@ void manager_setup_failed(struct manager *m, const struct sw_err *err);
 /* manager_setup_progress() - look whether the setup can be answered now. */
 void manager_setup_progress(struct manager *m);
 void manager_setup_cancel(struct manager *m);
+
+/* manager_excluded.c */
+/* manager_excluded_on_revoked() - implements raft_peers_options.on_revoked; @arg is the manager. */
+void manager_excluded_on_revoked(void *arg, const char *address);
+/* manager_excluded_check_peer() - @peer connects. The manager stops soon if that shows it outdated. */
+void manager_excluded_check_peer(struct manager *m, const struct sw_rpc_peer *peer);
+/* manager_excluded_check_file() - may m->setup open the state? Return: 0; SW_E_FORBIDDEN; -errno. */
+int manager_excluded_check_file(const struct manager *m, struct sw_err *err);
 
 /* manager_raft.c */
 /* Begins to load the log; a later failure goes to manager_setup_failed(). Return: 0 or an error. */

@@ -89,6 +89,8 @@ static void on_leader(void *arg, bool is_leader, uint64_t term)
              (unsigned long long)term);
     m->leading = is_leader;
     if (is_leader) {
+        if (m->excluded.opened_ns == 0)
+            m->excluded.opened_ns = view_time(m->view);
         manager_keys_update(m);
         start_dispatcher(m);
         if (!m->file->force_new_cluster) /* otherwise manager_drop_others() starts them */
@@ -360,6 +362,7 @@ int manager_raft_open(struct manager *m, struct sw_err *err)
         .member_of_peer = member_of_peer,
         .preface = manager_keys_preface,
         .on_preface = manager_keys_on_preface,
+        .on_revoked = manager_excluded_on_revoked,
         .arg = m,
     };
     char dir[512];

@@ -233,6 +233,7 @@ static int verify(struct sw_rpc_peer *peer, void *arg, struct sw_err *err)
 
     if (m->loading != NULL) /* the store is still empty, so it knows of no revocation */
         return sw_err_set(err, SW_E_UNAVAILABLE, "this manager is loading its state");
+    manager_excluded_check_peer(m, peer);
     return manager_members_verify(m->view, m->file, manager_is_current(m), peer, err);
 }
 

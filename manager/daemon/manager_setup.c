@@ -438,7 +438,8 @@ static int reopen(struct manager *m, struct sw_err *err)
 
     if (r == SW_E_NOT_FOUND && is_restart && m->setup->n_managers > 0)
         return join(m, err); /* promoted, and its last try to join broke off */
-    if (r < 0 || manager_autolock_open(m, NULL, err) < 0 || manager_keys_start(m, err) < 0)
+    if (r < 0 || manager_excluded_check_file(m, err) < 0 ||
+        manager_autolock_open(m, NULL, err) < 0 || manager_keys_start(m, err) < 0)
         return err->code;
     manager_alert_files_load(m);
     manager_writable_load(m);

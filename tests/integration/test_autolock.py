@@ -182,6 +182,8 @@ def test_locked_manager_leaves_and_the_other_forces_a_new_cluster(lab):
     wait_state(lab, 2, "locked")
     wait_for("it has left", lambda: lab.docker("swarm", "leave", "--force", node=2, check=False).returncode == 0)
     assert swarm_info(lab, 2)["LocalNodeState"] == "inactive"
+    (kept,) = os.listdir(f"/var/lib/swarm-lab/{lab.name}/2/left")
+    assert is_sealed(lab, f"2/left/{kept}")
     wait_for("no leader", lambda: "no leader" in refused(lab, "POST", "/swarm/leave")[1])
     lab.docker("swarm", "init", "--force-new-cluster")
     assert lab.api("GET", "/swarm/unlockkey") == {"UnlockKey": lab.key}

@@ -145,3 +145,44 @@ def test_copy_of_the_only_manager_starts_no_second_swarm(lab: Lab) -> None:
     lab.run("kill", 1, "all")
     lab.api("POST", "/swarm/init", {"ForceNewCluster": True}, node=COPY)
     wait_for("the copy as the manager", lambda: ready(lab, COPY) == ["node3"])
+
+
+def save_disk(lab: Lab, node: int) -> None:
+    lab.run("kill", node, "all")
+    subprocess.run(["cp", "-a", str(node), "saved"], cwd=f"/var/lib/swarm-lab/{lab.name}", check=True, timeout=60)
+    start_connected(lab, node)
+
+
+def restore_disk(lab: Lab, node: int) -> None:
+    lab.run("kill", node, "all")
+    subprocess.run(["sh", "-ec", f"rm -rf {node}; mv saved {node}"], cwd=f"/var/lib/swarm-lab/{lab.name}",
+                   check=True, timeout=60)
+    lab.run("start", node)
+
+
+@pytest.mark.slow
+def test_outdated_copy_of_a_manager_is_brought_up_to_date(lab: Lab) -> None:
+    join(lab, 2, "Manager")
+    join(lab, 3, "Manager")
+    save_disk(lab, 3)
+    lab.create("late", replicas=0)
+    lab.service("late", node=3)
+    restore_disk(lab, 3)
+    wait_for("its log line", lambda: "started from an outdated copy of its state" in lab.log(3))
+    wait_for("the entry", lambda: lab.service("late", node=3))
+    lab.run("kill", 2, "all")
+    wait_for("a write", lambda: lab.docker("service", "scale", "-d", "late=1", check=False).returncode == 0)
+
+
+def test_copy_from_the_time_as_the_only_manager_is_stopped(lab: Lab) -> None:
+    save_disk(lab, 1)
+    join(lab, 2, "Manager")
+    join(lab, 3, "Manager")
+    restore_disk(lab, 1)
+    wait_for("it stops", lambda: "its state is an outdated copy" in info(lab, 1)["Error"], 60)
+    wait_for("the others", lambda: {"node2", "node3"} <= set(ready(lab, 2)), 60)
+    for node in (2, 3):
+        lab.run("kill", node, "all")
+    wait_for("a new cluster", lambda: lab.api("POST", "/swarm/init", {"ForceNewCluster": True}), 60)
+    assert ready(lab) == ["node1"]
+    assert info(lab, 1)["Error"] == ""

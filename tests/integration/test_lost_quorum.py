@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Recovery from lost quorum: a surviving manager forces a new cluster and keeps the swarm's state."""
 import os
+import re
 import signal
 import subprocess
 
@@ -66,9 +67,15 @@ def test_force_new_cluster_keeps_all_objects_and_tasks(lab):
 
 @step(test_force_new_cluster_keeps_all_objects_and_tasks)
 def test_returning_manager_is_rejected_until_it_rejoins(lab):
-    lab.run("start", 2)
-    wait_for("it is told", lambda: "not a member" in lab.api("GET", "/info", node=2)["Swarm"]["Error"] or
-             "not a member of the swarm" in lab.log(2), 30)
+    """Both return together, and would be a quorum of the old cluster."""
+    elections = [lab.log(n).count("leadership gained") for n in (2, 3)]
+    for n in (2, 3):
+        lab.run("start", n)
+    for n in (2, 3):
+        wait_for("its end", lambda: "has removed this manager" in lab.api("GET", "/info", node=n)["Swarm"]["Error"], 60)
+    assert "swarm leave --force" in refused(lambda: lab.nodes(3))
+    assert [lab.log(n).count("leadership gained") for n in (2, 3)] == elections
+    lab.run("kill", 3, "all")
     lab.api("POST", "/swarm/leave?force=true", node=2)
     token = lab.api("GET", "/swarm")["JoinTokens"]["Manager"]
     lab.api("POST", "/swarm/join", {"ListenAddr": "0.0.0.0:2377", "RemoteAddrs": [lab.ip(1)],
@@ -134,3 +141,23 @@ def test_worker_follows_a_manager_with_older_state(lab):
     pid = start("anew")
     vip = lab.service("anew")["Endpoint"]["VirtualIPs"][0]["Addr"].split("/")[0]
     wait_for("its name", lambda: vip in lab.inside(pid, "nslookup", "anew.").stdout)
+
+
+@step(test_force_new_cluster_keeps_all_objects_and_tasks)
+def test_state_can_be_brought_back_after_the_last_manager_has_left(lab):
+    def ids():
+        return [lab.api("GET", "/swarm")["ID"], lab.service("kept")["ID"]]
+
+    lab.create("on-manager", Placement={"Constraints": ["node.hostname==node1"]})
+    lab.wait_running("on-manager", 1, 60)
+    before = ids()
+    (warning,) = lab.api("POST", "/swarm/leave?force=1", timeout=60)["Warnings"]
+    assert lab.api("GET", "/info")["Swarm"]["LocalNodeState"] == "inactive"
+    command = re.search(r'run "(mv [^"]+)"', warning)[1]
+    lab.run("exec", 1, "--", "sh", "-ec", command)
+    lab.run("kill", 1, "swarmd", "TERM")
+    wait_for("the end of swarmd", lambda: lab.pid("swarmd", 1) is None)
+    lab.run("start", 1)
+    assert wait_for("the state", ids, 60) == before
+    wait_for("a running task", lambda: lab.api("GET", "/containers/json") and lab.running("on-manager"), 60)
+    wait_for("the worker", lambda: hosts(lab)["node4"] == "ready", 60)

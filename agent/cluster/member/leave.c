@@ -2,13 +2,15 @@
  * leave.c - "swarm leave": tell the leader, stop the tasks, stop the manager, remove the networks, and
  * remove the membership files, in this order.
  *
- * On a manager this erases what may be the last copy of the swarm's state, so it requires
- * --force. */
+ * A manager needs --force. If its copy of the swarm's state may be the last, it is kept aside. */
 #include <string.h>
 
 #include "agent/cluster/member/files.h"
+#include "agent/cluster/member/left/kept_state.h"
 #include "agent/cluster/member/member_priv.h"
 #include "agent/net/net_paths.h"
+#include "common/base/alloc.h"
+#include "common/base/time.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
 
@@ -33,8 +35,8 @@ static int check(const struct member *m, struct sw_err *err)
         return sw_err_set(err, SW_E_PRECONDITION,
                           "%s Removing the last manager erases all current state of the swarm: "
                           "services, networks, secrets and configs. Use `--force` to ignore this "
-                          "message.",
-                          what);
+                          "message; a copy is then kept in %s/left.",
+                          what, m->o.state_dir);
     if (session_is_up(m->session))
         return sw_err_set(
             err, SW_E_PRECONDITION,
@@ -43,16 +45,35 @@ static int check(const struct member *m, struct sw_err *err)
             what);
     return sw_err_set(err, SW_E_PRECONDITION,
                       "%s The swarm has no leader now, and this node's copy of its state, which "
-                      "may be the last, would be erased. If the swarm was already recovered on "
+                      "may be the last, would be set aside. If the swarm was already recovered on "
                       "another manager, use `--force`. If not, and quorum is lost permanently, run "
                       "`swarm init --force-new-cluster` here instead.",
                       what);
 }
 
+/* Return: release with sw_free(); NULL if there is nothing to say. */
+static char *kept_state_warning(const struct member *m)
+{
+    const char *dir = m->kept_dir;
+
+    if (!m->keeps_state)
+        return NULL;
+    if (dir == NULL)
+        return sw_asprintf("The swarm's state could not be kept, and was deleted: %s",
+                           m->kept_err.msg);
+    return sw_asprintf(
+        "This may have been the last copy of the swarm's state, so it was kept in %s, "
+        "with all secrets and keys. To bring it back, run \"mv %s/* %s\" and restart "
+        "swarmd. To delete it, run \"rm -r %s\".",
+        dir, dir, m->o.state_dir, dir);
+}
+
 static void on_purged(void *arg, const struct sw_err *err)
 {
     struct member *m = arg;
+    SW_CLEANUP(sw_free_ptr) char *warning = kept_state_warning(m);
 
+    sw_free(sw_steal(m->kept_dir));
     if (err->code != 0)
         log_warn("some networks could not be removed: %s", err->msg);
     member_files_remove(&m->files);
@@ -67,13 +88,21 @@ static void on_purged(void *arg, const struct sw_err *err)
     m->state = MEMBER_INACTIVE;
     memset(&m->trouble, 0, sizeof(m->trouble));
     log_info("left the swarm");
-    member_request_end(m, NULL, NULL);
+    if (warning != NULL)
+        log_warn("%s", warning);
+    member_request_end(m, warning, NULL);
 }
 
 static void on_manager_ended(void *arg)
 {
     struct member *m = arg;
 
+    if (m->kept_dir != NULL && kept_state_finish(m->o.state_dir, m->kept_dir, &m->kept_err) < 0) {
+        SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/manager", m->o.state_dir);
+
+        sw_free(sw_steal(m->kept_dir));
+        (void)member_remove_tree(dir);
+    }
     net_purge(m->with.net, false, on_purged, m);
 }
 
@@ -81,7 +110,12 @@ static void on_tasks_gone(void *arg)
 {
     struct member *m = arg;
 
-    manager_process_end(m->manager, on_manager_ended);
+    /* This comes first, because the end of the manager rewrites identity.pb without autolock. */
+    if (m->keeps_state &&
+        kept_state_begin(m->o.state_dir, sw_now_ns(), &m->kept_dir, &m->kept_err) == 0)
+        manager_process_end_keeping_state(m->manager, on_manager_ended);
+    else
+        manager_process_end(m->manager, on_manager_ended);
 }
 
 static void stop_tasks(struct member *m)
@@ -115,8 +149,10 @@ static void leave(struct member *m, const json_t *force, member_answer *answer, 
     duplicate_reset(m);
     net_announce_stopping(m->with.net);
     was_connected = session_is_up(m->session);
+    m->keeps_state =
+        m->node->manager && !member_is_duplicate(m) && (!was_connected || m->node->n_managers <= 1);
     member_active_end(m);
-    if (was_connected)
+    if (was_connected && !m->keeps_state)
         withdraw(m, stop_tasks);
     else
         stop_tasks(m);

@@ -125,7 +125,9 @@ static void ended(struct manager_process *p)
     clear_exiting(p);
     p->stopped = NULL;
     manager_paths(p, dir, run);
-    (void)member_remove_tree(dir);
+    if (!p->keeps_state)
+        (void)member_remove_tree(dir);
+    p->keeps_state = false;
     (void)delete_removed_file(p);
     if (p->wanted)
         sw_timer_start(&p->retry.timer, 0);
@@ -493,6 +495,12 @@ void manager_process_end(struct manager_process *p, void (*stopped)(void *arg))
     sw_timer_stop(&p->retry.timer);
     if (!end_process(p))
         ended(p);
+}
+
+void manager_process_end_keeping_state(struct manager_process *p, void (*stopped)(void *arg))
+{
+    p->keeps_state = true;
+    manager_process_end(p, stopped);
 }
 
 static void on_identity_taken(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)

@@ -24,6 +24,7 @@ struct manager_process {
     bool leaving;            /* that process is outdated and transfers leadership before it exits */
     bool replaced;           /* it was killed, but its state is kept for the next process */
     bool ending;             /* it was killed, and its state is removed when it has exited */
+    bool keeps_state;        /* unless this is set */
     uint64_t leaving_since_ms; /* loop time */
     struct sw_rpc_conn *conn;
     struct sw_rpc_method methods[3]; /* what the manager may call on @conn */

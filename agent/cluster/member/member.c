@@ -186,6 +186,7 @@ void member_free(struct member *m)
     manager_process_free(m->manager);
     sw_identity_unref(m->identity);
     pb_free(m->node);
+    sw_free(m->kept_dir);
     sw_free(m);
 }
 
@@ -204,6 +205,9 @@ void member_facts(const struct member *m, struct member_facts *out)
     out->managers = (const char *const *)m->node->managers;
     out->n_managers = m->node->n_managers;
     out->manager = m->node->manager;
+    if (out->manager && !member_is_duplicate(m) && m->identity != NULL &&
+        manager_process_is_wanted(m->manager) && manager_process_trouble(m->manager)->code != 0)
+        out->trouble = manager_process_trouble(m->manager)->msg;
     out->locked = lock_is_locked(m);
     out->duplicate = member_is_duplicate(m) && !out->locked;
     if (m->identity != NULL) {

@@ -105,9 +105,9 @@ void member_free(struct member *m); /* after the loop has ended; NULL is legal *
  * POST /swarm/init or /swarm/join; borrowed. */
 
 /** Called once with the result, possibly before the request function returns, but never after
- * member_stop(). @node_id is this node's ID, or NULL after a leave or an error. @err is NULL on
- * success. */
-typedef void member_answer(void *arg, const char *node_id, const struct sw_err *err);
+ * member_stop(). @text is this node's ID; after a leave, a warning for the user or NULL; and NULL
+ * after an error. @err is NULL on success. */
+typedef void member_answer(void *arg, const char *text, const struct sw_err *err);
 
 void member_init(struct member *m, const json_t *body, member_answer *answer, void *arg);
 void member_join(struct member *m, const json_t *body, member_answer *answer, void *arg);
@@ -131,7 +131,8 @@ void member_restore(struct member *m, const struct member_backup *b, member_answ
  * no node ID. Its errors are SW_E_INVALID for a malformed key, SW_E_UNAUTHORIZED for a wrong key,
  * and SW_E_CONFLICT if the swarm is not locked. */
 void member_unlock(struct member *m, const char *text, member_answer *answer, void *arg);
-/** member_leave() - leave the swarm. A manager needs @force, because its state is erased. */
+/** member_leave() - leave the swarm. A manager needs @force, because its state is erased, or
+ * only kept aside if it may be the last copy (left/kept_state.h). */
 void member_leave(struct member *m, bool force, member_answer *answer, void *arg);
 
 /* ---- status ---------------------------------------------------------------------------------- */

@@ -77,6 +77,10 @@ struct member {
     char manager_socket[600];
     enum member_state state;
     struct sw_err trouble; /* the current error, shown by "docker info" */
+    /* During a leave that may remove the last copy of the cluster's state; see leave.c. */
+    bool keeps_state;
+    char *kept_dir;         /* NULL if it could not be kept */
+    struct sw_err kept_err; /* why not */
     bool stopping;
     bool worker_ready;
     bool seal_unsaved; /* identity.pb must be rewritten, because autolock has changed */

@@ -163,6 +163,10 @@ bool consensus_follows(const struct consensus *c, uint64_t member);
 /** consensus_refused() - a connection to @member was refused. If it is the leader, an election
  * starts without waiting for the timeout. */
 void consensus_refused(struct consensus *c, uint64_t member);
+/** consensus_connected() - a connection to @member is up. This sends the first message on it. */
+void consensus_connected(struct consensus *c, uint64_t member);
+/** consensus_abstain() - while @abstains, this member neither votes nor wins an election. */
+void consensus_abstain(struct consensus *c, bool abstains);
 
 /**
  * consensus_deliver() - a message arrived.

@@ -33,6 +33,7 @@
 #include "manager/state/consensus/load.h"
 #include "manager/state/consensus/log.h"
 #include "manager/state/consensus/out.h"
+#include "manager/state/consensus/outdated.h"
 #include "manager/state/consensus/snapshot.h"
 
 struct cons_proposal {
@@ -184,6 +185,7 @@ struct consensus {
     bool disk_low;        /* too little disk space to lead; see cons_member_yield() */
     uint64_t yield_after; /* loop time in ms */
     bool was_member;      /* of the committed configuration */
+    bool abstains;        /* see consensus_abstain() */
     bool removed;
     bool removed_told;
     uint64_t promote_after; /* loop time in ms */

@@ -136,7 +136,7 @@ static int deliver_message(struct consensus *c, uint64_t from, struct cons_frame
         return 0;
     m = f->msg;
     memset(&f->msg, 0, sizeof(f->msg)); /* moved */
-    if (!cons_guard_hold(c, &m))
+    if (!cons_outdated_drops(c, &m) && !cons_guard_hold(c, &m))
         cons_in_recv(c, &m);
     if (lost)
         tell_leader(c, from);
@@ -289,6 +289,8 @@ int consensus_deliver(struct consensus *c, uint64_t from, const uint8_t *data, s
         r = refuse_removed(c, from, err);
     } else if (f.kind == CONS_FRAME_LEADER) {
         consensus_moved(c, f.leader, f.leader_address);
+    } else if (f.kind == CONS_FRAME_POSITION) {
+        cons_outdated_on_position(c, from, &f.position);
     } else if (f.kind == CONS_FRAME_CHUNK) {
         r = deliver_chunk(c, from, &f.chunk, err);
     } else if (f.kind == CONS_FRAME_ACK) {

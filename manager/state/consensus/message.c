@@ -225,6 +225,21 @@ int cons_encode_leader(uint64_t member, const char *address, uint8_t **out, size
     return pack(&f, out, len);
 }
 
+int cons_encode_position(const struct cons_position *p, uint8_t **out, size_t *len)
+{
+    Swarm__V1__RaftFrame f = SWARM__V1__RAFT_FRAME__INIT;
+    Swarm__V1__RaftLeader none = SWARM__V1__RAFT_LEADER__INIT;
+    Swarm__V1__RaftPosition k = SWARM__V1__RAFT_POSITION__INIT;
+
+    k.commit = p->commit;
+    k.last_index = p->last_index;
+    k.acknowledged = p->acknowledged;
+    f.body_case = SWARM__V1__RAFT_FRAME__BODY_LEADER;
+    f.leader = &none;
+    f.position = &k;
+    return pack(&f, out, len);
+}
+
 /* The body comes first on the wire: tag of field 5, length-delimited. */
 bool consensus_is_bulk(const uint8_t *data, size_t len)
 {
@@ -388,6 +403,12 @@ static int decode_body(const Swarm__V1__RaftFrame *pb, struct cons_frame *f, str
         f->removed = pb->removed->member;
         return 0;
     case SWARM__V1__RAFT_FRAME__BODY_LEADER:
+        if (pb->position != NULL) {
+            f->kind = CONS_FRAME_POSITION;
+            f->position = (struct cons_position){ pb->position->commit, pb->position->last_index,
+                                                  pb->position->acknowledged };
+            return 0;
+        }
         if (strlen(pb->leader->address) >= CONSENSUS_ADDRESS_MAX)
             return sw_err_set(err, SW_E_PROTOCOL, "raft leader's address");
         f->kind = CONS_FRAME_LEADER;

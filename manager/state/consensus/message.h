@@ -38,12 +38,19 @@ struct cons_ack {
     bool installed;
 };
 
+struct cons_position { /* see RaftPosition */
+    uint64_t commit;
+    uint64_t last_index;
+    uint64_t acknowledged;
+};
+
 enum cons_frame_kind {
     CONS_FRAME_MESSAGE,
     CONS_FRAME_CHUNK,
     CONS_FRAME_ACK,
     CONS_FRAME_REMOVED,
     CONS_FRAME_LEADER,
+    CONS_FRAME_POSITION,
 };
 
 struct cons_frame {
@@ -53,6 +60,7 @@ struct cons_frame {
     struct raft_message msg; /* MESSAGE; entries from raft_malloc, given to libraft's recv */
     struct cons_chunk chunk; /* pointers into the frame */
     struct cons_ack ack;
+    struct cons_position position;
     uint64_t removed;
     uint64_t leader;
     const char *leader_address; /* into the frame */
@@ -82,6 +90,7 @@ int cons_encode_disk_full(const struct raft_message *m, const char *address, uin
                           size_t *len);
 int cons_encode_chunk(const struct cons_chunk *c, const char *address, uint8_t **out, size_t *len);
 int cons_encode_ack(const struct cons_ack *a, uint8_t **out, size_t *len);
+int cons_encode_position(const struct cons_position *p, uint8_t **out, size_t *len);
 int cons_encode_removed(uint64_t member, uint8_t **out, size_t *len);
 int cons_encode_leader(uint64_t member, const char *address, uint8_t **out, size_t *len);
 

@@ -38,6 +38,7 @@ struct cons_peer {
     struct cons_snap_out *snapshot;
     uint64_t heard_ms;   /* loop time of its last message; 0: never */
     uint64_t read_round; /* the last round of read.c that it has confirmed */
+    uint64_t commit;     /* the index that it has reported as committed; see outdated.h */
     bool disk_low;       /* as reported in its last reply */
 };
 

@@ -294,6 +294,8 @@ static void accept_main(struct channel *ch, struct link *k)
     link_go(k, LINK_UP);
     if (send_hello(ch, HELLO_MAIN) < 0)
         link_down(k);
+    else if (k->p->c != NULL)
+        consensus_connected(k->p->c, k->member);
 }
 
 static void greet(struct channel *ch, const uint8_t *bytes, size_t len)
@@ -362,6 +364,8 @@ static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len
         }
         k->backoff_ms = 0;
         link_go(k, LINK_UP);
+        if (ch->p->c != NULL)
+            consensus_connected(ch->p->c, k->member);
         return;
     }
     if (ch->p->c == NULL)
@@ -447,8 +451,13 @@ static void on_up(struct sw_rpc_conn *conn, void *arg)
 static void on_down(struct sw_rpc_conn *conn, const struct sw_err *err, void *arg)
 {
     struct link *k = arg;
+    const struct raft_peers_options *o = &k->p->o;
+    const struct sw_rpc_peer *peer = sw_rpc_conn_peer(conn);
 
-    (void)conn;
+    /* The peer is known after the handshake, although the connection has not come up. */
+    if (err->code == SW_E_FORBIDDEN && o->on_revoked != NULL && k->p->c != NULL &&
+        peer->kind == SW_RPC_MANAGER && o->member_of_peer(o->arg, peer, k->member) == k->member)
+        o->on_revoked(o->arg, k->address);
     log_debug("raft connection down member=%" PRIu64 " reason=%s", k->member, err->msg);
     k->conn = NULL;
     link_down(k);

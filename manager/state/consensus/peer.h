@@ -42,6 +42,9 @@ struct raft_peers_options {
     /** on_preface() - handle a preface from another member. Return: 0; on failure, no later message
      * of that stream is delivered. */
     int (*on_preface)(void *arg, const uint8_t *bytes, size_t len, struct sw_err *err);
+    /** on_revoked() - the authenticated member at @address has refused a connection with
+     * SW_E_FORBIDDEN. May be NULL. */
+    void (*on_revoked)(void *arg, const char *address);
 };
 
 /** raft_peers_new() - @out: returned, raft_peers_free(). Return: 0, -ENOMEM. */

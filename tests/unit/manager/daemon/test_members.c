@@ -350,6 +350,48 @@ static void revoked_manager_is_refused_whatever_its_issue_time(void **state)
     node_list.removed = &id;
     f->file->managers = pb_clone(&node_list);
     assert_int_equal(manager_members_raft_id(f->m.view, f->file, true, &peer, 77), 0);
+    assert_int_equal(manager_members_verify(f->m.view, f->file, true, &peer, &f->err),
+                     SW_E_FORBIDDEN);
+    peer.purpose = SW_RPC_NODE; /* its swarmd relies on this code */
+    assert_int_equal(manager_members_verify(f->m.view, f->file, true, &peer, &f->err),
+                     SW_E_PERMISSION);
+}
+
+static Swarm__V1__Cluster *edit_cluster(struct fixture *f, struct txn *x)
+{
+    return txn_edit(x, view_object(f->m.view, view_cluster(f->m.view)->meta->key));
+}
+
+static void only_a_later_manager_shows_that_the_state_is_outdated(void **state)
+{
+    struct sw_rpc_peer peer = { .role = SW_ROLE_MANAGER, .serial = 2, .issued_ns = 100 };
+    Swarm__V1__RemovedNode *removed = pb_new(&swarm__v1__removed_node__descriptor);
+    struct fixture *f = *state;
+    struct txn *x = model_begin(&f->m);
+    Swarm__V1__Cluster *c = edit_cluster(f, x);
+    Swarm__V1__Node *n = txn_edit_node(x, view_node(f->m.view, f->other));
+
+    sw_id_random(&peer.node_id);
+    pb_set_bytes(&removed->node_id, peer.node_id.b, SW_ID_BYTES);
+    pb_add(&c->n_removed_nodes, &c->removed_nodes, removed);
+    pb_free(n->certificate);
+    n->certificate = pb_new(&swarm__v1__node_certificate__descriptor);
+    n->certificate->serial = 1;
+    model_commit(&f->m, x);
+    assert_false(manager_members_is_later(f->m.view, 99, &peer)); /* it was removed */
+
+    peer.node_id = id_of(f, f->other);
+    assert_true(manager_members_is_later(f->m.view, 99, &peer)); /* a worker was promoted later */
+    set_manager(f, f->other, 11);
+    assert_false(manager_members_is_later(f->m.view, 99, &peer));
+
+    sw_id_random(&peer.node_id);
+    assert_true(manager_members_is_later(f->m.view, 99, &peer)); /* it joined later */
+    assert_false(manager_members_is_later(f->m.view, 100, &peer));
+    x = model_begin(&f->m);
+    edit_cluster(f, x)->restored_ns = 1;
+    model_commit(&f->m, x);
+    assert_false(manager_members_is_later(f->m.view, 99, &peer));
 }
 
 static void joiner_ignores_replies_from_removed_or_outdated_managers(void **state)
@@ -391,6 +433,7 @@ int main(void)
         T(joiner_accepts_only_managers_that_the_leader_listed),
         T(joiner_ignores_replies_from_removed_or_outdated_managers),
         T(revoked_manager_is_refused_whatever_its_issue_time),
+        T(only_a_later_manager_shows_that_the_state_is_outdated),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,6 +1,7 @@
 swarm_test(test_address SOURCES test_address.c USES agent_member)
 swarm_test(test_member_files SOURCES test_member_files.c ${CMAKE_SOURCE_DIR}/tests/unit/common/rpc/world.c
            USES agent_member)
+swarm_test(test_kept_state SOURCES left/test_kept_state.c USES agent_member)
 swarm_test(test_role SOURCES test_role.c USES agent_member)
 swarm_test(test_join SOURCES test_join.c ${CMAKE_SOURCE_DIR}/tests/unit/common/rpc/world.c USES agent_member)
 swarm_test(test_member_visualizer SOURCES test_visualizer.c USES agent_member)

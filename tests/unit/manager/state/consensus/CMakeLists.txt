@@ -9,6 +9,7 @@ swarm_test(test_peer SOURCES test_peer.c cluster.c USES manager_consensus swarm_
 swarm_test(test_catchup SOURCES test_catchup.c sim.c memdisk.c cluster.c USES manager_consensus)
 swarm_test(test_promotion SOURCES test_promotion.c sim.c memdisk.c cluster.c USES manager_consensus)
 swarm_test(test_election SOURCES test_election.c sim.c memdisk.c cluster.c USES manager_consensus)
+swarm_test(test_outdated SOURCES test_outdated.c sim.c memdisk.c cluster.c USES manager_consensus)
 swarm_test(test_read_barrier SOURCES test_read_barrier.c sim.c memdisk.c cluster.c USES manager_consensus)
 swarm_test(test_backlog SOURCES test_backlog.c sim.c memdisk.c cluster.c USES manager_consensus)
 swarm_test(test_failure SOURCES test_failure.c sim.c memdisk.c cluster.c USES manager_consensus)

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * kept_state.h - the cluster's state that a manager keeps when it leaves with what may be the last copy.
+ *
+ * A directory STATE-DIR/left/TIME gets identity.pb, node.pb and manager/ unchanged, so whatever autolock
+ * has encrypted stays encrypted. Moving the three back makes the node that manager again. */
+#ifndef SWARM_AGENT_CLUSTER_MEMBER_LEFT_KEPT_STATE_H
+#define SWARM_AGENT_CLUSTER_MEMBER_LEFT_KEPT_STATE_H
+
+#include <stdint.h>
+
+#include "common/base/err.h"
+
+#define KEPT_STATES_MAX                                                                            \
+    3 /* more than one, since a mistaken leave is often followed by init and leave */
+
+/**
+ * kept_state_begin() - create the directory, with hard links to identity.pb and node.pb
+ * @now_ns: the wall clock, for its name
+ * @out:    returned, the path; release with sw_free()
+ *
+ * Return: 0; -errno, and nothing is left behind.
+ */
+int kept_state_begin(const char *state_dir, int64_t now_ns, char **out, struct sw_err *err);
+
+/** kept_state_finish() - move the directory of the manager, which must have exited, to @kept, and
+ * delete the oldest of the other kept states. Return: 0; -errno, and @kept is deleted. */
+int kept_state_finish(const char *state_dir, const char *kept, struct sw_err *err);
+
+#endif
