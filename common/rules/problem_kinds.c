@@ -348,9 +348,10 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .check = "volumes",
       .subject = "Node",
       .predicate = "cannot be drained",
-      .meaning = "A drain cannot move a volume. The volume and its tasks stay on the node, and the "
-                 "move is retried.",
-      .remedy = "Remove the cause, or make the node active again.",
+      .meaning = "A task has to leave a node that is drained or no longer meets its constraints, "
+                 "but its data cannot be moved. The task stays there, and the move is retried.",
+      .remedy = "Remove the cause, undo the change of the node, or give the service the label "
+                "swarm.drain-volume=leave.",
       .command = "swarm volume moves",
       .page = "../data.md" },
     { .name = "update-paused",

@@ -89,8 +89,9 @@ void volume_answer_explain(const struct volume_answer *a, struct sw_buf *out)
             folder_noun(n->name), n->name);
         return;
     }
-    sw_buf_printf(out, "waiting for %s %s: it %s on %s, which %s", folder_noun(n->name), n->name,
-                  tense(n), n->hostname, n->why);
+    sw_buf_printf(out, "waiting for %s %s: it %s on %s%s %s", folder_noun(n->name), n->name,
+                  tense(n), n->hostname != NULL ? n->hostname : "a machine",
+                  n->hostname != NULL ? ", which" : " that", n->why);
     if (n->wait_ns == SW_LOST_VOLUME_WAIT) {
         sw_buf_puts(out, " (" SW_LABEL_LOST_VOLUME "=wait)");
     } else if (n->wait_ns != 0) {

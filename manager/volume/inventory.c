@@ -95,6 +95,8 @@ static void compare_with_node(const struct volume_batch *b, Swarm__V1__Volume *r
     }
     if (strcmp(copy->hostname, volume_node_name(node)) != 0)
         pb_set_string(&copy->hostname, volume_node_name(node));
+    /* When a node goes down or returns, only the volumes that it lists are compared. */
+    copy->down_ns = reported != NULL && volume_node_is_down(node) ? node->n->status->since_ns : 0;
     /* Its tasks go when the node is removed. Just after a restore, they are those of the backup. */
     if (volume_node_is_down(node) &&
         node->n->status->since_ns > view_cluster(b->view)->restored_ns + VOLUME_RESTORE_SETTLED_NS)

@@ -40,19 +40,7 @@ bool moving_volume_includes(const Swarm__V1__VolumeMove *move, const char *name)
 const Swarm__V1__VolumeMove *moving_volume_find(const struct view *v, const char *name,
                                                 uint64_t node);
 
-/* ---- drains ---------------------------------------------------------------------------------- */
-
 /** moving_volume_is_drained() - true if @node, which may be NULL, has the availability "drain". */
 bool moving_volume_is_drained(const struct view_node *node);
-/** moving_volume_wants_drain() - true if a drain moves the volumes of @t, and the data of its slot
- * is on the node of @t. The task may have ended. */
-bool moving_volume_wants_drain(const struct view *v, const struct view_task *t);
-/** moving_volume_awaits_drain() - true if @node is drained and some service wants one of @volumes
- * moved from it. Tasks that use such a volume may stay on that node. The time is proportional to
- * the node's tasks. */
-bool moving_volume_awaits_drain(const struct view *v, const struct view_node *node,
-                                const struct local_volumes *volumes);
-/** moving_volume_keeps_task() - true if @t stays on its drained node until its volumes are moved. */
-bool moving_volume_keeps_task(const struct view *v, const struct view_task *t);
 
 #endif

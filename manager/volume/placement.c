@@ -11,14 +11,11 @@
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/recognize.h"
+#include "manager/volume/restored.h"
 #include "manager/volume/writers.h"
 
-/* A node that is removed this soon after a restore is assumed to be one of the other managers. */
-#define RESTORE_REMOVAL_NS (60 * SW_NS_PER_S)
 /* A new leader does not know for how long the cluster was off, so it waits up to this long itself. */
 #define NEW_LEADER_WAIT_NS (600 * SW_NS_PER_S)
-/* Tasks that are created later after a restore do not wait for the managers that it has removed. */
-#define LOST_MANAGER_WAIT_NS (86400 * SW_NS_PER_S)
 
 #define ADVICE_MOVE "change the constraints, or run \"swarm volume move\" or \"swarm volume use\""
 
@@ -330,16 +327,15 @@ static enum volume_verdict judge_down(const struct placement *p, struct volume_n
     return judge_unavailable(p, n, "is down", (int64_t)node->n->status->since_ns);
 }
 
-/* A restore or --force-new-cluster removes the other managers, which may join again with their data. */
+/* The machine may join again with its data, so it counts as down. */
 static enum volume_verdict judge_removed(const struct placement *p, struct volume_need *n)
 {
-    int64_t restored_ns = (int64_t)view_cluster(p->q->view)->restored_ns;
-    int64_t removed_ns =
-        n->copy->loss == VOLUME_LOSS(NONE) ? p->q->now_ns : (int64_t)n->copy->since_ns;
-    bool by_restore = restored_ns != 0 && removed_ns >= restored_ns &&
-                      removed_ns - restored_ns < RESTORE_REMOVAL_NS;
+    uint64_t since_ns =
+        n->copy->loss == VOLUME_LOSS(NONE) ? (uint64_t)p->q->now_ns : n->copy->since_ns;
 
-    return judge_unavailable(p, n, "was removed", by_restore ? removed_ns : -1);
+    if (n->copy->down_ns > view_cluster(p->q->view)->restored_ns)
+        since_ns = n->copy->down_ns;
+    return judge_unavailable(p, n, "was removed", (int64_t)since_ns);
 }
 
 static enum volume_verdict judge_lost(const struct placement *p, struct volume_need *n)
@@ -443,16 +439,15 @@ static enum volume_verdict judge_excluded(const struct placement *p, struct volu
                : VOLUME_LEAVE;
 }
 
-/* The node is drained, but its availability does not count until the volumes have been moved. */
-static enum volume_verdict judge_awaiting_move(struct volume_need *n, const struct view_node *node,
-                                               const struct volume_fit *fit)
+/* Until the volumes have been moved, only the state of the node and n->why keep the task from it. */
+static enum volume_verdict judge_awaiting_move(const struct placement *p, struct volume_need *n,
+                                               const struct view_node *node)
 {
-    bool is_ready =
-        node->n->status != NULL && node->n->status->state == SWARM__V1__NODE_STATE__NODE_READY;
-
-    n->why = fit->refusal_if_active;
-    if (!is_ready)
+    if (node->n->status == NULL || node->n->status->state != SWARM__V1__NODE_STATE__NODE_READY)
         n->why = volume_node_is_down(node) ? "is down" : "is disconnected";
+    if (volume_node_is_down(node) &&
+        volume_policy_wait_ns(p->q->view, p->service->spec, n->record, n->copy) == 0)
+        return VOLUME_LEAVE;
     return n->why != NULL ? VOLUME_CROWDED : VOLUME_GO;
 }
 
@@ -493,14 +488,13 @@ static enum volume_verdict judge(const struct placement *p, struct volume_need *
         assert(n->copy != NULL); /* the index of holders has only existing nodes */
         return judge_lost(p, n);
     }
+    if (fit.refusal != NULL &&
+        p->q->awaits_move(p->q->arg, p->q, node, &p->answer->volumes, &n->why))
+        return judge_awaiting_move(p, n, node);
     if (fit.excluded != NULL)
         return judge_excluded(p, n, &fit);
-    if (moving_volume_is_drained(node)) {
-        if (volume_policy_drain_moves(v, p->service->spec) ||
-            moving_volume_awaits_drain(v, node, &p->answer->volumes))
-            return judge_awaiting_move(n, node, &fit);
+    if (moving_volume_is_drained(node))
         return judge_unavailable(p, n, volume_node_is_down(node) ? "is down" : "is drained", -1);
-    }
     if (volume_node_is_down(node))
         return judge_down(p, n, node);
     if (fit.displaced != NULL && !p->is_job)
@@ -679,37 +673,32 @@ static bool is_confirmed(const struct placement *p, const struct volume_need *n)
         ((n->copy->has_data && n->copy->since_ns < restored_ns) ||
          local_volume_is_follower(p->service->spec, n->name)))
         return true;
-    if (identity == NULL) /* a node below feature level 8 stores no writers */
-        return n->must_exist && (n->copy == NULL || n->copy->n_users == 0);
     /* If another replica has used it, the user did not create it for this one. */
-    return (identity->requested || identity->imported_ns != 0) &&
+    return identity != NULL &&
+           (sw_map_get(&p->tracker->requested, identity->id) != NULL ||
+            identity->imported_ns > restored_ns) &&
            !was_written_by_service(p, identity);
 }
 
-/* The slot may have run after the backup was taken, on a machine that has not reported since the restore.
- * Return: true if the task waits for that. */
+/* The slot may have run after the backup was taken, on a machine that has not reported since the restore
+ * or that the backup does not know. Return: true if the task waits for that. */
 static bool wait_for_reports(const struct placement *p, struct volume_need *n)
 {
     const struct view *v = p->q->view;
     const struct view_node *node = view_node(v, p->tracker->unreported.node);
-    const char *manager = volume_unreported_manager(&p->tracker->unreported, v);
-    int64_t restored_ns = (int64_t)view_cluster(v)->restored_ns;
-    int64_t wait_ns;
+    int64_t wait_ns = volume_policy_wait_ns(v, p->service->spec, NULL, NULL);
 
-    if ((node == NULL && manager == NULL) || waits_after_restore(p) || is_confirmed(p, n))
+    if ((node == NULL && !volume_restored_needs_request(v, p->q->task)) || wait_ns == 0 ||
+        waits_after_restore(p) || is_confirmed(p, n))
         return false;
-    wait_ns = volume_policy_wait_ns(v, p->service->spec, NULL, NULL);
-    if (wait_ns != SW_LOST_VOLUME_WAIT) {
-        if (node == NULL || wait_ns == 0 || wait_until(p, restored_ns + wait_ns) != VOLUME_WAIT)
-            return false;
-    } else if (node == NULL &&
-               (int64_t)p->q->task->t->meta->created_ns > restored_ns + LOST_MANAGER_WAIT_NS) {
+    if (wait_ns != SW_LOST_VOLUME_WAIT &&
+        wait_until(p, (int64_t)view_cluster(v)->restored_ns + wait_ns) != VOLUME_WAIT)
         return false;
-    }
     *n = (struct volume_need){
         .name = n->name,
         .record = n->record,
-        .hostname = node != NULL ? volume_node_name(node) : manager,
+        .hostname = node != NULL ? volume_node_name(node)
+                                 : volume_unreported_manager(&p->tracker->unreported, v),
         .is_unreported = true,
         .verdict = VOLUME_WAIT,
         .why = node != NULL ? "has not connected since the restore"
@@ -740,6 +729,8 @@ static void add_needs(const struct placement *p)
         if (n->is_bound) {
             n->was_written = volume_writers_is_tentative(p->q->view, bound, p->slot);
             want(p, n, bound, bound->node);
+            n->must_exist |= bound->since_ns < view_cluster(p->q->view)->restored_ns &&
+                             volume_restored_needs_request(p->q->view, p->q->task);
             add_need(p, n);
         }
     }

@@ -29,6 +29,11 @@ struct volume_question {
     /** fit(), has_replica() - examine the existing node with the key @node. */
     void (*fit)(const void *arg, const struct volume_question *q, uint64_t node,
                 struct volume_fit *out);
+    /** awaits_move() - true if the task has to leave @node, but may run there until @volumes are moved.
+     * @refusal is then set as volume_fit.refusal_if_active is, whatever the constraints. */
+    bool (*awaits_move)(const void *arg, const struct volume_question *q,
+                        const struct view_node *node, const struct local_volumes *volumes,
+                        const char **refusal);
     bool (*has_replica)(const void *arg, uint64_t node);
     const void *arg;
 };
@@ -49,7 +54,7 @@ struct volume_need { /* of one volume */
     const char *hostname;              /* NULL if no copy is wanted */
     bool is_bound;                     /* it is the slot's current copy */
     bool was_written;   /* the slot has run with it, which only the node's list of writers shows */
-    bool is_unreported; /* no copy is known, but @hostname may have one */
+    bool is_unreported; /* after a restore, @hostname or another machine may have its data */
     bool must_exist;
     enum volume_verdict verdict;
     const char

@@ -2,6 +2,7 @@
 #include "manager/volume/policy.h"
 
 #include "common/base/macro.h"
+#include "manager/view/initial_defaults.h"
 #include "manager/view/level.h"
 #include "manager/view/service_labels.h"
 #include "manager/volume/record.h"
@@ -53,19 +54,45 @@ int64_t volume_policy_wait_ns(const struct view *v, const Swarm__V1__ServiceSpec
     return wait_ns;
 }
 
-bool volume_policy_drain_default(const struct view *v)
+bool volume_policy_has_drain_default(const struct view *v)
 {
-    const char *value = cluster_default(v, SW_LABEL_DRAIN_VOLUME);
-
-    return value != NULL && sw_setting_value(SW_LABEL_DRAIN_VOLUME, value) != 0;
+    return initial_defaults_drain_moves(v) || cluster_default(v, SW_LABEL_DRAIN_VOLUME) != NULL;
 }
 
 bool volume_policy_drain_moves(const struct view *v, const Swarm__V1__ServiceSpec *spec)
 {
     struct sw_labels labels = service_labels(spec);
+    const char *value = cluster_default(v, SW_LABEL_DRAIN_VOLUME);
 
     if (sw_label_get(&labels, SW_LABEL_DRAIN_VOLUME) != NULL)
         return sw_drain_moves_volumes(&labels);
-    return labels.mode == SW_SERVICE_REPLICATED && volume_policy_drain_default(v) &&
-           volume_policy_follows(spec);
+    if (!volume_policy_follows(spec))
+        return false;
+    if (value != NULL)
+        return sw_setting_value(SW_LABEL_DRAIN_VOLUME, value) != 0;
+    return initial_defaults_drain_moves(v) && volume_policy_wait_ns(v, spec, NULL, NULL) != 0;
+}
+
+static bool has_replicated_writer(const struct view *v, const Swarm__V1__Volume *record,
+                                  const Swarm__V1__VolumeCopy *copy)
+{
+    for (size_t i = 0; i < copy->n_users; i++) {
+        const struct view_service *s = volume_user_service(v, record, copy->users[i]);
+
+        if (s != NULL && !local_volume_is_follower(s->s->spec, record->name))
+            return true;
+    }
+    return false;
+}
+
+bool volume_policy_drain_moves_copy(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                                    const Swarm__V1__Volume *record,
+                                    const Swarm__V1__VolumeCopy *copy)
+{
+    if (!volume_policy_drain_moves(v, spec))
+        return false;
+    if (copy == NULL || view_label(spec->annotations, SW_LABEL_DRAIN_VOLUME) != NULL ||
+        !local_volume_is_follower(spec, record->name))
+        return true;
+    return !volume_copy_was_only_read(v, copy) && !has_replicated_writer(v, record, copy);
 }

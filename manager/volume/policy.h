@@ -25,9 +25,16 @@ int64_t volume_policy_wait_ns(const struct view *v, const Swarm__V1__ServiceSpec
 /** volume_policy_defaults_changed() - true if the two versions of the cluster object may have different defaults. Either may be NULL. */
 bool volume_policy_defaults_changed(const Swarm__V1__Cluster *before,
                                     const Swarm__V1__Cluster *after);
-/** volume_policy_drain_default() - true if the cluster's default is swarm.drain-volume=move. */
-bool volume_policy_drain_default(const struct view *v);
-/** volume_policy_drain_moves() - true if a drain moves the volumes of @spec. */
+/** volume_policy_has_drain_default() - false if an earlier version has created the cluster, and no user has
+ * set its default for swarm.drain-volume. */
+bool volume_policy_has_drain_default(const struct view *v);
+/** volume_policy_drain_moves() - true if a drain moves the volumes of @spec. The default with which a cluster
+ * was created does not apply with swarm.lost-volume=new. */
 bool volume_policy_drain_moves(const struct view *v, const Swarm__V1__ServiceSpec *spec);
+/** volume_policy_drain_moves_copy() - likewise for @copy of @record; both may be NULL. A follower without the
+ * label leaves the decision to the service that writes, and needs no copy that nobody has written. */
+bool volume_policy_drain_moves_copy(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                                    const Swarm__V1__Volume *record,
+                                    const Swarm__V1__VolumeCopy *copy);
 
 #endif

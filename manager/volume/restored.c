@@ -2,8 +2,15 @@
 #include "manager/volume/restored.h"
 
 #include "common/base/time.h"
+#include "manager/view/status.h"
 #include "manager/volume/batch.h"
 #include "manager/volume/edit.h"
+#include "manager/volume/policy.h"
+#include "manager/volume/record.h"
+#include "proto/pb.h"
+
+/* Machines that joined after the backup must be joined again by hand, which can take days. */
+#define REJOIN_NS (SW_NS_PER_S * 86400 * 7)
 
 /* The copy was last used before the cluster existed. The margin exceeds the resolution of used_ns, so
  * that the first task changes it. */
@@ -59,4 +66,34 @@ void volume_restored_bind(const struct view *v, const Swarm__V1__Restore *r, int
     }
     volume_batch_write(&b, x, false);
     volume_batch_fini(&b);
+}
+
+static bool waits(const struct view *v, const struct view_task *t)
+{
+    return t->service != NULL &&
+           volume_policy_wait_ns(v, t->service->s->spec, NULL, NULL) == SW_LOST_VOLUME_WAIT;
+}
+
+bool volume_restored_needs_request(const struct view *v, const struct view_task *t)
+{
+    uint64_t restored_ns = view_cluster(v)->restored_ns;
+
+    return restored_ns != 0 && t->t->meta->created_ns < restored_ns + REJOIN_NS && waits(v, t);
+}
+
+void volume_restored_require_volumes(const struct view *v, struct txn *x)
+{
+    sw_list_each(l, view_list(v, VIEW_TASK))
+    {
+        const struct view_task *t = view_as_task(sw_list_entry(l, struct view_object, link));
+        const Swarm__V1__TaskVolume *placed = t->t->volume;
+
+        if (placed == NULL || status_state(t->t) >= SWARM__V1__TASK_STATE__TASK_RUNNING ||
+            !waits(v, t))
+            continue;
+        for (size_t i = 0; i < placed->n_claims; i++) {
+            if (!placed->claims[i]->must_exist)
+                txn_edit_task(x, t)->volume->claims[i]->must_exist = true;
+        }
+    }
 }

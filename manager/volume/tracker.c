@@ -12,6 +12,7 @@
 #include "manager/volume/usage.h"
 #include "proto/pb.h"
 
+#define REQUESTED_MAX   10000
 #define ITEMS_PER_STEP  2000 /* of each kind of work */
 #define COPIES_PER_ITEM 256
 #define SWEPT_PER_STEP  200
@@ -44,6 +45,7 @@ void volume_tracker_fini(struct volume_tracker *t)
     work_fini(&t->todo);
     work_fini(&t->proposed);
     sw_map_fini(&t->slot_records);
+    sw_map_fini(&t->requested);
     *t = (struct volume_tracker){ 0 };
 }
 
@@ -91,6 +93,33 @@ static void note_folders(struct volume_tracker *t, uint64_t node,
     }
 }
 
+/* What a node lists in its first report after a restore may be of any age. */
+static bool has_reported_before(const Swarm__V1__Node *was, const Swarm__V1__Node *is)
+{
+    return was != NULL && is != NULL && was->status != NULL && is->status != NULL &&
+           was->status->restored_ns != 0 && was->status->restored_ns == is->status->restored_ns;
+}
+
+static bool lists_copy(const Swarm__V1__NodeDescription *d, uint64_t id)
+{
+    for (size_t i = 0; i < d->n_volumes; i++) {
+        if (d->volumes[i]->identity != NULL && d->volumes[i]->identity->id == id)
+            return true;
+    }
+    return false;
+}
+
+/* @copy may be NULL. */
+static void note_requested(struct volume_tracker *t, const struct view_change *c,
+                           const Swarm__V1__VolumeIdentity *copy)
+{
+    if (copy == NULL || !copy->requested || copy->id == 0 || t->requested.len >= REQUESTED_MAX ||
+        !has_reported_before(c->before, c->after) ||
+        lists_copy(description_of(c->before), copy->id))
+        return;
+    sw_map_set(&t->requested, copy->id, t);
+}
+
 static void note_node(struct volume_tracker *t, const struct view_change *c)
 {
     const Swarm__V1__NodeDescription *was = description_of(c->before);
@@ -115,6 +144,7 @@ static void note_node(struct volume_tracker *t, const struct view_change *c)
         if (!is->volumes[i]->mounted)
             volume_holders_add(&t->holders, is->volumes[i]->name, c->key);
         work_add_name(&t->todo, is->volumes[i]->name);
+        note_requested(t, c, is->volumes[i]->identity);
     }
     if (!has_same_mounts(was, is)) {
         note_folders(t, c->key, was, false);

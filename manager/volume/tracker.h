@@ -23,6 +23,8 @@ struct volume_work {
 struct volume_tracker { /* {0} is a new one; the members are private to this folder */
     struct volume_holders holders;
     struct volume_unreported unreported;
+    struct sw_map
+        requested; /* IDs of the copies that this leader has seen a user create since a restore */
     struct volume_batch batch;
     struct volume_work todo;
     struct volume_work proposed; /* of the last step, which is repeated if that is refused */

@@ -231,6 +231,8 @@ def test_defaults_of_the_cluster_are_validated_and_kept(lab: Lab) -> None:
     wait_for("the defaults", lambda: "Lost Volume: 30m\n   Drain Volume: move\n" in swarm(lab, "info").stdout)
     swarm(lab, "update", "--lost-volume", "", "--drain-volume", "")
     assert not lab.api("GET", "/swarm")["Spec"]["Labels"]
+    assert lab.api("GET", "/swarm")["InitialDrainVolume"] == "move"
+    wait_for("the initial default", lambda: "Limit: 4\n   Drain Volume: move\n" in swarm(lab, "info").stdout)
 
 
 def test_list_suggests_removing_the_former_entry_of_a_rejoined_node(lab: Lab) -> None:

@@ -22,7 +22,7 @@ def lab():
 
 @pytest.fixture(scope="module")
 def db(lab):
-    db = Database(lab, 1, "--label", "swarm.drain-volume=move", "--restart-condition", "none")
+    db = Database(lab, 1, "--restart-condition", "none")
     try:
         yield db
     finally:
@@ -55,15 +55,22 @@ def test_move_keeps_every_committed_transaction(lab, db):
     assert "already belongs to" in swarm(lab, "volume", "move", "--cancel", moves(lab)[-1]["ID"], check=False).stderr
 
 
-def test_drain_moves_the_volume_of_a_service_that_asks_for_it(lab, db):
-    source = db.wait_ready()
-    db.start_bench()
-    try:
-        swarm(lab, "node", "update", "--availability", "drain", "--wait", f"node{source}")
-        assert [m for m in moves(lab) if m["Drain"] and m["Stage"] == "complete"]
+def test_default_settings_keep_every_commit_through_maintenance_of_each_node(lab, db):
+    for _ in range(2):
+        source = db.wait_ready()
+        db.start_bench()
+        try:
+            swarm(lab, "node", "update", "--availability", "drain", "--wait", f"node{source}")
+            assert moves(lab)[-1]["Drain"] and moves(lab)[-1]["Stage"] == "complete"
+            lab.run("kill", source, "all")
+            lab.run("start", source)
+            wait_for("the node", lambda: swarm(lab, "node", "inspect", "-f", "{{.Status.State}}", f"node{source}",
+                                               check=False).stdout == "ready\n", 60)
+        finally:
+            lab.docker("node", "update", "--availability", "active", f"node{source}")
+        for node in 1, 2:
+            swarm(lab, "volume", "prune", "--all", "--force", node=node)
         assert_arrived(db, 3 - source)
-    finally:
-        lab.docker("node", "update", "--availability", "active", f"node{source}")
 
 
 @pytest.mark.parametrize("body, status, text", (

@@ -114,7 +114,7 @@
           SERVICE(ROTATION), .level_rule = SW_LEVEL_RULE_DERIVED, .check = sw_lost_volume_check,   \
           .safe_value = "wait", .if_invalid = "tasks wait for their volumes")                      \
     LABEL("swarm.drain-volume", CHOICE, "leave",                                                   \
-          "What a drain does with the local volumes of the tasks",                                 \
+          "What a drain does with local volumes; new clusters default to \"move\"",                \
           SERVICE(OPERATIONS), CHOICES("leave", "move"), .check = sw_drain_volume_check)           \
     LABEL("swarm.mount.*", CHOICE, NULL,                                                           \
           "Declare what the mount holds whose path in the container ends the key",                 \

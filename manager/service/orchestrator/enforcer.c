@@ -10,6 +10,7 @@
 
 #include "common/base/alloc.h"
 #include "manager/service/orchestrator/step.h"
+#include "manager/service/scheduler/volume_drain.h"
 #include "manager/view/exclusive.h"
 
 struct room { /* what the node has left for the tasks not looked at yet */
@@ -75,9 +76,10 @@ bool enforce_constraints(struct orch_step *x, struct svc *s, const struct entry 
         return true;
     if (s->mode == SVC_GLOBAL || s->mode == SVC_GLOBAL_JOB)
         return true; /* follow their constraints by themselves: global.c */
-    if (!e->clean)
-        return own_constraints_hold(x, vn, view_task_spec(e->vt, NULL));
-    return !s->constraints_bad && constraint_match(&s->constraints, vn->n);
+    if (e->clean ? !s->constraints_bad && constraint_match(&s->constraints, vn->n)
+                 : own_constraints_hold(x, vn, view_task_spec(e->vt, NULL)))
+        return true;
+    return volume_drain_keeps_task(x->view, e->vt);
 }
 
 bool enforce_is_gradual(const struct svc *s, const struct entry *e)

@@ -4,6 +4,8 @@
 #include "manager/service/orchestrator/step.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/update/attempt.h"
+#include "manager/volume/local_volume.h"
+#include "manager/volume/policy.h"
 #include "proto/pb.h"
 
 #define LARGE_SERVICE_BYTES (256u * 1024)
@@ -54,6 +56,55 @@ bool relation_is_clean(const struct orch_step *x, struct svc *s, const struct vi
         return vt->node != NULL && !s->constraints_bad &&
                constraint_match(&s->constraints, vt->node->n);
     return v->relation == RELATION_CLEAN;
+}
+
+/* True if tasks of @version are wanted, the present constraints allow their nodes, and no task lacks a node. */
+static bool runs_on_allowed_nodes(const struct svc *s, const struct view_service *vs,
+                                  uint64_t version)
+{
+    bool found = false;
+
+    sw_list_each(l, &vs->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
+
+        if (!status_wanted(t->t) || (t->t->spec_version != version && t->node != NULL))
+            continue;
+        if (t->node == NULL || !constraint_match(&s->constraints, t->node->n))
+            return false;
+        found = true;
+    }
+    return found;
+}
+
+/* A task that a change of the placement has kept would become outdated when its node loses a label. The
+ * update would then replace it without its volumes. With the new placement as its own, it is treated like
+ * any other task on that node (scheduler/volume_drain.h). */
+void relation_adopt_placement(struct orch_step *x, struct svc *s)
+{
+    const Swarm__V1__TaskSpec *spec = s->msg->spec->task;
+    const struct view_service *vs = view_service(x->view, s->key);
+
+    if (vs == NULL || s->constraints.n == 0 || s->n_outdated > 0 || !local_data_any(s->msg, spec) ||
+        !volume_policy_drain_moves(x->view, s->msg->spec) || txn_peek(x->txn, s->key) != NULL)
+        return;
+    for (size_t i = 0; i < s->msg->n_history; i++) {
+        const uint64_t version = s->msg->history[i]->spec_version;
+        struct version *v = cache_version(s, version);
+        Swarm__V1__TaskSpec *edit;
+
+        if (v == NULL || s->msg->history[i]->task == NULL)
+            continue;
+        if (compare(s->msg, version) != RELATION_PLACEMENT) {
+            if (v->relation == RELATION_PLACEMENT)
+                v->relation = RELATION_UNKNOWN; /* an earlier step has changed it */
+        } else if (runs_on_allowed_nodes(s, vs, version)) {
+            edit = txn_edit_service(x->txn, vs)->history[i]->task;
+            pb_free(edit->placement);
+            edit->placement = pb_clone(spec->placement);
+        }
+    }
+    txn_mark(x->txn);
 }
 
 /* A few unused entries are let be: each write of a service makes a client's concurrent update fail.

@@ -25,6 +25,7 @@
 #include "manager/service/orchestrator/cron.h"
 #include "manager/service/orchestrator/dependency.h"
 #include "manager/service/orchestrator/step.h"
+#include "manager/service/scheduler/volume_drain.h"
 #include "manager/view/exclusive.h"
 #include "manager/volume/moving_volume.h"
 
@@ -84,7 +85,7 @@ bool slot_node_lost(const struct orch_step *x, const Swarm__V1__Task *t)
     if (t->node == 0 || !moving_volume_is_drained(view_node(x->view, t->node)))
         return false;
     vt = view_task(x->view, t->meta->key);
-    return vt == NULL || !moving_volume_keeps_task(x->view, vt);
+    return vt == NULL || !volume_drain_keeps_task(x->view, vt);
 }
 
 void slot_desire(struct orch_step *x, struct entry *e, Swarm__V1__TaskState desired)

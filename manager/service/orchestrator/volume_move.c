@@ -7,13 +7,14 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "manager/service/orchestrator/step.h"
+#include "manager/service/scheduler/volume_drain.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/replicated/tasks.h"
 #include "manager/volume/usage.h"
 #include "proto/pb.h"
 
-/* Whether a task may stay on a drained node also depends on the labels of other services. */
+/* Whether a task may stay on a drained or excluded node also depends on the labels of other services. */
 #define RECHECK_NS (5 * SW_NS_PER_S)
 
 static bool is_live(const struct entry *e)
@@ -24,7 +25,11 @@ static bool is_live(const struct entry *e)
 void volume_move_watch_drain(struct slot_eval *v)
 {
     for (uint32_t i = 0; i < v->n; i++) {
-        if (is_live(&v->e[i]) && moving_volume_keeps_task(v->x->view, v->e[i].vt))
+        const struct view_node *node = v->e[i].vt->node;
+
+        if (is_live(&v->e[i]) && node != NULL &&
+            (moving_volume_is_drained(node) || !constraint_match(&v->svc->constraints, node->n)) &&
+            volume_drain_keeps_task(v->x->view, v->e[i].vt))
             cache_wake_slot(v->x->o, v->slot, step_later(v->x->now_ns, RECHECK_NS));
     }
 }

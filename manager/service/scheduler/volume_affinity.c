@@ -2,6 +2,7 @@
 #include "manager/service/scheduler/volume_affinity.h"
 
 #include "manager/service/scheduler/scheduler.h"
+#include "manager/service/scheduler/volume_drain.h"
 #include "manager/view/status.h"
 #include "manager/volume/replicated/tasks.h"
 
@@ -30,6 +31,16 @@ static bool is_tied_elsewhere(const struct volume_question *q, uint64_t node)
     return replicated_task_node(q->view, q->task, &primary, &ignored) && primary != node;
 }
 
+/* The node's state and availability do not count, nor does @ignored. */
+static const char *first_refusal(const struct filter_run *f, uint32_t i, enum filter ignored)
+{
+    for (enum filter k = FILTER_READY + 1; k < FILTERS; k++) {
+        if (k != ignored && !filter_types[k].passes(f, i))
+            return filter_types[k].phrase;
+    }
+    return NULL;
+}
+
 static void fit(const void *arg, const struct volume_question *q, uint64_t node,
                 struct volume_fit *out)
 {
@@ -54,10 +65,7 @@ static void fit(const void *arg, const struct volume_question *q, uint64_t node,
     if (refusal == FILTERS)
         return;
     out->refusal = filter_types[refusal].phrase;
-    for (enum filter k = FILTER_READY + 1; k < FILTERS && out->refusal_if_active == NULL; k++) {
-        if (!filter_types[k].passes(f, i))
-            out->refusal_if_active = filter_types[k].phrase;
-    }
+    out->refusal_if_active = first_refusal(f, i, FILTERS);
     if (is_displaced(f, q->task, i))
         out->displaced = filter_types[FILTER_MAX_REPLICAS].phrase;
     if (!filter_allows(f, i)) {
@@ -67,6 +75,25 @@ static void fit(const void *arg, const struct volume_question *q, uint64_t node,
         out->excluded = filter_types[FILTER_CONSTRAINTS].phrase;
         out->allowed_later = later.spec != NULL && filter_allows(&later, i);
     }
+}
+
+static bool awaits_move(const void *arg, const struct volume_question *q,
+                        const struct view_node *node, const struct local_volumes *volumes,
+                        const char **refusal)
+{
+    const struct filter_run *f = arg;
+    const struct view_service *s = q->task->service;
+
+    if (replicated_mounts_any(f->spec->task) && is_tied_elsewhere(q, node->o->key))
+        return false;
+    /* A drain does not override constraints that the service has been given. */
+    if (!volume_drain_allows(f->spec->task, node->n) &&
+        !volume_drain_has_changed(q->view, node, s, volumes))
+        return false;
+    if (!volume_drain_awaits(q->view, node, NULL, s, volumes))
+        return false;
+    *refusal = first_refusal(f, nodes_find(f->nodes, node->o->key), FILTER_CONSTRAINTS);
+    return true;
 }
 
 static bool has_replica(const void *arg, uint64_t node)
@@ -79,7 +106,7 @@ static bool has_replica(const void *arg, uint64_t node)
 void volume_affinity_find(const struct volume_tracker *volumes, const struct filter_run *f,
                           const struct view_task *t, int64_t now_ns, struct volume_answer *out)
 {
-    const struct volume_question q = { f->view, t, now_ns, fit, has_replica, f };
+    const struct volume_question q = { f->view, t, now_ns, fit, awaits_move, has_replica, f };
 
     *out = (struct volume_answer){ 0 };
     if (t->t->node == 0 && local_data_any(f->svc->msg, f->spec->task))

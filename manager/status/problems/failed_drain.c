@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/status/problems/failed_drain.h"
 
+#include "manager/service/scheduler/volume_drain.h"
+#include "manager/volume/folder.h"
 #include "manager/volume/moving_volume.h"
-#include "manager/volume/policy.h"
 #include "manager/volume/record.h"
 
 static bool is_failure(const Swarm__V1__VolumeMove *move, const struct view_node *node)
@@ -16,8 +17,6 @@ bool failed_drain_is_possible(const struct view *v, const struct view_node *node
 {
     const Swarm__V1__VolumeMove *move;
 
-    if (!moving_volume_is_drained(node))
-        return false;
     for (size_t i = 0; (move = moving_volume_at(v, i)) != NULL; i++) {
         if (is_failure(move, node))
             return true;
@@ -43,16 +42,16 @@ static bool is_superseded(const struct view *v, size_t i)
 /* Return: a service that wants the volume @name moved from @node, preferably one that writes to
  * it; or NULL. */
 static const struct view_service *waiting_service(const struct view *v, const char *name,
-                                                  uint64_t node)
+                                                  const struct view_node *node)
 {
     const Swarm__V1__Volume *record = volume_record(v, name);
-    const Swarm__V1__VolumeCopy *copy = volume_copy_on(record, node);
+    const Swarm__V1__VolumeCopy *copy = volume_copy_on(record, node->o->key);
     const struct view_service *found = NULL;
 
     for (size_t i = 0; copy != NULL && i < copy->n_users; i++) {
         const struct view_service *s = volume_user_service(v, record, copy->users[i]);
 
-        if (s == NULL || !volume_policy_drain_moves(v, s->s->spec))
+        if (s == NULL || !volume_drain_wants(v, node, NULL, s, name))
             continue;
         if (!local_volume_is_follower(s->s->spec, name))
             return s;
@@ -72,12 +71,13 @@ const Swarm__V1__VolumeMove *failed_drain_find(const struct view *v, const struc
         if (!is_failure(move, node) || is_superseded(v, i))
             continue;
         for (size_t k = 0; k < move->n_volumes; k++) {
-            const struct view_service *s = waiting_service(v, move->volumes[k], node->o->key);
+            const struct view_service *s = waiting_service(v, move->volumes[k], node);
 
             if (s == NULL)
                 continue;
             if (out != NULL)
-                sw_buf_printf(out, "volume %s of service %s cannot be moved: %s", move->volumes[k],
+                sw_buf_printf(out, "%s %s of service %s cannot be moved: %s",
+                              folder_noun(move->volumes[k]), move->volumes[k],
                               s->s->spec->annotations->name, move->error);
             return move;
         }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * drain.c - starts moves for the services with swarm.drain-volume=move on drained nodes.
+ * drain.c - starts moves for the services that have to leave a node and take their volumes along
+ * (manager/service/scheduler/volume_drain.h).
  *
- * A node gives away one group of volumes at a time. The target is the suitable node with the fewest
- * tasks, preferably one to which no move has failed in this drain. If there is none, the reason is
+ * A node gives away one group of volumes at a time. If target.h finds no node for it, the reason is
  * stored as an aborted move, so that users can see it. An attempt that failed is repeated with
  * exponential backoff, and one that was canceled only when the node is updated again. */
 
@@ -10,9 +10,10 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "manager/service/scheduler/volume_drain.h"
 #include "manager/storage/move/loop.h"
 #include "manager/storage/move/record.h"
-#include "manager/view/service_labels.h"
+#include "manager/storage/move/target.h"
 #include "manager/view/status.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/record.h"
@@ -20,6 +21,7 @@
 
 #define SEARCH_INTERVAL_NS SW_NS_PER_S
 #define RETRY_NS           (60 * SW_NS_PER_S)
+#define RECORDS_QUEUED_MAX 1000
 #define DOUBLINGS_MAX      6
 #define REFUSALS_MAX       (VOLUME_MOVES_KEPT / 2)
 #define REASON_INTERVAL_NS                                                                         \
@@ -36,41 +38,114 @@ static void node_search_fini(struct node_search *n)
     sw_map_fini(&n->compared);
 }
 
-static bool has_label(const Swarm__V1__Service *s)
-{
-    struct sw_labels labels = service_labels(s != NULL ? s->spec : NULL);
+/* ---- the nodes to search --------------------------------------------------------------------- */
 
-    return sw_drain_moves_volumes(&labels);
+static bool may_exclude(const Swarm__V1__Service *s)
+{
+    return s != NULL && s->spec->task != NULL && s->spec->task->placement != NULL &&
+           s->spec->task->placement->n_constraints > 0 && local_data_any(s, s->spec->task);
+}
+
+static bool same_labels(const Swarm__V1__NodeDescription *a, const Swarm__V1__NodeDescription *b)
+{
+    if (a == NULL || b == NULL)
+        return a == b;
+    if (strcmp(a->hostname, b->hostname) != 0 || a->n_engine_labels != b->n_engine_labels)
+        return false;
+    for (size_t i = 0; i < a->n_engine_labels; i++) {
+        if (!pb_equal(a->engine_labels[i], b->engine_labels[i]))
+            return false;
+    }
+    return true;
+}
+
+static Swarm__V1__NodeState state_of(const Swarm__V1__Node *n)
+{
+    return n->status != NULL ? n->status->state : SWARM__V1__NODE_STATE__NODE_UNKNOWN;
+}
+
+/* Return: true if a service may have to leave a node because of @c. */
+static bool may_cause_drain(const struct view_change *c)
+{
+    if (c->kind == VIEW_NODE && c->after != NULL) {
+        const Swarm__V1__Node *was = c->before, *is = c->after;
+
+        return was == NULL || was->role != is->role || !pb_equal(was->spec, is->spec) ||
+               state_of(was) != state_of(is) || !same_labels(was->description, is->description);
+    }
+    if (c->kind == VIEW_SERVICE && may_exclude(c->after)) {
+        const Swarm__V1__Service *was = c->before, *is = c->after;
+
+        return was != NULL && was->spec_version != is->spec_version;
+    }
+    return c->kind == VIEW_CLUSTER && volume_policy_defaults_changed(c->before, c->after);
 }
 
 void drain_note(struct drain_state *d, const struct view_change *c)
 {
-    if (d->counted && c->kind == VIEW_SERVICE) {
-        d->n_services += has_label(c->after);
-        d->n_services -= has_label(c->before);
-    }
     d->changed = true;
+    if (!d->is_complete)
+        return;
+    if (may_cause_drain(c) || d->records.n >= RECORDS_QUEUED_MAX)
+        d->is_complete = false;
+    else if (c->kind == VIEW_VOLUME && c->after != NULL)
+        keys_push(&d->records, c->key);
+}
+
+static void add_excluding_nodes(struct drain_state *d, const struct view *v,
+                                const Swarm__V1__Volume *record)
+{
+    for (size_t i = 0; i < record->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *copy = record->copies[i];
+        const struct view_node *node = view_node(v, copy->node);
+
+        for (size_t k = 0; node != NULL && k < copy->n_users; k++) {
+            const struct view_object *o = view_by_name(v, VIEW_SERVICE, copy->users[k]->service);
+
+            if (o != NULL && may_exclude(o->msg) &&
+                !volume_drain_allows(view_as_service(o)->s->spec->task, node->n))
+                sw_map_set(&d->nodes, copy->node, d);
+        }
+    }
+}
+
+static void update_nodes(struct drain_state *d, const struct view *v)
+{
+    uint64_t key;
+
+    while (keys_pop(&d->records, &key)) {
+        if (d->is_complete && view_object(v, key) != NULL)
+            add_excluding_nodes(d, v, view_object(v, key)->msg);
+    }
+    if (d->is_complete)
+        return;
+    d->is_complete = true;
+    sw_map_fini(&d->nodes);
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        const struct view_object *o = sw_list_entry(l, struct view_object, link);
+
+        if (moving_volume_is_drained(view_as_node(o)))
+            sw_map_set(&d->nodes, o->key, d);
+    }
+    sw_list_each(l, view_list(v, VIEW_VOLUME))
+        add_excluding_nodes(d, v, sw_list_entry(l, struct view_object, link)->msg);
+}
+
+bool drain_is_possible(const struct drain_state *d, const struct view *v)
+{
+    return view_count(v, VIEW_VOLUME) > 0 &&
+           (!d->is_complete || d->records.n > 0 || d->nodes.len > 0);
+}
+
+void drain_reset(struct drain_state *d)
+{
+    sw_map_fini(&d->nodes);
+    keys_fini(&d->records);
+    *d = (struct drain_state){ 0 };
 }
 
 /* ---- earlier attempts ------------------------------------------------------------------------ */
-
-static bool is_failed_attempt(const struct move_plan *p, const Swarm__V1__VolumeMove *move)
-{
-    return move->for_drain && move->stage == MOVE_STAGE(ABORTED) &&
-           move->source == p->source->o->key && move->drain_version == p->source->n->spec_base &&
-           moving_volume_among(move, p->volumes, p->n_volumes) != NULL;
-}
-
-static bool has_failed_on(const struct move_plan *p, const struct view_node *target)
-{
-    const Swarm__V1__VolumeMove *move;
-
-    for (size_t i = 0; (move = moving_volume_at(p->view, i)) != NULL; i++) {
-        if (move->target == target->o->key && is_failed_attempt(p, move))
-            return true;
-    }
-    return false;
-}
 
 struct attempts {
     int64_t next_ns;                      /* no new one before this time; INT64_MAX: never */
@@ -84,7 +159,7 @@ static struct attempts find_attempts(const struct move_plan *p)
     struct attempts a = { 0 };
 
     for (size_t i = 0; (move = moving_volume_at(p->view, i)) != NULL; i++) {
-        if (!is_failed_attempt(p, move))
+        if (!target_is_failed_attempt(p, move))
             continue;
         a.refusal = move->target == 0 ? move : NULL;
         if (a.refusal != NULL)
@@ -116,44 +191,6 @@ static bool may_record_refusal(const struct view *v)
 }
 
 /* ---- one group of volumes -------------------------------------------------------------------- */
-
-static uint64_t rank_of(const struct move_plan *p, const struct view_node *node)
-{
-    return (uint64_t)has_failed_on(p, node) << 32 | node->n_tasks;
-}
-
-/* Return: 0; otherwise the refusal of the first node that could run the services but has a
- * conflicting copy or move, or else that of the first node that is active. */
-static int choose_target(const struct move_step *s, const struct move_plan *p,
-                         const struct view_node **out, struct sw_err *err)
-{
-    bool explained = false;
-
-    *out = NULL;
-    (void)sw_err_set(err, SW_E_PRECONDITION, "no other node is active");
-    sw_list_each(l, view_list(s->view, VIEW_NODE))
-    {
-        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
-        struct sw_err why;
-
-        if (!plan_node_is_ready(node) ||
-            node->n->spec->availability != SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE ||
-            (*out != NULL && rank_of(p, node) >= rank_of(p, *out)))
-            continue;
-        if (plan_check_target(p, s->m->scheduler, node, &why) == 0) {
-            *out = node;
-            continue;
-        }
-        /* Removing a copy is bad advice if the services cannot run there anyway. */
-        if (why.code == SW_E_CONFLICT)
-            (void)plan_check_users(p, s->m->scheduler, node, &why);
-        if (!explained || (why.code == SW_E_CONFLICT && err->code != SW_E_CONFLICT)) {
-            (void)sw_err_set(err, why.code, "no suitable node: %s", why.msg);
-            explained = true;
-        }
-    }
-    return *out != NULL ? 0 : err->code;
-}
 
 static void retry_at(struct drain_state *d, int64_t at_ns)
 {
@@ -209,12 +246,12 @@ static bool try_volume(struct node_search *n, const struct view_node *source, ch
         return false;
     }
     if (r == 0)
-        r = plan_check_source(&plan, &err);
+        r = target_choose(&plan, s->m->scheduler, &target, &err);
     if (r == 0)
-        r = choose_target(s, &plan, &target, &err);
+        r = level_use(s->view, &plan_feature, s->txn, &err);
     if (r < 0 && !note_refusal(n, earlier.refusal, err.msg))
         return false;
-    move = record_add(&plan, target, s->now_ns, s->txn);
+    move = record_add(&plan, r == 0 ? target : NULL, s->now_ns, s->txn);
     move->for_drain = true;
     move->drain_version = source->n->spec_base;
     move->earlier_failures = earlier.failures;
@@ -227,18 +264,17 @@ static bool try_volume(struct node_search *n, const struct view_node *source, ch
 
 /* ---- the search ------------------------------------------------------------------------------ */
 
+/* The slot of a task that has only just started may not be recorded yet. A folder gets only a refusal. */
 static bool try_task(struct node_search *n, const struct view_task *t)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
 
-    if (!moving_volume_wants_drain(n->step->view, t))
+    if (t->service == NULL || !status_wanted(t->t) || status_ended(t->t))
         return false;
-    local_volumes_of(t, &volumes);
+    local_data_of(t, &volumes);
     for (size_t i = 0; i < volumes.n; i++) {
-        const Swarm__V1__NodeVolume *there = local_volume_on(t->node, volumes.names[i]);
-
-        if (there != NULL ? !there->mounted
-                          : local_volume_task_has_run(t->t) && !status_ended(t->t))
+        if (volume_drain_wants(n->step->view, t->node, NULL, t->service, volumes.names[i]) &&
+            (local_volume_on(t->node, volumes.names[i]) != NULL || local_volume_task_has_run(t->t)))
             return try_volume(n, t->node, volumes.names[i]);
     }
     return false;
@@ -265,7 +301,8 @@ static bool try_slot(void *arg, const struct volume_visit *at)
     const struct move_step *s = n->step;
     const struct view_node *node = view_node(s->view, at->copy->node);
 
-    return at->service != NULL && volume_policy_drain_moves(s->view, at->service->s->spec) &&
+    return at->service != NULL &&
+           volume_drain_wants(s->view, node, NULL, at->service, at->record->name) &&
            local_volume_on(node, at->record->name) != NULL && try_volume(n, node, at->record->name);
 }
 
@@ -277,7 +314,7 @@ static bool search(struct move_step *s)
         const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
         SW_CLEANUP(node_search_fini) struct node_search n = { .step = s };
 
-        if (!moving_volume_is_drained(node) || !plan_node_is_ready(node) ||
+        if (sw_map_get(&s->m->drain.nodes, node->o->key) == NULL || !plan_node_is_ready(node) ||
             !may_start(s->view, node))
             continue;
         sw_list_each(k, &node->tasks)
@@ -291,28 +328,18 @@ static bool search(struct move_step *s)
     return false;
 }
 
-void drain_count_services(struct drain_state *d, const struct view *v)
-{
-    if (d->counted)
-        return;
-    *d = (struct drain_state){ .counted = true, .changed = true };
-    sw_list_each(l, view_list(v, VIEW_SERVICE))
-    {
-        d->n_services += has_label(sw_list_entry(l, struct view_object, link)->msg);
-    }
-}
-
 void drain_step(struct move_step *s)
 {
     struct drain_state *d = &s->m->drain;
 
-    if (d->n_services == 0 && !volume_policy_drain_default(s->view))
+    if (!drain_is_possible(d, s->view))
         return;
-    d->changed |= d->retry_ns != 0 && d->retry_ns <= s->now_ns;
+    d->changed |= !d->is_complete || (d->retry_ns != 0 && d->retry_ns <= s->now_ns);
     if (d->changed && s->now_ns - d->searched_ns >= SEARCH_INTERVAL_NS) {
         d->searched_ns = s->now_ns;
         d->retry_ns = 0;
-        d->changed = search(s); /* the record may be refused */
+        update_nodes(d, s->view);
+        d->changed = d->nodes.len > 0 && search(s); /* the record may be refused */
     }
     if (d->changed)
         move_step_wake(s, d->searched_ns + SEARCH_INTERVAL_NS);

@@ -2,10 +2,9 @@
 #include "manager/storage/move/left_behind.h"
 
 #include "common/base/alloc.h"
+#include "manager/service/scheduler/volume_drain.h"
+#include "manager/storage/move/forecast.h"
 #include "manager/volume/moving_volume.h"
-#include "manager/volume/policy.h"
-#include "manager/volume/record.h"
-#include "manager/volume/replicated/tasks.h"
 
 #define NAMED_MAX 5
 #define REMEDY    "run \"swarm volume move\" or set the service label swarm.drain-volume=move"
@@ -45,45 +44,12 @@ static void add_volume(struct survey *s, struct names *list, const char *name,
                       service->s->spec->annotations->name);
 }
 
-/* The replicated volumes of such a service keep its task on the node until the local one is moved. */
-static bool blocks_role_swap(const struct survey *s, const struct volume_visit *at)
+static void add_current(void *arg, const struct drain_forecast *f)
 {
-    const Swarm__V1__ServiceSpec *spec = at->service->s->spec;
-
-    return replicated_mounts_any(spec->task) && at->service->s->job_status == NULL &&
-           !volume_node_is_down(s->node) &&
-           volume_policy_wait_ns(s->view, spec, at->record, at->copy) != 0;
-}
-
-static bool add_current(void *arg, const struct volume_visit *at)
-{
-    SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
     struct survey *s = arg;
-    struct names *list = &s->left;
-    const Swarm__V1__ServiceSpec *spec;
+    struct names *list = f->outcome == DRAIN_LEAVES ? &s->left : &s->moving;
 
-    if (at->service == NULL)
-        return false;
-    spec = at->service->s->spec;
-    if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB &&
-        volume_copy_has_replicas(s->view, at->record, at->copy, ""))
-        return false; /* it follows that service */
-    local_volumes_of_slot(spec, at->service->o->id, at->user->slots[0], &volumes);
-    if (volume_policy_drain_moves(s->view, spec) || blocks_role_swap(s, at) ||
-        moving_volume_find(s->view, at->record->name, at->copy->node) != NULL ||
-        moving_volume_awaits_drain(s->view, s->node, &volumes))
-        list = &s->moving;
-    else if (volume_policy_wait_ns(s->view, spec, at->record, at->copy) == SW_LOST_VOLUME_WAIT)
-        list = &s->awaited;
-    add_volume(s, list, at->record->name, at->service);
-    return false;
-}
-
-static bool add_written(void *arg, const struct volume_visit *at)
-{
-    return at->service != NULL &&
-           !local_volume_is_follower(at->service->s->spec, at->record->name) &&
-           add_current(arg, at);
+    add_volume(s, f->outcome == DRAIN_WAITS ? &s->awaited : list, f->volume, f->service);
 }
 
 /* Adds the volumes that are not current: those of tasks that have already left, or do not follow them. */
@@ -99,9 +65,9 @@ static void add_former(struct survey *s, const struct view_task *t)
         const Swarm__V1__VolumeCopy *copy =
             volume_copy_on(volume_record(s->view, volumes.names[i]), t->t->node);
 
-        if (moving_volume_of_task(s->view, t) != NULL || moving_volume_keeps_task(s->view, t))
+        if (moving_volume_of_task(s->view, t) != NULL || volume_drain_keeps_task(s->view, t))
             add_volume(s, &s->moving, volumes.names[i], t->service);
-        else if (copy == NULL || !copy->outdated)
+        else if (copy == NULL || !(copy->outdated || volume_copy_was_only_read(s->view, copy)))
             add_volume(s, &s->left, volumes.names[i], t->service);
     }
 }
@@ -141,8 +107,8 @@ void left_behind_describe(const struct view *v, const struct view_node *node, st
         node->n->description->n_volumes == 0)
         return;
     /* A volume is listed once, preferably with a service that writes to it. */
-    (void)volume_visit_users(v, node->o->key, add_written, &s);
-    (void)volume_visit_users(v, node->o->key, add_current, &s);
+    drain_forecast(
+        &(struct drain_query){ .view = v, .node = node, .visit = add_current, .arg = &s });
     sw_list_each(l, &node->tasks) add_former(&s, sw_list_entry(l, struct view_task, of_node));
     append(out, "the drain leaves volumes behind, and their tasks start elsewhere without the data",
            &s.left, "; to avoid that, " REMEDY " before a drain");

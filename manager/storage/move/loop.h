@@ -4,6 +4,7 @@
 #define SWARM_MANAGER_STORAGE_MOVE_LOOP_H
 
 #include "manager/storage/move/volume_move.h"
+#include "manager/view/key_queue.h"
 
 struct node_report { /* the last one of a node */
     Swarm__V1__VolumeMoveOrder__Step reached;
@@ -20,9 +21,11 @@ struct move_reports {
 };
 
 struct drain_state {
-    bool counted;      /* @n_services is valid */
-    size_t n_services; /* with swarm.drain-volume=move */
-    bool changed;      /* since the last search */
+    struct sw_map
+        nodes; /* keys of those that are drained, or may exclude a user of their volumes */
+    struct keys records; /* that have changed, and may add to @nodes */
+    bool is_complete;    /* otherwise all nodes and records must be read for @nodes */
+    bool changed;        /* since the last search */
     int64_t searched_ns;
     int64_t retry_ns;   /* of the earliest failed move; 0: none */
     int64_t reasons_ns; /* when the reason of a stored refusal was last updated */
@@ -59,7 +62,9 @@ const struct view_task *stages_blocking_task(const struct view *v,
 /** drain_note(), drain_step() - start the moves that drained nodes need (drain.c). */
 void drain_note(struct drain_state *d, const struct view_change *c);
 void drain_step(struct move_step *s);
-/** drain_count_services() - make d->n_services valid, unless it is. */
-void drain_count_services(struct drain_state *d, const struct view *v);
+/** drain_is_possible() - false if drain_step() has nothing to do. */
+bool drain_is_possible(const struct drain_state *d, const struct view *v);
+/** drain_reset() - free the memory of @d, and leave it as new. */
+void drain_reset(struct drain_state *d);
 
 #endif

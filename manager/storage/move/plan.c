@@ -6,6 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "manager/service/scheduler/inspect.h"
+#include "manager/service/scheduler/volume_drain.h"
 #include "manager/view/description.h"
 #include "manager/view/level.h"
 #include "manager/view/status.h"
@@ -15,6 +16,8 @@
 #include "proto/pb.h"
 
 #define GRACE_MAX_NS (SW_NS_PER_S * 3600 * 24)
+
+const struct level_feature plan_feature = { "moving a volume", SW_LEVEL_OPERATIONS, false };
 
 bool plan_node_is_ready(const struct view_node *node)
 {
@@ -50,12 +53,12 @@ void plan_fini(struct move_plan *p)
 
 /* A drain stops the global tasks anyway. The task of a job counts although it has ended, because the
  * next run needs the same volumes. */
-static bool is_user(const struct view_task *t, uint64_t id)
+static bool is_user(const struct move_plan *p, const struct view_task *t, uint64_t id)
 {
     if (!local_volume_any(view_task_spec(t, NULL)))
         return false;
     if (is_global(t->service))
-        return !moving_volume_is_drained(t->node) && status_wanted(t->t);
+        return !p->is_drained && status_wanted(t->t);
     if (t->service != NULL && !is_replicated(t->service) && local_volume_task_has_run(t->t))
         return true;
     if (id != 0 && t->t->volume != NULL && t->t->volume->stopped_by_move == id)
@@ -100,7 +103,7 @@ static void find_all_users(struct move_plan *p, uint64_t id)
     {
         const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
 
-        if (is_user(t, id))
+        if (is_user(p, t, id))
             local_volumes_of(t, &add_user(p, t->service, t)->volumes);
     }
     (void)volume_visit_users(p->view, p->source->o->key, add_slot, p);
@@ -172,12 +175,24 @@ static int select_users(struct move_plan *p, struct sw_err *err)
 int plan_make(struct move_plan *p, const struct view *v, const struct view_node *source,
               char *const *names, size_t n, uint64_t id, struct sw_err *err)
 {
-    *p = (struct move_plan){ .view = v, .source = source };
+    *p = (struct move_plan){ .view = v,
+                             .source = source,
+                             .is_drained = moving_volume_is_drained(source) };
     for (size_t i = 0; i < n; i++) {
         if (add_volume(p, names[i], err) < 0)
             return err->code;
     }
     find_all_users(p, id);
+    return select_users(p, err);
+}
+
+int plan_make_ahead(struct move_plan *p, const struct view *v, const struct view_node *source,
+                    const Swarm__V1__NodeSpec *next, char *name, struct sw_err *err)
+{
+    *p = (struct move_plan){ .view = v, .source = source, .volumes = { name }, .n_volumes = 1 };
+    p->is_drained =
+        next != NULL && next->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN;
+    find_all_users(p, 0);
     return select_users(p, err);
 }
 
@@ -280,10 +295,14 @@ int plan_check_users(const struct move_plan *p, struct scheduler *scheduler,
             folder_check_move(p->view, u->service, u->task != NULL ? u->task->t->slot : u->slot,
                               target->o->key, err) < 0)
             return err->code;
+        if (scheduler == NULL && !volume_drain_allows(u->service->s->spec->task, target->n))
+            return sw_err_set(err, SW_E_PRECONDITION, "the constraints of service %s exclude %s",
+                              u->service->s->spec->annotations->name, hostname(target));
         members[n].service = u->service->o->key;
         members[n++].runs = u->task != NULL && is_replicated(u->service) && is_first_of_slot(p, i);
     }
-    return inspect_group(scheduler, p->view, members, n, target->o->key, err);
+    return scheduler == NULL ? 0
+                             : inspect_group(scheduler, p->view, members, n, target->o->key, err);
 }
 
 /* A volume that was created on the source with driver options, such as NFS, is not moved. If the

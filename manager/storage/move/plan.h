@@ -9,7 +9,10 @@
 #define SWARM_MANAGER_STORAGE_MOVE_PLAN_H
 
 #include "manager/storage/move/volume_move.h"
+#include "manager/view/level.h"
 #include "manager/volume/record.h"
+
+extern const struct level_feature plan_feature; /* every move needs it */
 
 struct move_user {                       /* a task on the source, or a slot that last ran there */
     const struct view_service *service;  /* NULL if it was removed */
@@ -22,6 +25,7 @@ struct move_user {                       /* a task on the source, or a slot that
 struct move_plan { /* initialize with {0} */
     const struct view *view;
     const struct view_node *source;
+    bool is_drained;
     char *volumes[VOLUME_MOVE_VOLUMES_MAX]; /* borrowed */
     size_t n_volumes;
     struct move_user *users;
@@ -38,6 +42,9 @@ struct move_plan { /* initialize with {0} */
  */
 int plan_make(struct move_plan *p, const struct view *v, const struct view_node *source,
               char *const *names, size_t n, uint64_t id, struct sw_err *err);
+/** plan_make_ahead() - plan_make() for one volume, as if @source had the specification @next. */
+int plan_make_ahead(struct move_plan *p, const struct view *v, const struct view_node *source,
+                    const Swarm__V1__NodeSpec *next, char *name, struct sw_err *err);
 void plan_fini(struct move_plan *p);
 
 /** plan_check_source() - check that the source and the users allow a new move.
@@ -48,7 +55,8 @@ int plan_check_source(const struct move_plan *p, struct sw_err *err);
 int plan_check_target(const struct move_plan *p, struct scheduler *scheduler,
                       const struct view_node *target, struct sw_err *err);
 /** plan_check_users() - check that all users can follow the volumes to @target. @scheduler must be
- * loaded (inspect_load()). Return: 0; SW_E_PRECONDITION. */
+ * loaded (inspect_load()); if it is NULL, only their constraints are checked.
+ * Return: 0; SW_E_PRECONDITION. */
 int plan_check_users(const struct move_plan *p, struct scheduler *scheduler,
                      const struct view_node *target, struct sw_err *err);
 

@@ -11,7 +11,6 @@
 #include "manager/storage/move/orders.h"
 #include "manager/storage/move/record.h"
 #include "manager/view/level.h"
-#include "manager/volume/policy.h"
 
 struct volume_moves *volume_moves_new(struct scheduler *scheduler)
 {
@@ -29,7 +28,7 @@ void volume_moves_reset(struct volume_moves *m)
     while ((reports = sw_map_next(&m->reports, &it)) != NULL)
         sw_free(reports);
     sw_map_fini(&m->reports);
-    m->drain.counted = false;
+    drain_reset(&m->drain);
 }
 
 void volume_moves_free(struct volume_moves *m)
@@ -165,10 +164,7 @@ int64_t volume_moves_step(struct volume_moves *m, const struct view *v, int64_t 
     struct move_step s = { .m = m, .view = v, .now_ns = now_ns, .txn = x };
     const Swarm__V1__VolumeMove *move;
 
-    if (level_of_cluster(v) < SW_LEVEL_OPERATIONS)
-        return 0;
-    drain_count_services(&m->drain, v);
-    if (m->drain.n_services == 0 && !volume_policy_drain_default(v) && count_active(v) == 0)
+    if (!drain_is_possible(&m->drain, v) && count_active(v) == 0)
         return 0;
     if (!inspect_load(m->scheduler, v))
         return now_ns;
@@ -188,7 +184,6 @@ int volume_moves_start(struct volume_moves *m, const struct view *v,
                        const struct volume_move_request *request, struct txn *x, uint64_t *id,
                        struct sw_err *err)
 {
-    static const struct level_feature feature = { "moving a volume", SW_LEVEL_OPERATIONS, false };
     SW_CLEANUP(plan_fini) struct move_plan plan = { 0 };
     SW_CLEANUP(sw_free_ptr) char *name = sw_strdup(request->volume);
     const struct view_node *source = view_node(v, request->source);
@@ -204,7 +199,7 @@ int volume_moves_start(struct volume_moves *m, const struct view *v,
         return sw_err_set(err, SW_E_UNAVAILABLE, "the leader has just started: try again");
     if (plan_make(&plan, v, source, &name, 1, 0, err) < 0 || plan_check_source(&plan, err) < 0 ||
         plan_check_target(&plan, m->scheduler, target, err) < 0 ||
-        level_use(v, &feature, x, err) < 0)
+        level_use(v, &plan_feature, x, err) < 0)
         return err->code;
     move = record_add(&plan, target, request->now_ns, x);
     if (request->pause_limit_ns > 0)

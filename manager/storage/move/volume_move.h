@@ -48,7 +48,7 @@ bool volume_moves_report(struct volume_moves *m, const struct view *v, uint64_t 
  * @x:      must not have a change of the cluster object yet, so that a commit is one transaction
  *
  * Call it after scheduler_step(). A refused transaction needs no notice. Without moves and without
- * services that have swarm.drain-volume=move, it returns at once.
+ * a node that services have to leave, it returns at once.
  * Return: when to call again at the latest, ns; 0: not before the next change or report.
  */
 int64_t volume_moves_step(struct volume_moves *m, const struct view *v, int64_t now_ns,

@@ -12,6 +12,7 @@
 
 struct service_state {
     int64_t wait_ns;
+    bool leaves_in_drain;
     host_set excluded;
     bool had_constraint[1 << HOSTS_MAX]; /* by the hosts that it excludes */
     bool is_restored;                    /* it had the last added constraint before */
@@ -81,12 +82,14 @@ static void record_node(struct state *s, const Swarm__V1__Node *n)
 static bool record_service(struct service_state *s, const struct view_service *service)
 {
     const char *label = view_label(service->s->spec->annotations, "swarm.lost-volume");
+    const char *drain = view_label(service->s->spec->annotations, "swarm.drain-volume");
     const struct service_state before = *s;
 
     if (label == NULL)
         s->wait_ns = DEFAULT_WAIT_NS;
     else /* "new" gives 0 */
         s->wait_ns = strcmp(label, "wait") == 0 ? FOREVER : SIM_S(strtol(label, NULL, 10));
+    s->leaves_in_drain = drain != NULL ? strcmp(drain, "leave") == 0 : s->wait_ns == 0;
     s->excluded = policy_excluded(service->s->spec->task);
     if (s->excluded != before.excluded || s->wait_ns != before.wait_ns)
         sim_note("  service %s: lost-volume=%s excluded=%#x", service->o->name,
@@ -150,7 +153,7 @@ struct permission policy_permission(const struct data_service *d, const Swarm__V
         return p;
     if ((cluster.plan.faults & SW_BIT(FAULT_CLOCK)) != 0)
         now_ns += CLOCK_ERROR_NS;
-    p.always = ~s->members | s->drained;
+    p.always = ~s->members | (service->leaves_in_drain ? s->drained : 0);
     for (unsigned i = 0; i < HOSTS_MAX; i++) {
         if ((s->up & SW_BIT(i)) == 0 && now_ns - s->down_since_ns[i] >= service->wait_ns)
             p.always |= SW_BIT(i);

@@ -70,12 +70,14 @@ static void choose_image(const struct data_service *d, json_t *spec)
 static void choose_labels(const struct data_service *d, json_t *spec)
 {
     static const char *const policies[] = { NULL, NULL, "wait", "wait", "new", "3s", "12s" };
+    static const char *const drains[] = { NULL, "leave", "move" }; /* a job takes the first two */
     json_t *labels = json_object_get(spec, "Labels");
 
     if (d->read_only)
         return;
     set(labels, "swarm.lost-volume", json_string(policies[sim_below(SW_ARRAY_LEN(policies))]));
-    set(labels, "swarm.drain-volume", !d->is_job && sim_chance(35) ? json_string("move") : NULL);
+    set(labels, "swarm.drain-volume",
+        json_string(drains[sim_below(d->is_job ? 2 : SW_ARRAY_LEN(drains))]));
 }
 
 static void choose_constraint(const struct data_service *d, json_t *spec)

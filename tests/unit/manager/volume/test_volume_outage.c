@@ -74,6 +74,21 @@ static void first_task_may_have_written_before_it_was_reported(void **state)
     assert_int_equal(task(db, 1)->node, 0);
 }
 
+static void task_waits_out_its_time_after_its_down_node_is_removed(void **state)
+{
+    uint64_t db = database(NULL);
+
+    (void)state;
+    set_state(n[0], NODE_STATE(DOWN));
+    pass(400);
+    model_node_remove(&m, n[0]);
+    run();
+    pass(100);
+    assert_non_null(strstr(task(db, 1)->status->err, "n0, which was removed; after 10m"));
+    pass(100);
+    assert_int_not_equal(task(db, 1)->node, 0);
+}
+
 static void cluster_default_applies_to_services_without_the_label(void **state)
 {
     uint64_t db = database(NULL);
@@ -188,6 +203,7 @@ int main(void)
         T(accepting_a_failover_restarts_nothing),
         T(time_without_a_leader_and_clock_jumps_do_not_end_the_wait),
         T(first_task_may_have_written_before_it_was_reported),
+        T(task_waits_out_its_time_after_its_down_node_is_removed),
         T(cluster_default_applies_to_services_without_the_label),
         T(scaling_down_in_an_outage_keeps_the_slot_with_the_data),
         T(first_task_may_have_written_before_its_node_was_removed),

@@ -166,7 +166,8 @@ static void empty_volume_of_a_replacement_is_not_recognized_by_its_hostname(void
 
     (void)state;
     model_node_remove(&m, n[2]);
-    model_advance(&m, MODEL_S(6));
+    model_settle(&m);
+    model_advance(&m, MODEL_S(600));
     assert_int_equal(task(db, 1)->node, again);
     report(again, "data", IDENTITY(.id = 7));
     model_settle(&m);
@@ -185,7 +186,8 @@ static void empty_volume_is_not_recognized_if_replicas_leave_for_several_nodes(v
     again[0] = join("n2");
     again[1] = join("n2");
     model_node_remove(&m, n[2]);
-    model_advance(&m, MODEL_S(6));
+    model_settle(&m);
+    model_advance(&m, MODEL_S(600));
     assert_int_not_equal(task(db, 1)->node, task(db, 2)->node);
     report(again[0], "data", IDENTITY(.id = 7));
     report(again[1], "data", IDENTITY(.id = 8));

@@ -2,6 +2,7 @@
  * What a restored store learns from the nodes. */
 #include "manager/storage/move/transfer.h"
 #include "manager/volume/recognize.h"
+#include "manager/volume/restored.h"
 #include "manager/volume/writers.h"
 #include "tests/unit/manager/volume/fixture.h"
 
@@ -287,7 +288,7 @@ static void move_is_not_attributed_to_a_lost_copy_without_an_identity(void **sta
     model_settle(&m);
     model_node_remove(&m, n[0]);
     run();
-    pass(100);
+    pass(700);
     restore();
     vanish(n[1], false);
     report(n[2], "data", IDENTITY(.id = 101, .move = 5));
@@ -332,10 +333,13 @@ static void choice_before_the_first_report_holds_for_the_copy_that_the_node_has(
 
 static void move_is_learned_after_another_replica_was_placed_on_its_target(void **state)
 {
-    uint64_t db = restored_database();
+    uint64_t db = database(NULL);
     struct txn *x;
 
     (void)state;
+    restore();
+    model_report(&m, model_in_slot(&m, db, 1), TASK_STATE(SHUTDOWN));
+    run();
     start_move(n[0], n[2]);
     vanish(n[0], false);
     report(n[2], "data", IDENTITY(.id = 101, .move = 1));
@@ -388,11 +392,67 @@ static void removal_of_the_node_ends_the_wait_for_its_report(void **state)
 
     (void)state;
     restore_without(n[2], NULL);
-    db = database("wait");
+    db = database(NULL);
     pass(30);
     model_node_remove(&m, n[2]);
     run();
     assert_int_equal(task(db, 1)->node, n[0]);
+}
+
+static void machine_that_joined_after_the_backup_is_awaited(void **state)
+{
+    uint64_t late;
+    uint64_t db;
+
+    (void)state;
+    restore();
+    db = database("wait");
+    pass(30 * 86400);
+    assert_string_equal(task(db, 1)->status->err,
+                        "waiting for volume data: it may be on a machine that has not rejoined "
+                        "since the restore (swarm.lost-volume=wait); to start empty, run "
+                        "\"swarm volume create\" on a node");
+    late = join("late");
+    report_written(late, 1, 5);
+    assert_int_equal(task(db, 1)->node, late);
+}
+
+static void unused_volume_from_before_the_restore_must_be_chosen(void **state)
+{
+    uint64_t db;
+
+    (void)state;
+    report(n[1], "data", IDENTITY(.id = 7, .requested = true));
+    restore();
+    db = database("wait");
+    pass(3600);
+    assert_non_null(strstr(task(db, 1)->status->err, "run \"swarm volume use\""));
+    assert_string_equal(use(n[1], NULL), "");
+    run();
+    assert_int_equal(task(db, 1)->node, n[1]);
+}
+
+static void task_that_was_starting_in_the_backup_creates_no_volume(void **state)
+{
+    Swarm__V1__Service *s = mounting(build_service("db", 1), "data");
+    struct txn *x;
+    uint64_t db;
+
+    (void)state;
+    build_label(s, "swarm.lost-volume", "wait");
+    db = model_create(&m, VIEW_SERVICE, s);
+    model_settle(&m);
+    assert_false(task(db, 1)->volume->claims[0]->must_exist);
+    x = model_begin(&m);
+    volume_restored_require_volumes(m.view, x);
+    model_commit(&m, x);
+    assert_true(task(db, 1)->volume->claims[0]->must_exist);
+    model_advance(&m, MODEL_S(1));
+    restore();
+    model_report(&m, model_in_slot(&m, db, 1), TASK_STATE(REJECTED));
+    pass(60);
+    pass(60);
+    assert_true(task(db, 1)->node == 0 || task(db, 1)->volume->claims[0]->must_exist);
 }
 
 static void removed_manager_is_awaited_until_the_volume_is_created(void **state)
@@ -409,11 +469,11 @@ static void removed_manager_is_awaited_until_the_volume_is_created(void **state)
     assert_int_equal(task(db, 1)->node, n[1]);
 }
 
-static void removed_manager_does_not_delay_new_services_a_day_later(void **state)
+static void restore_does_not_delay_new_services_a_week_later(void **state)
 {
     (void)state;
     restore_without(0, "m2");
-    pass(86401);
+    pass(7 * 86400 + 1);
     assert_int_equal(task(database("wait"), 1)->node, n[0]);
 }
 
@@ -507,7 +567,7 @@ static void rejoin_ends_the_wait_for_the_former_node(void **state)
 
     (void)state;
     restore_without(n[2], NULL);
-    db = database("wait");
+    db = database(NULL);
     connect_node(join("n2"));
     pass(30);
     assert_int_equal(task(db, 1)->node, n[0]);
@@ -575,8 +635,11 @@ int main(void)
         T(hash_of_a_slot_is_stable),
         T(unknown_volume_is_awaited_until_all_nodes_have_reported),
         T(removal_of_the_node_ends_the_wait_for_its_report),
+        T(machine_that_joined_after_the_backup_is_awaited),
+        T(unused_volume_from_before_the_restore_must_be_chosen),
+        T(task_that_was_starting_in_the_backup_creates_no_volume),
         T(removed_manager_is_awaited_until_the_volume_is_created),
-        T(removed_manager_does_not_delay_new_services_a_day_later),
+        T(restore_does_not_delay_new_services_a_week_later),
         T(first_copy_that_is_reported_after_the_wait_is_diverged),
         T(replicas_that_the_backup_lacks_get_their_own_latest_copies),
         T(constraint_does_not_bypass_the_first_copy),

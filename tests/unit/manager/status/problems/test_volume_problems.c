@@ -188,6 +188,8 @@ static void lost_copy_is_a_problem_while_the_service_follows_the_volume(void **s
 
     (void)state;
     model_node_remove(&m, n[0]);
+    assert_string_equal(problem("volume"), "");
+    model_advance(&m, MODEL_S(600));
     expect_part(problem("volume"),
                 "data1 on n1, without the data that was on n0, which was removed");
     set_label(db, "swarm.follow-volume", "false");

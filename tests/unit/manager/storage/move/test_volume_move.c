@@ -12,7 +12,10 @@
 #include "common/base/alloc.h"
 #include "common/base/level.h"
 #include "common/base/parse.h"
+#include "manager/storage/move/forecast.h"
 #include "manager/storage/move/left_behind.h"
+#include "manager/view/initial_defaults.h"
+#include "manager/view/level.h"
 #include "manager/volume/record.h"
 #include "proto/pb.h"
 #include "tests/unit/manager/storage/move/world.h"
@@ -714,6 +717,296 @@ static void drain_includes_services_that_are_scaled_to_zero(void **state)
     assert_only_copy_on(1, 0);
 }
 
+/* ---- the default of new clusters ------------------------------------------------------------- */
+
+static void make_cluster_new(void)
+{
+    struct txn *x = model_begin(&w.m);
+    Swarm__V1__Cluster *c = txn_edit(x, view_object(w.m.view, view_cluster(w.m.view)->meta->key));
+
+    initial_defaults_set(c->spec, true);
+    c->feature_level = SW_LEVEL_FIRST;
+    model_commit(&w.m, x);
+}
+
+static uint64_t labeled(const char *name, const char *volume, const char *key, const char *value)
+{
+    Swarm__V1__Service *s = build_service(name, 1);
+
+    build_label(s, key, value);
+    return create_on_n0(s, volume);
+}
+
+static void append_forecast(void *arg, const struct drain_forecast *f)
+{
+    static const char *const outcomes[] = { "moves", "stays", "waits", "leaves" };
+
+    sw_buf_printf(arg, "%s/%s %s%s%s;", f->service->o->name, f->volume, outcomes[f->outcome],
+                  f->reason[0] != '\0' ? ": " : "", f->reason);
+}
+
+/* For n0 without labels, and with @availability. */
+static void assert_forecast(Swarm__V1__NodeAvailability availability, const char *text)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf out = SW_BUF_INIT;
+    Swarm__V1__NodeSpec next = SWARM__V1__NODE_SPEC__INIT;
+
+    next.availability = availability;
+    drain_forecast(&(struct drain_query){ .view = w.m.view,
+                                          .node = view_node(w.m.view, w.nodes[0].key),
+                                          .next = &next,
+                                          .searches_max = 8,
+                                          .visit = append_forecast,
+                                          .arg = &out });
+    assert_string_equal(sw_buf_str(&out), text);
+}
+
+static void new_cluster_moves_volumes_and_only_then_raises_its_level(void **state)
+{
+    uint64_t db;
+
+    (void)state;
+    make_cluster_new();
+    db = database(NULL);
+    assert_int_equal(level_of_cluster(w.m.view), SW_LEVEL_FIRST);
+    set_availability(0, AVAILABILITY(DRAIN));
+    until_stage(MOVE_STAGE(COMPLETE));
+    assert_runs_on(db, 1);
+    assert_only_copy_on(0, 1);
+    assert_int_equal(level_of_cluster(w.m.view), SW_LEVEL_OPERATIONS);
+}
+
+static void new_cluster_leaves_the_volumes_of_services_that_ask_for_it(void **state)
+{
+    Swarm__V1__Service *reader = world_service(build_service("backup", 1), "a");
+
+    (void)state;
+    make_cluster_new();
+    (void)database("leave");
+    (void)labeled("cache", "b", "swarm.lost-volume", "new");
+    (void)labeled("queue", "c", "swarm.lost-volume", "wait");
+    reader->spec->task->container->mounts[0]->read_only = true;
+    (void)create_on_n0(reader, "");
+    assert_forecast(AVAILABILITY(PAUSE), "");
+    assert_forecast(AVAILABILITY(DRAIN),
+                    "db/a leaves;cache/b leaves;queue/c moves;backup/a leaves;");
+}
+
+static void drain_of_a_down_node_does_not_start_the_task_empty(void **state)
+{
+    uint64_t db;
+
+    (void)state;
+    make_cluster_new();
+    db = database(NULL);
+    fail_node(0);
+    set_availability(0, AVAILABILITY(DRAIN));
+    wait_s(3600);
+    assert_int_equal(task_of(db)->node, 0);
+    world_restart(&w, &w.nodes[0]);
+    wait_s(30);
+    wait_s(30);
+    assert_runs_on(db, 1);
+    assert_only_copy_on(0, 1);
+}
+
+static void report_mount(const char *host_path, Swarm__V1__MountContent content)
+{
+    struct txn *x = model_begin(&w.m);
+    Swarm__V1__NodeDescription *d =
+        txn_edit_node(x, view_node(w.m.view, w.nodes[0].key))->description;
+    Swarm__V1__NodeMount *m = pb_new(&swarm__v1__node_mount__descriptor);
+
+    pb_set_string(&m->service, "db");
+    pb_set_string(&m->target, "/files");
+    pb_set_string(&m->host_path, host_path);
+    m->content = content;
+    while (d->n_mounts > 0)
+        pb_free(d->mounts[--d->n_mounts]);
+    pb_add(&d->n_mounts, &d->mounts, m);
+    model_commit(&w.m, x);
+}
+
+static Swarm__V1__Service *with_host_path(Swarm__V1__Service *s)
+{
+    Swarm__V1__ContainerSpec *c = s->spec->task->container;
+    Swarm__V1__Mount *m = pb_new(&swarm__v1__mount__descriptor);
+
+    m->type = SWARM__V1__MOUNT__TYPE__BIND;
+    pb_set_string(&m->source, "/srv/files");
+    pb_set_string(&m->target, "/files");
+    pb_add(&c->n_mounts, &c->mounts, m);
+    return s;
+}
+
+#define IN_HOST_PATH(verb)                                                                         \
+    "db/a stays: service db " verb " data in the host's /srv/files; to leave that behind, add "    \
+    "the label swarm.mount./files=disposable (or =shared);"
+
+static void task_stays_with_a_path_of_the_host_until_that_is_given_up(void **state)
+{
+    Swarm__V1__Service *s = with_host_path(world_service(build_service("db", 1), "a"));
+    uint64_t first;
+    uint64_t db;
+
+    (void)state;
+    make_cluster_new();
+    db = create_on_n0(s, "");
+    first = task_of(db)->meta->key;
+    assert_forecast(AVAILABILITY(DRAIN), IN_HOST_PATH("may have"));
+    report_mount("/srv/files", SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY);
+    assert_forecast(AVAILABILITY(DRAIN), "db/a moves;");
+    report_mount("/srv/files", SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA);
+    assert_forecast(AVAILABILITY(DRAIN), IN_HOST_PATH("has"));
+    set_availability(0, AVAILABILITY(DRAIN));
+    wait_s(3600);
+    assert_int_equal(task_of(db)->meta->key, first);
+    assert_non_null(strstr(world_last_move(&w)->error, "/srv/files"));
+    assert_int_equal(level_of_cluster(w.m.view), SW_LEVEL_FIRST);
+    s = model_edit(&w.m, db);
+    build_label(s, "swarm.mount./files", "disposable");
+    model_update(&w.m, s);
+    until_stage(MOVE_STAGE(COMPLETE));
+    assert_runs_on(db, 1);
+}
+
+static void task_with_a_folder_keeps_running_on_its_drained_node(void **state)
+{
+    Swarm__V1__Service *s = with_host_path(build_service("db", 1));
+    uint64_t first;
+    uint64_t db;
+
+    (void)state;
+    make_cluster_new();
+    build_label(s, "swarm.lost-volume", "wait");
+    db = create_on_n0(s, "");
+    first = task_of(db)->meta->key;
+    assert_forecast(AVAILABILITY(DRAIN),
+                    "db//srv/files stays: it is a path of the host: copy it to another node and "
+                    "run \"swarm volume use NODE//srv/files\";");
+    set_availability(0, AVAILABILITY(DRAIN));
+    wait_s(3600);
+    assert_int_equal(task_of(db)->meta->key, first);
+    assert_non_null(strstr(world_last_move(&w)->error, "/srv/files"));
+}
+
+static void task_stays_with_data_in_an_anonymous_volume(void **state)
+{
+    (void)state;
+    make_cluster_new();
+    (void)database(NULL);
+    report_mount("", SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA);
+    assert_forecast(AVAILABILITY(DRAIN),
+                    "db/a stays: service db has data in an anonymous volume; to leave that behind, "
+                    "add the label swarm.mount./files=disposable;");
+}
+
+/* ---- nodes that lose a label ----------------------------------------------------------------- */
+
+static void set_label(unsigned node, bool present)
+{
+    struct txn *x = model_begin(&w.m);
+    Swarm__V1__Node *n = txn_edit_node(x, view_node(w.m.view, w.nodes[node].key));
+    Swarm__V1__Label *label;
+
+    pb_free(n->spec->annotations);
+    n->spec->annotations = pb_new(&swarm__v1__annotations__descriptor);
+    n->spec_base = n->meta->version;
+    if (present) {
+        label = pb_new(&swarm__v1__label__descriptor);
+        pb_set_string(&label->key, "db");
+        pb_set_string(&label->value, "yes");
+        pb_add(&n->spec->annotations->n_labels, &n->spec->annotations->labels, label);
+    }
+    model_commit(&w.m, x);
+}
+
+static uint64_t constrained_database(void)
+{
+    Swarm__V1__Service *s = build_service("db", 1);
+
+    make_cluster_new();
+    set_label(0, true);
+    build_constraint(s, "node.labels.db==yes");
+    return create_on_n0(s, "a");
+}
+
+static void task_stays_on_an_excluded_node_until_its_volume_can_move(void **state)
+{
+    uint64_t db = constrained_database();
+    uint64_t first = task_of(db)->meta->key;
+
+    (void)state;
+    assert_forecast(AVAILABILITY(ACTIVE),
+                    "db/a stays: no suitable node: the constraints of service db exclude n1;");
+    set_label(0, false);
+    wait_s(3600);
+    assert_int_equal(task_of(db)->meta->key, first);
+    assert_non_null(strstr(world_last_move(&w)->error, "no suitable node"));
+    model_report(&w.m, first, TASK_STATE(FAILED));
+    wait_s(30);
+    wait_s(30);
+    assert_runs_on(db, 0);
+    set_label(2, true);
+    until_stage(MOVE_STAGE(COMPLETE));
+    assert_runs_on(db, 2);
+    assert_only_copy_on(0, 2);
+}
+
+static void volume_follows_a_constraint_that_is_newer_than_its_task(void **state)
+{
+    Swarm__V1__Service *s;
+    uint64_t first;
+    uint64_t db;
+
+    (void)state;
+    make_cluster_new();
+    set_label(0, true);
+    set_label(2, true);
+    db = database(NULL);
+    first = task_of(db)->meta->key;
+    s = model_edit(&w.m, db);
+    build_constraint(s, "node.labels.db==yes");
+    model_update(&w.m, s);
+    ticks(3);
+    assert_int_equal(task_of(db)->meta->key, first);
+    set_label(0, false);
+    until_stage(MOVE_STAGE(COMPLETE));
+    assert_runs_on(db, 2);
+    assert_only_copy_on(0, 2);
+}
+
+static void volume_of_a_service_without_tasks_leaves_an_excluded_node(void **state)
+{
+    uint64_t db = constrained_database();
+
+    (void)state;
+    model_scale(&w.m, db, 0);
+    ticks(5);
+    set_label(2, true);
+    assert_forecast(AVAILABILITY(ACTIVE), "db/a moves;");
+    set_label(0, false);
+    until_stage(MOVE_STAGE(COMPLETE));
+    assert_only_copy_on(0, 2);
+}
+
+static void new_constraint_is_not_a_drain(void **state)
+{
+    Swarm__V1__Service *s;
+    uint64_t db;
+
+    (void)state;
+    make_cluster_new();
+    db = labeled("db", "a", "swarm.lost-volume", "wait");
+    s = model_edit(&w.m, db);
+    build_constraint(s, "node.hostname==n2");
+    model_update(&w.m, s);
+    wait_s(60);
+    wait_s(60);
+    assert_null(world_last_move(&w));
+    assert_int_equal(task_of(db)->node, 0);
+}
+
 /* ---- random schedules ------------------------------------------------------------------------ */
 
 enum victim { SOURCE, TARGET, LEADER, VICTIMS };
@@ -874,6 +1167,16 @@ int main(void)
         TEST(drain_without_the_label_names_the_volume_that_stays),
         TEST(task_that_waits_for_a_drained_node_follows_a_later_move),
         TEST(drain_includes_services_that_are_scaled_to_zero),
+        TEST(new_cluster_moves_volumes_and_only_then_raises_its_level),
+        TEST(new_cluster_leaves_the_volumes_of_services_that_ask_for_it),
+        TEST(drain_of_a_down_node_does_not_start_the_task_empty),
+        TEST(task_stays_with_a_path_of_the_host_until_that_is_given_up),
+        TEST(task_with_a_folder_keeps_running_on_its_drained_node),
+        TEST(task_stays_with_data_in_an_anonymous_volume),
+        TEST(task_stays_on_an_excluded_node_until_its_volume_can_move),
+        TEST(volume_follows_a_constraint_that_is_newer_than_its_task),
+        TEST(volume_of_a_service_without_tasks_leaves_an_excluded_node),
+        TEST(new_constraint_is_not_a_drain),
         TEST(kills_at_every_stage_lose_no_write),
     };
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
