@@ -312,6 +312,16 @@ bool volume_copy_is_blank(const struct view *v, const Swarm__V1__Volume *record,
     return reported->content == SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY;
 }
 
+/* It may have the name of an earlier user of the copy, but does not run (rename.h). */
+static bool waits_for_former_name(const struct view *v, const struct view_service *s)
+{
+    for (size_t i = 0; i < s->s->n_renamed_from; i++) {
+        if (view_service(v, s->s->renamed_from[i]) != NULL)
+            return true;
+    }
+    return false;
+}
+
 bool volume_copy_has_replicas(const struct view *v, const Swarm__V1__Volume *record,
                               const Swarm__V1__VolumeCopy *copy, const char *except)
 {
@@ -322,7 +332,7 @@ bool volume_copy_has_replicas(const struct view *v, const Swarm__V1__Volume *rec
             continue;
         s = volume_user_service(v, record, copy->users[i]);
         if (s != NULL && s->s->spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB &&
-            !volume_user_is_scaled_away(s, copy->users[i]))
+            !volume_user_is_scaled_away(s, copy->users[i]) && !waits_for_former_name(v, s))
             return true;
     }
     return false;

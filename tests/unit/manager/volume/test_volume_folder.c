@@ -309,6 +309,23 @@ static void choice_of_a_diverged_volume_includes_the_folder(void **state)
     assert_string_equal(folder_on(n[0]), "current");
 }
 
+static void rename_that_is_undone_gives_no_service_a_folder_of_its_own(void **state)
+{
+    Swarm__V1__Service *again = binding(build_service("db", 1), PATH, "wait");
+    uint64_t renamed;
+
+    (void)state;
+    model_delete(&m, folder_db("wait"));
+    renamed = start(on_n2(binding(build_service("renamed", 1), PATH, "wait")));
+    assert_int_equal(task(renamed, 1)->node, 0);
+    again->renamed_from = sw_malloc(sizeof(renamed));
+    again->renamed_from[again->n_renamed_from++] = renamed;
+    (void)start(again);
+    model_new_leader(&m);
+    pass(60);
+    assert_int_equal(task(renamed, 1)->node, 0);
+}
+
 static void long_path_is_cut_between_characters(void **state)
 {
     char path[300] = "/";
@@ -337,6 +354,7 @@ int main(void)
         T(job_returns_to_its_folder),
         T(volume_may_move_once_the_folder_has_been_chosen_there),
         T(choice_of_a_diverged_volume_includes_the_folder),
+        T(rename_that_is_undone_gives_no_service_a_folder_of_its_own),
         T(long_path_is_cut_between_characters),
     };
 
