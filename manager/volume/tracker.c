@@ -151,9 +151,10 @@ static void note_node(struct volume_tracker *t, const struct view_change *c)
         note_folders(t, c->key, is, true);
     }
     /* These also concern copies that the node does not list, and the slot records. */
-    t->wants_sweep |= c->after == NULL || t->slot_records.len > 0 ||
-                      (c->before != NULL && (was->feature_level != is->feature_level ||
-                                             was->n_problems > is->n_problems));
+    t->wants_sweep |=
+        c->after == NULL || t->slot_records.len > 0 || (t->has_folders && !same_state) ||
+        (c->before != NULL &&
+         (was->feature_level != is->feature_level || was->n_problems > is->n_problems));
 }
 
 static void note_record(struct volume_tracker *t, const struct view_change *c)
@@ -164,6 +165,7 @@ static void note_record(struct volume_tracker *t, const struct view_change *c)
         (void)sw_map_del(&t->slot_records, c->key);
     } else if (record->name[0] != '\0') {
         work_add_name(&t->todo, record->name);
+        t->has_folders |= folder_is_name(record->name);
     } else if (c->before == NULL) {
         sw_map_set(&t->slot_records, c->key, t);
         keys_push(&t->todo.slot_records, c->key);
