@@ -3,6 +3,7 @@
  * remove the membership files, in this order.
  *
  * A manager needs --force. If its copy of the swarm's state may be the last, it is kept aside. */
+#include <errno.h>
 #include <string.h>
 
 #include "agent/cluster/member/files.h"
@@ -51,6 +52,23 @@ static int check(const struct member *m, struct sw_err *err)
                       what);
 }
 
+/* Return: release with sw_free(). */
+static char *state_in_place_warning(const struct member *m)
+{
+    const char *top = m->o.state_dir;
+    SW_CLEANUP(sw_free_ptr) char *step = NULL;
+
+    if (m->kept_dir != NULL)
+        step = sw_asprintf("run \"mv %s/* %s\" and ", m->kept_dir, top);
+    else if (!m->keeps_files)
+        step = sw_asprintf(
+            "run \"cd %s && mv identity.left identity.pb && mv node.left node.pb\" and ", top);
+    return sw_asprintf("This may have been the last copy of the swarm's state, and it could not be "
+                       "moved (%s). It stays in %s/manager, with all secrets and keys, until the "
+                       "next init, join or restore deletes it. To bring it back, %srestart swarmd.",
+                       m->kept_err.msg, top, step != NULL ? step : "");
+}
+
 /* Return: release with sw_free(); NULL if there is nothing to say. */
 static char *kept_state_warning(const struct member *m)
 {
@@ -58,9 +76,8 @@ static char *kept_state_warning(const struct member *m)
 
     if (!m->keeps_state)
         return NULL;
-    if (dir == NULL)
-        return sw_asprintf("The swarm's state could not be kept, and was deleted: %s",
-                           m->kept_err.msg);
+    if (m->kept_err.code != 0)
+        return state_in_place_warning(m);
     return sw_asprintf(
         "This may have been the last copy of the swarm's state, so it was kept in %s, "
         "with all secrets and keys. To bring it back, run \"mv %s/* %s\" and restart "
@@ -76,7 +93,8 @@ static void on_purged(void *arg, const struct sw_err *err)
     sw_free(sw_steal(m->kept_dir));
     if (err->code != 0)
         log_warn("some networks could not be removed: %s", err->msg);
-    member_files_remove(&m->files);
+    if (!m->keeps_files)
+        member_files_remove(&m->files);
     member_end_topics(m);
     renew_set_identity(m, NULL);
     /* Otherwise the first session after another join would offer keys signed by this identity. */
@@ -97,12 +115,9 @@ static void on_manager_ended(void *arg)
 {
     struct member *m = arg;
 
-    if (m->kept_dir != NULL && kept_state_finish(m->o.state_dir, m->kept_dir, &m->kept_err) < 0) {
-        SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/manager", m->o.state_dir);
-
-        sw_free(sw_steal(m->kept_dir));
-        (void)member_remove_tree(dir);
-    }
+    if (m->kept_dir != NULL &&
+        kept_state_finish(m->o.state_dir, m->kept_dir, &m->kept_err) == -ENOENT)
+        m->keeps_state = false; /* there is none */
     net_purge(m->with.net, false, on_purged, m);
 }
 
@@ -110,12 +125,16 @@ static void on_tasks_gone(void *arg)
 {
     struct member *m = arg;
 
-    /* This comes first, because the end of the manager rewrites identity.pb without autolock. */
-    if (m->keeps_state &&
-        kept_state_begin(m->o.state_dir, sw_now_ns(), &m->kept_dir, &m->kept_err) == 0)
-        manager_process_end_keeping_state(m->manager, on_manager_ended);
-    else
+    m->keeps_files = false;
+    m->kept_err.code = 0;
+    if (!m->keeps_state) {
         manager_process_end(m->manager, on_manager_ended);
+        return;
+    }
+    /* This comes first, because the end of the manager rewrites identity.pb without autolock. */
+    if (kept_state_begin(m->o.state_dir, sw_now_ns(), &m->kept_dir, &m->kept_err) < 0)
+        m->keeps_files = !kept_state_keep_in_place(m->o.state_dir);
+    manager_process_end_keeping_state(m->manager, on_manager_ended);
 }
 
 static void stop_tasks(struct member *m)

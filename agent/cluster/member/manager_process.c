@@ -9,6 +9,7 @@
 
 #include "agent/base/event/swarm.h"
 #include "agent/cluster/member/files.h"
+#include "agent/cluster/member/left/kept_state.h"
 #include "agent/cluster/member/manager_process_priv.h"
 #include "common/base/alloc.h"
 #include "common/base/process.h"
@@ -125,8 +126,10 @@ static void ended(struct manager_process *p)
     clear_exiting(p);
     p->stopped = NULL;
     manager_paths(p, dir, run);
-    if (!p->keeps_state)
+    if (!p->keeps_state) {
         (void)member_remove_tree(dir);
+        kept_state_delete_in_place(p->o.state_dir);
+    }
     p->keeps_state = false;
     (void)delete_removed_file(p);
     if (p->wanted)

@@ -77,7 +77,7 @@ void manager_process_replace(struct manager_process *p, Swarm__V1__ManagerSetup 
 /** manager_process_end() - kill the process and remove its state once it has exited. A start in the
  * meantime waits for that. @stopped is called once and may be NULL. */
 void manager_process_end(struct manager_process *p, void (*stopped)(void *arg));
-/** manager_process_end_keeping_state() - the same, but the state stays, and @stopped must move it. */
+/** manager_process_end_keeping_state() - the same, but the state stays; @stopped may move it. */
 void manager_process_end_keeping_state(struct manager_process *p, void (*stopped)(void *arg));
 /** manager_process_set_identity() - send the node's current certificate and the visualizer's
  * options to the process, if it is running. */

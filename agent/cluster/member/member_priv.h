@@ -79,8 +79,9 @@ struct member {
     struct sw_err trouble; /* the current error, shown by "docker info" */
     /* During a leave that may remove the last copy of the cluster's state; see leave.c. */
     bool keeps_state;
-    char *kept_dir;         /* NULL if it could not be kept */
-    struct sw_err kept_err; /* why not */
+    bool keeps_files;       /* identity.pb and node.pb could not be linked or renamed */
+    char *kept_dir;         /* NULL if it could not be created */
+    struct sw_err kept_err; /* why the state is not in there */
     bool stopping;
     bool worker_ready;
     bool seal_unsaved; /* identity.pb must be rewritten, because autolock has changed */

@@ -45,11 +45,7 @@ static int transfer(int (*how)(const char *, const char *), const char *state_di
     SW_CLEANUP(sw_free_ptr) char *from = sw_asprintf("%s/%s", state_dir, name);
     SW_CLEANUP(sw_free_ptr) char *to = sw_asprintf("%s/%s", kept, name);
 
-    if (how(from, to) == 0)
-        return 0;
-    (void)sw_err_errno(err, errno, "keep '%s'", from);
-    (void)member_remove_tree(kept);
-    return err->code;
+    return how(from, to) == 0 ? 0 : sw_err_errno(err, errno, "keep '%s'", from);
 }
 
 int kept_state_begin(const char *state_dir, int64_t now_ns, char **out, struct sw_err *err)
@@ -57,10 +53,13 @@ int kept_state_begin(const char *state_dir, int64_t now_ns, char **out, struct s
     SW_CLEANUP(sw_free_ptr) char *parent = sw_asprintf("%s/left", state_dir);
     SW_CLEANUP(sw_free_ptr) char *kept = NULL;
 
-    if (sw_dir_make(parent, 0700, err) < 0 || make_directory(parent, now_ns, &kept, err) < 0 ||
-        transfer(link, state_dir, kept, "identity.pb", err) < 0 ||
-        transfer(link, state_dir, kept, "node.pb", err) < 0)
+    if (sw_dir_make(parent, 0700, err) < 0 || make_directory(parent, now_ns, &kept, err) < 0)
         return err->code;
+    if (transfer(link, state_dir, kept, "identity.pb", err) < 0 ||
+        transfer(link, state_dir, kept, "node.pb", err) < 0) {
+        (void)member_remove_tree(kept);
+        return err->code;
+    }
     *out = sw_steal(kept);
     return 0;
 }
@@ -93,9 +92,41 @@ int kept_state_finish(const char *state_dir, const char *kept, struct sw_err *er
 {
     SW_CLEANUP(sw_free_ptr) char *reserve = sw_asprintf("%s/manager/raft/reserve", kept);
 
-    if (transfer(rename, state_dir, kept, "manager", err) < 0)
+    if (transfer(rename, state_dir, kept, "manager", err) < 0) {
+        if (err->code == -ENOENT)
+            (void)member_remove_tree(kept);
         return err->code;
+    }
     (void)unlink(reserve); /* only disk space, which the manager reserves again */
     delete_oldest(state_dir, kept);
     return 0;
+}
+
+/* ---- without a directory --------------------------------------------------------------------- */
+
+static int rename_in(const char *dir, const char *old_name, const char *new_name)
+{
+    SW_CLEANUP(sw_free_ptr) char *from = sw_asprintf("%s/%s", dir, old_name);
+    SW_CLEANUP(sw_free_ptr) char *to = sw_asprintf("%s/%s", dir, new_name);
+
+    return rename(from, to) == 0 ? 0 : -errno;
+}
+
+bool kept_state_keep_in_place(const char *state_dir)
+{
+    if (rename_in(state_dir, "identity.pb", "identity.left") < 0)
+        return false;
+    if (rename_in(state_dir, "node.pb", "node.left") == 0)
+        return true;
+    (void)rename_in(state_dir, "identity.left", "identity.pb");
+    return false;
+}
+
+void kept_state_delete_in_place(const char *state_dir)
+{
+    SW_CLEANUP(sw_free_ptr) char *identity = sw_asprintf("%s/identity.left", state_dir);
+    SW_CLEANUP(sw_free_ptr) char *node = sw_asprintf("%s/node.left", state_dir);
+
+    (void)unlink(identity);
+    (void)unlink(node);
 }

@@ -6,6 +6,7 @@
 #ifndef SWARM_AGENT_CLUSTER_MEMBER_LEFT_KEPT_STATE_H
 #define SWARM_AGENT_CLUSTER_MEMBER_LEFT_KEPT_STATE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "common/base/err.h"
@@ -23,7 +24,15 @@
 int kept_state_begin(const char *state_dir, int64_t now_ns, char **out, struct sw_err *err);
 
 /** kept_state_finish() - move the directory of the manager, which must have exited, to @kept, and
- * delete the oldest of the other kept states. Return: 0; -errno, and @kept is deleted. */
+ * delete the oldest of the other kept states. 
+ * Return: 0; -ENOENT if there is no such directory, and @kept is deleted; another -errno, for example for
+ * a mount point, and both stay. */
 int kept_state_finish(const char *state_dir, const char *kept, struct sw_err *err);
+
+/** kept_state_keep_in_place() - instead of kept_state_begin(), rename identity.pb and node.pb to
+ * identity.left and node.left. That needs no new inode. Return: false if they have kept their names. */
+bool kept_state_keep_in_place(const char *state_dir);
+/** kept_state_delete_in_place() - delete those two files, if they exist. */
+void kept_state_delete_in_place(const char *state_dir);
 
 #endif

@@ -104,6 +104,37 @@ static void failure_leaves_no_keys_behind(void **state)
     assert_false(exists("left/19700101T000000Z"));
 }
 
+static void state_that_cannot_be_moved_stays_with_its_keys(void **state)
+{
+    SW_CLEANUP(sw_free_ptr) char *kept = NULL;
+
+    (void)state;
+    assert_int_equal(mkdir(in_dir("manager"), 0700), 0);
+    put("identity.pb", "sealed");
+    put("node.pb", "node");
+    assert_int_equal(kept_state_begin(dir, 0, &kept, &err), 0);
+    put("left/19700101T000000Z/manager", "makes the rename fail");
+    assert_int_equal(kept_state_finish(dir, kept, &err), -ENOTDIR);
+    assert_true(exists("manager") && exists("left/19700101T000000Z/identity.pb"));
+}
+
+static void keys_are_renamed_if_no_directory_can_be_created(void **state)
+{
+    char *kept = NULL;
+
+    (void)state;
+    put("left", "not a directory");
+    put("identity.pb", "sealed");
+    assert_false(kept_state_keep_in_place(dir));
+    assert_true(exists("identity.pb"));
+    put("node.pb", "node");
+    assert_true(kept_state_begin(dir, 0, &kept, &err) < 0);
+    assert_true(kept_state_keep_in_place(dir));
+    assert_true(exists("identity.left") && exists("node.left") && !exists("identity.pb"));
+    kept_state_delete_in_place(dir);
+    assert_false(exists("identity.left") || exists("node.left"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -112,6 +143,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(three_states_are_kept_even_if_the_clock_goes_back, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(failure_leaves_no_keys_behind, setup, teardown),
+        cmocka_unit_test_setup_teardown(state_that_cannot_be_moved_stays_with_its_keys, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(keys_are_renamed_if_no_directory_can_be_created, setup,
+                                        teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
