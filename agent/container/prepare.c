@@ -24,6 +24,8 @@ int ctr_make_volumes(const struct ctr *ctr, const Swarm__V1__ContainerSpec *c, c
     size_t n = spec_volumes(s, &dirs);
     int r = 0;
 
+    if (ctr->table->o.volumes != NULL && ctr_take_volumes(ctr, c, err) < 0)
+        return err->code;
     if (ctr->table->o.volumes != NULL)
         r = volumes_provide(ctr->table->o.volumes, c, err);
     for (size_t i = 0; r == 0 && i < n; i++)

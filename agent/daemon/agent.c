@@ -585,9 +585,9 @@ static void store_writer(void *arg, const Swarm__V1__VolumeClaim *claim)
     volume_store_writer(((struct agent *)arg)->volumes, claim);
 }
 
-static void keep_anonymous_volumes(void *arg, const struct worker_task *t)
+static int keep_anonymous_volumes(void *arg, const struct worker_task *t, struct sw_err *err)
 {
-    task_mounts_keep(((struct agent *)arg)->mounts, t);
+    return task_mounts_keep(((struct agent *)arg)->mounts, t, err);
 }
 
 static void report_kept_volumes(void *arg, const Swarm__V1__ServicePaths *paths)

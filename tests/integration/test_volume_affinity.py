@@ -148,3 +148,14 @@ def test_data_in_the_volume_of_an_image_is_reported_and_outlasts_its_task(lab):
         swarm(lab, "update", "--task-history-limit", "5")
         lab.docker("service", "rm", "pg", "untouched", check=False)
     wait_for("the kept volume to be deleted", lambda: not anonymous(), every=0.3)
+
+    try:
+        lab.docker("service", "create", "--name", "pg", *common)
+        lab.wait_running("pg", 1)
+        swarm(lab, "service", "exec", "-T", "pg", "sh", "-c", "echo named >/data/db/rows")
+        (name,) = anonymous()
+        replace_task("--mount-add", f"source={name},target=/data/db")
+        wait_content(lab, "pg", "/data/db/rows", "named\n")
+    finally:
+        lab.docker("service", "rm", "pg", check=False)
+    wait_for("the removal", lambda: swarm(lab, "volume", "rm", name, node=2, check=False).returncode == 0, every=0.3)

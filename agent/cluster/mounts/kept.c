@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/cluster/mounts/kept.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
@@ -73,31 +74,49 @@ static bool is_known_empty(const struct place *p)
     return first.content == MOUNT_CONTENT(EMPTY);
 }
 
-void kept_take(struct place *p, struct volumes *volumes)
+static void rename_place(struct sw_map *places, struct place *p, const char *name)
+{
+    log_warn("anonymous volume was kept under another name volume=%s name=%s service=%s", p->volume,
+             name, p->mount->service);
+    (void)sw_strmap_del(places, p->key);
+    sw_free(p->key);
+    sw_free(p->volume);
+    p->key = sw_strdup(name);
+    p->volume = sw_strdup(name);
+    sw_strmap_set(places, p->key, p);
+}
+
+int kept_take(struct sw_map *places, struct place *p, struct volumes *volumes, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *dir = beside(p->path, "");
+    char name[VOLUME_RANDOM_BYTES];
     const struct local_volume *v;
-    struct sw_err err;
-    bool known;
+    struct sw_err failure;
+    int r;
 
-    /* A container with --volumes-from inherits the volume. */
-    if (p->kept || is_known_empty(p) || volume_users(volumes, p->volume, &known) > 0)
-        return;
+    /* The directory is gone if a container with --volumes-from has inherited it. */
+    if (p->kept || (access(dir, F_OK) < 0 && errno == ENOENT) || is_known_empty(p))
+        return 0;
     write_record(p);
-    if (volume_take(volumes, p->volume, dir, &err) < 0) {
-        log_warn("cannot keep an anonymous volume volume=%s service=%s error=\"%s\"", p->volume,
-                 p->mount->service, err.msg);
-        return;
+    r = volume_take(volumes, p->volume, dir, &failure);
+    if (r == -EEXIST) {
+        r = volume_take(volumes, volume_random_name(name), dir, &failure);
+        if (r == 0)
+            rename_place(places, p, name);
     }
+    if (r < 0)
+        return sw_err_set(err, r, "cannot keep the anonymous volume %.12s of service %s: %s",
+                          p->volume, p->mount->service, failure.msg);
     v = local_volume_find(volumes, p->volume);
     if (v == NULL)
-        return;
+        return 0;
     sw_free(p->path);
     p->path = sw_strdup(v->path);
     p->kept = true;
     local_volume_set_kept(volumes, p->volume, true);
     if (!p->examined)
         scanner_forget(p); /* its thread has the former path */
+    return 0;
 }
 
 void kept_give_up(struct place *p, struct volumes *volumes)

@@ -6,13 +6,14 @@
 
 #include "agent/cluster/mounts/place.h"
 
+struct sw_err;
 struct volumes;
 
 /** kept_load() - add a place for each volume that an earlier process has kept. */
 void kept_load(struct sw_map *places, struct volumes *volumes);
 /** kept_take() - move the volume @p out of its container's directory, unless it is known to be empty.
- * A failure is logged. */
-void kept_take(struct place *p, struct volumes *volumes);
+ * It gets a new name if the node has a volume of its own name. Return: 0; -errno, and it was not moved. */
+int kept_take(struct sw_map *places, struct place *p, struct volumes *volumes, struct sw_err *err);
 /** kept_give_up() - make the kept volume @p an ordinary one. The next update removes the place. */
 void kept_give_up(struct place *p, struct volumes *volumes);
 /** kept_trim() - delete the kept volumes that are empty, beyond the limit, or of a path in @released,

@@ -205,10 +205,10 @@ void task_mounts_start(struct task_mounts *m, struct worker *w)
 
 /* ---- kept volumes ---------------------------------------------------------------------------- */
 
-void task_mounts_keep(struct task_mounts *m, const struct worker_task *t)
+int task_mounts_keep(struct task_mounts *m, const struct worker_task *t, struct sw_err *err)
 {
-    task_places_keep(&m->finder, t);
     task_mounts_refresh(m);
+    return task_places_keep(&m->finder, t, err);
 }
 
 void task_mounts_release(struct task_mounts *m, const Swarm__V1__ServicePaths *paths,

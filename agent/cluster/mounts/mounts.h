@@ -10,6 +10,7 @@
 #include "swarm/v1/objects.pb-c.h"
 
 struct image_store;
+struct sw_err;
 struct task_mounts; /* opaque */
 struct uv_loop_s;
 struct volumes;
@@ -37,7 +38,7 @@ void task_mounts_start(struct task_mounts *m, struct worker *w);
 /** task_mounts_refresh() - a task or a volume has changed; look at all of them soon. @m may be NULL. */
 void task_mounts_refresh(struct task_mounts *m);
 /** task_mounts_keep() - implements worker_options.before_removal. */
-void task_mounts_keep(struct task_mounts *m, const struct worker_task *t);
+int task_mounts_keep(struct task_mounts *m, const struct worker_task *t, struct sw_err *err);
 /** task_mounts_describe() - add `mounts` and the contents of `volumes` to @d, which is complete
  * otherwise. It does no I/O. @m may be NULL. */
 void task_mounts_describe(const struct task_mounts *m, Swarm__V1__NodeDescription *d);

@@ -23,8 +23,8 @@ struct image_volumes {
 struct visit {
     struct task_places *f;
     const struct worker_task *t;
-    int64_t ended_ns; /* 0 if it has not ended */
-    bool keep;
+    int64_t ended_ns;    /* 0 if it has not ended */
+    struct sw_err *keep; /* if not NULL, keep the volumes; its code is set on failure */
 };
 
 static const struct sw_strs *volumes_of_image(struct task_places *f, const char *id)
@@ -131,8 +131,8 @@ static void visit_anonymous(const struct visit *v, const char *target, bool from
         p->mount->ended_ns = v->ended_ns;
         scanner_forget(p);
     }
-    if (v->keep)
-        kept_take(p, v->f->volumes);
+    if (v->keep != NULL)
+        (void)kept_take(v->f->places, p, v->f->volumes, v->keep);
 }
 
 static bool has_mount_at(const Swarm__V1__ContainerSpec *c, const char *target)
@@ -160,7 +160,7 @@ static void visit_mount(const struct visit *v, const Swarm__V1__Mount *m)
         visit_host_path(v, m, data_mount_host_path(m));
 }
 
-static void visit_task(struct task_places *f, const struct worker_task *t, bool keep)
+static void visit_task(struct task_places *f, const struct worker_task *t, struct sw_err *keep)
 {
     struct visit v = { .f = f, .t = t, .keep = keep };
     const struct sw_strs *paths;
@@ -169,7 +169,7 @@ static void visit_task(struct task_places *f, const struct worker_task *t, bool 
         return;
     if (t->status->state > SWARM__V1__TASK_STATE__TASK_RUNNING)
         v.ended_ns = (int64_t)t->status->timestamp_ns;
-    if (keep && v.ended_ns == 0)
+    if (keep != NULL && v.ended_ns == 0)
         v.ended_ns = sw_now_ns();
     for (size_t i = 0; i < t->spec->container->n_mounts; i++)
         visit_mount(&v, t->spec->container->mounts[i]);
@@ -182,10 +182,15 @@ static void visit_task(struct task_places *f, const struct worker_task *t, bool 
 
 void task_places_list(struct task_places *f, const struct worker_task *t)
 {
-    visit_task(f, t, false);
+    visit_task(f, t, NULL);
 }
 
-void task_places_keep(struct task_places *f, const struct worker_task *t)
+int task_places_keep(struct task_places *f, const struct worker_task *t, struct sw_err *err)
 {
-    visit_task(f, t, true);
+    struct sw_err failure = { 0 };
+
+    visit_task(f, t, &failure);
+    if (failure.code < 0)
+        *err = failure;
+    return failure.code;
 }

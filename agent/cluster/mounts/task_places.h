@@ -7,6 +7,7 @@
 #include "agent/cluster/mounts/place.h"
 
 struct image_store;
+struct sw_err;
 struct volumes;
 struct worker_task;
 
@@ -19,8 +20,9 @@ struct task_places {
 
 /** task_places_list() - add or update the places of @t, and mark them as listed. */
 void task_places_list(struct task_places *f, const struct worker_task *t);
-/** task_places_keep() - the container of @t is about to be removed: keep its anonymous volumes. */
-void task_places_keep(struct task_places *f, const struct worker_task *t);
+/** task_places_keep() - the container of @t is about to be removed: keep its anonymous volumes.
+ * Return: 0; -errno if one is still in the bundle. */
+int task_places_keep(struct task_places *f, const struct worker_task *t, struct sw_err *err);
 /** task_places_trim_cache() - forget the images that no task has had since the last call. After two
  * calls in a row, the cache holds no memory. */
 void task_places_trim_cache(struct task_places *f);

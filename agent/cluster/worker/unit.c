@@ -22,8 +22,8 @@ static void on_answer(void *arg)
         task_on_prepared(u->task, u->refusal.code, &u->refusal);
     if ((ops & SW_BIT(CTR_STOP)) != 0)
         task_on_stopped(u->task, 0, NULL);
-    if ((ops & SW_BIT(CTR_REMOVE)) != 0)
-        task_on_removed(u->task, 0, NULL);
+    if ((ops & SW_BIT(CTR_REMOVE)) != 0) /* a container remains if its volumes could not be kept */
+        task_on_removed(u->task, u->ctr != NULL ? SW_E_UNAVAILABLE : 0, NULL);
     unit_run(u);
 }
 

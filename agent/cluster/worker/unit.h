@@ -107,6 +107,9 @@ void unit_reloaded(struct unit *u);
 void unit_serve_requests(struct unit *u);
 /** unit_cancel_requests() - fail the remaining requests, before the unit is freed. */
 void unit_cancel_requests(struct unit *u);
+/** unit_keep_volumes() - move the anonymous volumes that are still wanted out of the bundle.
+ * Return: 0; < 0 if the container must not be removed. */
+int unit_keep_volumes(const struct unit *u, struct sw_err *err);
 /** unit_remove_ctr() - ctr_remove(), unless that is already in progress. */
 void unit_remove_ctr(struct unit *u);
 

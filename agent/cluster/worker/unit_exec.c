@@ -7,6 +7,7 @@
 #include "agent/container/policy.h"
 #include "agent/https/proxy/container.h"
 #include "common/base/time.h"
+#include "common/log/log.h"
 #include "proto/pb.h"
 
 /* ---- operations ------------------------------------------------------------------------------ */
@@ -66,14 +67,17 @@ static void stop(void *arg, struct task *t, int64_t grace_ns)
 static void remove_ctr(void *arg, struct task *t)
 {
     struct unit *u = arg;
+    struct sw_err err;
 
     (void)t;
-    if (u->ctr != NULL && !u->removing)
-        unit_visit(u, u->w->o.before_removal, u->w->o.arg);
-    if (u->ctr != NULL)
-        unit_remove_ctr(u);
-    else
+    if (u->ctr != NULL && !u->removing && unit_keep_volumes(u, &err) < 0) {
+        log_warn("container of an ended task is not removed yet: %s", err.msg);
         unit_answer(u, CTR_REMOVE);
+    } else if (u->ctr != NULL) {
+        unit_remove_ctr(u);
+    } else {
+        unit_answer(u, CTR_REMOVE);
+    }
 }
 
 static void report(void *arg, struct task *t, const Swarm__V1__TaskStatus *status)

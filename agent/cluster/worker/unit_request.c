@@ -39,6 +39,29 @@ static void on_deadline(void *arg)
     answer(arg, &err);
 }
 
+struct keeping {
+    const struct worker_options *o;
+    int result;
+    struct sw_err *err;
+};
+
+static void call_before_removal(void *arg, const struct worker_task *t)
+{
+    struct keeping *k = arg;
+
+    k->result = k->o->before_removal(k->o->arg, t, k->err);
+}
+
+int unit_keep_volumes(const struct unit *u, struct sw_err *err)
+{
+    /* Containers with --volumes-from inherit theirs first. */
+    struct keeping k = { &u->w->o, ctr_keep_volumes(u->ctr, false, err), err };
+
+    if (k.result == 0 && k.o->before_removal != NULL)
+        unit_visit(u, call_before_removal, &k);
+    return k.result;
+}
+
 void unit_remove_ctr(struct unit *u)
 {
     if (!u->removing)
@@ -50,9 +73,8 @@ static void begin_removal(struct unit *u, struct pending *p)
 {
     struct sw_err err;
 
-    if (!p->r.volumes)
-        unit_visit(u, u->w->o.before_removal, u->w->o.arg);
-    if (!p->r.volumes && ctr_keep_volumes(u->ctr, true, &err) < 0) {
+    if (!p->r.volumes &&
+        (unit_keep_volumes(u, &err) < 0 || ctr_keep_volumes(u->ctr, true, &err) < 0)) {
         answer(p, &err);
         return;
     }

@@ -52,8 +52,9 @@ struct worker_options {
     /** store_writer() - a container with @claim (borrowed) has started. May be NULL. */
     void (*store_writer)(void *arg, const Swarm__V1__VolumeClaim *claim);
     /** before_removal() - the container of @t has ended, and is about to be removed with the anonymous
-     * volumes that are still in its bundle. It is not called for "rm -v". May be NULL. */
-    void (*before_removal)(void *arg, const struct worker_task *t);
+     * volumes that are still in its bundle. It is not called for "rm -v". May be NULL.
+     * Return: 0; < 0 if the container must stay. */
+    int (*before_removal)(void *arg, const struct worker_task *t, struct sw_err *err);
     void *arg;
 };
 

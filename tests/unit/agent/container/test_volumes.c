@@ -8,6 +8,7 @@
 #include <uv.h>
 
 #include "agent/container/ctr.h"
+#include "agent/container/spec/anonymous.h"
 #include "agent/volume/local.h"
 #include "agent/volume/volume.h"
 #include "common/io/file.h"
@@ -249,6 +250,28 @@ static void volume_does_not_move_to_a_container_being_removed(void **state)
     }
 }
 
+/* "docker service update --mount-add source=ANONYMOUS,target=/data" */
+static void task_gets_the_anonymous_volume_that_it_names(void **state)
+{
+    struct world *w = begin(state);
+    struct ctr *old = run(w, "");
+    char name[SPEC_ANONYMOUS_BYTES];
+    char path[400];
+    struct sw_err err;
+
+    spec_anonymous_name(w->sandbox[0].id, "/data", name);
+    (void)snprintf(path, sizeof(path), "%s/%s/_data/file", in_bundle(w, 0, "volumes"), name);
+    assert_int_equal(sw_file_write(path, "kept", 4, 0600, &err), 0);
+    ctr_remove(run(w, name));
+    world_settle(w);
+    assert_int_equal(local_volume_remove(w->volumes, name, false, &err), SW_E_CONFLICT);
+    ctr_remove(old);
+    world_settle(w);
+    (void)snprintf(path, sizeof(path), "%s/file", local_volume_find(w->volumes, name)->path);
+    assert_int_equal(access(path, F_OK), 0);
+    end(w);
+}
+
 /* ---- the claims of tasks --------------------------------------------------------------------- */
 
 static Swarm__V1__VolumeClaim claim;
@@ -395,6 +418,27 @@ static void forgotten_task_of_a_restored_store_is_shut_down(void **state)
     end(w);
 }
 
+static void container_stays_until_its_volumes_can_be_kept(void **state)
+{
+    struct world *w = begin_task(state, 0);
+    struct sw_err err;
+
+    assign(w, STATE(READY));
+    assert_int_equal(sw_file_write(in_bundle(w, 0, "volumes"), "x", 1, 0600, &err), 0);
+    worker_assign(w->worker,
+                  &(Swarm__V1__Assignments){ .base.descriptor = &swarm__v1__assignments__descriptor,
+                                             .complete = true });
+    world_settle(w);
+    test_clock_pass(1000);
+    world_settle(w);
+    assert_int_equal(unlink(in_bundle(w, 0, "volumes")), 0);
+    assert_non_null(ctr_table_find(w->ctr_table, w->sandbox[0].id));
+    test_clock_pass(60000);
+    world_settle(w);
+    assert_null(ctr_table_find(w->ctr_table, w->sandbox[0].id));
+    end(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -403,6 +447,8 @@ int main(void)
         WORLD_CASE(anonymous_volume_moves_to_a_container_that_shares_it),
         WORLD_CASE(volume_moved_just_before_a_crash_is_found),
         WORLD_CASE(volume_does_not_move_to_a_container_being_removed),
+        WORLD_CASE(task_gets_the_anonymous_volume_that_it_names),
+        WORLD_CASE(container_stays_until_its_volumes_can_be_kept),
         WORLD_CASE(task_that_expects_a_missing_volume_is_rejected),
         WORLD_CASE(volume_that_is_removed_during_the_pull_is_not_created),
         WORLD_CASE(prepared_task_does_not_start_without_its_volume),

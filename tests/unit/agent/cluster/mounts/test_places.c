@@ -7,6 +7,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 #include <uv.h>
@@ -187,7 +188,7 @@ static void long_report_is_truncated_and_leaves_room_for_the_images(void **state
 static void keep(struct place *p)
 {
     assert_int_equal(sw_dir_make(p->path, 0700, &f.err), 0);
-    kept_take(p, f.volumes);
+    assert_int_equal(kept_take(&f.places, p, f.volumes, &f.err), 0);
     kept_trim(&f.places, f.volumes, NULL);
 }
 
@@ -230,6 +231,41 @@ static void kept_volume_survives_a_restart_until_the_leader_releases_it(void **s
     f.used = "v2";
     kept_trim(&f.places, f.volumes, paths);
     expect_volumes("v2");
+}
+
+static void volume_is_kept_although_a_container_is_about_to_use_its_name(void **state)
+{
+    (void)state;
+    f.used = "v1";
+    keep(add(1, 1, 10, MOUNT_CONTENT(HAS_DATA)));
+    expect_volumes("v1");
+}
+
+static void volume_whose_name_is_taken_is_kept_under_another(void **state)
+{
+    struct place *p = add(1, 1, 10, MOUNT_CONTENT(HAS_DATA));
+    const struct local_volume *v;
+
+    (void)state;
+    assert_int_equal(
+        local_volume_create(f.volumes, &(struct volume_wish){ .name = "v1" }, &v, &f.err), 0);
+    keep(p);
+    assert_true(p->kept);
+    assert_int_equal(local_volumes_count(f.volumes), 2);
+    assert_string_not_equal(p->path, v->path);
+    assert_ptr_equal(sw_strmap_get(&f.places, p->volume), p);
+}
+
+static void failure_to_keep_is_an_error(void **state)
+{
+    SW_CLEANUP(sw_free_ptr) char *volumes = sw_asprintf("%s/volumes", f.root);
+    struct place *p = add(1, 1, 10, MOUNT_CONTENT(HAS_DATA));
+
+    (void)state;
+    assert_int_equal(sw_dir_make(p->path, 0700, &f.err), 0);
+    (void)copy_tree_remove(AT_FDCWD, volumes);
+    assert_true(kept_take(&f.places, p, f.volumes, &f.err) < 0);
+    assert_int_equal(access(p->path, F_OK), 0);
 }
 
 /* ---- the scanner ---- */
@@ -297,6 +333,9 @@ int main(void)
         TEST(long_report_is_truncated_and_leaves_room_for_the_images),
         TEST(volumes_that_were_used_longest_are_kept_with_the_newest),
         TEST(kept_volume_survives_a_restart_until_the_leader_releases_it),
+        TEST(volume_is_kept_although_a_container_is_about_to_use_its_name),
+        TEST(volume_whose_name_is_taken_is_kept_under_another),
+        TEST(failure_to_keep_is_an_error),
         TEST(path_that_hangs_delays_no_other_and_gets_no_second_thread),
     };
 
