@@ -15,12 +15,26 @@ struct kept_volumes {
     struct sw_map reports; /* node key -> ServicePaths, owned */
 };
 
-static bool is_released(const struct view *v, const Swarm__V1__ServicePath *path)
+/* A service that the store lacks was removed only if the store had it. That is certain if it got a task on
+ * the node after both the join and the last restore. The end of a task proves nothing, because the node
+ * ends the tasks that a restored store lacks. */
+static bool was_in_this_store(const struct view *v, uint64_t node,
+                              const Swarm__V1__ServicePath *path)
+{
+    const struct view_node *n = view_node(v, node);
+    const Swarm__V1__Cluster *cluster = view_cluster(v);
+
+    return n != NULL && cluster != NULL && path->created_ns > (int64_t)n->n->meta->created_ns &&
+           path->created_ns > (int64_t)cluster->restored_ns;
+}
+
+static bool is_released(const struct view *v, uint64_t node, const Swarm__V1__ServicePath *path)
 {
     const struct view_service *s = view_as_service(view_by_id(v, VIEW_SERVICE, path->service_id));
     const struct sw_labels labels = service_labels(s != NULL ? s->s->spec : NULL);
 
-    return s == NULL || sw_mount_use(&labels, path->target) == SW_MOUNT_DISPOSABLE;
+    return s == NULL ? was_in_this_store(v, node, path)
+                     : sw_mount_use(&labels, path->target) == SW_MOUNT_DISPOSABLE;
 }
 
 static void *desired(void *arg, uint64_t node)
@@ -31,7 +45,7 @@ static void *desired(void *arg, uint64_t node)
     Swarm__V1__ServicePaths *released = pb_new(&swarm__v1__service_paths__descriptor);
 
     for (size_t i = 0; kept != NULL && i < kept->n_paths; i++) {
-        if (is_released(k->view, kept->paths[i]))
+        if (is_released(k->view, node, kept->paths[i]))
             pb_add(&released->n_paths, &released->paths, pb_clone(kept->paths[i]));
     }
     return released->n_paths > 0 ? sw_steal(released) : NULL;

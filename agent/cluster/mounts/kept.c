@@ -232,12 +232,15 @@ Swarm__V1__ServicePaths *kept_paths(const struct sw_map *places)
     for (size_t i = 0; v[i] != NULL; i++) {
         Swarm__V1__ServicePath *path;
 
-        if (i > 0 && compare_paths(v[i - 1], v[i]) == 0)
-            continue;
-        path = pb_new(&swarm__v1__service_path__descriptor);
-        pb_set_string(&path->service_id, v[i]->mount->service_id);
-        pb_set_string(&path->target, v[i]->mount->target);
-        pb_add(&list->n_paths, &list->paths, path);
+        if (i == 0 || compare_paths(v[i - 1], v[i]) != 0) {
+            path = pb_new(&swarm__v1__service_path__descriptor);
+            pb_set_string(&path->service_id, v[i]->mount->service_id);
+            pb_set_string(&path->target, v[i]->mount->target);
+            pb_add(&list->n_paths, &list->paths, path);
+        }
+        path = list->paths[list->n_paths - 1];
+        if (v[i]->mount->created_ns > path->created_ns)
+            path->created_ns = v[i]->mount->created_ns;
     }
     return list;
 }

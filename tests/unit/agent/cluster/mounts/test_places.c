@@ -224,6 +224,7 @@ static void kept_volume_survives_a_restart_until_the_leader_releases_it(void **s
     paths = kept_paths(&f.places);
     assert_int_equal(paths->n_paths, 1);
     assert_string_equal(paths->paths[0]->target, "/data");
+    assert_int_equal(paths->paths[0]->created_ns, S(10));
     pb_set_string(&paths->paths[0]->service_id, "another");
     kept_trim(&f.places, f.volumes, paths);
     expect_volumes("v1 v2");
