@@ -15,19 +15,24 @@ import sys
 import tarfile
 import time
 
-from helpers.cli import BIN
+from helpers import snapshots
+from helpers.cli import BIN, swarm
 from helpers.lab import Lab, wait_for
 from helpers.own_names import TOP, own_folder
 
 FIRST = "2f81214"  # has no standalone containers, autolock or certificate rotation
 SECOND = "7a342ee"  # has feature level 2: no schedules, autoscaling, service history or alerts
-COMMITS = (FIRST, SECOND, "17b1dbc")  # the versions from which an upgrade is tested
+THIRD = "17b1dbc"  # has feature level 7: no HTTPS, floating addresses or scheduled backups
+FOURTH = "3719a298"  # has feature level 10
+COMMITS = (FIRST, SECOND, THIRD, FOURTH)  # the versions from which an upgrade is tested
+WITH_CLIENT = COMMITS[3:]  # those whose client is built too
 PROGRAMS = ("swarmd", "swarm-manager", "swarm-netd", "swarm-shim", "swarm-unpack", "swarm-logger", "swarm-registry",
             "swarm-tls", "swarm-acme", "swarm-snapshot", "swarm-socket")
 CACHE = os.path.expanduser("~/.cache/swarm-releases")
 TODAYS = BIN
 STATE = "t1-state"  # the lab that wrote a state, unless its seen.json names another; part of paths on disk
 WEBHOOK_PORT = 9001  # on the lab's client host
+FLOATING_ADDRESS = "192.168.150.100"
 STANDALONE_FILES = (("restarting", "/named/file"), ("restarting", "/anonymous/file"), ("restarting", "/file"),
                     ("stopped", "/file"))
 
@@ -70,7 +75,7 @@ def compile_release(commit, source):
     run("cmake", "-S", ".", "-B", "build", "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Debug", "-DCMAKE_C_FLAGS_DEBUG=-O0",
         "-DBUILD_TESTING=OFF", *ccache)
     targets = {line.partition(":")[0] for line in run("ninja", "-C", "build", "-t", "targets", "all").splitlines()}
-    run("ninja", "-C", "build", *targets.intersection(PROGRAMS))
+    run("ninja", "-C", "build", *targets.intersection(PROGRAMS), *(["swarm"] if commit in WITH_CLIENT else []))
     return f"{source}/build/bin"
 
 
@@ -181,6 +186,41 @@ def fill_settings(lab):
                                        "URL": f"http://{lab.ip(250)}:{WEBHOOK_PORT}/topic"})
 
 
+def repository(lab):
+    """The backups are in the node's state directory, so that they are stored with it."""
+    return f"/var/lib/swarm-lab/{lab.name}/1/test-repository"
+
+
+def fill_availability(lab):
+    """Uses features of the levels 8 to 10. The replicated volume has no copies, because a lab has no DRBD."""
+    labels = ("exclusive=true", "lost-volume=5m", "route=shop.test")
+    swarm(lab, "https", "enable")
+    lab.docker("service", "create", "--detach", "--name", "routed", *(f"--label=swarm.{x}" for x in labels), "pause:1")
+    lab.wait_running("routed", 1)
+    swarm(lab, "address", "add", FLOATING_ADDRESS)
+    wait_for("the volume's record", lambda: lab.api("GET", "/nodes/volumes/copies?name=data"))
+    with snapshots.RestServer(lab, snapshots.quick_repository(repository(lab))) as server:
+        snapshots.schedule(lab, server.url, "--keep", "3")
+        snapshots.create(lab)
+    swarm(lab, "volume", "create", "-d", "replicated", "-o", "size=32M", "mirrored")
+
+
+def seen_availability(lab):
+    """What the API shows of those objects, without what a restart changes."""
+    def members(path, *names):
+        return [{name: one[name] for name in names} for one in lab.api("GET", path)]
+
+    with snapshots.RestServer(lab, repository(lab)):
+        backups = [backup["ID"] for backup in snapshots.backups(lab)]
+    return {"copies": members("/nodes/volumes/copies?name=data", "Name", "NodeID", "State", "Services"),
+            "replicated": members("/replicated-volumes", "Name", "ID", "Size"),
+            "addresses": members("/addresses", "Address"),
+            "routes": members("/routes", "Name", "ServiceName"),
+            "ca": lab.api("GET", "/certificates/ca")["Certificate"],
+            "schedule": {name: snapshots.status(lab)[name] for name in ("Repository", "Cron", "Keep")},
+            "backups": backups}
+
+
 def seen_records(lab):
     """The webhooks, a service's history and the audit log's lines for created services."""
     return {"alerts": [{k: hook[k] for k in ("Name", "Type", "CreatedAt")} for hook in lab.api("GET", "/alerts")],
@@ -223,6 +263,9 @@ def write_state(commit, folder):
             more["standalone"] = seen_standalone(lab)
         if commit not in (FIRST, SECOND):
             fill_settings(lab)
+            if commit != THIRD:
+                fill_availability(lab)
+                more["availability"] = seen_availability(lab)
             more["records"] = seen_records(lab)
         with open(state + "/seen.json", "w") as f:
             json.dump({"now": int(time.time()), **seen(lab), **more}, f)

@@ -171,7 +171,7 @@ def test_no_task_is_lost_in_an_upgrade(cluster, commit):
     wait_for("the name that the other had", lambda: lab.api("GET", "/distribution/early:1/json", node=2))
 
 
-@pytest.mark.parametrize("commit", earlier.COMMITS[2:])
+@pytest.mark.parametrize("commit", [earlier.THIRD])
 def test_no_request_fails_while_the_nftables_rules_are_adopted(cluster, commit):
     lab = cluster
     lab.api("POST", "/networks/create", {"Name": "inner", "Driver": "overlay"})
@@ -551,7 +551,7 @@ def saved_tables_name(lab, node, other):
     return False
 
 
-@pytest.mark.parametrize("commit", earlier.COMMITS[-1:])
+@pytest.mark.parametrize("commit", [earlier.THIRD])
 def test_earlier_workers_run_routed_tasks_but_no_proxy(mixed, commit):
     https = Https(mixed)
     https.swarm("node", "update", "--label-add", "swarm.https=true", "node2")
@@ -562,7 +562,7 @@ def test_earlier_workers_run_routed_tasks_but_no_proxy(mixed, commit):
     assert [mixed.number_of(t["NodeID"]) for t in mixed.tasks("swarm-proxy")] == [1]
 
 
-@pytest.mark.parametrize("commit", earlier.COMMITS[-1:])
+@pytest.mark.parametrize("commit", [earlier.THIRD])
 def test_backup_is_partial_until_the_workers_are_upgraded(mixed, commit, tmp_path):
     (snapshots.make_volume(mixed, 2, "db") / "table").write_text("rows")
     snapshots.schedule(mixed, snapshots.quick_repository(tmp_path / "repository"))
@@ -578,8 +578,8 @@ def test_backup_is_partial_until_the_workers_are_upgraded(mixed, commit, tmp_pat
     assert [(v["Hostname"], v["Name"]) for v in snapshots.manifest(mixed)["Volumes"]] == [("node2", "db")]
 
 
-@pytest.mark.parametrize("commit", earlier.COMMITS[-1:])
-def test_features_of_levels_10_and_11_name_the_manager_to_upgrade(mixed, commit, tmp_path):
+@pytest.mark.parametrize("commit", [earlier.THIRD])
+def test_features_of_level_10_name_the_manager_to_upgrade(mixed, commit, tmp_path):
     mixed.docker("node", "promote", "node2")
     wait_for("the manager", lambda: "Reachable" in swarm(mixed, "node", "ls", check=False).stdout, 60)
     for command in (("https", "enable"), ("address", "add", "192.168.150.100"),
@@ -587,8 +587,41 @@ def test_features_of_levels_10_and_11_name_the_manager_to_upgrade(mixed, commit,
         r = swarm(mixed, *command, check=False)
         assert r.returncode == 1 and "level 10" in r.stderr and "node2" in r.stderr, r.stderr
     assert not (tmp_path / "repository").exists()
+
+
+@pytest.mark.parametrize("commit", [earlier.THIRD, earlier.FOURTH])
+def test_feature_of_level_11_names_the_manager_to_upgrade(mixed, commit):
+    mixed.docker("node", "promote", "node2")
+    wait_for("the manager", lambda: "Reachable" in swarm(mixed, "node", "ls", check=False).stdout, 60)
     r = swarm(mixed, "alert", "add", "--type", "heartbeat", "alive", "http://192.168.150.250/", check=False)
     assert r.returncode == 1 and "level 11" in r.stderr and "node2" in r.stderr, r.stderr
+
+
+@pytest.mark.parametrize("commit", earlier.COMMITS[3:])
+def test_features_of_level_10_work_on_earlier_workers(mixed, build, commit, tmp_path):
+    def earlier_client(*args):
+        return subprocess.check_output([f"{build(commit)}/swarm", "-H", "unix://" + mixed.sock(1), *args], text=True,
+                                       timeout=90, stdin=subprocess.DEVNULL)
+
+    https = Https(mixed, address=earlier.FLOATING_ADDRESS)
+    earlier_client("node", "update", "--label-add", "swarm.https=true", "node2")
+    earlier_client("https", "enable")
+    earlier_client("address", "add", "--constraint", "node.hostname==node3", earlier.FLOATING_ADDRESS)
+    https.create("shop", "--route", "shop.test")
+    https.expect("shop.test", "shop")
+    wait_for("the proxy on node2", lambda: 2 in [mixed.number_of(t["NodeID"]) for t in mixed.running("swarm-proxy")])
+    assert "shop.test" in earlier_client("route", "ls")
+
+    (snapshots.make_volume(mixed, 2, "db") / "table").write_text("rows")
+    repository = snapshots.quick_repository(tmp_path / "repository")
+    snapshots.schedule(mixed, repository)
+    wait_for("the volume", lambda: mixed.api("GET", "/nodes/volumes/locate?name=node2/db")["Reported"])
+    for source, target in (2, 1), (1, 3):
+        earlier_client("volume", "move", f"node{source}/db", f"node{target}")
+    earlier_client("snapshot", "create")
+    manifest = snapshots.manifest(mixed)
+    saved, = (v for v in manifest["Volumes"] if v["Hostname"] == "node3")
+    assert manifest["Complete"] and snapshots.files_of(repository, saved) == {"table": b"rows"}
 
 
 @pytest.mark.parametrize("commit", [earlier.SECOND])

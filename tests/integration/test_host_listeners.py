@@ -38,6 +38,7 @@ def reboot(lab):
 
 @pytest.mark.parametrize("commit", earlier.COMMITS)
 def test_ports_stay_with_their_owners_through_an_upgrade_and_reboots(lab, commit, request):
+    owner = "task" if commit in (earlier.FIRST, earlier.SECOND, earlier.THIRD) else "host"
     folder = own_folder("listeners")
     request.addfinalizer(lambda: shutil.rmtree(folder))
     lab.env["SWARM_BIN"] = earlier.build(commit, folder)
@@ -45,7 +46,8 @@ def test_ports_stay_with_their_owners_through_an_upgrade_and_reboots(lab, commit
     lab.images("busybox")
     with HostListener(lab, 1, "::", 8101):
         publish(lab, "old", 8101)
-        expect(lab, 1, lab.ip(1), 8101, "task")
+        lab.wait_running("old", 1)
+        expect(lab, 1, lab.ip(1), 8101, owner)
         wait_for("the saved table", lambda: subprocess.run(
             ["grep", "-rq", "old", f"/var/lib/swarm-lab/{lab.name}/1/net"], timeout=30).returncode == 0)
         lab.run("kill", 1, "swarmd")
@@ -55,12 +57,12 @@ def test_ports_stay_with_their_owners_through_an_upgrade_and_reboots(lab, commit
         with HostListener(lab, 1, lab.ip(1), 8102):
             publish(lab, "new", 8102)
             expect(lab, 1, "127.0.0.1", 8102, "task")
-            assert [ask(lab, 1, lab.ip(1), port) for port in (8101, 8102)] == ["task", "host"]
+            assert [ask(lab, 1, lab.ip(1), port) for port in (8101, 8102)] == [owner, "host"]
         reboot(lab)
         expect(lab, 1, lab.ip(1), 8102, "task")
         with HostListener(lab, 1, lab.ip(1), 8102):
             expect(lab, 1, lab.ip(1), 8102, "host")
-        expect(lab, 1, lab.ip(1), 8101, "task")
+        expect(lab, 1, lab.ip(1), 8101, owner)
         assert ask(lab, 1, "::1", 8101) == "host"
 
 

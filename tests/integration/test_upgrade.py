@@ -10,6 +10,7 @@ import pytest
 
 from helpers import earlier
 from helpers.clocks import Clocks
+from helpers.floating_addresses import ip
 from helpers.lab import TOP, Lab, wait_for
 from helpers.registry_habits import PROFILES, HabitRegistry
 from helpers.webhooks import serve
@@ -131,11 +132,15 @@ def test_old_state_directory_opens_without_loss(opened, commit):
         check_standalone_state(lab, then.pop("standalone"))
         wait_for("the same tasks with new processes", lambda: set(then["tasks"]) == {
             t["ID"] for t in lab.running("steady") if lab.container_pid(t, 1) == t["Status"]["ContainerStatus"]["PID"]})
-    records = then.pop("records", None)
+    records, availability = then.pop("records", None), then.pop("availability", None)
     assert missing(then, earlier.seen(lab)) == []
     if commit not in (earlier.FIRST, earlier.SECOND):
         assert missing(records, earlier.seen_records(lab)) == []
         check_settings_take_effect(lab)
+    if commit not in (earlier.FIRST, earlier.SECOND, earlier.THIRD):
+        assert missing(availability, earlier.seen_availability(lab)) == []
+        wait_for("the floating address", lambda: f" {earlier.FLOATING_ADDRESS}/" in ip(lab, 1, "address"))
+        wait_for("the proxy", lambda: lab.running("swarm-proxy"))
     lab.docker("service", "update", "--detach", "--replicas", "1", "keyed")  # created before tasks supported secrets
     keyed = f"/proc/{lab.container_pid(lab.wait_running('keyed', 1)[0], 1)}/root"
     steady = f"/proc/{lab.container_pid(lab.running('steady')[0], 1)}/root"
