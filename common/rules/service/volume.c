@@ -1,16 +1,33 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "common/rules/service/volume.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 #include "common/base/time.h"
 
-#define LOST_MAX_NS (SW_NS_PER_S * 86400 * 366)
+#define DAY_NS      (SW_NS_PER_S * 86400)
+#define LOST_MAX_NS (DAY_NS * 366)
 
-static bool parse_duration(const char *value, int64_t *ns)
+/* Go's syntax, which has no days. */
+static bool parse_hours(const char *value, int64_t *ns)
 {
     return sw_duration_parse(value, ns) && *ns >= 0 && *ns <= LOST_MAX_NS;
+}
+
+/* "2d" or "1d12h". A day has 24 hours. */
+static bool parse_days(const char *value, int64_t *ns)
+{
+    const size_t digits = strspn(value, "0123456789");
+    int64_t rest = 0;
+
+    if (digits == 0 || digits > 3 || value[digits] != 'd')
+        return false;
+    if (value[digits + 1] != '\0' && !parse_hours(&value[digits + 1], &rest))
+        return false;
+    *ns = strtol(value, NULL, 10) * DAY_NS + rest;
+    return *ns <= LOST_MAX_NS;
 }
 
 int sw_lost_volume_check(const struct sw_labels *l, struct sw_label label, struct sw_label_err *e)
@@ -21,7 +38,7 @@ int sw_lost_volume_check(const struct sw_labels *l, struct sw_label label, struc
         return 0;
     return sw_label_fail(
         e, label.key,
-        "must be new or wait, not \"%.64s\" (or a duration such as 30m or 48h, up to 8784h)",
+        "must be new or wait, not \"%.64s\" (or a duration such as 30m or 2d, up to 366d)",
         label.value);
 }
 
@@ -33,7 +50,7 @@ int64_t sw_lost_volume_ns(const char *value)
         value = sw_setting_find(SW_LABEL_LOST_VOLUME)->default_value;
     if (strcasecmp(value, "new") == 0)
         return 0;
-    return parse_duration(value, &ns) ? ns : SW_LOST_VOLUME_WAIT;
+    return parse_hours(value, &ns) || parse_days(value, &ns) ? ns : SW_LOST_VOLUME_WAIT;
 }
 
 enum sw_level sw_lost_volume_level(const char *value)
@@ -42,7 +59,7 @@ enum sw_level sw_lost_volume_level(const char *value)
 
     if (value == NULL)
         return SW_LEVEL_FIRST;
-    if (parse_duration(value, &ns))
+    if (parse_hours(value, &ns)) /* days were accepted before they were understood */
         return SW_LEVEL_DATA;
     return strcasecmp(value, "wait") == 0 ? SW_LEVEL_ROTATION : SW_LEVEL_FIRST;
 }

@@ -101,9 +101,11 @@ static int parse(const struct sw_setting *s, struct sw_label l, int64_t *out,
     case SW_SETTING_CHOICE:
         return parse_choice(s, l, out, e);
     case SW_SETTING_BOOL:
-        if (sw_bool_parse(l.value, SW_BOOL_WORDS, &on) < 0)
-            return sw_label_fail(e, l.key, "must be true or false, not \"%.64s\"", l.value);
-        break;
+        if (sw_bool_parse(l.value, SW_BOOL_WORDS, &on) == 0)
+            break;
+        if (s->choices != NULL) /* its own words for false and true */
+            return parse_choice(s, l, out, e);
+        return sw_label_fail(e, l.key, "must be true or false, not \"%.64s\"", l.value);
     case SW_SETTING_TEXT:
     case SW_SETTING_LIST:
         break;
@@ -168,6 +170,10 @@ bool sw_setting_needs_level(const struct sw_setting *s, const struct sw_labels *
 
         if (!matches(s, label.key) || is_same_value(s, label.value, NULL) ||
             sw_setting_check(l, label, &ignored) < 0)
+            continue;
+        /* Earlier releases accept "true" in place of the word, and ignore it. */
+        if (s->type == SW_SETTING_BOOL && s->choices != NULL &&
+            strcmp(label.value, s->choices[1]) != 0)
             continue;
         old = (struct sw_label){ label.key, sw_label_get(was, label.key) };
         if (!is_same_value(s, label.value, old.value) || sw_setting_check(was, old, &ignored) < 0)

@@ -113,7 +113,7 @@
           "How long a task waits for the node with its data (\"new\", \"wait\" or a duration)",    \
           SERVICE(ROTATION), .level_rule = SW_LEVEL_RULE_DERIVED, .check = sw_lost_volume_check,   \
           .safe_value = "wait", .if_invalid = "tasks wait for their volumes")                      \
-    LABEL("swarm.drain-volume", CHOICE, "leave",                                                   \
+    LABEL("swarm.drain-volume", BOOL, "leave",                                                     \
           "What a drain does with local volumes; new clusters default to \"move\"",                \
           SERVICE(OPERATIONS), CHOICES("leave", "move"), .check = sw_drain_volume_check)           \
     LABEL("swarm.mount.*", CHOICE, NULL,                                                           \

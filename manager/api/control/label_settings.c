@@ -84,6 +84,31 @@ static bool has_schedule_syntax(const struct sw_labels *l)
     return sw_cron_parse(l, &cron, &ignored) == 0 && cron.level >= schedule_syntax.level;
 }
 
+/* Earlier releases accept these values as invalid ones, so they are not refused. */
+static void warn_of_volume_syntax(const struct view *v, const struct sw_labels *labels,
+                                  struct sw_strs *warnings)
+{
+    static const struct level_feature days = { SW_LABEL_LOST_VOLUME " in days", SW_LEVEL_MOUNTS,
+                                               false };
+    static const struct level_feature word = { SW_LABEL_DRAIN_VOLUME "=true", SW_LEVEL_MOUNTS,
+                                               false };
+    const char *lost = sw_label_get(labels, SW_LABEL_LOST_VOLUME);
+    const char *drain = sw_label_get(labels, SW_LABEL_DRAIN_VOLUME);
+    struct sw_err why;
+
+    if (lost != NULL && strchr(lost, 'd') != NULL &&
+        sw_lost_volume_ns(lost) != SW_LOST_VOLUME_WAIT && level_check(v, &days, &why) < 0)
+        sw_strs_take(
+            warnings,
+            sw_asprintf("label %s; an earlier leader waits without a limit, so write hours",
+                        why.msg));
+    if (drain != NULL && strcmp(drain, "move") != 0 && sw_drain_moves_volumes(labels) &&
+        level_check(v, &word, &why) < 0)
+        sw_strs_take(
+            warnings,
+            sw_asprintf("label %s; an earlier leader ignores it, so write \"move\"", why.msg));
+}
+
 void label_settings_warn_of_level(const struct view *v, const struct sw_labels *labels,
                                   struct sw_strs *warnings)
 {
@@ -97,6 +122,7 @@ void label_settings_warn_of_level(const struct view *v, const struct sw_labels *
             level_check(v, &feature, &why) < 0)
             sw_strs_take(warnings, sw_asprintf("label %s; an earlier leader ignores it", why.msg));
     }
+    warn_of_volume_syntax(v, labels, warnings);
     if (has_schedule_syntax(labels) && level_check(v, &schedule_syntax, &why) < 0)
         sw_strs_take(warnings, sw_asprintf("%s; an earlier leader does not run the job", why.msg));
 }

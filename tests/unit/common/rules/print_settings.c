@@ -23,9 +23,11 @@ static void print_type(const struct sw_setting *s)
         sw_duration_format(s->min, min);
         sw_duration_format(s->max, max);
         printf("%s to %s", min, max);
-    } else if (s->type == SW_SETTING_CHOICE) {
+    } else if (s->choices != NULL) {
         for (size_t i = 0; s->choices[i] != NULL; i++)
             printf("%s`%s`", i > 0 ? ", " : "", s->choices[i]);
+        if (s->type == SW_SETTING_BOOL)
+            printf(" (or `false`, `true`)");
     } else {
         printf("%s", names[s->type]);
     }

@@ -9,6 +9,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/base/time.h"
 #include "common/rules/service/depends_on.h"
 #include "common/rules/service/volume.h"
 #include "tests/unit/common/rules/first_warning.h"
@@ -42,6 +43,28 @@ static void expect_warning(struct sw_labels l, const char *part)
         fail_msg("%s: got '%s', want '%s'", l.at(l.source, 0).key, e.err.msg, part);
 }
 
+static void volume_labels_accept_days_and_booleans_without_a_level(void **state)
+{
+    static const char *const invalid[] = { "d", "1dd", "1d-1h", "-1d", "1.5d", "367d", "366d1s" };
+    const int64_t hour_ns = 3600 * SW_NS_PER_S;
+    struct sw_labels none = LABELS({ "a", "b" });
+    struct sw_labels yes = LABELS({ "swarm.drain-volume", "true" });
+    struct sw_labels no = LABELS({ "swarm.drain-volume", "false" });
+    struct sw_labels move = LABELS({ "swarm.drain-volume", "move" });
+    const struct sw_setting *drain = sw_setting_find("swarm.drain-volume");
+
+    (void)state;
+    assert_int_equal(sw_lost_volume_ns("1d"), 24 * hour_ns);
+    assert_int_equal(sw_lost_volume_ns("2d12h"), 60 * hour_ns);
+    assert_int_equal(sw_lost_volume_level("1d"), SW_LEVEL_FIRST);
+    for (size_t i = 0; i < SW_ARRAY_LEN(invalid); i++)
+        assert_int_equal(sw_lost_volume_ns(invalid[i]), SW_LOST_VOLUME_WAIT);
+    assert_true(sw_drain_moves_volumes(&yes));
+    assert_false(sw_drain_moves_volumes(&no));
+    assert_false(sw_setting_needs_level(drain, &yes, &none));
+    assert_true(sw_setting_needs_level(drain, &move, &none));
+}
+
 static void invalid_value_gets_a_warning_with_its_consequence(void **state)
 {
     static const char *const cases[][3] = {
@@ -49,7 +72,7 @@ static void invalid_value_gets_a_warning_with_its_consequence(void **state)
         { "swarm.depends-on", "a,WEB", "label swarm.depends-on: dependency cycle: web -> web" },
         { "swarm.depends-on", "a:ready", "unexpected \"ready\" after a" },
         { "swarm.lost-volume", "weight",
-          "new or wait, not \"weight\" (or a duration such as 30m or 48h, up to 8784h); tasks "
+          "new or wait, not \"weight\" (or a duration such as 30m or 2d, up to 366d); tasks "
           "wait" },
         { "swarm.prefer-local", "\x1b", "must be true or false, not \"\\x1b\"" },
         { "swarm.userns", "true", "must be remap or host" },
@@ -151,6 +174,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(dependencies_have_a_condition_and_may_be_optional),
+        cmocka_unit_test(volume_labels_accept_days_and_booleans_without_a_level),
         cmocka_unit_test(invalid_value_gets_a_warning_with_its_consequence),
         cmocka_unit_test(near_miss_gets_the_right_spelling),
         cmocka_unit_test(group_gets_one_warning_and_other_labels_get_none),
