@@ -382,7 +382,7 @@ static void step_local(struct alerts *a, int64_t now_ms, int64_t *due_ms)
     const Swarm__V1__Alerts *webhooks = a->o.own_webhooks(a->o.arg);
     const Swarm__V1__Alerts *own = a->o.own_state(a->o.arg);
     Swarm__V1__AlertProblem *found[2];
-    struct alert_input in = { now_ms, found, 0, hold_local, a };
+    struct alert_input in = { now_ms, found, 0, hold_local, a, NULL };
     Swarm__V1__Alerts *next = NULL;
 
     if (webhooks == NULL) {

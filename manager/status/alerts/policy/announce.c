@@ -301,6 +301,7 @@ static void include(const struct step *s, struct watched *w, Swarm__V1__AlertMes
 {
     const Swarm__V1__AlertProblem *shown = w->problem;
     Swarm__V1__AlertProblem *copy;
+    const char *loss = NULL;
 
     w->ready_ms = 0;
     w->upcoming = false;
@@ -322,6 +323,10 @@ static void include(const struct step *s, struct watched *w, Swarm__V1__AlertMes
     pb_add(&m->n_problems, &m->problems, copy);
     if (m->event == BEGIN && w->outdated)
         copy->absent_ms = w->absent_ms;
+    if (m->event == END && s->in->describe_loss != NULL)
+        loss = s->in->describe_loss(s->in->arg, shown);
+    if (loss != NULL)
+        pb_set_string(&copy->error, loss);
 }
 
 /* Adds @m, which is owned, and then the opposite message for its outdated problems. */

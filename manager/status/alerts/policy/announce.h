@@ -29,6 +29,9 @@ struct alert_input { /* all borrowed */
      * exist nevertheless; 0; ALERT_NEVER. The callback may be NULL. */
     int64_t (*hold_until)(const void *arg, const Swarm__V1__AlertProblem *p);
     const void *arg;
+    /** describe_loss() - what was lost when the problem @p ended; borrowed. Return: NULL if nothing. The
+     * callback may be NULL. */
+    const char *(*describe_loss)(const void *arg, const Swarm__V1__AlertProblem *p);
 };
 
 struct alert_announcer {

@@ -6,6 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/json/member.h"
+#include "manager/status/alerts/policy/deleted_copies.h"
 #include "manager/status/problems/entry.h"
 #include "manager/status/problems/failed_drain.h"
 #include "manager/status/problems/nodes.h"
@@ -45,6 +46,7 @@ struct alert_findings {
     bool node_returned;                              /* since the last update */
     int64_t node_returned_ms; /* when a node that was down or disconnected last became ready */
     int64_t first_return_ms;  /* the first such time after a pause */
+    struct deleted_copies deleted;
 };
 
 /* Return: 0 if there is no specification, or out of memory. */
@@ -193,6 +195,15 @@ static int64_t hold_until(const void *arg, const Swarm__V1__AlertProblem *p)
     return s->s->stopped_ns == 0 && is_about_tasks(p->kind) ? hold_service(f, s, p) : 0;
 }
 
+static const char *describe_loss(const void *arg, const Swarm__V1__AlertProblem *p)
+{
+    const struct alert_findings *f = arg;
+
+    return strcmp(p->kind, "volume") == 0
+               ? deleted_copies_describe(&f->deleted, p->key, p->since_ms)
+               : NULL;
+}
+
 /* ---- the search ------------------------------------------------------------------------------ */
 
 static Swarm__V1__AlertProblem *convert(const struct view *v, const json_t *j)
@@ -270,7 +281,7 @@ int alert_findings_update(struct alert_findings *f, int64_t now_ms, struct alert
     if (problem_monitor_list(f->monitor) != f->result)
         take_result(f, problem_monitor_list(f->monitor));
     alert_note_due(due_ms, problems_due_ms(f->problems));
-    *out = (struct alert_input){ now_ms, f->reported, 0, hold_until, f };
+    *out = (struct alert_input){ now_ms, f->reported, 0, hold_until, f, describe_loss };
     for (size_t i = 0; i < f->n_found; i++) {
         if (!is_delayed(f, f->found[i], due_ms))
             f->reported[out->n_found++] = f->found[i];
@@ -291,7 +302,8 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
 {
     struct alert_findings *f = arg;
 
-    (void)v;
+    if (c->kind == VIEW_VOLUME)
+        deleted_copies_note(&f->deleted, v, c);
     f->node_returned |= c->kind == VIEW_NODE && is_away(c->before) && !is_away(c->after);
     if (c->kind == VIEW_SERVICE || f->node_returned) /* a service's change may end a hold */
         f->changed(f->arg);
@@ -340,5 +352,6 @@ void alert_findings_free(struct alert_findings *f)
     view_unobserve(&f->observer);
     json_decref(f->result);
     clear_found(f);
+    deleted_copies_fini(&f->deleted);
     sw_free(f);
 }

@@ -75,8 +75,32 @@ static void put_times(struct sw_buf *out, const Swarm__V1__AlertProblem *p, int6
     sw_buf_putc(out, ')');
 }
 
+/* The end of a problem has an error only if data was lost with it. */
+static bool ended_with_loss(const Swarm__V1__AlertProblem *p)
+{
+    return p->ended_ms != 0 && p->error[0] != '\0' && strcmp(p->kind, "volume") == 0;
+}
+
+static bool reports_loss(const Swarm__V1__AlertMessage *m)
+{
+    for (size_t i = 0; i < m->n_problems; i++) {
+        if (ended_with_loss(m->problems[i]))
+            return true;
+    }
+    return false;
+}
+
+static const char *outcome_of(const Swarm__V1__AlertMessage *m)
+{
+    if (reports_loss(m))
+        return " ended, and data was deleted";
+    return m->event == EVENT(END) ? " resolved" : "";
+}
+
 static const char *prefix_of(const Swarm__V1__AlertProblem *p)
 {
+    if (ended_with_loss(p))
+        return "Data deleted: ";
     return p->ended_ms != 0 ? "Resolved: " : p->absent_ms != 0 ? "Already over: " : "";
 }
 
@@ -134,8 +158,7 @@ static void write_text(struct content *c, size_t max_bytes)
         return;
     }
     if (n > 1)
-        (void)snprintf(c->title, sizeof(c->title), "%zu problems%s", n,
-                       m->event == EVENT(END) ? " resolved" : "");
+        (void)snprintf(c->title, sizeof(c->title), "%zu problems%s", n, outcome_of(m));
     else
         write_title(c, m->problems[0]);
     write_problems(c, n_listed, n_errors);
@@ -261,7 +284,7 @@ static void format_ntfy(Swarm__V1__WebhookRequest *r, const struct content *c)
     add_header(r, "Content-Type: ", "text/plain; charset=utf-8");
     add_header(r, "X-Title: swarm: ", c->title);
     add_header(r, "X-Priority: ", begins ? "high" : "default");
-    add_header(r, "X-Tags: ", begins ? "warning" : "white_check_mark");
+    add_header(r, "X-Tags: ", begins || reports_loss(c->m) ? "warning" : "white_check_mark");
     pb_set_string(&r->body, sw_buf_str(&c->text));
 }
 

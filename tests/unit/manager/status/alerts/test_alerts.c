@@ -695,6 +695,26 @@ static json_t *discord_body(Swarm__V1__AlertProblem *p, size_t n)
     return json_loads(r->body, 0, NULL);
 }
 
+static void end_by_deletion_is_not_called_resolved(void **state)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__AlertProblem *p = pb_new(&swarm__v1__alert_problem__descriptor);
+    json_auto_t *chosen = NULL;
+    json_auto_t *deleted = NULL;
+
+    (void)state;
+    pb_set_string(&p->kind, "volume");
+    pb_set_string(&p->name, "db");
+    p->since_ms = p->ended_ms = SECONDS(99);
+    chosen = discord_body(p, 1);
+    pb_set_string(&p->error, "it is lost");
+    deleted = discord_body(p, 1);
+    assert_string_equal(json_string_value(json_object_get(chosen, "content")),
+                        "```\nResolved: Service db has left data behind\n```");
+    assert_string_equal(json_string_value(json_object_get(deleted, "content")),
+                        "```\nData deleted: Service db has left data behind: it is lost\n```");
+}
+
 static void late_discord_message_has_times_and_no_markup_and_fits(void **state)
 {
     SW_CLEANUP(pb_free_ptr)
@@ -746,6 +766,7 @@ int main(void)
         TEST(path_warning_is_sent_while_another_node_keeps_reconnecting),
         TEST(combined_message_has_no_incomplete_advice),
         TEST(late_discord_message_has_times_and_no_markup_and_fits),
+        TEST(end_by_deletion_is_not_called_resolved),
         TEST(local_state_has_no_address),
         TEST(local_copy_has_the_receivers_and_ignores_their_progress),
         TEST(heartbeat_gets_no_message_and_holds_none_back),

@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/status/alerts/policy/deleted_copies.h"
+
+#include "common/base/alloc.h"
+#include "common/base/time.h"
+#include "manager/status/problems/diverged.h"
+
+static bool was_removed_by_user(const struct view *v, const Swarm__V1__VolumeCopy *copy)
+{
+    const struct view_node *node = view_node(v, copy->node);
+    const Swarm__V1__NodeDescription *d = node != NULL ? node->n->description : NULL;
+
+    for (size_t i = 0; d != NULL && copy->identity != NULL && i < d->n_removed_volumes; i++) {
+        if (d->removed_volumes[i] == copy->identity->id)
+            return true;
+    }
+    return false;
+}
+
+/* The node reports the removal first, and the next change of the record drops the copy. */
+void deleted_copies_note(struct deleted_copies *d, const struct view *v,
+                         const struct view_change *c)
+{
+    const Swarm__V1__Volume *record = c->before;
+
+    for (size_t i = 0; record != NULL && i < record->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *copy = record->copies[i];
+
+        for (size_t k = 0; k < copy->n_departed && was_removed_by_user(v, copy); k++) {
+            const struct view_object *o = view_by_name(v, VIEW_SERVICE, copy->departed[k]->service);
+            struct deleted_copy *e = &d->v[d->next];
+
+            if (o == NULL)
+                continue;
+            sw_free(e->text);
+            *e = (struct deleted_copy){
+                o->key, view_time(v) / SW_NS_PER_MS,
+                sw_asprintf(
+                    "the diverged copy of volume %s on %s was removed, and its data is lost",
+                    record->name, diverged_node_name(v, copy))
+            };
+            d->next = (d->next + 1) % DELETED_COPIES_MAX;
+        }
+    }
+}
+
+const char *deleted_copies_describe(const struct deleted_copies *d, uint64_t service,
+                                    int64_t since_ms)
+{
+    for (size_t age = 1; age <= DELETED_COPIES_MAX; age++) {
+        const struct deleted_copy *e =
+            &d->v[(d->next + DELETED_COPIES_MAX - age) % DELETED_COPIES_MAX];
+
+        if (e->text != NULL && e->service == service && e->at_ms >= since_ms)
+            return e->text;
+    }
+    return NULL;
+}
+
+void deleted_copies_fini(struct deleted_copies *d)
+{
+    for (size_t i = 0; i < DELETED_COPIES_MAX; i++)
+        sw_free(d->v[i].text);
+    *d = (struct deleted_copies){ 0 };
+}
