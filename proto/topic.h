@@ -11,6 +11,7 @@ enum sw_topic {
     SW_TOPIC_BUSY_TASKS = 6,
     /* Older than TopicMessage: it is sent as SessionDown.volume_moves and NodeUp.volume_move. */
     SW_TOPIC_VOLUME_MOVES = 7,
+    SW_TOPIC_VOLUME_NEEDS = 8,
     SW_TOPIC_KEPT_VOLUMES = 9,
     SW_TOPICS
 };

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "agent/api/api_priv.h"
+#include "agent/volume/need.h"
 #include "common/base/alloc.h"
 #include "common/base/map.h"
 
@@ -73,15 +74,19 @@ static void count_containers(struct usage *u)
 static json_t *volume_usage(const struct agent_api *a, const struct volume_size *s)
 {
     const struct volume *v = volume_get(a->volumes, &volume_driver_local, s->name);
+    size_t users;
     bool known;
     json_t *o;
 
     if (v == NULL) /* removed meanwhile */
         return NULL;
+    users = volume_users(a->volumes, s->name, &known);
+    if (users == 0 && volume_need(a->volumes, v) != VOLUME_NOT_NEEDED)
+        users = 1; /* clients count a volume without references as reclaimable */
     o = v->driver->inspect(v);
-    (void)json_object_set_new(o, "UsageData",
-                              json_pack("{s:I, s:I}", "Size", (json_int_t)s->bytes, "RefCount",
-                                        (json_int_t)volume_users(a->volumes, s->name, &known)));
+    (void)json_object_set_new(
+        o, "UsageData",
+        json_pack("{s:I, s:I}", "Size", (json_int_t)s->bytes, "RefCount", (json_int_t)users));
     return o;
 }
 

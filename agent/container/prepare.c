@@ -8,6 +8,7 @@
 #include "agent/container/log/log_options.h"
 #include "agent/container/spec/spec.h"
 #include "agent/container/volume_hold.h"
+#include "agent/volume/need.h"
 #include "agent/volume/volume.h"
 #include "common/base/alloc.h"
 #include "common/io/file.h"
@@ -15,6 +16,16 @@
 #include "proto/pb.h"
 
 /* ---- the sandbox ----------------------------------------------------------------------------- */
+
+/* The container of a task is named "SERVICE.SLOT.ID". */
+static void note_service(const struct ctr *ctr, const Swarm__V1__ContainerSpec *c)
+{
+    const char *name = ctr_spec(ctr)->name;
+    SW_CLEANUP(sw_free_ptr) char *service = sw_strndup(name, strcspn(name, "."));
+
+    if (ctr->table->o.volumes != NULL && strcmp(ctr_spec(ctr)->owner, "task") == 0)
+        volumes_note_task(ctr->table->o.volumes, c, service);
+}
 
 /* Anonymous volumes are directories in the bundle. */
 int ctr_make_volumes(const struct ctr *ctr, const Swarm__V1__ContainerSpec *c, const struct spec *s,
@@ -128,6 +139,8 @@ static int create(struct ctr *ctr, const struct image_config *image, struct sw_e
         r = ctr->ops->check_volumes(ctr->arg, err);
     if (r == 0)
         r = ctr_make_volumes(ctr, in.ctr->container, spec, err);
+    if (r == 0)
+        note_service(ctr, in.ctr->container);
     if (r == 0)
         r = save_record(ctr, image->id, err);
     if (r == 0)

@@ -27,6 +27,7 @@
 #include "agent/cluster/adapters/image_source.h"
 #include "agent/cluster/adapters/standby_images.h"
 #include "agent/cluster/adapters/volume_mover.h"
+#include "agent/cluster/adapters/volume_needs.h"
 #include "agent/cluster/adapters/webhook_requests.h"
 #include "agent/cluster/member/member.h"
 #include "agent/cluster/member/topic.h"
@@ -96,6 +97,7 @@ struct agent {
     struct plugins *plugins;
     struct volumes *volumes;
     struct volume_mover mover;
+    struct volume_needs_link *volume_needs;
     struct replication *replication;
     struct standby_images *standby_images;
     struct ctr_table *ctr_table;
@@ -257,6 +259,7 @@ static void on_volumes_changed(void *arg)
 {
     describe_again(arg);
     task_mounts_refresh(((struct agent *)arg)->mounts);
+    volume_needs_link_report(((struct agent *)arg)->volume_needs);
 }
 
 /* A helper that outlives swarmd must leave the cgroup of its unit. */
@@ -451,6 +454,7 @@ static int open_member(struct agent *a, struct sw_err *err)
     a->mover =
         (struct volume_mover){ a->loop, a->volumes, a->ctr_table, &a->puller, a->o.policy, NULL };
     volume_mover_init(&a->mover);
+    a->volume_needs = volume_needs_link_new(a->loop, a->volumes, a->member);
     build_replication(a);
     return 0;
 }
@@ -775,6 +779,7 @@ static void build_health(struct agent *a)
                                       .host = a->host,
                                       .db = ctr_table_db(a->ctr_table),
                                       .volumes = a->volumes,
+                                      .worker = a->worker,
                                       .disk_threshold_percent =
                                           (unsigned)a->o.disk_warning_threshold,
                                       .on_change = describe_again,
@@ -982,6 +987,7 @@ static void on_end(void *arg)
     member_stop(a->member);
     addresses_free(sw_steal(a->addresses));
     volume_mover_fini(&a->mover);
+    volume_needs_link_free(sw_steal(a->volume_needs));
     replication_free(sw_steal(a->replication));
     standby_images_free(sw_steal(a->standby_images));
     node_backup_stop(a->backup);

@@ -120,6 +120,7 @@ static int make(struct volumes *all, const char *name, const struct sw_buf *reco
 {
     SW_CLEANUP(sw_free_ptr) char *temporary = sw_asprintf("%s/" VOLUME_NEW "%s", all->dir, name);
     SW_CLEANUP(sw_free_ptr) char *target = sw_asprintf("%s/%s", all->dir, name);
+    SW_CLEANUP(sw_free_ptr) char *marker = sw_asprintf("%s/" VOLUME_STANDALONE, temporary);
     struct sw_err ignored;
     int r;
 
@@ -127,6 +128,8 @@ static int make(struct volumes *all, const char *name, const struct sw_buf *reco
     assert(volume_find(all, name, VOLUME_FOR_COMMAND) == NULL);
     assert(volume_check_not_reserved(all, name, &ignored) == 0);
     r = fill(temporary, record, err);
+    if (r == 0) /* without the marker, a prune merely needs the leader's release */
+        (void)volume_write_file(marker, &(struct sw_buf)SW_BUF_INIT, &ignored);
     if (r == 0 && renameat2(AT_FDCWD, temporary, AT_FDCWD, target, RENAME_NOREPLACE) == 0) {
         r = volume_load(all, name, err);
         if (r == 0)
@@ -166,7 +169,7 @@ static int create(struct volumes *all, const struct volume_wish *w, struct sw_er
 {
     const char *name = w->name;
     SW_CLEANUP(sw_buf_fini) struct sw_buf record = SW_BUF_INIT;
-    int r = volume_name_check(name, err);
+    int r = sw_name_volume(name, err);
     struct local_volume *v;
 
     if (r == 0 && w->driver != NULL && w->driver[0] != '\0' && strcmp(w->driver, "local") != 0)
@@ -260,6 +263,14 @@ static bool has_options_of(const struct local_volume *v, const Swarm__V1__Mount 
             found += pb_equal(m->volume_driver_opts[i], v->record->options[k]);
     }
     return found == m->n_volume_driver_opts;
+}
+
+bool volume_has_other_options(const struct volumes *all, const char *name,
+                              const Swarm__V1__Mount *m)
+{
+    const struct local_volume *v = is_named_local_volume(m) ? local_volume_find(all, name) : NULL;
+
+    return v != NULL && v->recorded && !has_options_of(v, m);
 }
 
 void volumes_settle(const struct volumes *all, Swarm__V1__ContainerSpec *c)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * local.c - the "local" driver: its row, and the validation of names and options with Docker's messages. */
+ * local.c - the "local" driver: its row, and the validation of options with Docker's messages. */
 #include "agent/volume/local.h"
 
 #include <string.h>
@@ -8,33 +8,6 @@
 #include "common/base/macro.h"
 
 /* ---- validation ---- */
-
-static bool is_alnum(char c)
-{
-    return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
-}
-
-int volume_name_check(const char *name, struct sw_err *err)
-{
-    size_t n = strlen(name);
-
-    if (n == 1)
-        return sw_err_set(err, SW_E_INVALID,
-                          "volume name is too short, names should be at least two alphanumeric "
-                          "characters");
-    if (n > VOLUME_NAME_MAX)
-        return sw_err_set(err, SW_E_INVALID, "volume name is too long, at most %d characters",
-                          VOLUME_NAME_MAX);
-    for (size_t i = 0; i < n; i++) {
-        if (!is_alnum(name[i]) && (i == 0 || strchr("_.-", name[i]) == NULL))
-            return sw_err_set(err, SW_E_INVALID,
-                              "\"%s\" includes invalid characters for a local volume name, only "
-                              "\"[a-zA-Z0-9][a-zA-Z0-9_.-]\" are allowed. If you intended to pass "
-                              "a host directory, use absolute path",
-                              name);
-    }
-    return 0;
-}
 
 static bool has(Swarm__V1__Label *const *options, size_t n, const char *key)
 {

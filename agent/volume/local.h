@@ -14,6 +14,7 @@
 
 #include "agent/volume/volume.h"
 #include "common/base/list.h"
+#include "swarm/v1/volume_need.pb-c.h"
 
 /* The progress of writing a volume's identity. Private to the folder. */
 struct volume_save {
@@ -36,6 +37,9 @@ struct local_volume {
     Swarm__V1__VolumeIdentity *identity;
     Swarm__V1__VolumeIdentity *durable; /* the last value that was synced; or NULL */
     struct volume_save save;
+    /* need.c */
+    bool standalone;                   /* it has the marker VOLUME_STANDALONE */
+    Swarm__V1__StoredVolumeNeed *need; /* or NULL */
 };
 
 size_t local_volumes_count(const struct volumes *all);
@@ -47,6 +51,10 @@ bool local_volume_is_anonymous(const struct local_volume *v);
 /** local_volume_set_kept() - whether the anonymous volume @name has the data of a service's former task, so
  * that a prune in a swarm spares it. This is not stored. */
 void local_volume_set_kept(struct volumes *all, const char *name, bool kept);
+
+/** volume_has_other_options() - true if @m asks for a driver option that the existing volume @name lacks. */
+bool volume_has_other_options(const struct volumes *all, const char *name,
+                              const Swarm__V1__Mount *m);
 
 /** local_volume_create() - as volume_create(), but never pending. @out: as from local_volume_find(). */
 int local_volume_create(struct volumes *all, const struct volume_wish *w,

@@ -32,9 +32,11 @@ static void job_free(struct volume_job *j)
 /* Unlike local_volume_remove(), this counts ended tasks, so a job keeps its volume between its runs. */
 static bool is_unused(const struct volumes *all, const char *name)
 {
+    const struct volume *v = volume_get(all, &volume_driver_local, name);
     bool known;
 
-    return volume_users(all, name, &known) == 0 && known;
+    return v != NULL && volume_need(all, v) == VOLUME_NOT_NEEDED &&
+           volume_users(all, name, &known) == 0 && known;
 }
 
 /* Removes the measured volumes, except those that a container has started to use meanwhile. Return:

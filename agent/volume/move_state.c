@@ -162,7 +162,7 @@ static int check_names(const struct volumes *all, const Swarm__V1__VolumeMoveSta
         const char *name = next->volumes[i];
         const Swarm__V1__VolumeMoveState *other = find_name(all, name, false);
 
-        if (volume_name_check(name, err) < 0)
+        if (sw_name_volume(name, err) < 0)
             return err->code;
         if (other != NULL && other->id != next->id)
             return sw_err_set(err, SW_E_UNAVAILABLE, "an earlier move of volume %s has not ended",

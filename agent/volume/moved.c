@@ -46,7 +46,7 @@ const char *volume_moved_to(const struct volumes *all, const char *name,
     SW_CLEANUP(sw_close_ptr) int fd = -1;
     struct sw_err invalid;
 
-    if (local_volume_find(all, name) != NULL || volume_name_check(name, &invalid) < 0)
+    if (local_volume_find(all, name) != NULL || sw_name_volume(name, &invalid) < 0)
         return NULL;
     path = marker_path(all, name);
     fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);

@@ -24,8 +24,8 @@ static bool load_if_present(struct volumes *all, const char *name)
 {
     struct sw_err ignored;
 
-    if (volume_name_check(name, &ignored) < 0 ||
-        volume_check_not_reserved(all, name, &ignored) < 0 || volume_load(all, name, &ignored) < 0)
+    if (sw_name_volume(name, &ignored) < 0 || volume_check_not_reserved(all, name, &ignored) < 0 ||
+        volume_load(all, name, &ignored) < 0)
         return false;
     volume_emit(all, "create", name, "driver", "local");
     return true;

@@ -91,7 +91,7 @@ int volume_staging_new(struct volume_staging **out, struct volumes *all, const c
 {
     struct volume_staging *s;
 
-    if (volume_name_check(name, err) < 0)
+    if (sw_name_volume(name, err) < 0)
         return err->code;
     s = sw_calloc(1, sizeof(*s));
     s->all = all;
@@ -111,7 +111,7 @@ int volume_staging_new_converted(struct volume_staging **out, struct volumes *al
 {
     struct volume_staging *s;
 
-    if (volume_name_check(w->name, err) < 0)
+    if (sw_name_volume(w->name, err) < 0)
         return err->code;
     s = sw_calloc(1, sizeof(*s));
     s->all = all;

@@ -16,7 +16,6 @@ struct plugins;
 struct sw_syncer;
 struct uv_loop_s;
 
-#define VOLUME_NAME_MAX  200                           /* characters */
 #define VOLUME_ANONYMOUS "com.docker.volume.anonymous" /* label of anonymous volumes */
 
 struct volumes_options {

@@ -4,9 +4,11 @@
 #define SWARM_AGENT_VOLUME_VOLUME_PRIV_H
 
 #include "agent/volume/local.h"
+#include "agent/volume/need.h"
 #include "common/base/buf.h"
 #include "common/base/list.h"
 #include "common/base/strs.h"
+#include "common/rules/name.h"
 #include "proto/pb_limits.h"
 
 #define VOLUME_DATA    "_data"
@@ -18,6 +20,7 @@
 #define VOLUME_PLUGINS ".plugins" /* the records of the plugins' volumes */
 
 #define VOLUME_IDENTITY   "identity.pb" /* of a volume without a record */
+#define VOLUME_STANDALONE "standalone"  /* the marker of a volume that no service has needed */
 #define VOLUME_RECORD_MAX ((size_t)4 << 20)
 
 struct volumes {
@@ -43,6 +46,13 @@ struct volumes {
     /* refresh.c */
     struct sw_strs vanished; /* the names of volumes whose directories have vanished */
     size_t next_refresh;     /* for local_volumes_at() */
+
+    /* need.c */
+    struct {
+        enum volume_swarm_state (*state)(void *arg);
+        void *arg;
+        struct volume_answer *answer; /* or NULL */
+    } swarm;
 
     /* removed.c */
     uint64_t removed[DESCRIPTION_REMOVED_VOLUMES_MAX]; /* oldest first */
@@ -154,6 +164,10 @@ void volume_removed_add(struct volumes *all, uint64_t id);
 /** volume_removed_drop() - the volume with @id exists, so take it off the list if it is there. */
 void volume_removed_drop(struct volumes *all, uint64_t id);
 
+/* need.c */
+/** volume_need_load() - set what is known about the services of a volume that is being loaded. */
+void volume_need_load(struct volumes *all, struct local_volume *v);
+
 /* measure.c */
 void volume_jobs_forget(struct volumes *all);
 
@@ -201,7 +215,6 @@ int volume_check_not_converting(const struct volumes *all, const char *name, str
 /* local.c */
 struct local_volume *local_volume_get(const struct volumes *all, const char *name); /* NULL: none */
 struct local_volume *local_volume_get_at(const struct volumes *all, size_t i);
-int volume_name_check(const char *name, struct sw_err *err);
 int volume_options_check(Swarm__V1__Label *const *options, size_t n, struct sw_err *err);
 
 #endif

@@ -24,6 +24,7 @@ static void volume_free(struct volumes *all, struct local_volume *v)
     pb_free((void *)(uintptr_t)v->record);
     pb_free(v->identity);
     pb_free(v->durable);
+    pb_free(v->need);
     sw_free(v->path);
     sw_free(v);
 }
@@ -79,6 +80,7 @@ int volume_load(struct volumes *all, const char *name, struct sw_err *err)
     volume_forget(all, name);
     volume_table_add(all, &v->base, &volume_driver_local, name);
     volume_identity_load(all, v);
+    volume_need_load(all, v);
     volume_unmark_moved(all, name);
     return 0;
 }
@@ -136,7 +138,7 @@ static int load_one(struct volumes *all, const char *name, struct sw_err *err)
         return volume_discard(all, name, err);
     if (strncmp(name, VOLUME_MOVE, strlen(VOLUME_MOVE)) == 0)
         return volume_move_load(all, name, err);
-    if (volume_name_check(name, &ignored) < 0)
+    if (sw_name_volume(name, &ignored) < 0)
         return 0;
     if (is_incomplete(all, name))
         return volume_discard(all, name, err);
@@ -200,6 +202,7 @@ void volumes_free(struct volumes *all)
     volume_jobs_forget(all);
     volume_moves_forget(all);
     volume_saves_fini(all);
+    volumes_set_needs(all, NULL);
     sw_strs_fini(&all->vanished);
     for (size_t i = local_volumes_count(all); i-- > 0;)
         volume_free(all, local_volume_get_at(all, i));

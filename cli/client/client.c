@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "cli/base/base64.h"
+#include "cli/render/escape.h"
 #include "cli/render/gojson.h"
 #include "common/base/macro.h"
 
@@ -406,6 +407,16 @@ static int check_fields(struct client *c, const char *path, const json_t *body, 
     return 0;
 }
 
+/* For answers without a body. 299 is "Miscellaneous Persistent Warning" (RFC 7234, section 5.5.7). */
+static void print_warning(const struct client *c)
+{
+    const char *text =
+        c->warning != NULL && strncmp(c->warning, "299 ", 4) == 0 ? strchr(c->warning, '"') : NULL;
+
+    if (text != NULL)
+        escape_printf(stderr, "WARNING: %.*s\n", (int)strcspn(text + 1, "\""), text + 1);
+}
+
 int client_call(struct client *c, const char *method, const char *path, const json_t *body,
                 json_t **out, struct sw_err *err)
 {
@@ -418,6 +429,8 @@ int client_call(struct client *c, const char *method, const char *path, const js
     if (body != NULL && check_fields(c, path, body, err) < 0)
         return err->code;
     r = request(c, &t, &s, err);
+    if (r == 0)
+        print_warning(c);
     if (r == 0 && out != NULL) {
         j = t.body.len == 0 ? json_null()
                             : json_loadb(sw_buf_str(&t.body), t.body.len, JSON_DECODE_ANY, &at);

@@ -155,3 +155,25 @@ int sw_name_lines(const char *what, const char *const *texts, size_t n, struct s
                                   what, (int)(p - texts[i] < 100 ? p - texts[i] : 100), texts[i]);
     return 0;
 }
+
+int sw_name_volume(const char *name, struct sw_err *err)
+{
+    size_t n = strlen(name);
+
+    if (n == 1)
+        return sw_err_set(err, SW_E_INVALID,
+                          "volume name is too short, names should be at least two alphanumeric "
+                          "characters");
+    if (n > SW_NAME_VOLUME_MAX)
+        return sw_err_set(err, SW_E_INVALID, "volume name is too long, at most %d characters",
+                          SW_NAME_VOLUME_MAX);
+    for (size_t i = 0; i < n; i++) {
+        if (!alnum(name[i]) && (i == 0 || strchr("_.-", name[i]) == NULL))
+            return sw_err_set(err, SW_E_INVALID,
+                              "\"%s\" includes invalid characters for a local volume name, only "
+                              "\"[a-zA-Z0-9][a-zA-Z0-9_.-]\" are allowed. If you intended to pass "
+                              "a host directory, use absolute path",
+                              name);
+    }
+    return 0;
+}

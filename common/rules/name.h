@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * name.h - validate the names of services, nodes, networks, secrets, configs and images. Pure.
+ * name.h - validate the names of services, nodes, networks, secrets, configs, images and volumes. Pure.
  * Source: SwarmKit controlapi/common.go. */
 #ifndef SWARM_COMMON_RULES_NAME_H
 #define SWARM_COMMON_RULES_NAME_H
@@ -24,6 +24,10 @@ int sw_name_service(const char *s, struct sw_err *err);
 int sw_name_data(const char *s, struct sw_err *err);
 /** sw_name_network() - check a network name. Return: 0; SW_E_INVALID. */
 int sw_name_network(const char *s, struct sw_err *err);
+#define SW_NAME_VOLUME_MAX 200 /* characters */
+/** sw_name_volume() - check the name of a local volume. Return: 0; SW_E_INVALID, with Docker's messages.
+ * Source: moby volume/local. */
+int sw_name_volume(const char *name, struct sw_err *err);
 /** sw_name_lines() - check that none of the @n @texts has a control character other than a tab. They
  * are for a line of a file such as /etc/hosts. @what names them in the message. Return: 0;
  * SW_E_INVALID. */

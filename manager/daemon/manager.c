@@ -17,6 +17,7 @@
 #include "manager/dispatcher/image/copies.h"
 #include "manager/status/problems/monitor.h"
 #include "manager/trust/ca/cert_status.h"
+#include "manager/volume/needs.h"
 #include "proto/pb.h"
 
 /* ---- what the modules ask of each other ------------------------------------------------------ */
@@ -199,6 +200,7 @@ void *manager_driver_new(void *manager, struct leader_loop *loop)
     driver_set_usage_source(m->driver, &(struct autoscaler_source){ request_usage, m });
     manager_replicas_init(m);
     manager_volume_moves_init(m);
+    manager_volume_needs_init(m);
     m->kept_volumes = kept_volumes_new(m->view, m->dispatcher);
     return m->driver;
 }
@@ -460,6 +462,7 @@ void manager_stop(struct manager *m)
         consensus_close(sw_steal(m->loading), on_raft_closed, m);
     else
         on_raft_closed(m); /* it was never opened, or that failed: only its network is there */
+    volume_needs_free(sw_steal(m->volume_needs));
     dispatcher_free(m->dispatcher);
     kept_volumes_free(sw_steal(m->kept_volumes));
     sw_turn_queue_free(sw_steal(m->turns));

@@ -97,6 +97,7 @@ struct manager {
     struct control control;
     struct dispatcher *dispatcher;
     struct kept_volumes *kept_volumes;
+    struct volume_needs *volume_needs;
     struct node_conns conns;
     struct pull_queue *pull_queue;
     size_t located;        /* number of requests to locate an image so far */
@@ -120,7 +121,7 @@ struct manager {
     struct http_server *http;
     struct sw_rpc_server *local;  /* control socket */
     struct sw_rpc_server *server; /* 2377 */
-    struct sw_rpc_method methods[20];
+    struct sw_rpc_method methods[21];
     struct sw_rpc_method local_methods[5];
     struct sw_timer outcast_timer;
     struct sw_timer sweep_timer;
@@ -215,6 +216,12 @@ void manager_writable_failed(struct manager *m, const struct sw_err *err);
 /* manager_volume_moves.c */
 /* manager_volume_moves_init() - register SW_TOPIC_VOLUME_MOVES. */
 void manager_volume_moves_init(struct manager *m);
+
+/* manager_volume_needs.c */
+/* manager_volume_needs_init() - create m->volume_needs, and register SW_TOPIC_VOLUME_NEEDS. */
+void manager_volume_needs_init(struct manager *m);
+/* manager_on_find_volumes() - on_call of METHOD_FIND_VOLUMES; @arg is the manager. */
+void manager_on_find_volumes(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
 
 /* manager_backup.c */
 http_handler manager_on_backup;

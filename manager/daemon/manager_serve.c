@@ -18,6 +18,7 @@
 #include "manager/dispatcher/image/release.h"
 #include "manager/view/node_index.h"
 #include "proto/pb.h"
+#include "swarm/v1/volume_need.pb-c.h"
 
 #define SWEEP_MS 5000
 
@@ -269,7 +270,7 @@ static bool is_manager_host(const char *host, void *arg)
     return false;
 }
 
-enum { METHODS = 20 };
+enum { METHODS = 21 };
 
 static void fill_methods(struct manager *m)
 {
@@ -298,6 +299,8 @@ static void fill_methods(struct manager *m)
           m },
         { SWARM__V1__METHOD__METHOD_RELEASE_IMAGES, "image.release", SW_RPC_MEMBER, 0, NULL,
           on_release_images, m },
+        { SWARM__V1__VOLUME_NEED_METHOD__METHOD_FIND_VOLUMES, "volume.find", SW_RPC_MEMBER, 0, NULL,
+          manager_on_find_volumes, m },
         { SWARM__V1__METHOD__METHOD_RAFT, "raft", SW_RPC_MANAGER | SW_RPC_OUTDATED,
           SW_BIT(SW_RPC_RAFT), on_raft, NULL, m },
         { SWARM__V1__METHOD__METHOD_RAFT_JOIN, "raft.join", SW_RPC_MANAGER, 0, NULL, on_raft_join,

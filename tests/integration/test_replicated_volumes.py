@@ -95,6 +95,9 @@ def test_task_waits_instead_of_using_a_local_volume(lab, tmp_path):
     assert "shop_data pending" in swarm(lab, "volume", "ls", "--all-nodes", "--format", "{{.Name}} {{.State}}").stdout
     assert 'swarm_replicated_volume_available{volume="shop_data"} 0' in metrics(lab)
     assert 'swarm_replicated_volume_state{volume="shop_data",state="pending"} 1' in metrics(lab)
+    for node in (1, 2):
+        assert "shop_data is a replicated volume" in lab.docker(
+            "create", "-v", "shop_data:/data", "busybox:1", node=node, check=False).stderr
     assert "in use by service shop_db" in refusal(lab, "volume", "rm", "shop_data")
     assert "replicated volumes depend on it" in swarm(lab, "network", "rm", "ingress", stdin="y\n", check=False).stderr
     swarm(lab, "service", "rm", "shop_db")

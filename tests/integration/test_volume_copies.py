@@ -125,6 +125,51 @@ def test_current_copy_is_removed_only_with_force_and_without_a_running_task(lab:
     wait_states(lab, "cache")
 
 
+def dangling(lab: Lab) -> list[str]:
+    return lab.docker("volume", "ls", "-q", "-f", "dangling=true", node=2).stdout.split()
+
+
+def stop_and_forget(lab: Lab, name: str) -> None:
+    """Leaves no container of the service on node2, because any would keep a prune from its volume."""
+    update(lab, name, "--replicas", "0")
+    wait_for("the removal of the container",
+             lambda: not lab.docker("ps", "-aq", "-f", f"volume={name}", node=2).stdout)
+
+
+def test_prune_spares_the_copy_of_a_service_until_that_is_removed(lab: Lab) -> None:
+    start_on_node2(lab, "idle")
+    stop_and_forget(lab, "idle")
+    lab.docker("volume", "create", "unrelated", node=2)
+    assert "idle" not in dangling(lab) and "unrelated" in dangling(lab)
+    usage = {v["Name"]: v["UsageData"]["RefCount"] for v in lab.api("GET", "/system/df", node=2)["Volumes"]}
+    assert (usage["idle"], usage["unrelated"]) == (1, 0)
+    pruned = swarm(lab, "volume", "prune", "-af", node=2).output
+    assert "unrelated" in pruned and "idle" not in pruned
+
+    lab.docker("service", "rm", "idle")
+    wait_for("the release", lambda: "idle" in dangling(lab))
+    create(lab, "idle", "idle", "--replicas", "0")
+    wait_for("the protection", lambda: "idle" not in dangling(lab))
+    assert ("WARNING: volume idle was the current copy for service idle"
+            in swarm(lab, "volume", "rm", "idle", node=2).stderr)
+
+
+def test_container_gets_a_warning_if_the_data_is_on_another_node(lab: Lab) -> None:
+    assert create(lab, "home", "home", "--constraint", ON_1) == ""
+    wait_log(lab, "home", 1)
+    for _ in ("a new volume", "an empty one"):
+        assert "the data of service home is on node1" in lab.docker(
+            "run", "--rm", "-v", "home:/data", "busybox:1", "true", node=2).stderr
+    assert lab.docker("run", "--rm", "-v", "home:/data", "busybox:1", "true").stderr == ""
+    wait_for("the release of the empty volume", lambda: "home" in dangling(lab))
+
+
+def test_short_volume_name_gets_a_warning_and_an_error_with_the_reason(lab: Lab) -> None:
+    assert "volume name is too short" in create(lab, "short", "v")
+    wait_for("the error", lambda: "name is too short" in swarm(lab, "service", "ps", "--no-trunc", "short").stdout)
+    lab.docker("service", "rm", "short")
+
+
 @pytest.mark.parametrize("command", ("use", "rm", "inspect"))
 def test_unknown_or_malformed_copy_is_refused(lab: Lab, command: str) -> None:
     for copy in ("node2/", "/db", "node2/a/b", "node2/.."):
@@ -203,6 +248,9 @@ def test_other_options_for_an_existing_volume_get_a_warning(lab: Lab) -> None:
     for changed in (mount + "2m", "scratch"):
         assert "volume scratch exists on node2 with other driver options" in update(
             lab, "scratch", "--mount-add", f"target=/data,source={changed}")
+    update(lab, "scratch", "--replicas", "1", "--mount-add", f"target=/data,source={mount}2m")
+    wait_for("the problem", lambda: "volume scratch keeps the driver options" in json.dumps(lab.api("GET", "/problems")))
+    lab.docker("service", "rm", "scratch")
 
 
 def test_task_stays_with_its_folder_until_another_node_is_chosen(lab: Lab, tmp_path: pathlib.Path) -> None:

@@ -12,6 +12,7 @@
 #include "agent/api/api_priv.h"
 #include "agent/api/create/label_warnings.h"
 #include "agent/api/create/priv.h"
+#include "agent/api/create/remote_volumes.h"
 #include "agent/api/network/links.h"
 #include "agent/base/event/event.h"
 #include "agent/container/spec/spec.h"
@@ -85,12 +86,15 @@ struct creation {
     const struct agent_api *api;
     struct http_request *req;
     json_t *warnings;
-    char image[256]; /* the image's name if this node lacks it, otherwise "" */
+    char image[256];                    /* the image's name if this node lacks it, otherwise "" */
+    Swarm__V1__ContainerConfig *config; /* until the container is being created */
+    struct remote_volumes volumes;
 };
 
 static void creation_free(struct creation *c)
 {
     json_decref(c->warnings);
+    pb_free(c->config);
     sw_free(c);
 }
 
@@ -137,13 +141,34 @@ static int decode(const struct agent_api *n, json_t *body, const struct image_co
     return r == 0 ? create_volumes_from(n, host, (*out)->container, err) : r;
 }
 
+static void on_volumes_checked(void *arg, const struct sw_err *refusal)
+{
+    struct creation *c = arg;
+    struct sw_err err;
+
+    http_on_close(c->req, NULL, NULL);
+    if (refusal == NULL &&
+        standalone_create(c->api->standalone_table, sw_steal(c->config), on_created, c, &err) == 0)
+        return;
+    http_reply_err(c->req, refusal != NULL ? refusal : &err);
+    creation_free(c);
+}
+
+static void on_creator_left(struct http_request *req, void *arg)
+{
+    struct creation *c = arg;
+
+    remote_volumes_cancel(&c->volumes);
+    creation_free(c);
+    http_abort(req);
+}
+
 static int create(struct http_request *req, const struct agent_api *n, json_t *body,
                   struct sw_err *err)
 {
     const char *name = http_query(req, "name");
     struct creation *c = sw_calloc(1, sizeof(*c));
     struct image_config *image = NULL;
-    Swarm__V1__ContainerConfig *s = NULL;
     int r;
 
     c->api = n;
@@ -151,16 +176,20 @@ static int create(struct http_request *req, const struct agent_api *n, json_t *b
     c->warnings = create_label_warnings(body);
     if (image_resolve(n->images, docker_json_text(body, "Image"), &image, err) < 0)
         (void)snprintf(c->image, sizeof(c->image), "%s", docker_json_text(body, "Image"));
-    r = decode(n, body, image, c, &s, err);
+    r = decode(n, body, image, c, &c->config, err);
     image_config_free(image);
-    if (r == 0 && name != NULL)
-        pb_set_string(&s->name, name[0] == '/' ? name + 1 : name);
-    if (r == 0)
-        r = standalone_create(n->standalone_table, sw_steal(s), on_created, c, err);
-    pb_free(s);
-    if (r < 0)
+    if (r < 0) {
         creation_free(c);
-    return r;
+        return r;
+    }
+    if (name != NULL)
+        pb_set_string(&c->config->name, name[0] == '/' ? name + 1 : name);
+    c->volumes = (struct remote_volumes){ n, c->warnings, on_volumes_checked, c, NULL };
+    if (remote_volumes_start(&c->volumes, c->config->container))
+        http_on_close(req, on_creator_left, c);
+    else
+        on_volumes_checked(c, NULL);
+    return 0;
 }
 
 /* An image for another @platform ("linux/arm64") is reported as not found, so that the client pulls

@@ -9,10 +9,12 @@
 #include "agent/api/volume/replicated.h"
 #include "agent/api/volume/volumes.h"
 #include "agent/sandbox/container.h"
+#include "agent/volume/need.h"
 #include "agent/volume/plugin/plugin_volume.h"
 #include "common/base/alloc.h"
 #include "common/base/pattern.h"
 #include "common/json/codec.h"
+#include "common/log/log.h"
 #include "common/rules/plugin_name.h"
 #include "proto/pb.h"
 
@@ -26,6 +28,7 @@ struct waiting {
     const struct agent_api *a;
     char *name;
     const struct volume_driver *driver; /* for reply_volume() */
+    char *warning;                      /* for reply_removed(); or NULL */
     continuation *next;
 };
 
@@ -47,6 +50,7 @@ static void on_waited(void *arg, const struct sw_err *err)
         http_reply_err(w->req, err);
     else
         w->next(w);
+    sw_free(w->warning);
     sw_free(w->name);
     sw_free(w);
 }
@@ -157,17 +161,22 @@ static bool list_anonymous(void *arg, const json_t *v, const char *user)
     return true;
 }
 
+static bool is_dangling(const struct volumes *all, const struct volume *v)
+{
+    bool known;
+
+    return volume_users(all, v->name, &known) == 0 && volume_need(all, v) == VOLUME_NOT_NEEDED;
+}
+
 static void list_volume(void *arg, const struct volume *v)
 {
     const struct listing *l = arg;
     const struct volume_info info = v->driver->describe(v);
-    bool known;
 
     if (volume_find(l->a->volumes, v->name, VOLUME_FOR_COMMAND) == v &&
         name_matches(l->f, v->name) && driver_matches(l->f, info.driver) &&
         docker_filters_labels(l->f, "label", label_of, &info) &&
-        (l->dangling == NULL ||
-         *l->dangling == (volume_users(l->a->volumes, v->name, &known) == 0)))
+        (l->dangling == NULL || *l->dangling == is_dangling(l->a->volumes, v)))
         (void)json_array_append_new(l->list, v->driver->inspect(v));
 }
 
@@ -399,20 +408,29 @@ static void on_create(struct http_request *req, void *arg)
 
 /* ---- delete, prune --------------------------------------------------------------------------- */
 
+/* The reply has no body. 299 is "Miscellaneous Persistent Warning" (RFC 7234, section 5.5.7). */
 static void reply_removed(const struct waiting *w)
 {
+    if (w->warning != NULL) {
+        SW_CLEANUP(sw_free_ptr) char *header = sw_asprintf("299 swarm \"%s\"", w->warning);
+
+        log_warn("%s", w->warning);
+        http_set_header(w->req, "Warning", header);
+    }
     http_reply_empty(w->req, 204);
 }
 
 static void remove_volume(const struct waiting *listed)
 {
     const bool force = http_query_bool(listed->req, "force", false);
+    const struct volume *v = volume_find(listed->a->volumes, listed->name, VOLUME_FOR_COMMAND);
     struct waiting *w;
     struct sw_err err;
 
     if (serve_other(listed))
         return;
     w = waiting_new(listed->req, listed->a, listed->name, reply_removed);
+    w->warning = v != NULL ? volume_describe_removal(w->a->volumes, v) : NULL;
     continue_unless_pending(w, volume_remove(w->a->volumes, w->name, force, on_waited, w, &err),
                             &err);
 }
@@ -422,15 +440,20 @@ void volume_on_delete(struct http_request *req, void *arg)
     after_listing(req, arg, http_arg(req, "name"), remove_volume);
 }
 
+#define PRUNE_WARNINGS_MAX 20
+
 struct prune {
     struct http_request *req;
     struct docker_filters *f;
     bool all; /* also prune named volumes */
+    const struct volumes *volumes;
+    json_t *warnings;
 };
 
 static void prune_free(struct prune *p)
 {
     docker_filters_free(p->f);
+    json_decref(p->warnings);
     sw_free(p);
 }
 
@@ -445,6 +468,25 @@ static bool prune_wants(void *arg, const struct volume *v)
            (spared == 0 || !docker_filters_labels(p->f, "label!", label_of, &info));
 }
 
+/* What the leader has not confirmed is named, because the user may expect it to go. */
+static void warn_if_spared(void *arg, const struct volume *v)
+{
+    const struct prune *p = arg;
+    const enum volume_need need = volume_need(p->volumes, v);
+    const char *why = need == VOLUME_NEED_RESTORED
+                          ? "a service used it before the cluster was restored"
+                          : "a service may need it, and no manager has said otherwise";
+    bool known;
+
+    if (need == VOLUME_NOT_NEEDED || need == VOLUME_NEEDED ||
+        json_array_size(p->warnings) == PRUNE_WARNINGS_MAX || !prune_wants(arg, v) ||
+        volume_users(p->volumes, v->name, &known) > 0)
+        return;
+    (void)json_array_append_new(
+        p->warnings,
+        json_sprintf("volume %s was kept: %s; \"volume rm\" removes it", v->name, why));
+}
+
 static void on_pruned(void *arg, const struct volume_size *v, size_t n)
 {
     struct prune *p = arg;
@@ -456,7 +498,8 @@ static void on_pruned(void *arg, const struct volume_size *v, size_t n)
         bytes += (json_int_t)v[i].bytes;
     }
     http_reply_json(p->req, 200,
-                    json_pack("{s:o, s:I}", "VolumesDeleted", names, "SpaceReclaimed", bytes));
+                    json_pack("{s:o, s:I, s:O*}", "VolumesDeleted", names, "SpaceReclaimed", bytes,
+                              "Warnings", json_array_size(p->warnings) > 0 ? p->warnings : NULL));
     prune_free(p);
 }
 
@@ -469,9 +512,13 @@ static void on_prune(struct http_request *req, void *arg)
     int r;
 
     p->req = req;
+    p->volumes = a->volumes;
+    p->warnings = json_array();
     r = docker_filters_of(&p->f, req, allowed, &err);
     if (r == 0) /* before API 1.42, named volumes were pruned by default */
         r = docker_filters_bool(p->f, "all", http_api_version(req) < 142, &p->all, &err);
+    if (r == 0)
+        volumes_each(a->volumes, &volume_driver_local, warn_if_spared, p);
     if (r == 0)
         r = volumes_prune(a->volumes, prune_wants, on_pruned, p, &err);
     if (r < 0) {

@@ -11,6 +11,7 @@
 #include "agent/base/disk/disk.h"
 #include "agent/base/disk/places.h"
 #include "agent/base/problem/problem.h"
+#include "agent/cluster/adapters/volume_options.h"
 #include "agent/container/db.h"
 #include "agent/container/policy.h"
 #include "agent/sandbox/container.h"
@@ -103,6 +104,8 @@ static void check(struct health *h)
     disk_monitor_check(h->disks);
     check_policy(h);
     check_runtime(h);
+    if (h->o.worker != NULL)
+        volume_options_review(h->o.worker, h->o.volumes);
 }
 
 static void publish(void *arg)

@@ -16,6 +16,7 @@ struct health; /* opaque */
 struct sqlite3;
 struct uv_loop_s;
 struct volumes;
+struct worker;
 
 struct health_options { /* all borrowed */
     struct uv_loop_s *loop;
@@ -24,6 +25,7 @@ struct health_options { /* all borrowed */
     struct container_host *host;
     struct sqlite3 *db;
     const struct volumes *volumes;
+    struct worker *worker; /* may be NULL */
     unsigned disk_threshold_percent;
     /** on_change() - the list that problem_describe() gives has changed. */
     void (*on_change)(void *arg);

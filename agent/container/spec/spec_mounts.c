@@ -9,21 +9,8 @@
 #include "common/base/id.h"
 #include "common/base/macro.h"
 #include "common/crypto/secret.h"
+#include "common/rules/name.h"
 #include "common/rules/service/container_path.h"
-
-static bool is_valid_volume_name(const char *s)
-{
-    if (strlen(s) < 2 || strlen(s) > 200)
-        return false;
-    for (const char *p = s; *p != '\0'; p++) {
-        bool alphanumeric =
-            (*p >= '0' && *p <= '9') || (*p >= 'a' && *p <= 'z') || (*p >= 'A' && *p <= 'Z');
-
-        if (!alphanumeric && (p == s || strchr("_.-", *p) == NULL))
-            return false;
-    }
-    return true;
-}
 
 void spec_anonymous_name(const char *container_id, const char *target,
                          char out[SPEC_ANONYMOUS_BYTES])
@@ -124,12 +111,8 @@ static int mount_local_volume(struct spec *s, const struct spec_input *in,
         volumes = own;
     if (name[0] == '\0')
         name = anonymous_name(s, in, out->target);
-    if (!is_valid_volume_name(name))
-        return sw_err_set(err, SW_E_INVALID,
-                          "create %s: \"%s\" includes invalid characters for a local volume name, "
-                          "only \"[a-zA-Z0-9][a-zA-Z0-9_.-]\" are allowed. If you intended to pass "
-                          "a host directory, use absolute path",
-                          name, name);
+    if (sw_name_volume(name, err) < 0)
+        return sw_err_wrap(err, "create %s", name);
     if (volumes != own && is_in_memory(option(m, "type"))) {
         sw_strs_take(&s->volumes, sw_asprintf("%s/%s/_data", volumes, name));
         out->share_lock = spec_keep(s, sw_asprintf("%s/%s/mount.lock", volumes, name));

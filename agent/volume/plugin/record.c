@@ -154,7 +154,7 @@ void volume_entry_save(struct volume_entry *e, volume_done *done, void *arg)
                               .dir = sw_strdup(e->all->of_plugins->dir),
                               .path = path_of(e->all, e->record->name),
                               .content = SW_BUF_INIT };
-    if (volume_name_check(e->record->name, &ignored) == 0)
+    if (sw_name_volume(e->record->name, &ignored) == 0)
         s->link = sw_asprintf("%s/%s", e->all->dir, e->record->name);
     if (e->stored && pb_pack(e->record, &s->content) < 0)
         sw_out_of_memory();

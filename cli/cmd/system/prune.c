@@ -7,6 +7,7 @@
 #include "cli/cmd/common.h"
 #include "cli/cmd/natural.h"
 #include "cli/cmd/system/all_nodes.h"
+#include "cli/render/escape.h"
 #include "cli/render/human.h"
 #include "common/base/macro.h"
 
@@ -44,6 +45,10 @@ static int prune(struct cli *cli, const struct kind *k, const json_t *filters, b
         client_call(c, "POST", sw_buf_str(&url), NULL, &answer, err) < 0)
         return err->code;
     *bytes += js_int(answer, "SpaceReclaimed");
+    json_array_foreach(js_get(answer, "Warnings"), i, one)
+    {
+        escape_printf(stderr, "WARNING: %s\n", js_text(one));
+    }
     if (js_len(answer, k->list) == 0)
         return 0;
     printf("%s\n", k->title);

@@ -17,6 +17,7 @@
 #include "manager/api/control/templates.h"
 #include "manager/api/control/unusable_fields.h"
 #include "manager/api/control/volume_warnings.h"
+#include "manager/api/service/volume_names.h"
 #include "manager/https/policy/labels.h"
 #include "manager/service/autoscaler/policy.h"
 #include "manager/service/exclusive/labels.h"
@@ -208,6 +209,7 @@ void api_service_warn(const struct api *a, struct api_write *w, const struct api
     templates_warn(a->view, spec, &found);
     replicated_mounts_resolve(a->view, spec, was, &found);
     replicated_mounts_warn_reserve(a->view, a->o.replicator, spec, &found);
+    volume_names_warn(spec, &found);
     volume_warn_of_level(a->view, spec->task->container, &found);
     volume_warn_options(a->view, spec, was, &found);
     api_write_warn(w, api_warnings_json(&found));

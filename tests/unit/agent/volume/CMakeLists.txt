@@ -1,4 +1,5 @@
 swarm_test(test_volume SOURCES test_volume.c USES agent_volume)
+swarm_test(test_volume_need SOURCES test_need.c USES agent_volume)
 swarm_test(test_volume_copy SOURCES test_copy.c USES agent_volume_copy)
 swarm_test(test_volume_local_copy SOURCES test_local_copy.c USES agent_volume_copy)
 

@@ -26,6 +26,7 @@
 #include "common/base/time.h"
 #include "common/io/file.h"
 #include "common/io/remove.h"
+#include "common/rules/name.h"
 #include "proto/pb.h"
 
 #define TEXT(s) ((char[]){ s })
@@ -244,7 +245,7 @@ static void invalid_names_are_refused(void **state)
     static const char *const bad[] = { "a/b", "..",  ".new-x", "-x",
                                        "a b", "a\n", "/etc",   "\xc3\xa4x" };
     struct fixture *f = *state;
-    char name[VOLUME_NAME_MAX + 2];
+    char name[SW_NAME_VOLUME_MAX + 2];
 
     for (size_t i = 0; i < SW_ARRAY_LEN(bad); i++) {
         assert_int_equal(create(f, bad[i]), SW_E_INVALID);
@@ -907,7 +908,7 @@ static void converted_volume_is_not_reported_as_removed_by_a_user(void **state)
 static void volumes_of_tasks_are_reported_when_not_all_fit(void **state)
 {
     struct fixture *f = *state;
-    char name[VOLUME_NAME_MAX + 1];
+    char name[SW_NAME_VOLUME_MAX + 1];
 
     for (unsigned i = 0; i < 60; i++) {
         (void)snprintf(name, sizeof(name), "%0200u", i);

@@ -4,3 +4,4 @@ endforeach()
 swarm_test(test_volume_restore_plan SOURCES test_volume_restore_plan.c fixture.c USES sim_model manager_volume_move manager_volume_restore)
 swarm_test(test_volume_arbitrary SOURCES test_volume_arbitrary.c fixture.c
            USES sim_model test_arbitrary manager_volume_move manager_volume_use manager_volume_restore manager_restore)
+swarm_test(test_volume_needs SOURCES test_volume_needs.c fixture.c USES sim_model manager_alerts manager_volume_move manager_volume_use)

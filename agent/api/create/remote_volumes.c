@@ -1,0 +1,120 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/api/create/remote_volumes.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "agent/cluster/member/member.h"
+#include "agent/volume/local.h"
+#include "agent/volume/need.h"
+#include "common/rules/plugin_name.h"
+#include "proto/pb.h"
+#include "proto/volume_need_limits.h"
+
+#define DEADLINE_MS 2000
+
+/* A mount of a file server, or a link to one, is not read, because the loop must not wait for it. */
+static bool is_empty_directory(const char *path)
+{
+    const int flags = AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT | AT_STATX_DONT_SYNC;
+    unsigned entries = 0;
+    struct statx x;
+    DIR *d;
+
+    if (statx(AT_FDCWD, path, flags, STATX_TYPE, &x) < 0 || !S_ISDIR(x.stx_mode) ||
+        (x.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0 || (d = opendir(path)) == NULL)
+        return false;
+    while (entries < 3 && readdir(d) != NULL) /* "." and ".." count */
+        entries++;
+    (void)closedir(d);
+    return entries < 3;
+}
+
+static bool would_be_empty(const struct volumes *all, const Swarm__V1__Mount *m)
+{
+    const struct local_volume *v;
+
+    if (m->type != SWARM__V1__MOUNT__TYPE__VOLUME || m->source[0] == '\0' || m->generated_source ||
+        m->volume_of[0] != '\0' || m->n_volume_driver_opts > 0 ||
+        sw_driver_is_plugin(m->volume_driver) ||
+        volume_get(all, &volume_driver_replicated, m->source) != NULL)
+        return false;
+    v = local_volume_find(all, m->source);
+    if (v == NULL)
+        return volume_find(all, m->source, VOLUME_FOR_COMMAND) == NULL;
+    return v->record->n_options == 0 && !local_volume_is_anonymous(v) &&
+           (v->missing || is_empty_directory(v->path));
+}
+
+static void warn(const struct remote_volumes *r, const Swarm__V1__FoundVolume *f)
+{
+    SW_CLEANUP(sw_free_ptr) char *text = NULL;
+
+    if (f->service[0] != '\0')
+        text = sw_asprintf("volume %.200s is empty on this node; the data of service %.64s is on "
+                           "%.64s: run the container there, or use \"swarm volume export\"",
+                           f->name, f->service, f->hostname);
+    else if (local_volume_find(r->api->volumes, f->name) == NULL)
+        text = sw_asprintf("volume %.200s is created empty on this node; %.64s has another volume "
+                           "of that name",
+                           f->name, f->hostname);
+    if (text != NULL)
+        (void)json_array_append_new(r->warnings, json_string(text));
+}
+
+static void on_reply(const uint8_t *bytes, size_t len, const struct sw_err *failure, void *arg)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__FindVolumesReply *reply = NULL;
+    struct remote_volumes *r = arg;
+    struct sw_err err;
+
+    r->call = NULL;
+    if (failure == NULL)
+        (void)pb_unpack(&swarm__v1__find_volumes_reply__descriptor, bytes, len, &reply, &err);
+    for (size_t i = 0; reply != NULL && i < reply->n_volumes; i++) {
+        if (reply->volumes[i]->replicated) {
+            (void)sw_err_set(
+                &err, SW_E_CONFLICT,
+                "%.200s is a replicated volume, which only services and jobs can mount",
+                reply->volumes[i]->name);
+            r->done(r->arg, &err);
+            return;
+        }
+        warn(r, reply->volumes[i]);
+    }
+    r->done(r->arg, NULL);
+}
+
+bool remote_volumes_start(struct remote_volumes *r, const Swarm__V1__ContainerSpec *c)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
+    Swarm__V1__FindVolumesRequest request = SWARM__V1__FIND_VOLUMES_REQUEST__INIT;
+    const struct sw_rpc_call call = { .method = SWARM__V1__VOLUME_NEED_METHOD__METHOD_FIND_VOLUMES,
+                                      .deadline_ms = DEADLINE_MS,
+                                      .msg = &request.base,
+                                      .done = on_reply,
+                                      .arg = r,
+                                      .handle = &r->call };
+    const struct volumes *all = r->api->volumes;
+    struct sw_err ignored;
+
+    if (all == NULL || volumes_swarm_state(all) != VOLUME_SWARM_CONNECTED)
+        return false;
+    for (size_t i = 0; i < c->n_mounts && names.n < FIND_VOLUMES_MAX; i++) {
+        if (would_be_empty(all, c->mounts[i]))
+            sw_strs_insert(&names, c->mounts[i]->source);
+    }
+    request.names = names.v;
+    request.n_names = names.n;
+    if (names.n > 0 && member_call(r->api->member, &call, &ignored) == 0)
+        return true;
+    r->call = NULL;
+    return false;
+}
+
+void remote_volumes_cancel(struct remote_volumes *r)
+{
+    sw_rpc_stream_cancel(sw_steal(r->call));
+}

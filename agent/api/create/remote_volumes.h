@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * remote_volumes.h - before a standalone container gets an empty volume, ask the leader whether the cluster
+ * has data under that name.
+ *
+ * Compose creates a volume before its container, so one that exists but is empty is checked too. Without a
+ * session, with an earlier leader, or after two seconds without an answer, nothing is found. */
+#ifndef SWARM_AGENT_API_CREATE_REMOTE_VOLUMES_H
+#define SWARM_AGENT_API_CREATE_REMOTE_VOLUMES_H
+
+#include "agent/api/api_priv.h"
+
+struct sw_rpc_stream;
+
+struct remote_volumes { /* the caller fills in the first four members */
+    const struct agent_api *api;
+    json_t *warnings; /* a borrowed array, which gets one for each volume of another node */
+    /** done() - @err is NULL, or SW_E_CONFLICT for a replicated volume. It may free this struct. */
+    void (*done)(void *arg, const struct sw_err *err);
+    void *arg;
+    struct sw_rpc_stream *call;
+};
+
+/** remote_volumes_start() - check the mounts of @c, which is borrowed for the call. Return: true if done()
+ * will be called; false if there is nothing to wait for. */
+bool remote_volumes_start(struct remote_volumes *r, const Swarm__V1__ContainerSpec *c);
+/** remote_volumes_cancel() - end a check that is running; done() is not called. */
+void remote_volumes_cancel(struct remote_volumes *r);
+
+#endif
