@@ -373,10 +373,10 @@ static void describe_backup(const struct page *p, const json_t *item, struct sw_
 static void describe_mount(const struct page *p, const json_t *item, struct sw_buf *state)
 {
     sw_buf_puts(state, is_equal(item, "Type", "bind") ? "bind mount" : "anonymous volume");
-    if (p->all && js_get(item, "Volume") != NULL)
-        sw_buf_printf(state, " %s", js_str(item, "Volume"));
     add_names(p, state, js_bool(item, "Ended") ? " of an ended task of " : " of ",
               js_get(item, "Services"));
+    if (p->all && js_get(item, "Volume") != NULL)
+        sw_buf_printf(state, ", named %s", js_str(item, "Volume"));
 }
 
 static void describe_volume(const struct page *p, const json_t *item, struct sw_buf *state)

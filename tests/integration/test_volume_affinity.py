@@ -112,13 +112,13 @@ def test_data_in_the_volume_of_an_image_is_reported_and_outlasts_its_task(lab):
         swarm(lab, "service", "update", "-d", *change, "pg")
         wait_for("the next task", lambda: [t for t in lab.running("pg") if t["ID"] != old])
 
-    swarm(lab, "build", "-q", "-t", "pg:1", "-", stdin="FROM busybox:1\nRUN mkdir -p /data/db && echo 1 >/data/db/sample\n"
-                                                       "VOLUME /data/db\n")
+    swarm(lab, "build", "-q", "-t", "pg:1", "-",
+          stdin="FROM busybox:1\nRUN mkdir -p /data/db && echo 1 >/data/db/sample\nVOLUME /data/db\n")
     common = (*QUICK, "--constraint", "node.hostname==node2", "pg:1", "sleep", "100000")
     try:
         assert "VOLUME" not in lab.docker("service", "create", "--name", "untouched", *common).stderr
-        said = lab.docker("service", "create", "--name", "pg", "--mount", "source=pg-above,target=/data", *common).stderr
-        assert 'add the mount "source=pg-db,target=/data/db"' in said
+        said = lab.docker("service", "create", "--name", "pg", "--mount", "source=pg-above,target=/data", *common)
+        assert 'add the mount "source=pg-db,target=/data/db"' in said.stderr
         lab.wait_running("pg", 1)
         swarm(lab, "service", "exec", "-T", "pg", "sh", "-c", "echo first >/data/db/rows")
         first = wait_for("the problem", problems, every=0.3)["pg"].rpartition(" node2/")[2]

@@ -84,6 +84,8 @@ static void update_table(struct task_mounts *m)
     for (size_t i = 0; i < local_volumes_count(m->o.volumes); i++)
         list_volume(m, local_volumes_at(m->o.volumes, i));
     for (size_t it = 0; (p = sw_map_next(&m->places, &it)) != NULL;) {
+        if (p->kept)
+            local_volume_set_kept(m->o.volumes, p->volume, !m->left);
         if (p->kept ? local_volume_find(m->o.volumes, p->volume) != NULL : p->listed)
             continue;
         scanner_forget(p);

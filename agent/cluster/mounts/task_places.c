@@ -11,6 +11,7 @@
 #include "agent/image/image.h"
 #include "common/base/time.h"
 #include "common/rules/service/container_path.h"
+#include "common/rules/service/volume.h"
 #include "proto/data_mount.h"
 #include "proto/pb.h"
 
@@ -112,6 +113,20 @@ static struct place *add_anonymous(const struct visit *v, const char *name, cons
     return p;
 }
 
+static struct sw_label service_label(const void *task, size_t i)
+{
+    const Swarm__V1__Label *l = ((const Swarm__V1__AssignedTask *)task)->service_labels[i];
+
+    return (struct sw_label){ l->key, l->value };
+}
+
+static bool is_disposable(const Swarm__V1__AssignedTask *t, const char *target)
+{
+    const struct sw_labels labels = { .n = t->n_service_labels, .at = service_label, .source = t };
+
+    return sw_mount_use(&labels, target) == SW_MOUNT_DISPOSABLE;
+}
+
 static void visit_anonymous(const struct visit *v, const char *target, bool from_image)
 {
     char name[SPEC_ANONYMOUS_BYTES];
@@ -131,7 +146,7 @@ static void visit_anonymous(const struct visit *v, const char *target, bool from
         p->mount->ended_ns = v->ended_ns;
         scanner_forget(p);
     }
-    if (v->keep != NULL)
+    if (v->keep != NULL && !is_disposable(v->t->assigned, target))
         (void)kept_take(v->f->places, p, v->f->volumes, v->keep);
 }
 
