@@ -622,6 +622,9 @@ static struct unprotected print_summary(const struct page *p)
         print_stacks(p, js_get(r, "Stacks"));
     print_routes(p, js_get(r, "Routes"));
     print_backups(p, js_get(r, "Backups"));
+    if (js_bool(r, "Data.DrainLeavesVolumes"))
+        print_text(p, "Drains", "leave volumes behind; run \"swarm update --drain-volume move\"",
+                   TEXT_LINES);
     return print_data(p, js_get(r, "Data.Items"));
 }
 

@@ -3,6 +3,7 @@
 #include "manager/api/backup/status_json.h"
 #include "manager/api/status/sections.h"
 #include "manager/status/why/text.h"
+#include "manager/volume/policy.h"
 #include "manager/volume/record.h"
 
 #define WORK_OF_PLACE (4 * API_WORK_OBJECT)
@@ -85,6 +86,12 @@ static void on_gap(void *arg, const struct view_node *node, enum data_places_gap
                                 why_hostname(node));
 }
 
+/* A user who has chosen "leave" gets no advice. */
+static bool drain_leaves_volumes(const struct view *v)
+{
+    return view_count(v, VIEW_VOLUME) > 0 && !volume_policy_has_drain_default(v);
+}
+
 bool status_data_step(struct status_data *s, struct api_list *l)
 {
     const struct data_places_visitor visitor = { on_place, on_gap, &(struct writing){ s, l } };
@@ -99,8 +106,9 @@ bool status_data_step(struct status_data *s, struct api_list *l)
     examined = data_places_step(&s->places, l->a->view, &visitor);
     l->work += examined * WORK_OF_PLACE;
     if (examined == 0)
-        status_close_list(l, json_pack("{s:O,s:O}", "IncompleteNodes", s->incomplete,
-                                       "UnreportedNodes", s->unreported));
+        status_close_list(l, json_pack("{s:O,s:O,s:o*}", "IncompleteNodes", s->incomplete,
+                                       "UnreportedNodes", s->unreported, "DrainLeavesVolumes",
+                                       drain_leaves_volumes(l->a->view) ? json_true() : NULL));
     return examined > 0;
 }
 

@@ -45,7 +45,8 @@ static bool name_current(void *arg, const struct volume_visit *at)
     result = sw_asprintf(
         volume_policy_wait_ns(r->view, spec, at->record, at->copy) == SW_LOST_VOLUME_WAIT
             ? ": service %s waits until that data is imported or the machine joins again"
-            : ": service %s continues without that data, unless it was imported elsewhere",
+            : ": service %s continues without that data when its wait ends (" SW_LABEL_LOST_VOLUME
+              ")",
         spec->annotations->name);
     name_copy(r, at->record->name, "the current", result);
     return false;

@@ -18,14 +18,17 @@ static const Swarm__V1__NodeMount *mount_at(const struct view_node *node, size_t
     return d != NULL && i < d->n_mounts ? d->mounts[i] : NULL;
 }
 
-/* Return: the node's report about @path, or NULL. */
+/* Return: the node's report about @m, or NULL. The node has expanded its templates. */
 static const Swarm__V1__NodeMount *find_path(const struct view_node *node, const char *service,
-                                             const char *path)
+                                             const Swarm__V1__Mount *m)
 {
     const Swarm__V1__NodeMount *found;
 
     for (size_t i = 0; (found = mount_at(node, i)) != NULL; i++) {
-        if (strcasecmp(found->service, service) == 0 && strcmp(found->host_path, path) == 0)
+        if (found->host_path[0] == '\0' || strcasecmp(found->service, service) != 0)
+            continue;
+        if (strcmp(found->host_path, data_mount_host_path(m)) == 0 ||
+            (!found->ended && strcmp(found->target, m->target) == 0))
             break;
     }
     return found;
@@ -34,7 +37,7 @@ static const Swarm__V1__NodeMount *find_path(const struct view_node *node, const
 static int check_path(const struct view_node *node, const char *service, const Swarm__V1__Mount *m,
                       bool runs, struct sw_err *err)
 {
-    const Swarm__V1__NodeMount *found = find_path(node, service, data_mount_host_path(m));
+    const Swarm__V1__NodeMount *found = find_path(node, service, m);
     Swarm__V1__MountContent content =
         found != NULL ? found->content : SWARM__V1__MOUNT_CONTENT__MOUNT_UNKNOWN;
 

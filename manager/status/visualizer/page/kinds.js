@@ -30,7 +30,7 @@ export const KINDS = {
   "volume-not-compared": {"severity": "warning", "object": "volume", "subject": "Volume", "predicate": "is overdue for a comparison of its copies", "remedy": "Run \"swarm volume verify\", which shows its progress or why it cannot start."},
   "volume-no-failover": {"severity": "warning", "object": "volume", "subject": "Volume", "predicate": "may be unable to fail over", "remedy": "Let its services run on its standby, or let the comparison of its copies finish."},
   "full": {"severity": "warning", "object": "volume", "subject": "Volume", "predicate": "is nearly full", "remedy": "Delete some files, or enlarge it with \"swarm volume resize\"."},
-  "drain": {"severity": "warning", "object": "node", "subject": "Node", "predicate": "cannot be drained", "remedy": "Remove the cause, or make the node active again."},
+  "drain": {"severity": "warning", "object": "node", "subject": "Node", "predicate": "cannot be drained", "remedy": "Remove the cause, undo the change of the node, or give the service the label swarm.drain-volume=leave."},
   "paused": {"severity": "warning", "object": "service", "subject": "Service", "predicate": "has a paused update", "remedy": "Deploy a corrected version, or run \"swarm service rollback\"."},
   "waiting": {"severity": "warning", "object": "service", "subject": "Service", "predicate": "has replicas that cannot start", "remedy": "Provide what they wait for, or change the service."},
   "node-left": {"severity": "warning", "object": "node", "subject": "Node", "predicate": "has left the swarm", "remedy": "Remove the entry with \"swarm node rm\" and its ID, after \"swarm node demote\" if it was a manager."},

@@ -228,6 +228,14 @@ static void remedies_are_left_out_until_all_problems_fit_the_screen(void **state
     assert_non_null(strstr(run(STATUS_PROBLEMS, true), "R6\n"));
 }
 
+static void older_cluster_is_advised_to_move_volumes_in_a_drain(void **state)
+{
+    (void)state;
+    js_set_bool(r.summary.body, "Data.DrainLeavesVolumes", true);
+    expect(STATUS_HEALTHY,
+           "Drains    leave volumes behind; run \"swarm update --drain-volume move\"\n");
+}
+
 static void outdated_or_partial_state_is_never_healthy(void **state)
 {
     (void)state;
@@ -278,6 +286,7 @@ int main(void)
         TEST(mounts_are_listed_and_only_those_with_data_count_as_unprotected),
         TEST(text_is_bounded_unless_all_is_asked_for),
         TEST(remedies_are_left_out_until_all_problems_fit_the_screen),
+        TEST(older_cluster_is_advised_to_move_volumes_in_a_drain),
         TEST(outdated_or_partial_state_is_never_healthy),
         TEST(node_without_a_summary_says_why),
     };
