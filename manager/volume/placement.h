@@ -30,7 +30,7 @@ struct volume_question {
     void (*fit)(const void *arg, const struct volume_question *q, uint64_t node,
                 struct volume_fit *out);
     /** awaits_move() - true if the task has to leave @node, but may run there until @volumes are moved.
-     * @refusal is then set as volume_fit.refusal_if_active is, whatever the constraints. */
+     * @refusal is then set as volume_fit.refusal_if_active is, but for a restart without the constraints. */
     bool (*awaits_move)(const void *arg, const struct volume_question *q,
                         const struct view_node *node, const struct local_volumes *volumes,
                         const char **refusal);

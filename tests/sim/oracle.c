@@ -10,8 +10,10 @@
 #include "common/base/macro.h"
 #include "manager/service/scheduler/constraint.h"
 #include "manager/view/exclusive.h"
+#include "manager/view/initial_defaults.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/update/attempt.h"
+#include "manager/volume/local_volume.h"
 #include "proto/pb.h"
 #include "tests/sim/oracle.h"
 #include "tests/sim/oracle_placement.h"
@@ -126,8 +128,11 @@ bool oracle_awaits_move(const struct oracle *o, const struct view_task *vt)
         bool just_changed = s->meta->version == vt->t->meta->version &&
                             update_state(s) == SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_STARTED &&
                             first_mount(s->spec->task)[0] != '\0';
+        bool by_default =
+            initial_defaults_drain_moves(o->w->m.view) && local_volume_any(s->spec->task);
 
-        if ((just_changed || view_label(s->spec->annotations, "swarm.drain-volume") != NULL) &&
+        if ((just_changed || by_default ||
+             view_label(s->spec->annotations, "swarm.drain-volume") != NULL) &&
             strcmp(first_mount(s->spec->task), first_mount(view_task_spec(vt, NULL))) == 0)
             return vt->node->n->spec->availability ==
                    SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN;

@@ -77,6 +77,16 @@ static void fit(const void *arg, const struct volume_question *q, uint64_t node,
     }
 }
 
+static bool has_task_on(const struct view_node *node, const struct view_service *s)
+{
+    sw_list_each(l, &node->tasks)
+    {
+        if (sw_list_entry(l, struct view_task, of_node)->service == s)
+            return true;
+    }
+    return false;
+}
+
 static bool awaits_move(const void *arg, const struct volume_question *q,
                         const struct view_node *node, const struct local_volumes *volumes,
                         const char **refusal)
@@ -92,7 +102,9 @@ static bool awaits_move(const void *arg, const struct volume_question *q,
         return false;
     if (!volume_drain_awaits(q->view, node, NULL, s, volumes))
         return false;
-    *refusal = first_refusal(f, nodes_find(f->nodes, node->o->key), FILTER_CONSTRAINTS);
+    /* A task is restarted on a node that excludes it, but a service does not start there anew. */
+    *refusal = first_refusal(f, nodes_find(f->nodes, node->o->key),
+                             has_task_on(node, s) ? FILTER_CONSTRAINTS : FILTERS);
     return true;
 }
 

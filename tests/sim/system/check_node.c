@@ -26,6 +26,13 @@ struct task_count {
     unsigned live, running;
 };
 
+/* The leader may give a task its service's later placement, which is of no concern to the node. */
+static bool same_for_node(Swarm__V1__TaskSpec a, Swarm__V1__TaskSpec b)
+{
+    a.placement = b.placement = NULL;
+    return pb_equal(&a, &b);
+}
+
 static void check_task(void *arg, const struct worker_task *w)
 {
     struct task_count *count = arg;
@@ -45,7 +52,7 @@ static void check_task(void *arg, const struct worker_task *w)
         return;
     count->live++;
     same = a->desired == t->t->desired && a->slot == t->t->slot &&
-           a->n_networks == t->t->n_networks && pb_equal(a->spec, view_task_spec(t, NULL));
+           a->n_networks == t->t->n_networks && same_for_node(*a->spec, *view_task_spec(t, NULL));
     for (size_t i = 0; same && i < a->n_networks; i++)
         same = pb_equal(a->networks[i], t->t->networks[i]);
     if (!same)

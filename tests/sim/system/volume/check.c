@@ -574,6 +574,7 @@ static void check_pending(const struct data_service *d, const struct view_task *
 {
     host_set usable = 0;
     host_set needed = 0;
+    bool has_written = false;
 
     for (unsigned i = 0; i < cluster.n_nodes; i++) {
         const struct view_node *n = node_object(cluster.nodes[i]);
@@ -590,7 +591,12 @@ static void check_pending(const struct data_service *d, const struct view_task *
             is_moved_by_former_node(u.volume) || has_separated_volumes(d))
             return;
         needed |= hosts_with_data(&u);
+        has_written |= has_written_before(&u, NULL);
     }
+    if ((needed == 0 || !has_written) &&
+        strstr(t->t->status->err, "has not rejoined since the restore (swarm.lost-volume=wait)") !=
+            NULL)
+        return;
     if (usable != 0 && (needed & ~usable) == 0)
         sim_fail("V4: task %" PRIu64 " of %s does not run, although its data is available: %s",
                  t->o->key, d->name, t->t->status->err);

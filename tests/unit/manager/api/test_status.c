@@ -352,7 +352,7 @@ static void reported_mounts_are_listed_with_their_content(void **state)
     m->ended = true;
     pb_set_string(&report_mount(n, "", "", MOUNT_CONTENT(UNKNOWN))->service, "");
     model_commit(&f.m, x);
-    expect("Data", "{'IncompleteNodes':['node1'],'Items':["
+    expect("Data", "{'DrainLeavesVolumes':true,'IncompleteNodes':['node1'],'Items':["
                    "{'Content':'empty','Hostname':'node1','Name':'rows-1','Protection':[],"
                    "'Services':['db'],'Type':'volume'},"
                    "{'Content':'data','Device':'/srv/f','Hostname':'node1','Name':'folder',"
