@@ -229,8 +229,11 @@ enum volume_need volume_need(const struct volumes *all, const struct volume *v)
 
     if (swarm != VOLUME_SWARM_NONE && v->driver == &volume_driver_plugin)
         return need_of_plugin_volume(all, v, answered);
-    if (swarm == VOLUME_SWARM_NONE || local == NULL || !may_be_needed(local))
+    if (local == NULL || !may_be_needed(local))
         return VOLUME_NOT_NEEDED;
+    /* After a restore or --force-new-cluster, the other managers must leave and join again. */
+    if (swarm == VOLUME_SWARM_NONE)
+        return local->need != NULL ? VOLUME_NEED_LEFT : VOLUME_NOT_NEEDED;
     if (answered && said_released(all, local))
         return local->need != NULL ? VOLUME_NEED_RESTORED : VOLUME_NOT_NEEDED;
     return answered && said_needed(all, v->name) != NULL ? VOLUME_NEEDED : VOLUME_NEED_UNKNOWN;

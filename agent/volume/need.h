@@ -28,6 +28,7 @@ enum volume_need {
     VOLUME_NEEDED,       /* the leader says so */
     VOLUME_NEED_UNKNOWN, /* a service may need it, and no leader has released it */
     VOLUME_NEED_RESTORED, /* a service needed it before a restore, and the restored cluster has none */
+    VOLUME_NEED_LEFT,     /* a service needed it when the node left its swarm */
 };
 /** volume_need() - whether a service needs @v. Only VOLUME_NOT_NEEDED counts as unused. */
 enum volume_need volume_need(const struct volumes *all, const struct volume *v);

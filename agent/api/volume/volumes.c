@@ -473,9 +473,10 @@ static void warn_if_spared(void *arg, const struct volume *v)
 {
     const struct prune *p = arg;
     const enum volume_need need = volume_need(p->volumes, v);
-    const char *why = need == VOLUME_NEED_RESTORED
-                          ? "a service used it before the cluster was restored"
-                          : "a service may need it, and no manager has said otherwise";
+    const char *why =
+        need == VOLUME_NEED_RESTORED ? "a service used it before the cluster was restored"
+        : need == VOLUME_NEED_LEFT   ? "a service needed it when this node left the swarm"
+                                     : "a service may need it, and no manager has said otherwise";
     bool known;
 
     if (need == VOLUME_NOT_NEEDED || need == VOLUME_NEEDED ||

@@ -178,6 +178,17 @@ static void release_ends_with_the_session(void **state)
     assert_int_equal(prune(), 1);
 }
 
+static void volume_that_was_needed_when_the_node_left_is_kept(void **state)
+{
+    (void)state;
+    run_task();
+    answer("current");
+    restart();
+    f.swarm = VOLUME_SWARM_NONE;
+    assert_int_equal(need(), VOLUME_NEED_LEFT);
+    assert_int_equal(prune(), 0);
+}
+
 static void volume_that_the_leader_names_is_kept_after_a_restart(void **state)
 {
     SW_CLEANUP(sw_free_ptr) char *text = NULL;
@@ -272,6 +283,7 @@ int main(void)
         T(volume_of_standalone_containers_needs_no_leader),
         T(volume_of_a_task_is_kept_until_a_leader_releases_it),
         T(release_ends_with_the_session),
+        T(volume_that_was_needed_when_the_node_left_is_kept),
         T(volume_that_the_leader_names_is_kept_after_a_restart),
         T(volume_of_an_earlier_version_waits_for_a_release),
         T(release_does_not_hold_for_a_later_import),
