@@ -208,9 +208,10 @@ static bool may_be_needed(const struct local_volume *v)
            (id != NULL && (id->imported_ns != 0 || id->move != 0 || id->n_writers > 0));
 }
 
-/* No prune removes these, but scripts remove the dangling ones. Nothing is stored for them. */
-static enum volume_need need_of_plugin_volume(const struct volumes *all, const struct volume *v,
-                                              bool answered)
+/* No prune removes a plugin's volume or one with driver options, but scripts remove the dangling ones.
+ * Nothing is stored for them. */
+static enum volume_need need_of_external_volume(const struct volumes *all, const struct volume *v,
+                                                bool answered)
 {
     if (v->driver->describe(v).anonymous)
         return VOLUME_NOT_NEEDED;
@@ -227,8 +228,9 @@ enum volume_need volume_need(const struct volumes *all, const struct volume *v)
     const struct local_volume *local =
         v->driver == &volume_driver_local ? local_volume_get(all, v->name) : NULL;
 
-    if (swarm != VOLUME_SWARM_NONE && v->driver == &volume_driver_plugin)
-        return need_of_plugin_volume(all, v, answered);
+    if (swarm != VOLUME_SWARM_NONE &&
+        (v->driver == &volume_driver_plugin || (local != NULL && local->record->n_options > 0)))
+        return need_of_external_volume(all, v, answered);
     if (local == NULL || !may_be_needed(local))
         return VOLUME_NOT_NEEDED;
     /* After a restore or --force-new-cluster, the other managers must leave and join again. */
@@ -259,6 +261,9 @@ char *volume_describe_removal(const struct volumes *all, const struct volume *v)
     if (strcmp(state, "diverged") == 0)
         return sw_asprintf("volume %s was a diverged copy, with data that the current copy of "
                            "service %s lacks; that data is deleted",
+                           v->name, service);
+    if (local != NULL && local->record->n_options > 0)
+        return sw_asprintf("volume %s was kept for service %s; its driver options are deleted",
                            v->name, service);
     return sw_asprintf("volume %s was kept for service %s; its data is deleted", v->name, service);
 }
@@ -296,7 +301,7 @@ Swarm__V1__OwnVolumes *volumes_list_own(const struct volumes *all)
     for (size_t i = 0; i < local_volumes_count(all); i++) {
         const struct local_volume *v = local_volumes_at(all, i);
 
-        if (!may_be_needed(v) && v->record->n_options == 0 && !local_volume_is_anonymous(v))
+        if (!may_be_needed(v) && !local_volume_is_anonymous(v))
             add_own(out, v->base.name, 0);
     }
     volumes_each(all, &volume_driver_plugin, add_plugin_volume, out);

@@ -9,6 +9,7 @@
 #include "agent/api/volume/replicated.h"
 #include "agent/api/volume/volumes.h"
 #include "agent/sandbox/container.h"
+#include "agent/volume/local.h"
 #include "agent/volume/need.h"
 #include "agent/volume/plugin/plugin_volume.h"
 #include "common/base/alloc.h"
@@ -480,6 +481,7 @@ static void warn_if_spared(void *arg, const struct volume *v)
     bool known;
 
     if (need == VOLUME_NOT_NEEDED || need == VOLUME_NEEDED ||
+        local_volume_find(p->volumes, v->name)->record->n_options > 0 || /* never pruned */
         json_array_size(p->warnings) == PRUNE_WARNINGS_MAX || !prune_wants(arg, v) ||
         volume_users(p->volumes, v->name, &known) > 0)
         return;

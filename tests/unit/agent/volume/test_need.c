@@ -275,6 +275,27 @@ static void another_cluster_releases_the_volume(void **state)
     assert_int_equal(prune(), 1);
 }
 
+static void volume_with_driver_options_is_needed_while_a_service_names_it(void **state)
+{
+    Swarm__V1__Label type = { .base.descriptor = &swarm__v1__label__descriptor,
+                              .key = TEXT("type"),
+                              .value = TEXT("tmpfs") };
+    Swarm__V1__Label device = type;
+    const struct volume_wish w = { .name = "data",
+                                   .options = (Swarm__V1__Label *[]){ &type, &device },
+                                   .n_options = 2 };
+    const struct local_volume *v;
+
+    (void)state;
+    device.key = TEXT("device");
+    assert_int_equal(local_volume_create(f.all, &w, &v, &f.err), 0);
+    assert_int_equal(need(), VOLUME_NEED_UNKNOWN);
+    answer("");
+    assert_int_equal(need(), VOLUME_NEEDED);
+    answer(NULL);
+    assert_int_equal(need(), VOLUME_NOT_NEEDED);
+}
+
 #define T(fn) cmocka_unit_test_setup_teardown(fn, setup, teardown)
 
 int main(void)
@@ -291,6 +312,7 @@ int main(void)
         T(anonymous_volume_that_a_service_names_is_kept),
         T(restore_that_lacks_the_service_does_not_release_its_volume),
         T(another_cluster_releases_the_volume),
+        T(volume_with_driver_options_is_needed_while_a_service_names_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
