@@ -174,7 +174,7 @@ static void check_assignment(struct oracle *o, const struct view_task *vt)
     check_generic(o, vn);
     if (vn->n->status->state != NODE_STATE(READY) ||
         (vn->n->spec->availability != SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE &&
-         !oracle_awaits_move(o, vt)))
+         !o->w->tasks_stay_with_data && !oracle_awaits_move(o, vt)))
         oracle_fail(o->w, "13.2: task %lu assigned to node %lu, which takes none", ul(vt->o->key),
                     ul(vn->o->key));
     if (spec->placement == NULL)
@@ -184,7 +184,7 @@ static void check_assignment(struct oracle *o, const struct view_task *vt)
                     ul(vn->o->key));
     if (constraint_parse(spec->placement->constraints, spec->placement->n_constraints, &set,
                          &err) == 0) {
-        if (!constraint_match(&set, vn->n))
+        if (!constraint_match(&set, vn->n) && !o->w->tasks_stay_with_data)
             oracle_fail(o->w, "13.2: task %lu assigned against its constraints", ul(vt->o->key));
         constraint_fini(&set);
     }

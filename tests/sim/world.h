@@ -76,11 +76,13 @@ struct world {
     struct sw_list agents;
     int64_t round_at_ns; /* of the earliest EVENT_ROUND, 0: none */
     bool volumes;        /* system/volume decides whether a task may wait for a volume */
-    bool calm;           /* nothing fails, one update at a time: for O7 */
-    bool steady;         /* no service fails by itself: the end leaves all as it is */
-    bool ending;         /* users and faults have stopped */
-    bool one_leader;     /* what it forgets, no other will find */
-    bool crowded;        /* many others write during a round: many conflicts */
+    bool
+        tasks_stay_with_data; /* so they may be on a node that is drained or no longer meets their constraints */
+    bool calm;                /* nothing fails, one update at a time: for O7 */
+    bool steady;              /* no service fails by itself: the end leaves all as it is */
+    bool ending;              /* users and faults have stopped */
+    bool one_leader; /* what it forgets, no other will find */
+    bool crowded;    /* many others write during a round: many conflicts */
     bool leader_lost;
     bool in_round;
     bool disturbed;         /* something else was written during this round */

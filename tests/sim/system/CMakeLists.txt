@@ -1,6 +1,6 @@
 # The simulator of the whole system. It defines the functions of libuv, libraft's disk and agent/container that it
 # replaces; the others are redirected with --wrap.
-file(GLOB sources CONFIGURE_DEPENDS *.c combination/*.c volume/*.c ${CMAKE_SOURCE_DIR}/agent/cluster/session/*.c)
+file(GLOB sources CONFIGURE_DEPENDS *.c combination/*.c mounts/*.c volume/*.c ${CMAKE_SOURCE_DIR}/agent/cluster/session/*.c)
 add_executable(sim_system ${sources} ${CMAKE_SOURCE_DIR}/tests/unit/manager/state/consensus/memdisk.c
                ${CMAKE_SOURCE_DIR}/agent/cluster/member/join.c ${CMAKE_SOURCE_DIR}/agent/cluster/member/role.c)
 target_link_libraries(sim_system PRIVATE sim_oracle sim_history manager_daemon agent_worker agent_net agent_volume swarm_version)
@@ -31,6 +31,7 @@ else()
     sim_system_test(sim_system_https --https --seeds 3)
     sim_system_test(sim_system_exclusive --exclusive --seeds 4)
     sim_system_test(sim_system_volumes --volumes --seeds 9)
+    sim_system_test(sim_system_mounts --mounts --seeds 6)
     sim_system_test(sim_system_combinations --combinations --seeds 12)
     sim_system_test(sim_system_replay --seed 31 --seeds 1 --replay)
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS seeds.txt)

@@ -20,6 +20,7 @@
 #include "tests/sim/system/data_plane.h"
 #include "tests/sim/system/https.h"
 #include "tests/sim/system/loops.h"
+#include "tests/sim/system/mounts/mounts.h"
 #include "tests/sim/system/volume/copies.h"
 #include "tests/sim/system/volume/moves.h"
 #include "tests/sim/system/wrap.h"
@@ -77,6 +78,7 @@ Swarm__V1__NodeDescription *agent_describe(void *node)
     if (agent_has_volume_plugin(n))
         add_plugin(d, "Volume", VOLUME_PLUGIN ":latest");
     copies_describe(n, d);
+    mounts_describe(n, d);
     if (n->host.index % 3 != 0)
         (void)pb_add(&d->n_images, &d->images, sw_strdup("base:latest"));
     if (n->identity != NULL)

@@ -49,6 +49,7 @@ struct plan {
     bool role_changes;    /* nodes are promoted and demoted */
     bool late_manager;    /* one more manager joins during the faults */
     bool volumes;         /* the scenario of volume/ */
+    bool mounts;          /* the scenario of mounts/, which also sets @volumes */
     bool combinations;    /* the scenario of combination/ */
 };
 
@@ -104,7 +105,7 @@ struct cluster {
     struct {
         unsigned faults, entries, promotions, demotions, restores, sessions, containers, operations,
             updates, refusals, sessions_at_old_leader, rejoins, volumes_moved, volumes_chosen,
-            volumes_left, rollbacks;
+            volumes_left, volumes_pruned, rollbacks;
     } count;
 };
 

@@ -16,6 +16,7 @@
 #include "tests/sim/system/autoscale.h"
 #include "tests/sim/system/cluster.h"
 #include "tests/sim/system/combination/load.h"
+#include "tests/sim/system/mounts/mounts.h"
 #include "tests/sim/system/volume/check.h"
 #include "tests/sim/system/wrap.h"
 
@@ -266,6 +267,7 @@ static void on_started(void *arg)
     exclusive_check_start(c->table->node, c->spec);
     exclusive_slots_check_start(c->table->node, c->spec, c->lease_end != NULL);
     volume_check_start(c->table->node, c->task);
+    mounts_check_start(c->table->node, c->spec);
     cluster.count.containers++;
     c->stage = CTR_RUNNING;
     c->exit = (struct container_exit){ .started_ns = host_wall_ns(sim.current->host) };

@@ -24,7 +24,7 @@ static const char usage[] =
     "usage: sim_system [--seed N] [--seeds COUNT] [--replay] [--keep-going] [--summary] [-v]\n"
     "                  [--replaced-leader] [--cron] [--https] [--exclusive] [--volumes] "
     "[--combinations]\n"
-    "                  [--backups] [--loops]\n"
+    "                  [--backups] [--loops] [--mounts]\n"
     "  --seed N        the first seed (default 1)\n"
     "  --seeds COUNT   how many consecutive seeds to run (default 1)\n"
     "  --replay        run each seed twice and compare the hashes of the traces\n"
@@ -35,6 +35,7 @@ static const char usage[] =
     "  --https         run only services with routes, and check what the proxies get\n"
     "  --exclusive     run only exclusive services, with many partitions\n"
     "  --volumes       run services with local volumes, and check their data\n"
+    "  --mounts        run services with all kinds of mounts, and rename, prune and relabel\n"
     "  --combinations  run services with random combinations of settings, and check progress\n"
     "  --backups       run only scheduled backups, and check what the leader records\n"
     "  --loops         refuse the commits of each loop of the leader, and change the leader\n"
@@ -52,6 +53,7 @@ static const struct scenario {
     { "https", scenario_https },
     { "exclusive", scenario_exclusive },
     { "volumes", scenario_volumes },
+    { "mounts", scenario_mounts },
     { "combinations", scenario_combinations },
 };
 
@@ -66,15 +68,15 @@ static void print_summary(void)
     printf("seed %" PRIu64 " passed: managers=%u nodes=%u seconds=%" PRId64 " events=%" PRIu64
            " faults=%u entries=%u restores=%u sessions=%u containers=%u updates=%u operations=%u"
            " promotions=%u demotions=%u refusals=%u rejoins=%u backups_restored=%d"
-           " volumes_moved=%u volumes_chosen=%u volumes_left=%u rollbacks=%u trace=%016" PRIx64
-           "\n",
+           " volumes_moved=%u volumes_chosen=%u volumes_left=%u volumes_pruned=%u"
+           " rollbacks=%u trace=%016" PRIx64 "\n",
            sim.seed, cluster.n_managers, cluster.n_nodes, sim.now_ns / SIM_S(1), sim.steps,
            cluster.count.faults, cluster.count.entries, cluster.count.restores,
            cluster.count.sessions, cluster.count.containers, cluster.count.updates,
            cluster.count.operations, cluster.count.promotions, cluster.count.demotions,
            cluster.count.refusals, cluster.count.rejoins, cluster.restored_ns != 0,
            cluster.count.volumes_moved, cluster.count.volumes_chosen, cluster.count.volumes_left,
-           cluster.count.rollbacks, sim.trace);
+           cluster.count.volumes_pruned, cluster.count.rollbacks, sim.trace);
 }
 
 /* The child ends with _exit(): killed processes leave their memory behind, so a leak check would
@@ -158,13 +160,21 @@ static const struct scenario *find_scenario(const char *option)
 static bool parse_options(int argc, char **argv, struct options *o)
 {
     static const struct option known[] = {
-        { "seed", required_argument, NULL, 's' },   { "seeds", required_argument, NULL, 'n' },
-        { "replay", no_argument, NULL, 'r' },       { "keep-going", no_argument, NULL, 'k' },
-        { "summary", no_argument, NULL, 'm' },      { "replaced-leader", no_argument, NULL, 'c' },
-        { "backups", no_argument, NULL, 'c' },      { "loops", no_argument, NULL, 'c' },
-        { "cron", no_argument, NULL, 'c' },         { "https", no_argument, NULL, 'c' },
-        { "exclusive", no_argument, NULL, 'c' },    { "volumes", no_argument, NULL, 'c' },
-        { "combinations", no_argument, NULL, 'c' }, { NULL, 0, NULL, 0 },
+        { "seed", required_argument, NULL, 's' },
+        { "seeds", required_argument, NULL, 'n' },
+        { "replay", no_argument, NULL, 'r' },
+        { "keep-going", no_argument, NULL, 'k' },
+        { "summary", no_argument, NULL, 'm' },
+        { "replaced-leader", no_argument, NULL, 'c' },
+        { "backups", no_argument, NULL, 'c' },
+        { "loops", no_argument, NULL, 'c' },
+        { "cron", no_argument, NULL, 'c' },
+        { "https", no_argument, NULL, 'c' },
+        { "exclusive", no_argument, NULL, 'c' },
+        { "volumes", no_argument, NULL, 'c' },
+        { "mounts", no_argument, NULL, 'c' },
+        { "combinations", no_argument, NULL, 'c' },
+        { NULL, 0, NULL, 0 },
     };
     int index = 0;
     int c;

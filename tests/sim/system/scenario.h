@@ -20,6 +20,8 @@ void scenario_https(void);
 void scenario_exclusive(void);
 /** scenario_volumes() - the same for the services with local volumes of volume/. */
 void scenario_volumes(void);
+/** scenario_mounts() - the same for the services with all kinds of mounts of mounts/. */
+void scenario_mounts(void);
 /** scenario_combinations() - the same for the combinations of settings of combination/. */
 void scenario_combinations(void);
 

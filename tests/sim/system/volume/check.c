@@ -468,7 +468,7 @@ void volume_check_deletion(const struct copy *c)
 
 /* ---- V2 and V4: at rest ---------------------------------------------------------------------- */
 
-static bool has_volume_problem(const char *service)
+bool volume_check_has_problem(const char *of_kind, const char *service)
 {
     struct failures failures = { 0 };
     struct problems *p = problems_new(cluster.committed, &failures);
@@ -485,7 +485,7 @@ static bool has_volume_problem(const char *service)
 
         found |=
             json_unpack(json_array_get(all, i), "{s:s,s:s}", "kind", &kind, "name", &name) == 0 &&
-            strcmp(kind, "volume") == 0 && strcmp(name, service) == 0;
+            strcmp(kind, of_kind) == 0 && strcmp(name, service) == 0;
     }
     json_decref(all);
     problems_free(p);
@@ -503,7 +503,8 @@ static void check_problem(const struct use *u, const struct copy *c)
             decided_ns = SW_MAX(decided_ns, p->end_ns);
     }
     for (const struct use *p = uses; p != NULL && p->begin_ns > decided_ns; p = p->older) {
-        if (concerns(p, u) && !c->has_write[p->write] && !has_volume_problem(u->service->name))
+        if (concerns(p, u) && !c->has_write[p->write] &&
+            !volume_check_has_problem("volume", u->service->name))
             sim_fail("V2: volume %s on %s lacks the writes of task %" PRIu64
                      ", and %s has no problem",
                      c->name, c->node->host.name, p->task, u->service->name);

@@ -14,6 +14,8 @@ void volume_check_start(const struct node *n, uint64_t task);
 void volume_check_deletion(const struct copy *c);
 /** volume_check_at_rest() - V1 for the running tasks, V2 and V4. */
 void volume_check_at_rest(void);
+/** volume_check_has_problem() - true if the committed state gives @service a problem of the stored kind @of_kind. */
+bool volume_check_has_problem(const char *of_kind, const char *service);
 
 /** volume_check_use_requested() - the operator chooses @c. Return: the argument for
  * volume_check_use_answered(), which must get the response. */

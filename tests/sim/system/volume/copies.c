@@ -65,7 +65,7 @@ void copy_delete(struct copy *c, const char *target)
 {
     sim_note("volume %s is deleted", c->name);
     c->deleted_ns = sim.now_ns;
-    c->moved_to = sw_strdup(target);
+    c->moved_to = target != NULL ? sw_strdup(target) : NULL;
     report_later(c->node);
 }
 
@@ -98,6 +98,7 @@ int copies_provide(const struct node *n, const Swarm__V1__ContainerSpec *spec, s
         struct copy *c;
 
         if (m->type != SWARM__V1__MOUNT__TYPE__VOLUME || m->n_volume_driver_opts > 0 ||
+            (cluster.plan.mounts && m->source[0] == '\0') ||
             strcmp(m->volume_driver, VOLUME_PLUGIN) == 0)
             continue;
         if (moves_reserve(n, m->source))

@@ -18,7 +18,7 @@ struct copy {
     Swarm__V1__VolumeIdentity *identity;
     bool has_write[WRITES_MAX];
     int64_t deleted_ns;   /* 0 while it exists */
-    const char *moved_to; /* hostname, if it is deleted */
+    const char *moved_to; /* hostname, if a move has deleted it */
 };
 
 extern struct copy *copies; /* newest first, including the deleted ones */
@@ -28,7 +28,7 @@ struct copy *copy_find(const struct node *n, const char *name);
 /** copy_clone() - a duplicate of @c, which no node has until copy_install(). */
 struct copy *copy_clone(const struct copy *c);
 void copy_install(struct copy *c, const struct node *n);
-/** copy_delete() - delete @c after its move to the node with the hostname @target. */
+/** copy_delete() - delete @c after its move to the node with the hostname @target, or NULL for a prune. */
 void copy_delete(struct copy *c, const char *target);
 
 /** copies_describe() - add the volumes of @n to @d. */
