@@ -231,6 +231,10 @@ static int edit_once(struct cli *cli, const char *name, const struct args *args,
         return err->code;
     json_array_foreach(js_get(answer, "Warnings"), i, warning)
         escape_printf(stderr, "WARNING: %s\n", js_text(warning));
+    /* The node was drained already, or the leader is older and has no warnings. */
+    if (js_len(answer, "Warnings") == 0 && args_set(args, "availability") &&
+        strcasecmp(args_str(args, "availability"), "drain") == 0)
+        volume_move_warn_drain(cli, *id);
     return 0;
 }
 
@@ -300,8 +304,6 @@ static int run_update(struct cli *cli, const struct args *args, struct sw_err *e
         return err->code;
     printf("%s\n", args->pos.v[0]);
     (void)fflush(stdout);
-    if (drains)
-        volume_move_warn_drain(cli, id);
     return waits ? drain_wait(cli, args, id, recorded) : 0;
 }
 

@@ -50,7 +50,7 @@ void data_check(const struct data_change *c, struct data_answer *out)
 {
     *out = (struct data_answer){ 0 };
     if (c->node != NULL)
-        (c->next_node != NULL ? check_node_mounts : check_node_removal)(c, out);
+        (c->next_node != NULL ? check_node_update : check_node_removal)(c, out);
     else if (c->next != NULL)
         check_service(c, out);
     else

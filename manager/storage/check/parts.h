@@ -23,6 +23,7 @@ void check_task_mounts(const struct data_change *c, struct data_answer *a);
 void check_service_removal(const struct data_change *c, struct data_answer *a);
 void check_node_mounts(const struct data_change *c, struct data_answer *a);
 void check_sharing(const struct data_change *c, struct data_answer *a);
+void check_node_update(const struct data_change *c, struct data_answer *a);
 void check_node_removal(const struct data_change *c, struct data_answer *a);
 
 #endif

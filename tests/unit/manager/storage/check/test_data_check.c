@@ -199,6 +199,34 @@ static void anonymous_volume_is_named_before_an_update_and_a_removal(void **stat
            "removing service s_db deletes the data in its anonymous volume at /data on n0");
 }
 
+static const char *ask_about_node(Swarm__V1__NodeAvailability availability,
+                                  Swarm__V1__NodeRole role)
+{
+    const struct view_node *node = view_node(m.view, n[0]);
+    Swarm__V1__NodeSpec next = *node->n->spec;
+
+    next.availability = availability;
+    next.desired_role = role;
+    return ask((struct data_change){ .node = node, .next_node = &next });
+}
+
+static void change_of_a_node_names_the_volumes_of_the_tasks_that_must_leave(void **state)
+{
+    const Swarm__V1__NodeAvailability active = SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE;
+    const Swarm__V1__NodeRole worker = SWARM__V1__NODE_ROLE__WORKER;
+    Swarm__V1__Service *s = with("s_db", "data");
+
+    (void)state;
+    build_constraint(s, "node.role==worker");
+    deploy(s, "");
+    assert_string_equal(ask_about_node(active, worker), "");
+    expect(ask_about_node(SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN, worker),
+           "volume data of service s_db is on n0: it stays there, and its tasks start elsewhere");
+    expect(ask_about_node(active, SWARM__V1__NODE_ROLE__MANAGER), "volume data of service s_db");
+    expect(ask((struct data_change){ .node = view_node(m.view, n[0]) }),
+           "the only copy of volume data: service s_db continues without that data when");
+}
+
 /* ---- data that is shared --------------------------------------------------------------------- */
 
 static void second_writer_is_warned_of_once(void **state)
@@ -358,6 +386,7 @@ int main(void)
         T(service_and_volume_are_renamed_together),
         T(update_warns_of_a_folder_only_if_it_has_data),
         T(anonymous_volume_is_named_before_an_update_and_a_removal),
+        T(change_of_a_node_names_the_volumes_of_the_tasks_that_must_leave),
         T(second_writer_is_warned_of_once),
         T(system_paths_and_separate_nodes_are_not_shared),
         T(renamed_service_waits_until_the_old_one_is_gone),
