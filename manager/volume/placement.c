@@ -448,6 +448,11 @@ static enum volume_verdict judge_awaiting_move(const struct placement *p, struct
     if (volume_node_is_down(node) &&
         volume_policy_wait_ns(p->q->view, p->service->spec, n->record, n->copy) == 0)
         return VOLUME_LEAVE;
+    if (volume_node_is_down(node) && volume_copy_is_blank(p->q->view, n->record, n->copy))
+        return judge_down(p, n, node);
+    if (volume_node_is_down(node))
+        n->advice =
+            "to start without the data, remove that node or set " SW_LABEL_LOST_VOLUME "=new";
     return n->why != NULL ? VOLUME_CROWDED : VOLUME_GO;
 }
 
@@ -680,6 +685,27 @@ static bool is_confirmed(const struct placement *p, const struct volume_need *n)
            !was_written_by_service(p, identity);
 }
 
+/* True if a further replica can only share the copy of another one, so that no volume would be created. */
+static bool can_only_share(const struct placement *p, const struct volume_need *n)
+{
+    bool found = false;
+
+    if (n->hostname != NULL || insists(p, n, NULL))
+        return false;
+    sw_list_each(l, view_list(p->q->view, VIEW_NODE))
+    {
+        const uint64_t node = sw_list_entry(l, struct view_object, link)->key;
+        const Swarm__V1__VolumeCopy *copy = volume_copy_on(n->record, node);
+
+        if (fit_of(p, node).refusal != NULL)
+            continue;
+        if (copy == NULL || copy->n_users == 0)
+            return false;
+        found = true;
+    }
+    return found;
+}
+
 /* The slot may have run after the backup was taken, on a machine that has not reported since the restore
  * or that the backup does not know. Return: true if the task waits for that. */
 static bool wait_for_reports(const struct placement *p, struct volume_need *n)
@@ -689,7 +715,7 @@ static bool wait_for_reports(const struct placement *p, struct volume_need *n)
     int64_t wait_ns = volume_policy_wait_ns(v, p->service->spec, NULL, NULL);
 
     if ((node == NULL && !volume_restored_needs_request(v, p->q->task)) || wait_ns == 0 ||
-        waits_after_restore(p) || is_confirmed(p, n))
+        waits_after_restore(p) || is_confirmed(p, n) || (node == NULL && can_only_share(p, n)))
         return false;
     if (wait_ns != SW_LOST_VOLUME_WAIT &&
         wait_until(p, (int64_t)view_cluster(v)->restored_ns + wait_ns) != VOLUME_WAIT)

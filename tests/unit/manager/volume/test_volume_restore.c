@@ -417,6 +417,17 @@ static void machine_that_joined_after_the_backup_is_awaited(void **state)
     assert_int_equal(task(db, 1)->node, late);
 }
 
+static void further_replica_that_can_only_share_a_copy_does_not_wait(void **state)
+{
+    uint64_t db = create(on_n2(build_service("db", 1)), "wait");
+
+    (void)state;
+    restore();
+    pass(60);
+    scale(db, 2);
+    assert_int_equal(task(db, 2)->node, n[2]);
+}
+
 static void unused_volume_from_before_the_restore_must_be_chosen(void **state)
 {
     uint64_t db;
@@ -636,6 +647,7 @@ int main(void)
         T(unknown_volume_is_awaited_until_all_nodes_have_reported),
         T(removal_of_the_node_ends_the_wait_for_its_report),
         T(machine_that_joined_after_the_backup_is_awaited),
+        T(further_replica_that_can_only_share_a_copy_does_not_wait),
         T(unused_volume_from_before_the_restore_must_be_chosen),
         T(task_that_was_starting_in_the_backup_creates_no_volume),
         T(removed_manager_is_awaited_until_the_volume_is_created),
