@@ -10,7 +10,7 @@
 #include "manager/api/status/route.h"
 #include "manager/leader/rotation.h"
 #include "manager/trust/ca/ca.h"
-#include "manager/view/initial_defaults.h"
+#include "manager/view/cluster/initial_defaults.h"
 #include "manager/view/level.h"
 #include "manager/view/node_index.h"
 #include "proto/pb.h"

@@ -2,7 +2,7 @@
 #include "manager/volume/policy.h"
 
 #include "common/base/macro.h"
-#include "manager/view/initial_defaults.h"
+#include "manager/view/cluster/initial_defaults.h"
 #include "manager/view/level.h"
 #include "manager/view/service_labels.h"
 #include "manager/volume/record.h"

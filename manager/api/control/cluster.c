@@ -7,7 +7,7 @@
 #include "common/crypto/token.h"
 #include "manager/api/control/submit.h"
 #include "manager/api/control/volume_defaults.h"
-#include "manager/view/initial_defaults.h"
+#include "manager/view/cluster/initial_defaults.h"
 #include "manager/view/level.h"
 #include "proto/pb.h"
 

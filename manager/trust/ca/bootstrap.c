@@ -6,7 +6,7 @@
 #include "common/base/level.h"
 #include "common/base/time.h"
 #include "common/crypto/token.h"
-#include "manager/view/initial_defaults.h"
+#include "manager/view/cluster/initial_defaults.h"
 #include "proto/pb.h"
 
 static Swarm__V1__Meta *meta_with_id(const struct sw_id *id)

@@ -14,7 +14,7 @@
 #include "common/base/parse.h"
 #include "manager/storage/move/forecast.h"
 #include "manager/storage/move/left_behind.h"
-#include "manager/view/initial_defaults.h"
+#include "manager/view/cluster/initial_defaults.h"
 #include "manager/view/level.h"
 #include "manager/volume/record.h"
 #include "proto/pb.h"

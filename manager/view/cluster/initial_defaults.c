@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/view/initial_defaults.h"
+#include "manager/view/cluster/initial_defaults.h"
 
 #include <string.h>
 

@@ -3,8 +3,8 @@
  *
  * They are stored as a label of the cluster, which earlier managers keep and ignore, so a new cluster
  * needs no feature level for them. Clients neither see that label nor can change it. */
-#ifndef SWARM_MANAGER_VIEW_INITIAL_DEFAULTS_H
-#define SWARM_MANAGER_VIEW_INITIAL_DEFAULTS_H
+#ifndef SWARM_MANAGER_VIEW_CLUSTER_INITIAL_DEFAULTS_H
+#define SWARM_MANAGER_VIEW_CLUSTER_INITIAL_DEFAULTS_H
 
 #include "manager/view/view.h"
 
