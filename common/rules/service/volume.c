@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "common/rules/service/volume.h"
 
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
+#include "common/base/parse.h"
 #include "common/base/time.h"
 
 #define DAY_NS      (SW_NS_PER_S * 86400)
@@ -26,7 +26,7 @@ static bool parse_days(const char *value, int64_t *ns)
         return false;
     if (value[digits + 1] != '\0' && !parse_hours(&value[digits + 1], &rest))
         return false;
-    *ns = strtol(value, NULL, 10) * DAY_NS + rest;
+    *ns = sw_int_or(value, 0) * DAY_NS + rest;
     return *ns <= LOST_MAX_NS;
 }
 
