@@ -77,14 +77,15 @@ struct member {
     char manager_socket[600];
     enum member_state state;
     struct sw_err trouble; /* the current error, shown by "docker info" */
-    /* During a leave that may remove the last copy of the cluster's state; see leave.c. */
-    bool keeps_state;
-    bool keeps_files;       /* identity.pb and node.pb could not be linked or renamed */
-    char *kept_dir;         /* NULL if it could not be created */
-    struct sw_err kept_err; /* why the state is not in there */
     bool stopping;
     bool worker_ready;
     bool seal_unsaved; /* identity.pb must be rewritten, because autolock has changed */
+
+    /* During a leave that may remove the last copy of the cluster's state; see leave.c. */
+    bool keeps_state;
+    bool keeps_files;       /* identity.pb and node.pb could not be linked or renamed */
+    struct sw_err kept_err; /* why the state is not in @kept_dir */
+    char *kept_dir;         /* NULL if it could not be created */
 
     struct member_files files;
     struct sw_identity *identity; /* NULL outside a swarm, or while sealed */
