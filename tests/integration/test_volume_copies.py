@@ -249,7 +249,8 @@ def test_other_options_for_an_existing_volume_get_a_warning(lab: Lab) -> None:
         assert "volume scratch exists on node2 with other driver options" in update(
             lab, "scratch", "--mount-add", f"target=/data,source={changed}")
     update(lab, "scratch", "--replicas", "1", "--mount-add", f"target=/data,source={mount}2m")
-    wait_for("the problem", lambda: "volume scratch keeps the driver options" in json.dumps(lab.api("GET", "/problems")))
+    wait_for("the problem",
+             lambda: "volume scratch keeps the driver options" in json.dumps(lab.api("GET", "/problems")))
     lab.docker("service", "rm", "scratch")
 
 
