@@ -165,9 +165,7 @@ static void writer_add(struct stopping_writers *w, const Swarm__V1__Task *t, con
         if (!is_writable(c->mounts[i]) || !may_be_remote(c->mounts[i], node))
             continue;
         writer_add_source(w, writer, source_key(c->mounts[i], service, t->slot));
-        /* Only a removal can be half of a rename. */
-        if (t->origin != NULL)
-            writer_add_source(w, writer, program_key(c->mounts[i], c));
+        writer_add_source(w, writer, program_key(c->mounts[i], c));
     }
 }
 
@@ -224,9 +222,9 @@ static int64_t deadline_of(struct writer *writer, int64_t now_ns)
            SW_MIN(SW_MAX(writer->grace_ns, 0), INT64_MAX / 4);
 }
 
-/* Return: a task that may still write to @s, or NULL. */
+/* Return: a task that may still write to @s, or NULL. @removed: only one whose service was removed. */
 static const struct view_task *find_writer(struct stopping_writers *w, const struct view *v,
-                                           const struct source *s, int64_t now_ns)
+                                           const struct source *s, bool removed, int64_t now_ns)
 {
     sw_list_each(l, &s->mounts)
     {
@@ -234,7 +232,8 @@ static const struct view_task *find_writer(struct stopping_writers *w, const str
         const struct view_task *t = view_task(v, writer->task);
         int64_t deadline_ns = deadline_of(writer, now_ns);
 
-        if (t == NULL || t->node == NULL || view_task_is_away(t) || deadline_ns <= now_ns)
+        if (t == NULL || t->node == NULL || view_task_is_away(t) || deadline_ns <= now_ns ||
+            (removed && t->service != NULL))
             continue;
         if (w->deadline_ns == 0 || deadline_ns < w->deadline_ns)
             w->deadline_ns = deadline_ns;
@@ -274,7 +273,7 @@ int stopping_writers_check(struct stopping_writers *w, const struct filter_run *
             s = sw_strmap_get(&w->by_source, program);
         if (s == NULL || (!is_template(m) && has_active_task(f->svc)))
             continue;
-        writer = find_writer(w, f->view, s, now_ns);
+        writer = find_writer(w, f->view, s, program != NULL, now_ns);
         if (writer != NULL) {
             explain(m, writer, why);
             return STOPPING_WRITERS_WAIT;
