@@ -6,6 +6,7 @@ import os
 import signal
 import time
 
+import mounts
 from actions import ACTIONS, action, run_random
 from cluster import DAEMONS, DEADLINE_S, NODES, is_alive, log, read
 from helpers.lab import wait_for
@@ -52,6 +53,7 @@ def leave_and_join(c):
         return
     if c.get("/swarm").get("RootRotationInProgress"):  # its end replaces the token
         return
+    c.wait_for_none(mounts.remove)  # its tasks would wait for a folder on the former node
     old_id, token = c.get("/info", node)["Swarm"]["NodeID"], c.get("/swarm")["JoinTokens"]["Worker"]
 
     def state():

@@ -11,6 +11,7 @@ import time
 import backups
 import convergence
 import inventory
+import mounts
 import plugin_volumes
 import workload
 from actions import ACTIONS, run_random
@@ -35,7 +36,9 @@ def activate_nodes(c):
 
 def converge(c):
     retry(c, activate_nodes)
+    retry(c, mounts.allow_convergence)
     c.wait_for_none(convergence.violations)
+    c.wait_for_none(mounts.violations)
     c.wait_for_none(plugin_volumes.unbalanced_mounts)
     c.wait_for_none(backups.violations)
     c.watch_daemons()
@@ -50,6 +53,7 @@ def emptied(c):
     def start(c):
         c.swarm("service", "start", "--detach", *workload.MOVABLE)
 
+    c.wait_for_none(mounts.remove)
     c.wait_for_none(workload.remove_temporary)
     c.wait_for_none(plugin_volumes.remove_temporary)
     retry(c, stop)
