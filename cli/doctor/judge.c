@@ -192,6 +192,7 @@ static void judge_failed_requests(struct judge *j)
         const char *summary;
         const char *inspect;
     } requests[] = {
+        { "Services", "volumes", "The tasks that wait for a volume", "swarm service ls" },
         { "ReplicatedVolumes", "volumes", "The replicated volumes", "swarm volume ls --all-nodes" },
         { "Backups", "backups", "The scheduled backups", "swarm snapshot status" },
     };

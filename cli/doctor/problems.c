@@ -191,6 +191,37 @@ static void judge_listed(struct judge *j, const json_t *problem, bool is_pending
         add_unknown(j, problem, node, is_pending);
 }
 
+static bool is_listed(const json_t *problems, const char *kind, const char *id)
+{
+    const json_t *problem;
+    size_t i;
+
+    json_array_foreach(problems, i, problem)
+    {
+        if (is_equal(problem, "Kind", kind) && is_equal(problem, "ID", id))
+            return true;
+    }
+    return false;
+}
+
+/* The managers list this wait only after up to a minute, so that a failover sends no alert. */
+static void judge_volume_wait(struct judge *j, const json_t *service)
+{
+    static const char kind[] = "replicas-waiting";
+    const char *wait = js_str(service, "ServiceStatus.VolumeWait");
+    json_auto_t *problem = NULL;
+
+    if (wait[0] == '\0' ||
+        is_listed(js_get(j->facts, "Problems.Problems"), kind, js_str(service, "ID")))
+        return;
+    problem = json_object();
+    js_set_str(problem, "Kind", kind);
+    js_set_str(problem, "ID", js_str(service, "ID"));
+    js_set_str(problem, "Name", js_str(service, "Spec.Name"));
+    js_set_str(problem, "Detail", wait);
+    judge_listed(j, problem, true);
+}
+
 static void judge_completeness(struct judge *j, const json_t *list)
 {
     static const struct finding old = {
@@ -224,10 +255,11 @@ static void judge_completeness(struct judge *j, const json_t *list)
 void judge_problem_list(struct judge *j)
 {
     const json_t *list = js_get(j->facts, "Problems");
-    const json_t *problem;
+    const json_t *problem, *service;
     size_t i;
 
     json_array_foreach(js_get(list, "Problems"), i, problem) judge_listed(j, problem, false);
     json_array_foreach(js_get(list, "Pending"), i, problem) judge_listed(j, problem, true);
+    json_array_foreach(js_get(j->facts, "Services"), i, service) judge_volume_wait(j, service);
     judge_completeness(j, list);
 }

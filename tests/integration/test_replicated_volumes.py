@@ -73,6 +73,7 @@ def test_changing_the_driver_in_a_stack_file_gives_no_advice_that_loses_data(lab
     assert "volume convert" in why and "volume import" not in why and "remove" not in why
     (service,) = [s for s in lab.api("GET", "/services?status=true") if s["Spec"]["Name"] == "book_db"]
     assert service["ServiceStatus"]["VolumeWait"].startswith("waiting for replicated volume book_data")
+    assert "book_db: waiting for replicated volume book_data" in swarm(lab, "doctor", status=1).stdout
     assert "WARNING" not in deploy("{}")
     wait_for("the removal of the pending task", lambda: [t["ID"] for t in lab.tasks("book_db")] == [task["ID"]])
     assert pathlib.Path(inside(task, "/data/file")).read_text() == "kept"

@@ -273,6 +273,7 @@ static void collect_problems(struct client *c, json_t *facts)
 
 static void collect_data(struct client *c, json_t *facts)
 {
+    collect_optional(c, facts, "Services", "/services?status=true");
     collect_optional(c, facts, "Backups", "/snapshots/schedule");
     if (js_get(facts, "Backups") != NULL)
         collect_restic(c, facts);
@@ -282,7 +283,6 @@ static void collect_data(struct client *c, json_t *facts)
 /* No check reads these. */
 static void collect_for_report(struct client *c, json_t *facts)
 {
-    collect_optional(c, facts, "Services", "/services?status=true");
     collect_optional(c, facts, "HTTPS", "/https");
     if (js_bool(facts, "HTTPS.Enabled"))
         collect_optional(c, facts, "Routes", "/routes");

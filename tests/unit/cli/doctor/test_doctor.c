@@ -453,6 +453,20 @@ static void problems_keep_the_checks_that_they_had_before_the_list(void **state)
     expect("Findings", "warning clocks node2: timedatectl set-ntp true");
 }
 
+static void wait_for_a_volume_is_one_finding_before_and_after_it_is_listed(void **state)
+{
+    (void)state;
+    js_set(facts, "Services",
+           parse("[{'ID':'s1','Spec':{'Name':'web'}},{'ID':'s2','Spec':{'Name':'db'},"
+                 "'ServiceStatus':{'VolumeWait':'waiting for replicated volume v'}}]"));
+    expect("Findings", "warning volumes: swarm service why db");
+    expect_member(0, "Detail", "db: waiting for replicated volume v");
+    add_problem("Problems", "'Kind':'replicas-waiting','ID':'s2','Name':'db',"
+                            "'Detail':'waiting for volume w'");
+    expect("Findings", "warning volumes: swarm service why db");
+    expect_member(0, "Detail", "db: waiting for volume w");
+}
+
 static void problem_that_a_check_diagnoses_is_one_finding(void **state)
 {
     (void)state;
@@ -687,6 +701,7 @@ int main(void)
         TEST(old_node_is_unchecked_but_its_problems_are_shown),
         TEST(every_kind_of_problem_is_one_finding_with_a_command_of_the_client),
         TEST(problems_keep_the_checks_that_they_had_before_the_list),
+        TEST(wait_for_a_volume_is_one_finding_before_and_after_it_is_listed),
         TEST(problem_that_a_check_diagnoses_is_one_finding),
         TEST(node_that_has_left_is_to_be_removed),
         TEST(list_that_is_absent_outdated_or_truncated_is_unchecked),
