@@ -148,16 +148,23 @@ def test_state_can_be_brought_back_after_the_last_manager_has_left(lab):
     def ids():
         return [lab.api("GET", "/swarm")["ID"], lab.service("kept")["ID"]]
 
+    def leave_and_bring_back():
+        (warning,) = lab.api("POST", "/swarm/leave?force=1", timeout=60)["Warnings"]
+        assert lab.api("GET", "/info")["Swarm"]["LocalNodeState"] == "inactive"
+        lab.run("exec", 1, "--", "sh", "-ec", re.search(r'bring it back, run "([^"]+)"', warning)[1])
+        lab.run("kill", 1, "swarmd", "TERM")
+        wait_for("the end of swarmd", lambda: lab.pid("swarmd", 1) is None)
+        lab.run("start", 1)
+        return warning
+
     lab.create("on-manager", Placement={"Constraints": ["node.hostname==node1"]})
     lab.wait_running("on-manager", 1, 60)
     before = ids()
-    (warning,) = lab.api("POST", "/swarm/leave?force=1", timeout=60)["Warnings"]
-    assert lab.api("GET", "/info")["Swarm"]["LocalNodeState"] == "inactive"
-    command = re.search(r'run "(mv [^"]+)"', warning)[1]
-    lab.run("exec", 1, "--", "sh", "-ec", command)
-    lab.run("kill", 1, "swarmd", "TERM")
-    wait_for("the end of swarmd", lambda: lab.pid("swarmd", 1) is None)
-    lab.run("start", 1)
+    assert "it was kept in" in leave_and_bring_back()
+    assert wait_for("the state", ids, 60) == before
+    # No directory can be created in a file, as on a full disk.
+    subprocess.run("rm -r left && touch left", shell=True, cwd=f"/var/lib/swarm-lab/{lab.name}/1", check=True, timeout=60)
+    assert "could not be moved" in leave_and_bring_back()
     assert wait_for("the state", ids, 60) == before
     wait_for("a running task", lambda: lab.api("GET", "/containers/json") and lab.running("on-manager"), 60)
     wait_for("the worker", lambda: hosts(lab)["node4"] == "ready", 60)
