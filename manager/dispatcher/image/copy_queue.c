@@ -301,8 +301,12 @@ static bool job_run(struct job *j)
         return !busy;
     }
     /* A service whose nodes keep failing must not hold up the others with this image. */
-    if (use != NULL)
-        sw_list_push_back(&image->uses, sw_list_pop_front(&image->uses));
+    if (use != NULL) {
+        struct sw_list *first = image->uses.next;
+
+        sw_list_del(first);
+        sw_list_push_back(&image->uses, first);
+    }
     /* The next image starts after this node. Moving the head keeps the order of the circle. */
     sw_list_del(&q->inv->targets);
     sw_list_insert_after(&node->target, &q->inv->targets);
