@@ -34,12 +34,14 @@ static int resolve(const struct view *v, const char *ref, char folder[FOLDER_NAM
     SW_CLEANUP(sw_free_ptr) char *node = NULL;
     const char *slash = strchr(ref, '/');
     struct view_object *o = NULL;
+    int r;
 
     if (slash == ref || !folder_is_name(slash + 1))
         return volume_resolve(v, ref, out, err);
     node = sw_strndup(ref, (size_t)(slash - ref));
-    if (api_find_node(v, node, false, &o, err) < 0)
-        return err->code;
+    r = api_find_node(v, node, false, &o, err);
+    if (r < 0)
+        return r;
     *out = (struct resolved_volume){ view_as_node(o), folder_name(slash + 1, folder), NULL };
     return 0;
 }
@@ -52,13 +54,15 @@ static int read_request(const struct view *v, json_t *body, char folder[FOLDER_N
     const char *from = "";
     const char *ref;
     json_error_t why;
+    int r;
 
     if (json_unpack_ex(body, &why, JSON_STRICT, "{s:s,s?s}", "Volume", &ref, "From", &from) < 0)
         return sw_err_set(err, SW_E_INVALID, "invalid request: %s", why.text);
     if (strchr(ref, '/') == NULL)
         return sw_err_set(err, SW_E_INVALID, "invalid volume \"%.200s\": expected NODE/NAME", ref);
-    if (resolve(v, ref, folder, &volume, err) < 0)
-        return err->code;
+    r = resolve(v, ref, folder, &volume, err);
+    if (r < 0)
+        return r;
     *out = (struct volume_use_request){
         .volume = volume.name,
         .node = volume.node->o->key,

@@ -82,7 +82,8 @@ static void check_path(const struct data_change *c, const struct view_node *node
             a,
             sw_asprintf("service %s has data in %s on %s, but its new tasks may start on other "
                         "nodes. To keep them with it, set the service label " SW_LABEL_LOST_VOLUME
-                        "=wait; otherwise set " SW_LABEL_MOUNT "%s=disposable or shared",
+                        "=wait; otherwise mount it read-only, or set " SW_LABEL_MOUNT
+                        "%s=disposable or shared",
                         m->service, m->host_path, name, m->target));
 }
 
@@ -108,7 +109,7 @@ static bool check_node(const struct data_change *c, const struct view_service *s
                        const struct view_node *node, struct data_answer *a)
 {
     const Swarm__V1__NodeDescription *d = node != NULL ? node->n->description : NULL;
-    const Swarm__V1__ServiceSpec *spec = c->next != NULL ? c->next : c->service->s->spec;
+    const Swarm__V1__ServiceSpec *spec = c->next != NULL ? c->next : s->s->spec;
     const size_t before = a->warnings.n;
 
     for (size_t i = 0; d != NULL && i < d->n_mounts; i++) {
