@@ -163,7 +163,8 @@ def test_state_can_be_brought_back_after_the_last_manager_has_left(lab):
     assert "it was kept in" in leave_and_bring_back()
     assert wait_for("the state", ids, 60) == before
     # No directory can be created in a file, as on a full disk.
-    subprocess.run("rm -r left && touch left", shell=True, cwd=f"/var/lib/swarm-lab/{lab.name}/1", check=True, timeout=60)
+    subprocess.run("rm -r left && touch left", shell=True, cwd=f"/var/lib/swarm-lab/{lab.name}/1", check=True,
+                   timeout=60)
     assert "could not be moved" in leave_and_bring_back()
     assert wait_for("the state", ids, 60) == before
     wait_for("a running task", lambda: lab.api("GET", "/containers/json") and lab.running("on-manager"), 60)
