@@ -8,7 +8,7 @@
 
 #include "manager/view/view.h"
 
-#define INITIAL_DEFAULTS_LABEL "swarm.initial.drain-volume"
+#define INITIAL_DEFAULTS_LABEL "swarm-initial-drain-volume"
 
 /** initial_defaults_set() - add the label to @spec if @present, and otherwise remove it. */
 void initial_defaults_set(Swarm__V1__ClusterSpec *spec, bool present);
