@@ -26,6 +26,7 @@ struct finding {
     int64_t now_ms;
     int64_t *due_ms;
     const char *name;
+    struct cluster_problems *state;
     int64_t pending_ms; /* for how long it is pending */
     struct sw_buf text;
 };
@@ -45,6 +46,9 @@ static bool has_mixed_versions(struct finding *f)
     const char *newest = "";
     size_t n_older = 0;
 
+    /* Otherwise each join would read all nodes. */
+    if (f->state->common_version[0] != '\0')
+        return false;
     sw_list_each(l, view_list(f->view, VIEW_NODE))
     {
         if (strverscmp(version_of(node_of(l)), newest) > 0)
@@ -62,6 +66,8 @@ static bool has_mixed_versions(struct finding *f)
         sw_buf_printf(&f->text, "%zu more are behind, ", n_older - NAMED_MAX);
     sw_buf_printf(&f->text, "and the newest is %s", newest);
     f->pending_ms = 7 * DAY_MS;
+    if (n_older == 0 && strlen(newest) < sizeof(f->state->common_version))
+        memcpy(f->state->common_version, newest, strlen(newest) + 1);
     return n_older > 0;
 }
 
@@ -150,7 +156,9 @@ void cluster_problems_find(struct cluster_problems *p, const struct view *v, jso
     const Swarm__V1__Cluster *c = view_cluster(v);
 
     for (size_t i = 0; c != NULL && i < CLUSTER_CONDITIONS; i++) {
-        struct finding f = { .view = v, .now_ms = now_ms, .due_ms = due_ms, .name = "cluster" };
+        struct finding f = {
+            .view = v, .state = p, .now_ms = now_ms, .due_ms = due_ms, .name = "cluster"
+        };
 
         if (conditions[i].holds(&f)) {
             json_t *j;
@@ -176,8 +184,16 @@ static bool node_differs(const Swarm__V1__Node *a, const Swarm__V1__Node *b)
                (b->status != NULL ? (int)b->status->state : -1);
 }
 
-bool cluster_problems_depend_on(const struct view_change *c)
+void cluster_problems_reset(struct cluster_problems *p)
 {
+    p->common_version[0] = '\0';
+}
+
+bool cluster_problems_note(struct cluster_problems *p, const struct view_change *c)
+{
+    if (c->kind == VIEW_NODE && c->after != NULL && version_of(c->after)[0] != '\0' &&
+        strcmp(version_of(c->after), p->common_version) != 0)
+        cluster_problems_reset(p);
     if (c->kind == VIEW_NODE)
         return c->before == NULL || c->after == NULL || node_differs(c->before, c->after);
     return c->kind == VIEW_CLUSTER;

@@ -860,7 +860,7 @@ static void mark_findings(struct problems *p)
 void problems_note(struct problems *p, const struct view_change *c)
 {
     p->dirty |= resource_problems_note(p->resources, c);
-    if (cluster_problems_depend_on(c)) {
+    if (cluster_problems_note(&p->cluster, c)) {
         json_decref(sw_steal(p->of_cluster));
         p->dirty = p->cluster_changed = true;
     }
@@ -925,6 +925,7 @@ static void forget_all(struct problems *p)
     p->phase = PHASE_IDLE;
     p->unseen_key = 0;
     mark_nodes(p);
+    cluster_problems_reset(&p->cluster);
 }
 
 void problems_reset(struct problems *p)
