@@ -27,6 +27,7 @@ struct finding {
     int64_t *due_ms;
     const char *name;
     struct cluster_problems *state;
+    bool needs_text;
     int64_t pending_ms; /* for how long it is pending */
     struct sw_buf text;
 };
@@ -47,8 +48,8 @@ static bool has_mixed_versions(struct finding *f)
     size_t n_older = 0;
 
     /* Otherwise each join would read all nodes. */
-    if (f->state->common_version[0] != '\0')
-        return false;
+    if (f->state->common_version[0] != '\0' || (f->state->known_mixed && !f->needs_text))
+        return f->state->known_mixed;
     sw_list_each(l, view_list(f->view, VIEW_NODE))
     {
         if (strverscmp(version_of(node_of(l)), newest) > 0)
@@ -66,6 +67,7 @@ static bool has_mixed_versions(struct finding *f)
         sw_buf_printf(&f->text, "%zu more are behind, ", n_older - NAMED_MAX);
     sw_buf_printf(&f->text, "and the newest is %s", newest);
     f->pending_ms = 7 * DAY_MS;
+    f->state->known_mixed = n_older > 0;
     if (n_older == 0 && strlen(newest) < sizeof(f->state->common_version))
         memcpy(f->state->common_version, newest, strlen(newest) + 1);
     return n_older > 0;
@@ -156,21 +158,26 @@ void cluster_problems_find(struct cluster_problems *p, const struct view *v, jso
     const Swarm__V1__Cluster *c = view_cluster(v);
 
     for (size_t i = 0; c != NULL && i < CLUSTER_CONDITIONS; i++) {
-        struct finding f = {
-            .view = v, .state = p, .now_ms = now_ms, .due_ms = due_ms, .name = "cluster"
-        };
+        struct finding f = { .view = v,
+                             .state = p,
+                             .needs_text = list != NULL,
+                             .now_ms = now_ms,
+                             .due_ms = due_ms,
+                             .name = "cluster" };
+        const bool holds = conditions[i].holds(&f);
 
-        if (conditions[i].holds(&f)) {
-            json_t *j;
-
+        if (holds) {
             if (p->seen_ms[i] == 0 || p->seen_ms[i] > now_ms)
                 p->seen_ms[i] = now_ms;
-            j = problem_add(list, conditions[i].code, c->meta->key, f.name, p->seen_ms[i]);
+        } else {
+            p->seen_ms[i] = 0;
+        }
+        if (list != NULL && holds) {
+            json_t *j = problem_add(list, conditions[i].code, c->meta->key, f.name, p->seen_ms[i]);
+
             text_put(j, "error", sw_buf_str(&f.text), PROBLEMS_ERROR_MAX);
             if (!is_announced(c, conditions[i].code))
                 problem_defer(j, p->seen_ms[i] + f.pending_ms, now_ms, due_ms);
-        } else {
-            p->seen_ms[i] = 0;
         }
         sw_buf_fini(&f.text);
     }
@@ -187,13 +194,17 @@ static bool node_differs(const Swarm__V1__Node *a, const Swarm__V1__Node *b)
 void cluster_problems_reset(struct cluster_problems *p)
 {
     p->common_version[0] = '\0';
+    p->known_mixed = false;
 }
 
 bool cluster_problems_note(struct cluster_problems *p, const struct view_change *c)
 {
     if (c->kind == VIEW_NODE && c->after != NULL && version_of(c->after)[0] != '\0' &&
         strcmp(version_of(c->after), p->common_version) != 0)
-        cluster_problems_reset(p);
+        p->common_version[0] = '\0';
+    if (c->kind == VIEW_NODE && c->before != NULL && version_of(c->before)[0] != '\0' &&
+        (c->after == NULL || strcmp(version_of(c->before), version_of(c->after)) != 0))
+        p->known_mixed = false;
     if (c->kind == VIEW_NODE)
         return c->before == NULL || c->after == NULL || node_differs(c->before, c->after);
     return c->kind == VIEW_CLUSTER;

@@ -893,14 +893,12 @@ void problems_note(struct problems *p, const struct view_change *c)
 
 void problems_note_commit(struct problems *p)
 {
-    json_auto_t *ignored = NULL;
     int64_t due_ms = 0;
 
     if (!p->cluster_changed)
         return;
     p->cluster_changed = false;
-    ignored = json_array();
-    cluster_problems_find(&p->cluster, p->view, ignored, state_ms((uint64_t)view_time(p->view)),
+    cluster_problems_find(&p->cluster, p->view, NULL, state_ms((uint64_t)view_time(p->view)),
                           &due_ms);
 }
 
