@@ -25,6 +25,8 @@ struct scanner {
     struct sw_timer next;
 };
 
+/** scanner_init() - @loop and @arg are borrowed until scanner_fini(). @on_done runs on the loop
+ * thread at the end of each scanner_run(). */
 void scanner_init(struct scanner *s, struct uv_loop_s *loop, void (*on_done)(void *arg), void *arg);
 /** scanner_fini() - stop waiting for all threads. */
 void scanner_fini(struct scanner *s);
