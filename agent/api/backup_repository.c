@@ -8,7 +8,7 @@
 #include "agent/image/peer/locate.h"
 #include "agent/storage/backup/process.h"
 #include "common/backup/key.h"
-#include "common/backup/manifest.h"
+#include "common/backup/request.h"
 #include "common/base/alloc.h"
 #include "common/json/member.h"
 #include "swarm/v1/snapshot.pb-c.h"
@@ -92,11 +92,13 @@ static void on_leader_gone(struct sw_rpc_stream *s, const struct sw_err *err, vo
 static int authorize(const struct agent_api *a, const json_t *request, struct sw_err *err)
 {
     const json_t *key = json_object_get(request, "Key");
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__BackupRequest *r = NULL;
 
     if (!api_has_manager(a))
         return sw_err_set(err, SW_E_PERMISSION, "only a manager can open the repository");
-    if (strcmp(sw_json_text(request, "Operation"), "restore") == 0 &&
-        policy_check_volume_transfer(a->policy, err) < 0)
+    if (codec_decode(&backup_request_codec, request, &r, err) < 0)
+        return err->code;
+    if (strcmp(r->operation, "restore") == 0 && policy_check_volume_transfer(a->policy, err) < 0)
         return err->code;
     if (backup_key_backend(key) == BACKUP_DIRECTORY)
         return policy_check_directory(a->policy, sw_json_text(key, BACKUP_KEY_REPOSITORY), err);

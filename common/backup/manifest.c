@@ -6,12 +6,106 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/json/member.h"
+#include "common/json/table.h"
 
-int64_t manifest_time_ns(const json_t *object, const char *member)
+#define E Swarm__V1__ManifestEntry
+#define M Swarm__V1__Manifest
+
+static const struct codec_field entry_fields[] = {
+    F(E, name, "Name", CODEC_STRING),
+    F(E, hostname, "Hostname", CODEC_STRING),
+    F(E, node_id, "NodeID", CODEC_STRING),
+    F(E, driver, "Driver", CODEC_STRING),
+    F_LIST(E, labels, "Labels", CODEC_LABELS),
+    F_LIST(E, options, "Options", CODEC_LABELS),
+    F(E, group, "Group", CODEC_STRING),
+    F(E, captured_at, "CapturedAt", CODEC_STRING),
+    F(E, pause_ms, "PauseMs", CODEC_I64),
+    F(E, live, "Live", CODEC_BOOL),
+    F(E, bytes, "Bytes", CODEC_I64),
+    F(E, fingerprint, "Fingerprint", CODEC_STRING),
+    F(E, copy_id, "CopyID", CODEC_STRING),
+    F(E, copy_state, "CopyState", CODEC_STRING),
+    F(E, cause, "Cause", CODEC_STRING),
+    F(E, reason, "Reason", CODEC_STRING),
+    F(E, digest, "Digest", CODEC_STRING),
+    F(E, reference, "Reference", CODEC_STRING),
+    F_LIST(E, names, "Names", CODEC_STRINGS),
+    F(E, image_id, "ImageID", CODEC_STRING),
+    F(E, snapshot, "Snapshot", CODEC_STRING),
+    F(E, file, "File", CODEC_STRING),
+    F(E, size, "Size", CODEC_I64),
+    F(E, sha256, "SHA256", CODEC_STRING),
+    F(E, error, "Error", CODEC_STRING),
+};
+const struct codec manifest_entry_codec =
+    CODEC("ManifestEntry", swarm__v1__manifest_entry__descriptor, entry_fields);
+
+/* Users' scripts read these members of a saved volume, also when they are empty. */
+static int write_volumes(const void *msg, json_t *object, const char *name)
+{
+    const M *m = msg;
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < m->n_volumes; i++) {
+        json_t *entry = codec_write(&manifest_entry_codec, m->volumes[i]);
+
+        if (m->volumes[i]->snapshot[0] != '\0')
+            (void)json_object_update_missing_new(
+                entry, json_pack("{s:{},s:i,s:b,s:i,s:s}", "Labels", "PauseMs", 0, "Live", false,
+                                 "Bytes", 0, "CopyState", ""));
+        (void)json_array_append_new(list, entry);
+    }
+    return json_object_set_new(object, name, list);
+}
+
+static int read_nodes(void *msg, const json_t *value, struct sw_err *err)
+{
+    const size_t len = json_dumpb(value, NULL, 0, JSON_COMPACT);
+    SW_CLEANUP(sw_free_ptr) char *nodes = sw_calloc(len + 1, 1);
+
+    if (!json_is_array(value))
+        return codec_type_error(value, NULL, "[]Node", err);
+    (void)json_dumpb(value, nodes, len, JSON_COMPACT);
+    return pb_set_string(&((M *)msg)->nodes, nodes);
+}
+
+static int write_nodes(const void *msg, json_t *object, const char *name)
+{
+    const char *nodes = ((const M *)msg)->nodes;
+
+    return *nodes != '\0' ? json_object_set_new(object, name, json_loads(nodes, 0, NULL)) : 0;
+}
+
+#define F_LIST_ALWAYS(m, js, k, c, fl)                                                             \
+    {                                                                                              \
+        .json = js, .kind = k, .offset = offsetof(M, m), .n_offset = offsetof(M, n_##m), .sub = c, \
+        .flags = CODEC_ALWAYS | (fl)                                                               \
+    }
+
+static const struct codec_field manifest_fields[] = {
+    F(M, version, "Version", CODEC_I64),
+    F_ALWAYS(M, cluster_id, "ClusterID", CODEC_STRING),
+    F_ALWAYS(M, node_id, "NodeID", CODEC_STRING),
+    F(M, created_at, "CreatedAt", CODEC_STRING),
+    F_ALWAYS(M, complete, "Complete", CODEC_BOOL),
+    F_MSG(M, state, "State", manifest_entry_codec),
+    F_LIST_ALWAYS(volumes, "Volumes", CODEC_MSGS, &manifest_entry_codec, CODEC_READ_ONLY),
+    { .json = "Volumes", .kind = CODEC_CUSTOM, .flags = CODEC_WRITE_ONLY, .write = write_volumes },
+    F_LIST_ALWAYS(images, "Images", CODEC_MSGS, &manifest_entry_codec, 0),
+    F_LIST_ALWAYS(excluded, "Excluded", CODEC_MSGS, &manifest_entry_codec, 0),
+    F_LIST_ALWAYS(warnings, "Warnings", CODEC_STRINGS, NULL, 0),
+    F_CUSTOM("Nodes", read_nodes, write_nodes),
+    F(M, id, "ID", CODEC_STRING),
+};
+const struct codec manifest_codec =
+    CODEC("Manifest", swarm__v1__manifest__descriptor, manifest_fields);
+
+int64_t manifest_time_ns(const char *text)
 {
     int64_t ns;
 
-    return sw_rfc3339_parse(sw_json_text(object, member), &ns) && ns > 0 ? ns : 0;
+    return sw_rfc3339_parse(text, &ns) && ns > 0 ? ns : 0;
 }
 
 bool manifest_is_id(const char *s)
@@ -19,65 +113,74 @@ bool manifest_is_id(const char *s)
     return strspn(s, "0123456789abcdef") == 64 && s[64] == '\0';
 }
 
-bool manifest_has_item(const json_t *entry)
+bool manifest_has_item(const Swarm__V1__ManifestEntry *entry)
 {
-    return manifest_is_id(sw_json_text(entry, "Snapshot")) &&
-           manifest_is_id(sw_json_text(entry, "SHA256")) && sw_json_text(entry, "File")[0] == '/' &&
-           sw_json_int(entry, "Size") > 0;
+    return entry != NULL && manifest_is_id(entry->snapshot) && manifest_is_id(entry->sha256) &&
+           entry->file[0] == '/' && entry->size > 0;
 }
 
-json_t *manifest_entries(const json_t *manifest)
+void manifest_copy_item(Swarm__V1__ManifestEntry *to, const Swarm__V1__ManifestEntry *from)
 {
-    json_t *entries = sw_allocated(json_array());
-
-    (void)json_array_append(entries, json_object_get(manifest, "State"));
-    (void)json_array_extend(entries, json_object_get(manifest, "Volumes"));
-    (void)json_array_extend(entries, json_object_get(manifest, "Images"));
-    return entries;
+    pb_set_string(&to->snapshot, from->snapshot);
+    pb_set_string(&to->file, from->file);
+    pb_set_string(&to->sha256, from->sha256);
+    to->size = from->size;
 }
 
-char *manifest_entry_name(const json_t *entry)
+Swarm__V1__ManifestEntry *manifest_entry_at(const Swarm__V1__Manifest *m, size_t i)
 {
-    const char *image = json_string_value(json_array_get(json_object_get(entry, "Names"), 0));
+    if (m == NULL)
+        return NULL;
+    if (m->state != NULL && i-- == 0)
+        return m->state;
+    if (i < m->n_volumes)
+        return m->volumes[i];
+    return i - m->n_volumes < m->n_images ? m->images[i - m->n_volumes] : NULL;
+}
 
-    if (*sw_json_text(entry, "Name") != '\0')
-        return sw_asprintf("volume %s/%s", sw_json_text(entry, "Hostname"),
-                           sw_json_text(entry, "Name"));
-    if (*sw_json_text(entry, "Digest") != '\0' || image != NULL)
-        return sw_asprintf("image %s", image != NULL ? image : sw_json_text(entry, "Digest"));
+char *manifest_entry_name(const Swarm__V1__ManifestEntry *entry)
+{
+    if (entry->name[0] != '\0')
+        return sw_asprintf("volume %s/%s", entry->hostname, entry->name);
+    if (entry->digest[0] != '\0' || entry->n_names > 0)
+        return sw_asprintf("image %s", entry->n_names > 0 ? entry->names[0] : entry->digest);
     return sw_strdup("cluster state");
 }
 
-/* Each entry must have the member @identifier. One that was never saved may have @fallback instead. */
-static bool list_is_valid(const json_t *list, const char *identifier, const char *fallback)
+static bool was_never_saved(const Swarm__V1__ManifestEntry *entry)
 {
-    const json_t *entry;
-    size_t i;
-
-    json_array_foreach(list, i, entry)
-    {
-        bool never_saved =
-            json_object_get(entry, "Snapshot") == NULL && *sw_json_text(entry, "Error") != '\0';
-
-        if (never_saved && fallback != NULL && *sw_json_text(entry, fallback) != '\0')
-            continue;
-        if (*sw_json_text(entry, identifier) == '\0' || !(never_saved || manifest_has_item(entry)))
-            return false;
-    }
-    return json_is_array(list);
+    return entry->snapshot[0] == '\0' && entry->error[0] != '\0';
 }
 
-int manifest_decode(const void *text, size_t len, json_t **out, struct sw_err *err)
+static bool is_valid(const Swarm__V1__Manifest *m)
 {
-    json_auto_t *m = len <= MANIFEST_MAX_BYTES ? json_loadb(text, len, 0, NULL) : NULL;
+    for (size_t i = 0; i < m->n_volumes; i++) {
+        const Swarm__V1__ManifestEntry *v = m->volumes[i];
 
-    if (sw_json_int(m, "Version") > MANIFEST_VERSION)
+        if (v->name[0] == '\0' || !(was_never_saved(v) || manifest_has_item(v)))
+            return false;
+    }
+    for (size_t i = 0; i < m->n_images; i++) {
+        const Swarm__V1__ManifestEntry *image = m->images[i];
+
+        if (was_never_saved(image) ? image->digest[0] == '\0' && image->reference[0] == '\0'
+                                   : image->digest[0] == '\0' || !manifest_has_item(image))
+            return false;
+    }
+    return m->version >= 1 && manifest_time_ns(m->created_at) != 0 && manifest_has_item(m->state);
+}
+
+int manifest_decode(const void *text, size_t len, Swarm__V1__Manifest **out, struct sw_err *err)
+{
+    json_auto_t *j = len <= MANIFEST_MAX_BYTES ? json_loadb(text, len, 0, NULL) : NULL;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Manifest *m = NULL;
+
+    if (sw_json_int(j, "Version") > MANIFEST_VERSION)
         return sw_err_set(err, SW_E_UNSUPPORTED, "the backup was made by a newer version of swarm");
-    if (sw_json_int(m, "Version") < 1 || manifest_time_ns(m, "CreatedAt") == 0 ||
-        !manifest_has_item(json_object_get(m, "State")) ||
-        !list_is_valid(json_object_get(m, "Volumes"), "Name", NULL) ||
-        !list_is_valid(json_object_get(m, "Images"), "Digest", "Reference"))
+    if (!json_is_array(json_object_get(j, "Volumes")) ||
+        !json_is_array(json_object_get(j, "Images")) ||
+        codec_decode(&manifest_codec, j, &m, err) < 0 || !is_valid(m))
         return sw_err_set(err, SW_E_CORRUPT, "the manifest is malformed");
-    *out = json_incref(m);
+    *out = sw_steal(m);
     return 0;
 }

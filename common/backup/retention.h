@@ -12,11 +12,12 @@
 #include "common/backup/manifest.h"
 
 struct retention_entry {
-    const json_t *manifest; /* borrowed; NULL if it cannot be read */
-    bool damaged;           /* a snapshot that it names is missing */
+    const Swarm__V1__Manifest *manifest; /* borrowed; NULL if it cannot be read */
+    bool damaged;                        /* a snapshot that it names is missing */
     /* set by retention_decide() */
     bool expired;
-    const json_t *last_copy; /* a volume of @manifest that no newer backup has; or NULL */
+    const Swarm__V1__ManifestEntry
+        *last_copy; /* a volume of @manifest that no newer backup has; or NULL */
 };
 
 /** retention_decide() - judge @n backups, which are sorted with the newest first. @keep is at least 1. */

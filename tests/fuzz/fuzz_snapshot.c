@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * fuzz_snapshot.c - manifests, recovery keys and restic's error output. */
+ * fuzz_snapshot.c - manifests, requests, recovery keys and restic's error output. */
 // uses: agent_snapshot_helper swarm_snapshot
 #include "agent/storage/backup/helper/diagnostics.h"
 #include "common/backup/key.h"
+#include "common/backup/request.h"
 #include "common/backup/retention.h"
 #include "common/base/alloc.h"
 
@@ -10,7 +11,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     json_auto_t *key = json_loadb((const char *)data, size, 0, NULL);
-    json_auto_t *manifest = NULL;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Manifest *manifest = NULL;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__BackupRequest *request = NULL;
     struct diagnostics d = { 0 };
     struct sw_err err;
 
@@ -18,8 +20,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         struct retention_entry backups[] = { { .manifest = manifest }, { .manifest = manifest } };
 
         retention_decide(backups, 2, "", 1);
-        sw_free(manifest_entry_name(backups[0].last_copy));
+        if (backups[0].last_copy != NULL)
+            sw_free(manifest_entry_name(backups[0].last_copy));
+        json_decref(codec_write(&manifest_codec, manifest));
     }
+    if (key != NULL && codec_decode(&backup_request_codec, key, &request, &err) == 0)
+        json_decref(backup_request_json(request, NULL));
     if (backup_key_check(key, &err) == 0)
         backup_key_format(key, &text);
     sw_free(backup_key_location(key));

@@ -79,7 +79,7 @@ struct restore {
 static void restore_fini(struct restore *r)
 {
     json_decref(r->source.key);
-    json_decref(r->source.manifest);
+    pb_free(r->source.manifest);
     json_decref(r->status);
     for (size_t i = 0; r->other_machines != NULL && i < r->other_hosts.n; i++)
         machine_free(r->other_machines[i]);
@@ -174,12 +174,11 @@ static int send_state(struct restore *r, const char *advertise_addr, struct sw_e
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
 
     sw_buf_puts(&url, "/swarm/restore");
-    url_query(&url, "backupID", js_str(r->source.manifest, "ID"));
+    url_query(&url, "backupID", r->source.manifest->id);
     url_query(&url, "advertiseAddr", advertise_addr);
     url_query(&url, "dataPathAddr", args_str(r->args, "data-path-addr"));
     url_query(&url, "listenAddr", args_str(r->args, "listen-addr"));
-    return restore_send_item(&r->source, js_get(r->source.manifest, "State"), sw_buf_str(&url),
-                             err);
+    return restore_send_item(&r->source, r->source.manifest->state, sw_buf_str(&url), err);
 }
 
 static int create_cluster(struct restore *r, struct sw_err *err)
@@ -216,7 +215,7 @@ static int update_keys(struct restore *r, struct sw_err *err)
 
 static int restore_state(struct restore *r, struct sw_err *err)
 {
-    const json_t *manifest;
+    const Swarm__V1__Manifest *manifest;
 
     if (r->machine != NULL &&
         machine_step(r->machine, MACHINE_WORDS("install-restic"), NULL, NULL, err) < 0)
@@ -227,9 +226,8 @@ static int restore_state(struct restore *r, struct sw_err *err)
         return err->code;
     manifest = r->source.manifest;
     restore_say(stdout, "%s backup %s of %.19sZ%s.",
-                r->status != NULL ? "Continuing with" : "Restoring", js_str(manifest, "ID"),
-                js_str(manifest, "CreatedAt"),
-                js_bool(manifest, "Complete") ? "" : ", which is partial");
+                r->status != NULL ? "Continuing with" : "Restoring", manifest->id,
+                manifest->created_at, manifest->complete ? "" : ", which is partial");
     if (r->status == NULL && create_cluster(r, err) < 0)
         return err->code;
     return update_keys(r, err);

@@ -6,7 +6,7 @@
 #include "cli/cmd/common.h"
 #include "cli/cmd/snapshot/call.h"
 #include "cli/render/human.h"
-#include "common/backup/manifest.h"
+#include "common/backup/request.h"
 #include "common/rules/image_ref.h"
 #include "common/rules/shown_text.h"
 
@@ -24,17 +24,17 @@ void restore_say(FILE *to, const char *fmt, ...)
 }
 
 /* @name is that of a volume, or what the messages show after "volume " or "image ". */
-static bool is_named(const json_t *entry, const char *name)
+static bool is_named(const Swarm__V1__ManifestEntry *entry, const char *name)
 {
     SW_CLEANUP(sw_free_ptr) char *shown = manifest_entry_name(entry);
     const char *rest = shown + strcspn(shown, " ") + 1;
 
     return *name != '\0' &&
-           (strcmp(name, js_str(entry, "Name")) == 0 ||
+           (strcmp(name, entry->name) == 0 ||
             strcmp(sw_image_name_familiar(name), sw_image_name_familiar(rest)) == 0);
 }
 
-static bool is_skipped(const struct restore_source *s, const json_t *entry)
+static bool is_skipped(const struct restore_source *s, const Swarm__V1__ManifestEntry *entry)
 {
     for (size_t i = 0; i < s->skipped->n; i++) {
         if (is_named(entry, s->skipped->v[i]))
@@ -44,9 +44,10 @@ static bool is_skipped(const struct restore_source *s, const json_t *entry)
 }
 
 /* A transfer has no time limit here: the daemon ends one that makes no progress. */
-static int call(const struct restore_source *s, const char *operation, json_t *body,
-                json_t **result, struct sw_err *err)
+static int call(const struct restore_source *s, const char *operation,
+                const Swarm__V1__BackupRequest *request, json_t **result, struct sw_err *err)
 {
+    json_auto_t *body = backup_request_json(request, s->key);
     SW_CLEANUP(progress_fini) struct progress progress = { 0 };
     struct client *c = NULL;
 
@@ -54,7 +55,6 @@ static int call(const struct restore_source *s, const char *operation, json_t *b
         return err->code;
     client_set_timeout(c, 0);
     progress_init(&progress, stdout, false);
-    js_set(body, "Key", json_incref(s->key));
     return snapshot_call(c, operation, body, progress.terminal ? &progress : NULL, result, err);
 }
 
@@ -62,14 +62,14 @@ static int call(const struct restore_source *s, const char *operation, json_t *b
  * alternate, both were running, and the newest may be that of a drill. */
 static int check_newest_is_unambiguous(const struct restore_source *s, struct sw_err *err)
 {
-    const char *cluster = js_str(s->manifest, "ClusterID");
-    json_auto_t *body = json_object();
+    const char *cluster = s->manifest->cluster_id;
+    const Swarm__V1__BackupRequest request = SWARM__V1__BACKUP_REQUEST__INIT;
     json_auto_t *backups = NULL;
     const json_t *other = NULL;
     const json_t *backup;
     size_t i;
 
-    if (call(s, "list", body, &backups, err) < 0)
+    if (call(s, "list", &request, &backups, err) < 0)
         return err->code;
     json_array_foreach(backups, i, backup)
     {
@@ -79,7 +79,7 @@ static int check_newest_is_unambiguous(const struct restore_source *s, struct sw
             return sw_err_set(err, SW_E_PRECONDITION,
                               "several clusters write to this repository: choose a backup with "
                               "--at, such as %s or %s",
-                              js_str(s->manifest, "ID"), js_str(other, "ID"));
+                              s->manifest->id, js_str(other, "ID"));
         if (!same && other == NULL && *js_str(backup, "ClusterID") != '\0')
             other = backup;
     }
@@ -93,42 +93,46 @@ static int check_newest_is_unambiguous(const struct restore_source *s, struct sw
 
 int restore_read_manifest(struct restore_source *s, const char *id, struct sw_err *err)
 {
-    json_auto_t *body = json_object();
-    json_auto_t *entries = NULL;
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__BackupRequest *request = pb_new(&swarm__v1__backup_request__descriptor);
+    json_auto_t *manifest = NULL;
 
-    js_set_str(body, "ID", id);
-    if (call(s, "manifest", body, &s->manifest, err) < 0 ||
+    pb_set_string(&request->id, id);
+    if (call(s, "manifest", request, &manifest, err) < 0 ||
+        codec_decode(&manifest_codec, manifest, &s->manifest, err) < 0 ||
         (*id == '\0' && check_newest_is_unambiguous(s, err) < 0))
         return err->code;
-    entries = manifest_entries(s->manifest);
     for (size_t i = 0; i < s->skipped->n; i++) {
+        const Swarm__V1__ManifestEntry *entry;
         size_t k = 1; /* after the state */
 
-        while (k < json_array_size(entries) &&
-               !is_named(json_array_get(entries, k), s->skipped->v[i]))
+        while ((entry = manifest_entry_at(s->manifest, k)) != NULL &&
+               !is_named(entry, s->skipped->v[i]))
             k++;
-        if (k >= json_array_size(entries))
+        if (entry == NULL)
             return sw_err_set(err, SW_E_INVALID, "--skip: the backup has no volume or image %s",
                               s->skipped->v[i]);
     }
     return 0;
 }
 
-int restore_send_item(const struct restore_source *s, const json_t *item, const char *path,
-                      struct sw_err *err)
+int restore_send_item(const struct restore_source *s, const Swarm__V1__ManifestEntry *item,
+                      const char *path, struct sw_err *err)
 {
-    json_auto_t *body = json_pack("{s:O,s:s}", "Item", item, "Path", path);
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__BackupRequest *request = pb_new(&swarm__v1__backup_request__descriptor);
 
-    return call(s, "restore", body, NULL, err);
+    request->item = pb_clone(item);
+    pb_set_string(&request->path, path);
+    return call(s, "restore", request, NULL, err);
 }
 
-static json_t *describe(const json_t *entry, const char *state, const char *reason)
+static json_t *describe(const Swarm__V1__ManifestEntry *entry, const char *state,
+                        const char *reason)
 {
-    return json_pack("{s:s,s:s,s:s,s:I,s:b,s:s,s:s}", "Name", js_str(entry, "Name"), "NodeID",
-                     js_str(entry, "NodeID"), "Hostname", js_str(entry, "Hostname"), "Size",
-                     (json_int_t)js_int(entry, "Size"), "Current",
-                     strcmp(js_str(entry, "CopyState"), "current") == 0, "State", state, "Reason",
-                     reason);
+    return json_pack("{s:s,s:s,s:s,s:I,s:b,s:s,s:s}", "Name", entry->name, "NodeID", entry->node_id,
+                     "Hostname", entry->hostname, "Size", (json_int_t)entry->size, "Current",
+                     strcmp(entry->copy_state, "current") == 0, "State", state, "Reason", reason);
 }
 
 static const char *state_of_excluded(const char *cause)
@@ -139,18 +143,16 @@ static const char *state_of_excluded(const char *cause)
 }
 
 /* After a failover, a backup may still have the last copy that the former primary supplied. */
-static bool is_superseded(const json_t *volumes, const json_t *entry)
+static bool is_superseded(const Swarm__V1__Manifest *m, const Swarm__V1__ManifestEntry *entry)
 {
-    const json_t *other;
-    size_t i;
-
-    if (strcmp(js_str(entry, "Driver"), "replicated") != 0)
+    if (strcmp(entry->driver, "replicated") != 0)
         return false;
-    json_array_foreach(volumes, i, other)
-    {
-        if (strcmp(js_str(other, "Name"), js_str(entry, "Name")) == 0 &&
-            strcmp(js_str(other, "Driver"), "replicated") == 0 && manifest_has_item(other) &&
-            manifest_time_ns(other, "CapturedAt") > manifest_time_ns(entry, "CapturedAt"))
+    for (size_t i = 0; i < m->n_volumes; i++) {
+        const Swarm__V1__ManifestEntry *other = m->volumes[i];
+
+        if (strcmp(other->name, entry->name) == 0 && strcmp(other->driver, "replicated") == 0 &&
+            manifest_has_item(other) &&
+            manifest_time_ns(other->captured_at) > manifest_time_ns(entry->captured_at))
             return true;
     }
     return false;
@@ -159,24 +161,24 @@ static bool is_superseded(const json_t *volumes, const json_t *entry)
 json_t *restore_list_volumes(const struct restore_source *s)
 {
     json_t *list = json_array();
-    const json_t *entry;
-    size_t i;
 
-    json_array_foreach(js_get(s->manifest, "Excluded"), i, entry)
-    {
-        json_array_append_new(list, describe(entry, state_of_excluded(js_str(entry, "Cause")),
-                                             js_str(entry, "Reason")));
+    for (size_t i = 0; i < s->manifest->n_excluded; i++) {
+        const Swarm__V1__ManifestEntry *entry = s->manifest->excluded[i];
+
+        json_array_append_new(list,
+                              describe(entry, state_of_excluded(entry->cause), entry->reason));
     }
-    json_array_foreach(js_get(s->manifest, "Volumes"), i, entry)
-    {
-        if (is_superseded(js_get(s->manifest, "Volumes"), entry))
+    for (size_t i = 0; i < s->manifest->n_volumes; i++) {
+        const Swarm__V1__ManifestEntry *entry = s->manifest->volumes[i];
+
+        if (is_superseded(s->manifest, entry))
             continue;
         if (is_skipped(s, entry))
             json_array_append_new(list, describe(entry, "missing", "left out with --skip"));
         else
-            json_array_append_new(list,
-                                  describe(entry, manifest_has_item(entry) ? "saved" : "missing",
-                                           js_str(entry, "Error")));
+            json_array_append_new(
+                list,
+                describe(entry, manifest_has_item(entry) ? "saved" : "missing", entry->error));
     }
     return list;
 }
@@ -187,20 +189,20 @@ struct transfer {
     size_t total;
 };
 
-static void say_item(struct transfer *t, const json_t *entry, const char *what)
+static void say_item(struct transfer *t, const Swarm__V1__ManifestEntry *entry, const char *what)
 {
     SW_CLEANUP(sw_free_ptr) char *name = manifest_entry_name(entry);
     SW_CLEANUP(sw_buf_fini) struct sw_buf size = SW_BUF_INIT;
 
-    human_size(&size, (double)js_int(entry, "Size"), 4);
+    human_size(&size, (double)entry->size, 4);
     restore_say(stdout, "[%zu/%zu] %s (%s): %s", ++t->number, t->total, name, sw_buf_str(&size),
                 what);
-    if (*js_str(entry, "Error") != '\0' && manifest_has_item(entry))
+    if (*entry->error != '\0' && manifest_has_item(entry))
         restore_say(stderr, "WARNING: %s is from an earlier backup (%s): %s", name,
-                    js_str(entry, "CapturedAt"), js_str(entry, "Error"));
+                    entry->captured_at, entry->error);
 }
 
-static int fail_item(const json_t *entry, struct sw_err *err)
+static int fail_item(const Swarm__V1__ManifestEntry *entry, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *name = manifest_entry_name(entry);
 
@@ -208,18 +210,18 @@ static int fail_item(const json_t *entry, struct sw_err *err)
 }
 
 /* The tags are set last. */
-static bool has_image(struct cli *cli, const json_t *entry)
+static bool has_image(struct cli *cli, const Swarm__V1__ManifestEntry *entry)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     json_auto_t *image = NULL;
     struct sw_err absent;
 
-    url_path(&url, "/images/", js_str(entry, "ImageID"), "/json");
+    url_path(&url, "/images/", entry->image_id, "/json");
     return cli_get(cli, sw_buf_str(&url), &image, &absent) == 0 &&
-           js_len(image, "RepoTags") >= js_len(entry, "Names");
+           js_len(image, "RepoTags") >= entry->n_names;
 }
 
-static int send_image(struct transfer *t, const json_t *entry, struct sw_err *err)
+static int send_image(struct transfer *t, const Swarm__V1__ManifestEntry *entry, struct sw_err *err)
 {
     if (!manifest_has_item(entry) || is_skipped(t->source, entry)) {
         say_item(t, entry, manifest_has_item(entry) ? "skipped" : "not in the backup");
@@ -233,29 +235,38 @@ static int send_image(struct transfer *t, const json_t *entry, struct sw_err *er
     return restore_send_item(t->source, entry, "/images/load", err);
 }
 
-static const json_t *find(const json_t *list, const char *name, const char *node_id)
+static const Swarm__V1__ManifestEntry *find_volume(const Swarm__V1__Manifest *m, const char *name,
+                                                   const char *node_id)
 {
-    const json_t *entry;
-    size_t i;
-
-    json_array_foreach(list, i, entry)
-    {
-        if (strcmp(js_str(entry, "Name"), name) == 0 &&
-            (node_id == NULL || strcmp(js_str(entry, "NodeID"), node_id) == 0))
-            return entry;
+    for (size_t i = 0; i < m->n_volumes; i++) {
+        if (strcmp(m->volumes[i]->name, name) == 0 && strcmp(m->volumes[i]->node_id, node_id) == 0)
+            return m->volumes[i];
     }
     return NULL;
 }
 
-static int stage_and_commit(const struct restore_source *s, const json_t *entry,
+static bool is_committed(const json_t *status, const char *name)
+{
+    const json_t *volume;
+    size_t i;
+
+    json_array_foreach(js_get(status, "Committed"), i, volume)
+    {
+        if (strcmp(js_str(volume, "Name"), name) == 0)
+            return true;
+    }
+    return false;
+}
+
+static int stage_and_commit(const struct restore_source *s, const Swarm__V1__ManifestEntry *entry,
                             const json_t *planned, const char *id, struct sw_err *err)
 {
     const char *node = js_str(planned, "Target.NodeID");
     const char *name = js_str(planned, "TargetName");
     SW_CLEANUP(sw_free_ptr) char *commit = cli_printf("/nodes/%s/restores/%s/commit", node, id);
     SW_CLEANUP(sw_buf_fini) struct sw_buf stage = SW_BUF_INIT;
-    json_auto_t *body =
-        json_pack("{s:[{s:s,s:O*}]}", "Volumes", "Name", name, "Labels", js_get(entry, "Labels"));
+    json_auto_t *body = json_pack("{s:[{s:s,s:o}]}", "Volumes", "Name", name, "Labels",
+                                  codec_labels(entry->n_labels, (void *const *)entry->labels));
 
     sw_buf_printf(&stage, "/nodes/%s", node);
     url_path(&stage, "/volumes/", name, "/stage");
@@ -267,8 +278,8 @@ static int stage_and_commit(const struct restore_source *s, const json_t *entry,
 
 /* A node remembers which restore has written a volume. The ID differs for another cluster on the same
  * machine, and for a plan that puts other data under the name. */
-static int send_volume(struct transfer *t, const json_t *entry, const json_t *planned,
-                       struct sw_err *err)
+static int send_volume(struct transfer *t, const Swarm__V1__ManifestEntry *entry,
+                       const json_t *planned, struct sw_err *err)
 {
     const char *node = js_str(planned, "Target.NodeID");
     SW_CLEANUP(sw_free_ptr)
@@ -282,7 +293,7 @@ static int send_volume(struct transfer *t, const json_t *entry, const json_t *pl
 
     if (cli_get(t->source->cli, path, &status, err) < 0)
         return err->code;
-    done = find(js_get(status, "Committed"), js_str(planned, "TargetName"), NULL) != NULL;
+    done = is_committed(status, js_str(planned, "TargetName"));
     say_item(t, entry, done ? "already restored" : what);
     return done ? 0 : stage_and_commit(t->source, entry, planned, id, err);
 }
@@ -346,28 +357,29 @@ static int undo_earlier_plans(struct cli *cli, const json_t *plan, struct sw_err
 
 int restore_send_data(const struct restore_source *s, const json_t *plan, struct sw_err *err)
 {
-    struct transfer t = { .source = s,
-                          .total = js_len(s->manifest, "Images") + js_len(plan, "Volumes") };
+    struct transfer t = { .source = s, .total = s->manifest->n_images + js_len(plan, "Volumes") };
     const json_t *planned;
-    const json_t *entry;
-    size_t i;
+    size_t k;
 
     if (undo_earlier_plans(s->cli, plan, err) < 0)
         return err->code;
-    json_array_foreach(js_get(s->manifest, "Excluded"), i, entry)
-    {
-        restore_say(stdout, "Volume %s/%s is not in the backup: %s", js_str(entry, "Hostname"),
-                    js_str(entry, "Name"), js_str(entry, "Reason"));
+    for (size_t i = 0; i < s->manifest->n_excluded; i++) {
+        const Swarm__V1__ManifestEntry *entry = s->manifest->excluded[i];
+
+        restore_say(stdout, "Volume %s/%s is not in the backup: %s", entry->hostname, entry->name,
+                    entry->reason);
     }
-    json_array_foreach(js_get(s->manifest, "Images"), i, entry)
-    {
+    for (size_t i = 0; i < s->manifest->n_images; i++) {
+        const Swarm__V1__ManifestEntry *entry = s->manifest->images[i];
+
         if (send_image(&t, entry, err) < 0)
             return fail_item(entry, err);
     }
-    json_array_foreach(js_get(plan, "Volumes"), i, planned)
+    json_array_foreach(js_get(plan, "Volumes"), k, planned)
     {
-        entry = find(js_get(s->manifest, "Volumes"), js_str(planned, "Name"),
-                     js_str(planned, "NodeID"));
+        const Swarm__V1__ManifestEntry *entry =
+            find_volume(s->manifest, js_str(planned, "Name"), js_str(planned, "NodeID"));
+
         if (entry == NULL)
             return sw_err_set(err, SW_E_PROTOCOL, "the plan has a volume that the backup lacks");
         if (send_volume(&t, entry, planned, err) < 0)

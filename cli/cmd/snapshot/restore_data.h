@@ -4,11 +4,12 @@
 #define SWARM_CLI_CMD_SNAPSHOT_RESTORE_DATA_H
 
 #include "cli/cmd/command.h"
+#include "common/backup/manifest.h"
 
 struct restore_source {
     struct cli *cli;
     json_t *key;
-    json_t *manifest;
+    Swarm__V1__Manifest *manifest;
     const struct strv *skipped; /* names of volumes and images; borrowed */
 };
 
@@ -18,8 +19,8 @@ void restore_say(FILE *to, const char *fmt, ...) __attribute__((format(printf, 2
  * Return: 0; SW_E_INVALID if a skipped name is not in it; the errors of snapshot_call(). */
 int restore_read_manifest(struct restore_source *s, const char *id, struct sw_err *err);
 /** restore_send_item() - have the daemon post @item to @path of its own API. Return: as snapshot_call(). */
-int restore_send_item(const struct restore_source *s, const json_t *item, const char *path,
-                      struct sw_err *err);
+int restore_send_item(const struct restore_source *s, const Swarm__V1__ManifestEntry *item,
+                      const char *path, struct sw_err *err);
 /** restore_list_volumes() - the member Volumes for POST /restore/plan. Release with json_decref(). */
 json_t *restore_list_volumes(const struct restore_source *s);
 /** restore_send_data() - restore the images, and the volumes of @plan (GET /restore) that are not there yet.

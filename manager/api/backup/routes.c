@@ -7,7 +7,6 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/http/object_name.h"
-#include "common/json/member.h"
 #include "manager/api/backup/lines.h"
 #include "manager/api/backup/setup.h"
 #include "manager/api/backup/status_json.h"
@@ -140,21 +139,24 @@ static int start_operation(const struct api *a, struct http_request *req, struct
                                     .done = api_lines_done,
                                     .arg = req };
     struct backup_job *job = NULL;
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__BackupRequest *request = pb_new(&swarm__v1__backup_request__descriptor);
     json_auto_t *body = NULL;
 
     if (http_body_json(req, true, &body, err) < 0 ||
+        (json_is_object(body) && codec_read(&backup_request_codec, request, body, err) < 0) ||
         (strcmp(o.operation, "remove") == 0 && backups_check_writable(a->view, err) < 0))
         return err->code;
-    o.body = body;
+    o.parameters = request;
     if (strcmp(o.operation, "probe") == 0) {
-        o.node = view_as_node(view_by_id(a->view, VIEW_NODE, sw_json_text(body, "NodeID")));
+        o.node = view_as_node(view_by_id(a->view, VIEW_NODE, request->node_id));
         if (o.node == NULL)
             return sw_err_set(err, SW_E_INVALID, "NodeID is not the ID of a node");
     }
     if (api_backup_job(a, &job, &o, err) < 0)
         return err->code;
-    if (*sw_json_text(body, "ID") != '\0')
-        http_set_object_name(req, sw_json_text(body, "ID"));
+    if (*request->id != '\0')
+        http_set_object_name(req, request->id);
     http_on_close(req, on_client_gone, job);
     http_stream_start(req, 200, API_LINES_TYPE);
     return 0;

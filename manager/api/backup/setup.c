@@ -24,8 +24,8 @@ struct setup {
     Swarm__V1__SnapshotSchedule *schedule;
     uint64_t base_version; /* of the schedule that it was derived from */
     struct backup_job *job;
-    json_t *survey;
-    uint64_t probed; /* the key of the last node */
+    Swarm__V1__Manifest *survey; /* NULL unless the repository was opened */
+    uint64_t probed;             /* the key of the last node */
     unsigned attempts;
 };
 
@@ -43,9 +43,11 @@ static void finish(struct setup *s, const struct sw_err *failed)
 {
     json_auto_t *status = failed == NULL ? api_backup_status_json(s->a) : NULL;
 
-    (void)json_object_set(status, "Warnings", json_object_get(s->survey, "Warnings"));
+    if (s->survey != NULL)
+        (void)json_object_set_new(status, "Warnings",
+                                  codec_strings(s->survey->n_warnings, s->survey->warnings));
     api_lines_done(s->req, status, failed);
-    json_decref(s->survey);
+    pb_free(s->survey);
     pb_free(s->schedule);
     sw_free(s);
 }
@@ -89,8 +91,11 @@ static void on_probed(void *arg, json_t *result, const struct sw_err *failed)
     struct setup *s = arg;
 
     (void)result;
-    if (failed != NULL)
-        (void)json_array_append_new(json_object_get(s->survey, "Warnings"), why_text(failed->msg));
+    if (failed != NULL) {
+        json_auto_t *text = why_text(failed->msg);
+
+        pb_add(&s->survey->n_warnings, &s->survey->warnings, sw_strdup(json_string_value(text)));
+    }
     if (failed != NULL && failed->code == SW_E_CANCELED) /* this manager is closing its sessions */
         finish(s, failed);
     else
@@ -117,19 +122,21 @@ static void probe_next(struct setup *s)
 static void on_opened(void *arg, json_t *result, const struct sw_err *failed)
 {
     struct setup *s = arg;
+    struct sw_err err;
 
-    s->survey = json_incref(result);
     if (failed != NULL)
         finish(s, failed);
+    else if (codec_decode(&manifest_codec, result, &s->survey, &err) < 0)
+        finish(s, &err);
     else
         probe_next(s);
 }
 
 static void open_repository(struct setup *s)
 {
-    json_auto_t *body = json_pack("{s:b}", "Held", holds_is_held(s->a->view, HOLD_BACKUPS));
+    Swarm__V1__BackupRequest request = SWARM__V1__BACKUP_REQUEST__INIT;
     const struct backup_job_options o = { .operation = "setup",
-                                          .body = body,
+                                          .parameters = &request,
                                           .schedule = s->schedule,
                                           .node = view_as_node(view_by_id(s->a->view, VIEW_NODE,
                                                                           s->schedule->node_id)),
@@ -137,6 +144,7 @@ static void open_repository(struct setup *s)
                                           .arg = s };
     struct sw_err err;
 
+    request.held = holds_is_held(s->a->view, HOLD_BACKUPS);
     if (api_backup_job(s->a, &s->job, &o, &err) < 0)
         finish(s, &err);
 }

@@ -95,17 +95,19 @@ static json_t *build_request(const struct view *v, const struct backup_job_optio
                              const Swarm__V1__SnapshotSchedule *schedule,
                              const struct view_node *node)
 {
-    json_t *request =
-        sw_allocated(json_is_object(o->body) ? json_deep_copy(o->body) : json_object());
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__BackupRequest *r =
+        o->parameters != NULL ? pb_clone(o->parameters)
+                              : pb_new(&swarm__v1__backup_request__descriptor);
+    json_auto_t *key = backup_schedule_key(schedule);
 
-    (void)json_object_update_new(
-        request,
-        json_pack("{s:s,s:o,s:s,s:s,s:I,s:I,s:I}", "Operation", o->operation, "Key",
-                  backup_schedule_key(schedule), "ClusterID",
-                  view_object(v, view_cluster(v)->meta->key)->id, "NodeID", node->o->id, "Keep",
-                  (json_int_t)schedule->keep, "Timeout", (json_int_t)schedule->timeout_ns,
-                  "CheckPart", (json_int_t)backup_status(v)->check_part));
-    return request;
+    pb_set_string(&r->operation, o->operation);
+    pb_set_string(&r->cluster_id, view_object(v, view_cluster(v)->meta->key)->id);
+    pb_set_string(&r->node_id, node->o->id);
+    r->keep = schedule->keep;
+    r->timeout_ns = schedule->timeout_ns;
+    r->check_part = backup_status(v)->check_part;
+    return backup_request_json(r, key);
 }
 
 /* @request is owned. */

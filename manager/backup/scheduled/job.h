@@ -9,6 +9,7 @@
 
 #include <jansson.h>
 
+#include "common/backup/request.h"
 #include "manager/leader/node_request.h"
 #include "manager/view/view.h"
 #include "swarm/v1/snapshot.pb-c.h"
@@ -24,7 +25,7 @@ struct backup_sessions { /* all borrowed */
 
 struct backup_job_options { /* borrowed for the call, except for @arg */
     const char *operation;
-    const json_t *body;                          /* the operation's parameters; may be NULL */
+    const Swarm__V1__BackupRequest *parameters;  /* of the operation; may be NULL */
     const Swarm__V1__SnapshotSchedule *schedule; /* NULL: the stored one */
     const struct view_node *node;                /* NULL: chosen as described above */
     /** on_progress() - one line, borrowed. It must not cancel the job. May be NULL. */

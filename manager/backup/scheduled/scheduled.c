@@ -37,7 +37,7 @@ struct backups {
     struct sw_list waiters;
 
     struct backup_outcome outcome; /* points to the next two */
-    json_t *result;
+    Swarm__V1__BackupResult *result;
     struct sw_err failure;
     int64_t record_until_ns; /* monotonic */
 };
@@ -59,7 +59,7 @@ static void end_run(struct backups *s, json_t *result, const struct sw_err *fail
     s->state = IDLE;
     backup_job_cancel(sw_steal(s->job));
     pb_free(sw_steal(s->schedule));
-    json_decref(sw_steal(s->result));
+    pb_free(sw_steal(s->result));
     if (failed != NULL)
         log_warn("backup failed error=\"%s\"", failed->msg);
     notify(&s->waiters, result, failed);
@@ -128,9 +128,10 @@ static void on_job_done(void *arg, json_t *result, const struct sw_err *failed)
     assert(s->state == RUNNING);
     s->state = RECORDING;
     s->job = NULL;
-    s->result = json_incref(result);
     if (failed != NULL)
         s->failure = *failed;
+    else if (codec_decode(&backup_result_codec, result, &s->result, &s->failure) < 0)
+        failed = &s->failure;
     s->outcome = (struct backup_outcome){ now_ns - (sw_mono_ns() - s->started_ns), now_ns,
                                           failed != NULL ? s->failure.msg : NULL, s->result };
     s->record_until_ns = sw_mono_ns() + RECORD_NS;

@@ -93,6 +93,15 @@ static void on_failure(struct volume_restores *all, const Swarm__V1__Resource *s
     leader_loop_wake(all->loop, POLL_MS);
 }
 
+static int plan(const struct volume_restores *all, Swarm__V1__VolumeRestore *r, struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Manifest *manifest = NULL;
+
+    if (codec_decode(&manifest_codec, all->result, &manifest, err) < 0)
+        return err->code;
+    return volume_restore_plan(all->view, manifest, r, err);
+}
+
 static void advance(struct volume_restores *all, const Swarm__V1__Resource *stored, struct txn *x)
 {
     SW_CLEANUP(pb_free_ptr)
@@ -101,7 +110,7 @@ static void advance(struct volume_restores *all, const Swarm__V1__Resource *stor
     int r = 0;
 
     if (all->stage == RESTORE_STAGE(PLANNING))
-        r = volume_restore_plan(all->view, all->result, next, &err);
+        r = plan(all, next, &err);
     else if (all->stage == RESTORE_STAGE(RESTORING))
         volume_restore_committed(next, all->result);
     else
@@ -141,17 +150,21 @@ static void on_job_done(void *arg, json_t *result, const struct sw_err *failed)
     leader_loop_wake(all->loop, 0);
 }
 
-static json_t *restore_body(const char *id, const Swarm__V1__VolumeRestore *r,
-                            const struct view_node *node)
+static int add_volumes(Swarm__V1__BackupRequest *request, const Swarm__V1__VolumeRestore *r,
+                       struct sw_err *err)
 {
-    json_t *volumes = json_array();
+    for (size_t i = 0; i < r->n_volumes; i++) {
+        Swarm__V1__BackupRequestVolume *volume =
+            pb_new(&swarm__v1__backup_request_volume__descriptor);
+        json_auto_t *entry = json_loads(r->volumes[i]->entry, 0, NULL);
 
-    for (size_t i = 0; i < r->n_volumes; i++)
-        (void)json_array_append_new(volumes,
-                                    json_pack("{s:s,s:b,s:o*}", "Name", r->volumes[i]->name,
-                                              "Empty", r->volumes[i]->entry[0] == '\0', "Item",
-                                              json_loads(r->volumes[i]->entry, 0, NULL)));
-    return json_pack("{s:s,s:s,s:o}", "Restore", id, "Target", node->o->id, "Volumes", volumes);
+        pb_add(&request->n_volumes, &request->volumes, volume);
+        pb_set_string(&volume->name, r->volumes[i]->name);
+        volume->empty = r->volumes[i]->entry[0] == '\0';
+        if (!volume->empty && codec_decode(&manifest_entry_codec, entry, &volume->item, err) < 0)
+            return err->code;
+    }
+    return 0;
 }
 
 static int start_job(struct volume_restores *all, const Swarm__V1__Resource *stored,
@@ -160,18 +173,23 @@ static int start_job(struct volume_restores *all, const Swarm__V1__Resource *sto
     const Swarm__V1__VolumeRestore *r = volume_restore_of(all->view, stored);
     const struct view_node *node = view_node(all->view, r->node);
     struct backup_job_options job = { .on_progress = on_progress, .done = on_job_done, .arg = all };
-    json_auto_t *body = NULL;
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__BackupRequest *request = pb_new(&swarm__v1__backup_request__descriptor);
 
     if (r->stage == RESTORE_STAGE(PLANNING)) {
         job.operation = "manifest";
-        body = json_pack("{s:s,s:s}", "ID", r->backup_id, "Volume", r->references[0]);
+        pb_set_string(&request->id, r->backup_id);
+        pb_set_string(&request->volume, r->references[0]);
     } else if (node != NULL) {
         job.operation = "restore-volumes";
-        body = restore_body(stored->name, r, node);
+        pb_set_string(&request->restore, stored->name);
+        pb_set_string(&request->target, node->o->id);
+        if (add_volumes(request, r, err) < 0)
+            return err->code;
     } else {
         return sw_err_set(err, SW_E_NOT_FOUND, "node %s was removed", r->hostname);
     }
-    job.body = body;
+    job.parameters = request;
     return backup_job_start(&all->job, &all->sessions, &job, err);
 }
 

@@ -5,7 +5,6 @@
 
 #include "common/backup/manifest.h"
 #include "common/base/alloc.h"
-#include "common/json/member.h"
 #include "manager/backup/volume_restore/restore.h"
 #include "manager/storage/use/use.h"
 #include "manager/view/level.h"
@@ -18,21 +17,21 @@
 
 struct item {
     const char *name;                      /* on the target; borrowed from the record */
-    const json_t *entry;                   /* NULL for an empty volume */
+    const Swarm__V1__ManifestEntry *entry; /* NULL for an empty volume */
     const Swarm__V1__VolumeCopy *replaced; /* the current copy whose place it takes, or NULL */
 };
 
 struct plan {
     const struct view *v;
-    const json_t *entries;
+    const Swarm__V1__Manifest *manifest;
     Swarm__V1__VolumeRestore *r;
     struct item items[VOLUME_RESTORE_VOLUMES_MAX]; /* as r->volumes */
     const struct view_node *target;
 };
 
-static bool has(const json_t *entry, const char *member, const char *value)
+static bool same(const char *a, const char *b)
 {
-    return strcmp(sw_json_text(entry, member), value) == 0;
+    return strcmp(a, b) == 0;
 }
 
 static bool is_planned(const struct plan *p, const char *name)
@@ -45,9 +44,10 @@ static bool is_planned(const struct plan *p, const char *name)
 }
 
 /* Return: NULL if that node has been removed. */
-static const struct view_node *source_of(const struct plan *p, const json_t *entry)
+static const struct view_node *source_of(const struct plan *p,
+                                         const Swarm__V1__ManifestEntry *entry)
 {
-    const struct view_object *o = view_by_id(p->v, VIEW_NODE, sw_json_text(entry, "NodeID"));
+    const struct view_object *o = view_by_id(p->v, VIEW_NODE, entry->node_id);
 
     return o != NULL ? view_as_node(o) : NULL;
 }
@@ -64,38 +64,39 @@ static const struct view_node *primary_of(const struct plan *p, const char *name
 
 /* ---- the entries ----------------------------------------------------------------------------- */
 
-static bool is_meant(const json_t *entry, const char *reference)
+static bool is_meant(const Swarm__V1__ManifestEntry *entry, const char *reference)
 {
     const char *slash = strrchr(reference, '/');
     SW_CLEANUP(sw_free_ptr)
     char *node = slash != NULL ? sw_strndup(reference, (size_t)(slash - reference)) : NULL;
 
-    return has(entry, "Name", slash != NULL ? slash + 1 : reference) && manifest_has_item(entry) &&
-           (node == NULL || has(entry, "Hostname", node) || has(entry, "NodeID", node));
+    return same(entry->name, slash != NULL ? slash + 1 : reference) && manifest_has_item(entry) &&
+           (node == NULL || same(entry->hostname, node) || same(entry->node_id, node));
 }
 
 /* Of several copies, the current one is meant, unless a service has left data in another. The copies of a
  * replicated volume are from successive primaries, so the newest is meant. */
-static int find_entry(const struct plan *p, const char *reference, const json_t **out,
-                      struct sw_err *err)
+static int find_entry(const struct plan *p, const char *reference,
+                      const Swarm__V1__ManifestEntry **out, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf choices = SW_BUF_INIT;
-    const json_t *entry, *any = NULL, *used = NULL, *replicated = NULL;
-    size_t i, n = 0, n_used = 0;
+    const Swarm__V1__ManifestEntry *any = NULL, *used = NULL, *replicated = NULL;
+    size_t n = 0, n_used = 0;
 
-    json_array_foreach(p->entries, i, entry)
-    {
-        const char *state = sw_json_text(entry, "CopyState");
+    for (size_t i = 0; i < p->manifest->n_volumes; i++) {
+        const Swarm__V1__ManifestEntry *entry = p->manifest->volumes[i];
+        const char *state = entry->copy_state;
 
         if (!is_meant(entry, reference))
             continue;
-        if (has(entry, "Driver", REPLICATED_DRIVER) &&
-            manifest_time_ns(entry, "CapturedAt") >= manifest_time_ns(replicated, "CapturedAt"))
+        if (same(entry->driver, REPLICATED_DRIVER) &&
+            (replicated == NULL ||
+             manifest_time_ns(entry->captured_at) >= manifest_time_ns(replicated->captured_at)))
             replicated = entry;
         any = entry;
         sw_buf_printf(&choices, "%s%s/%s (%s)", n++ > 0 ? ", " : "",
-                      sw_json_text(entry, strchr(reference, '/') != NULL ? "NodeID" : "Hostname"),
-                      sw_json_text(entry, "Name"), state[0] != '\0' ? state : "unused");
+                      strchr(reference, '/') != NULL ? entry->node_id : entry->hostname,
+                      entry->name, state[0] != '\0' ? state : "unused");
         if (strcmp(state, "current") == 0 || strcmp(state, "diverged") == 0) {
             used = entry;
             n_used++;
@@ -113,15 +114,16 @@ static int find_entry(const struct plan *p, const char *reference, const json_t 
 }
 
 /* Return: the current copy of the slots that had the data of @entry, or NULL. */
-static const Swarm__V1__VolumeCopy *find_replaced(const struct plan *p, const json_t *entry)
+static const Swarm__V1__VolumeCopy *find_replaced(const struct plan *p,
+                                                  const Swarm__V1__ManifestEntry *entry)
 {
-    const Swarm__V1__Volume *record = volume_record(p->v, sw_json_text(entry, "Name"));
+    const Swarm__V1__Volume *record = volume_record(p->v, entry->name);
     const Swarm__V1__VolumeCopy *only = NULL, *successor = NULL;
     size_t n_current = 0;
 
     for (size_t i = 0; record != NULL && i < record->n_copies; i++) {
         const Swarm__V1__VolumeCopy *copy = record->copies[i];
-        const bool is_source = has(entry, "Hostname", copy->hostname);
+        const bool is_source = same(entry->hostname, copy->hostname);
 
         if (copy->n_users > 0) {
             only = copy;
@@ -130,7 +132,7 @@ static const Swarm__V1__VolumeCopy *find_replaced(const struct plan *p, const js
         if (is_source && copy->n_users > 0)
             return copy;
         /* An entry has no state if no service followed the volume when it was saved. */
-        if (is_source && has(entry, "CopyState", "") &&
+        if (is_source && same(entry->copy_state, "") &&
             strcmp(volume_copy_state(copy), "unused") == 0)
             return NULL;
         if (is_source && copy->n_departed > 0)
@@ -140,12 +142,12 @@ static const Swarm__V1__VolumeCopy *find_replaced(const struct plan *p, const js
     if (successor != NULL)
         return successor;
     /* A copy that no replica had used, such as that of a global service, replaces only itself. */
-    return n_current == 1 && !has(entry, "CopyState", "unused") ? only : NULL;
+    return n_current == 1 && !same(entry->copy_state, "unused") ? only : NULL;
 }
 
 static int add_item(struct plan *p, struct item item, struct sw_err *err)
 {
-    json_auto_t *stored = json_deep_copy(item.entry);
+    json_auto_t *stored = codec_write(&manifest_entry_codec, item.entry);
     char text[ENTRY_MAX_BYTES] = "";
     Swarm__V1__RestoredVolume *volume;
 
@@ -169,7 +171,7 @@ static int add_item(struct plan *p, struct item item, struct sw_err *err)
     pb_set_string(&volume->name, item.name);
     pb_set_string(&volume->entry, text);
     pb_set_string(&volume->replaces, item.replaced != NULL ? item.replaced->hostname : "");
-    volume->saved_ns = manifest_time_ns(item.entry, "CapturedAt");
+    volume->saved_ns = item.entry != NULL ? manifest_time_ns(item.entry->captured_at) : 0;
     item.name = volume->name;
     p->items[p->r->n_volumes] = item;
     pb_add(&p->r->n_volumes, &p->r->volumes, volume);
@@ -307,7 +309,7 @@ static int choose_substitute(struct plan *p, struct sw_err *err)
     {
         const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
         const size_t cost =
-            has(p->items[0].entry, "Hostname", volume_node_name(node)) ? 0 : 1 + count_tasks(node);
+            same(p->items[0].entry->hostname, volume_node_name(node)) ? 0 : 1 + count_tasks(node);
 
         if (cost < lowest && !volume_node_is_down(node) &&
             node->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE &&
@@ -346,7 +348,7 @@ static int add_companion(struct plan *p, const struct item *of, const char *name
                          const Swarm__V1__VolumeCopy *copy, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr)
-    char *reference = sw_asprintf("%s/%s", sw_json_text(of->entry, "NodeID"), name);
+    char *reference = sw_asprintf("%s/%s", of->entry->node_id, name);
     struct item item = { .name = name, .replaced = copy };
     struct sw_err absent;
 
@@ -409,19 +411,17 @@ static int add_companions(struct plan *p, struct sw_err *err)
 static int check_group(const struct plan *p, const struct item *item, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf others = SW_BUF_INIT;
-    const char *group = sw_json_text(item->entry, "Group");
-    const json_t *entry;
-    size_t i;
+    const char *group = item->entry->group;
 
-    json_array_foreach(p->entries, i, entry)
-    {
-        if (group[0] != '\0' && has(entry, "Group", group) &&
-            has(entry, "NodeID", sw_json_text(item->entry, "NodeID")) &&
-            !json_is_true(json_object_get(entry, "Live")) &&
-            !is_planned(p, sw_json_text(entry, "Name")))
-            sw_buf_printf(&others, " %s", sw_json_text(entry, "Name"));
+    for (size_t i = 0; i < p->manifest->n_volumes; i++) {
+        const Swarm__V1__ManifestEntry *entry = p->manifest->volumes[i];
+
+        if (group[0] != '\0' && same(entry->group, group) &&
+            same(entry->node_id, item->entry->node_id) && !entry->live &&
+            !is_planned(p, entry->name))
+            sw_buf_printf(&others, " %s", entry->name);
     }
-    if (others.len == 0 || json_is_true(json_object_get(item->entry, "Live")))
+    if (others.len == 0 || item->entry->live)
         return 0;
     return sw_err_set(
         err, SW_E_PRECONDITION,
@@ -433,40 +433,40 @@ static int check_group(const struct plan *p, const struct item *item, struct sw_
 /* ---- the plan -------------------------------------------------------------------------------- */
 
 /* When the node with the data has been removed, newer backups may still have a stale copy from another node. */
-static int check_not_stale(const struct plan *p, const char *reference, const json_t *entry,
-                           struct sw_err *err)
+static int check_not_stale(const struct plan *p, const char *reference,
+                           const Swarm__V1__ManifestEntry *entry, struct sw_err *err)
 {
     const Swarm__V1__Volume *record =
         strchr(reference, '/') == NULL ? volume_record(p->v, reference) : NULL;
 
     if (record == NULL ||
-        (!has(entry, "CopyState", "outdated") && !has(entry, "CopyState", "unused")))
+        (!same(entry->copy_state, "outdated") && !same(entry->copy_state, "unused")))
         return 0;
     for (size_t i = 0; i < record->n_copies; i++) {
         const Swarm__V1__VolumeCopy *copy = record->copies[i];
 
-        if (copy->n_users + copy->n_departed > 0 && !has(entry, "Hostname", copy->hostname))
+        if (copy->n_users + copy->n_departed > 0 && !same(entry->hostname, copy->hostname))
             return sw_err_set(
                 err, SW_E_CONFLICT,
                 "backup %s has only the %s copy %s/%s: name that, or %s/%s for the last "
                 "backup of the copy that was in use",
-                p->r->backup_id, sw_json_text(entry, "CopyState"), sw_json_text(entry, "Hostname"),
-                reference, copy->hostname, reference);
+                p->r->backup_id, entry->copy_state, entry->hostname, reference, copy->hostname,
+                reference);
     }
     return 0;
 }
 
 /* A node without a copy of a replicated volume can have an unrelated local one of that name. */
-static int check_not_namesake(const struct plan *p, const char *reference, const json_t *entry,
-                              struct sw_err *err)
+static int check_not_namesake(const struct plan *p, const char *reference,
+                              const Swarm__V1__ManifestEntry *entry, struct sw_err *err)
 {
     if (strchr(reference, '/') != NULL || replicated_volume_find(p->v, reference) == NULL ||
-        has(entry, "Driver", REPLICATED_DRIVER) || has(entry, "CopyState", "current"))
+        same(entry->driver, REPLICATED_DRIVER) || same(entry->copy_state, "current"))
         return 0;
     return sw_err_set(err, SW_E_CONFLICT,
                       "backup %s has only the unused local volume %s/%s: name that, or choose a "
                       "backup of the replicated one with --at",
-                      p->r->backup_id, sw_json_text(entry, "Hostname"), reference);
+                      p->r->backup_id, entry->hostname, reference);
 }
 
 static int add_reference(struct plan *p, const char *reference, struct sw_err *err)
@@ -479,7 +479,7 @@ static int add_reference(struct plan *p, const char *reference, struct sw_err *e
         check_not_namesake(p, reference, item.entry, err) < 0)
         return err->code;
     if (item.name[0] == '\0') {
-        item.name = sw_json_text(item.entry, "Name");
+        item.name = item.entry->name;
         item.replaced =
             replicated_volume_find(p->v, item.name) == NULL ? find_replaced(p, item.entry) : NULL;
     } else if (replicated_volume_find(p->v, item.name) != NULL) {
@@ -502,14 +502,14 @@ static void assert_only_named_data_is_replaced(const struct plan *p, size_t n_na
     }
 }
 
-int volume_restore_plan(const struct view *v, const json_t *manifest, Swarm__V1__VolumeRestore *r,
-                        struct sw_err *err)
+int volume_restore_plan(const struct view *v, const Swarm__V1__Manifest *manifest,
+                        Swarm__V1__VolumeRestore *r, struct sw_err *err)
 {
-    struct plan p = { .v = v, .entries = json_object_get(manifest, "Volumes"), .r = r };
+    struct plan p = { .v = v, .manifest = manifest, .r = r };
 
     while (r->n_volumes > 0) /* items[] has the same positions */
         pb_free(r->volumes[--r->n_volumes]);
-    pb_set_string(&r->backup_id, sw_json_text(manifest, "ID"));
+    pb_set_string(&r->backup_id, manifest->id);
     for (size_t i = 0; i < r->n_references; i++) {
         if (add_reference(&p, r->references[i], err) < 0)
             return err->code;
@@ -517,7 +517,7 @@ int volume_restore_plan(const struct view *v, const json_t *manifest, Swarm__V1_
     if (choose_target(&p, err) < 0 || add_companions(&p, err) < 0)
         return err->code;
     for (size_t i = 0; !r->only && r->new_name[0] == '\0' && i < r->n_volumes; i++) {
-        if (check_group(&p, &p.items[i], err) < 0)
+        if (p.items[i].entry != NULL && check_group(&p, &p.items[i], err) < 0)
             return err->code;
     }
     assert_only_named_data_is_replaced(&p, r->n_references);

@@ -5,6 +5,7 @@
 
 #include <jansson.h>
 
+#include "common/backup/manifest.h"
 #include "manager/view/resource/resource.h"
 #include "swarm/v1/volume_restore.pb-c.h"
 
@@ -28,8 +29,8 @@ int volume_restore_create(const struct view *v, const char *id,
 
 /** volume_restore_plan() - take @r from PLANNING to RESTORING, with the volumes of @manifest.
  * Return: 0; SW_E_NOT_FOUND, SW_E_CONFLICT or SW_E_PRECONDITION with advice; @r is then partly changed. */
-int volume_restore_plan(const struct view *v, const json_t *manifest, Swarm__V1__VolumeRestore *r,
-                        struct sw_err *err);
+int volume_restore_plan(const struct view *v, const Swarm__V1__Manifest *manifest,
+                        Swarm__V1__VolumeRestore *r, struct sw_err *err);
 
 /** volume_restore_committed() - take @r from RESTORING to ACTIVATING. @reply is the node's, and not trusted. */
 void volume_restore_committed(Swarm__V1__VolumeRestore *r, const json_t *reply);

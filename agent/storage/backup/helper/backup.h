@@ -11,13 +11,14 @@
 struct backup {
     struct operation *op;
     struct catalog catalog; /* as it was at the start */
-    const json_t *previous; /* this cluster's newest manifest, borrowed from @catalog; or NULL */
-    json_t *manifest;
-    json_t *volume_warning; /* the first warning of a capture, borrowed from @manifest; or NULL */
+    const Swarm__V1__Manifest
+        *previous; /* this cluster's newest manifest, borrowed from @catalog; or NULL */
+    Swarm__V1__Manifest *manifest;
+    const char
+        *volume_warning; /* the first warning of a capture, borrowed from @manifest; or NULL */
 };
 
-/** backup_create() - the result has ID, Manifest, and if the check or the removal of old backups
- * failed, MaintenanceError and Locked. Warning is about a volume that was saved nevertheless. */
+/** backup_create() - the result is a BackupResult. */
 operation_fn backup_create;
 
 #endif

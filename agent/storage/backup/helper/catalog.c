@@ -19,7 +19,7 @@
 void catalog_fini(struct catalog *c)
 {
     for (size_t i = 0; i < c->n; i++)
-        json_decref(c->backups[i].manifest);
+        pb_free(c->backups[i].manifest);
     sw_free(c->backups);
     json_decref(c->snapshots);
     json_decref(c->new_ids);
@@ -72,7 +72,7 @@ int catalog_load(struct catalog *c, struct operation *op, struct sw_err *err)
     {
         const char *cluster = find_tag(s, TAG_CLUSTER);
         struct catalog_backup b = { .snapshot = sw_json_text(s, "id"),
-                                    .time_ns = manifest_time_ns(s, "time") };
+                                    .time_ns = manifest_time_ns(sw_json_text(s, "time")) };
 
         if (!manifest_is_id(b.snapshot) || json_object_get(c->snapshots, b.snapshot) != NULL)
             continue;
@@ -82,7 +82,7 @@ int catalog_load(struct catalog *c, struct operation *op, struct sw_err *err)
             (void)json_object_set(c->new_ids, sw_json_text(s, "original"),
                                   json_object_get(s, "id"));
         b.new_ids = c->new_ids;
-        b.own = cluster != NULL && strcmp(cluster, sw_json_text(op->request, "ClusterID")) == 0;
+        b.own = cluster != NULL && strcmp(cluster, op->request->cluster_id) == 0;
         if (find_tag(s, TAG_MANIFEST) != NULL)
             c->backups[c->n++] = b;
     }
@@ -113,22 +113,20 @@ int catalog_find(const struct catalog *c, const char *id, struct sw_err *err)
 
 static void apply_new_ids(const struct catalog_backup *b)
 {
-    json_auto_t *entries = manifest_entries(b->manifest);
-    json_t *entry;
-    size_t i;
+    Swarm__V1__ManifestEntry *entry;
 
-    json_array_foreach(entries, i, entry)
-    {
-        json_t *id = json_object_get(b->new_ids, sw_json_text(entry, "Snapshot"));
+    for (size_t i = 0; (entry = manifest_entry_at(b->manifest, i)) != NULL; i++) {
+        const char *id = sw_json_text(b->new_ids, entry->snapshot);
 
-        if (id != NULL)
-            (void)json_object_set(entry, "Snapshot", id);
+        if (*id != '\0')
+            pb_set_string(&entry->snapshot, id);
     }
 }
 
 int catalog_read(struct catalog_backup *b, struct operation *op, struct sw_err *err)
 {
     static const char file[] = "/" MANIFEST_FILE;
+    SW_CLEANUP(sw_free_ptr) char *id = sw_strndup(b->snapshot, MANIFEST_ID_CHARS);
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf(CACHE_DIR "/%s", op->work_dir, b->snapshot);
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     struct sw_err ignored;
@@ -141,28 +139,25 @@ int catalog_read(struct catalog_backup *b, struct operation *op, struct sw_err *
         if (restic_run(op, RESTIC_ARGS("dump", "--no-lock", "--quiet", b->snapshot, file), &text,
                        err) < 0 ||
             manifest_decode(text.data, text.len, &b->manifest, err) < 0)
-            return sw_err_wrap(err, "backup %.*s", MANIFEST_ID_CHARS, b->snapshot);
+            return sw_err_wrap(err, "backup %s", id);
         if (sw_dir_make_for(path, 0700, &ignored) == 0)
             (void)sw_file_write(path, text.data, text.len, 0600, &ignored);
     }
     apply_new_ids(b);
-    (void)json_object_set_new(b->manifest, "ID", json_stringn(b->snapshot, MANIFEST_ID_CHARS));
+    pb_set_string(&b->manifest->id, id);
     return 0;
 }
 
-bool catalog_has(const struct catalog *c, const json_t *entry)
+bool catalog_has(const struct catalog *c, const Swarm__V1__ManifestEntry *entry)
 {
-    return json_object_get(c->snapshots, sw_json_text(entry, "Snapshot")) != NULL;
+    return entry != NULL && json_object_get(c->snapshots, entry->snapshot) != NULL;
 }
 
-bool catalog_is_damaged(const struct catalog *c, const json_t *manifest)
+bool catalog_is_damaged(const struct catalog *c, const Swarm__V1__Manifest *manifest)
 {
-    json_auto_t *entries = manifest_entries(manifest);
-    const json_t *entry;
-    size_t i;
+    const Swarm__V1__ManifestEntry *entry;
 
-    json_array_foreach(entries, i, entry)
-    {
+    for (size_t i = 0; (entry = manifest_entry_at(manifest, i)) != NULL; i++) {
         if (manifest_has_item(entry) && !catalog_has(c, entry))
             return true;
     }
@@ -173,7 +168,7 @@ int catalog_judge(struct catalog *c, struct operation *op, struct retention_entr
                   struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) struct retention_entry *entries = sw_calloc(c->n + 1, sizeof(*entries));
-    int64_t keep = sw_json_int(op->request, "Keep");
+    int64_t keep = op->request->keep;
 
     for (size_t i = 0; i < c->n; i++) {
         int r = catalog_read(&c->backups[i], op, err);
@@ -183,15 +178,14 @@ int catalog_judge(struct catalog *c, struct operation *op, struct retention_entr
         entries[i].manifest = c->backups[i].manifest;
         entries[i].damaged = catalog_is_damaged(c, entries[i].manifest);
     }
-    retention_decide(entries, c->n, sw_json_text(op->request, "ClusterID"),
-                     keep > 0 ? (size_t)keep : SIZE_MAX);
+    retention_decide(entries, c->n, op->request->cluster_id, keep > 0 ? (size_t)keep : SIZE_MAX);
     *out = sw_steal(entries);
     return 0;
 }
 
-int catalog_resolve(const struct catalog *c, json_t *entry, struct sw_err *err)
+int catalog_resolve(const struct catalog *c, Swarm__V1__ManifestEntry *entry, struct sw_err *err)
 {
-    const char *prefix = sw_json_text(entry, "Snapshot");
+    const char *prefix = entry->snapshot;
     const char *id, *found = NULL;
     const json_t *snapshot;
     size_t matches = 0;
@@ -208,7 +202,7 @@ int catalog_resolve(const struct catalog *c, json_t *entry, struct sw_err *err)
     if (matches != 1)
         return sw_err_set(err, SW_E_NOT_FOUND,
                           "snapshot %s is missing from the repository, or ambiguous", prefix);
-    (void)json_object_set_new(entry, "Snapshot", json_string(found));
+    pb_set_string(&entry->snapshot, found);
     return 0;
 }
 

@@ -15,7 +15,7 @@ struct catalog_backup {
     const json_t *new_ids; /* that of its catalog */
     int64_t sequence;
     int64_t time_ns;
-    json_t *manifest; /* NULL until it has been read */
+    Swarm__V1__Manifest *manifest; /* NULL until it has been read */
 };
 
 struct catalog {       /* initialize with zeros */
@@ -31,7 +31,7 @@ void catalog_fini(struct catalog *c);
 /** catalog_find() - the backup whose ID begins with @id.
  * Return: its index; SW_E_NOT_FOUND; SW_E_INVALID if @id is ambiguous. */
 int catalog_find(const struct catalog *c, const char *id, struct sw_err *err);
-/** catalog_read() - set @b->manifest, with the additional member ID.
+/** catalog_read() - set @b->manifest, with its ID.
  * Return: 0; the errors of restic.h and manifest_decode(). */
 int catalog_read(struct catalog_backup *b, struct operation *op, struct sw_err *err);
 /** catalog_judge() - read all manifests that can be read, and apply retention_decide() with the
@@ -40,12 +40,12 @@ int catalog_read(struct catalog_backup *b, struct operation *op, struct sw_err *
 int catalog_judge(struct catalog *c, struct operation *op, struct retention_entry **out,
                   struct sw_err *err);
 /** catalog_has() - true if @entry, which may be NULL, has an item whose snapshot exists. */
-bool catalog_has(const struct catalog *c, const json_t *entry);
+bool catalog_has(const struct catalog *c, const Swarm__V1__ManifestEntry *entry);
 /** catalog_is_damaged() - true if @manifest is NULL or names a snapshot that does not exist. */
-bool catalog_is_damaged(const struct catalog *c, const json_t *manifest);
+bool catalog_is_damaged(const struct catalog *c, const Swarm__V1__Manifest *manifest);
 /** catalog_resolve() - check that the snapshot of @entry exists, and expand a short ID, as restic 0.14
  * reports it. Return: 0; SW_E_NOT_FOUND. */
-int catalog_resolve(const struct catalog *c, json_t *entry, struct sw_err *err);
+int catalog_resolve(const struct catalog *c, Swarm__V1__ManifestEntry *entry, struct sw_err *err);
 /** catalog_trim_cache() - remove the cached manifests that @c does not have. */
 void catalog_trim_cache(const struct catalog *c, const struct operation *op);
 

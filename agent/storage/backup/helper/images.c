@@ -13,22 +13,20 @@
     "only workers have this tag; on one of them, run \"swarm save IMAGE | swarm -H ssh://MANAGER " \
     "load\""
 
-static json_t *find_previous(const struct backup *b, const char *digest)
+static const Swarm__V1__ManifestEntry *find_previous(const struct backup *b, const char *digest)
 {
-    json_t *entry;
-    size_t i;
+    for (size_t i = 0; b->previous != NULL && i < b->previous->n_images; i++) {
+        const Swarm__V1__ManifestEntry *entry = b->previous->images[i];
 
-    json_array_foreach(json_object_get(b->previous, "Images"), i, entry)
-    {
-        if (strcmp(sw_json_text(entry, "Digest"), digest) == 0 && catalog_has(&b->catalog, entry))
+        if (strcmp(entry->digest, digest) == 0 && catalog_has(&b->catalog, entry))
             return entry;
     }
     return NULL;
 }
 
 /* Return: as item_save(); IN_REGISTRY. */
-static int fetch_and_save(struct backup *b, const json_t *candidate, json_t *entry,
-                          struct sw_err *err)
+static int fetch_and_save(struct backup *b, const json_t *candidate,
+                          Swarm__V1__ManifestEntry *entry, struct sw_err *err)
 {
     const struct engine_request fetch = {
         .method = "POST", .path = "/snapshots/images/fetch", .body = candidate, .idle_s = FETCH_S
@@ -39,52 +37,52 @@ static int fetch_and_save(struct backup *b, const json_t *candidate, json_t *ent
     struct sw_err failure;
 
     if (engine_send(b->op, &fetch, &image, &failure) < 0) {
-        (void)json_object_set_new(entry, "Error", operation_text(failure.msg));
+        operation_set_text(&entry->error, failure.msg);
         return ITEM_SOURCE_FAILED;
     }
     if (json_is_true(json_object_get(image, "InRegistry")))
         return IN_REGISTRY;
-    (void)json_object_set(entry, "ImageID", json_object_get(image, "ID"));
+    pb_set_string(&entry->image_id, sw_json_text(image, "ID"));
     return item_save(b->op, &(struct engine_request){ .method = "GET", .path = path }, "image.tar",
                      entry, err);
 }
 
-static int save_image(struct backup *b, const json_t *candidate, struct sw_err *err)
+static int save_image(struct backup *b, const json_t *candidate, Swarm__V1__ManifestEntry *entry,
+                      struct sw_err *err)
 {
-    json_auto_t *entry = json_pack("{s:s,s:s,s:O*}", "Digest", sw_json_text(candidate, "Digest"),
-                                   "Reference", sw_json_text(candidate, "Reference"), "Names",
-                                   json_object_get(candidate, "Names"));
     SW_CLEANUP(sw_free_ptr) char *name = manifest_entry_name(entry);
-    json_t *previous = find_previous(b, sw_json_text(entry, "Digest"));
+    const Swarm__V1__ManifestEntry *previous = find_previous(b, entry->digest);
     int r = 0;
 
-    if (previous != NULL)
-        (void)json_object_update_missing(entry, previous);
-    else if (json_is_true(json_object_get(candidate, "Expected")))
+    if (previous != NULL) {
+        manifest_copy_item(entry, previous);
+        pb_set_string(&entry->image_id, previous->image_id);
+    } else if (json_is_true(json_object_get(candidate, "Expected"))) {
         r = fetch_and_save(b, candidate, entry, err);
-    else
+    } else {
         return 0;
+    }
     if (r == ITEM_SOURCE_FAILED)
-        operation_status(b->op, name, sw_json_text(entry, "Error"));
+        operation_status(b->op, name, entry->error);
     if (r != IN_REGISTRY)
-        (void)json_array_append(json_object_get(b->manifest, "Images"), entry);
+        pb_add(&b->manifest->n_images, &b->manifest->images, pb_clone(entry));
     return r < 0 ? r : 0;
 }
 
 /* A tag that only workers have cannot be saved: a restore would make it valid on every node. */
-static void report_worker_tag(struct backup *b, const json_t *candidate)
+static void report_worker_tag(struct backup *b, const json_t *candidate,
+                              Swarm__V1__ManifestEntry *entry)
 {
-    json_auto_t *entry =
-        json_pack("{s:s,s:O*,s:s}", "Reference", sw_json_text(candidate, "Reference"), "Names",
-                  json_object_get(candidate, "Names"), "Error", WORKER_TAG_ERROR);
     SW_CLEANUP(sw_free_ptr) char *name = manifest_entry_name(entry);
+    SW_CLEANUP(sw_free_ptr)
+    char *warning = sw_asprintf("%s was not saved: " WORKER_TAG_ERROR, name);
 
     if (json_is_true(json_object_get(candidate, "Required"))) {
         operation_status(b->op, name, WORKER_TAG_ERROR);
-        (void)json_array_append(json_object_get(b->manifest, "Images"), entry);
+        pb_set_string(&entry->error, WORKER_TAG_ERROR);
+        pb_add(&b->manifest->n_images, &b->manifest->images, pb_clone(entry));
     } else {
-        (void)json_array_append_new(json_object_get(b->manifest, "Warnings"),
-                                    json_sprintf("%s was not saved: " WORKER_TAG_ERROR, name));
+        operation_warn(b->manifest, warning);
     }
 }
 
@@ -98,9 +96,13 @@ int images_save(struct backup *b, struct sw_err *err)
         return sw_err_wrap(err, "list the images");
     json_array_foreach(candidates, i, candidate)
     {
-        if (*sw_json_text(candidate, "Digest") == '\0')
-            report_worker_tag(b, candidate);
-        else if (save_image(b, candidate, err) < 0)
+        SW_CLEANUP(pb_free_ptr) Swarm__V1__ManifestEntry *entry = NULL;
+
+        if (codec_decode(&manifest_entry_codec, candidate, &entry, err) < 0)
+            return sw_err_wrap(err, "list the images");
+        if (entry->digest[0] == '\0')
+            report_worker_tag(b, candidate, entry);
+        else if (save_image(b, candidate, entry, err) < 0)
             return err->code;
     }
     return 0;

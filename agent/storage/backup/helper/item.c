@@ -14,7 +14,7 @@
 
 struct stream {
     struct operation *op;
-    const json_t *entry;
+    const Swarm__V1__ManifestEntry *entry;
     char *name; /* for progress messages */
     struct restic *restic;
     struct sw_sha256 hash;
@@ -29,7 +29,7 @@ struct stream {
     bool verified;
 };
 
-static struct stream stream_for(struct operation *op, const json_t *entry)
+static struct stream stream_for(struct operation *op, const Swarm__V1__ManifestEntry *entry)
 {
     struct stream s = { .op = op, .entry = entry, .name = manifest_entry_name(entry) };
 
@@ -77,17 +77,18 @@ static int write_data(struct stream *s, const void *data, size_t len, struct sw_
 static int on_response_data(void *arg, const void *data, size_t len, struct sw_err *err)
 {
     struct stream *s = arg;
-    int64_t estimate = sw_json_int(s->entry, "Bytes");
+    int64_t estimate = s->entry->bytes;
 
     operation_progress(s->op, s->name, "saving", SW_MIN(s->bytes, estimate), estimate);
     s->restic_failed = write_data(s, data, len, err) < 0;
     return s->restic_failed ? err->code : 0;
 }
 
-static int commit(struct stream *s, json_t *entry, struct sw_err *err)
+static int commit(struct stream *s, Swarm__V1__ManifestEntry *entry, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf output = SW_BUF_INIT;
     char digest[2 * SW_SHA256_BYTES + 1];
+    SW_CLEANUP(sw_free_ptr) char *file = sw_asprintf("/%s", s->file);
     json_auto_t *summary = NULL;
     const char *line;
 
@@ -101,14 +102,15 @@ static int commit(struct stream *s, json_t *entry, struct sw_err *err)
         return sw_err_set(err, SW_E_PROTOCOL, "restic did not confirm that it has stored %s",
                           s->file);
     final_digest(s, digest);
-    (void)json_object_update_new(
-        entry, json_pack("{s:s,s:s+,s:I,s:s}", "Snapshot", sw_json_text(summary, "snapshot_id"),
-                         "File", "/", s->file, "Size", (json_int_t)s->bytes, "SHA256", digest));
+    pb_set_string(&entry->snapshot, sw_json_text(summary, "snapshot_id"));
+    pb_set_string(&entry->file, file);
+    pb_set_string(&entry->sha256, digest);
+    entry->size = s->bytes;
     return 0;
 }
 
 int item_save(struct operation *op, const struct engine_request *source, const char *file,
-              json_t *entry, struct sw_err *err)
+              Swarm__V1__ManifestEntry *entry, struct sw_err *err)
 {
     SW_CLEANUP(stream_fini) struct stream s = stream_for(op, entry);
     struct engine_request req = *source;
@@ -123,8 +125,7 @@ int item_save(struct operation *op, const struct engine_request *source, const c
     if (s.restic_failed || r == SW_E_CANCELED)
         return sw_err_set(err, r, "%s", failure.msg);
     if (r < 0 || s.bytes == 0) {
-        (void)json_object_set_new(entry, "Error",
-                                  operation_text(r < 0 ? failure.msg : "the archive is empty"));
+        operation_set_text(&entry->error, r < 0 ? failure.msg : "the archive is empty");
         return ITEM_SOURCE_FAILED;
     }
     if (commit(&s, entry, err) < 0)
@@ -134,7 +135,7 @@ int item_save(struct operation *op, const struct engine_request *source, const c
 }
 
 int item_save_text(struct operation *op, const char *text, const char *file, const char *tags,
-                   json_t *entry, struct sw_err *err)
+                   Swarm__V1__ManifestEntry *entry, struct sw_err *err)
 {
     SW_CLEANUP(stream_fini) struct stream s = stream_for(op, entry);
 
@@ -150,11 +151,9 @@ static int start_dump(struct stream *s, const char *status, struct sw_err *err)
     if (!manifest_has_item(s->entry))
         return sw_err_set(err, SW_E_NOT_FOUND, "the backup has no copy of %s", s->name);
     s->status = status;
-    return restic_start(&s->restic, s->op,
-                        RESTIC_ARGS("dump", "--no-lock", "--quiet",
-                                    sw_json_text(s->entry, "Snapshot"),
-                                    sw_json_text(s->entry, "File")),
-                        err);
+    return restic_start(
+        &s->restic, s->op,
+        RESTIC_ARGS("dump", "--no-lock", "--quiet", s->entry->snapshot, s->entry->file), err);
 }
 
 static int verify_with_tail(struct stream *s, struct sw_err *err)
@@ -165,8 +164,7 @@ static int verify_with_tail(struct stream *s, struct sw_err *err)
         return err->code;
     count(s, sw_buf_str(&s->tail), s->tail.len);
     final_digest(s, digest);
-    s->verified = s->bytes == sw_json_int(s->entry, "Size") &&
-                  strcmp(digest, sw_json_text(s->entry, "SHA256")) == 0;
+    s->verified = s->bytes == s->entry->size && strcmp(digest, s->entry->sha256) == 0;
     return s->verified
                ? 0
                : sw_err_set(err, SW_E_CORRUPT,
@@ -176,7 +174,7 @@ static int verify_with_tail(struct stream *s, struct sw_err *err)
 static ssize_t read_data(void *arg, void *data, size_t room, struct sw_err *err)
 {
     struct stream *s = arg;
-    int64_t size = sw_json_int(s->entry, "Size");
+    int64_t size = s->entry->size;
     int64_t before_tail = size - TAIL_BYTES - s->bytes;
     ssize_t n =
         before_tail > 0 ? restic_read(s->restic, data, SW_MIN(room, (size_t)before_tail), err) : 0;
@@ -195,7 +193,7 @@ static ssize_t read_data(void *arg, void *data, size_t room, struct sw_err *err)
     return (ssize_t)room;
 }
 
-int item_verify(struct operation *op, const json_t *entry, struct sw_err *err)
+int item_verify(struct operation *op, const Swarm__V1__ManifestEntry *entry, struct sw_err *err)
 {
     SW_CLEANUP(stream_fini) struct stream s = stream_for(op, entry);
     char data[65536];
@@ -208,8 +206,8 @@ int item_verify(struct operation *op, const json_t *entry, struct sw_err *err)
     return (int)n;
 }
 
-int item_restore(struct operation *op, const json_t *entry, const char *path, json_t **out,
-                 struct sw_err *err)
+int item_restore(struct operation *op, const Swarm__V1__ManifestEntry *entry, const char *path,
+                 json_t **out, struct sw_err *err)
 {
     SW_CLEANUP(stream_fini) struct stream s = stream_for(op, entry);
     const struct engine_request req = { .method = "POST",

@@ -231,7 +231,7 @@ static void limit_resources(rlim_t memory_bytes)
 static int set_hostname(const struct operation *op, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr)
-    char *name = sw_asprintf("swarm-%.32s", sw_json_text(op->request, "NodeID"));
+    char *name = sw_asprintf("swarm-%.32s", op->request->node_id);
 
     if (unshare(CLONE_NEWUTS) < 0 || sethostname(name, strlen(name)) < 0)
         return sw_err_errno(err, errno, "set restic's hostname");

@@ -53,7 +53,7 @@ static const struct command {
 
 static int dispatch(struct operation *op, json_t **result, struct sw_err *err)
 {
-    const char *name = sw_json_text(op->request, "Operation");
+    const char *name = op->request->operation;
     SW_CLEANUP(sw_close_ptr) int lock = -1;
 
     for (const struct command *c = commands; c < commands + SW_ARRAY_LEN(commands); c++) {
@@ -69,26 +69,27 @@ static int dispatch(struct operation *op, json_t **result, struct sw_err *err)
 
 static int run(const char *api_socket, const char *directory, json_t **result, struct sw_err *err)
 {
-    json_auto_t *request = json_loadf(stdin, 0, NULL);
+    json_auto_t *input = json_loadf(stdin, 0, NULL);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__BackupRequest *request = NULL;
     SW_CLEANUP(sw_free_ptr) char *restic = NULL;
     char work_dir[PATH_MAX];
-    struct operation op = { .request = request,
-                            .key = json_object_get(request, "Key"),
+    struct operation op = { .key = json_object_get(input, "Key"),
                             .api_socket = api_socket,
                             .work_dir = work_dir,
-                            .timeout_ns = sw_json_int(request, "Timeout"),
                             .output_fd = OUTPUT_FD };
 
-    if (backup_key_check(op.key, err) < 0 || restic_find(&restic, err) < 0 ||
-        sw_crypto_init(err) < 0 || sw_dir_make(directory, 0700, err) < 0)
+    if (backup_key_check(op.key, err) < 0 ||
+        codec_decode(&backup_request_codec, input, &request, err) < 0 ||
+        restic_find(&restic, err) < 0 || sw_crypto_init(err) < 0 ||
+        sw_dir_make(directory, 0700, err) < 0)
         return err->code;
     if (realpath(directory, work_dir) == NULL)
         return sw_err_errno(err, errno, "%s", directory);
     if (curl_global_init(CURL_GLOBAL_NOTHING) != CURLE_OK)
         return sw_err_set(err, SW_E_INTERNAL, "libcurl cannot be initialized");
     op.restic = restic;
-    if (op.timeout_ns <= 0)
-        op.timeout_ns = DEFAULT_TIMEOUT_NS;
+    op.request = request;
+    op.timeout_ns = request->timeout_ns > 0 ? request->timeout_ns : DEFAULT_TIMEOUT_NS;
     return dispatch(&op, result, err);
 }
 

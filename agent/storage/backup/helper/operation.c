@@ -96,3 +96,17 @@ void operation_state_key(const struct operation *op, char out[SW_UNLOCK_KEY_CHAR
     sw_unlock_key_format(key, out);
     sw_wipe(key, sizeof(key));
 }
+
+void operation_set_text(char **field, const char *s)
+{
+    json_auto_t *text = operation_text(s);
+
+    pb_set_string(field, json_string_value(text));
+}
+
+void operation_warn(Swarm__V1__Manifest *m, const char *s)
+{
+    json_auto_t *text = operation_text(s);
+
+    pb_add(&m->n_warnings, &m->warnings, sw_strdup(json_string_value(text)));
+}

@@ -6,6 +6,7 @@
 #include <jansson.h>
 
 #include "common/backup/manifest.h"
+#include "common/backup/request.h"
 #include "common/base/alloc.h"
 #include "common/base/err.h"
 #include "common/crypto/token.h"
@@ -13,7 +14,7 @@
 #define OPERATION_TICK_MS 250
 
 struct operation { /* all borrowed */
-    const json_t *request;
+    const Swarm__V1__BackupRequest *request;
     const json_t *key; /* checked; see common/backup/key.h */
     const char *api_socket;
     const char *work_dir; /* accessible only to root */
@@ -45,6 +46,10 @@ int operation_lock(struct operation *op, const char *name, int how, struct sw_er
 /** operation_state_key() - the key that encrypts the cluster state: the repository's password if that
  * has the form of such a key, and otherwise its SHA-256. */
 void operation_state_key(const struct operation *op, char out[SW_UNLOCK_KEY_CHARS + 1]);
+/** operation_set_text() - set a string of a message to @s, which need not be valid UTF-8. */
+void operation_set_text(char **field, const char *s);
+/** operation_warn() - append @s, as for operation_set_text(), to the warnings of @m. */
+void operation_warn(Swarm__V1__Manifest *m, const char *s);
 /** operation_text() - a new JSON string of @s, which need not be valid UTF-8. */
 json_t *operation_text(const char *s);
 

@@ -42,12 +42,11 @@ static int forget(struct operation *op, const struct sw_strs *ids, struct sw_err
 
 static void add_snapshots(json_t *set, const struct catalog_backup *b)
 {
-    json_auto_t *entries = manifest_entries(b->manifest);
+    const Swarm__V1__ManifestEntry *entry;
 
     (void)json_object_set(set, b->snapshot, json_true());
-    for (size_t i = 0; i < json_array_size(entries); i++)
-        (void)json_object_set(set, sw_json_text(json_array_get(entries, i), "Snapshot"),
-                              json_true());
+    for (size_t i = 0; (entry = manifest_entry_at(b->manifest, i)) != NULL; i++)
+        (void)json_object_set(set, entry->snapshot, json_true());
 }
 
 /* If a user has tagged or copied a snapshot twice, a manifest may name it by an ID that restic no
@@ -55,7 +54,7 @@ static void add_snapshots(json_t *set, const struct catalog_backup *b)
 static bool is_abandoned(const json_t *snapshot)
 {
     return json_object_get(snapshot, "original") == NULL &&
-           sw_now_ns() - manifest_time_ns(snapshot, "time") > ORPHAN_AGE_NS;
+           sw_now_ns() - manifest_time_ns(sw_json_text(snapshot, "time")) > ORPHAN_AGE_NS;
 }
 
 /* @released: the snapshots of the backups that were just removed. */
@@ -116,9 +115,8 @@ static int remove_expired(struct operation *op, struct catalog *c,
 int prune_and_check(struct operation *op, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr)
-    char *subset =
-        sw_asprintf("--read-data-subset=%u/%u",
-                    (unsigned)sw_json_int(op->request, "CheckPart") % CHECK_PARTS + 1, CHECK_PARTS);
+    char *subset = sw_asprintf("--read-data-subset=%u/%u",
+                               (unsigned)op->request->check_part % CHECK_PARTS + 1, CHECK_PARTS);
     SW_CLEANUP(sw_free_ptr) struct retention_entry *judged = NULL;
     SW_CLEANUP(catalog_fini) struct catalog c = { 0 };
 
@@ -140,17 +138,17 @@ int prune_remove(struct operation *op, json_t **result, struct sw_err *err)
 
     (void)result;
     op->strict = true;
-    at = catalog_load(&c, op, err) < 0 ? err->code
-                                       : catalog_find(&c, sw_json_text(op->request, "ID"), err);
+    at = catalog_load(&c, op, err) < 0 ? err->code : catalog_find(&c, op->request->id, err);
     if (at < 0 || catalog_judge(&c, op, &judged, err) < 0)
         return err->code;
-    retention_decide(judged, c.n, sw_json_text(judged[at].manifest, "ClusterID"), SIZE_MAX);
-    if (judged[at].last_copy != NULL && !json_is_true(json_object_get(op->request, "Force"))) {
+    retention_decide(judged, c.n,
+                     judged[at].manifest != NULL ? judged[at].manifest->cluster_id : "", SIZE_MAX);
+    if (judged[at].last_copy != NULL && !op->request->force) {
         SW_CLEANUP(sw_free_ptr) char *name = manifest_entry_name(judged[at].last_copy);
 
         return sw_err_set(err, SW_E_CONFLICT,
                           "backup %s has the last copy of %s: use --force to remove it",
-                          sw_json_text(op->request, "ID"), name);
+                          op->request->id, name);
     }
     judged[at].expired = true;
     return remove_expired(op, &c, judged, err);

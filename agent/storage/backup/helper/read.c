@@ -10,37 +10,36 @@
 #include "common/base/time.h"
 #include "common/json/member.h"
 
-static json_int_t total_size(const json_t *manifest)
+static json_int_t total_size(const Swarm__V1__Manifest *manifest)
 {
-    json_auto_t *entries = manifest_entries(manifest);
+    const Swarm__V1__ManifestEntry *entry;
     uint64_t size = 0;
 
-    for (size_t i = 0; i < json_array_size(entries); i++)
-        size += (uint64_t)sw_json_int(json_array_get(entries, i), "Size");
+    for (size_t i = 0; (entry = manifest_entry_at(manifest, i)) != NULL; i++)
+        size += (uint64_t)entry->size;
     return (json_int_t)size;
 }
 
 static json_t *note_of(const struct operation *op, const struct retention_entry *e, bool newest)
 {
-    const char *cluster = sw_json_text(op->request, "ClusterID");
-    SW_CLEANUP(sw_free_ptr) char *name = manifest_entry_name(e->last_copy);
+    const char *cluster = op->request->cluster_id;
+    SW_CLEANUP(sw_free_ptr)
+    char *name = e->last_copy != NULL ? manifest_entry_name(e->last_copy) : NULL;
 
     if (e->manifest == NULL)
         return json_string("its manifest cannot be read");
-    if (*cluster != '\0' && strcmp(cluster, sw_json_text(e->manifest, "ClusterID")) != 0)
+    if (*cluster != '\0' && strcmp(cluster, e->manifest->cluster_id) != 0)
         return json_string("made by another cluster");
     if (e->last_copy != NULL && !newest)
         return json_sprintf("last copy of %s", name);
-    return json_string(json_array_size(json_object_get(e->manifest, "Warnings")) > 0
-                           ? "has warnings; see \"snapshot inspect\""
-                           : "");
+    return json_string(e->manifest->n_warnings > 0 ? "has warnings; see \"snapshot inspect\"" : "");
 }
 
 static const char *state_of(const struct retention_entry *e)
 {
-    if (e->damaged)
+    if (e->damaged || e->manifest == NULL)
         return "damaged";
-    return json_is_true(json_object_get(e->manifest, "Complete")) ? "complete" : "partial";
+    return e->manifest->complete ? "complete" : "partial";
 }
 
 int read_list(struct operation *op, json_t **result, struct sw_err *err)
@@ -52,35 +51,35 @@ int read_list(struct operation *op, json_t **result, struct sw_err *err)
         return err->code;
     *result = json_array();
     for (size_t i = 0; i < c.n; i++) {
-        const json_t *m = judged[i].manifest;
+        static const Swarm__V1__Manifest unreadable = SWARM__V1__MANIFEST__INIT;
+        const Swarm__V1__Manifest *m =
+            judged[i].manifest != NULL ? judged[i].manifest : &unreadable;
         char created[SW_RFC3339_MAX];
 
-        sw_rfc3339(m != NULL ? manifest_time_ns(m, "CreatedAt") : c.backups[i].time_ns, created);
+        sw_rfc3339(m != &unreadable ? manifest_time_ns(m->created_at) : c.backups[i].time_ns,
+                   created);
         (void)json_array_append_new(
             *result, json_pack("{s:s#,s:s,s:s,s:s,s:i,s:i,s:I,s:o}", "ID", c.backups[i].snapshot,
-                               MANIFEST_ID_CHARS, "ClusterID", sw_json_text(m, "ClusterID"),
-                               "CreatedAt", created, "State", state_of(&judged[i]), "Volumes",
-                               (int)json_array_size(json_object_get(m, "Volumes")), "Images",
-                               (int)json_array_size(json_object_get(m, "Images")), "Size",
-                               total_size(m), "Note", note_of(op, &judged[i], i == 0)));
+                               MANIFEST_ID_CHARS, "ClusterID", m->cluster_id, "CreatedAt", created,
+                               "State", state_of(&judged[i]), "Volumes", (int)m->n_volumes,
+                               "Images", (int)m->n_images, "Size", total_size(m), "Note",
+                               note_of(op, &judged[i], i == 0)));
     }
     return 0;
 }
 
-static bool has_volume(const struct catalog *c, const json_t *manifest, const char *reference)
+static bool has_volume(const struct catalog *c, const Swarm__V1__Manifest *manifest,
+                       const char *reference)
 {
     const char *slash = strrchr(reference, '/');
     SW_CLEANUP(sw_free_ptr)
     char *node = slash != NULL ? sw_strndup(reference, (size_t)(slash - reference)) : NULL;
-    const json_t *v;
-    size_t i;
 
-    json_array_foreach(json_object_get(manifest, "Volumes"), i, v)
-    {
-        if (strcmp(sw_json_text(v, "Name"), slash != NULL ? slash + 1 : reference) == 0 &&
-            catalog_has(c, v) &&
-            (node == NULL || strcmp(node, sw_json_text(v, "Hostname")) == 0 ||
-             strcmp(node, sw_json_text(v, "NodeID")) == 0))
+    for (size_t i = 0; i < manifest->n_volumes; i++) {
+        const Swarm__V1__ManifestEntry *v = manifest->volumes[i];
+
+        if (strcmp(v->name, slash != NULL ? slash + 1 : reference) == 0 && catalog_has(c, v) &&
+            (node == NULL || strcmp(node, v->hostname) == 0 || strcmp(node, v->node_id) == 0))
             return true;
     }
     return false;
@@ -89,7 +88,7 @@ static bool has_volume(const struct catalog *c, const json_t *manifest, const ch
 /* Return: as catalog_find(). The first pass considers only this cluster's backups. */
 static int find_newest(struct catalog *c, struct operation *op, struct sw_err *err)
 {
-    const char *volume = sw_json_text(op->request, "Volume");
+    const char *volume = op->request->volume;
 
     for (int pass = 1; pass <= 2; pass++) {
         for (size_t i = 0; i < c->n; i++) {
@@ -106,10 +105,11 @@ static int find_newest(struct catalog *c, struct operation *op, struct sw_err *e
     return sw_err_set(err, SW_E_NOT_FOUND, "no backup has the volume %s", volume);
 }
 
-int read_manifest(struct operation *op, json_t **result, struct sw_err *err)
+/* @out: returned, release with pb_free(). */
+static int find_manifest(struct operation *op, Swarm__V1__Manifest **out, struct sw_err *err)
 {
     SW_CLEANUP(catalog_fini) struct catalog c = { 0 };
-    const char *id = sw_json_text(op->request, "ID");
+    const char *id = op->request->id;
     int at;
 
     if (catalog_load(&c, op, err) < 0)
@@ -117,29 +117,36 @@ int read_manifest(struct operation *op, json_t **result, struct sw_err *err)
     at = *id != '\0' ? catalog_find(&c, id, err) : find_newest(&c, op, err);
     if (at < 0 || catalog_read(&c.backups[at], op, err) < 0)
         return err->code;
-    if (*id == '\0' && *sw_json_text(op->request, "Volume") == '\0' &&
+    if (*id == '\0' && *op->request->volume == '\0' &&
         catalog_is_damaged(&c, c.backups[at].manifest))
         return sw_err_set(
             err, SW_E_CORRUPT,
             "the newest backup, %.*s, is damaged: specify an ID from \"swarm snapshot ls\"",
             MANIFEST_ID_CHARS, c.backups[at].snapshot);
-    *result = json_incref(c.backups[at].manifest);
+    *out = sw_steal(c.backups[at].manifest);
+    return 0;
+}
+
+int read_manifest(struct operation *op, json_t **result, struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Manifest *manifest = NULL;
+
+    if (find_manifest(op, &manifest, err) < 0)
+        return err->code;
+    *result = codec_write(&manifest_codec, manifest);
     return 0;
 }
 
 int read_verify(struct operation *op, json_t **result, struct sw_err *err)
 {
-    json_auto_t *manifest = NULL;
-    json_auto_t *entries = NULL;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Manifest *manifest = NULL;
     size_t i, n_damaged = 0;
-    const json_t *entry;
+    const Swarm__V1__ManifestEntry *entry;
 
     op->bypass_cache = true;
-    if (read_manifest(op, &manifest, err) < 0)
+    if (find_manifest(op, &manifest, err) < 0)
         return err->code;
-    entries = manifest_entries(manifest);
-    json_array_foreach(entries, i, entry)
-    {
+    for (i = 0; (entry = manifest_entry_at(manifest, i)) != NULL; i++) {
         SW_CLEANUP(sw_free_ptr) char *name = manifest_entry_name(entry);
         int r = item_verify(op, entry, err);
 
@@ -149,35 +156,28 @@ int read_verify(struct operation *op, json_t **result, struct sw_err *err)
         if (r < 0)
             operation_status(op, name, err->msg);
         else
-            operation_status(op, name,
-                             *sw_json_text(entry, "Error") != '\0'
-                                 ? "intact, but from an earlier backup"
-                                 : "intact");
+            operation_status(
+                op, name, *entry->error != '\0' ? "intact, but from an earlier backup" : "intact");
     }
     if (n_damaged > 0)
         return sw_err_set(err, SW_E_CORRUPT,
-                          "backup %s is damaged: %zu of %zu items cannot be read",
-                          sw_json_text(manifest, "ID"), n_damaged, json_array_size(entries));
-    if (!json_is_true(json_object_get(manifest, "Complete")))
+                          "backup %s is damaged: %zu of %zu items cannot be read", manifest->id,
+                          n_damaged, i);
+    if (!manifest->complete)
         return sw_err_set(err, SW_E_PRECONDITION,
-                          "backup %s is partial; what it contains is intact",
-                          sw_json_text(manifest, "ID"));
-    *result =
-        json_pack("{s:s,s:I}", "ID", sw_json_text(manifest, "ID"), "Size", total_size(manifest));
+                          "backup %s is partial; what it contains is intact", manifest->id);
+    *result = json_pack("{s:s,s:I}", "ID", manifest->id, "Size", total_size(manifest));
     return 0;
 }
 
 /* The node that saved the image may have had it only by its digest. */
-static int tag_image(struct operation *op, const json_t *entry, struct sw_err *err)
+static int tag_image(struct operation *op, const Swarm__V1__ManifestEntry *entry,
+                     struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *id = engine_escape(sw_json_text(entry, "ImageID"));
-    const json_t *name;
-    size_t i;
+    SW_CLEANUP(sw_free_ptr) char *id = engine_escape(entry->image_id);
 
-    json_array_foreach(json_object_get(entry, "Names"), i, name)
-    {
-        SW_CLEANUP(sw_free_ptr)
-        char *tag = engine_escape(json_is_string(name) ? json_string_value(name) : "");
+    for (size_t i = 0; i < entry->n_names; i++) {
+        SW_CLEANUP(sw_free_ptr) char *tag = engine_escape(entry->names[i]);
         SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/images/%s/tag?repo=%s", id, tag);
 
         if (engine_call(op, "POST", path, NULL, NULL, err) < 0)
@@ -201,10 +201,12 @@ static bool takes_archive(const char *route)
 
 int read_restore(struct operation *op, json_t **result, struct sw_err *err)
 {
-    const json_t *entry = json_object_get(op->request, "Item");
-    const char *path = sw_json_text(op->request, "Path");
+    const Swarm__V1__ManifestEntry *entry = op->request->item;
+    const char *path = op->request->path;
     SW_CLEANUP(sw_free_ptr) char *route = sw_strndup(path, strcspn(path, "?#"));
 
+    if (entry == NULL)
+        return sw_err_set(err, SW_E_INVALID, "the request has no item");
     if (!takes_archive(route))
         return sw_err_set(err, SW_E_INVALID, "an item cannot be restored to \"%s\"", route);
     if (strcmp(route, "/images/load") != 0)

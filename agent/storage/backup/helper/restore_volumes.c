@@ -24,31 +24,31 @@ static bool is_committed(const json_t *state, const char *name)
 static int stage_all(struct operation *op, const char *node, const char *id, const json_t *state,
                      json_t *to_commit, struct sw_err *err)
 {
-    const json_t *volume;
-    size_t i;
-
-    json_array_foreach(json_object_get(op->request, "Volumes"), i, volume)
-    {
-        const json_t *item = json_object_get(volume, "Item");
-        const char *name = sw_json_text(volume, "Name");
-        const bool empty = json_is_true(json_object_get(volume, "Empty"));
+    for (size_t i = 0; i < op->request->n_volumes; i++) {
+        const Swarm__V1__ManifestEntry *item = op->request->volumes[i]->item;
+        const char *name = op->request->volumes[i]->name;
+        const bool empty = op->request->volumes[i]->empty;
         SW_CLEANUP(sw_free_ptr) char *escaped = engine_escape(name);
         SW_CLEANUP(sw_free_ptr)
         char *path = sw_asprintf("/nodes/%s/volumes/%s/stage?restore=%s", node, escaped, id);
 
+        if (!empty && item == NULL)
+            return sw_err_set(err, SW_E_INVALID, "the request has no item for volume %s", name);
         if (!empty && !is_committed(state, name) && item_restore(op, item, path, NULL, err) < 0)
             return err->code;
-        (void)json_array_append_new(to_commit,
-                                    json_pack("{s:s,s:b,s:O*}", "Name", name, "Empty", empty,
-                                              "Labels", json_object_get(item, "Labels")));
+        (void)json_array_append_new(
+            to_commit,
+            json_pack("{s:s,s:b,s:o*}", "Name", name, "Empty", empty, "Labels",
+                      item != NULL ? codec_labels(item->n_labels, (void *const *)item->labels)
+                                   : NULL));
     }
     return operation_tick(op, err);
 }
 
 int restore_volumes(struct operation *op, json_t **result, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *node = engine_escape(sw_json_text(op->request, "Target"));
-    SW_CLEANUP(sw_free_ptr) char *id = engine_escape(sw_json_text(op->request, "Restore"));
+    SW_CLEANUP(sw_free_ptr) char *node = engine_escape(op->request->target);
+    SW_CLEANUP(sw_free_ptr) char *id = engine_escape(op->request->restore);
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/nodes/%s/restores/%s", node, id);
     SW_CLEANUP(sw_free_ptr) char *commit_path = sw_asprintf("%s/commit", path);
     json_auto_t *body = json_pack("{s:[]}", "Volumes");

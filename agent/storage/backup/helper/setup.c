@@ -44,7 +44,8 @@ int setup_probe(struct operation *op, json_t **result, struct sw_err *err)
     return 0;
 }
 
-static int prepare_directory(const struct operation *op, json_t *warnings, struct sw_err *err)
+static int prepare_directory(const struct operation *op, Swarm__V1__Manifest *report,
+                             struct sw_err *err)
 {
     const char *path = sw_json_text(op->key, BACKUP_KEY_REPOSITORY);
     SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
@@ -57,9 +58,8 @@ static int prepare_directory(const struct operation *op, json_t *warnings, struc
     if (dir < 0 || fstat(dir, &st) < 0 || sw_dir_names(dir, &names) < 0)
         return sw_err_errno(err, errno, "open %s", path);
     if (stat(op->work_dir, &state) == 0 && state.st_dev == st.st_dev)
-        (void)json_array_append_new(warnings,
-                                    json_string("the directory is on the same file system as the "
-                                                "node's data, and would be lost with it"));
+        operation_warn(report, "the directory is on the same file system as the "
+                               "node's data, and would be lost with it");
     if (sw_strs_has(&names, "keys") &&
         (sw_strs_has(&names, "config") || sw_strs_has(&names, "snapshots")))
         return 0;
@@ -74,10 +74,11 @@ static int prepare_directory(const struct operation *op, json_t *warnings, struc
 /* "init" refuses to overwrite a repository, so it is harmless if the first command failed for another
  * reason. The test snapshot has no manifest, and is therefore removed later. During a drill, even its lock
  * could make the check or the prune of the former cluster fail. */
-static int open_or_create(struct operation *op, json_t *warnings, struct sw_err *err)
+static int open_or_create(struct operation *op, Swarm__V1__Manifest *report, struct sw_err *err)
 {
-    const bool held = json_is_true(json_object_get(op->request, "Held"));
-    json_auto_t *entry = json_object();
+    const bool held = op->request->held;
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__ManifestEntry *entry = pb_new(&swarm__v1__manifest_entry__descriptor);
     int r = held ? restic_run(op, RESTIC_ARGS("cat", "--no-lock", "config"), NULL, err)
                  : restic_run(op, RESTIC_ARGS("unlock"), NULL, err);
 
@@ -91,23 +92,21 @@ static int open_or_create(struct operation *op, json_t *warnings, struct sw_err 
         return r;
     if (!held)
         return item_save_text(op, "swarm\n", "write-test", TAG_DATA, entry, err);
-    (void)json_array_append_new(warnings,
-                                json_string("write access was not tested, because backups are held "
-                                            "until \"swarm snapshot release\""));
+    operation_warn(report, "write access was not tested, because backups are held "
+                           "until \"swarm snapshot release\"");
     return 0;
 }
 
 int setup_repository(struct operation *op, json_t **result, struct sw_err *err)
 {
-    json_auto_t *report = json_pack("{s:[],s:[]}", "Excluded", "Warnings");
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Manifest *report = pb_new(&swarm__v1__manifest__descriptor);
 
     op->timeout_ns = SW_MIN(op->timeout_ns, TIMEOUT_NS);
-    if (backup_key_backend(op->key) == BACKUP_DIRECTORY &&
-        prepare_directory(op, json_object_get(report, "Warnings"), err) < 0)
+    if (backup_key_backend(op->key) == BACKUP_DIRECTORY && prepare_directory(op, report, err) < 0)
         return err->code;
     if (setup_probe(op, NULL, err) < 0 || volumes_survey(op, report, err) < 0 ||
-        open_or_create(op, json_object_get(report, "Warnings"), err) < 0)
+        open_or_create(op, report, err) < 0)
         return err->code;
-    *result = json_incref(report);
+    *result = codec_write(&manifest_codec, report);
     return 0;
 }

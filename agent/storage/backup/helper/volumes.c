@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "agent/storage/backup/helper/item.h"
+#include "common/base/macro.h"
+#include "common/base/map.h"
 #include "common/base/time.h"
 #include "common/json/member.h"
 
@@ -16,22 +18,19 @@ struct node {
     struct backup *b;
     const char *id;
     const char *hostname;
-    json_t *known;    /* what the leader knows of its volumes, by name; may be NULL */
-    json_t *previous; /* its entries in the previous manifest, by name */
-    json_t *listed;   /* its entries that the new manifest already has, by name */
+    json_t *known;          /* what the leader knows of its volumes, by name; may be NULL */
+    struct sw_map previous; /* its entries in the previous manifest, by name; borrowed */
+    json_t *listed;         /* the names of its entries that the new manifest already has */
     size_t capture_bytes;
     size_t n_warnings;
 };
 
-static void index_entries(json_t *by_name, const json_t *entries, const char *node_id)
+static void list_entries(const struct node *n, size_t count,
+                         Swarm__V1__ManifestEntry *const *entries)
 {
-    json_t *entry;
-    size_t i;
-
-    json_array_foreach(entries, i, entry)
-    {
-        if (strcmp(sw_json_text(entry, "NodeID"), node_id) == 0)
-            (void)json_object_set(by_name, sw_json_text(entry, "Name"), entry);
+    for (size_t i = 0; i < count; i++) {
+        if (strcmp(entries[i]->node_id, n->id) == 0)
+            (void)json_object_set(n->listed, entries[i]->name, json_true());
     }
 }
 
@@ -40,26 +39,28 @@ static struct node node_for(struct backup *b, const json_t *object)
     struct node n = { .b = b,
                       .id = sw_json_text(object, "ID"),
                       .hostname = sw_json_text(json_object_get(object, "Description"), "Hostname"),
-                      .previous = json_object(),
                       .listed = json_object() };
 
-    index_entries(n.previous, json_object_get(b->previous, "Volumes"), n.id);
-    index_entries(n.listed, json_object_get(b->manifest, "Volumes"), n.id);
-    index_entries(n.listed, json_object_get(b->manifest, "Excluded"), n.id);
+    for (size_t i = 0; b->previous != NULL && i < b->previous->n_volumes; i++) {
+        if (strcmp(b->previous->volumes[i]->node_id, n.id) == 0)
+            sw_strmap_set(&n.previous, b->previous->volumes[i]->name, b->previous->volumes[i]);
+    }
+    list_entries(&n, b->manifest->n_volumes, b->manifest->volumes);
+    list_entries(&n, b->manifest->n_excluded, b->manifest->excluded);
     return n;
 }
 
 static void node_fini(struct node *n)
 {
-    json_decref(n->previous);
+    sw_map_fini(&n->previous);
     json_decref(n->known);
     json_decref(n->listed);
 }
 
-/* @value is owned. */
-static void append(const struct node *n, const char *list, json_t *value)
+/* @entry is owned. */
+static void add_volume(const struct backup *b, Swarm__V1__ManifestEntry *entry)
 {
-    (void)json_array_append_new(json_object_get(n->b->manifest, list), value);
+    pb_add(&b->manifest->n_volumes, &b->manifest->volumes, entry);
 }
 
 static void warn(struct node *n, const char *text)
@@ -68,40 +69,42 @@ static void warn(struct node *n, const char *text)
     char *line = sw_asprintf("node %s: %.512s", n->hostname, text != NULL ? text : "");
 
     if (n->n_warnings++ < NODE_WARNINGS_MAX)
-        append(n, "Warnings", operation_text(line));
+        operation_warn(n->b->manifest, line);
 }
 
-static json_t *new_entry(const struct node *n, const char *name)
+/* @base: the entry to start from; may be NULL. */
+static Swarm__V1__ManifestEntry *new_entry(const struct node *n, const char *name,
+                                           const Swarm__V1__ManifestEntry *base)
 {
-    return sw_allocated(
-        json_pack("{s:s,s:s,s:s}", "Name", name, "Hostname", n->hostname, "NodeID", n->id));
-}
+    Swarm__V1__ManifestEntry *entry =
+        base != NULL ? pb_clone(base) : pb_new(&swarm__v1__manifest_entry__descriptor);
 
-static void copy_members(json_t *to, const json_t *from, const char *const *members)
-{
-    for (; *members != NULL; members++)
-        (void)json_object_set(to, *members, json_object_get(from, *members));
+    pb_set_string(&entry->name, name);
+    pb_set_string(&entry->hostname, n->hostname);
+    pb_set_string(&entry->node_id, n->id);
+    return entry;
 }
 
 /* Return: the volume's previous entry if its snapshot still exists; otherwise NULL. */
-static json_t *reusable(const struct node *n, const char *name)
+static const Swarm__V1__ManifestEntry *reusable(const struct node *n, const char *name)
 {
-    json_t *entry = json_object_get(n->previous, name);
+    const Swarm__V1__ManifestEntry *entry = sw_strmap_get(&n->previous, name);
 
     return catalog_has(&n->b->catalog, entry) ? entry : NULL;
 }
 
 static void add_failed(const struct node *n, const char *name, const char *error)
 {
-    json_t *entry = new_entry(n, name);
+    Swarm__V1__ManifestEntry *entry = new_entry(n, name, reusable(n, name));
     SW_CLEANUP(sw_free_ptr) char *shown = manifest_entry_name(entry);
+    const json_t *known = json_object_get(n->known, name);
 
-    (void)json_object_set_new(entry, "Error", operation_text(error));
-    (void)json_object_set(entry, "CopyState",
-                          json_object_get(json_object_get(n->known, name), "CopyState"));
-    (void)json_object_update_missing(entry, reusable(n, name));
-    operation_status(n->b->op, shown, error);
-    append(n, "Volumes", entry);
+    /* An entry without an error counts as saved, and a node may give any text. */
+    operation_set_text(&entry->error, *error != '\0' ? error : "unknown error");
+    if (known != NULL)
+        pb_set_string(&entry->copy_state, sw_json_text(known, "CopyState"));
+    operation_status(n->b->op, shown, entry->error);
+    add_volume(n->b, entry);
 }
 
 /* ---- the plan ---- */
@@ -139,22 +142,21 @@ static int check_plan(const json_t *plan, struct sw_err *err)
 }
 
 /* A volume whose directory has vanished is lost data, not a user's choice. */
-static void add_excluded(const struct node *n, const json_t *excluded)
+static void add_excluded(const struct node *n, const char *name, const char *cause,
+                         const char *reason)
 {
-    const char *name = sw_json_text(excluded, "Name");
-    const char *cause = sw_json_text(excluded, "Cause");
-    json_t *entry;
+    Swarm__V1__ManifestEntry *entry;
 
     if (*name == '\0' || json_object_get(n->listed, name) != NULL)
         return;
     if (strcmp(cause, "missing") == 0 && reusable(n, name) != NULL) {
-        add_failed(n, name, sw_json_text(excluded, "Reason"));
+        add_failed(n, name, reason);
         return;
     }
-    entry = new_entry(n, name);
-    (void)json_object_update_new(
-        entry, json_pack("{s:s,s:s}", "Cause", cause, "Reason", sw_json_text(excluded, "Reason")));
-    append(n, "Excluded", entry);
+    entry = new_entry(n, name, NULL);
+    pb_set_string(&entry->cause, cause);
+    pb_set_string(&entry->reason, reason);
+    pb_add(&n->b->manifest->n_excluded, &n->b->manifest->excluded, entry);
 }
 
 /* Removes the volumes that are already listed from @group, and marks the others as listed. */
@@ -195,7 +197,8 @@ static int get_plan(struct node *n, json_t **groups, struct sw_err *err)
         return err->code;
     json_array_foreach(json_object_get(plan, "Excluded"), i, excluded)
     {
-        add_excluded(n, excluded);
+        add_excluded(n, sw_json_text(excluded, "Name"), sw_json_text(excluded, "Cause"),
+                     sw_json_text(excluded, "Reason"));
     }
     *groups = json_incref(json_object_get(plan, "Groups"));
     return 0;
@@ -204,20 +207,23 @@ static int get_plan(struct node *n, json_t **groups, struct sw_err *err)
 /* Without a plan, every volume that the node is known to have has failed, unless it was excluded. */
 static void fail_node(struct node *n, const char *error)
 {
-    json_auto_t *names = json_copy(n->previous);
+    const Swarm__V1__Manifest *previous = n->b->previous;
+    json_auto_t *names = json_object();
+    const Swarm__V1__ManifestEntry *entry;
+    const json_t *value;
     const char *name;
-    json_t *entry;
-    size_t i;
 
+    for (size_t it = 0; (entry = sw_map_next(&n->previous, &it)) != NULL;)
+        (void)json_object_set(names, entry->name, json_true());
     (void)json_object_update(names, n->known);
-    json_array_foreach(json_object_get(n->b->previous, "Excluded"), i, entry)
-    {
-        if (strcmp(sw_json_text(entry, "NodeID"), n->id) == 0) {
-            (void)json_object_del(names, sw_json_text(entry, "Name"));
-            add_excluded(n, entry);
+    for (size_t i = 0; previous != NULL && i < previous->n_excluded; i++) {
+        entry = previous->excluded[i];
+        if (strcmp(entry->node_id, n->id) == 0) {
+            (void)json_object_del(names, entry->name);
+            add_excluded(n, entry->name, entry->cause, entry->reason);
         }
     }
-    json_object_foreach(names, name, entry)
+    json_object_foreach(names, name, value)
     {
         if (is_volume_name(name) && json_object_get(n->listed, name) == NULL)
             add_failed(n, name, error);
@@ -240,12 +246,12 @@ static int capture_group(struct node *n, const json_t *group, json_t **out, stru
     {
         SW_CLEANUP(sw_free_ptr)
         char *shown = sw_asprintf("volume %s/%s", n->hostname, json_string_value(each));
+        const Swarm__V1__ManifestEntry *previous = reusable(n, json_string_value(each));
 
         operation_status(n->b->op, shown, "copying on its node");
-        (void)json_array_append_new(
-            json_object_get(body, "Volumes"),
-            json_pack("{s:O,s:s}", "Name", each, "Fingerprint",
-                      sw_json_text(reusable(n, json_string_value(each)), "Fingerprint")));
+        (void)json_array_append_new(json_object_get(body, "Volumes"),
+                                    json_pack("{s:O,s:s}", "Name", each, "Fingerprint",
+                                              previous != NULL ? previous->fingerprint : ""));
     }
     if (engine_call(n->b->op, "POST", path, body, &capture, err) < 0)
         return err->code;
@@ -257,11 +263,9 @@ static int capture_group(struct node *n, const json_t *group, json_t **out, stru
                           "the node's description of its volumes is malformed or too large");
     json_array_foreach(json_object_get(capture, "Warnings"), i, each)
     {
-        const json_t *all = json_object_get(n->b->manifest, "Warnings");
-
         warn(n, json_string_value(each));
         if (n->b->volume_warning == NULL)
-            n->b->volume_warning = json_array_get(all, json_array_size(all) - 1);
+            n->b->volume_warning = n->b->manifest->warnings[n->b->manifest->n_warnings - 1];
     }
     *out = json_incref(capture);
     return 0;
@@ -280,27 +284,41 @@ static const json_t *find_captured(const json_t *capture, const char *name)
     return NULL;
 }
 
+/* Takes from the node only what describes the files. Return: 0; the errors of codec_decode(). */
+static int describe(Swarm__V1__ManifestEntry *entry, const json_t *captured, const json_t *known,
+                    struct sw_err *err)
+{
+    static const char *const members[] = { "Labels", "Options", "Fingerprint", "Live", "Bytes" };
+    json_auto_t *description = json_pack("{s:s}", "Driver", "local");
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(members); i++)
+        (void)json_object_set(description, members[i], json_object_get(captured, members[i]));
+    if (codec_read(&manifest_entry_codec, entry, description, err) < 0)
+        return err->code;
+    return known != NULL ? codec_read(&manifest_entry_codec, entry, known, err) : 0;
+}
+
 /* Return: as item_save(). */
-static int save_volume(const struct node *n, const json_t *capture, json_t *entry,
+static int save_volume(const struct node *n, const json_t *capture, Swarm__V1__ManifestEntry *entry,
                        struct sw_err *err)
 {
-    static const char *const description[] = { "Labels", "Options", "Fingerprint",
-                                               "Live",   "Bytes",   NULL };
-    static const char *const item[] = { "Snapshot", "File", "Size", "SHA256", NULL };
-    const char *name = sw_json_text(entry, "Name");
+    const char *name = entry->name;
     const json_t *volume = find_captured(capture, name);
     SW_CLEANUP(sw_free_ptr)
     char *path = sw_asprintf("/nodes/%s/captures/%s/volumes/%s/export", n->id,
                              sw_json_text(capture, "ID"), name);
     SW_CLEANUP(sw_free_ptr) char *file = sw_asprintf("%s.tar", name);
     SW_CLEANUP(sw_free_ptr) char *shown = manifest_entry_name(entry);
+    struct sw_err malformed;
 
-    (void)json_object_update(entry, json_object_get(n->known, name));
-    copy_members(entry, volume, description);
+    if (describe(entry, volume, json_object_get(n->known, name), &malformed) < 0) {
+        operation_set_text(&entry->error, malformed.msg);
+        return ITEM_SOURCE_FAILED;
+    }
     if (!json_is_true(json_object_get(volume, "Unchanged")) || reusable(n, name) == NULL)
         return item_save(n->b->op, &(struct engine_request){ .method = "POST", .path = path }, file,
                          entry, err);
-    copy_members(entry, reusable(n, name), item);
+    manifest_copy_item(entry, reusable(n, name));
     operation_status(n->b->op, shown, "unchanged");
     return 0;
 }
@@ -325,30 +343,29 @@ static int release_capture(const struct node *n, const json_t *capture, struct s
 static int save_capture(const struct node *n, const json_t *group, const json_t *capture,
                         struct sw_err *err)
 {
-    json_auto_t *entries = json_array();
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Manifest *saved = pb_new(&swarm__v1__manifest__descriptor);
     char now[SW_RFC3339_MAX];
 
     sw_rfc3339(sw_now_ns(), now);
     for (size_t i = 0; i < json_array_size(group); i++) {
-        json_t *entry = new_entry(n, json_string_value(json_array_get(group, i)));
+        Swarm__V1__ManifestEntry *entry =
+            new_entry(n, json_string_value(json_array_get(group, i)), NULL);
         struct sw_err why;
         int r;
 
-        (void)json_array_append_new(entries, entry);
-        (void)json_object_update_new(entry, json_pack("{s:s,s:s,s:s,s:I}", "Driver", "local",
-                                                      "Group", sw_json_text(capture, "ID"),
-                                                      "CapturedAt", now, "PauseMs",
-                                                      (json_int_t)sw_json_int(capture, "PauseMs")));
+        pb_add(&saved->n_volumes, &saved->volumes, entry);
+        pb_set_string(&entry->group, sw_json_text(capture, "ID"));
+        pb_set_string(&entry->captured_at, now);
+        entry->pause_ms = sw_json_int(capture, "PauseMs");
         r = save_volume(n, capture, entry, err);
         if (r == ITEM_SOURCE_FAILED)
             fail_group(n, group,
-                       release_capture(n, capture, &why) == SW_E_CONFLICT
-                           ? why.msg
-                           : sw_json_text(entry, "Error"));
+                       release_capture(n, capture, &why) == SW_E_CONFLICT ? why.msg : entry->error);
         if (r != 0)
             return r < 0 ? r : 0;
     }
-    (void)json_array_extend(json_object_get(n->b->manifest, "Volumes"), entries);
+    for (size_t i = 0; i < saved->n_volumes; i++)
+        add_volume(n->b, pb_clone(saved->volumes[i]));
     return 0;
 }
 
@@ -390,48 +407,45 @@ static int save_node(struct backup *b, const json_t *object, bool second_pass, s
     return 0;
 }
 
-static bool is_saved_elsewhere(const json_t *volumes, const json_t *failed)
+static bool is_same_copy(const Swarm__V1__ManifestEntry *entry, const char *copy_id)
 {
-    const json_t *other;
-    size_t i;
+    return *copy_id != '\0' && strcmp(entry->copy_id, copy_id) == 0;
+}
 
-    json_array_foreach(volumes, i, other)
-    {
-        if (json_object_get(other, "Error") == NULL &&
-            json_equal(json_object_get(other, "CopyID"), json_object_get(failed, "CopyID")))
+static bool is_saved_elsewhere(const Swarm__V1__Manifest *m, const Swarm__V1__ManifestEntry *failed)
+{
+    for (size_t i = 0; i < m->n_volumes; i++) {
+        if (m->volumes[i]->error[0] == '\0' && is_same_copy(m->volumes[i], failed->copy_id))
             return true;
     }
     return false;
 }
 
 /* An equal CopyID alone is no proof: a cloned machine has the IDs of its original. */
-static bool may_have_moved(const json_t *entry)
+static bool may_have_moved(const Swarm__V1__ManifestEntry *entry)
 {
-    return strcmp(sw_json_text(entry, "Driver"), "replicated") == 0 ||
-           strcmp(sw_json_text(entry, "CopyState"), "outdated") == 0;
+    return strcmp(entry->driver, "replicated") == 0 || strcmp(entry->copy_state, "outdated") == 0;
 }
 
 /* A volume that has moved or failed over is not missing just because its former node is down. */
-static void drop_moved(json_t *volumes)
+static void drop_moved(Swarm__V1__Manifest *m)
 {
-    for (size_t i = json_array_size(volumes); i-- > 0;) {
-        const json_t *entry = json_array_get(volumes, i);
+    for (size_t i = m->n_volumes; i-- > 0;) {
+        Swarm__V1__ManifestEntry *entry = m->volumes[i];
 
-        if (json_object_get(entry, "Error") != NULL && may_have_moved(entry) &&
-            is_saved_elsewhere(volumes, entry))
-            (void)json_array_remove(volumes, i);
+        if (entry->error[0] != '\0' && may_have_moved(entry) && is_saved_elsewhere(m, entry)) {
+            pb_free(entry);
+            memmove(m->volumes + i, m->volumes + i + 1, (--m->n_volumes - i) * sizeof(*m->volumes));
+        }
     }
 }
 
-static json_t *find_copy(const json_t *entries, const json_t *volume)
+/* @m may be NULL. */
+static const Swarm__V1__ManifestEntry *find_copy(const Swarm__V1__Manifest *m, const char *copy_id)
 {
-    json_t *entry;
-    size_t i;
-
-    json_array_foreach(entries, i, entry)
-    {
-        if (json_equal(json_object_get(entry, "CopyID"), json_object_get(volume, "CopyID")))
-            return entry;
+    for (size_t i = 0; m != NULL && i < m->n_volumes; i++) {
+        if (is_same_copy(m->volumes[i], copy_id))
+            return m->volumes[i];
     }
     return NULL;
 }
@@ -441,27 +455,33 @@ static int add_lost(struct backup *b, struct sw_err *err)
 {
     static const char error[] = "its primary was removed from the cluster; run \"swarm volume "
                                 "promote\", or restore or remove the volume";
-    json_t *volumes = json_object_get(b->manifest, "Volumes");
     json_auto_t *lost = NULL;
-    json_t *entry;
+    const json_t *volume;
     size_t i;
 
     if (engine_call(b->op, "GET", "/snapshots/lost-volumes", NULL, &lost, err) < 0)
         return sw_err_wrap(err, "list the replicated volumes");
-    json_array_foreach(lost, i, entry)
+    json_array_foreach(lost, i, volume)
     {
-        SW_CLEANUP(sw_free_ptr) char *shown = manifest_entry_name(entry);
-        json_t *previous = find_copy(json_object_get(b->previous, "Volumes"), entry);
+        const Swarm__V1__ManifestEntry *previous =
+            find_copy(b->previous, sw_json_text(volume, "CopyID"));
+        SW_CLEANUP(pb_free_ptr)
+        Swarm__V1__ManifestEntry *entry =
+            catalog_has(&b->catalog, previous) ? pb_clone(previous)
+                                               : pb_new(&swarm__v1__manifest_entry__descriptor);
+        SW_CLEANUP(sw_free_ptr) char *shown = NULL;
 
-        if (find_copy(volumes, entry) != NULL) /* the node was removed during this run */
+        if (codec_read(&manifest_entry_codec, entry, volume, err) < 0)
+            return sw_err_wrap(err, "list the replicated volumes");
+        if (find_copy(b->manifest, entry->copy_id) !=
+            NULL) /* its node was removed during this run */
             continue;
-        (void)json_object_set_new(entry, "Error", json_string(error));
-        if (catalog_has(&b->catalog, previous))
-            (void)json_object_update_missing(entry, previous);
-        else /* a restore needs a NodeID, and the cluster no longer knows it */
-            (void)json_object_set_new(entry, "NodeID", json_string("removed"));
+        pb_set_string(&entry->error, error);
+        if (entry->node_id[0] == '\0') /* a restore needs one, and the cluster no longer knows it */
+            pb_set_string(&entry->node_id, "removed");
+        shown = manifest_entry_name(entry);
         operation_status(b->op, shown, error);
-        (void)json_array_append(volumes, entry);
+        add_volume(b, sw_steal(entry));
     }
     return 0;
 }
@@ -469,7 +489,7 @@ static int add_lost(struct backup *b, struct sw_err *err)
 /* The second pass finds volumes that have moved to a node whose turn was over. */
 int volumes_save(struct backup *b, struct sw_err *err)
 {
-    const json_t *nodes = json_object_get(b->manifest, "Nodes");
+    json_auto_t *nodes = json_loads(b->manifest->nodes, 0, NULL);
 
     for (int pass = 1; pass <= 2; pass++) {
         for (size_t i = 0; i < json_array_size(nodes); i++) {
@@ -477,11 +497,11 @@ int volumes_save(struct backup *b, struct sw_err *err)
                 return err->code;
         }
     }
-    drop_moved(json_object_get(b->manifest, "Volumes"));
+    drop_moved(b->manifest);
     return add_lost(b, err);
 }
 
-int volumes_survey(struct operation *op, json_t *report, struct sw_err *err)
+int volumes_survey(struct operation *op, Swarm__V1__Manifest *report, struct sw_err *err)
 {
     struct backup b = { .op = op, .manifest = report };
     json_auto_t *nodes = NULL;

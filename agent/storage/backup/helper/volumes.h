@@ -14,6 +14,6 @@
 int volumes_save(struct backup *b, struct sw_err *err);
 /** volumes_survey() - ask the nodes only for their plans, and fill Excluded and Warnings of @report.
  * Return: 0; the errors of engine_call(). */
-int volumes_survey(struct operation *op, json_t *report, struct sw_err *err);
+int volumes_survey(struct operation *op, Swarm__V1__Manifest *report, struct sw_err *err);
 
 #endif

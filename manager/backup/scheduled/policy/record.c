@@ -3,11 +3,9 @@
 
 #include <string.h>
 
-#include "common/backup/manifest.h"
 #include "common/base/macro.h"
 #include "common/base/map.h"
 #include "common/base/parse.h"
-#include "common/json/member.h"
 #include "common/rules/shown_text.h"
 #include "manager/backup/scheduled/policy/status.h"
 #include "manager/view/resource/resource.h"
@@ -26,38 +24,39 @@ static void set_text(char **field, const char *text)
 }
 
 /* @nodes: node ID -> SnapshotNode, owned. */
-static void collect_volumes(struct sw_map *nodes, const json_t *entries)
+static void collect_volumes(struct sw_map *nodes, size_t n,
+                            Swarm__V1__ManifestEntry *const *entries)
 {
-    const json_t *entry;
-    size_t i;
-
-    json_array_foreach(entries, i, entry)
-    {
-        Swarm__V1__SnapshotNode *node = sw_strmap_get(nodes, sw_json_text(entry, "NodeID"));
+    for (size_t i = 0; i < n; i++) {
+        const Swarm__V1__ManifestEntry *entry = entries[i];
+        Swarm__V1__SnapshotNode *node = sw_strmap_get(nodes, entry->node_id);
         Swarm__V1__SnapshotVolume *volume;
 
         if (node == NULL) {
             node = pb_new(&swarm__v1__snapshot_node__descriptor);
-            sw_strmap_set(nodes, sw_json_text(entry, "NodeID"), node);
+            sw_strmap_set(nodes, entry->node_id, node);
         }
         volume = backup_node_add(node, "");
-        volume->saved_ns = manifest_time_ns(entry, "CapturedAt");
-        volume->copy_id = sw_uint_or(sw_json_text(entry, "CopyID"), 0);
-        volume->by_label = strcmp(sw_json_text(entry, "Cause"), "label") == 0;
-        set_text(&volume->name, sw_json_text(entry, "Name"));
-        set_text(&volume->error, sw_json_text(entry, "Error"));
-        set_text(&volume->excluded, sw_json_text(entry, "Reason"));
+        volume->saved_ns = manifest_time_ns(entry->captured_at);
+        volume->copy_id = sw_uint_or(entry->copy_id, 0);
+        volume->by_label = strcmp(entry->cause, "label") == 0;
+        set_text(&volume->name, entry->name);
+        set_text(&volume->error, entry->error);
+        set_text(&volume->excluded, entry->reason);
     }
 }
 
 /* @manifest: NULL deletes all records. */
-static void replace_volumes(const struct view *v, const json_t *manifest, struct txn *x)
+static void replace_volumes(const struct view *v, const Swarm__V1__Manifest *manifest,
+                            struct txn *x)
 {
     SW_CLEANUP(sw_map_fini) struct sw_map nodes = { 0 };
     Swarm__V1__SnapshotNode *node;
 
-    collect_volumes(&nodes, json_object_get(manifest, "Volumes"));
-    collect_volumes(&nodes, json_object_get(manifest, "Excluded"));
+    if (manifest != NULL) {
+        collect_volumes(&nodes, manifest->n_volumes, manifest->volumes);
+        collect_volumes(&nodes, manifest->n_excluded, manifest->excluded);
+    }
     resource_each(r, v, RESOURCE_BACKUP_VOLUME)
     {
         if (sw_strmap_get(&nodes, r->name) == NULL)
@@ -75,39 +74,36 @@ static void replace_volumes(const struct view *v, const json_t *manifest, struct
         pb_free(node);
 }
 
-static void set_missing(Swarm__V1__SnapshotStatus *s, const json_t *manifest)
+static void set_missing(Swarm__V1__SnapshotStatus *s, const Swarm__V1__Manifest *manifest)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     SW_CLEANUP(sw_free_ptr) char *name = NULL;
-    json_auto_t *entries = manifest_entries(manifest);
-    const json_t *entry, *first = NULL;
-    size_t i, n = 0;
+    const Swarm__V1__ManifestEntry *entry, *first = NULL;
+    size_t n = 0;
 
-    json_array_foreach(entries, i, entry)
-    {
-        if (json_object_get(entry, "Error") != NULL && n++ == 0)
+    for (size_t i = 0; (entry = manifest_entry_at(manifest, i)) != NULL; i++) {
+        if (entry->error[0] != '\0' && n++ == 0)
             first = entry;
     }
-    name = manifest_entry_name(first);
+    name = first != NULL ? manifest_entry_name(first) : NULL;
     if (n == 1)
-        sw_buf_printf(&text, "%s was not saved: %s", name, sw_json_text(first, "Error"));
+        sw_buf_printf(&text, "%s was not saved: %s", name, first->error);
     else if (n > 1)
-        sw_buf_printf(&text, "%s and %zu more were not saved: %s", name, n - 1,
-                      sw_json_text(first, "Error"));
+        sw_buf_printf(&text, "%s and %zu more were not saved: %s", name, n - 1, first->error);
     set_text(&s->missing, sw_buf_str(&text));
 }
 
 static void set_backup(Swarm__V1__SnapshotStatus *s, const struct backup_outcome *o)
 {
-    set_text(&s->backup_id, sw_json_text(o->result, "ID"));
+    set_text(&s->backup_id, o->result->id);
     s->backup_ns = o->started_ns;
     s->duration_ns = SW_MAX(o->ended_ns - o->started_ns, 0);
-    set_missing(s, json_object_get(o->result, "Manifest"));
+    set_missing(s, o->result->manifest);
     if (s->warning[0] == '\0')
         s->warning_ns = o->ended_ns;
-    set_text(&s->warning, sw_json_text(o->result, "Warning"));
-    set_text(&s->maintenance_error, sw_json_text(o->result, "MaintenanceError"));
-    s->locked = json_is_true(json_object_get(o->result, "Locked"));
+    set_text(&s->warning, o->result->warning);
+    set_text(&s->maintenance_error, o->result->maintenance_error);
+    s->locked = o->result->locked;
     if (s->maintenance_error[0] == '\0') {
         s->maintenance_ns = 0;
         s->check_part++;
@@ -124,7 +120,7 @@ void backup_record_run(const struct view *v, const struct backup_outcome *o, str
     set_text(&s->error, o->error != NULL ? o->error : "");
     if (o->error == NULL) {
         set_backup(s, o);
-        replace_volumes(v, json_object_get(o->result, "Manifest"), x);
+        replace_volumes(v, o->result->manifest, x);
     }
     if (o->error == NULL && s->missing[0] == '\0') {
         s->failures = 0;
@@ -145,7 +141,7 @@ static void delete_all(const struct view *v, enum resource_type type, struct txn
 }
 
 int backup_record_schedule(const struct view *v, const Swarm__V1__SnapshotSchedule *s,
-                           const json_t *survey, struct txn *x, struct sw_err *err)
+                           const Swarm__V1__Manifest *survey, struct txn *x, struct sw_err *err)
 {
     if (level_use(v, &backup_feature, x, err) < 0)
         return err->code;

@@ -3,6 +3,7 @@
 #ifndef SWARM_MANAGER_BACKUP_SCHEDULED_POLICY_RECORD_H
 #define SWARM_MANAGER_BACKUP_SCHEDULED_POLICY_RECORD_H
 
+#include "common/backup/request.h"
 #include "manager/backup/scheduled/policy/schedule.h"
 #include "manager/view/level.h"
 
@@ -11,8 +12,8 @@ extern const struct level_feature backup_feature;
 struct backup_outcome {
     int64_t started_ns;
     int64_t ended_ns;
-    const char *error;    /* NULL if a backup was made */
-    const json_t *result; /* of the operation "create" in that case */
+    const char *error;                     /* NULL if a backup was made */
+    const Swarm__V1__BackupResult *result; /* in that case */
 };
 
 /** backup_record_run() - add the outcome of a run to @x. */
@@ -21,7 +22,7 @@ void backup_record_run(const struct view *v, const struct backup_outcome *o, str
  * runs are replaced by @survey, the result of the operation "setup" or NULL.
  * Return: 0; the errors of level_use(). */
 int backup_record_schedule(const struct view *v, const Swarm__V1__SnapshotSchedule *s,
-                           const json_t *survey, struct txn *x, struct sw_err *err);
+                           const Swarm__V1__Manifest *survey, struct txn *x, struct sw_err *err);
 /** backup_record_removal() - delete the schedule and all records. */
 void backup_record_removal(const struct view *v, struct txn *x);
 

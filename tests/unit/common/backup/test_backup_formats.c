@@ -94,7 +94,7 @@ static int parse_with(json_t *changes)
 {
     json_auto_t *m = json_pack("{s:i,s:s,s:o,s:[],s:[]}", "Version", 1, "CreatedAt",
                                "2026-01-01T00:00:00Z", "State", new_item(), "Volumes", "Images");
-    json_auto_t *parsed = NULL;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Manifest *parsed = NULL;
     struct sw_err err;
     char text[1024];
 
@@ -119,27 +119,31 @@ static void each_entry_of_a_manifest_has_an_item_or_an_error(void **state)
 static void assert_retention(const char *backups, size_t keep, const char *expected)
 {
     struct retention_entry entries[8] = { 0 };
-    json_auto_t *manifests = json_array();
+    Swarm__V1__Manifest *manifests[8];
+    struct sw_err err;
     const size_t n = strlen(expected);
     char result[9] = "";
 
     for (size_t i = 0; i < n; i++) {
         const char *b = backups + 4 * i;
+        json_auto_t *stored = NULL;
         json_auto_t *volume = json_pack("{s:s,s:s#,s:s#}", "Name", "db", "NodeID", b + 1, 1,
                                         "CopyID", b + 2, b[2] != '-');
 
         (void)json_object_update_new(volume, new_item());
         (void)json_object_set_new(volume, "CopyState",
                                   json_string(b[1] == 'U' ? "unused" : "current"));
-        (void)json_array_append_new(
-            manifests, json_pack("{s:s,s:b,s:[O*]}", "ClusterID", b[0] == 'f' ? "other" : "own",
-                                 "Complete", b[0] != 'p', "Volumes", b[1] != '-' ? volume : NULL));
-        entries[i].manifest = json_array_get(manifests, i);
+        stored = json_pack("{s:s,s:b,s:[O*]}", "ClusterID", b[0] == 'f' ? "other" : "own",
+                           "Complete", b[0] != 'p', "Volumes", b[1] != '-' ? volume : NULL);
+        assert_int_equal(codec_decode(&manifest_codec, stored, &manifests[i], &err), 0);
+        entries[i].manifest = manifests[i];
         entries[i].damaged = b[0] == 'd';
     }
     retention_decide(entries, n, "own", keep);
-    for (size_t i = 0; i < n; i++)
+    for (size_t i = 0; i < n; i++) {
         result[i] = entries[i].expired ? '.' : 'k';
+        pb_free(manifests[i]);
+    }
     assert_string_equal(result, expected);
 }
 

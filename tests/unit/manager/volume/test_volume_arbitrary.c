@@ -275,6 +275,7 @@ static void restore_any_volume(void)
     };
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__VolumeRestore *r = arbitrary_message(&a, &swarm__v1__volume_restore__descriptor);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Manifest *decoded = NULL;
     json_auto_t *manifest = json_pack("{s:[]}", "Volumes");
     struct txn *x;
 
@@ -294,7 +295,8 @@ static void restore_any_volume(void)
     if (!arbitrary_one_in(&a, 4))
         pb_set_string(&r->new_name, "");
     r->node = flag() ? any_node() : 0;
-    if (volume_restore_plan(m.view, manifest, r, &err) < 0)
+    assert_int_equal(codec_decode(&manifest_codec, manifest, &decoded, &err), 0);
+    if (volume_restore_plan(m.view, decoded, r, &err) < 0)
         return;
     reached.volume_restores++;
     volume_restore_committed(r, NULL);

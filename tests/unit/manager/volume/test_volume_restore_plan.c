@@ -51,10 +51,13 @@ static void saved(uint64_t key, const char *name, const char *copy_state)
 /* Return: the target's hostname, or the error. */
 static const char *plan(const char *reference)
 {
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Manifest *decoded = NULL;
+
+    assert_int_equal(codec_decode(&manifest_codec, manifest, &decoded, &err), 0);
     pb_free(r);
     r = pb_clone(&request);
     pb_add(&r->n_references, &r->references, sw_strdup(reference));
-    return volume_restore_plan(m.view, manifest, r, &err) < 0 ? err.msg : r->hostname;
+    return volume_restore_plan(m.view, decoded, r, &err) < 0 ? err.msg : r->hostname;
 }
 
 #define assert_refused(reference, text) assert_non_null(strstr(plan(reference), text))

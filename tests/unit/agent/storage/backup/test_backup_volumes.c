@@ -28,10 +28,11 @@ void __wrap_operation_status(struct operation *op, const char *id, const char *s
     (void)op, (void)id, (void)status;
 }
 
-/* Return: the only volume of the new manifest; release with json_decref(). */
-static json_t *save_after(const json_t *previous)
+/* Return: the only volume of the new manifest; release with pb_free(). */
+static Swarm__V1__ManifestEntry *save_after(const Swarm__V1__Manifest *previous)
 {
-    json_auto_t *manifest = json_pack("{s:[],s:[]}", "Nodes", "Volumes");
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__Manifest *manifest = pb_new(&swarm__v1__manifest__descriptor);
     json_auto_t *snapshots = json_pack("{s:{}}", "s1");
     struct backup b = { .catalog.snapshots = snapshots,
                         .previous = previous,
@@ -39,29 +40,33 @@ static json_t *save_after(const json_t *previous)
     struct sw_err err;
 
     assert_int_equal(volumes_save(&b, &err), 0);
-    assert_int_equal(json_array_size(json_object_get(manifest, "Volumes")), 1);
-    return json_incref(json_array_get(json_object_get(manifest, "Volumes"), 0));
+    assert_int_equal(manifest->n_volumes, 1);
+    return pb_clone(manifest->volumes[0]);
 }
 
 static void lost_volume_fails_and_keeps_its_previous_copy(void **state)
 {
-    json_auto_t *previous = json_pack("{s:[{s:s,s:s,s:s,s:s}]}", "Volumes", "Name", "db", "NodeID",
-                                      "id0", "CopyID", "replicated-1", "Snapshot", "s1");
-    json_auto_t *entry = save_after(previous);
+    json_auto_t *stored = json_pack("{s:[{s:s,s:s,s:s,s:s}]}", "Volumes", "Name", "db", "NodeID",
+                                    "id0", "CopyID", "replicated-1", "Snapshot", "s1");
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Manifest *previous = NULL;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ManifestEntry *entry = NULL;
+    struct sw_err err;
 
     (void)state;
-    assert_string_not_equal(sw_json_text(entry, "Error"), "");
-    assert_string_equal(sw_json_text(entry, "Snapshot"), "s1");
-    assert_string_equal(sw_json_text(entry, "NodeID"), "id0");
+    assert_int_equal(codec_decode(&manifest_codec, stored, &previous, &err), 0);
+    entry = save_after(previous);
+    assert_string_not_equal(entry->error, "");
+    assert_string_equal(entry->snapshot, "s1");
+    assert_string_equal(entry->node_id, "id0");
 }
 
 static void lost_volume_fails_in_the_first_backup(void **state)
 {
-    json_auto_t *entry = save_after(NULL);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ManifestEntry *entry = save_after(NULL);
 
     (void)state;
-    assert_string_not_equal(sw_json_text(entry, "Error"), "");
-    assert_string_equal(sw_json_text(entry, "NodeID"), "removed");
+    assert_string_not_equal(entry->error, "");
+    assert_string_equal(entry->node_id, "removed");
 }
 
 int main(void)

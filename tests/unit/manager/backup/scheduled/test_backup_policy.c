@@ -43,9 +43,13 @@ static int change(int64_t now_ns, const char *text)
 /* @text: NULL for a failure. Return: when the next run is due. */
 static int64_t run(int64_t now_ns, const char *text)
 {
-    json_auto_t *result = json_loads(text, 0, NULL);
+    json_auto_t *line = json_loads(text, 0, NULL);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__BackupResult *result = NULL;
     struct txn *x = model_begin(&m);
+    struct sw_err err;
 
+    if (line != NULL)
+        assert_int_equal(codec_decode(&backup_result_codec, line, &result, &err), 0);
     backup_record_run(
         m.view, &(struct backup_outcome){ now_ns, now_ns, text == NULL ? "full" : NULL, result },
         x);

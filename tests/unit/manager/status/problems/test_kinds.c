@@ -409,9 +409,11 @@ static void schedule_backups(void)
 
 static void make_backup(void)
 {
-    json_auto_t *result = json_pack("{s:s}", "ID", "a");
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__BackupResult *result = pb_new(&swarm__v1__backup_result__descriptor);
     struct txn *x = model_begin(&world.m);
 
+    pb_set_string(&result->id, "a");
     backup_record_run(world.m.view,
                       &(struct backup_outcome){ world.m.now_ns, world.m.now_ns, NULL, result }, x);
     model_commit(&world.m, x);

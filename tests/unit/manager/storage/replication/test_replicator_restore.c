@@ -229,11 +229,13 @@ static Swarm__V1__VolumeRestore *restore_after_losing_both_nodes(void)
     json_auto_t *manifest = json_pack("{s:[{s:s,s:s,s:s,s:s,s:s,s:i}]}", "Volumes", "Name", "data",
                                       "Driver", "replicated", "Snapshot", DIGEST, "SHA256", DIGEST,
                                       "File", "/data.tar", "Size", 1);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Manifest *decoded = NULL;
 
+    assert_int_equal(codec_decode(&manifest_codec, manifest, &decoded, &err), 0);
     world_power(&w, 0, false);
     power(1, false, 5);
     pb_add(&r->n_references, &r->references, sw_strdup("data"));
-    assert_int_equal(volume_restore_plan(w.m.view, manifest, r, &err), 0);
+    assert_int_equal(volume_restore_plan(w.m.view, decoded, r, &err), 0);
     assert_string_equal(r->hostname, "n2");
     world_list_local(&w, 2, "data");
     return r;

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * request.h - a request to swarm-snapshot, and the result of a backup. backup.proto has the types.
+ *
+ * The key is not part of the type, so that a request can be copied and kept without it. */
+#ifndef SWARM_COMMON_BACKUP_REQUEST_H
+#define SWARM_COMMON_BACKUP_REQUEST_H
+
+#include "common/backup/manifest.h"
+
+/* For codec_decode() and codec_write(). */
+extern const struct codec backup_request_codec;
+extern const struct codec backup_result_codec;
+
+/** backup_request_json() - @request with the member Key, which gets a reference to @key unless that
+ * is NULL. Release with json_decref(). */
+json_t *backup_request_json(const Swarm__V1__BackupRequest *request, json_t *key);
+
+#endif
