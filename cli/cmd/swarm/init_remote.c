@@ -120,6 +120,7 @@ int init_remote_prepare(struct cli *cli, const struct args *args, struct setup *
     struct facts facts;
 
     if (setup_connect(s, destination, out, &facts, err) < 0 ||
+        machine_step(*out, MACHINE_WORDS("check-restic"), NULL, NULL, err) < 0 ||
         prepare(args, s, *out, &facts, NULL, err) < 0)
         return err->code;
     return use_endpoint(cli, destination, err);

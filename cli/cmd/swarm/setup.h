@@ -113,6 +113,7 @@ int node_wait_list(struct cli *cli, int64_t timeout_ns, json_t **out, struct sw_
 /* Parts of the commands, for "snapshot restore". Return: 0; the error of the step that failed. */
 
 /** init_remote_prepare() - install swarmd unless the machine is a manager, and point @cli at it.
+ * Nothing is installed if the machine's restic is too old.
  * @out: returned, also after an error; release with machine_free() after the last request */
 int init_remote_prepare(struct cli *cli, const struct args *args, struct setup *s,
                         const char *destination, struct machine **out, struct sw_err *err);
