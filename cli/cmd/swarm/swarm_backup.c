@@ -224,12 +224,34 @@ static int open_key_output(const char *key_path, const char *backup_path, struct
     return key_file_open(&b->key_output, key_path, err);
 }
 
+/* "backup ls" reads like a command for scheduled backups, but the word is a file name. */
+static void warn_of_command_word(const struct cli *cli, const char *path)
+{
+    static const char *const words[][2] = {
+        { "create", "create" }, { "now", "create" },      { "run", "create" },
+        { "ls", "ls" },         { "list", "ls" },         { "inspect", "inspect" },
+        { "key", "key" },       { "restore", "restore" }, { "rm", "rm" },
+        { "remove", "rm" },     { "status", "status" },   { "schedule", "schedule" },
+        { "verify", "verify" }, { "help", "--help" },
+    };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(words); i++) {
+        if (strcmp(path, words[i][0]) == 0)
+            fprintf(
+                stderr,
+                "WARNING: \"%s\" is taken for the name of a file, which gets the cluster's state "
+                "without volumes or images. For backups with data, use \"%s snapshot %s\".\n",
+                path, cli->program, words[i][1]);
+    }
+}
+
 int swarm_run_backup(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     SW_CLEANUP(backup_fini) struct backup b = { 0 };
     const char *key_file = args_str(args, "key-file");
     const char *path = args->pos.v[0];
 
+    warn_of_command_word(cli, path);
     if (sw_crypto_init(err) < 0 || check_target(path, key_file, err) < 0 ||
         choose_key(cli, key_file, &b, err) < 0 ||
         (args_set(args, "save-key") &&
