@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/base/text.h"
 #include "common/json/member.h"
 
 #define S3   SW_BIT(BACKUP_S3)
@@ -23,6 +24,7 @@ static const struct variable {
     { "AWS_SECRET_ACCESS_KEY", S3, "S3 needs both keys in --env-file" },
     { "AWS_SESSION_TOKEN", S3, NULL },
     { "AWS_DEFAULT_REGION", S3, NULL },
+    { BACKUP_KEY_BUCKET_LOOKUP, S3, NULL },
     { BACKUP_KEY_REST_USER, REST, NULL },
     { BACKUP_KEY_REST_PASSWORD, REST, NULL },
     { "HTTP_PROXY", S3 | REST, NULL },
@@ -71,13 +73,38 @@ bool backup_key_allows(enum backup_backend backend, const char *name)
     return false;
 }
 
+size_t backup_url_userinfo_len(const char *s, size_t len)
+{
+    const char *slash = memchr(s, '/', len);
+    const size_t authority = slash != NULL ? (size_t)(slash - s) : len;
+    const char *at = memrchr(s, '@', authority);
+    const char *colon = memrchr(s, ':', authority);
+
+    /* What follows the colon is no port, so it is a password with a slash that was not encoded. */
+    if (at == NULL && colon != NULL && s[authority - 1] != ']' &&
+        (colon + 1 == s + authority || colon + 1 + strspn(colon + 1, "0123456789") < s + authority))
+        at = memrchr(s, '@', len);
+    return at != NULL ? (size_t)(at - s) + 1 : 0;
+}
+
 /* The part of the repository after the scheme and the user information. */
 static const char *host_and_path(const json_t *key)
 {
-    const char *rest = sw_json_text(key, BACKUP_KEY_REPOSITORY) + strlen(scheme_of(key)->prefix);
-    const char *at = strrchr(rest, '@');
+    const struct scheme *s = scheme_of(key);
+    const char *rest = sw_json_text(key, BACKUP_KEY_REPOSITORY) + strlen(s->prefix);
+    const char *at = memrchr(rest, '@', strcspn(rest, ":"));
 
-    return at != NULL && backup_key_backend(key) != BACKUP_DIRECTORY ? at + 1 : rest;
+    if (s->backend == BACKUP_DIRECTORY)
+        return rest;
+    if (strcmp(s->prefix, "sftp:") == 0) /* the path begins after the first colon */
+        return at != NULL ? at + 1 : rest;
+    return rest + backup_url_userinfo_len(rest, strlen(rest));
+}
+
+bool backup_key_has_userinfo(const json_t *key)
+{
+    return host_and_path(key) !=
+           sw_json_text(key, BACKUP_KEY_REPOSITORY) + strlen(scheme_of(key)->prefix);
 }
 
 static int check_repository(const json_t *key, struct sw_err *err)
@@ -118,6 +145,14 @@ static int check_value(const char *name, const json_t *value, struct sw_err *err
     return 0;
 }
 
+static int check_bucket_lookup(const char *style, struct sw_err *err)
+{
+    if (*style != '\0' && strcmp(style, "auto") != 0 && strcmp(style, "dns") != 0 &&
+        strcmp(style, "path") != 0)
+        return sw_err_set(err, SW_E_INVALID, BACKUP_KEY_BUCKET_LOOKUP " must be auto, dns or path");
+    return 0;
+}
+
 int backup_key_check(const json_t *key, struct sw_err *err)
 {
     enum backup_backend backend = backup_key_backend(key);
@@ -141,7 +176,7 @@ int backup_key_check(const json_t *key, struct sw_err *err)
             *sw_json_text(key, v->name) == '\0')
             return sw_err_set(err, SW_E_INVALID, "%s is missing: %s", v->name, v->required);
     }
-    return 0;
+    return check_bucket_lookup(sw_json_text(key, BACKUP_KEY_BUCKET_LOOKUP), err);
 }
 
 char *backup_key_location(const json_t *key)
@@ -175,4 +210,72 @@ void backup_key_format(const json_t *key, struct sw_buf *out)
         if (*value != '\0')
             format_variable(variables[i].name, value, out);
     }
+}
+
+/* No value has a control character, so every line break and its indentation can go. */
+static void join_lines(const char *text, struct sw_buf *out)
+{
+    while (*text != '\0') {
+        const size_t len = strcspn(text, "\n");
+
+        sw_buf_add(out, text, len);
+        text += len;
+        text += strspn(text, "\n\t ");
+    }
+}
+
+/* Some programs write a line break as a backslash and a letter. */
+static const char *skip_separators(const char *s)
+{
+    for (;;) {
+        if (sw_text_blank(s) > 0)
+            s += sw_text_blank(s);
+        else if (s[0] == '\\' && (s[1] == 'n' || s[1] == 'r'))
+            s += 2;
+        else if (strncmp(s, "export", strlen("export")) == 0)
+            s += strlen("export");
+        else
+            return s;
+    }
+}
+
+/* Return: the length of NAME='VALUE' or NAME="VALUE" at @s; 0 if there is none. */
+static size_t assignment_len(const char *s)
+{
+    size_t n = strspn(s, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_");
+    char quote;
+
+    if (n == 0 || s[n] != '=' || (s[n + 1] != '\'' && s[n + 1] != '"'))
+        return 0;
+    quote = s[n + 1];
+    for (n += 2; s[n] != quote; n++) {
+        if (s[n] == '\0')
+            return 0;
+        n += quote == '"' && s[n] == '\\' && s[n + 1] != '\0';
+    }
+    return n + 1;
+}
+
+/* The variables of an env file that a user has commented out must stay so. */
+static bool is_commented_out(const char *text, const char *name)
+{
+    const char *hash = memrchr(text, '#', (size_t)(name - text));
+
+    return hash != NULL && skip_separators(hash + 1) == name;
+}
+
+bool backup_key_unwrap(const char *text, struct sw_buf *out)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf joined = SW_BUF_INIT;
+    const char *all, *s;
+    size_t len;
+
+    join_lines(text, &joined);
+    all = sw_buf_str(&joined);
+    s = strstr(all, BACKUP_KEY_REPOSITORY "=");
+    if (s == NULL || memchr(all, '=', (size_t)(s - all)) != NULL || is_commented_out(all, s))
+        return false;
+    for (; (len = assignment_len(s)) > 0; s = skip_separators(s + len))
+        sw_buf_printf(out, "%.*s\n", (int)len, s);
+    return strchr(s, '=') == NULL;
 }

@@ -16,6 +16,7 @@
 #define BACKUP_KEY_PASSWORD      "RESTIC_PASSWORD"
 #define BACKUP_KEY_REST_USER     "RESTIC_REST_USERNAME"
 #define BACKUP_KEY_REST_PASSWORD "RESTIC_REST_PASSWORD"
+#define BACKUP_KEY_BUCKET_LOOKUP "SWARM_S3_BUCKET_LOOKUP" /* restic's option s3.bucket-lookup */
 /* These three are the contents of files, in base64. */
 #define BACKUP_KEY_CA_CERT     "SWARM_CA_CERT"
 #define BACKUP_KEY_SSH_KEY     "SWARM_SSH_KEY"
@@ -42,5 +43,14 @@ int backup_key_check(const json_t *key, struct sw_err *err);
 char *backup_key_location(const json_t *key);
 /** backup_key_format() - append a checked key as text that is both a shell script and an env file. */
 void backup_key_format(const json_t *key, struct sw_buf *out);
+/** backup_key_unwrap() - append the variables of @text, one on each line, if it is the output of
+ * backup_key_format() with line breaks added, removed or replaced. Return: false if it is not. */
+bool backup_key_unwrap(const char *text, struct sw_buf *out);
+
+/** backup_key_has_userinfo() - true if the address of the repository has a user name. */
+bool backup_key_has_userinfo(const json_t *key);
+/** backup_url_userinfo_len() - the length of "USER:PASSWORD@" at the start of the @len bytes at @s, which
+ * are a URL without its scheme and part of a string; 0 if there is none. Source: RFC 3986, section 3.2. */
+size_t backup_url_userinfo_len(const char *s, size_t len);
 
 #endif

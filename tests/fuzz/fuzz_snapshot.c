@@ -2,6 +2,7 @@
  * fuzz_snapshot.c - manifests, requests, recovery keys and restic's error output. */
 // uses: agent_snapshot_helper swarm_snapshot
 #include "agent/storage/backup/helper/diagnostics.h"
+#include "common/backup/advice.h"
 #include "common/backup/key.h"
 #include "common/backup/request.h"
 #include "common/backup/retention.h"
@@ -10,6 +11,8 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    SW_CLEANUP(sw_strs_fini) struct sw_strs advice = { 0 };
+    SW_CLEANUP(sw_free_ptr) char *string = sw_strndup((const char *)data, size);
     json_auto_t *key = json_loadb((const char *)data, size, 0, NULL);
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Manifest *manifest = NULL;
     SW_CLEANUP(pb_free_ptr) Swarm__V1__BackupRequest *request = NULL;
@@ -29,6 +32,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (backup_key_check(key, &err) == 0)
         backup_key_format(key, &text);
     sw_free(backup_key_location(key));
+    backup_advice(key, &advice);
+    (void)backup_key_unwrap(string, &text);
     diagnostics_add(&d, (const char *)data, size);
     (void)diagnostics_error(&d, key, "restic", &err);
     return 0;

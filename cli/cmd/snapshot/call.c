@@ -90,13 +90,11 @@ int snapshot_call(struct client *c, const char *operation, const json_t *body,
     return 0;
 }
 
-int snapshot_env_read(const char *path, json_t *key, struct sw_err *err)
+static int parse_env(struct sw_buf *text, const char *path, json_t *key, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     SW_CLEANUP(strv_fini) struct strv pairs = { 0 };
 
-    if (cmd_read(path, ENV_FILE_MAX_BYTES, &text, err) < 0 ||
-        dotenv_parse(&text, path, cmd_getenv, NULL, &pairs, err) < 0)
+    if (dotenv_parse(text, path, cmd_getenv, NULL, &pairs, err) < 0)
         return err->code;
     for (size_t i = 0; i < pairs.n; i++) {
         SW_CLEANUP(sw_free_ptr) char *name = NULL;
@@ -106,6 +104,36 @@ int snapshot_env_read(const char *path, json_t *key, struct sw_err *err)
         js_put(key, strcmp(name, "AWS_REGION") == 0 ? "AWS_DEFAULT_REGION" : name, value);
     }
     return 0;
+}
+
+/* Return: true if @text is a whole recovery key whose lines were joined or wrapped; @key then has it. */
+static bool parse_unwrapped(const char *text, json_t *key)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf lines = SW_BUF_INIT;
+    json_auto_t *found = json_object();
+    struct sw_err ignored;
+
+    if (!backup_key_unwrap(text, &lines) || parse_env(&lines, "", found, &ignored) < 0 ||
+        backup_key_check(found, &ignored) < 0)
+        return false;
+    return json_object_update(key, found) == 0;
+}
+
+int snapshot_env_read(const char *path, json_t *key, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    json_auto_t *found = json_object();
+    struct sw_err ignored;
+    int r;
+
+    if (cmd_read(path, ENV_FILE_MAX_BYTES, &text, err) < 0)
+        return err->code;
+    r = parse_env(&text, path, found, err);
+    if ((r < 0 || backup_key_check(found, &ignored) < 0) && parse_unwrapped(sw_buf_str(&text), key))
+        return 0;
+    if (r == 0)
+        (void)json_object_update(key, found);
+    return r;
 }
 
 int snapshot_key_read(const char *path, json_t **out, struct sw_err *err)

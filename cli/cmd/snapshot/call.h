@@ -20,7 +20,8 @@
 int snapshot_call(struct client *c, const char *operation, const json_t *body,
                   struct progress *progress, json_t **result, struct sw_err *err);
 
-/** snapshot_env_read() - add the variables of the env file @path ("-": standard input) to @key.
+/** snapshot_env_read() - add the variables of the env file @path ("-": standard input) to @key. A recovery
+ * key is also recognized if its lines were joined or wrapped.
  * Return: 0; SW_E_INVALID with file and line; -errno. */
 int snapshot_env_read(const char *path, json_t *key, struct sw_err *err);
 /** snapshot_key_read() - read and check a recovery key (common/backup/key.h).

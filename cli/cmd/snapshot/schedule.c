@@ -8,6 +8,7 @@
 #include "cli/cmd/common.h"
 #include "cli/cmd/key_file.h"
 #include "cli/cmd/snapshot/call.h"
+#include "common/backup/advice.h"
 #include "common/backup/key.h"
 #include "common/base/base64.h"
 #include "common/base/text.h"
@@ -177,6 +178,19 @@ static int build_request(const struct args *args, json_t *body, struct sw_err *e
     return 0;
 }
 
+/* These come before the request, because they may explain its failure. */
+static void print_advice(const struct args *args, const json_t *variables)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs advice = { 0 };
+
+    backup_advice(variables, &advice);
+    if (strncmp(key_path(args), "s3.", strlen("s3.")) == 0 && strchr(key_path(args), '=') != NULL)
+        sw_strs_add(&advice, "-o names the file for the recovery key, not an option of restic; for "
+                             "s3.bucket-lookup, set " BACKUP_KEY_BUCKET_LOOKUP " in --env-file");
+    for (size_t i = 0; i < advice.n; i++)
+        print_field(stderr, "Warning:", advice.v[i]);
+}
+
 /* Only the key goes to standard output, so that it can be redirected to a file. */
 static int update(struct cli *cli, struct client *c, const struct args *args, json_t *body,
                   struct sw_err *err)
@@ -187,6 +201,7 @@ static int update(struct cli *cli, struct client *c, const struct args *args, js
     const json_t *warning;
     size_t i;
 
+    print_advice(args, js_get(body, "Variables"));
     if (key_file_open(&out, key_path(args), err) < 0 || cli_get(cli, "/info", &info, err) < 0)
         return err->code;
     js_set_str(body, "NodeID", js_str(info, "Swarm.NodeID"));

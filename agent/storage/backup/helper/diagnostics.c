@@ -55,11 +55,12 @@ static size_t secret_len(const json_t *key, const char *line, const char *s)
 {
     static const char *const secrets[] = { BACKUP_KEY_PASSWORD, BACKUP_KEY_REST_PASSWORD,
                                            "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN" };
-    const char *at =
-        s - line >= 3 && memcmp(s - 3, "://", 3) == 0 ? memrchr(s, '@', strcspn(s, "\"")) : NULL;
+    const size_t userinfo = s - line >= 3 && memcmp(s - 3, "://", 3) == 0
+                                ? backup_url_userinfo_len(s, strcspn(s, "\""))
+                                : 0;
 
-    if (at != NULL)
-        return (size_t)(at - s);
+    if (userinfo > 1)
+        return userinfo - 1;
     for (size_t i = 0; i < SW_ARRAY_LEN(secrets); i++) {
         const char *value = sw_json_text(key, secrets[i]);
 

@@ -185,7 +185,7 @@ static char *repository_variable(const json_t *key)
     struct sw_buf out = SW_BUF_INIT;
 
     sw_buf_puts(&out, BACKUP_KEY_REPOSITORY "=");
-    if (*user != '\0' && slashes != NULL && strchr(rest, '@') == NULL) {
+    if (*user != '\0' && slashes != NULL && !backup_key_has_userinfo(key)) {
         sw_buf_add(&out, rest, (size_t)(slashes + 2 - rest));
         add_percent_encoded(&out, user);
         sw_buf_putc(&out, ':');
@@ -268,6 +268,9 @@ int jail_exec(const struct operation *op, const char *const *args, pid_t parent,
     sw_strs_add(&argv, "--cleanup-cache");
     if (*sw_json_text(op->key, BACKUP_KEY_CA_CERT) != '\0')
         sw_strs_add(&argv, "--cacert=/etc/cacert.pem");
+    if (*sw_json_text(op->key, BACKUP_KEY_BUCKET_LOOKUP) != '\0')
+        sw_strs_take(&argv, sw_asprintf("--option=s3.bucket-lookup=%s",
+                                        sw_json_text(op->key, BACKUP_KEY_BUCKET_LOOKUP)));
     for (; *args != NULL; args++)
         sw_strs_add(&argv, *args);
     build_environment(op->key, memory_bytes, &env);

@@ -1,1 +1,2 @@
 swarm_test(test_backup_formats SOURCES test_backup_formats.c USES swarm_snapshot agent_snapshot_helper cli_yaml)
+swarm_test(test_backup_key SOURCES test_backup_key.c USES swarm_snapshot)
