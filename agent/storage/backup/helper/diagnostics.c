@@ -7,10 +7,88 @@
 #include "common/backup/key.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/base/map.h"
 #include "common/json/member.h"
 #include "common/rules/shown_text.h"
 
-#define FATAL "Fatal: "
+#define FATAL    "Fatal: "
+#define RETRYING " returned error, retrying after"
+/* Object stores fail single requests all the time. The fourth failure comes after 2 to 7 seconds. */
+#define FAILURES_MIN 4
+
+#define ANY_OF(...) ((const char *const[]){ __VA_ARGS__, NULL })
+
+static bool begins_with(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+static bool contains(const char *text, const char *const *phrases)
+{
+    while (*phrases != NULL && strcasestr(text, *phrases) == NULL)
+        phrases++;
+    return *phrases != NULL;
+}
+
+static bool says_full(const char *text)
+{
+    return (begins_with(text, "Save(") || begins_with(text, FATAL)) &&
+           contains(text, ANY_OF("no space left", "quota exceeded", "507 Insufficient Storage",
+                                 "minimum free drive threshold", "cap exceeded"));
+}
+
+/* An append-only server does delete locks. */
+static bool says_append_only(const char *text)
+{
+    return begins_with(text, "Remove(") && !begins_with(text, "Remove(<lock/") &&
+           contains(text, ANY_OF("403 Forbidden", "Access Denied"));
+}
+
+/* Only a missing pack counts. Without its configuration, the repository may just not be mounted. */
+static bool says_damaged(const char *text)
+{
+    return contains(text, ANY_OF("ciphertext verification failed", "returned invalid hash",
+                                 "wrong length returned", "invalid data returned",
+                                 "wrong data returned", "not found in repository",
+                                 "not found in index", "not found in the index")) ||
+           (strstr(text, "(<data/") != NULL &&
+            contains(text, ANY_OF("does not exist", "no such file", "file is too short")));
+}
+
+/* @len: of the request's description at @text, such as "Load(<data/0123456789>, 0, 0)". */
+static unsigned count_failure(struct diagnostics *d, const char *text, size_t len)
+{
+    const uint64_t hash = sw_hash_bytes(text, len);
+
+    for (size_t i = 0; i < SW_MIN(d->n_failed, DIAGNOSTICS_REQUESTS); i++) {
+        if (d->failed[i].hash == hash)
+            return ++d->failed[i].failures;
+    }
+    d->failed[d->n_failed++ % DIAGNOSTICS_REQUESTS] = (struct diagnostics_request){ hash, 1 };
+    return 1;
+}
+
+/* Return: true if @text is the cause of the failure. */
+static bool classify(struct diagnostics *d, const char *text)
+{
+    const char *retrying = strstr(text, RETRYING);
+
+    if (retrying != NULL && count_failure(d, text, (size_t)(retrying - text)) >= FAILURES_MIN)
+        d->retrying = true;
+    if (d->permanent)
+        return false;
+    if (strstr(text, "already locked") != NULL)
+        d->code = -EBUSY;
+    if (strstr(text, "wrong password") != NULL)
+        d->code = SW_E_PERMISSION;
+    if (d->code == 0 && says_damaged(text))
+        d->code = SW_E_CORRUPT;
+    if (says_full(text) || says_append_only(text)) {
+        d->code = says_full(text) ? -ENOSPC : SW_E_FORBIDDEN;
+        d->permanent = true;
+    }
+    return d->permanent;
+}
 
 static void end_line(struct diagnostics *d)
 {
@@ -21,15 +99,12 @@ static void end_line(struct diagnostics *d)
     d->len = 0;
     if (text == NULL)
         text = d->line;
-    if (strstr(text, "already locked") != NULL)
-        d->code = -EBUSY;
-    if (strstr(text, "wrong password") != NULL)
-        d->code = SW_E_PERMISSION;
+    if (classify(d, text))
+        d->first[0] = '\0';
     d->unauthorized |= strstr(text, "401 Unauthorized") != NULL;
     d->incomplete |=
         strstr(text, "could not load snapshot") != NULL || strstr(text, "Ignoring \"") != NULL;
-    d->retrying |= strstr(text, "retrying after") != NULL;
-    if (strstr(text, "operation successful after") != NULL) {
+    if (strstr(text, "operation successful after") != NULL && !d->permanent) {
         d->retrying = false;
         d->first[0] = '\0';
     } else if (strncmp(text, FATAL, strlen(FATAL)) == 0) {

@@ -7,17 +7,27 @@
 
 #include <jansson.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "common/base/err.h"
 
 #define DIAGNOSTICS_LINE_MAX 2048
+#define DIAGNOSTICS_REQUESTS 32 /* more than restic has in progress at one time */
+
+struct diagnostics_request {
+    uint64_t hash; /* of its description */
+    unsigned failures;
+};
 
 struct diagnostics {                 /* initialize with zeros */
     char line[DIAGNOSTICS_LINE_MAX]; /* incomplete */
     size_t len;
     char first[DIAGNOSTICS_LINE_MAX]; /* often the cause, such as a message of ssh */
     char fatal[DIAGNOSTICS_LINE_MAX];
-    bool retrying;     /* a request has failed and is repeated; the owner may reset it */
+    struct diagnostics_request failed[DIAGNOSTICS_REQUESTS]; /* the latest that have failed */
+    size_t n_failed;
+    bool retrying;     /* one request keeps failing; the owner may reset it */
+    bool permanent;    /* a request has failed for a reason that repeating it does not change */
     bool incomplete;   /* a snapshot was skipped */
     bool unauthorized; /* the server responded with status 401 */
     int code;
@@ -26,7 +36,9 @@ struct diagnostics {                 /* initialize with zeros */
 /** diagnostics_add() - consume @len bytes of output. */
 void diagnostics_add(struct diagnostics *d, const char *data, size_t len);
 /** diagnostics_error() - fill @err with @summary and what restic said, without the secrets of @key.
- * Return: -EBUSY if the repository is locked; SW_E_PERMISSION for a wrong password; otherwise -EIO. */
+ * Return: -EBUSY if the repository is locked; SW_E_PERMISSION for a wrong password; -ENOSPC if the
+ * repository is full; SW_E_FORBIDDEN if the server refuses to delete; SW_E_CORRUPT if data is damaged
+ * or missing; otherwise -EIO, which says nothing about the data. */
 int diagnostics_error(struct diagnostics *d, const json_t *key, const char *summary,
                       struct sw_err *err);
 

@@ -8,6 +8,7 @@
 #include "common/backup/manifest.h"
 #include "common/backup/request.h"
 #include "common/base/alloc.h"
+#include "common/base/buf.h"
 #include "common/base/err.h"
 #include "common/crypto/token.h"
 
@@ -17,14 +18,15 @@ struct operation { /* all borrowed */
     const Swarm__V1__BackupRequest *request;
     const json_t *key; /* checked; see common/backup/key.h */
     const char *api_socket;
-    const char *work_dir; /* accessible only to root */
-    const char *restic;   /* absolute path */
-    int64_t timeout_ns;   /* how long restic may make no progress */
-    bool writes;          /* to the repository */
-    bool bypass_cache;    /* read everything from the repository */
-    bool strict;          /* fail if restic skips a snapshot that it cannot load */
-    int output_fd;        /* a socket to swarmd, which closes it to cancel the operation */
-    int64_t output_ns;    /* monotonic time of the last line */
+    const char *work_dir;    /* accessible only to root */
+    const char *restic;      /* absolute path */
+    int64_t timeout_ns;      /* how long restic may make no progress */
+    bool writes;             /* to the repository */
+    bool bypass_cache;       /* read everything from the repository */
+    bool strict;             /* fail if restic skips a snapshot that it cannot load */
+    struct sw_buf *messages; /* gets what restic writes to standard error; may be NULL */
+    int output_fd;           /* a socket to swarmd, which closes it to cancel the operation */
+    int64_t output_ns;       /* monotonic time of the last line */
 };
 
 /* Return: 0 with @result set (returned; NULL counts as JSON null); < 0. */

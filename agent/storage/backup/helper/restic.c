@@ -164,6 +164,8 @@ static bool read_diagnostics(struct restic *r)
         diagnostics_add(&r->diagnostics, data, (size_t)n);
     else if (n == 0)
         sw_close_ptr(&r->stdio[STDERR_FILENO]);
+    if (n > 0 && r->op->messages != NULL && r->op->messages->len < OUTPUT_MAX_BYTES)
+        sw_buf_add(r->op->messages, data, (size_t)n);
     /* restic 0.14 does not report that a retry has succeeded. It just stops reporting failures. */
     if (r->diagnostics.retrying)
         r->retrying_until_ns = sw_mono_ns() + r->op->timeout_ns / 2;
@@ -197,7 +199,7 @@ static struct activity measure(pid_t pid)
 }
 
 /* A fixed deadline would not suit both a prune of terabytes and a server that has stopped responding.
- * @last: when restic last made progress. Repeating a request is no progress. */
+ * @last: when restic last made progress. Repeating one request again and again is none. */
 static int check_progress(struct restic *r, struct activity *last, struct sw_err *err)
 {
     struct activity now = measure(r->pid);
@@ -224,6 +226,8 @@ static int wait_for(struct restic *r, int fd, short events, struct sw_err *err)
         (void)poll(fds, 2, OPERATION_TICK_MS);
         if (fds[1].revents != 0)
             (void)read_diagnostics(r);
+        if (r->diagnostics.permanent)
+            return fail(r, "failed", err);
         if (fds[0].revents != 0)
             return operation_tick(r->op, err);
     } while (operation_tick(r->op, err) == 0 && check_progress(r, &last, err) == 0);
@@ -278,7 +282,7 @@ int restic_finish(struct restic *r, struct sw_buf *output, struct sw_err *err)
         continue;
     /* "snapshots" only warns of a snapshot that it cannot load. If that is a manifest, its data
      * would seem to be unused. */
-    return status == 0 && !(r->op->strict && r->diagnostics.incomplete)
+    return status == 0 && !r->diagnostics.permanent && !(r->op->strict && r->diagnostics.incomplete)
                ? 0
                : fail(r, WIFSIGNALED(status) ? "was killed" : "failed", err);
 }
