@@ -26,6 +26,7 @@ static const struct codec_field entry_fields[] = {
     F(E, fingerprint, "Fingerprint", CODEC_STRING),
     F(E, copy_id, "CopyID", CODEC_STRING),
     F(E, copy_state, "CopyState", CODEC_STRING),
+    F(E, copy_origin, "CopyOrigin", CODEC_STRING),
     F(E, cause, "Cause", CODEC_STRING),
     F(E, reason, "Reason", CODEC_STRING),
     F(E, digest, "Digest", CODEC_STRING),
@@ -96,7 +97,10 @@ static const struct codec_field manifest_fields[] = {
     F_LIST_ALWAYS(excluded, "Excluded", CODEC_MSGS, &manifest_entry_codec, 0),
     F_LIST_ALWAYS(warnings, "Warnings", CODEC_STRINGS, NULL, 0),
     F_CUSTOM("Nodes", read_nodes, write_nodes),
+    F(M, restored_from, "RestoredFrom", CODEC_STRING),
     F(M, id, "ID", CODEC_STRING),
+    F_LIST(M, doubts, "Doubts", CODEC_STRINGS),
+    F_LIST(M, notes, "Notes", CODEC_STRINGS),
 };
 const struct codec manifest_codec =
     CODEC("Manifest", swarm__v1__manifest__descriptor, manifest_fields);
