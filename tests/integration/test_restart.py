@@ -179,6 +179,23 @@ def test_a_network_unknown_after_a_restart_is_made_anew(lab, reached):
     assert [t["ID"] for t in lab.running("reached")] == [reached["ID"]], "it was replaced"
 
 
+def test_rules_of_an_unencrypted_network_unknown_after_a_restart_are_removed(lab):
+    def has_rules():
+        return "swarm_vxlan" in lab.run("exec", 1, "nft", "list", "tables")
+
+    lab.api("POST", "/networks/create", {"Name": "plain", "Driver": "overlay", "Options": {"encrypted": "false"}})
+    lab.create("plain", networks=["plain"])
+    lab.wait_running("plain", 1)
+    rules = lab.run("exec", 1, "nft", "list", "table", "inet", "swarm_vxlan")
+    lab.api("DELETE", "/services/plain")
+    wait_for("its removal", lambda: lab.api("DELETE", "/networks/plain") is not None)
+    wait_for("no rules", lambda: not has_rules())
+    lab.run("kill", 1, "swarmd")
+    lab.run("exec", 1, "nft", rules)  # as if it had died before it removed them
+    lab.run("start", 1)
+    wait_for("no rules after the restart", lambda: not has_rules(), 20)
+
+
 def test_a_task_whose_network_is_lost_is_replaced(lab, reached):
     lab.run("kill", 1, "swarmd")
     network_of(reached, "ip", "link", "del", "eth0")

@@ -210,6 +210,16 @@ int guard_apply(struct kern *k, const struct inside_delta *d, size_t n_d, struct
     return guard_rebuild(k, sw_buf_str(&base), list, n, err);
 }
 
+int guard_sweep(struct kern *k, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+
+    if (k->guard != NULL || k->failclosed.vxlan_port != 0)
+        return 0;
+    rules_guard(&b, 0, NULL, 0);
+    return kern_nft(k, k->nft, &b, err);
+}
+
 void guard_fini(struct kern *k)
 {
     guard_clear_peers(k);

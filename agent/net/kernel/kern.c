@@ -629,6 +629,8 @@ int kern_sweep(struct kern *k, bool networks, struct sw_err *err)
 
     if (r == 0 && k->overlay >= 0)
         r = sweep_ns(k, &k->over, true, networks, err);
+    if (r == 0 && networks)
+        r = guard_sweep(k, err);
     if (r == 0 && networks && k->mesh == NULL)
         r = kern_routing_check(k, err);
     return r < 0 ? sw_err_wrap(err, "remove left-over links") : 0;

@@ -117,6 +117,9 @@ uint16_t vip_zone(const struct kern_net *n);
  * changes @d already; kern_net.t does not. After a failure the caller must not bring up an
  * unencrypted network. */
 int guard_apply(struct kern *k, const struct inside_delta *d, size_t n, struct sw_err *err);
+/** guard_sweep() - remove a table that an earlier swarmd has left, unless a network needs it. Call it
+ * when the VXLAN devices of unknown networks are gone. */
+int guard_sweep(struct kern *k, struct sw_err *err);
 void guard_fini(struct kern *k);   /* leaves the rules in place */
 void guard_forget(struct kern *k); /* call when its table was removed */
 
