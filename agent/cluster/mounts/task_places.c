@@ -9,6 +9,7 @@
 #include "agent/cluster/worker/worker.h"
 #include "agent/container/spec/anonymous.h"
 #include "agent/image/image.h"
+#include "agent/volume/local.h"
 #include "common/base/time.h"
 #include "common/rules/service/container_path.h"
 #include "common/rules/service/volume.h"
@@ -159,6 +160,21 @@ static bool has_mount_at(const Swarm__V1__ContainerSpec *c, const char *target)
     return false;
 }
 
+/* A mount that only names a volume gets the options with which that was created on this node.
+ * Return: borrowed; NULL unless @m is bound to a path of the host. */
+static const char *host_path_of(const struct visit *v, const Swarm__V1__Mount *m)
+{
+    const struct local_volume *volume =
+        data_mount_kind(m) == DATA_MOUNT_NAMED ? local_volume_find(v->f->volumes, m->source) : NULL;
+    Swarm__V1__Mount effective = *m;
+
+    if (volume != NULL) {
+        effective.volume_driver_opts = volume->record->options;
+        effective.n_volume_driver_opts = volume->record->n_options;
+    }
+    return data_mount_host_path(&effective);
+}
+
 static void visit_mount(const struct visit *v, const Swarm__V1__Mount *m)
 {
     const enum data_mount_kind kind = data_mount_kind(m);
@@ -171,8 +187,8 @@ static void visit_mount(const struct visit *v, const Swarm__V1__Mount *m)
         kept_give_up(p, v->f->volumes);
     if (kind == DATA_MOUNT_ANONYMOUS)
         visit_anonymous(v, m->target, false);
-    else if (data_mount_host_path(m) != NULL)
-        visit_host_path(v, m, data_mount_host_path(m));
+    else if (host_path_of(v, m) != NULL)
+        visit_host_path(v, m, host_path_of(v, m));
 }
 
 static void visit_task(struct task_places *f, const struct worker_task *t, struct sw_err *keep)

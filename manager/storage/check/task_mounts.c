@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/macro.h"
 #include "manager/storage/check/parts.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/spec_compare.h"
@@ -64,13 +65,78 @@ static void check_anonymous(const struct data_change *c, const struct view_node 
                            m->target));
 }
 
+static bool only_names(const Swarm__V1__ServiceSpec *spec, const char *volume)
+{
+    const Swarm__V1__ContainerSpec *c = spec->task->container;
+
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        if (data_mount_kind(c->mounts[i]) == DATA_MOUNT_NAMED && !c->mounts[i]->read_only &&
+            strcmp(c->mounts[i]->source, volume) == 0 &&
+            folder_mount_use(spec->annotations, c->mounts[i]) == SW_MOUNT_DATA)
+            return true;
+    }
+    return false;
+}
+
+static bool asks_to_wait(const Swarm__V1__ServiceSpec *spec)
+{
+    const char *label = view_label(spec->annotations, SW_LABEL_LOST_VOLUME);
+
+    return label != NULL && sw_lost_volume_ns(label) != 0;
+}
+
+static void warn_of_own_options(const struct data_change *c, const struct view_node *node,
+                                const char *volume, struct data_answer *a)
+{
+    if (volume_policy_follows(c->next) && allows_other_node(c, node))
+        (void)check_warn(
+            a,
+            sw_asprintf(
+                "volume %s on %s has driver options that service %s lacks, so " SW_LABEL_LOST_VOLUME
+                " does not cover it, and tasks may start without its data on other nodes. "
+                "If it is bound to a folder, give the mount the same options and set that label; "
+                "if all nodes see "
+                "the same files, declare the mount shared",
+                volume, volume_node_name(node), c->next->annotations->name));
+}
+
+/* The leader learns that a node's volume has options, but not which. The first node is enough. */
+static void check_label_covers_volumes(const struct data_change *c, struct data_answer *a)
+{
+    const Swarm__V1__ServiceSpec *was = c->service != NULL ? c->service->s->spec : NULL;
+    const Swarm__V1__ContainerSpec *spec = c->next->task->container;
+
+    for (size_t i = 0; asks_to_wait(c->next) && i < SW_MIN(spec->n_mounts, CHECK_MOUNTS_MAX); i++) {
+        const char *name = spec->mounts[i]->source;
+
+        if (!only_names(c->next, name) ||
+            (was != NULL && asks_to_wait(was) && only_names(was, name)))
+            continue;
+        sw_list_each(l, view_list(c->view, VIEW_NODE))
+        {
+            const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
+            const Swarm__V1__NodeVolume *there = local_volume_on(node, name);
+
+            if (there != NULL && there->mounted) {
+                warn_of_own_options(c, node, name, a);
+                break;
+            }
+        }
+    }
+}
+
 static void check_path(const struct data_change *c, const struct view_node *node,
                        const Swarm__V1__NodeMount *m, struct data_answer *a)
 {
     const Swarm__V1__ServiceSpec *was = c->service->s->spec;
     const char *name = volume_node_name(node);
 
-    if (c->next == NULL || m->ended || !mounts_path(was, m->host_path))
+    if (c->next == NULL || m->ended)
+        return;
+    if (!m->remote && only_names(c->next, m->volume) &&
+        (!spec_same_tasks(was, c->next) || a->evicts))
+        warn_of_own_options(c, node, m->volume, a);
+    if (!mounts_path(was, m->host_path))
         return;
     if (!mounts_path(c->next, m->host_path))
         (void)check_warn(a, sw_asprintf("service %s no longer mounts %s, whose data stays on %s",
@@ -143,6 +209,7 @@ void check_task_mounts(const struct data_change *c, struct data_answer *a)
 {
     const struct view_service *s;
 
+    check_label_covers_volumes(c, a);
     if (c->service != NULL) {
         check_tasks(c, c->service, a);
         return;
@@ -193,7 +260,7 @@ void check_node_mounts(const struct data_change *c, struct data_answer *a)
 
         if (s == NULL || m->content != SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA || m->remote ||
             m->ended || !volume_policy_follows(spec) || is_declared(spec, m) ||
-            (is_path && folder_any(spec, spec->task)) ||
+            (is_path && folder_any(spec, spec->task) && !only_names(spec, m->volume)) ||
             (c->next_node != NULL && !is_evicted(c, spec)))
             continue;
         (void)check_warn(
