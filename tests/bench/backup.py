@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A backup and a restore of a worker's volume, beside restic on the same directory; and how long a service pauses."""
+"""Backups and restores with a slow server, beside restic on the same directory; and how long a service pauses."""
 import contextlib
+import itertools
 import json
 import os
 import pathlib
@@ -19,12 +20,17 @@ from helpers.cli import swarm
 from helpers.lab import UnixHTTP, wait_for
 from move import MIB, large_files
 
-LARGE_MIB = int(os.environ.get("BACKUP_LARGE_MIB", "2048"))
+LARGE_MIB = int(os.environ.get("BACKUP_LARGE_MIB", "1024"))
 SMALL_FILES = int(os.environ.get("BACKUP_SMALL_FILES", "20000"))
+VOLUMES = int(os.environ.get("BACKUP_VOLUMES", "40"))
+LATENCY_MS = int(os.environ.get("BACKUP_LATENCY_MS", "50"))
+PLACES = os.environ.get("BACKUP_PLACES", "manager worker").split()
 PAUSE_MIB = int(os.environ.get("BACKUP_PAUSE_MIB", "5120"))
 ROUNDS = int(os.environ.get("BACKUP_ROUNDS", "3"))
 IDLE_SECONDS = int(os.environ.get("BACKUP_IDLE_SECONDS", "30"))
 MANAGERS, WORKER = (1, 2, 3), 4
+NODE_OF = {"manager": 2, "worker": WORKER}  # neither is the leader
+PORTS = itertools.count(8000)  # one for each repository
 QUIET_SECONDS = 62  # until a file that is open for writing can count as unchanged
 
 # Like a database, it keeps its tables open and appends to a log. While /data/busy exists, it also writes to each table.
@@ -53,13 +59,10 @@ class Cluster(Swarm):
     def elections(self) -> int:
         return sum(self.log(node).count("raft leadership gained") for node in MANAGERS)
 
-    def worker_sent_bytes(self) -> int:
-        lines = (self.proc("swarmd", WORKER) / "net/dev").read_text().splitlines()[2:]
-        return sum(int(line.split()[9]) for line in lines if line.split()[0] != "lo:")
-
     def settle(self) -> None:
-        state = pathlib.Path(self.api("GET", "/info", node=WORKER)["DockerRootDir"])
-        wait_for("deletions", lambda: not [*state.glob("volumes/.new-*"), *state.glob("volumes/.gone-*")], 300)
+        states = [pathlib.Path(self.api("GET", "/info", node=node)["DockerRootDir"]) for node in NODE_OF.values()]
+        wait_for("deletions", lambda: not [path for state in states for kind in ("new", "gone")
+                                           for path in state.glob(f"volumes/.{kind}-*")], 300)
         os.sync()
 
     def timed(self, action: Callable[[], object]) -> float:
@@ -87,7 +90,7 @@ def repeating(action: Callable[[], object], seconds: float) -> Iterator[None]:
 
 @contextlib.contextmanager
 def peak_memory(lab: Cluster, name: str) -> Iterator[None]:
-    """The anonymous memory of the three daemons that the data passes, added up."""
+    """The anonymous memory of the three daemons that a stream passes, added up."""
     daemons = [lab.proc("swarmd", WORKER), lab.proc("swarm-manager", 1), lab.proc("swarmd", 1)]
     samples: list[int] = []
 
@@ -116,49 +119,85 @@ def small_files(folder: pathlib.Path) -> None:
         path.write_text(source.randbytes(source.randrange(4096)).hex())
 
 
-def with_restic(lab: Cluster, files: pathlib.Path, work: str) -> dict[str, float]:
-    def restic(*args: str) -> None:
-        subprocess.run(["restic", "--quiet", "--repo", f"{work}/direct", "--cache-dir", f"{work}/cache", *args],
-                       env={"PATH": os.environ["PATH"], "RESTIC_PASSWORD": "benchmark"}, check=True, timeout=1800,
-                       stdout=subprocess.DEVNULL)
+def change_one_percent(folder: pathlib.Path) -> None:
+    """Rewrites every hundredth of the small files."""
+    for path in folder.glob("*/*00"):
+        path.write_text(os.urandom(path.stat().st_size // 2).hex())
 
-    def restore() -> None:
+
+@contextlib.contextmanager
+def new_server(lab: Cluster, port: int) -> Iterator[snapshots.RestServer]:
+    with tempfile.TemporaryDirectory(dir="/var/tmp") as folder, \
+            snapshots.RestServer(lab, folder, port, latency=LATENCY_MS / 1000, fail_every=0) as server:
+        yield server
+
+
+def one_round(lab: Cluster, node: int, name: str, files: pathlib.Path, work: str) -> dict[str, tuple[float, float]]:
+    """Returns our result and restic's for each step."""
+    def restic(*args: str) -> None:
+        subprocess.run(["nsenter", f"--net=/run/netns/swl-{lab.name}-client", "restic", "--quiet", "--repo", theirs.url,
+                        "--cache-dir", f"{work}/cache", *args], stdout=subprocess.DEVNULL, check=True, timeout=1800,
+                       env={"PATH": os.environ["PATH"], "RESTIC_PASSWORD": "benchmark"})
+
+    def restic_restore() -> None:
         restic("restore", "latest", "--target", f"{work}/restored")
         subprocess.run(["sync", "-f", work], check=True, timeout=900)
 
-    restic("init")
-    return {"first": lab.timed(lambda: restic("backup", str(files))),
-            "unchanged": lab.timed(lambda: restic("backup", str(files))), "restore": lab.timed(restore)}
+    def both_save() -> tuple[float, float]:
+        return (lab.timed(lambda: swarm(lab, "snapshot", "create", timeout=1800)),
+                lab.timed(lambda: restic("backup", str(files))))
 
-
-def with_swarm(lab: Cluster, name: str, work: str) -> dict[str, float]:
-    def run(*args: str) -> None:
-        swarm(lab, *args, timeout=1800)
-
-    run("snapshot", "schedule", "--cron", snapshots.NEVER, f"{work}/repository")
-    results = {"first": lab.timed(lambda: run("snapshot", "create"))}
-    sent = lab.worker_sent_bytes()
-    results["unchanged"] = lab.timed(lambda: run("snapshot", "create"))
-    results["sent"] = lab.worker_sent_bytes() - sent
-    results["restore"] = lab.timed(lambda: run("volume", "restore", "--name", "restored", name))
-    lab.api("DELETE", "/volumes/restored", node=WORKER)
+    with new_server(lab, next(PORTS)) as ours, new_server(lab, next(PORTS)) as theirs:
+        restic("init")
+        swarm(lab, "snapshot", "schedule", "--cron", snapshots.NEVER, ours.url)
+        results = {"first": both_save(), "unchanged": both_save()}
+        if (files / "0").is_dir():
+            change_one_percent(files)
+            ours.received_bytes = theirs.received_bytes = 0
+            results["changed"] = both_save()
+            results["sent_changed"] = ours.received_bytes, theirs.received_bytes
+        results["restore"] = (lab.timed(lambda: swarm(lab, "volume", "restore", "--name", "restored", name, timeout=1800)),
+                              lab.timed(restic_restore))
+    lab.api("DELETE", "/volumes/restored", node=node)
     return results
 
 
-def compare(lab: Cluster, name: str, fill: Callable[[pathlib.Path], None]) -> None:
-    files = snapshots.make_volume(lab, WORKER, name)
+def compare(lab: Cluster, place: str, case: str, fill: Callable[[pathlib.Path], None]) -> None:
+    name, node = f"{case}_{place}", NODE_OF[place]
+    files = snapshots.make_volume(lab, node, name)
     fill(files)
-    ours, theirs = [], []
-    with peak_memory(lab, name):
+    rounds = []
+    with peak_memory(lab, name) if node == WORKER else contextlib.nullcontext():
         for _ in range(ROUNDS):
             with tempfile.TemporaryDirectory(dir="/var/tmp") as work:
-                theirs.append(with_restic(lab, files, work))
-                ours.append(with_swarm(lab, name, work))
-    for step in theirs[0]:
-        emit("backup", f"{step}_{name}", statistics.median(r[step] for r in ours), "s", "restic",
-             statistics.median(r[step] for r in theirs))
-    emit("backup", f"sent_unchanged_{name}", max(r["sent"] for r in ours), "B")
-    lab.api("DELETE", f"/volumes/{name}", node=WORKER)
+                rounds.append(one_round(lab, node, name, files, work))
+    for step in rounds[0]:
+        ours, theirs = (statistics.median(r[step][side] for r in rounds) for side in (0, 1))
+        emit("backup", f"{step}_{name}", ours, "B" if step.startswith("sent") else "s", "restic", theirs)
+    lab.api("DELETE", f"/volumes/{name}", node=node)
+
+
+def first_backup_of_volumes(lab: Cluster, node: int, count: int) -> float:
+    for number in range(count):
+        (snapshots.make_volume(lab, node, f"small{number}") / "data").write_bytes(os.urandom(65536))
+    times = []
+    for _ in range(ROUNDS):
+        with new_server(lab, next(PORTS)) as server:
+            swarm(lab, "snapshot", "schedule", "--cron", snapshots.NEVER, server.url)
+            times.append(lab.timed(lambda: swarm(lab, "snapshot", "create", timeout=1800)))
+    for number in range(count):
+        lab.api("DELETE", f"/volumes/small{number}", node=node)
+    return statistics.median(times)
+
+
+def compare_all(lab: Cluster, place: str) -> None:
+    if LARGE_MIB:
+        compare(lab, place, f"{LARGE_MIB}_mib", lambda folder: unique_data(folder, LARGE_MIB))
+    if SMALL_FILES:
+        compare(lab, place, f"{SMALL_FILES}_files", small_files)
+    if VOLUMES:
+        many, one = (first_backup_of_volumes(lab, NODE_OF[place], count) for count in (VOLUMES, 1))
+        emit("backup", f"first_{VOLUMES}_volumes_{place}", many, "s", "one volume", one)
 
 
 def idle_percent(lab: Cluster) -> float:
@@ -218,10 +257,8 @@ def bench_backup() -> bool:
         large_files(database, PAUSE_MIB)
         idle = idle_percent(lab) if IDLE_SECONDS else 0
         elections = lab.elections()
-        for mib in (LARGE_MIB // 32, LARGE_MIB) if LARGE_MIB else ():
-            compare(lab, f"{mib}_mib", lambda folder: unique_data(folder, mib))
-        if SMALL_FILES:
-            compare(lab, f"{SMALL_FILES}_files", small_files)
+        for place in PLACES:
+            compare_all(lab, place)
         if IDLE_SECONDS:
             emit("backup", "idle_worker", idle_percent(lab), "%", "without a schedule", idle)
         if PAUSE_MIB:

@@ -10,6 +10,7 @@ import os
 import subprocess
 import tarfile
 import threading
+import time
 from pathlib import Path
 
 from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
@@ -99,7 +100,9 @@ class RestHandler(http.server.BaseHTTPRequestHandler):
         body = self.rfile.read(length)
         kind, _, name = self.path.split("?")[0][1:].partition("/")
         path = self.server.directory / kind / (name[:2] if kind == "data" else "") / name
-        if self.server.authorization and self.headers.get("Authorization") != self.server.authorization:
+        if self.server.delay_and_count(len(body)):
+            self.respond(503)
+        elif self.server.authorization and self.headers.get("Authorization") != self.server.authorization:
             self.respond(401)
         elif failure := self.server.intercept(self.command, kind, body):
             self.respond(failure)
@@ -118,7 +121,9 @@ class RestHandler(http.server.BaseHTTPRequestHandler):
             self.respond(200)
         else:
             first, last = self.headers.get("Range", "bytes=0-")[len("bytes="):].split("-")
-            self.respond(206 if last else 200, path.read_bytes()[int(first):int(last) + 1 if last else None])
+            with open(path, "rb") as f:
+                f.seek(int(first))
+                self.respond(206 if last else 200, f.read(int(last) + 1 - int(first) if last else -1))
 
     do_GET = do_HEAD = do_POST = do_DELETE = serve
 
@@ -138,13 +143,25 @@ class RestHandler(http.server.BaseHTTPRequestHandler):
 
 
 class RestServer(contextlib.AbstractContextManager):
-    """Listens on the lab's client host. intercept(method, kind, body) may block, return a status or raise OSError."""
+    """Listens on the lab's client host. intercept(method, kind, body) may block, return a status or raise OSError.
 
-    def __init__(self, lab, directory, port=8000, login=None, tls=None):
+    Like a real object store, it responds after a latency in seconds, and fails every nth request with 503 (0: none)."""
+
+    def __init__(self, lab, directory, port=8000, login=None, tls=None, latency=0.005, fail_every=0):
         self.lab, self.directory, self.port, self.login, self.tls = lab, Path(directory), port, login, tls
         self.url = f"rest:{'https' if tls else 'http'}://{SERVER}:{port}/"
         self.intercept = self.http = None
+        self.latency, self.fail_every = latency, fail_every
+        self.requests, self.received_bytes, self.counting = 0, 0, threading.Lock()
         self.start()
+
+    def delay_and_count(self, length):
+        """Returns whether this request fails."""
+        time.sleep(self.latency)
+        with self.counting:
+            self.requests += 1
+            self.received_bytes += length
+            return self.fail_every and self.requests % self.fail_every == 0
 
     def start(self):
         with Netns(name=f"swl-{self.lab.name}-client"):
@@ -153,7 +170,7 @@ class RestServer(contextlib.AbstractContextManager):
         s.socket.listen(64)
         if self.tls:
             s.socket = self.tls.wrap_socket(s.socket, server_side=True)
-        s.directory = self.directory
+        s.directory, s.delay_and_count = self.directory, self.delay_and_count
         s.authorization = self.login and "Basic " + base64.b64encode(self.login.encode()).decode()
         s.intercept = lambda *request: self.intercept and self.intercept(*request)
         threading.Thread(target=s.serve_forever, args=(0.05,), daemon=True).start()
