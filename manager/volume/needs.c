@@ -75,6 +75,34 @@ static const struct view_service *first_user(const struct view *v, const Swarm__
     return NULL;
 }
 
+static bool declares_disposable(const struct view_service *s, uint64_t slot, const char *name)
+{
+    SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
+
+    local_volumes_of_slot(s->s->spec, s->o->id, slot, &volumes);
+    for (size_t i = 0; i < volumes.n_disposable; i++) {
+        if (strcmp(volumes.disposable[i], name) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* A volume that was renamed in a stack file by mistake has the data, however many deploys follow.
+ * Return: an existing service for which @copy is still recorded as current, or NULL. */
+static const struct view_service *former_writer(const struct view *v, const char *name,
+                                                const Swarm__V1__VolumeCopy *copy)
+{
+    for (size_t i = 0; copy->has_data && i < copy->n_users; i++) {
+        const Swarm__V1__VolumeUser *user = copy->users[i];
+        const struct view_service *s =
+            view_as_service(view_by_name(v, VIEW_SERVICE, user->service));
+
+        if (s != NULL && user->n_slots > 0 && !declares_disposable(s, user->slots[0], name))
+            return s;
+    }
+    return NULL;
+}
+
 static bool mounts(const struct view_service *s, const struct search *q)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs patterns = { 0 };
@@ -154,6 +182,8 @@ static Swarm__V1__VolumeNeed *judge(const struct volume_needs *x, const struct v
     if (copy != NULL)
         user = copy->n_users > 0 ? first_user(x->view, record, copy->users, copy->n_users)
                                  : first_user(x->view, record, copy->departed, copy->n_departed);
+    if (copy != NULL && s == NULL && user == NULL)
+        user = former_writer(x->view, own->name, copy);
     /* No pattern matches if a template computes with the slot number. */
     if (s == NULL && user == NULL)
         return NULL;
@@ -305,6 +335,21 @@ static void mark_holders(const struct volume_needs *x, const char *pattern)
     }
 }
 
+static void mark_written_copies(const struct volume_needs *x, const char *service)
+{
+    sw_list_each(l, view_list(x->view, VIEW_VOLUME))
+    {
+        const Swarm__V1__Volume *record = sw_list_entry(l, struct view_object, link)->msg;
+
+        for (size_t i = 0; i < record->n_copies; i++) {
+            for (size_t k = 0; k < record->copies[i]->n_users; k++) {
+                if (strcasecmp(record->copies[i]->users[k]->service, service) == 0)
+                    x->changed(x->arg, record->copies[i]->node);
+            }
+        }
+    }
+}
+
 static void note_service(struct volume_needs *x, const struct view_change *c)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs was = { 0 };
@@ -313,6 +358,8 @@ static void note_service(struct volume_needs *x, const struct view_change *c)
     const Swarm__V1__Service *after = c->after;
     bool same_policy;
 
+    if (after == NULL)
+        mark_written_copies(x, before->spec->annotations->name);
     volume_patterns_of(before, NULL, &was);
     volume_patterns_of(after, NULL, &is);
     same_policy = was.n > 0 && is.n > 0 &&

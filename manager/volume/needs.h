@@ -3,12 +3,13 @@
  *
  * A node reports the names of its volumes, and gets a verdict for each. A volume is needed if the current
  * or the previous specification of a service mounts that name, in any slot, unless the mount is declared
- * disposable. The exception is a copy that is outdated, or was never used or imported, while the service has
+ * disposable. So is a copy that an existing service has last written to, even if it no longer mounts it.
+ * The exception is a copy that is outdated, or was never used or imported, while the service has
  * its current copy on a node that is up.
  *
  * Nothing is stored: a node reports again in each session. The time for a change is proportional to the
  * volumes of the nodes that have one of its names. Only a new or removed name with a template for the slot or
- * the node is compared with all reported names. */
+ * the node is compared with all reported names, and the removal of a service with all records. */
 #ifndef SWARM_MANAGER_VOLUME_NEEDS_H
 #define SWARM_MANAGER_VOLUME_NEEDS_H
 

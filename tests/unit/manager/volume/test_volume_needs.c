@@ -157,6 +157,20 @@ static void volume_of_the_previous_specification_is_needed(void **state)
     assert_string_equal(needed(0), "second:db: third:db:");
 }
 
+static void written_volume_is_needed_as_long_as_its_service_exists(void **state)
+{
+    const uint64_t db = add(on_n2(build_service("db", 1)), "first");
+
+    (void)state;
+    run();
+    has(2, "first");
+    remount(db, "second");
+    remount(db, "third");
+    assert_string_equal(needed(2), "first:db:current");
+    model_delete(&m, db);
+    assert_string_equal(needed(2), "");
+}
+
 static void disposable_mount_is_released_and_a_shared_one_is_not(void **state)
 {
     Swarm__V1__Service *s = mounting(on_n2(build_service("db", 1)), "data");
@@ -281,6 +295,7 @@ int main(void)
         N(copy_is_needed_exactly_while_its_service_exists),
         N(jobs_and_global_services_need_their_volumes),
         N(slots_that_were_scaled_away_keep_their_volumes),
+        N(written_volume_is_needed_as_long_as_its_service_exists),
         N(volume_of_the_previous_specification_is_needed),
         N(disposable_mount_is_released_and_a_shared_one_is_not),
         N(diverged_copy_is_needed_until_another_one_is_chosen),
