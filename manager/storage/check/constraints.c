@@ -20,7 +20,12 @@
 #define WAITS                                                                                      \
     "its task waits until you change the constraints, or run \"swarm volume move\" or \"swarm "    \
     "volume use\""
-#define LEAVES "its task starts elsewhere without that data"
+#define WAITS_FOR_FOLDER                                                                           \
+    "its task waits until you change the constraints, or copy the folder and run \"swarm volume "  \
+    "use NODE//PATH\""
+#define LEAVES                                                                                     \
+    "its task starts elsewhere without that data. To return to it, undo this change and run "      \
+    "\"swarm volume use\"; \"swarm volume move\" takes a volume along"
 
 struct preview {
     const struct view *view;
@@ -84,16 +89,27 @@ static void warn_separate(struct preview *p, const char *volume, const char *oth
 
 /* ---- a slot that has a copy ------------------------------------------------------------------ */
 
-static bool can_return(const struct preview *p, const Swarm__V1__Volume *record)
+/* Return: the copy that the slot has left and that its constraints allow, or NULL. */
+static const Swarm__V1__VolumeCopy *earlier_copy(const struct preview *p,
+                                                 const Swarm__V1__Volume *record)
 {
     for (size_t i = 0; i < record->n_copies; i++) {
         const Swarm__V1__VolumeCopy *copy = record->copies[i];
 
         if (volume_users_have(copy->departed, copy->n_departed, p->slot) &&
             !volume_copy_is_unavailable(p->view, copy) && allows(p, view_node(p->view, copy->node)))
-            return true;
+            return copy;
     }
-    return false;
+    return NULL;
+}
+
+/* If a label or a role of the node has excluded it, that counts as a drain, and has had its own warning. */
+static bool is_being_drained(const struct preview *p, const Swarm__V1__Volume *record,
+                             const Swarm__V1__VolumeCopy *copy)
+{
+    return p->service != NULL &&
+           pb_equal(p->spec.task->placement, p->service->s->spec->task->placement) &&
+           volume_policy_drain_moves_copy(p->view, &p->spec, record, copy);
 }
 
 /* This and check_unbound() predict judge_excluded() of manager/volume/placement.c, which needs a stored task. */
@@ -101,16 +117,26 @@ static void check_bound(struct preview *p, const Swarm__V1__Volume *record,
                         const Swarm__V1__VolumeCopy *copy)
 {
     const struct view_node *node = view_node(p->view, copy->node);
+    const Swarm__V1__VolumeCopy *earlier = earlier_copy(p, record);
+    SW_CLEANUP(sw_free_ptr) char *choice = NULL;
     const char *result = LEAVES;
     int64_t wait_ns;
 
     if (node == NULL || allows(p, node) || (p->switched != NULL && p->switched->node == copy->node))
         return;
     wait_ns = volume_policy_wait_ns(p->view, &p->spec, record, copy);
-    if (wait_ns == SW_LOST_VOLUME_WAIT || (wait_ns != 0 && p->restored))
-        result = WAITS;
-    else if (can_return(p, record))
+    if (wait_ns == SW_LOST_VOLUME_WAIT || (wait_ns != 0 && p->restored)) {
+        result = folder_is_name(record->name) ? WAITS_FOR_FOLDER : WAITS;
+        if (earlier != NULL)
+            result = choice = sw_asprintf(
+                "its task waits until you choose a copy. The data that it had before is on %s: "
+                "\"swarm volume use %s/%s\" returns to that, without what it has written since",
+                earlier->hostname, earlier->hostname, record->name);
+    } else if (is_being_drained(p, record, copy)) {
+        return;
+    } else if (earlier != NULL) {
         result = "its task returns to its earlier copy, without what it has written since";
+    }
     warn_excluded(p, record->name, copy->hostname, result);
 }
 

@@ -338,6 +338,12 @@ static int refuse_existing(const struct view *v, const struct view_node *target,
         return sw_err_set(err, SW_E_CONFLICT,
                           "node %s already has a volume named %s, which is current for service %s",
                           hostname(target), name, copy->users[0]->service);
+    if (copy != NULL && copy->n_departed > 0)
+        return sw_err_set(
+            err, SW_E_CONFLICT,
+            "node %s already has a volume named %s, with data that the current copy lacks: "
+            "\"swarm volume use %s/%s\" returns to it. Remove it only if you do not need that data",
+            hostname(target), name, command_argument(target), name);
     return sw_err_set(err, SW_E_CONFLICT,
                       "node %s already has a volume named %s: if you do not need its data, run "
                       "\"swarm volume rm %s/%s\"",
