@@ -24,6 +24,7 @@
 #include "manager/api/volume/restore_routes.h"
 #include "manager/api/volume/volume_routes.h"
 #include "manager/status/why/why.h"
+#include "proto/pb.h"
 
 int api_new(struct api **out, const struct api_options *o, struct sw_err *err)
 {
@@ -283,14 +284,30 @@ void api_write_warn(struct api_write *w, json_t *warnings)
     json_decref(warnings);
 }
 
+void api_check_data(const struct api *a, struct data_change change, struct data_answer *out)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *completed = NULL;
+
+    change.view = a->view;
+    change.now_ns = sw_now_ns();
+    data_check(&change, out);
+    /* A specification that names its networks differs from the stored one even if it replaces no task.
+     * Completing it validates it a second time, so that is done only if the answer depends on it. */
+    if (out->warnings.n > 0 && change.service != NULL && change.next != NULL && !change.rollback)
+        completed = control_service_completed(a->control, change.service, change.next);
+    if (completed == NULL)
+        return;
+    change.next = completed;
+    data_answer_fini(out);
+    data_check(&change, out);
+}
+
 void api_write_check_data(struct api_write *w, struct data_change change)
 {
     SW_CLEANUP(data_answer_fini) struct data_answer answer = { 0 };
     SW_CLEANUP(sw_free_ptr) char *text = NULL;
 
-    change.view = w->a->view;
-    change.now_ns = sw_now_ns();
-    data_check(&change, &answer);
+    api_check_data(w->a, change, &answer);
     api_write_warn(w, api_warnings_json(&answer.warnings));
     if (answer.without_data != NULL) {
         text = sw_shown_copy(answer.without_data);

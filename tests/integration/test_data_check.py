@@ -92,3 +92,12 @@ def test_volume_that_was_bound_to_a_folder_beforehand_is_listed_and_warned_of(la
     assert "does not cover it" in swarm(lab, "service", "update", "--detach", "--env-add", "A=1", "bound").stderr
     assert not swarm(lab, "service", "update", "--detach", "--mount-add", "source=bound,target=/data,volume-opt=type=none,"
                      f"volume-opt=o=bind,volume-opt=device={tmp_path}", "bound").stderr
+
+
+def test_anonymous_volume_is_named_only_by_commands_that_end_its_task(lab, tmp_path):
+    file = stack_file(tmp_path, "app", ["/data"], ("sh", "-c", "echo row >/data/table; exec sleep 9999"), top={"x": {}})
+    swarm(lab, "stack", "deploy", "--detach", *file, "anon")
+    wait_for("the report", lambda: lab.api("GET", "/services/anon_app/preview-removal")["Warnings"])
+    assert "anonymous" not in swarm(lab, "stack", "diff", *file, "anon").output
+    assert "anonymous" not in swarm(lab, "stack", "deploy", "--detach", *file, "anon").output
+    assert "start without the data" in swarm(lab, "service", "restart", "--detach", "anon_app").stderr

@@ -140,16 +140,20 @@ static int act(struct cli *cli, const struct args *args, const char *verb, wait_
     for (size_t i = 0; i < args->pos.n; i++) {
         SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
         json_auto_t *before = NULL;
+        json_auto_t *answer = NULL;
+        struct client *c = NULL;
 
         url_path(&url, "/services/", args->pos.v[i], verb);
         if ((verdict_is_requested(args) &&
              cmd_get(cli, "/services/", args->pos.v[i], &before, &err) < 0) ||
-            cmd_post(cli, sw_buf_str(&url), NULL, &err) < 0) {
+            cli_client(cli, &c, &err) < 0 ||
+            client_call(c, "POST", sw_buf_str(&url), NULL, &answer, &err) < 0) {
             (void)service_explain_missing_route(cli, args->pos.v[i], verb + strlen("/"), &err);
             cli_report(cli, &err);
             status = 1;
             continue;
         }
+        cmd_warnings(answer);
         printf("%s\n", args->pos.v[i]);
         fflush(stdout);
         strv_add(&accepted, args->pos.v[i]);

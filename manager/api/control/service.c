@@ -576,6 +576,15 @@ static int complete_update(struct control *c, const Swarm__V1__Service *was, uin
     return r;
 }
 
+Swarm__V1__ServiceSpec *control_service_completed(struct control *c, const struct view_service *s,
+                                                  const Swarm__V1__ServiceSpec *spec)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *next = pb_clone(spec);
+    struct sw_err ignored;
+
+    return complete_update(c, s->s, s->o->key, next, &ignored) == 0 ? sw_steal(next) : NULL;
+}
+
 static int complete_rollback(struct control *c, const struct view_service *vs,
                              Swarm__V1__ServiceSpec *next, struct sw_err *err)
 {

@@ -271,9 +271,7 @@ json_t *api_service_preview(const struct api *a, struct data_change change)
         replicated_mounts_resolve(a->view, next,
                                   change.service != NULL ? change.service->s->spec : NULL, NULL);
     }
-    change.view = a->view;
-    change.now_ns = sw_now_ns();
-    data_check(&change, &answer);
+    api_check_data(a, change, &answer);
     if (answer.without_data != NULL)
         without_data = sw_shown_copy(answer.without_data);
     return json_pack("{s:b,s:o,s:s*}", "EvictsTasks", answer.evicts, "Warnings",

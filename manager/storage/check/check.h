@@ -16,6 +16,8 @@ struct data_change {
     const Swarm__V1__ServiceSpec
         *next; /* has a container, but need not be valid; NULL: a removal */
     bool rollback;
+    bool
+        ends_tasks; /* a stop or a restart: all tasks end, although @next is the current specification */
     const char *dropped; /* as for rename_begin() */
     bool prunes;         /* those services will be removed first */
 

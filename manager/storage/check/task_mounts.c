@@ -49,6 +49,20 @@ static bool allows_other_node(const struct data_change *c, const struct view_nod
     return false;
 }
 
+static bool replaces_tasks(const struct data_change *c)
+{
+    return c->service == NULL || c->ends_tasks || !spec_same_tasks(c->service->s->spec, c->next);
+}
+
+static bool scales_down(const struct data_change *c)
+{
+    const Swarm__V1__ServiceSpec *was = c->service->s->spec;
+
+    return was->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED &&
+           c->next->mode_case == was->mode_case &&
+           c->next->replicated->replicas < was->replicated->replicas;
+}
+
 static void check_anonymous(const struct data_change *c, const struct view_node *node,
                             const Swarm__V1__NodeMount *m, struct data_answer *a)
 {
@@ -56,13 +70,20 @@ static void check_anonymous(const struct data_change *c, const struct view_node 
         (void)check_warn(a, sw_asprintf("removing service %s deletes the data in its anonymous "
                                         "volume at %s on %s. A named volume would outlive it",
                                         m->service, m->target, volume_node_name(node)));
-    else if (!m->ended && (c->service == NULL || !spec_same_tasks(c->service->s->spec, c->next)))
+    else if (!m->ended && replaces_tasks(c))
         (void)check_warn(
             a, sw_asprintf("the new tasks of service %s start without the data in the anonymous "
                            "volume at %s. Save it with \"swarm volume export %s/%s\", or set the "
                            "service label " SW_LABEL_MOUNT "%s=disposable",
                            c->next->annotations->name, m->target, volume_node_name(node), m->volume,
                            m->target));
+    else if (!m->ended && scales_down(c))
+        (void)check_warn(
+            a, sw_asprintf(
+                   "the replicas that service %s loses will not get the data in their anonymous "
+                   "volumes at %s back. \"swarm status --all\" names those volumes; mount a named "
+                   "one, or set the service label " SW_LABEL_MOUNT "%s=disposable",
+                   c->next->annotations->name, m->target, m->target));
 }
 
 static bool only_names(const Swarm__V1__ServiceSpec *spec, const char *volume)
@@ -133,8 +154,7 @@ static void check_path(const struct data_change *c, const struct view_node *node
 
     if (c->next == NULL || m->ended)
         return;
-    if (!m->remote && only_names(c->next, m->volume) &&
-        (!spec_same_tasks(was, c->next) || a->evicts))
+    if (!m->remote && only_names(c->next, m->volume) && (replaces_tasks(c) || a->evicts))
         warn_of_own_options(c, node, m->volume, a);
     if (!mounts_path(was, m->host_path))
         return;
@@ -143,7 +163,7 @@ static void check_path(const struct data_change *c, const struct view_node *node
                                         m->service, m->host_path, name));
     else if (!m->remote && volume_policy_follows(c->next) && !local_volume_any(c->next->task) &&
              view_label(c->next->annotations, SW_LABEL_LOST_VOLUME) == NULL &&
-             (!spec_same_tasks(was, c->next) || a->evicts) && allows_other_node(c, node))
+             (replaces_tasks(c) || a->evicts) && allows_other_node(c, node))
         (void)check_warn(
             a,
             sw_asprintf("service %s has data in %s on %s, but its new tasks may start on other "
@@ -246,6 +266,25 @@ static bool is_evicted(const struct data_change *c, const Swarm__V1__ServiceSpec
     return admits(c->node->n, spec) && !admits(&next, spec);
 }
 
+/* Return: for sw_free(). */
+static char *describe_left(const struct view_node *node, const Swarm__V1__NodeMount *m)
+{
+    if (m->host_path[0] == '\0')
+        return sw_asprintf(
+            "service %s has data in its anonymous volume at %s on %s, and its task starts "
+            "elsewhere without it. "
+            "Save it with \"swarm volume export %s/%s\", or set the service label " SW_LABEL_MOUNT
+            "%s=disposable",
+            m->service, m->target, volume_node_name(node), volume_node_name(node), m->volume,
+            m->target);
+    return sw_asprintf(
+        "service %s has data in %s on %s, and its task may start elsewhere without it. The service "
+        "label " SW_LABEL_LOST_VOLUME
+        "=wait keeps a task with its folders; if that is not needed, set " SW_LABEL_MOUNT
+        "%s=disposable or shared",
+        m->service, m->host_path, volume_node_name(node), m->target);
+}
+
 /* The tasks of a global service have nowhere else to go, so they leave nothing. */
 void check_node_mounts(const struct data_change *c, struct data_answer *a)
 {
@@ -263,11 +302,6 @@ void check_node_mounts(const struct data_change *c, struct data_answer *a)
             (is_path && folder_any(spec, spec->task) && !only_names(spec, m->volume)) ||
             (c->next_node != NULL && !is_evicted(c, spec)))
             continue;
-        (void)check_warn(
-            a,
-            sw_asprintf("service %s has data in %s%s on %s, which cannot go along with its task. "
-                        "Copy it by hand, or set the service label " SW_LABEL_MOUNT "%s=disposable",
-                        m->service, is_path ? "" : "its anonymous volume at ",
-                        is_path ? m->host_path : m->target, volume_node_name(c->node), m->target));
+        (void)check_warn(a, describe_left(c->node, m));
     }
 }

@@ -190,11 +190,15 @@ static void update_warns_of_a_folder_only_if_it_has_data(void **state)
 static void anonymous_volume_is_named_before_an_update_and_a_removal(void **state)
 {
     uint64_t db = deploy(with("s_db", ""), "");
+    Swarm__V1__Service *none;
 
     (void)state;
     assert_string_equal(ask((struct data_change){ .service = view_service(m.view, db) }), "");
     report_mount(db, "", SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA);
     expect(ask_about(with("s_db", "named"), ""), "\"swarm volume export n0/0123\"");
+    none = with("s_db", "");
+    none->spec->replicated->replicas = 0;
+    expect(ask_about(none, ""), "the replicas that service s_db loses");
     expect(ask((struct data_change){ .service = view_service(m.view, db) }),
            "removing service s_db deletes the data in its anonymous volume at /data on n0");
 }
