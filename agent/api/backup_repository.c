@@ -205,6 +205,7 @@ static void on_fetch(struct http_request *req, void *arg)
 
 static const struct http_route routes[] = {
     { "POST", "/snapshots/local/list", on_local, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/snapshots/local/history", on_local, HTTP_BODY_WHOLE, 0 },
     { "POST", "/snapshots/local/manifest", on_local, HTTP_BODY_WHOLE, 0 },
     { "POST", "/snapshots/local/verify", on_local, HTTP_BODY_WHOLE, 0 },
     { "POST", "/snapshots/local/restore", on_local, HTTP_BODY_WHOLE, 0 },

@@ -47,6 +47,10 @@ static int report(const json_t *restore, struct sw_err *err)
     if (is_at(restore, "failed"))
         return sw_err_set(err, SW_E_PRECONDITION, "the restore failed: %s",
                           js_str(restore, "Error"));
+    json_array_foreach(js_get(restore, "Warnings"), i, each)
+    {
+        fprintf(stderr, "WARNING: %s\n", js_text(each));
+    }
     json_array_foreach(js_get(restore, "Volumes"), i, each)
     {
         char saved[SW_RFC3339_MAX];

@@ -91,6 +91,18 @@ static int check_newest_is_unambiguous(const struct restore_source *s, struct sw
     return 0;
 }
 
+static int check_doubts(const Swarm__V1__Manifest *m, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *last = NULL;
+
+    if (m->n_doubts == 0)
+        return 0;
+    for (size_t i = 0; i + 1 < m->n_doubts; i++)
+        restore_say(stderr, "%s", m->doubts[i]);
+    last = sw_shown_copy(m->doubts[m->n_doubts - 1]);
+    return sw_err_set(err, SW_E_PRECONDITION, "%s", last);
+}
+
 int restore_read_manifest(struct restore_source *s, const char *id, struct sw_err *err)
 {
     SW_CLEANUP(pb_free_ptr)
@@ -98,10 +110,14 @@ int restore_read_manifest(struct restore_source *s, const char *id, struct sw_er
     json_auto_t *manifest = NULL;
 
     pb_set_string(&request->id, id);
+    request->for_cluster = true;
     if (call(s, "manifest", request, &manifest, err) < 0 ||
         codec_decode(&manifest_codec, manifest, &s->manifest, err) < 0 ||
+        check_doubts(s->manifest, err) < 0 ||
         (*id == '\0' && check_newest_is_unambiguous(s, err) < 0))
         return err->code;
+    for (size_t i = 0; i < s->manifest->n_notes; i++)
+        restore_say(stderr, "WARNING: %s", s->manifest->notes[i]);
     for (size_t i = 0; i < s->skipped->n; i++) {
         const Swarm__V1__ManifestEntry *entry;
         size_t k = 1; /* after the state */

@@ -28,6 +28,23 @@ static const struct table table = {
     "ID",
 };
 
+static const struct table_column history_columns[] = {
+    { "ID", "ID" },
+    { "CreatedAt", "CREATED AT" },
+    { "SavedSince", "SAVED" },
+    { "SavedAt", "SAVED AT" },
+    { "Node", "NODE" },
+    { "State", "STATE" },
+    { "Size", "SIZE" },
+    { "Note", "NOTE" },
+};
+static const struct table history_table = {
+    history_columns,
+    SW_ARRAY_LEN(history_columns),
+    "{{.ID}}\t{{.SavedSince}}\t{{.Node}}\t{{.State}}\t{{.Size}}\t{{.Note}}",
+    "ID",
+};
+
 /* @id: of a backup, or NULL. */
 static int call(struct cli *cli, const struct args *args, const char *operation, const char *id,
                 json_t **result, struct sw_err *err)
@@ -45,6 +62,8 @@ static int call(struct cli *cli, const struct args *args, const char *operation,
         js_set(body, "Key", key);
     if (id != NULL)
         js_set_str(body, "ID", id);
+    if (args_set(args, "volume"))
+        js_set_str(body, "Volume", args_str(args, "volume"));
     if (args_bool(args, "force"))
         js_set_bool(body, "Force", true);
     progress_init(&progress, stderr, args_bool(args, "quiet"));
@@ -83,11 +102,33 @@ static json_t *row_of(const json_t *backup)
     return row;
 }
 
+static int list_volume(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    json_auto_t *entries = NULL;
+    json_auto_t *rows = json_array();
+
+    if (args_str(args, "volume")[0] == '\0')
+        return sw_err_set(err, SW_E_INVALID, "--volume must not be empty");
+    if (call(cli, args, "history", NULL, &entries, err) < 0)
+        return err->code;
+    for (size_t i = 0; i < json_array_size(entries); i++) {
+        json_t *row = row_of(json_array_get(entries, i));
+        const int64_t saved_ns = cmd_time(row, "SavedAt");
+        SW_CLEANUP(sw_free_ptr) char *ago = saved_ns != 0 ? cmd_ago(saved_ns) : cli_strdup("never");
+
+        js_set_str(row, "SavedSince", ago);
+        json_array_append_new(rows, row);
+    }
+    return cmd_table(&history_table, rows, args, err);
+}
+
 static int snapshot_ls(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     json_auto_t *backups = NULL;
     json_auto_t *rows = json_array();
 
+    if (args_set(args, "volume"))
+        return list_volume(cli, args, err);
     if (call(cli, args, "list", NULL, &backups, err) < 0)
         return err->code;
     for (size_t i = 0; i < json_array_size(backups); i++)
@@ -145,8 +186,14 @@ static int snapshot_rm(struct cli *cli, const struct args *args, struct sw_err *
 
 static const struct option create_options[] = { OPTION_NO_PROGRESS, OPTION_END };
 static const struct option inspect_options[] = { OPTION_KEY_FILE, OPTION_END };
-static const struct option ls_options[] = { OPTION_FORMAT, OPTION_KEY_FILE, OPTION_QUIET_IDS,
-                                            OPTION_END };
+static const struct option ls_options[] = {
+    OPTION_FORMAT,
+    OPTION_KEY_FILE,
+    OPTION_QUIET_IDS,
+    { "volume", 0, OPT_STRING, NULL, "List the backups of one volume (\"[node/]name\")", NULL, NULL,
+      false },
+    OPTION_END,
+};
 static const struct option rm_options[] = {
     { "force", 'f', OPT_BOOL, NULL, "Remove a backup even if it has the last copy of a volume",
       NULL, NULL, false },

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/api/backup/status_json.h"
 
+#include "common/backup/choice.h"
 #include "common/backup/key.h"
 #include "common/base/time.h"
 #include "common/rules/service/backup.h"
@@ -110,10 +111,16 @@ json_t *api_backup_summary_json(const struct api *a)
     return j;
 }
 
+static const char *origin_of(bool imported)
+{
+    return imported ? COPY_ORIGIN_IMPORTED : COPY_ORIGIN_CREATED;
+}
+
 static json_t *replicated_json(const Swarm__V1__ReplicatedVolume *volume)
 {
-    return json_pack("{s:s,s:s,s:s+}", "Driver", REPLICATED_DRIVER, "CopyState", "current",
-                     "CopyID", "replicated-", volume->id);
+    return json_pack("{s:s,s:s,s:s+,s:s}", "Driver", REPLICATED_DRIVER, "CopyState", "current",
+                     "CopyID", "replicated-", volume->id, "CopyOrigin",
+                     origin_of(volume->from_local || volume->imported));
 }
 
 json_t *api_backup_node_json(const struct view *v, const struct view_node *node)
@@ -123,17 +130,19 @@ json_t *api_backup_node_json(const struct view *v, const struct view_node *node)
 
     for (size_t i = 0; d != NULL && i < d->n_volumes; i++) {
         const Swarm__V1__NodeVolume *volume = d->volumes[i];
+        const Swarm__V1__VolumeIdentity *identity = volume->identity;
         const Swarm__V1__VolumeCopy *copy =
             volume_copy_on(volume_record(v, volume->name), node->o->key);
 
         if (!volume->mounted && volume->driver[0] == '\0')
             (void)json_object_set_new(
                 by_name, volume->name,
-                json_pack("{s:s,s:o*}", "CopyState", copy != NULL ? volume_copy_state(copy) : "",
-                          "CopyID",
-                          volume->identity != NULL
-                              ? json_sprintf("%llu", (unsigned long long)volume->identity->id)
-                              : NULL));
+                json_pack("{s:s,s:o*,s:s*}", "CopyState",
+                          copy != NULL ? volume_copy_state(copy) : "", "CopyID",
+                          identity != NULL ? json_sprintf("%llu", (unsigned long long)identity->id)
+                                           : NULL,
+                          "CopyOrigin",
+                          identity != NULL ? origin_of(identity->imported_ns != 0) : NULL));
     }
     replicated_volume_each(r, v)
     {

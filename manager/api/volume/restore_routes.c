@@ -43,6 +43,8 @@ static json_t *restore_json(const struct api *a, const Swarm__V1__Resource *stor
                   "Node", why_text(r->hostname), "Volumes", volumes, "Notes",
                   texts_json(r->notes, r->n_notes), "Error", why_text(r->error), "Progress",
                   volume_restores_progress(a->o.volume_restores, stored->meta->key));
+    if (r->n_warnings > 0)
+        (void)json_object_set_new(j, "Warnings", texts_json(r->warnings, r->n_warnings));
     if (node != NULL)
         (void)json_object_set_new(j, "NodeID", json_string(node->o->id));
     api_set_time(j, "StartedAt", (uint64_t)r->started_ns);

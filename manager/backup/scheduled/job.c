@@ -9,6 +9,8 @@
 #include "common/json/member.h"
 #include "manager/backup/scheduled/policy/status.h"
 #include "manager/view/node_index.h"
+#include "manager/view/resource/resource.h"
+#include "swarm/v1/restore.pb-c.h"
 
 struct backup_job {
     struct node_request request;
@@ -96,13 +98,16 @@ static json_t *build_request(const struct view *v, const struct backup_job_optio
                              const struct view_node *node)
 {
     SW_CLEANUP(pb_free_ptr)
-    Swarm__V1__BackupRequest *r =
-        o->parameters != NULL ? pb_clone(o->parameters)
-                              : pb_new(&swarm__v1__backup_request__descriptor);
+    Swarm__V1__BackupRequest *r = o->parameters != NULL
+                                      ? pb_clone(o->parameters)
+                                      : pb_new(&swarm__v1__backup_request__descriptor);
+    const Swarm__V1__Restore *restore =
+        resource_get(v, RESOURCE_RESTORE, "", &swarm__v1__restore__descriptor);
     json_auto_t *key = backup_schedule_key(schedule);
 
     pb_set_string(&r->operation, o->operation);
     pb_set_string(&r->cluster_id, view_object(v, view_cluster(v)->meta->key)->id);
+    pb_set_string(&r->restored_from, restore != NULL ? restore->backup_id : "");
     pb_set_string(&r->node_id, node->o->id);
     r->keep = schedule->keep;
     r->timeout_ns = schedule->timeout_ns;

@@ -71,16 +71,13 @@ static void on_failure(struct volume_restores *all, const Swarm__V1__Resource *s
                        const struct sw_err *cause)
 {
     struct sw_err err = *cause;
-    const bool permanent = err.code == SW_E_INVALID || err.code == SW_E_NOT_FOUND ||
-                           err.code == SW_E_CONFLICT || err.code == SW_E_PRECONDITION ||
-                           err.code == SW_E_FORBIDDEN || err.code == SW_E_PERMISSION ||
-                           err.code == SW_E_UNSUPPORTED || err.code == SW_E_CORRUPT;
+    const bool permanent = !volume_restore_may_retry(err.code);
 
     if (all->failures++ == 0)
         all->failing_ns = sw_mono_ns();
     if (permanent ||
         (all->failures >= FAILURES_MAX && sw_mono_ns() - all->failing_ns > PATIENCE_NS)) {
-        if (all->commit_sent && !permanent)
+        if (all->commit_sent && (!permanent || err.code == SW_E_INTERNAL))
             (void)sw_err_wrap(
                 &err, "the files may have been replaced, but the node has not confirmed it");
         give_up(all, stored, &err);
@@ -180,6 +177,8 @@ static int start_job(struct volume_restores *all, const Swarm__V1__Resource *sto
         job.operation = "manifest";
         pb_set_string(&request->id, r->backup_id);
         pb_set_string(&request->volume, r->references[0]);
+        for (size_t i = 1; i < r->n_references; i++)
+            pb_add(&request->n_other_volumes, &request->other_volumes, sw_strdup(r->references[i]));
     } else if (node != NULL) {
         job.operation = "restore-volumes";
         pb_set_string(&request->restore, stored->name);

@@ -3,7 +3,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "common/backup/manifest.h"
+#include "common/backup/choice.h"
 #include "common/base/alloc.h"
 #include "manager/backup/volume_restore/restore.h"
 #include "manager/storage/use/use.h"
@@ -66,12 +66,7 @@ static const struct view_node *primary_of(const struct plan *p, const char *name
 
 static bool is_meant(const Swarm__V1__ManifestEntry *entry, const char *reference)
 {
-    const char *slash = strrchr(reference, '/');
-    SW_CLEANUP(sw_free_ptr)
-    char *node = slash != NULL ? sw_strndup(reference, (size_t)(slash - reference)) : NULL;
-
-    return same(entry->name, slash != NULL ? slash + 1 : reference) && manifest_has_item(entry) &&
-           (node == NULL || same(entry->hostname, node) || same(entry->node_id, node));
+    return backup_entry_matches(entry, reference) && manifest_has_item(entry);
 }
 
 /* Of several copies, the current one is meant, unless a service has left data in another. The copies of a
@@ -491,6 +486,30 @@ static int add_reference(struct plan *p, const char *reference, struct sw_err *e
     return add_item(p, item, err);
 }
 
+static void add_warnings(const struct plan *p)
+{
+    const Swarm__V1__Manifest *m = p->manifest;
+    Swarm__V1__VolumeRestore *r = p->r;
+    bool stale = false;
+
+    for (size_t i = 0; i < m->n_notes; i++)
+        pb_add(&r->n_warnings, &r->warnings, sw_strdup(m->notes[i]));
+    for (size_t i = 0; i < r->n_volumes; i++) {
+        const Swarm__V1__ManifestEntry *entry = p->items[i].entry;
+
+        if (entry == NULL || entry->error[0] == '\0')
+            continue;
+        stale = true;
+        pb_add(&r->n_warnings, &r->warnings,
+               sw_asprintf("backup %s is partial, and has volume %s only as of %.19sZ: %s", m->id,
+                           entry->name, entry->captured_at, entry->error));
+    }
+    if (!m->complete && !stale)
+        pb_add(&r->n_warnings, &r->warnings,
+               sw_asprintf("backup %s is partial: it could not save another volume or an image",
+                           m->id));
+}
+
 /* Rule 4. The first @n_named volumes are those of the request. */
 static void assert_only_named_data_is_replaced(const struct plan *p, size_t n_named)
 {
@@ -510,6 +529,8 @@ int volume_restore_plan(const struct view *v, const Swarm__V1__Manifest *manifes
     while (r->n_volumes > 0) /* items[] has the same positions */
         pb_free(r->volumes[--r->n_volumes]);
     pb_set_string(&r->backup_id, manifest->id);
+    if (manifest->n_doubts > 0)
+        return sw_err_set(err, SW_E_CONFLICT, "%s", manifest->doubts[0]);
     for (size_t i = 0; i < r->n_references; i++) {
         if (add_reference(&p, r->references[i], err) < 0)
             return err->code;
@@ -521,6 +542,7 @@ int volume_restore_plan(const struct view *v, const Swarm__V1__Manifest *manifes
             return err->code;
     }
     assert_only_named_data_is_replaced(&p, r->n_references);
+    add_warnings(&p);
     r->node = p.target->o->key;
     pb_set_string(&r->hostname, volume_node_name(p.target));
     r->stage = RESTORE_STAGE(RESTORING);

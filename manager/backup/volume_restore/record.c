@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  * record.c - create the record of a restore, and take it through the stages after planning. */
+#include <errno.h>
 #include <string.h>
 
 #include "common/backup/manifest.h"
 #include "common/base/alloc.h"
+#include "common/base/macro.h"
 #include "common/base/text.h"
 #include "common/json/member.h"
 #include "manager/backup/volume_restore/restore.h"
@@ -226,6 +228,24 @@ int volume_restore_activate(const struct view *v, Swarm__V1__VolumeRestore *r, i
     r->stage = RESTORE_STAGE(COMPLETE);
     delete_oldest(v, x);
     return 0;
+}
+
+/* A lost connection can have many codes, so the list is that of the permanent errors. A node's status 500
+ * is SW_E_INTERNAL; one that cannot be reached causes status 503. */
+bool volume_restore_may_retry(int code)
+{
+    static const int permanent[] = {
+        SW_E_INVALID,    SW_E_NOT_FOUND,   SW_E_CONFLICT, SW_E_PRECONDITION, SW_E_FORBIDDEN,
+        SW_E_PERMISSION, SW_E_UNSUPPORTED, SW_E_CORRUPT,  SW_E_INTERNAL,     -EACCES,
+        -EDQUOT,         -EFBIG,           -ENOENT,       -ENOSPC,           -ENOTDIR,
+        -EPERM,          -EROFS,           -EXDEV,
+    };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(permanent); i++) {
+        if (code == permanent[i])
+            return false;
+    }
+    return true;
 }
 
 void volume_restore_fail(const struct view *v, const Swarm__V1__Resource *stored, const char *why,

@@ -40,6 +40,9 @@ void volume_restore_committed(Swarm__V1__VolumeRestore *r, const json_t *reply);
 int volume_restore_activate(const struct view *v, Swarm__V1__VolumeRestore *r, int64_t now_ns,
                             struct txn *x, struct sw_err *err);
 
+/** volume_restore_may_retry() - true if a stage that has failed with @code may succeed when it is repeated. */
+bool volume_restore_may_retry(int code);
+
 /** volume_restore_fail() - add to @x that the restore @stored has failed. */
 void volume_restore_fail(const struct view *v, const Swarm__V1__Resource *stored, const char *why,
                          struct txn *x);

@@ -437,6 +437,7 @@ static void update(struct review *w, const Swarm__V1__ReplicatedVolume *before)
     else
         confirm(w);
     assert_config_follows(w, before);
+    record->imported |= record->from_local && record->config->state > REPLICA_STATE(CREATING);
     record->from_local &= record->config->state <= REPLICA_STATE(CREATING);
     record->conversion_requested &= record->from_local;
     fill_identity(w);

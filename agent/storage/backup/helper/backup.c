@@ -52,6 +52,7 @@ static int begin(struct backup *b, struct sw_err *err)
     b->manifest->complete = true;
     b->manifest->state = pb_new(&swarm__v1__manifest_entry__descriptor);
     pb_set_string(&b->manifest->cluster_id, b->op->request->cluster_id);
+    pb_set_string(&b->manifest->restored_from, b->op->request->restored_from);
     pb_set_string(&b->manifest->node_id, b->op->request->node_id);
     pb_set_string(&b->manifest->created_at, now);
     pb_set_string(&b->manifest->nodes, text);

@@ -13,6 +13,7 @@
 #include <curl/curl.h>
 
 #include "agent/storage/backup/helper/backup.h"
+#include "agent/storage/backup/helper/history.h"
 #include "agent/storage/backup/helper/prune.h"
 #include "agent/storage/backup/helper/read.h"
 #include "agent/storage/backup/helper/restic.h"
@@ -45,6 +46,7 @@ static const struct command {
     { "create", backup_create, LOCK_WRITER, LOCK_EX },
     { "remove", prune_remove, LOCK_WRITER, LOCK_EX },
     { "list", read_list, NULL, 0 },
+    { "history", history_list, NULL, 0 },
     { "manifest", read_manifest, LOCK_PRUNE, LOCK_SH },
     { "verify", read_verify, LOCK_PRUNE, LOCK_SH },
     { "restore-volumes", restore_volumes, LOCK_PRUNE, LOCK_SH },

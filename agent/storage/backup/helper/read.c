@@ -4,7 +4,7 @@
 #include <fnmatch.h>
 #include <string.h>
 
-#include "agent/storage/backup/helper/catalog.h"
+#include "agent/storage/backup/helper/choose.h"
 #include "agent/storage/backup/helper/item.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
@@ -71,15 +71,9 @@ int read_list(struct operation *op, json_t **result, struct sw_err *err)
 static bool has_volume(const struct catalog *c, const Swarm__V1__Manifest *manifest,
                        const char *reference)
 {
-    const char *slash = strrchr(reference, '/');
-    SW_CLEANUP(sw_free_ptr)
-    char *node = slash != NULL ? sw_strndup(reference, (size_t)(slash - reference)) : NULL;
-
     for (size_t i = 0; i < manifest->n_volumes; i++) {
-        const Swarm__V1__ManifestEntry *v = manifest->volumes[i];
-
-        if (strcmp(v->name, slash != NULL ? slash + 1 : reference) == 0 && catalog_has(c, v) &&
-            (node == NULL || strcmp(node, v->hostname) == 0 || strcmp(node, v->node_id) == 0))
+        if (backup_entry_matches(manifest->volumes[i], reference) &&
+            catalog_has(c, manifest->volumes[i]))
             return true;
     }
     return false;
@@ -130,8 +124,9 @@ static int find_manifest(struct operation *op, Swarm__V1__Manifest **out, struct
 int read_manifest(struct operation *op, json_t **result, struct sw_err *err)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Manifest *manifest = NULL;
+    const bool to_restore = op->request->for_cluster || op->request->volume[0] != '\0';
 
-    if (find_manifest(op, &manifest, err) < 0)
+    if ((to_restore ? choose_manifest(op, &manifest, err) : find_manifest(op, &manifest, err)) < 0)
         return err->code;
     *result = codec_write(&manifest_codec, manifest);
     return 0;

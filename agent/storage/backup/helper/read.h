@@ -7,8 +7,8 @@
 
 /** read_list() - a summary of each backup, newest first. */
 operation_fn read_list;
-/** read_manifest() - the manifest of the backup ID. The default is the newest, or with Volume
- * ([NODE/]NAME) the newest that has a copy of it. Backups of the request's cluster are preferred. */
+/** read_manifest() - the manifest of the backup ID. The default is the newest, preferably of the request's
+ * cluster. With Volume ([NODE/]NAME) or ForCluster, it is that of choose_manifest(). */
 operation_fn read_manifest;
 /** read_verify() - read every item of the backup ID. It fails unless that is complete and intact. */
 operation_fn read_verify;

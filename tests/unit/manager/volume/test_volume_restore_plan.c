@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * "swarm volume restore" against a model leader: the choice of entries and node, and the switch to the copy. */
+#include <errno.h>
+
 #include "manager/backup/volume_restore/restore.h"
 #include "manager/volume/replicated/record.h"
 #include "tests/unit/manager/volume/fixture.h"
@@ -25,7 +27,7 @@ static int begin(void **state)
     (void)setup(state);
     for (size_t i = 0; i < 3; i++)
         set_level(n[i], SW_LEVEL_AVAILABILITY);
-    manifest = json_pack("{s:s,s:[]}", "ID", "b1", "Volumes");
+    manifest = json_pack("{s:s,s:b,s:[]}", "ID", "b1", "Complete", true, "Volumes");
     swarm__v1__volume_restore__init(&request);
     return 0;
 }
@@ -213,6 +215,34 @@ static void copy_that_was_saved_before_the_service_existed_replaces_only_itself(
     assert_string_equal(plan("n0/data"), "n0");
 }
 
+static void doubt_is_a_refusal_and_a_partial_backup_a_warning(void **state)
+{
+    (void)state;
+    (void)database("wait");
+    saved(n[0], "data", "current");
+    assert_string_equal(plan("data"), "n0");
+    assert_int_equal(r->n_warnings, 0);
+    json_object_set(manifest, "Complete", json_false());
+    json_object_update_new(
+        json_array_get(json_object_get(manifest, "Volumes"), 0),
+        json_pack("{s:s,s:s}", "Error", "down", "CapturedAt", "2026-01-02T03:04:05.6Z"));
+    assert_string_equal(plan("data"), "n0");
+    assert_int_equal(r->n_warnings, 1);
+    assert_string_equal(r->warnings[0], "backup b1 is partial, and has volume data only as of "
+                                        "2026-01-02T03:04:05Z: down");
+    json_object_set_new(manifest, "Doubts", json_pack("[s]", "use --at"));
+    assert_refused("data", "use --at");
+}
+
+static void only_a_temporary_error_is_retried(void **state)
+{
+    (void)state;
+    assert_true(volume_restore_may_retry(SW_E_UNAVAILABLE));
+    assert_true(volume_restore_may_retry(-ECONNRESET));
+    assert_false(volume_restore_may_retry(SW_E_INTERNAL));
+    assert_false(volume_restore_may_retry(-ENOSPC));
+}
+
 #define TEST(fn) cmocka_unit_test_setup_teardown(fn, begin, end)
 
 int main(void)
@@ -222,6 +252,8 @@ int main(void)
         TEST(task_follows_all_its_volumes_to_an_upgraded_node),
         TEST(volume_that_was_not_named_is_not_rolled_back),
         TEST(after_a_failover_the_data_replaces_the_empty_successor),
+        TEST(doubt_is_a_refusal_and_a_partial_backup_a_warning),
+        TEST(only_a_temporary_error_is_retried),
         TEST(replica_is_not_restored_over_another_one),
         TEST(stale_copy_is_restored_only_by_its_full_name),
         TEST(constraints_apply_unless_the_name_is_new),
