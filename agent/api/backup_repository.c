@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/api/api_priv.h"
+#include "agent/api/backup/list_archive.h"
 #include "agent/container/policy.h"
 #include "agent/image/peer/locate.h"
 #include "agent/storage/backup/process.h"
@@ -205,6 +206,8 @@ static void on_fetch(struct http_request *req, void *arg)
 
 static const struct http_route routes[] = {
     { "POST", "/snapshots/local/list", on_local, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/snapshots/archive/list", backup_on_list_archive, HTTP_BODY_STREAM, 0 },
+    { "POST", "/snapshots/local/files", on_local, HTTP_BODY_WHOLE, 0 },
     { "POST", "/snapshots/local/history", on_local, HTTP_BODY_WHOLE, 0 },
     { "POST", "/snapshots/local/manifest", on_local, HTTP_BODY_WHOLE, 0 },
     { "POST", "/snapshots/local/verify", on_local, HTTP_BODY_WHOLE, 0 },

@@ -225,6 +225,8 @@ void copy_cancel(struct copy *c)
 static int prepare_volume(struct copy *c, const char *path, struct sw_err *err)
 {
     c->job.job = c->in ? UNPACK_VOLUME_IN : UNPACK_VOLUME_OUT;
+    if (c->in && c->job.out >= 0)
+        c->job.job = UNPACK_VOLUME_LIST;
     c->job.dir = c->volume = sw_strdup(path);
     if (!c->in && (c->job.in = open("/dev/null", O_RDONLY | O_CLOEXEC)) < 0)
         return sw_err_errno(err, errno, "open /dev/null");

@@ -27,12 +27,13 @@ struct copy_options {
      * -1. Owned like @dir. */
     int root;
     /* The path of a volume's directory, for UNPACK_VOLUME_IN or UNPACK_VOLUME_OUT; copied. @dir and
-     * @root must then be -1. NULL for a container. */
+     * @root must then be -1. NULL for a container. For UNPACK_VOLUME_LIST it is an empty directory, @in is
+     * true, and @dir is the file that gets the list. */
     const char *volume;
     uint32_t flags; /* enum unpack_flags */
     uint32_t uid, gid, mode;
     struct userns_map ids; /* see agent/image/unpack/unpack.h */
-    const char *name, *as; /* when archiving; see agent/image/unpack/unpack.h */
+    const char *name, *as; /* see agent/image/unpack/unpack.h */
 };
 
 struct copy_events {

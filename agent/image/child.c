@@ -95,7 +95,9 @@ static int send_order(const struct child *c, const struct child_job *job, int re
     const struct iovec message = { &order, sizeof(order) };
     const int fds[] = { job->in, report, job->out, job->root };
     bool list = job->job == UNPACK_COPY_OUT && (job->flags & (UNPACK_DIFF | UNPACK_WITHOUT)) != 0;
-    size_t n = job->job == UNPACK_COPY_IN || list ? 4 : takes_time(job) ? 3 : 2;
+    size_t n = job->job == UNPACK_COPY_IN || list                  ? 4
+               : takes_time(job) || job->job == UNPACK_VOLUME_LIST ? 3
+                                                                   : 2;
     ssize_t r;
 
     if (!put(order.dir, sizeof(order.dir), job->dir) ||

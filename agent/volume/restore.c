@@ -4,7 +4,7 @@
  * A staging directory is deleted after a crash, so the present files never pass through it:
  *
  *   1. Create the volume KEPT, and move the staged files into it. For a new volume, write its record instead.
- *   2. Exchange the files of KEPT and of the volume.
+ *   2. Exchange the files of KEPT and of the volume, or only one path in them.
  *
  * Step 1 does everything that needs disk space, and comes first for all the volumes. */
 #include <errno.h>
@@ -15,6 +15,7 @@
 #include <time.h>
 
 #include "agent/volume/copy/local.h"
+#include "agent/volume/restore_path.h"
 #include "agent/volume/staging_priv.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
@@ -107,6 +108,22 @@ static int write_new_record(const struct volume_restore *r, struct sw_err *err)
     return volume_write_file(path, &packed, err);
 }
 
+int volume_check_restore_path(const struct volume_staging *s, const char *path, struct sw_err *err)
+{
+    if (volume_replaced_by_copy(s->all, s->name) != NULL)
+        return sw_err_set(err, SW_E_CONFLICT, "a path cannot be restored into a replicated volume");
+    return restore_path_check(
+        s->data, volume_refresh(s->all, s->name) != NULL ? s->target_data : NULL, path, err);
+}
+
+static int keep_present_files(const struct volume_restore *r, struct sw_err *err)
+{
+    const int present = r->path != NULL ? volume_check_restore_path(r->staging, r->path, err)
+                                        : volume_dir_has_entries(r->staging->target_data);
+
+    return present > 0 ? move_to_kept(r->staging, err) : present;
+}
+
 static int prepare(const struct volume_restore *r, const char *id, struct sw_err *err)
 {
     struct volume_staging *s = r->staging;
@@ -115,7 +132,7 @@ static int prepare(const struct volume_restore *r, const char *id, struct sw_err
     const bool exists = volume_refresh(s->all, s->name) != NULL;
 
     if (volume_staging_check(s, err) < 0 || (!exists && write_new_record(r, err) < 0) ||
-        (exists && volume_dir_has_entries(s->target_data) && move_to_kept(s, err) < 0))
+        (exists && keep_present_files(r, err) < 0))
         return err->code;
     sw_buf_printf(&note, "%s %s", id, s->kept != NULL ? s->kept : "");
     return volume_write_file(path, &note, err);
@@ -136,13 +153,36 @@ static int exchange_with_kept(struct volume_staging *s, struct sw_err *err)
     return 0;
 }
 
-static int install(struct volume_staging *s, struct sw_err *err)
+/* The volume does not count as imported, because the rest of its files are its own. */
+static int exchange_path(struct volume_staging *s, const char *path, struct sw_err *err)
 {
+    const struct local_volume *kept = s->kept != NULL ? local_volume_get(s->all, s->kept) : NULL;
+
+    if (restore_path_move(kept != NULL ? kept->path : s->data, s->target_data, path, err) < 0)
+        return err->code;
+    if (kept != NULL)
+        sw_syncer_add(s->all->o.syncer, kept->path);
+    sw_free(sw_steal(s->kept));
+    return 0;
+}
+
+static int put_files(const struct volume_restore *r, struct sw_err *err)
+{
+    struct volume_staging *s = r->staging;
+
+    if (r->path != NULL && local_volume_get(s->all, s->name) != NULL)
+        return exchange_path(s, r->path, err);
+    return s->kept != NULL ? exchange_with_kept(s, err) : volume_staging_commit(s, err);
+}
+
+static int install(const struct volume_restore *r, struct sw_err *err)
+{
+    struct volume_staging *s = r->staging;
     SW_CLEANUP(sw_free_ptr) char *new_note = sw_asprintf("%s/" NOTE, s->dir);
     SW_CLEANUP(sw_free_ptr) char *note = sw_asprintf("%s/" NOTE, s->target_dir);
 
     s->replace = false;
-    if ((s->kept != NULL ? exchange_with_kept(s, err) : volume_staging_commit(s, err)) < 0)
+    if (put_files(r, err) < 0)
         return err->code;
     (void)rename(new_note,
                  note); /* without the note, a repeated commit only keeps another volume */
@@ -159,7 +199,7 @@ int volumes_restore(const struct volume_restore *list, size_t n, const char *id,
     for (size_t i = 0; r == 0 && i < n; i++)
         r = prepare(&list[i], id, err);
     for (size_t i = 0; r == 0 && i < n; i++)
-        r = install(list[i].staging, err);
+        r = install(&list[i], err);
     for (size_t i = 0; i < n; i++) {
         SW_CLEANUP(sw_free_ptr) char *unused = sw_steal(list[i].staging->kept);
 

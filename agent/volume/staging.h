@@ -48,7 +48,13 @@ struct volume_restore {             /* borrowed */
     struct volume_staging *staging; /* with @replace; it can only be freed afterwards */
     /* Only labels, which apply if the volume does not exist. */
     const Swarm__V1__VolumeRecord *record;
+    const char
+        *path; /* the only file or directory to replace in a volume that exists; NULL for all */
 };
+
+/** volume_check_restore_path() - check beforehand that volumes_restore() can restore @path from @s.
+ * Return: as restore_path_check(); SW_E_CONFLICT for a replicated volume. */
+int volume_check_restore_path(const struct volume_staging *s, const char *path, struct sw_err *err);
 
 /** volumes_restore() - like volume_staging_commit() for @n volumes, but the files that each has are kept as a
  * new volume "NAME.replaced-TIME". Return: as volume_staging_new(). */

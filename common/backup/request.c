@@ -30,6 +30,7 @@ static const struct codec_field request_fields[] = {
     F_LIST(R, other_volumes, "OtherVolumes", CODEC_STRINGS),
     F(R, for_cluster, "ForCluster", CODEC_BOOL),
     F(R, file, "File", CODEC_STRING),
+    F(R, recursive, "Recursive", CODEC_BOOL),
     F_MSG(R, item, "Item", manifest_entry_codec),
     F(R, path, "Path", CODEC_STRING),
     F(R, restore, "Restore", CODEC_STRING),

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Which backup and which files a restore takes. node1 and node2 are a cluster, and node3 is empty at first."""
 import json
+import os
 import re
+import shutil
 
 import pytest
 
@@ -32,16 +34,17 @@ def refusal(lab, *args, node=1):
     return r.stderr
 
 
-def copy_ids(lab, node, name):
-    return lab.api("GET", f"/snapshots/nodes/node{node}").get(name, {}).get("CopyID")
+def reported(lab, node, name):
+    """What the leader knows of a volume."""
+    return lab.api("GET", "/snapshots/nodes/" + lab.api("GET", "/info", node=node)["Swarm"]["NodeID"]).get(name, {})
 
 
 def make_volume(lab, node, name, text):
-    former = copy_ids(lab, node, name)
+    former = reported(lab, node, name).get("CopyID")
     lab.api("DELETE", f"/volumes/{name}?force=1", node=node)
     directory = snapshots.make_volume(lab, node, name)
     (directory / "value").write_text(text)
-    wait_for("the node's report", lambda: copy_ids(lab, node, name) not in (None, former))
+    wait_for("the node's report", lambda: reported(lab, node, name).get("CopyID") not in (None, former))
     return directory
 
 
@@ -67,7 +70,7 @@ def test_restore_names_the_predecessor_of_an_empty_volume(lab):
 
     swarm(lab, "volume", "restore", *advice.split())
     assert value.read_text() == "rows"
-    wait_for("the node's report", lambda: lab.api("GET", "/snapshots/nodes/node2")["db"]["CopyOrigin"] == "imported")
+    wait_for("the node's report", lambda: reported(lab, 2, "db")["CopyOrigin"] == "imported")
     lab.settled = snapshots.create(lab)
     assert f"(backup {lab.settled})" in swarm(lab, "volume", "restore", "--name", "copy", "db").stdout
 
@@ -77,6 +80,55 @@ def test_restored_cluster_owns_only_the_backups_from_before_its_restore(lab):
     swarm(lab, "snapshot", "restore", "--key-file", lab.key, "--at", lab.settled, node=3)
     make_volume(lab, 1, "later", "rows")
     later = snapshots.create(lab)
-    assert f"(backup {lab.settled})" in swarm(lab, "volume", "restore", "db", node=3).stdout
+    assert f"(backup {lab.settled})" in swarm(lab, "volume", "restore", "--node=node3", "db", node=3).stdout
     assert f'another cluster has: use "--at {later}"' in refusal(lab, "volume", "restore", "later", node=3)
     swarm(lab, "volume", "restore", "--at", later, "later", node=3)
+
+
+def files(lab, *args):
+    lines = swarm(lab, "snapshot", "files", "--format", "json", *args).stdout.splitlines()
+    return {row["Path"]: row for row in map(json.loads, lines)}
+
+
+def restore_path(lab, volume, path, *options):
+    """Returns the name of the volume with the former files, if there is one."""
+    output = swarm(lab, "volume", "restore", "--path", path, *options, volume).stdout
+    return "".join(re.findall(r"swarm volume rm \w+/(\S+)", output))
+
+
+@pytest.mark.parametrize("node", (1, 2))
+def test_single_files_and_directories_are_listed_and_restored(lab, node, tmp_path):
+    name = f"wiki{node}"
+    root = make_volume(lab, node, name, "saved")
+    (root / "up/2026").mkdir(parents=True)
+    (root / "up/2026/a [1]*.png").write_text("picture")
+    os.chown(root / "up/2026", 33, 34)
+    (root / "upper").write_text("saved")
+    (root / "link").symlink_to(tmp_path)
+    snapshots.create(lab)
+    assert set(files(lab, name)) == {"value", "up", "upper", "link"}
+    listed = files(lab, "--recursive", name, "/up/")
+    assert set(listed) == {"up", "up/2026", "up/2026/a [1]*.png"}
+    assert (listed["up/2026"]["Mode"][0], listed["up/2026"]["UID"], listed["up/2026/a [1]*.png"]["Size"]) == \
+        ("d", 33, "7B")
+    assert "has no link/x in backup" in refusal(lab, "snapshot", "files", name, "link/x")
+
+    for changed in "value", "upper":
+        (root / changed).write_text("newer")
+    kept = restore_path(lab, name, "value")
+    assert [(root / f).read_text() for f in ("value", "upper")] == ["saved", "newer"]
+    assert {f.name: f.read_text() for f in (root.parents[1] / kept / "_data").iterdir()} == {"value": "newer"}
+
+    shutil.rmtree(root / "up")
+    (root / "up").symlink_to(tmp_path)
+    assert "up in the volume is a symbolic link" in refusal(lab, "volume", "restore", "--path", "up/2026", name)
+    assert "has no link/x" in refusal(lab, "volume", "restore", "--path", "link/x", name)
+    assert "must name a file" in refusal(lab, "volume", "restore", "--path", "/", name)
+    (root / "up").unlink()
+    assert restore_path(lab, name, "up/2026/a [1]*.png") == ""
+    assert (root / "up/2026/a [1]*.png").read_text() == "picture" and (root / "up/2026").stat().st_gid == 34
+
+    restore_path(lab, name, "up", "--name", f"part{node}")
+    part = root.parents[1] / f"part{node}/_data"
+    assert sorted(str(f.relative_to(part)) for f in part.rglob("*")) == ["up", "up/2026", "up/2026/a [1]*.png"]
+    assert list(tmp_path.iterdir()) == []

@@ -33,6 +33,7 @@ struct staged {
     char *name;
     struct volume_staging *staging;
     Swarm__V1__VolumeRecord *record; /* the labels, from the commit */
+    char *path;                      /* the only one to restore, from the commit; or NULL */
 };
 
 struct rollback {
@@ -91,6 +92,7 @@ static void staged_free(struct staged *s)
     sw_list_del(&s->link);
     volume_staging_free(s->staging);
     pb_free(s->record);
+    sw_free(s->path);
     sw_free(s->name);
     sw_free(s);
 }
@@ -329,7 +331,7 @@ static int replace_next(struct restore *r, struct sw_err *err)
         if (s == NULL)
             continue;
         if (by_copy == NULL) {
-            local[n_local++] = (struct volume_restore){ s->staging, s->record };
+            local[n_local++] = (struct volume_restore){ s->staging, s->record, s->path };
             continue;
         }
         if (volume_restore_by_copy(by_copy, s->staging, r->id, continue_commit, r, err) < 0)
@@ -387,6 +389,13 @@ static int read_labels(struct staged *s, json_t *labels, struct sw_err *err)
     return 0;
 }
 
+static int read_path(struct staged *s, const char *path, struct sw_err *err)
+{
+    sw_free(s->path);
+    s->path = path != NULL && *path != '\0' ? sw_strdup(path) : NULL;
+    return s->path != NULL ? volume_check_restore_path(s->staging, s->path, err) : 0;
+}
+
 static int add_to_commit(struct restore *r, const json_t *wanted, struct sw_err *err)
 {
     const char *name = docker_json_str(wanted, "Name");
@@ -410,7 +419,8 @@ static int add_to_commit(struct restore *r, const json_t *wanted, struct sw_err 
         return sw_err_set(err, SW_E_UNAVAILABLE,
                           "node %s no longer has the staged files of volume %.200s",
                           r->b->a->hostname, name);
-    if (read_labels(s, docker_json_get(wanted, "Labels"), err) < 0)
+    if (read_labels(s, docker_json_get(wanted, "Labels"), err) < 0 ||
+        read_path(s, docker_json_str(wanted, "Path"), err) < 0)
         return err->code;
     sw_strs_add(&r->names, name);
     by_copy = volume_replaced_by_copy(r->b->a->volumes, name);

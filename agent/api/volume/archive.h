@@ -34,7 +34,8 @@ struct volume_stage_events {
     void (*staged)(const struct http_request *req, void *arg, struct volume_staging *staging);
     void *arg;
 };
-/** volume_stage() - like volume_on_import(), but leave the commit to the caller. @events: copied. */
+/** volume_stage() - like volume_on_import(), but leave the commit to the caller. With the parameter
+ * "path", only that is extracted. @events: copied. */
 void volume_stage(struct http_request *req, const struct agent_api *a,
                   const struct volume_stage_events *events);
 

@@ -295,6 +295,7 @@ static int start(struct import_job *x, struct sw_err *err)
         volume_staging_new(&x->staging, x->a->volumes, x->name, x->replace, err) < 0)
         return err->code;
     o.volume = volume_staging_path(x->staging);
+    o.name = x->events.staged != NULL ? http_query(x->req, "path") : NULL;
     x->dir = open(o.volume, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (x->dir < 0)
         return sw_err_errno(err, errno, "open '%s'", o.volume);

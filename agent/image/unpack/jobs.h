@@ -37,8 +37,11 @@ int job_copy_in(const struct job_limits *limits, const struct job_copy *c);
 
 /** job_volume_out() - write the working directory to JOB_OUT, without the end-of-archive marker. */
 int job_volume_out(void);
-/** job_volume_in() - extract a tar into the working directory with all attributes, or fail. */
-int job_volume_in(const struct job_limits *limits);
+/** job_volume_in() - extract a tar into the working directory with all attributes, or fail.
+ * @only: the path to extract, with its parents and its contents; "" for all. */
+int job_volume_in(const struct job_limits *limits, const char *only);
+/** job_volume_list() - write the entry @path of a tar and the entries in it to JOB_OUT. */
+int job_volume_list(const struct job_limits *limits, const char *path, bool recursive);
 
 /** job_fail() - report the last frame of a failure. Return: 1. */
 int job_fail(const char *fmt, ...) __attribute__((format(printf, 1, 2)));

@@ -86,7 +86,9 @@ static int do_job(const struct unpack_order *o, int parent)
     case UNPACK_VOLUME_OUT:
         return job_volume_out();
     case UNPACK_VOLUME_IN:
-        return job_volume_in(&limits);
+        return job_volume_in(&limits, o->name);
+    case UNPACK_VOLUME_LIST:
+        return job_volume_list(&limits, o->name, (o->flags & UNPACK_RECURSIVE) != 0);
     case UNPACK_JOBS:
         break;
     }

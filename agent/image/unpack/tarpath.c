@@ -60,3 +60,14 @@ enum tarpath_kind tarpath_kind(const char *path, char *target, size_t size)
     snprintf(target, size, "%.*s%s", dir_len, path, base);
     return TARPATH_WHITEOUT;
 }
+
+const char *tarpath_below(const char *path, const char *directory)
+{
+    const size_t len = strlen(directory);
+
+    if (strncmp(path, directory, len) != 0)
+        return NULL;
+    if (len == 0 || path[len] == '\0')
+        return path + len;
+    return path[len] == '/' ? path + len + 1 : NULL;
+}

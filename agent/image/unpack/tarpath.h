@@ -14,6 +14,10 @@
  */
 bool tarpath_clean(const char *in, char *out, size_t size);
 
+/** tarpath_below() - the part of the cleaned @path below the cleaned @directory.
+ * Return: borrowed from @path; "" if they are equal; NULL if @path is not in @directory. */
+const char *tarpath_below(const char *path, const char *directory);
+
 enum tarpath_kind {
     TARPATH_PLAIN,
     TARPATH_WHITEOUT, /* ".wh.name": name is removed from the layers below */

@@ -21,6 +21,7 @@ enum unpack_job {
     UNPACK_COPY_IN,     /* a tar into a container: descriptor three is the target, four the root */
     UNPACK_VOLUME_OUT,  /* the directory as a pax archive without its end, on descriptor three */
     UNPACK_VOLUME_IN,   /* a complete tar into the directory, which is empty */
+    UNPACK_VOLUME_LIST, /* a tar in, struct unpack_listed out on descriptor three; no capabilities */
     UNPACK_JOBS
 };
 
@@ -37,6 +38,17 @@ enum unpack_flags {
     UNPACK_LOOK = 128,     /* COPY_IN: only check whether the input is a tar */
     /* COPY_OUT: the fourth descriptor lists entries to exclude ("a/b", NUL-terminated) */
     UNPACK_WITHOUT = 256,
+    UNPACK_RECURSIVE = 512, /* VOLUME_LIST: also the entries of subdirectories */
+};
+
+#define UNPACK_LIST_MAX_BYTES (1 << 19)
+
+/* One entry of VOLUME_LIST, followed by its path. A last one without a path says that some were left out. */
+struct unpack_listed {
+    int64_t size, mtime_s;
+    uint32_t mode; /* as st_mode; a hard link has no type */
+    uint32_t uid, gid;
+    uint32_t path_len;
 };
 
 struct unpack_order {
@@ -48,7 +60,9 @@ struct unpack_order {
     uint32_t flags; /* enum unpack_flags */
     uint32_t uid, gid, mode;
     struct userns_map ids; /* COPY_*: run as root of a user namespace with these mappings */
-    char name[256]; /* COPY_OUT: an entry of the directory; "." for itself; "" for its content */
+    /* COPY_OUT: an entry of the directory; "." for itself; "" for its content. VOLUME_IN, VOLUME_LIST:
+     * the only file or directory to take, as a clean relative path; "" for all */
+    char name[1024];
     /* COPY_OUT: the entry's name in the tar. COPY_IN: a symbolic mode (chmod.h), or "" to use
      * @mode */
     char as[256];

@@ -40,6 +40,8 @@ struct directory {
 
 struct reader {
     const struct job_limits *limits;
+    const char *only; /* see job_volume_in() */
+    bool found;       /* an entry was in @only */
     struct input *in;
     struct archive *tar; /* belongs to @in */
     int root;
@@ -272,9 +274,24 @@ static int extract_hard_link(struct reader *x, const char *target)
 
     if (!tarpath_clean(target, original, sizeof(original)))
         return job_fail("%.300s: the target of the hard link is outside of the volume", x->path);
+    if (tarpath_below(original, x->only) == NULL) /* its data has been skipped */
+        return job_fail(
+            "%.200s is a hard link to %.200s: restore that, or a directory that has both", x->path,
+            original);
     if (strcmp(original, x->path) == 0) /* tar was given the same file twice */
         return 0;
     return create_anyway(x, original) < 0 ? fail_file(x->path, "create the hard link") : 0;
+}
+
+/* The parents of @only keep their attributes, but nothing that is not a directory can take their place. */
+static bool is_wanted(struct reader *x)
+{
+    if (tarpath_below(x->path, x->only) != NULL) {
+        x->found = true;
+        return true;
+    }
+    return tarpath_below(x->only, x->path) != NULL && archive_entry_hardlink(x->entry) == NULL &&
+           archive_entry_filetype(x->entry) == S_IFDIR;
 }
 
 static int extract(struct reader *x)
@@ -286,6 +303,8 @@ static int extract(struct reader *x)
         return job_fail("an entry has no valid name");
     if (!tarpath_clean(name, x->path, sizeof(x->path)))
         return job_fail("%.300s: the path is outside of the volume, or too long", name);
+    if (!is_wanted(x))
+        return 0;
     if (x->path[0] == '\0')
         memcpy(x->path, ".", 2);
     if (archive_entry_hardlink(x->entry) != NULL)
@@ -333,6 +352,9 @@ static int extract_all(struct reader *x)
     /* A file of zeros, as a crash can leave, is a valid tar. An export has at least the root. */
     if (x->totals.entries == 0)
         return job_fail("the archive has no entries: it contains only zeros");
+    if (!x->found)
+        return job_fail("the backup of the volume has no %.300s: see \"swarm snapshot files\"",
+                        x->only);
     return 0;
 }
 
@@ -350,9 +372,9 @@ static void reader_fini(struct reader *x)
     input_close(x->in);
 }
 
-int job_volume_in(const struct job_limits *limits)
+int job_volume_in(const struct job_limits *limits, const char *only)
 {
-    SW_CLEANUP(reader_fini) struct reader x = { .limits = limits };
+    SW_CLEANUP(reader_fini) struct reader x = { .limits = limits, .only = only };
     uint8_t packed[48];
 
     sw_list_init(&x.directories);

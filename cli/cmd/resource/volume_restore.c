@@ -41,6 +41,7 @@ static const char *activity_of(const json_t *restore)
 static int report(const json_t *restore, struct sw_err *err)
 {
     const char *node = js_str(restore, "Node");
+    const char *path = js_str(restore, "Path");
     json_t *each;
     size_t i;
 
@@ -57,7 +58,8 @@ static int report(const json_t *restore, struct sw_err *err)
 
         sw_rfc3339(cmd_time(each, "SavedAt") / SW_NS_PER_S * SW_NS_PER_S, saved);
         if (js_get(each, "SavedAt") != NULL)
-            printf("Restored %s on %s as of %s (backup %s)\n", js_str(each, "Name"), node, saved,
+            printf("Restored %s%s%s on %s as of %s (backup %s)\n", path,
+                   *path != '\0' ? " in " : "", js_str(each, "Name"), node, saved,
                    js_str(restore, "Backup"));
         if (js_str(each, "Kept")[0] != '\0')
             printf("Its former files are kept until you run: swarm volume rm %s/%s\n", node,
@@ -156,7 +158,7 @@ static int cancel(struct cli *cli, const char *what, struct sw_err *err)
 /* An unset shell variable must not turn "--name $NEW" into a restore over the volume itself. */
 static int check_options(const struct args *args, struct sw_err *err)
 {
-    static const char *const with_value[] = { "at", "name", "node" };
+    static const char *const with_value[] = { "at", "name", "node", "path" };
     bool any = args->pos.n > 1 || args_bool(args, "only");
 
     for (size_t i = 0; i < SW_ARRAY_LEN(with_value); i++) {
@@ -193,6 +195,9 @@ int volume_restore_run(struct cli *cli, const struct args *args, struct sw_err *
     js_set_str(body, "Backup", args_str(args, "at"));
     js_set_str(body, "Name", args_str(args, "name"));
     js_set_str(body, "Node", node);
+    if (args_set(args, "path") &&
+        json_object_set_new(body, "Path", json_string(args_str(args, "path"))) < 0)
+        return sw_err_set(err, SW_E_INVALID, "--path is not valid UTF-8: restore its directory");
     if (!args_set(args, "name"))
         volume_tasks_record(&tasks, cli, args, args->pos.n);
     if (cli_client(cli, &c, err) < 0 ||
@@ -223,6 +228,8 @@ static json_t *row_of(const json_t *restore)
     {
         sw_buf_printf(&volumes, "%s%s", i > 0 ? "," : "", js_text(each));
     }
+    if (js_get(restore, "Path") != NULL)
+        sw_buf_printf(&volumes, ":%s", js_str(restore, "Path"));
     sw_buf_puts(&details, has_ended(restore) ? js_str(restore, "Error") : activity_of(restore));
     if (total > 0)
         sw_buf_printf(&details, " %.0f%%",
@@ -275,6 +282,8 @@ const struct option volume_restore_options[] = {
     { "node", 0, OPT_STRING, NULL, "Node to restore to (default the one with the current copy)",
       NULL, NULL, false },
     { "only", 0, OPT_BOOL, NULL, "Allow other volumes of the same containers to keep newer data",
+      NULL, NULL, false },
+    { "path", 0, OPT_STRING, NULL, "Restore only this file or directory, relative to the volume",
       NULL, NULL, false },
     { "quiet", 'q', OPT_BOOL, NULL, "Suppress progress output", NULL, NULL, false },
     { "wait-timeout", 0, OPT_DURATION, NULL, "How long to wait for the tasks to run again", "2m",

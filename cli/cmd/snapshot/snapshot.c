@@ -5,6 +5,7 @@
 
 #include "cli/cmd/common.h"
 #include "cli/cmd/snapshot/call.h"
+#include "cli/cmd/snapshot/files.h"
 #include "cli/cmd/snapshot/restore.h"
 #include "cli/cmd/snapshot/schedule.h"
 #include "cli/render/human.h"
@@ -208,6 +209,14 @@ const struct command cmd_snapshot[] = {
       .summary = "Make a backup now",
       .options = create_options,
       .run = snapshot_create },
+    { .name = "files",
+      .usage = "[OPTIONS] [NODE/]VOLUME [PATH]",
+      .summary = "List the files in the backup of a volume",
+      .options = snapshot_files_options,
+      .min = 1,
+      .max = 2,
+      .run = snapshot_run_files,
+      .more = "PATH is relative to the volume. \"volume restore --path\" restores one." },
     { .name = "inspect",
       .usage = "[OPTIONS] [BACKUP]",
       .summary = "Display the manifest of a backup, by default the newest",

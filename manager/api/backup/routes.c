@@ -181,6 +181,7 @@ const struct http_route api_backup_routes[] = {
     { "POST", "/snapshots/create", create, HTTP_BODY_WHOLE, 0 },
     { "POST", "/snapshots/probe", run_operation, HTTP_BODY_WHOLE, 0 },
     { "POST", "/snapshots/list", run_operation, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/snapshots/files", run_operation, HTTP_BODY_WHOLE, 0 },
     { "POST", "/snapshots/history", run_operation, HTTP_BODY_WHOLE, 0 },
     { "POST", "/snapshots/manifest", run_operation, HTTP_BODY_WHOLE, 0 },
     { "POST", "/snapshots/verify", run_operation, HTTP_BODY_WHOLE, 0 },

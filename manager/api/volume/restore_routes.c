@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/api/volume/restore_routes.h"
 
+#include "common/backup/files.h"
 #include "common/base/macro.h"
 #include "common/http/object_name.h"
 #include "manager/api/api_priv.h"
@@ -43,6 +44,8 @@ static json_t *restore_json(const struct api *a, const Swarm__V1__Resource *stor
                   "Node", why_text(r->hostname), "Volumes", volumes, "Notes",
                   texts_json(r->notes, r->n_notes), "Error", why_text(r->error), "Progress",
                   volume_restores_progress(a->o.volume_restores, stored->meta->key));
+    if (r->path[0] != '\0')
+        (void)json_object_set_new(j, "Path", why_text(r->path));
     if (r->n_warnings > 0)
         (void)json_object_set_new(j, "Warnings", texts_json(r->warnings, r->n_warnings));
     if (node != NULL)
@@ -87,6 +90,23 @@ static void on_inspect(struct http_request *req, void *arg)
         http_reply_json(req, 200, restore_json(arg, stored));
 }
 
+/* Takes the member Path out of @body. An empty one must not turn into a restore of the whole volume. */
+static int read_path(json_t *body, Swarm__V1__VolumeRestore *out, struct sw_err *err)
+{
+    const json_t *given = json_object_get(body, "Path");
+    SW_CLEANUP(sw_free_ptr) char *path = NULL;
+
+    if (given == NULL)
+        return 0;
+    if (backup_path_clean(json_is_string(given) ? json_string_value(given) : "", &path, err) < 0)
+        return err->code;
+    if (*path == '\0')
+        return sw_err_set(err, SW_E_INVALID,
+                          "the path must name a file or directory in the volume");
+    pb_set_string(&out->path, path);
+    return json_object_del(body, "Path");
+}
+
 static int read_request(const struct view *v, json_t *body, Swarm__V1__VolumeRestore *out,
                         struct sw_err *err)
 {
@@ -97,6 +117,8 @@ static int read_request(const struct view *v, json_t *body, Swarm__V1__VolumeRes
     int only = 0;
     size_t i;
 
+    if (read_path(body, out, err) < 0)
+        return err->code;
     if (json_unpack_ex(body, &why, JSON_STRICT, "{s:o,s?s,s?s,s?s,s?b}", "Volumes", &volumes,
                        "Backup", &backup, "Node", &node, "Name", &name, "Only", &only) < 0)
         return sw_err_set(err, SW_E_INVALID, "invalid request: %s", why.text);

@@ -183,6 +183,7 @@ static int start_job(struct volume_restores *all, const Swarm__V1__Resource *sto
         job.operation = "restore-volumes";
         pb_set_string(&request->restore, stored->name);
         pb_set_string(&request->target, node->o->id);
+        pb_set_string(&request->file, r->path);
         if (add_volumes(request, r, err) < 0)
             return err->code;
     } else {

@@ -241,7 +241,7 @@ static int check_node(const struct plan *p, const struct view_node *node, struct
 {
     if (volume_node_is_down(node))
         return sw_err_set(err, SW_E_PRECONDITION, "node %s is down", volume_node_name(node));
-    if (level_of_node(node->n) < SW_LEVEL_AVAILABILITY)
+    if (level_of_node(node->n) < (p->r->path[0] != '\0' ? SW_LEVEL_BACKUPS : SW_LEVEL_AVAILABILITY))
         return sw_err_set(err, SW_E_PRECONDITION, "node %s must be upgraded first",
                           volume_node_name(node));
     for (size_t i = 0; i < p->r->n_volumes; i++) {
@@ -486,6 +486,26 @@ static int add_reference(struct plan *p, const char *reference, struct sw_err *e
     return add_item(p, item, err);
 }
 
+/* A volume that has only one path of its data must never become the one that tasks use. */
+static int check_path(const struct plan *p, struct sw_err *err)
+{
+    const struct item *item = &p->items[0];
+
+    if (p->r->path[0] == '\0' || p->r->new_name[0] != '\0')
+        return 0;
+    if (replicated_volume_find(p->v, item->name) != NULL)
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "volume %s is replicated, so a path can be restored only with --name",
+                          item->name);
+    if (local_volume_on(p->target, item->name) == NULL ||
+        (item->replaced != NULL && item->replaced->node != p->target->o->key))
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "a path is restored into the current copy of volume %s, which node %s "
+                          "does not have: use --name, or restore the whole volume",
+                          item->name, volume_node_name(p->target));
+    return 0;
+}
+
 static void add_warnings(const struct plan *p)
 {
     const Swarm__V1__Manifest *m = p->manifest;
@@ -535,9 +555,10 @@ int volume_restore_plan(const struct view *v, const Swarm__V1__Manifest *manifes
         if (add_reference(&p, r->references[i], err) < 0)
             return err->code;
     }
-    if (choose_target(&p, err) < 0 || add_companions(&p, err) < 0)
+    if (choose_target(&p, err) < 0 || check_path(&p, err) < 0 || add_companions(&p, err) < 0)
         return err->code;
-    for (size_t i = 0; !r->only && r->new_name[0] == '\0' && i < r->n_volumes; i++) {
+    for (size_t i = 0; !r->only && r->new_name[0] == '\0' && r->path[0] == '\0' && i < r->n_volumes;
+         i++) {
         if (p.items[i].entry != NULL && check_group(&p, &p.items[i], err) < 0)
             return err->code;
     }

@@ -10,6 +10,7 @@
 #include "common/json/member.h"
 #include "manager/backup/volume_restore/restore.h"
 #include "manager/storage/use/use.h"
+#include "manager/view/level.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
@@ -72,6 +73,9 @@ static int check_request(const Swarm__V1__VolumeRestore *r, struct sw_err *err)
         return sw_err_set(err, SW_E_INVALID, "invalid volume name \"%.200s\"", r->new_name);
     if (r->new_name[0] != '\0' && r->n_references > 1)
         return sw_err_set(err, SW_E_INVALID, "only one volume can be restored under a new name");
+    if (r->path[0] != '\0' && r->n_references > 1)
+        return sw_err_set(err, SW_E_INVALID,
+                          "a path can be restored for only one volume at a time");
     if (strlen(r->backup_id) > TEXT_MAX_CHARS)
         return sw_err_set(err, SW_E_INVALID, "invalid backup ID");
     return 0;
@@ -81,13 +85,14 @@ static int check_request(const Swarm__V1__VolumeRestore *r, struct sw_err *err)
 static bool repeats(const Swarm__V1__VolumeRestore *a, const Swarm__V1__VolumeRestore *b)
 {
     return b->n_references > 0 && strcmp(a->references[0], b->references[0]) == 0 &&
-           strcmp(a->new_name, b->new_name) == 0;
+           strcmp(a->new_name, b->new_name) == 0 && strcmp(a->path, b->path) == 0;
 }
 
 int volume_restore_create(const struct view *v, const char *id,
                           const Swarm__V1__VolumeRestore *request, struct txn *x,
                           struct sw_err *err)
 {
+    static const struct level_feature paths = { "the restore of a path", SW_LEVEL_BACKUPS, false };
     size_t n_active = 0;
 
     if (check_request(request, err) < 0)
@@ -107,6 +112,9 @@ int volume_restore_create(const struct view *v, const char *id,
     if (n_active >= VOLUME_RESTORES_ACTIVE_MAX)
         return sw_err_set(err, SW_E_CONFLICT, "%d restores are waiting already",
                           VOLUME_RESTORES_ACTIVE_MAX);
+    /* An earlier leader would replace the whole volume. */
+    if (request->path[0] != '\0' && level_use(v, &paths, x, err) < 0)
+        return err->code;
     (void)resource_create(x, RESOURCE_VOLUME_RESTORE, id, request);
     return 0;
 }

@@ -14,6 +14,7 @@
 
 #include "agent/storage/backup/helper/backup.h"
 #include "agent/storage/backup/helper/history.h"
+#include "agent/storage/backup/helper/list_files.h"
 #include "agent/storage/backup/helper/prune.h"
 #include "agent/storage/backup/helper/read.h"
 #include "agent/storage/backup/helper/restic.h"
@@ -48,6 +49,7 @@ static const struct command {
     { "list", read_list, NULL, 0 },
     { "history", history_list, NULL, 0 },
     { "manifest", read_manifest, LOCK_PRUNE, LOCK_SH },
+    { "files", list_files, LOCK_PRUNE, LOCK_SH },
     { "verify", read_verify, LOCK_PRUNE, LOCK_SH },
     { "restore-volumes", restore_volumes, LOCK_PRUNE, LOCK_SH },
     { "restore", read_restore, LOCK_PRUNE, LOCK_SH },

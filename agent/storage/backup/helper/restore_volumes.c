@@ -29,8 +29,10 @@ static int stage_all(struct operation *op, const char *node, const char *id, con
         const char *name = op->request->volumes[i]->name;
         const bool empty = op->request->volumes[i]->empty;
         SW_CLEANUP(sw_free_ptr) char *escaped = engine_escape(name);
+        SW_CLEANUP(sw_free_ptr) char *file = engine_escape(op->request->file);
         SW_CLEANUP(sw_free_ptr)
-        char *path = sw_asprintf("/nodes/%s/volumes/%s/stage?restore=%s", node, escaped, id);
+        char *path = sw_asprintf("/nodes/%s/volumes/%s/stage?restore=%s%s%s", node, escaped, id,
+                                 *file != '\0' ? "&path=" : "", file);
 
         if (!empty && item == NULL)
             return sw_err_set(err, SW_E_INVALID, "the request has no item for volume %s", name);
@@ -38,7 +40,8 @@ static int stage_all(struct operation *op, const char *node, const char *id, con
             return err->code;
         (void)json_array_append_new(
             to_commit,
-            json_pack("{s:s,s:b,s:o*}", "Name", name, "Empty", empty, "Labels",
+            json_pack("{s:s,s:b,s:s,s:o*}", "Name", name, "Empty", empty, "Path", op->request->file,
+                      "Labels",
                       item != NULL ? codec_labels(item->n_labels, (void *const *)item->labels)
                                    : NULL));
     }

@@ -243,6 +243,26 @@ static void only_a_temporary_error_is_retried(void **state)
     assert_false(volume_restore_may_retry(-ENOSPC));
 }
 
+static void path_is_restored_only_into_the_current_copy_or_a_new_volume(void **state)
+{
+    static char path[] = "a/b", name[] = "part";
+
+    (void)state;
+    (void)create(mounting(build_service("db", 1), "wal"), "wait");
+    saved(n[0], "data", "current");
+    saved(n[0], "wal", "current");
+    request.path = path;
+    assert_refused("data", "node n0 must be upgraded");
+    for (size_t i = 0; i < 3; i++)
+        set_level(n[i], SW_LEVEL_BACKUPS);
+    assert_string_equal(plan("data"), "n0");
+    assert_int_equal(r->n_volumes, 1);
+    set_state(n[0], DOWN);
+    assert_refused("data", "use --name, or restore the whole volume");
+    request.new_name = name;
+    assert_string_equal(plan("data"), "n1");
+}
+
 #define TEST(fn) cmocka_unit_test_setup_teardown(fn, begin, end)
 
 int main(void)
@@ -254,6 +274,7 @@ int main(void)
         TEST(after_a_failover_the_data_replaces_the_empty_successor),
         TEST(doubt_is_a_refusal_and_a_partial_backup_a_warning),
         TEST(only_a_temporary_error_is_retried),
+        TEST(path_is_restored_only_into_the_current_copy_or_a_new_volume),
         TEST(replica_is_not_restored_over_another_one),
         TEST(stale_copy_is_restored_only_by_its_full_name),
         TEST(constraints_apply_unless_the_name_is_new),
