@@ -38,6 +38,8 @@ static const struct codec_field entry_fields[] = {
     F(E, size, "Size", CODEC_I64),
     F(E, sha256, "SHA256", CODEC_STRING),
     F(E, error, "Error", CODEC_STRING),
+    F(E, expired, "Expired", CODEC_BOOL),
+    F(E, damaged, "Damaged", CODEC_BOOL),
 };
 const struct codec manifest_entry_codec =
     CODEC("ManifestEntry", swarm__v1__manifest_entry__descriptor, entry_fields);
@@ -89,6 +91,8 @@ static const struct codec_field manifest_fields[] = {
     F_ALWAYS(M, cluster_id, "ClusterID", CODEC_STRING),
     F_ALWAYS(M, node_id, "NodeID", CODEC_STRING),
     F(M, created_at, "CreatedAt", CODEC_STRING),
+    F(M, manual, "Manual", CODEC_BOOL),
+    F(M, reduced, "Reduced", CODEC_BOOL),
     F_ALWAYS(M, complete, "Complete", CODEC_BOOL),
     F_MSG(M, state, "State", manifest_entry_codec),
     F_LIST_ALWAYS(volumes, "Volumes", CODEC_MSGS, &manifest_entry_codec, CODEC_READ_ONLY),

@@ -6,6 +6,21 @@
 #define V Swarm__V1__BackupRequestVolume
 #define R Swarm__V1__BackupRequest
 #define B Swarm__V1__BackupResult
+#define D Swarm__V1__SnapshotDamage
+#define L Swarm__V1__SnapshotLastCopy
+#define K Swarm__V1__SnapshotRetention
+#define C Swarm__V1__SnapshotVerification
+#define P Swarm__V1__BackupReport
+
+static const struct codec_field damage_fields[] = {
+    F(D, text, "Text", CODEC_STRING),
+    F(D, needs_repair, "NeedsRepair", CODEC_BOOL),
+    F(D, repair_error, "RepairError", CODEC_STRING),
+    F_LIST(D, packs, "Packs", CODEC_STRINGS),
+    F_LIST(D, items, "Items", CODEC_STRINGS),
+};
+static const struct codec damage_codec =
+    CODEC("SnapshotDamage", swarm__v1__snapshot_damage__descriptor, damage_fields);
 
 static const struct codec_field volume_fields[] = {
     F(V, name, "Name", CODEC_STRING),
@@ -22,6 +37,16 @@ static const struct codec_field request_fields[] = {
     F(R, keep, "Keep", CODEC_I64),
     F(R, timeout_ns, "Timeout", CODEC_I64),
     F(R, check_part, "CheckPart", CODEC_I64),
+    F(R, keep_hourly, "KeepHourly", CODEC_U32),
+    F(R, keep_daily, "KeepDaily", CODEC_U32),
+    F(R, keep_weekly, "KeepWeekly", CODEC_U32),
+    F(R, keep_monthly, "KeepMonthly", CODEC_U32),
+    F(R, last_copies_since_ns, "LastCopiesSince", CODEC_I64),
+    F_MSG(R, damage, "Damage", damage_codec),
+    F(R, manual, "Manual", CODEC_BOOL),
+    F(R, prune, "Prune", CODEC_BOOL),
+    F(R, new_password, "NewPassword", CODEC_STRING),
+    F_LIST(R, key_ids, "KeyIDs", CODEC_STRINGS),
     F(R, held, "Held", CODEC_BOOL),
     F(R, id, "ID", CODEC_STRING),
     F(R, volume, "Volume", CODEC_STRING),
@@ -49,6 +74,39 @@ static const struct codec_field result_fields[] = {
 };
 const struct codec backup_result_codec =
     CODEC("BackupResult", swarm__v1__backup_result__descriptor, result_fields);
+
+static const struct codec_field last_copy_fields[] = {
+    F(L, name, "Name", CODEC_STRING),
+    F(L, backup_id, "BackupID", CODEC_STRING),
+    F(L, created_ns, "Created", CODEC_I64),
+};
+static const struct codec last_copy_codec =
+    CODEC("SnapshotLastCopy", swarm__v1__snapshot_last_copy__descriptor, last_copy_fields);
+
+static const struct codec_field retention_fields[] = {
+    F(K, append_only, "AppendOnly", CODEC_BOOL),
+    F_MSGS(K, last_copies, "LastCopies", last_copy_codec),
+    F(K, more_last_copies, "MoreLastCopies", CODEC_U32),
+};
+static const struct codec retention_codec =
+    CODEC("SnapshotRetention", swarm__v1__snapshot_retention__descriptor, retention_fields);
+
+static const struct codec_field verification_fields[] = {
+    F(C, backup_id, "BackupID", CODEC_STRING),
+    F(C, result, "Result", CODEC_STRING),
+    F_MSG(C, damage, "Damage", damage_codec),
+    F_LIST(C, intact, "Intact", CODEC_STRINGS),
+};
+static const struct codec verification_codec =
+    CODEC("SnapshotVerification", swarm__v1__snapshot_verification__descriptor, verification_fields);
+
+static const struct codec_field report_fields[] = {
+    F_MSG(P, damage, "Damage", damage_codec),
+    F_MSG(P, retention, "Retention", retention_codec),
+    F_MSG(P, verification, "Verification", verification_codec),
+};
+const struct codec backup_report_codec =
+    CODEC("BackupReport", swarm__v1__backup_report__descriptor, report_fields);
 
 json_t *backup_request_json(const Swarm__V1__BackupRequest *request, json_t *key)
 {

@@ -10,6 +10,9 @@
 /* For codec_decode() and codec_write(). */
 extern const struct codec backup_request_codec;
 extern const struct codec backup_result_codec;
+extern const struct codec backup_report_codec;
+
+#define BACKUP_CHECK_PARTS 28 /* one is read each day */
 
 /** backup_request_json() - @request with the member Key, which gets a reference to @key unless that
  * is NULL. Release with json_decref(). */

@@ -159,8 +159,9 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .check = "backups",
       .subject = "Backup schedule",
       .predicate = "is failing",
-      .meaning = "A backup has failed, is partial or is late, or its repository cannot be checked "
-                 "and pruned. It ends with the next good run, or when the schedule is turned off.",
+      .meaning = "A backup has failed, is partial or is late, or its repository is damaged or "
+                 "cannot be checked and pruned. It ends with the next good run, or when the "
+                 "schedule is turned off.",
       .remedy = "Remove the cause, and make a backup with \"swarm snapshot create\".",
       .command = "swarm snapshot status",
       .page = "backups.md#a-run" },

@@ -2,6 +2,7 @@
  * fuzz_snapshot.c - manifests, requests, recovery keys and restic's error output. */
 // uses: agent_snapshot_helper swarm_snapshot
 #include "agent/storage/backup/helper/diagnostics.h"
+#include "agent/storage/backup/helper/repository/findings.h"
 #include "common/backup/advice.h"
 #include "common/backup/key.h"
 #include "common/backup/request.h"
@@ -16,15 +17,17 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     json_auto_t *key = json_loadb((const char *)data, size, 0, NULL);
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Manifest *manifest = NULL;
     SW_CLEANUP(pb_free_ptr) Swarm__V1__BackupRequest *request = NULL;
+    SW_CLEANUP(findings_fini) struct findings findings = { 0 };
+    SW_CLEANUP(sw_strs_fini) struct sw_strs items = { 0 };
     struct diagnostics d = { 0 };
     struct sw_err err;
 
     if (manifest_decode(data, size, &manifest, &err) == 0) {
         struct retention_entry backups[] = { { .manifest = manifest }, { .manifest = manifest } };
 
-        retention_decide(backups, 2, "", 1);
-        if (backups[0].last_copy != NULL)
-            sw_free(manifest_entry_name(backups[0].last_copy));
+        retention_decide(backups, 2, "", &(struct retention_policy){ 1, { 1, 1, 1, 1 }, 1 });
+        sw_free(retention_last_copy_names(&backups[0], 100));
+        retention_reduce(manifest, "0");
         json_decref(codec_write(&manifest_codec, manifest));
     }
     if (key != NULL && codec_decode(&backup_request_codec, key, &request, &err) == 0)
@@ -34,6 +37,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     sw_free(backup_key_location(key));
     backup_advice(key, &advice);
     (void)backup_key_unwrap(string, &text);
+    findings_parse(&findings, string);
+    findings_parse_items(&findings, string, &items);
     diagnostics_add(&d, (const char *)data, size);
     (void)diagnostics_error(&d, key, "restic", &err);
     return 0;

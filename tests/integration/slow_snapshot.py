@@ -19,6 +19,7 @@ from helpers import browser, debian13, third_party
 from helpers.certificates import authority, certificate
 from helpers.cli import swarm
 from helpers.lab import UnixHTTP, make_lab, wait_for
+from helpers.repositories import check_part, damage_largest_pack
 from helpers.snapshots import (NEVER, SERVER, RestServer, backups, create, files_of, make_volume, manifest,
                                quick_repository, schedule, status)
 from helpers.webhooks import serve
@@ -95,6 +96,19 @@ def back_up_and_verify(lab, *args, stdin=""):
     assert made in r.stdout and "volume node4/db: intact" in r.stderr
 
 
+def damage_and_repair(lab, repository):
+    """With restic 0.14, swarm itself has the server delete the pack."""
+    (make_volume(lab, 4, "db") / "noise").write_bytes(os.urandom(500000))
+    create(lab)
+    pack = damage_largest_pack(repository)
+    check_part(lab, pack)
+    assert "the next backup repairs" in status(lab)["Problem"]
+    create(lab)
+    assert not pack.exists() and {b["State"] for b in backups(lab)} == {"complete"}
+    swarm(lab, "snapshot", "verify")
+    (make_volume(lab, 4, "db") / "noise").unlink()
+
+
 def test_s3(lab, each_restic, tmp_path):
     rclone = third_party.from_conda("rclone", "rclone=1.73") + "/rclone"
     args = "--env-file", "-", f"s3:http://{SERVER}:9000/bucket/swarm"
@@ -103,6 +117,7 @@ def test_s3(lab, each_restic, tmp_path):
                 "--auth-key=tester,s3cr3t", tmp_path):
         assert "m1staken" not in refusal(lab, *args, stdin=env + "m1staken")
         back_up_and_verify(lab, *args, stdin=env + "s3cr3t")
+        damage_and_repair(lab, tmp_path / "bucket/swarm")
     report = swarm(lab, "doctor", "--report", "-").stdout
     assert "LastBackup" in report and not any(key in report for key in ("tester", "s3cr3t", "m1staken", "SWMKEY"))
 
@@ -126,6 +141,7 @@ def test_sftp(lab, each_restic, tmp_path):
     with server(lab, 2222, "/usr/sbin/sshd", "-D", "-e", "-f", tmp_path / "sshd_config"):
         assert "HOST IDENTIFICATION HAS CHANGED" in refusal(lab, *args, tmp_path / "user.known")
         back_up_and_verify(lab, *args, tmp_path / "host.known")
+        damage_and_repair(lab, tmp_path / "repository")
 
 
 def test_rest_server_with_tls_and_a_password(lab, each_restic, tmp_path):
@@ -140,6 +156,7 @@ def test_rest_server_with_tls_and_a_password(lab, each_restic, tmp_path):
         message = refusal(lab, "--env-file", "-", stdin="RESTIC_REST_PASSWORD=mistaken")
         assert "401" in message and "check the REST server's user name and password" in message
         assert create(lab) == backups(lab)[0]["ID"]
+        damage_and_repair(lab, tmp_path / "repository")
 
 
 def test_a_new_directory_stays_with_its_manager(lab, tmp_path):

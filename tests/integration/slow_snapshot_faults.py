@@ -207,16 +207,12 @@ def read_only(method, *_):
     return 403 if method in ("POST", "DELETE") else None
 
 
-def append_only(method, kind, _):
-    return 403 if method == "DELETE" and kind != "locks" else None
-
-
 def silent(*_):
     time.sleep(10)
 
 
 @pytest.mark.parametrize("server, expected, message", [
-    (full, None, "507"), (read_only, None, "403"), (silent, None, "timed out"), (append_only, "complete", "pruning")])
+    (full, None, "507"), (read_only, None, "403"), (silent, None, "timed out")])
 def test_a_failing_server_is_a_problem_until_the_next_backup(lab, server, expected, message):
     swarm(lab, "snapshot", "schedule", "--timeout", "2s")
     lab.server.intercept = server

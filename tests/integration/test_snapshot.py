@@ -182,7 +182,7 @@ def test_retention_keeps_the_last_copy_of_a_removed_volume(lab):
     assert "--force" in swarm(lab, "snapshot", "rm", lab.first, check=False).stderr
     swarm(lab, "snapshot", "rm", "--force", lab.first)
     left = sorted(s["paths"][0] for s in json.loads(restic(lab.repository, "snapshots", "--no-lock", "--json")))
-    assert left == ["/cluster.backup", "/image.tar", "/manifest.json", "/shop_db.tar", "/write-test"]
+    assert left == ["/cluster.backup", "/image.tar", "/manifest.json", "/shop_db.tar", "/state.key"]
 
 
 @pytest.mark.slow

@@ -26,7 +26,7 @@ LAYERS = {
     "common/template": ["common/base", "proto"],
     "common/metrics": ["common/base"],
     "common/yaml": ["common/base"],
-    "common/backup": ["common/base", "common/json", "proto"],
+    "common/backup": ["common/base", "common/json", "common/rules/calendar", "proto"],
     "common/log": ["common/base"],
     "common/conf": ["common/base"],
     "common/confine": ["common/base"],

@@ -11,6 +11,7 @@
 #include "common/backup/advice.h"
 #include "common/backup/key.h"
 #include "common/base/base64.h"
+#include "common/base/macro.h"
 #include "common/base/text.h"
 #include "common/rules/shown_text.h"
 
@@ -28,7 +29,15 @@ const struct option snapshot_schedule_options[] = {
       NULL, false },
     { "env-file", 0, OPT_STRING, "file",
       "Read credentials or a recovery key from a file (\"-\" for STDIN)", NULL, NULL, false },
-    { "keep", 0, OPT_INT, NULL, "Number of backups to keep", "14", NULL, false },
+    { "keep", 0, OPT_INT, NULL, "Number of newest backups to keep", "14", NULL, false },
+    { "keep-daily", 0, OPT_INT, NULL, "Number of past days for which a backup is kept", "14", NULL,
+      false },
+    { "keep-hourly", 0, OPT_INT, NULL, "Number of past hours for which a backup is kept", NULL,
+      NULL, false },
+    { "keep-monthly", 0, OPT_INT, NULL, "Number of past months for which a backup is kept", "6",
+      NULL, false },
+    { "keep-weekly", 0, OPT_INT, NULL, "Number of past weeks for which a backup is kept", "8", NULL,
+      false },
     { "off", 0, OPT_BOOL, NULL, "Suspend scheduled backups", NULL, NULL, false },
     { "on", 0, OPT_BOOL, NULL, "Resume scheduled backups", NULL, NULL, false },
     OPTION_KEY_OUTPUT,
@@ -42,7 +51,23 @@ const struct option snapshot_schedule_options[] = {
       "5m", NULL, false },
     OPTION_END,
 };
-const struct option snapshot_key_options[] = { OPTION_KEY_OUTPUT, OPTION_END };
+const struct option snapshot_key_options[] = {
+    OPTION_KEY_OUTPUT,
+    { "rotate", 0, OPT_BOOL, NULL,
+      "Replace the key, and remove all other passwords of the repository", NULL, NULL, false },
+    OPTION_END,
+};
+
+static const struct {
+    const char *option;
+    const char *member;
+    const char *word;
+} tiers[] = {
+    { "keep-hourly", "KeepHourly", "hourly" },
+    { "keep-daily", "KeepDaily", "daily" },
+    { "keep-weekly", "KeepWeekly", "weekly" },
+    { "keep-monthly", "KeepMonthly", "monthly" },
+};
 
 static void print_field(FILE *to, const char *label, const char *value)
 {
@@ -50,6 +75,53 @@ static void print_field(FILE *to, const char *label, const char *value)
 
     if (*value != '\0')
         fprintf(to, "%-14s%s\n", label, shown);
+}
+
+static void print_keep(FILE *to, const json_t *s)
+{
+    fprintf(to, "Keep:         %lld", (long long)js_int(s, "Keep"));
+    for (size_t i = 0; i < SW_ARRAY_LEN(tiers); i++) {
+        if (js_int(s, tiers[i].member) > 0)
+            fprintf(to, ", %lld %s", (long long)js_int(s, tiers[i].member), tiers[i].word);
+    }
+    fprintf(to, "%s\n",
+            js_bool(s, "AppendOnly") ? "; nothing is removed, because the server is append-only"
+                                     : "");
+}
+
+static void print_checks(FILE *to, const json_t *s)
+{
+    SW_CLEANUP(sw_free_ptr) char *verified = cmd_ago(cmd_time(s, "LastVerification.EndedAt"));
+    SW_CLEANUP(sw_free_ptr) char *checked = cmd_ago(cmd_time(s, "LastCheckAt"));
+
+    if (js_get(s, "LastVerification") != NULL)
+        fprintf(to, "Last verify:  %s, %s, %s\n", js_str(s, "LastVerification.ID"),
+                js_str(s, "LastVerification.Result"), verified);
+    if (js_get(s, "LastCheckAt") != NULL)
+        fprintf(to, "Daily check:  %s%s\n", js_get(s, "CheckError") != NULL ? "failed, " : "",
+                checked);
+    if (strcmp(js_str(s, "Damage"), js_str(s, "Problem")) != 0)
+        print_field(to, "Damage:", js_str(s, "Damage"));
+}
+
+static void print_last_copies(FILE *to, const json_t *s)
+{
+    const json_t *copy;
+    size_t i;
+
+    json_array_foreach(js_get(s, "LastCopies"), i, copy)
+    {
+        const char *expiry = js_str(copy, "ExpiresAt");
+        SW_CLEANUP(sw_free_ptr)
+        char *text =
+            cli_printf("%s in backup %s, kept until %s", js_str(copy, "Volume"),
+                       js_str(copy, "BackupID"), *expiry != '\0' ? expiry : "you remove it");
+
+        print_field(to, "Last copy:", text);
+    }
+    if (js_int(s, "MoreLastCopies") > 0)
+        fprintf(to, "Last copy:    %lld newer ones; see \"swarm snapshot ls\"\n",
+                (long long)js_int(s, "MoreLastCopies"));
 }
 
 static void print_status(FILE *to, const json_t *s)
@@ -60,8 +132,8 @@ static void print_status(FILE *to, const json_t *s)
 
     print_field(to, "Repository:", js_str(s, "Repository"));
     print_field(to, "On node:", js_str(s, "Hostname"));
-    fprintf(to, "Schedule:     %s (UTC)\nKeep:         %lld\n", js_str(s, "Cron"),
-            (long long)js_int(s, "Keep"));
+    fprintf(to, "Schedule:     %s (UTC)\n", js_str(s, "Cron"));
+    print_keep(to, s);
     print_field(to, "State:", js_str(s, "State"));
     print_field(to, "Next backup:", js_str(s, "NextRunAt"));
     if (js_get(s, "LastBackup") != NULL)
@@ -71,7 +143,9 @@ static void print_status(FILE *to, const json_t *s)
         print_field(to, "Last backup:", "none; backups are held since the restore");
     else
         print_field(to, "Last backup:", "none; \"swarm snapshot create\" makes one now");
+    print_checks(to, s);
     print_field(to, "Problem:", js_str(s, "Problem"));
+    print_last_copies(to, s);
     json_array_foreach(js_get(s, "Volumes"), i, each)
     {
         SW_CLEANUP(sw_free_ptr)
@@ -120,11 +194,39 @@ static int write_key(struct cli *cli, struct output_file *out, struct sw_err *er
     return key_file_commit(out, sw_buf_str(&text), err);
 }
 
+/* The key is written even after a failure, because it may have changed all the same. */
+static int rotate_key(struct cli *cli, struct output_file *out, struct sw_err *err)
+{
+    json_auto_t *body = json_object();
+    struct client *c = NULL;
+    struct sw_err failure;
+
+    if (cli_client(cli, &c, err) < 0)
+        return err->code;
+    if (snapshot_call(c, "key", body, NULL, NULL, err) < 0) {
+        if (write_key(cli, out, &failure) == 0)
+            fprintf(stderr, "The output has the recovery key that is now in use.\n");
+        return err->code;
+    }
+    fprintf(
+        stderr,
+        "The new recovery key opens all backups, and no other password does. Store it outside\n"
+        "the cluster.\n\n"
+        "The old key still has the server's credentials: replace them too. restic's master key\n"
+        "is unchanged, so whoever has already used the old key can decrypt any backup here that\n"
+        "they obtain, also a later one. Only a new repository prevents that.\n");
+    if (write_key(cli, out, err) < 0)
+        return sw_err_wrap(err, "the new key was not saved (run \"swarm snapshot key\")");
+    return 0;
+}
+
 int snapshot_run_key(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     SW_CLEANUP(output_file_fini) struct output_file out = { 0 };
 
-    return key_file_open(&out, key_path(args), err) < 0 ? err->code : write_key(cli, &out, err);
+    if (key_file_open(&out, key_path(args), err) < 0)
+        return err->code;
+    return args_bool(args, "rotate") ? rotate_key(cli, &out, err) : write_key(cli, &out, err);
 }
 
 /* OpenSSH refuses a key with CR LF line endings or without a final newline. */
@@ -173,6 +275,10 @@ static int build_request(const struct args *args, json_t *body, struct sw_err *e
         js_set_int(body, "Timeout", args_ns(args, "timeout"));
     if (args_set(args, "keep"))
         js_set_int(body, "Keep", args_int(args, "keep"));
+    for (size_t i = 0; i < SW_ARRAY_LEN(tiers); i++) {
+        if (args_set(args, tiers[i].option))
+            js_set_int(body, tiers[i].member, args_int(args, tiers[i].option));
+    }
     if (args_bool(args, "on") || args_bool(args, "off"))
         js_set_bool(body, "Suspended", args_bool(args, "off"));
     return 0;

@@ -156,7 +156,9 @@ static int snapshot_verify(struct cli *cli, const struct args *args, struct sw_e
     if (call(cli, args, "verify", optional_id(args), &result, err) < 0)
         return err->code;
     human_size(&size, (double)js_int(result, "Size"), 4);
-    printf("Backup %s is complete and intact (%s read).\n", js_str(result, "ID"),
+    printf("Backup %s %s intact (%s read).\n", js_str(result, "ID"),
+           js_bool(result, "Reduced") ? "has expired; the volumes that it still has are"
+                                      : "is complete and",
            sw_buf_str(&size));
     return 0;
 }
@@ -225,7 +227,7 @@ const struct command cmd_snapshot[] = {
       .run = snapshot_inspect },
     { .name = "key",
       .usage = "[OPTIONS]",
-      .summary = "Print the recovery key",
+      .summary = "Print or replace the recovery key",
       .options = snapshot_key_options,
       .run = snapshot_run_key },
     { .name = "ls",
@@ -264,7 +266,8 @@ const struct command cmd_snapshot[] = {
       .more = "REPOSITORY is s3:https://HOST/BUCKET, sftp:USER@HOST:PATH, rest:https://HOST/PATH,\n"
               "or the absolute path of a directory on this manager. If a repository or\n"
               "credentials are given, the recovery key is printed, or saved with --output.\n"
-              "Settings that are not given keep their values." },
+              "Settings that are not given keep their values. In a new schedule with --keep,\n"
+              "the other --keep options are 0 unless they are given." },
     { .name = "status",
       .usage = "[OPTIONS]",
       .summary = "Show the schedule and the outcome of the last backup",

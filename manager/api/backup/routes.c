@@ -126,26 +126,82 @@ static void create(struct http_request *req, void *arg)
 
 /* ---- the other operations, which end with their client ---- */
 
+struct operation {
+    struct backups *backups;
+    struct http_request *req;
+    struct backup_job *job; /* NULL once it has ended */
+    /* The response ends when the status shows what the operation has reported. */
+    struct backup_waiter waiter;
+    json_t *result;
+    struct sw_err failure;
+};
+
+static void operation_free(struct operation *op)
+{
+    json_decref(op->result);
+    sw_free(op);
+}
+
 static void on_client_gone(struct http_request *req, void *arg)
 {
-    backup_job_cancel(arg);
+    struct operation *op = arg;
+
+    if (op->job != NULL)
+        backup_job_cancel(op->job);
+    else
+        sw_list_del(&op->waiter.link);
+    operation_free(op);
     http_abort(req);
+}
+
+static void on_operation_progress(void *arg, json_t *line)
+{
+    api_lines_progress(((struct operation *)arg)->req, line);
+}
+
+static void on_operation_report(void *arg, Swarm__V1__BackupReport *report)
+{
+    backups_report(((struct operation *)arg)->backups, report);
+}
+
+static void on_reports_stored(void *arg, json_t *result, const struct sw_err *failed)
+{
+    struct operation *op = arg;
+
+    (void)result;
+    (void)failed;
+    api_lines_done(op->req, op->result, op->failure.code != 0 ? &op->failure : NULL);
+    operation_free(op);
+}
+
+static void on_operation_done(void *arg, json_t *result, const struct sw_err *failed)
+{
+    struct operation *op = arg;
+
+    op->job = NULL;
+    op->result = json_incref(result);
+    if (failed != NULL)
+        op->failure = *failed;
+    op->waiter = (struct backup_waiter){ .done = on_reports_stored, .arg = op };
+    backups_await_reports(op->backups, &op->waiter);
 }
 
 static int start_operation(const struct api *a, struct http_request *req, struct sw_err *err)
 {
+    SW_CLEANUP(sw_free_ptr) struct operation *op = sw_calloc(1, sizeof(*op));
     struct backup_job_options o = { .operation = http_path(req) + strlen("/snapshots/"),
-                                    .on_progress = api_lines_progress,
-                                    .done = api_lines_done,
-                                    .arg = req };
-    struct backup_job *job = NULL;
+                                    .on_progress = on_operation_progress,
+                                    .on_report = on_operation_report,
+                                    .done = on_operation_done,
+                                    .arg = op };
+    const bool writes = strcmp(o.operation, "remove") == 0 || strcmp(o.operation, "check") == 0;
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__BackupRequest *request = pb_new(&swarm__v1__backup_request__descriptor);
     json_auto_t *body = NULL;
 
     if (http_body_json(req, true, &body, err) < 0 ||
         (json_is_object(body) && codec_read(&backup_request_codec, request, body, err) < 0) ||
-        (strcmp(o.operation, "remove") == 0 && backups_check_writable(a->view, err) < 0))
+        (writes && backups_check_writable(a->view, err) < 0))
         return err->code;
     o.parameters = request;
     if (strcmp(o.operation, "probe") == 0) {
@@ -153,11 +209,13 @@ static int start_operation(const struct api *a, struct http_request *req, struct
         if (o.node == NULL)
             return sw_err_set(err, SW_E_INVALID, "NodeID is not the ID of a node");
     }
-    if (api_backup_job(a, &job, &o, err) < 0)
+    op->backups = a->o.backups;
+    op->req = req;
+    if (api_backup_job(a, &op->job, &o, err) < 0)
         return err->code;
     if (*request->id != '\0')
         http_set_object_name(req, request->id);
-    http_on_close(req, on_client_gone, job);
+    http_on_close(req, on_client_gone, sw_steal(op));
     http_stream_start(req, 200, API_LINES_TYPE);
     return 0;
 }
@@ -175,6 +233,7 @@ const struct http_route api_backup_routes[] = {
     { "POST", "/snapshots/schedule", api_on_backup_setup, HTTP_BODY_WHOLE, 0 },
     { "DELETE", "/snapshots/schedule", remove_schedule, HTTP_BODY_WHOLE, 0 },
     { "GET", "/snapshots/key", get_key, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/snapshots/key", api_on_backup_new_key, HTTP_BODY_WHOLE, 0 },
     { "GET", "/snapshots/images", get_images, HTTP_BODY_WHOLE, 0 },
     { "GET", "/snapshots/nodes/{id}", get_node, HTTP_BODY_WHOLE, 0 },
     { "GET", "/snapshots/lost-volumes", get_lost_volumes, HTTP_BODY_WHOLE, 0 },
@@ -185,6 +244,7 @@ const struct http_route api_backup_routes[] = {
     { "POST", "/snapshots/history", run_operation, HTTP_BODY_WHOLE, 0 },
     { "POST", "/snapshots/manifest", run_operation, HTTP_BODY_WHOLE, 0 },
     { "POST", "/snapshots/verify", run_operation, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/snapshots/check", run_operation, HTTP_BODY_WHOLE, 0 },
     { "POST", "/snapshots/restore", run_operation, HTTP_BODY_WHOLE, 0 },
     { "POST", "/snapshots/remove", run_operation, HTTP_BODY_WHOLE, 0 },
 };

@@ -3,10 +3,15 @@
  *
  *   validate -> open or create the repository -> look for restic on each other manager -> commit
  *
+ * A new password is added to the repository before it is stored, and the old ones are removed afterwards.
+ *
  * It continues if the client leaves, because a new repository is useless unless its password is stored. */
 #include "manager/api/backup/setup.h"
 
+#include "common/backup/key.h"
 #include "common/base/time.h"
+#include "common/crypto/secret.h"
+#include "common/crypto/token.h"
 #include "manager/api/backup/lines.h"
 #include "manager/api/backup/status_json.h"
 #include "manager/backup/scheduled/policy/record.h"
@@ -24,8 +29,9 @@ struct setup {
     Swarm__V1__SnapshotSchedule *schedule;
     uint64_t base_version; /* of the schedule that it was derived from */
     struct backup_job *job;
-    Swarm__V1__Manifest *survey; /* NULL unless the repository was opened */
-    uint64_t probed;             /* the key of the last node */
+    Swarm__V1__Manifest *survey;        /* NULL unless the repository was opened */
+    uint64_t probed;                    /* the key of the last node */
+    Swarm__V1__BackupRequest *old_keys; /* NULL unless the password is replaced */
     unsigned attempts;
 };
 
@@ -48,8 +54,33 @@ static void finish(struct setup *s, const struct sw_err *failed)
                                   codec_strings(s->survey->n_warnings, s->survey->warnings));
     api_lines_done(s->req, status, failed);
     pb_free(s->survey);
+    pb_free(s->old_keys);
     pb_free(s->schedule);
     sw_free(s);
+}
+
+static void on_old_keys_removed(void *arg, json_t *result, const struct sw_err *failed)
+{
+    struct sw_err err = failed != NULL ? *failed : (struct sw_err){ 0 };
+
+    (void)result;
+    if (failed != NULL)
+        (void)sw_err_wrap(&err, "the new key is in use, but the old one may still open the "
+                                "repository");
+    finish(arg, failed != NULL ? &err : NULL);
+}
+
+static void remove_old_keys(struct setup *s)
+{
+    const struct backup_job_options o = { .operation = "remove-passwords",
+                                          .parameters = s->old_keys,
+                                          .schedule = s->schedule,
+                                          .done = on_old_keys_removed,
+                                          .arg = s };
+    struct sw_err err;
+
+    if (api_backup_job(s->a, &s->job, &o, &err) < 0)
+        on_old_keys_removed(s, NULL, &err);
 }
 
 static void on_committed(void *arg, uint64_t index, const struct sw_err *err)
@@ -59,6 +90,8 @@ static void on_committed(void *arg, uint64_t index, const struct sw_err *err)
     (void)index;
     if (err->code == SW_E_SEQUENCE && ++s->attempts < COMMIT_ATTEMPTS)
         commit(s);
+    else if (err->code == 0 && s->old_keys != NULL)
+        remove_old_keys(s);
     else
         finish(s, err->code != 0 ? err : NULL);
 }
@@ -165,12 +198,26 @@ static int read_body(const struct api *a, const struct http_request *req, json_t
     node = json_string_value(json_object_get(*body, "NodeID"));
     if (node == NULL || view_by_id(a->view, VIEW_NODE, node) == NULL)
         return sw_err_set(err, SW_E_INVALID, "NodeID is not the ID of a node");
+    if (backup_schedule(a->view) == NULL && level_check(a->view, &backup_tiers_feature, err) == 0)
+        backup_schedule_add_default_tiers(*body);
     return 0;
+}
+
+static struct setup *setup_new(const struct api *a, struct http_request *req,
+                               Swarm__V1__SnapshotSchedule *schedule)
+{
+    struct setup *s = sw_malloc(sizeof(*s));
+
+    *s = (struct setup){
+        .a = a, .req = req, .schedule = schedule, .base_version = stored_version(a->view)
+    };
+    http_stream_start(req, 200, API_LINES_TYPE);
+    return s;
 }
 
 void api_on_backup_setup(struct http_request *req, void *arg)
 {
-    Swarm__V1__SnapshotSchedule *schedule = NULL;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__SnapshotSchedule *schedule = NULL;
     json_auto_t *body = NULL;
     struct api *a = arg;
     struct sw_err err;
@@ -180,18 +227,66 @@ void api_on_backup_setup(struct http_request *req, void *arg)
         return;
     if (read_body(a, req, &body, &err) < 0 || level_check(a->view, &backup_feature, &err) < 0 ||
         backup_schedule_merge(backup_schedule(a->view), body, backups_new_password(a->o.backups),
-                              sw_now_ns(), &schedule, &err) < 0) {
+                              sw_now_ns(), &schedule, &err) < 0 ||
+        (backup_schedule_has_tiers(schedule) &&
+         level_check(a->view, &backup_tiers_feature, &err) < 0)) {
         http_reply_err(req, &err);
         return;
     }
-    s = sw_malloc(sizeof(*s));
-    *s = (struct setup){
-        .a = a, .req = req, .schedule = schedule, .base_version = stored_version(a->view)
-    };
-    http_stream_start(req, 200, API_LINES_TYPE);
+    s = setup_new(a, req, sw_steal(schedule));
     /* A restore in progress stores the key that it was given, and must not write to the repository. */
     if (json_object_get(body, "Variables") != NULL && !holds_is_held(a->view, HOLD_TASKS))
         open_repository(s);
     else
         commit(s);
+}
+
+static void on_password_added(void *arg, json_t *result, const struct sw_err *failed)
+{
+    struct setup *s = arg;
+    struct sw_err err;
+
+    if (failed != NULL)
+        finish(s, failed);
+    else if (codec_decode(&backup_request_codec, result, &s->old_keys, &err) < 0)
+        finish(s, &err);
+    else
+        commit(s);
+}
+
+static void add_password(struct setup *s)
+{
+    Swarm__V1__BackupRequest request = SWARM__V1__BACKUP_REQUEST__INIT;
+    const struct backup_job_options o = {
+        .operation = "add-password", .parameters = &request, .done = on_password_added, .arg = s
+    };
+    json_auto_t *key = backup_schedule_key(s->schedule);
+    char password[SW_UNLOCK_KEY_CHARS + 1];
+    uint8_t bytes[SW_UNLOCK_KEY_BYTES];
+    struct sw_err err;
+
+    sw_unlock_key_make(bytes);
+    sw_unlock_key_format(bytes, password);
+    (void)json_object_set_new(key, BACKUP_KEY_PASSWORD, json_string(password));
+    backup_schedule_set_key(s->schedule, key);
+    request.new_password = password;
+    if (api_backup_job(s->a, &s->job, &o, &err) < 0)
+        finish(s, &err);
+    sw_wipe(bytes, sizeof(bytes));
+    sw_wipe(password, sizeof(password));
+}
+
+/* An earlier manager could not open the state of the backups from before. */
+void api_on_backup_new_key(struct http_request *req, void *arg)
+{
+    static const struct level_feature feature = { "a new recovery key", SW_LEVEL_BACKUPS, false };
+    struct api *a = arg;
+    struct sw_err err;
+
+    if (!api_enter(a, req))
+        return;
+    if (backups_check_writable(a->view, &err) < 0 || level_check(a->view, &feature, &err) < 0)
+        http_reply_err(req, &err);
+    else
+        add_password(setup_new(a, req, pb_clone(backup_schedule(a->view))));
 }

@@ -78,6 +78,49 @@ static void add_runs(json_t *j, const struct view *v)
     (void)json_object_set_new(j, "LastBackup", last);
 }
 
+static void add_retention(json_t *j, const Swarm__V1__SnapshotSchedule *schedule,
+                          const Swarm__V1__SnapshotRetention *r)
+{
+    const struct retention_policy policy = backup_schedule_policy(schedule);
+    json_t *copies = json_array();
+
+    (void)json_object_update_new(
+        j, json_pack("{s:i,s:i,s:i,s:i,s:b,s:o}", "KeepHourly", (int)schedule->keep_hourly,
+                     "KeepDaily", (int)schedule->keep_daily, "KeepWeekly",
+                     (int)schedule->keep_weekly, "KeepMonthly", (int)schedule->keep_monthly,
+                     "AppendOnly", r != NULL && r->append_only, "LastCopies", copies));
+    for (size_t i = 0; r != NULL && i < r->n_last_copies; i++) {
+        json_t *copy = json_object();
+
+        set_text(copy, "Volume", r->last_copies[i]->name);
+        set_text(copy, "BackupID", r->last_copies[i]->backup_id);
+        if (!r->append_only)
+            set_time(copy, "ExpiresAt",
+                     retention_last_copy_expiry_ns(&policy, r->last_copies[i]->created_ns));
+        (void)json_array_append_new(copies, copy);
+    }
+    if (r != NULL && r->more_last_copies > 0)
+        (void)json_object_set_new(j, "MoreLastCopies", json_integer(r->more_last_copies));
+}
+
+static void add_checks(json_t *j, const Swarm__V1__SnapshotStatus *s)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf damage = SW_BUF_INIT;
+    json_t *last;
+
+    (void)backup_damage(s, &damage);
+    set_text(j, "Damage", sw_buf_str(&damage));
+    set_time(j, "LastCheckAt", s->check_ns);
+    set_text(j, "CheckError", s->check_error);
+    if (s->verification == NULL)
+        return;
+    last = json_object();
+    set_text(last, "ID", s->verification->backup_id);
+    set_text(last, "Result", s->verification->result);
+    set_time(last, "EndedAt", s->verification->ended_ns);
+    (void)json_object_set_new(j, "LastVerification", last);
+}
+
 json_t *api_backup_status_json(const struct api *a)
 {
     const Swarm__V1__SnapshotSchedule *s = backup_schedule(a->view);
@@ -95,6 +138,8 @@ json_t *api_backup_status_json(const struct api *a)
     set_text(j, "NodeID", s->node_id);
     set_text(j, "Hostname", node != NULL ? api_node_host(node) : "");
     add_runs(j, a->view);
+    add_retention(j, s, backup_status(a->view)->retention);
+    add_checks(j, backup_status(a->view));
     for (const struct view_object *o = view_after(a->view, VIEW_NODE, 0); o != NULL;
          o = view_after(a->view, VIEW_NODE, o->key))
         add_volumes(json_object_get(j, "Volumes"), a->view, view_as_node(o));

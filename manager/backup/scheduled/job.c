@@ -14,8 +14,11 @@
 
 struct backup_job {
     struct node_request request;
-    char *where; /* the node, for messages */
+    const struct view *view;
+    Swarm__V1__SnapshotSchedule *schedule; /* as at the start */
+    char *where;                           /* the node, for messages */
     void (*on_progress)(void *arg, json_t *line);
+    void (*on_report)(void *arg, Swarm__V1__BackupReport *report);
     void (*done)(void *arg, json_t *result, const struct sw_err *failed);
     void *arg;
 };
@@ -25,6 +28,7 @@ void backup_job_cancel(struct backup_job *job)
     if (job == NULL)
         return;
     node_request_cancel(&job->request);
+    pb_free(job->schedule);
     sw_free(job->where);
     sw_free(job);
 }
@@ -48,6 +52,17 @@ static void fail(struct backup_job *job, int64_t code, const char *message)
     finish(job, NULL, &err);
 }
 
+static void pass_report(const struct backup_job *job, const json_t *object)
+{
+    Swarm__V1__BackupReport *report = NULL;
+    struct sw_err ignored;
+
+    if (job->on_report != NULL &&
+        backup_same_repository(backup_schedule(job->view), job->schedule) &&
+        codec_decode(&backup_report_codec, object, &report, &ignored) == 0)
+        job->on_report(job->arg, report);
+}
+
 static void on_line(void *arg, const void *part)
 {
     const struct node_bytes *bytes = part;
@@ -58,6 +73,8 @@ static void on_line(void *arg, const void *part)
         finish(job, json_object_get(line, "aux"), NULL);
     else if (json_object_get(line, "error") != NULL)
         fail(job, sw_json_int(line, "code"), sw_json_text(line, "error"));
+    else if (json_object_get(line, "report") != NULL)
+        pass_report(job, json_object_get(line, "report"));
     else if (line != NULL && job->on_progress != NULL)
         job->on_progress(job->arg, line);
 }
@@ -111,7 +128,13 @@ static json_t *build_request(const struct view *v, const struct backup_job_optio
     pb_set_string(&r->node_id, node->o->id);
     r->keep = schedule->keep;
     r->timeout_ns = schedule->timeout_ns;
-    r->check_part = backup_status(v)->check_part;
+    r->keep_hourly = schedule->keep_hourly;
+    r->keep_daily = schedule->keep_daily;
+    r->keep_weekly = schedule->keep_weekly;
+    r->keep_monthly = schedule->keep_monthly;
+    r->last_copies_since_ns = schedule->last_copies_since_ns;
+    pb_free(r->damage);
+    r->damage = backup_status(v)->damage != NULL ? pb_clone(backup_status(v)->damage) : NULL;
     return backup_request_json(r, key);
 }
 
@@ -152,7 +175,12 @@ int backup_job_start(struct backup_job **out, const struct backup_sessions *s,
         return sw_err_set(err, SW_E_UNAVAILABLE,
                           "the manager that would run restic is not connected");
     job = sw_malloc(sizeof(*job));
-    *job = (struct backup_job){ .on_progress = o->on_progress, .done = o->done, .arg = o->arg };
+    *job = (struct backup_job){ .view = s->view,
+                                .schedule = pb_clone(schedule),
+                                .on_progress = o->on_progress,
+                                .on_report = o->on_report,
+                                .done = o->done,
+                                .arg = o->arg };
     job->where = sw_asprintf(
         "%s%s", node->n->description != NULL ? node->n->description->hostname : node->o->id,
         schedule->node_id[0] != '\0' && node != preferred

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * scheduled.c - one run at a time.
+ * scheduled.c - one run at a time, which is a backup or the daily check.
  *
  *   IDLE --due or requested--> RUNNING --job ended--> RECORDING --committed, or time is up--> IDLE
- *                    RUNNING or RECORDING --leadership lost, schedule removed or suspended--> IDLE */
+ *                    RUNNING or RECORDING --leadership lost, schedule removed or suspended--> IDLE
+ *
+ * Reports are stored in any state, one in each step, and before anything else. */
 #include "manager/backup/scheduled/scheduled.h"
 
 #include <assert.h>
@@ -22,6 +24,12 @@
 
 enum state { IDLE, RUNNING, RECORDING };
 
+struct pending_report {
+    struct sw_list link;
+    Swarm__V1__BackupReport *report;
+    int64_t until_ns; /* monotonic */
+};
+
 struct backups {
     struct leader_loop *loop;
     const struct view *view;
@@ -30,7 +38,12 @@ struct backups {
     struct sw_list queued; /* waiters for the next run */
     char password[SW_UNLOCK_KEY_CHARS + 1];
 
+    struct sw_list reports;        /* oldest first */
+    struct sw_list report_waiters; /* until there are none */
+    bool storing_report;           /* the undecided transaction has the first */
+
     enum state state;
+    bool is_check;
     struct backup_job *job;
     Swarm__V1__SnapshotSchedule *schedule; /* as at the start of the run */
     int64_t started_ns;                    /* monotonic */
@@ -61,9 +74,39 @@ static void end_run(struct backups *s, json_t *result, const struct sw_err *fail
     pb_free(sw_steal(s->schedule));
     pb_free(sw_steal(s->result));
     if (failed != NULL)
-        log_warn("backup failed error=\"%s\"", failed->msg);
+        log_warn("backup %sfailed error=\"%s\"", s->is_check ? "check " : "", failed->msg);
     notify(&s->waiters, result, failed);
     leader_loop_wake(s->loop, 0);
+}
+
+static struct pending_report *first_report(struct backups *s)
+{
+    return sw_list_empty(&s->reports) ? NULL
+                                      : sw_list_entry(s->reports.next, struct pending_report, link);
+}
+
+static void drop_report(struct backups *s)
+{
+    struct pending_report *p =
+        sw_list_entry(sw_list_pop_front(&s->reports), struct pending_report, link);
+
+    pb_free(p->report);
+    sw_free(p);
+    if (sw_list_empty(&s->reports))
+        notify(&s->report_waiters, NULL, NULL);
+}
+
+/* Return: true if @x has one. */
+static bool store_report(struct backups *s, struct txn *x)
+{
+    const struct pending_report *p;
+
+    while ((p = first_report(s)) != NULL &&
+           (backup_schedule(s->view) == NULL || sw_mono_ns() >= p->until_ns ||
+            !backup_record_report(s->view, p->report, sw_now_ns(), x)))
+        drop_report(s);
+    s->storing_report = p != NULL;
+    return s->storing_report;
 }
 
 static void on_outcome(void *arg, const struct sw_err *outcome)
@@ -74,12 +117,21 @@ static void on_outcome(void *arg, const struct sw_err *outcome)
     json_auto_t *result = NULL;
     struct sw_err err = *outcome;
 
+    if (s->storing_report) {
+        s->storing_report = false;
+        if (err.code == 0)
+            drop_report(s);
+        return;
+    }
     assert(s->state == RECORDING);
     if (err.code != 0 && sw_mono_ns() < s->record_until_ns)
         return;
     if (err.code != 0) {
         s->not_before_ns = sw_mono_ns() + REPEAT_NS; /* the run is still due */
         (void)sw_err_wrap(&err, "store the outcome of the backup");
+    } else if (s->is_check) {
+        end_run(s, NULL, s->outcome.error != NULL ? &s->failure : NULL);
+        return;
     } else if (status->error[0] != '\0') {
         (void)sw_err_set(&err, SW_E_INTERNAL, "%s", status->error);
     } else {
@@ -130,7 +182,8 @@ static void on_job_done(void *arg, json_t *result, const struct sw_err *failed)
     s->job = NULL;
     if (failed != NULL)
         s->failure = *failed;
-    else if (codec_decode(&backup_result_codec, result, &s->result, &s->failure) < 0)
+    else if (!s->is_check &&
+             codec_decode(&backup_result_codec, result, &s->result, &s->failure) < 0)
         failed = &s->failure;
     s->outcome = (struct backup_outcome){ now_ns - (sw_mono_ns() - s->started_ns), now_ns,
                                           failed != NULL ? s->failure.msg : NULL, s->result };
@@ -150,17 +203,40 @@ static void on_job_progress(void *arg, json_t *line)
     }
 }
 
-static void start_run(struct backups *s)
+/* A requested backup that begins at such a time takes the place of the scheduled one. */
+static bool is_backup_due(const struct backups *s)
 {
-    const struct backup_job_options o = {
-        .operation = "create", .on_progress = on_job_progress, .done = on_job_done, .arg = s
-    };
+    const int64_t now_ns = sw_now_ns();
+    const int64_t due_ns = backup_due_ns(s->view, now_ns);
+
+    return due_ns != 0 && due_ns <= now_ns;
+}
+
+static void on_job_report(void *arg, Swarm__V1__BackupReport *report)
+{
+    backups_report(arg, report);
+}
+
+static void start_run(struct backups *s, bool is_check)
+{
+    Swarm__V1__BackupRequest request = SWARM__V1__BACKUP_REQUEST__INIT;
+    const struct backup_job_options o = { .operation = is_check ? "check" : "create",
+                                          .parameters = &request,
+                                          .on_progress = on_job_progress,
+                                          .on_report = on_job_report,
+                                          .done = on_job_done,
+                                          .arg = s };
     struct sw_list *l;
     struct sw_err err;
 
-    log_info("backup started scheduled=%d", sw_list_empty(&s->queued));
+    request.check_part = backup_status(s->view)->check_part;
+    request.prune = backup_status(s->view)->maintenance_error[0] != '\0';
+    request.manual = !sw_list_empty(&s->queued) && !is_backup_due(s);
+    if (!is_check)
+        log_info("backup started scheduled=%d", !request.manual);
     while ((l = sw_list_pop_front(&s->queued)) != NULL)
         sw_list_push_back(&s->waiters, l);
+    s->is_check = is_check;
     s->state = RUNNING;
     s->started_ns = sw_mono_ns();
     s->schedule = pb_clone(backup_schedule(s->view));
@@ -181,21 +257,32 @@ static bool enforce_conditions(struct backups *s)
     return false;
 }
 
+/* Return: the nanoseconds until a run that is due at @due_ns may start; INT64_MAX if that is 0. */
+static int64_t wait_ns(const struct backups *s, int64_t due_ns, int64_t now_ns)
+{
+    return due_ns != 0 ? SW_MAX(due_ns - now_ns, s->not_before_ns - sw_mono_ns()) : INT64_MAX;
+}
+
 static int64_t step(void *arg, struct txn *x)
 {
     struct backups *s = arg;
     const int64_t now_ns = sw_now_ns();
-    const int64_t due_ns = backup_due_ns(s->view, now_ns);
-    const int64_t wait_ns = SW_MAX(due_ns - now_ns, s->not_before_ns - sw_mono_ns());
+    const int64_t backup_ns = wait_ns(s, backup_due_ns(s->view, now_ns), now_ns);
+    const int64_t check_ns = wait_ns(s, backup_check_due_ns(s->view, now_ns), now_ns);
+    const bool may_run = enforce_conditions(s);
 
-    if (!enforce_conditions(s) || s->state == RUNNING)
+    if (store_report(s, x) || !may_run || s->state == RUNNING)
         return LEADER_LOOP_NEVER;
-    if (s->state == RECORDING)
+    if (s->state == RECORDING && s->is_check)
+        backup_record_check(s->view, s->outcome.error != NULL ? &s->failure : NULL, now_ns, x);
+    else if (s->state == RECORDING)
         backup_record_run(s->view, &s->outcome, x);
-    else if (!sw_list_empty(&s->queued) || (due_ns != 0 && wait_ns <= 0))
-        start_run(s);
-    else if (due_ns != 0)
-        return wait_ns / SW_NS_PER_MS + 1;
+    else if (!sw_list_empty(&s->queued) || backup_ns <= 0)
+        start_run(s, false);
+    else if (check_ns <= 0)
+        start_run(s, true);
+    else if (backup_ns != INT64_MAX)
+        return SW_MIN(backup_ns, check_ns) / SW_NS_PER_MS + 1;
     return LEADER_LOOP_NEVER;
 }
 
@@ -223,7 +310,12 @@ static void start(void *arg)
 
 static void stop(void *arg)
 {
-    (void)enforce_conditions(arg);
+    struct backups *s = arg;
+
+    (void)enforce_conditions(s);
+    s->storing_report = false;
+    while (first_report(s) != NULL)
+        drop_report(s);
 }
 
 const struct leader_loop_ops backups_loop_ops = {
@@ -241,14 +333,17 @@ struct backups *backups_new(struct leader_loop *loop, const struct backup_sessio
 
     *s = (struct backups){ .loop = loop, .view = sessions->view, .sessions = *sessions };
     sw_list_init(&s->queued);
+    sw_list_init(&s->reports);
+    sw_list_init(&s->report_waiters);
     sw_list_init(&s->waiters);
     return s;
 }
 
 void backups_request(struct backups *s, struct backup_waiter *w)
 {
-    json_auto_t *line =
-        json_pack("{s:s,s:s}", "id", "backup", "status", "waiting for the one in progress");
+    json_auto_t *line = json_pack("{s:s,s:s}", "id", "backup", "status",
+                                  s->is_check ? "waiting for the daily check of the repository"
+                                              : "waiting for the one in progress");
     struct sw_err err;
 
     if (check_may_start(s, &err) < 0) {
@@ -261,9 +356,31 @@ void backups_request(struct backups *s, struct backup_waiter *w)
     leader_loop_wake(s->loop, 0);
 }
 
+void backups_report(struct backups *s, Swarm__V1__BackupReport *report)
+{
+    struct pending_report *p;
+
+    if (!leader_loop_is_running(s->loop)) {
+        pb_free(report);
+        return;
+    }
+    p = sw_malloc(sizeof(*p));
+    *p = (struct pending_report){ .report = report, .until_ns = sw_mono_ns() + RECORD_NS };
+    sw_list_push_back(&s->reports, &p->link);
+    leader_loop_wake(s->loop, 0);
+}
+
+void backups_await_reports(struct backups *s, struct backup_waiter *w)
+{
+    if (sw_list_empty(&s->reports))
+        w->done(w->arg, NULL, NULL);
+    else
+        sw_list_push_back(&s->report_waiters, &w->link);
+}
+
 bool backups_is_running(const struct backups *s)
 {
-    return s->state != IDLE;
+    return s->state != IDLE && !s->is_check;
 }
 
 const char *backups_new_password(struct backups *s)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * scheduled.h - on the leader, start backups when they are due or requested, and store their outcome.
+ * Between them, a part of the repository is read back each day.
  *
  * Without a schedule, no timer runs. Loop thread only. */
 #ifndef SWARM_MANAGER_BACKUP_SCHEDULED_SCHEDULED_H
@@ -30,7 +31,12 @@ int backups_check_writable(const struct view *v, struct sw_err *err);
 /** backups_request() - make a backup that begins after this call. @w is borrowed until done(),
  * which runs inside this call if no backup can be made. */
 void backups_request(struct backups *s, struct backup_waiter *w);
-/** backups_is_running() - true during a run. */
+/** backups_report() - store @report, which is owned, before the next run starts. */
+void backups_report(struct backups *s, Swarm__V1__BackupReport *report);
+/** backups_await_reports() - call done() of @w, without a result, when the reports so far are stored or
+ * cannot be. That may be inside this call. @w is borrowed until then. */
+void backups_await_reports(struct backups *s, struct backup_waiter *w);
+/** backups_is_running() - true while a backup is made. */
 bool backups_is_running(const struct backups *s);
 /** backups_new_password() - a random password for a first repository. It stays the same, so that a
  * setup that failed after creating the repository can be repeated. Borrowed. */

@@ -10,6 +10,7 @@
 
 struct backup {
     struct operation *op;
+    bool repairs;           /* it began with a repair of the repository */
     struct catalog catalog; /* as it was at the start */
     const Swarm__V1__Manifest
         *previous; /* this cluster's newest manifest, borrowed from @catalog; or NULL */

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/storage/backup/helper/diagnostics.h"
 #include "agent/storage/backup/helper/item.h"
 #include "agent/storage/backup/helper/restic.h"
 #include "common/base/macro.h"
@@ -23,6 +24,8 @@ void catalog_fini(struct catalog *c)
     sw_free(c->backups);
     json_decref(c->snapshots);
     json_decref(c->new_ids);
+    json_decref(c->keys);
+    sw_strs_fini(&c->duplicates);
     *c = (struct catalog){ 0 };
 }
 
@@ -46,52 +49,154 @@ static int newest_first(const void *left, const void *right)
 
     if (a->sequence != b->sequence)
         return a->sequence > b->sequence ? -1 : 1;
-    return (a->time_ns < b->time_ns) - (a->time_ns > b->time_ns);
+    if (a->time_ns != b->time_ns)
+        return a->time_ns > b->time_ns ? -1 : 1;
+    return strcmp(a->id, b->id);
+}
+
+/* @incomplete: "snapshots" only warns of one that it cannot load. If that is a manifest, its data would
+ * seem to be unused. */
+static int list_snapshots(struct operation *op, json_t **list, bool *incomplete, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf messages = SW_BUF_INIT;
+    struct diagnostics d = { 0 };
+    int r;
+
+    op->messages = &messages;
+    r = restic_run(op,
+                   RESTIC_ARGS("snapshots", "--no-lock", "--json", "--quiet", "--tag", TAG_DATA,
+                               "--tag", TAG_MANIFEST, "--tag", TAG_KEY),
+                   &text, err);
+    op->messages = NULL;
+    if (r < 0)
+        return r;
+    diagnostics_add(&d, sw_buf_str(&messages), messages.len);
+    *incomplete = d.incomplete;
+    *list = json_loads(sw_buf_str(&text), JSON_DECODE_ANY, NULL);
+    if (!json_is_array(*list) && !json_is_null(*list))
+        return sw_err_set(err, SW_E_PROTOCOL, "restic did not print a list of snapshots");
+    return 0;
+}
+
+static void add_backup(struct catalog *c, const struct operation *op, const json_t *s)
+{
+    const char *cluster = find_tag(s, TAG_CLUSTER);
+    const char *id = find_tag(s, TAG_ID);
+    struct catalog_backup *b = &c->backups[c->n++];
+
+    *b = (struct catalog_backup){ .catalog = c,
+                                  .snapshot = sw_json_text(s, "id"),
+                                  .kept = find_tag(s, TAG_KEPT),
+                                  .time_ns = manifest_time_ns(sw_json_text(s, "time")) };
+    (void)snprintf(b->id, sizeof(b->id), "%.*s", MANIFEST_ID_CHARS,
+                   id != NULL && strspn(id, "0123456789abcdef") == MANIFEST_ID_CHARS ? id
+                                                                                     : b->snapshot);
+    (void)sw_int_parse(find_tag(s, TAG_SEQUENCE), 0, INT64_MAX - 1, &b->sequence);
+    b->own = cluster != NULL && strcmp(cluster, op->request->cluster_id) == 0;
+}
+
+/* "restic tag" writes a new snapshot and then removes the old one, which an append-only server refuses.
+ * The one that keeps more counts. */
+static void drop_duplicates(struct catalog *c)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < c->n; i++) {
+        struct catalog_backup *last = n > 0 ? &c->backups[n - 1] : NULL;
+        const struct catalog_backup *b = &c->backups[i];
+
+        if (last == NULL || last->sequence != b->sequence || strcmp(last->id, b->id) != 0) {
+            c->backups[n++] = *b;
+        } else if (last->kept != NULL &&
+                   (b->kept == NULL || strlen(b->kept) > strlen(last->kept))) {
+            sw_strs_add(&c->duplicates, last->snapshot);
+            *last = *b;
+        } else {
+            sw_strs_add(&c->duplicates, b->snapshot);
+        }
+    }
+    c->n = n;
 }
 
 int catalog_load(struct catalog *c, struct operation *op, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     json_auto_t *list = NULL;
+    bool incomplete = false;
     json_t *s;
     size_t i;
 
-    if (restic_run(op,
-                   RESTIC_ARGS("snapshots", "--no-lock", "--json", "--quiet", "--tag", TAG_DATA,
-                               "--tag", TAG_MANIFEST),
-                   &text, err) < 0)
+    if (list_snapshots(op, &list, &incomplete, err) < 0)
         return err->code;
-    list = json_loads(sw_buf_str(&text), JSON_DECODE_ANY, NULL);
-    if (!json_is_array(list) && !json_is_null(list))
-        return sw_err_set(err, SW_E_PROTOCOL, "restic did not print a list of snapshots");
     catalog_fini(c);
+    c->incomplete = incomplete;
     c->snapshots = sw_allocated(json_object());
     c->new_ids = sw_allocated(json_object());
+    c->keys = sw_allocated(json_object());
     c->backups = sw_calloc(json_array_size(list) + 1, sizeof(*c->backups));
     json_array_foreach(list, i, s)
     {
-        const char *cluster = find_tag(s, TAG_CLUSTER);
-        struct catalog_backup b = { .snapshot = sw_json_text(s, "id"),
-                                    .time_ns = manifest_time_ns(sw_json_text(s, "time")) };
+        json_t *id = json_object_get(s, "id");
 
-        if (!manifest_is_id(b.snapshot) || json_object_get(c->snapshots, b.snapshot) != NULL)
+        if (!manifest_is_id(sw_json_text(s, "id")) ||
+            json_object_get(c->snapshots, json_string_value(id)) != NULL)
             continue;
-        (void)json_object_set(c->snapshots, b.snapshot, s);
-        (void)sw_int_parse(find_tag(s, TAG_SEQUENCE), 0, INT64_MAX - 1, &b.sequence);
+        (void)json_object_set(c->snapshots, json_string_value(id), s);
         if (manifest_is_id(sw_json_text(s, "original")))
-            (void)json_object_set(c->new_ids, sw_json_text(s, "original"),
-                                  json_object_get(s, "id"));
-        b.new_ids = c->new_ids;
-        b.own = cluster != NULL && strcmp(cluster, op->request->cluster_id) == 0;
+            (void)json_object_set(c->new_ids, sw_json_text(s, "original"), id);
         if (find_tag(s, TAG_MANIFEST) != NULL)
-            c->backups[c->n++] = b;
+            add_backup(c, op, s);
+        else if (find_tag(s, TAG_KEY) != NULL && find_tag(s, TAG_KEY_ID) != NULL)
+            (void)json_object_set(c->keys, find_tag(s, TAG_KEY_ID), id);
     }
     json_array_foreach(list, i, s) /* an original that still exists takes precedence */
     {
         (void)json_object_del(c->new_ids, sw_json_text(s, "id"));
     }
     qsort(c->backups, c->n, sizeof(*c->backups), newest_first);
+    drop_duplicates(c);
     return 0;
+}
+
+int64_t catalog_next_sequence(const struct catalog *c)
+{
+    return c->n > 0 ? c->backups[0].sequence + 1 : 1;
+}
+
+static char *cache_name(const struct catalog_backup *b)
+{
+    return sw_asprintf("%s-%lld", b->id, (long long)b->sequence);
+}
+
+static char *cache_path(const struct catalog_backup *b, const struct operation *op)
+{
+    SW_CLEANUP(sw_free_ptr) char *name = cache_name(b);
+
+    return sw_asprintf(CACHE_DIR "/%s", op->work_dir, name);
+}
+
+static void write_cache(const struct catalog_backup *b, const struct operation *op,
+                        const char *text)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = cache_path(b, op);
+    struct sw_err ignored;
+
+    if (sw_dir_make_for(path, 0700, &ignored) == 0)
+        (void)sw_file_write(path, text, strlen(text), 0600, &ignored);
+}
+
+void catalog_add(struct catalog *c, const struct operation *op, const char *id, const char *text)
+{
+    struct catalog_backup b = {
+        .catalog = c, .snapshot = id, .own = true, .sequence = catalog_next_sequence(c)
+    };
+    struct sw_err ignored;
+
+    (void)snprintf(b.id, sizeof(b.id), "%.*s", MANIFEST_ID_CHARS, id);
+    (void)manifest_decode(text, strlen(text), &b.manifest, &ignored);
+    write_cache(&b, op, text);
+    memmove(c->backups + 1, c->backups, c->n++ * sizeof(b));
+    c->backups[0] = b;
 }
 
 int catalog_find(const struct catalog *c, const char *id, struct sw_err *err)
@@ -99,7 +204,8 @@ int catalog_find(const struct catalog *c, const char *id, struct sw_err *err)
     int found = -1;
 
     for (size_t i = 0; *id != '\0' && i < c->n; i++) {
-        if (strncmp(c->backups[i].snapshot, id, strlen(id)) != 0)
+        if (strncmp(c->backups[i].snapshot, id, strlen(id)) != 0 &&
+            strncmp(c->backups[i].id, id, strlen(id)) != 0)
             continue;
         if (found >= 0)
             return sw_err_set(err, SW_E_INVALID, "the IDs of several backups begin with %s", id);
@@ -111,23 +217,44 @@ int catalog_find(const struct catalog *c, const char *id, struct sw_err *err)
     return found;
 }
 
-static void apply_new_ids(const struct catalog_backup *b)
+static bool is_listed(const Swarm__V1__SnapshotDamage *damage, const char *snapshot,
+                      const char *file)
+{
+    const size_t len = strlen(snapshot);
+
+    for (size_t i = 0; damage != NULL && i < damage->n_items; i++) {
+        const char *item = damage->items[i];
+
+        if (strncmp(item, snapshot, len) == 0 &&
+            (item[len] == '\0' || strcmp(item + len, file) == 0))
+            return true;
+    }
+    return false;
+}
+
+static void annotate(const struct catalog_backup *b, const struct operation *op)
 {
     Swarm__V1__ManifestEntry *entry;
 
+    pb_set_string(&b->manifest->id, b->id);
+    if (b->kept != NULL)
+        retention_reduce(b->manifest, b->kept);
     for (size_t i = 0; (entry = manifest_entry_at(b->manifest, i)) != NULL; i++) {
-        const char *id = sw_json_text(b->new_ids, entry->snapshot);
+        const char *id = sw_json_text(b->catalog->new_ids, entry->snapshot);
 
         if (*id != '\0')
             pb_set_string(&entry->snapshot, id);
+        entry->damaged = manifest_has_item(entry) &&
+                         (json_object_get(b->catalog->snapshots, entry->snapshot) == NULL ||
+                          is_listed(op->damage, entry->snapshot, entry->file) ||
+                          is_listed(op->damage, b->snapshot, "/" MANIFEST_FILE));
     }
 }
 
 int catalog_read(struct catalog_backup *b, struct operation *op, struct sw_err *err)
 {
     static const char file[] = "/" MANIFEST_FILE;
-    SW_CLEANUP(sw_free_ptr) char *id = sw_strndup(b->snapshot, MANIFEST_ID_CHARS);
-    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf(CACHE_DIR "/%s", op->work_dir, b->snapshot);
+    SW_CLEANUP(sw_free_ptr) char *path = cache_path(b, op);
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     struct sw_err ignored;
 
@@ -139,18 +266,17 @@ int catalog_read(struct catalog_backup *b, struct operation *op, struct sw_err *
         if (restic_run(op, RESTIC_ARGS("dump", "--no-lock", "--quiet", b->snapshot, file), &text,
                        err) < 0 ||
             manifest_decode(text.data, text.len, &b->manifest, err) < 0)
-            return sw_err_wrap(err, "backup %s", id);
-        if (sw_dir_make_for(path, 0700, &ignored) == 0)
-            (void)sw_file_write(path, text.data, text.len, 0600, &ignored);
+            return sw_err_wrap(err, "backup %s", b->id);
+        write_cache(b, op, sw_buf_str(&text));
     }
-    apply_new_ids(b);
-    pb_set_string(&b->manifest->id, id);
+    annotate(b, op);
     return 0;
 }
 
 bool catalog_has(const struct catalog *c, const Swarm__V1__ManifestEntry *entry)
 {
-    return entry != NULL && json_object_get(c->snapshots, entry->snapshot) != NULL;
+    return entry != NULL && !entry->damaged &&
+           json_object_get(c->snapshots, entry->snapshot) != NULL;
 }
 
 bool catalog_is_damaged(const struct catalog *c, const Swarm__V1__Manifest *manifest)
@@ -168,7 +294,7 @@ int catalog_judge(struct catalog *c, struct operation *op, struct retention_entr
                   struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) struct retention_entry *entries = sw_calloc(c->n + 1, sizeof(*entries));
-    int64_t keep = op->request->keep;
+    const struct retention_policy policy = retention_policy_of(op->request);
 
     for (size_t i = 0; i < c->n; i++) {
         int r = catalog_read(&c->backups[i], op, err);
@@ -178,7 +304,7 @@ int catalog_judge(struct catalog *c, struct operation *op, struct retention_entr
         entries[i].manifest = c->backups[i].manifest;
         entries[i].damaged = catalog_is_damaged(c, entries[i].manifest);
     }
-    retention_decide(entries, c->n, op->request->cluster_id, keep > 0 ? (size_t)keep : SIZE_MAX);
+    retention_decide(entries, c->n, op->request->cluster_id, &policy);
     *out = sw_steal(entries);
     return 0;
 }
@@ -211,11 +337,14 @@ void catalog_trim_cache(const struct catalog *c, const struct operation *op)
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf(CACHE_DIR, op->work_dir);
     SW_CLEANUP(sw_close_ptr) int dir = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
     SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
+    SW_CLEANUP(sw_strs_fini) struct sw_strs wanted = { 0 };
 
     if (dir < 0 || sw_dir_names(dir, &names) < 0)
         return;
+    for (size_t i = 0; i < c->n; i++)
+        sw_strs_take(&wanted, cache_name(&c->backups[i]));
     for (size_t i = 0; i < names.n; i++) {
-        if (json_object_get(c->snapshots, names.v[i]) == NULL)
+        if (!sw_strs_has(&wanted, names.v[i]))
             (void)unlinkat(dir, names.v[i], 0);
     }
 }

@@ -152,6 +152,11 @@ int choose_manifest(struct operation *op, Swarm__V1__Manifest **out, struct sw_e
 
     if (at < 0)
         return at;
+    if (op->request->for_cluster && c.catalog.backups[at].kept != NULL)
+        return sw_err_set(
+            err, SW_E_PRECONDITION,
+            "backup %s has expired, and has only volumes for \"swarm volume restore\"",
+            c.catalog.backups[at].id);
     if (op->request->for_cluster)
         note_partial_cluster(&c.history, (size_t)at, c.catalog.backups[at].manifest);
     *out = sw_steal(c.catalog.backups[at].manifest);

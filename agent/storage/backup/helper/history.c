@@ -57,7 +57,7 @@ int history_list(struct operation *op, json_t **result, struct sw_err *err)
         for (size_t k = 0; m != NULL && k < m->n_volumes; k++) {
             const Swarm__V1__ManifestEntry *entry = m->volumes[k];
 
-            if (backup_entry_matches(entry, op->request->volume) &&
+            if (backup_entry_matches(entry, op->request->volume) && !entry->expired &&
                 (entry->snapshot[0] != '\0' || entry->error[0] != '\0'))
                 (void)json_array_append_new(rows, row_of(&c, i, entry));
         }

@@ -9,6 +9,10 @@
 #define TAG_MANIFEST "swarm-manifest"
 #define TAG_CLUSTER  "cluster="  /* of a manifest */
 #define TAG_SEQUENCE "sequence=" /* of a manifest; it orders backups without relying on clocks */
+#define TAG_ID       "id="       /* of a reduced manifest: the backup's ID, which tags would change */
+#define TAG_KEPT     "kept="     /* of a reduced manifest: the indices of its volumes, as in "0.17" */
+#define TAG_KEY      "swarm-key" /* see state.h */
+#define TAG_KEY_ID   "key="      /* of a key: the beginning of its SHA-256 */
 
 #define ITEM_SOURCE_FAILED 1
 

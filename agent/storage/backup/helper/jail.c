@@ -238,16 +238,18 @@ static int set_hostname(const struct operation *op, struct sw_err *err)
     return 0;
 }
 
-int jail_exec(const struct operation *op, const char *const *args, pid_t parent, struct sw_err *err)
+static rlim_t memory_limit_bytes(void)
 {
-    static const struct sw_calls *const tables[] = { restic_calls, sw_calls_network_client, NULL };
-    const rlim_t memory_bytes = SW_MAX(
-        (rlim_t)sysconf(_SC_PHYS_PAGES) * (rlim_t)sysconf(_SC_PAGESIZE) / 2, MEMORY_MIN_BYTES);
+    return SW_MAX((rlim_t)sysconf(_SC_PHYS_PAGES) * (rlim_t)sysconf(_SC_PAGESIZE) / 2,
+                  MEMORY_MIN_BYTES);
+}
+
+int jail_enter(const struct operation *op, pid_t parent, struct sw_err *err)
+{
+    const struct sw_calls *tables[] = { restic_calls, sw_calls_network_client, NULL };
     const char *directory = backup_key_backend(op->key) == BACKUP_DIRECTORY
                                 ? sw_json_text(op->key, BACKUP_KEY_REPOSITORY)
                                 : NULL;
-    SW_CLEANUP(sw_strs_fini) struct sw_strs argv = { 0 };
-    SW_CLEANUP(sw_strs_fini) struct sw_strs env = { 0 };
     struct stat owner = { .st_uid = JAIL_UID, .st_gid = JAIL_UID };
     struct sw_privileges user;
 
@@ -262,9 +264,24 @@ int jail_exec(const struct operation *op, const char *const *args, pid_t parent,
     user = (struct sw_privileges){
         .change_user = true, .uid = owner.st_uid, .gid = owner.st_gid, .parent = parent
     };
+    limit_resources(memory_limit_bytes());
+    (void)umask(0);
+    if (set_hostname(op, err) < 0 || enter_root(op, directory, &user, err) < 0 ||
+        sw_confine_privileges(&user, err) < 0 || sw_confine_calls(tables, EPERM, err) < 0)
+        return err->code;
+    (void)umask(027);
+    return 0;
+}
+
+int jail_exec(const struct operation *op, const char *const *args, pid_t parent, struct sw_err *err)
+{
+    const char *command = args[0];
+    const bool is_local = backup_key_backend(op->key) == BACKUP_DIRECTORY;
+    SW_CLEANUP(sw_strs_fini) struct sw_strs argv = { 0 };
+    SW_CLEANUP(sw_strs_fini) struct sw_strs env = { 0 };
+
     sw_strs_add(&argv, "restic");
-    sw_strs_add(&argv,
-                directory != NULL || op->bypass_cache ? "--no-cache" : "--cache-dir=/cache/restic");
+    sw_strs_add(&argv, is_local || op->bypass_cache ? "--no-cache" : "--cache-dir=/cache/restic");
     sw_strs_add(&argv, "--cleanup-cache");
     if (*sw_json_text(op->key, BACKUP_KEY_CA_CERT) != '\0')
         sw_strs_add(&argv, "--cacert=/etc/cacert.pem");
@@ -273,13 +290,12 @@ int jail_exec(const struct operation *op, const char *const *args, pid_t parent,
                                         sw_json_text(op->key, BACKUP_KEY_BUCKET_LOOKUP)));
     for (; *args != NULL; args++)
         sw_strs_add(&argv, *args);
-    build_environment(op->key, memory_bytes, &env);
-    limit_resources(memory_bytes);
-    (void)umask(0);
-    if (set_hostname(op, err) < 0 || enter_root(op, directory, &user, err) < 0 ||
-        sw_confine_privileges(&user, err) < 0 || sw_confine_calls(tables, EPERM, err) < 0)
+    build_environment(op->key, memory_limit_bytes(), &env);
+    if (jail_enter(op, parent, err) < 0)
         return err->code;
-    (void)umask(027);
+    /* "repair packs" saves a copy of each in its working directory. */
+    if (strcmp(command, "repair") == 0 && chdir("/tmp") < 0)
+        return sw_err_errno(err, errno, "chdir");
     (void)dup2(STDERR_FILENO, SSH_STDERR_FD);
     (void)execve("/restic", argv.v, env.v);
     return sw_err_errno(err, errno, "execute %s", op->restic);

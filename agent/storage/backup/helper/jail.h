@@ -16,12 +16,14 @@
 #define JAIL_UID 65533
 
 /**
- * jail_exec() - confine the calling process, a child of @parent, and execute restic
- * @args: NULL-terminated, without the program's name
+ * jail_enter() - confine the calling process, a child of @parent
  *
- * Return: only on failure. The process must then exit.
- * syscalls: unshare, mount, chroot, setrlimit, setpriority, execve
+ * Return: 0; < 0, after which the process must exit.
+ * syscalls: unshare, mount, chroot, setrlimit, setpriority
  */
+int jail_enter(const struct operation *op, pid_t parent, struct sw_err *err);
+/** jail_exec() - jail_enter(), and execute restic. @args: NULL-terminated, without the program's name.
+ * Return: only on failure. The process must then exit. syscalls: execve */
 int jail_exec(const struct operation *op, const char *const *args, pid_t parent,
               struct sw_err *err);
 

@@ -15,8 +15,11 @@
 #include "agent/storage/backup/helper/backup.h"
 #include "agent/storage/backup/helper/history.h"
 #include "agent/storage/backup/helper/list_files.h"
-#include "agent/storage/backup/helper/prune.h"
 #include "agent/storage/backup/helper/read.h"
+#include "agent/storage/backup/helper/repository/damage.h"
+#include "agent/storage/backup/helper/repository/password.h"
+#include "agent/storage/backup/helper/repository/prune.h"
+#include "agent/storage/backup/helper/repository/verify.h"
 #include "agent/storage/backup/helper/restic.h"
 #include "agent/storage/backup/helper/restore_volumes.h"
 #include "agent/storage/backup/helper/setup.h"
@@ -46,11 +49,14 @@ static const struct command {
     { "setup", setup_repository, NULL, 0 },
     { "create", backup_create, LOCK_WRITER, LOCK_EX },
     { "remove", prune_remove, LOCK_WRITER, LOCK_EX },
+    { "check", damage_check_part, LOCK_WRITER, LOCK_EX },
+    { "add-password", password_add, LOCK_WRITER, LOCK_EX },
+    { "remove-passwords", password_remove, LOCK_WRITER, LOCK_EX },
     { "list", read_list, NULL, 0 },
     { "history", history_list, NULL, 0 },
     { "manifest", read_manifest, LOCK_PRUNE, LOCK_SH },
     { "files", list_files, LOCK_PRUNE, LOCK_SH },
-    { "verify", read_verify, LOCK_PRUNE, LOCK_SH },
+    { "verify", verify_backup, LOCK_PRUNE, LOCK_SH },
     { "restore-volumes", restore_volumes, LOCK_PRUNE, LOCK_SH },
     { "restore", read_restore, LOCK_PRUNE, LOCK_SH },
 };
@@ -93,6 +99,9 @@ static int run(const char *api_socket, const char *directory, json_t **result, s
         return sw_err_set(err, SW_E_INTERNAL, "libcurl cannot be initialized");
     op.restic = restic;
     op.request = request;
+    if (request->damage == NULL)
+        request->damage = pb_new(&swarm__v1__snapshot_damage__descriptor);
+    op.damage = request->damage;
     op.timeout_ns = request->timeout_ns > 0 ? request->timeout_ns : DEFAULT_TIMEOUT_NS;
     return dispatch(&op, result, err);
 }

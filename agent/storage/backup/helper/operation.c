@@ -39,6 +39,11 @@ json_t *operation_text(const char *s)
     return sw_allocated(json_string(copy));
 }
 
+void operation_report(struct operation *op, const Swarm__V1__BackupReport *report)
+{
+    operation_emit(op, json_pack("{s:o}", "report", codec_write(&backup_report_codec, report)));
+}
+
 void operation_status(struct operation *op, const char *id, const char *status)
 {
     operation_emit(
@@ -87,7 +92,8 @@ int operation_lock(struct operation *op, const char *name, int how, struct sw_er
 
 void operation_state_key(const struct operation *op, char out[SW_UNLOCK_KEY_CHARS + 1])
 {
-    const char *password = sw_json_text(op->key, BACKUP_KEY_PASSWORD);
+    const char *password =
+        op->state_key[0] != '\0' ? op->state_key : sw_json_text(op->key, BACKUP_KEY_PASSWORD);
     uint8_t key[SW_UNLOCK_KEY_BYTES];
     struct sw_err ignored;
 

@@ -23,7 +23,8 @@ struct operation { /* all borrowed */
     int64_t timeout_ns;      /* how long restic may make no progress */
     bool writes;             /* to the repository */
     bool bypass_cache;       /* read everything from the repository */
-    bool strict;             /* fail if restic skips a snapshot that it cannot load */
+    Swarm__V1__SnapshotDamage *damage; /* that of the request, kept up to date */
+    char state_key[SW_UNLOCK_KEY_CHARS + 1]; /* see state_open(); otherwise empty */
     struct sw_buf *messages; /* gets what restic writes to standard error; may be NULL */
     int output_fd;           /* a socket to swarmd, which closes it to cancel the operation */
     int64_t output_ns;       /* monotonic time of the last line */
@@ -34,6 +35,8 @@ typedef int operation_fn(struct operation *op, json_t **result, struct sw_err *e
 
 /** operation_emit() - send @line, which is owned, to swarmd. */
 void operation_emit(struct operation *op, json_t *line);
+/** operation_report() - have the leader store @report. */
+void operation_report(struct operation *op, const Swarm__V1__BackupReport *report);
 /** operation_status() - report what happens to the object @id. */
 void operation_status(struct operation *op, const char *id, const char *status);
 /** operation_progress() - the same with a number of bytes. It is rate limited. */
@@ -45,8 +48,8 @@ int operation_tick(struct operation *op, struct sw_err *err);
 /** operation_lock() - flock(2) the file @name in the work directory with the flags @how.
  * Return: the descriptor, which the caller closes; -EBUSY with LOCK_NB; SW_E_CANCELED; -errno. */
 int operation_lock(struct operation *op, const char *name, int how, struct sw_err *err);
-/** operation_state_key() - the key that encrypts the cluster state: the repository's password if that
- * has the form of such a key, and otherwise its SHA-256. */
+/** operation_state_key() - the key that encrypts the cluster state: @op->state_key if that is set;
+ * the repository's password if that has the form of such a key; otherwise its SHA-256. */
 void operation_state_key(const struct operation *op, char out[SW_UNLOCK_KEY_CHARS + 1]);
 /** operation_set_text() - set a string of a message to @s, which need not be valid UTF-8. */
 void operation_set_text(char **field, const char *s);

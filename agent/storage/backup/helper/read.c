@@ -6,6 +6,7 @@
 
 #include "agent/storage/backup/helper/choose.h"
 #include "agent/storage/backup/helper/item.h"
+#include "agent/storage/backup/helper/repository/state.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/json/member.h"
@@ -20,18 +21,26 @@ static json_int_t total_size(const Swarm__V1__Manifest *manifest)
     return (json_int_t)size;
 }
 
+static int count_unexpired(size_t n, Swarm__V1__ManifestEntry *const *entries)
+{
+    int count = 0;
+
+    for (size_t i = 0; i < n; i++)
+        count += !entries[i]->expired;
+    return count;
+}
+
 static json_t *note_of(const struct operation *op, const struct retention_entry *e, bool newest)
 {
     const char *cluster = op->request->cluster_id;
-    SW_CLEANUP(sw_free_ptr)
-    char *name = e->last_copy != NULL ? manifest_entry_name(e->last_copy) : NULL;
+    SW_CLEANUP(sw_free_ptr) char *names = retention_last_copy_names(e, SIZE_MAX);
 
     if (e->manifest == NULL)
         return json_string("its manifest cannot be read");
     if (*cluster != '\0' && strcmp(cluster, e->manifest->cluster_id) != 0)
         return json_string("made by another cluster");
-    if (e->last_copy != NULL && !newest)
-        return json_sprintf("last copy of %s", name);
+    if (e->n_last_copies > 0 && !newest)
+        return json_sprintf("last copy of %s", names);
     return json_string(e->manifest->n_warnings > 0 ? "has warnings; see \"snapshot inspect\"" : "");
 }
 
@@ -39,6 +48,8 @@ static const char *state_of(const struct retention_entry *e)
 {
     if (e->damaged || e->manifest == NULL)
         return "damaged";
+    if (e->manifest->reduced)
+        return "expired";
     return e->manifest->complete ? "complete" : "partial";
 }
 
@@ -59,11 +70,12 @@ int read_list(struct operation *op, json_t **result, struct sw_err *err)
         sw_rfc3339(m != &unreadable ? manifest_time_ns(m->created_at) : c.backups[i].time_ns,
                    created);
         (void)json_array_append_new(
-            *result, json_pack("{s:s#,s:s,s:s,s:s,s:i,s:i,s:I,s:o}", "ID", c.backups[i].snapshot,
-                               MANIFEST_ID_CHARS, "ClusterID", m->cluster_id, "CreatedAt", created,
-                               "State", state_of(&judged[i]), "Volumes", (int)m->n_volumes,
-                               "Images", (int)m->n_images, "Size", total_size(m), "Note",
-                               note_of(op, &judged[i], i == 0)));
+            *result,
+            json_pack("{s:s,s:s,s:s,s:s,s:i,s:i,s:I,s:o}", "ID", c.backups[i].id, "ClusterID",
+                      m->cluster_id, "CreatedAt", created, "State", state_of(&judged[i]), "Volumes",
+                      count_unexpired(m->n_volumes, m->volumes), "Images",
+                      count_unexpired(m->n_images, m->images), "Size", total_size(m), "Note",
+                      note_of(op, &judged[i], i == 0)));
     }
     return 0;
 }
@@ -99,6 +111,17 @@ static int find_newest(struct catalog *c, struct operation *op, struct sw_err *e
     return sw_err_set(err, SW_E_NOT_FOUND, "no backup has the volume %s", volume);
 }
 
+static bool lacks_snapshot(const struct catalog *c, const Swarm__V1__Manifest *manifest)
+{
+    const Swarm__V1__ManifestEntry *entry;
+
+    for (size_t i = 0; (entry = manifest_entry_at(manifest, i)) != NULL; i++) {
+        if (manifest_has_item(entry) && json_object_get(c->snapshots, entry->snapshot) == NULL)
+            return true;
+    }
+    return false;
+}
+
 /* @out: returned, release with pb_free(). */
 static int find_manifest(struct operation *op, Swarm__V1__Manifest **out, struct sw_err *err)
 {
@@ -111,8 +134,7 @@ static int find_manifest(struct operation *op, Swarm__V1__Manifest **out, struct
     at = *id != '\0' ? catalog_find(&c, id, err) : find_newest(&c, op, err);
     if (at < 0 || catalog_read(&c.backups[at], op, err) < 0)
         return err->code;
-    if (*id == '\0' && *op->request->volume == '\0' &&
-        catalog_is_damaged(&c, c.backups[at].manifest))
+    if (*id == '\0' && *op->request->volume == '\0' && lacks_snapshot(&c, c.backups[at].manifest))
         return sw_err_set(
             err, SW_E_CORRUPT,
             "the newest backup, %.*s, is damaged: specify an ID from \"swarm snapshot ls\"",
@@ -129,39 +151,6 @@ int read_manifest(struct operation *op, json_t **result, struct sw_err *err)
     if ((to_restore ? choose_manifest(op, &manifest, err) : find_manifest(op, &manifest, err)) < 0)
         return err->code;
     *result = codec_write(&manifest_codec, manifest);
-    return 0;
-}
-
-int read_verify(struct operation *op, json_t **result, struct sw_err *err)
-{
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__Manifest *manifest = NULL;
-    size_t i, n_damaged = 0;
-    const Swarm__V1__ManifestEntry *entry;
-
-    op->bypass_cache = true;
-    if (find_manifest(op, &manifest, err) < 0)
-        return err->code;
-    for (i = 0; (entry = manifest_entry_at(manifest, i)) != NULL; i++) {
-        SW_CLEANUP(sw_free_ptr) char *name = manifest_entry_name(entry);
-        int r = item_verify(op, entry, err);
-
-        if (r == SW_E_CANCELED || r == SW_E_DEADLINE)
-            return sw_err_wrap(err, "%s", name);
-        n_damaged += r < 0 && manifest_has_item(entry);
-        if (r < 0)
-            operation_status(op, name, err->msg);
-        else
-            operation_status(
-                op, name, *entry->error != '\0' ? "intact, but from an earlier backup" : "intact");
-    }
-    if (n_damaged > 0)
-        return sw_err_set(err, SW_E_CORRUPT,
-                          "backup %s is damaged: %zu of %zu items cannot be read", manifest->id,
-                          n_damaged, i);
-    if (!manifest->complete)
-        return sw_err_set(err, SW_E_PRECONDITION,
-                          "backup %s is partial; what it contains is intact", manifest->id);
-    *result = json_pack("{s:s,s:I}", "ID", manifest->id, "Size", total_size(manifest));
     return 0;
 }
 
@@ -204,6 +193,8 @@ int read_restore(struct operation *op, json_t **result, struct sw_err *err)
         return sw_err_set(err, SW_E_INVALID, "the request has no item");
     if (!takes_archive(route))
         return sw_err_set(err, SW_E_INVALID, "an item cannot be restored to \"%s\"", route);
+    if (strcmp(route, "/swarm/restore") == 0 && state_open(op, entry, err) < 0)
+        return err->code;
     if (strcmp(route, "/images/load") != 0)
         return item_restore(op, entry, path, result, err);
     return item_restore(op, entry, path, NULL, err) < 0 ? err->code : tag_image(op, entry, err);

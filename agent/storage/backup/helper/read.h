@@ -10,8 +10,6 @@ operation_fn read_list;
 /** read_manifest() - the manifest of the backup ID. The default is the newest, preferably of the request's
  * cluster. With Volume ([NODE/]NAME) or ForCluster, it is that of choose_manifest(). */
 operation_fn read_manifest;
-/** read_verify() - read every item of the backup ID. It fails unless that is complete and intact. */
-operation_fn read_verify;
 /** read_restore() - POST the manifest entry Item to Path. An image also gets its tags back. */
 operation_fn read_restore;
 

@@ -280,9 +280,7 @@ int restic_finish(struct restic *r, struct sw_buf *output, struct sw_err *err)
     status = kill_and_reap(r);
     while (read_diagnostics(r))
         continue;
-    /* "snapshots" only warns of a snapshot that it cannot load. If that is a manifest, its data
-     * would seem to be unused. */
-    return status == 0 && !r->diagnostics.permanent && !(r->op->strict && r->diagnostics.incomplete)
+    return status == 0 && !r->diagnostics.permanent
                ? 0
                : fail(r, WIFSIGNALED(status) ? "was killed" : "failed", err);
 }
@@ -293,4 +291,17 @@ int restic_run(struct operation *op, const char *const *args, struct sw_buf *out
     SW_CLEANUP(restic_free_ptr) struct restic *r = NULL;
 
     return restic_start(&r, op, args, err) != 0 ? err->code : restic_finish(r, output, err);
+}
+
+int restic_run_unlocking(struct operation *op, const char *const *args, struct sw_buf *output,
+                         struct sw_err *err)
+{
+    int r = restic_run(op, args, output, err);
+
+    if (r != -EBUSY)
+        return r;
+    if (output != NULL)
+        sw_buf_clear(output);
+    return restic_run(op, RESTIC_ARGS("unlock"), NULL, err) < 0 ? err->code
+                                                                : restic_run(op, args, output, err);
 }

@@ -39,5 +39,9 @@ SW_DEFINE_CLEANUP(restic_free, struct restic *);
 /** restic_run() - restic_start() and restic_finish(). */
 int restic_run(struct operation *op, const char *const *args, struct sw_buf *output,
                struct sw_err *err);
+/** restic_run_unlocking() - the same. If the repository is locked, it removes the stale locks and tries
+ * again. Those are the locks of dead processes on this host, and others after 30 minutes. */
+int restic_run_unlocking(struct operation *op, const char *const *args, struct sw_buf *output,
+                         struct sw_err *err);
 
 #endif

@@ -7,8 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/storage/backup/helper/item.h"
 #include "agent/storage/backup/helper/jail.h"
+#include "agent/storage/backup/helper/repository/state.h"
 #include "agent/storage/backup/helper/restic.h"
 #include "agent/storage/backup/helper/volumes.h"
 #include "common/backup/key.h"
@@ -72,13 +72,11 @@ static int prepare_directory(const struct operation *op, Swarm__V1__Manifest *re
 }
 
 /* "init" refuses to overwrite a repository, so it is harmless if the first command failed for another
- * reason. The test snapshot has no manifest, and is therefore removed later. During a drill, even its lock
+ * reason. Storing the key of the state also tests the write access. During a drill, even its lock
  * could make the check or the prune of the former cluster fail. */
 static int open_or_create(struct operation *op, Swarm__V1__Manifest *report, struct sw_err *err)
 {
     const bool held = op->request->held;
-    SW_CLEANUP(pb_free_ptr)
-    Swarm__V1__ManifestEntry *entry = pb_new(&swarm__v1__manifest_entry__descriptor);
     int r = held ? restic_run(op, RESTIC_ARGS("cat", "--no-lock", "config"), NULL, err)
                  : restic_run(op, RESTIC_ARGS("unlock"), NULL, err);
 
@@ -87,11 +85,11 @@ static int open_or_create(struct operation *op, Swarm__V1__Manifest *report, str
                           "a repository with another password exists there: pass its recovery key "
                           "with --env-file, or choose an empty location");
     if (r == -EIO)
-        return restic_run(op, RESTIC_ARGS("init", "--repository-version=2"), NULL, err);
+        r = restic_run(op, RESTIC_ARGS("init", "--repository-version=2"), NULL, err);
     if (r < 0)
         return r;
     if (!held)
-        return item_save_text(op, "swarm\n", "write-test", TAG_DATA, entry, err);
+        return state_store_key(op, NULL, err);
     operation_warn(report, "write access was not tested, because backups are held "
                            "until \"swarm snapshot release\"");
     return 0;

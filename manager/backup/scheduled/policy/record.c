@@ -6,12 +6,16 @@
 #include "common/base/macro.h"
 #include "common/base/map.h"
 #include "common/base/parse.h"
+#include "common/base/strs.h"
 #include "common/rules/shown_text.h"
 #include "manager/backup/scheduled/policy/status.h"
 #include "manager/view/resource/resource.h"
 #include "proto/pb.h"
 
+#define DAMAGE_LIST_MAX 2000 /* entries of about 100 bytes */
+
 const struct level_feature backup_feature = { "a backup schedule", SW_LEVEL_AVAILABILITY, false };
+const struct level_feature backup_tiers_feature = { "retention by time", SW_LEVEL_BACKUPS, false };
 
 /* Workers and the repository's server supply parts of these texts. */
 static void set_text(char **field, const char *text)
@@ -104,12 +108,12 @@ static void set_backup(Swarm__V1__SnapshotStatus *s, const struct backup_outcome
     set_text(&s->warning, o->result->warning);
     set_text(&s->maintenance_error, o->result->maintenance_error);
     s->locked = o->result->locked;
-    if (s->maintenance_error[0] == '\0') {
+    if (s->maintenance_error[0] == '\0')
         s->maintenance_ns = 0;
-        s->check_part++;
-    } else if (s->maintenance_ns == 0) {
+    else if (s->maintenance_ns == 0)
         s->maintenance_ns = o->ended_ns;
-    }
+    if (s->check_due_ns == 0)
+        s->check_due_ns = o->ended_ns + BACKUP_CHECK_PERIOD_NS;
 }
 
 void backup_record_run(const struct view *v, const struct backup_outcome *o, struct txn *x)
@@ -132,6 +136,117 @@ void backup_record_run(const struct view *v, const struct backup_outcome *o, str
     resource_put(x, v, RESOURCE_BACKUP_STATUS, "", s);
 }
 
+/* Missed parts are made up for, but all of the data is read only once. A manager of an earlier version
+ * knows no such operation, and reads the part after each backup instead. */
+void backup_record_check(const struct view *v, const struct sw_err *failed, int64_t now_ns,
+                         struct txn *x)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__SnapshotStatus *s = pb_clone(backup_status(v));
+    const int64_t oldest_ns = now_ns - (BACKUP_CHECK_PARTS - 1) * BACKUP_CHECK_PERIOD_NS;
+
+    s->check_ns = now_ns;
+    if (failed == NULL || failed->code == SW_E_UNSUPPORTED) {
+        s->check_part++;
+        s->check_due_ns =
+            SW_MAX(SW_MIN(s->check_due_ns != 0 ? s->check_due_ns : s->backup_ns, now_ns),
+                   oldest_ns) +
+            BACKUP_CHECK_PERIOD_NS;
+        s->check_failing_ns = 0;
+    } else if (s->check_failing_ns == 0) {
+        s->check_failing_ns = now_ns;
+    }
+    set_text(&s->check_error, s->check_failing_ns != 0 ? failed->msg : "");
+    resource_put(x, v, RESOURCE_BACKUP_STATUS, "", s);
+}
+
+static void add_strings(size_t *n, char ***list, size_t n_new, char *const *strings)
+{
+    for (size_t i = 0; i < n_new && *n < DAMAGE_LIST_MAX; i++) {
+        if (!sw_strs_has(&(struct sw_strs){ .v = *list, .n = *n }, strings[i]))
+            pb_add(n, list, sw_strdup(strings[i]));
+    }
+}
+
+static void add_damage(Swarm__V1__SnapshotStatus *s, const Swarm__V1__SnapshotDamage *found,
+                       int64_t since_ns)
+{
+    Swarm__V1__SnapshotDamage *d = s->damage;
+
+    if (found == NULL || found->text[0] == '\0')
+        return;
+    if (d == NULL) {
+        d = s->damage = pb_new(&swarm__v1__snapshot_damage__descriptor);
+        d->since_ns = since_ns;
+        set_text(&d->repair_error, found->repair_error);
+    }
+    set_text(&d->text, found->text);
+    d->needs_repair |= found->needs_repair;
+    add_strings(&d->n_packs, &d->packs, found->n_packs, found->packs);
+    add_strings(&d->n_items, &d->items, found->n_items, found->items);
+}
+
+/* Return: true if that was the last. */
+static bool remove_items(Swarm__V1__SnapshotDamage *d, const struct sw_strs *intact)
+{
+    const size_t before = d->n_items;
+
+    d->n_items = 0;
+    for (size_t i = 0; i < before; i++) {
+        if (sw_strs_has(intact, d->items[i]))
+            sw_free(d->items[i]);
+        else
+            d->items[d->n_items++] = d->items[i];
+    }
+    return before > 0 && d->n_items == 0;
+}
+
+/* Items that a repair has given up do not call for another one. */
+static void set_verification(Swarm__V1__SnapshotStatus *s, const Swarm__V1__SnapshotVerification *o,
+                             int64_t now_ns)
+{
+    bool is_news = s->damage == NULL;
+
+    for (size_t i = 0; !is_news && o->damage != NULL && i < o->damage->n_items; i++)
+        is_news = !sw_strs_has(&(struct sw_strs){ .v = s->damage->items, .n = s->damage->n_items },
+                               o->damage->items[i]);
+    if (is_news)
+        add_damage(s, o->damage, now_ns);
+    if (s->damage != NULL &&
+        remove_items(s->damage, &(struct sw_strs){ .v = o->intact, .n = o->n_intact }) &&
+        s->damage->n_packs == 0)
+        pb_free(sw_steal(s->damage));
+    pb_free(s->verification);
+    s->verification = pb_new(&swarm__v1__snapshot_verification__descriptor);
+    s->verification->ended_ns = now_ns;
+    set_text(&s->verification->backup_id, o->backup_id);
+    set_text(&s->verification->result, o->result);
+}
+
+bool backup_record_report(const struct view *v, const Swarm__V1__BackupReport *report,
+                          int64_t now_ns, struct txn *x)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__SnapshotStatus *s = pb_clone(backup_status(v));
+
+    if (report->damage != NULL) {
+        const int64_t since_ns = s->damage != NULL ? s->damage->since_ns : now_ns;
+
+        pb_free(sw_steal(s->damage));
+        add_damage(s, report->damage, since_ns);
+    }
+    if (report->verification != NULL)
+        set_verification(s, report->verification, now_ns);
+    if (report->retention != NULL) {
+        const Swarm__V1__SnapshotRetention *r = report->retention;
+
+        pb_free(s->retention);
+        s->retention = r->append_only || r->n_last_copies > 0 ? pb_clone(r) : NULL;
+    }
+    if (pb_equal(s, backup_status(v)))
+        return false;
+    resource_put(x, v, RESOURCE_BACKUP_STATUS, "", s);
+    return true;
+}
+
 static void delete_all(const struct view *v, enum resource_type type, struct txn *x)
 {
     resource_each(r, v, type)
@@ -143,7 +258,8 @@ static void delete_all(const struct view *v, enum resource_type type, struct txn
 int backup_record_schedule(const struct view *v, const Swarm__V1__SnapshotSchedule *s,
                            const Swarm__V1__Manifest *survey, struct txn *x, struct sw_err *err)
 {
-    if (level_use(v, &backup_feature, x, err) < 0)
+    if (level_use(v, backup_schedule_has_tiers(s) ? &backup_tiers_feature : &backup_feature, x,
+                  err) < 0)
         return err->code;
     resource_put(x, v, RESOURCE_BACKUP_SCHEDULE, "", s);
     if (!backup_same_repository(backup_schedule(v), s)) {

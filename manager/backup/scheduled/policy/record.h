@@ -8,6 +8,7 @@
 #include "manager/view/level.h"
 
 extern const struct level_feature backup_feature;
+extern const struct level_feature backup_tiers_feature;
 
 struct backup_outcome {
     int64_t started_ns;
@@ -18,6 +19,12 @@ struct backup_outcome {
 
 /** backup_record_run() - add the outcome of a run to @x. */
 void backup_record_run(const struct view *v, const struct backup_outcome *o, struct txn *x);
+/** backup_record_check() - add the outcome of the daily check to @x. @failed: NULL if it has read its part. */
+void backup_record_check(const struct view *v, const struct sw_err *failed, int64_t now_ns,
+                         struct txn *x);
+/** backup_record_report() - add what @report says to @x. Return: false if that is stored already. */
+bool backup_record_report(const struct view *v, const Swarm__V1__BackupReport *report,
+                          int64_t now_ns, struct txn *x);
 /** backup_record_schedule() - store a copy of @s. If it has another repository, the records of earlier
  * runs are replaced by @survey, the result of the operation "setup" or NULL.
  * Return: 0; the errors of level_use(). */

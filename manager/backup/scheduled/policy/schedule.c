@@ -16,6 +16,16 @@
 #define DEFAULT_KEEP       14
 #define DEFAULT_TIMEOUT_NS (300 * SW_NS_PER_S)
 
+static const struct {
+    const char *member;
+    uint32_t periods; /* by default */
+} tiers[RETENTION_TIERS] = {
+    [RETENTION_HOURLY] = { "KeepHourly", 0 },
+    [RETENTION_DAILY] = { "KeepDaily", 14 },
+    [RETENTION_WEEKLY] = { "KeepWeekly", 8 },
+    [RETENTION_MONTHLY] = { "KeepMonthly", 6 },
+};
+
 const Swarm__V1__SnapshotSchedule *backup_schedule(const struct view *v)
 {
     return resource_get(v, RESOURCE_BACKUP_SCHEDULE, "", &swarm__v1__snapshot_schedule__descriptor);
@@ -50,6 +60,27 @@ void backup_schedule_set_key(Swarm__V1__SnapshotSchedule *s, json_t *key)
     }
 }
 
+struct retention_policy backup_schedule_policy(const Swarm__V1__SnapshotSchedule *s)
+{
+    return (struct retention_policy){
+        .keep = s->keep,
+        .periods = { s->keep_hourly, s->keep_daily, s->keep_weekly, s->keep_monthly },
+        .last_copies_since_ns = s->last_copies_since_ns,
+    };
+}
+
+bool backup_schedule_has_tiers(const Swarm__V1__SnapshotSchedule *s)
+{
+    return (s->keep_hourly | s->keep_daily | s->keep_weekly | s->keep_monthly) != 0;
+}
+
+void backup_schedule_add_default_tiers(json_t *body)
+{
+    for (size_t i = 0; i < RETENTION_TIERS && json_object_get(body, "Keep") == NULL; i++)
+        (void)json_object_update_missing_new(
+            body, json_pack("{s:i}", tiers[i].member, (int)tiers[i].periods));
+}
+
 static bool same_location(const json_t *a, const json_t *b)
 {
     SW_CLEANUP(sw_free_ptr) char *of_a = backup_key_location(a);
@@ -82,6 +113,10 @@ static bool is_member(const char *name, const json_t *value)
     for (size_t i = 0; i < SW_ARRAY_LEN(members); i++) {
         if (strcmp(members[i].name, name) == 0 && members[i].type == json_typeof(value))
             return true;
+    }
+    for (size_t i = 0; i < RETENTION_TIERS; i++) {
+        if (strcmp(tiers[i].member, name) == 0)
+            return json_is_integer(value);
     }
     return false;
 }
@@ -130,6 +165,28 @@ static int merge_settings(Swarm__V1__SnapshotSchedule *s, const json_t *body, st
     return sw_schedule_parse(s->cron, &parsed, err) < 0 ? sw_err_wrap(err, "invalid schedule") : 0;
 }
 
+/* A schedule that began without tiers has promised to keep every last copy. */
+static int merge_tiers(Swarm__V1__SnapshotSchedule *s, const json_t *body, bool is_new,
+                       int64_t now_ns, struct sw_err *err)
+{
+    uint32_t *const periods[RETENTION_TIERS] = { &s->keep_hourly, &s->keep_daily, &s->keep_weekly,
+                                                 &s->keep_monthly };
+
+    for (size_t i = 0; i < RETENTION_TIERS; i++) {
+        const json_t *given = json_object_get(body, tiers[i].member);
+        const int64_t n = given != NULL ? json_integer_value(given) : *periods[i];
+
+        if (n < 0 || n > BACKUP_KEEP_MAX)
+            return sw_err_set(err, SW_E_INVALID,
+                              "the number of hours, days, weeks or months must be from 0 to %d",
+                              BACKUP_KEEP_MAX);
+        if (n != *periods[i] && (is_new || s->last_copies_since_ns != 0))
+            s->last_copies_since_ns = now_ns;
+        *periods[i] = (uint32_t)n;
+    }
+    return 0;
+}
+
 int backup_schedule_merge(const Swarm__V1__SnapshotSchedule *old, json_t *body,
                           const char *password, int64_t now_ns, Swarm__V1__SnapshotSchedule **out,
                           struct sw_err *err)
@@ -152,11 +209,14 @@ int backup_schedule_merge(const Swarm__V1__SnapshotSchedule *old, json_t *body,
         s->keep = DEFAULT_KEEP;
         s->timeout_ns = DEFAULT_TIMEOUT_NS;
     }
-    if (merge_key(s, body, password, err) < 0 || merge_settings(s, body, err) < 0)
+    if (merge_key(s, body, password, err) < 0 || merge_settings(s, body, err) < 0 ||
+        merge_tiers(s, body, old == NULL, now_ns, err) < 0)
         return err->code;
     if (old == NULL || old->suspended || strcmp(old->cron, s->cron) != 0 ||
         !backup_same_repository(old, s))
         s->since_ns = now_ns;
+    if (s->last_copies_since_ns != 0 && !backup_same_repository(old, s))
+        s->last_copies_since_ns = now_ns;
     *out = sw_steal(s);
     return 0;
 }

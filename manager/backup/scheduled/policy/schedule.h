@@ -5,6 +5,7 @@
 
 #include <jansson.h>
 
+#include "common/backup/retention.h"
 #include "manager/view/view.h"
 #include "swarm/v1/snapshot.pb-c.h"
 
@@ -17,6 +18,12 @@ const Swarm__V1__SnapshotSchedule *backup_schedule(const struct view *v);
 json_t *backup_schedule_key(const Swarm__V1__SnapshotSchedule *s);
 /** backup_schedule_set_key() - replace the key of @s, which is on the heap. Empty values are omitted. */
 void backup_schedule_set_key(Swarm__V1__SnapshotSchedule *s, json_t *key);
+/** backup_schedule_policy() - the retention of @s. */
+struct retention_policy backup_schedule_policy(const Swarm__V1__SnapshotSchedule *s);
+/** backup_schedule_has_tiers() - true if @s keeps backups by time. */
+bool backup_schedule_has_tiers(const Swarm__V1__SnapshotSchedule *s);
+/** backup_schedule_add_default_tiers() - complete @body, which creates a schedule, unless it has Keep. */
+void backup_schedule_add_default_tiers(json_t *body);
 /** backup_same_repository() - true if neither is NULL and both have the same location. */
 bool backup_same_repository(const Swarm__V1__SnapshotSchedule *a,
                             const Swarm__V1__SnapshotSchedule *b);

@@ -78,9 +78,54 @@ int64_t backup_late_ns(const struct view *v, int64_t now_ns)
            SW_MIN(SW_MAX(period_ns, MINUTE_NS / 2), HOUR_NS);
 }
 
-/* The lock of a failed leader expires after 30 minutes, and needs nobody's attention. */
+int64_t backup_check_due_ns(const struct view *v, int64_t now_ns)
+{
+    const Swarm__V1__SnapshotStatus *s = backup_status(v);
+    int64_t due_ns = s->check_due_ns != 0 ? s->check_due_ns : s->backup_ns + BACKUP_CHECK_PERIOD_NS;
+
+    if (s->backup_ns == 0 || backup_due_ns(v, now_ns) == 0)
+        return 0;
+    if (s->check_error[0] != '\0')
+        due_ns = s->check_ns + HOUR_NS;
+    return due_ns > now_ns + 2 * BACKUP_CHECK_PERIOD_NS ? now_ns : due_ns;
+}
+
+int64_t backup_damage(const Swarm__V1__SnapshotStatus *status, struct sw_buf *text)
+{
+    const Swarm__V1__SnapshotDamage *d = status->damage;
+
+    if (d == NULL)
+        return 0;
+    sw_buf_puts(text, d->text);
+    if (d->needs_repair && d->repair_error[0] != '\0')
+        sw_buf_printf(text, "; new backups may be damaged too, because the repair failed: %s",
+                      d->repair_error);
+    else if (d->needs_repair)
+        sw_buf_puts(text, "; the next backup repairs the repository");
+    return d->since_ns;
+}
+
+/* The lock of a failed leader expires after 30 minutes, and needs nobody's attention. Nor does a check
+ * that succeeds when it is repeated. */
+static int64_t maintenance_failure(const Swarm__V1__SnapshotStatus *status, struct sw_buf *text)
+{
+    if (status->maintenance_error[0] != '\0' &&
+        (!status->locked || status->ended_ns - status->maintenance_ns >= HOUR_NS)) {
+        sw_buf_printf(text,
+                      "backup %s was written, but checking and pruning the repository failed: %s",
+                      status->backup_id, status->maintenance_error);
+        return status->maintenance_ns;
+    }
+    if (status->check_error[0] == '\0' || status->check_ns == status->check_failing_ns)
+        return 0;
+    sw_buf_printf(text, "the daily check cannot read the repository: %s", status->check_error);
+    return status->check_failing_ns;
+}
+
 int64_t backup_failure(const Swarm__V1__SnapshotStatus *status, struct sw_buf *text)
 {
+    int64_t since_ns;
+
     if (status->error[0] != '\0') {
         sw_buf_printf(text, "the last backup failed: %s", status->error);
         return status->failing_ns;
@@ -89,16 +134,12 @@ int64_t backup_failure(const Swarm__V1__SnapshotStatus *status, struct sw_buf *t
         sw_buf_printf(text, "backup %s is partial: %s", status->backup_id, status->missing);
         return status->failing_ns;
     }
-    if (status->maintenance_error[0] == '\0' ||
-        (status->locked && status->ended_ns - status->maintenance_ns < HOUR_NS)) {
-        if (status->warning[0] == '\0')
-            return 0;
-        sw_buf_printf(text, "backup %s was written, but on %s", status->backup_id, status->warning);
-        return status->warning_ns;
-    }
-    sw_buf_printf(text, "backup %s was written, but checking and pruning the repository failed: %s",
-                  status->backup_id, status->maintenance_error);
-    return status->maintenance_ns;
+    since_ns =
+        status->damage != NULL ? backup_damage(status, text) : maintenance_failure(status, text);
+    if (since_ns != 0 || status->warning[0] == '\0')
+        return since_ns;
+    sw_buf_printf(text, "backup %s was written, but on %s", status->backup_id, status->warning);
+    return status->warning_ns;
 }
 
 int64_t backup_problem(const struct view *v, int64_t now_ns, struct sw_buf *text)

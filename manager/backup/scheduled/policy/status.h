@@ -5,7 +5,10 @@
 #define SWARM_MANAGER_BACKUP_SCHEDULED_POLICY_STATUS_H
 
 #include "common/base/buf.h"
+#include "common/base/time.h"
 #include "manager/backup/scheduled/policy/schedule.h"
+
+#define BACKUP_CHECK_PERIOD_NS (86400 * SW_NS_PER_S)
 
 /** backup_status() - the stored status, or an empty one. Borrowed; never NULL. */
 const Swarm__V1__SnapshotStatus *backup_status(const struct view *v);
@@ -16,7 +19,13 @@ bool backup_changed(const struct view_change *c);
 int64_t backup_due_ns(const struct view *v, int64_t now_ns);
 /** backup_late_ns() - from when that run counts as late; 0 as for backup_due_ns(). */
 int64_t backup_late_ns(const struct view *v, int64_t now_ns);
-/** backup_failure() - append to @text what went wrong in the last run.
+/** backup_check_due_ns() - when the next part of the data is read back, which may be in the past.
+ * Return: 0 as for backup_due_ns(), and before the first backup. */
+int64_t backup_check_due_ns(const struct view *v, int64_t now_ns);
+/** backup_damage() - append to @text what is damaged, and what happens next.
+ * Return: since when that is known; 0 if nothing is. */
+int64_t backup_damage(const Swarm__V1__SnapshotStatus *status, struct sw_buf *text);
+/** backup_failure() - append to @text what went wrong in the last run, or with the repository.
  * Return: since when runs have been failing; 0 if it succeeded. */
 int64_t backup_failure(const Swarm__V1__SnapshotStatus *status, struct sw_buf *text);
 /** backup_problem() - like backup_failure(), but also for a late run, and only while backups are

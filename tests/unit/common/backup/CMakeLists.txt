@@ -2,3 +2,5 @@ swarm_test(test_backup_formats SOURCES test_backup_formats.c USES swarm_snapshot
 swarm_test(test_backup_key SOURCES test_backup_key.c USES swarm_snapshot)
 swarm_test(test_backup_choice SOURCES test_backup_choice.c USES swarm_snapshot)
 swarm_test(test_backup_files SOURCES test_backup_files.c USES swarm_snapshot)
+swarm_test(test_backup_retention SOURCES test_backup_retention.c USES swarm_snapshot)
+swarm_test(test_backup_year SOURCES test_backup_year.c USES swarm_snapshot)

@@ -115,7 +115,7 @@ static void each_entry_of_a_manifest_has_an_item_or_an_error(void **state)
 
 /* Each backup is three characters and a space, newest first: its kind (complete, partial, damaged,
  * foreign), the node of its volume or '-' for none, and the copy's ID or '-'.
- * @expected has 'k' for each that is kept and '.' for each that expires. */
+ * @expected has 'k' for each that is kept, perhaps reduced, and '.' for each that is removed. */
 static void assert_retention(const char *backups, size_t keep, const char *expected)
 {
     struct retention_entry entries[8] = { 0 };
@@ -138,10 +138,12 @@ static void assert_retention(const char *backups, size_t keep, const char *expec
         assert_int_equal(codec_decode(&manifest_codec, stored, &manifests[i], &err), 0);
         entries[i].manifest = manifests[i];
         entries[i].damaged = b[0] == 'd';
+        if (b[1] != '-')
+            manifests[i]->volumes[0]->damaged = entries[i].damaged;
     }
-    retention_decide(entries, n, "own", keep);
+    retention_decide(entries, n, "own", &(struct retention_policy){ .keep = keep });
     for (size_t i = 0; i < n; i++) {
-        result[i] = entries[i].expired ? '.' : 'k';
+        result[i] = entries[i].expired && entries[i].n_last_copies == 0 ? '.' : 'k';
         pb_free(manifests[i]);
     }
     assert_string_equal(result, expected);

@@ -8,7 +8,13 @@
 #include <cmocka.h>
 
 #include "agent/storage/backup/helper/diagnostics.h"
+#include "agent/storage/backup/helper/repository/findings.h"
+#include "common/base/alloc.h"
 #include "common/base/macro.h"
+
+#define A "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
+#define B "bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"
+#define C "cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc"
 
 static void add_failure(struct diagnostics *d, int pack)
 {
@@ -69,11 +75,62 @@ static void the_code_tells_damage_from_a_failing_server(void **state)
     }
 }
 
+static void a_failed_download_is_no_finding(void **state)
+{
+    SW_CLEANUP(findings_fini) struct findings f = { 0 };
+
+    (void)state;
+    findings_parse(&f, "pack " A " failed to download: StreamPack: unexpected HTTP response (503)\n"
+                       "pack " B " contains 1 errors: [partial download error: unexpected EOF]\n"
+                       "error for tree 12345678:\n"
+                       "  ReadFull(<data/12>): unexpected HTTP response (503)\n"
+                       "Fatal: repository contains errors\n");
+    assert_false(findings_any(&f));
+}
+
+static void findings_name_the_packs_and_one_missing_blob_of_each_file(void **state)
+{
+    SW_CLEANUP(findings_fini) struct findings f = { 0 };
+
+    (void)state;
+    findings_parse(&f, "Pack ID does not match, want " A ", got " C "\n"
+                       "pack " B ": unexpected file size: got 1, expected 2\n"
+                       "  tree 1: file \"pack " C " contains 1\" blob " A " not found in index\n"
+                       "  tree 1: file \"pack " C " contains 1\" blob " B " not found in index\n"
+                       "  tree 2: file \"pack " C " contains 1\" blob " C " not found in index\n");
+    assert_true(f.packs.n == 2 && sw_strs_has(&f.packs, A) && sw_strs_has(&f.packs, B));
+    assert_true(f.blobs.n == 2 && sw_strs_has(&f.blobs, A) && sw_strs_has(&f.blobs, C));
+    assert_false(f.wrong_index || f.missing_trees || f.other_damage);
+    findings_parse(&f, "pack " C ": does not exist\n");
+    assert_true(f.wrong_index && !f.unreadable_index && f.packs.n == 2);
+}
+
+static void a_match_in_a_volume_stands_for_the_whole_volume(void **state)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs items = { 0 };
+
+    (void)state;
+    findings_parse_items(
+        &(struct findings){ .missing_trees = true },
+        "[{\"object_type\":\"blob\",\"path\":\"/volumes/db/a/b\",\"snapshot\":\"" A "\"}"
+        "Unable to load tree " A "\n ... which belongs to snapshot " C "\n"
+        ",{\"object_type\":\"blob\",\"path\":\"/attributes/db\",\"snapshot\":\"" A "\"}"
+        ",{\"object_type\":\"blob\",\"path\":\"/db.tar\",\"snapshot\":\"" B "\"}]",
+        &items);
+    assert_int_equal(items.n, 3);
+    assert_string_equal(items.v[0], A "/volumes/db");
+    assert_string_equal(items.v[1], B "/db.tar");
+    assert_string_equal(items.v[2], C);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(requests_that_fail_once_or_twice_do_not_count_as_retrying),
         cmocka_unit_test(the_code_tells_damage_from_a_failing_server),
+        cmocka_unit_test(a_failed_download_is_no_finding),
+        cmocka_unit_test(findings_name_the_packs_and_one_missing_blob_of_each_file),
+        cmocka_unit_test(a_match_in_a_volume_stands_for_the_whole_volume),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -142,7 +142,6 @@ static void a_lock_is_a_problem_only_if_it_lasts(void **state)
     assert_int_equal(problem_since(AT(1, 9, 0)), 0);
     (void)run(AT(2, 0, 0), LOCKED);
     assert_int_equal(problem_since(AT(2, 0, 0)), AT(1, 0, 0));
-    assert_int_equal(backup_status(m.view)->check_part, 0);
 }
 
 static void another_repository_gets_the_password_but_no_credentials_or_history(void **state)
@@ -174,6 +173,125 @@ static void an_older_manager_prevents_a_schedule(void **state)
                      SW_E_PRECONDITION);
 }
 
+static void tiers_need_upgraded_managers_and_then_keep_older_ones_out(void **state)
+{
+    uint64_t key = model_node(&m, "old", 1, 1);
+
+    (void)state;
+    for (uint32_t level = SW_LEVEL_BACKUPS - 1; level <= SW_LEVEL_BACKUPS; level++) {
+        struct txn *x = model_begin(&m);
+        Swarm__V1__Node *n = txn_edit_node(x, view_node(m.view, key));
+
+        n->role = SWARM__V1__NODE_ROLE__MANAGER;
+        n->description->feature_level = level;
+        model_commit(&m, x);
+        assert_int_equal(change(AT(1, 0, 0), "{\"Keep\":3}"), 0);
+        assert_int_equal(level_of_cluster(m.view), SW_LEVEL_AVAILABILITY);
+        assert_int_equal(change(AT(1, 0, 0), "{\"KeepMonthly\":6}"),
+                         level < SW_LEVEL_BACKUPS ? SW_E_PRECONDITION : 0);
+    }
+    assert_int_equal(level_of_cluster(m.view), SW_LEVEL_BACKUPS);
+    /* The schedule is older than its tiers, so its last copies stay. */
+    assert_int_equal(backup_schedule(m.view)->last_copies_since_ns, 0);
+    assert_int_equal(change(AT(1, 0, 0), "{\"KeepDaily\":-1}"), SW_E_INVALID);
+}
+
+static void last_copies_of_a_new_schedule_expire_but_not_at_once_after_a_change(void **state)
+{
+    (void)state;
+    assert_int_equal(
+        change(AT(1, 0, 0), "{\"KeepMonthly\":6,\"Variables\":{\"RESTIC_REPOSITORY\":\"/b\"}}"), 0);
+    assert_int_equal(change(AT(2, 0, 0), "{\"KeepMonthly\":6,\"Keep\":3}"), 0);
+    assert_int_equal(backup_schedule(m.view)->last_copies_since_ns, AT(1, 0, 0));
+    assert_int_equal(change(AT(3, 0, 0), "{\"KeepMonthly\":1}"), 0);
+    assert_int_equal(backup_schedule(m.view)->last_copies_since_ns, AT(3, 0, 0));
+}
+
+/* Runs the checks that are due at @now_ns. Return: their number. */
+static int check(int64_t now_ns, const struct sw_err *failed)
+{
+    int n = 0;
+
+    for (; n < 100 && backup_check_due_ns(m.view, now_ns) <= now_ns; n++) {
+        struct txn *x = model_begin(&m);
+
+        backup_record_check(m.view, failed, now_ns, x);
+        model_commit(&m, x);
+    }
+    return n;
+}
+
+static void all_data_is_read_in_four_weeks_whatever_the_cron(void **state)
+{
+    (void)state;
+    assert_int_equal(change(AT(0, 12, 0), "{\"Cron\":\"@yearly\"}"), 0);
+    assert_int_equal(backup_check_due_ns(m.view, AT(1, 0, 0)), 0);
+    (void)run(AT(1, 0, 0), COMPLETE);
+    for (int day = 2; day <= 29; day++) {
+        (void)run(AT(day, 0, 0), COMPLETE);
+        assert_int_equal(check(AT(day, 5, 0), NULL), 1);
+    }
+    assert_int_equal(backup_status(m.view)->check_part, BACKUP_CHECK_PARTS);
+    assert_int_equal(check(AT(32, 0, 0), NULL), 3);
+    assert_int_equal(check(AT(900, 0, 0), NULL), BACKUP_CHECK_PARTS);
+    assert_int_equal(check(AT(33, 0, 0), NULL), 1); /* the clock was ahead */
+    assert_int_equal(change(AT(33, 0, 0), "{\"Suspended\":true}"), 0);
+    assert_int_equal(backup_check_due_ns(m.view, AT(40, 0, 0)), 0);
+}
+
+static void a_check_that_fails_twice_is_a_problem_and_its_part_is_repeated(void **state)
+{
+    const struct sw_err failure = { SW_E_DEADLINE, "timed out" };
+
+    (void)state;
+    (void)run(AT(1, 0, 0), COMPLETE);
+    (void)run(AT(2, 0, 0), COMPLETE);
+    assert_int_equal(check(AT(2, 0, 0), &failure), 1);
+    assert_int_equal(problem_since(AT(2, 0, 0)), 0);
+    assert_int_equal(check(AT(2, 1, 0), &failure), 1);
+    assert_int_equal(problem_since(AT(2, 1, 0)), AT(2, 0, 0));
+    assert_null(backup_status(m.view)->damage);
+    assert_int_equal(check(AT(2, 2, 0), NULL), 1);
+    assert_int_equal(problem_since(AT(2, 2, 0)), 0);
+    assert_int_equal(backup_status(m.view)->check_part, 1);
+}
+
+static const Swarm__V1__SnapshotDamage *report(int64_t now_ns, const char *text)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__BackupReport *r = NULL;
+    json_auto_t *object = json_loads(text, 0, NULL);
+    struct txn *x = model_begin(&m);
+    struct sw_err err;
+
+    assert_int_equal(codec_decode(&backup_report_codec, object, &r, &err), 0);
+    if (backup_record_report(m.view, r, now_ns, x))
+        model_commit(&m, x);
+    else
+        txn_free(x);
+    return backup_status(m.view)->damage;
+}
+
+#define FOUND                                                                                      \
+    "{\"Verification\":{\"Damage\":{\"Text\":\"t\",\"NeedsRepair\":true,\"Items\":[\"a\"]}}}"
+
+static void damage_is_a_problem_until_a_report_says_that_it_is_gone(void **state)
+{
+    (void)state;
+    assert_true(report(AT(1, 0, 0), FOUND)->needs_repair);
+    (void)run(AT(1, 1, 0), COMPLETE);
+    assert_non_null(report(AT(1, 1, 0), "{\"Verification\":{\"Result\":\"intact\"}}"));
+    assert_int_equal(problem_since(AT(1, 1, 0)), AT(1, 0, 0));
+    /* What the repair has given up causes no second one. */
+    assert_false(
+        report(AT(1, 2, 0), "{\"Damage\":{\"Text\":\"lost\",\"Items\":[\"a\"]}}")->needs_repair);
+    assert_false(report(AT(1, 3, 0), FOUND)->needs_repair);
+    assert_int_equal(problem_since(AT(1, 3, 0)), AT(1, 0, 0));
+    assert_null(report(AT(1, 4, 0), "{\"Damage\":{}}"));
+    assert_non_null(report(AT(1, 5, 0), FOUND));
+    assert_null(report(AT(1, 6, 0), "{\"Verification\":{\"Intact\":[\"a\"]}}"));
+    assert_int_equal(problem_since(AT(1, 6, 0)), 0);
+}
+
 #define DAILY(test) cmocka_unit_test_setup_teardown(test, setup_daily, teardown)
 
 int main(void)
@@ -184,6 +302,12 @@ int main(void)
         DAILY(a_clock_that_was_ahead_does_not_stop_backups),
         DAILY(a_lock_is_a_problem_only_if_it_lasts),
         DAILY(another_repository_gets_the_password_but_no_credentials_or_history),
+        DAILY(tiers_need_upgraded_managers_and_then_keep_older_ones_out),
+        cmocka_unit_test_setup_teardown(
+            last_copies_of_a_new_schedule_expire_but_not_at_once_after_a_change, setup, teardown),
+        DAILY(all_data_is_read_in_four_weeks_whatever_the_cron),
+        DAILY(a_check_that_fails_twice_is_a_problem_and_its_part_is_repeated),
+        DAILY(damage_is_a_problem_until_a_report_says_that_it_is_gone),
         cmocka_unit_test_setup_teardown(an_older_manager_prevents_a_schedule, setup, teardown),
     };
 

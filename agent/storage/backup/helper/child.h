@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * child.h - run a function in a child process, while the operation goes on sending heartbeats.
+ *
+ * It is for work that blocks on a file system, changes the root directory, or runs beside a request. */
+#ifndef SWARM_AGENT_STORAGE_BACKUP_HELPER_CHILD_H
+#define SWARM_AGENT_STORAGE_BACKUP_HELPER_CHILD_H
+
+#include "agent/storage/backup/helper/operation.h"
+
+struct child; /* opaque */
+
+struct child_options { /* borrowed until child_free() */
+    /** run() - called in the child, where @op reports nothing. Return: 0; < 0. */
+    int (*run)(struct operation *op, void *data, struct sw_err *err);
+    void *data;
+    size_t size;      /* this many bytes of @data are copied back if run() has succeeded */
+    const char *what; /* for messages, such as "list the files" */
+};
+
+/** child_start() - @out: returned, release with child_free(). Return: 0; -errno. */
+int child_start(struct child **out, struct operation *op, const struct child_options *o,
+                struct sw_err *err);
+/** child_wait() - Return: the result of run(); SW_E_CANCELED; SW_E_DEADLINE after 12 hours. */
+int child_wait(struct child *c, struct sw_err *err);
+/** child_free() - kills a child that still runs. */
+void child_free(struct child *c);
+SW_DEFINE_CLEANUP(child_free, struct child *);
+
+/** child_run() - child_start() and child_wait(). */
+int child_run(struct operation *op, const struct child_options *o, struct sw_err *err);
+
+#endif

@@ -1,0 +1,257 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/storage/backup/helper/repository/damage.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/file.h>
+
+#include "agent/storage/backup/helper/repository/findings.h"
+#include "agent/storage/backup/helper/repository/packs.h"
+#include "agent/storage/backup/helper/restic.h"
+#include "common/base/id.h"
+#include "common/base/macro.h"
+
+#define BUCKETS     256 /* restic selects packs by the first byte of their IDs */
+#define RECHECK_MAX 8   /* with more damaged packs, all data is read */
+#define NAMED_MAX   4   /* backups in a message */
+
+bool damage_is_known(const struct operation *op)
+{
+    return op->damage->text[0] != '\0';
+}
+
+static void report(struct operation *op)
+{
+    Swarm__V1__BackupReport r = SWARM__V1__BACKUP_REPORT__INIT;
+
+    r.damage = op->damage;
+    operation_report(op, &r);
+}
+
+void damage_suspect(struct operation *op, const char *text)
+{
+    if (damage_is_known(op))
+        return;
+    operation_set_text(&op->damage->text, text);
+    op->damage->needs_repair = true;
+    report(op);
+}
+
+/* @keep: add to the strings that are there, instead of replacing them. */
+static void set_strings(size_t *n, char ***v, const struct sw_strs *from, bool keep)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs all = { 0 };
+
+    for (; *n > 0; sw_free((*v)[--*n])) {
+        if (keep)
+            sw_strs_insert(&all, (*v)[*n - 1]);
+    }
+    for (size_t i = 0; i < from->n; i++)
+        sw_strs_insert(&all, from->v[i]);
+    for (size_t i = 0; i < all.n; i++)
+        pb_add(n, v, sw_strdup(all.v[i]));
+}
+
+/* ---- finding it ---- */
+
+/* @option: of "restic check"; may be NULL. */
+static int examine(struct operation *op, const char *option, struct findings *f, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf messages = SW_BUF_INIT;
+    SW_CLEANUP(findings_fini) struct findings own = { 0 };
+    int r;
+
+    op->messages = &messages;
+    r = restic_run_unlocking(op, RESTIC_ARGS("check", "--quiet", option), NULL, err);
+    op->messages = NULL;
+    if (r == 0 || r == SW_E_CANCELED)
+        return r;
+    findings_parse(&own, sw_buf_str(&messages));
+    findings_parse(f, sw_buf_str(&messages));
+    return findings_any(&own) ? 0 : r;
+}
+
+/* Adds the items that lack data to @items. */
+static int locate(struct operation *op, const struct findings *f, struct sw_strs *items,
+                  struct sw_err *err)
+{
+    /* "find" needs an ID. It names the snapshots with unreadable trees in any case. */
+    const char *args[FINDINGS_IDS_MAX + 6] = { "find", "--no-lock", "--json", "--blob",
+                                               "00000000" };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf output = SW_BUF_INIT;
+
+    if (f->unreadable_index || (f->blobs.n == 0 && !f->missing_trees && !f->other_damage))
+        return 0;
+    for (size_t i = 0; i < f->blobs.n; i++)
+        args[4 + i] = f->blobs.v[i];
+    if (restic_run(op, args, &output, err) < 0)
+        return err->code;
+    findings_parse_items(f, sw_buf_str(&output), items);
+    return 0;
+}
+
+/* Return: the first item of @m that is damaged although its snapshot exists; or NULL. */
+static const Swarm__V1__ManifestEntry *first_damaged(const struct catalog *c,
+                                                     const Swarm__V1__Manifest *m)
+{
+    const Swarm__V1__ManifestEntry *entry;
+
+    for (size_t i = 0; (entry = manifest_entry_at(m, i)) != NULL; i++) {
+        if (entry->damaged && json_object_get(c->snapshots, entry->snapshot) != NULL)
+            break;
+    }
+    return entry;
+}
+
+static void describe_loss(struct operation *op, struct catalog *c, struct sw_buf *text)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf ids = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr) char *name = NULL;
+    size_t n = 0;
+
+    for (size_t i = 0; i < c->n; i++) {
+        struct catalog_backup *b = &c->backups[i];
+        struct sw_err err;
+        const int r = catalog_read(b, op, &err);
+        const Swarm__V1__ManifestEntry *entry = first_damaged(c, b->manifest);
+
+        if (entry != NULL && name == NULL)
+            name = manifest_entry_name(entry);
+        if ((entry != NULL || r == SW_E_CORRUPT) && n++ < NAMED_MAX)
+            sw_buf_printf(&ids, " %s", b->id);
+    }
+    if (n > NAMED_MAX)
+        sw_buf_printf(&ids, " and %zu more", n - NAMED_MAX);
+    if (n == 0)
+        sw_buf_puts(text, "the repository has damage outside the backups, and no space is freed: "
+                          "see \"restic check\"");
+    else
+        sw_buf_printf(text,
+                      "%.80s is damaged beyond repair in backup%s%s; no space is freed until %s "
+                      "expired or been removed with \"swarm snapshot rm\"",
+                      name != NULL ? name : "the manifest", n > 1 ? "s" : "", sw_buf_str(&ids),
+                      n > 1 ? "they have" : "it has");
+}
+
+/* While a repair is due, a check that reads only a part of the data cannot show that the damage is gone. */
+static int check(struct operation *op, struct catalog *c, const char *option, struct sw_err *err)
+{
+    Swarm__V1__SnapshotDamage *d = op->damage;
+    const bool was_known = damage_is_known(op), was_due = d->needs_repair;
+    SW_CLEANUP(findings_fini) struct findings f = { 0 };
+    SW_CLEANUP(sw_strs_fini) struct sw_strs items = { 0 };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+
+    operation_status(op, "repository", "checking");
+    if (examine(op, option, &f, err) < 0 || locate(op, &f, &items, err) < 0)
+        return err->code;
+    if (!findings_any(&f) && (was_due || !was_known))
+        return 0;
+    d->needs_repair |= f.packs.n > 0 || f.wrong_index || (f.other_damage && !was_known);
+    if (!was_due || d->n_packs > 0) /* otherwise the repair reads all data */
+        set_strings(&d->n_packs, &d->packs, &f.packs, was_due);
+    set_strings(&d->n_items, &d->items, &items, was_due);
+    if (d->needs_repair)
+        sw_buf_puts(&text, was_due ? d->text : "the repository has damaged or missing data");
+    else if (findings_any(&f) && c->snapshots == NULL && catalog_load(c, op, err) < 0)
+        return err->code;
+    else if (findings_any(&f))
+        describe_loss(op, c, &text);
+    operation_set_text(&d->text, sw_buf_str(&text));
+    report(op);
+    return 0;
+}
+
+int damage_check(struct operation *op, struct catalog *c, struct sw_err *err)
+{
+    return check(op, c, damage_is_known(op) ? NULL : "--with-cache", err);
+}
+
+int damage_check_part(struct operation *op, json_t **result, struct sw_err *err)
+{
+    SW_CLEANUP(catalog_fini) struct catalog c = { 0 };
+    SW_CLEANUP(sw_free_ptr)
+    char *subset =
+        sw_asprintf("--read-data-subset=%u/%u",
+                    (unsigned)op->request->check_part % BACKUP_CHECK_PARTS + 1, BACKUP_CHECK_PARTS);
+
+    (void)result;
+    return check(op, &c, subset, err);
+}
+
+/* ---- repairing it ---- */
+
+/* Nothing is deleted on the word of an earlier check: somebody may have put an intact file back. */
+static int find_packs(struct operation *op, struct findings *f, struct sw_err *err)
+{
+    const Swarm__V1__SnapshotDamage *d = op->damage;
+
+    if (d->n_packs == 0 || d->n_packs > RECHECK_MAX)
+        return examine(op, "--read-data", f, err);
+    for (size_t i = 0; i < d->n_packs; i++) {
+        SW_CLEANUP(sw_free_ptr) char *subset = NULL;
+        uint8_t first_byte = 0;
+
+        (void)sw_hex_parse(d->packs[i], &first_byte, 1);
+        subset = sw_asprintf("--read-data-subset=%d/%d", first_byte + 1, BUCKETS);
+        if (examine(op, subset, f, err) < 0)
+            return err->code;
+    }
+    return 0;
+}
+
+/* "check" stops at a damaged index, so a second round may find damaged packs. */
+static int remove_damaged(struct operation *op, struct sw_err *err)
+{
+    for (int round = 1; round <= 2; round++) {
+        SW_CLEANUP(findings_fini) struct findings f = { 0 };
+
+        operation_status(op, "repository", "looking for damaged data");
+        if (find_packs(op, &f, err) < 0)
+            return err->code;
+        if (f.packs.n == 0 && !f.wrong_index)
+            return 0;
+        set_strings(&op->damage->n_packs, &op->damage->packs, &f.packs, false);
+        operation_status(op, "repository", "repairing");
+        if (packs_remove(op, &f.packs, err) < 0)
+            return err->code;
+        if (!f.unreadable_index)
+            break;
+    }
+    return 0;
+}
+
+/* The items that "verify" has found stay listed, so that this backup saves them again in any case. */
+static int repair(struct operation *op, struct sw_err *err)
+{
+    SW_CLEANUP(sw_close_ptr) int lock = operation_lock(op, LOCK_PRUNE, LOCK_EX | LOCK_NB, err);
+    SW_CLEANUP(findings_fini) struct findings f = { 0 };
+    SW_CLEANUP(sw_strs_fini) struct sw_strs items = { 0 };
+    Swarm__V1__SnapshotDamage *d = op->damage;
+
+    if (lock < 0 || remove_damaged(op, err) < 0 || examine(op, NULL, &f, err) < 0 ||
+        locate(op, &f, &items, err) < 0)
+        return err->code;
+    if (f.packs.n > 0 || f.wrong_index)
+        return sw_err_set(err, SW_E_CORRUPT, "the index still lists damaged data");
+    set_strings(&d->n_packs, &d->packs, &f.packs, false);
+    set_strings(&d->n_items, &d->items, &items, true);
+    return 0;
+}
+
+int damage_repair(struct operation *op, struct sw_err *err)
+{
+    int r;
+
+    if (!op->damage->needs_repair)
+        return 0;
+    r = repair(op, err);
+    if (r == SW_E_CANCELED)
+        return r;
+    if (r == SW_E_FORBIDDEN)
+        (void)sw_err_set(err, r, "the server refuses to delete the damaged files");
+    op->damage->needs_repair = r < 0;
+    operation_set_text(&op->damage->repair_error, r < 0 ? err->msg : "");
+    report(op);
+    return 0;
+}

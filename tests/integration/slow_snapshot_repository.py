@@ -1,0 +1,154 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Retention and damage on servers that are full, append-only or failing, with both versions of restic."""
+import json
+import os
+import shutil
+import time
+
+import pytest
+
+from helpers import debian13
+from helpers.cli import swarm
+from helpers.lab import make_lab, wait_for
+from helpers.repositories import check_part, damage_largest_pack, new_schedule, packs, restored, stored_bytes
+from helpers.snapshots import NEVER, PASSWORD, RestServer, backups, create, make_volume, restic, status
+
+
+@pytest.fixture(scope="module", params=("system", "debian13"))
+def lab(request, tmp_path_factory):
+    work = tmp_path_factory.mktemp("repository")
+    (work / "restic").symlink_to(shutil.which("restic") if request.param == "system" else debian13.program("restic"))
+    with pytest.MonkeyPatch.context() as m:
+        m.setenv("PATH", str(work), prepend=":")
+        lab = make_lab("repos", 1, images=())
+    try:
+        lab.db = make_volume(lab, 1, "db")
+        yield lab
+    finally:
+        lab.down()
+
+
+@pytest.fixture
+def server(lab, tmp_path):
+    with RestServer(lab, tmp_path / "repository") as rest:
+        new_schedule(lab, tmp_path, "--keep", 3, url=rest.url)
+        yield rest
+
+
+def change_and_create(lab, size=1 << 20):
+    (lab.db / "table").write_bytes(os.urandom(size))
+    return create(lab)
+
+
+def append_only(method, kind, _):
+    return 403 if method == "DELETE" and kind != "locks" else None
+
+
+def test_manual_backups_leave_the_scheduled_one(lab, server):
+    swarm(lab, "snapshot", "schedule", "--keep", 1, "--cron", time.strftime("%S %M %H * * *", time.gmtime(time.time() + 3)))
+    scheduled = wait_for("the scheduled backup", lambda: status(lab).get("LastBackup"), 60)["ID"]
+    swarm(lab, "snapshot", "schedule", "--cron", NEVER)
+    create(lab)
+    assert [create(lab), scheduled] == [b["ID"] for b in backups(lab)]
+
+
+def test_the_status_announces_when_a_last_copy_expires(lab, tmp_path):
+    new_schedule(lab, tmp_path, "--keep", 1, "--keep-monthly", 6)
+    create(lab)
+    (make_volume(lab, 1, "wiki") / "table").write_bytes(b"pages")
+    last = create(lab)
+    swarm(lab, "volume", "rm", "wiki")
+    create(lab)
+    (copy,) = status(lab)["LastCopies"]
+    days = (time.mktime(time.strptime(copy["ExpiresAt"][:10], "%Y-%m-%d")) - time.time()) / 86400
+    assert (copy["Volume"], copy["BackupID"]) == ("node1/wiki", last) and 180 < days < 216
+
+
+def test_an_append_only_server_causes_no_problem(lab, server):
+    swarm(lab, "snapshot", "schedule", "--keep", 1)
+    server.intercept = append_only
+    (make_volume(lab, 1, "wiki") / "table").write_bytes(b"pages")
+    made = [create(lab)]
+    swarm(lab, "volume", "rm", "wiki")
+    made += [create(lab), create(lab)]
+    assert [(b["ID"], b["State"]) for b in backups(lab)] == [(i, "complete") for i in reversed(made)]
+    assert "append-only" in swarm(lab, "snapshot", "status").stdout and "Problem" not in status(lab)
+    assert "append-only" in swarm(lab, "snapshot", "rm", made[1], check=False).stderr
+    assert not list((server.directory / "locks").iterdir())
+
+    server.intercept = None
+    create(lab)
+    assert [b["State"] for b in backups(lab)] == ["complete", "expired"] and not status(lab)["AppendOnly"]
+    assert restored(lab, "wiki") == b"pages"
+
+
+def test_damage_on_an_append_only_server_stays_a_problem(lab, server):
+    change_and_create(lab)
+    check_part(lab, damage_largest_pack(server.directory))
+    server.intercept = append_only
+    assert "the server refuses to delete" in swarm(lab, "snapshot", "create", check=False).stderr
+    server.intercept = None
+    create(lab)
+    swarm(lab, "snapshot", "verify")
+
+
+def test_a_full_repository_loses_its_expired_backups(lab, server):
+    made = [change_and_create(lab) for _ in range(3)]
+    swarm(lab, "snapshot", "schedule", "--keep", 1)
+    server.intercept = lambda method, kind, _: (
+        507 if (method, kind) == ("POST", "data") and stored_bytes(server.directory) > 5 << 19 else None)
+    assert "the repository is full" in swarm(lab, "snapshot", "create", check=False).stderr
+    assert [b["ID"] for b in backups(lab)] == made[-1:]
+    change_and_create(lab)
+
+
+def test_a_failing_server_is_not_called_damage(lab, server):
+    change_and_create(lab)
+    swarm(lab, "snapshot", "schedule", "--timeout", "3s")
+    server.intercept = lambda method, kind, _: 503 if (method, kind) == ("GET", "data") else None
+    r = swarm(lab, "snapshot", "verify", check=False)
+    assert r.returncode == 1 and "cannot be read now" in r.stderr and "damaged" not in r.stderr
+    assert status(lab)["LastVerification"]["Result"] == "unreadable" and "Problem" not in status(lab)
+
+
+@pytest.mark.parametrize("fault", ("missing pack", "truncated pack", "tree", "index"))
+def test_the_next_backup_repairs(lab, tmp_path, fault):
+    repository = new_schedule(lab, tmp_path)
+    swarm(lab, "snapshot", "schedule", "--timeout", "5s")
+    change_and_create(lab)
+    before = set(packs(repository))
+    change_and_create(lab, 2 << 20)
+    pack = max(packs(repository), key=lambda f: f.stat().st_size)
+    if fault == "missing pack":
+        pack.unlink()
+    elif fault == "truncated pack":
+        os.truncate(pack, 1000)
+    else:
+        trees = {p["id"] for name in (repository / "index").iterdir()
+                 for p in json.loads(restic(repository, "cat", "index", name.name))["packs"]
+                 if p["blobs"][0]["type"] == "tree"}
+        victim = next(p for p in set(packs(repository)) - before if p.name in trees) if fault == "tree" else next(
+            (repository / "index").iterdir())
+        victim.write_bytes(bytes(40) + victim.read_bytes()[40:])
+    check_part(lab, next(p for p in before if int(p.name[:2], 16) % 28 != int(pack.name[:2], 16) % 28))
+    assert "the next backup repairs" in status(lab)["Problem"]
+
+    swarm(lab, "snapshot", "create", check=fault != "tree", timeout=200)
+    swarm(lab, "snapshot", "verify")
+    for damaged in (b["ID"] for b in backups(lab) if b["State"] == "damaged"):
+        assert fault == "tree" and damaged in status(lab)["Problem"]
+        swarm(lab, "snapshot", "rm", damaged)
+    assert "Problem" not in status(lab)
+    restic(repository, "check", "--read-data")
+
+
+def test_a_copy_with_another_password_verifies(lab, tmp_path):
+    source = new_schedule(lab, tmp_path)
+    change_and_create(lab)
+    copy, password = tmp_path / "copy", tmp_path / "password"
+    password.write_text("another")
+    restic(copy, "init", "--password-file", password)
+    (tmp_path / "old").write_text(PASSWORD)
+    restic(copy, "copy", "--password-file", password, "--from-repo", source, "--from-password-file", tmp_path / "old")
+    key = f"RESTIC_REPOSITORY={copy}\nRESTIC_PASSWORD=another\n"
+    assert "cluster state: intact" in swarm(lab, "snapshot", "verify", "--key-file", "-", stdin=key).stderr
