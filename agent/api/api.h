@@ -41,6 +41,8 @@ struct agent_api {
     const char *libexec_dir;
     const char *socket;        /* path of the API socket */
     const char *policy;        /* path of the node's policy file, or NULL */
+    const char *config;        /* path of swarmd.conf, or NULL */
+    const char *hook_dir;      /* or NULL */
     const char *const *labels; /* engine labels, "name=value" */
     size_t n_labels;
     const char *const *warnings; /* about the daemon's configuration, for GET /info */
@@ -57,6 +59,7 @@ struct agent_api {
     const struct image_swarm *swarm;
     const struct registry_settings *registry;
     struct volumes *volumes;
+    struct task_mounts *mounts; /* may be NULL */
     struct plugins *plugins; /* may be NULL */
     struct net *net;         /* NULL: local networks cannot be created */
     struct member *member;

@@ -826,6 +826,9 @@ static int build_api(struct agent *a, struct sw_err *err)
                                  .hostname = a->hostname,
                                  .state_dir = a->o.state_dir,
                                  .policy = a->o.policy,
+                                 .config = a->o.config,
+                                 .hook_dir = a->o.hook_dir,
+                                 .mounts = a->mounts,
                                  .labels = a->o.labels.items,
                                  .n_labels = a->o.labels.n,
                                  .libexec_dir = a->o.libexec_dir,
@@ -995,6 +998,7 @@ static void on_end(void *arg)
     a->swarm_events = NULL;
     worker_free(a->worker);
     a->worker = NULL;
+    a->api.mounts = NULL;
     task_mounts_free(sw_steal(a->mounts));
     proxy_free(sw_steal(a->proxy));
     buildkit_free(a->buildkit);

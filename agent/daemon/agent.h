@@ -19,6 +19,7 @@ struct agent_options { /* all borrowed */
     const char *state_dir;
     const char *policy;
     const char *hook_dir;
+    const char *config;
     const char *run_dir;
     const char *socket;                 /* NULL: <run_dir>/swarm.sock */
     const char *socket_group;           /* group that may use the socket; NULL or "": only root */

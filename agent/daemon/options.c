@@ -358,7 +358,7 @@ static const struct sw_opt rows[] = {
       .help = "Minimum level of log messages" },
     { .name = "config",
       .type = SW_OPT_STRING,
-      .at = offsetof(struct options, config),
+      .at = offsetof(struct options, a.config),
       .arg = "FILE",
       .def = "/etc/swarm/swarmd.conf",
       .help = "Configuration file, with lines of the form name = value; the default file need not "

@@ -15,7 +15,6 @@ struct options {
     const char *bip;
     const char *ip;
     int64_t mtu;
-    const char *config;
     int64_t log_level;
     int64_t link_local_iscsi; /* enum net_iscsi */
     bool ip_forward_no_drop;

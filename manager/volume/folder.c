@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/rules/service/backup_mount.h"
 #include "manager/volume/policy.h"
 #include "proto/data_mount.h"
 
@@ -40,12 +41,21 @@ enum sw_mount_use folder_mount_use(const Swarm__V1__Annotations *service, const 
     return sw_mount_use(&labels, m->target);
 }
 
+/* A task that left a path which is backed up would start without its data, also after a restore. */
+static bool is_followed(const Swarm__V1__Annotations *service, const Swarm__V1__Mount *m)
+{
+    const struct sw_labels labels = { .n = service->n_labels, .at = label_at, .source = service };
+    const char *label = view_label(service, SW_LABEL_LOST_VOLUME);
+
+    return label != NULL ? sw_lost_volume_ns(label) != 0
+                         : sw_mount_asks_for_backup(&labels, m->target);
+}
+
 const char *folder_of_mount(const Swarm__V1__Annotations *service, const Swarm__V1__Mount *m)
 {
-    const char *label =
-        service != NULL && !m->read_only ? view_label(service, SW_LABEL_LOST_VOLUME) : NULL;
-    const char *path =
-        label != NULL && sw_lost_volume_ns(label) != 0 ? data_mount_host_path(m) : NULL;
+    const char *path = service != NULL && !m->read_only && is_followed(service, m)
+                           ? data_mount_host_path(m)
+                           : NULL;
 
     return path != NULL && folder_is_name(path) && folder_mount_use(service, m) == SW_MOUNT_DATA
                ? path

@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "agent/api/backup/hooks.h"
-#include "agent/api/backup/writers.h"
+#include "agent/api/backup/mounts.h"
 #include "agent/api/volume/archive.h"
 #include "agent/api/volume/pause.h"
 #include "agent/api/volume/users.h"
@@ -26,6 +26,7 @@
 #include "common/io/work.h"
 #include "common/json/codec.h"
 #include "common/log/log.h"
+#include "common/rules/service/backup_mount.h"
 #include "common/rules/settings/settings.h"
 
 #define TICK_MS          1000
@@ -379,10 +380,17 @@ static int add_volume(struct capture *c, const struct writers *all, const json_t
 
     if (name == NULL || sw_strs_has(&c->names, name))
         return sw_err_set(err, SW_E_INVALID, "each volume needs a Name of its own");
+    v = volume_find(c->b->a->volumes, name, VOLUME_FOR_FILES);
+    if (v == NULL && sw_backup_is_mount(name)) {
+        if (backup_mount_source(c->b->a, all, name, &path, err) < 0)
+            return err->code;
+        source.path = path;
+        add_source(c, all, &source, (struct volume_info){ .driver = "local" });
+        return 0;
+    }
     if (volume_find_files(c->b->a, name, &path, err) < 0)
         return err->code;
     source.path = path;
-    v = volume_find(c->b->a->volumes, name, VOLUME_FOR_FILES);
     if (v == NULL)
         return sw_err_set(err, SW_E_PRECONDITION, "volume %s is anonymous", name);
     add_source(c, all, &source, v->driver->describe(v));

@@ -3,12 +3,17 @@
  *
  * Two volumes are in one group if a container writes to both. Read-only mounts do not count, or a volume
  * with certificates would make all its users pause together. */
+#include "agent/api/backup/mounts.h"
 #include "agent/api/backup/priv.h"
-#include "agent/api/backup/writers.h"
 #include "agent/api/volume/users.h"
+#include "agent/cluster/mounts/mounts.h"
 #include "agent/container/policy.h"
 #include "common/base/alloc.h"
 #include "common/base/text.h"
+#include "common/io/timer.h"
+
+#define POLL_MS   10
+#define POLLS_MAX 2000 /* each path that hangs takes a second */
 
 struct plan {
     const struct agent_api *a;
@@ -16,12 +21,20 @@ struct plan {
     struct sw_err policy; /* its code is 0 if transfers are allowed */
     json_t *included;     /* an object with the names that have no group yet */
     json_t *excluded;
+    json_t *paths; /* of the included ones, by name */
 };
 
 static void exclude(struct plan *p, const char *name, const char *cause, const char *reason)
 {
     (void)json_array_append_new(
         p->excluded, json_pack("{s:s,s:s,s:s}", "Name", name, "Cause", cause, "Reason", reason));
+}
+
+static void include(struct plan *p, const char *name, const char *path)
+{
+    (void)json_object_set_new(p->included, name, json_true());
+    if (path != NULL)
+        (void)json_object_set_new(p->paths, name, json_string(path));
 }
 
 static void classify(struct plan *p, const char *name, const struct volume_info *info)
@@ -41,7 +54,7 @@ static void classify(struct plan *p, const char *name, const struct volume_info 
     else if (info->missing)
         exclude(p, name, "missing", "its directory has vanished");
     else
-        (void)json_object_set_new(p->included, name, json_true());
+        include(p, name, info->may_freeze ? NULL : path);
 }
 
 static void add_to_plan(void *arg, const struct volume *v)
@@ -60,6 +73,25 @@ static void add_to_plan(void *arg, const struct volume *v)
     }
 }
 
+static void add_mounts(struct plan *p)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
+    struct backup_mount_plan mount;
+
+    for (size_t i = 0; i < p->writers.n; i++) {
+        for (size_t k = 0; k < p->writers.v[i].mounts.n; k++)
+            sw_strs_insert(&names, p->writers.v[i].mounts.v[k].name);
+    }
+    for (size_t i = 0; i < names.n; i++) {
+        if (!backup_mount_plan(p->a, &p->writers, names.v[i], &mount))
+            continue;
+        if (mount.cause != NULL)
+            exclude(p, names.v[i], mount.cause, mount.reason.msg);
+        else
+            include(p, names.v[i], mount.path);
+    }
+}
+
 static void add_volumes_of(struct plan *p, const struct writer *w, struct sw_strs *group)
 {
     for (size_t i = 0; i < w->spec->n_mounts; i++) {
@@ -67,6 +99,10 @@ static void add_volumes_of(struct plan *p, const struct writer *w, struct sw_str
 
         if (name != NULL && json_object_del(p->included, name) == 0)
             sw_strs_insert(group, name);
+    }
+    for (size_t i = 0; i < w->mounts.n; i++) {
+        if (json_object_del(p->included, w->mounts.v[i].name) == 0)
+            sw_strs_insert(group, w->mounts.v[i].name);
     }
 }
 
@@ -89,9 +125,8 @@ static json_t *take_group(struct plan *p)
     return names;
 }
 
-void backup_on_plan(struct http_request *req, void *arg)
+static void reply_plan(struct http_request *req, const struct node_backup *b)
 {
-    const struct node_backup *b = arg;
     struct plan p = { .a = b->a };
     json_t *groups;
 
@@ -102,14 +137,69 @@ void backup_on_plan(struct http_request *req, void *arg)
     }
     p.included = json_object();
     p.excluded = json_array();
+    p.paths = http_query_bool(req, "paths", false) ? json_object() : NULL;
     groups = json_array();
     writers_find(p.a, &p.writers);
     p.policy.code = policy_check_volume_transfer(p.a->policy, &p.policy);
     sw_text_repair(p.policy.msg);
     volumes_each(p.a->volumes, NULL, add_to_plan, &p);
+    add_mounts(&p);
     while (json_object_size(p.included) > 0)
         (void)json_array_append_new(groups, take_group(&p));
-    http_reply_json(req, 200, json_pack("{s:o,s:o}", "Groups", groups, "Excluded", p.excluded));
+    http_reply_json(req, 200, json_pack("{s:o,s:o,s:o*}", "Groups", groups, "Excluded", p.excluded, "Paths", p.paths));
     json_decref(p.included);
     writers_fini(&p.writers);
+}
+
+/* ---- the request, which waits until the mounts are examined ---- */
+
+struct pending_plan {
+    struct sw_list link; /* node_backup.plans */
+    const struct node_backup *b;
+    struct http_request *req;
+    struct sw_timer poll;
+    unsigned polls;
+};
+
+static void pending_free(struct pending_plan *p)
+{
+    sw_list_del(&p->link);
+    sw_timer_fini(&p->poll);
+    sw_free(p);
+}
+
+static void on_poll(void *arg)
+{
+    struct pending_plan *p = arg;
+
+    if (task_mounts_is_examining(p->b->a->mounts) && p->polls++ < POLLS_MAX) {
+        sw_timer_start(&p->poll, POLL_MS);
+        return;
+    }
+    reply_plan(p->req, p->b);
+    pending_free(p);
+}
+
+void backup_on_plan(struct http_request *req, void *arg)
+{
+    struct node_backup *b = arg;
+    struct pending_plan *p = sw_calloc(1, sizeof(*p));
+
+    p->b = b;
+    p->req = req;
+    sw_list_push_back(&b->plans, &p->link);
+    sw_timer_init(&p->poll, b->a->loop, on_poll, p);
+    task_mounts_examine(b->a->mounts);
+    on_poll(p);
+}
+
+void backup_drop_plans(struct node_backup *b)
+{
+    sw_list_each_safe(l, &b->plans)
+    {
+        struct pending_plan *p = sw_list_entry(l, struct pending_plan, link);
+
+        http_reply_error(p->req, 503, "swarmd is stopping on node %s", b->a->hostname);
+        pending_free(p);
+    }
 }

@@ -17,6 +17,7 @@ struct node_backup {
     char dropped_id[SW_ID_CHARS + 1]; /* of the last capture that was dropped when it was ready */
     struct sw_err dropped_why;
     struct sw_list restores;
+    struct sw_list plans; /* requests that wait until the mounts are examined */
 };
 
 /** backup_check_policy() - Return: false if the node's policy refuses @req, which is then answered. */
@@ -24,6 +25,7 @@ bool backup_check_policy(const struct node_backup *b, struct http_request *req);
 
 /* plan.c */
 http_handler backup_on_plan;
+void backup_drop_plans(struct node_backup *b);
 
 /* capture.c */
 http_handler backup_on_capture, backup_on_capture_export, backup_on_capture_delete;

@@ -36,6 +36,7 @@ int node_backup_new(struct node_backup **out, const struct agent_api *a, struct 
     b->a = a;
     b->volumes_dir = sw_asprintf("%s/volumes", a->state_dir);
     sw_list_init(&b->restores);
+    sw_list_init(&b->plans);
     *out = sw_steal(b);
     return 0;
 }
@@ -50,6 +51,7 @@ void node_backup_stop(struct node_backup *b)
     backup_drop_capture(b, "swarmd is stopping");
     hooks_stop(b);
     backup_drop_restores(b);
+    backup_drop_plans(b);
 }
 
 void node_backup_free(struct node_backup *b)

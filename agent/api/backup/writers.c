@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/rules/service/backup_mount.h"
+#include "common/rules/service/volume.h"
 
 const char *writer_volume(const Swarm__V1__Mount *m)
 {
@@ -26,7 +28,8 @@ static const Swarm__V1__Mount *find_mount(const struct writer *w, const char *na
 bool writer_has_any(const struct writer *w, const struct sw_strs *names)
 {
     for (size_t i = 0; i < names->n; i++) {
-        if (find_mount(w, names->v[i]) != NULL)
+        if (find_mount(w, names->v[i]) != NULL ||
+            backup_mounts_find(&w->mounts, names->v[i]) != NULL)
             return true;
     }
     return false;
@@ -35,7 +38,7 @@ bool writer_has_any(const struct writer *w, const struct sw_strs *names)
 /* ---- the list -------------------------------------------------------------------------------- */
 
 struct search {
-    const struct ctr_table *table;
+    const struct agent_api *a;
     struct writers *all;
 };
 
@@ -46,33 +49,39 @@ static bool is_replaced_by(const struct writer *w, const struct writer *other)
            w->task->key < other->task->key;
 }
 
-static void add(struct writers *all, const struct ctr *ctr, const Swarm__V1__AssignedTask *task)
+static void add(const struct search *s, const struct ctr *ctr, const Swarm__V1__AssignedTask *task)
 {
+    SW_CLEANUP(backup_mounts_fini) struct backup_mounts mounts = { 0 };
+    struct writers *all = s->all;
     struct ctr_info info;
     struct writer w;
 
     ctr_get_info(ctr, &info);
+    backup_mounts_of(s->a, &info, &mounts);
     w = (struct writer){ info.id, info.spec->name, info.spec->container, task,
-                         info.stage == CTR_RUNNING };
-    if (find_mount(&w, NULL) == NULL)
+                         info.stage == CTR_RUNNING, mounts };
+    if (find_mount(&w, NULL) == NULL && mounts.n == 0)
         return;
     for (size_t i = all->n; i-- > 0;) {
         if (is_replaced_by(&w, &all->v[i]))
             return;
-        if (is_replaced_by(&all->v[i], &w))
+        if (is_replaced_by(&all->v[i], &w)) {
+            backup_mounts_fini(&all->v[i].mounts);
             all->v[i] = all->v[--all->n];
+        }
     }
     all->v = sw_realloc(all->v, (all->n + 1) * sizeof(w));
     all->v[all->n++] = w;
+    mounts = (struct backup_mounts){ 0 };
 }
 
 static void add_task(void *arg, const struct worker_task *t)
 {
     const struct search *s = arg;
-    const struct ctr *ctr = ctr_table_find(s->table, t->container_id);
+    const struct ctr *ctr = ctr_table_find(s->a->ctr_table, t->container_id);
 
     if (ctr != NULL)
-        add(s->all, ctr, t->assigned);
+        add(s, ctr, t->assigned);
 }
 
 static void add_standalone(void *arg, struct ctr *ctr)
@@ -82,12 +91,16 @@ static void add_standalone(void *arg, struct ctr *ctr)
 
 void writers_find(const struct agent_api *a, struct writers *out)
 {
-    worker_each(a->worker, add_task, &(struct search){ a->ctr_table, out });
-    ctr_table_each(a->ctr_table, "", add_standalone, out);
+    struct search s = { a, out };
+
+    worker_each(a->worker, add_task, &s);
+    ctr_table_each(a->ctr_table, "", add_standalone, &s);
 }
 
 void writers_fini(struct writers *all)
 {
+    for (size_t i = 0; i < all->n; i++)
+        backup_mounts_fini(&all->v[i].mounts);
     sw_free(all->v);
 }
 
@@ -111,6 +124,40 @@ const char *writer_label(const struct writer *w, const char *key)
     return value;
 }
 
+static struct sw_label service_label(const void *task, size_t i)
+{
+    const Swarm__V1__Label *l = ((const Swarm__V1__AssignedTask *)task)->service_labels[i];
+
+    return (struct sw_label){ l->key, l->value };
+}
+
+static const char *label_at(const struct writer *w, const char *target)
+{
+    for (size_t i = 0; i < w->spec->n_mounts; i++) {
+        const Swarm__V1__Mount *m = w->spec->mounts[i];
+        const char *value = find_label(m->volume_labels, m->n_volume_labels, SW_LABEL_BACKUP);
+
+        if (value != NULL && strcmp(m->target, target) == 0)
+            return value;
+    }
+    return writer_label(w, SW_LABEL_BACKUP);
+}
+
+/* The label for one path overrules swarm.backup=off for all of them. */
+static enum sw_backup_mode mode_of_mount(const struct writer *w, const struct backup_mount *m)
+{
+    const struct sw_labels labels = { .n = w->task != NULL ? w->task->n_service_labels : 0,
+                                      .at = service_label,
+                                      .source = w->task };
+    const enum sw_backup_mode mode = sw_backup_mode(label_at(w, m->target));
+
+    if (sw_mount_asks_for_backup(&labels, m->target))
+        return mode == SW_BACKUP_OFF ? SW_BACKUP_ON : mode;
+    return m->host_path != NULL || sw_mount_use(&labels, m->target) == SW_MOUNT_DISPOSABLE
+               ? SW_BACKUP_OFF
+               : mode;
+}
+
 /* The labels of an existing volume never change, so an edit of a stack file shows only in the mounts. */
 enum sw_backup_mode writers_mode(const struct writers *all, const char *name,
                                  Swarm__V1__Label *const *labels, size_t n_labels)
@@ -121,8 +168,15 @@ enum sw_backup_mode writers_mode(const struct writers *all, const char *name,
 
     for (size_t i = 0; i < all->n; i++) {
         const Swarm__V1__Mount *m = find_mount(&all->v[i], name);
+        const struct backup_mounts *mounts = &all->v[i].mounts;
         const char *value;
 
+        for (size_t k = 0; k < mounts->n; k++) {
+            if (strcmp(mounts->v[k].name, name) != 0)
+                continue;
+            safest = SW_MIN(safest, mode_of_mount(&all->v[i], &mounts->v[k]));
+            has_writer = true;
+        }
         if (m == NULL)
             continue;
         value = find_label(m->volume_labels, m->n_volume_labels, SW_LABEL_BACKUP);

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
- * writers.h - the containers that mount named volumes read-write, and the backup settings in their labels.
+ * writers.h - the containers that write to volumes or bind mounts, and the backup settings in their labels.
  * All pointers are borrowed until the next iteration of the loop. */
 #ifndef SWARM_AGENT_API_BACKUP_WRITERS_H
 #define SWARM_AGENT_API_BACKUP_WRITERS_H
 
 #include "agent/api/api_priv.h"
+#include "agent/api/volume/backup_mounts.h"
 #include "common/base/strs.h"
 #include "common/rules/service/backup.h"
 
@@ -13,6 +14,7 @@ struct writer {
     const Swarm__V1__ContainerSpec *spec;
     const Swarm__V1__AssignedTask *task; /* NULL for a standalone container */
     bool running;
+    struct backup_mounts mounts;
 };
 
 struct writers {
@@ -33,7 +35,7 @@ bool writer_has_any(const struct writer *w, const struct sw_strs *names);
 const char *writer_label(const struct writer *w, const char *key);
 
 /** writers_mode() - how the volume @name with these @labels is backed up. If the writers disagree, the safest
- * mode applies. */
+ * mode applies. A bind mount is off unless a service asks for its backup. */
 enum sw_backup_mode writers_mode(const struct writers *all, const char *name,
                                  Swarm__V1__Label *const *labels, size_t n_labels);
 

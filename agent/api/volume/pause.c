@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/api/volume/backup_mounts.h"
 #include "agent/api/volume/users.h"
 #include "agent/sandbox/pause_hold.h"
 #include "common/base/alloc.h"
@@ -81,6 +82,10 @@ static bool must_be_paused(const struct volume_pause *p, const struct ctr_info *
 
     for (size_t i = 0; i < c->n_mounts; i++) {
         if (!c->mounts[i]->read_only && sw_strs_has(&p->names, c->mounts[i]->source))
+            return true;
+    }
+    for (size_t i = 0; i < p->names.n; i++) {
+        if (backup_mount_is_written_by(p->a, p->names.v[i], info))
             return true;
     }
     return !p->writers_only;

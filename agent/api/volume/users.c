@@ -4,11 +4,14 @@
 #include <errno.h>
 #include <string.h>
 
+#include "agent/api/volume/backup_mounts.h"
 #include "common/base/alloc.h"
 #include "common/json/member.h"
+#include "common/rules/service/backup_mount.h"
 
 struct walk {
     const struct agent_api *a;
+    const char *name;
     volume_user_visit *visit;
     void *arg;
 };
@@ -47,11 +50,25 @@ static int each_anonymous_user(struct walk *w, const char *name, struct sw_err *
     return 0;
 }
 
+static void visit_mount_writer(void *arg, struct ctr *ctr)
+{
+    const struct walk *w = arg;
+    struct ctr_info info;
+
+    ctr_get_info(ctr, &info);
+    if (backup_mount_is_written_by(w->a, w->name, &info))
+        w->visit(w->arg, ctr, &info);
+}
+
 int volume_each_user(const struct agent_api *a, const char *name, volume_user_visit *visit,
                      void *arg, struct sw_err *err)
 {
-    struct walk w = { a, visit, arg };
+    struct walk w = { a, name, visit, arg };
 
+    if (volume_find(a->volumes, name, VOLUME_FOR_FILES) == NULL && sw_backup_is_mount(name)) {
+        ctr_table_each(a->ctr_table, NULL, visit_mount_writer, &w);
+        return 0;
+    }
     if (volume_find(a->volumes, name, VOLUME_FOR_FILES) == NULL)
         return each_anonymous_user(&w, name, err);
     if (!ctr_table_volume_users(a->ctr_table, name, visit_id, &w))

@@ -10,7 +10,7 @@
 typedef void volume_user_visit(void *arg, const struct ctr *ctr, const struct ctr_info *info);
 
 /** volume_each_user() - visit the containers that are configured to mount the volume @name, running
- * or not. Return: 0; SW_E_CONFLICT if there may be others, whose records are unreadable; -ENOMEM. */
+ * or not; for a name of backup_mounts.h, those that write to it. Return: 0; SW_E_CONFLICT if there may be others, whose records are unreadable; -ENOMEM. */
 int volume_each_user(const struct agent_api *a, const char *name, volume_user_visit *visit,
                      void *arg, struct sw_err *err);
 

@@ -6,6 +6,7 @@
 #include "agent/cluster/mounts/mounts.h"
 
 #include <fcntl.h>
+#include <string.h>
 #include <unistd.h>
 
 #include <uv.h>
@@ -203,6 +204,80 @@ void task_mounts_start(struct task_mounts *m, struct worker *w)
 {
     m->worker = w;
     task_mounts_refresh(m);
+}
+
+/* ---- backups --------------------------------------------------------------------------------- */
+
+static bool is_of_task(const struct place *p)
+{
+    return p->backup_name != NULL && !p->kept;
+}
+
+void task_mounts_examine(struct task_mounts *m)
+{
+    bool any = false;
+    struct place *p;
+
+    if (m == NULL || m->worker == NULL)
+        return;
+    update_table(m);
+    for (size_t it = 0; (p = sw_map_next(&m->places, &it)) != NULL;) {
+        const bool open =
+            p->content == MOUNT_CONTENT(EMPTY) || p->content == MOUNT_CONTENT(UNKNOWN);
+
+        if (is_of_task(p) && open && !p->remote && p->due_ms != UINT64_MAX) {
+            p->due_ms = 0;
+            any = true;
+        }
+    }
+    if (any)
+        scanner_run(&m->scanner, &m->places);
+}
+
+bool task_mounts_is_examining(const struct task_mounts *m)
+{
+    return m != NULL && scanner_is_busy(&m->scanner);
+}
+
+static bool is_preferred(const struct place *p, const struct place *other)
+{
+    const bool empty = p->content == MOUNT_CONTENT(EMPTY);
+
+    if (p->kind == PLACE_HOST_PATH)
+        return p->examined;
+    if (empty != (other->content == MOUNT_CONTENT(EMPTY)))
+        return !empty;
+    return p->mount->created_ns > other->mount->created_ns;
+}
+
+bool task_mounts_find(const struct task_mounts *m, const char *name, struct task_mount *out)
+{
+    const struct place *best = NULL;
+    const struct place *p;
+
+    for (size_t it = 0; m != NULL && (p = sw_map_next(&m->places, &it)) != NULL;) {
+        if (is_of_task(p) && strcmp(p->backup_name, name) == 0 &&
+            (best == NULL || is_preferred(p, best)))
+            best = p;
+    }
+    if (best == NULL)
+        return false;
+    *out = (struct task_mount){ best->path, best->content, best->remote, best->is_file };
+    if (best->content == MOUNT_CONTENT(EMPTY) && best->job != NULL) /* the search is slow */
+        out->content = MOUNT_CONTENT(UNKNOWN);
+    return true;
+}
+
+void task_mounts_each_anonymous(const struct task_mounts *m, const char *container_id,
+                                void (*visit)(void *arg, const char *name, const char *target),
+                                void *arg)
+{
+    const struct place *p;
+
+    for (size_t it = 0; m != NULL && (p = sw_map_next(&m->places, &it)) != NULL;) {
+        if (is_of_task(p) && p->container_id != NULL && strcmp(p->container_id, container_id) == 0)
+            visit(arg, p->backup_name, p->mount->target);
+    }
 }
 
 /* ---- kept volumes ---------------------------------------------------------------------------- */

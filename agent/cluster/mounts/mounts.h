@@ -43,6 +43,25 @@ int task_mounts_keep(struct task_mounts *m, const struct worker_task *t, struct 
  * otherwise. It does no I/O. @m may be NULL. */
 void task_mounts_describe(const struct task_mounts *m, Swarm__V1__NodeDescription *d);
 
+struct task_mount {
+    const char *path; /* on the host; borrowed until the next iteration of the loop */
+    Swarm__V1__MountContent content;
+    bool remote;
+    bool is_file;
+};
+
+/** task_mounts_examine() - look now at the mounts of tasks that are not known to hold data, so that a backup
+ * misses none. That is done when task_mounts_is_examining() is false. In these four functions, @m may be NULL. */
+void task_mounts_examine(struct task_mounts *m);
+bool task_mounts_is_examining(const struct task_mounts *m);
+/** task_mounts_find() - the mount that has the @name in a backup. Of a slot's anonymous volumes, it is the newest
+ * that is not empty. Return: false if there is none. */
+bool task_mounts_find(const struct task_mounts *m, const char *name, struct task_mount *out);
+/** task_mounts_each_anonymous() - visit the anonymous volumes of a task's container, with their names in a backup. */
+void task_mounts_each_anonymous(const struct task_mounts *m, const char *container_id,
+                                void (*visit)(void *arg, const char *name, const char *target),
+                                void *arg);
+
 /** task_mounts_release() - implements member_topic.on_desired. @paths is copied, and may be NULL. */
 void task_mounts_release(struct task_mounts *m, const Swarm__V1__ServicePaths *paths,
                          bool new_session);

@@ -19,11 +19,14 @@ struct place {
     char *volume;                 /* its name; NULL for a bind mount */
     Swarm__V1__KeptVolume *mount; /* the service and times, for any kind; ended_ns is 0 in use */
     bool kept;                    /* an anonymous volume whose container is gone */
+    char *backup_name;            /* NULL for a named volume, and for one that was loaded as kept */
+    char *container_id;           /* of an anonymous volume with a @backup_name */
     bool listed;                  /* found by the current update of the table */
 
     bool examined; /* in its present state: the end of its task resets this */
     Swarm__V1__MountContent content;
     bool remote;
+    bool is_file;
     uint64_t added_ms, due_ms; /* loop time */
     struct sw_list queue;      /* scanner.queue */
     struct scan_job *job;      /* while a thread examines it */

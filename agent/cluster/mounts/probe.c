@@ -163,7 +163,7 @@ void mount_probe_directory(struct mount_probe *p)
 void mount_probe_host_path(struct mount_probe *p)
 {
     char real[PATH_MAX];
-    struct stat st;
+    struct stat st = { 0 };
 
     p->content = MOUNT_CONTENT(UNKNOWN);
     p->remote = is_remote(p->path);
@@ -177,6 +177,7 @@ void mount_probe_host_path(struct mount_probe *p)
         p->content = st.st_size > 0 ? MOUNT_CONTENT(HAS_DATA) : MOUNT_CONTENT(EMPTY);
     else
         p->content = MOUNT_CONTENT(SPECIAL);
+    p->is_file = S_ISREG(st.st_mode);
     /* The path may contain a symbolic link, or have been mounted by autofs just now. */
     p->remote = realpath(p->path, real) != NULL && is_remote(real);
 }

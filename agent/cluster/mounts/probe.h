@@ -21,6 +21,7 @@ struct mount_probe {
     /* The result: */
     Swarm__V1__MountContent content;
     bool remote;
+    bool is_file;
     size_t entries; /* that were read */
 };
 

@@ -98,6 +98,7 @@ static void on_probed(void *arg, void *data, const struct sw_err *err)
         if (r->p.content != MOUNT_CONTENT(UNKNOWN) || p->content != MOUNT_CONTENT(HAS_DATA))
             p->content = r->p.content;
         p->remote = r->p.remote;
+        p->is_file = r->p.is_file;
         p->examined = true;
         p->due_ms = next_due_ms(s, p, r->p.entries);
     }

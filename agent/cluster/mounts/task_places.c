@@ -11,6 +11,7 @@
 #include "agent/image/image.h"
 #include "agent/volume/local.h"
 #include "common/base/time.h"
+#include "common/rules/service/backup_mount.h"
 #include "common/rules/service/container_path.h"
 #include "common/rules/service/volume.h"
 #include "proto/data_mount.h"
@@ -79,6 +80,13 @@ static struct place *add(const struct visit *v, enum place_kind kind, const char
     pb_set_string(&p->mount->service, v->t->assigned->service_name);
     pb_set_string(&p->mount->service_id, v->t->assigned->service_id);
     pb_set_string(&p->mount->target, target);
+    if (kind == PLACE_ANONYMOUS) {
+        p->backup_name =
+            sw_backup_anonymous_name(v->t->assigned->service_name, v->t->assigned->slot, target);
+        p->container_id = sw_strdup(v->t->container_id);
+    } else {
+        p->backup_name = sw_backup_bind_name(path);
+    }
     return p;
 }
 

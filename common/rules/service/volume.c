@@ -6,9 +6,12 @@
 
 #include "common/base/parse.h"
 #include "common/base/time.h"
+#include "common/rules/service/backup_mount.h"
 
 #define DAY_NS      (SW_NS_PER_S * 86400)
 #define LOST_MAX_NS (DAY_NS * 366)
+
+#define MOUNT_BACKUP (SW_MOUNT_SHARED + 1) /* the label's last choice */
 
 /* Go's syntax, which has no days. */
 static bool parse_hours(const char *value, int64_t *ns)
@@ -107,7 +110,7 @@ static size_t path_len(const char *path)
     return len;
 }
 
-enum sw_mount_use sw_mount_use(const struct sw_labels *l, const char *target)
+static int64_t mount_choice(const struct sw_labels *l, const char *target)
 {
     const size_t prefix = strlen(SW_LABEL_MOUNT);
     const size_t len = path_len(target);
@@ -117,9 +120,21 @@ enum sw_mount_use sw_mount_use(const struct sw_labels *l, const char *target)
 
         if (strncmp(label.key, SW_LABEL_MOUNT, prefix) == 0 &&
             path_len(label.key + prefix) == len && memcmp(label.key + prefix, target, len) == 0)
-            return (enum sw_mount_use)sw_setting_value(label.key, label.value);
+            return sw_setting_value(label.key, label.value);
     }
     return SW_MOUNT_DATA;
+}
+
+enum sw_mount_use sw_mount_use(const struct sw_labels *l, const char *target)
+{
+    const int64_t choice = mount_choice(l, target);
+
+    return choice == MOUNT_BACKUP ? SW_MOUNT_DATA : (enum sw_mount_use)choice;
+}
+
+bool sw_mount_asks_for_backup(const struct sw_labels *l, const char *target)
+{
+    return mount_choice(l, target) == MOUNT_BACKUP;
 }
 
 int sw_mount_label_check(const struct sw_labels *l, struct sw_label label, struct sw_label_err *e)

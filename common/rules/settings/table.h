@@ -118,7 +118,7 @@
           SERVICE(OPERATIONS), CHOICES("leave", "move"), .check = sw_drain_volume_check)           \
     LABEL("swarm.mount.*", CHOICE, NULL,                                                           \
           "Declare what the mount holds whose path in the container ends the key",                 \
-          SERVICE(FIRST), CHOICES("data", "disposable", "shared"), ANY_CASE,                       \
+          SERVICE(FIRST), CHOICES("data", "disposable", "shared", "backup"), ANY_CASE,             \
           .check = sw_mount_label_check)                                                           \
     /* backups */                                                                                  \
     LABEL("swarm.backup", CHOICE, "on",                                                            \

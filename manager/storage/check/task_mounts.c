@@ -163,7 +163,8 @@ static void check_path(const struct data_change *c, const struct view_node *node
                                         m->service, m->host_path, name));
     else if (!m->remote && volume_policy_follows(c->next) && !local_volume_any(c->next->task) &&
              view_label(c->next->annotations, SW_LABEL_LOST_VOLUME) == NULL &&
-             (replaces_tasks(c) || a->evicts) && allows_other_node(c, node))
+             !folder_any(c->next, c->next->task) && (replaces_tasks(c) || a->evicts) &&
+             allows_other_node(c, node))
         (void)check_warn(
             a,
             sw_asprintf("service %s has data in %s on %s, but its new tasks may start on other "

@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "common/rules/service/backup_mount.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/base/buf.h"
+
+#define PREFIX           "swarm-"
+#define BIND_PREFIX      PREFIX "bind"
+#define ANONYMOUS_PREFIX PREFIX "anonymous"
+#define READABLE_MAX     140 /* a restore adds suffixes, and a volume's name has 200 characters */
+#define PLAIN            "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
+
+/* FNV-1a. */
+static uint64_t hash_byte(uint64_t hash, char c)
+{
+    return (hash ^ (unsigned char)c) * UINT64_C(0x100000001b3);
+}
+
+/* @path is absolute. The hash follows two dots, which no other name has in a row. */
+static char *name_of(const char *prefix, const char *path)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf name = SW_BUF_INIT;
+    uint64_t hash = UINT64_C(0xcbf29ce484222325);
+    bool exact = true;
+
+    sw_buf_puts(&name, prefix);
+    for (const char *c = path; *c != '\0'; c++) {
+        if (*c == '/' && (c[1] == '/' || c[1] == '\0'))
+            continue;
+        hash = hash_byte(hash, *c);
+        exact = exact && (*c == '/' || strchr(PLAIN, *c) != NULL) && name.len < READABLE_MAX;
+        if (name.len < READABLE_MAX)
+            sw_buf_putc(&name, *c == '/' ? '.' : strchr(PLAIN, *c) != NULL ? *c : '_');
+    }
+    if (!exact)
+        sw_buf_printf(&name, "..%08" PRIx32, (uint32_t)(hash ^ hash >> 32));
+    return sw_strdup(sw_buf_str(&name));
+}
+
+char *sw_backup_bind_name(const char *host_path)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/%s", host_path);
+
+    return name_of(BIND_PREFIX, path);
+}
+
+char *sw_backup_anonymous_name(const char *service, uint64_t slot, const char *target)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/%s/%" PRIu64 "/%s", service, slot, target);
+
+    return name_of(ANONYMOUS_PREFIX, path);
+}
+
+char *sw_backup_restored_name(const char *name)
+{
+    return sw_asprintf("restored-%s", name + (sw_backup_is_mount(name) ? strlen(PREFIX) : 0));
+}
+
+bool sw_backup_is_bind(const char *name)
+{
+    return strncmp(name, BIND_PREFIX ".", strlen(BIND_PREFIX ".")) == 0;
+}
+
+bool sw_backup_is_mount(const char *name)
+{
+    return sw_backup_is_bind(name) ||
+           strncmp(name, ANONYMOUS_PREFIX ".", strlen(ANONYMOUS_PREFIX ".")) == 0;
+}
