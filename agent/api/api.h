@@ -60,8 +60,8 @@ struct agent_api {
     const struct registry_settings *registry;
     struct volumes *volumes;
     struct task_mounts *mounts; /* may be NULL */
-    struct plugins *plugins; /* may be NULL */
-    struct net *net;         /* NULL: local networks cannot be created */
+    struct plugins *plugins;    /* may be NULL */
+    struct net *net;            /* NULL: local networks cannot be created */
     struct member *member;
     struct event_log *events;
     struct sw_syncer *syncer; /* NULL: replies do not wait for the disk */

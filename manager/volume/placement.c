@@ -335,6 +335,9 @@ static enum volume_verdict judge_removed(const struct placement *p, struct volum
 
     if (n->copy->down_ns > view_cluster(p->q->view)->restored_ns)
         since_ns = n->copy->down_ns;
+    if (volume_restored_is_unused(p->q->view, n->copy) && n->copy->former_node == 0)
+        n->advice = "another replica has the copy on the node that replaced it: import or create "
+                    "the volume on a further node, and run \"swarm volume use\"";
     return judge_unavailable(p, n, "was removed", (int64_t)since_ns);
 }
 

@@ -146,7 +146,9 @@ static void reply_plan(struct http_request *req, const struct node_backup *b)
     add_mounts(&p);
     while (json_object_size(p.included) > 0)
         (void)json_array_append_new(groups, take_group(&p));
-    http_reply_json(req, 200, json_pack("{s:o,s:o,s:o*}", "Groups", groups, "Excluded", p.excluded, "Paths", p.paths));
+    http_reply_json(
+        req, 200,
+        json_pack("{s:o,s:o,s:o*}", "Groups", groups, "Excluded", p.excluded, "Paths", p.paths));
     json_decref(p.included);
     writers_fini(&p.writers);
 }

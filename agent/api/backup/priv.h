@@ -17,11 +17,16 @@ struct node_backup {
     char dropped_id[SW_ID_CHARS + 1]; /* of the last capture that was dropped when it was ready */
     struct sw_err dropped_why;
     struct sw_list restores;
-    struct sw_list plans; /* requests that wait until the mounts are examined */
+    struct install *install; /* or NULL */
+    struct sw_list plans;    /* requests that wait until the mounts are examined */
 };
 
 /** backup_check_policy() - Return: false if the node's policy refuses @req, which is then answered. */
 bool backup_check_policy(const struct node_backup *b, struct http_request *req);
+
+/* install.c */
+http_handler backup_on_install;
+void backup_drop_install(struct node_backup *b);
 
 /* plan.c */
 http_handler backup_on_plan;

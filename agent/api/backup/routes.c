@@ -5,6 +5,7 @@
 #include "common/base/alloc.h"
 
 static const struct http_route routes[] = {
+    { "POST", "/nodes/{id}/volumes/{name}/install", backup_on_install, HTTP_BODY_WHOLE, 0 },
     { "GET", "/nodes/{id}/captures/plan", backup_on_plan, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/captures", backup_on_capture, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/captures/{capture}/volumes/{name}/export", backup_on_capture_export,
@@ -52,6 +53,7 @@ void node_backup_stop(struct node_backup *b)
     hooks_stop(b);
     backup_drop_restores(b);
     backup_drop_plans(b);
+    backup_drop_install(b);
 }
 
 void node_backup_free(struct node_backup *b)

@@ -58,8 +58,8 @@ static void add(const struct search *s, const struct ctr *ctr, const Swarm__V1__
 
     ctr_get_info(ctr, &info);
     backup_mounts_of(s->a, &info, &mounts);
-    w = (struct writer){ info.id, info.spec->name, info.spec->container, task,
-                         info.stage == CTR_RUNNING, mounts };
+    w = (struct writer){ info.id, info.spec->name,           info.spec->container,
+                         task,    info.stage == CTR_RUNNING, mounts };
     if (find_mount(&w, NULL) == NULL && mounts.n == 0)
         return;
     for (size_t i = all->n; i-- > 0;) {

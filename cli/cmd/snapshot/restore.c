@@ -426,8 +426,11 @@ static int show_holds(struct cli *cli, struct sw_err *err)
         return err->code;
     json_array_foreach(js_get(status, "Missing"), i, volume)
     {
-        restore_say(stderr, "WARNING: volume %s of %s %s", js_str(volume, "Name"),
-                    js_str(volume, "Hostname"), js_str(volume, "Reason"));
+        const bool described = js_get(volume, "Subject") != NULL; /* not by an earlier leader */
+
+        restore_say(stderr, "WARNING: %s%s of %s %s", described ? "" : "volume ",
+                    js_str(volume, described ? "Subject" : "Name"), js_str(volume, "Hostname"),
+                    js_str(volume, "Reason"));
     }
     if (js_len(status, "Held") > 0)
         restore_say(stdout, "Note: %s.", js_str(status, "Problem"));

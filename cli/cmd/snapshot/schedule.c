@@ -8,6 +8,7 @@
 #include "cli/cmd/common.h"
 #include "cli/cmd/key_file.h"
 #include "cli/cmd/snapshot/call.h"
+#include "cli/cmd/snapshot/unsaved.h"
 #include "common/backup/advice.h"
 #include "common/backup/key.h"
 #include "common/base/base64.h"
@@ -157,6 +158,7 @@ static void print_status(FILE *to, const json_t *s)
         else if (*js_str(each, "Error") != '\0')
             print_field(to, "Failed:", text);
     }
+    snapshot_print_unsaved(to, s);
 }
 
 static int get_status(struct cli *cli, const char *name, struct sw_buf *raw, struct sw_err *err)

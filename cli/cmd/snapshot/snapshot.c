@@ -8,6 +8,7 @@
 #include "cli/cmd/snapshot/files.h"
 #include "cli/cmd/snapshot/restore.h"
 #include "cli/cmd/snapshot/schedule.h"
+#include "cli/cmd/snapshot/unsaved.h"
 #include "cli/render/human.h"
 #include "common/base/macro.h"
 #include "common/rules/shown_text.h"
@@ -84,6 +85,7 @@ static int snapshot_create(struct cli *cli, const struct args *args, struct sw_e
 
     if (call(cli, args, "create", NULL, &result, err) < 0)
         return err->code;
+    snapshot_warn_unsaved(cli);
     printf("%s\n", js_str(result, "ID"));
     problem = sw_shown_copy(js_str(result, "Problem"));
     return *problem != '\0' ? sw_err_set(err, SW_E_INTERNAL, "%s", problem) : 0;

@@ -5,6 +5,7 @@
 #include "common/backup/key.h"
 #include "common/base/time.h"
 #include "common/rules/service/backup.h"
+#include "manager/api/backup/unsaved_json.h"
 #include "manager/backup/scheduled/policy/status.h"
 #include "manager/backup/scheduled/scheduled.h"
 #include "manager/status/why/text.h"
@@ -143,6 +144,7 @@ json_t *api_backup_status_json(const struct api *a)
     for (const struct view_object *o = view_after(a->view, VIEW_NODE, 0); o != NULL;
          o = view_after(a->view, VIEW_NODE, o->key))
         add_volumes(json_object_get(j, "Volumes"), a->view, view_as_node(o));
+    (void)json_object_set_new(j, "Unsaved", api_backup_unsaved_json(a->view));
     return j;
 }
 

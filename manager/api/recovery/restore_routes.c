@@ -7,6 +7,7 @@
 #include "common/json/member.h"
 #include "manager/api/recovery/routes.h"
 #include "manager/backup/cluster_restore/restore.h"
+#include "manager/service/scheduler/policy/restore_hold.h"
 #include "manager/view/https/settings.h"
 #include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
@@ -43,9 +44,11 @@ static void add_plan(json_t *j, const struct view *v, const Swarm__V1__Restore *
 
         if (e->state == RESTORE_VOLUME(SAVED))
             append(j, "Volumes",
-                   json_pack("{s:s,s:s,s:o,s:s,s:I}", "NodeID", e->node_id, "Name", e->name,
-                             "Target", node_json(v, e->target), "TargetName", e->target_name,
-                             "Generation", (json_int_t)e->generation));
+                   json_pack("{s:s,s:s,s:o,s:s,s:I,s:s*,s:b}", "NodeID", e->node_id, "Name",
+                             e->name, "Target", node_json(v, e->target), "TargetName",
+                             e->target_name, "Generation", (json_int_t)e->generation, "TargetPath",
+                             restore_install_path(e), "Installed",
+                             e->mount != NULL && e->mount->installed));
     }
 }
 
@@ -58,10 +61,15 @@ static void add_holds(json_t *j, const struct view *v)
         if (holds_is_held(v, what))
             append(j, "Held", json_string(holds_name(what)));
     }
-    for (size_t i = 0; h != NULL && i < h->n_missing; i++)
+    for (size_t i = 0; h != NULL && i < h->n_missing; i++) {
+        SW_CLEANUP(sw_buf_fini) struct sw_buf subject = SW_BUF_INIT;
+
+        restore_hold_subject(h->missing[i], &subject);
         append(j, "Missing",
-               json_pack("{s:s,s:s,s:s}", "Name", h->missing[i]->name, "Hostname",
-                         h->missing[i]->hostname, "Reason", h->missing[i]->reason));
+               json_pack("{s:s,s:s,s:s,s:s}", "Name", h->missing[i]->name, "Subject",
+                         sw_buf_str(&subject), "Hostname", h->missing[i]->hostname, "Reason",
+                         h->missing[i]->reason));
+    }
     (void)restore_problem(v, &problem);
     (void)json_object_set_new(j, "Problem", json_string(sw_buf_str(&problem)));
 }
@@ -152,6 +160,12 @@ static int make_plan(const struct api_change *c, struct sw_err *err)
     return restore_plan(c->view, given, c->txn, err);
 }
 
+static int make_installed(const struct api_change *c, struct sw_err *err)
+{
+    return restore_note_installed(c->view, docker_json_text(c->body, "NodeID"),
+                                  docker_json_text(c->body, "Name"), c->txn, err);
+}
+
 static int make_finish(const struct api_change *c, struct sw_err *err)
 {
     return restore_finish(c->view, (uint32_t)docker_json_int(c->body, "Generation", 0), sw_now_ns(),
@@ -172,6 +186,11 @@ static void plan(struct http_request *req, void *arg)
     api_commit(arg, req, (const char *const[]){ "Volumes", "Map", NULL }, make_plan);
 }
 
+static void installed(struct http_request *req, void *arg)
+{
+    api_commit(arg, req, (const char *const[]){ "NodeID", "Name", NULL }, make_installed);
+}
+
 static void finish(struct http_request *req, void *arg)
 {
     api_commit(arg, req, (const char *const[]){ "Generation", NULL }, make_finish);
@@ -185,6 +204,7 @@ static void release(struct http_request *req, void *arg)
 const struct http_route api_restore_routes[] = {
     { "GET", "/restore", inspect, HTTP_BODY_WHOLE, 0 },
     { "POST", "/restore/plan", plan, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/restore/installed", installed, HTTP_BODY_WHOLE, 0 },
     { "POST", "/restore/finish", finish, HTTP_BODY_WHOLE, 0 },
     { "POST", "/restore/release", release, HTTP_BODY_WHOLE, 0 },
 };

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "common/base/macro.h"
-#include "manager/backup/cluster_restore/volume_index.h"
+#include "manager/backup/cluster_restore/mounts.h"
 #include "manager/service/address/address.h"
 #include "manager/service/scheduler/policy/restore_hold.h"
 #include "manager/view/status.h"
@@ -131,6 +131,7 @@ static void convert_node(struct conversion *c, const struct view_object *o)
         if (d->volumes[i]->mounted || d->volumes[i]->driver[0] != '\0')
             volume->state = RESTORE_VOLUME(EXTERNAL);
     }
+    restore_add_mounts(c->view, view_as_node(o), c->restore, &c->volumes);
     txn_delete(c->txn, VIEW_NODE, n);
 }
 
@@ -138,8 +139,11 @@ static void convert_volume(struct conversion *c, const struct view_object *o)
 {
     const Swarm__V1__Volume *record = o->msg;
 
-    if (folder_is_name(record->name))
-        return; /* its tasks wait for the removed node, until a user chooses another */
+    /* Unless the folder is restored, its tasks wait for the removed node until a user chooses another. */
+    if (folder_is_name(record->name)) {
+        restore_add_folder(c->view, record, c->restore, &c->volumes);
+        return;
+    }
     for (size_t i = 0; i < record->n_copies; i++) {
         const Swarm__V1__VolumeCopy *copy = record->copies[i];
         const struct view_node *node = view_node(c->view, copy->node);

@@ -4,6 +4,7 @@
 
 #include "common/base/macro.h"
 #include "manager/backup/cluster_restore/labels.h"
+#include "manager/backup/cluster_restore/mounts.h"
 #include "manager/service/scheduler/policy/restore_hold.h"
 #include "manager/volume/record.h"
 #include "manager/volume/restored.h"
@@ -81,21 +82,27 @@ static void add_global_users(const struct view *v, const Swarm__V1__FormerNode *
     }
 }
 
-static void hold_users(const struct view *v, const Swarm__V1__FormerNode *former,
+static void hold_users(const struct view *v, const Swarm__V1__Restore *r,
                        const Swarm__V1__RestoreVolume *volume, Swarm__V1__Holds *h)
 {
-    SW_CLEANUP(pb_free_ptr)
-    Swarm__V1__MissingVolume *m = pb_new(&swarm__v1__missing_volume__descriptor);
+    const Swarm__V1__FormerNode *former = restore_former_node(r, volume->node_id);
+    char *reason =
+        volume->mount != NULL ? restore_mount_reason(v, r, volume) : reason_of(v, volume);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__MissingVolume *m = NULL;
 
+    if (reason == NULL)
+        return;
+    m = pb_new(&swarm__v1__missing_volume__descriptor);
     pb_set_string(&m->name, volume->name);
     pb_set_string(&m->hostname, volume->hostname);
-    m->reason = reason_of(v, volume);
+    m->reason = reason;
+    m->mount = volume->mount != NULL ? pb_clone(volume->mount) : NULL;
     m->external = volume->state == RESTORE_VOLUME(EXTERNAL);
     if (!volume->displaced && volume->node_id[0] != '\0')
         m->node = volume->target;
     for (size_t i = 0; i < volume->copy->n_users; i++)
         pb_add(&m->n_users, &m->users, pb_clone(volume->copy->users[i]));
-    if (former != NULL && m->node != 0 && !m->external)
+    if (former != NULL && m->node != 0 && !m->external && m->mount == NULL)
         add_global_users(v, former, m);
     if (has_external(h, m->name) || !is_needed(v, m))
         return;
@@ -149,9 +156,9 @@ int restore_finish(const struct view *v, uint32_t generation, int64_t now_ns, st
     for (size_t i = 0; i < r->n_volumes; i++) {
         const Swarm__V1__RestoreVolume *volume = r->volumes[i];
 
-        if (volume->displaced || volume->state == RESTORE_VOLUME(MISSING) ||
-            volume->state == RESTORE_VOLUME(EXTERNAL))
-            hold_users(v, restore_former_node(r, volume->node_id), volume, h);
+        if (volume->displaced || volume->mount != NULL ||
+            volume->state == RESTORE_VOLUME(MISSING) || volume->state == RESTORE_VOLUME(EXTERNAL))
+            hold_users(v, r, volume, h);
     }
     volume_restored_bind(v, r, now_ns, x);
     finished.backup_id = r->backup_id;

@@ -8,6 +8,7 @@
 
 #include "common/base/macro.h"
 #include "common/rules/name.h"
+#include "common/rules/service/backup_mount.h"
 #include "common/template/service.h"
 #include "manager/backup/cluster_restore/volume_index.h"
 #include "manager/service/scheduler/constraint.h"
@@ -309,15 +310,23 @@ static void rename_by_template(struct plan *p, const struct view_service *s, con
     }
 }
 
+/* A volume with the name of a mount would keep that mount out of later backups. Release it with sw_free(). */
+static char *preferred_name(const Swarm__V1__RestoreVolume *volume)
+{
+    return sw_backup_is_mount(volume->name) ? sw_backup_restored_name(volume->name)
+                                            : sw_strdup(volume->name);
+}
+
 static void choose_targets(struct plan *p)
 {
     for (size_t i = 0; i < p->restore->n_volumes; i++) {
         Swarm__V1__RestoreVolume *volume = p->restore->volumes[i];
         const Swarm__V1__FormerNode *former = restore_former_node(p->restore, volume->node_id);
+        SW_CLEANUP(sw_free_ptr) char *name = preferred_name(volume);
 
         volume->target = former != NULL ? former->replacement : p->machines[0].node->o->key;
         volume->displaced = false;
-        pb_set_string(&volume->target_name, volume->name);
+        pb_set_string(&volume->target_name, name);
     }
     sw_list_each(l, view_list(p->view, VIEW_SERVICE))
     {
@@ -380,8 +389,9 @@ static bool claim_name(struct plan *p, Swarm__V1__RestoreVolume *volume)
 
 static void claim_other_name(struct plan *p, Swarm__V1__RestoreVolume *volume)
 {
+    SW_CLEANUP(sw_free_ptr) char *preferred = preferred_name(volume);
     SW_CLEANUP(sw_free_ptr)
-    char *base = sw_asprintf("%.120s-from-%s", volume->name,
+    char *base = sw_asprintf("%.120s-from-%s", preferred,
                              sw_name_is_data(volume->hostname) ? volume->hostname : "node");
 
     pb_set_string(&volume->target_name, base);
@@ -413,6 +423,8 @@ static void resolve_names(struct plan *p)
             earlier->volumes[i]->state != volume->state ||
             strcmp(earlier->volumes[i]->target_name, volume->target_name) != 0)
             volume->generation = r->generation;
+        if (volume->mount != NULL && volume->generation == r->generation)
+            volume->mount->installed = false;
     }
 }
 
@@ -428,7 +440,7 @@ static void assert_saved_copies_have_own_names(const struct plan *p)
             continue;
         assert(restore_index_get(&p->targets, target->o->id, volume->target_name) == volume);
         assert(volume->displaced || volume->copy->n_users == 0 ||
-               strcmp(volume->target_name, volume->name) == 0);
+               sw_backup_is_mount(volume->name) || strcmp(volume->target_name, volume->name) == 0);
     }
 }
 

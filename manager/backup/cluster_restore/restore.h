@@ -38,6 +38,14 @@ void restore_convert(const struct view *v, const char *backup_id, int64_t now_ns
 int restore_plan(const struct view *v, const Swarm__V1__Restore *given, struct txn *x,
                  struct sw_err *err);
 
+/** restore_install_path() - the path of the host to which the files of @volume, an entry of the plan, are to be
+ * moved; borrowed. Return: NULL if they stay in the volume. */
+const char *restore_install_path(const Swarm__V1__RestoreVolume *volume);
+/** restore_note_installed() - that was done for the bind mount @name of the former node @node_id.
+ * Return: 0; SW_E_INVALID; SW_E_PRECONDITION. */
+int restore_note_installed(const struct view *v, const char *node_id, const char *name,
+                           struct txn *x, struct sw_err *err);
+
 /** restore_finish() - the data of plan number @generation is on the nodes: label them, bind the slots
  * to their volumes and release the tasks. Return: 0; SW_E_PRECONDITION. */
 int restore_finish(const struct view *v, uint32_t generation, int64_t now_ns, struct txn *x,

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "common/rules/service/backup.h"
+#include "common/rules/service/backup_mount.h"
 #include "common/template/service.h"
 #include "manager/backup/scheduled/policy/status.h"
 #include "manager/view/description.h"
@@ -83,7 +84,12 @@ static void add_writer(struct data_place *p, const struct view_service *service,
 {
     const struct sw_labels labels = service_labels(service->s->spec);
     const enum sw_mount_use use = sw_mount_use(&labels, target);
+    const enum backup_choice choice = backup_choice_of(service->s->spec, target);
 
+    if (p->services.n == 0 || choice > p->choice) {
+        p->choice = choice;
+        p->target = target;
+    }
     p->use = p->services.n == 0 || p->use == use ? use : SW_MOUNT_DATA;
     sw_strs_insert(&p->services, service->s->spec->annotations->name);
 }
@@ -167,7 +173,6 @@ static struct data_place *place_of_report(struct node_search *s, const Swarm__V1
     if (m->host_path[0] == '\0') {
         key = sw_asprintf("%s\n%s\n%s", m->service, m->target, m->volume);
         p = place_of(s, key, DATA_MOUNT_ANONYMOUS);
-        p->target = m->target;
         p->volume = m->volume[0] != '\0' ? m->volume : NULL;
         return p;
     }
@@ -203,8 +208,7 @@ static void add_report(struct node_search *s, const Swarm__V1__NodeMount *m)
 
 /* ---- the mounts of its tasks ----------------------------------------------------------------- */
 
-/* Return: NULL if the name depends on a value that only the node knows. Release it with sw_free(). */
-static char *volume_name(const struct view_task *t, const Swarm__V1__Mount *m)
+char *data_places_expand(const struct view_task *t, const char *source)
 {
     const Swarm__V1__Annotations *service = t->service->s->spec->annotations;
     char slot[24];
@@ -221,16 +225,16 @@ static char *volume_name(const struct view_task *t, const Swarm__V1__Mount *m)
     struct sw_err ignored;
     char *name = NULL;
 
-    if (strstr(m->source, "{{") == NULL)
-        return sw_strdup(m->source);
+    if (strstr(source, "{{") == NULL)
+        return sw_strdup(source);
     (void)snprintf(slot, sizeof(slot), "%" PRIu64, t->t->slot);
-    return sw_template_expand(m->source, &values, &name, &ignored) == 0 ? name : NULL;
+    return sw_template_expand(source, &values, &name, &ignored) == 0 ? name : NULL;
 }
 
 static void add_volume_mount(struct node_search *s, const struct view_task *t,
                              const Swarm__V1__Mount *m)
 {
-    SW_CLEANUP(sw_free_ptr) char *name = volume_name(t, m);
+    SW_CLEANUP(sw_free_ptr) char *name = data_places_expand(t, m->source);
     struct data_place *p = NULL;
 
     if (name != NULL)
@@ -257,9 +261,7 @@ static void add_unreported_mount(struct node_search *s, const struct view_task *
         return;
     p = place_of(s, anonymous ? key : m->source, kind);
     p->ended = false;
-    if (anonymous)
-        p->target = m->target;
-    else
+    if (!anonymous)
         p->host_path = m->source;
     add_writer(p, t->service, m->target);
 }
@@ -281,6 +283,54 @@ static void add_task(struct node_search *s, const struct view_task *t)
         } else if (kind != DATA_MOUNT_NONE) {
             add_volume_mount(s, t, m);
         }
+    }
+}
+
+/* ---- the backups of bind mounts and anonymous volumes ---------------------------------------- */
+
+/* @saved: the node's records by name. A volume of that name would have taken the place of the mount. */
+static const Swarm__V1__SnapshotVolume *backup_of_mount(const struct node_search *s,
+                                                        const struct sw_map *saved, char *name)
+{
+    SW_CLEANUP(sw_free_ptr) char *owned = name;
+
+    return find_volume(s, owned) == NULL ? sw_strmap_get(saved, owned) : NULL;
+}
+
+/* The place stands for all running tasks of its service, of which some may have written nothing. */
+static void add_anonymous_backup(const struct node_search *s, const struct sw_map *saved,
+                                 struct data_place *p)
+{
+    sw_list_each(l, &s->node->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
+        const Swarm__V1__SnapshotVolume *backup;
+
+        if (t->service == NULL || status_ended(t->t) ||
+            strcmp(t->service->s->spec->annotations->name, p->services.v[0]) != 0)
+            continue;
+        backup = backup_of_mount(s, saved,
+                                 sw_backup_anonymous_name(p->services.v[0], t->t->slot, p->target));
+        if (backup != NULL && (p->backup == NULL || backup->saved_ns < p->backup->saved_ns))
+            set_backup(p, backup, (int64_t)t->t->meta->created_ns);
+    }
+}
+
+static void add_mount_backups(const struct node_search *s, const Swarm__V1__SnapshotNode *all)
+{
+    SW_CLEANUP(sw_map_fini) struct sw_map saved = { 0 };
+
+    for (size_t i = 0; i < all->n_volumes; i++) {
+        if (sw_backup_is_mount(all->volumes[i]->name))
+            sw_strmap_set(&saved, all->volumes[i]->name, all->volumes[i]);
+    }
+    for (size_t i = 0; saved.len > 0 && i < s->n; i++) {
+        struct data_place *p = &s->order[i]->place;
+
+        if (p->host_path != NULL && p->choice == BACKUP_CHOICE_SAVE)
+            set_backup(p, backup_of_mount(s, &saved, sw_backup_bind_name(p->host_path)), 0);
+        else if (p->kind == DATA_MOUNT_ANONYMOUS && !p->ended && p->choice != BACKUP_CHOICE_OFF)
+            add_anonymous_backup(s, &saved, p);
     }
 }
 
@@ -307,6 +357,7 @@ static size_t visit_node(struct data_places *list, const struct view *v,
         if (t->service != NULL)
             add_task(&s, t);
     }
+    add_mount_backups(&s, saved);
     for (size_t i = 0; i < s.n; i++)
         visitor->on_place(visitor->arg, &s.order[i]->place);
     if (d != NULL && (!local_volume_list_is_complete(node) || node_mounts_are_truncated(node->n)))

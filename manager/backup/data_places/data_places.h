@@ -5,6 +5,7 @@
 
 #include "common/base/strs.h"
 #include "common/rules/service/volume.h"
+#include "manager/backup/data_places/backup_choice.h"
 #include "manager/volume/node_mounts.h"
 #include "proto/data_mount.h"
 #include "swarm/v1/snapshot.pb-c.h"
@@ -14,13 +15,14 @@ struct data_place {            /* borrowed for the call; a string is NULL where 
     const struct view_node *node;    /* NULL for a replicated volume */
     const char *volume;              /* an anonymous one has a name only if it is not empty */
     const char *host_path;           /* a template if the node has not reported it */
-    const char *target;              /* of an anonymous volume: the path in the container */
+    const char *target;              /* the path in the container of a service that writes to it */
     struct sw_strs services;         /* that write to it and have a task on its node; sorted */
     Swarm__V1__MountContent content; /* never MOUNT_SPECIAL */
     bool ended; /* only tasks that have ended mount this path or anonymous volume */
 
     /* What protects it: */
     enum sw_mount_use use;
+    enum backup_choice choice;
     bool remote;                             /* its files are on other storage than the node's */
     const char *replication;                 /* the state of a replicated volume */
     bool has_standby;                        /* a second copy is current */
@@ -51,5 +53,9 @@ struct data_places { /* {0} is the start of the list. The members are private. *
 size_t data_places_step(struct data_places *list, const struct view *v,
                         const struct data_places_visitor *visitor);
 void data_places_fini(struct data_places *list);
+
+/** data_places_expand() - the templates of a mount's @source for @t, which has a service and a node.
+ * Return: NULL if they need a value that only the node knows. Release it with sw_free(). */
+char *data_places_expand(const struct view_task *t, const char *source);
 
 #endif

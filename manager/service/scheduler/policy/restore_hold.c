@@ -4,9 +4,13 @@
 #include <string.h>
 
 #include "common/rules/plugin_name.h"
+#include "common/rules/service/container_path.h"
+#include "common/rules/service/volume.h"
 #include "common/rules/task_status.h"
 #include "manager/service/scheduler/constraint.h"
+#include "manager/view/service_labels.h"
 #include "manager/volume/record.h"
+#include "proto/data_mount.h"
 
 bool restore_hold_uses_storage(const Swarm__V1__TaskSpec *spec)
 {
@@ -24,11 +28,61 @@ bool restore_hold_uses_storage(const Swarm__V1__TaskSpec *spec)
     return false;
 }
 
+static bool is_disposable(const Swarm__V1__ServiceSpec *spec, const char *target)
+{
+    const struct sw_labels labels = service_labels(spec);
+
+    return sw_mount_use(&labels, target) == SW_MOUNT_DISPOSABLE;
+}
+
+/* A service that mounts something else there, or declares the path disposable, no longer waits. */
+static bool still_mounts(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__RestoreMount *mount)
+{
+    const Swarm__V1__ContainerSpec *c = spec->task->container;
+    const bool anonymous = mount->target[0] != '\0';
+
+    for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
+        const Swarm__V1__Mount *m = c->mounts[i];
+        const char *path = data_mount_host_path(m);
+
+        if (anonymous && sw_container_path_equal(m->target, mount->target) &&
+            data_mount_kind(m) != DATA_MOUNT_ANONYMOUS)
+            return false;
+        if (!anonymous && path != NULL && !is_disposable(spec, m->target) &&
+            (sw_container_path_equal(path, mount->host_path) || strcmp(path, mount->source) == 0))
+            return true;
+    }
+    return anonymous && !is_disposable(spec, mount->target);
+}
+
+static bool lacks_mount(const Swarm__V1__MissingVolume *m, const struct view_service *s,
+                        uint64_t slot, uint64_t node)
+{
+    const bool global = s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL ||
+                        s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB;
+
+    return (!global || (node != 0 && node == m->node)) &&
+           volume_users_have(m->users, m->n_users, (struct volume_slot){ s->o->name, slot }) &&
+           still_mounts(s->s->spec, m->mount);
+}
+
+void restore_hold_subject(const Swarm__V1__MissingVolume *m, struct sw_buf *out)
+{
+    if (m->mount == NULL)
+        sw_buf_printf(out, "volume %s", m->name);
+    else if (m->mount->target[0] != '\0')
+        sw_buf_printf(out, "anonymous volume at %s", m->mount->target);
+    else
+        sw_buf_printf(out, "bind mount %s", m->mount->host_path);
+}
+
 bool restore_hold_lacks(const Swarm__V1__MissingVolume *m, const struct view_service *s,
                         uint64_t slot, uint64_t node)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes mounted = { 0 };
 
+    if (m->mount != NULL)
+        return lacks_mount(m, s, slot, node);
     /* The name of this volume is derived from its former node. */
     if (node != 0 && node == m->node &&
         volume_users_have(m->users, m->n_users, (struct volume_slot){ s->o->name, 0 }))
@@ -61,7 +115,8 @@ bool restore_hold_applies(const struct view *v, const struct view_task *t, struc
         const Swarm__V1__MissingVolume *m = h->missing[i];
 
         if (restore_hold_lacks(m, t->service, t->t->slot, t->t->node)) {
-            sw_buf_printf(why, "volume %s of %s %s; ", m->name, m->hostname, m->reason);
+            restore_hold_subject(m, why);
+            sw_buf_printf(why, " of %s %s; ", m->hostname, m->reason);
             return held_until_release(HOLD_MISSING_DATA, why);
         }
     }

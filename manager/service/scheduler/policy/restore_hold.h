@@ -15,5 +15,7 @@ bool restore_hold_uses_storage(const Swarm__V1__TaskSpec *spec);
  * the node for a global service, and otherwise 0. */
 bool restore_hold_lacks(const Swarm__V1__MissingVolume *m, const struct view_service *s,
                         uint64_t slot, uint64_t node);
+/** restore_hold_subject() - append "volume NAME", "bind mount PATH" or "anonymous volume at PATH". */
+void restore_hold_subject(const Swarm__V1__MissingVolume *m, struct sw_buf *out);
 
 #endif

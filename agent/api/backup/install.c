@@ -1,0 +1,193 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * install.c - POST /nodes/{id}/volumes/{name}/install: move the files of a restored volume to the path of the
+ * bind mount that they were saved from.
+ *
+ * The path must be absent or empty, so nothing of the host is replaced. The volume is removed only when its
+ * files are on the disk there. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "agent/api/backup/priv.h"
+#include "agent/container/policy.h"
+#include "agent/volume/local.h"
+#include "common/base/alloc.h"
+#include "common/base/text.h"
+#include "common/io/file.h"
+#include "common/io/run.h"
+#include "common/io/work.h"
+#include "common/rules/service/backup_mount.h"
+#include "proto/data_mount.h"
+
+#define COPY_MS          (24u * 3600 * 1000)
+#define OUTPUT_MAX_BYTES (1u << 20)
+
+struct install {
+    struct node_backup *b;
+    struct http_request *req;
+    struct sw_work *work;
+};
+
+struct paths { /* belongs to the thread */
+    char *from, *to;
+};
+
+/* ---- on the thread ---- */
+
+static int check_empty(int dir, const char *path, struct sw_err *err)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
+    const int r = sw_dir_names(dir, &names);
+
+    if (r < 0)
+        return sw_err_errno(err, -r, "read %s", path);
+    if (names.n > (sw_strs_has(&names, "lost+found") ? 1 : 0))
+        return sw_err_set(err, SW_E_CONFLICT, "%s is not empty", path);
+    return 0;
+}
+
+/* --archive alone would ignore a failure to copy extended attributes. */
+static int copy_files(const struct paths *p, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf errors = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr) char *from = sw_asprintf("%s/.", p->from);
+    SW_CLEANUP(sw_free_ptr) char *to = sw_asprintf("%s/.", p->to);
+    const char *const argv[] = {
+        "cp", "--archive", "--preserve=xattr", "--no-target-directory", from, to, NULL
+    };
+    const struct sw_run_options o = { .argv = argv,
+                                      .input_fd = -1,
+                                      .errors = &errors,
+                                      .max_bytes = OUTPUT_MAX_BYTES,
+                                      .timeout_ms = COPY_MS };
+    const int r = sw_run(&o, err);
+
+    if (r > 0)
+        (void)sw_err_set(err, SW_E_CONFLICT, "%.*s", (int)strcspn(sw_buf_str(&errors), "\n"),
+                         sw_buf_str(&errors));
+    return r != 0 ? sw_err_wrap(err, "%s has only a part of the files", p->to) : 0;
+}
+
+/* The rename fails for another file system, a mount point or a symbolic link. */
+static int move_files(void *data, struct sw_err *err)
+{
+    const struct paths *p = data;
+    SW_CLEANUP(sw_close_ptr) int dir = -1;
+
+    if (sw_dir_make(p->to, 0755, err) < 0)
+        return err->code;
+    dir = open(p->to, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (dir < 0)
+        return sw_err_errno(err, errno, "open %s", p->to);
+    if (check_empty(dir, p->to, err) < 0 || (rename(p->from, p->to) < 0 && copy_files(p, err) < 0))
+        return err->code;
+    return syncfs(dir) < 0 ? sw_err_errno(err, errno, "write %s", p->to) : 0;
+}
+
+static void free_paths(void *data)
+{
+    struct paths *p = data;
+
+    sw_free(p->from);
+    sw_free(p->to);
+    sw_free(p);
+}
+
+/* ---- the request ---- */
+
+static void on_moved(void *arg, void *data, const struct sw_err *failed)
+{
+    SW_CLEANUP(sw_free_ptr) struct install *x = arg;
+    struct sw_err err;
+
+    (void)data;
+    x->b->install = NULL;
+    if (failed != NULL) {
+        err = *failed;
+        sw_text_repair(err.msg);
+        http_reply_error(x->req, 409, "%s", err.msg);
+        return;
+    }
+    /* A volume that stays behind only takes space. */
+    (void)local_volume_remove(x->b->a->volumes, http_arg(x->req, "name"), true, &err);
+    http_reply_empty(x->req, 204);
+}
+
+void backup_drop_install(struct node_backup *b)
+{
+    SW_CLEANUP(sw_free_ptr) struct install *x = sw_steal(b->install);
+
+    if (x == NULL)
+        return;
+    sw_work_abandon(x->work);
+    http_reply_error(x->req, 503, "swarmd is stopping on node %s", b->a->hostname);
+}
+
+static void note_user(void *in_use, const char *id)
+{
+    (void)id;
+    *(bool *)in_use = true;
+}
+
+static int check(const struct agent_api *a, const char *name, const char *path, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *saved_as = sw_backup_bind_name(path);
+    SW_CLEANUP(sw_free_ptr) char *expected = sw_backup_restored_name(saved_as);
+    bool in_use = false;
+
+    if (path[0] != '/' || data_mount_is_system_path(path) || strcmp(name, expected) != 0)
+        return sw_err_set(err, SW_E_INVALID, "volume %.100s is not the backup of %.100s", name,
+                          path);
+    if (policy_check_directory(a->policy, path, err) < 0)
+        return err->code = SW_E_CONFLICT;
+    if (local_volume_find(a->volumes, name) == NULL)
+        return sw_err_set(err, SW_E_NOT_FOUND, "node %s has no volume %s", a->hostname, name);
+    if (!ctr_table_volume_users(a->ctr_table, name, note_user, &in_use) || in_use)
+        return sw_err_set(err, SW_E_CONFLICT, "volume %s may be in use", name);
+    return 0;
+}
+
+static int start(struct install *x, struct sw_err *err)
+{
+    const struct agent_api *a = x->b->a;
+    const char *name = http_arg(x->req, "name");
+    struct sw_work_ops job = { .work = move_files,
+                               .done = on_moved,
+                               .free = free_paths,
+                               .arg = x,
+                               .deadline_ms = COPY_MS,
+                               .what = "move the files" };
+    json_auto_t *body = NULL;
+    struct paths *p;
+
+    if (x->b->install != NULL)
+        return sw_err_set(err, SW_E_UNAVAILABLE,
+                          "node %s is still copying the files of a bind mount", a->hostname);
+    if (http_body_json(x->req, false, &body, err) < 0 ||
+        check(a, name, docker_json_text(body, "Path"), err) < 0)
+        return err->code;
+    job.data = p = sw_malloc(sizeof(*p));
+    *p = (struct paths){ sw_strdup(local_volume_find(a->volumes, name)->path),
+                         sw_strdup(docker_json_text(body, "Path")) };
+    if (sw_work_start(&x->work, a->loop, &job, err) == 0)
+        return 0;
+    free_paths(p);
+    return err->code;
+}
+
+void backup_on_install(struct http_request *req, void *arg)
+{
+    SW_CLEANUP(sw_free_ptr) struct install *x = sw_calloc(1, sizeof(*x));
+    struct node_backup *b = arg;
+    struct sw_err err;
+
+    *x = (struct install){ .b = b, .req = req };
+    if (!backup_check_policy(b, req))
+        return;
+    if (start(x, &err) < 0)
+        http_reply_err(req, &err);
+    else
+        b->install = sw_steal(x);
+}

@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/cmd/snapshot/unsaved.h"
+
+#include <string.h>
+
+#include "cli/cmd/common.h"
+#include "common/rules/shown_text.h"
+
+static char *subject_of(const json_t *place)
+{
+    const char *type = js_str(place, "Type");
+    const size_t n = js_len(place, "Services");
+    const char *first = js_text(json_array_get(js_get(place, "Services"), 0));
+
+    if (strcmp(type, "unknown") == 0)
+        return sw_strdup("mounts");
+    return cli_printf("%s %s of service %s%s",
+                      strcmp(type, "bind") == 0 ? "bind mount" : "anonymous volume at",
+                      js_str(place, "Name"), first, n > 1 ? " and others" : "");
+}
+
+/* A global service would otherwise have one line for each node. Return: the lines, each with the set of its nodes. */
+static json_t *group_by_line(const json_t *places)
+{
+    json_t *lines = json_object();
+    const json_t *place;
+    size_t i;
+
+    json_array_foreach(places, i, place)
+    {
+        SW_CLEANUP(sw_free_ptr) char *subject = subject_of(place);
+        SW_CLEANUP(sw_free_ptr) char *key = cli_printf("%s\n%s", subject, js_str(place, "Reason"));
+
+        if (json_object_get(lines, key) == NULL)
+            json_object_set_new(
+                lines, key,
+                json_pack("{s:s,s:O,s:{}}", "Subject", subject, "Place", place, "Nodes"));
+        json_object_set(js_get(json_object_get(lines, key), "Nodes"), js_str(place, "NodeID"),
+                        json_true());
+    }
+    return lines;
+}
+
+void snapshot_print_unsaved(FILE *to, const json_t *status)
+{
+    json_auto_t *lines = group_by_line(js_get(status, "Unsaved"));
+    const json_t *line;
+    const char *key;
+
+    json_object_foreach(lines, key, line)
+    {
+        const size_t n = json_object_size(js_get(line, "Nodes"));
+        const bool unknown = strcmp(js_str(line, "Place.Type"), "unknown") == 0;
+        SW_CLEANUP(sw_free_ptr)
+        char *more = n > 1 ? cli_printf(" and %zu more", n - 1) : sw_strdup("");
+        SW_CLEANUP(sw_free_ptr)
+        char *text = cli_printf("%s on %s%s: %s", js_str(line, "Subject"),
+                                js_str(line, "Place.Hostname"), more, js_str(line, "Place.Reason"));
+        SW_CLEANUP(sw_free_ptr) char *shown = sw_shown_copy(text);
+
+        fprintf(to, "%-14s%s\n", unknown ? "Not checked:" : "Not saved:", shown);
+    }
+}
+
+void snapshot_warn_unsaved(struct cli *cli)
+{
+    json_auto_t *status = NULL;
+    struct sw_err err;
+
+    if (cli_get(cli, "/snapshots/schedule", &status, &err) < 0)
+        fprintf(stderr, "WARNING: the mounts that were not saved are unknown: %s\n", err.msg);
+    else
+        snapshot_print_unsaved(stderr, status);
+}
