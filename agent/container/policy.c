@@ -342,7 +342,7 @@ int policy_check_exec(const char *path, bool privileged, struct sw_err *err)
     return privileged && p.caps != UINT64_MAX ? refuse(&p, "capability", "ALL", err) : 0;
 }
 
-int policy_check_directory(const char *path, const char *directory, struct sw_err *err)
+static int check_path(const char *path, const char *directory, bool read_only, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     struct policy p = { .path = path };
@@ -350,7 +350,17 @@ int policy_check_directory(const char *path, const char *directory, struct sw_er
 
     if (r != 0)
         return r == SW_FILE_ABSENT ? 0 : r;
-    return check_bind(&p, directory, false, err);
+    return check_bind(&p, directory, read_only, err);
+}
+
+int policy_check_directory(const char *path, const char *directory, struct sw_err *err)
+{
+    return check_path(path, directory, false, err);
+}
+
+int policy_check_read(const char *path, const char *file, struct sw_err *err)
+{
+    return check_path(path, file, true, err);
 }
 
 int policy_check_volume_transfer(const char *path, struct sw_err *err)

@@ -37,6 +37,8 @@ int policy_check_floating_address(const char *path, struct sw_ip ip, struct sw_e
 /** policy_check_directory() - may a manager write to @directory, as through a bind mount? @path and
  * the result: see policy_check(). */
 int policy_check_directory(const char *path, const char *directory, struct sw_err *err);
+/** policy_check_read() - the same for reading @file, which may be a directory. */
+int policy_check_read(const char *path, const char *file, struct sw_err *err);
 
 struct container_spec;
 /** policy_check_plugin() - may a managed plugin run with @spec, which is borrowed? @remote is the full

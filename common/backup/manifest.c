@@ -86,6 +86,15 @@ static int write_nodes(const void *msg, json_t *object, const char *name)
         .flags = CODEC_ALWAYS | (fl)                                                               \
     }
 
+static const struct codec_field node_file_fields[] = {
+    F(Swarm__V1__ManifestFile, name, "Name", CODEC_STRING),
+    F_LIST(Swarm__V1__ManifestFile, nodes, "Nodes", CODEC_LABELS),
+    F(Swarm__V1__ManifestFile, content, "Content", CODEC_BASE64),
+    F(Swarm__V1__ManifestFile, error, "Error", CODEC_STRING),
+};
+const struct codec node_file_codec =
+    CODEC("ManifestFile", swarm__v1__manifest_file__descriptor, node_file_fields);
+
 static const struct codec_field manifest_fields[] = {
     F(M, version, "Version", CODEC_I64),
     F_ALWAYS(M, cluster_id, "ClusterID", CODEC_STRING),
@@ -100,6 +109,7 @@ static const struct codec_field manifest_fields[] = {
     F_LIST_ALWAYS(images, "Images", CODEC_MSGS, &manifest_entry_codec, 0),
     F_LIST_ALWAYS(excluded, "Excluded", CODEC_MSGS, &manifest_entry_codec, 0),
     F_LIST_ALWAYS(warnings, "Warnings", CODEC_STRINGS, NULL, 0),
+    F_MSGS(M, node_files, "NodeFiles", node_file_codec),
     F_CUSTOM("Nodes", read_nodes, write_nodes),
     F(M, restored_from, "RestoredFrom", CODEC_STRING),
     F(M, id, "ID", CODEC_STRING),

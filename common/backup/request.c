@@ -56,6 +56,7 @@ static const struct codec_field request_fields[] = {
     F(R, for_cluster, "ForCluster", CODEC_BOOL),
     F(R, file, "File", CODEC_STRING),
     F(R, recursive, "Recursive", CODEC_BOOL),
+    F(R, with_files, "WithFiles", CODEC_BOOL),
     F_MSG(R, item, "Item", manifest_entry_codec),
     F(R, path, "Path", CODEC_STRING),
     F(R, restore, "Restore", CODEC_STRING),

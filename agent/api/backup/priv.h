@@ -24,6 +24,9 @@ struct node_backup {
 /** backup_check_policy() - Return: false if the node's policy refuses @req, which is then answered. */
 bool backup_check_policy(const struct node_backup *b, struct http_request *req);
 
+/* node_files.c */
+http_handler backup_on_node_files, backup_on_add_hook;
+
 /* install.c */
 http_handler backup_on_install;
 void backup_drop_install(struct node_backup *b);

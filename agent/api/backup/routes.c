@@ -5,6 +5,8 @@
 #include "common/base/alloc.h"
 
 static const struct http_route routes[] = {
+    { "GET", "/nodes/{id}/files", backup_on_node_files, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/nodes/{id}/hooks", backup_on_add_hook, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/volumes/{name}/install", backup_on_install, HTTP_BODY_WHOLE, 0 },
     { "GET", "/nodes/{id}/captures/plan", backup_on_plan, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/captures", backup_on_capture, HTTP_BODY_WHOLE, 0 },

@@ -5,6 +5,7 @@
 
 #include "cli/cmd/common.h"
 #include "cli/cmd/snapshot/call.h"
+#include "cli/cmd/snapshot/node_files.h"
 #include "cli/render/human.h"
 #include "common/backup/request.h"
 #include "common/rules/image_ref.h"
@@ -111,6 +112,7 @@ int restore_read_manifest(struct restore_source *s, const char *id, struct sw_er
 
     pb_set_string(&request->id, id);
     request->for_cluster = true;
+    request->with_files = true;
     if (call(s, "manifest", request, &manifest, err) < 0 ||
         codec_decode(&manifest_codec, manifest, &s->manifest, err) < 0 ||
         check_doubts(s->manifest, err) < 0 ||
@@ -153,7 +155,7 @@ static json_t *describe(const Swarm__V1__ManifestEntry *entry, const char *state
 
 static const char *state_of_excluded(const char *cause)
 {
-    if (strcmp(cause, "label") == 0)
+    if (strcmp(cause, "label") == 0 || strcmp(cause, "remote") == 0)
         return "disposable";
     return strcmp(cause, "options") == 0 || strcmp(cause, "plugin") == 0 ? "external" : "missing";
 }
@@ -225,16 +227,25 @@ static int fail_item(const Swarm__V1__ManifestEntry *entry, struct sw_err *err)
     return sw_err_wrap(err, "%s", name);
 }
 
-/* The tags are set last. */
-static bool has_image(struct cli *cli, const Swarm__V1__ManifestEntry *entry)
+static bool refers_to(struct cli *cli, const char *reference, const char *image_id)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     json_auto_t *image = NULL;
     struct sw_err absent;
 
-    url_path(&url, "/images/", entry->image_id, "/json");
+    url_path(&url, "/images/", reference, "/json");
     return cli_get(cli, sw_buf_str(&url), &image, &absent) == 0 &&
-           js_len(image, "RepoTags") >= entry->n_names;
+           strcmp(js_str(image, "Id"), image_id) == 0;
+}
+
+/* The machine may have the same image under other names. */
+static bool has_image(struct cli *cli, const Swarm__V1__ManifestEntry *entry)
+{
+    for (size_t i = 0; i < entry->n_names; i++) {
+        if (!refers_to(cli, entry->names[i], entry->image_id))
+            return false;
+    }
+    return refers_to(cli, entry->reference, entry->image_id);
 }
 
 static int send_image(struct transfer *t, const Swarm__V1__ManifestEntry *entry, struct sw_err *err)
@@ -292,6 +303,25 @@ static int stage_and_commit(const struct restore_source *s, const Swarm__V1__Man
     return cmd_post(s->cli, commit, body, err);
 }
 
+/* If the node refuses, the files stay in the volume, and the leader holds the tasks. */
+static int install_bind_mount(struct cli *cli, const json_t *planned, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    json_auto_t *path = json_pack("{s:s}", "Path", js_str(planned, "TargetPath"));
+    json_auto_t *done = json_pack("{s:s,s:s}", "NodeID", js_str(planned, "NodeID"), "Name",
+                                  js_str(planned, "Name"));
+
+    sw_buf_printf(&url, "/nodes/%s", js_str(planned, "Target.NodeID"));
+    url_path(&url, "/volumes/", js_str(planned, "TargetName"), "/install");
+    if (cmd_post(cli, sw_buf_str(&url), path, err) == 0)
+        return cmd_post(cli, "/restore/installed", done, err);
+    if (err->code != SW_E_CONFLICT)
+        return err->code;
+    restore_say(stderr, "WARNING: %s was not restored on %s: %s", js_str(planned, "TargetPath"),
+                js_str(planned, "Target.Hostname"), err->msg);
+    return 0;
+}
+
 /* A node remembers which restore has written a volume. The ID differs for another cluster on the same
  * machine, and for a plan that puts other data under the name. */
 static int send_volume(struct transfer *t, const Swarm__V1__ManifestEntry *entry,
@@ -301,17 +331,20 @@ static int send_volume(struct transfer *t, const Swarm__V1__ManifestEntry *entry
     SW_CLEANUP(sw_free_ptr)
     char *id = cli_printf("%s%lld", node, (long long)js_int(planned, "Generation"));
     SW_CLEANUP(sw_free_ptr) char *path = cli_printf("/nodes/%s/restores/%s", node, id);
+    const bool bind = *js_str(planned, "TargetPath") != '\0' && !js_bool(planned, "Installed");
     SW_CLEANUP(sw_free_ptr)
-    char *what = cli_printf("restoring to %s/%s", js_str(planned, "Target.Hostname"),
-                            js_str(planned, "TargetName"));
+    char *what = cli_printf("restoring to %s%s%s", js_str(planned, "Target.Hostname"),
+                            bind ? ":" : "/", js_str(planned, bind ? "TargetPath" : "TargetName"));
     json_auto_t *status = NULL;
     bool done;
 
     if (cli_get(t->source->cli, path, &status, err) < 0)
         return err->code;
-    done = is_committed(status, js_str(planned, "TargetName"));
-    say_item(t, entry, done ? "already restored" : what);
-    return done ? 0 : stage_and_commit(t->source, entry, planned, id, err);
+    done = js_bool(planned, "Installed") || is_committed(status, js_str(planned, "TargetName"));
+    say_item(t, entry, done && !bind ? "already restored" : what);
+    if (!done && stage_and_commit(t->source, entry, planned, id, err) < 0)
+        return err->code;
+    return bind ? install_bind_mount(t->source->cli, planned, err) : 0;
 }
 
 static bool is_planned(const json_t *plan, const char *node, const char *name)
@@ -401,5 +434,6 @@ int restore_send_data(const struct restore_source *s, const json_t *plan, struct
         if (send_volume(&t, entry, planned, err) < 0)
             return fail_item(entry, err);
     }
+    restore_node_files(s->cli, s->manifest, plan);
     return 0;
 }

@@ -6,6 +6,7 @@
 #include "cli/cmd/common.h"
 #include "cli/cmd/snapshot/call.h"
 #include "cli/cmd/snapshot/files.h"
+#include "cli/cmd/snapshot/node_files.h"
 #include "cli/cmd/snapshot/restore.h"
 #include "cli/cmd/snapshot/schedule.h"
 #include "cli/cmd/snapshot/unsaved.h"
@@ -66,6 +67,8 @@ static int call(struct cli *cli, const struct args *args, const char *operation,
         js_set_str(body, "ID", id);
     if (args_set(args, "volume"))
         js_set_str(body, "Volume", args_str(args, "volume"));
+    if (args_set(args, "file"))
+        js_set_bool(body, "WithFiles", true);
     if (args_bool(args, "force"))
         js_set_bool(body, "Force", true);
     progress_init(&progress, stderr, args_bool(args, "quiet"));
@@ -145,6 +148,8 @@ static int snapshot_inspect(struct cli *cli, const struct args *args, struct sw_
 
     if (call(cli, args, "manifest", optional_id(args), &manifest, err) < 0)
         return err->code;
+    if (args_set(args, "file"))
+        return snapshot_print_node_file(manifest, args_str(args, "file"), err);
     (void)json_dumpf(manifest, stdout, JSON_INDENT(4) | JSON_ENSURE_ASCII);
     putchar('\n');
     return 0;
@@ -190,13 +195,18 @@ static int snapshot_rm(struct cli *cli, const struct args *args, struct sw_err *
     }
 
 static const struct option create_options[] = { OPTION_NO_PROGRESS, OPTION_END };
-static const struct option inspect_options[] = { OPTION_KEY_FILE, OPTION_END };
 static const struct option ls_options[] = {
     OPTION_FORMAT,
     OPTION_KEY_FILE,
     OPTION_QUIET_IDS,
     { "volume", 0, OPT_STRING, NULL, "List the backups of one volume (\"[node/]name\")", NULL, NULL,
       false },
+    OPTION_END,
+};
+static const struct option inspect_options[] = {
+    { "file", 0, OPT_STRING, "node/name",
+      "Print a node's \"swarmd.conf\" or \"hooks/NAME\" instead", NULL, NULL, false },
+    OPTION_KEY_FILE,
     OPTION_END,
 };
 static const struct option rm_options[] = {

@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/http/object_name.h"
+#include "manager/api/backup/hosts_json.h"
 #include "manager/api/backup/lines.h"
 #include "manager/api/backup/setup.h"
 #include "manager/api/backup/status_json.h"
@@ -41,9 +42,26 @@ static void get_key(struct http_request *req, void *arg)
 static void get_images(struct http_request *req, void *arg)
 {
     struct api *a = arg;
+    json_t *list;
 
-    if (enter(a, req))
-        http_reply_json(req, 200, a->o.unpublished_images(a->o.arg));
+    if (!enter(a, req))
+        return;
+    list = a->o.unpublished_images(a->o.arg);
+    /* An earlier swarm-snapshot would save these too. */
+    for (size_t i = json_array_size(list); !http_query_bool(req, "pulled", false) && i-- > 0;) {
+        if (json_is_true(json_object_get(json_array_get(list, i), "Pulled")))
+            (void)json_array_remove(list, i);
+    }
+    http_reply_json(req, 200, list);
+}
+
+/* The setup asks before there is a schedule. */
+static void get_hosts(struct http_request *req, void *arg)
+{
+    struct api *a = arg;
+
+    if (api_enter(a, req))
+        http_reply_json(req, 200, api_backup_hosts_json(a->view));
 }
 
 static void get_node(struct http_request *req, void *arg)
@@ -235,6 +253,7 @@ const struct http_route api_backup_routes[] = {
     { "GET", "/snapshots/key", get_key, HTTP_BODY_WHOLE, 0 },
     { "POST", "/snapshots/key", api_on_backup_new_key, HTTP_BODY_WHOLE, 0 },
     { "GET", "/snapshots/images", get_images, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/snapshots/hosts", get_hosts, HTTP_BODY_WHOLE, 0 },
     { "GET", "/snapshots/nodes/{id}", get_node, HTTP_BODY_WHOLE, 0 },
     { "GET", "/snapshots/lost-volumes", get_lost_volumes, HTTP_BODY_WHOLE, 0 },
     { "POST", "/snapshots/create", create, HTTP_BODY_WHOLE, 0 },

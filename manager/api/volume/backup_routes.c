@@ -25,6 +25,9 @@ static void on_node_request(struct http_request *req, void *arg)
 }
 
 const struct http_route api_volume_backup_routes[] = {
+    { "GET", "/nodes/{id}/files", on_node_request, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/nodes/{id}/hooks", on_node_request, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/nodes/{id}/volumes/{name}/install", on_node_request, HTTP_BODY_WHOLE, 0 },
     { "GET", "/nodes/{id}/captures/plan", on_node_request, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/captures", on_node_request, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/captures/{capture}/volumes/{name}/export", on_node_request,

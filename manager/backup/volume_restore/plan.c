@@ -5,6 +5,7 @@
 
 #include "common/backup/choice.h"
 #include "common/base/alloc.h"
+#include "common/rules/service/backup_mount.h"
 #include "manager/backup/volume_restore/restore.h"
 #include "manager/storage/use/use.h"
 #include "manager/view/level.h"
@@ -402,6 +403,19 @@ static int add_companions(struct plan *p, struct sw_err *err)
     return check_node(p, p->target, err);
 }
 
+/* It cannot be restored in place, so it is no reason to refuse. */
+static void note_mount(const struct plan *p, const Swarm__V1__ManifestEntry *entry)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *note = sw_asprintf("the containers also write to %s, which stays as it is", entry->name);
+
+    for (size_t i = 0; i < p->r->n_notes; i++) {
+        if (strcmp(p->r->notes[i], note) == 0)
+            return;
+    }
+    pb_add(&p->r->n_notes, &p->r->notes, sw_steal(note));
+}
+
 /* A database whose tables and log are from different times is corrupt. */
 static int check_group(const struct plan *p, const struct item *item, struct sw_err *err)
 {
@@ -413,8 +427,12 @@ static int check_group(const struct plan *p, const struct item *item, struct sw_
 
         if (group[0] != '\0' && same(entry->group, group) &&
             same(entry->node_id, item->entry->node_id) && !entry->live &&
-            !is_planned(p, entry->name))
-            sw_buf_printf(&others, " %s", entry->name);
+            !is_planned(p, entry->name)) {
+            if (sw_backup_is_mount(entry->name))
+                note_mount(p, entry);
+            else
+                sw_buf_printf(&others, " %s", entry->name);
+        }
     }
     if (others.len == 0 || item->entry->live)
         return 0;
@@ -473,6 +491,10 @@ static int add_reference(struct plan *p, const char *reference, struct sw_err *e
         check_not_stale(p, reference, item.entry, err) < 0 ||
         check_not_namesake(p, reference, item.entry, err) < 0)
         return err->code;
+    if (sw_backup_is_mount(item.name[0] != '\0' ? item.name : item.entry->name))
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "a bind mount or an anonymous volume can only be restored as a new "
+                          "volume: choose a name of your own with --name");
     if (item.name[0] == '\0') {
         item.name = item.entry->name;
         item.replaced =

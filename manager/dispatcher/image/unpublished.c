@@ -12,17 +12,18 @@ static json_t *entry_for(json_t *by_digest, const struct inventory_image *image,
 {
     SW_CLEANUP(sw_free_ptr) char *repository = sw_strndup(name, strcspn(name, "@"));
     bool local = image->n_needs > 0 && image->origin == IMAGE_ORIGIN(LOCAL);
+    bool pulled = image->n_needs > 0 && image->origin == IMAGE_ORIGIN(REGISTRY);
     bool expected = image->n_ready > 0 || (image->n_needs > 0 && !sw_list_empty(&image->listings));
     char *tag = strrchr(repository, ':');
 
     if (tag != NULL && strchr(tag, '/') == NULL)
         *tag = '\0';
-    if (json_object_get(by_digest, image->key) == NULL &&
-        (image->n_needs == 0 || image->origin != IMAGE_ORIGIN(REGISTRY)))
-        (void)json_object_set_new(by_digest, image->key,
-                                  json_pack("{s:s,s:s++,s:[],s:b,s:b}", "Digest", image->key,
-                                            "Reference", repository, "@", image->key, "Names",
-                                            "Local", local, "Expected", expected || local));
+    if (json_object_get(by_digest, image->key) == NULL)
+        (void)json_object_set_new(
+            by_digest, image->key,
+            json_pack("{s:s,s:s++,s:[],s:b,s:b,s:b}", "Digest", image->key, "Reference", repository,
+                      "@", image->key, "Names", "Local", local, "Expected",
+                      pulled ? image->n_ready > 0 : expected || local, "Pulled", pulled));
     return json_object_get(by_digest, image->key);
 }
 
@@ -44,6 +45,9 @@ json_t *unpublished_images(const struct inventory *inv)
                                         json_pack("{s:s,s:[s],s:b}", "Reference", image->reference,
                                                   "Names", sw_image_name_familiar(image->reference),
                                                   "Required", image->n_uses > 0 && !image->pulled));
+        else if (image->origin == IMAGE_ORIGIN(REGISTRY) && image->n_uses > 0)
+            (void)json_array_append_new(
+                list, json_pack("{s:s,s:b}", "Reference", image->reference, "Pulled", true));
     }
     for (size_t it = 0; (image = sw_map_next(&inv->images, &it)) != NULL;) {
         const struct inventory_image *target =

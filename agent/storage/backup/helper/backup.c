@@ -7,11 +7,13 @@
 
 #include "agent/storage/backup/helper/images.h"
 #include "agent/storage/backup/helper/item.h"
+#include "agent/storage/backup/helper/node_files.h"
 #include "agent/storage/backup/helper/repository/damage.h"
 #include "agent/storage/backup/helper/repository/prune.h"
 #include "agent/storage/backup/helper/repository/state.h"
 #include "agent/storage/backup/helper/restic.h"
 #include "agent/storage/backup/helper/volumes.h"
+#include "common/backup/node_files.h"
 #include "common/base/time.h"
 #include "common/json/member.h"
 
@@ -142,7 +144,8 @@ int backup_create(struct operation *op, json_t **result, struct sw_err *err)
     struct sw_err failure;
 
     if (begin(&b, err) < 0 || save_state(&b, err) < 0 || images_save(&b, err) < 0 ||
-        volumes_save(&b, err) < 0 || save_manifest(&b, &now, item, err) < 0)
+        node_files_save(&b, err) < 0 || volumes_save(&b, err) < 0 ||
+        save_manifest(&b, &now, item, err) < 0)
         return handle_failure(&b, err);
     for (size_t i = 0; i < b.manifest->n_warnings; i++) {
         SW_CLEANUP(sw_free_ptr) char *id = sw_asprintf("warning %zu", i + 1);
@@ -153,6 +156,7 @@ int backup_create(struct operation *op, json_t **result, struct sw_err *err)
     pb_set_string(&made->warning, b.volume_warning != NULL ? b.volume_warning : "");
     made->manifest = sw_steal(b.manifest);
     pb_set_string(&made->manifest->nodes, "");
+    node_files_hide(made->manifest);
     if (prune_expired(op, &now, &failure) < 0) {
         operation_status(op, "repository", failure.msg);
         operation_set_text(&made->maintenance_error, failure.msg);

@@ -3,8 +3,10 @@
 
 #include <string.h>
 
+#include "agent/storage/backup/helper/inside.h"
 #include "agent/storage/backup/helper/item.h"
 #include "common/json/member.h"
+#include "common/rules/image_ref.h"
 
 #define FETCH_S     3600 /* swarmd responds when it has the image */
 #define IN_REGISTRY 2
@@ -86,13 +88,59 @@ static void report_worker_tag(struct backup *b, const json_t *candidate,
     }
 }
 
+static bool has_own_registry(struct inside *in, const Swarm__V1__ManifestEntry *entry)
+{
+    SW_CLEANUP(sw_free_ptr) char *text = sw_strdup(entry->reference);
+    struct sw_image_ref ref;
+    struct sw_err ignored;
+
+    return sw_image_ref_split(text, &ref, &ignored) == 0 && strcmp(ref.domain, "docker.io") != 0 &&
+           inside_has(in, ref.domain);
+}
+
+static void warn_of_own_registry(struct backup *b, const Swarm__V1__ManifestEntry *entry,
+                                 const char *obstacle)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *warning =
+        sw_asprintf("image %s is only in a registry of this cluster, and was not saved: %s",
+                    entry->reference, obstacle);
+
+    operation_warn(b->manifest, warning);
+}
+
+/* A registry inside the cluster would be lost with it, so its images count as local ones. */
+static int handle_candidate(struct backup *b, struct inside *in, json_t *candidate,
+                            Swarm__V1__ManifestEntry *entry, struct sw_err *err)
+{
+    const bool pulled = json_is_true(json_object_get(candidate, "Pulled"));
+    const bool local = json_is_true(json_object_get(candidate, "Local"));
+
+    if (!local && has_own_registry(in, entry))
+        (void)json_object_set(candidate, "Local", json_true());
+    else if (pulled)
+        return operation_tick(b->op, err);
+    if (pulled && entry->digest[0] == '\0')
+        warn_of_own_registry(b, entry, "pull it on a manager, or deploy it with its digest");
+    else if (entry->digest[0] == '\0')
+        report_worker_tag(b, candidate, entry);
+    else if (pulled && !json_is_true(json_object_get(candidate, "Expected")) &&
+             find_previous(b, entry->digest) == NULL)
+        warn_of_own_registry(b, entry, "no node has it at present");
+    else
+        return save_image(b, candidate, entry, err);
+    return 0;
+}
+
 int images_save(struct backup *b, struct sw_err *err)
 {
+    SW_CLEANUP(inside_fini) struct inside in = { 0 };
     json_auto_t *candidates = NULL;
-    const json_t *candidate;
+    json_t *candidate;
     size_t i;
 
-    if (engine_call(b->op, "GET", "/snapshots/images", NULL, &candidates, err) < 0)
+    if (inside_load(&in, b->op, err) < 0 ||
+        engine_call(b->op, "GET", "/snapshots/images?pulled=true", NULL, &candidates, err) < 0)
         return sw_err_wrap(err, "list the images");
     json_array_foreach(candidates, i, candidate)
     {
@@ -100,9 +148,7 @@ int images_save(struct backup *b, struct sw_err *err)
 
         if (codec_decode(&manifest_entry_codec, candidate, &entry, err) < 0)
             return sw_err_wrap(err, "list the images");
-        if (entry->digest[0] == '\0')
-            report_worker_tag(b, candidate, entry);
-        else if (save_image(b, candidate, entry, err) < 0)
+        if (handle_candidate(b, &in, candidate, entry, err) < 0)
             return err->code;
     }
     return 0;

@@ -7,6 +7,7 @@
 #include "agent/storage/backup/helper/choose.h"
 #include "agent/storage/backup/helper/item.h"
 #include "agent/storage/backup/helper/repository/state.h"
+#include "common/backup/node_files.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/json/member.h"
@@ -150,6 +151,8 @@ int read_manifest(struct operation *op, json_t **result, struct sw_err *err)
 
     if ((to_restore ? choose_manifest(op, &manifest, err) : find_manifest(op, &manifest, err)) < 0)
         return err->code;
+    if (!op->request->with_files)
+        node_files_hide(manifest);
     *result = codec_write(&manifest_codec, manifest);
     return 0;
 }

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/storage/backup/helper/inside.h"
 #include "agent/storage/backup/helper/jail.h"
 #include "agent/storage/backup/helper/repository/state.h"
 #include "agent/storage/backup/helper/restic.h"
@@ -105,6 +106,7 @@ int setup_repository(struct operation *op, json_t **result, struct sw_err *err)
     if (setup_probe(op, NULL, err) < 0 || volumes_survey(op, report, err) < 0 ||
         open_or_create(op, report, err) < 0)
         return err->code;
+    inside_warn_of_server(op, report);
     *result = codec_write(&manifest_codec, report);
     return 0;
 }

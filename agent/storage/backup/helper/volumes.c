@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "agent/storage/backup/helper/inside.h"
 #include "agent/storage/backup/helper/item.h"
 #include "common/base/macro.h"
 #include "common/base/map.h"
@@ -10,7 +11,7 @@
 #include "common/json/member.h"
 
 #define NODE_VOLUMES_MAX   1000
-#define PLAN_MAX_BYTES     ((size_t)256 << 10)
+#define PLAN_MAX_BYTES     ((size_t)512 << 10)
 #define CAPTURES_MAX_BYTES ((size_t)1 << 20) /* the descriptions of all captures of one node */
 #define NODE_WARNINGS_MAX  20
 
@@ -188,13 +189,16 @@ static bool has_unlisted(const struct node *n)
 /* Adds the excluded volumes to the manifest. @groups: returned. */
 static int get_plan(struct node *n, json_t **groups, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/nodes/%s/captures/plan", n->id);
+    SW_CLEANUP(sw_free_ptr)
+    char *path =
+        sw_asprintf("/nodes/%s/captures/plan%s", n->id, inside_plan_query(n->b->op, n->id));
     json_auto_t *plan = NULL;
     const json_t *excluded;
     size_t i;
 
     if (engine_call(n->b->op, "GET", path, NULL, &plan, err) < 0 || check_plan(plan, err) < 0)
         return err->code;
+    inside_exclude_repository(n->b->op, n->id, plan);
     json_array_foreach(json_object_get(plan, "Excluded"), i, excluded)
     {
         add_excluded(n, sw_json_text(excluded, "Name"), sw_json_text(excluded, "Cause"),
@@ -466,9 +470,9 @@ static int add_lost(struct backup *b, struct sw_err *err)
         const Swarm__V1__ManifestEntry *previous =
             find_copy(b->previous, sw_json_text(volume, "CopyID"));
         SW_CLEANUP(pb_free_ptr)
-        Swarm__V1__ManifestEntry *entry =
-            catalog_has(&b->catalog, previous) ? pb_clone(previous)
-                                               : pb_new(&swarm__v1__manifest_entry__descriptor);
+        Swarm__V1__ManifestEntry *entry = catalog_has(&b->catalog, previous)
+                                              ? pb_clone(previous)
+                                              : pb_new(&swarm__v1__manifest_entry__descriptor);
         SW_CLEANUP(sw_free_ptr) char *shown = NULL;
 
         if (codec_read(&manifest_entry_codec, entry, volume, err) < 0)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * What the leader tells a run about the data that cannot be saved. */
+#include "manager/api/backup/hosts_json.h"
 #include "manager/api/backup/status_json.h"
 #include "manager/dispatcher/image/unpublished.h"
 #include "manager/volume/replicated/record.h"
@@ -90,11 +91,44 @@ static void replicated_volume_with_data_is_lost_when_its_primary_is_removed(void
                         "lost");
 }
 
+static void image_of_a_registry_is_listed_as_pulled(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *s = service_with("site:1");
+    struct inventory *inv = inventory_new();
+    json_auto_t *images = NULL;
+
+    (void)state;
+    note_service(inv, NULL, s);
+    inventory_set_origin(inv, SITE, IMAGE_ORIGIN(REGISTRY));
+    images = unpublished_images(inv);
+    assert_true(json_is_true(json_object_get(json_array_get(images, 0), "Pulled")));
+    inventory_free(inv);
+}
+
+static void hosts_of_the_cluster_include_those_of_its_routes(void **state)
+{
+    Swarm__V1__Service *s = build_service("registry", 1);
+    SW_CLEANUP(sw_free_ptr) char *text = NULL;
+    json_auto_t *hosts = NULL;
+
+    (void)state;
+    build_label(s, "swarm.route", "a.example,port=5000");
+    build_label(s, "traefik.http.routers.r.rule", "Host(`b.example`) || Host(`c.example`)");
+    build_label(s, "description", "Host(`d.example`)");
+    (void)model_create(&m, VIEW_SERVICE, s);
+    hosts = api_backup_hosts_json(m.view);
+    text = json_dumps(hosts, JSON_COMPACT);
+    assert_non_null(strstr(text, "\"n2\""));
+    assert_non_null(strstr(text, "\"a.example\",\"b.example\",\"c.example\"]"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T(worker_tag_is_required_unless_a_node_has_pulled_it),
         T(worker_tag_of_the_previous_specification_is_not_required),
+        T(image_of_a_registry_is_listed_as_pulled),
+        T(hosts_of_the_cluster_include_those_of_its_routes),
         T(replicated_volume_with_data_is_lost_when_its_primary_is_removed),
     };
 

@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/api/backup/hosts_json.h"
+
+#include <string.h>
+
+#include "common/rules/route.h"
+#include "manager/view/resource/resource.h"
+#include "manager/volume/record.h"
+
+static void add(json_t *hosts, const char *text, size_t len)
+{
+    if (len > 0)
+        (void)json_array_append_new(hosts, json_stringn(text, len));
+}
+
+/* Many clusters have Traefik as their proxy, with rules such as Host(`registry.example.com`). */
+static void add_traefik_hosts(json_t *hosts, const char *rule)
+{
+    static const char start[] = "Host(`";
+
+    while ((rule = strstr(rule, start)) != NULL) {
+        rule += strlen(start);
+        add(hosts, rule, strcspn(rule, "`"));
+    }
+}
+
+static void add_routes(json_t *hosts, const Swarm__V1__Annotations *service)
+{
+    struct sw_route route;
+    struct sw_err ignored;
+
+    for (size_t i = 0; i < service->n_labels; i++) {
+        const Swarm__V1__Label *l = service->labels[i];
+
+        if (sw_route_is_label(l->key) && sw_route_parse(l->value, &route, &ignored) == 0)
+            add(hosts, route.name, route.host_len);
+        else if (strncmp(l->key, "traefik.", strlen("traefik.")) == 0)
+            add_traefik_hosts(hosts, l->value);
+    }
+}
+
+json_t *api_backup_hosts_json(const struct view *v)
+{
+    json_t *hosts = json_array();
+
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
+
+        add(hosts, volume_node_name(node), strlen(volume_node_name(node)));
+        if (node->n->status != NULL)
+            add(hosts, node->n->status->addr, strlen(node->n->status->addr));
+    }
+    resource_each(r, v, RESOURCE_FLOATING_ADDRESS)
+    {
+        add(hosts, r->name, strlen(r->name));
+    }
+    sw_list_each(l, view_list(v, VIEW_SERVICE))
+    {
+        add_routes(
+            hosts,
+            view_as_service(sw_list_entry(l, struct view_object, link))->s->spec->annotations);
+    }
+    return hosts;
+}

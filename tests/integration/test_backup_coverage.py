@@ -1,0 +1,199 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What a backup has besides named volumes. The manager node1 and the worker node2 are restored on node3.
+
+Each node sees its own directory at lab.own, with its hooks, its swarmd.conf and the sources of bind mounts."""
+import os
+import pathlib
+import shutil
+
+import pytest
+
+from helpers import snapshots
+from helpers.cli import swarm
+from helpers.lab import ApiError, Lab, wait_for
+from helpers.registries import Registry
+from helpers.steps import step
+from helpers.task_files import inside
+
+NEW = 3
+ANONYMOUS = "swarm-anonymous.db.1.var.lib.db"
+WITH_VOLUME = {"Volumes": {"/var/lib/db": {}}}
+
+
+def serve(lab, name, node, *options, image="busybox:1"):
+    swarm(lab, "service", "create", "--detach", "--stop-grace-period", "0s", "--name", name,
+          "--constraint", f"node.hostname==node{node}", *options, image, "/bin/busybox", "sleep", "100000")
+
+
+def bind(path, target="/data"):
+    return f"--mount=type=bind,source={path},target={target}"
+
+
+def write(path, text, mode=0o644):
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(text)
+    path.chmod(mode)
+
+
+def file_of(lab, service, path, node=1):
+    return pathlib.Path(inside(lab.wait_running(service, 1, node=node)[0], path))
+
+
+def deploy(lab, image):
+    for name in "shop", "uploads", "cache", "occupied":
+        write(lab.folder / "2" / name / "file", name)
+    os.chown(lab.folder / "2/shop", 999, 999)
+    write(lab.folder / "plain/file", "plain")
+    write(lab.folder / "2/acme.json", "{}")
+    saved = "--label=swarm.mount./data=backup"
+    serve(lab, "shop", 2, bind(lab.own / "shop"), saved, "--mount=source=log,target=/log",
+          "--label=swarm.backup.before=echo flushed >/data/before")
+    serve(lab, "plain", 1, bind(lab.folder / "plain"), saved)
+    serve(lab, "occupied", 2, bind(lab.own / "occupied"), saved)
+    serve(lab, "uploads", 2, bind(lab.own / "uploads"), bind(lab.own / "acme.json", "/acme.json"),
+          "--label=swarm.mount./acme.json=backup")
+    serve(lab, "stateless", 2, bind(lab.own / "cache"), "--label=swarm.mount./data=disposable",
+          bind(lab.sock(2), "/var/run/docker.sock"), bind("/proc", "/host/proc"), bind(lab.own / "shop", "/conf,ro"),
+          "--mount=target=/unused")
+    serve(lab, "db", 1, image=image)
+    for name in "shop", "plain", "occupied", "uploads", "stateless", "db":
+        lab.wait_running(name, 1)
+
+
+@pytest.fixture(scope="module")
+def lab(tmp_path_factory):
+    lab = Lab("coverage")
+    lab.folder = tmp_path_factory.mktemp("coverage")
+    lab.own = lab.folder / "own"
+    write(lab.own / "swarmd.conf", "")
+    lab.env.update(SWARMD_CONFIG=f"{lab.own}/swarmd.conf", SWARMD_HOOK_DIR=f"{lab.own}/hooks",
+                   SWARMD_POLICY=f"{lab.own}/policy.conf")
+    registry = None
+    try:
+        lab.up(3, join=False)
+        for i in 1, 2, 3:
+            write(lab.folder / f"{i}/swarmd.conf", "init = true\n")
+            lab.run("exec", i, "--", "mount", "--bind", lab.folder / str(i), lab.own)
+        write(lab.folder / "2/swarmd.conf", "Init = true # as on the others\nlog-opt = splunk-token=hunter2\n")
+        for path in "1/hooks/failover", "2/hooks/failover", "2/hooks/of-worker":
+            write(lab.folder / path, "#!/bin/sh\n# hunter2\n", 0o755)
+        swarm(lab, "init", "--advertise-addr", lab.ip(1))
+        swarm(lab, "join", "--token", lab.api("GET", "/swarm")["JoinTokens"]["Worker"], lab.ip(1), node=2)
+        lab.images("busybox")
+        registry = Registry(lab, lab.folder)
+        registry.image("db", "1", {"bin/busybox": pathlib.Path(shutil.which("busybox")).read_bytes()}, config=WITH_VOLUME)
+        deploy(lab, f"{registry.name}/db:1")
+        with snapshots.RestServer(lab, snapshots.quick_repository(lab.folder / "repository")) as lab.server:
+            lab.key = lab.folder / "recovery.key"
+            lab.setup = swarm(lab, "snapshot", "schedule", "--env-file", "-", "--cron", snapshots.NEVER, "-o", lab.key,
+                              lab.server.url, stdin=f"RESTIC_PASSWORD='{snapshots.PASSWORD}'")
+            file_of(lab, "db", "/var/lib/db/rows").write_text("order 1")  # after its node has found it empty
+            lab.creation = swarm(lab, "snapshot", "create")
+            lab.manifest = snapshots.manifest(lab)
+            yield lab
+    finally:
+        if registry:
+            registry.end()
+        lab.down()
+
+
+def entries(lab, member="Volumes"):
+    """By the last part of their names."""
+    return {e["Name"].split("..")[0].split(".own.")[-1]: e for e in lab.manifest[member]}
+
+
+def test_undecided_bind_mount_is_the_only_one_that_is_named(lab):
+    for text in lab.setup.stderr, lab.creation.stderr, swarm(lab, "snapshot", "status").stdout:
+        assert [line for line in text.splitlines() if line.startswith("Not ")] == [
+            f"Not saved:    bind mount {lab.own}/uploads of service uploads on node2: set the service label "
+            "swarm.mount./data=backup to save it, or =disposable to leave it out"]
+
+
+def test_requested_bind_mounts_and_anonymous_data_are_saved(lab):
+    saved = entries(lab)
+    assert lab.manifest["Complete"] and len(saved) == 5 and {"shop", "occupied", "log", ANONYMOUS} < set(saved)
+    assert saved["shop"]["Group"] == saved["log"]["Group"]
+    assert [e["Cause"] for e in lab.manifest["Excluded"]] == ["type"]
+    places = {p["Name"]: p["Protection"] for p in lab.api("GET", "/status")["Data"]["Items"]}
+    assert [places[name] for name in (f"{lab.own}/shop", "/var/lib/db", f"{lab.own}/uploads")] == \
+        [["backup"], ["backup"], []]
+
+
+def test_mount_is_restored_only_under_a_new_name(lab):
+    assert "--name" in swarm(lab, "volume", "restore", ANONYMOUS, fails=True).stderr
+    swarm(lab, "volume", "restore", "--name", "rows", ANONYMOUS)
+    assert (pathlib.Path(lab.api("GET", "/volumes/rows")["Mountpoint"]) / "rows").read_text() == "order 1"
+
+
+def test_credentials_in_node_files_are_printed_only_on_request(lab):
+    assert {f["Name"]: sorted(f["Nodes"].values()) for f in lab.manifest["NodeFiles"] if "hooks/" in f["Name"]} == \
+        {"hooks/failover": ["node1", "node2"], "hooks/of-worker": ["node2"]}
+    assert not any("Content" in f for f in lab.manifest["NodeFiles"])
+    assert "hunter2" in swarm(lab, "snapshot", "inspect", "--file", "node2/swarmd.conf").stdout
+
+
+def test_policy_applies_to_bind_mounts_and_hooks(lab):
+    policy = lab.folder / "2/policy.conf"
+    policy.write_text(f"volume-transfer = true\nbind = {lab.own}/shop\n")
+    try:
+        plan = lab.api("GET", "/nodes/node2/captures/plan")
+        refused = entries(lab)["occupied"]["Name"]
+        assert plan["Groups"] == [["log", entries(lab)["shop"]["Name"]]]
+        assert {e["Name"]: e["Cause"] for e in plan["Excluded"]}[refused] == "policy"
+        with pytest.raises(ApiError, match="bind = "):
+            lab.api("POST", "/nodes/node2/captures", {"Volumes": [{"Name": refused}]})
+        assert all("bind-read-only = " in f["Error"] and "Content" not in f
+                   for f in lab.api("GET", "/nodes/node2/files"))
+        with pytest.raises(ApiError, match="bind = "):
+            lab.api("POST", "/nodes/node2/hooks", {"Name": "hooks/new", "Content": "eA=="})
+    finally:
+        policy.unlink()
+
+
+def wait_held(lab, service, reason):
+    wait_for(reason, lambda: any(reason in t["Status"].get("Err", "") for t in lab.tasks(service, NEW)))
+
+
+@step()
+def test_restore_puts_bind_mounts_back(lab):
+    (lab.folder / "plain").rename(lab.folder / "plain.lost")
+    write(lab.folder / "3/occupied/other", "of the new machine")
+    lab.restore = swarm(lab, "snapshot", "restore", "--key-file", lab.key, node=NEW)
+    print(lab.restore.output)
+    assert file_of(lab, "shop", "/data/before", NEW).read_text() == "flushed\n"
+    assert (lab.folder / "3/shop").stat().st_uid == 999
+    assert file_of(lab, "plain", "/data/file", NEW).read_text() == "plain"
+    assert os.listdir(lab.folder / "3/occupied") == ["other"]
+    assert [v["Name"].rsplit(".")[-1] for v in lab.api("GET", "/volumes", node=NEW)["Volumes"]
+            if "bind" in v["Name"]] == ["occupied"]
+
+
+@step(test_restore_puts_bind_mounts_back)
+def test_tasks_without_their_data_are_held(lab):
+    missing = sorted(m["Subject"] for m in lab.api("GET", "/restore", node=NEW)["Missing"])
+    assert missing == ["anonymous volume at /var/lib/db",
+                       *(f"bind mount {lab.own}/{name}" for name in ("acme.json", "occupied", "uploads"))]
+    assert all(f"WARNING: {subject} of node" in lab.restore.stderr for subject in missing)
+    wait_held(lab, "uploads", 'held until "swarm snapshot release missing-data"')
+    wait_held(lab, "occupied", "was restored only as volume restored-bind.")
+    mount = "source=restored-anonymous.db.1.var.lib.db,target=/var/lib/db"
+    wait_held(lab, "db", f"--mount-add {mount} db")
+    # The image is from a registry on node1, which node3 cannot reach under that name.
+    swarm(lab, "service", "update", "--detach", "--mount-add", mount, "db", node=NEW)
+    assert file_of(lab, "db", "/var/lib/db/rows", NEW).read_text() == "order 1"
+
+
+@step(test_restore_puts_bind_mounts_back)
+def test_hook_of_a_worker_is_not_installed_on_a_manager(lab):
+    assert os.listdir(lab.folder / "3/hooks") == ["failover"] and os.access(lab.folder / "3/hooks/failover", os.X_OK)
+    assert "the hook of-worker of node2 was not installed on node3" in lab.restore.stderr
+    assert [line for line in lab.restore.stderr.splitlines() if "differs" in line] == \
+        ["WARNING: swarmd.conf of node3 differs from that of node2 in: log-opt"]
+    assert "hunter2" not in lab.restore.output
+
+
+@step(test_restore_puts_bind_mounts_back)
+def test_volume_with_the_repository_is_left_out(lab):
+    repository = snapshots.quick_repository(snapshots.make_volume(lab, 1, "store") / "swarm")
+    snapshots.schedule(lab, repository)
+    assert "node1/store: it contains the repository" in swarm(lab, "snapshot", "status").stdout

@@ -1,0 +1,311 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * Bind mounts, anonymous volumes and the copies of replicas in the restore of a cluster. */
+#include "manager/backup/cluster_restore/restore.h"
+#include "manager/volume/folder.h"
+#include "tests/unit/manager/volume/fixture.h"
+
+#define PATH "/srv/db"
+#define BIND "swarm-bind.srv.db"
+
+static uint64_t machines[3];
+static Swarm__V1__Restore *manifest;
+static struct sw_err err;
+
+static uint64_t start_with_bind(Swarm__V1__Service *s, const char *path, const char *declared)
+{
+    Swarm__V1__Mount *mount = mounting(s, path)->spec->task->container->mounts[0];
+    uint64_t key;
+
+    mount->type = SWARM__V1__MOUNT__TYPE__BIND;
+    pb_set_string(&mount->target, "/data");
+    build_label(s, "swarm.mount./data", declared);
+    key = model_create(&m, VIEW_SERVICE, s);
+    run();
+    return key;
+}
+
+static void report_mount(uint64_t node, const char *host_path, Swarm__V1__MountContent content)
+{
+    struct txn *x = model_begin(&m);
+    Swarm__V1__NodeDescription *d = describe(x, node);
+    Swarm__V1__NodeMount *mount = pb_new(&swarm__v1__node_mount__descriptor);
+
+    pb_set_string(&mount->service, "db");
+    pb_set_string(&mount->target, "/data");
+    pb_set_string(&mount->host_path, host_path);
+    mount->content = content;
+    pb_add(&d->n_mounts, &d->mounts, mount);
+    model_commit(&m, x);
+}
+
+static void save(uint64_t node, const char *name)
+{
+    Swarm__V1__RestoreVolume *entry = pb_new(&swarm__v1__restore_volume__descriptor);
+
+    if (manifest == NULL)
+        manifest = pb_new(&swarm__v1__restore__descriptor);
+    pb_add(&manifest->n_volumes, &manifest->volumes, entry);
+    pb_set_string(&entry->name, name);
+    pb_set_string(&entry->node_id, view_object(m.view, node)->id);
+    pb_set_string(&entry->hostname, volume_node_name(view_node(m.view, node)));
+    entry->state = RESTORE_VOLUME(SAVED);
+}
+
+static void plan(size_t n_machines)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__Restore *given =
+        manifest != NULL ? sw_steal(manifest) : pb_new(&swarm__v1__restore__descriptor);
+    struct txn *x = model_begin(&m);
+
+    restore_convert(m.view, "backup", m.now_ns, x);
+    model_commit(&m, x);
+    model_new_leader(&m);
+    for (size_t i = 0; i < n_machines; i++) {
+        machines[i] = join((const char *[]){ "new0", "new1", "new2" }[i]);
+        describe(x = model_begin(&m), machines[i])->feature_level = SW_LEVEL_OWN;
+        model_commit(&m, x);
+    }
+    assert_int_equal(restore_plan(m.view, given, x = model_begin(&m), &err), 0);
+    model_commit(&m, x);
+}
+
+/* Does what the client does. Return: the machine that has got the last bind mount; 0 if there is none. */
+static uint64_t restore(size_t n_machines)
+{
+    uint64_t installed_on = 0;
+    struct txn *x;
+
+    plan(n_machines);
+    for (size_t i = 0; i < restore_get(m.view)->n_volumes; i++) {
+        const Swarm__V1__RestoreVolume *volume = restore_get(m.view)->volumes[i];
+
+        if (restore_install_path(volume) == NULL)
+            continue;
+        installed_on = volume->target;
+        x = model_begin(&m);
+        assert_int_equal(restore_note_installed(m.view, volume->node_id, volume->name, x, &err), 0);
+        model_commit(&m, x);
+    }
+    assert_int_equal(restore_finish(m.view, 1, m.now_ns, x = model_begin(&m), &err), 0);
+    model_commit(&m, x);
+    run();
+    return installed_on;
+}
+
+static void release_missing_data(void)
+{
+    static char name[] = "missing-data";
+    struct txn *x = model_begin(&m);
+
+    assert_int_equal(restore_release(m.view, (char *[]){ name }, 1, x, &err), 0);
+    model_commit(&m, x);
+    run();
+}
+
+static size_t count_running(uint64_t service)
+{
+    return model_count(&m, service, TASK_STATE(RUNNING), TASK_STATE(RUNNING));
+}
+
+static void assert_waits(uint64_t service, uint64_t slot, const char *reason)
+{
+    assert_int_equal(task(service, slot)->node, 0);
+    if (strstr(task(service, slot)->status->err, reason) == NULL)
+        fail_msg("the task says: %s", task(service, slot)->status->err);
+}
+
+static void task_follows_its_restored_bind_mount(void **state)
+{
+    const uint64_t db = start_with_bind(on_n2(build_service("db", 1)), PATH, "backup");
+    uint64_t machine;
+
+    (void)state;
+    constrain(db, NULL, false);
+    run();
+    assert_int_equal(task(db, 1)->node, n[2]);
+    save(n[2], BIND);
+    machine = restore(3);
+    assert_int_not_equal(machine, 0);
+    assert_int_equal(task(db, 1)->node, machine);
+    assert_int_equal(folder_copy_of(m.view, PATH, (struct volume_slot){ "db", 1 })->node, machine);
+    assert_false(holds_is_held(m.view, HOLD_MISSING_DATA));
+}
+
+static void unsaved_bind_mount_holds_its_task_until_the_release(void **state)
+{
+    const uint64_t db = start_with_bind(build_service("db", 1), PATH, NULL);
+
+    (void)state;
+    restore(1);
+    assert_waits(db, 1, "bind mount /srv/db of n0 is not in this backup");
+    release_missing_data();
+    assert_int_equal(count_running(db), 1);
+}
+
+static void declaring_the_path_disposable_ends_the_hold(void **state)
+{
+    const uint64_t db = start_with_bind(build_service("db", 1), PATH, NULL);
+    Swarm__V1__Service *s;
+
+    (void)state;
+    restore(1);
+    build_label(s = model_edit(&m, db), "swarm.mount./data", "disposable");
+    model_update(&m, s);
+    run();
+    assert_int_equal(count_running(db), 1);
+}
+
+static void empty_disposable_and_system_paths_hold_nothing(void **state)
+{
+    const uint64_t db = start_with_bind(build_service("db", 1), PATH, NULL);
+
+    (void)state;
+    report_mount(task(db, 1)->node, PATH, SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY);
+    (void)start_with_bind(build_service("cache", 1), "/srv/cache", "disposable");
+    (void)start_with_bind(build_global("agent"), "/var/run/docker.sock", NULL);
+    restore(1);
+    assert_false(holds_is_held(m.view, HOLD_MISSING_DATA));
+}
+
+static void global_task_is_held_only_where_its_files_are_missing(void **state)
+{
+    const uint64_t logs = start_with_bind(build_global("logs"), PATH, "backup");
+
+    (void)state;
+    save(n[0], BIND);
+    save(n[1], BIND);
+    restore(3);
+    assert_int_equal(count_running(logs), 2);
+    assert_int_equal(holds_get(m.view)->n_missing, 1);
+}
+
+static void path_that_only_a_node_has_named_is_not_written(void **state)
+{
+    const uint64_t db = start_with_bind(build_service("db", 1), PATH, NULL);
+
+    (void)state;
+    save(task(db, 1)->node, BIND);
+    save(n[1], "swarm-bind.etc.profile");
+    assert_int_equal(restore(1), 0);
+    assert_waits(db, 1, "was restored only as volume restored-bind.srv.db on new0");
+}
+
+static void path_with_the_name_of_its_node_stays_in_a_volume(void **state)
+{
+    const uint64_t db =
+        start_with_bind(build_service("db", 1), "/srv/{{.Node.Hostname}}", "backup");
+
+    (void)state;
+    save(n[0], "swarm-bind.srv.n0");
+    assert_int_equal(restore(1), 0);
+    assert_waits(db, 1, "was restored only as volume restored-bind.srv.n0");
+}
+
+static void anonymous_data_holds_only_its_slot(void **state)
+{
+    const uint64_t db = model_create(&m, VIEW_SERVICE, on_n2(build_service("db", 2)));
+
+    (void)state;
+    run();
+    report_mount(n[2], "", SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA);
+    save(n[2], "swarm-anonymous.db.2.data");
+    restore(1);
+    assert_waits(db, 2, "source=restored-anonymous.db.2.data,target=/data db");
+    assert_int_equal(count_running(db), 1);
+}
+
+static void anonymous_data_that_an_earlier_version_left_out_holds_its_task(void **state)
+{
+    const uint64_t db = model_create(&m, VIEW_SERVICE, on_n2(build_service("db", 1)));
+
+    (void)state;
+    run();
+    report_mount(n[2], "", SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA);
+    restore(1);
+    assert_waits(db, 1, "anonymous volume at /data of n2 is not in this backup");
+}
+
+static uint64_t two_replicas_with_copies(bool second_is_saved, const char *declared)
+{
+    Swarm__V1__Service *s = mounting(build_service("db", 2), "data");
+    SW_CLEANUP(sw_free_ptr)
+    char *label = sw_asprintf("swarm.mount.%s", s->spec->task->container->mounts[0]->target);
+    uint64_t db;
+
+    build_label(s, label, declared);
+    db = create(s, "new");
+    run();
+    assert_int_not_equal(task(db, 1)->node, task(db, 2)->node);
+    save(task(db, 1)->node, "data");
+    if (second_is_saved)
+        save(task(db, 2)->node, "data");
+    restore(1);
+    release_missing_data();
+    pass(86400);
+    return db;
+}
+
+static void replica_does_not_share_the_copy_of_another_after_the_release(void **state)
+{
+    const uint64_t db = two_replicas_with_copies(true, NULL);
+    uint64_t further;
+
+    (void)state;
+    assert_waits(db, 2, "another replica has the copy");
+    further = join("further");
+    report(further, "data", IDENTITY(.id = 7));
+    run();
+    assert_waits(db, 2, "swarm volume use");
+    assert_string_equal(use(further, NULL), "");
+    run();
+    assert_int_equal(task(db, 1)->node, machines[0]);
+    assert_int_equal(task(db, 2)->node, further);
+}
+
+static void replica_whose_copy_is_missing_does_not_share_either(void **state)
+{
+    (void)state;
+    assert_waits(two_replicas_with_copies(false, NULL), 2, "another replica has the copy");
+}
+
+static void replicas_share_a_volume_that_is_declared_shared(void **state)
+{
+    (void)state;
+    assert_int_equal(count_running(two_replicas_with_copies(true, "shared")), 2);
+}
+
+static void replicas_do_not_share_a_restored_bind_mount(void **state)
+{
+    const uint64_t db = start_with_bind(build_service("db", 2), PATH, "backup");
+
+    (void)state;
+    save(task(db, 1)->node, BIND);
+    save(task(db, 2)->node, BIND);
+    restore(1);
+    release_missing_data();
+    pass(86400);
+    assert_int_equal(task(db, 1)->node, machines[0]);
+    assert_waits(db, 2, "copy the folder to another node");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        T(task_follows_its_restored_bind_mount),
+        T(unsaved_bind_mount_holds_its_task_until_the_release),
+        T(declaring_the_path_disposable_ends_the_hold),
+        T(empty_disposable_and_system_paths_hold_nothing),
+        T(global_task_is_held_only_where_its_files_are_missing),
+        T(path_that_only_a_node_has_named_is_not_written),
+        T(path_with_the_name_of_its_node_stays_in_a_volume),
+        T(anonymous_data_holds_only_its_slot),
+        T(anonymous_data_that_an_earlier_version_left_out_holds_its_task),
+        T(replica_does_not_share_the_copy_of_another_after_the_release),
+        T(replica_whose_copy_is_missing_does_not_share_either),
+        T(replicas_share_a_volume_that_is_declared_shared),
+        T(replicas_do_not_share_a_restored_bind_mount),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
