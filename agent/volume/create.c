@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/volume/staging.h"
 #include "agent/volume/volume_priv.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
@@ -302,7 +303,8 @@ int volumes_provide(struct volumes *all, const Swarm__V1__ContainerSpec *c, stru
 
         if (!is_named_local_volume(m))
             continue;
-        if (volume_check_not_reserved(all, m->source, err) < 0)
+        if (volume_check_not_reserved(all, m->source, err) < 0 ||
+            volume_check_not_discarded(all, m->source, err) < 0)
             return err->code;
         v = volume_refresh(all, m->source);
         if (v == NULL)

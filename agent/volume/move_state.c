@@ -13,6 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/volume/staging.h"
 #include "agent/volume/volume_priv.h"
 #include "common/base/alloc.h"
 #include "common/io/file.h"
@@ -167,6 +168,8 @@ static int check_names(const struct volumes *all, const Swarm__V1__VolumeMoveSta
         if (other != NULL && other->id != next->id)
             return sw_err_set(err, SW_E_UNAVAILABLE, "an earlier move of volume %s has not ended",
                               name);
+        if (next->stage == VOLUME_MOVE_FROZEN && volume_check_not_discarded(all, name, err) < 0)
+            return err->code;
         if (next->stage == VOLUME_MOVE_RECEIVING && volume_check_not_of_plugin(all, name, err) < 0)
             return err->code;
         if (next->stage == VOLUME_MOVE_RECEIVING && exists(all->dir, name))

@@ -56,6 +56,7 @@ static int remove_unchecked(struct volumes *all, const struct local_volume *v, b
                             struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *name = sw_strdup(v->base.name);
+    SW_CLEANUP(sw_free_ptr) char *elsewhere = own_disk_find_kept(all, v);
     const uint64_t id = v->identity != NULL ? v->identity->id : 0;
 
     /* Invariants 4 and 6. The containers of a converted volume go on with the replicated one. */
@@ -63,6 +64,8 @@ static int remove_unchecked(struct volumes *all, const struct local_volume *v, b
     assert(!by_user || volume_check_not_moving(all, name, err) == 0);
     if (volume_discard(all, name, err) < 0)
         return sw_err_wrap(err, "remove %s", name);
+    if (elsewhere != NULL)
+        own_disk_remove_kept(elsewhere);
     volume_emit(all, "destroy", name, "driver", "local");
     volume_forget(all, name);
     if (by_user && id != 0)

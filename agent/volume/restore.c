@@ -90,8 +90,12 @@ static int move_to_kept(struct volume_staging *s, struct sw_err *err)
     if (kept == NULL)
         return err->code;
     s->kept = sw_strdup(kept->base.name);
-    return rename(s->data, kept->path) < 0 ? sw_err_errno(err, errno, "create '%s'", kept->path)
-                                           : 0;
+    if (!s->on_own_disk)
+        s->kept_data = sw_strdup(kept->path);
+    else if (own_disk_link_kept(kept, s, &s->kept_data, err) < 0)
+        return err->code;
+    return rename(s->data, s->kept_data) < 0 ? sw_err_errno(err, errno, "create '%s'", s->kept_data)
+                                             : 0;
 }
 
 static int write_new_record(const struct volume_restore *r, struct sw_err *err)
@@ -143,25 +147,22 @@ static int prepare(const struct volume_restore *r, const char *id, struct sw_err
 static int exchange_with_kept(struct volume_staging *s, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/%s", s->all->dir, s->kept);
-    SW_CLEANUP(sw_free_ptr) char *data = sw_asprintf("%s/" VOLUME_DATA, dir);
 
-    if (renameat2(AT_FDCWD, data, AT_FDCWD, s->target_data, RENAME_EXCHANGE) < 0)
+    if (renameat2(AT_FDCWD, s->kept_data, AT_FDCWD, s->target_data, RENAME_EXCHANGE) < 0)
         return sw_err_errno(err, errno, "replace '%s'", s->target_data);
     sw_free(sw_steal(s->kept));
     sw_syncer_add(s->all->o.syncer, dir);
-    volume_identity_note_import(s->all, local_volume_get(s->all, s->name));
+    volume_staging_note_new_files(s);
     return 0;
 }
 
 /* The volume does not count as imported, because the rest of its files are its own. */
 static int exchange_path(struct volume_staging *s, const char *path, struct sw_err *err)
 {
-    const struct local_volume *kept = s->kept != NULL ? local_volume_get(s->all, s->kept) : NULL;
-
-    if (restore_path_move(kept != NULL ? kept->path : s->data, s->target_data, path, err) < 0)
+    if (restore_path_move(s->kept != NULL ? s->kept_data : s->data, s->target_data, path, err) < 0)
         return err->code;
-    if (kept != NULL)
-        sw_syncer_add(s->all->o.syncer, kept->path);
+    if (s->kept != NULL)
+        sw_syncer_add(s->all->o.syncer, s->kept_data);
     sw_free(sw_steal(s->kept));
     return 0;
 }

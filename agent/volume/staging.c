@@ -16,6 +16,8 @@
 #include "common/io/syncer.h"
 #include "common/log/log.h"
 
+#define DISCARDED "discarded" /* the marker of volume_discard_files() */
+
 bool volume_dir_has_entries(const char *path)
 {
     DIR *d = opendir(path);
@@ -67,20 +69,28 @@ static int copy_owner_and_mode(const struct volume_staging *s, struct sw_err *er
     return 0;
 }
 
-char *volumes_temporary_path(const struct volumes *all)
+char *volume_temporary_path_in(const char *dir)
 {
     uint8_t random[8];
     char suffix[2 * sizeof(random) + 1];
 
     sw_random(random, sizeof(random));
     sw_hex(random, sizeof(random), suffix);
-    return sw_asprintf("%s/" VOLUME_NEW ".%s", all->dir, suffix);
+    return sw_asprintf("%s/" VOLUME_NEW ".%s", dir, suffix);
+}
+
+char *volumes_temporary_path(const struct volumes *all)
+{
+    return volume_temporary_path_in(all->dir);
 }
 
 static void set_paths(struct volume_staging *s, const char *name)
 {
+    SW_CLEANUP(sw_free_ptr) char *disk = volume_own_disk(s->all, name);
+
     s->name = sw_strdup(name);
-    s->dir = volumes_temporary_path(s->all);
+    s->on_own_disk = disk != NULL;
+    s->dir = volume_temporary_path_in(disk != NULL ? disk : s->all->dir);
     s->data = sw_asprintf("%s/" VOLUME_DATA, s->dir);
     s->target_dir = sw_asprintf("%s/%s", s->all->dir, name);
     s->target_data = sw_asprintf("%s/%s/" VOLUME_DATA, s->all->dir, name);
@@ -130,6 +140,20 @@ const char *volume_staging_path(const struct volume_staging *s)
     return s->data;
 }
 
+static char *marker_path(const struct volumes *all, const char *name)
+{
+    return sw_asprintf("%s/%s/" DISCARDED, all->dir, name);
+}
+
+void volume_staging_note_new_files(const struct volume_staging *s)
+{
+    SW_CLEANUP(sw_free_ptr) char *marker = marker_path(s->all, s->name);
+
+    (void)unlink(marker);
+    sw_syncer_add(s->all->o.syncer, s->target_dir);
+    volume_identity_note_import(s->all, local_volume_get(s->all, s->name));
+}
+
 /* A plain rename fails unless the target is an empty directory, so it cannot lose a file that was
  * created after the check. */
 static int exchange_files(const struct volume_staging *s, struct sw_err *err)
@@ -139,8 +163,7 @@ static int exchange_files(const struct volume_staging *s, struct sw_err *err)
 
     if (renameat2(AT_FDCWD, s->data, AT_FDCWD, s->target_data, flags) < 0)
         return sw_err_errno(err, errno, "replace '%s'", s->target_data);
-    sw_syncer_add(s->all->o.syncer, s->target_dir);
-    volume_identity_note_import(s->all, local_volume_get(s->all, s->name));
+    volume_staging_note_new_files(s);
     return 0;
 }
 
@@ -176,12 +199,50 @@ void volume_staging_free(struct volume_staging *s)
 
     if (s == NULL)
         return;
-    if (s->dir != NULL && volume_discard(s->all, strrchr(s->dir, '/') + 1, &err) < 0)
+    if (s->dir != NULL && s->on_own_disk)
+        own_disk_remove(s->dir);
+    else if (s->dir != NULL && volume_discard(s->all, strrchr(s->dir, '/') + 1, &err) < 0)
         log_warn("staged files stay until the next start volume=%s error=\"%s\"", s->name, err.msg);
     sw_free(s->name);
     sw_free(s->dir);
     sw_free(s->data);
+    sw_free(s->kept_data);
     sw_free(s->target_dir);
     sw_free(s->target_data);
     sw_free(s);
+}
+
+/* ---- discarding the files -------------------------------------------------------------------- */
+
+int volume_check_not_discarded(const struct volumes *all, const char *name, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *marker = marker_path(all, name);
+
+    if (access(marker, F_OK) < 0)
+        return 0;
+    return sw_err_set(err, SW_E_CONFLICT,
+                      "the files of volume %.100s were discarded for a restore that has not "
+                      "finished; run \"swarm volume restore\" again, or remove the volume",
+                      name);
+}
+
+/* The marker is created first, and a journal commits the changes of one directory in their order. */
+int volume_discard_files(struct volumes *all, const char *name, char **old, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *marker = marker_path(all, name);
+    const bool was_marked = access(marker, F_OK) == 0;
+    struct volume_staging *s;
+    int r;
+
+    if (volume_staging_new(&s, all, name, true, err) < 0)
+        return err->code;
+    r = volume_write_file(marker, &(struct sw_buf)SW_BUF_INIT, err);
+    if (r == 0 && renameat2(AT_FDCWD, s->data, AT_FDCWD, s->target_data, RENAME_EXCHANGE) < 0)
+        r = sw_err_errno(err, errno, "replace '%s'", s->target_data);
+    if (r == 0)
+        *old = sw_steal(s->dir);
+    else if (!was_marked)
+        (void)unlink(marker);
+    volume_staging_free(s);
+    return r;
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  * staging.h - give a volume new files atomically, as an import does.
  *
- * The files are written to a staging directory next to the volumes. One rename then makes it a new
- * volume, or exchanges its files with those of an existing one. After a crash the staging directory
+ * The files are written to a staging directory on the volume's file system. One rename then makes it a
+ * new volume, or exchanges its files with those of an existing one. After a crash the staging directory
  * is deleted, so the volume has either all the old files or all the new ones. Loop thread only. */
 #ifndef SWARM_AGENT_VOLUME_STAGING_H
 #define SWARM_AGENT_VOLUME_STAGING_H
@@ -43,6 +43,22 @@ void volume_staging_free(struct volume_staging *s);
 /** volumes_temporary_path() - an unused path next to the volumes, which the next start of swarmd removes.
  * Return: release with sw_free(). */
 char *volumes_temporary_path(const struct volumes *all);
+/** volume_own_disk() - the directory of the local volume @name if it is on another file system than the other
+ * volumes. Return: release with sw_free(); NULL otherwise. */
+char *volume_own_disk(const struct volumes *all, const char *name);
+/** volume_temporary_path_in() - like volumes_temporary_path(), for such a directory. */
+char *volume_temporary_path_in(const char *dir);
+
+/**
+ * volume_discard_files() - make the local volume @name empty, to make room for a restore
+ * @old: returned; the directory with its former files, which the caller removes after a syncfs(2)
+ *
+ * No container may have it mounted. It cannot be used until a restore or an import has given it new files, so
+ * that no program takes it for a new volume. Return: as volume_staging_new().
+ */
+int volume_discard_files(struct volumes *all, const char *name, char **old, struct sw_err *err);
+/** volume_check_not_discarded() - Return: 0; SW_E_CONFLICT if the volume @name waits for those files. */
+int volume_check_not_discarded(const struct volumes *all, const char *name, struct sw_err *err);
 
 struct volume_restore {             /* borrowed */
     struct volume_staging *staging; /* with @replace; it can only be freed afterwards */

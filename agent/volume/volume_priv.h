@@ -122,6 +122,15 @@ int volume_check_unused(const struct volumes *all, const char *name, const char 
  * -errno. */
 int volume_discard(struct volumes *all, const char *name, struct sw_err *err);
 
+/* own_disk.c */
+/** own_disk_clean() - remove the temporary directories that an earlier swarmd has left in the volume @name. */
+void own_disk_clean(const struct volumes *all, const char *name);
+/** own_disk_find_kept() - where the files of @v are, if a restore has kept them on another volume's disk.
+ * Return: release with sw_free(); NULL otherwise. */
+char *own_disk_find_kept(const struct volumes *all, const struct local_volume *v);
+/** own_disk_remove_kept() - remove that directory in the background. */
+void own_disk_remove_kept(const char *path);
+
 /* identity.c */
 /** volume_identity_new() - an identity with a random id. Returned; release with pb_free(). */
 Swarm__V1__VolumeIdentity *volume_identity_new(void);

@@ -143,6 +143,7 @@ static int load_one(struct volumes *all, const char *name, struct sw_err *err)
     if (is_incomplete(all, name))
         return volume_discard(all, name, err);
     r = volume_load(all, name, err);
+    own_disk_clean(all, name);
     return r == -ENOTDIR ? 0 : r;
 }
 
