@@ -61,6 +61,7 @@ static const struct codec_field request_fields[] = {
     F(R, path, "Path", CODEC_STRING),
     F(R, restore, "Restore", CODEC_STRING),
     F(R, target, "Target", CODEC_STRING),
+    F(R, discard, "Discard", CODEC_BOOL),
     F_MSGS(R, volumes, "Volumes", volume_codec),
 };
 const struct codec backup_request_codec =

@@ -62,9 +62,13 @@ static void node_changed(struct dispatcher *d, uint64_t key, const Swarm__V1__No
 /* Nodes read these labels at each backup, so a change must reach the existing tasks. */
 static void push_backup_labels(struct dispatcher *d, const struct view_change *c)
 {
-    static const char *const keys[] = { SW_LABEL_BACKUP, SW_LABEL_BACKUP_BEFORE,
-                                        SW_LABEL_BACKUP_AFTER, SW_LABEL_BACKUP_TIMEOUT,
-                                        SW_LABEL_BACKUP_MAX_PAUSE };
+    static const char *const keys[] = { SW_LABEL_BACKUP,
+                                        SW_LABEL_BACKUP_BEFORE,
+                                        SW_LABEL_BACKUP_AFTER,
+                                        SW_LABEL_BACKUP_TIMEOUT,
+                                        SW_LABEL_BACKUP_MAX_PAUSE,
+                                        SW_LABEL_BACKUP_ARCHIVE,
+                                        SW_LABEL_BACKUP_ARCHIVE_DIR };
     bool changed = false;
 
     for (size_t i = 0; i < SW_ARRAY_LEN(keys); i++) {

@@ -150,6 +150,12 @@ def cli_tar() -> Seeds:
 
 
 @generator
+def tar_filter() -> Seeds:
+    yield b"\x40" + tar(tarfile.PAX_FORMAT)
+    yield b"\xff" + tar(tarfile.GNU_FORMAT)
+
+
+@generator
 def crypto_decode() -> Seeds:
     body = protobuf("CertRequestBody", f"public_key: {quoted(KEY)} static_key: {quoted(KEY)}")
     request = protobuf("CertRequest", f"body: {quoted(body)} signature: {quoted(SIGNATURE)}")

@@ -1,107 +1,144 @@
 /* SPDX-License-Identifier: Apache-2.0
- * capture.c - make a consistent local copy of a group of volumes, and serve it.
+ * capture.c - give the client a group of volumes as of one instant, in the ways that way.h chooses.
  *
- *   WAITING -> BEFORE -> COPYING -> PAUSING -> PAUSED -> FINISHING -> AFTER -> READY
- *                         ^  |                   |        ^    |
- *                         |  '---nothing changes-|--------'    |
- *                         '-------------another attempt--------'
+ * Each begins with WAITING -> BEFORE -> SCANNING. In the states with a star, the client reads the volumes, and its
+ * confirmation ends the state.
+ *
+ *   clone, copy   COPYING -> PAUSING -> PAUSED -> FINISHING -> AFTER -> READY
+ *                 Without changes there is no pause. If the disk runs out of space, it begins again.
+ *   in place      AFTER -> READING* -> COMPARING -> READY
+ *                 If a volume may have changed, it begins again with another way.
+ *   two passes    READING* -> COMPARING -> PAUSING -> MARKING -> READING_PAUSED* -> CHECKING -> MARKING_AGAIN
+ *                 -> AFTER -> READY. Without changes, AFTER follows COMPARING.
+ *
+ * A pause in which a writer has run is repeated. Live volumes and archives need no state of their own.
  *
  * capture_free() can end every state. It resumes the containers at once, and leaves the "after" commands and
- * the removal of the copy to the background. WAITING lasts until an earlier capture's commands have ended. */
+ * the removal of the copy to the background. WAITING lasts until another capture's commands have ended. */
 #include <assert.h>
 #include <errno.h>
 #include <string.h>
 
+#include "agent/api/backup/capture_priv.h"
 #include "agent/api/backup/hooks.h"
-#include "agent/api/backup/mounts.h"
-#include "agent/api/volume/archive.h"
 #include "agent/api/volume/pause.h"
-#include "agent/api/volume/users.h"
-#include "agent/volume/copy/local.h"
+#include "agent/volume/copy/in_place.h"
 #include "agent/volume/staging.h"
 #include "common/base/alloc.h"
 #include "common/base/text.h"
 #include "common/base/time.h"
-#include "common/io/timer.h"
 #include "common/io/work.h"
-#include "common/json/codec.h"
 #include "common/log/log.h"
-#include "common/rules/service/backup_mount.h"
 #include "common/rules/settings/settings.h"
 
 #define TICK_MS          1000
 #define ATTEMPTS_MAX     4
 #define STEP_DEADLINE_MS (UINT64_C(12) * 3600 * 1000)
+#define READ_BYTES_PER_S                                                                           \
+    1e9 /* more than restic achieves, so no pause is refused that could succeed */
 
-enum state { WAITING, BEFORE, COPYING, PAUSING, PAUSED, FINISHING, AFTER, READY, STATES };
+#define TOO_LONG                                                                                   \
+    "longer than " SW_LABEL_BACKUP_MAX_PAUSE " allows; raise that, or let the program write the "  \
+    "archive without a pause. For PostgreSQL, set the label " SW_LABEL_BACKUP_ARCHIVE              \
+    "='pg_basebackup -U postgres -D - -Ft -X fetch -c fast'"
+
+#define TO(state) SW_BIT(CAPTURE_##state)
 
 static const struct sw_state states[] = {
-    [WAITING] = { "waiting", SW_BIT(BEFORE) },
-    [BEFORE] = { "before", SW_BIT(COPYING) },
-    [COPYING] = { "copying", SW_BIT(PAUSING) | SW_BIT(FINISHING) },
-    [PAUSING] = { "pausing", SW_BIT(PAUSED) },
-    [PAUSED] = { "paused", SW_BIT(FINISHING) | SW_BIT(COPYING) },
-    [FINISHING] = { "finishing", SW_BIT(AFTER) | SW_BIT(COPYING) },
-    [AFTER] = { "after", SW_BIT(READY) },
-    [READY] = { "ready", 0 },
+    [CAPTURE_WAITING] = { "waiting", TO(BEFORE) },
+    [CAPTURE_BEFORE] = { "before", TO(SCANNING) },
+    [CAPTURE_SCANNING] = { "scanning", TO(COPYING) | TO(AFTER) | TO(READING) },
+    [CAPTURE_COPYING] = { "copying", TO(PAUSING) | TO(FINISHING) | TO(WAITING) },
+    [CAPTURE_PAUSING] = { "pausing", TO(PAUSED) | TO(MARKING) },
+    [CAPTURE_PAUSED] = { "paused", TO(FINISHING) | TO(COPYING) | TO(WAITING) },
+    [CAPTURE_FINISHING] = { "finishing", TO(AFTER) | TO(COPYING) | TO(WAITING) },
+    [CAPTURE_READING] = { "reading", TO(COMPARING) },
+    [CAPTURE_COMPARING] = { "comparing", TO(READY) | TO(WAITING) | TO(AFTER) | TO(PAUSING) },
+    [CAPTURE_MARKING] = { "marking", TO(READING_PAUSED) },
+    [CAPTURE_READING_PAUSED] = { "reading-paused", TO(CHECKING) },
+    [CAPTURE_CHECKING] = { "checking", TO(MARKING_AGAIN) | TO(PAUSING) },
+    [CAPTURE_MARKING_AGAIN] = { "marking-again", TO(AFTER) },
+    [CAPTURE_AFTER] = { "after", TO(READY) | TO(READING) },
+    [CAPTURE_READY] = { "ready", 0 },
 };
-static_assert(SW_ARRAY_LEN(states) == STATES, "one row per state");
+static_assert(SW_ARRAY_LEN(states) == CAPTURE_STATES, "one row per state");
 
-struct capture {
-    struct node_backup *b;
-    char id[SW_ID_CHARS + 1];
-    enum state state;
-    struct http_request *req;    /* NULL in READY */
-    struct sw_strs names;        /* in the order of @copy */
-    struct sw_strs paused_names; /* those that are not live */
-    json_t *volumes;             /* for the result */
-    struct local_copy *copy;
-    struct sw_work *step; /* or NULL */
-    unsigned attempts;
-    bool owes_after; /* node_backup.hooks belongs to this capture */
-    bool uses_disk;
-    struct volume_pause *pause; /* in PAUSING and PAUSED */
-    struct sw_timer pause_limit;
-    int64_t pause_began_ns, longest_pause_ns;
-    struct sw_timer tick;
-    unsigned idle_s;
-};
-
-/* Rules 1, 2 and 4. */
-static void assert_may_enter(const struct capture *c, enum state next)
+static bool uses(const struct capture *c, enum way way)
 {
-    assert(states[c->state].next & SW_BIT(next));
-    assert(next == PAUSED || c->pause == NULL);
-    assert(c->b->capture == c);
-    assert(c->owes_after == (next != BEFORE && next != READY));
+    return ways_include(c->sources->ways, c->sources->n, way);
 }
 
-static void go(struct capture *c, enum state next)
+/* Rules 1 and 4. */
+static void assert_may_enter(const struct capture *c, enum capture_state next)
+{
+    const unsigned in_pause = TO(PAUSED) | TO(MARKING) | TO(READING_PAUSED) | TO(CHECKING);
+    const unsigned without_commands = TO(WAITING) | TO(BEFORE) | TO(READY);
+
+    assert(states[c->state].next & SW_BIT(next));
+    assert((c->pause != NULL) == ((in_pause & SW_BIT(next)) != 0));
+    assert(next != CAPTURE_READING_PAUSED || uses(c, WAY_TWO_PASSES));
+    assert(c->owes_after ==
+           ((without_commands & SW_BIT(next)) == 0 &&
+            (next == CAPTURE_SCANNING || next == CAPTURE_AFTER || !uses(c, WAY_IN_PLACE))));
+}
+
+static void report_state(const struct capture *c)
+{
+    (void)http_stream_json(c->req, json_pack("{s:s}", "Stage", states[c->state].name));
+}
+
+static void go(struct capture *c, enum capture_state next)
 {
     assert_may_enter(c, next);
     c->state = next;
-    (void)http_stream_json(c->req, json_pack("{s:s}", "Stage", states[next].name));
+    report_state(c);
 }
 
-static void capture_free(struct capture *c)
+bool capture_is_readable(const struct capture *c)
 {
-    volume_pause_free(c->pause);
+    return (SW_BIT(c->state) & (TO(READING) | TO(READING_PAUSED) | TO(READY))) != 0;
+}
+
+static void let_client_read(struct capture *c, enum capture_state next)
+{
+    go(c, next);
+    c->idle_s = 0;
+    (void)http_stream_json(c->req, capture_json(c));
+    http_stream_end(sw_steal(c->req));
+}
+
+/* ---- the end of a capture, or of an attempt -------------------------------------------------- */
+
+static void release_sources(struct capture *c)
+{
+    archive_export_cancel(sw_steal(c->archive));
+    volume_pause_free(sw_steal(c->pause));
+    sw_timer_stop(&c->pause_limit);
     if (c->owes_after)
         hooks_run_after(c->b, NULL, NULL);
-    local_copy_cancel(c->copy);
-    sw_work_abandon(c->step);
-    local_copy_unref(c->copy);
+    c->owes_after = false;
+    if (c->copy != NULL)
+        local_copy_cancel(c->copy);
+    sw_work_abandon(sw_steal(c->step));
+    local_copy_unref(sw_steal(c->copy));
+    sources_unref(sw_steal(c->sources));
+    sw_strs_fini(&c->paused_names);
+}
+
+void capture_free(struct capture *c)
+{
+    release_sources(c);
     sw_timer_fini(&c->pause_limit);
     sw_timer_fini(&c->tick);
     sw_strs_fini(&c->names);
-    sw_strs_fini(&c->paused_names);
-    json_decref(c->volumes);
-    if (c->b->capture == c)
-        c->b->capture = NULL;
+    sw_strs_fini(&c->previous);
+    json_decref(c->warnings);
+    sw_list_del(&c->link);
+    sw_free(c->batch);
     sw_free(c);
 }
 
-static void fail(struct capture *c, const char *why)
+void capture_fail(struct capture *c, const char *why)
 {
     SW_CLEANUP(sw_free_ptr) char *text = sw_strdup(why);
 
@@ -111,89 +148,102 @@ static void fail(struct capture *c, const char *why)
         http_stream_end(c->req);
     } else {
         log_warn("capture dropped volume=%s reason=\"%s\"", c->names.v[0], text);
-        memcpy(c->b->dropped_id, c->id, sizeof(c->id));
-        (void)sw_err_set(&c->b->dropped_why, SW_E_CONFLICT, "the local copy was given up: %s",
-                         text);
+        capture_note_dropped(c, text);
     }
     capture_free(c);
 }
 
-void backup_drop_capture(struct node_backup *b, const char *why)
+static void fail_as_busy(struct capture *c)
 {
-    if (b->capture != NULL)
-        fail(b->capture, why);
+    (void)http_stream_json(
+        c->req, json_pack("{s:s,s:b}", "Error", "the other captures must end first", "Busy", true));
+    http_stream_end(c->req);
+    capture_free(c);
 }
 
-/* ---- the result ------------------------------------------------------------------------------ */
-
-/* @after_failed: NULL if the "after" commands have succeeded. The copy is good in any case. */
-static json_t *result_json(struct capture *c, const struct sw_err *after_failed)
+static bool is_alone(const struct capture *c)
 {
-    json_t *warnings = json_array();
-
-    if (after_failed != NULL) {
-        struct sw_err shown = *after_failed;
-
-        sw_text_repair(shown.msg);
-        (void)json_array_append_new(warnings, json_string(shown.msg));
-    }
-    for (size_t i = 0; i < c->names.n; i++) {
-        const struct local_copy_result *r = local_copy_result(c->copy, i);
-
-        (void)json_object_update_new(json_array_get(c->volumes, i),
-                                     json_pack("{s:b,s:s,s:I}", "Unchanged", r->path == NULL,
-                                               "Fingerprint", r->fingerprint, "Bytes",
-                                               (json_int_t)r->bytes));
-        if (r->has_mount)
-            (void)json_array_append_new(
-                warnings,
-                json_sprintf("a file system that is mounted inside volume %s was not saved; "
-                             "make it a volume of its own",
-                             c->names.v[i]));
-        if (r->changed_in_pause)
-            (void)json_array_append_new(
-                warnings,
-                json_sprintf("volume %s may be inconsistent: a process that does not mount "
-                             "it by name wrote to it during the pause",
-                             c->names.v[i]));
-    }
-    return json_pack("{s:s,s:I,s:I,s:o,s:O}", "ID", c->id, "TimeNs",
-                     (json_int_t)local_copy_instant_ns(c->copy), "PauseMs",
-                     (json_int_t)((c->longest_pause_ns + SW_NS_PER_MS - 1) / SW_NS_PER_MS),
-                     "Warnings", warnings, "Volumes", c->volumes);
+    return c->link.next == c->link.prev;
 }
 
+static void begin_again(struct capture *c)
+{
+    release_sources(c);
+    go(c, CAPTURE_WAITING);
+    sw_timer_start(&c->tick, 0);
+}
+
+/* ---- the commands ---------------------------------------------------------------------------- */
+
+static void start_step(struct capture *c, enum capture_state next);
+
+static void add_warning(struct capture *c, const struct sw_err *cause)
+{
+    struct sw_err shown = *cause;
+
+    sw_text_repair(shown.msg);
+    (void)json_array_append_new(c->warnings, json_string(shown.msg));
+}
+
+/* The volumes are good even if a command has failed. */
 static void on_after(void *arg, const struct sw_err *failed)
 {
     struct capture *c = arg;
 
     c->owes_after = false;
-    for (size_t i = 0; i < c->names.n; i++)
-        c->uses_disk |= local_copy_result(c->copy, i)->path != NULL &&
-                        sw_strs_has(&c->paused_names, c->names.v[i]);
+    if (failed != NULL)
+        add_warning(c, failed);
     if (c->longest_pause_ns > 0)
         log_info("containers were paused for a backup volume=%s pause_ms=%lld", c->names.v[0],
                  (long long)(c->longest_pause_ns / SW_NS_PER_MS));
-    go(c, READY);
-    (void)http_stream_json(c->req, result_json(c, failed));
-    http_stream_end(sw_steal(c->req));
+    let_client_read(c, uses(c, WAY_IN_PLACE) ? CAPTURE_READING : CAPTURE_READY);
 }
 
-/* ---- the steps of the copy ------------------------------------------------------------------- */
+static void run_after(struct capture *c)
+{
+    go(c, CAPTURE_AFTER);
+    hooks_run_after(c->b, on_after, c);
+}
 
-static void start_step(struct capture *c, enum state next);
+static void on_before(void *arg, const struct sw_err *failed)
+{
+    struct capture *c = arg;
+    struct sw_err err;
+
+    if (failed != NULL) {
+        capture_fail(c, failed->msg);
+        return;
+    }
+    if (hooks_check_none_skipped(c->b, &err) < 0)
+        add_warning(c, &err);
+    /* The commands may have taken minutes. */
+    if (capture_find_sources(c, &err) < 0)
+        capture_fail(c, err.msg);
+    else
+        start_step(c, CAPTURE_SCANNING);
+}
+
+static void run_before(struct capture *c)
+{
+    (void)json_array_clear(c->warnings);
+    go(c, CAPTURE_BEFORE);
+    c->owes_after = true;
+    hooks_run_before(c->b, &c->names, on_before, c);
+}
+
+/* ---- the pause ------------------------------------------------------------------------------- */
 
 static void on_paused(void *arg, const struct sw_err *failed)
 {
     if (failed != NULL)
-        fail(arg, failed->msg);
+        capture_fail(arg, failed->msg);
     else
-        start_step(arg, PAUSED);
+        start_step(arg, uses(arg, WAY_TWO_PASSES) ? CAPTURE_MARKING : CAPTURE_PAUSED);
 }
 
 static void on_pause_limit(void *arg)
 {
-    fail(arg, "the pause took longer than " SW_LABEL_BACKUP_MAX_PAUSE " allows");
+    capture_fail(arg, "the pause took " TOO_LONG);
 }
 
 static int64_t pause_limit_ns(const struct capture *c)
@@ -211,93 +261,240 @@ static int64_t pause_limit_ns(const struct capture *c)
     return limit_ns != INT64_MAX ? limit_ns : sw_setting_value(SW_LABEL_BACKUP_MAX_PAUSE, NULL);
 }
 
+static double expected_pause_s(const struct capture *c)
+{
+    uint64_t bytes = 0;
+
+    if (!uses(c, WAY_TWO_PASSES))
+        return (double)local_copy_expected_pause_ns(c->copy) / 1e9;
+    for (size_t i = 0; i < c->names.n; i++) {
+        const struct local_copy_result *r = local_copy_result(c->copy, i);
+
+        if (in_place_change(c->copy, i) != IN_PLACE_UNCHANGED)
+            bytes += c->exported || r->unreliable_ctime ? r->bytes : r->recent_bytes;
+    }
+    return (double)bytes / READ_BYTES_PER_S;
+}
+
 static void begin_pause(struct capture *c)
 {
-    const int64_t expected_ns = local_copy_expected_pause_ns(c->copy);
+    const double expected_s = expected_pause_s(c);
     const int64_t limit_ns = pause_limit_ns(c);
 
     /* Otherwise a large database would be paused in vain at every attempt. */
-    if (expected_ns > limit_ns) {
+    if (expected_s > (double)limit_ns / 1e9) {
         SW_CLEANUP(sw_free_ptr)
-        char *why = sw_asprintf(
-            "the pause would take about %.2f s, which is longer than " SW_LABEL_BACKUP_MAX_PAUSE
-            " allows",
-            (double)expected_ns / 1e9);
+        char *why = sw_asprintf("the pause would take %s %.2f s, which is " TOO_LONG,
+                                uses(c, WAY_TWO_PASSES) ? "at least" : "about", expected_s);
 
-        fail(c, why);
+        capture_fail(c, why);
         return;
     }
-    go(c, PAUSING);
+    go(c, CAPTURE_PAUSING);
     c->pause_began_ns = sw_mono_ns();
     sw_timer_start(&c->pause_limit, (uint64_t)(limit_ns / SW_NS_PER_MS));
     c->pause = volume_pause_writers(c->b->a, &c->paused_names, on_paused, c);
 }
 
-/* Return: as volume_pause_check(). */
-static int end_pause(struct capture *c, struct sw_err *err)
+static void try_again(struct capture *c, const struct sw_err *cause)
 {
-    const int r = volume_pause_check(c->pause, err);
+    if (++c->attempts == ATTEMPTS_MAX)
+        capture_fail(c, cause->msg);
+    else if (uses(c, WAY_TWO_PASSES))
+        begin_pause(c);
+    else
+        start_step(c, CAPTURE_COPYING);
+}
+
+static void end_pause(struct capture *c)
+{
+    struct sw_err err;
+    const int r = volume_pause_check(c->pause, &err);
 
     volume_pause_free(sw_steal(c->pause));
     sw_timer_stop(&c->pause_limit);
     c->longest_pause_ns = SW_MAX(c->longest_pause_ns, sw_mono_ns() - c->pause_began_ns);
-    return r;
-}
-
-static void try_again(struct capture *c, const struct sw_err *cause)
-{
-    if (++c->attempts == ATTEMPTS_MAX)
-        fail(c, cause->msg);
-    else
-        start_step(c, COPYING);
-}
-
-static void on_step(void *arg, void *data, const struct sw_err *failed)
-{
-    struct capture *c = arg;
-    struct sw_err err;
-
-    (void)data;
-    c->step = NULL;
-    if (failed != NULL && c->state == FINISHING && failed->code == -EAGAIN) {
-        try_again(c, failed);
-    } else if (failed != NULL) {
-        fail(c, failed->msg);
-    } else if (c->state == COPYING && local_copy_needs_pause(c->copy)) {
-        begin_pause(c);
-    } else if (c->state == PAUSED && end_pause(c, &err) < 0) {
+    if (r < 0)
         try_again(c, &err);
-    } else if (c->state != FINISHING) {
-        start_step(c, FINISHING);
-    } else {
-        go(c, AFTER);
-        hooks_run_after(c->b, on_after, c);
+    else
+        start_step(c, uses(c, WAY_TWO_PASSES) ? CAPTURE_MARKING_AGAIN : CAPTURE_FINISHING);
+}
+
+/* ---- what follows each step ------------------------------------------------------------------ */
+
+static void apply_ways(struct capture *c)
+{
+    for (size_t i = 0; i < c->names.n; i++) {
+        const struct way_volume *w = &c->sources->ways[i];
+        SW_CLEANUP(sw_free_ptr)
+        char *dir = w->on_own_disk ? volume_temporary_path_in(c->sources->v[i].own_disk) : NULL;
+
+        if (w->way == WAY_LIVE || w->way == WAY_ARCHIVE)
+            local_copy_skip(c->copy, i);
+        else
+            sw_strs_add(&c->paused_names, c->names.v[i]);
+        if (dir != NULL)
+            local_copy_place(c->copy, i, dir);
     }
 }
 
-struct step {
+static const char *reason_for_two_passes(const struct capture *c)
+{
+    size_t i = 0;
+
+    while (c->sources->ways[i].way != WAY_TWO_PASSES)
+        i++;
+    return c->sources->ways[i].reason;
+}
+
+static void on_scanned(struct capture *c)
+{
+    apply_ways(c);
+    if (uses(c, WAY_IN_PLACE))
+        run_after(c);
+    else if (!uses(c, WAY_TWO_PASSES))
+        start_step(c, CAPTURE_COPYING);
+    else if (!c->can_confirm)
+        capture_fail(c, reason_for_two_passes(c));
+    else if (!is_alone(c)) /* the others may have the space, and must not delay the paused pass */
+        fail_as_busy(c);
+    else
+        let_client_read(c, CAPTURE_READING);
+}
+
+static void on_copied(struct capture *c)
+{
+    if (local_copy_needs_pause(c->copy))
+        begin_pause(c);
+    else
+        start_step(c, CAPTURE_FINISHING);
+}
+
+static bool has_a_writer_run(const struct capture *c)
+{
+    SW_CLEANUP(writers_fini) struct writers all = { 0 };
+
+    writers_find(c->b->a, &all);
+    for (size_t i = 0; i < all.n; i++) {
+        if ((all.v[i].running || all.v[i].started_ns > c->began_ns) &&
+            writer_has_any(&all.v[i], &c->paused_names))
+            return true;
+    }
+    return c->sources->group.has_writer;
+}
+
+static void on_compared(struct capture *c)
+{
+    enum in_place_change worst = IN_PLACE_UNCHANGED;
+    bool consistent;
+
+    for (size_t i = 0; i < c->names.n; i++)
+        worst = SW_MAX(worst, in_place_change(c->copy, i));
+    consistent = worst == IN_PLACE_UNCHANGED || (worst == IN_PLACE_UNKNOWN && !has_a_writer_run(c));
+    if (uses(c, WAY_TWO_PASSES) && consistent) {
+        run_after(c);
+    } else if (uses(c, WAY_TWO_PASSES)) {
+        begin_pause(c);
+    } else if (consistent) {
+        let_client_read(c, CAPTURE_READY);
+    } else {
+        c->must_copy = true;
+        begin_again(c);
+    }
+}
+
+static void on_marked(struct capture *c)
+{
+    let_client_read(c, CAPTURE_READING_PAUSED);
+}
+
+static void on_step_failed(struct capture *c, const struct sw_err *failed)
+{
+    const bool copies = (SW_BIT(c->state) & (TO(COPYING) | TO(PAUSED) | TO(FINISHING))) != 0;
+
+    if (c->state == CAPTURE_FINISHING && failed->code == -EAGAIN) {
+        try_again(c, failed);
+    } else if (!copies || failed->code != -ENOSPC || !c->can_confirm || c->copy_failed) {
+        capture_fail(c, failed->msg);
+    } else if (!is_alone(c)) {
+        fail_as_busy(c);
+    } else {
+        c->copy_failed = true;
+        begin_again(c);
+    }
+}
+
+/* ---- the steps, which run on a thread -------------------------------------------------------- */
+
+static const struct step_kind {
     int (*run)(struct local_copy *copy, struct sw_err *err);
-    struct local_copy *copy; /* a reference */
+    void (*then)(struct capture *c);
+} steps[CAPTURE_STATES] = {
+    [CAPTURE_SCANNING] = { local_copy_scan, on_scanned },
+    [CAPTURE_COPYING] = { local_copy_prepare, on_copied },
+    [CAPTURE_PAUSED] = { local_copy_final_pass, end_pause },
+    [CAPTURE_FINISHING] = { local_copy_finish, run_after },
+    [CAPTURE_COMPARING] = { in_place_compare, on_compared },
+    [CAPTURE_MARKING] = { in_place_begin, on_marked },
+    [CAPTURE_CHECKING] = { in_place_end, end_pause },
+    [CAPTURE_MARKING_AGAIN] = { in_place_finish, run_after },
 };
+
+struct step {
+    enum capture_state state;
+    struct local_copy *copy; /* references */
+    struct sources *sources;
+};
+
+static void choose_ways(struct sources *s, const struct local_copy *copy)
+{
+    for (size_t i = 0; i < s->n; i++) {
+        const struct local_copy_result *r = local_copy_result(copy, i);
+
+        s->ways[i].bytes = r->path != NULL ? r->bytes : 0;
+        s->ways[i].small_bytes = r->path != NULL ? r->small_bytes : 0;
+    }
+    sources_choose(s);
+    if (ways_include(s->ways, s->n, WAY_TWO_PASSES)) {
+        local_copy_wait_for_removals(copy);
+        sources_choose(s);
+    }
+}
 
 static int step_run(void *data, struct sw_err *err)
 {
     const struct step *s = data;
 
-    return s->run(s->copy, err);
+    if (steps[s->state].run(s->copy, err) < 0)
+        return err->code;
+    if (s->state == CAPTURE_SCANNING)
+        choose_ways(s->sources, s->copy);
+    return 0;
 }
 
 static void step_free(void *data)
 {
-    local_copy_unref(((struct step *)data)->copy);
-    sw_free(data);
+    struct step *s = data;
+
+    local_copy_unref(s->copy);
+    sources_unref(s->sources);
+    sw_free(s);
 }
 
-static void start_step(struct capture *c, enum state next)
+static void on_step(void *arg, void *data, const struct sw_err *failed)
 {
-    static const struct step steps[STATES] = { [COPYING] = { .run = local_copy_prepare },
-                                               [PAUSED] = { .run = local_copy_final_pass },
-                                               [FINISHING] = { .run = local_copy_finish } };
+    struct capture *c = arg;
+
+    (void)data;
+    c->step = NULL;
+    if (failed != NULL)
+        on_step_failed(c, failed);
+    else
+        steps[c->state].then(c);
+}
+
+static void start_step(struct capture *c, enum capture_state next)
+{
     struct step *s = sw_malloc(sizeof(*s));
     const struct sw_work_ops job = { .work = step_run,
                                      .done = on_step,
@@ -305,31 +502,53 @@ static void start_step(struct capture *c, enum state next)
                                      .data = s,
                                      .arg = c,
                                      .deadline_ms = STEP_DEADLINE_MS,
-                                     .what = "copy the volumes" };
+                                     .what = "read the volumes" };
     struct sw_err err;
 
-    *s = (struct step){ steps[next].run, local_copy_ref(c->copy) };
+    *s = (struct step){ next, local_copy_ref(c->copy), sources_ref(c->sources) };
     go(c, next);
     if (sw_work_start(&c->step, c->b->a->loop, &job, &err) < 0) {
         step_free(s);
-        fail(c, err.msg);
+        capture_fail(c, err.msg);
     }
 }
 
-static void on_before(void *arg, const struct sw_err *failed)
+void capture_confirm(struct capture *c)
 {
-    if (failed != NULL)
-        fail(arg, failed->msg);
-    else
-        start_step(arg, COPYING);
+    archive_export_cancel(sw_steal(c->archive));
+    start_step(c, c->state == CAPTURE_READING ? CAPTURE_COMPARING : CAPTURE_CHECKING);
 }
+
+/* ---- the beginning --------------------------------------------------------------------------- */
 
 /* An upload can take hours, in which the containers may come to need the space of the copy. */
 static bool disk_is_running_out(const struct capture *c)
 {
-    const struct local_copy_room room = local_copy_room(c->b->volumes_dir);
+    for (size_t i = 0; i < c->names.n; i++) {
+        const struct way_volume *w = &c->sources->ways[i];
+        struct local_copy_room room;
 
-    return room.available_bytes < room.reserve_bytes / 2;
+        if ((w->way != WAY_COPY && w->way != WAY_CLONE) ||
+            local_copy_result(c->copy, i)->path == NULL)
+            continue;
+        room = local_copy_room(w->on_own_disk ? c->sources->v[i].own_disk : c->b->volumes_dir);
+        if (room.available_bytes < room.reserve_bytes / 2)
+            return true;
+    }
+    return false;
+}
+
+/* With two passes, the "after" commands wait for the client, who must not wait for this capture meanwhile. */
+static bool commands_wait_for_client(const struct node_backup *b)
+{
+    sw_list_each(l, &b->captures)
+    {
+        const struct capture *c = sw_list_entry(l, struct capture, link);
+
+        if (c->owes_after && capture_is_readable(c))
+            return true;
+    }
+    return false;
 }
 
 static void on_tick(void *arg)
@@ -337,94 +556,62 @@ static void on_tick(void *arg)
     struct capture *c = arg;
 
     sw_timer_start(&c->tick, TICK_MS);
-    if (c->state == WAITING && c->b->hooks == NULL) {
-        go(c, BEFORE);
-        c->owes_after = true;
-        hooks_run_before(c->b, &c->names, on_before, c);
-    } else if (c->state != READY) {
-        (void)http_stream_json(c->req, json_pack("{s:s}", "Stage", states[c->state].name));
-    } else if (c->uses_disk && disk_is_running_out(c)) {
-        fail(c, "the disk is almost full");
-    } else if (++c->idle_s > BACKUP_IDLE_S) {
-        fail(c, "nobody has fetched it");
-    }
+    if (c->state == CAPTURE_WAITING && c->b->hooks == NULL)
+        run_before(c);
+    else if (c->state == CAPTURE_WAITING && commands_wait_for_client(c->b))
+        fail_as_busy(c);
+    else if (!capture_is_readable(c))
+        report_state(c);
+    else if (disk_is_running_out(c))
+        capture_fail(c, "the local copy was given up: the disk is almost full");
+    else if (c->archive == NULL && ++c->idle_s > BACKUP_IDLE_S)
+        capture_fail(c, "the capture was given up: nobody has fetched it");
 }
 
-/* ---- POST /nodes/{id}/captures --------------------------------------------------------------- */
-
-static void add_source(struct capture *c, const struct writers *all,
-                       struct local_copy_source *source, const struct volume_info info)
+static struct local_copy *copy_for(const struct capture *c)
 {
-    source->may_freeze = info.may_freeze;
-    source->generation = info.mount_id;
-    source->live = writers_mode(all, source->name, info.labels, info.n_labels) == SW_BACKUP_LIVE;
-    local_copy_add(c->copy, source);
-    sw_strs_add(&c->names, source->name);
-    if (!source->live)
-        sw_strs_add(&c->paused_names, source->name);
-    (void)json_array_append_new(c->volumes,
-                                json_pack("{s:s,s:s,s:b,s:o?}", "Name", source->name, "Driver",
-                                          info.driver, "Live", source->live, "Labels",
-                                          codec_labels(info.n_labels, (void *const *)info.labels)));
+    SW_CLEANUP(sw_free_ptr) char *dir = volumes_temporary_path(c->b->a->volumes);
+    struct local_copy *copy = local_copy_new(dir, LOCAL_COPY_QUIET_S);
+    const struct sources *s = c->sources;
+
+    for (size_t i = 0; i < s->n; i++)
+        local_copy_add(copy, &(struct local_copy_source){ .name = s->v[i].name,
+                                                          .path = s->v[i].path,
+                                                          .previous = c->previous.v[i],
+                                                          .generation = s->v[i].mount_id,
+                                                          .live = s->ways[i].live,
+                                                          .may_freeze = s->ways[i].replicated });
+    return copy;
 }
 
-static int add_volume(struct capture *c, const struct writers *all, const json_t *wanted,
-                      struct sw_err *err)
+int capture_find_sources(struct capture *c, struct sw_err *err)
 {
-    const char *name = docker_json_str(wanted, "Name");
-    const char *previous = docker_json_str(wanted, "Fingerprint");
-    struct local_copy_source source = { .name = name,
-                                        .previous = previous != NULL ? previous : "" };
-    SW_CLEANUP(sw_free_ptr) char *path = NULL;
-    const struct volume *v;
+    SW_CLEANUP(writers_fini) struct writers all = { 0 };
 
-    if (name == NULL || sw_strs_has(&c->names, name))
-        return sw_err_set(err, SW_E_INVALID, "each volume needs a Name of its own");
-    v = volume_find(c->b->a->volumes, name, VOLUME_FOR_FILES);
-    if (v == NULL && sw_backup_is_mount(name)) {
-        if (backup_mount_source(c->b->a, all, name, &path, err) < 0)
+    sources_unref(c->sources);
+    local_copy_unref(sw_steal(c->copy));
+    c->sources = sources_new(c->b);
+    c->sources->group.must_copy = c->must_copy || !c->can_confirm;
+    c->sources->group.copy_failed = c->copy_failed;
+    c->began_ns = sw_now_ns();
+    c->exported = false;
+    writers_find(c->b->a, &all);
+    for (size_t i = 0; i < c->names.n; i++) {
+        if (sources_add(c->sources, c->b->a, &all, c->names.v[i], err) < 0)
             return err->code;
-        source.path = path;
-        add_source(c, all, &source, (struct volume_info){ .driver = "local" });
-        return 0;
     }
-    if (volume_find_files(c->b->a, name, &path, err) < 0)
-        return err->code;
-    source.path = path;
-    if (v == NULL)
-        return sw_err_set(err, SW_E_PRECONDITION, "volume %s is anonymous", name);
-    add_source(c, all, &source, v->driver->describe(v));
+    c->copy = copy_for(c);
     return 0;
 }
 
-static int read_request(struct capture *c, struct sw_err *err)
+struct capture *capture_new(struct node_backup *b)
 {
-    SW_CLEANUP(writers_fini) struct writers all = { 0 };
-    json_auto_t *body = NULL;
-    const json_t *wanted;
-    size_t i;
-
-    if (http_body_json(c->req, false, &body, err) < 0)
-        return err->code;
-    writers_find(c->b->a, &all);
-    json_array_foreach(docker_json_get(body, "Volumes"), i, wanted)
-    {
-        if (add_volume(c, &all, wanted, err) < 0)
-            return err->code;
-    }
-    return c->names.n == 0 ? sw_err_set(err, SW_E_INVALID, "Volumes must not be empty") : 0;
-}
-
-static struct capture *capture_new(struct node_backup *b, struct http_request *req)
-{
-    SW_CLEANUP(sw_free_ptr) char *dir = volumes_temporary_path(b->a->volumes);
     struct capture *c = sw_calloc(1, sizeof(*c));
     struct sw_id id;
 
     c->b = b;
-    c->req = req;
-    c->volumes = json_array();
-    c->copy = local_copy_new(dir, LOCAL_COPY_QUIET_S);
+    c->warnings = json_array();
+    sw_list_init(&c->link);
     sw_id_random(&id);
     sw_id_format(&id, c->id);
     sw_timer_init(&c->tick, b->a->loop, on_tick, c);
@@ -432,79 +619,8 @@ static struct capture *capture_new(struct node_backup *b, struct http_request *r
     return c;
 }
 
-static void on_client_gone(struct http_request *req, void *arg)
+void capture_start(struct capture *c)
 {
-    capture_free(arg);
-    http_abort(req);
-}
-
-void backup_on_capture(struct http_request *req, void *arg)
-{
-    struct node_backup *b = arg;
-    struct capture *c;
-    struct sw_err err;
-
-    if (!backup_check_policy(b, req))
-        return;
-    c = capture_new(b, req);
-    if (read_request(c, &err) < 0) {
-        http_reply_err(req, &err);
-        capture_free(c);
-        return;
-    }
-    backup_drop_capture(b, "another backup has begun on the node");
-    b->capture = c;
-    http_on_close(req, on_client_gone, c);
-    http_stream_start(req, 200, "application/json");
+    sw_list_push_back(&c->b->captures, &c->link);
     sw_timer_start(&c->tick, 0);
-}
-
-/* ---- requests for a capture that is ready ---------------------------------------------------- */
-
-static int check_exists(const struct http_request *req, void *arg, struct sw_err *err)
-{
-    const struct node_backup *b = arg;
-    struct capture *c = b->capture;
-
-    if (c == NULL || c->state != READY || strcmp(c->id, http_arg(req, "capture")) != 0)
-        return sw_err_set(err, SW_E_NOT_FOUND, "node %s no longer has the local copy",
-                          b->a->hostname);
-    c->idle_s = 0;
-    return 0;
-}
-
-void backup_on_capture_export(struct http_request *req, void *arg)
-{
-    struct node_backup *b = arg;
-    struct volume_export_source source = { .check = check_exists, .arg = b };
-    struct sw_err err;
-    size_t i;
-
-    if (!backup_check_policy(b, req))
-        return;
-    if (check_exists(req, b, &err) < 0) {
-        http_reply_err(req, &err);
-        return;
-    }
-    i = sw_strs_index(&b->capture->names, http_arg(req, "name"));
-    if (i < b->capture->names.n)
-        source.path = local_copy_result(b->capture->copy, i)->path;
-    if (source.path == NULL)
-        http_reply_error(req, 404, "the capture has no copy of volume %s", http_arg(req, "name"));
-    else
-        volume_export_from(req, b->a, &source);
-}
-
-void backup_on_capture_delete(struct http_request *req, void *arg)
-{
-    struct node_backup *b = arg;
-    struct sw_err ignored;
-
-    if (check_exists(req, b, &ignored) == 0)
-        capture_free(b->capture);
-    /* An export that was cut off could not give the reason. */
-    if (strcmp(b->dropped_id, http_arg(req, "capture")) == 0)
-        http_reply_err(req, &b->dropped_why);
-    else
-        http_reply_empty(req, 204);
 }

@@ -32,6 +32,7 @@ struct hook {
     char *note;           /* the path of NOTE_FILE */
     int64_t timeout_ns;
     bool of_task;
+    bool skipped; /* the container was not running when it was the turn of @before */
 };
 
 struct hooks {
@@ -72,10 +73,9 @@ static void hooks_free(struct hooks *h)
     sw_free(h);
 }
 
-/* Return: NULL unless the container is running. */
-static struct container *sandbox_of(const struct hooks *h, const struct hook *hook)
+struct container *hooks_find_sandbox(const struct agent_api *a, const char *id)
 {
-    const struct ctr *ctr = ctr_table_find(h->b->a->ctr_table, hook->id);
+    const struct ctr *ctr = ctr_table_find(a->ctr_table, id);
     struct ctr_info info = { 0 };
 
     if (ctr != NULL)
@@ -108,6 +108,14 @@ static void end_command(struct hooks *h, const char *cause)
     sw_timer_start(&h->next, 0);
 }
 
+void hooks_keep_output(struct sw_buf *tail, const uint8_t *p, size_t len)
+{
+    for (size_t i = len - SW_MIN(len, (size_t)OUTPUT_BYTES); i < len; i++)
+        sw_buf_putc(tail, (char)SW_MAX(p[i], (uint8_t)' '));
+    if (tail->len > OUTPUT_BYTES)
+        sw_buf_consume(tail, tail->len - OUTPUT_BYTES);
+}
+
 static void on_output(struct container_exec *x, enum container_stdio which, const uint8_t *p,
                       size_t len, void *data)
 {
@@ -115,10 +123,7 @@ static void on_output(struct container_exec *x, enum container_stdio which, cons
 
     (void)x;
     (void)which;
-    for (size_t i = len - SW_MIN(len, (size_t)OUTPUT_BYTES); i < len; i++)
-        sw_buf_putc(&h->output, (char)SW_MAX(p[i], (uint8_t)' '));
-    if (h->output.len > OUTPUT_BYTES)
-        sw_buf_consume(&h->output, h->output.len - OUTPUT_BYTES);
+    hooks_keep_output(&h->output, p, len);
 }
 
 static void on_started(struct container_exec *x, pid_t pid, void *data)
@@ -164,8 +169,7 @@ static void kill_command(void *arg)
     sw_timer_start(&h->timeout, KILL_WAIT_MS);
 }
 
-/* As in a Dockerfile, a JSON array of strings runs without a shell. */
-static void parse_command(const char *command, struct sw_strs *argv)
+void hooks_parse_command(const char *command, struct sw_strs *argv)
 {
     json_auto_t *array = json_loads(command, 0, NULL);
 
@@ -199,10 +203,10 @@ static int start_command(struct hooks *h, const struct hook *hook, struct sw_err
                                                   .data = h };
     SW_CLEANUP(sw_strs_fini) struct sw_strs argv = { 0 };
     const char *command = h->is_after ? hook->after : hook->before;
-    struct container *sandbox = sandbox_of(h, hook);
+    struct container *sandbox = hooks_find_sandbox(h->b->a, hook->id);
     struct container_exec_options options = { 0 };
 
-    if (sandbox == NULL)
+    if (sandbox == NULL || (h->is_after && hook->skipped))
         return 0;
     if ((hook->of_task && policy_check_exec(h->b->a->policy, false, err) < 0) ||
         (!h->is_after && hook->after[0] != '\0' && write_note(hook, err) < 0))
@@ -211,7 +215,7 @@ static int start_command(struct hooks *h, const struct hook *hook, struct sw_err
         return 0;
     if (container_is_paused(sandbox))
         return sw_err_set(err, SW_E_CONFLICT, "the container is paused");
-    parse_command(command, &argv);
+    hooks_parse_command(command, &argv);
     options.argv = (const char *const *)argv.v;
     sw_timer_start(&h->timeout, (uint64_t)(hook->timeout_ns / SW_NS_PER_MS));
     return container_exec(&h->exec, sandbox, &options, &events, err);
@@ -237,7 +241,7 @@ static void on_next(void *arg)
 {
     struct hooks *h = arg;
     const struct container *sandbox;
-    const struct hook *hook;
+    struct hook *hook;
     struct sw_err err;
 
     if (h->undoing ? h->n_begun == 0 : h->n_begun == h->n || h->failure.code != 0) {
@@ -245,7 +249,7 @@ static void on_next(void *arg)
         return;
     }
     hook = &h->v[h->undoing ? h->n_begun - 1 : h->n_begun];
-    sandbox = sandbox_of(h, hook);
+    sandbox = hooks_find_sandbox(h->b->a, hook->id);
     if (sandbox != NULL && container_is_paused(sandbox) && h->waited_ms < UNPAUSE_WAIT_MS) {
         h->waited_ms += UNPAUSE_POLL_MS;
         sw_timer_start(&h->next, UNPAUSE_POLL_MS);
@@ -253,6 +257,7 @@ static void on_next(void *arg)
     }
     h->is_after = h->undoing;
     h->n_begun += !h->undoing;
+    hook->skipped |= !h->undoing && sandbox == NULL;
     if (start_command(h, hook, &err) < 0)
         end_command(h, err.msg);
     else if (h->exec == NULL)
@@ -281,7 +286,7 @@ static char *note_path(const struct node_backup *b, const struct writer *w)
 
 static void add_hook(struct hooks *h, const struct writer *w, const char *before, const char *after)
 {
-    if (!w->running || (before == NULL && after == NULL))
+    if ((!w->running && !w->should_run) || w->id[0] == '\0' || (before == NULL && after == NULL))
         return;
     h->v = sw_realloc(h->v, (h->n + 1) * sizeof(*h->v));
     h->v[h->n++] = (struct hook){
@@ -312,6 +317,29 @@ void hooks_run_before(struct node_backup *b, const struct sw_strs *names, hooks_
             add_hook(h, w, writer_label(w, SW_LABEL_BACKUP_BEFORE),
                      writer_label(w, SW_LABEL_BACKUP_AFTER));
     }
+}
+
+static bool has_run_elsewhere(const struct hooks *h, const struct hook *hook)
+{
+    for (size_t i = 0; i < h->n; i++) {
+        if (!h->v[i].skipped && strcmp(h->v[i].before, hook->before) == 0)
+            return true;
+    }
+    return false;
+}
+
+int hooks_check_none_skipped(const struct node_backup *b, struct sw_err *err)
+{
+    const struct hooks *h = b->hooks;
+
+    for (size_t i = 0; i < h->n; i++) {
+        if (h->v[i].before[0] != '\0' && !has_run_elsewhere(h, &h->v[i]))
+            return sw_err_set(err, SW_E_PRECONDITION,
+                              "the command of " SW_LABEL_BACKUP_BEFORE " did not run, because "
+                              "%.100s is not running; what it writes may be old in this backup",
+                              h->v[i].name);
+    }
+    return 0;
 }
 
 void hooks_run_after(struct node_backup *b, hooks_done *done, void *arg)

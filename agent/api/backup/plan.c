@@ -3,6 +3,7 @@
  *
  * Two volumes are in one group if a container writes to both. Read-only mounts do not count, or a volume
  * with certificates would make all its users pause together. */
+#include "agent/api/backup/forecast.h"
 #include "agent/api/backup/mounts.h"
 #include "agent/api/backup/priv.h"
 #include "agent/api/volume/users.h"
@@ -125,10 +126,10 @@ static json_t *take_group(struct plan *p)
     return names;
 }
 
-static void reply_plan(struct http_request *req, const struct node_backup *b)
+static void reply_plan(struct http_request *req, struct node_backup *b)
 {
     struct plan p = { .a = b->a };
-    json_t *groups;
+    json_t *groups, *reply;
 
     /* A typing error in the policy is not a decision to do without backups. */
     if (policy_check(p.a->policy, NULL, &p.policy) < 0) {
@@ -146,9 +147,11 @@ static void reply_plan(struct http_request *req, const struct node_backup *b)
     add_mounts(&p);
     while (json_object_size(p.included) > 0)
         (void)json_array_append_new(groups, take_group(&p));
-    http_reply_json(
-        req, 200,
-        json_pack("{s:o,s:o,s:o*}", "Groups", groups, "Excluded", p.excluded, "Paths", p.paths));
+    reply = json_pack("{s:o,s:o,s:o*}", "Groups", groups, "Excluded", p.excluded, "Paths", p.paths);
+    if (http_query_bool(req, "ways", false))
+        forecast_reply(b, req, reply);
+    else
+        http_reply_json(req, 200, reply);
     json_decref(p.included);
     writers_fini(&p.writers);
 }
@@ -157,7 +160,7 @@ static void reply_plan(struct http_request *req, const struct node_backup *b)
 
 struct pending_plan {
     struct sw_list link; /* node_backup.plans */
-    const struct node_backup *b;
+    struct node_backup *b;
     struct http_request *req;
     struct sw_timer poll;
     unsigned polls;

@@ -12,10 +12,11 @@
 struct node_backup {
     const struct agent_api *a;
     char *volumes_dir;
-    struct capture *capture;          /* or NULL */
-    struct hooks *hooks;              /* NULL unless commands are running or due */
-    char dropped_id[SW_ID_CHARS + 1]; /* of the last capture that was dropped when it was ready */
-    struct sw_err dropped_why;
+    struct sw_list captures;
+    json_t *
+        dropped; /* the reasons, by ID, for captures that were dropped while the client was reading */
+    struct hooks *hooks; /* NULL unless commands are running or due */
+    struct sw_list forecasts;
     struct sw_list restores;
     struct install *install; /* or NULL */
     struct sw_list plans;    /* requests that wait until the mounts are examined */
@@ -35,14 +36,19 @@ void backup_drop_install(struct node_backup *b);
 http_handler backup_on_plan;
 void backup_drop_plans(struct node_backup *b);
 
-/* capture.c */
-http_handler backup_on_capture, backup_on_capture_export, backup_on_capture_delete;
-/** backup_drop_capture() - end the capture, if there is one, for the reason @why. */
-void backup_drop_capture(struct node_backup *b, const char *why);
+/* capture_routes.c */
+http_handler backup_on_capture, backup_on_capture_export, backup_on_capture_confirm,
+    backup_on_capture_delete;
+/** backup_drop_captures() - end the captures for the reason @why, but not those of @except_batch, which may be NULL. */
+void backup_drop_captures(struct node_backup *b, const char *except_batch, const char *why);
+/** backup_capture_directory() - where to read the volume @name. The call counts as a use of the capture.
+ * @path: borrowed until the next iteration of the loop. Return: 0; SW_E_NOT_FOUND, with the reason. */
+int backup_capture_directory(struct node_backup *b, const char *capture_id, const char *name,
+                             const char **path, struct sw_err *err);
 
 /* restore.c */
-http_handler backup_on_stage, backup_on_restore_inspect, backup_on_restore_commit,
-    backup_on_restore_delete;
+http_handler backup_on_restore_room, backup_on_stage, backup_on_restore_inspect,
+    backup_on_restore_commit, backup_on_restore_delete;
 void backup_drop_restores(struct node_backup *b);
 
 #endif

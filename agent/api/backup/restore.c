@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  * restore.c - replace the files of several volumes with those of a backup.
  *
- *   stage each volume, while its users run -> commit: stop the users, exchange all directories, start the users
+ *   check the room (room.h) -> stage each volume, while its users run
+ *   -> commit: stop the users, exchange all directories, start the users
  *
  * The caller chooses the ID of a restore. Each volume notes the ID of its last restore, so a commit that is
  * repeated after a lost reply does not undo what has been written since.
@@ -12,9 +13,9 @@
 #include <string.h>
 
 #include "agent/api/backup/priv.h"
+#include "agent/api/backup/room.h"
 #include "agent/api/backup/stop_users.h"
 #include "agent/api/volume/archive.h"
-#include "agent/volume/copy/local.h"
 #include "agent/volume/local.h"
 #include "agent/volume/staging.h"
 #include "common/base/alloc.h"
@@ -48,6 +49,7 @@ struct restore {
     struct node_backup *b;
     char *id;
     struct sw_list staged;
+    struct room *room; /* or NULL */
     struct sw_timer idle;
 
     /* The commit in progress. */
@@ -103,6 +105,7 @@ static void end_commit(struct restore *r)
         http_reply_error(sw_steal(r->req), 503, "the restore was interrupted on node %s",
                          r->b->a->hostname);
     stop_users_free(sw_steal(r->users));
+    room_free(sw_steal(r->room));
     sw_strs_fini(&r->names);
     sw_timer_start(&r->idle, sw_list_empty(&r->staged) ? 0 : BACKUP_IDLE_S * UINT64_C(1000));
 }
@@ -119,6 +122,16 @@ static void restore_free(void *arg)
     sw_list_del(&r->link);
     sw_free(r->id);
     sw_free(r);
+}
+
+static void on_idle(void *arg)
+{
+    struct restore *r = arg;
+
+    if (room_is_busy(r->room))
+        sw_timer_start(&r->idle, BACKUP_IDLE_S * UINT64_C(1000));
+    else
+        restore_free(r);
 }
 
 /* A new leader finds the commit of the former one in progress, and gets its reply.
@@ -141,7 +154,7 @@ static struct restore *open_restore(struct node_backup *b, const char *id)
         r->b = b;
         r->id = sw_strdup(id);
         sw_list_init(&r->staged);
-        sw_timer_init(&r->idle, b->a->loop, restore_free, r);
+        sw_timer_init(&r->idle, b->a->loop, on_idle, r);
         sw_timer_init(&r->rollback_wait, b->a->loop, continue_rollback, r);
         sw_list_push_back(&b->restores, &r->link);
     }
@@ -164,21 +177,42 @@ void backup_on_restore_delete(struct http_request *req, void *arg)
     http_reply_empty(req, 204);
 }
 
+/* Restores run one after the other, so the others were given up, and their space and their users are released. */
+void backup_on_restore_room(struct http_request *req, void *arg)
+{
+    struct node_backup *b = arg;
+    struct restore *r;
+
+    if (!backup_check_policy(b, req))
+        return;
+    r = open_restore(b, http_arg(req, "restore"));
+    if (r->req != NULL) {
+        http_reply_error(req, 503, "the restore is being committed");
+        return;
+    }
+    sw_list_each_safe(l, &b->restores)
+    {
+        struct restore *other = sw_list_entry(l, struct restore, link);
+
+        if (other != r && other->req == NULL && other->room != NULL)
+            restore_free(other);
+    }
+    sw_list_each_safe(l, &r->staged) staged_free(sw_list_entry(l, struct staged, link));
+    if (r->room == NULL)
+        r->room = room_new(b);
+    room_answer(r->room, req);
+}
+
 /* ---- staging --------------------------------------------------------------------------------- */
 
 static int on_stage_progress(const struct http_request *req, void *arg, struct sw_err *err)
 {
     const struct node_backup *b = arg;
-    const struct local_copy_room room = local_copy_room(b->volumes_dir);
     struct restore *r = find_restore(b, http_query(req, "restore"));
 
     if (r != NULL && r->req == NULL)
         sw_timer_start(&r->idle, BACKUP_IDLE_S * UINT64_C(1000));
-    if (room.available_bytes < room.reserve_bytes / 2)
-        return sw_err_set(err, SW_E_CONFLICT,
-                          "node %s has no room for volume %s: its disk is almost full",
-                          b->a->hostname, http_arg(req, "name"));
-    return 0;
+    return room_check_transfer(b, http_arg(req, "name"), err);
 }
 
 static void on_staged(const struct http_request *req, void *arg, struct volume_staging *staging)

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/api/backup/forecast.h"
 #include "agent/api/backup/hooks.h"
 #include "agent/api/backup/priv.h"
 #include "agent/container/policy.h"
@@ -12,7 +13,10 @@ static const struct http_route routes[] = {
     { "POST", "/nodes/{id}/captures", backup_on_capture, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/captures/{capture}/volumes/{name}/export", backup_on_capture_export,
       HTTP_BODY_WHOLE, 0 },
+    { "POST", "/nodes/{id}/captures/{capture}/confirm", backup_on_capture_confirm, HTTP_BODY_WHOLE,
+      0 },
     { "DELETE", "/nodes/{id}/captures/{capture}", backup_on_capture_delete, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/nodes/{id}/restores/{restore}/room", backup_on_restore_room, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/volumes/{name}/stage", backup_on_stage, HTTP_BODY_STREAM, 0 },
     { "GET", "/nodes/{id}/restores/{restore}", backup_on_restore_inspect, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/restores/{restore}/commit", backup_on_restore_commit, HTTP_BODY_WHOLE,
@@ -38,6 +42,9 @@ int node_backup_new(struct node_backup **out, const struct agent_api *a, struct 
         return err->code;
     b->a = a;
     b->volumes_dir = sw_asprintf("%s/volumes", a->state_dir);
+    b->dropped = json_object();
+    sw_list_init(&b->captures);
+    sw_list_init(&b->forecasts);
     sw_list_init(&b->restores);
     sw_list_init(&b->plans);
     *out = sw_steal(b);
@@ -51,7 +58,8 @@ void node_backup_start(struct node_backup *b)
 
 void node_backup_stop(struct node_backup *b)
 {
-    backup_drop_capture(b, "swarmd is stopping");
+    forecasts_stop(b);
+    backup_drop_captures(b, NULL, "swarmd is stopping");
     hooks_stop(b);
     backup_drop_restores(b);
     backup_drop_plans(b);
@@ -60,7 +68,9 @@ void node_backup_stop(struct node_backup *b)
 
 void node_backup_free(struct node_backup *b)
 {
-    if (b != NULL)
-        sw_free(b->volumes_dir);
+    if (b == NULL)
+        return;
+    json_decref(b->dropped);
+    sw_free(b->volumes_dir);
     sw_free(b);
 }

@@ -49,8 +49,20 @@ static bool is_replaced_by(const struct writer *w, const struct writer *other)
            w->task->key < other->task->key;
 }
 
-static void add(const struct search *s, const struct ctr *ctr, const Swarm__V1__AssignedTask *task)
+static bool task_should_run(const struct worker_task *t)
 {
+    const Swarm__V1__TaskState state = t->status->state;
+
+    if (state >= SWARM__V1__TASK_STATE__TASK_FAILED)
+        return state <= SWARM__V1__TASK_STATE__TASK_REJECTED;
+    return state <= SWARM__V1__TASK_STATE__TASK_RUNNING &&
+           t->assigned->desired <= SWARM__V1__TASK_STATE__TASK_RUNNING;
+}
+
+/* @t: NULL for a standalone container. */
+static void add(const struct search *s, const struct ctr *ctr, const struct worker_task *t)
+{
+    const Swarm__V1__AssignedTask *task = t != NULL ? t->assigned : NULL;
     SW_CLEANUP(backup_mounts_fini) struct backup_mounts mounts = { 0 };
     struct writers *all = s->all;
     struct ctr_info info;
@@ -58,8 +70,14 @@ static void add(const struct search *s, const struct ctr *ctr, const Swarm__V1__
 
     ctr_get_info(ctr, &info);
     backup_mounts_of(s->a, &info, &mounts);
-    w = (struct writer){ info.id, info.spec->name,           info.spec->container,
-                         task,    info.stage == CTR_RUNNING, mounts };
+    w = (struct writer){ .id = info.id,
+                         .name = info.spec->name,
+                         .spec = info.spec->container,
+                         .task = task,
+                         .running = info.stage == CTR_RUNNING,
+                         .mounts = mounts,
+                         .should_run = t != NULL ? task_should_run(t) : info.restarting,
+                         .started_ns = info.started_ns };
     if (find_mount(&w, NULL) == NULL && mounts.n == 0)
         return;
     for (size_t i = all->n; i-- > 0;) {
@@ -81,7 +99,7 @@ static void add_task(void *arg, const struct worker_task *t)
     const struct ctr *ctr = ctr_table_find(s->a->ctr_table, t->container_id);
 
     if (ctr != NULL)
-        add(s, ctr, t->assigned);
+        add(s, ctr, t);
 }
 
 static void add_standalone(void *arg, struct ctr *ctr)

@@ -15,6 +15,8 @@ struct writer {
     const Swarm__V1__AssignedTask *task; /* NULL for a standalone container */
     bool running;
     struct backup_mounts mounts;
+    bool should_run; /* it is about to start, or has failed */
+    int64_t started_ns;
 };
 
 struct writers {

@@ -2,7 +2,6 @@
  * local.c - the steps of a local copy, and its use of disk space. */
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <linux/fs.h>
 #include <poll.h>
 #include <string.h>
@@ -24,10 +23,31 @@
 #define PASSES_MAX        5
 #define SHORT_PASS_NS     (100 * SW_NS_PER_MS)
 
-/* The copies of this process that have a directory, including those that are being removed. */
-static atomic_uint n_directories;
+/* The copies of this process that were canceled, and whose directories may still exist. */
+static atomic_uint n_obsolete;
 
 /* ---- lifetime -------------------------------------------------------------------------------- */
+
+static size_t add_place(struct local_copy *c, const char *dir)
+{
+    c->places = sw_realloc(c->places, (c->n_places + 1) * sizeof(*c->places));
+    c->places[c->n_places] = (struct local_place){ sw_strdup(dir), -1 };
+    return c->n_places++;
+}
+
+static void set_place(struct local_copy *c, size_t i, size_t place)
+{
+    struct local_volume *v = &c->volumes[i];
+    const char *dir = c->places[place].dir;
+
+    sw_free(v->inodes);
+    sw_free(v->listing);
+    sw_free(v->tree);
+    v->place = place;
+    v->inodes = sw_asprintf("%s/%zu.inodes", dir, i);
+    v->listing = sw_asprintf("%s/%zu.listing", dir, i);
+    v->tree = sw_asprintf("%s/%zu", dir, i);
+}
 
 struct local_copy *local_copy_new(const char *dir, unsigned quiet_s)
 {
@@ -35,8 +55,7 @@ struct local_copy *local_copy_new(const char *dir, unsigned quiet_s)
     uint8_t key[SW_KEYED_HASH_KEY_BYTES];
 
     c->refs = 1;
-    c->dir = sw_strdup(dir);
-    c->dir_fd = -1;
+    (void)add_place(c, dir);
     c->quiet_s = quiet_s;
     sw_random(key, sizeof(key));
     sw_keyed_hash_init(&c->hash, key);
@@ -53,10 +72,18 @@ void local_copy_add(struct local_copy *c, const struct local_copy_source *source
                                            .previous = sw_strdup(source->previous),
                                            .generation = source->generation,
                                            .live = source->live,
-                                           .may_freeze = source->may_freeze,
-                                           .inodes = sw_asprintf("%s/%zu.inodes", c->dir, i),
-                                           .listing = sw_asprintf("%s/%zu.listing", c->dir, i),
-                                           .tree = sw_asprintf("%s/%zu", c->dir, i) };
+                                           .may_freeze = source->may_freeze };
+    set_place(c, i, 0);
+}
+
+void local_copy_skip(struct local_copy *c, size_t i)
+{
+    c->volumes[i].live = true;
+}
+
+void local_copy_place(struct local_copy *c, size_t i, const char *dir)
+{
+    set_place(c, i, add_place(c, dir));
 }
 
 struct local_copy *local_copy_ref(struct local_copy *c)
@@ -65,19 +92,27 @@ struct local_copy *local_copy_ref(struct local_copy *c)
     return c;
 }
 
-static void remove_directory(void *arg)
+static void destroy(void *arg)
 {
+    struct local_copy *c = arg;
     struct sw_err ignored; /* the next start of swarmd tries again */
 
-    (void)sw_remove_tree(arg, &ignored);
-    sw_free(arg);
-    n_directories--;
+    for (size_t i = 0; i < c->n_places; i++) {
+        if (c->places[i].fd >= 0)
+            (void)sw_remove_tree(c->places[i].dir, &ignored);
+        sw_close_ptr(&c->places[i].fd);
+        sw_free(c->places[i].dir);
+    }
+    sw_free(c->places);
+    sw_free(c);
+    n_obsolete--;
 }
 
 void local_copy_unref(struct local_copy *c)
 {
     if (c == NULL || --c->refs > 0)
         return;
+    local_copy_cancel(c);
     for (size_t i = 0; i < c->n_volumes; i++) {
         struct local_volume *v = &c->volumes[i];
 
@@ -88,18 +123,15 @@ void local_copy_unref(struct local_copy *c)
         sw_free(v->listing);
         sw_free(v->tree);
     }
-    if (c->dir_fd < 0)
-        sw_free(c->dir);
-    else if (sw_work_detach(remove_directory, c->dir) < 0)
-        remove_directory(c->dir);
-    sw_close_ptr(&c->dir_fd);
     sw_free(c->volumes);
-    sw_free(c);
+    if (!c->has_copies || sw_work_detach(destroy, c) < 0)
+        destroy(c);
 }
 
 void local_copy_cancel(struct local_copy *c)
 {
-    c->canceled = true;
+    if (!atomic_exchange(&c->canceled, true))
+        n_obsolete++;
 }
 
 int local_check_cancel(const struct local_copy *c, struct sw_err *err)
@@ -121,11 +153,11 @@ struct local_copy_room local_copy_room(const char *path)
     };
 }
 
-static uint64_t usable_bytes(const struct local_copy *c)
+uint64_t local_copy_usable_bytes(const char *path)
 {
-    const struct local_copy_room room = local_copy_room(c->dir);
+    const struct local_copy_room room = local_copy_room(path);
 
-    return room.available_bytes - SW_MIN(room.available_bytes, room.reserve_bytes);
+    return room.available_bytes - SW_MIN(room.available_bytes, room.reserve_bytes + CHECK_BYTES);
 }
 
 int local_reserve(struct local_copy *c, uint64_t bytes, struct sw_err *err)
@@ -133,66 +165,44 @@ int local_reserve(struct local_copy *c, uint64_t bytes, struct sw_err *err)
     if (atomic_fetch_add(&c->unchecked_bytes, bytes) + bytes < CHECK_BYTES)
         return 0;
     c->unchecked_bytes = 0;
-    if (usable_bytes(c) < bytes + CHECK_BYTES)
+    if (local_copy_usable_bytes(c->writing_to) < bytes)
         return sw_err_set(err, -ENOSPC, "no room for the local copy: the disk is almost full");
     return 0;
 }
 
-static bool is_copied(const struct local_volume *v)
+bool local_copy_can_clone(const char *source, const char *dir)
 {
-    return v->changed && !v->live;
+    SW_CLEANUP(sw_close_ptr) int from = open(dir, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+    SW_CLEANUP(sw_close_ptr) int to = open(dir, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+    struct stat of_source, of_copy;
+
+    return from >= 0 && to >= 0 && stat(source, &of_source) == 0 && fstat(to, &of_copy) == 0 &&
+           of_source.st_dev == of_copy.st_dev && ioctl(to, FICLONE, from) == 0;
 }
 
-/* Whether files of @v can be cloned, which takes no space at first (ioctl_ficlone(2)). */
-static bool can_clone(const struct local_copy *c, const struct local_volume *v)
+void local_copy_wait_for_removals(const struct local_copy *c)
 {
-    SW_CLEANUP(sw_close_ptr) int from = open(c->dir, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
-    SW_CLEANUP(sw_close_ptr) int to = open(c->dir, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
-    struct stat source, target;
-
-    return !v->may_freeze && from >= 0 && to >= 0 && stat(v->source, &source) == 0 &&
-           fstat(to, &target) == 0 && source.st_dev == target.st_dev &&
-           ioctl(to, FICLONE, from) == 0;
-}
-
-static int check_room(const struct local_copy *c, struct sw_err *err)
-{
-    uint64_t needed = CHECK_BYTES;
-    uint64_t usable;
-
-    for (size_t i = 0; i < c->n_volumes; i++) {
-        if (is_copied(&c->volumes[i]) && !can_clone(c, &c->volumes[i]))
-            needed += c->volumes[i].result.bytes;
-    }
-    for (int ms = 0;
-         ms < REMOVAL_WAIT_MS && n_directories > 1 && !c->canceled && usable_bytes(c) < needed;
-         ms += REMOVAL_POLL_MS)
+    for (int ms = 0; ms < REMOVAL_WAIT_MS && n_obsolete > 0 && !c->canceled; ms += REMOVAL_POLL_MS)
         (void)poll(NULL, 0, REMOVAL_POLL_MS);
-    usable = usable_bytes(c);
-    if (usable < needed)
-        return sw_err_set(err, -ENOSPC,
-                          "no room for the local copy: it needs %" PRIu64 " MiB, and %" PRIu64
-                          " MiB can be used",
-                          needed >> 20, usable >> 20);
-    return 0;
 }
 
-static int make_directory(struct local_copy *c, struct sw_err *err)
+/* Call it before the copy of @v is written. */
+static int open_place(struct local_copy *c, const struct local_volume *v, struct sw_err *err)
 {
-    if (mkdir(c->dir, 0700) == 0)
-        c->dir_fd = open(c->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (c->dir_fd < 0)
-        return sw_err_errno(err, errno, "create '%s'", c->dir);
-    n_directories++;
-    return check_room(c, err);
+    struct local_place *place = &c->places[v->place];
+
+    c->has_copies = true;
+    c->writing_to = place->dir;
+    if (place->fd < 0 && mkdir(place->dir, 0700) == 0)
+        place->fd = open(place->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return place->fd < 0 ? sw_err_errno(err, errno, "create '%s'", place->dir) : 0;
 }
 
 /* ---- the steps ------------------------------------------------------------------------------- */
 
-static int run_pass(struct local_copy *c, struct local_volume *v, enum local_pass kind,
-                    struct sw_err *err)
+static bool is_copied(const struct local_volume *v)
 {
-    return v->may_freeze ? local_pass_in_child(c, v, kind, err) : local_pass(c, v, kind, err);
+    return v->changed && !v->live;
 }
 
 static bool has_fingerprint(const struct local_volume *v, const char *fingerprint)
@@ -209,10 +219,25 @@ static int scan_unchanged(struct local_copy *c, struct sw_err *err)
 
         if (v->changed)
             continue;
-        if (run_pass(c, v, LOCAL_SCAN, err) < 0)
+        if (local_run_pass(c, v, LOCAL_SCAN, err) < 0)
             return err->code;
         v->changed = !has_fingerprint(v, v->previous);
         c->needs_pause |= is_copied(v);
+    }
+    return 0;
+}
+
+int local_copy_scan(struct local_copy *c, struct sw_err *err)
+{
+    c->scanned_ns = c->instant_ns = sw_now_ns();
+    if (scan_unchanged(c, err) < 0)
+        return err->code;
+    for (size_t i = 0; i < c->n_volumes; i++) {
+        struct local_volume *v = &c->volumes[i];
+
+        v->result.path = v->changed ? v->source : NULL;
+        v->scanned_stable = v->result.fingerprint[0] != '\0';
+        memcpy(v->scanned_digest, v->digest, sizeof(v->digest));
     }
     c->scanned = true;
     return 0;
@@ -230,7 +255,7 @@ static int copy_changed(struct local_copy *c, enum local_pass kind, struct sw_er
 
         if (!is_copied(v))
             continue;
-        if (run_pass(c, v, kind, err) < 0)
+        if (open_place(c, v, err) < 0 || local_run_pass(c, v, kind, err) < 0)
             return err->code;
         c->needs_pause |= !has_fingerprint(v, before.fingerprint);
     }
@@ -241,13 +266,8 @@ int local_copy_prepare(struct local_copy *c, struct sw_err *err)
 {
     int64_t previous_ns = 0;
 
-    if (!c->scanned) {
-        c->instant_ns = sw_now_ns();
-        if (scan_unchanged(c, err) < 0 || (c->needs_pause && make_directory(c, err) < 0))
-            return err->code;
-        if (!c->needs_pause)
-            return 0;
-    }
+    if (!c->scanned && local_copy_scan(c, err) < 0)
+        return err->code;
     /* The first pass is never the last: a file may change between its stat(2) and its last read. */
     for (unsigned pass = 0; pass < PASSES_MAX; pass++) {
         const int64_t began_ns = sw_mono_ns();
@@ -281,21 +301,23 @@ int local_copy_final_pass(struct local_copy *c, struct sw_err *err)
 int local_copy_finish(struct local_copy *c, struct sw_err *err)
 {
     /* A volume that is still unchanged was also unchanged during the pause. */
-    if (c->dir_fd >= 0 && scan_unchanged(c, err) < 0)
+    if (c->has_copies && scan_unchanged(c, err) < 0)
         return err->code;
     if (c->needs_pause)
         return sw_err_set(err, -EAGAIN, "a volume changed while the others were copied");
     for (size_t i = 0; i < c->n_volumes; i++) {
         struct local_volume *v = &c->volumes[i];
 
-        if (is_copied(v) && local_listing_build(c, v, err) < 0)
+        if (is_copied(v) && (open_place(c, v, err) < 0 || local_listing_build(c, v, err) < 0))
             return sw_err_wrap(err, "volume %s", v->name);
         if (v->changed)
             v->result.path = v->live ? v->source : v->tree;
     }
     /* The copy need not be durable, but after a failed writeback it would be read with wrong contents. */
-    if (c->dir_fd >= 0 && syncfs(c->dir_fd) < 0)
-        return sw_err_errno(err, errno, "write the local copy");
+    for (size_t i = 0; i < c->n_places; i++) {
+        if (c->places[i].fd >= 0 && syncfs(c->places[i].fd) < 0)
+            return sw_err_errno(err, errno, "write the local copy");
+    }
     return 0;
 }
 

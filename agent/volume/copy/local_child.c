@@ -9,6 +9,7 @@
 #include <limits.h>
 #include <poll.h>
 #include <signal.h>
+#include <string.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -20,6 +21,7 @@
 
 struct outcome {
     struct local_copy_result result;
+    uint8_t digest[SW_SHA256_BYTES];
     struct sw_err err; /* its code is 0 on success */
 };
 static_assert(sizeof(struct outcome) <= PIPE_BUF, "one read(2) gets all of it");
@@ -35,6 +37,7 @@ static _Noreturn void run_child(struct local_copy *c, struct local_volume *v, en
     closefrom(STDERR_FILENO + 1); /* above all, the lock of the state directory */
     outcome.err.code = local_pass(c, v, kind, &outcome.err);
     outcome.result = v->result;
+    memcpy(outcome.digest, v->digest, sizeof(v->digest));
     _exit(sw_write_all(STDOUT_FILENO, &outcome, sizeof(outcome)) < 0);
 }
 
@@ -75,5 +78,6 @@ int local_pass_in_child(struct local_copy *c, struct local_volume *v, enum local
     }
     (void)close(ends[0]);
     v->result = outcome.result;
+    memcpy(v->digest, outcome.digest, sizeof(v->digest));
     return r;
 }

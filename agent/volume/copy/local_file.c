@@ -14,7 +14,6 @@
 #include "agent/volume/copy/local_priv.h"
 #include "common/base/macro.h"
 
-#define SMALL_BYTES    COPY_CHUNK
 #define BLOCK_BYTES    ((size_t)64 << 10)
 #define SEGMENT_BLOCKS 256 /* one thread reads these in a row, so that readahead works */
 #define SEGMENT_BYTES  (SEGMENT_BLOCKS * BLOCK_BYTES)
@@ -142,7 +141,7 @@ static int update_large(struct local_copy *c, const struct local_file *f, struct
     SW_CLEANUP(sw_close_ptr) int digests = -1;
 
     /* If the copy is new or small, any digests are those of a former file with this inode number. */
-    if (f->old_size <= SMALL_BYTES && unlinkat(f->inodes, name, 0) < 0 && errno != ENOENT)
+    if (f->old_size <= LOCAL_SMALL_BYTES && unlinkat(f->inodes, name, 0) < 0 && errno != ENOENT)
         return sw_err_errno(err, errno, "remove the digests of the local copy");
     digests = openat(f->inodes, name, O_RDWR | O_CLOEXEC);
     if (digests < 0 && errno == ENOENT) {
@@ -165,7 +164,7 @@ int local_file_update(struct local_copy *c, const struct local_file *f, struct s
     const uint64_t size = (uint64_t)f->source->st.st_size;
     SW_CLEANUP(sw_free_ptr) uint8_t *buffer = NULL;
 
-    if (size > SMALL_BYTES)
+    if (size > LOCAL_SMALL_BYTES)
         return update_large(c, f, err);
     buffer = sw_malloc((size_t)size + 1);
     if ((f->old_size > size && resize(f->fd, size, err) < 0) ||

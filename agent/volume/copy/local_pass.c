@@ -20,7 +20,6 @@
 
 #define KEY_BYTES   40
 #define INODE_BYTES 4096 /* of disk space for an inode and its last block, roughly */
-#define BOOT_ID     "/proc/sys/kernel/random/boot_id"
 
 struct pass {
     struct local_copy *c;
@@ -79,6 +78,13 @@ static bool has_changed_since(const struct stat *st, int64_t since_ns)
     return ctime_ns > since_ns && ctime_ns <= sw_now_ns();
 }
 
+/* Whether a write to the file may have been in progress at the first scan or since. */
+static bool is_recent(const struct pass *p, const struct stat *st)
+{
+    return S_ISREG(st->st_mode) &&
+           st->st_ctim.tv_sec >= p->c->scanned_ns / SW_NS_PER_S - p->c->quiet_s - 1;
+}
+
 static void add_to_result(struct pass *p, const char *name, const struct stat *st)
 {
     const uint64_t fields[] = { p->depth,
@@ -89,12 +95,37 @@ static void add_to_result(struct pass *p, const char *name, const struct stat *s
                                 (uint64_t)st->st_ctim.tv_sec,
                                 (uint64_t)st->st_ctim.tv_nsec };
     const uint64_t n_names = S_ISDIR(st->st_mode) ? 1 : SW_MAX(st->st_nlink, 1u);
+    const uint64_t bytes = (uint64_t)st->st_blocks * 512 / n_names;
 
     sw_sha256_add(&p->fingerprint, name, strlen(name) + 1);
     sw_sha256_add(&p->fingerprint, fields, sizeof(fields));
-    p->result->bytes += (uint64_t)st->st_blocks * 512 / n_names;
-    p->result->changed_in_pause |=
-        p->kind == LOCAL_FINAL && has_changed_since(st, p->c->instant_ns);
+    p->result->bytes += bytes;
+    p->result->small_bytes += st->st_size <= (off_t)LOCAL_SMALL_BYTES ? bytes : 0;
+    p->result->recent_bytes += is_recent(p, st) ? bytes : 0;
+    p->result->changed_in_pause |= (p->kind == LOCAL_FINAL || p->kind == LOCAL_COMPARE) &&
+                                   has_changed_since(st, p->c->instant_ns);
+}
+
+static bool copies(const struct pass *p)
+{
+    return p->kind == LOCAL_COPY || p->kind == LOCAL_FINAL;
+}
+
+/* Return: true if the entry is a regular file that this kind of pass need not open, and has been dealt with. */
+static bool visit_by_name(struct pass *p, int dir, const char *name)
+{
+    struct stat st;
+
+    if ((p->kind != LOCAL_COMPARE && p->kind != LOCAL_MARK) ||
+        fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISREG(st.st_mode))
+        return false;
+    add_to_result(p, name, &st);
+    /* Setting the atime to its present value changes only the ctime. */
+    if (p->kind == LOCAL_MARK && p->reliable_ctime && is_recent(p, &st) &&
+        utimensat(dir, name, (struct timespec[]){ st.st_atim, { .tv_nsec = UTIME_OMIT } },
+                  AT_SYMLINK_NOFOLLOW) < 0)
+        p->result->unreliable_ctime |= errno != ENOENT;
+    return true;
 }
 
 /* ---- the copy of an inode -------------------------------------------------------------------- */
@@ -111,7 +142,7 @@ static bool keep_if_unchanged(struct pass *p, int dir, const char *name)
     struct stat st, copy;
     char key[KEY_BYTES];
 
-    if (p->kind == LOCAL_SCAN || fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
+    if (!copies(p) || fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
         return false;
     make_key(&st, key);
     if (fstatat(p->inodes, key, &copy, AT_SYMLINK_NOFOLLOW) < 0 || copy.st_atim.tv_sec == 0 ||
@@ -191,7 +222,8 @@ static int visit_entries(struct pass *p, DIR *d, struct sw_err *err)
         if (e == NULL)
             return errno != 0 ? sw_err_errno(err, errno, "read the directory") : 0;
         if (strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0 &&
-            !keep_if_unchanged(p, dirfd(d), e->d_name) && visit(p, dirfd(d), e->d_name, err) < 0)
+            !visit_by_name(p, dirfd(d), e->d_name) && !keep_if_unchanged(p, dirfd(d), e->d_name) &&
+            visit(p, dirfd(d), e->d_name, err) < 0)
             return fail_at(p, e->d_name, err);
     }
     return err->code;
@@ -247,7 +279,7 @@ static int visit(struct pass *p, int dir, const char *name, struct sw_err *err)
     add_to_result(p, name, &i.st);
     if (S_ISDIR(i.st.st_mode))
         return visit_dir(p, name, &i, err);
-    return p->kind == LOCAL_SCAN ? 0 : copy_file(p, name, &i, stable, err);
+    return copies(p) ? copy_file(p, name, &i, stable, err) : 0;
 }
 
 /* ---- a pass ---------------------------------------------------------------------------------- */
@@ -259,7 +291,8 @@ static void begin_fingerprint(struct pass *p, const struct local_volume *v)
     SW_CLEANUP(sw_buf_fini) struct sw_buf boot_id = SW_BUF_INIT;
     struct sw_err ignored;
 
-    p->all_stable = sw_file_read(BOOT_ID, 64, &boot_id, &ignored) == 0 && boot_id.len > 0;
+    p->all_stable =
+        sw_file_read(LOCAL_COPY_BOOT_ID, 64, &boot_id, &ignored) == 0 && boot_id.len > 0;
     sw_sha256_init(&p->fingerprint);
     sw_sha256_add(&p->fingerprint, sw_buf_str(&boot_id), boot_id.len);
     sw_sha256_add(&p->fingerprint, &v->generation, sizeof(v->generation));
@@ -282,7 +315,8 @@ static int walk(struct pass *p, const struct local_volume *v, struct sw_err *err
     if (root < 0 || fstat(root, &opened) < 0)
         return sw_err_errno(err, errno, "open");
     p->reliable_ctime = copy_fs_has_reliable_ctime(root);
-    if ((p->kind != LOCAL_SCAN && open_output(p, v, err) < 0) || visit(p, root, ".", err) < 0)
+    p->result->unreliable_ctime = !p->reliable_ctime;
+    if ((copies(p) && open_output(p, v, err) < 0) || visit(p, root, ".", err) < 0)
         return err->code;
     if (p->listing != NULL && (fflush(p->listing) != 0 || ferror(p->listing)))
         return sw_err_set(err, -EIO, "cannot write the listing of the local copy");
@@ -297,15 +331,20 @@ int local_pass(struct local_copy *c, struct local_volume *v, enum local_pass kin
 {
     SW_CLEANUP(pass_fini)
     struct pass p = { .c = c, .result = &v->result, .kind = kind, .inodes = -1 };
-    uint8_t digest[SW_SHA256_BYTES];
 
     v->result = (struct local_copy_result){ 0 };
     begin_fingerprint(&p, v);
     if (walk(&p, v, err) < 0)
         return sw_err_wrap(err, "volume %s%.200s", v->name,
                            p.failed_path != NULL ? p.failed_path : "");
-    sw_sha256_final(&p.fingerprint, digest);
-    if (p.all_stable)
-        sw_hex(digest, sizeof(digest), v->result.fingerprint);
+    sw_sha256_final(&p.fingerprint, v->digest);
+    if (p.all_stable && kind != LOCAL_COMPARE && kind != LOCAL_MARK)
+        sw_hex(v->digest, sizeof(v->digest), v->result.fingerprint);
     return 0;
+}
+
+int local_run_pass(struct local_copy *c, struct local_volume *v, enum local_pass kind,
+                   struct sw_err *err)
+{
+    return v->may_freeze ? local_pass_in_child(c, v, kind, err) : local_pass(c, v, kind, err);
 }

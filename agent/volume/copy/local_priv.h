@@ -8,25 +8,43 @@
 #include "agent/volume/copy/changes.h"
 #include "agent/volume/copy/local.h"
 
+#define LOCAL_SMALL_BYTES COPY_CHUNK /* a file up to this size is rewritten, not cloned */
+
+/* A directory for copies. */
+struct local_place {
+    char *dir;
+    int fd; /* opened before the first write, so that syncfs(2) reports all errors; or -1 */
+};
+
 struct local_volume {
     char *name, *source, *previous;
     uint64_t generation;
     bool live, may_freeze;
     bool changed;  /* it differs, or may differ, from the earlier copy */
+    size_t place;  /* index into local_copy.places */
     char *inodes;  /* a directory with a copy of each inode that is not a directory */
     char *listing; /* a file with the tree as the last pass has seen it; see local_listing.c */
     char *tree;    /* is built from those two */
     struct local_copy_result result;
+    uint8_t digest
+        [SW_SHA256_BYTES]; /* what the last pass's fingerprint would be if all entries were stable */
+
+    /* in_place.c: what the scan has found */
+    uint8_t scanned_digest[SW_SHA256_BYTES];
+    bool scanned_stable;
+    bool modified; /* since the scan */
 };
 
 struct local_copy {
     atomic_uint refs;
     atomic_bool canceled;
     _Atomic uint64_t unchecked_bytes; /* written since the free space was last checked */
-    char *dir;
-    int dir_fd; /* opened before the first write, so that syncfs(2) reports all errors; or -1 */
+    struct local_place *places;       /* the first is the default */
+    size_t n_places;
+    const char *writing_to; /* the directory of the volume that is being copied */
     unsigned quiet_s;
-    bool scanned, needs_pause;
+    bool scanned, has_copies, needs_pause;
+    int64_t scanned_ns; /* when the first scan began */
     int64_t instant_ns;
     int64_t pass_ns; /* the duration of the last pass before a pause */
     struct sw_keyed_hash hash;
@@ -44,11 +62,17 @@ int local_reserve(struct local_copy *c, uint64_t bytes, struct sw_err *err);
 enum local_pass {
     LOCAL_SCAN, /* copies nothing */
     LOCAL_COPY,
-    LOCAL_FINAL, /* the writers are paused, so it does not wait for writeback */
+    LOCAL_FINAL,   /* the writers are paused, so it does not wait for writeback */
+    LOCAL_COMPARE, /* a scan that opens no regular file, and yields only the digest */
+    LOCAL_MARK, /* the same, but it sets the ctime of each file that was recent at the first scan */
 };
 /** local_pass() - walk @v, and set all of @v->result but the path. Return: as local_copy_prepare(). */
 int local_pass(struct local_copy *c, struct local_volume *v, enum local_pass kind,
                struct sw_err *err);
+
+/** local_run_pass() - local_pass() or local_pass_in_child(), as @v needs. */
+int local_run_pass(struct local_copy *c, struct local_volume *v, enum local_pass kind,
+                   struct sw_err *err);
 
 /* local_child.c */
 /** local_pass_in_child() - local_pass() in a child process. syscalls: clone, kill, wait4 */

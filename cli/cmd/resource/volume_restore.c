@@ -159,7 +159,7 @@ static int cancel(struct cli *cli, const char *what, struct sw_err *err)
 static int check_options(const struct args *args, struct sw_err *err)
 {
     static const char *const with_value[] = { "at", "name", "node", "path" };
-    bool any = args->pos.n > 1 || args_bool(args, "only");
+    bool any = args->pos.n > 1 || args_bool(args, "only") || args_bool(args, "discard");
 
     for (size_t i = 0; i < SW_ARRAY_LEN(with_value); i++) {
         any |= args_set(args, with_value[i]);
@@ -198,6 +198,8 @@ int volume_restore_run(struct cli *cli, const struct args *args, struct sw_err *
     if (args_set(args, "path") &&
         json_object_set_new(body, "Path", json_string(args_str(args, "path"))) < 0)
         return sw_err_set(err, SW_E_INVALID, "--path is not valid UTF-8: restore its directory");
+    if (args_bool(args, "discard")) /* earlier managers refuse the member */
+        js_set_bool(body, "Discard", true);
     if (!args_set(args, "name"))
         volume_tasks_record(&tasks, cli, args, args->pos.n);
     if (cli_client(cli, &c, err) < 0 ||
@@ -277,6 +279,8 @@ const struct option volume_restore_options[] = {
       NULL, false },
     { "detach", 'd', OPT_BOOL, NULL, "Print the ID of the restore instead of waiting for it", NULL,
       NULL, false },
+    { "discard", 0, OPT_BOOL, NULL, "Delete the present files first if there is no room for both",
+      NULL, NULL, false },
     { "name", 0, OPT_STRING, NULL, "Create a volume with this name, and leave the original alone",
       NULL, NULL, false },
     { "node", 0, OPT_STRING, NULL, "Node to restore to (default the one with the current copy)",

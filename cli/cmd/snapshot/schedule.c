@@ -9,6 +9,7 @@
 #include "cli/cmd/key_file.h"
 #include "cli/cmd/snapshot/call.h"
 #include "cli/cmd/snapshot/unsaved.h"
+#include "cli/cmd/snapshot/ways.h"
 #include "common/backup/advice.h"
 #include "common/backup/key.h"
 #include "common/base/base64.h"
@@ -177,6 +178,7 @@ int snapshot_run_status(struct cli *cli, const struct args *args, struct sw_err 
     if (cli_get(cli, "/snapshots/schedule", &status, err) < 0)
         return err->code;
     print_status(stdout, status);
+    snapshot_print_ways(cli, stdout);
     return 0;
 }
 
@@ -316,6 +318,7 @@ static int update(struct cli *cli, struct client *c, const struct args *args, js
     if (snapshot_call(c, "schedule", body, NULL, &status, err) < 0)
         return err->code;
     print_status(stderr, status);
+    snapshot_print_ways(cli, stderr);
     json_array_foreach(js_get(status, "Warnings"), i, warning)
     {
         print_field(stderr, "Warning:", js_text(warning));

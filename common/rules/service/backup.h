@@ -5,11 +5,13 @@
 
 #include <stdbool.h>
 
-#define SW_LABEL_BACKUP           "swarm.backup"
-#define SW_LABEL_BACKUP_BEFORE    "swarm.backup.before"
-#define SW_LABEL_BACKUP_AFTER     "swarm.backup.after"
-#define SW_LABEL_BACKUP_TIMEOUT   "swarm.backup.timeout"
-#define SW_LABEL_BACKUP_MAX_PAUSE "swarm.backup.max-pause"
+#define SW_LABEL_BACKUP             "swarm.backup"
+#define SW_LABEL_BACKUP_BEFORE      "swarm.backup.before"
+#define SW_LABEL_BACKUP_AFTER       "swarm.backup.after"
+#define SW_LABEL_BACKUP_ARCHIVE     "swarm.backup.archive"
+#define SW_LABEL_BACKUP_ARCHIVE_DIR "swarm.backup.archive-dir"
+#define SW_LABEL_BACKUP_TIMEOUT     "swarm.backup.timeout"
+#define SW_LABEL_BACKUP_MAX_PAUSE   "swarm.backup.max-pause"
 
 /* "volume restore" keeps the former files as NAME.replaced-DATE-TIME, with SW_LABEL_BACKUP "off". */
 #define SW_BACKUP_REPLACED_REASON "it holds the files that \"swarm volume restore\" replaced"

@@ -130,7 +130,14 @@
           .places = SW_ON_SERVICE | SW_ON_CONTAINER)                                               \
     LABEL("swarm.backup.after", TEXT, NULL, "Command to run after that copy, also if it failed",   \
           .places = SW_ON_SERVICE | SW_ON_CONTAINER)                                               \
-    LABEL("swarm.backup.timeout", DURATION, "10m", "Time limit for each of these two commands",    \
+    LABEL("swarm.backup.archive", TEXT, NULL,                                                      \
+          "Command whose output, a tar archive, is saved in place of a volume's files",            \
+          .places = SW_ON_SERVICE | SW_ON_CONTAINER)                                               \
+    LABEL("swarm.backup.archive-dir", TEXT, NULL,                                                  \
+          "Directory in the container that this archive contains; by default its only volume",     \
+          .places = SW_ON_SERVICE | SW_ON_CONTAINER)                                               \
+    LABEL("swarm.backup.timeout", DURATION, "10m",                                                 \
+          "Time limit for \"before\" and \"after\", and for a stall of the archive",               \
           .places = SW_ON_SERVICE | SW_ON_CONTAINER, SECONDS(1, DAY))                              \
     LABEL("swarm.backup.max-pause", DURATION, "1m",                                                \
           "Resume the container and fail the backup after a pause of this length",                 \

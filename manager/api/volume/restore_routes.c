@@ -114,13 +114,14 @@ static int read_request(const struct view *v, json_t *body, Swarm__V1__VolumeRes
     struct view_object *target = NULL;
     json_t *volumes, *volume;
     json_error_t why;
-    int only = 0;
+    int only = 0, discard = 0;
     size_t i;
 
     if (read_path(body, out, err) < 0)
         return err->code;
-    if (json_unpack_ex(body, &why, JSON_STRICT, "{s:o,s?s,s?s,s?s,s?b}", "Volumes", &volumes,
-                       "Backup", &backup, "Node", &node, "Name", &name, "Only", &only) < 0)
+    if (json_unpack_ex(body, &why, JSON_STRICT, "{s:o,s?s,s?s,s?s,s?b,s?b}", "Volumes", &volumes,
+                       "Backup", &backup, "Node", &node, "Name", &name, "Only", &only, "Discard",
+                       &discard) < 0)
         return sw_err_set(err, SW_E_INVALID, "invalid request: %s", why.text);
     if (node[0] != '\0' && api_find_node(v, node, false, &target, err) < 0)
         return err->code;
@@ -135,6 +136,7 @@ static int read_request(const struct view *v, json_t *body, Swarm__V1__VolumeRes
     pb_set_string(&out->new_name, name);
     out->node = target != NULL ? target->key : 0;
     out->only = only;
+    out->discard = discard;
     return 0;
 }
 

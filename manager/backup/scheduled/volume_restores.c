@@ -184,6 +184,7 @@ static int start_job(struct volume_restores *all, const Swarm__V1__Resource *sto
         pb_set_string(&request->restore, stored->name);
         pb_set_string(&request->target, node->o->id);
         pb_set_string(&request->file, r->path);
+        request->discard = r->discard;
         if (add_volumes(request, r, err) < 0)
             return err->code;
     } else {

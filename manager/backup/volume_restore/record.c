@@ -76,6 +76,8 @@ static int check_request(const Swarm__V1__VolumeRestore *r, struct sw_err *err)
     if (r->path[0] != '\0' && r->n_references > 1)
         return sw_err_set(err, SW_E_INVALID,
                           "a path can be restored for only one volume at a time");
+    if (r->path[0] != '\0' && r->discard)
+        return sw_err_set(err, SW_E_INVALID, "--discard cannot be combined with --path");
     if (strlen(r->backup_id) > TEXT_MAX_CHARS)
         return sw_err_set(err, SW_E_INVALID, "invalid backup ID");
     return 0;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/storage/backup/helper/item.h"
+#include "agent/storage/backup/helper/restore_room.h"
 #include "common/json/member.h"
 
 #define COMMIT_S 3900 /* longer than a node waits for its containers to stop */
@@ -19,6 +20,25 @@ static bool is_committed(const json_t *state, const char *name)
             return true;
     }
     return false;
+}
+
+/* Return: as restore_room_prepare(). */
+static int prepare_room(struct operation *op, const char *path, const json_t *state,
+                        struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr)
+    Swarm__V1__BackupRequestVolume **due = sw_calloc(op->request->n_volumes + 1, sizeof(void *));
+    size_t n = 0;
+
+    if (op->request->file[0] != '\0') /* the size of one path is unknown */
+        return 0;
+    for (size_t i = 0; i < op->request->n_volumes; i++) {
+        Swarm__V1__BackupRequestVolume *v = op->request->volumes[i];
+
+        if (!v->empty && v->item != NULL && !is_committed(state, v->name))
+            due[n++] = v;
+    }
+    return restore_room_prepare(op, path, due, n, err);
 }
 
 static int stage_all(struct operation *op, const char *node, const char *id, const json_t *state,
@@ -61,10 +81,14 @@ int restore_volumes(struct operation *op, json_t **result, struct sw_err *err)
     const struct engine_request inspect = { .method = "GET", .path = path, .idle_s = COMMIT_S };
     json_auto_t *state = NULL;
     struct sw_err ignored; /* the node also removes staged files after a timeout */
+    int room;
 
     if (engine_send(op, &inspect, &state, err) < 0)
         return err->code;
-    if (stage_all(op, node, id, state, json_object_get(body, "Volumes"), err) < 0) {
+    room = prepare_room(op, path, state, err);
+    if (room < 0 || stage_all(op, node, id, state, json_object_get(body, "Volumes"), err) < 0) {
+        if (room == RESTORE_ROOM_DISCARDED)
+            (void)sw_err_wrap(err, "the former files are discarded, so repeat the restore");
         if (err->code != SW_E_CANCELED) /* the next leader may be at work already */
             (void)engine_call(op, "DELETE", path, NULL, NULL, &ignored);
         return err->code;

@@ -15,7 +15,7 @@
 #include <cmocka.h>
 
 #include "agent/volume/copy/changes.h"
-#include "agent/volume/copy/local.h"
+#include "agent/volume/copy/in_place.h"
 #include "common/io/file.h"
 #include "common/io/remove.h"
 
@@ -92,7 +92,7 @@ static void wait_for_tick(void)
     usleep(2 * COPY_TICK_MS * 1000);
 }
 
-static void begin(struct fixture *f)
+static void scan(struct fixture *f)
 {
     drop(f);
     wait_for_tick();
@@ -101,6 +101,12 @@ static void begin(struct fixture *f)
                                                       false, f->a_may_freeze });
     local_copy_add(f->c,
                    &(struct local_copy_source){ "b", "b", f->previous[1], 0, f->b_is_live, false });
+    assert_int_equal(local_copy_scan(f->c, &f->err), 0);
+}
+
+static void begin(struct fixture *f)
+{
+    scan(f);
     assert_int_equal(local_copy_prepare(f->c, &f->err), 0);
 }
 
@@ -272,6 +278,92 @@ static void child_process_reports_results_and_errors(void **state)
     assert_int_equal(local_copy_final_pass(f->c, &f->err), -ENOENT);
 }
 
+static void each_volume_can_be_copied_to_its_own_place(void **state)
+{
+    struct fixture *f = *state;
+
+    put("a/file", 0, 10, 'x');
+    scan(f);
+    local_copy_place(f->c, 0, "elsewhere");
+    assert_int_equal(local_copy_prepare(f->c, &f->err), 0);
+    assert_string_equal(pause_and_finish(f), "ab");
+    assert_int_equal(access("elsewhere/0/file", F_OK), 0);
+    drop(f);
+    local_copy_wait_for_removals(f->c = local_copy_new(f->dir, 0));
+    assert_int_equal(access("elsewhere", F_OK), -1);
+}
+
+static int64_t ctime_ns(const char *path)
+{
+    struct stat st = { 0 };
+
+    assert_int_equal(stat(path, &st), 0);
+    return st.st_ctim.tv_sec * INT64_C(1000000000) + st.st_ctim.tv_nsec;
+}
+
+static void volume_that_is_read_in_place_keeps_its_fingerprint_unless_it_changes(void **state)
+{
+    struct fixture *f = with_ctimes(state);
+
+    put("a/file", 0, 10, 'x');
+    put("b/file", 0, 10, 'x');
+    assert_true(link("a/file", "a/link") == 0 && symlink("file", "a/symlink") == 0);
+    f->a_may_freeze = true;
+    scan(f);
+    put("b/file", 0, 10, 'y');
+    assert_int_equal(in_place_compare(f->c, &f->err), 0);
+    assert_int_equal(in_place_change(f->c, 0), IN_PLACE_UNCHANGED);
+    assert_int_equal(strlen(local_copy_result(f->c, 0)->fingerprint), LOCAL_COPY_FINGERPRINT_CHARS);
+    assert_int_equal(in_place_change(f->c, 1), IN_PLACE_CHANGED);
+    assert_string_equal(local_copy_result(f->c, 1)->fingerprint, "");
+    assert_int_equal(access(f->dir, F_OK), -1);
+
+    put("a/file", 0, 10, 'z'); /* just before the pause */
+    assert_int_equal(in_place_begin(f->c, &f->err), 0);
+    assert_int_equal(in_place_change(f->c, 0), IN_PLACE_CHANGED);
+    wait_for_tick();
+    put("b/file", 0, 10, 'w');
+    assert_int_equal(in_place_end(f->c, &f->err), 0);
+    assert_int_equal(in_place_finish(f->c, &f->err), 0);
+    assert_false(local_copy_result(f->c, 0)->changed_in_pause);
+    assert_true(local_copy_result(f->c, 1)->changed_in_pause);
+}
+
+static void mapped_file_gets_a_new_ctime_before_and_after_the_paused_pass(void **state)
+{
+    struct fixture *f = with_ctimes(state);
+    SW_CLEANUP(sw_close_ptr) int fd = -1;
+    struct stat before = { 0 }, after = { 0 };
+    int64_t seen_ns, idle_ns;
+    char *map;
+
+    put("a/db", 0, MIB, 'x');
+    put("b/idle", 0, 10, 'x');
+    fd = open("a/db", O_RDWR);
+    map = mmap(NULL, MIB, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    map[0] = '1';
+    f->quiet_s = 3600;
+    scan(f);
+    assert_int_equal(stat("a/db", &before), 0);
+    idle_ns = ctime_ns("b/idle");
+    assert_int_equal(in_place_compare(f->c, &f->err), 0);
+    assert_int_equal(in_place_change(f->c, 0), IN_PLACE_UNKNOWN);
+    assert_true(local_copy_result(f->c, 0)->recent_bytes >= MIB);
+
+    seen_ns = ctime_ns("a/db");
+    assert_int_equal(in_place_begin(f->c, &f->err), 0);
+    assert_true(ctime_ns("a/db") > seen_ns);
+    seen_ns = ctime_ns("a/db");
+    assert_int_equal(in_place_end(f->c, &f->err), 0);
+    assert_int_equal(in_place_finish(f->c, &f->err), 0);
+    assert_true(ctime_ns("a/db") > seen_ns && ctime_ns("b/idle") == idle_ns);
+    assert_int_equal(stat("a/db", &after), 0);
+    assert_memory_equal(&before.st_mtim, &after.st_mtim, sizeof(after.st_mtim));
+    assert_false(local_copy_result(f->c, 0)->changed_in_pause);
+    assert_int_equal(in_place_change(f->c, 1), IN_PLACE_UNCHANGED);
+    munmap(map, MIB);
+}
+
 static void canceled_copy_fails(void **state)
 {
     struct fixture *f = *state;
@@ -340,6 +432,9 @@ int main(void)
         T(volume_that_changes_after_its_scan_is_copied_too),
         T(live_volume_is_not_copied),
         T(child_process_reports_results_and_errors),
+        T(each_volume_can_be_copied_to_its_own_place),
+        T(volume_that_is_read_in_place_keeps_its_fingerprint_unless_it_changes),
+        T(mapped_file_gets_a_new_ctime_before_and_after_the_paused_pass),
         T(canceled_copy_fails),
         T(copy_equals_the_source_after_random_changes_between_passes),
     };

@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/api/backup/sources.h"
+
+#include "agent/api/backup/mounts.h"
+#include "agent/api/volume/users.h"
+#include "agent/volume/copy/local.h"
+#include "agent/volume/staging.h"
+#include "common/base/alloc.h"
+#include "common/json/codec.h"
+#include "common/rules/service/backup_mount.h"
+
+struct sources *sources_new(const struct node_backup *b)
+{
+    struct sources *s = sw_calloc(1, sizeof(*s));
+
+    s->refs = 1;
+    s->volumes_dir = sw_strdup(b->volumes_dir);
+    return s;
+}
+
+struct sources *sources_ref(struct sources *s)
+{
+    s->refs++;
+    return s;
+}
+
+void sources_unref(struct sources *s)
+{
+    if (s == NULL || --s->refs > 0)
+        return;
+    for (size_t i = 0; i < s->n; i++) {
+        sw_free(s->v[i].name);
+        sw_free(s->v[i].path);
+        sw_free(s->v[i].own_disk);
+        sw_free(s->v[i].driver);
+        json_decref(s->v[i].labels);
+        archive_command_free(s->v[i].archive);
+        sw_free(s->v[i].archive_problem);
+    }
+    sw_free(s->v);
+    sw_free(s->ways);
+    sw_free(s->volumes_dir);
+    sw_free(s);
+}
+
+/* @path: returned. */
+static int find(const struct agent_api *a, const struct writers *all, const char *name, char **path,
+                struct volume_info *info, struct sw_err *err)
+{
+    const struct volume *v = volume_find(a->volumes, name, VOLUME_FOR_FILES);
+
+    if (v == NULL && sw_backup_is_mount(name)) {
+        *info = (struct volume_info){ .driver = "local" };
+        return backup_mount_source(a, all, name, path, err);
+    }
+    if (volume_find_files(a, name, path, err) < 0)
+        return err->code;
+    if (v == NULL)
+        return sw_err_set(err, SW_E_PRECONDITION, "volume %s is anonymous", name);
+    *info = v->driver->describe(v);
+    return volume_check_not_discarded(a->volumes, name, err);
+}
+
+static bool has_running_writer(const struct writers *all, const char *name)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
+
+    sw_strs_add(&names, name);
+    for (size_t i = 0; i < all->n; i++) {
+        if ((all->v[i].running || all->v[i].should_run) && writer_has_any(&all->v[i], &names))
+            return true;
+    }
+    return false;
+}
+
+int sources_add(struct sources *s, const struct agent_api *a, const struct writers *all,
+                const char *name, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = NULL;
+    struct volume_info info = { 0 };
+    struct source *source;
+    bool live;
+
+    if (find(a, all, name, &path, &info, err) < 0)
+        return err->code;
+    live = writers_mode(all, name, info.labels, info.n_labels) == SW_BACKUP_LIVE;
+    s->v = sw_realloc(s->v, (s->n + 1) * sizeof(*s->v));
+    s->ways = sw_realloc(s->ways, (s->n + 1) * sizeof(*s->ways));
+    source = &s->v[s->n];
+    *source = (struct source){ .name = sw_strdup(name),
+                               .path = sw_steal(path),
+                               .own_disk = volume_own_disk(a->volumes, name),
+                               .driver = sw_strdup(info.driver),
+                               .labels = codec_labels(info.n_labels, (void *const *)info.labels),
+                               .mount_id = info.mount_id };
+    if (!live)
+        source->archive = archive_command_find(all, name, &source->archive_problem);
+    s->ways[s->n++] = (struct way_volume){ .live = live,
+                                           .replicated = info.may_freeze,
+                                           .has_archive = source->archive != NULL,
+                                           .has_own_disk = source->own_disk != NULL };
+    s->group.has_writer |= !live && has_running_writer(all, name);
+    return 0;
+}
+
+void sources_choose(struct sources *s)
+{
+    s->group.usable_bytes = local_copy_usable_bytes(s->volumes_dir);
+    for (size_t i = 0; i < s->n; i++) {
+        const char *own_disk = s->v[i].own_disk;
+        struct way_volume *w = &s->ways[i];
+
+        w->can_clone =
+            !w->replicated && !w->live &&
+            local_copy_can_clone(s->v[i].path, own_disk != NULL ? own_disk : s->volumes_dir);
+        w->own_usable_bytes = own_disk != NULL ? local_copy_usable_bytes(own_disk) : 0;
+    }
+    ways_choose(&s->group, s->ways, s->n);
+}

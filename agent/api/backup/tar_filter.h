@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * tar_filter.h - check that a program's output is a complete tar archive, and make it one of a volume. Pure.
+ *
+ * Only the headers are looked at. Entries for the volume's root directory and for the directories of a prefix are
+ * put in front. The end-of-archive marker is held back, so an archive that fails never looks complete.
+ *
+ * Source: POSIX.1-2017, pax, "ustar Interchange Format" and "pax Extended Header"; the GNU tar manual, "Extensions
+ * to the Archive Format". */
+#ifndef SWARM_AGENT_API_BACKUP_TAR_FILTER_H
+#define SWARM_AGENT_API_BACKUP_TAR_FILTER_H
+
+#include <stdint.h>
+
+#include "common/base/buf.h"
+#include "common/base/err.h"
+#include "common/base/strs.h"
+
+struct tar_filter; /* opaque */
+
+struct tar_root { /* the volume's root directory */
+    uint32_t uid, gid, mode;
+};
+
+/** tar_filter_new() - @prefix (copied) is the directory of the volume that the archive contains, as a relative
+ * path without empty components; or "". Return: release with tar_filter_free(). */
+struct tar_filter *tar_filter_new(const char *prefix, struct tar_root root);
+void tar_filter_free(struct tar_filter *f);
+
+/** tar_filter_feed() - append to @out what follows from the next @len bytes. Return: 0; SW_E_INVALID. */
+int tar_filter_feed(struct tar_filter *f, const uint8_t *p, size_t len, struct sw_buf *out,
+                    struct sw_err *err);
+/** tar_filter_finish() - append the marker. Return: 0; SW_E_INVALID if the archive is empty or incomplete. */
+int tar_filter_finish(struct tar_filter *f, struct sw_buf *out, struct sw_err *err);
+
+/** tar_filter_top_names() - the first few names in the archive's own top directory. Borrowed. */
+const struct sw_strs *tar_filter_top_names(const struct tar_filter *f);
+
+#endif

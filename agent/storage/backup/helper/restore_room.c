@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/storage/backup/helper/restore_room.h"
+
+#include "agent/storage/backup/helper/item.h"
+#include "common/json/member.h"
+
+#define ROOM_S 7500 /* longer than a node takes to stop its containers and to remove the files */
+
+static int64_t needed_bytes(const Swarm__V1__ManifestEntry *item)
+{
+    return item->bytes > 0 ? item->bytes : item->size;
+}
+
+/* @answer: returned. */
+static int ask(struct operation *op, const char *path, json_t *volumes, bool discard,
+               json_t **answer, struct sw_err *err)
+{
+    json_auto_t *body = json_pack("{s:O,s:b}", "Volumes", volumes, "Discard", discard);
+    const struct engine_request req = {
+        .method = "POST", .path = path, .body = body, .idle_s = ROOM_S
+    };
+
+    return engine_send(op, &req, answer, err);
+}
+
+int restore_room_prepare(struct operation *op, const char *restore_path,
+                         Swarm__V1__BackupRequestVolume *const *volumes, size_t n,
+                         struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/room", restore_path);
+    json_auto_t *sizes = json_array();
+    json_auto_t *answer = NULL;
+    int r;
+
+    for (size_t i = 0; i < n; i++)
+        (void)json_array_append_new(sizes, json_pack("{s:s,s:I}", "Name", volumes[i]->name, "Bytes",
+                                                     (json_int_t)needed_bytes(volumes[i]->item)));
+    r = n > 0 ? ask(op, path, sizes, false, &answer, err) : 0;
+    if (r == SW_E_NOT_FOUND && op->request->discard)
+        return sw_err_set(err, SW_E_UNSUPPORTED,
+                          "--discard needs an upgrade of the volume's node and of the managers");
+    if (r < 0)
+        return r == SW_E_NOT_FOUND ? 0 : r;
+    if (!json_is_false(json_object_get(answer, "Enough")))
+        return 0;
+    if (!op->request->discard)
+        return sw_err_set(err, SW_E_CONFLICT,
+                          "%.300s; free some space, or use \"swarm volume restore --discard\" to "
+                          "delete the present files first",
+                          sw_json_text(answer, "Reason"));
+    for (size_t i = 0; i < n; i++) {
+        if (item_verify(op, volumes[i]->item, err) < 0)
+            return sw_err_wrap(err, "nothing was discarded, because the backup cannot be read");
+    }
+    operation_status(op, "", "stopping the containers and discarding the present files");
+    return ask(op, path, sizes, true, NULL, err) < 0 ? err->code : RESTORE_ROOM_DISCARDED;
+}

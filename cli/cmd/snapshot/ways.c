@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/cmd/snapshot/ways.h"
+
+#include <string.h>
+
+#include "common/base/time.h"
+#include "common/rules/shown_text.h"
+
+#define REQUEST_MS  20000
+#define DEADLINE_NS (20 * SW_NS_PER_S) /* no further node is asked after it */
+
+struct ways {
+    json_t *subjects; /* an array of volumes or nodes for each "WAY (REASON)" */
+    json_t *warnings;
+};
+
+static void add(struct ways *all, const char *way, const char *reason, const char *node,
+                const char *volume)
+{
+    SW_CLEANUP(sw_free_ptr) char *key = cli_printf("%s (%s)", way, reason);
+
+    if (json_object_get(all->subjects, key) == NULL)
+        (void)json_object_set_new_nocheck(all->subjects, key, json_array());
+    (void)json_array_append_new(json_object_get(all->subjects, key),
+                                volume != NULL ? json_sprintf("%s/%s", node, volume)
+                                               : json_sprintf("node %s", node));
+}
+
+static void add_node(struct ways *all, struct cli *cli, const char *id, const char *node)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    json_auto_t *plan = NULL;
+    const json_t *each;
+    struct sw_err err;
+    size_t i;
+
+    url_path(&url, "/nodes/", id, "/captures/plan?ways=1");
+    if (cli_get(cli, sw_buf_str(&url), &plan, &err) < 0)
+        add(all, "unknown", err.msg, node, NULL);
+    else if (js_get(plan, "Ways") == NULL && json_array_size(js_get(plan, "Groups")) > 0)
+        add(all, "unknown", "an earlier version, which needs room for a copy", node, NULL);
+    json_array_foreach(js_get(plan, "Ways"), i, each)
+    {
+        const char *warning = js_str(each, "Warning");
+
+        add(all, js_str(each, "Way"), js_str(each, "Reason"), node, js_str(each, "Name"));
+        if (warning[0] != '\0' && !js_array_has(all->warnings, warning))
+            (void)json_array_append_new(all->warnings, json_string(warning));
+    }
+}
+
+static void print_line(FILE *to, const char *label, const char *text)
+{
+    SW_CLEANUP(sw_free_ptr) char *shown = sw_shown_copy(text);
+
+    fprintf(to, "%-14s%s\n", label, shown);
+}
+
+static void print_ways(const struct ways *all, FILE *to)
+{
+    const json_t *subjects, *each;
+    const char *way;
+    size_t i;
+
+    json_object_foreach(all->subjects, way, subjects)
+    {
+        SW_CLEANUP(sw_buf_fini) struct sw_buf line = SW_BUF_INIT;
+
+        sw_buf_puts(&line, way);
+        json_array_foreach(subjects, i, each)
+        {
+            sw_buf_printf(&line, "%s %s", i == 0 ? ":" : ",", js_text(each));
+        }
+        print_line(to, "Source:", sw_buf_str(&line));
+    }
+    json_array_foreach(all->warnings, i, each)
+    {
+        print_line(to, "Warning:", js_text(each));
+    }
+}
+
+void snapshot_print_ways(struct cli *cli, FILE *to)
+{
+    const int64_t deadline_ns = sw_mono_ns() + DEADLINE_NS;
+    json_auto_t *subjects = json_object();
+    json_auto_t *warnings = json_array();
+    struct ways all = { subjects, warnings };
+    json_auto_t *nodes = NULL;
+    const json_t *node;
+    struct client *c = NULL;
+    struct sw_err err;
+    size_t i;
+
+    if (cli_client(cli, &c, &err) < 0 || cli_get(cli, "/nodes", &nodes, &err) < 0) {
+        SW_CLEANUP(sw_free_ptr) char *text = cli_printf("unknown (%s)", err.msg);
+
+        print_line(to, "Source:", text);
+        return;
+    }
+    client_set_timeout(c, REQUEST_MS);
+    json_array_foreach(nodes, i, node)
+    {
+        const char *hostname = js_str(node, "Description.Hostname");
+
+        if (strcmp(js_str(node, "Status.State"), "ready") != 0)
+            add(&all, "unknown", "not ready", hostname, NULL);
+        else if (sw_mono_ns() > deadline_ns)
+            add(&all, "unknown", "not asked, because the others took too long", hostname, NULL);
+        else
+            add_node(&all, cli, js_str(node, "ID"), hostname);
+    }
+    client_set_timeout(c, 0);
+    print_ways(&all, to);
+}

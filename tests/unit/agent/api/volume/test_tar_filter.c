@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * GNU tar writes the input and lists the output. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "agent/api/backup/tar_filter.h"
+#include "common/base/alloc.h"
+#include "common/base/macro.h"
+#include "common/io/file.h"
+#include "common/io/remove.h"
+
+#define TAR "tar c --owner=7 --group=8 --numeric-owner --mode=644 --no-recursion "
+
+static char dir[] = "/tmp/swarm-tar-XXXXXX";
+static struct sw_buf in, out, listing;
+static struct sw_err err;
+
+static void run(const char *command, struct sw_buf *output)
+{
+    FILE *p = popen(command, "r"); /* NOLINT(cert-env33-c) */
+
+    sw_buf_clear(output);
+    assert_non_null(p);
+    assert_int_equal(sw_fd_read(fileno(p), 1 << 20, output), 0);
+    assert_int_equal(pclose(p), 0);
+}
+
+static int setup(void **state)
+{
+    (void)state;
+    assert_true(mkdtemp(dir) != NULL && chdir(dir) == 0);
+    run("mkdir d && seq 1000 >d/f && ln d/f hard && ln -s d/f soft", &in);
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    sw_buf_fini(&in);
+    sw_buf_fini(&out);
+    sw_buf_fini(&listing);
+    return chdir("/") < 0 ? -1 : sw_remove_tree(dir, &err);
+}
+
+/* Return: the error message, or a listing of the output. */
+static const char *filter(const char *command, const char *prefix)
+{
+    struct tar_filter *f = tar_filter_new(prefix, (struct tar_root){ 3000000, 2, 040751 });
+    int r = 0;
+
+    run(command, &in);
+    sw_buf_clear(&out);
+    for (size_t at = 0; r == 0 && at < in.len; at += 333)
+        r = tar_filter_feed(f, in.data + at, SW_MIN((size_t)333, in.len - at), &out, &err);
+    if (r == 0)
+        r = tar_filter_finish(f, &out, &err);
+    tar_filter_free(f);
+    if (r < 0)
+        return err.msg;
+    assert_int_equal(sw_file_write("out.tar", out.data, out.len, 0600, &err), 0);
+    run("LC_ALL=C tar tvf out.tar --numeric-owner | awk '{ $4 = $5 = \"\"; print }' | tr -s ' '",
+        &listing);
+    return sw_buf_str(&listing);
+}
+
+static void archive_gains_the_root_directory(void **state)
+{
+    static const char expected[] = "drwxr-x--x 3000000/2 0 ./\n"
+                                   "-rw-r--r-- 7/8 3893 d/f\n"
+                                   "hrw-r--r-- 7/8 0 hard link to d/f\n";
+
+    (void)state;
+    assert_string_equal(filter(TAR "-H gnu d/f hard", ""), expected);
+    assert_string_equal(filter(TAR "-H pax d/f hard", ""), expected);
+}
+
+static void archive_of_a_subdirectory_gains_its_path(void **state)
+{
+    (void)state;
+    assert_string_equal(filter(TAR "-H gnu d/f hard soft", "18/docker"),
+                        "drwxr-x--x 3000000/2 0 ./\n"
+                        "drwxr-xr-x 7/8 0 18/./\n"
+                        "drwx------ 7/8 0 18/docker/./\n"
+                        "-rw-r--r-- 7/8 3893 18/docker/d/f\n"
+                        "hrw-r--r-- 7/8 0 18/docker/hard link to 18/docker/d/f\n"
+                        "lrw-r--r-- 7/8 0 18/docker/soft -> d/f\n");
+    assert_non_null(strstr(filter(TAR "-H pax d/f", "pg"), "must have the ustar format"));
+}
+
+static void anything_but_one_complete_archive_is_refused(void **state)
+{
+    static const char *const cases[][2] = {
+        { "true", "its output is not a tar archive with files" },
+        { TAR "-T /dev/null", "its output is not a tar archive with files" },
+        { "cat d/f", "its output is not an uncompressed tar archive" },
+        { TAR "d/f | gzip", "its output is not an uncompressed tar archive" },
+        { TAR "d/f | head -c 2048", "its archive is incomplete" },
+        { TAR "d/f | head -c 4608", "its archive is incomplete" },
+        { TAR "d/f; echo done", "its archive is incomplete" },
+        { TAR "d/f; " TAR "soft", "its output goes on after the end of the archive" },
+        { TAR "-P d/../soft", "its archive has a path that is absolute or has \"..\"" },
+        { TAR "-P $PWD/soft", "its archive has a path that is absolute or has \"..\"" },
+    };
+
+    (void)state;
+    for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++)
+        assert_string_equal(filter(cases[i][0], ""), cases[i][1]);
+}
+
+/* If the size were taken for 0, the zeros would end the archive. */
+static void size_of_a_file_beyond_8_gib_is_understood(void **state)
+{
+    static const char *const formats[] = { "gnu", "pax" };
+    static const uint8_t zeros[1 << 16];
+
+    (void)state;
+    for (size_t i = 0; i < SW_ARRAY_LEN(formats); i++) {
+        struct tar_filter *f = tar_filter_new("", (struct tar_root){ 0 });
+        SW_CLEANUP(sw_free_ptr)
+        char *command =
+            sw_asprintf("truncate -s 8G big; " TAR "-H %s big | head -c 4096", formats[i]);
+
+        run(command, &in);
+        assert_int_equal(tar_filter_feed(f, in.data, in.len, &out, &err), 0);
+        assert_int_equal(tar_filter_feed(f, zeros, sizeof(zeros), &out, &err), 0);
+        assert_int_equal(tar_filter_finish(f, &out, &err), SW_E_INVALID);
+        assert_string_equal(tar_filter_top_names(f)->v[0], "big");
+        tar_filter_free(f);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(archive_gains_the_root_directory),
+        cmocka_unit_test(archive_of_a_subdirectory_gains_its_path),
+        cmocka_unit_test(anything_but_one_complete_archive_is_refused),
+        cmocka_unit_test(size_of_a_file_beyond_8_gib_is_understood),
+    };
+
+    return cmocka_run_group_tests(tests, setup, teardown);
+}
