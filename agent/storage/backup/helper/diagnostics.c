@@ -44,12 +44,18 @@ static bool says_append_only(const char *text)
            contains(text, ANY_OF("403 Forbidden", "Access Denied"));
 }
 
+bool diagnostics_says_undecodable(const char *line)
+{
+    return contains(line, ANY_OF("ciphertext verification failed", "nonce is invalid",
+                                 "decompressing blob", "returned invalid hash",
+                                 "invalid data returned", "wrong data returned"));
+}
+
 /* Only a missing pack counts. Without its configuration, the repository may just not be mounted. */
 static bool says_damaged(const char *text)
 {
-    return contains(text, ANY_OF("ciphertext verification failed", "returned invalid hash",
-                                 "wrong length returned", "invalid data returned",
-                                 "wrong data returned", "not found in repository",
+    return diagnostics_says_undecodable(text) ||
+           contains(text, ANY_OF("wrong length returned", "not found in repository",
                                  "not found in index", "not found in the index")) ||
            (strstr(text, "(<data/") != NULL &&
             contains(text, ANY_OF("does not exist", "no such file", "file is too short")));

@@ -35,6 +35,8 @@ struct diagnostics {                 /* initialize with zeros */
 
 /** diagnostics_add() - consume @len bytes of output. */
 void diagnostics_add(struct diagnostics *d, const char *data, size_t len);
+/** diagnostics_says_undecodable() - true if @line says that a file was read, but has wrong contents. */
+bool diagnostics_says_undecodable(const char *line);
 /** diagnostics_error() - fill @err with @summary and what restic said, without the secrets of @key.
  * Return: -EBUSY if the repository is locked; SW_E_PERMISSION for a wrong password; -ENOSPC if the
  * repository is full; SW_E_FORBIDDEN if the server refuses to delete; SW_E_CORRUPT if data is damaged

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "agent/storage/backup/helper/diagnostics.h"
 #include "common/base/alloc.h"
 #include "common/json/member.h"
 
@@ -64,10 +65,7 @@ static void parse_missing_blob(struct findings *f, const char *line, char **file
 
 static void parse_other(struct findings *f, const char *line)
 {
-    const bool undecodable = strstr(line, "ciphertext verification failed") != NULL ||
-                             strstr(line, "invalid data returned") != NULL ||
-                             strstr(line, "wrong data returned") != NULL ||
-                             strstr(line, "returned invalid hash") != NULL;
+    const bool undecodable = diagnostics_says_undecodable(line);
 
     if (after(line, "  id ") != NULL && strstr(line, " not found in repository") != NULL)
         f->missing_trees = true;

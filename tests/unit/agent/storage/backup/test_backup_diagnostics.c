@@ -53,6 +53,7 @@ static void the_code_tells_damage_from_a_failing_server(void **state)
         { "Fatal: cannot dump file: ReadFull(<data/12>): <data/12> does not exist", SW_E_CORRUPT,
           false },
         { "Fatal: decrypting blob 12 failed: ciphertext verification failed", SW_E_CORRUPT, false },
+        { "Fatal: decrypting blob 12 failed: nonce is invalid", SW_E_CORRUPT, false },
         { "Fatal: cannot dump file: id 12 not found in repository", SW_E_CORRUPT, false },
         { "Save(<data/12>) returned error, retrying after 1s: 507 Insufficient Storage (507)",
           -ENOSPC, true },
