@@ -5,6 +5,7 @@
 
 #include "agent/api/api_priv.h"
 #include "agent/api/backup/list_archive.h"
+#include "agent/api/volume/archive.h"
 #include "agent/container/policy.h"
 #include "agent/image/peer/locate.h"
 #include "agent/storage/backup/process.h"
@@ -67,6 +68,21 @@ static void on_local(struct http_request *req, void *arg)
     http_stream_start(req, 200, "application/x-ndjson");
 }
 
+/* The helper has restored files for a node that needs an archive. */
+static void on_scratch_export(struct http_request *req, void *arg)
+{
+    const struct agent_api *a = arg;
+    const char *name = http_arg(req, "name");
+    SW_CLEANUP(sw_free_ptr)
+    char *path = sw_asprintf("%s/snapshot/" BACKUP_SCRATCH_DIR "/%s/" BACKUP_SCRATCH_FILES,
+                             a->state_dir, name);
+
+    if (strpbrk(name, "./") != NULL)
+        http_reply_error(req, 400, "invalid name of a scratch directory");
+    else
+        volume_export_from(req, a, &(struct volume_export_source){ .path = path });
+}
+
 /* ---- SNAPSHOT_METHOD_RUN ---- */
 
 static void on_leader_line(void *arg, const char *line, size_t len)
@@ -99,6 +115,9 @@ static int authorize(const struct agent_api *a, const json_t *request, struct sw
         return sw_err_set(err, SW_E_PERMISSION, "only a manager can open the repository");
     if (codec_decode(&backup_request_codec, request, &r, err) < 0)
         return err->code;
+    if (strcmp(r->operation, BACKUP_SAVE_FILES) == 0 ||
+        strcmp(r->operation, BACKUP_STAGE_FILES) == 0)
+        return sw_err_set(err, SW_E_PERMISSION, "the leader cannot name a directory of this node");
     if (strcmp(r->operation, "restore") == 0 && policy_check_volume_transfer(a->policy, err) < 0)
         return err->code;
     if (backup_key_backend(key) == BACKUP_DIRECTORY)
@@ -212,6 +231,7 @@ static const struct http_route routes[] = {
     { "POST", "/snapshots/local/manifest", on_local, HTTP_BODY_WHOLE, 0 },
     { "POST", "/snapshots/local/verify", on_local, HTTP_BODY_WHOLE, 0 },
     { "POST", "/snapshots/local/restore", on_local, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/snapshots/local/scratch/{name}/export", on_scratch_export, HTTP_BODY_WHOLE, 0 },
     { "POST", "/snapshots/images/fetch", on_fetch, HTTP_BODY_WHOLE, 0 },
     { "*", "/snapshots/{rest:.*}", api_proxy, HTTP_BODY_STREAM, 0 },
 };

@@ -22,6 +22,7 @@ static const struct codec_field entry_fields[] = {
     F(E, captured_at, "CapturedAt", CODEC_STRING),
     F(E, pause_ms, "PauseMs", CODEC_I64),
     F(E, live, "Live", CODEC_BOOL),
+    F(E, way, "Way", CODEC_STRING),
     F(E, bytes, "Bytes", CODEC_I64),
     F(E, fingerprint, "Fingerprint", CODEC_STRING),
     F(E, copy_id, "CopyID", CODEC_STRING),
@@ -37,6 +38,9 @@ static const struct codec_field entry_fields[] = {
     F(E, file, "File", CODEC_STRING),
     F(E, size, "Size", CODEC_I64),
     F(E, sha256, "SHA256", CODEC_STRING),
+    F(E, format, "Format", CODEC_STRING),
+    F(E, files, "Files", CODEC_I64),
+    F(E, boot_id, "BootID", CODEC_STRING),
     F(E, error, "Error", CODEC_STRING),
     F(E, expired, "Expired", CODEC_BOOL),
     F(E, damaged, "Damaged", CODEC_BOOL),
@@ -134,7 +138,13 @@ bool manifest_is_id(const char *s)
 bool manifest_has_item(const Swarm__V1__ManifestEntry *entry)
 {
     return entry != NULL && manifest_is_id(entry->snapshot) && manifest_is_id(entry->sha256) &&
-           entry->file[0] == '/' && entry->size > 0;
+           entry->file[0] == '/' && entry->size > 0 &&
+           (entry->format[0] == '\0' || manifest_has_files(entry));
+}
+
+bool manifest_has_files(const Swarm__V1__ManifestEntry *entry)
+{
+    return entry != NULL && strcmp(entry->format, MANIFEST_FORMAT_FILES) == 0;
 }
 
 void manifest_copy_item(Swarm__V1__ManifestEntry *to, const Swarm__V1__ManifestEntry *from)
@@ -142,7 +152,10 @@ void manifest_copy_item(Swarm__V1__ManifestEntry *to, const Swarm__V1__ManifestE
     pb_set_string(&to->snapshot, from->snapshot);
     pb_set_string(&to->file, from->file);
     pb_set_string(&to->sha256, from->sha256);
+    pb_set_string(&to->format, from->format);
+    pb_set_string(&to->boot_id, from->boot_id);
     to->size = from->size;
+    to->files = from->files;
 }
 
 Swarm__V1__ManifestEntry *manifest_entry_at(const Swarm__V1__Manifest *m, size_t i)
@@ -193,7 +206,7 @@ int manifest_decode(const void *text, size_t len, Swarm__V1__Manifest **out, str
     json_auto_t *j = len <= MANIFEST_MAX_BYTES ? json_loadb(text, len, 0, NULL) : NULL;
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Manifest *m = NULL;
 
-    if (sw_json_int(j, "Version") > MANIFEST_VERSION)
+    if (sw_json_int(j, "Version") > MANIFEST_VERSION_FILES)
         return sw_err_set(err, SW_E_UNSUPPORTED, "the backup was made by a newer version of swarm");
     if (!json_is_array(json_object_get(j, "Volumes")) ||
         !json_is_array(json_object_get(j, "Images")) ||

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  * manifest.h - the manifest, a JSON document that lists the contents of one backup.
  *
- * Each stream (the cluster state, a volume, an image) is one restic snapshot with one file. An *item*
- * refers to it by the members Snapshot, File, Size and SHA256. The manifest is stored last, so only
+ * An *item* refers to the data of the cluster state, a volume or an image by the members Snapshot, File,
+ * Size and SHA256. File is an archive, or with the Format "files" a directory. Several items may be in one
+ * restic snapshot. The manifest is stored last, so only
  * what a manifest names is part of a backup. An entry with an Error has the item of an earlier backup,
  * or none. backup.proto has the types; unknown members are ignored. */
 #ifndef SWARM_COMMON_BACKUP_MANIFEST_H
@@ -12,10 +13,14 @@
 #include "proto/pb.h"
 #include "swarm/v1/backup.pb-c.h"
 
-#define MANIFEST_VERSION   1
-#define MANIFEST_FILE      "manifest.json"
-#define MANIFEST_MAX_BYTES ((size_t)6 << 20) /* it must fit in one RPC message */
-#define MANIFEST_ID_CHARS  8 /* a backup's ID is the short ID of its manifest's snapshot */
+#define MANIFEST_VERSION 1
+/* A manifest has this version only if it has an item of files. Earlier releases then neither restore
+ * from it nor remove any data. */
+#define MANIFEST_VERSION_FILES 2
+#define MANIFEST_FORMAT_FILES  "files"
+#define MANIFEST_FILE          "manifest.json"
+#define MANIFEST_MAX_BYTES     ((size_t)6 << 20) /* it must fit in one RPC message */
+#define MANIFEST_ID_CHARS      8 /* a backup's ID is the short ID of its manifest's snapshot */
 
 /* For codec_decode() and codec_write(). They check types only. */
 extern const struct codec manifest_codec;
@@ -32,6 +37,8 @@ int64_t manifest_time_ns(const char *text);
 bool manifest_is_id(const char *s);
 /** manifest_has_item() - true if @entry has a well-formed item. @entry may be NULL. */
 bool manifest_has_item(const Swarm__V1__ManifestEntry *entry);
+/** manifest_has_files() - true if the item of @entry, which may be NULL, is a directory. */
+bool manifest_has_files(const Swarm__V1__ManifestEntry *entry);
 /** manifest_copy_item() - make @to refer to the data of @from. */
 void manifest_copy_item(Swarm__V1__ManifestEntry *to, const Swarm__V1__ManifestEntry *from);
 /** manifest_entry_at() - count through the state, the volumes and the images. @m may be NULL.

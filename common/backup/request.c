@@ -26,6 +26,10 @@ static const struct codec_field volume_fields[] = {
     F(V, name, "Name", CODEC_STRING),
     F(V, empty, "Empty", CODEC_BOOL),
     F_MSG(V, item, "Item", manifest_entry_codec),
+    F(V, capture, "Capture", CODEC_STRING),
+    F(V, directory, "Directory", CODEC_STRING),
+    F(V, parent, "Parent", CODEC_STRING),
+    F(V, required, "Required", CODEC_BOOL),
 };
 static const struct codec volume_codec =
     CODEC("BackupRequestVolume", swarm__v1__backup_request_volume__descriptor, volume_fields);
@@ -63,6 +67,9 @@ static const struct codec_field request_fields[] = {
     F(R, target, "Target", CODEC_STRING),
     F(R, discard, "Discard", CODEC_BOOL),
     F_MSGS(R, volumes, "Volumes", volume_codec),
+    F(R, hostname, "Hostname", CODEC_STRING),
+    F(R, directory, "Directory", CODEC_STRING),
+    F_LIST(R, paths, "Paths", CODEC_STRINGS),
 };
 const struct codec backup_request_codec =
     CODEC("BackupRequest", swarm__v1__backup_request__descriptor, request_fields);
@@ -99,8 +106,8 @@ static const struct codec_field verification_fields[] = {
     F_MSG(C, damage, "Damage", damage_codec),
     F_LIST(C, intact, "Intact", CODEC_STRINGS),
 };
-static const struct codec verification_codec =
-    CODEC("SnapshotVerification", swarm__v1__snapshot_verification__descriptor, verification_fields);
+static const struct codec verification_codec = CODEC(
+    "SnapshotVerification", swarm__v1__snapshot_verification__descriptor, verification_fields);
 
 static const struct codec_field report_fields[] = {
     F_MSG(P, damage, "Damage", damage_codec),

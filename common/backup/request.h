@@ -7,6 +7,14 @@
 
 #include "common/backup/manifest.h"
 
+/* These operations name directories, so only the swarmd of their own node may ask for them. */
+#define BACKUP_SAVE_FILES  "save-files"
+#define BACKUP_STAGE_FILES "stage-files"
+
+/* swarmd exports WORK_DIR/scratch/NAME/files for the helper. */
+#define BACKUP_SCRATCH_DIR   "scratch"
+#define BACKUP_SCRATCH_FILES "files"
+
 /* For codec_decode() and codec_write(). */
 extern const struct codec backup_request_codec;
 extern const struct codec backup_result_codec;

@@ -19,6 +19,7 @@ struct sw_privileges {
     uid_t uid;
     gid_t gid;
     uint32_t keep_caps; /* 1u << CAP_x; all other capabilities are dropped */
+    bool ambient;       /* the program that it executes gets @keep_caps too */
     bool no_ptrace;     /* other processes of the same user cannot read its memory */
     pid_t parent;       /* it is killed when this parent exits; 0: it outlives its parent */
 };

@@ -88,8 +88,9 @@ def restic(directory, *args):
 def files_of(directory, entry):
     """The regular files of a volume in a manifest, by name."""
     archive = restic(directory, "dump", "--no-lock", entry["Snapshot"], entry["File"])
+    top = entry["File"][1:] if entry.get("Format") == "files" else "."
     with tarfile.open(fileobj=io.BytesIO(archive)) as tar:
-        return {os.path.normpath(m.name): tar.extractfile(m).read() for m in tar if m.isfile()}
+        return {os.path.relpath(m.name, top): tar.extractfile(m).read() for m in tar if m.isfile()}
 
 
 class RestHandler(http.server.BaseHTTPRequestHandler):

@@ -44,7 +44,7 @@ def lab(request, tmp_path_factory):
     try:
         lab.repository, lab.round = quick_repository(work / "repository"), 0
         lab.volumes = {name: make_volume(lab, WORKER, name) for name in ("db", "wal")}
-        (lab.volumes["wal"] / "segment").write_bytes(b"larger than all buffers\n" * 400000)
+        (lab.volumes["wal"] / "segment").write_bytes(b"larger than all buffers\n" * 1000000)
         lab.images("busybox", node=WORKER)
         swarm(lab, "run", "-d", "--restart=always", "--network=none", "-v", "db:/db", "-v", "wal:/wal", "-l", HOOK,
               "busybox:1", "sleep", 99999, node=WORKER)

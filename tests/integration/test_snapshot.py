@@ -173,7 +173,7 @@ def test_the_password_is_in_no_file_log_or_status(lab):
 
 @step(test_a_backup_has_the_state_new_volumes_and_images)
 def test_retention_keeps_the_last_copy_of_a_removed_volume(lab):
-    restic(lab.repository, "tag", "--add", "mine", "--path", "/uploads.tar")  # this changes the snapshot's ID
+    restic(lab.repository, "tag", "--add", "mine", "--path", "/volumes/uploads")  # this changes the snapshot's ID
     assert backups(lab)[0]["State"] == "complete"
     lab.api("DELETE", "/volumes/uploads")
     second = create(lab)

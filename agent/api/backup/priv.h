@@ -20,6 +20,7 @@ struct node_backup {
     struct sw_list restores;
     struct install *install; /* or NULL */
     struct sw_list plans;    /* requests that wait until the mounts are examined */
+    struct sw_list transfers;
 };
 
 /** backup_check_policy() - Return: false if the node's policy refuses @req, which is then answered. */
@@ -45,6 +46,14 @@ void backup_drop_captures(struct node_backup *b, const char *except_batch, const
  * @path: borrowed until the next iteration of the loop. Return: 0; SW_E_NOT_FOUND, with the reason. */
 int backup_capture_directory(struct node_backup *b, const char *capture_id, const char *name,
                              const char **path, struct sw_err *err);
+
+/* files.c */
+struct volume_stage_events;
+http_handler backup_on_save;
+/** backup_download() - like volume_stage(), but let restic get the item that @req names. @events: copied. */
+void backup_download(struct http_request *req, struct node_backup *b,
+                     const struct volume_stage_events *events);
+void backup_drop_transfers(struct node_backup *b);
 
 /* restore.c */
 http_handler backup_on_restore_room, backup_on_stage, backup_on_restore_inspect,

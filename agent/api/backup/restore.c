@@ -247,7 +247,10 @@ void backup_on_stage(struct http_request *req, void *arg)
     r = find_restore(b, id);
     if (r != NULL && r->req == NULL) /* the space of an earlier attempt is needed */
         staged_free(find_staged(r, http_arg(req, "name")));
-    volume_stage(req, b->a, &events);
+    if (strcmp(strrchr(http_path(req), '/'), "/download") == 0)
+        backup_download(req, b, &events);
+    else
+        volume_stage(req, b->a, &events);
 }
 
 /* ---- the commit ------------------------------------------------------------------------------ */
@@ -271,16 +274,23 @@ static void add_if_committed(void *arg, const struct volume *v)
 static void reply_committed(struct http_request *req, const struct node_backup *b)
 {
     struct committed c = { b->a->volumes, http_arg(req, "restore"), json_array() };
+    const struct restore *r = find_restore(b, c.id);
 
     volumes_each(c.volumes, NULL, add_if_committed, &c);
-    volume_reply_when_synced(req, b->a, json_pack("{s:o}", "Committed", c.list));
+    volume_reply_when_synced(req, b->a,
+                             json_pack("{s:o,s:b}", "Committed", c.list, "Staged",
+                                       r != NULL && !sw_list_empty(&r->staged)));
 }
 
 void backup_on_restore_inspect(struct http_request *req, void *arg)
 {
-    if (backup_check_policy(arg, req) &&
-        !take_over_commit(find_restore(arg, http_arg(req, "restore")), req))
-        reply_committed(req, arg);
+    struct restore *r = find_restore(arg, http_arg(req, "restore"));
+
+    if (!backup_check_policy(arg, req) || take_over_commit(r, req))
+        return;
+    if (r != NULL) /* the leader is downloading the next volume */
+        sw_timer_start(&r->idle, BACKUP_IDLE_S * UINT64_C(1000));
+    reply_committed(req, arg);
 }
 
 static void fail_commit(struct restore *r, const struct sw_err *err)

@@ -18,6 +18,8 @@ static const struct http_route routes[] = {
     { "DELETE", "/nodes/{id}/captures/{capture}", backup_on_capture_delete, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/restores/{restore}/room", backup_on_restore_room, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/volumes/{name}/stage", backup_on_stage, HTTP_BODY_STREAM, 0 },
+    { "POST", "/nodes/{id}/volumes/{name}/download", backup_on_stage, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/nodes/{id}/repository/save", backup_on_save, HTTP_BODY_WHOLE, 0 },
     { "GET", "/nodes/{id}/restores/{restore}", backup_on_restore_inspect, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/restores/{restore}/commit", backup_on_restore_commit, HTTP_BODY_WHOLE,
       0 },
@@ -47,6 +49,7 @@ int node_backup_new(struct node_backup **out, const struct agent_api *a, struct 
     sw_list_init(&b->forecasts);
     sw_list_init(&b->restores);
     sw_list_init(&b->plans);
+    sw_list_init(&b->transfers);
     *out = sw_steal(b);
     return 0;
 }
@@ -61,6 +64,7 @@ void node_backup_stop(struct node_backup *b)
     forecasts_stop(b);
     backup_drop_captures(b, NULL, "swarmd is stopping");
     hooks_stop(b);
+    backup_drop_transfers(b);
     backup_drop_restores(b);
     backup_drop_plans(b);
     backup_drop_install(b);

@@ -39,6 +39,10 @@ struct volume_stage_events {
 void volume_stage(struct http_request *req, const struct agent_api *a,
                   const struct volume_stage_events *events);
 
+/** volume_check_importable() - Return: 0 if the volume @name does not exist, or is one whose files can be
+ * replaced; < 0. */
+int volume_check_importable(const struct agent_api *a, const char *name, struct sw_err *err);
+
 /** volume_reply_when_synced() - finish @req when all changes of volumes are on the disk. @body: owned; NULL for
  * status 204. */
 void volume_reply_when_synced(struct http_request *req, const struct agent_api *a, json_t *body);

@@ -116,6 +116,11 @@ static int check_volume(const struct import_job *x, struct sw_err *err)
     return volume_each_user(x->a, x->name, check_user, &c, err) < 0 ? err->code : c.result;
 }
 
+int volume_check_importable(const struct agent_api *a, const char *name, struct sw_err *err)
+{
+    return check_volume(&(struct import_job){ .a = a, .name = name, .force = true }, err);
+}
+
 /* ---- the commit ------------------------------------------------------------------------------ */
 
 struct committed {

@@ -42,6 +42,14 @@ void backup_process_cancel(struct backup_process *p)
     uv_close((uv_handle_t *)&p->pipe, on_closed);
 }
 
+void backup_process_stop(struct backup_process *p)
+{
+    uv_os_fd_t fd;
+
+    if (uv_fileno((uv_handle_t *)&p->pipe, &fd) == 0)
+        (void)shutdown(fd, SHUT_WR);
+}
+
 static void finish(struct backup_process *p)
 {
     backup_process_cancel(p);

@@ -26,6 +26,8 @@ struct backup_process_options { /* borrowed for the call, except for @loop and @
  * Return: 0; -errno. syscalls: memfd_create, socketpair */
 int backup_process_start(struct backup_process **out, const struct backup_process_options *o,
                          struct sw_err *err);
+/** backup_process_stop() - make the helper stop restic and exit. The callbacks continue until it has. */
+void backup_process_stop(struct backup_process *p);
 /** backup_process_cancel() - make the helper stop restic and exit. No callback follows. */
 void backup_process_cancel(struct backup_process *p);
 

@@ -25,3 +25,10 @@ bool sw_backup_is_replaced(const char *name)
     }
     return suffix != NULL;
 }
+
+bool sw_backup_is_direct(const char *value, bool is_manager)
+{
+    if (value == NULL)
+        return is_manager;
+    return is_manager ? strcmp(value, "false") != 0 : strcmp(value, "true") == 0;
+}

@@ -142,6 +142,9 @@
     LABEL("swarm.backup.max-pause", DURATION, "1m",                                                \
           "Resume the container and fail the backup after a pause of this length",                 \
           .places = SW_ON_SERVICE | SW_ON_CONTAINER, RANGE(SW_NS_PER_MS, DAY * SW_NS_PER_S))       \
+    LABEL("swarm.backup.direct", CHOICE, NULL,                                                     \
+          "Run restic on this node, with the key to all backups; on for managers by default",      \
+          .places = SW_ON_NODE, CHOICES("false", "true"))                                          \
     /* networking */                                                                               \
     LABEL("swarm.host-ip", TEXT, "*", "Address on which all ports are published", HOST_IP)         \
     LABEL("swarm.host-ip.*", TEXT, NULL,                                                           \

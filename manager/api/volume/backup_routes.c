@@ -2,6 +2,7 @@
 #include "manager/api/volume/backup_routes.h"
 
 #include "common/base/macro.h"
+#include "common/rules/service/backup.h"
 #include "manager/api/api_priv.h"
 #include "manager/view/level.h"
 
@@ -24,6 +25,43 @@ static void on_node_request(struct http_request *req, void *arg)
         api_tunnel_to_node(a, req, view_as_node(o));
 }
 
+/* Only managers can set a node's labels, unlike its engine labels. */
+static bool may_have_key(const struct view_node *n)
+{
+    return sw_backup_is_direct(view_label(n->n->spec->annotations, SW_LABEL_BACKUP_DIRECT),
+                               n->n->role == SWARM__V1__NODE_ROLE__MANAGER);
+}
+
+/* The body has the key of the repository. */
+static void on_request_with_key(struct http_request *req, void *arg)
+{
+    struct api *a = arg;
+    struct view_object *o;
+    struct sw_err err;
+
+    if (a->o.is_leader(a->o.arg) &&
+        api_find_node(a->view, http_arg(req, "id"), false, &o, &err) == 0 &&
+        !may_have_key(view_as_node(o)))
+        http_reply_error(req, 403, "node %s needs the label %s=true",
+                         api_node_name(view_as_node(o)), SW_LABEL_BACKUP_DIRECT);
+    else
+        on_node_request(req, arg);
+}
+
+/* Any manager may have to restore the backup. */
+static void on_save(struct http_request *req, void *arg)
+{
+    static const struct level_feature feature = { "saving the files of volumes", SW_LEVEL_BACKUPS,
+                                                  false };
+    struct api *a = arg;
+    struct sw_err err;
+
+    if (a->o.is_leader(a->o.arg) && level_check(a->view, &feature, &err) < 0)
+        http_reply_error(req, 501, "%s", err.msg);
+    else
+        on_request_with_key(req, arg);
+}
+
 const struct http_route api_volume_backup_routes[] = {
     { "GET", "/nodes/{id}/files", on_node_request, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/hooks", on_node_request, HTTP_BODY_WHOLE, 0 },
@@ -36,6 +74,8 @@ const struct http_route api_volume_backup_routes[] = {
     { "DELETE", "/nodes/{id}/captures/{capture}", on_node_request, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/restores/{restore}/room", on_node_request, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/volumes/{name}/stage", on_node_request, HTTP_BODY_STREAM, 0 },
+    { "POST", "/nodes/{id}/volumes/{name}/download", on_request_with_key, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/nodes/{id}/repository/save", on_save, HTTP_BODY_WHOLE, 0 },
     { "GET", "/nodes/{id}/restores/{restore}", on_node_request, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/restores/{restore}/commit", on_node_request, HTTP_BODY_WHOLE, 0 },
     { "DELETE", "/nodes/{id}/restores/{restore}", on_node_request, HTTP_BODY_WHOLE, 0 },

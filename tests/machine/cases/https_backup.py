@@ -82,8 +82,8 @@ def check_purge(m):
     m.until(f"! {PROXY_PID}", 20)
     same(m.sh(f"ip -o address show to {FLOATING}"), "", "the floating address")
     m.sh("test ! -e /var/lib/swarm")
-    same(m.sh(". /root/recovery.key && restic --no-lock dump --path /pages.tar latest /pages.tar | "
-              "tar -xO --wildcards '*index.html'", 120), "changed")
+    same(m.sh(". /root/recovery.key && "
+              "restic --no-lock dump --path /volumes/pages latest /volumes/pages/index.html", 120), "changed")
 
 
 def case(machines):

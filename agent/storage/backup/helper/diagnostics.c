@@ -96,6 +96,23 @@ static bool classify(struct diagnostics *d, const char *text)
     return d->permanent;
 }
 
+/* Return: true if @text says that a file of a backup has vanished, which is no cause of a failure. */
+static bool note_file_error(struct diagnostics *d, const char *text)
+{
+    static const char gone[] = ": no such file or directory";
+    const size_t len = strlen(text);
+    const bool about_file = begins_with(text, "error: ") || begins_with(text, "scan: ");
+
+    if (about_file && len > strlen(gone) && strcmp(text + len - strlen(gone), gone) == 0 &&
+        strstr(text, "(<data/") == NULL) {
+        d->vanished = true;
+        return true;
+    }
+    d->unreadable |=
+        begins_with(text, "error: ") || strstr(text, " does not exist, skipping") != NULL;
+    return false;
+}
+
 static void end_line(struct diagnostics *d)
 {
     json_auto_t *json = json_loadb(d->line, d->len, 0, NULL); /* 0.18 with --json */
@@ -105,6 +122,8 @@ static void end_line(struct diagnostics *d)
     d->len = 0;
     if (text == NULL)
         text = d->line;
+    if (note_file_error(d, text))
+        return;
     if (classify(d, text))
         d->first[0] = '\0';
     d->unauthorized |= strstr(text, "401 Unauthorized") != NULL;

@@ -29,6 +29,8 @@ struct diagnostics {                 /* initialize with zeros */
     bool retrying;     /* one request keeps failing; the owner may reset it */
     bool permanent;    /* a request has failed for a reason that repeating it does not change */
     bool incomplete;   /* a snapshot was skipped */
+    bool vanished;     /* a file was removed while it was being saved */
+    bool unreadable;   /* another file, or a whole path, was not saved */
     bool unauthorized; /* the server responded with status 401 */
     int code;
 };

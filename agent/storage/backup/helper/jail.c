@@ -4,6 +4,7 @@
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/capability.h>
 #include <sched.h>
 #include <string.h>
 #include <sys/mount.h>
@@ -23,6 +24,11 @@
 
 #define MEMORY_MIN_BYTES ((rlim_t)1 << 30)
 #define NICE             5
+
+#define READ_CAPS (1u << CAP_DAC_READ_SEARCH)
+#define WRITE_CAPS                                                                                 \
+    (1u << CAP_CHOWN | 1u << CAP_DAC_OVERRIDE | 1u << CAP_FOWNER | 1u << CAP_FSETID |              \
+     1u << CAP_MKNOD)
 
 /* What the loader, the resolver, TLS and ssh read. Paths that do not exist are skipped. */
 static const char *const system_paths[] = {
@@ -74,6 +80,30 @@ static const struct sw_calls restic_calls[] = {
     { 0 },
 };
 
+static const struct sw_calls read_calls[] = {
+    { .names = "listxattr llistxattr flistxattr getxattr lgetxattr fgetxattr" },
+    { 0 },
+};
+
+/* restic goes on if a file system has no extended attributes. See attributes.h. */
+static const struct sw_calls write_calls[] = {
+    { .names = "lchown fchown fchownat chmod mknod mknodat symlink symlinkat link linkat" },
+    { .names = "listxattr llistxattr flistxattr getxattr lgetxattr fgetxattr setxattr lsetxattr "
+               "fsetxattr removexattr lremovexattr fremovexattr",
+      .fail_with = ENOTSUP },
+    { 0 },
+};
+
+/* Creates the relative @path, to mount something of the type @mode there. */
+static int make_mount_point(const char *path, mode_t mode, struct sw_err *err)
+{
+    if (sw_dir_make_for(path, 0755, err) < 0)
+        return err->code;
+    if ((S_ISDIR(mode) ? mkdir(path, 0755) : mknod(path, S_IFREG | 0644, 0)) < 0)
+        return sw_err_errno(err, errno, "create the mount point %s", path + 1);
+    return 0;
+}
+
 /* Mounts @source at the relative path @target. */
 static int bind_path(const char *source, const char *target, bool read_only, struct sw_err *err)
 {
@@ -83,10 +113,9 @@ static int bind_path(const char *source, const char *target, bool read_only, str
 
     if (stat(source, &st) < 0 || statvfs(source, &fs) < 0)
         return sw_err_errno(err, errno, "%s", source);
-    if (sw_dir_make_for(path, 0755, err) < 0)
+    if (make_mount_point(path, st.st_mode, err) < 0)
         return err->code;
-    if ((S_ISDIR(st.st_mode) ? mkdir(path, 0755) : mknod(path, S_IFREG | 0644, 0)) < 0 ||
-        mount(source, path, NULL, MS_BIND | MS_REC, NULL) < 0)
+    if (mount(source, path, NULL, MS_BIND | MS_REC, NULL) < 0)
         return sw_err_errno(err, errno, "mount %s", source);
     /* In a user namespace, a remount must keep the restrictions that the mount already has. */
     if (read_only &&
@@ -102,6 +131,66 @@ static int bind_work_dir(const struct operation *op, const char *name, struct sw
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s", op->work_dir, name);
 
     return sw_dir_make(path, 01777, err) < 0 ? err->code : bind_path(path, name, false, err);
+}
+
+/* A container that replaces a directory by a symbolic link could otherwise make restic save the SSH key
+ * or another volume. */
+int jail_clone_mount(const char *source, bool writable, struct sw_err *err)
+{
+    struct mount_attr attr = { .attr_set = MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV |
+                                           MOUNT_ATTR_NOEXEC | MOUNT_ATTR_NOSYMFOLLOW |
+                                           (writable ? 0 : MOUNT_ATTR_RDONLY),
+                               .propagation = MS_PRIVATE };
+    SW_CLEANUP(sw_close_ptr)
+    int tree = open_tree(AT_FDCWD, source, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
+
+    if (tree < 0 || mount_setattr(tree, "", AT_EMPTY_PATH, &attr, sizeof(attr)) < 0)
+        return sw_err_errno(err, errno, "mount %s", source);
+    return sw_steal_fd(&tree);
+}
+
+static int restrict_mounts(const char *path, uint64_t flags, struct sw_err *err)
+{
+    struct mount_attr attr = { .attr_set = flags };
+
+    if (mount_setattr(AT_FDCWD, path, AT_RECURSIVE, &attr, sizeof(attr)) < 0 && errno != ENOENT)
+        return sw_err_errno(err, errno, "restrict the mount %s", path);
+    return 0;
+}
+
+/* With its capabilities, restic could change a file system below /usr, or create and open a device. */
+static int restrict_other_mounts(struct sw_err *err)
+{
+    static const char *const writable[] = { "tmp", "cache", "repository" };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(system_paths); i++) {
+        if (restrict_mounts(system_paths[i] + 1, MOUNT_ATTR_RDONLY, err) < 0)
+            return err->code;
+    }
+    for (size_t i = 0; i < SW_ARRAY_LEN(writable); i++) {
+        if (restrict_mounts(writable[i], MOUNT_ATTR_NODEV | MOUNT_ATTR_NOSUID, err) < 0)
+            return err->code;
+    }
+    return 0;
+}
+
+static int mount_files(const struct jail_files *files, struct sw_err *err)
+{
+    for (const struct jail_mount *m = files->mounts; m < files->mounts + files->n; m++) {
+        SW_CLEANUP(sw_close_ptr) int tree = jail_clone_mount(m->source, files->writable, err);
+        SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf(".%s", m->target);
+        struct stat st;
+
+        if (tree < 0)
+            return tree;
+        if (fstat(tree, &st) < 0)
+            return sw_err_errno(err, errno, "%s", m->source);
+        if (make_mount_point(path, st.st_mode, err) < 0)
+            return err->code;
+        if (move_mount(tree, "", AT_FDCWD, path, MOVE_MOUNT_F_EMPTY_PATH) < 0)
+            return sw_err_errno(err, errno, "mount %s", m->source);
+    }
+    return files->writable ? restrict_other_mounts(err) : 0;
 }
 
 static int write_file(const char *path, const char *text, uid_t owner, struct sw_err *err)
@@ -141,7 +230,8 @@ static int write_configuration(const json_t *key, const struct sw_privileges *us
 
 /* @directory: the repository, or NULL if it is remote. */
 static int enter_root(const struct operation *op, const char *directory,
-                      const struct sw_privileges *user, struct sw_err *err)
+                      const struct jail_files *files, const struct sw_privileges *user,
+                      struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *root = sw_asprintf("%s/root", op->work_dir);
 
@@ -161,7 +251,8 @@ static int enter_root(const struct operation *op, const char *directory,
     if (bind_path(op->restic, "restic", true, err) < 0 || bind_work_dir(op, "tmp", err) < 0 ||
         (directory != NULL ? bind_path(directory, "repository", !op->writes, err)
                            : bind_work_dir(op, "cache", err)) < 0 ||
-        write_configuration(op->key, user, err) < 0)
+        write_configuration(op->key, user, err) < 0 ||
+        (files != NULL && mount_files(files, err) < 0))
         return err->code;
     return chroot(".") < 0 ? sw_err_errno(err, errno, "chroot") : 0;
 }
@@ -244,9 +335,10 @@ static rlim_t memory_limit_bytes(void)
                   MEMORY_MIN_BYTES);
 }
 
-int jail_enter(const struct operation *op, pid_t parent, struct sw_err *err)
+int jail_enter(const struct operation *op, const struct jail_files *files, pid_t parent,
+               struct sw_err *err)
 {
-    const struct sw_calls *tables[] = { restic_calls, sw_calls_network_client, NULL };
+    const struct sw_calls *tables[] = { restic_calls, sw_calls_network_client, NULL, NULL };
     const char *directory = backup_key_backend(op->key) == BACKUP_DIRECTORY
                                 ? sw_json_text(op->key, BACKUP_KEY_REPOSITORY)
                                 : NULL;
@@ -264,16 +356,22 @@ int jail_enter(const struct operation *op, pid_t parent, struct sw_err *err)
     user = (struct sw_privileges){
         .change_user = true, .uid = owner.st_uid, .gid = owner.st_gid, .parent = parent
     };
+    if (files != NULL) {
+        user.keep_caps = files->writable ? WRITE_CAPS : READ_CAPS;
+        user.ambient = true;
+        tables[2] = files->writable ? write_calls : read_calls;
+    }
     limit_resources(memory_limit_bytes());
     (void)umask(0);
-    if (set_hostname(op, err) < 0 || enter_root(op, directory, &user, err) < 0 ||
+    if (set_hostname(op, err) < 0 || enter_root(op, directory, files, &user, err) < 0 ||
         sw_confine_privileges(&user, err) < 0 || sw_confine_calls(tables, EPERM, err) < 0)
         return err->code;
     (void)umask(027);
     return 0;
 }
 
-int jail_exec(const struct operation *op, const char *const *args, pid_t parent, struct sw_err *err)
+int jail_exec(const struct operation *op, const struct jail_files *files, const char *const *args,
+              pid_t parent, struct sw_err *err)
 {
     const char *command = args[0];
     const bool is_local = backup_key_backend(op->key) == BACKUP_DIRECTORY;
@@ -291,7 +389,7 @@ int jail_exec(const struct operation *op, const char *const *args, pid_t parent,
     for (; *args != NULL; args++)
         sw_strs_add(&argv, *args);
     build_environment(op->key, memory_limit_bytes(), &env);
-    if (jail_enter(op, parent, err) < 0)
+    if (jail_enter(op, files, parent, err) < 0)
         return err->code;
     /* "repair packs" saves a copy of each in its working directory. */
     if (strcmp(command, "repair") == 0 && chdir("/tmp") < 0)

@@ -3,7 +3,10 @@
  *
  * It gets a root directory of its own, with the system's programs and libraries read-only, its cache,
  * and the repository if that is a directory. It has no capabilities, a seccomp filter, a memory limit
- * and an environment that is built from the key alone. */
+ * and an environment that is built from the key alone.
+ *
+ * To save or restore files it also gets those, and the capabilities to read them or to create them with any
+ * owner. It can neither follow their symbolic links nor open their devices. */
 #ifndef SWARM_AGENT_STORAGE_BACKUP_HELPER_JAIL_H
 #define SWARM_AGENT_STORAGE_BACKUP_HELPER_JAIL_H
 
@@ -15,16 +18,32 @@
  * Debian and systemd leave this ID unassigned, and it lies within the range of a system container. */
 #define JAIL_UID 65533
 
+struct jail_mount {     /* borrowed */
+    const char *source; /* a directory, without what is mounted in it; or a regular file */
+    const char *target; /* an absolute path that the root directory does not have otherwise */
+};
+
+struct jail_files { /* borrowed */
+    const struct jail_mount *mounts;
+    size_t n;
+    bool writable;
+};
+
 /**
  * jail_enter() - confine the calling process, a child of @parent
+ * @files: may be NULL
  *
  * Return: 0; < 0, after which the process must exit.
- * syscalls: unshare, mount, chroot, setrlimit, setpriority
+ * syscalls: unshare, mount, open_tree, move_mount, mount_setattr, chroot, setrlimit, setpriority
  */
-int jail_enter(const struct operation *op, pid_t parent, struct sw_err *err);
+int jail_enter(const struct operation *op, const struct jail_files *files, pid_t parent,
+               struct sw_err *err);
 /** jail_exec() - jail_enter(), and execute restic. @args: NULL-terminated, without the program's name.
  * Return: only on failure. The process must then exit. syscalls: execve */
-int jail_exec(const struct operation *op, const char *const *args, pid_t parent,
-              struct sw_err *err);
+int jail_exec(const struct operation *op, const struct jail_files *files, const char *const *args,
+              pid_t parent, struct sw_err *err);
+/** jail_clone_mount() - a detached mount of @source with the restrictions of a struct jail_mount.
+ * Return: its descriptor, which the caller closes; -errno. */
+int jail_clone_mount(const char *source, bool writable, struct sw_err *err);
 
 #endif

@@ -13,6 +13,7 @@
 #include <curl/curl.h>
 
 #include "agent/storage/backup/helper/backup.h"
+#include "agent/storage/backup/helper/files/files.h"
 #include "agent/storage/backup/helper/history.h"
 #include "agent/storage/backup/helper/list_files.h"
 #include "agent/storage/backup/helper/read.h"
@@ -59,6 +60,8 @@ static const struct command {
     { "verify", verify_backup, LOCK_PRUNE, LOCK_SH },
     { "restore-volumes", restore_volumes, LOCK_PRUNE, LOCK_SH },
     { "restore", read_restore, LOCK_PRUNE, LOCK_SH },
+    { BACKUP_SAVE_FILES, files_save, NULL, 0 },
+    { BACKUP_STAGE_FILES, files_stage, NULL, 0 },
 };
 
 static int dispatch(struct operation *op, json_t **result, struct sw_err *err)

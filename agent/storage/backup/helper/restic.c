@@ -21,6 +21,7 @@
 
 #define PIPE_BYTES       (1 << 20)
 #define OUTPUT_MAX_BYTES ((size_t)256 << 20) /* a list of about 500,000 snapshots */
+#define EXIT_INCOMPLETE  3                   /* a snapshot was stored, but lacks files */
 #define INTERRUPT_MS     1000                /* for removing its lock after SIGINT */
 /* Less than this is what keep-alives, lock refreshes and the Go runtime do in an idle process. */
 #define ACTIVE_BYTES       16384
@@ -28,7 +29,9 @@
 
 struct restic {
     struct operation *op;
-    const char *command;
+    char command[32];
+    restic_watch_fn *watch; /* or NULL */
+    void *watch_arg;
     pid_t pid; /* 0 once it is reaped */
     int pidfd;
     int stdio[3]; /* our ends of its pipes */
@@ -40,7 +43,7 @@ struct restic {
 struct activity {
     int64_t time_ns;
     int64_t cpu_ns;
-    uint64_t io_bytes;
+    uint64_t read_bytes, written_bytes;
 };
 
 int restic_find(char **out, struct sw_err *err)
@@ -63,20 +66,21 @@ int restic_find(char **out, struct sw_err *err)
                       "with \"apt install restic\" or \"dnf install restic\"");
 }
 
-static _Noreturn void run_child(const struct operation *op, const char *const *args,
-                                const int stdio[3], pid_t parent)
+static _Noreturn void run_child(const struct operation *op, const struct jail_files *files,
+                                const char *const *args, const int stdio[3], pid_t parent)
 {
     struct sw_err err;
 
     (void)setpgid(0, 0); /* so that ssh can be killed with it */
     for (int i = 0; i < 3; i++)
         (void)dup2(stdio[i], i);
-    (void)jail_exec(op, args, parent, &err);
+    (void)jail_exec(op, files, args, parent, &err);
     (void)dprintf(STDERR_FILENO, "%s\n", err.msg);
     _exit(1);
 }
 
-static int spawn(struct restic *r, const char *const *args, int child[3], struct sw_err *err)
+static int spawn(struct restic *r, const struct jail_files *files, const char *const *args,
+                 int child[3], struct sw_err *err)
 {
     pid_t parent = getpid();
 
@@ -92,7 +96,7 @@ static int spawn(struct restic *r, const char *const *args, int child[3], struct
     }
     r->pid = fork();
     if (r->pid == 0)
-        run_child(r->op, args, child, parent);
+        run_child(r->op, files, args, child, parent);
     r->pidfd = r->pid > 0 ? sw_process_open(r->pid) : -errno;
     return r->pidfd < 0 ? sw_err_errno(err, -r->pidfd, "start restic") : 0;
 }
@@ -103,7 +107,7 @@ static void assert_command_is_safe(const char *const *args)
     const char *option = args[1] != NULL ? args[1] : "";
 
     if (strcmp(args[0], "snapshots") == 0 || strcmp(args[0], "dump") == 0 ||
-        strcmp(args[0], "cat") == 0)
+        strcmp(args[0], "cat") == 0 || strcmp(args[0], "restore") == 0)
         assert(strcmp(option, "--no-lock") == 0);
     if (strcmp(args[0], "unlock") == 0)
         assert(args[1] == NULL);
@@ -112,13 +116,27 @@ static void assert_command_is_safe(const char *const *args)
 int restic_start(struct restic **out, struct operation *op, const char *const *args,
                  struct sw_err *err)
 {
+    return restic_start_with_files(out, op, NULL, args, err);
+}
+
+void restic_watch(struct restic *r, restic_watch_fn *fn, void *arg)
+{
+    r->watch = fn;
+    r->watch_arg = arg;
+}
+
+int restic_start_with_files(struct restic **out, struct operation *op,
+                            const struct jail_files *files, const char *const *args,
+                            struct sw_err *err)
+{
     SW_CLEANUP(restic_free_ptr) struct restic *r = sw_calloc(1, sizeof(*r));
     int child[3] = { -1, -1, -1 };
     int status;
 
     assert_command_is_safe(args);
-    *r = (struct restic){ .op = op, .command = args[0], .pidfd = -1, .stdio = { -1, -1, -1 } };
-    status = operation_tick(op, err) < 0 ? err->code : spawn(r, args, child, err);
+    *r = (struct restic){ .op = op, .pidfd = -1, .stdio = { -1, -1, -1 } };
+    (void)snprintf(r->command, sizeof(r->command), "%s", args[0]);
+    status = operation_tick(op, err) < 0 ? err->code : spawn(r, files, args, child, err);
     for (int i = 0; i < 3; i++)
         sw_close_ptr(&child[i]);
     if (status == 0)
@@ -180,6 +198,13 @@ static int fail(struct restic *r, const char *how, struct sw_err *err)
     return diagnostics_error(&r->diagnostics, r->op->key, summary, err);
 }
 
+static uint64_t counter(const struct sw_buf *io, const char *name)
+{
+    const char *s = strstr(sw_buf_str(io), name);
+
+    return s != NULL ? sw_uint_or(s + strlen(name), 0) : 0;
+}
+
 /* Source: proc_pid_io(5). rchar and wchar include sockets and pipes. */
 static struct activity measure(pid_t pid)
 {
@@ -193,8 +218,8 @@ static struct activity measure(pid_t pid)
     if (clock_getcpuclockid(pid, &clock) == 0 && clock_gettime(clock, &cpu) == 0)
         a.cpu_ns = cpu.tv_sec * SW_NS_PER_S + cpu.tv_nsec;
     (void)sw_file_read(path, 4096, &io, &ignored);
-    for (const char *s = sw_buf_str(&io); (s = strstr(s, "char: ")) != NULL; s++)
-        a.io_bytes += sw_uint_or(s + strlen("char: "), 0);
+    a.read_bytes = counter(&io, "rchar: ");
+    a.written_bytes = counter(&io, "wchar: ");
     return a;
 }
 
@@ -204,8 +229,11 @@ static int check_progress(struct restic *r, struct activity *last, struct sw_err
 {
     struct activity now = measure(r->pid);
 
+    if (r->watch != NULL && r->watch(r->watch_arg, now.read_bytes, now.written_bytes, err) < 0)
+        return err->code;
     if (now.time_ns >= r->retrying_until_ns &&
-        (now.io_bytes - last->io_bytes >= ACTIVE_BYTES ||
+        (now.read_bytes - last->read_bytes + now.written_bytes - last->written_bytes >=
+             ACTIVE_BYTES ||
          now.cpu_ns - last->cpu_ns >= r->op->timeout_ns / 100 * ACTIVE_CPU_PERCENT))
         *last = now;
     if (now.time_ns - last->time_ns < r->op->timeout_ns)
@@ -280,6 +308,12 @@ int restic_finish(struct restic *r, struct sw_buf *output, struct sw_err *err)
     status = kill_and_reap(r);
     while (read_diagnostics(r))
         continue;
+    if (r->diagnostics.unreadable && strcmp(r->command, "backup") == 0) {
+        (void)fail(r, "could not read a file", err);
+        return err->code = RESTIC_UNREADABLE;
+    }
+    if (WIFEXITED(status) && WEXITSTATUS(status) == EXIT_INCOMPLETE && r->diagnostics.vanished)
+        status = 0;
     return status == 0 && !r->diagnostics.permanent
                ? 0
                : fail(r, WIFSIGNALED(status) ? "was killed" : "failed", err);

@@ -12,18 +12,30 @@
 #include "agent/storage/backup/helper/operation.h"
 #include "common/base/buf.h"
 
-#define RESTIC_ARGS(...) ((const char *const[]){ __VA_ARGS__, NULL })
+#define RESTIC_ARGS(...)  ((const char *const[]){ __VA_ARGS__, NULL })
+#define RESTIC_UNREADABLE SW_E_CONFLICT
 
+struct jail_files;
 struct restic; /* opaque */
 
 /** restic_find() - search PATH. @out: returned, release with sw_free().
  * Return: 0; SW_E_PRECONDITION with instructions for installing it. */
 int restic_find(char **out, struct sw_err *err);
 
-/** restic_start() - @args is NULL-terminated. Its first element, the subcommand, must be static.
+/** restic_start() - @args is NULL-terminated. Its first element is the subcommand.
  * @out: returned, release with restic_free(). */
 int restic_start(struct restic **out, struct operation *op, const char *const *args,
                  struct sw_err *err);
+/** restic_start_with_files() - the same, with access to @files, which is borrowed for the call. A backup
+ * then succeeds also if files have vanished, and fails with RESTIC_UNREADABLE if others cannot be read. */
+int restic_start_with_files(struct restic **out, struct operation *op,
+                            const struct jail_files *files, const char *const *args,
+                            struct sw_err *err);
+/** Gets the bytes that restic has read and written, from files and sockets alike. Return: 0; < 0 to fail. */
+typedef int restic_watch_fn(void *arg, uint64_t read_bytes, uint64_t written_bytes,
+                            struct sw_err *err);
+/** restic_watch() - call @fn several times a second while a function waits for @r. */
+void restic_watch(struct restic *r, restic_watch_fn *fn, void *arg);
 /** restic_write() - write all of @data to its standard input. */
 int restic_write(struct restic *r, const void *data, size_t len, struct sw_err *err);
 /** restic_read() - read from its standard output. Return: the number of bytes; 0 at the end; < 0. */

@@ -1,13 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/storage/backup/helper/restore_room.h"
 
+#include "agent/storage/backup/helper/files/deliver.h"
 #include "agent/storage/backup/helper/item.h"
+#include "common/base/macro.h"
 #include "common/json/member.h"
 
 #define ROOM_S 7500 /* longer than a node takes to stop its containers and to remove the files */
 
 static int64_t needed_bytes(const Swarm__V1__ManifestEntry *item)
 {
+    if (manifest_has_files(item)) /* restic fills the holes at first */
+        return SW_MAX(item->bytes, item->size);
     return item->bytes > 0 ? item->bytes : item->size;
 }
 
@@ -49,6 +53,8 @@ int restore_room_prepare(struct operation *op, const char *restore_path,
                           "delete the present files first",
                           sw_json_text(answer, "Reason"));
     for (size_t i = 0; i < n; i++) {
+        if (deliver_check_room(op, volumes[i]->item, restore_path, err) < 0)
+            return sw_err_wrap(err, "nothing was discarded");
         if (item_verify(op, volumes[i]->item, err) < 0)
             return sw_err_wrap(err, "nothing was discarded, because the backup cannot be read");
     }

@@ -3,17 +3,17 @@
 
 #include <string.h>
 
+#include "agent/storage/backup/helper/engine.h"
+#include "agent/storage/backup/helper/files/direct.h"
+#include "agent/storage/backup/helper/groups.h"
 #include "agent/storage/backup/helper/inside.h"
-#include "agent/storage/backup/helper/item.h"
 #include "common/base/macro.h"
 #include "common/base/map.h"
-#include "common/base/time.h"
 #include "common/json/member.h"
 
-#define NODE_VOLUMES_MAX   1000
-#define PLAN_MAX_BYTES     ((size_t)512 << 10)
-#define CAPTURES_MAX_BYTES ((size_t)1 << 20) /* the descriptions of all captures of one node */
-#define NODE_WARNINGS_MAX  20
+#define NODE_VOLUMES_MAX  1000
+#define PLAN_MAX_BYTES    ((size_t)512 << 10)
+#define NODE_WARNINGS_MAX 20
 
 struct node {
     struct backup *b;
@@ -22,7 +22,6 @@ struct node {
     json_t *known;          /* what the leader knows of its volumes, by name; may be NULL */
     struct sw_map previous; /* its entries in the previous manifest, by name; borrowed */
     json_t *listed;         /* the names of its entries that the new manifest already has */
-    size_t capture_bytes;
     size_t n_warnings;
 };
 
@@ -62,6 +61,8 @@ static void node_fini(struct node *n)
 static void add_volume(const struct backup *b, Swarm__V1__ManifestEntry *entry)
 {
     pb_add(&b->manifest->n_volumes, &b->manifest->volumes, entry);
+    if (manifest_has_files(entry))
+        b->manifest->version = SW_MAX(b->manifest->version, MANIFEST_VERSION_FILES);
 }
 
 static void warn(struct node *n, const char *text)
@@ -236,63 +237,14 @@ static void fail_node(struct node *n, const char *error)
         warn(n, error);
 }
 
-/* ---- one group ---- */
-
-static int capture_group(struct node *n, const json_t *group, json_t **out, struct sw_err *err)
-{
-    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/nodes/%s/captures", n->id);
-    json_auto_t *body = json_pack("{s:[]}", "Volumes");
-    json_auto_t *capture = NULL;
-    json_t *each;
-    size_t i;
-
-    json_array_foreach(group, i, each)
-    {
-        SW_CLEANUP(sw_free_ptr)
-        char *shown = sw_asprintf("volume %s/%s", n->hostname, json_string_value(each));
-        const Swarm__V1__ManifestEntry *previous = reusable(n, json_string_value(each));
-
-        operation_status(n->b->op, shown, "copying on its node");
-        (void)json_array_append_new(json_object_get(body, "Volumes"),
-                                    json_pack("{s:O,s:s}", "Name", each, "Fingerprint",
-                                              previous != NULL ? previous->fingerprint : ""));
-    }
-    if (engine_call(n->b->op, "POST", path, body, &capture, err) < 0)
-        return err->code;
-    if (*sw_json_text(capture, "Error") != '\0')
-        return sw_err_set(err, SW_E_INTERNAL, "%s", sw_json_text(capture, "Error"));
-    n->capture_bytes += json_dumpb(capture, NULL, 0, JSON_INDENT(1));
-    if (!is_volume_name(sw_json_text(capture, "ID")) || n->capture_bytes > CAPTURES_MAX_BYTES)
-        return sw_err_set(err, SW_E_PROTOCOL,
-                          "the node's description of its volumes is malformed or too large");
-    json_array_foreach(json_object_get(capture, "Warnings"), i, each)
-    {
-        warn(n, json_string_value(each));
-        if (n->b->volume_warning == NULL)
-            n->b->volume_warning = n->b->manifest->warnings[n->b->manifest->n_warnings - 1];
-    }
-    *out = json_incref(capture);
-    return 0;
-}
-
-static const json_t *find_captured(const json_t *capture, const char *name)
-{
-    const json_t *volume;
-    size_t i;
-
-    json_array_foreach(json_object_get(capture, "Volumes"), i, volume)
-    {
-        if (strcmp(sw_json_text(volume, "Name"), name) == 0)
-            return volume;
-    }
-    return NULL;
-}
+/* ---- the groups ---- */
 
 /* Takes from the node only what describes the files. Return: 0; the errors of codec_decode(). */
 static int describe(Swarm__V1__ManifestEntry *entry, const json_t *captured, const json_t *known,
                     struct sw_err *err)
 {
-    static const char *const members[] = { "Labels", "Options", "Fingerprint", "Live", "Bytes" };
+    static const char *const members[] = { "Labels", "Options", "Fingerprint",
+                                           "Live",   "Bytes",   "Way" };
     json_auto_t *description = json_pack("{s:s}", "Driver", "local");
 
     for (size_t i = 0; i < SW_ARRAY_LEN(members); i++)
@@ -302,96 +254,70 @@ static int describe(Swarm__V1__ManifestEntry *entry, const json_t *captured, con
     return known != NULL ? codec_read(&manifest_entry_codec, entry, known, err) : 0;
 }
 
-/* Return: as item_save(). */
-static int save_volume(const struct node *n, const json_t *capture, Swarm__V1__ManifestEntry *entry,
-                       struct sw_err *err)
+static const Swarm__V1__ManifestEntry *on_previous(void *node, const char *name)
 {
-    const char *name = entry->name;
-    const json_t *volume = find_captured(capture, name);
-    SW_CLEANUP(sw_free_ptr)
-    char *path = sw_asprintf("/nodes/%s/captures/%s/volumes/%s/export", n->id,
-                             sw_json_text(capture, "ID"), name);
-    SW_CLEANUP(sw_free_ptr) char *file = sw_asprintf("%s.tar", name);
-    SW_CLEANUP(sw_free_ptr) char *shown = manifest_entry_name(entry);
-    struct sw_err malformed;
-
-    if (describe(entry, volume, json_object_get(n->known, name), &malformed) < 0) {
-        operation_set_text(&entry->error, malformed.msg);
-        return ITEM_SOURCE_FAILED;
-    }
-    if (!json_is_true(json_object_get(volume, "Unchanged")) || reusable(n, name) == NULL)
-        return item_save(n->b->op, &(struct engine_request){ .method = "POST", .path = path }, file,
-                         entry, err);
-    manifest_copy_item(entry, reusable(n, name));
-    operation_status(n->b->op, shown, "unchanged");
-    return 0;
+    return reusable(node, name);
 }
 
-static void fail_group(const struct node *n, const json_t *group, const char *error)
+static void on_failed(void *node, const json_t *names, const char *error)
 {
-    for (size_t i = 0; i < json_array_size(group); i++)
-        add_failed(n, json_string_value(json_array_get(group, i)), error);
+    for (size_t i = 0; i < json_array_size(names); i++)
+        add_failed(node, json_string_value(json_array_get(names, i)), error);
 }
 
-/* If this request is lost, the node removes its copy after a timeout.
- * Return: SW_E_CONFLICT with the reason if the node has dropped the copy by itself. */
-static int release_capture(const struct node *n, const json_t *capture, struct sw_err *err)
+static void on_warning(void *node, const char *text)
 {
-    SW_CLEANUP(sw_free_ptr)
-    char *path = sw_asprintf("/nodes/%s/captures/%s", n->id, sw_json_text(capture, "ID"));
-
-    return engine_call(n->b->op, "DELETE", path, NULL, NULL, err);
+    warn(node, text);
 }
 
-/* The time is that of this machine, so that a node's clock cannot make its backup seem recent. */
-static int save_capture(const struct node *n, const json_t *group, const json_t *capture,
-                        struct sw_err *err)
+static void on_saved(void *node, const struct saved_group *g)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Manifest *saved = pb_new(&swarm__v1__manifest__descriptor);
-    char now[SW_RFC3339_MAX];
+    struct node *n = node;
+    struct sw_err malformed;
+    const json_t *warning;
+    size_t i;
 
-    sw_rfc3339(sw_now_ns(), now);
-    for (size_t i = 0; i < json_array_size(group); i++) {
-        Swarm__V1__ManifestEntry *entry =
-            new_entry(n, json_string_value(json_array_get(group, i)), NULL);
-        struct sw_err why;
-        int r;
+    json_array_foreach(json_object_get(g->capture, "Warnings"), i, warning)
+    {
+        warn(n, json_string_value(warning));
+        if (n->b->volume_warning == NULL)
+            n->b->volume_warning = n->b->manifest->warnings[n->b->manifest->n_warnings - 1];
+    }
+    for (i = 0; i < json_array_size(g->names); i++) {
+        Swarm__V1__ManifestEntry *entry = new_entry(n, g->items[i]->name, NULL);
 
         pb_add(&saved->n_volumes, &saved->volumes, entry);
-        pb_set_string(&entry->group, sw_json_text(capture, "ID"));
-        pb_set_string(&entry->captured_at, now);
-        entry->pause_ms = sw_json_int(capture, "PauseMs");
-        r = save_volume(n, capture, entry, err);
-        if (r == ITEM_SOURCE_FAILED)
-            fail_group(n, group,
-                       release_capture(n, capture, &why) == SW_E_CONFLICT ? why.msg : entry->error);
-        if (r != 0)
-            return r < 0 ? r : 0;
+        if (describe(entry, groups_captured_volume(g->capture, entry->name),
+                     json_object_get(n->known, entry->name), &malformed) < 0) {
+            on_failed(n, g->names, malformed.msg);
+            return;
+        }
+        pb_set_string(&entry->group, sw_json_text(g->capture, "ID"));
+        pb_set_string(&entry->captured_at, g->captured_at);
+        entry->pause_ms = sw_json_int(g->capture, "PauseMs");
+        manifest_copy_item(entry, g->items[i]);
+        if (strcmp(entry->way, "archive") == 0)
+            entry->bytes = SW_MAX(entry->bytes, entry->size);
     }
-    for (size_t i = 0; i < saved->n_volumes; i++)
+    for (i = 0; i < saved->n_volumes; i++)
         add_volume(n->b, pb_clone(saved->volumes[i]));
-    return 0;
-}
-
-static int save_group(struct node *n, const json_t *group, struct sw_err *err)
-{
-    json_auto_t *capture = NULL;
-    struct sw_err failure;
-    int r;
-
-    if (capture_group(n, group, &capture, &failure) < 0) {
-        fail_group(n, group, failure.msg);
-        return operation_tick(n->b->op, err);
-    }
-    r = save_capture(n, group, capture, err);
-    (void)release_capture(n, capture, &failure);
-    return r;
 }
 
 static int save_node(struct backup *b, const json_t *object, bool second_pass, struct sw_err *err)
 {
     SW_CLEANUP(node_fini) struct node n = node_for(b, object);
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/snapshots/nodes/%s", n.id);
+    const struct groups_options o = { .op = b->op,
+                                      .node_id = n.id,
+                                      .hostname = n.hostname,
+                                      .direct = direct_is_possible(b->op, object,
+                                                                   b->op->request->node_id),
+                                      .previous = on_previous,
+                                      .saved = on_saved,
+                                      .failed = on_failed,
+                                      .warn = on_warning,
+                                      .arg = &n };
     json_auto_t *groups = NULL;
     struct sw_err failure;
 
@@ -401,14 +327,9 @@ static int save_node(struct backup *b, const json_t *object, bool second_pass, s
         return 0;
     if (get_plan(&n, &groups, &failure) < 0)
         fail_node(&n, failure.msg);
-    for (size_t i = 0; i < json_array_size(groups); i++) {
-        json_t *group = json_array_get(groups, i);
-
-        take_unlisted(&n, group);
-        if (json_array_size(group) > 0 && save_group(&n, group, err) < 0)
-            return err->code;
-    }
-    return 0;
+    for (size_t i = 0; i < json_array_size(groups); i++)
+        take_unlisted(&n, json_array_get(groups, i));
+    return groups_save(&o, groups, err);
 }
 
 static bool is_same_copy(const Swarm__V1__ManifestEntry *entry, const char *copy_id)

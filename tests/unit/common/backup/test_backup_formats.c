@@ -110,7 +110,8 @@ static void each_entry_of_a_manifest_has_an_item_or_an_error(void **state)
     assert_int_equal(parse_with(json_pack("{s:[{s:s}]}", "Volumes", "Name", "db")), SW_E_CORRUPT);
     assert_int_equal(parse_with(json_pack("{s:{s:s}}", "State", "Snapshot", "latest")),
                      SW_E_CORRUPT);
-    assert_int_equal(parse_with(json_pack("{s:i}", "Version", 2)), SW_E_UNSUPPORTED);
+    assert_int_equal(parse_with(json_pack("{s:i}", "Version", 2)), 0);
+    assert_int_equal(parse_with(json_pack("{s:i}", "Version", 3)), SW_E_UNSUPPORTED);
 }
 
 /* Each backup is three characters and a space, newest first: its kind (complete, partial, damaged,

@@ -168,7 +168,7 @@ static int delete_confined(struct operation *op, void *data, struct sw_err *err)
     const enum backup_backend backend = backup_key_backend(op->key);
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/repository/data/%.2s/%s", d->id, d->id);
 
-    if (jail_enter(op, d->parent, err) < 0)
+    if (jail_enter(op, NULL, d->parent, err) < 0)
         return err->code;
     if (backend == BACKUP_DIRECTORY)
         return unlink(path) < 0 ? sw_err_errno(err, errno, "unlink") : 0;

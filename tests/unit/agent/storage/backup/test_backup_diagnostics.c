@@ -124,6 +124,31 @@ static void a_match_in_a_volume_stands_for_the_whole_volume(void **state)
     assert_string_equal(items.v[2], C);
 }
 
+static void vanished_file_differs_from_an_unreadable_one(void **state)
+{
+    static const struct {
+        const char *line;
+        bool vanished, unreadable;
+    } cases[] = {
+        { "error: lstat /volumes/a/wrong password: no such file or directory\n", true, false },
+        { "error: NodeFromFileInfo: xattr.list /volumes/a/b: no such file or directory\n", true,
+          false },
+        { "error: read /volumes/a/b: input/output error\n", false, true },
+        { "/volumes/a does not exist, skipping\n", false, true },
+        { "Warning: at least one source file could not be read\n", false, false },
+    };
+
+    (void)state;
+    for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++) {
+        struct diagnostics d = { 0 };
+
+        diagnostics_add(&d, cases[i].line, strlen(cases[i].line));
+        assert_int_equal(d.vanished, cases[i].vanished);
+        assert_int_equal(d.unreadable, cases[i].unreadable);
+        assert_int_equal(d.code, 0);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -132,6 +157,7 @@ int main(void)
         cmocka_unit_test(a_failed_download_is_no_finding),
         cmocka_unit_test(findings_name_the_packs_and_one_missing_blob_of_each_file),
         cmocka_unit_test(a_match_in_a_volume_stands_for_the_whole_volume),
+        cmocka_unit_test(vanished_file_differs_from_an_unreadable_one),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

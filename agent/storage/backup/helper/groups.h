@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * groups.h - capture the groups of volumes of one node, and store them as files or as archives.
+ *
+ *   capture --> read --> confirm --> release
+ *                ^          |
+ *                '----------'  the node wants it read again, for example with its containers paused
+ *
+ * Small groups wait for each other, so that one start of restic serves many: as open captures if the node
+ * runs restic, and otherwise as archives in a spool. Whatever the node's restic does not store is sent as
+ * an archive. */
+#ifndef SWARM_AGENT_STORAGE_BACKUP_HELPER_GROUPS_H
+#define SWARM_AGENT_STORAGE_BACKUP_HELPER_GROUPS_H
+
+#include "agent/storage/backup/helper/operation.h"
+
+struct saved_group {         /* all borrowed */
+    const json_t *names;     /* of its volumes */
+    const json_t *capture;   /* the node's last description of it */
+    const char *captured_at; /* by this machine's clock, which the node cannot set */
+    Swarm__V1__ManifestEntry *
+        *items; /* one for each name; that of the previous entry if it is unchanged */
+};
+
+struct groups_options { /* all borrowed */
+    struct operation *op;
+    const char *node_id;
+    const char *hostname;
+    bool direct; /* see direct_is_possible() */
+    /** previous() - the volume's last entry, if its data can be used again; otherwise NULL. */
+    const Swarm__V1__ManifestEntry *(*previous)(void *arg, const char *name);
+    /* One of these two is called for each group, in their order. */
+    void (*saved)(void *arg, const struct saved_group *group);
+    void (*failed)(void *arg, const json_t *names, const char *error);
+    void (*warn)(void *arg, const char *text);
+    void *arg;
+};
+
+/** groups_save() - @groups is an array of arrays of valid names. Empty ones are skipped.
+ * Return: 0, also if groups have failed; < 0 if the backup cannot continue. */
+int groups_save(const struct groups_options *o, const json_t *groups, struct sw_err *err);
+/** groups_captured_volume() - the description of the volume @name in @capture; NULL if there is none. */
+const json_t *groups_captured_volume(const json_t *capture, const char *name);
+
+#endif
