@@ -84,6 +84,16 @@ void doctor_add_backups(json_t *report, const json_t *facts)
             json_array_append_new(js_get(report, "Backups.Excluded"), entry);
         }
     }
+    json_array_foreach(js_get(facts, "Backups.Unsaved"), i, volume)
+    {
+        SW_CLEANUP(sw_free_ptr)
+        char *name = cli_printf("%s:%s", js_str(volume, "Hostname"), js_str(volume, "Name"));
+
+        if (js_get(volume, "Name") != NULL)
+            json_array_append_new(js_get(report, "Backups.Excluded"),
+                                  json_pack("{s:o,s:o}", "Volume", report_text(name), "Reason",
+                                            report_text(js_str(volume, "Reason"))));
+    }
 }
 
 static void print_list(struct sw_buf *out, const char *title, const json_t *list)

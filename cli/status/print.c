@@ -369,7 +369,15 @@ static void describe_backup(const struct page *p, const json_t *item, struct sw_
         sw_buf_puts(state, ", the last attempt failed");
 }
 
-/* Backups and replication do not cover these. */
+/* Most mounts are in no backup, which "not protected" says already. */
+static void describe_mount_backup(const struct page *p, const json_t *item, struct sw_buf *state)
+{
+    if (js_get(item, "SavedAt") == NULL && !js_bool(item, "BackupFailed"))
+        return;
+    sw_buf_puts(state, ", ");
+    describe_backup(p, item, state);
+}
+
 static void describe_mount(const struct page *p, const json_t *item, struct sw_buf *state)
 {
     sw_buf_puts(state, is_equal(item, "Type", "bind") ? "bind mount" : "anonymous volume");
@@ -377,12 +385,14 @@ static void describe_mount(const struct page *p, const json_t *item, struct sw_b
               js_get(item, "Services"));
     if (p->all && js_get(item, "Volume") != NULL)
         sw_buf_printf(state, ", named %s", js_str(item, "Volume"));
+    describe_mount_backup(p, item, state);
 }
 
 static void describe_volume(const struct page *p, const json_t *item, struct sw_buf *state)
 {
     if (js_get(item, "Device") != NULL) {
         sw_buf_printf(state, "bound to %s", js_str(item, "Device"));
+        describe_mount_backup(p, item, state);
         return;
     }
     if (js_get(item, "Replication") != NULL)

@@ -87,8 +87,10 @@ def lab(tmp_path_factory):
             lab.key = lab.folder / "recovery.key"
             lab.setup = swarm(lab, "snapshot", "schedule", "--env-file", "-", "--cron", snapshots.NEVER, "-o", lab.key,
                               lab.server.url, stdin=f"RESTIC_PASSWORD='{snapshots.PASSWORD}'")
-            file_of(lab, "db", "/var/lib/db/rows").write_text("order 1")  # after its node has found it empty
-            lab.creation = swarm(lab, "snapshot", "create")
+            # The node has just found the anonymous volume empty. A file that is open for writing requires a pause.
+            with file_of(lab, "db", "/var/lib/db/rows").open("wb", 0) as rows, (lab.folder / "plain/log").open("w"):
+                rows.write(b"order 1")
+                lab.creation = swarm(lab, "snapshot", "create")
             lab.manifest = snapshots.manifest(lab)
             yield lab
     finally:
@@ -107,16 +109,25 @@ def test_undecided_bind_mount_is_the_only_one_that_is_named(lab):
         assert [line for line in text.splitlines() if line.startswith("Not ")] == [
             f"Not saved:    bind mount {lab.own}/uploads of service uploads on node2: set the service label "
             "swarm.mount./data=backup to save it, or =disposable to leave it out"]
+    assert f"- node2:{lab.own}/uploads: set the service label" in swarm(lab, "doctor", check=False).stdout
 
 
 def test_requested_bind_mounts_and_anonymous_data_are_saved(lab):
     saved = entries(lab)
     assert lab.manifest["Complete"] and len(saved) == 5 and {"shop", "occupied", "log", ANONYMOUS} < set(saved)
     assert saved["shop"]["Group"] == saved["log"]["Group"]
+    assert saved["shop"]["CopyID"] == "bind-" + saved["shop"]["NodeID"] and saved["shop"]["CopyState"] == "current"
     assert [e["Cause"] for e in lab.manifest["Excluded"]] == ["type"]
     places = {p["Name"]: p["Protection"] for p in lab.api("GET", "/status")["Data"]["Items"]}
     assert [places[name] for name in (f"{lab.own}/shop", "/var/lib/db", f"{lab.own}/uploads")] == \
         [["backup"], ["backup"], []]
+    assert "bind mount of shop, backed up " in " ".join(swarm(lab, "status", "--all", check=False).stdout.split())
+
+
+def test_writers_of_saved_mounts_are_paused(lab):
+    events = swarm(lab, "events", "--since", "1h", "--until", "0s", "--filter", "event=pause",
+                   "--format", "{{.Actor.Attributes.name}}").stdout
+    assert {name.split(".")[0] for name in events.split()} >= {"db", "plain"}
 
 
 def test_mount_is_restored_only_under_a_new_name(lab):

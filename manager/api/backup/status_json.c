@@ -5,11 +5,14 @@
 #include "common/backup/key.h"
 #include "common/base/time.h"
 #include "common/rules/service/backup.h"
+#include "common/rules/service/backup_mount.h"
 #include "manager/api/backup/unsaved_json.h"
+#include "manager/backup/data_places/data_places.h"
 #include "manager/backup/scheduled/policy/status.h"
 #include "manager/backup/scheduled/scheduled.h"
 #include "manager/status/why/text.h"
 #include "manager/view/resource/holds.h"
+#include "manager/volume/folder.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
@@ -170,6 +173,37 @@ static json_t *replicated_json(const Swarm__V1__ReplicatedVolume *volume)
                      origin_of(volume->from_local || volume->imported));
 }
 
+/* A folder has no identity, so its node stands for one. A restore can then tell that a replica has started on
+ * another node without its files, unless a user has chosen that node. */
+static void add_folders(json_t *by_name, const struct view *v, const struct view_task *t)
+{
+    const Swarm__V1__ServiceSpec *spec = t->service->s->spec;
+    const Swarm__V1__ContainerSpec *c = spec->task->container;
+
+    for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
+        const char *source = folder_of_mount(spec->annotations, c->mounts[i]);
+        SW_CLEANUP(sw_free_ptr) char *path = source != NULL ? data_places_expand(t, source) : NULL;
+        SW_CLEANUP(sw_free_ptr) char *name = NULL;
+        const Swarm__V1__Volume *record;
+        const Swarm__V1__VolumeCopy *copy;
+        char folder[FOLDER_NAME_BYTES];
+
+        if (path == NULL || backup_choice_of(spec, c->mounts[i]->target) != BACKUP_CHOICE_SAVE)
+            continue;
+        record = volume_record(v, folder_name(path, folder));
+        copy = volume_copy_on(record, t->node->o->key);
+        if (copy == NULL)
+            continue;
+        name = sw_backup_bind_name(path);
+        (void)json_object_set_new(by_name, name,
+                                  json_pack("{s:s,s:s+,s:s*}", "CopyState", volume_copy_state(copy),
+                                            "CopyID", "bind-", t->node->o->id, "CopyOrigin",
+                                            copy->epoch != 0 && copy->epoch == record->chosen_epoch
+                                                ? COPY_ORIGIN_IMPORTED
+                                                : NULL));
+    }
+}
+
 json_t *api_backup_node_json(const struct view *v, const struct view_node *node)
 {
     const Swarm__V1__NodeDescription *d = node->n->description;
@@ -197,6 +231,13 @@ json_t *api_backup_node_json(const struct view *v, const struct view_node *node)
 
         if (volume != NULL && volume->config->primary == node->o->key)
             (void)json_object_set_new(by_name, r->name, replicated_json(volume));
+    }
+    sw_list_each(l, &node->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
+
+        if (t->service != NULL)
+            add_folders(by_name, v, t);
     }
     return by_name;
 }

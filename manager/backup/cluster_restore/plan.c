@@ -103,7 +103,8 @@ static void read_manifest(Swarm__V1__Restore *r, const Swarm__V1__Restore *given
         pb_set_string(&volume->reason, entry->reason);
     }
     for (size_t i = 0; i < r->n_volumes; i++) {
-        if (r->volumes[i]->state == RESTORE_VOLUME(MISSING) && r->volumes[i]->copy->n_users > 0)
+        if (r->volumes[i]->state == RESTORE_VOLUME(MISSING) && r->volumes[i]->copy->n_users > 0 &&
+            r->volumes[i]->mount == NULL)
             follow_moved_copy(r, r->volumes[i]);
     }
 }
