@@ -138,7 +138,8 @@ static void bind_to_lost_copy(struct volume_batch *b, const Swarm__V1__RestoreVo
 
             if (copy == NULL)
                 copy = add_lost_copy(b, record, volume->hostname);
-            volume_edit_bind(volume_copy_of(record, slot), copy, slot);
+            if (volume_copy_of(record, slot) != copy)
+                volume_edit_bind(volume_copy_of(record, slot), copy, slot);
         }
     }
 }
