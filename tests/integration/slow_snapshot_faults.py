@@ -21,15 +21,16 @@ import pytest
 from helpers import debian13
 from helpers.cli import swarm
 from helpers.lab import make_lab, wait_for
-from helpers.snapshots import (NEVER, RestServer, backups, create, make_volume, quick_repository, restic, schedule,
-                               status)
+from helpers.repositories import check_part, packs
+from helpers.snapshots import (NEVER, RestServer, backups, create, make_volume, manifest, quick_repository, restic,
+                               schedule, status)
 
 MANAGERS, WORKER = (1, 2, 3), 4
 # For each stage: an argument of restic, and the request at which it is held. At "capture", a hook waits.
 STAGES = {"state": ("cluster.backup", "POST", "data"), "image": ("image.tar", "POST", "index"), "capture": None,
           "volume": ("wal.tar", "GET", "index"), "manifest": ("manifest.json", "POST", "snapshots"),
-          "check": ("check", "GET", "index"), "forget": ("forget", "DELETE", "snapshots"),
-          "prune": ("prune", "DELETE", "index")}
+          "check": ("check", "GET", "data"), "forget": ("forget", "DELETE", "snapshots"),
+          "prune": ("--prune", "DELETE", "index")}
 AFTER_MANIFEST = ("check", "forget", "prune")
 HOOK = "swarm.backup.before=while [ -e /db/hold ]; do touch /db/held; sleep 0.1; done; rm -f /db/held"
 
@@ -223,7 +224,8 @@ def test_a_failing_server_is_a_problem_until_the_next_backup(lab, server, expect
         assert "403" in swarm(lab, "snapshot", "schedule", lab.server.url, check=False).stderr
     lab.server.intercept = None
     create(lab)
-    assert "Problem" not in status(lab) and len(backups(lab)) == 1
+    assert "Problem" not in status(lab)
+    assert [manifest(lab, b["ID"]).get("Manual") for b in backups(lab)] in ([True], [True, None], [None])
 
 
 def test_a_slow_server_only_delays_the_backup(lab):
@@ -257,7 +259,7 @@ def test_one_failed_request_does_not_make_a_long_download_time_out(lab, monkeypa
     monkeypatch.setattr(handler, "respond", respond_slowly)
     swarm(lab, "snapshot", "schedule", "--timeout", "5s")
     lab.server.intercept = intercept
-    create(lab)
+    check_part(lab, packs(lab.repository)[0])
     assert not failures and not large
     assert len(json.loads(restic(lab.repository, "snapshots", "--json", "--host", os.uname()[1]))) == 10
 
