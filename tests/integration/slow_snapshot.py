@@ -112,7 +112,7 @@ def damage_and_repair(lab, repository):
 def test_s3(lab, each_restic, tmp_path):
     rclone = third_party.from_conda("rclone", "rclone=1.73") + "/rclone"
     args = "--env-file", "-", f"s3:http://{SERVER}:9000/bucket/swarm"
-    env = "AWS_REGION=us-east-1\nAWS_ACCESS_KEY_ID=tester\nAWS_SECRET_ACCESS_KEY="
+    env = "SWARM_S3_BUCKET_LOOKUP=path\nAWS_REGION=us-east-1\nAWS_ACCESS_KEY_ID=tester\nAWS_SECRET_ACCESS_KEY="
     with server(lab, 9000, rclone, "serve", "s3", "--config=", f"--addr={SERVER}:9000",
                 "--auth-key=tester,s3cr3t", tmp_path):
         assert "m1staken" not in refusal(lab, *args, stdin=env + "m1staken")
@@ -142,6 +142,9 @@ def test_sftp(lab, each_restic, tmp_path):
         assert "HOST IDENTIFICATION HAS CHANGED" in refusal(lab, *args, tmp_path / "user.known")
         back_up_and_verify(lab, *args, tmp_path / "host.known")
         damage_and_repair(lab, tmp_path / "repository")
+        subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "passphrase", "-f", tmp_path / "user"], input=b"y\n",
+                       check=True, timeout=30)
+        assert "the SSH key has a passphrase" in refusal(lab, *args, tmp_path / "host.known")
 
 
 def test_rest_server_with_tls_and_a_password(lab, each_restic, tmp_path):
@@ -157,6 +160,16 @@ def test_rest_server_with_tls_and_a_password(lab, each_restic, tmp_path):
         assert "401" in message and "check the REST server's user name and password" in message
         assert create(lab) == backups(lab)[0]["ID"]
         damage_and_repair(lab, tmp_path / "repository")
+
+
+def test_rest_server_with_an_at_sign_in_the_path_gets_its_password(lab, tmp_path):
+    rclone = third_party.from_conda("rclone", "rclone=1.73") + "/rclone"
+    url = f"rest:http://{SERVER}:9000/ops@example/"
+    quick_repository(tmp_path / "ops@example")
+    with server(lab, 9000, rclone, "serve", "restic", "--config=", f"--addr={SERVER}:9000", "--user=ann",
+                "--pass=s3cr3t", tmp_path):
+        schedule(lab, url, RESTIC_REST_USERNAME="ann", RESTIC_REST_PASSWORD="s3cr3t")
+    assert status(lab)["Repository"] == url
 
 
 def test_a_new_directory_stays_with_its_manager(lab, tmp_path):

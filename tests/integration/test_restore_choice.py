@@ -11,6 +11,7 @@ from helpers import snapshots
 from helpers.cli import swarm
 from helpers.lab import Lab, wait_for
 from helpers.steps import step
+from helpers.task_files import QUICK, wait_content
 
 
 @pytest.fixture(scope="module")
@@ -132,3 +133,28 @@ def test_single_files_and_directories_are_listed_and_restored(lab, node, tmp_pat
     part = root.parents[1] / f"part{node}/_data"
     assert sorted(str(f.relative_to(part)) for f in part.rglob("*")) == ["up", "up/2026", "up/2026/a [1]*.png"]
     assert list(tmp_path.iterdir()) == []
+
+
+@pytest.mark.slow
+def test_sparse_file_and_hard_link_are_restored_under_a_running_service(lab):
+    lab.images("busybox")
+    root = make_volume(lab, 2, "site", "saved")
+    (root / "pair").mkdir()
+    with open(root / "pair/a", "wb") as sparse:
+        sparse.seek(1 << 24)
+        sparse.write(b"end")
+    os.link(root / "pair/a", root / "pair/b")
+    swarm(lab, "service", "create", *QUICK, "--name", "site", "--constraint", "node.hostname==node2", "--mount",
+          "source=site,target=/data", "busybox:1", "sleep", "9999")
+    lab.wait_running("site", 1)
+    snapshots.create(lab)
+    listed = files(lab, "site", "pair")
+    first, second = sorted(set(listed) - {"pair"}, key=lambda path: listed[path]["Mode"])
+    assert (listed[first]["Size"], listed[second]["Mode"][0]) == ("16.78MB", "h")
+    assert f"is a hard link to {first}" in refusal(lab, "volume", "restore", "--path", second, "site")
+    (root / "value").write_text("newer")
+    (root / "pair/a").write_text("broken")
+    restore_path(lab, "site", "pair")
+    restored = (root / "pair/b").stat()
+    assert (restored.st_nlink, restored.st_size) == (2, (1 << 24) + 3) and restored.st_blocks < 1000
+    wait_content(lab, "site", "/data/value", "newer")
