@@ -107,6 +107,8 @@ def test_single_files_and_directories_are_listed_and_restored(lab, node, tmp_pat
     (root / "upper").write_text("saved")
     (root / "link").symlink_to(tmp_path)
     snapshots.create(lab)
+    entry, = (v for v in snapshots.manifest(lab)["Volumes"] if v["Name"] == name)
+    assert entry.get("Format") == {1: "files", 2: None}[node]
     assert set(files(lab, name)) == {"value", "up", "upper", "link"}
     listed = files(lab, "--recursive", name, "/up/")
     assert set(listed) == {"up", "up/2026", "up/2026/a [1]*.png"}

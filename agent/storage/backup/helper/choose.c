@@ -85,7 +85,7 @@ static void note_passed_over(const struct backup_history *h, size_t index, const
         const Swarm__V1__Manifest *newer = backup_is_own(h, i) ? h->manifests[i] : NULL;
 
         for (size_t k = 0; newer != NULL && k < newer->n_volumes; k++) {
-            if (!backup_entry_matches(newer->volumes[k], reference))
+            if (newer->volumes[k]->expired || !backup_entry_matches(newer->volumes[k], reference))
                 continue;
             add_note(m, sw_asprintf("the newer backup %s has no usable copy of %s", newer->id,
                                     reference));
@@ -130,6 +130,10 @@ static int choose_newest(struct chooser *c, struct operation *op, struct sw_err 
     if (c->unreadable < c->catalog.n)
         add_note(m, sw_asprintf("an older backup was not checked for earlier volumes: %s",
                                 c->failure.msg));
+    if (c->catalog.incomplete)
+        add_note(m,
+                 sw_strdup("a snapshot of the repository cannot be read, so there may be a newer "
+                           "backup"));
     if (!op->request->for_cluster)
         note_passed_over(&c->history, (size_t)at, op->request->volume, m);
     return at;

@@ -2,10 +2,17 @@
 #include "agent/storage/backup/helper/list_files.h"
 
 #include <string.h>
+#include <sys/stat.h>
 
 #include "agent/storage/backup/helper/choose.h"
 #include "agent/storage/backup/helper/item.h"
+#include "agent/storage/backup/helper/restic.h"
 #include "common/backup/files.h"
+#include "common/base/macro.h"
+#include "common/base/time.h"
+#include "common/json/member.h"
+
+#define PATHS_MAX_BYTES ((size_t)512 << 10) /* the list must fit in one RPC message */
 
 /* Of several copies, the current one is meant, unless a service has left data in another. */
 static int find_entry(const Swarm__V1__Manifest *m, const char *reference,
@@ -48,6 +55,96 @@ static int list_tar(struct operation *op, const Swarm__V1__ManifestEntry *entry,
     return item_restore(op, entry, route, out, err);
 }
 
+/* Source: Go's io/fs.FileMode. */
+static uint32_t mode_of(const json_t *node)
+{
+    static const struct {
+        const char *name;
+        uint32_t mode;
+    } types[] = { { "file", S_IFREG },   { "dir", S_IFDIR },     { "symlink", S_IFLNK },
+                  { "fifo", S_IFIFO },   { "chardev", S_IFCHR }, { "dev", S_IFBLK },
+                  { "socket", S_IFSOCK } };
+    const uint32_t go = (uint32_t)sw_json_int(node, "mode");
+    uint32_t mode = (go & 0777) | ((go & 1u << 23) != 0 ? S_ISUID : 0) |
+                    ((go & 1u << 22) != 0 ? S_ISGID : 0) | ((go & 1u << 20) != 0 ? S_ISVTX : 0);
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(types); i++) {
+        if (strcmp(sw_json_text(node, "type"), types[i].name) == 0)
+            mode |= types[i].mode;
+    }
+    return mode;
+}
+
+struct listing {
+    const char *root; /* of the volume in the snapshot */
+    json_t *list;
+    size_t path_bytes;
+};
+
+/* The first line of "restic ls" is the snapshot, which has no "path". Return: false if the list is full. */
+static bool add_line(struct listing *l, const char *line, size_t len)
+{
+    json_auto_t *node = json_loadb(line, len, 0, NULL);
+    const char *path = sw_json_text(node, "path");
+    const size_t skip = strlen(l->root);
+
+    if (strncmp(path, l->root, skip) != 0 || path[skip] != '/')
+        return true;
+    l->path_bytes += strlen(path + skip);
+    if (l->path_bytes > PATHS_MAX_BYTES) {
+        backup_files_set_truncated(l->list);
+        return false;
+    }
+    return backup_files_add(
+        l->list, &(struct backup_file){ .path = path + skip + 1,
+                                        .mode = mode_of(node),
+                                        .uid = (uint32_t)sw_json_int(node, "uid"),
+                                        .gid = (uint32_t)sw_json_int(node, "gid"),
+                                        .size = sw_json_int(node, "size"),
+                                        .mtime_s = manifest_time_ns(sw_json_text(node, "mtime")) /
+                                                   SW_NS_PER_S });
+}
+
+static int read_lines(struct listing *l, struct restic *restic, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf pending = SW_BUF_INIT;
+    char data[16384];
+    ssize_t n;
+
+    while ((n = restic_read(restic, data, sizeof(data), err)) > 0) {
+        const char *end;
+
+        sw_buf_add(&pending, data, (size_t)n);
+        while ((end = memchr(sw_buf_str(&pending), '\n', pending.len)) != NULL) {
+            const size_t len = (size_t)(end - sw_buf_str(&pending)) + 1;
+
+            if (!add_line(l, sw_buf_str(&pending), len))
+                return 0;
+            sw_buf_consume(&pending, len);
+        }
+    }
+    return n < 0 ? err->code : restic_finish(restic, NULL, err);
+}
+
+static int list_directory(struct operation *op, const Swarm__V1__ManifestEntry *entry,
+                          const char *path, json_t **out, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *full = sw_asprintf("%s%s%s", entry->file, *path != '\0' ? "/" : "", path);
+    SW_CLEANUP(restic_free_ptr) struct restic *restic = NULL;
+    json_auto_t *list = backup_files_new();
+
+    if (restic_start(&restic, op,
+                     RESTIC_ARGS("ls", "--no-lock", "--json", "--quiet",
+                                 op->request->recursive ? "--recursive" : "--recursive=false",
+                                 entry->snapshot, full),
+                     err) < 0 ||
+        read_lines(&(struct listing){ .root = entry->file, .list = list }, restic, err) < 0)
+        return err->code;
+    *out = json_incref(list);
+    return 0;
+}
+
 static json_t *warnings_of(const Swarm__V1__Manifest *m)
 {
     json_t *warnings = json_array();
@@ -68,7 +165,8 @@ int list_files(struct operation *op, json_t **result, struct sw_err *err)
 
     if (backup_path_clean(op->request->file, &path, err) < 0 || choose_manifest(op, &m, err) < 0 ||
         find_entry(m, op->request->volume, &entry, err) < 0 ||
-        list_tar(op, entry, path, &list, err) < 0)
+        (manifest_has_files(entry) ? list_directory(op, entry, path, &list, err)
+                                   : list_tar(op, entry, path, &list, err)) < 0)
         return err->code;
     if (*path != '\0' && json_array_size(json_object_get(list, "Files")) == 0)
         return sw_err_set(err, SW_E_NOT_FOUND, "volume %s has no %s in backup %s", entry->name,

@@ -107,7 +107,8 @@ static void assert_command_is_safe(const char *const *args)
     const char *option = args[1] != NULL ? args[1] : "";
 
     if (strcmp(args[0], "snapshots") == 0 || strcmp(args[0], "dump") == 0 ||
-        strcmp(args[0], "cat") == 0 || strcmp(args[0], "restore") == 0)
+        strcmp(args[0], "cat") == 0 || strcmp(args[0], "ls") == 0 ||
+        strcmp(args[0], "restore") == 0)
         assert(strcmp(option, "--no-lock") == 0);
     if (strcmp(args[0], "unlock") == 0)
         assert(args[1] == NULL);
