@@ -231,11 +231,11 @@ int volume_discard_files(struct volumes *all, const char *name, char **old, stru
 {
     SW_CLEANUP(sw_free_ptr) char *marker = marker_path(all, name);
     const bool was_marked = access(marker, F_OK) == 0;
-    struct volume_staging *s;
-    int r;
+    struct volume_staging *s = NULL;
+    int r = volume_staging_new(&s, all, name, true, err);
 
-    if (volume_staging_new(&s, all, name, true, err) < 0)
-        return err->code;
+    if (s == NULL)
+        return r;
     r = volume_write_file(marker, &(struct sw_buf)SW_BUF_INIT, err);
     if (r == 0 && renameat2(AT_FDCWD, s->data, AT_FDCWD, s->target_data, RENAME_EXCHANGE) < 0)
         r = sw_err_errno(err, errno, "replace '%s'", s->target_data);

@@ -47,8 +47,8 @@ def lab(cluster):
     wait_for("the removal", lambda: not list(volumes_of(cluster, 1).glob(".gone-*")))
 
 
-def volume(lab, name, labels=None, **files):
-    lab.api("POST", "/volumes/create", {"Name": name, "Labels": labels})
+def volume(lab, name, **files):
+    lab.api("POST", "/volumes/create", {"Name": name})
     top = volumes_of(lab, 1) / name / "_data"
     for file, data in files.items():
         (top / file).write_bytes(data)
@@ -165,7 +165,6 @@ def test_archive_of_the_program_is_saved_only_if_it_is_complete(lab):
     swarm(lab, "service", "update", "--detach", "--label-add", "swarm.backup.archive-dir=/a/sub", "db")
     wait_for("the label to reach the node", lambda: "archive-dir" not in run("tar c -C /a/sub table"), 10)
     assert run("tar c -C /a/sub table") == {"sub/table": b"rows"}
-    (top / "ballast").unlink()
     backup = snapshots.create(lab)
     swarm(lab, "volume", "restore", "--at", backup, "--name", "copy", "db")
     restored = top.parents[1] / "copy" / "_data" / "sub"
@@ -181,17 +180,19 @@ def test_command_that_cannot_run_in_a_crashing_task_is_reported(lab):
 
 
 def test_restore_without_room_is_refused_or_discards_the_files(lab):
-    top = volume(lab, "db", {"swarm.backup": "live"}, ballast=BALLAST, rows=b"good")
-    backup = snapshots.create(lab)
+    top = volume(lab, "db", ballast=BALLAST, rows=b"good")
     task = service(lab, "db", "cat /a/rows >>/a/seen; " + COUNTER)
     assert_grows(top / "n")
+    backup = snapshots.create(lab)
+    entry, = (v for v in snapshots.manifest(lab)["Volumes"] if v["Name"] == "db")
+    assert entry["Way"] == "two-passes" and entry["PauseMs"] > 0
     (top / "rows").write_bytes(b"damaged")
     assert "swarm volume restore --discard" in swarm(lab, "volume", "restore", "--at", backup, "db", fails=True).stderr
     assert "free some space" in post(lab, "/restores/r/room", {
         "Volumes": [{"Name": "db", "Bytes": DISK_MIB << 20}], "Discard": True})["message"]
     assert (top / "rows").read_bytes() == b"damaged" and (top / "seen").read_bytes() == b"good"
     swarm(lab, "volume", "restore", "--at", backup, "--discard", "db")
-    wait_for("the task", lambda: (top / "seen").read_bytes() == b"good", 10)
+    wait_for("the task", lambda: (top / "seen").read_bytes() == b"goodgood", 10)
     assert (top / "ballast").read_bytes() == BALLAST and lab.wait_running("db", 1)[0]["ID"] == task["ID"]
     assert [v["Name"] for v in lab.api("GET", "/volumes")["Volumes"]] == ["db"]
 

@@ -3,12 +3,11 @@
 
 #include <assert.h>
 #include <stdbool.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 
 #define BLOCK          512
 #define SIZE_MAX_BYTES (UINT64_C(1) << 60)
@@ -210,14 +209,14 @@ static void read_pax(struct tar_filter *f)
     const char *text = sw_buf_str(&f->pax);
 
     for (size_t at = 0; at < f->pax.len;) {
-        char *key;
-        const unsigned long len = strtoul(text + at, &key, 10);
+        const char *key = text + at;
+        uint64_t len = 0;
 
-        if (len == 0 || len > f->pax.len - at)
+        if (sw_uint_scan(&key, 10, &len) < 0 || len == 0 || len > f->pax.len - at)
             break;
         if (strncmp(key, " size=", 6) == 0)
-            f->pax_size = SW_MIN(strtoull(key + 6, NULL, 10), SIZE_MAX_BYTES);
-        at += len;
+            f->pax_size = SW_MIN(sw_uint_or(key + 6, SIZE_MAX_BYTES), SIZE_MAX_BYTES);
+        at += (size_t)len;
     }
     sw_buf_clear(&f->pax);
 }

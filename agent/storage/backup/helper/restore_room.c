@@ -2,6 +2,8 @@
 #include "agent/storage/backup/helper/restore_room.h"
 
 #include "agent/storage/backup/helper/files/deliver.h"
+#include <string.h>
+
 #include "agent/storage/backup/helper/item.h"
 #include "common/base/macro.h"
 #include "common/json/member.h"
@@ -12,7 +14,8 @@ static int64_t needed_bytes(const Swarm__V1__ManifestEntry *item)
 {
     if (manifest_has_files(item)) /* restic fills the holes at first */
         return SW_MAX(item->bytes, item->size);
-    return item->bytes > 0 ? item->bytes : item->size;
+    /* A program's own archive may hold much less than the volume did. */
+    return item->bytes > 0 && strcmp(item->way, "archive") != 0 ? item->bytes : item->size;
 }
 
 /* @answer: returned. */
