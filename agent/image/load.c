@@ -346,6 +346,36 @@ static int full_names(const struct archive_row *row, struct sw_strs *names, stru
     return 0;
 }
 
+/* Adds the MANIFEST_REPO_DIGEST whose blob leads to this @config, if there is one. */
+static int add_repo_digest(struct load *l, const struct manifest *index, const char *config,
+                           struct sw_strs *names, struct sw_err *err)
+{
+    for (size_t i = 0; index != NULL && i < index->n_items; i++) {
+        const char *claimed = index->items[i].repo_digest;
+        struct manifest manifest = { 0 };
+        char full[IMAGE_REF_MAX + 32];
+        struct image_ref ref;
+        struct sw_err ignored;
+        struct file *file;
+        bool matches;
+
+        if (claimed == NULL || image_ref_parse(&ref, claimed, &ignored) < 0 ||
+            !image_digest_is_valid(ref.digest) ||
+            resolve_manifest(l, ref.digest, &manifest, &file, &ignored) != 0)
+            continue;
+        matches = strcmp(manifest.config.digest, config) == 0;
+        manifest_fini(&manifest);
+        if (!matches)
+            continue;
+        ref.tag[0] = '\0';
+        image_ref_full(&ref, full);
+        sw_strs_add(names, full);
+        file = need_blob(l, ref.digest, err);
+        return file != NULL ? stage_blob_keep(l->stage, &file->blob, err) : err->code;
+    }
+    return 0;
+}
+
 static int add_row(struct load *l, const struct archive_row *row, const struct manifest *index,
                    struct sw_err *err)
 {
@@ -362,6 +392,8 @@ static int add_row(struct load *l, const struct archive_row *row, const struct m
         r = add_manifest(l, &p, file, err);
     else if (r == 0)
         r = add_row_parts(l, &p, row, err);
+    if (r == 0 && is_wanted(l, &p.facts))
+        r = add_repo_digest(l, index, config->blob.digest, &names, err);
     if (r == 0)
         r = add_parts(l, &p, names.v, names.n, err);
     manifest_fini(&p.manifest);

@@ -36,6 +36,7 @@ static const char *str(const json_t *o, const char *key)
 static void desc_fini(struct manifest_desc *d)
 {
     sw_free(d->media_type);
+    sw_free(d->repo_digest);
     sw_free(d->name);
     sw_free(d->os);
     sw_free(d->architecture);
@@ -58,6 +59,8 @@ static int parse_desc(struct manifest_desc *d, const json_t *o, struct sw_err *e
     d->size = (uint64_t)size;
     if (image_digest_is_valid(str(notes, MANIFEST_ORIGINAL)))
         strcpy(d->original, str(notes, MANIFEST_ORIGINAL));
+    if (*str(notes, MANIFEST_REPO_DIGEST) != '\0')
+        d->repo_digest = sw_strdup(str(notes, MANIFEST_REPO_DIGEST));
     if (*name == '\0')
         name = str(notes, "org.opencontainers.image.ref.name");
     d->media_type = sw_strdup(str(o, "mediaType"));

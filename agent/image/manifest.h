@@ -37,12 +37,16 @@
  * if the entry refers to a converted one. Loading restores it, because services may be pinned to
  * it. */
 #define MANIFEST_ORIGINAL "swarm.image.original-manifest"
+/* Another one, for an image that was saved as NAME@DIGEST: that reference, if the digest is of an index or of
+ * the manifest that a push has made. The archive has that blob, so loading can verify and restore it. */
+#define MANIFEST_REPO_DIGEST "swarm.image.repo-digest"
 
 struct manifest_desc {
     char *media_type; /* "" when not given */
     char digest[IMAGE_DIGEST_LEN + 1];
     uint64_t size;
     char original[IMAGE_DIGEST_LEN + 1]; /* MANIFEST_ORIGINAL, or "" */
+    char *repo_digest;                   /* MANIFEST_REPO_DIGEST, or NULL */
     char *name;                          /* annotation that names the image, NULL */
     char *os;                            /* platform, NULL when not given */
     char *architecture;

@@ -281,6 +281,8 @@ static void say(struct image_op *op, const char *fmt, ...)
 
 static int merge_names(struct image_op *op, struct image *img, const struct op_image *f)
 {
+    bool tagged = false;
+
     for (size_t i = 0; i < f->names.n; i++) {
         const char *shown = sw_image_name_familiar(f->names.v[i]);
         bool digest = strchr(f->names.v[i], '@') != NULL;
@@ -296,12 +298,13 @@ static int merge_names(struct image_op *op, struct image *img, const struct op_i
             say(op,
                 "The image %s already exists, renaming the old one with ID %s to empty string\n",
                 shown, loser->id);
-        if (!op->show_id)
+        if (!op->show_id && !digest)
             say(op, "Loaded image: %s\n", shown);
+        tagged |= !digest;
     }
     if (op->show_id)
         say(op, "%s", img->id);
-    else if (f->names.n == 0)
+    else if (!tagged)
         say(op, "Loaded image ID: %s\n", img->id);
     return 0;
 }

@@ -32,6 +32,7 @@ struct save_image { /* what the thread knows of one */
     struct sw_strs diff_ids;
     char original[IMAGE_DIGEST_LEN + 1]; /* the stored manifest, if @manifest is a converted one */
     struct sw_strs names;                /* full */
+    char *repo_digest;                   /* MANIFEST_REPO_DIGEST, or NULL */
 };
 
 struct image_save {
@@ -184,12 +185,13 @@ static void add_descs(json_t *list, const struct save_image *img)
         const char *name = i < img->names.n ? img->names.v[i] : NULL;
         const char *original = img->original[0] != '\0' ? img->original : NULL;
 
-        if (name != NULL || original != NULL)
+        if (name != NULL || original != NULL || img->repo_digest != NULL)
             json_object_set_new(d, "annotations",
-                                json_pack("{s:s*, s:s*, s:s*}", "io.containerd.image.name", name,
-                                          "org.opencontainers.image.ref.name",
+                                json_pack("{s:s*, s:s*, s:s*, s:s*}", "io.containerd.image.name",
+                                          name, "org.opencontainers.image.ref.name",
                                           name != NULL ? strrchr(name, ':') + 1 : NULL,
-                                          MANIFEST_ORIGINAL, original));
+                                          MANIFEST_ORIGINAL, original, MANIFEST_REPO_DIGEST,
+                                          img->repo_digest));
         json_array_append_new(list, d);
     }
 }
@@ -210,6 +212,8 @@ static int save_images(struct image_save *s, struct sw_err *err)
             r = save_blob(s, img->manifest, err);
         if (r == 0)
             r = save_valid_manifest(s, img, err);
+        if (r == 0 && img->repo_digest != NULL)
+            r = save_blob(s, strchr(img->repo_digest, '@') + 1, err);
         json_array_append_new(rows, docker_row(img));
         add_descs(descs, img);
     }
@@ -285,6 +289,7 @@ static void images_free(struct image_save *s)
 {
     for (size_t i = 0; i < s->n_images; i++) {
         sw_free(s->images[i].manifest_type);
+        sw_free(s->images[i].repo_digest);
         sw_strs_fini(&s->images[i].layers);
         sw_strs_fini(&s->images[i].diff_ids);
         sw_strs_fini(&s->images[i].names);
@@ -408,6 +413,16 @@ static void copy_image(struct save_image *out, const struct image *img, const ch
         sw_strs_insert(&out->names, by_name);
 }
 
+static char *repo_digest_of(const struct image_store *store, const struct image *img,
+                            const char *by_name)
+{
+    const char *at = by_name != NULL ? strchr(by_name, '@') : NULL;
+
+    return at != NULL && strcmp(at + 1, img->manifest) != 0 && image_has_blob(store, at + 1)
+               ? sw_strdup(by_name)
+               : NULL;
+}
+
 static int copy_images(struct image_save *s, const char *const *names, size_t n, struct sw_err *err)
 {
     s->images = sw_calloc(n + 1, sizeof(*s->images));
@@ -426,6 +441,7 @@ static int copy_images(struct image_save *s, const char *const *names, size_t n,
         if (k == s->n_images) {
             s->n_images++;
             copy_image(&s->images[k], img, by_name);
+            s->images[k].repo_digest = repo_digest_of(s->store, img, by_name);
         } else if (by_name != NULL && strchr(by_name, '@') == NULL) {
             sw_strs_insert(&s->images[k].names, by_name);
         }

@@ -11,7 +11,7 @@ import pytest
 from helpers import snapshots
 from helpers.cli import swarm
 from helpers.lab import ApiError, Lab, wait_for
-from helpers.registries import Registry
+from helpers.registries import INDEX, Registry
 from helpers.steps import step
 from helpers.task_files import inside
 
@@ -81,7 +81,9 @@ def lab(tmp_path_factory):
         swarm(lab, "join", "--token", lab.api("GET", "/swarm")["JoinTokens"]["Worker"], lab.ip(1), node=2)
         lab.images("busybox")
         registry = Registry(lab, lab.folder)
-        registry.image("db", "1", {"bin/busybox": pathlib.Path(shutil.which("busybox")).read_bytes()}, config=WITH_VOLUME)
+        busybox = pathlib.Path(shutil.which("busybox")).read_bytes()
+        image = registry.image("db", "", {"bin/busybox": busybox}, config=WITH_VOLUME)
+        registry.manifest("db", "1", {"schemaVersion": 2, "mediaType": INDEX, "manifests": [image]}, INDEX)
         deploy(lab, f"{registry.name}/db:1")
         with snapshots.RestServer(lab, snapshots.quick_repository(lab.folder / "repository")) as lab.server:
             lab.key = lab.folder / "recovery.key"
@@ -130,6 +132,17 @@ def test_writers_of_saved_mounts_are_paused(lab):
     assert {name.split(".")[0] for name in events.split()} >= {"db", "plain"}
 
 
+@step()
+def test_pushed_image_keeps_the_digest_of_the_registry_in_an_archive(lab):
+    swarm(lab, "tag", "busybox:1", "localhost:5000/pushed:1")
+    swarm(lab, "push", "localhost:5000/pushed:1")
+    pinned, = (d for d in lab.api("GET", "/images/busybox:1/json")["RepoDigests"] if "/pushed@" in d)
+    archive = swarm(lab, "save", pinned, stdin=b"").stdout
+    assert swarm(lab, "load", node=NEW, stdin=archive).stdout.startswith(b"Loaded image ID: ")
+    assert pinned in lab.api("GET", f"/images/{pinned}/json", node=NEW)["RepoDigests"]
+    swarm(lab, "tag", pinned, "busybox:other", node=NEW)
+
+
 def test_mount_is_restored_only_under_a_new_name(lab):
     assert "--name" in swarm(lab, "volume", "restore", ANONYMOUS, fails=True).stderr
     swarm(lab, "volume", "restore", "--name", "rows", ANONYMOUS)
@@ -165,7 +178,7 @@ def wait_held(lab, service, reason):
     wait_for(reason, lambda: any(reason in t["Status"].get("Err", "") for t in lab.tasks(service, NEW)))
 
 
-@step()
+@step(test_pushed_image_keeps_the_digest_of_the_registry_in_an_archive)
 def test_restore_puts_bind_mounts_back(lab):
     (lab.folder / "plain").rename(lab.folder / "plain.lost")
     write(lab.folder / "3/occupied/other", "of the new machine")
@@ -192,6 +205,11 @@ def test_tasks_without_their_data_are_held(lab):
     # The image is from a registry on node1, which node3 cannot reach under that name.
     swarm(lab, "service", "update", "--detach", "--mount-add", mount, "db", node=NEW)
     assert file_of(lab, "db", "/var/lib/db/rows", NEW).read_text() == "order 1"
+
+
+@step(test_restore_puts_bind_mounts_back)
+def test_image_that_the_machine_had_under_another_tag_gets_its_own(lab):
+    assert sorted(lab.api("GET", "/images/busybox:other/json", node=NEW)["RepoTags"]) == ["busybox:1", "busybox:other"]
 
 
 @step(test_restore_puts_bind_mounts_back)
