@@ -85,6 +85,7 @@ def test_restore_that_is_repeated_with_another_plan_leaves_no_stale_copy(tmp_pat
             swarm(lab, "service", "create", *QUICK, "--name", name, "--mount", f"source={name},target=/data",
                   "busybox:1", "sleep", "100000")
             lab.wait_running(name, 1)
+        (snapshots.make_volume(lab, 1, "wiki") / "large").write_bytes(bytes(17 << 20))  # it gets a snapshot of its own
         repository = snapshots.quick_repository(tmp_path / "repository")
         key.write_text(snapshots.schedule(lab, repository))
         backup = snapshots.create(lab)

@@ -91,9 +91,12 @@ def refusal(lab, *args, stdin=""):
 def back_up_and_verify(lab, *args, stdin=""):
     """Creates the repository with a generated password. The key alone must open it, here on the worker."""
     key = swarm(lab, "snapshot", "schedule", "--cron", NEVER, *args, stdin=stdin, node=2).stdout
+    (make_volume(lab, 3, "files") / "file").write_bytes(b"of a manager")
     made = create(lab)
     r = swarm(lab, "snapshot", "verify", "--key-file", "-", stdin=key, node=4)
-    assert made in r.stdout and "volume node4/db: intact" in r.stderr
+    lab.api("DELETE", "/volumes/files", node=3)
+    assert made in r.stdout and "volume node4/db: intact" in r.stderr and "volume node3/files: intact" in r.stderr
+    assert "/volumes/files" in [v["File"] for v in manifest(lab)["Volumes"]]
 
 
 def damage_and_repair(lab, repository):

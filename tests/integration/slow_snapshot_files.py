@@ -10,9 +10,11 @@ import threading
 import pytest
 
 from helpers.backup_paths import DIRECT, MANAGER, STREAMED, entries, odd_volume, paths_lab, restored, state_dir
-from helpers.cli import SWARM, swarm
-from helpers.lab import wait_for
-from helpers.snapshots import SERVER, create, make_volume, manifest, restic
+from helpers.cli import swarm
+from helpers.lab import Lab, wait_for
+from helpers.node_disks import mount_volumes_disk, volumes_of
+from helpers.snapshots import SERVER, create, files_of, make_volume, manifest, quick_repository, restic, schedule
+from helpers.task_files import QUICK
 from helpers.volume_archives import snapshot
 
 pytestmark = pytest.mark.slow
@@ -158,5 +160,28 @@ def test_a_canceled_restore_leaves_nothing_behind(lab, target):
         wait_for("the removal", lambda: not leftovers(lab, node))
     finally:
         release.set()
-    assert "copy" not in subprocess.run([SWARM, "-H", "unix://" + lab.sock(target), "volume", "ls", "-q"],
-                                        check=True, text=True, stdout=subprocess.PIPE, timeout=60).stdout
+    assert "copy" not in [v["Name"] for v in lab.api("GET", "/volumes", node=target)["Volumes"]]
+
+
+def test_two_passes_store_one_instant(tmp_path):
+    """The writer appends to a file that restic reads first, and then to one that it reads last."""
+    lab = Lab("sfl2")
+    try:
+        lab.up(1)
+        mount_volumes_disk(lab, 1, 48)
+        lab.images("busybox")
+        schedule(lab, quick_repository(tmp_path))
+        make_volume(lab, 1, "db")
+        top = volumes_of(lab, 1) / "db/_data"
+        (top / "m").write_bytes(os.urandom(24 * MIB))
+        swarm(lab, "service", "create", *QUICK, "--name", "db", "--mount=target=/db,source=db", "busybox:1",
+              "sh", "-c", "while :; do echo >>/db/a; echo >>/db/z; usleep 1000; done")
+        wait_for("the writer", (top / "z").exists)
+        create(lab)
+        entry = entries(lab)["db"]
+        files = files_of(tmp_path, entry)
+        assert (entry["Way"], entry["Format"]) == ("two-passes", "files") and entry["PauseMs"] > 0
+        assert len(files["a"]) - len(files["z"]) in (0, 1) and files["m"] == (top / "m").read_bytes()
+        assert "parent" in json.loads(restic(tmp_path, "snapshots", "--no-lock", "--json", entry["Snapshot"]))[0]
+    finally:
+        lab.down()

@@ -3,3 +3,4 @@ target_link_options(test_backup_volumes PRIVATE LINKER:--wrap=engine_call LINKER
 swarm_test(test_backup_diagnostics SOURCES test_backup_diagnostics.c USES agent_snapshot_helper)
 swarm_test(test_backup_groups SOURCES test_backup_groups.c USES agent_snapshot_helper PkgConfig::JANSSON)
 target_link_options(test_backup_groups PRIVATE LINKER:--wrap=engine_call LINKER:--wrap=direct_call LINKER:--wrap=item_save_or_spool)
+swarm_test(test_backup_attributes SOURCES test_backup_attributes.c USES agent_snapshot_helper PkgConfig::JANSSON)
