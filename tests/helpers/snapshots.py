@@ -148,7 +148,7 @@ class RestServer(contextlib.AbstractContextManager):
 
     Like a real object store, it responds after a latency in seconds, and fails every nth request with 503 (0: none)."""
 
-    def __init__(self, lab, directory, port=8000, login=None, tls=None, latency=0.005, fail_every=0):
+    def __init__(self, lab, directory, port=8000, login=None, tls=None, latency=0.005, fail_every=100):
         self.lab, self.directory, self.port, self.login, self.tls = lab, Path(directory), port, login, tls
         self.url = f"rest:{'https' if tls else 'http'}://{SERVER}:{port}/"
         self.intercept = self.http = None

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Volumes that restic reads on their node, beside those that are streamed. See also slow_snapshot_files.py."""
+import itertools
 import os
 import re
 import subprocess
@@ -8,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from helpers.backup_paths import DIRECT, MANAGER, STREAMED, entries, odd_volume, paths_lab, restored, state_dir
+from helpers.cli import swarm
 from helpers.lab import ApiError
 from helpers.own_names import TOP
 from helpers.snapshots import create, make_volume, manifest
@@ -62,3 +64,14 @@ def test_the_reference_extracts_both_kinds_with_restic_alone(lab):
 def test_the_leader_passes_no_key_to_a_worker_without_the_label(lab, route):
     with pytest.raises(ApiError, match="needs the label swarm.backup.direct=true"):
         lab.api("POST", f"/nodes/node{STREAMED}/{route}", {"Key": {}})
+
+
+def test_a_503_for_the_first_request_of_restic_fails_nothing(lab, monkeypatch):
+    """restic 0.14 does not repeat that request. Here it fails at each start, for streams and for files."""
+    turns = itertools.cycle((503, None))
+    monkeypatch.setattr(lab.server, "fail_every", 0)
+    monkeypatch.setattr(lab.server, "intercept", lambda *request: request[:2] == ("HEAD", "config") and next(turns))
+    (make_volume(lab, MANAGER, "first") / "file").write_text("saved")
+    create(lab)
+    swarm(lab, "volume", "restore", "--name", "second", "first")
+    assert Path(lab.api("GET", "/volumes/second")["Mountpoint"], "file").read_text() == "saved"

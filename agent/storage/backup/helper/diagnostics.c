@@ -134,6 +134,10 @@ static void end_line(struct diagnostics *d)
         d->first[0] = '\0';
     } else if (strncmp(text, FATAL, strlen(FATAL)) == 0) {
         text += strlen(FATAL);
+        d->unopened =
+            contains(text, ANY_OF("unable to open config file", "create repository at")) &&
+            contains(text, ANY_OF("429 Too Many", "500 Internal", "502 Bad Gateway", "503 Service",
+                                  "504 Gateway"));
         (void)snprintf(d->fatal, sizeof(d->fatal), "%.*s", (int)strcspn(text, "\n"), text);
     } else if (d->first[0] == '\0' && d->fatal[0] == '\0' && strstr(text, "@@@") == NULL) {
         (void)snprintf(d->first, sizeof(d->first), "%.*s", (int)strcspn(text, "\n"), text);

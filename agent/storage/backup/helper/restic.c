@@ -14,8 +14,10 @@
 
 #include "agent/storage/backup/helper/diagnostics.h"
 #include "agent/storage/backup/helper/jail.h"
+#include "common/base/macro.h"
 #include "common/base/parse.h"
 #include "common/base/process.h"
+#include "common/base/strs.h"
 #include "common/base/time.h"
 #include "common/io/file.h"
 
@@ -23,13 +25,19 @@
 #define OUTPUT_MAX_BYTES ((size_t)256 << 20) /* a list of about 500,000 snapshots */
 #define EXIT_INCOMPLETE  3                   /* a snapshot was stored, but lacks files */
 #define INTERRUPT_MS     1000                /* for removing its lock after SIGINT */
+#define STARTS_MAX       3
+#define RESTART_MS       250
 /* Less than this is what keep-alives, lock refreshes and the Go runtime do in an idle process. */
 #define ACTIVE_BYTES       16384
 #define ACTIVE_CPU_PERCENT 2
 
 struct restic {
     struct operation *op;
-    char command[32];
+    struct sw_strs args;
+    const char *command;            /* the first of them */
+    const struct jail_files *files; /* or NULL */
+    unsigned starts;
+    int input; /* restic's end of the pipe to it, until the process will not be started again */
     restic_watch_fn *watch; /* or NULL */
     void *watch_arg;
     pid_t pid; /* 0 once it is reaped */
@@ -79,24 +87,38 @@ static _Noreturn void run_child(const struct operation *op, const struct jail_fi
     _exit(1);
 }
 
-static int spawn(struct restic *r, const struct jail_files *files, const char *const *args,
-                 int child[3], struct sw_err *err)
+/* @ours, @theirs: get the two ends. */
+static int open_pipe(int *ours, int *theirs, bool we_write, struct sw_err *err)
 {
+    int ends[2];
+
+    if (pipe2(ends, O_CLOEXEC) < 0)
+        return sw_err_errno(err, errno, "create a pipe");
+    sw_close_ptr(ours);
+    *ours = ends[we_write];
+    *theirs = ends[!we_write];
+    (void)fcntl(*ours, F_SETFL, O_NONBLOCK);
+    (void)fcntl(*ours, F_SETPIPE_SZ, PIPE_BYTES);
+    return 0;
+}
+
+static int spawn(struct restic *r, struct sw_err *err)
+{
+    SW_CLEANUP(sw_close_ptr) int output = -1;
+    SW_CLEANUP(sw_close_ptr) int errors = -1;
     pid_t parent = getpid();
 
-    for (int i = 0; i < 3; i++) {
-        int ends[2];
-
-        if (pipe2(ends, O_CLOEXEC) < 0)
-            return sw_err_errno(err, errno, "create a pipe");
-        r->stdio[i] = ends[i == STDIN_FILENO];
-        child[i] = ends[i != STDIN_FILENO];
-        (void)fcntl(r->stdio[i], F_SETFL, O_NONBLOCK);
-        (void)fcntl(r->stdio[i], F_SETPIPE_SZ, PIPE_BYTES);
-    }
+    if (operation_tick(r->op, err) < 0 ||
+        open_pipe(&r->stdio[STDOUT_FILENO], &output, false, err) < 0 ||
+        open_pipe(&r->stdio[STDERR_FILENO], &errors, false, err) < 0)
+        return err->code;
+    r->starts++;
+    r->diagnostics = (struct diagnostics){ 0 };
+    sw_close_ptr(&r->pidfd);
     r->pid = fork();
     if (r->pid == 0)
-        run_child(r->op, files, args, child, parent);
+        run_child(r->op, r->files, (const char *const *)r->args.v,
+                  (const int[]){ r->input, output, errors }, parent);
     r->pidfd = r->pid > 0 ? sw_process_open(r->pid) : -errno;
     return r->pidfd < 0 ? sw_err_errno(err, -r->pidfd, "start restic") : 0;
 }
@@ -131,18 +153,18 @@ int restic_start_with_files(struct restic **out, struct operation *op,
                             struct sw_err *err)
 {
     SW_CLEANUP(restic_free_ptr) struct restic *r = sw_calloc(1, sizeof(*r));
-    int child[3] = { -1, -1, -1 };
-    int status;
 
     assert_command_is_safe(args);
-    *r = (struct restic){ .op = op, .pidfd = -1, .stdio = { -1, -1, -1 } };
-    (void)snprintf(r->command, sizeof(r->command), "%s", args[0]);
-    status = operation_tick(op, err) < 0 ? err->code : spawn(r, files, args, child, err);
-    for (int i = 0; i < 3; i++)
-        sw_close_ptr(&child[i]);
-    if (status == 0)
-        *out = sw_steal(r);
-    return status;
+    *r = (struct restic){
+        .op = op, .files = files, .input = -1, .pidfd = -1, .stdio = { -1, -1, -1 }
+    };
+    for (; *args != NULL; args++)
+        sw_strs_add(&r->args, *args);
+    r->command = r->args.v[0];
+    if (open_pipe(&r->stdio[STDIN_FILENO], &r->input, true, err) < 0 || spawn(r, err) < 0)
+        return err->code;
+    *out = sw_steal(r);
+    return 0;
 }
 
 /* Return: its wait status. */
@@ -168,7 +190,9 @@ void restic_free(struct restic *r)
     }
     for (int i = 0; i < 3; i++)
         sw_close_ptr(&r->stdio[i]);
+    sw_close_ptr(&r->input);
     sw_close_ptr(&r->pidfd);
+    sw_strs_fini(&r->args);
     sw_free(r);
 }
 
@@ -244,21 +268,47 @@ static int check_progress(struct restic *r, struct activity *last, struct sw_err
     return err->code;
 }
 
-static int wait_for(struct restic *r, int fd, short events, struct sw_err *err)
+/* Before version 0.17, restic repeats every request but its first. It has then neither read its input nor
+ * written any output, so another process can continue with the same pipe. */
+static int handle_exit(struct restic *r, struct sw_err *err)
+{
+    while (read_diagnostics(r))
+        continue;
+    if (!r->diagnostics.unopened || r->starts == STARTS_MAX) {
+        sw_close_ptr(&r->input);
+        return 0;
+    }
+    (void)kill_and_reap(r);
+    (void)poll(NULL, 0, RESTART_MS);
+    return spawn(r, err);
+}
+
+/* @fd: a member of @r, which changes if restic is started again. The end of its output therefore counts
+ * only when it is known to be final. */
+static int wait_for(struct restic *r, const int *fd, short events, struct sw_err *err)
 {
     struct activity last = { .time_ns = sw_mono_ns() };
+    bool ended = false;
 
     do {
-        struct pollfd fds[] = { { .fd = fd, .events = events },
-                                { .fd = r->stdio[STDERR_FILENO], .events = POLLIN } };
+        const bool may_restart = r->input >= 0;
+        struct pollfd fds[] = { { .fd = ended && may_restart ? -1 : *fd, .events = events },
+                                { .fd = r->stdio[STDERR_FILENO], .events = POLLIN },
+                                { .fd = may_restart ? r->pidfd : -1, .events = POLLIN } };
 
-        (void)poll(fds, 2, OPERATION_TICK_MS);
+        (void)poll(fds, SW_ARRAY_LEN(fds), OPERATION_TICK_MS);
         if (fds[1].revents != 0)
             (void)read_diagnostics(r);
+        if (fds[2].revents != 0 && handle_exit(r, err) < 0)
+            return err->code;
         if (r->diagnostics.permanent)
             return fail(r, "failed", err);
-        if (fds[0].revents != 0)
+        if (fds[2].revents != 0)
+            ended = false;
+        else if ((fds[0].revents & events) != 0 || (fds[0].revents != 0 && !may_restart))
             return operation_tick(r->op, err);
+        else
+            ended |= fds[0].revents != 0;
     } while (operation_tick(r->op, err) == 0 && check_progress(r, &last, err) == 0);
     return err->code;
 }
@@ -274,7 +324,7 @@ int restic_write(struct restic *r, const void *data, size_t len, struct sw_err *
             return restic_finish(r, NULL, err) < 0 ? err->code : fail(r, "exited early", err);
         else if (errno != EAGAIN)
             return sw_err_errno(err, errno, "write to restic");
-        else if (wait_for(r, r->stdio[STDIN_FILENO], POLLOUT, err) < 0)
+        else if (wait_for(r, &r->stdio[STDIN_FILENO], POLLOUT, err) < 0)
             return err->code;
     }
     return 0;
@@ -284,7 +334,7 @@ ssize_t restic_read(struct restic *r, void *data, size_t room, struct sw_err *er
 {
     ssize_t n;
 
-    if (wait_for(r, r->stdio[STDOUT_FILENO], POLLIN, err) < 0)
+    if (wait_for(r, &r->stdio[STDOUT_FILENO], POLLIN, err) < 0)
         return err->code;
     n = read(r->stdio[STDOUT_FILENO], data, room);
     return n < 0 ? sw_err_errno(err, errno, "read from restic") : n;
@@ -304,7 +354,7 @@ int restic_finish(struct restic *r, struct sw_buf *output, struct sw_err *err)
         if (sw_buf_failed(output) || output->len > OUTPUT_MAX_BYTES)
             return sw_err_set(err, -EFBIG, "the output of restic %s is too large", r->command);
     }
-    if (n < 0 || wait_for(r, r->pidfd, POLLIN, err) < 0)
+    if (n < 0 || wait_for(r, &r->pidfd, POLLIN, err) < 0)
         return err->code;
     status = kill_and_reap(r);
     while (read_diagnostics(r))

@@ -26,7 +26,7 @@ int restic_find(char **out, struct sw_err *err);
  * @out: returned, release with restic_free(). */
 int restic_start(struct restic **out, struct operation *op, const char *const *args,
                  struct sw_err *err);
-/** restic_start_with_files() - the same, with access to @files, which is borrowed for the call. A backup
+/** restic_start_with_files() - the same, with access to @files, which must outlive @out. A backup
  * then succeeds also if files have vanished, and fails with RESTIC_UNREADABLE if others cannot be read. */
 int restic_start_with_files(struct restic **out, struct operation *op,
                             const struct jail_files *files, const char *const *args,
