@@ -20,7 +20,7 @@ def lab(request, tmp_path_factory):
     (work / "restic").symlink_to(shutil.which("restic") if request.param == "system" else debian13.program("restic"))
     with pytest.MonkeyPatch.context() as m:
         m.setenv("PATH", str(work), prepend=":")
-        lab = make_lab("repos", 1, images=())
+        lab = make_lab("repos", 2, managers=1, images=())
     try:
         lab.db = make_volume(lab, 1, "db")
         yield lab
@@ -62,6 +62,42 @@ def test_the_status_announces_when_a_last_copy_expires(lab, tmp_path):
     (copy,) = status(lab)["LastCopies"]
     days = (time.mktime(time.strptime(copy["ExpiresAt"][:10], "%Y-%m-%d")) - time.time()) / 86400
     assert (copy["Volume"], copy["BackupID"]) == ("node1/wiki", last) and 180 < days < 216
+
+
+@pytest.mark.parametrize("node", (1, 2), ids=("files", "archive"))
+def test_a_last_copy_leaves_its_shared_snapshot_unchanged(lab, tmp_path, node):
+    def listing(directory):
+        return {p.relative_to(directory): (s.st_mode, s.st_uid, s.st_nlink, s.st_size, s.st_mtime_ns, xattrs(p))
+                for p in directory.rglob("*") for s in [p.lstat()]}
+
+    def xattrs(path):
+        return {k: os.getxattr(path, k, follow_symlinks=False) for k in os.listxattr(path, follow_symlinks=False)}
+
+    repository = new_schedule(lab, tmp_path, "--keep", 1)
+    wiki, other = make_volume(lab, node, "wiki"), make_volume(lab, node, "other")
+    (wiki / "table").write_bytes(b"pages")
+    os.chown(wiki / "table", 70, 70)
+    os.chmod(wiki / "table", 0o4750)
+    os.setxattr(wiki / "table", "user.a", b"b")
+    os.link(wiki / "table", wiki / "second name")
+    os.symlink(b"\xff", os.fsencode(wiki / "link"))
+    os.mkfifo(wiki / "fifo")
+    (other / "table").write_bytes(os.urandom(1 << 20))
+    (lab.db / "table").write_bytes(b"small")
+    before = listing(wiki)
+    create(lab)
+    swarm(lab, "volume", "rm", "wiki", node=node)
+    (other / "table").unlink()
+    (lab.db / "table").write_bytes(b"changed")  # an unchanged volume would go on using the shared snapshot
+    create(lab)
+    create(lab)
+    assert stored_bytes(repository) < 1 << 19 and [b["State"] for b in backups(lab)] == ["complete", "expired"]
+
+    swarm(lab, "volume", "restore", "--name", "again", "wiki")
+    assert listing(make_volume(lab, node, "again")) == before
+    swarm(lab, "volume", "rm", "again", "other", node=node)
+    swarm(lab, "snapshot", "rm", "--force", backups(lab)[1]["ID"])
+    assert b"wiki" not in restic(repository, "snapshots", "--json")
 
 
 def test_an_append_only_server_causes_no_problem(lab, server):

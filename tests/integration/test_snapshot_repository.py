@@ -34,7 +34,7 @@ def test_removed_volumes_keep_only_themselves(lab, tmp_path):
     repository = new_schedule(lab, tmp_path, "--keep", 1)
     for name in "accounts", "tmp":
         (make_volume(lab, 1, name) / "table").write_bytes(name.encode())
-    (lab.db / "table").write_bytes(os.urandom(1 << 20) + bytes(16 << 20))  # too large to share a snapshot
+    (lab.db / "table").write_bytes(os.urandom(1 << 20))
     first = create(lab)
     swarm(lab, "volume", "rm", "accounts", "tmp")
     (lab.db / "table").write_bytes(b"small")

@@ -24,6 +24,7 @@ void catalog_fini(struct catalog *c)
     sw_free(c->backups);
     json_decref(c->snapshots);
     json_decref(c->new_ids);
+    json_decref(c->copies);
     json_decref(c->keys);
     sw_strs_fini(&c->duplicates);
     *c = (struct catalog){ 0 };
@@ -96,6 +97,25 @@ static void add_backup(struct catalog *c, const struct operation *op, const json
     b->own = cluster != NULL && strcmp(cluster, op->request->cluster_id) == 0;
 }
 
+static void add_copies(struct catalog *c, const json_t *s)
+{
+    const json_t *tags = json_object_get(s, "tags"), *paths = json_object_get(s, "paths");
+
+    for (size_t i = 0; i < json_array_size(tags); i++) {
+        const char *tag = json_string_value(json_array_get(tags, i));
+
+        if (tag == NULL || strncmp(tag, TAG_COPY_OF, strlen(TAG_COPY_OF)) != 0)
+            continue;
+        for (size_t k = 0; json_is_string(json_array_get(paths, k)); k++) {
+            SW_CLEANUP(sw_free_ptr)
+            char *item = sw_asprintf("%s%s", tag + strlen(TAG_COPY_OF),
+                                     json_string_value(json_array_get(paths, k)));
+
+            (void)json_object_set(c->copies, item, json_object_get(s, "id"));
+        }
+    }
+}
+
 /* "restic tag" writes a new snapshot and then removes the old one, which an append-only server refuses.
  * The one that keeps more counts. */
 static void drop_duplicates(struct catalog *c)
@@ -132,6 +152,7 @@ int catalog_load(struct catalog *c, struct operation *op, struct sw_err *err)
     c->incomplete = incomplete;
     c->snapshots = sw_allocated(json_object());
     c->new_ids = sw_allocated(json_object());
+    c->copies = sw_allocated(json_object());
     c->keys = sw_allocated(json_object());
     c->backups = sw_calloc(json_array_size(list) + 1, sizeof(*c->backups));
     json_array_foreach(list, i, s)
@@ -148,6 +169,8 @@ int catalog_load(struct catalog *c, struct operation *op, struct sw_err *err)
             add_backup(c, op, s);
         else if (find_tag(s, TAG_KEY) != NULL && find_tag(s, TAG_KEY_ID) != NULL)
             (void)json_object_set(c->keys, find_tag(s, TAG_KEY_ID), id);
+        else
+            add_copies(c, s);
     }
     json_array_foreach(list, i, s) /* an original that still exists takes precedence */
     {
@@ -240,8 +263,11 @@ static void annotate(const struct catalog_backup *b, const struct operation *op)
     if (b->kept != NULL)
         retention_reduce(b->manifest, b->kept);
     for (size_t i = 0; (entry = manifest_entry_at(b->manifest, i)) != NULL; i++) {
-        const char *id = sw_json_text(b->catalog->new_ids, entry->snapshot);
+        SW_CLEANUP(sw_free_ptr) char *item = sw_asprintf("%s%s", entry->snapshot, entry->file);
+        const char *id = b->kept != NULL ? sw_json_text(b->catalog->copies, item) : "";
 
+        if (*id == '\0')
+            id = sw_json_text(b->catalog->new_ids, entry->snapshot);
         if (*id != '\0')
             pb_set_string(&entry->snapshot, id);
         entry->damaged = manifest_has_item(entry) &&
@@ -277,6 +303,11 @@ bool catalog_has(const struct catalog *c, const Swarm__V1__ManifestEntry *entry)
 {
     return entry != NULL && !entry->damaged &&
            json_object_get(c->snapshots, entry->snapshot) != NULL;
+}
+
+bool catalog_is_copy(const struct catalog *c, const char *snapshot)
+{
+    return find_tag(json_object_get(c->snapshots, snapshot), TAG_COPY_OF) != NULL;
 }
 
 bool catalog_is_damaged(const struct catalog *c, const Swarm__V1__Manifest *manifest)

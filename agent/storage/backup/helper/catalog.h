@@ -26,7 +26,9 @@ struct catalog_backup {
 struct catalog {       /* initialize with zeros */
     json_t *snapshots; /* restic's description of each snapshot that has one of our tags, by ID */
     json_t *new_ids; /* by original ID: "restic tag" and "restic copy" give a snapshot a new one */
-    json_t *keys;    /* the ID of a snapshot for each value of TAG_KEY_ID */
+    json_t *
+        copies; /* the ID of a snapshot with TAG_COPY_OF, by that value followed by one of its paths */
+    json_t *keys;                   /* the ID of a snapshot for each value of TAG_KEY_ID */
     struct catalog_backup *backups; /* newest first */
     size_t n;
     struct sw_strs duplicates; /* manifests that "restic tag" has written, but not put in place */
@@ -55,6 +57,8 @@ int catalog_judge(struct catalog *c, struct operation *op, struct retention_entr
 /** catalog_has() - true if @entry, which may be NULL, has an item whose snapshot exists, and
  * that is not known to be damaged. */
 bool catalog_has(const struct catalog *c, const Swarm__V1__ManifestEntry *entry);
+/** catalog_is_copy() - true if @snapshot has TAG_COPY_OF. */
+bool catalog_is_copy(const struct catalog *c, const char *snapshot);
 /** catalog_is_damaged() - true if @manifest is NULL, or catalog_has() is false for an item. */
 bool catalog_is_damaged(const struct catalog *c, const Swarm__V1__Manifest *manifest);
 /** catalog_resolve() - check that the snapshot of @entry exists, and expand a short ID, as restic 0.14

@@ -12,6 +12,7 @@
 #define TAG_SEQUENCE "sequence=" /* of a manifest; it orders backups without relying on clocks */
 #define TAG_ID       "id="   /* of a reduced manifest: the backup's ID, which tags would change */
 #define TAG_KEPT     "kept=" /* of a reduced manifest: the indices of its volumes, as in "0.17" */
+#define TAG_COPY_OF  "copy-of="  /* of data: the snapshot that it was taken from; see extract.h */
 #define TAG_KEY      "swarm-key" /* see state.h */
 #define TAG_KEY_ID   "key="      /* of a key: the beginning of its SHA-256 */
 

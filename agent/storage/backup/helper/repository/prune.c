@@ -7,6 +7,7 @@
 
 #include "agent/storage/backup/helper/item.h"
 #include "agent/storage/backup/helper/repository/damage.h"
+#include "agent/storage/backup/helper/repository/extract.h"
 #include "agent/storage/backup/helper/restic.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
@@ -125,6 +126,16 @@ static void add_snapshots(json_t *set, const Swarm__V1__Manifest *m)
         (void)json_object_set(set, entry->snapshot, json_true());
 }
 
+/* The backups that were to be removed are gone by now. */
+static int reload(struct removal *r, struct sw_err *err)
+{
+    if (catalog_load(r->catalog, r->op, err) < 0 || judge(r, err) < 0)
+        return err->code;
+    for (size_t i = 0; i < r->catalog->n; i++)
+        r->judged[i].expired = false;
+    return 0;
+}
+
 /* Afterwards, the catalog and is_removed() together say what the repository has. */
 static int change_manifests(struct removal *r, struct sw_err *err)
 {
@@ -149,14 +160,56 @@ static int change_manifests(struct removal *r, struct sw_err *err)
             return err->code;
         reduced |= kept != NULL;
     }
-    if (reduced && (catalog_load(c, r->op, err) < 0 || judge(r, err) < 0))
-        return err->code;
-    for (size_t i = 0; reduced && i < c->n; i++)
-        r->judged[i].expired = false;
-    return 0;
+    return reduced ? reload(r, err) : 0;
 }
 
 /* ---- data ---- */
+
+/* @skipped: the snapshots that whole backups need anyway. A failure only leaves the shared snapshot.
+ * Return: true if the repository has changed. */
+static bool extract_from(struct removal *r, const Swarm__V1__Manifest *m, json_t *skipped)
+{
+    json_auto_t *done = json_copy(skipped);
+    bool changed = false;
+
+    for (size_t i = 0; i < m->n_volumes; i++) {
+        const char *snapshot = m->volumes[i]->snapshot;
+        struct sw_err failure;
+        int status;
+
+        if (!catalog_has(r->catalog, m->volumes[i]) || json_object_get(done, snapshot) != NULL)
+            continue;
+        (void)json_object_set(done, snapshot, json_true());
+        status = extract_volumes(r->op, r->catalog, m, snapshot, &failure);
+        if (status < 0) {
+            (void)sw_err_wrap(&failure, "backup %s still shares a snapshot", m->id);
+            operation_status(r->op, "retention", failure.msg);
+        } else if (status == 0) {
+            (void)json_object_set(r->released, snapshot, json_true());
+            changed = true;
+        }
+    }
+    return changed;
+}
+
+static int extract_last_copies(struct removal *r, struct sw_err *err)
+{
+    const struct catalog *c = r->catalog;
+    json_auto_t *of_whole = json_object();
+    bool changed = false;
+
+    for (size_t i = 0; i < c->n; i++) {
+        if (c->backups[i].kept == NULL && !is_removed(&r->judged[i]))
+            add_snapshots(of_whole, c->backups[i].manifest);
+    }
+    for (size_t i = 0; i < c->n; i++) {
+        const struct catalog_backup *b = &c->backups[i];
+
+        if (b->own && b->kept != NULL && b->manifest != NULL && !is_removed(&r->judged[i]))
+            changed |= extract_from(r, b->manifest, of_whole);
+    }
+    return changed ? reload(r, err) : 0;
+}
 
 /* If a user has tagged or copied a snapshot twice, a manifest may name it by an ID that restic no
  * longer records. */
@@ -206,7 +259,8 @@ static int carry_out(struct removal *r, struct sw_err *err)
     if (lock < 0)
         return lock;
     operation_status(r->op, "repository", "removing backups");
-    if (change_manifests(r, err) < 0 || find_unused(r, &unused, err) < 0)
+    if (change_manifests(r, err) < 0 || extract_last_copies(r, err) < 0 ||
+        find_unused(r, &unused, err) < 0)
         return err->code;
     catalog_trim_cache(r->catalog, r->op);
     if ((unused.n > 0 || r->must_prune) && free_space(r->op, &unused, err) < 0)
