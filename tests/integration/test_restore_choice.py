@@ -22,8 +22,8 @@ def lab(tmp_path_factory):
         swarm(lab, "init", "--advertise-addr", lab.ip(1))
         swarm(lab, "join", "--token", lab.api("GET", "/swarm")["JoinTokens"]["Worker"], lab.ip(1), node=2)
         lab.key = folder / "recovery.key"
-        # as a password manager's one-line field keeps it
-        lab.key.write_text(snapshots.schedule(lab, snapshots.quick_repository(folder / "repository")).replace("\n", " "))
+        key = snapshots.schedule(lab, snapshots.quick_repository(folder / "repository"))
+        lab.key.write_text(key.replace("\n", " "))  # as a password manager's one-line field keeps it
         yield lab
     finally:
         lab.down()

@@ -262,6 +262,7 @@ static void lost_volume_is_restored_on_another_node_and_its_copies_are_kept(void
     world_list_local(&w, 2, NULL);
     power(0, true, 10);
     assert_volume("data", "protected n2 n0");
+    assert_true(record("data")->imported); /* so its backups are not taken for an empty successor */
     assert_true(has_files(0));
     assert_int_equal(request(REPLICATOR_REMOVE, w.volumes[0].id, -1, 0), 0);
     world_run(&w, 5);
