@@ -58,7 +58,7 @@ def volume(lab, name, **files):
 def service(lab, name, script, wait=True, **labels):
     swarm(lab, "service", "create", *QUICK, "--name", name, f"--mount=target=/a,source={name}",
           *(f"--label=swarm.backup.{key.replace('_', '-')}={value}" for key, value in labels.items()),
-          "busybox:1", "sh", "-c", script)
+          "--restart-delay=1h", "busybox:1", "sh", "-c", script)
     return lab.wait_running(name, 1)[0] if wait else None
 
 
@@ -139,7 +139,7 @@ def test_pause_that_is_too_long_names_the_archive_label(lab):
     swarm(lab, "service", "update", "--detach", "--label-add", "swarm.backup.max-pause=500ms", "db")
     made = wait_for("a pause", lambda: (c := confirm(lab, capture(lab, "db"))).get("Paused") and c, 10)
     assert_grows(top / "n")  # the client never confirms
-    assert "set the label swarm.backup.archive='pg_basebackup" in summary(confirm(lab, made))
+    assert "set swarm.backup.archive, which needs no pause" in summary(confirm(lab, made))
 
 
 def test_archive_of_the_program_is_saved_only_if_it_is_complete(lab):

@@ -38,9 +38,9 @@
     1e9 /* more than restic achieves, so no pause is refused that could succeed */
 
 #define TOO_LONG                                                                                   \
-    "longer than " SW_LABEL_BACKUP_MAX_PAUSE " allows; raise that, or let the program write the "  \
-    "archive without a pause. For PostgreSQL, set the label " SW_LABEL_BACKUP_ARCHIVE              \
-    "='pg_basebackup -U postgres -D - -Ft -X fetch -c fast'"
+    "longer than " SW_LABEL_BACKUP_MAX_PAUSE                                                       \
+    " allows; raise that, or set " SW_LABEL_BACKUP_ARCHIVE                                         \
+    ", which needs no pause. For PostgreSQL: pg_basebackup -U postgres -D - -Ft -X fetch -c fast"
 
 #define TO(state) SW_BIT(CAPTURE_##state)
 
