@@ -199,7 +199,8 @@ def test_restore_without_room_is_refused_or_discards_the_files(lab):
 
 def test_volume_is_unusable_between_a_discard_and_new_files(lab):
     top = volume(lab, "db", ballast=BALLAST)
-    assert post(lab, "/restores/r/room", {"Volumes": [{"Name": "db", "Bytes": len(BALLAST)}], "Discard": True})["Enough"]
+    request = {"Volumes": [{"Name": "db", "Bytes": len(BALLAST)}], "Discard": True}
+    assert post(lab, "/restores/r/room", request)["Enough"]
     lab.api("DELETE", f"{NODE}/restores/r")
     run = ("run", "--rm", "--pull=never", "--network=none", "-v", "db:/a", "busybox:1", "cat", "/a/value")
     assert not list(top.iterdir()) and "were discarded" in swarm(lab, *run, fails=True).stderr
