@@ -6,6 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
+#include "common/base/parse.h"
 
 #define PREFIX           "swarm-"
 #define BIND_PREFIX      PREFIX "bind"
@@ -52,6 +53,33 @@ char *sw_backup_anonymous_name(const char *service, uint64_t slot, const char *t
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/%s/%" PRIu64 "/%s", service, slot, target);
 
     return name_of(ANONYMOUS_PREFIX, path);
+}
+
+bool sw_backup_anonymous_parse(const char *name, char **service, uint64_t *slot, char **target)
+{
+    SW_CLEANUP(sw_free_ptr) char *copy = NULL;
+    SW_CLEANUP(sw_free_ptr) char *path = NULL;
+    SW_CLEANUP(sw_free_ptr) char *again = NULL;
+    const char *number;
+    char *rest;
+
+    if (!sw_backup_is_mount(name) || sw_backup_is_bind(name))
+        return false;
+    rest = copy = sw_strdup(name + strlen(ANONYMOUS_PREFIX "."));
+    (void)strsep(&rest, ".");
+    number = strsep(&rest, ".");
+    if (rest == NULL)
+        return false;
+    path = sw_asprintf("/%s", rest);
+    for (char *dot = path; (dot = strchr(dot, '.')) != NULL;)
+        *dot = '/';
+    again = sw_backup_anonymous_name(copy, sw_uint_or(number, 0), path);
+    if (strcmp(again, name) != 0)
+        return false;
+    *slot = sw_uint_or(number, 0);
+    *service = sw_steal(copy);
+    *target = sw_steal(path);
+    return true;
 }
 
 char *sw_backup_restored_name(const char *name)

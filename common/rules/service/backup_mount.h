@@ -24,6 +24,9 @@ bool sw_mount_asks_for_backup(const struct sw_labels *l, const char *target);
 char *sw_backup_bind_name(const char *host_path);
 /** sw_backup_anonymous_name() - @slot is 0 in a global service. Release the result with sw_free(). */
 char *sw_backup_anonymous_name(const char *service, uint64_t slot, const char *target);
+/** sw_backup_anonymous_parse() - the inverse. @service and @target: returned; release with sw_free().
+ * Return: false if @name is of another kind or has a hash. */
+bool sw_backup_anonymous_parse(const char *name, char **service, uint64_t *slot, char **target);
 /** sw_backup_restored_name() - the volume that a restore of the cluster creates for the mount @name.
  * Release the result with sw_free(). */
 char *sw_backup_restored_name(const char *name);

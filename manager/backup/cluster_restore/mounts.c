@@ -150,6 +150,34 @@ static void add_anonymous(const struct former *f, const struct view_task *t,
     volume_restored_add_user(mount->copy, slot_of(t));
 }
 
+static bool is_explained(const Swarm__V1__Restore *r, const char *name)
+{
+    for (size_t i = 0; i < r->n_volumes; i++) {
+        if (r->volumes[i]->mount != NULL && strcmp(r->volumes[i]->name, name) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* A global service has a task with the same name on each node. */
+void restore_explain_anonymous(const struct view *v, const Swarm__V1__Restore *r,
+                               Swarm__V1__RestoreVolume *volume)
+{
+    SW_CLEANUP(sw_free_ptr) char *service = NULL;
+    SW_CLEANUP(sw_free_ptr) char *target = NULL;
+    const struct view_service *s;
+    uint64_t slot;
+
+    if (volume->mount != NULL || !sw_backup_anonymous_parse(volume->name, &service, &slot, &target))
+        return;
+    s = view_as_service(view_by_name(v, VIEW_SERVICE, service));
+    if (s == NULL || s->s->job_status != NULL || (slot != 0 && is_explained(r, volume->name)))
+        return;
+    volume->mount = pb_new(&swarm__v1__restore_mount__descriptor);
+    pb_set_string(&volume->mount->target, target);
+    volume_restored_add_user(volume->copy, (struct volume_slot){ s->o->name, slot });
+}
+
 /* Each run of a job begins with empty anonymous volumes, so it does not wait for them. */
 static void add_task(const struct former *f, const struct view_task *t)
 {

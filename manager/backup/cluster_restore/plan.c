@@ -10,7 +10,7 @@
 #include "common/rules/name.h"
 #include "common/rules/service/backup_mount.h"
 #include "common/template/service.h"
-#include "manager/backup/cluster_restore/volume_index.h"
+#include "manager/backup/cluster_restore/mounts.h"
 #include "manager/service/scheduler/constraint.h"
 #include "manager/view/level.h"
 #include "manager/volume/record.h"
@@ -454,6 +454,8 @@ int restore_plan(const struct view *v, const Swarm__V1__Restore *given, struct t
         return err->code;
     p.restore->generation++;
     read_manifest(p.restore, given);
+    for (size_t i = 0; i < p.restore->n_volumes; i++)
+        restore_explain_anonymous(v, p.restore, p.restore->volumes[i]);
     list_formers(&p);
     if (assign_nodes(&p, given, err) < 0)
         return err->code;

@@ -92,6 +92,9 @@ int64_t restore_problem(const struct view *v, struct sw_buf *text)
         sw_buf_puts(text, "held since the restore: ");
         list_holds(h->held, text);
         sw_buf_puts(text, "; run \"swarm snapshot release\" once the former cluster is shut down");
+        if (holds_is_held(v, HOLD_MISSING_DATA))
+            sw_buf_puts(text,
+                        ", and \"swarm snapshot release missing-data\" once the data is there");
     }
     return (int64_t)view_cluster(v)->meta->created_ns;
 }

@@ -226,6 +226,20 @@ static void anonymous_data_that_an_earlier_version_left_out_holds_its_task(void 
     assert_waits(db, 1, "anonymous volume at /data of n2 is not in this backup");
 }
 
+static void anonymous_data_that_the_state_does_not_know_holds_its_task(void **state)
+{
+    const uint64_t db = model_create(&m, VIEW_SERVICE, on_n2(build_service("db", 1)));
+
+    (void)state;
+    run();
+    save(n[2], "swarm-anonymous.db.1.var.db");
+    save(n[2], "swarm-anonymous.db.1.var.d_b..01234567");
+    save(n[2], "swarm-anonymous.db");
+    restore(1);
+    assert_waits(db, 1, "anonymous volume at /var/db of n2 was restored as");
+    assert_int_equal(holds_get(m.view)->n_missing, 1);
+}
+
 static uint64_t two_replicas_with_copies(bool second_is_saved, const char *declared)
 {
     Swarm__V1__Service *s = mounting(build_service("db", 2), "data");
@@ -301,6 +315,7 @@ int main(void)
         T(path_with_the_name_of_its_node_stays_in_a_volume),
         T(anonymous_data_holds_only_its_slot),
         T(anonymous_data_that_an_earlier_version_left_out_holds_its_task),
+        T(anonymous_data_that_the_state_does_not_know_holds_its_task),
         T(replica_does_not_share_the_copy_of_another_after_the_release),
         T(replica_whose_copy_is_missing_does_not_share_either),
         T(replicas_share_a_volume_that_is_declared_shared),
