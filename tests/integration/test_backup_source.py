@@ -104,7 +104,7 @@ def test_idle_volume_is_read_in_place_and_copied_if_it_changes(lab):
     (top / "value").write_bytes(b"22")
     made = confirm(lab, made)
     (top / "value").write_bytes(b"333")
-    assert summary(made) == ("copy", False, False) and read(lab, made) == {"value": b"22"}
+    assert summary(made) == ("copy", False, False) and made["Attempt"] == 2 and read(lab, made) == {"value": b"22"}
     lab.api("DELETE", f"{NODE}/captures/{made['ID']}")
 
 

@@ -12,7 +12,7 @@ from helpers.backup_paths import DIRECT, MANAGER, STREAMED, entries, odd_volume,
 from helpers.cli import swarm
 from helpers.lab import ApiError
 from helpers.own_names import TOP
-from helpers.snapshots import create, make_volume, manifest
+from helpers.snapshots import create, files_of, make_volume, manifest
 from helpers.steps import step
 from helpers.volume_archives import snapshot
 
@@ -75,3 +75,28 @@ def test_a_503_for_the_first_request_of_restic_fails_nothing(lab, monkeypatch):
     create(lab)
     swarm(lab, "volume", "restore", "--name", "second", "first")
     assert Path(lab.api("GET", "/volumes/second")["Mountpoint"], "file").read_text() == "saved"
+
+
+@pytest.mark.parametrize("node", [DIRECT, STREAMED])
+def test_volume_that_changes_while_it_is_read_in_place_is_saved_again(lab, node):
+    """The volume is too large to wait for other archives, so restic uploads it before the node confirms it."""
+    top, written = make_volume(lab, node, f"changing{node}"), []
+    (top / "a").write_bytes(b"old")
+    (top / "ballast").write_bytes(os.urandom(17 << 20))
+    (top / "z").write_bytes(b"old")
+
+    def write_once(method, kind, body):
+        if (method, kind) == ("POST", "data") and len(body) > 8 << 20 and not written:
+            written.append(True)
+            (top / "a").write_bytes(b"new")
+            (top / "z").write_bytes(b"new")
+
+    lab.server.intercept = write_once
+    try:
+        create(lab)
+    finally:
+        lab.server.intercept = None
+    entry = entries(lab)[f"changing{node}"]
+    files = files_of(lab.repository, entry)
+    assert entry["Way"] in ("copy", "clone") and (files["a"], files["z"]) == (b"new", b"new")
+    assert entry.get("Format") == ("files" if node == DIRECT else None)

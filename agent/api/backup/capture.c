@@ -169,6 +169,7 @@ static bool is_alone(const struct capture *c)
 static void begin_again(struct capture *c)
 {
     release_sources(c);
+    c->restarts++;
     go(c, CAPTURE_WAITING);
     sw_timer_start(&c->tick, 0);
 }

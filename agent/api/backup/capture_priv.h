@@ -46,9 +46,10 @@ struct capture {
     json_t *warnings; /* of the commands */
     bool exported;    /* the client reads archives, not directories */
 
-    bool must_copy, copy_failed; /* as in struct way_group */
-    struct sw_work *step;        /* or NULL */
-    unsigned attempts;
+    bool must_copy, copy_failed;    /* as in struct way_group */
+    struct sw_work *step;           /* or NULL */
+    unsigned restarts;              /* how often it has begun again */
+    unsigned attempts;              /* failed pauses */
     bool owes_after;                /* node_backup.hooks belongs to this capture */
     struct archive_export *archive; /* or NULL */
     struct volume_pause *pause;     /* or NULL */

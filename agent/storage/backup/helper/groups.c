@@ -179,8 +179,11 @@ static void capture(struct saver *s, struct group *g)
         sw_rfc3339(sw_now_ns(), g->captured_at);
 }
 
-static void confirm(struct saver *s, struct group *g)
+/* Return: whether the volumes must be read again. A new attempt voids what was read, even if its copy needs
+ * no confirmation. */
+static bool confirm(struct saver *s, struct group *g)
 {
+    const int64_t attempt = sw_json_int(g->capture, "Attempt");
     SW_CLEANUP(sw_free_ptr)
     char *path =
         sw_asprintf("/nodes/%s/captures/%s/confirm", s->o->node_id, sw_json_text(g->capture, "ID"));
@@ -188,9 +191,12 @@ static void confirm(struct saver *s, struct group *g)
     if (describe(s, g, path, NULL) == SW_E_NOT_FOUND) { /* the leader does not know the route */
         s->can_confirm = false;
         g->again = true;
-    } else if (g->failure.code == 0 && is_set(g->capture, "Confirm")) {
-        sw_rfc3339(sw_now_ns(), g->captured_at);
     }
+    if (g->failure.code != 0 ||
+        (!is_set(g->capture, "Confirm") && sw_json_int(g->capture, "Attempt") == attempt))
+        return false;
+    sw_rfc3339(sw_now_ns(), g->captured_at);
+    return true;
 }
 
 /* ---- reading ---- */
@@ -352,8 +358,7 @@ static int read_groups(struct saver *s, struct group *const *groups, size_t n, s
 static int finish(struct saver *s, struct group *g, struct sw_err *err)
 {
     for (int round = 1; g->failure.code == 0 && is_set(g->capture, "Confirm"); round++) {
-        confirm(s, g);
-        if (g->failure.code != 0 || !is_set(g->capture, "Confirm"))
+        if (!confirm(s, g))
             break;
         if (round == ROUNDS_MAX)
             (void)sw_err_set(&g->failure, SW_E_PROTOCOL, "the node does not confirm its copy");

@@ -213,6 +213,21 @@ static void only_the_paused_pass_is_reported(void **state)
            "capture(a) files(a) confirm files(a<snapshot3) confirm release(a) a:too long ");
 }
 
+static void copy_that_replaces_a_read_in_place_is_read(void **state)
+{
+    static const char copy[] = CAPTURE("a", ",'Attempt':2", "");
+
+    (void)state;
+    expect("[['a']]",
+           SCRIPT(CAPTURE("a", CONFIRM ",'Attempt':1", ""), CAPTURE("a", ",'Attempt':1", "")),
+           "capture(a) files(a) confirm release(a) a=snapshot1 ");
+    expect("[['a']]", SCRIPT(CAPTURE("a", CONFIRM ",'Attempt':1", ""), copy),
+           "capture(a) files(a) confirm files(a) release(a) a=snapshot3 ");
+    set_previous("boot1");
+    expect("[['a']]", SCRIPT(CAPTURE("a", CONFIRM ",'Attempt':1", ",'Unchanged':true"), copy),
+           "capture(a) confirm files(a<old) release(a) a=snapshot1 ");
+}
+
 static void busy_group_is_captured_again_after_the_others(void **state)
 {
     (void)state;
@@ -248,6 +263,7 @@ int main(void)
         TEST(parent_is_used_only_within_one_boot),
         TEST(unchanged_volume_keeps_its_item),
         TEST(only_the_paused_pass_is_reported),
+        TEST(copy_that_replaces_a_read_in_place_is_read),
         TEST(busy_group_is_captured_again_after_the_others),
         TEST(leader_without_confirmation_causes_a_final_capture),
         TEST(node_whose_restic_fails_sends_archives_from_then_on),
