@@ -2,6 +2,7 @@
 """The cost and the faults of volumes that restic reads on their node. OTHER_RESTIC may name a further version."""
 import itertools
 import json
+import mmap
 import os
 import shutil
 import subprocess
@@ -129,6 +130,16 @@ def test_files_that_vanish_from_a_live_volume_are_no_error(lab):
     create(lab)
     assert entries(lab)["queue"]["Format"] == "files"
     assert (restored(lab, "queue", DIRECT, "copy") / "0001").read_bytes() == (top / "0001").read_bytes()
+
+
+def test_store_to_a_dirty_mapped_page_of_a_live_volume_is_saved(lab):
+    top = make_volume(lab, DIRECT, "mapped", Labels={"swarm.backup": "live"})
+    (top / "table").write_bytes(bytes(4096))
+    with open(top / "table", "r+b") as f, mmap.mmap(f.fileno(), 0) as pages:
+        for value in b"1", b"2":
+            pages[:1] = value
+            create(lab)
+            assert files_of(lab.repository, entries(lab)["mapped"])["table"][:1] == value
 
 
 def test_a_large_archive_is_downloaded_by_packs(lab):

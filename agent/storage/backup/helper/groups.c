@@ -207,6 +207,14 @@ static bool is_unchanged(const struct saver *s, const json_t *volume)
            s->o->previous(s->o->arg, sw_json_text(volume, "Name")) != NULL;
 }
 
+/* A store to a mapped page that is already dirty does not set the ctime. Without a fingerprint, a file may
+ * have had such pages when restic read it. A copy has inodes of its own, and two passes mark such files. */
+static bool may_miss_changes(const Swarm__V1__ManifestEntry *previous)
+{
+    return previous->fingerprint[0] == '\0' &&
+           (previous->live || strcmp(previous->way, "in-place") == 0);
+}
+
 /* Return: the snapshot whose files restic may take for unchanged by their metadata; "" if there is none.
  * After a power failure, a file can have new contents with its old ctime. A live volume is read while it
  * is written. */
@@ -221,7 +229,7 @@ static const char *parent_of(const struct saver *s, const struct group *g,
         return item->snapshot;
     if (previous == NULL || !manifest_has_files(previous) || previous->boot_id[0] == '\0' ||
         strcmp(previous->boot_id, sw_json_text(volume, "BootID")) != 0 ||
-        (previous->live && !is_set(volume, "Live")))
+        (previous->live && !is_set(volume, "Live")) || may_miss_changes(previous))
         return "";
     return previous->snapshot;
 }

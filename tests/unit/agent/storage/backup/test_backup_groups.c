@@ -192,6 +192,24 @@ static void parent_is_used_only_within_one_boot(void **state)
     expect("[['a']]", SCRIPT(LARGE("a")), without);
 }
 
+static void parent_that_was_read_while_open_for_writing_is_not_used(void **state)
+{
+    static const char live[] = CAPTURE("a", "", ",'Live':true");
+    static const char without[] = "capture(a) files(a) release(a) a=snapshot1 ";
+
+    (void)state;
+    set_previous("boot1");
+    node.previous.way = (char *)(uintptr_t) "in-place";
+    expect("[['a']]", SCRIPT(LARGE("a")), without);
+    set_previous("boot1");
+    node.previous.way = (char *)(uintptr_t) "live";
+    node.previous.live = true;
+    expect("[['a']]", SCRIPT(live), without);
+    set_previous("boot1");
+    node.previous.fingerprint = (char *)(uintptr_t)DIGEST;
+    expect("[['a']]", SCRIPT(live), "capture(a) files(a<old) release(a) a=snapshot1 ");
+}
+
 static void unchanged_volume_keeps_its_item(void **state)
 {
     (void)state;
@@ -261,6 +279,7 @@ int main(void)
         TEST(small_groups_share_a_request_and_do_not_wait_for_a_large_one),
         TEST(node_without_directories_has_one_capture_at_a_time),
         TEST(parent_is_used_only_within_one_boot),
+        TEST(parent_that_was_read_while_open_for_writing_is_not_used),
         TEST(unchanged_volume_keeps_its_item),
         TEST(only_the_paused_pass_is_reported),
         TEST(copy_that_replaces_a_read_in_place_is_read),
