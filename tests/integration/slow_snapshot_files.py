@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The cost and the faults of volumes that restic reads on their node. OTHER_RESTIC may name a further version."""
+import concurrent.futures
 import itertools
 import json
 import mmap
@@ -14,7 +15,8 @@ from helpers.backup_paths import DIRECT, MANAGER, STREAMED, entries, odd_volume,
 from helpers.cli import swarm
 from helpers.lab import Lab, wait_for
 from helpers.node_disks import mount_volumes_disk, volumes_of
-from helpers.snapshots import SERVER, create, files_of, make_volume, manifest, quick_repository, restic, schedule
+from helpers.snapshots import (SERVER, RestServer, create, files_of, make_volume, manifest, quick_repository, restic,
+                               schedule)
 from helpers.task_files import QUICK
 from helpers.volume_archives import snapshot
 
@@ -194,5 +196,51 @@ def test_two_passes_store_one_instant(tmp_path):
         assert (entry["Way"], entry["Format"]) == ("two-passes", "files") and entry["PauseMs"] > 0
         assert len(files["a"]) - len(files["z"]) in (0, 1) and files["m"] == (top / "m").read_bytes()
         assert "parent" in json.loads(restic(tmp_path, "snapshots", "--no-lock", "--json", entry["Snapshot"]))[0]
+    finally:
+        lab.down()
+
+
+def test_canceled_backup_in_two_passes_resumes_and_unlocks_the_writer(tmp_path):
+    """The server holds an upload of the first pass, and in the next backup one of the second."""
+    lab = Lab("sfl3")
+    try:
+        lab.up(1)
+        mount_volumes_disk(lab, 1, 48)
+        lab.images("busybox")
+        make_volume(lab, 1, "db")
+        top = volumes_of(lab, 1) / "db/_data"
+        (top / "m").write_bytes(os.urandom(24 * MIB))
+        swarm(lab, "service", "create", *QUICK, "--name", "db", "--mount=target=/db,source=db",
+              "--label=swarm.backup.before=touch /db/locked", "--label=swarm.backup.after=rm /db/locked", "busybox:1",
+              "sh", "-c", "while :; do echo >>/db/a; usleep 1000; done")
+        wait_for("the writer", (top / "a").exists)
+
+        def is_paused():
+            return any(c["State"] == "paused" for c in lab.api("GET", "/containers/json"))
+
+        def cancel_when(is_due):
+            held, release = threading.Event(), threading.Event()
+
+            def hold(method, kind, _):
+                if (method, kind) == ("POST", "data") and is_due():
+                    held.set()
+                    release.wait(60)
+
+            server.intercept = hold
+            with concurrent.futures.ThreadPoolExecutor() as pool:
+                run = pool.submit(swarm, lab, "snapshot", "create", fails=True)
+                try:
+                    assert held.wait(60)
+                    swarm(lab, "snapshot", "schedule", "--off")
+                    wait_for("the after command", lambda: not (top / "locked").exists() and not is_paused(), 10)
+                finally:
+                    release.set()
+            assert "canceled" in run.result().stderr
+            swarm(lab, "snapshot", "schedule", "--on")
+
+        with RestServer(lab, quick_repository(tmp_path)) as server:
+            schedule(lab, server.url)
+            cancel_when((top / "locked").exists)
+            cancel_when(is_paused)
     finally:
         lab.down()

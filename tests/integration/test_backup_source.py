@@ -130,6 +130,33 @@ def test_second_pass_is_paused_and_lies_between_the_commands(lab):
     assert_grows(top / "n")
 
 
+def paused_capture(lab):
+    top = volume(lab, "db", ballast=BALLAST)
+    service(lab, "db", COUNTER)
+    made = capture(lab, "db")
+    assert_grows(top / "n")
+    made = confirm(lab, made)
+    assert summary(made) == ("two-passes", True, True)
+    return top, made
+
+
+def test_containers_are_resumed_if_the_paused_export_is_closed(lab):
+    top, made = paused_capture(lab)
+    with contextlib.closing(UnixHTTP(lab.sock(1), 60)) as connection:
+        connection.request("POST", f"{NODE}/captures/{made['ID']}/volumes/db/export")
+        with connection.getresponse() as response:
+            assert response.read(512)
+    assert_grows(top / "n")
+    assert "interrupted during the pause" in summary(confirm(lab, made))
+
+
+@pytest.mark.slow
+def test_containers_are_resumed_if_nobody_reads_the_paused_volume(lab):
+    top, made = paused_capture(lab)
+    assert_grows(top / "n")
+    assert "nobody has fetched it" in summary(confirm(lab, made))
+
+
 def test_pause_that_is_too_long_names_the_archive_label(lab):
     top = volume(lab, "db", ballast=BALLAST)
     service(lab, "db", COUNTER, max_pause="1ms")

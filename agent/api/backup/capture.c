@@ -34,6 +34,8 @@
 #define TICK_MS          1000
 #define ATTEMPTS_MAX     4
 #define STEP_DEADLINE_MS (UINT64_C(12) * 3600 * 1000)
+#define PAUSED_IDLE_S    5
+#define PAUSED_UPLOAD_S  30 /* after an export, the leader's restic still has packs to upload */
 #define READ_BYTES_PER_S                                                                           \
     1e9 /* more than restic achieves, so no pause is refused that could succeed */
 
@@ -552,6 +554,14 @@ static bool commands_wait_for_client(const struct node_backup *b)
     return false;
 }
 
+/* No connection is open between the client's requests, so only this limit detects that it has died. */
+static unsigned idle_limit_s(const struct capture *c)
+{
+    if (c->state != CAPTURE_READING_PAUSED)
+        return BACKUP_IDLE_S;
+    return c->exported ? PAUSED_UPLOAD_S : PAUSED_IDLE_S;
+}
+
 static void on_tick(void *arg)
 {
     struct capture *c = arg;
@@ -565,7 +575,7 @@ static void on_tick(void *arg)
         report_state(c);
     else if (disk_is_running_out(c))
         capture_fail(c, "the local copy was given up: the disk is almost full");
-    else if (c->archive == NULL && ++c->idle_s > BACKUP_IDLE_S)
+    else if (c->archive == NULL && ++c->idle_s > idle_limit_s(c))
         capture_fail(c, "the capture was given up: nobody has fetched it");
 }
 

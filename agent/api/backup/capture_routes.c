@@ -234,6 +234,20 @@ int backup_capture_directory(struct node_backup *b, const char *capture_id, cons
     return 0;
 }
 
+void backup_capture_reader_gone(struct node_backup *b, const char *capture_id)
+{
+    struct sw_err ignored;
+    struct capture *c = find_readable(b, capture_id, &ignored);
+
+    if (c != NULL && c->state == CAPTURE_READING_PAUSED)
+        capture_fail(c, "the transfer was interrupted during the pause");
+}
+
+static void on_export_closed(const struct http_request *req, void *arg)
+{
+    backup_capture_reader_gone(arg, http_arg(req, "capture"));
+}
+
 static int check_exists(const struct http_request *req, void *arg, struct sw_err *err)
 {
     return find_readable(arg, http_arg(req, "capture"), err) != NULL ? 0 : err->code;
@@ -263,7 +277,9 @@ static int export_archive(struct capture *c, size_t i, struct http_request *req,
 
 static int export_volume(struct node_backup *b, struct http_request *req, struct sw_err *err)
 {
-    struct volume_export_source source = { .check = check_exists, .arg = b };
+    struct volume_export_source source = { .check = check_exists,
+                                           .client_gone = on_export_closed,
+                                           .arg = b };
     struct capture *c = find_readable(b, http_arg(req, "capture"), err);
     const char *name = http_arg(req, "name");
     size_t i;

@@ -112,6 +112,8 @@ static void on_client_gone(struct http_request *req, void *arg)
 
     t->req = NULL;
     stop(t);
+    for (size_t i = 0; i < t->request->n_volumes; i++)
+        backup_capture_reader_gone(t->b, t->request->volumes[i]->capture);
     http_abort(req);
 }
 

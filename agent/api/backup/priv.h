@@ -46,6 +46,8 @@ void backup_drop_captures(struct node_backup *b, const char *except_batch, const
  * @path: borrowed until the next iteration of the loop. Return: 0; SW_E_NOT_FOUND, with the reason. */
 int backup_capture_directory(struct node_backup *b, const char *capture_id, const char *name,
                              const char **path, struct sw_err *err);
+/** backup_capture_reader_gone() - the client has closed a transfer early. That ends the capture if it has paused containers. */
+void backup_capture_reader_gone(struct node_backup *b, const char *capture_id);
 
 /* files.c */
 struct volume_stage_events;

@@ -21,6 +21,8 @@ typedef int volume_transfer_check(const struct http_request *req, void *arg, str
 struct volume_export_source {
     const char *path;             /* a directory; copied */
     volume_transfer_check *check; /* called every second and before the archive is completed */
+    /** client_gone() - the client has closed the connection before the end. May be NULL. */
+    void (*client_gone)(const struct http_request *req, void *arg);
     void *arg;
 };
 /** volume_export_from() - like volume_on_export(), but from @source (copied) and without a pause. */

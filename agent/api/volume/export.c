@@ -25,7 +25,8 @@ struct export_job {
     const struct agent_api *a;
     const char *name; /* borrowed from @req */
     char *path;
-    volume_transfer_check *check; /* or NULL */
+    volume_transfer_check *check;                                   /* or NULL */
+    void (*client_gone)(const struct http_request *req, void *arg); /* or NULL */
     void *check_arg;
     int dir;                    /* keeps the inode number of @path from being reused */
     struct volume_pause *pause; /* NULL unless it was asked for */
@@ -61,11 +62,13 @@ static void export_end(struct export_job *x, const struct sw_err *failed)
 
 static void on_client_gone(struct http_request *req, void *arg)
 {
+    struct export_job *x = arg;
     struct sw_err err;
 
-    (void)req;
+    if (x->client_gone != NULL)
+        x->client_gone(req, x->check_arg);
     (void)sw_err_set(&err, SW_E_CANCELED, "the connection to the client was closed");
-    export_end(arg, &err);
+    export_end(x, &err);
 }
 
 static int verify(const struct export_job *x, struct sw_err *err)
@@ -181,6 +184,7 @@ void volume_export_from(struct http_request *req, const struct agent_api *a,
                               .a = a,
                               .path = source->path != NULL ? sw_strdup(source->path) : NULL,
                               .check = source->check,
+                              .client_gone = source->client_gone,
                               .check_arg = source->arg,
                               .name = http_arg(req, "name"),
                               .dir = -1 };

@@ -13,6 +13,7 @@
 #include "common/json/member.h"
 
 #define IDLE_S             120
+#define RELEASE_NS         (2 * SW_NS_PER_S)
 #define TOTAL_S            (48 * 3600L) /* also ends the response of a node that keeps sending */
 #define BUFFER_BYTES       (512 * 1024L)
 #define RESPONSE_MAX_BYTES ((size_t)32 << 20)
@@ -73,6 +74,12 @@ static size_t on_read(char *data, size_t size, size_t n, void *arg)
     return t->failed ? CURL_READFUNC_ABORT : (size_t)len;
 }
 
+/* A DELETE releases something on a node, so it gets a moment even if the operation was canceled. */
+static bool may_cancel(const struct transfer *t)
+{
+    return strcmp(t->req->method, "DELETE") != 0 || sw_mono_ns() - t->active_ns > RELEASE_NS;
+}
+
 static int on_tick(void *arg, curl_off_t down_total, curl_off_t down, curl_off_t up_total,
                    curl_off_t up)
 {
@@ -85,7 +92,7 @@ static int on_tick(void *arg, curl_off_t down_total, curl_off_t down, curl_off_t
     (void)up;
     if (!t->failed && sw_mono_ns() - t->active_ns > idle_s * SW_NS_PER_S)
         t->failed = sw_err_set(&t->failure, SW_E_DEADLINE, "no response for %d s", idle_s) < 0;
-    if (!t->failed)
+    if (!t->failed && may_cancel(t))
         t->failed = operation_tick(t->op, &t->failure) < 0;
     return t->failed;
 }

@@ -25,6 +25,8 @@ struct engine_request { /* all borrowed */
  * @out: returned; may be NULL. Without @req->write: the response, or its last line if it consists of
  *       JSON lines, or NULL if that is not JSON.
  *
+ * A DELETE is still sent after the operation was canceled, and then waits two seconds for its response.
+ *
  * Return: 0 if the response was successful and complete; the error class of its status; the error of a
  * callback; SW_E_UNAVAILABLE; SW_E_DEADLINE; SW_E_CANCELED.
  */
