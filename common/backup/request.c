@@ -30,6 +30,7 @@ static const struct codec_field volume_fields[] = {
     F(V, directory, "Directory", CODEC_STRING),
     F(V, parent, "Parent", CODEC_STRING),
     F(V, required, "Required", CODEC_BOOL),
+    F(V, no_links, "NoLinks", CODEC_BOOL),
 };
 static const struct codec volume_codec =
     CODEC("BackupRequestVolume", swarm__v1__backup_request_volume__descriptor, volume_fields);

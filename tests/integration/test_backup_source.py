@@ -251,3 +251,30 @@ def test_volume_on_its_own_disk_is_copied_and_restored_there(lab):
     assert b"damaged" in swarm(lab, "volume", "export", kept, stdin=b"").stdout
     swarm(lab, "volume", "rm", kept)
     wait_for("the removal of the former files", lambda: not list(top.parent.glob(".*")), 10)
+
+
+def test_link_in_the_source_of_a_bind_mount_must_lead_to_the_mounted_directory(lab, tmp_path):
+    for name in "data", "other", "named-like-a.sock":
+        (tmp_path / name).mkdir()
+        (tmp_path / name / "value").write_text(name)
+    link = tmp_path / "link"
+    link.symlink_to("data")
+    swarm(lab, "service", "create", *QUICK, "--name", "bound", f"--mount=type=bind,target=/a,source={link}",
+          "--label=swarm.mount./a=backup", "--label=swarm.backup=live", "busybox:1", "sleep", "1000")
+    lab.wait_running("bound", 1)
+    (name,), = wait_for("the mount", lambda: lab.api("GET", f"{NODE}/captures/plan")["Groups"], 10)
+    snapshots.create(lab)
+    entry, = (v for v in snapshots.manifest(lab)["Volumes"] if v["Name"] == name)
+    assert snapshots.files_of(lab.repository, entry) == {"value": b"data"}
+
+    made = capture(lab, name)
+    assert read(lab, made) == {"value": b"data"}
+    (tmp_path / "data").rename(tmp_path / "moved")
+    (tmp_path / "data").symlink_to("other")
+    with pytest.raises(ApiError, match="symbolic link"):
+        read(lab, made)
+    for target, reason in [("other", "not found mounted"), ("named-like-a.sock", "path of the system"),
+                           (lab.api("GET", "/info")["DockerRootDir"], "state directory")]:
+        link.unlink()
+        link.symlink_to(target)
+        assert reason in summary(capture(lab, name))

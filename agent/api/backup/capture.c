@@ -464,10 +464,26 @@ static void choose_ways(struct sources *s, const struct local_copy *copy)
     }
 }
 
+static int resolve_bind_mounts(const struct sources *s, struct local_copy *copy, struct sw_err *err)
+{
+    for (size_t i = 0; i < s->n; i++) {
+        SW_CLEANUP(sw_free_ptr) char *path = NULL;
+
+        if (s->v[i].bind == NULL)
+            continue;
+        if (bind_root_resolve(s->v[i].bind, &path, err) < 0)
+            return err->code;
+        local_copy_set_resolved(copy, i, path);
+    }
+    return 0;
+}
+
 static int step_run(void *data, struct sw_err *err)
 {
     const struct step *s = data;
 
+    if (s->state == CAPTURE_SCANNING && resolve_bind_mounts(s->sources, s->copy, err) < 0)
+        return err->code;
     if (steps[s->state].run(s->copy, err) < 0)
         return err->code;
     if (s->state == CAPTURE_SCANNING)

@@ -32,12 +32,16 @@ static const char *directory_of(const struct capture *c, size_t i)
     return c->sources->ways[i].way != WAY_ARCHIVE ? local_copy_result(c->copy, i)->path : NULL;
 }
 
+static bool is_read_at_source(const struct way_volume *w)
+{
+    return w->way != WAY_CLONE && w->way != WAY_COPY;
+}
+
 static json_t *volume_json(const struct capture *c, size_t i)
 {
     const struct local_copy_result *r = local_copy_result(c->copy, i);
     const struct way_volume *w = &c->sources->ways[i];
     const struct source *s = &c->sources->v[i];
-    const bool at_source = w->way != WAY_CLONE && w->way != WAY_COPY;
     const bool keep =
         c->state == CAPTURE_READING_PAUSED && in_place_change(c->copy, i) == IN_PLACE_UNCHANGED;
     /* An archive depends on its command too, so it is never reused. */
@@ -49,7 +53,7 @@ static json_t *volume_json(const struct capture *c, size_t i)
 
     (void)json_object_update_new(
         v, json_pack("{s:b,s:b,s:b,s:o*}", "Keep", keep, "Force", r->unreliable_ctime, "MayFreeze",
-                     w->replicated && at_source, "BootID", boot_id_json(s)));
+                     w->replicated && is_read_at_source(w), "BootID", boot_id_json(s)));
     if (directory_of(c, i) != NULL)
         (void)json_object_set_new(v, "Directory", json_string(directory_of(c, i)));
     return v;
@@ -220,7 +224,7 @@ void backup_on_capture_confirm(struct http_request *req, void *arg)
 }
 
 int backup_capture_directory(struct node_backup *b, const char *capture_id, const char *name,
-                             const char **path, struct sw_err *err)
+                             struct capture_directory *out, struct sw_err *err)
 {
     const struct capture *c = find_readable(b, capture_id, err);
     size_t i;
@@ -230,7 +234,8 @@ int backup_capture_directory(struct node_backup *b, const char *capture_id, cons
     i = sw_strs_index(&c->names, name);
     if (i >= c->names.n || directory_of(c, i) == NULL)
         return sw_err_set(err, SW_E_NOT_FOUND, "the capture has no copy of volume %s", name);
-    *path = directory_of(c, i);
+    out->path = directory_of(c, i);
+    out->no_links = c->sources->v[i].bind != NULL && is_read_at_source(&c->sources->ways[i]);
     return 0;
 }
 
@@ -282,6 +287,7 @@ static int export_volume(struct node_backup *b, struct http_request *req, struct
                                            .arg = b };
     struct capture *c = find_readable(b, http_arg(req, "capture"), err);
     const char *name = http_arg(req, "name");
+    struct capture_directory directory = { 0 };
     size_t i;
 
     if (c == NULL)
@@ -289,8 +295,10 @@ static int export_volume(struct node_backup *b, struct http_request *req, struct
     i = sw_strs_index(&c->names, name);
     if (i < c->names.n && c->sources->ways[i].way == WAY_ARCHIVE)
         return export_archive(c, i, req, err);
-    if (backup_capture_directory(b, c->id, name, &source.path, err) < 0)
+    if (backup_capture_directory(b, c->id, name, &directory, err) < 0)
         return err->code;
+    source.path = directory.path;
+    source.no_links = directory.no_links;
     c->exported |= c->sources->ways[i].way == WAY_TWO_PASSES;
     volume_export_from(req, b->a, &source);
     return 0;

@@ -78,11 +78,12 @@ static int check_directories(const struct transfer *t, struct sw_err *err)
         return t->events.check(t->req, t->events.arg, err);
     for (size_t i = 0; i < t->request->n_volumes; i++) {
         Swarm__V1__BackupRequestVolume *v = t->request->volumes[i];
-        const char *path;
+        struct capture_directory directory;
 
-        if (backup_capture_directory(t->b, v->capture, v->name, &path, err) < 0)
+        if (backup_capture_directory(t->b, v->capture, v->name, &directory, err) < 0)
             return err->code = SW_E_CONFLICT;
-        pb_set_string(&v->directory, path);
+        pb_set_string(&v->directory, directory.path);
+        v->no_links = directory.no_links;
     }
     return 0;
 }

@@ -42,10 +42,14 @@ http_handler backup_on_capture, backup_on_capture_export, backup_on_capture_conf
     backup_on_capture_delete;
 /** backup_drop_captures() - end the captures for the reason @why, but not those of @except_batch, which may be NULL. */
 void backup_drop_captures(struct node_backup *b, const char *except_batch, const char *why);
+struct capture_directory {
+    const char *path; /* borrowed until the next iteration of the loop */
+    bool no_links;    /* the reader must fail if @path has a symbolic link (bind_root.h) */
+};
 /** backup_capture_directory() - where to read the volume @name. The call counts as a use of the capture.
- * @path: borrowed until the next iteration of the loop. Return: 0; SW_E_NOT_FOUND, with the reason. */
+ * Return: 0; SW_E_NOT_FOUND, with the reason. */
 int backup_capture_directory(struct node_backup *b, const char *capture_id, const char *name,
-                             const char **path, struct sw_err *err);
+                             struct capture_directory *out, struct sw_err *err);
 /** backup_capture_reader_gone() - the client has closed a transfer early. That ends the capture if it has paused containers. */
 void backup_capture_reader_gone(struct node_backup *b, const char *capture_id);
 

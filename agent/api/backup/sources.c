@@ -34,6 +34,7 @@ void sources_unref(struct sources *s)
         sw_free(s->v[i].own_disk);
         sw_free(s->v[i].driver);
         json_decref(s->v[i].labels);
+        bind_root_free(s->v[i].bind);
         archive_command_free(s->v[i].archive);
         sw_free(s->v[i].archive_problem);
     }
@@ -73,6 +74,24 @@ static bool has_running_writer(const struct writers *all, const char *name)
     return false;
 }
 
+/* Return: NULL unless @name is a bind mount. */
+static struct bind_root *find_bind_root(const struct agent_api *a, const struct writers *all,
+                                        const char *name, const char *path)
+{
+    struct bind_root *root;
+
+    if (!sw_backup_is_bind(name) || volume_find(a->volumes, name, VOLUME_FOR_FILES) != NULL)
+        return NULL;
+    root = bind_root_new(path, a->state_dir);
+    for (size_t i = 0; i < all->n; i++) {
+        const struct backup_mount *m = backup_mounts_find(&all->v[i].mounts, name);
+
+        if (m != NULL && all->v[i].running)
+            bind_root_add_user(root, all->v[i].pid, m->target);
+    }
+    return root;
+}
+
 int sources_add(struct sources *s, const struct agent_api *a, const struct writers *all,
                 const char *name, struct sw_err *err)
 {
@@ -93,6 +112,7 @@ int sources_add(struct sources *s, const struct agent_api *a, const struct write
                                .driver = sw_strdup(info.driver),
                                .labels = codec_labels(info.n_labels, (void *const *)info.labels),
                                .mount_id = info.mount_id };
+    source->bind = find_bind_root(a, all, name, source->path);
     if (!live)
         source->archive = archive_command_find(all, name, &source->archive_problem);
     s->ways[s->n++] = (struct way_volume){ .live = live,

@@ -8,6 +8,7 @@
 #include <stdatomic.h>
 
 #include "agent/api/backup/archive_command.h"
+#include "agent/api/backup/bind_root.h"
 #include "agent/api/backup/way.h"
 #include "agent/api/backup/writers.h"
 
@@ -18,6 +19,7 @@ struct source { /* all owned */
     char *driver;
     json_t *labels; /* or NULL */
     uint64_t mount_id;
+    struct bind_root *bind;          /* NULL unless it is a bind mount */
     struct archive_command *archive; /* or NULL */
     char *archive_problem;           /* why the label for that has no effect; or NULL */
 };

@@ -75,6 +75,7 @@ static void add(const struct search *s, const struct ctr *ctr, const struct work
                          .spec = info.spec->container,
                          .task = task,
                          .running = info.stage == CTR_RUNNING,
+                         .pid = info.pid,
                          .mounts = mounts,
                          .should_run = t != NULL ? task_should_run(t) : info.restarting,
                          .started_ns = info.started_ns };

@@ -14,6 +14,7 @@ struct writer {
     const Swarm__V1__ContainerSpec *spec;
     const Swarm__V1__AssignedTask *task; /* NULL for a standalone container */
     bool running;
+    int pid; /* if @running */
     struct backup_mounts mounts;
     bool should_run; /* it is about to start, or has failed */
     int64_t started_ns;

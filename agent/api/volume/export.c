@@ -13,6 +13,7 @@
 #include "agent/api/volume/pause.h"
 #include "agent/api/volume/users.h"
 #include "agent/container/copy.h"
+#include "agent/image/unpack/unpack.h"
 #include "common/base/alloc.h"
 #include "common/io/timer.h"
 #include "common/log/log.h"
@@ -25,6 +26,7 @@ struct export_job {
     const struct agent_api *a;
     const char *name; /* borrowed from @req */
     char *path;
+    bool no_links;
     volume_transfer_check *check;                                   /* or NULL */
     void (*client_gone)(const struct http_request *req, void *arg); /* or NULL */
     void *check_arg;
@@ -142,7 +144,8 @@ static int start_copy(struct export_job *x, struct sw_err *err)
                                     .unpackers = image_unpackers(x->a->images),
                                     .dir = -1,
                                     .root = -1,
-                                    .volume = x->path };
+                                    .volume = x->path,
+                                    .flags = x->no_links ? UNPACK_NO_LINKS : 0 };
 
     return copy_start(&x->copy, &o, &events, err);
 }
@@ -183,6 +186,7 @@ void volume_export_from(struct http_request *req, const struct agent_api *a,
     *x = (struct export_job){ .req = req,
                               .a = a,
                               .path = source->path != NULL ? sw_strdup(source->path) : NULL,
+                              .no_links = source->no_links,
                               .check = source->check,
                               .client_gone = source->client_gone,
                               .check_arg = source->arg,

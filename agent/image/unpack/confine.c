@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <linux/capability.h>
 #include <sched.h>
 #include <string.h>
@@ -67,6 +68,7 @@ static int enter_root(const struct confine_options *opt)
 static int confine_root(const struct confine_options *opt)
 {
     unsigned long flags = MS_BIND | MS_REMOUNT | MS_NOSUID | MS_NODEV | MS_NOEXEC;
+    char cwd[PATH_MAX];
 
     if (!opt->make_files)
         flags |= MS_RDONLY;
@@ -78,6 +80,8 @@ static int confine_root(const struct confine_options *opt)
         return fail_errno("bind mount");
     if (chdir(opt->dir) < 0)
         return fail_errno("working folder");
+    if (opt->no_links && (getcwd(cwd, sizeof(cwd)) == NULL || strcmp(cwd, opt->dir) != 0))
+        return job_fail("the directory was replaced by a symbolic link");
     if (syscall(SYS_pivot_root, ".", ".") == 0) {
         if (umount2(".", MNT_DETACH) < 0)
             return fail_errno("detach the old root");

@@ -17,6 +17,7 @@
 
 struct confine_options {
     const char *dir; /* all it sees; exists */
+    bool no_links;   /* fail unless @dir is a canonical path */
     bool make_files; /* in the folder, which is read-only otherwise */
     bool read_files; /* allow reading files regardless of their owner */
     bool all_xattrs; /* also allow the extended attributes "trusted.*" */

@@ -39,6 +39,7 @@ enum unpack_flags {
     /* COPY_OUT: the fourth descriptor lists entries to exclude ("a/b", NUL-terminated) */
     UNPACK_WITHOUT = 256,
     UNPACK_RECURSIVE = 512, /* VOLUME_LIST: also the entries of subdirectories */
+    UNPACK_NO_LINKS = 1024, /* VOLUME_OUT: fail unless @dir is a canonical path */
 };
 
 #define UNPACK_LIST_MAX_BYTES (1 << 19)

@@ -76,6 +76,13 @@ void local_copy_add(struct local_copy *c, const struct local_copy_source *source
     set_place(c, i, 0);
 }
 
+void local_copy_set_resolved(struct local_copy *c, size_t i, const char *path)
+{
+    sw_free(c->volumes[i].source);
+    c->volumes[i].source = sw_strdup(path);
+    c->volumes[i].no_links = true;
+}
+
 void local_copy_skip(struct local_copy *c, size_t i)
 {
     c->volumes[i].live = true;

@@ -49,6 +49,8 @@ struct local_copy_result {
 struct local_copy *local_copy_new(const char *dir, unsigned quiet_s);
 /** local_copy_add() - add a volume, before the first step. */
 void local_copy_add(struct local_copy *c, const struct local_copy_source *source);
+/** local_copy_set_resolved() - before the scan: read volume number @i at @path (copied), and fail if that has a symbolic link. */
+void local_copy_set_resolved(struct local_copy *c, size_t i, const char *path);
 
 /** local_copy_ref(), local_copy_unref() - any thread. After the last reference, the directory is removed in
  * the background. */

@@ -8,7 +8,9 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <linux/openat2.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "agent/volume/copy/local_priv.h"
@@ -309,7 +311,10 @@ static int open_output(struct pass *p, const struct local_volume *v, struct sw_e
 
 static int walk(struct pass *p, const struct local_volume *v, struct sw_err *err)
 {
-    SW_CLEANUP(sw_close_ptr) int root = open(v->source, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    struct open_how how = { .flags = O_RDONLY | O_DIRECTORY | O_CLOEXEC,
+                            .resolve = v->no_links ? RESOLVE_NO_SYMLINKS : 0 };
+    SW_CLEANUP(sw_close_ptr)
+    int root = (int)syscall(SYS_openat2, AT_FDCWD, v->source, &how, sizeof(how));
     struct stat opened, now;
 
     if (root < 0 || fstat(root, &opened) < 0)

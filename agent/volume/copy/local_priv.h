@@ -20,6 +20,7 @@ struct local_volume {
     char *name, *source, *previous;
     uint64_t generation;
     bool live, may_freeze;
+    bool no_links; /* in @source */
     bool changed;  /* it differs, or may differ, from the earlier copy */
     size_t place;  /* index into local_copy.places */
     char *inodes;  /* a directory with a copy of each inode that is not a directory */

@@ -5,12 +5,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/capability.h>
+#include <linux/openat2.h>
 #include <sched.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "common/backup/key.h"
@@ -135,17 +137,22 @@ static int bind_work_dir(const struct operation *op, const char *name, struct sw
 
 /* A container that replaces a directory by a symbolic link could otherwise make restic save the SSH key
  * or another volume. */
-int jail_clone_mount(const char *source, bool writable, struct sw_err *err)
+int jail_clone_mount(const struct jail_mount *m, bool writable, struct sw_err *err)
 {
     struct mount_attr attr = { .attr_set = MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV |
                                            MOUNT_ATTR_NOEXEC | MOUNT_ATTR_NOSYMFOLLOW |
                                            (writable ? 0 : MOUNT_ATTR_RDONLY),
                                .propagation = MS_PRIVATE };
+    struct open_how how = { .flags = O_PATH | O_CLOEXEC,
+                            .resolve = m->no_links ? RESOLVE_NO_SYMLINKS : 0 };
     SW_CLEANUP(sw_close_ptr)
-    int tree = open_tree(AT_FDCWD, source, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
+    int source = (int)syscall(SYS_openat2, AT_FDCWD, m->source, &how, sizeof(how));
+    SW_CLEANUP(sw_close_ptr) int tree = -1;
 
+    if (source >= 0)
+        tree = open_tree(source, "", AT_EMPTY_PATH | OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
     if (tree < 0 || mount_setattr(tree, "", AT_EMPTY_PATH, &attr, sizeof(attr)) < 0)
-        return sw_err_errno(err, errno, "mount %s", source);
+        return sw_err_errno(err, errno, "mount %s", m->source);
     return sw_steal_fd(&tree);
 }
 
@@ -177,7 +184,7 @@ static int restrict_other_mounts(struct sw_err *err)
 static int mount_files(const struct jail_files *files, struct sw_err *err)
 {
     for (const struct jail_mount *m = files->mounts; m < files->mounts + files->n; m++) {
-        SW_CLEANUP(sw_close_ptr) int tree = jail_clone_mount(m->source, files->writable, err);
+        SW_CLEANUP(sw_close_ptr) int tree = jail_clone_mount(m, files->writable, err);
         SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf(".%s", m->target);
         struct stat st;
 

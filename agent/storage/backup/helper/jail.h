@@ -21,6 +21,7 @@
 struct jail_mount {     /* borrowed */
     const char *source; /* a directory, without what is mounted in it; or a regular file */
     const char *target; /* an absolute path that the root directory does not have otherwise */
+    bool no_links;      /* fail if @source has a symbolic link */
 };
 
 struct jail_files { /* borrowed */
@@ -42,8 +43,8 @@ int jail_enter(const struct operation *op, const struct jail_files *files, pid_t
  * Return: only on failure. The process must then exit. syscalls: execve */
 int jail_exec(const struct operation *op, const struct jail_files *files, const char *const *args,
               pid_t parent, struct sw_err *err);
-/** jail_clone_mount() - a detached mount of @source with the restrictions of a struct jail_mount.
+/** jail_clone_mount() - a detached mount of @m->source with the restrictions of a struct jail_mount.
  * Return: its descriptor, which the caller closes; -errno. */
-int jail_clone_mount(const char *source, bool writable, struct sw_err *err);
+int jail_clone_mount(const struct jail_mount *m, bool writable, struct sw_err *err);
 
 #endif

@@ -26,7 +26,7 @@
 
 struct job {
     struct attributes_totals totals; /* first, because it is copied back */
-    const char *directory;
+    struct jail_mount directory;
     const char *path;
 };
 
@@ -40,7 +40,7 @@ static int fail_file(const char *path, const char *what, struct sw_err *err)
     return sw_err_errno(err, errno, "%.120s: %s", path, what);
 }
 
-static int enter(const char *directory, bool writable, struct sw_err *err)
+static int enter(const struct jail_mount *directory, bool writable, struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr) int root = jail_clone_mount(directory, writable, err);
 
@@ -220,7 +220,7 @@ static int record_in_child(struct operation *op, void *data, struct sw_err *err)
     (void)op;
     if (job->path != NULL && (w.out == NULL || fputs(FIRST_LINE, w.out) < 0))
         return sw_err_errno(err, errno, "create %s", job->path);
-    if (enter(job->directory, false, err) < 0 || record_any(&w, err) < 0)
+    if (enter(&job->directory, false, err) < 0 || record_any(&w, err) < 0)
         return err->code;
     if (w.out != NULL && (ferror(w.out) || fclose(w.out) != 0))
         return sw_err_set(err, -EIO, "cannot write %s", job->path);
@@ -228,10 +228,10 @@ static int record_in_child(struct operation *op, void *data, struct sw_err *err)
     return 0;
 }
 
-int attributes_record(struct operation *op, const char *directory, const char *path,
+int attributes_record(struct operation *op, const char *directory, bool no_links, const char *path,
                       struct attributes_totals *totals, struct sw_err *err)
 {
-    struct job job = { .directory = directory, .path = path };
+    struct job job = { .directory = { .source = directory, .no_links = no_links }, .path = path };
     const struct child_options o = { record_in_child, &job, sizeof(job.totals), "list the files" };
 
     if (child_run(op, &o, err) < 0)
@@ -405,7 +405,7 @@ static int apply_in_child(struct operation *op, void *data, struct sw_err *err)
         return sw_err_errno(err, errno, "open %s", job->path);
     if (getline(&text, &room, in) < 0 || strcmp(text, FIRST_LINE) != 0)
         return sw_err_set(err, SW_E_CORRUPT, "their format is unknown");
-    if (enter(job->directory, true, err) < 0)
+    if (enter(&job->directory, true, err) < 0)
         return err->code;
     while (getline(&text, &room, in) >= 0) {
         if (apply_line(text, err) < 0)
@@ -417,7 +417,7 @@ static int apply_in_child(struct operation *op, void *data, struct sw_err *err)
 int attributes_apply(struct operation *op, const char *directory, const char *path,
                      struct sw_err *err)
 {
-    struct job job = { .directory = directory, .path = path };
+    struct job job = { .directory.source = directory, .path = path };
 
     return child_run(
         op,

@@ -86,7 +86,8 @@ static void prepare(const struct saving *s, struct volume *v)
     pb_set_string(&v->entry->hostname, s->op->request->hostname);
     v->attributes = sw_asprintf("%s/%s", s->scratch.path, name);
     v->attributes_target = sw_asprintf(FILES_ATTRIBUTES "/%s", name);
-    if (attributes_record(s->op, v->request->directory, v->attributes, &totals, &err) < 0 ||
+    if (attributes_record(s->op, v->request->directory, v->request->no_links, v->attributes,
+                          &totals, &err) < 0 ||
         digest_file(v->attributes, &digest, &err) < 0) {
         operation_set_text(&v->entry->reason, err.msg);
     } else if (!v->request->required && totals.hole_bytes > HOLES_ALLOWED_BYTES &&
@@ -118,8 +119,9 @@ static int save_snapshot(struct operation *op, struct volume *const *list, size_
     for (size_t i = 0; i < n; i++) {
         const struct volume *v = list[i];
 
-        mounts[2 * i] = (struct jail_mount){ v->request->directory, v->entry->file };
-        mounts[2 * i + 1] = (struct jail_mount){ v->attributes, v->attributes_target };
+        mounts[2 * i] =
+            (struct jail_mount){ v->request->directory, v->entry->file, v->request->no_links };
+        mounts[2 * i + 1] = (struct jail_mount){ v->attributes, v->attributes_target, false };
         o.bytes += v->entry->size;
         files += v->files + 1;
     }
@@ -219,7 +221,7 @@ static int check_file_count(struct operation *op, const Swarm__V1__ManifestEntry
     SW_CLEANUP(sw_free_ptr) char *name = manifest_entry_name(entry);
     struct attributes_totals totals;
 
-    if (attributes_record(op, directory, NULL, &totals, err) < 0)
+    if (attributes_record(op, directory, false, NULL, &totals, err) < 0)
         return err->code;
     if (totals.files != entry->files)
         return sw_err_set(err, SW_E_CORRUPT, "restic has restored %lld files of %s instead of %lld",
@@ -232,9 +234,9 @@ static int download(struct operation *op, const Swarm__V1__ManifestEntry *entry,
                     const char *attributes_dir, const struct files_target *target,
                     struct sw_err *err)
 {
-    const struct jail_mount mounts[] = { { attributes_dir, FILES_ATTRIBUTES },
-                                         { target != NULL ? target->directory : NULL,
-                                           entry->file } };
+    const struct jail_mount mounts[] = { { attributes_dir, FILES_ATTRIBUTES, false },
+                                         { target != NULL ? target->directory : NULL, entry->file,
+                                           false } };
     SW_CLEANUP(sw_free_ptr) char *name = manifest_entry_name(entry);
     SW_CLEANUP(sw_free_ptr) char *attributes = sw_asprintf("%s/%s", attributes_dir, volume);
     SW_CLEANUP(sw_strs_fini) struct sw_strs paths = { 0 };

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * The directory "volume" has a symbolic link to its neighbor "other". */
+#include <errno.h>
 #include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -51,7 +52,8 @@ static int teardown(void **state)
 
 static void skip_without_mounts(void)
 {
-    SW_CLEANUP(sw_close_ptr) int tree = jail_clone_mount("volume", false, &err);
+    SW_CLEANUP(sw_close_ptr)
+    int tree = jail_clone_mount(&(struct jail_mount){ .source = "volume" }, false, &err);
 
     if (tree < 0) {
         print_message("skipped: it needs root: %s\n", err.msg);
@@ -86,7 +88,7 @@ static void only_what_restic_loses_is_recorded(void **state)
     assert_int_equal(symlink("\xff\n", "volume/odd"), 0);
     assert_int_equal(mkfifo("volume/p", 0600), 0);
     assert_int_equal(link("volume/p", "volume/q"), 0);
-    assert_int_equal(attributes_record(&op, "volume", "attributes", &totals, &err), 0);
+    assert_int_equal(attributes_record(&op, "volume", false, "attributes", &totals, &err), 0);
     assert_int_equal(sw_file_read("attributes", 4096, &text, &err), 0);
     assert_string_equal(sw_buf_str(&text),
                         FIRST_LINE "holes ./hole%25\nsymlink ./odd %FF%0A\nlink ./q ./p\n");
@@ -125,11 +127,24 @@ static void malformed_file_is_refused(void **state)
         assert_int_equal(apply(texts[i]), SW_E_CORRUPT);
 }
 
+static void link_in_a_resolved_path_is_refused(void **state)
+{
+    struct attributes_totals totals;
+
+    (void)state;
+    skip_without_mounts();
+    assert_int_equal(symlink("volume", "link"), 0);
+    assert_int_equal(attributes_record(&op, "link", false, NULL, &totals, &err), 0);
+    assert_int_equal(attributes_record(&op, "volume", true, NULL, &totals, &err), 0);
+    assert_int_equal(attributes_record(&op, "link", true, NULL, &totals, &err), -ELOOP);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(only_what_restic_loses_is_recorded, setup, teardown),
         cmocka_unit_test_setup_teardown(lines_affect_only_files_of_the_volume, setup, teardown),
+        cmocka_unit_test_setup_teardown(link_in_a_resolved_path_is_refused, setup, teardown),
         cmocka_unit_test_setup_teardown(malformed_file_is_refused, setup, teardown),
     };
 
