@@ -88,8 +88,9 @@ static void say(const struct saver *s, const Swarm__V1__ManifestEntry *item, con
 
 static void forget_item(Swarm__V1__ManifestEntry *item)
 {
-    static const Swarm__V1__ManifestEntry none = SWARM__V1__MANIFEST_ENTRY__INIT;
+    Swarm__V1__ManifestEntry none;
 
+    swarm__v1__manifest_entry__init(&none);
     manifest_copy_item(item, &none);
 }
 
