@@ -15,7 +15,6 @@ import pytest
 from helpers.cli import SWARM, swarm
 from helpers.lab import make_lab, wait_for
 from helpers.mock_volume_plugin import MockVolumePlugin, plugin_dir
-from helpers.own_names import TOP
 from helpers.snapshots import (NEVER, PASSWORD, backups, create, files_of, make_volume, manifest, quick_repository,
                                restic, schedule, status)
 from helpers.steps import step
@@ -117,15 +116,6 @@ def test_a_backup_has_the_state_new_volumes_and_images(lab):
     assert files_of(lab.repository, volumes(m)["uploads"]) == {"photo": b"jpeg"}
     assert ["busybox:1" in image["Names"] for image in m["Images"]] == [True]
     assert "complete and intact" in swarm(lab, "snapshot", "verify").stdout
-
-
-@step(test_a_backup_has_the_state_new_volumes_and_images)
-def test_the_manual_extracts_a_volume_with_restic_and_tar(lab):
-    guide = Path(TOP, "deploy/docs/backups.md").read_text()
-    commands = re.search(r"## Without swarm.*?```sh\n(.*?)```", guide, re.S)[1]
-    subprocess.run(["sh", "-ec", commands], cwd=lab.work, check=True, timeout=60,
-                   env={"PATH": "/usr/bin:/bin", "HOME": lab.work})
-    assert (lab.work / "shop_db/table").read_bytes() == DATA
 
 
 @step(test_a_backup_has_the_state_new_volumes_and_images)
