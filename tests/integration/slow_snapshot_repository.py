@@ -138,6 +138,15 @@ def test_a_full_repository_loses_its_expired_backups(lab, server):
     change_and_create(lab)
 
 
+def test_rm_frees_space_although_a_whole_prune_has_no_room(lab, server):
+    made = [change_and_create(lab, 4 << 20) for _ in range(3)]
+    quota = stored_bytes(server.directory) - 100000  # less than the cluster state of one backup
+    server.intercept = lambda method, kind, body: (
+        507 if (method, kind) == ("POST", "data") and stored_bytes(server.directory) + len(body) > quota else None)
+    swarm(lab, "snapshot", "rm", made[0])
+    change_and_create(lab)
+
+
 def test_a_failing_server_is_not_called_damage(lab, server):
     change_and_create(lab)
     swarm(lab, "snapshot", "schedule", "--timeout", "3s")

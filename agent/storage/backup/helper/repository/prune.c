@@ -73,18 +73,33 @@ static int forget(struct operation *op, const struct sw_strs *ids, bool then_pru
     return 0;
 }
 
-/* Repacking needs room before it frees any. restic does not prune while a snapshot lacks data, which the
- * problem of the damage already says. */
+/* Repacking needs room before it frees any, so each step uses what the one before has freed. The first one
+ * also deletes what a failed step has written. */
+static int prune_in_steps(struct operation *op, struct sw_err *err)
+{
+    static const char *const limits[] = { "--max-repack-size=0",    "--max-repack-size=64k",
+                                          "--max-repack-size=1m",   "--max-repack-size=16m",
+                                          "--max-repack-size=256m", NULL };
+    size_t i = 0;
+    int r;
+
+    do
+        r = run_removing(op, RESTIC_ARGS("prune", "--quiet", limits[i]), err);
+    while (r == 0 && ++i < SW_ARRAY_LEN(limits));
+    if (r != -ENOSPC || i == 0)
+        return r;
+    operation_status(op, "warning", "the repository is too full to free all unused space");
+    return run_removing(op, RESTIC_ARGS("prune", "--quiet", limits[0]), err);
+}
+
+/* restic does not prune while a snapshot lacks data, which the problem of the damage already says. */
 static int free_space(struct operation *op, const struct sw_strs *unused, struct sw_err *err)
 {
     int r = unused->n > 0 ? forget(op, unused, true, err)
                           : run_removing(op, RESTIC_ARGS("prune", "--quiet"), err);
 
-    if (r == -ENOSPC) {
-        r = run_removing(op, RESTIC_ARGS("prune", "--quiet", "--max-repack-size=0"), err);
-        if (r == 0 && run_removing(op, RESTIC_ARGS("prune", "--quiet"), err) < 0)
-            r = err->code == -ENOSPC ? 0 : err->code;
-    }
+    if (r == -ENOSPC)
+        r = prune_in_steps(op, err);
     return r == SW_E_CORRUPT && damage_is_known(op) ? 0 : r;
 }
 
