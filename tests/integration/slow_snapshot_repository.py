@@ -45,7 +45,8 @@ def append_only(method, kind, _):
 
 
 def test_manual_backups_leave_the_scheduled_one(lab, server):
-    swarm(lab, "snapshot", "schedule", "--keep", 1, "--cron", time.strftime("%S %M %H * * *", time.gmtime(time.time() + 3)))
+    soon = time.strftime("%S %M %H * * *", time.gmtime(time.time() + 3))
+    swarm(lab, "snapshot", "schedule", "--keep", 1, "--cron", soon)
     scheduled = wait_for("the scheduled backup", lambda: status(lab).get("LastBackup"), 60)["ID"]
     swarm(lab, "snapshot", "schedule", "--cron", NEVER)
     create(lab)
