@@ -41,7 +41,7 @@ static int copy_paths(struct operation *op, const char *snapshot, const struct s
 
     if (scratch_init(&scratch, op, err) < 0)
         return err->code;
-    mounts[0] = (struct jail_mount){ scratch.path, TARGET };
+    mounts[0] = (struct jail_mount){ .source = scratch.path, .target = TARGET };
     if (transfer_restore(op, &o, snapshot, paths, TARGET, err) < 0)
         return err->code;
     for (size_t i = 0; i < paths->n; i++) {
@@ -51,7 +51,7 @@ static int copy_paths(struct operation *op, const char *snapshot, const struct s
         /* The snapshot may have a symbolic link in its place. */
         if (realpath(sources.v[i], resolved) == NULL || strcmp(resolved, sources.v[i]) != 0)
             return sw_err_set(err, SW_E_CORRUPT, "the snapshot lacks %s", paths->v[i]);
-        mounts[i] = (struct jail_mount){ sources.v[i], paths->v[i] };
+        mounts[i] = (struct jail_mount){ .source = sources.v[i], .target = paths->v[i] };
     }
     o = (struct transfer_options){ .mounts = mounts, .n_mounts = paths->n };
     return transfer_save(op, &o, saved, err);
