@@ -133,7 +133,8 @@ static void read_options(ProtobufCBinaryData file, struct sw_strs *out)
         return;
     sw_buf_add(&text, file.data, file.len);
     (void)sw_text_clean(&text, &ignored);
-    rest = copy = sw_strdup(sw_buf_str(&text));
+    copy = sw_strdup(sw_buf_str(&text));
+    rest = copy;
     while ((line = strsep(&rest, "\n")) != NULL) {
         char *name = trim(strsep(&line, "="));
         SW_CLEANUP(sw_free_ptr) char *option = NULL;

@@ -108,9 +108,9 @@ static void compare_options(const struct former *f, const Swarm__V1__ManifestFil
     SW_CLEANUP(sw_buf_fini) struct sw_buf list = SW_BUF_INIT;
     const char *former = js_str(f->node, "Hostname");
     const char *target = js_str(f->node, "Target.Hostname");
-    struct sw_err err;
+    struct sw_err err = { 0 };
 
-    if (read_config(f, &present, &err) < 0) {
+    if (read_config(f, &present, &err) != 0 || present == NULL) {
         restore_say(stderr, "WARNING: swarmd.conf of %s cannot be compared with that of %s: %s",
                     target, former, err.msg);
     } else {
