@@ -178,6 +178,8 @@
           INTERNAL(SW_ON_CONTAINER))                                                               \
     LABEL("swarm.cache_key", TEXT, NULL, "Build cache key in an entry of the history",             \
           INTERNAL(SW_ON_IMAGE))                                                                   \
+    LABEL("swarm.image.repo-digest", TEXT, NULL, "Annotation for the digest in a registry",        \
+          INTERNAL(SW_ON_IMAGE))                                                                   \
     LABEL("swarm.image.original-manifest", TEXT, NULL, "Annotation for the original manifest",     \
           INTERNAL(SW_ON_IMAGE))
 /* clang-format on */
