@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/rules/service/backup_mount.h"
 #include "manager/storage/check/parts.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/spec_compare.h"
@@ -146,6 +147,34 @@ static void check_label_covers_volumes(const struct data_change *c, struct data_
     }
 }
 
+static bool asks_for_impossible_backup(const Swarm__V1__ServiceSpec *spec,
+                                       const Swarm__V1__Mount *m)
+{
+    const struct sw_labels labels = service_labels(spec);
+
+    return m->type == SWARM__V1__MOUNT__TYPE__BIND &&
+           (m->read_only || data_mount_kind(m) == DATA_MOUNT_NONE) &&
+           sw_mount_asks_for_backup(&labels, m->target);
+}
+
+static void check_backup_labels(const struct data_change *c, struct data_answer *a)
+{
+    const Swarm__V1__ContainerSpec *spec = c->next->task->container;
+
+    for (size_t i = 0; i < SW_MIN(spec->n_mounts, CHECK_MOUNTS_MAX); i++) {
+        const Swarm__V1__Mount *m = spec->mounts[i];
+
+        if (asks_for_impossible_backup(c->next, m) &&
+            (replaces_tasks(c) || !asks_for_impossible_backup(c->service->s->spec, m)))
+            (void)check_warn(
+                a, sw_asprintf("the label " SW_LABEL_MOUNT
+                               "%s=backup of service %s has no effect: %s is %s",
+                               m->target, c->next->annotations->name, m->source,
+                               m->read_only ? "mounted read-only"
+                                            : "a path of the system; mount a directory below it"));
+    }
+}
+
 static void check_path(const struct data_change *c, const struct view_node *node,
                        const Swarm__V1__NodeMount *m, struct data_answer *a)
 {
@@ -231,6 +260,7 @@ void check_task_mounts(const struct data_change *c, struct data_answer *a)
     const struct view_service *s;
 
     check_label_covers_volumes(c, a);
+    check_backup_labels(c, a);
     if (c->service != NULL) {
         check_tasks(c, c->service, a);
         return;

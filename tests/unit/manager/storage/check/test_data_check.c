@@ -187,6 +187,15 @@ static void update_warns_of_a_folder_only_if_it_has_data(void **state)
            "service s_db has data in /srv/db on n0");
 }
 
+static void backup_label_on_a_system_path_is_warned_of(void **state)
+{
+    (void)state;
+    assert_string_equal(
+        ask_about(labelled(with("s_db", "/srv/db"), "swarm.mount./data", "backup"), ""), "");
+    expect(ask_about(labelled(with("s_db", "/var/log"), "swarm.mount./data", "backup"), ""),
+           "has no effect: /var/log is a path of the system");
+}
+
 static void anonymous_volume_is_named_before_an_update_and_a_removal(void **state)
 {
     uint64_t db = deploy(with("s_db", ""), "");
@@ -389,6 +398,7 @@ int main(void)
         T(renamed_stack_names_the_volume_of_the_former_one),
         T(service_and_volume_are_renamed_together),
         T(update_warns_of_a_folder_only_if_it_has_data),
+        T(backup_label_on_a_system_path_is_warned_of),
         T(anonymous_volume_is_named_before_an_update_and_a_removal),
         T(change_of_a_node_names_the_volumes_of_the_tasks_that_must_leave),
         T(second_writer_is_warned_of_once),
