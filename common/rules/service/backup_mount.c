@@ -87,6 +87,18 @@ char *sw_backup_restored_name(const char *name)
     return sw_asprintf("restored-%s", name + (sw_backup_is_mount(name) ? strlen(PREFIX) : 0));
 }
 
+/* The slot follows the prefix and the service. A service with a dot in its name causes a hash. */
+char *sw_backup_slot_template(const char *name)
+{
+    const char *service = strchr(name, '.');
+    const char *slot = service != NULL ? strchr(service + 1, '.') : NULL;
+
+    if (slot == NULL || strstr(name, "..") != NULL)
+        return NULL;
+    slot++;
+    return sw_asprintf("%.*s{{.Task.Slot}}%s", (int)(slot - name), name, slot + strcspn(slot, "."));
+}
+
 bool sw_backup_is_bind(const char *name)
 {
     return strncmp(name, BIND_PREFIX ".", strlen(BIND_PREFIX ".")) == 0;

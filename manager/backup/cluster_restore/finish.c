@@ -97,6 +97,8 @@ static void hold_users(const struct view *v, const Swarm__V1__Restore *r,
     pb_set_string(&m->hostname, volume->hostname);
     m->reason = reason;
     m->mount = volume->mount != NULL ? pb_clone(volume->mount) : NULL;
+    if (m->mount != NULL && m->mount->target[0] != '\0' && volume->state == RESTORE_VOLUME(SAVED))
+        pb_set_string(&m->mount->source, volume->target_name);
     m->external = volume->state == RESTORE_VOLUME(EXTERNAL);
     if (!volume->displaced && volume->node_id[0] != '\0')
         m->node = volume->target;

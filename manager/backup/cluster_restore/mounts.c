@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/backup/cluster_restore/mounts.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 #include "common/rules/service/backup_mount.h"
@@ -256,6 +257,36 @@ static bool sibling_was_saved(const Swarm__V1__Restore *r, const Swarm__V1__Rest
     return false;
 }
 
+static bool has_several_slots(const struct view *v, const char *service)
+{
+    const struct view_object *o = view_by_name(v, VIEW_SERVICE, service);
+    const Swarm__V1__ServiceSpec *spec = o != NULL ? view_as_service(o)->s->spec : NULL;
+
+    return spec != NULL && spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED &&
+           spec->replicated->replicas > 1;
+}
+
+/* A mount applies to all replicas, so its source must name the volume of each. */
+static char *anonymous_advice(const struct view *v, const Swarm__V1__RestoreVolume *mount,
+                              const char *node)
+{
+    const char *service = mount->copy->users[0]->service;
+    const char *name = mount->target_name;
+    SW_CLEANUP(sw_free_ptr) char *source = NULL;
+
+    if (!has_several_slots(v, service))
+        source = sw_strdup(name);
+    else if (!mount->displaced)
+        source = sw_backup_slot_template(name);
+    if (source == NULL)
+        return sw_asprintf("was restored as volume %s on %s: copy it to a volume NAME-%" PRIu64
+                           ", and mount NAME-{{.Task.Slot}} at the path",
+                           name, node, mount->copy->users[0]->slots[0]);
+    return sw_asprintf("was restored as volume %s on %s: mount that with \"swarm service "
+                       "update --mount-add source=%s,target=%s %s\"",
+                       name, node, source, mount->mount->target, service);
+}
+
 char *restore_mount_reason(const struct view *v, const Swarm__V1__Restore *r,
                            const Swarm__V1__RestoreVolume *mount)
 {
@@ -265,10 +296,7 @@ char *restore_mount_reason(const struct view *v, const Swarm__V1__Restore *r,
     if (mount->copy->n_users == 0 || mount->state == RESTORE_VOLUME(DISPOSABLE) || m->installed)
         return NULL;
     if (mount->state == RESTORE_VOLUME(SAVED) && m->target[0] != '\0')
-        return sw_asprintf("was restored as volume %s on %s: mount that with \"swarm service "
-                           "update --mount-add source=%s,target=%s %s\"",
-                           mount->target_name, node, mount->target_name, m->target,
-                           mount->copy->users[0]->service);
+        return anonymous_advice(v, mount, node);
     if (mount->state == RESTORE_VOLUME(SAVED))
         return sw_asprintf("was restored only as volume %s on %s: copy its files to the path",
                            mount->target_name, node);

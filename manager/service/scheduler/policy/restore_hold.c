@@ -35,24 +35,38 @@ static bool is_disposable(const Swarm__V1__ServiceSpec *spec, const char *target
     return sw_mount_use(&labels, target) == SW_MOUNT_DISPOSABLE;
 }
 
-/* A service that mounts something else there, or declares the path disposable, no longer waits. */
-static bool still_mounts(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__RestoreMount *mount)
+/* Any other mount at the path would give the slot an empty volume, or that of another slot. */
+static bool lacks_anonymous(const Swarm__V1__RestoreMount *mount, const struct view_service *s,
+                            uint64_t slot)
+{
+    const Swarm__V1__ContainerSpec *c = s->s->spec->task->container;
+    SW_CLEANUP(local_volumes_fini) struct local_volumes mounted = { 0 };
+
+    for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
+        if (sw_container_path_equal(c->mounts[i]->target, mount->target) &&
+            data_mount_kind(c->mounts[i]) != DATA_MOUNT_ANONYMOUS) {
+            local_volumes_of_slot(s->s->spec, s->o->id, slot, &mounted);
+            break;
+        }
+    }
+    return !local_volumes_has(&mounted, mount->source) && !is_disposable(s->s->spec, mount->target);
+}
+
+/* A service that no longer mounts the path, or declares it disposable, does not wait. */
+static bool lacks_bind(const Swarm__V1__RestoreMount *mount, const Swarm__V1__ServiceSpec *spec)
 {
     const Swarm__V1__ContainerSpec *c = spec->task->container;
-    const bool anonymous = mount->target[0] != '\0';
 
     for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
         const Swarm__V1__Mount *m = c->mounts[i];
         const char *path = data_mount_host_path(m);
 
-        if (anonymous && sw_container_path_equal(m->target, mount->target) &&
-            data_mount_kind(m) != DATA_MOUNT_ANONYMOUS)
-            return false;
-        if (!anonymous && path != NULL && !is_disposable(spec, m->target) &&
-            (sw_container_path_equal(path, mount->host_path) || strcmp(path, mount->source) == 0))
+        if (path == NULL || is_disposable(spec, m->target))
+            continue;
+        if (sw_container_path_equal(path, mount->host_path) || strcmp(path, mount->source) == 0)
             return true;
     }
-    return anonymous && !is_disposable(spec, mount->target);
+    return false;
 }
 
 static bool lacks_mount(const Swarm__V1__MissingVolume *m, const struct view_service *s,
@@ -60,10 +74,14 @@ static bool lacks_mount(const Swarm__V1__MissingVolume *m, const struct view_ser
 {
     const bool global = s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL ||
                         s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB;
+    const bool is_user =
+        volume_users_have(m->users, m->n_users, (struct volume_slot){ s->o->name, slot });
 
-    return (!global || (node != 0 && node == m->node)) &&
-           volume_users_have(m->users, m->n_users, (struct volume_slot){ s->o->name, slot }) &&
-           still_mounts(s->s->spec, m->mount);
+    if (global && (node == 0 || node != m->node))
+        return false;
+    if (m->mount->target[0] != '\0')
+        return is_user && lacks_anonymous(m->mount, s, slot);
+    return is_user && lacks_bind(m->mount, s->s->spec);
 }
 
 void restore_hold_subject(const Swarm__V1__MissingVolume *m, struct sw_buf *out)

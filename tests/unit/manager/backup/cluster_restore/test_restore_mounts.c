@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * Bind mounts, anonymous volumes and the copies of replicas in the restore of a cluster. */
+#include "common/rules/service/backup_mount.h"
 #include "manager/backup/cluster_restore/restore.h"
 #include "manager/volume/folder.h"
 #include "tests/unit/manager/volume/fixture.h"
@@ -211,7 +212,7 @@ static void anonymous_data_holds_only_its_slot(void **state)
     report_mount(n[2], "", SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA);
     save(n[2], "swarm-anonymous.db.2.data");
     restore(1);
-    assert_waits(db, 2, "source=restored-anonymous.db.2.data,target=/data db");
+    assert_waits(db, 2, "source=restored-anonymous.db.{{.Task.Slot}}.data,target=/data db");
     assert_int_equal(count_running(db), 1);
 }
 
@@ -238,6 +239,83 @@ static void anonymous_data_that_the_state_does_not_know_holds_its_task(void **st
     restore(1);
     assert_waits(db, 1, "anonymous volume at /var/db of n2 was restored as");
     assert_int_equal(holds_get(m.view)->n_missing, 1);
+}
+
+static Swarm__V1__Service *with_volume(Swarm__V1__Service *s, const char *source,
+                                       const char *target)
+{
+    pb_set_string(&mounting(s, source)->spec->task->container->mounts[0]->target, target);
+    return s;
+}
+
+static void mount_at_data(uint64_t service, const char *source)
+{
+    Swarm__V1__Service *s = model_edit(&m, service);
+
+    if (s->spec->task->container->n_mounts == 0)
+        (void)with_volume(s, source, "/data");
+    pb_set_string(&s->spec->task->container->mounts[0]->source, source);
+    model_update(&m, s);
+    run();
+    pass(600);
+}
+
+/* The slots 1 and 2 are on different nodes, and only the first @n_saved are in the backup. */
+static uint64_t two_replicas_with_anonymous_data(uint64_t n_saved)
+{
+    const uint64_t db = model_create(&m, VIEW_SERVICE, build_service("db", 2));
+
+    run();
+    for (uint64_t slot = 1; slot <= 2; slot++) {
+        SW_CLEANUP(sw_free_ptr) char *name = sw_backup_anonymous_name("db", slot, "/data");
+
+        report_mount(task(db, slot)->node, "", SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA);
+        if (slot <= n_saved)
+            save(task(db, slot)->node, name);
+    }
+    restore(2);
+    return db;
+}
+
+static void replica_is_not_released_by_the_volume_of_another_slot(void **state)
+{
+    const uint64_t db = two_replicas_with_anonymous_data(2);
+
+    (void)state;
+    report(machines[1], "restored-anonymous.db.1.data", IDENTITY(.id = 7));
+    report(machines[0], "restored-anonymous.db.2.data", IDENTITY(.id = 8));
+    mount_at_data(db, "restored-anonymous.db.1.data");
+    assert_waits(db, 2, "source=restored-anonymous.db.{{.Task.Slot}}.data,target=/data db");
+    mount_at_data(db, "restored-anonymous.db.{{.Task.Slot}}.data");
+    assert_int_equal(count_running(db), 2);
+    assert_int_equal(task(db, 1)->node, machines[1]);
+    assert_int_equal(task(db, 2)->node, machines[0]);
+}
+
+static void slot_template_does_not_release_a_replica_that_was_not_saved(void **state)
+{
+    const uint64_t db = two_replicas_with_anonymous_data(1);
+
+    (void)state;
+    mount_at_data(db, "restored-anonymous.db.{{.Task.Slot}}.data");
+    assert_int_equal(count_running(db), 1);
+    assert_waits(db, 2, "is not in this backup");
+}
+
+static void name_with_a_hash_gets_no_template(void **state)
+{
+    SW_CLEANUP(sw_free_ptr) char *name = sw_backup_anonymous_name("db", 2, "/my.data");
+    const uint64_t db = model_create(&m, VIEW_SERVICE, on_n2(build_service("db", 2)));
+    struct txn *x;
+
+    (void)state;
+    run();
+    report_mount(n[2], "", SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA);
+    pb_set_string(&describe(x = model_begin(&m), n[2])->mounts[0]->target, "/my.data");
+    model_commit(&m, x);
+    save(n[2], name);
+    restore(1);
+    assert_waits(db, 2, "copy it to a volume NAME-2, and mount NAME-{{.Task.Slot}}");
 }
 
 static uint64_t two_replicas_with_copies(bool second_is_saved, const char *declared)
@@ -316,6 +394,9 @@ int main(void)
         T(anonymous_data_holds_only_its_slot),
         T(anonymous_data_that_an_earlier_version_left_out_holds_its_task),
         T(anonymous_data_that_the_state_does_not_know_holds_its_task),
+        T(replica_is_not_released_by_the_volume_of_another_slot),
+        T(slot_template_does_not_release_a_replica_that_was_not_saved),
+        T(name_with_a_hash_gets_no_template),
         T(replica_does_not_share_the_copy_of_another_after_the_release),
         T(replica_whose_copy_is_missing_does_not_share_either),
         T(replicas_share_a_volume_that_is_declared_shared),
