@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/rules/service/backup_mount.h"
+#include "common/rules/service/container_path.h"
 #include "manager/backup/data_places/data_places.h"
 #include "manager/view/status.h"
 #include "manager/volume/folder.h"
@@ -134,20 +135,27 @@ void restore_add_folder(const struct view *v, const Swarm__V1__Volume *record,
 
 /* ---- anonymous volumes ---- */
 
-/* One entry of the report stands for all running tasks of the service. */
-static void add_anonymous(const struct former *f, const struct view_task *t,
-                          const Swarm__V1__NodeMount *m)
+static void add_anonymous(const struct former *f, const struct view_task *t, const char *target,
+                          Swarm__V1__MountContent content)
 {
     SW_CLEANUP(sw_free_ptr)
-    char *name = sw_backup_anonymous_name(m->service, t->t->slot, m->target);
+    char *name =
+        sw_backup_anonymous_name(t->service->s->spec->annotations->name, t->t->slot, target);
     Swarm__V1__RestoreVolume *mount;
 
-    if (backup_choice_of(t->service->s->spec, m->target) == BACKUP_CHOICE_OFF)
+    if (backup_choice_of(t->service->s->spec, target) == BACKUP_CHOICE_OFF)
         return;
     mount = open_mount(f, name);
-    pb_set_string(&mount->mount->target, m->target);
-    if (!m->ended && m->content == MOUNT_CONTENT(HAS_DATA))
+    pb_set_string(&mount->mount->target, target);
+    if (content == MOUNT_CONTENT(HAS_DATA)) {
         mount->state = RESTORE_VOLUME(MISSING);
+        pb_set_string(&mount->reason, "");
+    } else if (content == MOUNT_CONTENT(UNKNOWN) && mount->state != RESTORE_VOLUME(MISSING) &&
+               status_state(t->t) == SWARM__V1__TASK_STATE__TASK_RUNNING &&
+               !sw_container_path_is_temporary(target)) {
+        mount->state = RESTORE_VOLUME(MISSING);
+        pb_set_string(&mount->reason, "its node did not report whether it had data");
+    }
     volume_restored_add_user(mount->copy, slot_of(t));
 }
 
@@ -179,23 +187,43 @@ void restore_explain_anonymous(const struct view *v, const Swarm__V1__Restore *r
     volume_restored_add_user(volume->copy, (struct volume_slot){ s->o->name, slot });
 }
 
+/* One entry of the report stands for all running tasks of the service. Without a complete report, the
+ * specification @c (or NULL) still names the volumes that do not come from the image. */
+static void add_anonymous_volumes(const struct former *f, const struct view_task *t,
+                                  const Swarm__V1__ContainerSpec *c)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs reported = { 0 };
+    const Swarm__V1__NodeMount *m;
+
+    for (size_t i = 0; (m = node_mount_at(f->node->n, i)) != NULL; i++) {
+        if (m->host_path[0] != '\0' ||
+            strcmp(m->service, t->service->s->spec->annotations->name) != 0 || !is_last_of_slot(t))
+            continue;
+        add_anonymous(f, t, m->target, m->ended ? MOUNT_CONTENT(EMPTY) : m->content);
+        sw_strs_add(&reported, m->target);
+    }
+    if (node_mounts_are_reported(f->node->n) && !node_mounts_are_truncated(f->node->n))
+        return;
+    for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
+        if (data_mount_kind(c->mounts[i]) == DATA_MOUNT_ANONYMOUS && !c->mounts[i]->read_only &&
+            !sw_strs_has(&reported, c->mounts[i]->target) && is_last_of_slot(t))
+            add_anonymous(f, t, c->mounts[i]->target, MOUNT_CONTENT(UNKNOWN));
+    }
+}
+
 /* Each run of a job begins with empty anonymous volumes, so it does not wait for them. */
 static void add_task(const struct former *f, const struct view_task *t)
 {
     const Swarm__V1__TaskSpec *spec =
         status_ended(t->t) ? t->service->s->spec->task : view_task_spec(t, NULL);
     const Swarm__V1__ContainerSpec *c = spec != NULL ? spec->container : NULL;
-    const Swarm__V1__NodeMount *m;
 
     for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
         if (!c->mounts[i]->read_only && data_mount_host_path(c->mounts[i]) != NULL)
             add_bind(f, t, c->mounts[i]);
     }
-    for (size_t i = 0; (m = node_mount_at(f->node->n, i)) != NULL; i++) {
-        if (m->host_path[0] == '\0' && t->service->s->job_status == NULL &&
-            strcmp(m->service, t->service->s->spec->annotations->name) == 0 && is_last_of_slot(t))
-            add_anonymous(f, t, m);
-    }
+    if (t->service->s->job_status == NULL)
+        add_anonymous_volumes(f, t, c);
 }
 
 void restore_add_mounts(const struct view *v, const struct view_node *node, Swarm__V1__Restore *r,

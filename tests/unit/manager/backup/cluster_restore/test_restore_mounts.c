@@ -318,6 +318,63 @@ static void name_with_a_hash_gets_no_template(void **state)
     assert_waits(db, 2, "copy it to a volume NAME-2, and mount NAME-{{.Task.Slot}}");
 }
 
+static void set_level(uint64_t node, uint32_t level)
+{
+    struct txn *x = model_begin(&m);
+
+    describe(x, node)->feature_level = level;
+    model_commit(&m, x);
+}
+
+static uint64_t start_with_anonymous(const char *name, const char *target, const char *declared)
+{
+    Swarm__V1__Service *s = with_volume(on_n2(build_service(name, 1)), "", target);
+    uint64_t key;
+
+    build_label(s, "swarm.mount./data", declared);
+    key = model_create(&m, VIEW_SERVICE, s);
+    run();
+    return key;
+}
+
+static void anonymous_volume_on_a_node_without_reports_holds_its_task(void **state)
+{
+    const uint64_t db = start_with_anonymous("db", "/data", NULL);
+
+    (void)state;
+    (void)start_with_anonymous("cache", "/data", "disposable");
+    (void)start_with_anonymous("web", "/tmp", NULL);
+    set_level(n[2], SW_LEVEL_MOUNTS - 1);
+    restore(1);
+    assert_int_equal(holds_get(m.view)->n_missing, 1);
+    assert_waits(db, 1,
+                 "/data of n2 was not restored (its node did not report whether it had data)");
+    release_missing_data();
+    assert_int_equal(count_running(db), 1);
+}
+
+static void anonymous_volume_with_unknown_content_holds_its_task(void **state)
+{
+    const uint64_t db = start_with_anonymous("db", "/data", NULL);
+
+    (void)state;
+    set_level(n[2], SW_LEVEL_MOUNTS);
+    report_mount(n[2], "", SWARM__V1__MOUNT_CONTENT__MOUNT_UNKNOWN);
+    restore(1);
+    assert_waits(db, 1, "did not report whether it had data");
+}
+
+static void anonymous_volume_that_was_empty_holds_nothing(void **state)
+{
+    const uint64_t db = start_with_anonymous("db", "/data", NULL);
+
+    (void)state;
+    set_level(n[2], SW_LEVEL_MOUNTS);
+    report_mount(n[2], "", SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY);
+    restore(1);
+    assert_int_equal(count_running(db), 1);
+}
+
 static uint64_t two_replicas_with_copies(bool second_is_saved, const char *declared)
 {
     Swarm__V1__Service *s = mounting(build_service("db", 2), "data");
@@ -397,6 +454,9 @@ int main(void)
         T(replica_is_not_released_by_the_volume_of_another_slot),
         T(slot_template_does_not_release_a_replica_that_was_not_saved),
         T(name_with_a_hash_gets_no_template),
+        T(anonymous_volume_on_a_node_without_reports_holds_its_task),
+        T(anonymous_volume_with_unknown_content_holds_its_task),
+        T(anonymous_volume_that_was_empty_holds_nothing),
         T(replica_does_not_share_the_copy_of_another_after_the_release),
         T(replica_whose_copy_is_missing_does_not_share_either),
         T(replicas_share_a_volume_that_is_declared_shared),
