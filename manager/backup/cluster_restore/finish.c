@@ -21,7 +21,7 @@ static bool service_lacks(const struct view_service *s, const Swarm__V1__Missing
     if (is_global(s))
         return restore_hold_lacks(m, s, 0, m->node);
     if (!m->external && volume_users_find(m->users, m->n_users, s->o->name) == NULL)
-        return false;
+        return m->mount != NULL && restore_hold_lacks(m, s, 1, 0); /* it may read the path */
     sw_list_each(l, &s->tasks)
     {
         if (restore_hold_lacks(m, s, sw_list_entry(l, struct view_task, of_service)->t->slot, 0))

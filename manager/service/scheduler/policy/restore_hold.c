@@ -52,8 +52,10 @@ static bool lacks_anonymous(const Swarm__V1__RestoreMount *mount, const struct v
     return !local_volumes_has(&mounted, mount->source) && !is_disposable(s->s->spec, mount->target);
 }
 
-/* A service that no longer mounts the path, or declares it disposable, does not wait. */
-static bool lacks_bind(const Swarm__V1__RestoreMount *mount, const Swarm__V1__ServiceSpec *spec)
+/* A service that no longer mounts the path, or declares it disposable, does not wait. The users are the slots
+ * that wrote to it. Any slot waits that would read all or some of those files through a read-only mount. */
+static bool lacks_bind(const Swarm__V1__RestoreMount *mount, const Swarm__V1__ServiceSpec *spec,
+                       bool is_user)
 {
     const Swarm__V1__ContainerSpec *c = spec->task->container;
 
@@ -63,7 +65,12 @@ static bool lacks_bind(const Swarm__V1__RestoreMount *mount, const Swarm__V1__Se
 
         if (path == NULL || is_disposable(spec, m->target))
             continue;
-        if (sw_container_path_equal(path, mount->host_path) || strcmp(path, mount->source) == 0)
+        if (is_user &&
+            (sw_container_path_equal(path, mount->host_path) || strcmp(path, mount->source) == 0))
+            return true;
+        if (m->read_only && (sw_container_path_contains(path, mount->host_path) ||
+                             sw_container_path_contains(mount->host_path, path) ||
+                             strcmp(path, mount->source) == 0))
             return true;
     }
     return false;
@@ -81,7 +88,7 @@ static bool lacks_mount(const Swarm__V1__MissingVolume *m, const struct view_ser
         return false;
     if (m->mount->target[0] != '\0')
         return is_user && lacks_anonymous(m->mount, s, slot);
-    return is_user && lacks_bind(m->mount, s->s->spec);
+    return lacks_bind(m->mount, s->s->spec, is_user);
 }
 
 void restore_hold_subject(const Swarm__V1__MissingVolume *m, struct sw_buf *out)

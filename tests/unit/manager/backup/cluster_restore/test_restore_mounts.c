@@ -375,6 +375,45 @@ static void anonymous_volume_that_was_empty_holds_nothing(void **state)
     assert_int_equal(count_running(db), 1);
 }
 
+static uint64_t start_reader(const char *name, const char *path)
+{
+    Swarm__V1__Service *s = with_volume(build_service(name, 1), path, "/data");
+    uint64_t key;
+
+    s->spec->task->container->mounts[0]->type = SWARM__V1__MOUNT__TYPE__BIND;
+    s->spec->task->container->mounts[0]->read_only = true;
+    key = model_create(&m, VIEW_SERVICE, s);
+    run();
+    return key;
+}
+
+static void reader_of_a_missing_bind_mount_is_held(void **state)
+{
+    const uint64_t same = start_reader("same", PATH);
+    const uint64_t below = start_reader("below", PATH "/public");
+    const uint64_t other = start_reader("other", PATH "2");
+    const uint64_t host = start_reader("host", "/");
+
+    (void)state;
+    (void)start_with_bind(build_service("db", 1), PATH, NULL);
+    restore(1);
+    assert_waits(same, 1, "bind mount /srv/db of ");
+    assert_waits(below, 1, "bind mount /srv/db of ");
+    assert_int_equal(count_running(other) + count_running(host), 2);
+    release_missing_data();
+    assert_int_equal(count_running(same) + count_running(below), 2);
+}
+
+static void reader_of_an_installed_bind_mount_starts(void **state)
+{
+    const uint64_t web = start_reader("web", PATH);
+
+    (void)state;
+    save(task(start_with_bind(build_service("db", 1), PATH, "backup"), 1)->node, BIND);
+    restore(1);
+    assert_int_equal(count_running(web), 1);
+}
+
 static uint64_t two_replicas_with_copies(bool second_is_saved, const char *declared)
 {
     Swarm__V1__Service *s = mounting(build_service("db", 2), "data");
@@ -457,6 +496,8 @@ int main(void)
         T(anonymous_volume_on_a_node_without_reports_holds_its_task),
         T(anonymous_volume_with_unknown_content_holds_its_task),
         T(anonymous_volume_that_was_empty_holds_nothing),
+        T(reader_of_a_missing_bind_mount_is_held),
+        T(reader_of_an_installed_bind_mount_starts),
         T(replica_does_not_share_the_copy_of_another_after_the_release),
         T(replica_whose_copy_is_missing_does_not_share_either),
         T(replicas_share_a_volume_that_is_declared_shared),
