@@ -116,6 +116,17 @@ int volume_staging_new(struct volume_staging **out, struct volumes *all, const c
     return 0;
 }
 
+int volume_check_replaceable(struct volumes *all, const char *name, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(name);
+    SW_CLEANUP(sw_free_ptr) char *data = sw_asprintf("%s/%s/" VOLUME_DATA, all->dir, name);
+    const struct volume_staging s = {
+        .all = all, .name = copy, .replace = true, .target_data = data
+    };
+
+    return sw_name_volume(name, err) < 0 ? err->code : volume_staging_check(&s, err);
+}
+
 int volume_staging_new_converted(struct volume_staging **out, struct volumes *all,
                                  const struct volume_wish *w, struct sw_err *err)
 {

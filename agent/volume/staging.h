@@ -23,7 +23,10 @@ struct volume_staging; /* opaque */
 int volume_staging_new(struct volume_staging **out, struct volumes *all, const char *name,
                        bool replace, struct sw_err *err);
 
-/** volume_staging_new_converted() - the same for the new local volume @w (borrowed), which is to replace the
+/** volume_check_replaceable() - the checks of volume_staging_new() with @replace, and no change. */
+int volume_check_replaceable(struct volumes *all, const char *name, struct sw_err *err);
+
+/** volume_staging_new_converted() - like volume_staging_new(), for the new local volume @w (borrowed), which is to replace the
  * replicated one of that name. Return: 0; SW_E_INVALID; SW_E_CONFLICT if it exists; -errno. */
 int volume_staging_new_converted(struct volume_staging **out, struct volumes *all,
                                  const struct volume_wish *w, struct sw_err *err);

@@ -224,10 +224,25 @@ def test_restore_without_room_is_refused_or_discards_the_files(lab):
     assert [v["Name"] for v in lab.api("GET", "/volumes")["Volumes"]] == ["db"]
 
 
+def test_nothing_is_discarded_if_another_volume_cannot_be_replaced(lab):
+    top = volume(lab, "data", ballast=BALLAST)
+    wal = volume(lab, "wal", segment=b"1")
+    backup = snapshots.create(lab)
+    wal.rename(wal.with_name("elsewhere"))
+    wal.symlink_to("elsewhere")
+    refused = swarm(lab, "volume", "restore", "--at", backup, "--discard", "data", "wal", fails=True)
+    wal.unlink()
+    wal.with_name("elsewhere").rename(wal)
+    assert "is a symbolic link or a mount point" in refused.stderr and "discarded" not in refused.stderr
+    assert (top / "ballast").read_bytes() == BALLAST
+
+
 def test_volume_is_unusable_between_a_discard_and_new_files(lab):
     top = volume(lab, "db", ballast=BALLAST)
     request = {"Volumes": [{"Name": "db", "Bytes": len(BALLAST)}], "Discard": True}
-    assert post(lab, "/restores/r/room", request)["Enough"]
+    assert post(lab, "/restores/r/room", request) == {"Enough": True, "Discarded": "db"}
+    assert "the former files of db are discarded" in post(lab, "/restores/r/room", {
+        "Volumes": [{"Name": "db", "Bytes": DISK_MIB << 20}]})["message"]
     lab.api("DELETE", f"{NODE}/restores/r")
     run = ("run", "--rm", "--pull=never", "--network=none", "-v", "db:/a", "busybox:1", "cat", "/a/value")
     assert not list(top.iterdir()) and "were discarded" in swarm(lab, *run, fails=True).stderr

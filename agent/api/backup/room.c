@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "agent/api/backup/stop_users.h"
+#include "agent/api/volume/archive.h"
 #include "agent/api/volume/users.h"
 #include "agent/volume/copy/local.h"
 #include "agent/volume/staging.h"
@@ -50,6 +51,7 @@ struct room {
     struct http_request *req; /* NULL: none in progress */
     bool discard;
     struct sw_work *work;
+    struct sw_strs requested; /* all volumes of the last request */
     struct sw_strs names;     /* of the volumes to discard */
     struct stop_users *users; /* or NULL */
     bool has_discarded;
@@ -94,11 +96,53 @@ static struct http_request *end_request(struct room *r)
     return sw_steal(r->req);
 }
 
+/* The markers also show what an earlier attempt has discarded. Return: release with sw_free(). */
+static char *discarded_names(const struct room *r)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf names = SW_BUF_INIT;
+    struct sw_err marked;
+
+    for (size_t i = 0; i < r->requested.n; i++) {
+        if (volume_check_not_discarded(r->b->a->volumes, r->requested.v[i], &marked) < 0)
+            sw_buf_printf(&names, "%s%s", names.len > 0 ? ", " : "", r->requested.v[i]);
+    }
+    return sw_strdup(sw_buf_str(&names));
+}
+
+/* @lack: why there is not enough room; or NULL. */
+static void reply(struct room *r, const char *lack)
+{
+    SW_CLEANUP(sw_free_ptr) char *discarded = discarded_names(r);
+
+    http_reply_json(end_request(r), 200,
+                    json_pack("{s:b,s:s*,s:s}", "Enough", lack == NULL, "Reason", lack, "Discarded",
+                              discarded));
+}
+
+static void fail(struct room *r, const struct sw_err *failed)
+{
+    SW_CLEANUP(sw_free_ptr) char *discarded = discarded_names(r);
+    struct sw_err err = *failed;
+
+    if (*discarded != '\0')
+        (void)sw_err_wrap(&err, "the former files of %.200s are discarded, so repeat the restore",
+                          discarded);
+    http_reply_err(end_request(r), &err);
+}
+
 static void interrupt(struct room *r)
 {
     if (r->req != NULL)
         http_reply_error(end_request(r), 503, "the restore was interrupted on node %s",
                          r->b->a->hostname);
+}
+
+/* The transfer would make these checks only after the discard. */
+static int check_volume(const struct room *r, const char *name, struct sw_err *err)
+{
+    return volume_check_importable(r->b->a, name, err) < 0
+               ? err->code
+               : volume_check_replaceable(r->b->a->volumes, name, err);
 }
 
 void room_free(struct room *r)
@@ -107,6 +151,7 @@ void room_free(struct room *r)
         return;
     interrupt(r);
     stop_users_free(r->users);
+    sw_strs_fini(&r->requested);
     sw_strs_fini(&r->names);
     sw_free(r);
 }
@@ -125,7 +170,7 @@ static void start_work(struct room *r, struct sw_work_ops job)
     if (sw_work_start(&r->work, r->b->a->loop, &job, &err) == 0)
         return;
     job.free(job.data);
-    http_reply_err(end_request(r), &err);
+    fail(r, &err);
 }
 
 /* ---- discarding ------------------------------------------------------------------------------ */
@@ -159,9 +204,9 @@ static void on_removed(void *arg, void *data, const struct sw_err *failed)
     (void)data;
     r->work = NULL;
     if (failed != NULL)
-        http_reply_err(end_request(r), failed);
+        fail(r, failed);
     else
-        http_reply_json(end_request(r), 200, json_pack("{s:b}", "Enough", true));
+        reply(r, NULL);
 }
 
 static void on_stopped(void *arg, const struct sw_err *failed)
@@ -170,6 +215,11 @@ static void on_stopped(void *arg, const struct sw_err *failed)
     struct room *r = arg;
     struct sw_err err;
 
+    /* Once more, because measuring and stopping can take minutes. */
+    for (size_t i = 0; failed == NULL && i < r->requested.n; i++) {
+        if (check_volume(r, r->requested.v[i], &err) < 0)
+            failed = &err;
+    }
     for (size_t i = 0; failed == NULL && i < r->names.n; i++) {
         char *old;
 
@@ -183,7 +233,7 @@ static void on_stopped(void *arg, const struct sw_err *failed)
     }
     if (failed != NULL) {
         dirs_free(dirs); /* the next start removes them */
-        http_reply_err(end_request(r), failed);
+        fail(r, failed);
         return;
     }
     start_work(r, (struct sw_work_ops){ .work = remove_dirs,
@@ -195,10 +245,13 @@ static void on_stopped(void *arg, const struct sw_err *failed)
 
 static void discard(struct room *r, const struct disks *all)
 {
+    struct sw_err err;
+
     /* An earlier request has made the room that it could, and something else has taken it since. */
     if (r->has_discarded) {
-        http_reply_error(end_request(r), 409,
+        (void)sw_err_set(&err, SW_E_CONFLICT,
                          "the disk of node %s has filled up during the restore", r->b->a->hostname);
+        fail(r, &err);
         return;
     }
     for (size_t i = 0; i < all->n; i++) {
@@ -284,6 +337,7 @@ static void on_measured(void *arg, void *data, const struct sw_err *failed)
     const struct disk *d = failed == NULL ? find_short(data) : NULL;
     SW_CLEANUP(sw_free_ptr) char *lack = NULL;
     struct room *r = arg;
+    struct sw_err err;
 
     r->work = NULL;
     if (d != NULL)
@@ -291,19 +345,18 @@ static void on_measured(void *arg, void *data, const struct sw_err *failed)
                            " MiB, and %" PRIu64 " MiB can be used",
                            r->b->a->hostname, d->first_name, (d->needed_bytes + MIB - 1) / MIB,
                            d->usable_bytes / MIB);
-    if (failed != NULL)
-        http_reply_err(end_request(r), failed);
-    else if (d == NULL)
-        http_reply_json(end_request(r), 200, json_pack("{s:b}", "Enough", true));
-    else if (is_too_small(d))
-        http_reply_error(end_request(r), 409,
+    if (d != NULL && is_too_small(d)) {
+        (void)sw_err_set(&err, SW_E_CONFLICT,
                          "%s%s; free some space, or choose another node with --node", lack,
                          d->discardable_bytes >= MIB
                              ? ", and its present files are too small to make up for that"
                              : "");
-    else if (!r->discard)
-        http_reply_json(end_request(r), 200,
-                        json_pack("{s:b,s:s}", "Enough", false, "Reason", lack));
+        failed = &err;
+    }
+    if (failed != NULL)
+        fail(r, failed);
+    else if (d == NULL || !r->discard)
+        reply(r, lack);
     else
         discard(r, data);
 }
@@ -329,8 +382,7 @@ static int add_replicated(struct disk *d, const struct volume *v, uint64_t bytes
     return 0;
 }
 
-static int add_volume(const struct room *r, struct disks *all, const json_t *wanted,
-                      struct sw_err *err)
+static int add_volume(struct room *r, struct disks *all, const json_t *wanted, struct sw_err *err)
 {
     const struct volumes *volumes = r->b->a->volumes;
     const json_int_t bytes = json_integer_value(docker_json_get(wanted, "Bytes"));
@@ -343,6 +395,9 @@ static int add_volume(const struct room *r, struct disks *all, const json_t *wan
     if (name == NULL || bytes < 0 || bytes > BYTES_MAX ||
         all->v[0].needed_bytes > (uint64_t)BYTES_MAX)
         return sw_err_set(err, SW_E_INVALID, "each volume needs a Name, and its size in Bytes");
+    if (check_volume(r, name, err) < 0)
+        return err->code;
+    sw_strs_add(&r->requested, name);
     own_disk = volume_own_disk(volumes, name);
     if (own_disk != NULL) {
         d = &all->v[all->n++];
@@ -395,9 +450,10 @@ void room_answer(struct room *r, struct http_request *req)
 
     interrupt(r);
     r->req = req;
+    sw_strs_fini(&r->requested);
     if (read_request(r, all, &err) < 0) {
         disks_free(all);
-        http_reply_err(end_request(r), &err);
+        fail(r, &err);
         return;
     }
     http_on_close(req, on_client_gone, r);

@@ -30,8 +30,31 @@ static int ask(struct operation *op, const char *path, json_t *volumes, bool dis
     return engine_send(op, &req, answer, err);
 }
 
+static void note_discarded(const json_t *answer, char **discarded)
+{
+    const char *names = sw_json_text(answer, "Discarded");
+
+    sw_free(*discarded);
+    *discarded = *names != '\0' ? sw_strdup(names) : NULL;
+}
+
+/* A refusal of the node names what it has discarded. After other errors, that is unknown. */
+static int discard_files(struct operation *op, const char *path, json_t *volumes, char **discarded,
+                         struct sw_err *err)
+{
+    json_auto_t *answer = NULL;
+    int r;
+
+    operation_status(op, "", "stopping the containers and discarding the present files");
+    r = ask(op, path, volumes, true, &answer, err);
+    note_discarded(answer, discarded);
+    if (r < 0 && r != SW_E_CONFLICT && r != SW_E_PRECONDITION && r != SW_E_INVALID)
+        return sw_err_wrap(err, "the present files may have been discarded");
+    return r;
+}
+
 int restore_room_prepare(struct operation *op, const char *restore_path,
-                         Swarm__V1__BackupRequestVolume *const *volumes, size_t n,
+                         Swarm__V1__BackupRequestVolume *const *volumes, size_t n, char **discarded,
                          struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/room", restore_path);
@@ -48,6 +71,7 @@ int restore_room_prepare(struct operation *op, const char *restore_path,
                           "--discard needs an upgrade of the volume's node and of the managers");
     if (r < 0)
         return r == SW_E_NOT_FOUND ? 0 : r;
+    note_discarded(answer, discarded);
     if (!json_is_false(json_object_get(answer, "Enough")))
         return 0;
     if (!op->request->discard)
@@ -61,6 +85,5 @@ int restore_room_prepare(struct operation *op, const char *restore_path,
         if (item_verify(op, volumes[i]->item, err) < 0)
             return sw_err_wrap(err, "nothing was discarded, because the backup cannot be read");
     }
-    operation_status(op, "", "stopping the containers and discarding the present files");
-    return ask(op, path, sizes, true, NULL, err) < 0 ? err->code : RESTORE_ROOM_DISCARDED;
+    return discard_files(op, path, sizes, discarded, err);
 }

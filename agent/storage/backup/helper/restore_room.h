@@ -5,19 +5,18 @@
 
 #include "agent/storage/backup/helper/operation.h"
 
-#define RESTORE_ROOM_DISCARDED 1
-
 /**
  * restore_room_prepare() - ask the node, and let it discard the present files if the request allows that
  * @restore_path: the route /nodes/{id}/restores/{restore}
  * @volumes:      those that are about to be transferred
+ * @discarded:    returned, also on failure: the names of those whose files are discarded, for a message; or NULL
  *
  * Nothing is discarded until each of them has been read from the repository without an error.
- * Return: 0, also if the node is too old to tell; RESTORE_ROOM_DISCARDED; SW_E_CONFLICT for lack of room; the
+ * Return: 0, also if the node is too old to tell; SW_E_CONFLICT for lack of room; the
  * errors of engine_send() and item_verify().
  */
 int restore_room_prepare(struct operation *op, const char *restore_path,
-                         Swarm__V1__BackupRequestVolume *const *volumes, size_t n,
+                         Swarm__V1__BackupRequestVolume *const *volumes, size_t n, char **discarded,
                          struct sw_err *err);
 
 #endif

@@ -24,7 +24,7 @@ static bool is_committed(const json_t *state, const char *name)
 
 /* Return: as restore_room_prepare(). */
 static int prepare_room(struct operation *op, const char *path, const json_t *state,
-                        struct sw_err *err)
+                        char **discarded, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr)
     Swarm__V1__BackupRequestVolume **due = sw_calloc(op->request->n_volumes + 1, sizeof(void *));
@@ -38,7 +38,7 @@ static int prepare_room(struct operation *op, const char *path, const json_t *st
         if (!v->empty && v->item != NULL && !is_committed(state, v->name))
             due[n++] = v;
     }
-    return restore_room_prepare(op, path, due, n, err);
+    return restore_room_prepare(op, path, due, n, discarded, err);
 }
 
 static int stage_all(struct operation *op, const char *node, const char *id, const json_t *state,
@@ -68,6 +68,14 @@ static int stage_all(struct operation *op, const char *node, const char *id, con
     return operation_tick(op, err);
 }
 
+static int name_discarded(const char *discarded, struct sw_err *err)
+{
+    if (discarded == NULL)
+        return err->code;
+    return sw_err_wrap(err, "the former files of %.200s are discarded, so repeat the restore",
+                       discarded);
+}
+
 int restore_volumes(struct operation *op, json_t **result, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *node = engine_escape(op->request->target);
@@ -80,21 +88,19 @@ int restore_volumes(struct operation *op, json_t **result, struct sw_err *err)
     };
     const struct engine_request inspect = { .method = "GET", .path = path, .idle_s = COMMIT_S };
     json_auto_t *state = NULL;
+    SW_CLEANUP(sw_free_ptr) char *discarded = NULL;
     struct sw_err ignored; /* the node also removes staged files after a timeout */
-    int room;
 
     if (engine_send(op, &inspect, &state, err) < 0)
         return err->code;
-    room = prepare_room(op, path, state, err);
-    if (room < 0 || stage_all(op, node, id, state, json_object_get(body, "Volumes"), err) < 0) {
-        if (room == RESTORE_ROOM_DISCARDED)
-            (void)sw_err_wrap(err, "the former files are discarded, so repeat the restore");
+    if (prepare_room(op, path, state, &discarded, err) < 0 ||
+        stage_all(op, node, id, state, json_object_get(body, "Volumes"), err) < 0) {
         if (err->code != SW_E_CANCELED) /* the next leader may be at work already */
             (void)engine_call(op, "DELETE", path, NULL, NULL, &ignored);
-        return err->code;
+        return name_discarded(discarded, err);
     }
     operation_emit(op,
                    json_pack("{s:s,s:b}", "status",
                              "stopping the containers and replacing the files", "commit", true));
-    return engine_send(op, &commit, result, err);
+    return engine_send(op, &commit, result, err) < 0 ? name_discarded(discarded, err) : 0;
 }
