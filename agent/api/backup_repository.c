@@ -116,7 +116,8 @@ static int authorize(const struct agent_api *a, const json_t *request, struct sw
     if (codec_decode(&backup_request_codec, request, &r, err) < 0)
         return err->code;
     if (strcmp(r->operation, BACKUP_SAVE_FILES) == 0 ||
-        strcmp(r->operation, BACKUP_STAGE_FILES) == 0)
+        strcmp(r->operation, BACKUP_STAGE_FILES) == 0 ||
+        strcmp(r->operation, BACKUP_PROBE_FILES) == 0)
         return sw_err_set(err, SW_E_PERMISSION, "the leader cannot name a directory of this node");
     if (strcmp(r->operation, "restore") == 0 && policy_check_volume_transfer(a->policy, err) < 0)
         return err->code;

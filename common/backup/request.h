@@ -10,6 +10,7 @@
 /* These operations name directories, so only the swarmd of their own node may ask for them. */
 #define BACKUP_SAVE_FILES  "save-files"
 #define BACKUP_STAGE_FILES "stage-files"
+#define BACKUP_PROBE_FILES "probe-files"
 
 /* swarmd exports WORK_DIR/scratch/NAME/files for the helper. */
 #define BACKUP_SCRATCH_DIR   "scratch"

@@ -10,7 +10,7 @@ import pytest
 
 from helpers import snapshots
 from helpers.cli import swarm
-from helpers.lab import ApiError, Lab, UnixHTTP, wait_for
+from helpers.lab import ApiError, Lab, UnixHTTP, make_lab, wait_for
 from helpers.node_disks import mount_disk, mount_volumes_disk, volumes_of, volumes_path
 from helpers.task_files import QUICK, inside
 from helpers.volume_archives import archive
@@ -235,6 +235,28 @@ def test_nothing_is_discarded_if_another_volume_cannot_be_replaced(lab):
     wal.with_name("elsewhere").rename(wal)
     assert "is a symbolic link or a mount point" in refused.stderr and "discarded" not in refused.stderr
     assert (top / "ballast").read_bytes() == BALLAST
+
+
+@pytest.mark.slow
+def test_nothing_is_discarded_if_the_files_cannot_reach_the_node(tmp_path):
+    lab = make_lab("discardprobe", 2, managers=1)
+    try:
+        mount_volumes_disk(lab, 2, DISK_MIB)
+        swarm(lab, "node", "update", "--label-add", "swarm.backup.direct=true", "node2")
+        snapshots.make_volume(lab, 2, "db")
+        ballast = volumes_of(lab, 2) / "db/_data/ballast"
+        ballast.write_bytes(BALLAST)
+        with snapshots.RestServer(lab, snapshots.quick_repository(tmp_path / "repository"), fail_every=0) as server:
+            snapshots.schedule(lab, server.url)
+            snapshots.create(lab)
+            swarm(lab, "snapshot", "schedule", "--timeout", "5s")
+            mount_disk(lab, 1, volumes_path(lab, 1).parent / "snapshot", 12)
+            lab.run("exec", 2, "--", "ip", "route", "add", "unreachable", snapshots.SERVER)
+            refused = swarm(lab, "volume", "restore", "--discard", "db", fails=True).stderr
+        assert "nothing was discarded" in refused and "the node cannot download the files" in refused
+        assert ballast.read_bytes() == BALLAST
+    finally:
+        lab.down()
 
 
 def test_volume_is_unusable_between_a_discard_and_new_files(lab):

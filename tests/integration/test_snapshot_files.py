@@ -60,7 +60,7 @@ def test_the_reference_extracts_both_kinds_with_restic_alone(lab):
         assert (folder / "volumes" / name / "file").read_text() == name
 
 
-@pytest.mark.parametrize("route", ["repository/save", "volumes/db/download?restore=1"])
+@pytest.mark.parametrize("route", ["repository/save", "repository/probe", "volumes/db/download?restore=1"])
 def test_the_leader_passes_no_key_to_a_worker_without_the_label(lab, route):
     with pytest.raises(ApiError, match="needs the label swarm.backup.direct=true"):
         lab.api("POST", f"/nodes/node{STREAMED}/{route}", {"Key": {}})

@@ -197,19 +197,29 @@ static int start(struct transfer *t, struct sw_err *err)
     return 0;
 }
 
-void backup_on_save(struct http_request *req, void *arg)
+static void run_operation(struct http_request *req, struct node_backup *b, const char *operation)
 {
     struct transfer *t;
     struct sw_err err;
 
-    if (!backup_check_policy(arg, req))
+    if (!backup_check_policy(b, req))
         return;
-    t = transfer_new(arg, req);
-    if (read_request(t, BACKUP_SAVE_FILES, &err) < 0 || check_directories(t, &err) < 0 ||
+    t = transfer_new(b, req);
+    if (read_request(t, operation, &err) < 0 || check_directories(t, &err) < 0 ||
         start(t, &err) < 0) {
         http_reply_err(req, &err);
         transfer_free(t);
     }
+}
+
+void backup_on_save(struct http_request *req, void *arg)
+{
+    run_operation(req, arg, BACKUP_SAVE_FILES);
+}
+
+void backup_on_probe(struct http_request *req, void *arg)
+{
+    run_operation(req, arg, BACKUP_PROBE_FILES);
 }
 
 static int prepare_download(struct transfer *t, struct sw_err *err)

@@ -56,6 +56,7 @@ void backup_capture_reader_gone(struct node_backup *b, const char *capture_id);
 /* files.c */
 struct volume_stage_events;
 http_handler backup_on_save;
+http_handler backup_on_probe;
 /** backup_download() - like volume_stage(), but let restic get the item that @req names. @events: copied. */
 void backup_download(struct http_request *req, struct node_backup *b,
                      const struct volume_stage_events *events);

@@ -20,6 +20,7 @@ static const struct http_route routes[] = {
     { "POST", "/nodes/{id}/volumes/{name}/stage", backup_on_stage, HTTP_BODY_STREAM, 0 },
     { "POST", "/nodes/{id}/volumes/{name}/download", backup_on_stage, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/repository/save", backup_on_save, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/nodes/{id}/repository/probe", backup_on_probe, HTTP_BODY_WHOLE, 0 },
     { "GET", "/nodes/{id}/restores/{restore}", backup_on_restore_inspect, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/restores/{restore}/commit", backup_on_restore_commit, HTTP_BODY_WHOLE,
       0 },

@@ -76,6 +76,7 @@ const struct http_route api_volume_backup_routes[] = {
     { "POST", "/nodes/{id}/volumes/{name}/stage", on_node_request, HTTP_BODY_STREAM, 0 },
     { "POST", "/nodes/{id}/volumes/{name}/download", on_request_with_key, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/repository/save", on_save, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/nodes/{id}/repository/probe", on_request_with_key, HTTP_BODY_WHOLE, 0 },
     { "GET", "/nodes/{id}/restores/{restore}", on_node_request, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/restores/{restore}/commit", on_node_request, HTTP_BODY_WHOLE, 0 },
     { "DELETE", "/nodes/{id}/restores/{restore}", on_node_request, HTTP_BODY_WHOLE, 0 },

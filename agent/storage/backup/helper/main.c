@@ -62,6 +62,7 @@ static const struct command {
     { "restore", read_restore, LOCK_PRUNE, LOCK_SH },
     { BACKUP_SAVE_FILES, files_save, NULL, 0 },
     { BACKUP_STAGE_FILES, files_stage, NULL, 0 },
+    { BACKUP_PROBE_FILES, files_probe, NULL, 0 },
 };
 
 static int dispatch(struct operation *op, json_t **result, struct sw_err *err)

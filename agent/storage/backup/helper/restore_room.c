@@ -80,7 +80,7 @@ int restore_room_prepare(struct operation *op, const char *restore_path,
                           "delete the present files first",
                           sw_json_text(answer, "Reason"));
     for (size_t i = 0; i < n; i++) {
-        if (deliver_check_room(op, volumes[i]->item, restore_path, err) < 0)
+        if (deliver_check(op, volumes[i]->item, restore_path, err) < 0)
             return sw_err_wrap(err, "nothing was discarded");
         if (item_verify(op, volumes[i]->item, err) < 0)
             return sw_err_wrap(err, "nothing was discarded, because the backup cannot be read");

@@ -284,17 +284,24 @@ static int inspect_node(struct operation *op, const char *id, struct target_node
     return 0;
 }
 
+static int call_with_item(struct operation *op, const char *path,
+                          const Swarm__V1__ManifestEntry *entry, struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__BackupRequest *request = pb_new(&swarm__v1__backup_request__descriptor);
+
+    request->item = pb_clone(entry);
+    return direct_call(op, path, request, NULL, err);
+}
+
 static int restore_there(const struct destination *d, const Swarm__V1__ManifestEntry *entry,
                          struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr)
     char *path = sw_asprintf("%.*sdownload%s", (int)(strlen(d->route) - strlen("stage")), d->route,
                              d->query);
-    SW_CLEANUP(pb_free_ptr)
-    Swarm__V1__BackupRequest *request = pb_new(&swarm__v1__backup_request__descriptor);
 
-    request->item = pb_clone(entry);
-    return direct_call(d->op, path, request, NULL, err);
+    return call_with_item(d->op, path, entry, err);
 }
 
 /* Whether this node might succeed where the destination has failed with @code. */
@@ -331,18 +338,28 @@ int deliver_files(struct operation *op, const Swarm__V1__ManifestEntry *entry, c
     return send_as_archive(&scratch, entry, path, out, err);
 }
 
-int deliver_check_room(struct operation *op, const Swarm__V1__ManifestEntry *entry,
-                       const char *route, struct sw_err *err)
+int deliver_check(struct operation *op, const Swarm__V1__ManifestEntry *entry, const char *route,
+                  struct sw_err *err)
 {
     const char *begin = route + strlen("/nodes/");
     SW_CLEANUP(sw_free_ptr) char *id = sw_strndup(begin, strcspn(begin, "/"));
+    SW_CLEANUP(sw_free_ptr) char *probe = sw_asprintf("/nodes/%s/repository/probe", id);
     struct target_node node = { 0 };
+    struct sw_err why;
 
     if (!manifest_has_files(entry))
         return 0;
     if (inspect_node(op, id, &node, err) < 0)
         return err->code;
-    return node.is_direct ? 0 : check_room(op, entry, why_not_direct(op), err);
+    if (!node.is_direct)
+        return check_room(op, entry, why_not_direct(op), err);
+    if (call_with_item(op, probe, entry, &why) == 0)
+        return 0;
+    (void)sw_err_wrap(&why, "the node cannot download the files");
+    if (is_worth_another_way(why.code, node.is_self))
+        return check_room(op, entry, why.msg, err);
+    *err = why;
+    return err->code;
 }
 
 /* A check must not take most of the room that is left. */

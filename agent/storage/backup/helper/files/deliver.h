@@ -16,11 +16,11 @@
  * select some of them. Return: as item_restore(); SW_E_CONFLICT if this node has no room for them. */
 int deliver_files(struct operation *op, const Swarm__V1__ManifestEntry *entry, const char *path,
                   json_t **out, struct sw_err *err);
-/** deliver_check_room() - Return: SW_E_CONFLICT if the item of @entry would have to pass through this
- * node's disk to reach the node in @route, which begins with "/nodes/ID/", and does not fit; otherwise 0 or
- * the errors of engine_call(). */
-int deliver_check_room(struct operation *op, const Swarm__V1__ManifestEntry *entry,
-                       const char *route, struct sw_err *err);
+/** deliver_check() - check that the item of @entry can reach the node in @route, which begins with "/nodes/ID/".
+ * A node that would run restic downloads a small file to show it. Return: 0; SW_E_CONFLICT if the item would have
+ * to pass through this node's disk, and does not fit; the errors of engine_call() and direct_call(). */
+int deliver_check(struct operation *op, const Swarm__V1__ManifestEntry *entry, const char *route,
+                  struct sw_err *err);
 /** deliver_verify_files() - item_verify() for an item of files. */
 int deliver_verify_files(struct operation *op, const Swarm__V1__ManifestEntry *entry,
                          struct sw_err *err);

@@ -301,6 +301,18 @@ int files_read_through(struct operation *op, const Swarm__V1__ManifestEntry *ent
     return n < 0 ? err->code : restic_finish(restic, NULL, err);
 }
 
+int files_probe(struct operation *op, json_t **result, struct sw_err *err)
+{
+    SW_CLEANUP(scratch_fini) struct scratch scratch = { 0 };
+    const char *volume = "";
+
+    (void)result;
+    if (name_in_snapshot(op->request->item, &volume, err) < 0 ||
+        scratch_init(&scratch, op, err) < 0)
+        return err->code;
+    return download(op, op->request->item, volume, scratch.path, NULL, err);
+}
+
 static int sync_in_child(struct operation *op, void *fd, struct sw_err *err)
 {
     (void)op;

@@ -22,6 +22,8 @@
 operation_fn files_save;
 /** files_stage() - files_restore() of the request's Item and Paths into its Directory, which is then synced. */
 operation_fn files_stage;
+/** files_probe() - download only the attributes of the request's Item, to show that files_stage() can run here. */
+operation_fn files_probe;
 
 struct files_target {                    /* all borrowed */
     const char *directory;               /* empty */
