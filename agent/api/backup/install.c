@@ -4,25 +4,17 @@
  *
  * The path must be absent or empty, so nothing of the host is replaced. The volume is removed only when its
  * files are on the disk there. */
-#include <errno.h>
-#include <fcntl.h>
-#include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
+#include "agent/api/backup/install_files.h"
 #include "agent/api/backup/priv.h"
 #include "agent/container/policy.h"
 #include "agent/volume/local.h"
 #include "common/base/alloc.h"
 #include "common/base/text.h"
-#include "common/io/file.h"
-#include "common/io/run.h"
 #include "common/io/work.h"
 #include "common/rules/service/backup_mount.h"
 #include "proto/data_mount.h"
-
-#define COPY_MS          (24u * 3600 * 1000)
-#define OUTPUT_MAX_BYTES (1u << 20)
 
 struct install {
     struct node_backup *b;
@@ -36,54 +28,11 @@ struct paths { /* belongs to the thread */
 
 /* ---- on the thread ---- */
 
-static int check_empty(int dir, const char *path, struct sw_err *err)
-{
-    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
-    const int r = sw_dir_names(dir, &names);
-
-    if (r < 0)
-        return sw_err_errno(err, -r, "read %s", path);
-    if (names.n > (sw_strs_has(&names, "lost+found") ? 1 : 0))
-        return sw_err_set(err, SW_E_CONFLICT, "%s is not empty", path);
-    return 0;
-}
-
-/* --archive alone would ignore a failure to copy extended attributes. */
-static int copy_files(const struct paths *p, struct sw_err *err)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf errors = SW_BUF_INIT;
-    SW_CLEANUP(sw_free_ptr) char *from = sw_asprintf("%s/.", p->from);
-    SW_CLEANUP(sw_free_ptr) char *to = sw_asprintf("%s/.", p->to);
-    const char *const argv[] = {
-        "cp", "--archive", "--preserve=xattr", "--no-target-directory", from, to, NULL
-    };
-    const struct sw_run_options o = { .argv = argv,
-                                      .input_fd = -1,
-                                      .errors = &errors,
-                                      .max_bytes = OUTPUT_MAX_BYTES,
-                                      .timeout_ms = COPY_MS };
-    const int r = sw_run(&o, err);
-
-    if (r > 0)
-        (void)sw_err_set(err, SW_E_CONFLICT, "%.*s", (int)strcspn(sw_buf_str(&errors), "\n"),
-                         sw_buf_str(&errors));
-    return r != 0 ? sw_err_wrap(err, "%s has only a part of the files", p->to) : 0;
-}
-
-/* The rename fails for another file system, a mount point or a symbolic link. */
 static int move_files(void *data, struct sw_err *err)
 {
     const struct paths *p = data;
-    SW_CLEANUP(sw_close_ptr) int dir = -1;
 
-    if (sw_dir_make(p->to, 0755, err) < 0)
-        return err->code;
-    dir = open(p->to, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (dir < 0)
-        return sw_err_errno(err, errno, "open %s", p->to);
-    if (check_empty(dir, p->to, err) < 0 || (rename(p->from, p->to) < 0 && copy_files(p, err) < 0))
-        return err->code;
-    return syncfs(dir) < 0 ? sw_err_errno(err, errno, "write %s", p->to) : 0;
+    return install_files(p->from, p->to, err);
 }
 
 static void free_paths(void *data)
@@ -157,7 +106,7 @@ static int start(struct install *x, struct sw_err *err)
                                .done = on_moved,
                                .free = free_paths,
                                .arg = x,
-                               .deadline_ms = COPY_MS,
+                               .deadline_ms = INSTALL_COPY_MS,
                                .what = "move the files" };
     json_auto_t *body = NULL;
     struct paths *p;

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * install_files.h - move the files of a restored volume to a path of the host. */
+#ifndef SWARM_AGENT_API_BACKUP_INSTALL_FILES_H
+#define SWARM_AGENT_API_BACKUP_INSTALL_FILES_H
+
+#include "common/base/err.h"
+
+#define INSTALL_COPY_MS (24u * 3600 * 1000)
+
+/**
+ * install_files() - rename or copy the directory @from to the absolute path @to, and sync it. Blocks.
+ *
+ * Return: 0; SW_E_CONFLICT if @to is not empty or has a symbolic link in any component, or if the copy
+ * fails; the errors of sw_run(); -errno.
+ */
+int install_files(const char *from, const char *to, struct sw_err *err);
+
+#endif
