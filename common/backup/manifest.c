@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/json/member.h"
 #include "common/json/table.h"
@@ -145,6 +146,14 @@ bool manifest_has_item(const Swarm__V1__ManifestEntry *entry)
 bool manifest_has_files(const Swarm__V1__ManifestEntry *entry)
 {
     return entry != NULL && strcmp(entry->format, MANIFEST_FORMAT_FILES) == 0;
+}
+
+int64_t manifest_restore_bytes(const Swarm__V1__ManifestEntry *item)
+{
+    if (manifest_has_files(item)) /* restic fills the holes at first */
+        return SW_MAX(item->bytes, item->size);
+    /* A program's own archive may hold much less than the volume did. */
+    return item->bytes > 0 && strcmp(item->way, "archive") != 0 ? item->bytes : item->size;
 }
 
 void manifest_copy_item(Swarm__V1__ManifestEntry *to, const Swarm__V1__ManifestEntry *from)

@@ -39,6 +39,8 @@ bool manifest_is_id(const char *s);
 bool manifest_has_item(const Swarm__V1__ManifestEntry *entry);
 /** manifest_has_files() - true if the item of @entry, which may be NULL, is a directory. */
 bool manifest_has_files(const Swarm__V1__ManifestEntry *entry);
+/** manifest_restore_bytes() - the disk space that a restore of the volume in @item needs. */
+int64_t manifest_restore_bytes(const Swarm__V1__ManifestEntry *item);
 /** manifest_copy_item() - make @to refer to the data of @from. */
 void manifest_copy_item(Swarm__V1__ManifestEntry *to, const Swarm__V1__ManifestEntry *from);
 /** manifest_entry_at() - count through the state, the volumes and the images. @m may be NULL.

@@ -315,3 +315,23 @@ def test_link_in_the_source_of_a_bind_mount_must_lead_to_the_mounted_directory(l
         link.unlink()
         link.symlink_to(target)
         assert reason in summary(capture(lab, name))
+
+
+@pytest.mark.slow
+def test_cluster_restore_stops_before_a_volume_that_does_not_fit(tmp_path):
+    lab = Lab("restoreroom")
+    try:
+        lab.up(2, join=False)
+        swarm(lab, "init", "--advertise-addr", lab.ip(1))
+        volume(lab, "db", ballast=BALLAST)
+        (tmp_path / "key").write_text(snapshots.schedule(lab, snapshots.quick_repository(tmp_path / "repository")))
+        snapshots.create(lab)
+        lab.run("kill", 2, "swarmd")
+        mount_disk(lab, 2, volumes_path(lab, 2), 8)
+        lab.run("start", 2)
+        wait_for("swarmd", lambda: lab.api("GET", "/info", node=2))
+        restore = ("snapshot", "restore", "--key-file", tmp_path / "key")
+        assert "no room for volume db: the restore needs 16 MiB" in swarm(lab, *restore, node=2, fails=True).stderr
+        swarm(lab, *restore, "--skip", "db", node=2)
+    finally:
+        lab.down()

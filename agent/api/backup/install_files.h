@@ -10,8 +10,9 @@
 /**
  * install_files() - rename or copy the directory @from to the absolute path @to, and sync it. Blocks.
  *
- * Return: 0; SW_E_CONFLICT if @to is not empty or has a symbolic link in any component, or if the copy
- * fails; the errors of sw_run(); -errno.
+ * A copy that fails or is interrupted can be repeated.
+ * Return: 0; SW_E_CONFLICT if @to is not empty, has a symbolic link in any component or has no room, or if the
+ * copy fails; the errors of sw_run(); -errno.
  */
 int install_files(const char *from, const char *to, struct sw_err *err);
 

@@ -57,7 +57,7 @@ struct room {
     bool has_discarded;
 };
 
-static uint64_t usable_bytes(const char *path)
+uint64_t room_usable_bytes(const char *path)
 {
     const struct local_copy_room room = local_copy_room(path);
 
@@ -68,7 +68,7 @@ int room_check_transfer(const struct node_backup *b, const char *name, struct sw
 {
     SW_CLEANUP(sw_free_ptr) char *own_disk = volume_own_disk(b->a->volumes, name);
 
-    if (usable_bytes(own_disk != NULL ? own_disk : b->volumes_dir) > 0)
+    if (room_usable_bytes(own_disk != NULL ? own_disk : b->volumes_dir) > 0)
         return 0;
     return sw_err_set(err, SW_E_CONFLICT,
                       "node %s has no room for volume %s: its disk is almost full", b->a->hostname,
@@ -281,11 +281,11 @@ static void disks_free(void *data)
 
 static void measure_disk(struct disk *d, int64_t deadline_ns)
 {
-    uint64_t before = d->usable_bytes = usable_bytes(d->path);
+    uint64_t before = d->usable_bytes = room_usable_bytes(d->path);
 
     for (unsigned i = 0; i < SETTLES_MAX && d->needed_bytes > d->usable_bytes; i++) {
         (void)poll(NULL, 0, SETTLE_MS);
-        d->usable_bytes = usable_bytes(d->path);
+        d->usable_bytes = room_usable_bytes(d->path);
         if (d->usable_bytes <= before)
             break;
         before = d->usable_bytes;
@@ -346,8 +346,7 @@ static void on_measured(void *arg, void *data, const struct sw_err *failed)
                            r->b->a->hostname, d->first_name, (d->needed_bytes + MIB - 1) / MIB,
                            d->usable_bytes / MIB);
     if (d != NULL && is_too_small(d)) {
-        (void)sw_err_set(&err, SW_E_CONFLICT,
-                         "%s%s; free some space, or choose another node with --node", lack,
+        (void)sw_err_set(&err, SW_E_CONFLICT, "%s%s; free some space, or choose another node", lack,
                          d->discardable_bytes >= MIB
                              ? ", and its present files are too small to make up for that"
                              : "");

@@ -20,6 +20,9 @@ void room_answer(struct room *r, struct http_request *req);
 /** room_is_busy() - whether a request is in progress. @r may be NULL. */
 bool room_is_busy(const struct room *r);
 
+/** room_usable_bytes() - how much a restore may take on the file system of @path. Any thread. */
+uint64_t room_usable_bytes(const char *path);
+
 /** room_check_transfer() - while the files of the volume @name arrive. Return: 0; SW_E_CONFLICT if their disk is
  * almost full. */
 int room_check_transfer(const struct node_backup *b, const char *name, struct sw_err *err);

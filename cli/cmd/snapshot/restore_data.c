@@ -285,6 +285,25 @@ static bool is_committed(const json_t *status, const char *name)
     return false;
 }
 
+/* A node of an earlier version cannot tell. */
+static int check_room(struct cli *cli, const Swarm__V1__ManifestEntry *entry, const json_t *planned,
+                      const char *id, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *path = cli_printf("/nodes/%s/restores/%s/room", js_str(planned, "Target.NodeID"), id);
+    json_auto_t *body =
+        json_pack("{s:[{s:s,s:I}]}", "Volumes", "Name", js_str(planned, "TargetName"), "Bytes",
+                  (json_int_t)manifest_restore_bytes(entry));
+    json_auto_t *answer = NULL;
+
+    if (client_call(cli->client, "POST", path, body, &answer, err) < 0)
+        return err->code == SW_E_NOT_FOUND ? 0 : err->code;
+    if (json_is_false(js_get(answer, "Enough")))
+        return sw_err_set(err, SW_E_CONFLICT, "%s; free some space, or choose another node",
+                          js_str(answer, "Reason"));
+    return 0;
+}
+
 static int stage_and_commit(const struct restore_source *s, const Swarm__V1__ManifestEntry *entry,
                             const json_t *planned, const char *id, struct sw_err *err)
 {
@@ -298,7 +317,8 @@ static int stage_and_commit(const struct restore_source *s, const Swarm__V1__Man
     sw_buf_printf(&stage, "/nodes/%s", node);
     url_path(&stage, "/volumes/", name, "/stage");
     url_query(&stage, "restore", id);
-    if (restore_send_item(s, entry, sw_buf_str(&stage), err) < 0)
+    if (check_room(s->cli, entry, planned, id, err) < 0 ||
+        restore_send_item(s, entry, sw_buf_str(&stage), err) < 0)
         return err->code;
     return cmd_post(s->cli, commit, body, err);
 }

@@ -2,21 +2,10 @@
 #include "agent/storage/backup/helper/restore_room.h"
 
 #include "agent/storage/backup/helper/files/deliver.h"
-#include <string.h>
-
 #include "agent/storage/backup/helper/item.h"
-#include "common/base/macro.h"
 #include "common/json/member.h"
 
 #define ROOM_S 7500 /* longer than a node takes to stop its containers and to remove the files */
-
-static int64_t needed_bytes(const Swarm__V1__ManifestEntry *item)
-{
-    if (manifest_has_files(item)) /* restic fills the holes at first */
-        return SW_MAX(item->bytes, item->size);
-    /* A program's own archive may hold much less than the volume did. */
-    return item->bytes > 0 && strcmp(item->way, "archive") != 0 ? item->bytes : item->size;
-}
 
 /* @answer: returned. */
 static int ask(struct operation *op, const char *path, json_t *volumes, bool discard,
@@ -63,8 +52,9 @@ int restore_room_prepare(struct operation *op, const char *restore_path,
     int r;
 
     for (size_t i = 0; i < n; i++)
-        (void)json_array_append_new(sizes, json_pack("{s:s,s:I}", "Name", volumes[i]->name, "Bytes",
-                                                     (json_int_t)needed_bytes(volumes[i]->item)));
+        (void)json_array_append_new(
+            sizes, json_pack("{s:s,s:I}", "Name", volumes[i]->name, "Bytes",
+                             (json_int_t)manifest_restore_bytes(volumes[i]->item)));
     r = n > 0 ? ask(op, path, sizes, false, &answer, err) : 0;
     if (r == SW_E_NOT_FOUND && op->request->discard)
         return sw_err_set(err, SW_E_UNSUPPORTED,

@@ -26,6 +26,7 @@ swarm_test(test_restore_commit  SOURCES volume/test_restore_commit.c ../../manag
 target_link_options(test_restore_commit PRIVATE -Wl,--wrap=volume_stage,--wrap=local_copy_room,--wrap=stop_users_new,--wrap=stop_users_free)
 swarm_test(test_backup_way SOURCES volume/test_backup_way.c USES agent_api)
 swarm_test(test_install_files SOURCES volume/test_install_files.c USES agent_api)
+target_link_options(test_install_files PRIVATE -Wl,--wrap=local_copy_room)
 swarm_test(test_tar_filter SOURCES volume/test_tar_filter.c USES agent_api)
 swarm_test(test_create_codec SOURCES create/test_create_codec.c USES agent_api)
 swarm_test(test_inspect_defaults SOURCES container/test_inspect_defaults.c USES agent_api)

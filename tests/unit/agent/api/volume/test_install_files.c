@@ -2,16 +2,19 @@
  * Moving the files of a restored bind mount to their path. */
 #include <limits.h>
 #include <setjmp.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <cmocka.h>
 
 #include "agent/api/backup/install_files.h"
+#include "agent/volume/copy/local.h"
 #include "common/io/remove.h"
 #include "common/io/run.h"
 
@@ -19,6 +22,14 @@
 
 static char top[PATH_MAX];
 static struct sw_err err;
+static uint64_t available_bytes;
+
+struct local_copy_room __wrap_local_copy_room(const char *path);
+struct local_copy_room __wrap_local_copy_room(const char *path)
+{
+    (void)path;
+    return (struct local_copy_room){ .available_bytes = available_bytes };
+}
 
 static void shell(const char *script)
 {
@@ -34,6 +45,7 @@ static int setup(void **state)
     char name[] = "/tmp/test_install_files.XXXXXX";
 
     (void)state;
+    available_bytes = 1 << 30;
     assert_non_null(mkdtemp(name));
     assert_int_equal(chdir(name), 0);
     assert_non_null(getcwd(top, sizeof(top)));
@@ -72,11 +84,55 @@ static void symbolic_link_in_any_component_is_refused(void **state)
     shell("rmdir other; grep -q rows volume/dir/table");
 }
 
+/* With lost+found in the target, the rename fails as it does for a mount point. */
+static void prepare_copy(void)
+{
+    shell("mkdir -p disk/lost+found volume/lost+found; yes | head -c 100000 >volume/large");
+}
+
+static void copy_without_room_is_not_begun(void **state)
+{
+    (void)state;
+    prepare_copy();
+    available_bytes = 1;
+    assert_int_equal(install("disk"), SW_E_CONFLICT);
+    assert_non_null(strstr(err.msg, "has no room"));
+    shell("test $(ls -A disk) = lost+found");
+}
+
+static void failed_copy_leaves_no_files_and_can_be_repeated(void **state)
+{
+    struct rlimit limit;
+    int r;
+
+    (void)state;
+    prepare_copy();
+    assert_int_equal(getrlimit(RLIMIT_FSIZE, &limit), 0);
+    (void)signal(SIGXFSZ, SIG_IGN);
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &(struct rlimit){ 50000, limit.rlim_max }), 0);
+    r = install("disk");
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &limit), 0);
+    assert_int_equal(r, SW_E_CONFLICT);
+    shell("test \"$(ls -A disk)\" = lost+found");
+    assert_int_equal(install("disk"), 0);
+    shell("diff -r volume disk; test \"$(stat -c '%a %y' disk)\" = \"$(stat -c '%a %y' volume)\"");
+}
+
+static void interrupted_copy_is_replaced(void **state)
+{
+    (void)state;
+    prepare_copy();
+    shell("mkdir disk/.swarm-partial-restore; echo y >disk/.swarm-partial-restore/large");
+    assert_int_equal(install("disk"), 0);
+    shell("diff -r volume disk");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T(missing_directories_are_created),
-        T(symbolic_link_in_any_component_is_refused),
+        T(missing_directories_are_created), T(symbolic_link_in_any_component_is_refused),
+        T(copy_without_room_is_not_begun),  T(failed_copy_leaves_no_files_and_can_be_repeated),
+        T(interrupted_copy_is_replaced),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
