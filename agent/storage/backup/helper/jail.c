@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/storage/backup/helper/jail.h"
 
+#include <assert.h>
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -385,6 +386,7 @@ int jail_exec(const struct operation *op, const struct jail_files *files, const 
     SW_CLEANUP(sw_strs_fini) struct sw_strs argv = { 0 };
     SW_CLEANUP(sw_strs_fini) struct sw_strs env = { 0 };
 
+    assert(command != NULL);
     sw_strs_add(&argv, "restic");
     sw_strs_add(&argv, is_local || op->bypass_cache ? "--no-cache" : "--cache-dir=/cache/restic");
     sw_strs_add(&argv, "--cleanup-cache");
