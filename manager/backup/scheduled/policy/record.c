@@ -211,6 +211,10 @@ static void set_verification(Swarm__V1__SnapshotStatus *s, const Swarm__V1__Snap
                                o->damage->items[i]);
     if (is_news)
         add_damage(s, o->damage, now_ns);
+    /* "verify" names no packs, and its damage need not be in those that a check has found. */
+    while (s->damage != NULL && s->damage->n_packs > 0 && o->damage != NULL &&
+           o->damage->needs_repair)
+        sw_free(s->damage->packs[--s->damage->n_packs]);
     if (s->damage != NULL &&
         remove_items(s->damage, &(struct sw_strs){ .v = o->intact, .n = o->n_intact }) &&
         s->damage->n_packs == 0)

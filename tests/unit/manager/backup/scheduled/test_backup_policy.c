@@ -292,6 +292,18 @@ static void damage_is_a_problem_until_a_report_says_that_it_is_gone(void **state
     assert_int_equal(problem_since(AT(1, 6, 0)), 0);
 }
 
+static void damage_from_verify_makes_the_repair_read_more_than_the_known_packs(void **state)
+{
+    static const char checked[] =
+        "{\"Damage\":{\"Text\":\"t\",\"NeedsRepair\":true,\"Packs\":[\"p\"]}}";
+
+    (void)state;
+    assert_int_equal(report(AT(1, 0, 0), checked)->n_packs, 1);
+    assert_int_equal(report(AT(1, 1, 0), "{\"Verification\":{\"Result\":\"intact\"}}")->n_packs, 1);
+    assert_int_equal(report(AT(1, 2, 0), FOUND)->n_packs, 0);
+    assert_true(backup_status(m.view)->damage->needs_repair);
+}
+
 #define DAILY(test) cmocka_unit_test_setup_teardown(test, setup_daily, teardown)
 
 int main(void)
@@ -309,6 +321,7 @@ int main(void)
         DAILY(a_check_that_fails_twice_is_a_problem_and_its_part_is_repeated),
         DAILY(damage_is_a_problem_until_a_report_says_that_it_is_gone),
         cmocka_unit_test_setup_teardown(an_older_manager_prevents_a_schedule, setup, teardown),
+        DAILY(damage_from_verify_makes_the_repair_read_more_than_the_known_packs),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
