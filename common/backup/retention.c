@@ -123,25 +123,47 @@ static void keep_newest(struct retention_entry *backups, const struct series *s,
     }
 }
 
+/* The backups of a period need not be adjacent, because the clock may have been wrong in between.
+ * @periods: that of each backup of @s. Return: NULL if a newer backup has the period of @first. */
+static struct retention_entry *best_of_period(struct retention_entry *backups,
+                                              const struct series *s, const int64_t *periods,
+                                              size_t first)
+{
+    struct retention_entry *best = &backups[s->at[first]];
+
+    for (size_t i = first; i-- > 0;) {
+        if (periods[i] == periods[first])
+            return NULL;
+    }
+    for (size_t i = first; i < s->n; i++) {
+        if (periods[i] == periods[first] && quality(&backups[s->at[i]]) >= quality(best))
+            best = &backups[s->at[i]];
+    }
+    return best;
+}
+
 /* Return: the manifest that is kept for the oldest period; NULL while the tier has room. */
 static const Swarm__V1__Manifest *keep_tier(struct retention_entry *backups, const struct series *s,
-                                            enum retention_tier tier, uint32_t periods)
+                                            enum retention_tier tier, uint32_t limit)
 {
-    size_t i = 0;
+    SW_CLEANUP(sw_free_ptr) int64_t *periods = sw_calloc(s->n + 1, sizeof(*periods));
+    const Swarm__V1__Manifest *oldest = NULL;
+    size_t n_past = 0, n_future = 0;
 
-    for (uint32_t age = 0; periods > 0 && i < s->n; age++) {
-        struct retention_entry *best = &backups[s->at[i]];
-        const int64_t period = period_of(tier, best->manifest);
+    for (size_t i = 0; limit > 0 && i < s->n; i++)
+        periods[i] = period_of(tier, backups[s->at[i]].manifest);
+    for (size_t i = 0; limit > 0 && i < s->n; i++) {
+        size_t *n_kept = periods[i] > periods[0] ? &n_future : &n_past;
+        struct retention_entry *best =
+            *n_kept <= limit ? best_of_period(backups, s, periods, i) : NULL;
 
-        for (; i < s->n && period_of(tier, backups[s->at[i]].manifest) == period; i++) {
-            if (quality(&backups[s->at[i]]) >= quality(best))
-                best = &backups[s->at[i]];
-        }
+        if (best == NULL)
+            continue;
         best->expired = false;
-        if (age == periods)
-            return best->manifest;
+        if ((*n_kept)++ == limit && n_kept == &n_past)
+            oldest = best->manifest;
     }
-    return NULL;
+    return oldest;
 }
 
 /* Rules 1 and 2. Return: as keep_tier(), for the tier of the last copies. */
@@ -233,7 +255,7 @@ void retention_decide(struct retention_entry *backups, size_t n, const char *clu
 {
     const enum retention_tier tier = tier_of_last_copies(policy);
     SW_CLEANUP(seen_fini) struct sw_map seen = { 0 };
-    const Swarm__V1__Manifest *oldest;
+    const Swarm__V1__Manifest *oldest, *newest = NULL;
     bool beyond_tier = false;
 
     for (struct retention_entry *b = backups; b < backups + n; b++) {
@@ -245,11 +267,17 @@ void retention_decide(struct retention_entry *backups, size_t n, const char *clu
     (void)keep_backups(backups, n, cluster_id, false, policy);
     oldest = keep_backups(backups, n, cluster_id, true, policy);
     for (struct retention_entry *b = backups; b < backups + n; b++) {
+        int64_t created_ns;
+
         if (!is_own(b, cluster_id))
             continue;
+        created_ns = manifest_time_ns(b->manifest->created_at);
+        if (newest == NULL)
+            newest = b->manifest;
         if (!beyond_tier || !b->expired ||
-            period_of_last_copies(policy, tier, manifest_time_ns(b->manifest->created_at)) >=
-                period_of(tier, oldest))
+            period_of_last_copies(policy, tier, created_ns) >= period_of(tier, oldest) ||
+            manifest_time_ns(newest->created_at) <
+                retention_last_copy_expiry_ns(policy, created_ns))
             find_last_copies(b, &seen);
         beyond_tier |= b->manifest == oldest;
     }

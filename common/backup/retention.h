@@ -5,11 +5,13 @@
  *    backups therefore never displaces a complete one. A damaged backup does not count.
  * 2. A tier keeps one backup of the newest period and of each of the N before it: the first complete
  *    one, or else the first partial one, or else the first. Only periods with a backup count, so neither
- *    a long outage nor a wrong clock expires the history.
+ *    a long outage nor a wrong clock expires the history. Periods after that of the newest backup are
+ *    counted separately, because it is not known which of the dates is wrong.
  * 3. Rules 1 and 2 are applied to all backups, and again to the scheduled ones alone. Manual backups
  *    therefore never displace a scheduled one.
  * 4. An expired backup is reduced to the volumes of which it has the last copy.
- * 5. If the policy says so, those expire when their period has left the longest tier.
+ * 5. If the policy says so, those expire when their period has left the longest tier, but not before
+ *    a backup has the date retention_last_copy_expiry_ns().
  * 6. Backups of other clusters, and those whose manifest cannot be read, are kept. */
 #ifndef SWARM_COMMON_BACKUP_RETENTION_H
 #define SWARM_COMMON_BACKUP_RETENTION_H

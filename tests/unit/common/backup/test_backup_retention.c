@@ -162,6 +162,36 @@ static void a_reduced_backup_has_only_its_last_copies(void **state)
     pb_free(m);
 }
 
+static void a_period_counts_once_even_if_the_clock_was_wrong_in_between(void **state)
+{
+    (void)state;
+    assert_retention(tier(RETENTION_MONTHLY, 3, ""),
+                     "060400 010102 060300 010101 060200 010100 060100 050100 040100 030100",
+                     "k....kkkk.");
+}
+
+static void backups_dated_in_the_future_displace_no_others(void **state)
+{
+    const struct retention_policy monthly = tier(RETENTION_MONTHLY, 2, "2026-01-01T00:00:00Z");
+
+    (void)state;
+    assert_retention(monthly, "030100 120100 110100 100100 090100 020100 011500v 010100v",
+                     "kkkk.krk");
+    /* The clock is behind now. */
+    assert_retention(monthly, "010100 060100 050100 040100 030100", "kkkk.");
+}
+
+static void a_last_copy_stays_until_the_announced_date(void **state)
+{
+    const struct retention_policy monthly = tier(RETENTION_MONTHLY, 2, "2026-01-01T00:00:00Z");
+
+    (void)state;
+    /* January and February fill the tier, but the copy of May is announced for August. */
+    assert_retention(monthly, "070100 010100 020100 060100 051500v", "kkk.r");
+    assert_retention(monthly, "070100 010100 060100 051500v", "kkkr");
+    assert_retention(monthly, "080100 070100 060100 051500v", "kkk.");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -172,6 +202,9 @@ int main(void)
         cmocka_unit_test(a_last_copy_expires_with_the_longest_tier),
         cmocka_unit_test(a_last_copy_from_before_the_tiers_stays_for_their_whole_length),
         cmocka_unit_test(a_reduced_backup_has_only_its_last_copies),
+        cmocka_unit_test(a_period_counts_once_even_if_the_clock_was_wrong_in_between),
+        cmocka_unit_test(backups_dated_in_the_future_displace_no_others),
+        cmocka_unit_test(a_last_copy_stays_until_the_announced_date),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
