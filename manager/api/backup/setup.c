@@ -104,7 +104,9 @@ static int propose(struct setup *s, struct sw_err *err)
     if (stored_version(s->a->view) != s->base_version)
         return sw_err_set(err, SW_E_CONFLICT, "the schedule was changed meanwhile: try again");
     x = txn_new(proposer_keys(proposer), sw_now_ns(), proposer_random());
-    if (backup_record_schedule(s->a->view, s->schedule, s->survey, x, err) < 0) {
+    if ((s->old_keys != NULL
+             ? backup_record_new_key(s->a->view, s->schedule, x, err)
+             : backup_record_schedule(s->a->view, s->schedule, s->survey, x, err)) < 0) {
         txn_free(x);
         return err->code;
     }
@@ -276,16 +278,14 @@ static void add_password(struct setup *s)
     sw_wipe(password, sizeof(password));
 }
 
-/* An earlier manager could not open the state of the backups from before. */
 void api_on_backup_new_key(struct http_request *req, void *arg)
 {
-    static const struct level_feature feature = { "a new recovery key", SW_LEVEL_BACKUPS, false };
     struct api *a = arg;
     struct sw_err err;
 
     if (!api_enter(a, req))
         return;
-    if (backups_check_writable(a->view, &err) < 0 || level_check(a->view, &feature, &err) < 0)
+    if (backups_check_writable(a->view, &err) < 0 || backup_check_new_key(a->view, &err) < 0)
         http_reply_err(req, &err);
     else
         add_password(setup_new(a, req, pb_clone(backup_schedule(a->view))));

@@ -16,6 +16,8 @@
 
 const struct level_feature backup_feature = { "a backup schedule", SW_LEVEL_AVAILABILITY, false };
 const struct level_feature backup_tiers_feature = { "retention by time", SW_LEVEL_BACKUPS, false };
+static const struct level_feature new_key_feature = { "a new recovery key", SW_LEVEL_BACKUPS,
+                                                      false };
 
 /* Workers and the repository's server supply parts of these texts. */
 static void set_text(char **field, const char *text)
@@ -270,6 +272,21 @@ int backup_record_schedule(const struct view *v, const Swarm__V1__SnapshotSchedu
         delete_all(v, RESOURCE_BACKUP_STATUS, x);
         replace_volumes(v, survey, x);
     }
+    return 0;
+}
+
+int backup_check_new_key(const struct view *v, struct sw_err *err)
+{
+    return level_check(v, &new_key_feature, err);
+}
+
+/* An earlier manager could not open the state of the backups from before. */
+int backup_record_new_key(const struct view *v, const Swarm__V1__SnapshotSchedule *s, struct txn *x,
+                          struct sw_err *err)
+{
+    if (backup_check_new_key(v, err) < 0 || level_use(v, &new_key_feature, x, err) < 0)
+        return err->code;
+    resource_put(x, v, RESOURCE_BACKUP_SCHEDULE, "", s);
     return 0;
 }
 

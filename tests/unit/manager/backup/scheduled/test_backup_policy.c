@@ -304,6 +304,27 @@ static void damage_from_verify_makes_the_repair_read_more_than_the_known_packs(v
     assert_true(backup_status(m.view)->damage->needs_repair);
 }
 
+static int store_new_key(void)
+{
+    struct txn *x = model_begin(&m);
+    struct sw_err err;
+
+    if (backup_record_new_key(m.view, backup_schedule(m.view), x, &err) < 0) {
+        txn_free(x);
+        return err.code;
+    }
+    model_commit(&m, x);
+    return 0;
+}
+
+static void a_new_key_keeps_older_managers_out(void **state)
+{
+    (void)state;
+    assert_int_equal(level_of_cluster(m.view), SW_LEVEL_AVAILABILITY);
+    assert_int_equal(store_new_key(), 0);
+    assert_int_equal(level_of_cluster(m.view), SW_LEVEL_BACKUPS);
+}
+
 #define DAILY(test) cmocka_unit_test_setup_teardown(test, setup_daily, teardown)
 
 int main(void)
@@ -322,6 +343,7 @@ int main(void)
         DAILY(damage_is_a_problem_until_a_report_says_that_it_is_gone),
         cmocka_unit_test_setup_teardown(an_older_manager_prevents_a_schedule, setup, teardown),
         DAILY(damage_from_verify_makes_the_repair_read_more_than_the_known_packs),
+        DAILY(a_new_key_keeps_older_managers_out),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
