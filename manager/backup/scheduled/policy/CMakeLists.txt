@@ -1,1 +1,1 @@
-swarm_library(manager_snapshot_policy USES swarm_base swarm_rules swarm_proto swarm_snapshot manager_view manager_volume PkgConfig::JANSSON)
+swarm_library(manager_snapshot_policy USES swarm_base swarm_rules swarm_proto swarm_snapshot manager_view manager_volume manager_volume_restore PkgConfig::JANSSON)

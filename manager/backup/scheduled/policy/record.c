@@ -9,6 +9,7 @@
 #include "common/base/strs.h"
 #include "common/rules/shown_text.h"
 #include "manager/backup/scheduled/policy/status.h"
+#include "manager/backup/volume_restore/restore.h"
 #include "manager/view/resource/resource.h"
 #include "proto/pb.h"
 
@@ -277,6 +278,11 @@ int backup_record_schedule(const struct view *v, const Swarm__V1__SnapshotSchedu
 
 int backup_check_new_key(const struct view *v, struct sw_err *err)
 {
+    /* It has been given the old password, and may already have deleted the volume's files. */
+    if (volume_restore_next(v) != NULL)
+        return sw_err_set(err, SW_E_CONFLICT,
+                          "the key cannot be replaced while a volume is being restored: see "
+                          "\"swarm volume restores\"");
     return level_check(v, &new_key_feature, err);
 }
 

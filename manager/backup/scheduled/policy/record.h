@@ -31,7 +31,7 @@ bool backup_record_report(const struct view *v, const Swarm__V1__BackupReport *r
 int backup_record_schedule(const struct view *v, const Swarm__V1__SnapshotSchedule *s,
                            const Swarm__V1__Manifest *survey, struct txn *x, struct sw_err *err);
 /** backup_check_new_key() - check that the password may be replaced now.
- * Return: 0; the errors of level_check(). */
+ * Return: 0; SW_E_CONFLICT during a volume restore; the errors of level_check(). */
 int backup_check_new_key(const struct view *v, struct sw_err *err);
 /** backup_record_new_key() - store a copy of @s, which is the schedule with a new password.
  * Return: as backup_check_new_key(). */

@@ -2,6 +2,7 @@
 #include "agent/storage/backup/helper/repository/password.h"
 
 #include <string.h>
+#include <sys/file.h>
 
 #include "agent/storage/backup/helper/repository/state.h"
 #include "agent/storage/backup/helper/restic.h"
@@ -41,9 +42,14 @@ int password_add(struct operation *op, json_t **result, struct sw_err *err)
     return 0;
 }
 
+/* The readers that are still running have the old password. */
 int password_remove(struct operation *op, json_t **result, struct sw_err *err)
 {
+    SW_CLEANUP(sw_close_ptr) int lock = operation_lock(op, LOCK_PRUNE, LOCK_EX, err);
+
     (void)result;
+    if (lock < 0)
+        return lock;
     for (size_t i = 0; i < op->request->n_key_ids; i++) {
         if (restic_run_unlocking(
                 op, RESTIC_ARGS("key", "remove", "--quiet", "--", op->request->key_ids[i]), NULL,

@@ -10,6 +10,7 @@
 #include "common/json/member.h"
 #include "manager/backup/scheduled/policy/record.h"
 #include "manager/backup/scheduled/policy/status.h"
+#include "manager/backup/volume_restore/restore.h"
 #include "manager/status/problems/resources.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
@@ -325,6 +326,23 @@ static void a_new_key_keeps_older_managers_out(void **state)
     assert_int_equal(level_of_cluster(m.view), SW_LEVEL_BACKUPS);
 }
 
+static void the_key_is_not_replaced_during_a_volume_restore(void **state)
+{
+    Swarm__V1__VolumeRestore restore = SWARM__V1__VOLUME_RESTORE__INIT;
+    struct txn *x = model_begin(&m);
+
+    (void)state;
+    restore.references = (char *[]){ (char[]){ "db" } };
+    restore.n_references = 1;
+    (void)resource_create(x, RESOURCE_VOLUME_RESTORE, "r", &restore);
+    model_commit(&m, x);
+    assert_int_equal(store_new_key(), SW_E_CONFLICT);
+    x = model_begin(&m);
+    volume_restore_fail(m.view, volume_restore_next(m.view), "canceled", x);
+    model_commit(&m, x);
+    assert_int_equal(store_new_key(), 0);
+}
+
 #define DAILY(test) cmocka_unit_test_setup_teardown(test, setup_daily, teardown)
 
 int main(void)
@@ -344,6 +362,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(an_older_manager_prevents_a_schedule, setup, teardown),
         DAILY(damage_from_verify_makes_the_repair_read_more_than_the_known_packs),
         DAILY(a_new_key_keeps_older_managers_out),
+        DAILY(the_key_is_not_replaced_during_a_volume_restore),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
