@@ -13,7 +13,8 @@
 
 #define BUCKETS     256 /* restic selects packs by the first byte of their IDs */
 #define RECHECK_MAX 8   /* with more damaged packs, all data is read */
-#define NAMED_MAX   4   /* backups in a message */
+#define ROUNDS_MAX  3
+#define NAMED_MAX   4 /* backups in a message */
 
 bool damage_is_known(const struct operation *op)
 {
@@ -54,7 +55,7 @@ static void set_strings(size_t *n, char ***v, const struct sw_strs *from, bool k
 
 /* ---- finding it ---- */
 
-/* @option: of "restic check"; may be NULL. */
+/* @option: of "restic check"; may be NULL. After a failure, @f has what was found until then. */
 static int examine(struct operation *op, const char *option, struct findings *f, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf messages = SW_BUF_INIT;
@@ -68,7 +69,7 @@ static int examine(struct operation *op, const char *option, struct findings *f,
         return r;
     findings_parse(&own, sw_buf_str(&messages));
     findings_parse(f, sw_buf_str(&messages));
-    return findings_any(&own) ? 0 : r;
+    return findings_any(&own) && own.finished && !own.failed_request ? 0 : r;
 }
 
 /* Adds the items that lack data to @items. */
@@ -133,7 +134,18 @@ static void describe_loss(struct operation *op, struct catalog *c, struct sw_buf
                       n > 1 ? "they have" : "it has");
 }
 
-/* While a repair is due, a check that reads only a part of the data cannot show that the damage is gone. */
+/* @keep: add to the packs that are known. If a repair is due and none is, it reads all data. */
+static void request_repair(Swarm__V1__SnapshotDamage *d, const struct findings *f, bool keep)
+{
+    if (!keep)
+        operation_set_text(&d->text, "the repository has damaged or missing data");
+    if (!keep || d->n_packs > 0)
+        set_strings(&d->n_packs, &d->packs, &f->packs, keep);
+    d->needs_repair = true;
+}
+
+/* While a repair is due, a check that reads only a part of the data cannot show that the damage is gone.
+ * An interrupted check can only add to what is known. */
 static int check(struct operation *op, struct catalog *c, const char *option, struct sw_err *err)
 {
     Swarm__V1__SnapshotDamage *d = op->damage;
@@ -141,23 +153,25 @@ static int check(struct operation *op, struct catalog *c, const char *option, st
     SW_CLEANUP(findings_fini) struct findings f = { 0 };
     SW_CLEANUP(sw_strs_fini) struct sw_strs items = { 0 };
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    int r;
 
     operation_status(op, "repository", "checking");
-    if (examine(op, option, &f, err) < 0 || locate(op, &f, &items, err) < 0)
-        return err->code;
-    if (!findings_any(&f) && (was_due || !was_known))
-        return 0;
-    d->needs_repair |= f.packs.n > 0 || f.wrong_index || (f.other_damage && !was_known);
-    if (!was_due || d->n_packs > 0) /* otherwise the repair reads all data */
-        set_strings(&d->n_packs, &d->packs, &f.packs, was_due);
+    r = examine(op, option, &f, err) < 0 ? err->code : locate(op, &f, &items, err);
+    if (f.packs.n > 0 || f.wrong_index ||
+        (!was_known && (f.other_damage || (r < 0 && findings_any(&f)))))
+        request_repair(d, &f, was_due);
+    if (r < 0 && d->needs_repair && findings_any(&f))
+        report(op);
+    if (r < 0 || (!findings_any(&f) && (was_due || !was_known)))
+        return r;
     set_strings(&d->n_items, &d->items, &items, was_due);
-    if (d->needs_repair)
-        sw_buf_puts(&text, was_due ? d->text : "the repository has damaged or missing data");
-    else if (findings_any(&f) && c->snapshots == NULL && catalog_load(c, op, err) < 0)
-        return err->code;
-    else if (findings_any(&f))
-        describe_loss(op, c, &text);
-    operation_set_text(&d->text, sw_buf_str(&text));
+    if (!d->needs_repair) {
+        if (findings_any(&f) && c->snapshots == NULL && catalog_load(c, op, err) < 0)
+            return err->code;
+        if (findings_any(&f))
+            describe_loss(op, c, &text);
+        operation_set_text(&d->text, sw_buf_str(&text));
+    }
     report(op);
     return 0;
 }
@@ -200,25 +214,26 @@ static int find_packs(struct operation *op, struct findings *f, struct sw_err *e
     return 0;
 }
 
-/* "check" stops at a damaged index, so a second round may find damaged packs. */
+/* "check" stops at a damaged index, and may time out on a missing pack, so the next round may find more. */
 static int remove_damaged(struct operation *op, struct sw_err *err)
 {
-    for (int round = 1; round <= 2; round++) {
+    for (int round = 1; round <= ROUNDS_MAX; round++) {
         SW_CLEANUP(findings_fini) struct findings f = { 0 };
+        int r;
 
         operation_status(op, "repository", "looking for damaged data");
-        if (find_packs(op, &f, err) < 0)
-            return err->code;
-        if (f.packs.n == 0 && !f.wrong_index)
-            return 0;
-        set_strings(&op->damage->n_packs, &op->damage->packs, &f.packs, false);
+        r = find_packs(op, &f, err);
+        if (r == SW_E_CANCELED || (f.packs.n == 0 && !f.wrong_index))
+            return r;
+        if (r == 0)
+            set_strings(&op->damage->n_packs, &op->damage->packs, &f.packs, false);
         operation_status(op, "repository", "repairing");
         if (packs_remove(op, &f.packs, err) < 0)
             return err->code;
-        if (!f.unreadable_index)
-            break;
+        if (r == 0 && !f.unreadable_index)
+            return 0;
     }
-    return 0;
+    return sw_err_set(err, -EIO, "restic check was interrupted %d times", ROUNDS_MAX);
 }
 
 /* The items that "verify" has found stay listed, so that this backup saves them again in any case. */

@@ -28,6 +28,13 @@ static void add_id(struct sw_strs *list, const char *s)
         sw_strs_insert(list, id);
 }
 
+static bool has_id(const struct sw_strs *list, const char *s)
+{
+    SW_CLEANUP(sw_free_ptr) char *id = sw_strndup(s, ID_CHARS);
+
+    return sw_strs_has(list, id);
+}
+
 /* restic 0.17 and later count an interrupted download among the errors of a pack. */
 static void parse_pack(struct findings *f, const char *line)
 {
@@ -40,9 +47,12 @@ static void parse_pack(struct findings *f, const char *line)
     else if (after(rest, ": unexpected file size") != NULL)
         add_id(&f->packs, pack);
     else if (after(rest, ": does not exist") != NULL)
-        f->wrong_index = true;
+        add_id(&f->missing_packs, pack);
     else if (after(rest, " contains ") != NULL && strstr(rest, "download error") == NULL)
         add_id(&f->packs, pack);
+    else if (after(rest, " contains ") != NULL || after(rest, " failed to download") != NULL)
+        f->failed_request |= !has_id(&f->packs, pack) && !has_id(&f->missing_packs, pack);
+    f->wrong_index |= f->missing_packs.n > 0;
 }
 
 /* @file: the last file that lacks a blob, with its tree. */
@@ -73,6 +83,10 @@ static void parse_other(struct findings *f, const char *line)
         f->wrong_index = f->unreadable_index = true;
     else if (undecodable && (after(line, "  ") != NULL || after(line, "error: ") != NULL))
         f->other_damage = true;
+    else if (after(line, "  ReadFull(") != NULL || after(line, "  Load(") != NULL)
+        f->failed_request |= f->packs.n == 0 && !f->wrong_index; /* of a tree */
+    f->finished |= after(line, "Fatal: repository contains errors") != NULL ||
+                   after(line, "Fatal: LoadIndex returned errors") != NULL;
 }
 
 void findings_parse(struct findings *f, const char *text)
@@ -134,4 +148,5 @@ void findings_fini(struct findings *f)
 {
     sw_strs_fini(&f->packs);
     sw_strs_fini(&f->blobs);
+    sw_strs_fini(&f->missing_packs);
 }
