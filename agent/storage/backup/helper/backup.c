@@ -32,6 +32,7 @@ static int find_previous(struct backup *b, struct sw_err *err)
 
         if (r == SW_E_DEADLINE || r == SW_E_CANCELED)
             return r;
+        damage_prevent_reuse(b->op, candidate->manifest);
         b->previous = candidate->manifest;
     }
     return 0;

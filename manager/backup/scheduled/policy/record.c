@@ -162,12 +162,17 @@ void backup_record_check(const struct view *v, const struct sw_err *failed, int6
     resource_put(x, v, RESOURCE_BACKUP_STATUS, "", s);
 }
 
-static void add_strings(size_t *n, char ***list, size_t n_new, char *const *strings)
+/* Return: false if the list had no room for all. */
+static bool add_strings(size_t *n, char ***list, size_t n_new, char *const *strings)
 {
-    for (size_t i = 0; i < n_new && *n < DAMAGE_LIST_MAX; i++) {
-        if (!sw_strs_has(&(struct sw_strs){ .v = *list, .n = *n }, strings[i]))
-            pb_add(n, list, sw_strdup(strings[i]));
+    for (size_t i = 0; i < n_new; i++) {
+        if (sw_strs_has(&(struct sw_strs){ .v = *list, .n = *n }, strings[i]))
+            continue;
+        if (*n == DAMAGE_LIST_MAX)
+            return false;
+        pb_add(n, list, sw_strdup(strings[i]));
     }
+    return true;
 }
 
 static void add_damage(Swarm__V1__SnapshotStatus *s, const Swarm__V1__SnapshotDamage *found,
@@ -184,8 +189,10 @@ static void add_damage(Swarm__V1__SnapshotStatus *s, const Swarm__V1__SnapshotDa
     }
     set_text(&d->text, found->text);
     d->needs_repair |= found->needs_repair;
-    add_strings(&d->n_packs, &d->packs, found->n_packs, found->packs);
-    add_strings(&d->n_items, &d->items, found->n_items, found->items);
+    /* With that many packs, the repair reads all data anyway. */
+    (void)add_strings(&d->n_packs, &d->packs, found->n_packs, found->packs);
+    if (!add_strings(&d->n_items, &d->items, found->n_items, found->items) || found->truncated)
+        d->truncated = true;
 }
 
 /* Return: true if that was the last. */
@@ -220,7 +227,7 @@ static void set_verification(Swarm__V1__SnapshotStatus *s, const Swarm__V1__Snap
         sw_free(s->damage->packs[--s->damage->n_packs]);
     if (s->damage != NULL &&
         remove_items(s->damage, &(struct sw_strs){ .v = o->intact, .n = o->n_intact }) &&
-        s->damage->n_packs == 0)
+        s->damage->n_packs == 0 && !s->damage->truncated)
         pb_free(sw_steal(s->damage));
     pb_free(s->verification);
     s->verification = pb_new(&swarm__v1__snapshot_verification__descriptor);

@@ -97,6 +97,8 @@ int64_t backup_damage(const Swarm__V1__SnapshotStatus *status, struct sw_buf *te
     if (d == NULL)
         return 0;
     sw_buf_puts(text, d->text);
+    if (d->truncated)
+        sw_buf_puts(text, "; \"swarm snapshot ls\" cannot mark all damaged backups");
     if (d->needs_repair && d->repair_error[0] != '\0')
         sw_buf_printf(text, "; new backups may be damaged too, because the repair failed: %s",
                       d->repair_error);

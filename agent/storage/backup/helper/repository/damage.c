@@ -11,8 +11,9 @@
 #include "common/base/id.h"
 #include "common/base/macro.h"
 
-#define BUCKETS     256 /* restic selects packs by the first byte of their IDs */
-#define RECHECK_MAX 8   /* with more damaged packs, all data is read */
+#define BUCKETS     256  /* restic selects packs by the first byte of their IDs */
+#define RECHECK_MAX 8    /* with more damaged packs, all data is read */
+#define FIND_BATCH  5000 /* IDs in the arguments of restic, about 360 KiB */
 #define ROUNDS_MAX  3
 #define NAMED_MAX   4 /* backups in a message */
 
@@ -76,18 +77,25 @@ static int examine(struct operation *op, const char *option, struct findings *f,
 static int locate(struct operation *op, const struct findings *f, struct sw_strs *items,
                   struct sw_err *err)
 {
-    /* "find" needs an ID. It names the snapshots with unreadable trees in any case. */
-    const char *args[FINDINGS_IDS_MAX + 6] = { "find", "--no-lock", "--json", "--blob",
-                                               "00000000" };
-    SW_CLEANUP(sw_buf_fini) struct sw_buf output = SW_BUF_INIT;
+    json_auto_t *seen = json_object();
+    size_t done = 0;
 
     if (f->unreadable_index || (f->blobs.n == 0 && !f->missing_trees && !f->other_damage))
         return 0;
-    for (size_t i = 0; i < f->blobs.n; i++)
-        args[4 + i] = f->blobs.v[i];
-    if (restic_run(op, args, &output, err) < 0)
-        return err->code;
-    findings_parse_items(f, sw_buf_str(&output), items);
+    do {
+        /* "find" needs an ID. It names the snapshots with unreadable trees in any case. */
+        const char *args[FIND_BATCH + 5] = { "find", "--no-lock", "--json", "--blob", "00000000" };
+        SW_CLEANUP(sw_buf_fini) struct sw_buf output = SW_BUF_INIT;
+
+        for (size_t n = 0; n < FIND_BATCH && done < f->blobs.n; done++) {
+            if (json_object_get(seen, f->blobs.v[done]) == NULL)
+                args[4 + n++] = f->blobs.v[done];
+            (void)json_object_set(seen, f->blobs.v[done], json_true());
+        }
+        if (restic_run(op, args, &output, err) < 0)
+            return err->code;
+        findings_parse_items(f, sw_buf_str(&output), items);
+    } while (done < f->blobs.n);
     return 0;
 }
 
@@ -165,6 +173,7 @@ static int check(struct operation *op, struct catalog *c, const char *option, st
     if (r < 0 || (!findings_any(&f) && (was_due || !was_known)))
         return r;
     set_strings(&d->n_items, &d->items, &items, was_due);
+    d->truncated &= f.unreadable_index;
     if (!d->needs_repair) {
         if (findings_any(&f) && c->snapshots == NULL && catalog_load(c, op, err) < 0)
             return err->code;
@@ -251,6 +260,7 @@ static int repair(struct operation *op, struct sw_err *err)
         return sw_err_set(err, SW_E_CORRUPT, "the index still lists damaged data");
     set_strings(&d->n_packs, &d->packs, &f.packs, false);
     set_strings(&d->n_items, &d->items, &items, true);
+    d->truncated = false;
     return 0;
 }
 
@@ -269,4 +279,14 @@ int damage_repair(struct operation *op, struct sw_err *err)
     operation_set_text(&op->damage->repair_error, r < 0 ? err->msg : "");
     report(op);
     return 0;
+}
+
+/* ---- avoiding it ---- */
+
+void damage_prevent_reuse(const struct operation *op, Swarm__V1__Manifest *previous)
+{
+    Swarm__V1__ManifestEntry *entry;
+
+    for (size_t i = 0; (entry = manifest_entry_at(previous, i)) != NULL; i++)
+        entry->damaged |= op->damage->truncated;
 }

@@ -23,5 +23,8 @@ void damage_suspect(struct operation *op, const char *text);
 /** damage_repair() - repair the repository if it needs that. A failure is recorded, and the next backup
  * tries again. Return: 0; SW_E_CANCELED. */
 int damage_repair(struct operation *op, struct sw_err *err);
+/** damage_prevent_reuse() - mark the entries of @previous, which may be NULL, as damaged if a new backup
+ * must not repeat them. */
+void damage_prevent_reuse(const struct operation *op, Swarm__V1__Manifest *previous);
 
 #endif

@@ -24,8 +24,7 @@ static void add_id(struct sw_strs *list, const char *s)
 {
     SW_CLEANUP(sw_free_ptr) char *id = sw_strndup(s, ID_CHARS);
 
-    if (list->n < FINDINGS_IDS_MAX)
-        sw_strs_insert(list, id);
+    sw_strs_insert(list, id);
 }
 
 static bool has_id(const struct sw_strs *list, const char *s)
@@ -70,7 +69,7 @@ static void parse_missing_blob(struct findings *f, const char *line, char **file
         return;
     sw_free(*file);
     *file = sw_strdup(line);
-    add_id(&f->blobs, id);
+    sw_strs_add_n(&f->blobs, id, ID_CHARS);
 }
 
 static void parse_other(struct findings *f, const char *line)

@@ -10,15 +10,13 @@
 
 #include "common/base/strs.h"
 
-#define FINDINGS_IDS_MAX 1000 /* in each list; they become arguments of restic */
-
-struct findings {                 /* initialize with zeros */
-    struct sw_strs packs;         /* whose contents or size are wrong */
-    struct sw_strs blobs;         /* that the index lacks; the first of each file */
-    bool wrong_index;             /* it lists a pack that is missing, or cannot be read */
-    bool unreadable_index;        /* the latter; nothing else was checked */
-    bool missing_trees;           /* the index lacks them */
-    bool other_damage;            /* a tree or a snapshot cannot be decrypted */
+struct findings {          /* initialize with zeros */
+    struct sw_strs packs;  /* whose contents or size are wrong */
+    struct sw_strs blobs;  /* that the index lacks; the first of each file, with repetitions */
+    bool wrong_index;      /* it lists a pack that is missing, or cannot be read */
+    bool unreadable_index; /* the latter; nothing else was checked */
+    bool missing_trees;    /* the index lacks them */
+    bool other_damage;     /* a tree or a snapshot cannot be decrypted */
     struct sw_strs missing_packs; /* that the index lists */
     bool failed_request;          /* something that is not known to be damaged could not be read */
     bool finished;                /* restic has printed its conclusion */

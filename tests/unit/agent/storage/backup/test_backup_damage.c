@@ -190,11 +190,43 @@ static void a_repair_reads_again_after_an_interrupted_check(void **state)
     assert_true(f.n_full_checks == 2 && f.n_removals == 2 && !f.op.damage->needs_repair);
 }
 
+static void every_missing_blob_is_attributed(void **state)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+
+    (void)state;
+    for (int i = 0; i < 12000; i++)
+        sw_buf_printf(&text, "  tree 1: file \"%d\" blob %064d not found in index\n", i, i);
+    sw_buf_puts(&text, LOST_BLOB CONCLUSION);
+    assert_int_equal(daily_check(sw_buf_str(&text)), 0);
+    assert_only_item(B "/db.tar");
+}
+
+static bool is_wiki_reused(void)
+{
+    SW_CLEANUP(catalog_fini) struct catalog c = { 0 };
+
+    assert_int_equal(catalog_load(&c, &f.op, &f.err), 0);
+    assert_int_equal(catalog_read(&c.backups[0], &f.op, &f.err), 0);
+    damage_prevent_reuse(&f.op, c.backups[0].manifest);
+    return catalog_has(&c, c.backups[0].manifest->volumes[1]);
+}
+
+static void nothing_is_reused_while_the_list_is_truncated(void **state)
+{
+    (void)state;
+    assert_true(is_wiki_reused());
+    f.op.damage->truncated = true;
+    assert_false(is_wiki_reused());
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(an_interrupted_check_fails_and_only_adds_to_the_damage),
         TEST(a_repair_reads_again_after_an_interrupted_check),
+        TEST(every_missing_blob_is_attributed),
+        TEST(nothing_is_reused_while_the_list_is_truncated),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -343,6 +343,19 @@ static void the_key_is_not_replaced_during_a_volume_restore(void **state)
     assert_int_equal(store_new_key(), 0);
 }
 
+static void a_list_of_damaged_items_that_does_not_fit_is_marked(void **state)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+
+    (void)state;
+    assert_false(report(AT(1, 0, 0), FOUND)->truncated);
+    sw_buf_puts(&text, "{\"Damage\":{\"Text\":\"t\",\"Items\":[\"0\"");
+    for (int i = 1; i <= 2000; i++)
+        sw_buf_printf(&text, ",\"%d\"", i);
+    sw_buf_puts(&text, "]}}");
+    assert_true(report(AT(1, 1, 0), sw_buf_str(&text))->truncated);
+}
+
 #define DAILY(test) cmocka_unit_test_setup_teardown(test, setup_daily, teardown)
 
 int main(void)
@@ -363,6 +376,7 @@ int main(void)
         DAILY(damage_from_verify_makes_the_repair_read_more_than_the_known_packs),
         DAILY(a_new_key_keeps_older_managers_out),
         DAILY(the_key_is_not_replaced_during_a_volume_restore),
+        DAILY(a_list_of_damaged_items_that_does_not_fit_is_marked),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
