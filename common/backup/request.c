@@ -18,6 +18,7 @@ static const struct codec_field damage_fields[] = {
     F(D, repair_error, "RepairError", CODEC_STRING),
     F_LIST(D, packs, "Packs", CODEC_STRINGS),
     F_LIST(D, items, "Items", CODEC_STRINGS),
+    F_LIST(D, verify_items, "VerifyItems", CODEC_STRINGS),
     F(D, truncated, "Truncated", CODEC_BOOL),
 };
 static const struct codec damage_codec =

@@ -193,6 +193,21 @@ static void add_damage(Swarm__V1__SnapshotStatus *s, const Swarm__V1__SnapshotDa
     (void)add_strings(&d->n_packs, &d->packs, found->n_packs, found->packs);
     if (!add_strings(&d->n_items, &d->items, found->n_items, found->items) || found->truncated)
         d->truncated = true;
+    (void)add_strings(&d->n_verify_items, &d->verify_items, found->n_verify_items,
+                      found->verify_items);
+}
+
+static void remove_strings(size_t *n, char **list, const struct sw_strs *unwanted)
+{
+    const size_t before = *n;
+
+    *n = 0;
+    for (size_t i = 0; i < before; i++) {
+        if (sw_strs_has(unwanted, list[i]))
+            sw_free(list[i]);
+        else
+            list[(*n)++] = list[i];
+    }
 }
 
 /* Return: true if that was the last. */
@@ -200,13 +215,8 @@ static bool remove_items(Swarm__V1__SnapshotDamage *d, const struct sw_strs *int
 {
     const size_t before = d->n_items;
 
-    d->n_items = 0;
-    for (size_t i = 0; i < before; i++) {
-        if (sw_strs_has(intact, d->items[i]))
-            sw_free(d->items[i]);
-        else
-            d->items[d->n_items++] = d->items[i];
-    }
+    remove_strings(&d->n_items, d->items, intact);
+    remove_strings(&d->n_verify_items, d->verify_items, intact);
     return before > 0 && d->n_items == 0;
 }
 

@@ -7,6 +7,7 @@
 
 #include "agent/storage/backup/helper/repository/findings.h"
 #include "agent/storage/backup/helper/repository/packs.h"
+#include "agent/storage/backup/helper/repository/recheck.h"
 #include "agent/storage/backup/helper/restic.h"
 #include "common/base/id.h"
 #include "common/base/macro.h"
@@ -99,20 +100,53 @@ static int locate(struct operation *op, const struct findings *f, struct sw_strs
     return 0;
 }
 
-/* Return: the first item of @m that is damaged although its snapshot exists; or NULL. */
-static const Swarm__V1__ManifestEntry *first_damaged(const struct catalog *c,
-                                                     const Swarm__V1__Manifest *m)
+/* Return: true if @items has @item, or its whole snapshot. */
+static bool covers(const struct sw_strs *items, const char *item)
+{
+    SW_CLEANUP(sw_free_ptr) char *snapshot = sw_strndup(item, strcspn(item, "/"));
+
+    return sw_strs_has(items, item) || sw_strs_has(items, snapshot);
+}
+
+/* Adds what a check cannot see to @items, which it has found. @read: as for recheck_item(). */
+static int add_unseen(struct operation *op, struct catalog *c, bool read, struct sw_strs *items,
+                      struct sw_err *err)
+{
+    Swarm__V1__SnapshotDamage *d = op->damage;
+    SW_CLEANUP(sw_strs_fini) struct sw_strs unseen = { 0 };
+
+    if (items->n + d->n_verify_items > 0 && c->snapshots == NULL && catalog_load(c, op, err) < 0)
+        return err->code;
+    for (size_t i = 0; i < d->n_verify_items; i++) {
+        const char *item = d->verify_items[i];
+        const int r = covers(items, item) ? 0 : recheck_item(op, c, item, read, err);
+
+        if (r < 0)
+            return r;
+        if (r > 0) {
+            sw_strs_add(&unseen, item);
+            sw_strs_insert(items, item);
+        }
+    }
+    set_strings(&d->n_verify_items, &d->verify_items, &unseen, false);
+    return 0;
+}
+
+/* Return: the first item of @m that is damaged; or NULL. */
+static const Swarm__V1__ManifestEntry *first_damaged(const Swarm__V1__Manifest *m)
 {
     const Swarm__V1__ManifestEntry *entry;
 
     for (size_t i = 0; (entry = manifest_entry_at(m, i)) != NULL; i++) {
-        if (entry->damaged && json_object_get(c->snapshots, entry->snapshot) != NULL)
+        if (entry->damaged)
             break;
     }
     return entry;
 }
 
-static void describe_loss(struct operation *op, struct catalog *c, struct sw_buf *text)
+/* @blocks_prune: restic has found the damage too. */
+static void describe_loss(struct operation *op, struct catalog *c, bool blocks_prune,
+                          struct sw_buf *text)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf ids = SW_BUF_INIT;
     SW_CLEANUP(sw_free_ptr) char *name = NULL;
@@ -122,7 +156,7 @@ static void describe_loss(struct operation *op, struct catalog *c, struct sw_buf
         struct catalog_backup *b = &c->backups[i];
         struct sw_err err;
         const int r = catalog_read(b, op, &err);
-        const Swarm__V1__ManifestEntry *entry = first_damaged(c, b->manifest);
+        const Swarm__V1__ManifestEntry *entry = first_damaged(b->manifest);
 
         if (entry != NULL && name == NULL)
             name = manifest_entry_name(entry);
@@ -131,7 +165,13 @@ static void describe_loss(struct operation *op, struct catalog *c, struct sw_buf
     }
     if (n > NAMED_MAX)
         sw_buf_printf(&ids, " and %zu more", n - NAMED_MAX);
-    if (n == 0)
+    if (!blocks_prune)
+        sw_buf_printf(
+            text,
+            "%.80s is damaged beyond repair in backup%s%s; remove %s with \"swarm snapshot rm\"",
+            name != NULL ? name : "the manifest", n > 1 ? "s" : "",
+            n > 0 ? sw_buf_str(&ids) : "s that cannot be read now", n > 1 ? "them" : "it");
+    else if (n == 0)
         sw_buf_puts(text, "the repository has damage outside the backups, and no space is freed: "
                           "see \"restic check\"");
     else
@@ -154,7 +194,8 @@ static void request_repair(Swarm__V1__SnapshotDamage *d, const struct findings *
 
 /* While a repair is due, a check that reads only a part of the data cannot show that the damage is gone.
  * An interrupted check can only add to what is known. */
-static int check(struct operation *op, struct catalog *c, const char *option, struct sw_err *err)
+static int check(struct operation *op, struct catalog *c, const char *option, bool is_daily,
+                 struct sw_err *err)
 {
     Swarm__V1__SnapshotDamage *d = op->damage;
     const bool was_known = damage_is_known(op), was_due = d->needs_repair;
@@ -172,13 +213,15 @@ static int check(struct operation *op, struct catalog *c, const char *option, st
         report(op);
     if (r < 0 || (!findings_any(&f) && (was_due || !was_known)))
         return r;
-    set_strings(&d->n_items, &d->items, &items, was_due);
+    if (!d->needs_repair && add_unseen(op, c, is_daily, &items, err) < 0)
+        return err->code;
+    set_strings(&d->n_items, &d->items, &items, d->needs_repair);
     d->truncated &= f.unreadable_index;
     if (!d->needs_repair) {
         if (findings_any(&f) && c->snapshots == NULL && catalog_load(c, op, err) < 0)
             return err->code;
-        if (findings_any(&f))
-            describe_loss(op, c, &text);
+        if (findings_any(&f) || items.n > 0)
+            describe_loss(op, c, findings_any(&f), &text);
         operation_set_text(&d->text, sw_buf_str(&text));
     }
     report(op);
@@ -187,7 +230,7 @@ static int check(struct operation *op, struct catalog *c, const char *option, st
 
 int damage_check(struct operation *op, struct catalog *c, struct sw_err *err)
 {
-    return check(op, c, damage_is_known(op) ? NULL : "--with-cache", err);
+    return check(op, c, damage_is_known(op) ? NULL : "--with-cache", false, err);
 }
 
 int damage_check_part(struct operation *op, json_t **result, struct sw_err *err)
@@ -199,7 +242,7 @@ int damage_check_part(struct operation *op, json_t **result, struct sw_err *err)
                     (unsigned)op->request->check_part % BACKUP_CHECK_PARTS + 1, BACKUP_CHECK_PARTS);
 
     (void)result;
-    return check(op, &c, subset, err);
+    return check(op, &c, subset, true, err);
 }
 
 /* ---- repairing it ---- */
@@ -251,6 +294,7 @@ static int repair(struct operation *op, struct sw_err *err)
     SW_CLEANUP(sw_close_ptr) int lock = operation_lock(op, LOCK_PRUNE, LOCK_EX | LOCK_NB, err);
     SW_CLEANUP(findings_fini) struct findings f = { 0 };
     SW_CLEANUP(sw_strs_fini) struct sw_strs items = { 0 };
+    SW_CLEANUP(catalog_fini) struct catalog c = { 0 };
     Swarm__V1__SnapshotDamage *d = op->damage;
 
     if (lock < 0 || remove_damaged(op, err) < 0 || examine(op, NULL, &f, err) < 0 ||
@@ -258,6 +302,8 @@ static int repair(struct operation *op, struct sw_err *err)
         return err->code;
     if (f.packs.n > 0 || f.wrong_index)
         return sw_err_set(err, SW_E_CORRUPT, "the index still lists damaged data");
+    if (add_unseen(op, &c, true, &items, err) < 0)
+        return err->code;
     set_strings(&d->n_packs, &d->packs, &f.packs, false);
     set_strings(&d->n_items, &d->items, &items, true);
     d->truncated = false;

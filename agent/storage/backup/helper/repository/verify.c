@@ -37,6 +37,7 @@ static void add_damaged(struct verification *v, const char *snapshot, const char
     /* A missing snapshot leaves nothing that a new backup could reuse. */
     d->needs_repair |= json_object_get(v->catalog.snapshots, snapshot) != NULL;
     pb_add(&d->n_items, &d->items, sw_asprintf("%s%s", snapshot, file));
+    pb_add(&d->n_verify_items, &d->verify_items, sw_strdup(d->items[d->n_items - 1]));
 }
 
 static int read_item(struct verification *v, const Swarm__V1__ManifestEntry *entry,

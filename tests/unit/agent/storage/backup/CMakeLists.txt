@@ -5,6 +5,6 @@ swarm_test(test_backup_groups SOURCES test_backup_groups.c USES agent_snapshot_h
 target_link_options(test_backup_groups PRIVATE LINKER:--wrap=engine_call LINKER:--wrap=direct_call LINKER:--wrap=item_save_or_spool)
 swarm_test(test_backup_attributes SOURCES test_backup_attributes.c USES agent_snapshot_helper PkgConfig::JANSSON)
 swarm_test(test_backup_damage SOURCES test_backup_damage.c USES agent_snapshot_helper PkgConfig::JANSSON)
-foreach(function restic_run restic_run_unlocking catalog_load packs_remove operation_lock operation_status operation_report)
+foreach(function restic_run restic_run_unlocking catalog_load packs_remove item_verify state_open operation_lock operation_status operation_report)
     target_link_options(test_backup_damage PRIVATE LINKER:--wrap=${function})
 endforeach()

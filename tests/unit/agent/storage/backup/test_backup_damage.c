@@ -34,11 +34,13 @@ static struct fixture {
     size_t n_removals;
     const char *lost_snapshot, *lost_path; /* where "find" sees the blob C */
     bool has_backup;
+    int read_result; /* of item_verify() and state_open() */
     struct sw_err err;
 } f;
 
 __typeof__(restic_run) __wrap_restic_run, __wrap_restic_run_unlocking;
 __typeof__(catalog_load) __wrap_catalog_load;
+__typeof__(item_verify) __wrap_item_verify, __wrap_state_open;
 __typeof__(packs_remove) __wrap_packs_remove;
 __typeof__(operation_lock) __wrap_operation_lock;
 __typeof__(operation_status) __wrap_operation_status;
@@ -104,6 +106,19 @@ int __wrap_catalog_load(struct catalog *c, struct operation *op, struct sw_err *
     c->backups[c->n++] =
         (struct catalog_backup){ .catalog = c, .snapshot = M, .id = "dddd", .manifest = m };
     return 0;
+}
+
+int __wrap_item_verify(struct operation *op, const Swarm__V1__ManifestEntry *entry,
+                       struct sw_err *err)
+{
+    (void)op, (void)entry;
+    return f.read_result < 0 ? sw_err_set(err, f.read_result, "failed") : 0;
+}
+
+int __wrap_state_open(struct operation *op, const Swarm__V1__ManifestEntry *entry,
+                      struct sw_err *err)
+{
+    return __wrap_item_verify(op, entry, err);
 }
 
 int __wrap_packs_remove(struct operation *op, const struct sw_strs *ids, struct sw_err *err)
@@ -220,6 +235,44 @@ static void nothing_is_reused_while_the_list_is_truncated(void **state)
     assert_false(is_wiki_reused());
 }
 
+/* The repair that follows finds nothing. */
+static void verify_reports(const char *item)
+{
+    Swarm__V1__SnapshotDamage *d = f.op.damage;
+
+    f.read_result = SW_E_CORRUPT;
+    damage_suspect(&f.op, "damaged");
+    pb_add(&d->n_items, &d->items, sw_strdup(item));
+    pb_add(&d->n_verify_items, &d->verify_items, sw_strdup(item));
+    assert_int_equal(damage_repair(&f.op, &f.err), 0);
+    assert_false(d->needs_repair);
+}
+
+static void what_only_verify_sees_stays_until_it_can_be_read(void **state)
+{
+    (void)state;
+    verify_reports(B "/db.tar");
+    assert_int_equal(daily_check(NULL), 0);
+    assert_only_item(B "/db.tar");
+    assert_non_null(
+        strstr(f.op.damage->text, "volume n/db is damaged beyond repair in backup dddd"));
+    f.read_result = -EIO;
+    assert_int_equal(daily_check(NULL), 0);
+    assert_only_item(B "/db.tar");
+    f.read_result = 0;
+    assert_int_equal(daily_check(NULL), 0);
+    assert_false(damage_is_known(&f.op));
+}
+
+static void what_only_verify_sees_ends_with_its_backup(void **state)
+{
+    (void)state;
+    verify_reports(B "/db.tar");
+    f.has_backup = false;
+    assert_int_equal(daily_check(NULL), 0);
+    assert_false(damage_is_known(&f.op));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -227,6 +280,8 @@ int main(void)
         TEST(a_repair_reads_again_after_an_interrupted_check),
         TEST(every_missing_blob_is_attributed),
         TEST(nothing_is_reused_while_the_list_is_truncated),
+        TEST(what_only_verify_sees_stays_until_it_can_be_read),
+        TEST(what_only_verify_sees_ends_with_its_backup),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
