@@ -128,6 +128,8 @@ static int add_unseen(struct operation *op, struct catalog *c, bool read, struct
             sw_strs_insert(items, item);
         }
     }
+    if (recheck_states(op, c, items, err) < 0)
+        return err->code;
     set_strings(&d->n_verify_items, &d->verify_items, &unseen, false);
     return 0;
 }
@@ -142,6 +144,26 @@ static const Swarm__V1__ManifestEntry *first_damaged(const Swarm__V1__Manifest *
             break;
     }
     return entry;
+}
+
+bool damage_is_in_snapshot(const struct operation *op, const char *snapshot)
+{
+    for (size_t i = 0; *snapshot != '\0' && i < op->damage->n_items; i++) {
+        if (strncmp(op->damage->items[i], snapshot, strlen(snapshot)) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool uses_damaged_snapshot(const struct operation *op, const Swarm__V1__Manifest *m)
+{
+    const Swarm__V1__ManifestEntry *entry;
+
+    for (size_t i = 0; (entry = manifest_entry_at(m, i)) != NULL; i++) {
+        if (damage_is_in_snapshot(op, entry->snapshot))
+            return true;
+    }
+    return false;
 }
 
 /* @blocks_prune: restic has found the damage too. */
@@ -160,7 +182,10 @@ static void describe_loss(struct operation *op, struct catalog *c, bool blocks_p
 
         if (entry != NULL && name == NULL)
             name = manifest_entry_name(entry);
-        if ((entry != NULL || r == SW_E_CORRUPT) && n++ < NAMED_MAX)
+        else if (r == SW_E_CORRUPT && name == NULL)
+            name = sw_strdup("the manifest");
+        if ((entry != NULL || r == SW_E_CORRUPT || uses_damaged_snapshot(op, b->manifest)) &&
+            n++ < NAMED_MAX)
             sw_buf_printf(&ids, " %s", b->id);
     }
     if (n > NAMED_MAX)
@@ -169,7 +194,7 @@ static void describe_loss(struct operation *op, struct catalog *c, bool blocks_p
         sw_buf_printf(
             text,
             "%.80s is damaged beyond repair in backup%s%s; remove %s with \"swarm snapshot rm\"",
-            name != NULL ? name : "the manifest", n > 1 ? "s" : "",
+            name != NULL ? name : "an item", n > 1 ? "s" : "",
             n > 0 ? sw_buf_str(&ids) : "s that cannot be read now", n > 1 ? "them" : "it");
     else if (n == 0)
         sw_buf_puts(text, "the repository has damage outside the backups, and no space is freed: "
@@ -178,8 +203,8 @@ static void describe_loss(struct operation *op, struct catalog *c, bool blocks_p
         sw_buf_printf(text,
                       "%.80s is damaged beyond repair in backup%s%s; no space is freed until %s "
                       "expired or been removed with \"swarm snapshot rm\"",
-                      name != NULL ? name : "the manifest", n > 1 ? "s" : "", sw_buf_str(&ids),
-                      n > 1 ? "they have" : "it has");
+                      name != NULL ? name : "an expired volume in a shared snapshot",
+                      n > 1 ? "s" : "", sw_buf_str(&ids), n > 1 ? "they have" : "it has");
 }
 
 /* @keep: add to the packs that are known. If a repair is due and none is, it reads all data. */
@@ -329,10 +354,11 @@ int damage_repair(struct operation *op, struct sw_err *err)
 
 /* ---- avoiding it ---- */
 
+/* An intact volume would keep a shared snapshot, and restic frees no space while that lacks data. */
 void damage_prevent_reuse(const struct operation *op, Swarm__V1__Manifest *previous)
 {
     Swarm__V1__ManifestEntry *entry;
 
     for (size_t i = 0; (entry = manifest_entry_at(previous, i)) != NULL; i++)
-        entry->damaged |= op->damage->truncated;
+        entry->damaged |= op->damage->truncated || damage_is_in_snapshot(op, entry->snapshot);
 }

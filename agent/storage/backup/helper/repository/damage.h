@@ -13,6 +13,8 @@
 
 /** damage_is_known() - true if the request or a check has reported damage that is still there. */
 bool damage_is_known(const struct operation *op);
+/** damage_is_in_snapshot() - true if any part of @snapshot is known to be damaged. */
+bool damage_is_in_snapshot(const struct operation *op, const char *snapshot);
 /** damage_check() - check that the repository has all that its snapshots need, without reading the data.
  * Return: 0; the errors of restic.h if that cannot be found out. */
 int damage_check(struct operation *op, struct catalog *c, struct sw_err *err);

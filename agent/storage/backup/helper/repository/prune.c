@@ -234,6 +234,18 @@ static bool is_abandoned(const json_t *snapshot)
            sw_now_ns() - manifest_time_ns(sw_json_text(snapshot, "time")) > ORPHAN_AGE_NS;
 }
 
+/* A damaged key blocks the prune. It stays while a backup may need it, because its pack may come back. */
+static bool may_remove_damaged_keys(const struct removal *r)
+{
+    for (size_t i = 0; i < r->catalog->n; i++) {
+        const Swarm__V1__Manifest *m = r->catalog->backups[i].manifest;
+
+        if (!is_removed(&r->judged[i]) && m->state != NULL && m->state->damaged)
+            return false;
+    }
+    return !r->op->damage->needs_repair && !r->op->damage->truncated;
+}
+
 static int find_unused(struct removal *r, struct sw_strs *unused, struct sw_err *err)
 {
     struct catalog *c = r->catalog;
@@ -255,7 +267,10 @@ static int find_unused(struct removal *r, struct sw_strs *unused, struct sw_err 
         (void)json_object_set(used, c->duplicates.v[i], json_true());
     json_object_foreach(c->keys, id, value)
     {
-        (void)json_object_set(used, json_string_value(value), json_true());
+        const char *key = json_string_value(value);
+        const bool remove = damage_is_in_snapshot(r->op, key) && may_remove_damaged_keys(r);
+
+        (void)json_object_set(remove ? r->released : used, key, json_true());
     }
     json_object_foreach(c->snapshots, id, value)
     {

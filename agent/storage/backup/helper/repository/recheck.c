@@ -66,3 +66,45 @@ int recheck_item(struct operation *op, struct catalog *c, const char *item, bool
     }
     return unknown;
 }
+
+static bool has_key(const struct catalog *c, const struct sw_strs *items)
+{
+    const json_t *snapshot;
+    const char *id;
+
+    json_object_foreach(c->keys, id, snapshot)
+    {
+        for (size_t i = 0; i < items->n; i++) {
+            if (strncmp(items->v[i], json_string_value(snapshot), json_string_length(snapshot)) ==
+                0)
+                return true;
+        }
+    }
+    return false;
+}
+
+/* A manifest does not say which key its state has. */
+int recheck_states(struct operation *op, struct catalog *c, struct sw_strs *items,
+                   struct sw_err *err)
+{
+    if (!has_key(c, items))
+        return 0;
+    for (struct catalog_backup *b = c->backups; b < c->backups + c->n; b++) {
+        SW_CLEANUP(sw_free_ptr) char *item = NULL;
+        const Swarm__V1__ManifestEntry *state;
+        int r = judge_read(catalog_read(b, op, err));
+
+        if (r < 0)
+            return r;
+        if (r > 0 || !manifest_has_item(b->manifest->state))
+            continue;
+        state = b->manifest->state;
+        item = sw_asprintf("%s%s", state->snapshot, state->file);
+        r = state->damaged ? SW_E_CORRUPT : read_again(op, b, state, err);
+        if (r == SW_E_CORRUPT)
+            sw_strs_insert(items, item);
+        else if (r < 0 && r != SW_E_UNAUTHORIZED)
+            return r;
+    }
+    return 0;
+}

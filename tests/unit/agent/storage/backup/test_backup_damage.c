@@ -273,6 +273,31 @@ static void what_only_verify_sees_ends_with_its_backup(void **state)
     assert_false(damage_is_known(&f.op));
 }
 
+static void damage_beside_a_volume_names_its_backup_and_ends_the_reuse(void **state)
+{
+    (void)state;
+    f.lost_path = "/expired.tar";
+    assert_int_equal(daily_check(LOST_BLOB CONCLUSION), 0);
+    assert_non_null(
+        strstr(f.op.damage->text, "shared snapshot is damaged beyond repair in backup dddd"));
+    assert_false(is_wiki_reused());
+}
+
+static void a_lost_key_damages_the_backups_whose_state_needs_it(void **state)
+{
+    (void)state;
+    f.lost_snapshot = C;
+    f.lost_path = "/state.key";
+    assert_int_equal(daily_check(LOST_BLOB CONCLUSION), 0);
+    assert_only_item(C "/state.key");
+    f.read_result = -EIO;
+    assert_int_equal(daily_check(LOST_BLOB CONCLUSION), -EIO);
+    f.read_result = SW_E_CORRUPT;
+    assert_int_equal(daily_check(LOST_BLOB CONCLUSION), 0);
+    assert_string_equal(f.op.damage->items[0], A "/cluster.backup");
+    assert_non_null(strstr(f.op.damage->text, "in backup dddd"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -282,6 +307,8 @@ int main(void)
         TEST(nothing_is_reused_while_the_list_is_truncated),
         TEST(what_only_verify_sees_stays_until_it_can_be_read),
         TEST(what_only_verify_sees_ends_with_its_backup),
+        TEST(damage_beside_a_volume_names_its_backup_and_ends_the_reuse),
+        TEST(a_lost_key_damages_the_backups_whose_state_needs_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
