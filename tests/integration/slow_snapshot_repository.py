@@ -188,6 +188,20 @@ def test_the_next_backup_repairs(lab, tmp_path, fault):
     restic(repository, "check", "--read-data")
 
 
+def test_a_missing_pack_that_comes_back_restores_its_backup(lab, tmp_path):
+    repository = new_schedule(lab, tmp_path)
+    change_and_create(lab)
+    pack = max(packs(repository), key=lambda f: f.stat().st_size)
+    away = pack.rename(tmp_path / "pack")
+    check_part(lab, pack.with_name(f"{(int(pack.name[:2], 16) + 1) % 256:02x}"))
+    (lab.db / "table").write_bytes(b"new")
+    assert "beyond repair" in swarm(lab, "snapshot", "create", check=False).stderr
+    away.rename(pack)
+    swarm(lab, "snapshot", "create")
+    assert "Problem" not in status(lab) and {b["State"] for b in backups(lab)} == {"complete"}
+    restic(repository, "check", "--read-data")
+
+
 def test_a_copy_with_another_password_verifies(lab, tmp_path):
     source = new_schedule(lab, tmp_path)
     change_and_create(lab)

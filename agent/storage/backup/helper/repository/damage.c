@@ -62,15 +62,17 @@ static int examine(struct operation *op, const char *option, struct findings *f,
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf messages = SW_BUF_INIT;
     SW_CLEANUP(findings_fini) struct findings own = { 0 };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf output = SW_BUF_INIT;
     int r;
 
     op->messages = &messages;
-    r = restic_run_unlocking(op, RESTIC_ARGS("check", "--quiet", option), NULL, err);
+    r = restic_run_unlocking(op, RESTIC_ARGS("check", option), &output, err);
     op->messages = NULL;
     if (r == 0 || r == SW_E_CANCELED)
         return r;
     findings_parse(&own, sw_buf_str(&messages));
     findings_parse(f, sw_buf_str(&messages));
+    findings_parse(f, sw_buf_str(&output));
     return findings_any(&own) && own.finished && !own.failed_request ? 0 : r;
 }
 
@@ -335,10 +337,35 @@ static int repair(struct operation *op, struct sw_err *err)
     return 0;
 }
 
+/* A pack that was missing during a repair may be back. It may also be a damaged one that somebody has put
+ * back, so a repair follows if it has any of the lost data. An interrupted backup leaves such packs too. */
+static int index_returned_packs(struct operation *op, struct sw_err *err)
+{
+    SW_CLEANUP(sw_close_ptr) int lock = operation_lock(op, LOCK_PRUNE, LOCK_EX | LOCK_NB, err);
+    SW_CLEANUP(findings_fini) struct findings before = { 0 };
+    SW_CLEANUP(findings_fini) struct findings after = { 0 };
+    const struct sw_strs none = { 0 };
+
+    if (lock < 0 || examine(op, NULL, &before, err) < 0)
+        return err->code;
+    if (before.n_missing == 0 || !before.unindexed_packs)
+        return 0;
+    operation_status(op, "repository", "rebuilding the index");
+    if (packs_remove(op, &none, err) == 0 && examine(op, NULL, &after, err) == 0 &&
+        after.n_missing == before.n_missing)
+        return 0;
+    request_repair(op->damage, &(struct findings){ 0 }, false);
+    report(op);
+    return 0;
+}
+
 int damage_repair(struct operation *op, struct sw_err *err)
 {
     int r;
 
+    if (!op->damage->needs_repair && op->damage->n_items > op->damage->n_verify_items &&
+        index_returned_packs(op, err) == SW_E_CANCELED)
+        return err->code;
     if (!op->damage->needs_repair)
         return 0;
     r = repair(op, err);

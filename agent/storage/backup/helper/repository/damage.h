@@ -22,7 +22,8 @@ int damage_check(struct operation *op, struct catalog *c, struct sw_err *err);
 operation_fn damage_check_part;
 /** damage_suspect() - record that restic has met damaged data, for the reason @text. */
 void damage_suspect(struct operation *op, const char *text);
-/** damage_repair() - repair the repository if it needs that. A failure is recorded, and the next backup
+/** damage_repair() - repair the repository if it needs that, or if lost data is back.
+ * A failure is recorded, and the next backup
  * tries again. Return: 0; SW_E_CANCELED. */
 int damage_repair(struct operation *op, struct sw_err *err);
 /** damage_prevent_reuse() - mark the entries of @previous, which may be NULL, as damaged if a new backup

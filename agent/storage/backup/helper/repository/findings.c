@@ -84,6 +84,9 @@ static void parse_other(struct findings *f, const char *line)
         f->other_damage = true;
     else if (after(line, "  ReadFull(") != NULL || after(line, "  Load(") != NULL)
         f->failed_request |= f->packs.n == 0 && !f->wrong_index; /* of a tree */
+    f->n_missing += after(line, "  ") != NULL && strstr(line, " not found in ") != NULL;
+    f->unindexed_packs |=
+        after(line + strspn(line, "0123456789"), " additional files were found") != NULL;
     f->finished |= after(line, "Fatal: repository contains errors") != NULL ||
                    after(line, "Fatal: LoadIndex returned errors") != NULL;
 }

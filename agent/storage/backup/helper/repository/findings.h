@@ -19,10 +19,12 @@ struct findings {          /* initialize with zeros */
     bool other_damage;     /* a tree or a snapshot cannot be decrypted */
     struct sw_strs missing_packs; /* that the index lists */
     bool failed_request;          /* something that is not known to be damaged could not be read */
+    size_t n_missing;             /* messages about blobs and trees that the index lacks */
+    bool unindexed_packs;         /* the repository has packs that the index lacks */
     bool finished;                /* restic has printed its conclusion */
 };
 
-/** findings_parse() - add what restic's standard error @text reports. A failed request is no finding. */
+/** findings_parse() - add what restic's output @text reports. A failed request is no finding. */
 void findings_parse(struct findings *f, const char *text);
 /** findings_parse_items() - add the items that @text, the output of "restic find --json --blob" for the
  * blobs of @f, names to the sorted list @items. They have the form of SnapshotDamage.items. */

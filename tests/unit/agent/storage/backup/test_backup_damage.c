@@ -34,6 +34,7 @@ static struct fixture {
     size_t n_removals;
     const char *lost_snapshot, *lost_path; /* where "find" sees the blob C */
     bool has_backup;
+    bool has_unindexed_pack;
     int read_result; /* of item_verify() and state_open() */
     struct sw_err err;
 } f;
@@ -65,8 +66,9 @@ int __wrap_restic_run_unlocking(struct operation *op, const char *const *args,
 {
     const char *text = f.n_checks < 5 ? f.checks[f.n_checks++] : NULL;
 
-    (void)output;
     assert_string_equal(args[0], "check");
+    if (f.has_unindexed_pack)
+        sw_buf_puts(output, "1 additional files were found in the repo, which likely contain\n");
     for (; *args != NULL; args++)
         f.n_full_checks += strcmp(*args, "--read-data") == 0;
     if (text == NULL)
@@ -298,6 +300,31 @@ static void a_lost_key_damages_the_backups_whose_state_needs_it(void **state)
     assert_non_null(strstr(f.op.damage->text, "in backup dddd"));
 }
 
+static void a_pack_that_is_back_is_indexed_and_read(void **state)
+{
+    (void)state;
+    assert_int_equal(daily_check(LOST_BLOB CONCLUSION), 0);
+    f.checks[1] = f.checks[2] = LOST_BLOB CONCLUSION;
+    assert_int_equal(damage_repair(&f.op, &f.err), 0);
+    assert_int_equal(f.n_removals, 0);
+    f.has_unindexed_pack = true;
+    assert_int_equal(damage_repair(&f.op, &f.err), 0);
+    assert_true(f.n_removals == 1 && f.n_full_checks == 1);
+    assert_int_equal(daily_check(NULL), 0);
+    assert_false(damage_is_known(&f.op));
+}
+
+static void the_packs_of_an_interrupted_backup_cause_no_repair(void **state)
+{
+    (void)state;
+    assert_int_equal(daily_check(LOST_BLOB CONCLUSION), 0);
+    f.checks[1] = f.checks[2] = LOST_BLOB CONCLUSION;
+    f.has_unindexed_pack = true;
+    assert_int_equal(damage_repair(&f.op, &f.err), 0);
+    assert_int_equal(f.n_full_checks, 0);
+    assert_only_item(B "/db.tar");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -309,6 +336,8 @@ int main(void)
         TEST(what_only_verify_sees_ends_with_its_backup),
         TEST(damage_beside_a_volume_names_its_backup_and_ends_the_reuse),
         TEST(a_lost_key_damages_the_backups_whose_state_needs_it),
+        TEST(a_pack_that_is_back_is_indexed_and_read),
+        TEST(the_packs_of_an_interrupted_backup_cause_no_repair),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
