@@ -11,7 +11,7 @@ from helpers import debian13
 from helpers.cli import swarm
 from helpers.lab import make_lab, wait_for
 from helpers.repositories import check_part, damage_largest_pack, new_schedule, packs, restored, stored_bytes
-from helpers.snapshots import NEVER, PASSWORD, RestServer, backups, create, make_volume, restic, status
+from helpers.snapshots import NEVER, PASSWORD, RestServer, backups, create, make_volume, manifest, restic, status
 
 
 @pytest.fixture(scope="module", params=("system", "debian13"))
@@ -200,6 +200,34 @@ def test_a_missing_pack_that_comes_back_restores_its_backup(lab, tmp_path):
     swarm(lab, "snapshot", "create")
     assert "Problem" not in status(lab) and {b["State"] for b in backups(lab)} == {"complete"}
     restic(repository, "check", "--read-data")
+
+
+def test_damage_that_restic_does_not_report_stays_a_problem(lab, tmp_path):
+    repository = new_schedule(lab, tmp_path)
+    first = change_and_create(lab)
+    restic(repository, "forget", manifest(lab, first)["Volumes"][0]["Snapshot"])
+    assert swarm(lab, "snapshot", "verify", check=False).returncode == 1
+    assert f"beyond repair in backup {first};" in swarm(lab, "snapshot", "create", check=False).stderr
+    swarm(lab, "snapshot", "rm", first)
+    assert "Problem" not in status(lab)
+
+
+def test_a_lost_key_is_removed_after_the_backups_that_need_it(lab, tmp_path):
+    repository = new_schedule(lab, tmp_path)
+    first = change_and_create(lab)
+    (key,) = json.loads(restic(repository, "snapshots", "--json", "--tag", "swarm-key"))
+    (blob,) = json.loads(restic(repository, "cat", "blob", key["tree"]))["nodes"][0]["content"]
+    (name,) = (p["id"] for index in (repository / "index").iterdir()
+               for p in json.loads(restic(repository, "cat", "index", index.name))["packs"]
+               if p["blobs"][0]["id"] == blob)
+    swarm(lab, "snapshot", "key", "--rotate")
+    pack = next(p for p in packs(repository) if p.name == name)
+    pack.write_bytes(bytes(40) + pack.read_bytes()[40:])
+    check_part(lab, pack)
+    assert f"beyond repair in backup {first};" in swarm(lab, "snapshot", "create", check=False, timeout=200).stderr
+    assert [b["State"] for b in backups(lab)] == ["complete", "damaged"]
+    swarm(lab, "snapshot", "rm", first, timeout=200)
+    assert "Problem" not in status(lab) and not (repository / "snapshots" / key["id"]).exists()
 
 
 def test_a_copy_with_another_password_verifies(lab, tmp_path):
