@@ -220,6 +220,14 @@ static bool remove_items(Swarm__V1__SnapshotDamage *d, const struct sw_strs *int
     return before > 0 && d->n_items == 0;
 }
 
+/* The items that use those packs are not known before the repair. */
+static void forget_packs(Swarm__V1__SnapshotDamage *d)
+{
+    d->truncated |= d->n_packs > 0;
+    while (d->n_packs > 0)
+        sw_free(d->packs[--d->n_packs]);
+}
+
 /* Items that a repair has given up do not call for another one. */
 static void set_verification(Swarm__V1__SnapshotStatus *s, const Swarm__V1__SnapshotVerification *o,
                              int64_t now_ns)
@@ -232,9 +240,8 @@ static void set_verification(Swarm__V1__SnapshotStatus *s, const Swarm__V1__Snap
     if (is_news)
         add_damage(s, o->damage, now_ns);
     /* "verify" names no packs, and its damage need not be in those that a check has found. */
-    while (s->damage != NULL && s->damage->n_packs > 0 && o->damage != NULL &&
-           o->damage->needs_repair)
-        sw_free(s->damage->packs[--s->damage->n_packs]);
+    if (s->damage != NULL && o->damage != NULL && o->damage->needs_repair)
+        forget_packs(s->damage);
     if (s->damage != NULL &&
         remove_items(s->damage, &(struct sw_strs){ .v = o->intact, .n = o->n_intact }) &&
         s->damage->n_packs == 0 && !s->damage->truncated)

@@ -243,7 +243,7 @@ static int check(struct operation *op, struct catalog *c, const char *option, bo
     if (!d->needs_repair && add_unseen(op, c, is_daily, &items, err) < 0)
         return err->code;
     set_strings(&d->n_items, &d->items, &items, d->needs_repair);
-    d->truncated &= f.unreadable_index;
+    d->truncated &= d->needs_repair;
     if (!d->needs_repair) {
         if (findings_any(&f) && c->snapshots == NULL && catalog_load(c, op, err) < 0)
             return err->code;

@@ -303,6 +303,7 @@ static void damage_from_verify_makes_the_repair_read_more_than_the_known_packs(v
     assert_int_equal(report(AT(1, 1, 0), "{\"Verification\":{\"Result\":\"intact\"}}")->n_packs, 1);
     assert_int_equal(report(AT(1, 2, 0), FOUND)->n_packs, 0);
     assert_true(backup_status(m.view)->damage->needs_repair);
+    assert_non_null(report(AT(1, 3, 0), "{\"Verification\":{\"Intact\":[\"a\"]}}"));
 }
 
 static int store_new_key(void)
