@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/storage/backup/helper/backup.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -67,8 +68,10 @@ static int begin(struct backup *b, struct sw_err *err)
 /* This is the first write of a run, so it meets any stale lock. A repair may have removed the key. */
 static int save_state(struct backup *b, struct sw_err *err)
 {
-    int r = state_save(b->op, b->manifest->state, err);
+    int r;
 
+    assert(b->manifest != NULL);
+    r = state_save(b->op, b->manifest->state, err);
     if (r == -EBUSY && (r = restic_run(b->op, RESTIC_ARGS("unlock"), NULL, err)) == 0)
         r = state_save(b->op, b->manifest->state, err);
     if (r < 0)
