@@ -18,12 +18,12 @@ struct operation { /* all borrowed */
     const Swarm__V1__BackupRequest *request;
     const json_t *key; /* checked; see common/backup/key.h */
     const char *api_socket;
-    const char *work_dir;    /* accessible only to root */
-    const char *restic;      /* absolute path */
-    int64_t timeout_ns;      /* how long restic may make no progress */
-    bool writes;             /* to the repository */
-    bool bypass_cache;       /* read everything from the repository */
-    Swarm__V1__SnapshotDamage *damage; /* that of the request, kept up to date */
+    const char *work_dir;                    /* accessible only to root */
+    const char *restic;                      /* absolute path */
+    int64_t timeout_ns;                      /* how long restic may make no progress */
+    bool writes;                             /* to the repository */
+    bool bypass_cache;                       /* read everything from the repository */
+    Swarm__V1__SnapshotDamage *damage;       /* that of the request, kept up to date */
     char state_key[SW_UNLOCK_KEY_CHARS + 1]; /* see state_open(); otherwise empty */
     struct sw_buf *messages; /* gets what restic writes to standard error; may be NULL */
     int output_fd;           /* a socket to swarmd, which closes it to cancel the operation */
