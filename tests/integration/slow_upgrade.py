@@ -624,6 +624,40 @@ def test_features_of_level_10_work_on_earlier_workers(mixed, build, commit, tmp_
     assert manifest["Complete"] and snapshots.files_of(repository, saved) == {"table": b"rows"}
 
 
+@pytest.mark.parametrize("commit", earlier.COMMITS[3:])
+def test_earlier_repository_key_and_schedule_go_on(mixed, build, commit, tmp_path):
+    """node3 becomes a cluster of the earlier version, and is then upgraded. node4 is an empty machine."""
+    def earlier_client(*args):
+        return subprocess.check_output([f"{build(commit)}/swarm", "-H", "unix://" + mixed.sock(3), *map(str, args)],
+                                       text=True, timeout=90, stdin=subprocess.DEVNULL).strip()
+
+    def table(node, volume):
+        with open(mixed.api("GET", f"/volumes/{volume}", node=node)["Mountpoint"] + "/table") as f:
+            return f.read()
+
+    key = tmp_path / "recovery.key"
+    earlier_client("leave")
+    earlier_client("init", "--advertise-addr", mixed.ip(3))
+    files = snapshots.make_volume(mixed, 3, "db")
+    (files / "table").write_text("old rows")
+    earlier_client("snapshot", "schedule", "--cron", snapshots.NEVER, "--keep", 2, "-o", key, tmp_path / "repository")
+    old = earlier_client("snapshot", "create")
+
+    mixed.env["SWARM_BIN"] = earlier.TODAYS
+    mixed.run("kill", 3, "all")
+    mixed.run("start", 3)
+    (files / "table").write_text("new rows")
+    wait_for("a backup", lambda: swarm(mixed, "snapshot", "create", node=3, check=False).returncode == 0, 60)
+    assert snapshots.status(mixed, 3)["Keep"] == 2
+    assert snapshots.manifest(mixed, node=3)["Volumes"][0]["Format"] == "files"
+    assert [b["State"] for b in snapshots.backups(mixed, node=3)] == ["complete", "complete"]
+    swarm(mixed, "snapshot", "verify", "--key-file", key, old, node=4)
+    swarm(mixed, "volume", "restore", "--name", "newest", "db", node=3)
+    swarm(mixed, "volume", "restore", "--at", old, "db", node=3)
+    swarm(mixed, "snapshot", "restore", "--key-file", key, "--at", old, node=4)
+    assert (table(3, "newest"), table(3, "db"), table(4, "db")) == ("new rows", "old rows", "old rows")
+
+
 @pytest.mark.parametrize("commit", [earlier.SECOND])
 def test_versions_work_together_in_a_cluster_above_100_nodes(mixed, commit):
     def publish(port, node):
