@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/rules/service/backup.h"
+#include "common/rules/service/volume.h"
 #include "manager/dispatcher/assign.h"
 #include "manager/dispatcher/image/copies.h"
 #include "manager/dispatcher/session.h"
@@ -59,25 +60,34 @@ static void node_changed(struct dispatcher *d, uint64_t key, const Swarm__V1__No
         dispatcher_managers_changed(d);
 }
 
-/* Nodes read these labels at each backup, so a change must reach the existing tasks. */
-static void push_backup_labels(struct dispatcher *d, const struct view_change *c)
+/* The first prefix also covers swarm.backup.before and the like. */
+static bool is_read_by_nodes(const char *key)
 {
-    static const char *const keys[] = { SW_LABEL_BACKUP,
-                                        SW_LABEL_BACKUP_BEFORE,
-                                        SW_LABEL_BACKUP_AFTER,
-                                        SW_LABEL_BACKUP_TIMEOUT,
-                                        SW_LABEL_BACKUP_MAX_PAUSE,
-                                        SW_LABEL_BACKUP_ARCHIVE,
-                                        SW_LABEL_BACKUP_ARCHIVE_DIR };
-    bool changed = false;
+    return strncmp(key, SW_LABEL_BACKUP, strlen(SW_LABEL_BACKUP)) == 0 ||
+           strncmp(key, SW_LABEL_MOUNT, strlen(SW_LABEL_MOUNT)) == 0;
+}
 
-    for (size_t i = 0; i < SW_ARRAY_LEN(keys); i++) {
-        const char *was = view_label(view_annotations(VIEW_SERVICE, c->before), keys[i]);
-        const char *now = view_label(view_annotations(VIEW_SERVICE, c->after), keys[i]);
+static bool has_other_data_label(const Swarm__V1__Annotations *a, const Swarm__V1__Annotations *b)
+{
+    for (size_t i = 0; a != NULL && i < a->n_labels; i++) {
+        const char *value;
 
-        changed |= was != NULL && now != NULL ? strcmp(was, now) != 0 : was != now;
+        if (!is_read_by_nodes(a->labels[i]->key))
+            continue;
+        value = view_label(b, a->labels[i]->key);
+        if (value == NULL || strcmp(value, a->labels[i]->value) != 0)
+            return true;
     }
-    if (!changed)
+    return false;
+}
+
+/* Nodes read the labels of backups and mounts while a task runs, so a change must reach the existing tasks. */
+static void push_data_labels(struct dispatcher *d, const struct view_change *c)
+{
+    const Swarm__V1__Annotations *was = view_annotations(VIEW_SERVICE, c->before);
+    const Swarm__V1__Annotations *now = view_annotations(VIEW_SERVICE, c->after);
+
+    if (!has_other_data_label(was, now) && !has_other_data_label(now, was))
         return;
     sw_list_each(l, &view_service(d->view, c->key)->tasks)
     {
@@ -99,7 +109,7 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
     else if (c->kind == VIEW_NODE)
         node_changed(d, c->key, c->before, c->after);
     else if (c->kind == VIEW_SERVICE && c->before != NULL && c->after != NULL)
-        push_backup_labels(d, c);
+        push_data_labels(d, c);
     topics_on_change(d, c);
     push_on_change(d, c);
     drains_on_change(d, c);

@@ -156,6 +156,18 @@ def test_credentials_in_node_files_are_printed_only_on_request(lab):
     assert "hunter2" in swarm(lab, "snapshot", "inspect", "--file", "node2/swarmd.conf").stdout
 
 
+def test_label_applies_to_a_running_task(lab):
+    def is_planned():
+        return any(name.split("..")[0].endswith(".uploads")
+                   for group in lab.api("GET", "/nodes/node2/captures/plan")["Groups"] for name in group)
+
+    assert not is_planned()
+    swarm(lab, "service", "update", "--detach", "--label-add", "swarm.mount./data=backup", "uploads")
+    wait_for("the mount in the plan", is_planned)
+    swarm(lab, "service", "update", "--detach", "--label-rm", "swarm.mount./data", "uploads")
+    wait_for("its removal from the plan", lambda: not is_planned())
+
+
 def test_policy_applies_to_bind_mounts_and_hooks(lab):
     policy = lab.folder / "2/policy.conf"
     policy.write_text(f"volume-transfer = true\nbind = {lab.own}/shop\n")
