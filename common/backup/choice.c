@@ -204,6 +204,19 @@ static bool has_volume(const struct backup_history *h, size_t index, const char 
     return false;
 }
 
+static bool was_saved(const struct backup_history *h, const char *reference)
+{
+    for (size_t i = 0; i < h->n; i++) {
+        const Swarm__V1__Manifest *m = h->manifests[i];
+
+        for (size_t k = 0; m != NULL && k < m->n_volumes; k++) {
+            if (backup_entry_matches(m->volumes[k], reference) && manifest_has_item(m->volumes[k]))
+                return true;
+        }
+    }
+    return false;
+}
+
 /* A user who names a node does not mean a predecessor on another one. If the backup has both copies,
  * the plan of the restore asks for the node. */
 static void check_volume(const struct backup_history *h, struct saved chosen, const char *reference,
@@ -258,6 +271,12 @@ int backup_choose_for_volumes(const struct backup_history *h, const struct sw_st
     }
     if (h->n == 0)
         return sw_err_set(err, SW_E_NOT_FOUND, "the repository has no backup yet");
+    if (was_saved(h, first))
+        return sw_err_set(
+            err, SW_E_CORRUPT,
+            "every backup of the volume %s is damaged: see \"swarm snapshot status\". "
+            "If the volume still has that data, \"swarm snapshot create\" repairs them",
+            first);
     return sw_err_set(err, SW_E_NOT_FOUND, "no backup has the volume %s", first);
 }
 

@@ -32,7 +32,7 @@ struct backup_history { /* all borrowed */
  * backup_choose_for_volumes() - the backup for restoring @references, each of which is [NODE/]NAME
  * @doubts: gets a sentence for each doubt, with the alternative
  *
- * Return: the index of the newest backup that has the first volume; SW_E_NOT_FOUND.
+ * Return: the index of the newest backup that has the first volume; SW_E_NOT_FOUND; SW_E_CORRUPT if all are damaged.
  */
 int backup_choose_for_volumes(const struct backup_history *h, const struct sw_strs *references,
                               struct sw_strs *doubts, struct sw_err *err);

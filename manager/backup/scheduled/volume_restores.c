@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/backup/scheduled/volume_restores.h"
 
+#include <errno.h>
+
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -80,6 +82,12 @@ static void on_failure(struct volume_restores *all, const Swarm__V1__Resource *s
         if (all->commit_sent && (!permanent || err.code == SW_E_INTERNAL))
             (void)sw_err_wrap(
                 &err, "the files may have been replaced, but the node has not confirmed it");
+        else if (all->stage == RESTORE_STAGE(RESTORING) &&
+                 (err.code == -EIO || err.code == SW_E_CORRUPT))
+            (void)sw_err_set(
+                &err, cause->code,
+                "%s; \"swarm snapshot verify %s\" checks that backup, and --at selects another",
+                cause->msg, volume_restore_of(all->view, stored)->backup_id);
         give_up(all, stored, &err);
     } else if (all->stage != RESTORE_STAGE(ACTIVATING)) {
         sw_text_repair(err.msg);

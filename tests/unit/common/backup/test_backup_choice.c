@@ -30,7 +30,7 @@ static Swarm__V1__ManifestEntry *new_entry(bool with_item)
 }
 
 /* A copy of the volume "db" is its node, its ID, and letters: the state current, diverged, outdated or
- * unused; i for imported, l for an unknown origin; r for replicated; x for an entry without data. */
+ * unused; i for imported, l for an unknown origin; r for replicated; x for an entry without data; z for damaged data. */
 static Swarm__V1__ManifestEntry *parse_copy(const char *word)
 {
     static const char *const states[] = { "current", "diverged", "outdated", "unused" };
@@ -38,6 +38,7 @@ static Swarm__V1__ManifestEntry *parse_copy(const char *word)
 
     pb_set_string(&e->name, "db");
     e->hostname = sw_asprintf("node%c", word[0]);
+    e->damaged = strchr(word + 2, 'z') != NULL;
     e->copy_id = sw_strndup(word + 1, 1);
     pb_set_string(&e->driver, strchr(word + 2, 'r') != NULL ? "replicated" : "local");
     pb_set_string(&e->captured_at, "2026-01-02T03:04:05.6Z");
@@ -50,6 +51,12 @@ static Swarm__V1__ManifestEntry *parse_copy(const char *word)
     return e;
 }
 
+static bool is_intact(const void *arg, const Swarm__V1__ManifestEntry *entry)
+{
+    (void)arg;
+    return !entry->damaged;
+}
+
 /* Backups are separated by commas, newest first, and have the IDs b0, b1 and so on. Each begins with its
  * cluster, followed by the number of the backup that it was restored from, if any. */
 static void fixture_init(struct fixture *f, const char *text, const char *cluster, const char *from)
@@ -58,6 +65,7 @@ static void fixture_init(struct fixture *f, const char *text, const char *cluste
     char *backups = copy, *words;
 
     *f = (struct fixture){ .history = { .cluster_id = cluster, .restored_from = from } };
+    f->history.has_data = is_intact;
     f->history.manifests = (const Swarm__V1__Manifest *const *)f->manifests;
     while ((words = strsep(&backups, ",")) != NULL) {
         Swarm__V1__Manifest *m = pb_new(&swarm__v1__manifest__descriptor);
@@ -122,6 +130,7 @@ static void newest_backup_with_the_data_is_chosen(void **state)
     assert_volume("A 1Scx,A 2Pc", "", "db", 1, NULL);
     assert_volume("A 1Sc,A 2Pc", "", "node2/db", 1, NULL);
     assert_volume("A 1Pc", "", "node/db", SW_E_NOT_FOUND, NULL);
+    assert_volume("A 1Pcz,A 1Pcz", "", "db", SW_E_CORRUPT, NULL);
 }
 
 static void empty_successor_names_the_last_backup_of_its_predecessor(void **state)
