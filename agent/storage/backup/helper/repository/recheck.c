@@ -46,7 +46,8 @@ int recheck_item(struct operation *op, struct catalog *c, const char *item, bool
 {
     bool unknown = c->incomplete;
 
-    for (struct catalog_backup *b = c->backups; b < c->backups + c->n; b++) {
+    for (size_t at = 0; at < c->n; at++) {
+        struct catalog_backup *b = &c->backups[at];
         const Swarm__V1__ManifestEntry *entry;
         int r;
 
@@ -89,7 +90,8 @@ int recheck_states(struct operation *op, struct catalog *c, struct sw_strs *item
 {
     if (!has_key(c, items))
         return 0;
-    for (struct catalog_backup *b = c->backups; b < c->backups + c->n; b++) {
+    for (size_t at = 0; at < c->n; at++) {
+        struct catalog_backup *b = &c->backups[at];
         SW_CLEANUP(sw_free_ptr) char *item = NULL;
         const Swarm__V1__ManifestEntry *state;
         int r = judge_read(catalog_read(b, op, err));
