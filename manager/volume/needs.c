@@ -358,11 +358,11 @@ static void note_service(struct volume_needs *x, const struct view_change *c)
     const Swarm__V1__Service *after = c->after;
     bool same_policy;
 
-    if (after == NULL)
+    if (before != NULL && after == NULL)
         mark_written_copies(x, before->spec->annotations->name);
     volume_patterns_of(before, NULL, &was);
     volume_patterns_of(after, NULL, &is);
-    same_policy = was.n > 0 && is.n > 0 &&
+    same_policy = before != NULL && after != NULL &&
                   volume_policy_follows(before->spec) == volume_policy_follows(after->spec);
     for (size_t i = 0; i < was.n; i++) {
         if (same_policy && sw_strs_has(&is, was.v[i]))

@@ -156,8 +156,8 @@ def one_round(lab: Cluster, node: int, name: str, files: pathlib.Path, work: str
             ours.received_bytes = theirs.received_bytes = 0
             results["changed"] = both_save()
             results["sent_changed"] = ours.received_bytes, theirs.received_bytes
-        results["restore"] = (lab.timed(lambda: swarm(lab, "volume", "restore", "--name", "restored", name, timeout=1800)),
-                              lab.timed(restic_restore))
+        restore = "volume", "restore", "--name", "restored", name
+        results["restore"] = lab.timed(lambda: swarm(lab, *restore, timeout=1800)), lab.timed(restic_restore)
     lab.api("DELETE", "/volumes/restored", node=node)
     return results
 

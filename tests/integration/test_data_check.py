@@ -84,14 +84,15 @@ def test_wait_fails_if_a_task_has_started_without_its_data(lab):
 def test_volume_that_was_bound_to_a_folder_beforehand_is_listed_and_warned_of(lab, tmp_path):
     (tmp_path / "table").write_text("rows")
     for node in 1, 2:
-        swarm(lab, "volume", "create", "-o", "type=none", "-o", "o=bind", "-o", f"device={tmp_path}", "bound", node=node)
+        swarm(lab, "volume", "create", "-o", "type=none", "-o", "o=bind", "-o", f"device={tmp_path}", "bound",
+              node=node)
     said = swarm(lab, "service", "create", *QUICK, "--name", "bound", "--label", "swarm.lost-volume=wait",
                  "--mount", "source=bound,target=/data", "busybox:1", "sleep", "9999").stderr
     assert "swarm.lost-volume does not cover it" in said
     wait_for("the folder", lambda: str(tmp_path) in swarm(lab, "status", "--format", "json", check=False).stdout)
     assert "does not cover it" in swarm(lab, "service", "update", "--detach", "--env-add", "A=1", "bound").stderr
-    assert not swarm(lab, "service", "update", "--detach", "--mount-add", "source=bound,target=/data,volume-opt=type=none,"
-                     f"volume-opt=o=bind,volume-opt=device={tmp_path}", "bound").stderr
+    assert not swarm(lab, "service", "update", "--detach", "--mount-add", "source=bound,target=/data,"
+                     f"volume-opt=type=none,volume-opt=o=bind,volume-opt=device={tmp_path}", "bound").stderr
 
 
 def test_anonymous_volume_is_named_only_by_commands_that_end_its_task(lab, tmp_path):

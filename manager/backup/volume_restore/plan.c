@@ -48,8 +48,10 @@ static bool is_planned(const struct plan *p, const char *name)
 static const struct view_node *source_of(const struct plan *p,
                                          const Swarm__V1__ManifestEntry *entry)
 {
-    const struct view_object *o = view_by_id(p->v, VIEW_NODE, entry->node_id);
+    const struct view_object *o;
 
+    assert(entry != NULL); /* empty volumes are added after the node is chosen */
+    o = view_by_id(p->v, VIEW_NODE, entry->node_id);
     return o != NULL ? view_as_node(o) : NULL;
 }
 
@@ -301,6 +303,7 @@ static int choose_substitute(struct plan *p, struct sw_err *err)
     struct sw_err why = { .msg = "no node is active" };
     size_t lowest = SIZE_MAX;
 
+    assert(p->items[0].entry != NULL);
     sw_list_each(l, view_list(p->v, VIEW_NODE))
     {
         const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));

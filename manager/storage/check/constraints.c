@@ -128,7 +128,7 @@ static void check_bound(struct preview *p, const Swarm__V1__Volume *record,
     if (wait_ns == SW_LOST_VOLUME_WAIT || (wait_ns != 0 && p->restored)) {
         result = folder_is_name(record->name) ? WAITS_FOR_FOLDER : WAITS;
         if (earlier != NULL)
-            result = choice = sw_asprintf(
+            choice = sw_asprintf(
                 "its task waits until you choose a copy. The data that it had before is on %s: "
                 "\"swarm volume use %s/%s\" returns to that, without what it has written since",
                 earlier->hostname, earlier->hostname, record->name);
@@ -137,7 +137,7 @@ static void check_bound(struct preview *p, const Swarm__V1__Volume *record,
     } else if (earlier != NULL) {
         result = "its task returns to its earlier copy, without what it has written since";
     }
-    warn_excluded(p, record->name, copy->hostname, result);
+    warn_excluded(p, record->name, copy->hostname, choice != NULL ? choice : result);
 }
 
 /* ---- a slot that is new to the volume -------------------------------------------------------- */

@@ -76,7 +76,8 @@ int direct_call(struct operation *op, const char *path, Swarm__V1__BackupRequest
     int64_t code;
 
     request->timeout_ns = op->timeout_ns;
-    req.body = body = backup_request_json(request, (json_t *)(uintptr_t)op->key);
+    body = backup_request_json(request, (json_t *)(uintptr_t)op->key);
+    req.body = body;
     if (engine_send(op, &req, NULL, err) < 0)
         return err->code;
     if (c.last == NULL)
