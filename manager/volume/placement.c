@@ -433,6 +433,9 @@ static enum volume_verdict judge_excluded(const struct placement *p, struct volu
     /* The backup may have the constraints from before the run that it lacks. */
     if (wait_ns != 0 && was_last_written_before_restore(p, n))
         return VOLUME_WAIT;
+    /* A label may have excluded the node while the service waited for the one with its former name. */
+    if (wait_ns != 0 && !n->is_bound && n->must_exist && p->service->n_renamed_from > 0)
+        return VOLUME_WAIT;
     if (!n->is_bound || wait_ns == 0)
         return VOLUME_LEAVE;
     /* Nobody has asked for these constraints now. */

@@ -8,6 +8,7 @@
 #include "common/rules/label.h"
 #include "common/rules/service/volume.h"
 #include "manager/volume/shared_mount.h"
+#include "proto/pb.h"
 
 #define RENAMED_FROM_MAX 8
 
@@ -115,9 +116,10 @@ void rename_continue(const struct view *v, Swarm__V1__Service *s, const Swarm__V
         const struct view_service *old = view_service(v, was->renamed_from[i]);
 
         /* Once the tasks have been let go, they must not be held again. */
-        if (old != NULL && shared_mount_find(s->spec, old->s->spec) != NULL &&
-            (dropped == NULL || rename_is_dropped(v, dropped, old->o->key)))
-            add_key(s, old->o->key);
+        if (old != NULL ? shared_mount_find(s->spec, old->s->spec) != NULL &&
+                              (dropped == NULL || rename_is_dropped(v, dropped, old->o->key))
+                        : pb_equal(s->spec->task->placement, was->spec->task->placement))
+            add_key(s, was->renamed_from[i]);
     }
     s->rename_presumed = was->rename_presumed && dropped == NULL && s->n_renamed_from > 0;
 }

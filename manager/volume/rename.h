@@ -24,7 +24,8 @@
 void rename_begin(const struct view *v, Swarm__V1__Service *s, const char *dropped, int64_t now_ns);
 
 /** rename_continue() - set renamed_from in @s, the next version of @was: a service that the file has again
- * is no longer waited for. An update never begins a wait, because the tasks may already run. */
+ * is no longer waited for. A removed one stays until the placement changes, because until then @s must
+ * not start without its data. An update never begins a wait, because the tasks may already run. */
 void rename_continue(const struct view *v, Swarm__V1__Service *s, const Swarm__V1__Service *was,
                      const char *dropped);
 

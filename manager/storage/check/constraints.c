@@ -13,6 +13,7 @@
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/record.h"
+#include "manager/volume/rename.h"
 #include "proto/pb.h"
 
 #define LINES_MAX 8
@@ -33,7 +34,7 @@ struct preview {
     Swarm__V1__ServiceSpec spec; /* a shallow copy */
     char *name;                  /* in lower case */
     struct constraint_set constraints;
-    bool is_job, is_constrained;
+    bool is_job, is_constrained, is_renamed;
     bool restored;                         /* the next Service.constraints_restored */
     const Swarm__V1__VolumeCopy *switched; /* a new constraint selects another copy instead */
     struct volume_slot slot;
@@ -228,7 +229,9 @@ static void check_unbound(struct preview *p, const char *volume, const Swarm__V1
     if (!local_volume_is_follower(&p->spec, volume) &&
         volume_copy_is_unwritten(p->view, record, current))
         return;
-    if (other != NULL && !local_volume_is_follower(&p->spec, volume))
+    if (p->is_renamed && volume_policy_wait_ns(p->view, &p->spec, record, current) != 0)
+        warn_excluded(p, volume, current->hostname, WAITS);
+    else if (other != NULL && !local_volume_is_follower(&p->spec, volume))
         warn_separate(p, volume, other);
     else
         warn_excluded(p, volume, current->hostname,
@@ -331,6 +334,19 @@ static bool evicts(const struct data_change *c)
     return false;
 }
 
+static bool is_renamed(const struct data_change *c, Swarm__V1__ServiceSpec *spec)
+{
+    Swarm__V1__Service next = SWARM__V1__SERVICE__INIT;
+
+    next.spec = spec;
+    if (c->service != NULL)
+        rename_continue(c->view, &next, c->service->s, c->dropped);
+    else if (!c->prunes)
+        rename_begin(c->view, &next, c->dropped, c->now_ns);
+    sw_free(next.renamed_from);
+    return next.n_renamed_from > 0;
+}
+
 void check_constraints(const struct data_change *c, struct data_answer *a)
 {
     SW_CLEANUP(preview_fini)
@@ -345,6 +361,7 @@ void check_constraints(const struct data_change *c, struct data_answer *a)
         *at = (char)tolower((unsigned char)*at);
     p.is_job = p.spec.mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB;
     p.is_constrained = parse_constraints(&p.spec, &p.constraints);
+    p.is_renamed = p.is_constrained && is_renamed(c, &p.spec);
     if (p.service != NULL && p.is_constrained) {
         p.restored = restores_constraints(&p, c->rollback);
         if (!c->rollback)

@@ -296,6 +296,25 @@ static void renamed_service_waits_until_the_old_one_is_gone(void **state)
     assert_int_equal(task(pg, 1)->node, node);
 }
 
+static void renamed_service_waits_if_its_constraints_exclude_the_data(void **state)
+{
+    uint64_t db = deploy(with("s_db", "data"), "");
+    Swarm__V1__Service *next;
+    uint64_t pg;
+
+    (void)state;
+    expect(ask_about(on_n2(with("s_pg", "data")), "s_db"), "exclude: its task waits");
+    pg = deploy(on_n2(with("s_pg", "data")), "s_db");
+    model_delete(&m, db);
+    next = model_edit(&m, pg); /* the deploy with --prune */
+    rename_continue(m.view, next, view_service(m.view, pg)->s, "");
+    model_update(&m, next);
+    pass(3600);
+    run();
+    assert_int_equal(task(pg, 1)->node, 0);
+    expect(task(pg, 1)->status->err, "swarm volume move");
+}
+
 static void other_program_or_a_service_of_the_file_is_no_rename(void **state)
 {
     Swarm__V1__Service *s = with("s_dump", "data");
@@ -404,6 +423,7 @@ int main(void)
         T(second_writer_is_warned_of_once),
         T(system_paths_and_separate_nodes_are_not_shared),
         T(renamed_service_waits_until_the_old_one_is_gone),
+        T(renamed_service_waits_if_its_constraints_exclude_the_data),
         T(other_program_or_a_service_of_the_file_is_no_rename),
         T(file_that_has_both_services_again_ends_the_wait),
         T(rename_by_dockers_client_is_presumed_unless_the_deploy_updates_both),
