@@ -276,7 +276,7 @@ def test_the_key_works_with_autolock_and_stays_out_of_reports(lab, tmp_path):
         swarm(lab, "swarm", "update", "--autolock=false")
     assert swarm(lab, "snapshot", "create", check=False).returncode == 1
     report = swarm(lab, "doctor", "--report", "-", check=False).stdout
-    assert "Scheduled backups are failing" in report
+    assert "restic" in report and "backup-failing" in report
     assert "s3cr3t" not in report + json.dumps(status(lab)) + "".join(lab.log(i) for i in range(1, 5))
     with contextlib.closing(UnixHTTP(lab.sock(1).replace("swarm.sock", "read-only.sock"), 10)) as read_only:
         read_only.request("GET", "/snapshots/key")
