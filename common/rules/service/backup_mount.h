@@ -34,6 +34,7 @@ char *sw_backup_restored_name(const char *name);
  * in place of the slot. Return: NULL if it has a hash, which depends on the slot; release with sw_free(). */
 char *sw_backup_slot_template(const char *name);
 
+/** sw_backup_is_bind() - true if @name stands for a bind mount in a backup. */
 bool sw_backup_is_bind(const char *name);
 /** sw_backup_is_mount() - true for a bind mount and for an anonymous volume. */
 bool sw_backup_is_mount(const char *name);
