@@ -13,6 +13,7 @@ enum sw_topic {
     SW_TOPIC_VOLUME_MOVES = 7,
     SW_TOPIC_VOLUME_NEEDS = 8,
     SW_TOPIC_KEPT_VOLUMES = 9,
+    SW_TOPIC_HTTPS_HEALTH = 10,
     SW_TOPICS
 };
 
