@@ -320,6 +320,7 @@ struct net_attach {
     bool router;      /* it may use other source addresses (anti-spoofing) */
     bool single_use;  /* its namespace is destroyed on detach, which deletes the egress link */
     bool https_proxy; /* its egress link leads only into the ingress network */
+    bool unpublished; /* it has no port of the routing mesh, so ingress is only for its routes */
     bool bridge;      /* it is on the default bridge network, which is then eth0 */
     uint8_t mac[6];   /* of the egress link; all zero: derived from the address */
     struct net_endpoint egress_endpoint; /* as in struct net_attachment, for the egress link */
