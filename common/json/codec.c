@@ -282,8 +282,8 @@ static int read_integer(const struct codec_field *f, void *msg, const json_t *v,
         return codec_type_error(v, f->json, "int64", err);
     if (n == 0 && (f->flags & CODEC_NO_ZERO))
         return 0;
-    if ((f->flags & CODEC_FIXED) && n != codec_integer_at(f, msg))
-        return try_ignore(f, NULL) ? 0 : codec_refuse(NULL, NULL, err);
+    if ((f->flags & CODEC_NO_EFFECT) && n != codec_integer_at(f, msg))
+        (void)codec_ignore(NULL);
     if (f->kind == CODEC_I64) {
         *AT(msg, f->offset, int64_t) = n;
         return 0;

@@ -49,9 +49,9 @@ enum {
     CODEC_ALWAYS = 1,
     CODEC_READ_ONLY = 2,
     CODEC_WRITE_ONLY = 4,
-    CODEC_NO_ZERO = 8, /* 0 and "" are treated as absent */
-    CODEC_FIXED = 16, /* an integer that is shown but cannot be changed; other values are refused */
-    CODEC_CHOSEN = 32, /* ENUM: "" is refused instead of selecting the default */
+    CODEC_NO_ZERO = 8,    /* 0 and "" are treated as absent */
+    CODEC_NO_EFFECT = 16, /* an integer that is only stored; a change goes to codec_ignore() */
+    CODEC_CHOSEN = 32,    /* ENUM: "" is refused instead of selecting the default */
     /* like CODEC_REFUSED, but a value that an earlier version stored is shown and kept */
     CODEC_FORMER = 64,
     CODEC_WARN = 128, /* an unsupported value or key goes to codec_ignore() before it is refused */

@@ -161,7 +161,7 @@ def test_swarm_init_fields_round_trip(lab):
     swarm = wait_for("the swarm", lambda: lab.api("GET", "/swarm"))
     assert {n: get(swarm, n) for n, _ in done} == dict(done)
     for name, value in warned:
-        assert get(swarm, name) != value
+        assert (get(swarm, name) == value) == name.startswith("Spec.Raft."), name  # only those are stored
         wait_for(f"the warning about {name}", lambda: is_warned_of(name, lab.log(1)))
 
 

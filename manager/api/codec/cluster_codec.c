@@ -168,10 +168,11 @@ const struct codec codec_local_network_spec =
 
 typedef Swarm__V1__ClusterSpec S;
 
-/* As in Docker, 0 means "keep the current value" for every field but TaskHistoryRetentionLimit. */
-#define F_SWARM(m, js, k) F_FLAGS(S, m, js, k, CODEC_ALWAYS | CODEC_NO_ZERO)
-#define F_SHOWN(m, js, k)                                                                          \
-    F_FLAGS(S, m, js, k, CODEC_ALWAYS | CODEC_NO_ZERO | CODEC_FIXED | CODEC_WARN)
+/* As in Docker, 0 means "keep the current value", except for TaskHistoryRetentionLimit and
+ * KeepOldSnapshots. Settings without an effect are stored, because tools such as Ansible compare them
+ * with what they have sent. */
+#define F_SWARM(m, js, k)         F_FLAGS(S, m, js, k, CODEC_ALWAYS | CODEC_NO_ZERO)
+#define F_STORED(m, js, k, flags) F_FLAGS(S, m, js, k, CODEC_ALWAYS | CODEC_NO_EFFECT | (flags))
 
 static const struct codec_field orchestration_fields[] = {
     F_ALWAYS(S, task_history_limit, "TaskHistoryRetentionLimit", CODEC_I32),
@@ -181,10 +182,10 @@ static const struct codec codec_orchestration =
 
 static const struct codec_field raft_fields[] = {
     F_SWARM(snapshot_interval, "SnapshotInterval", CODEC_U64),
-    F_SHOWN(keep_old_snapshots, "KeepOldSnapshots", CODEC_U64),
+    F_STORED(keep_old_snapshots, "KeepOldSnapshots", CODEC_U64, 0),
     F_SWARM(log_entries_for_slow_followers, "LogEntriesForSlowFollowers", CODEC_U64),
-    F_SHOWN(election_tick, "ElectionTick", CODEC_U32),
-    F_SHOWN(heartbeat_tick, "HeartbeatTick", CODEC_U32),
+    F_STORED(election_tick, "ElectionTick", CODEC_U32, CODEC_NO_ZERO),
+    F_STORED(heartbeat_tick, "HeartbeatTick", CODEC_U32, CODEC_NO_ZERO),
 };
 static const struct codec codec_raft =
     CODEC("RaftConfig", swarm__v1__cluster_spec__descriptor, raft_fields);

@@ -154,13 +154,16 @@ static void swarm_with_a_custom_name_can_be_updated(void **state)
     post("/swarm/update", key, "{\"Name\":\"default\"}", 200, "");
 }
 
-static void unsupported_swarm_settings_are_ignored_except_keys(void **state)
+static void unsupported_swarm_settings_are_accepted_except_keys(void **state)
 {
     uint64_t key = view_cluster(f.m.view)->meta->key;
 
     (void)state;
-    post("/swarm/update", key, "{\"Raft\":{\"ElectionTick\":3}}", 200, "");
-    assert_int_not_equal(swarm()->election_tick, 3);
+    post("/swarm/update", key, "{\"Raft\":{\"ElectionTick\":3,\"KeepOldSnapshots\":2}}", 200, "");
+    assert_int_equal(swarm()->keep_old_snapshots, 2);
+    post("/swarm/update", key, "{\"Raft\":{\"ElectionTick\":0,\"KeepOldSnapshots\":0}}", 200, "");
+    assert_int_equal(swarm()->election_tick, 3);
+    assert_int_equal(swarm()->keep_old_snapshots, 0);
     post("/swarm/update", key, "{\"CAConfig\":{\"SigningCAKey\":\"x\"}}", 501,
          "an X.509 root certificate or key is not supported by swarmd: CAConfig.SigningCAKey");
     post("/swarm/update", key, "{\"TaskDefaults\":{\"LogDriver\":{\"Name\":\"local\"}}}", 200, "");
@@ -477,7 +480,7 @@ int main(void)
         T(draining_a_manager_keeps_its_role),
         T(updating_one_swarm_setting_keeps_the_others),
         T(a_service_keeps_its_mode),
-        T(unsupported_swarm_settings_are_ignored_except_keys),
+        T(unsupported_swarm_settings_are_accepted_except_keys),
         T(swarm_with_a_custom_name_can_be_updated),
         T(service_with_stored_unsupported_fields_can_be_scaled),
         T(changed_subpath_is_applied_and_raises_the_feature_level),
