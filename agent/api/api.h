@@ -35,7 +35,8 @@ struct sw_rpc_stream;
 /* The context of every handler. The caller fills in the first part, all of which is borrowed. */
 struct agent_api {
     struct uv_loop_s *loop;
-    const char *version; /* "0.1.0" */
+    const char *version;          /* "0.1.0" */
+    const char *reported_version; /* replaces @version for Docker's clients; may be NULL */
     const char *hostname;
     const char *state_dir; /* reported as DockerRootDir */
     const char *libexec_dir;

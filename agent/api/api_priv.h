@@ -14,6 +14,10 @@
 
 struct event_attribute;
 
+/** api_engine_version() - the version to tell the sender of @req. The program "swarm" always gets the
+ * real one, from which it chooses what to install on other nodes. */
+const char *api_engine_version(const struct agent_api *a, const struct http_request *req);
+
 struct api_table {
     const struct http_route *routes;
     size_t n;

@@ -56,26 +56,44 @@ static void on_ping(struct http_request *req, void *arg)
         http_reply(req, 200, "text/plain; charset=utf-8", "OK", 2);
 }
 
+const char *api_engine_version(const struct agent_api *a, const struct http_request *req)
+{
+    return a->reported_version == NULL || http_is_from_own_client(req) ? a->version
+                                                                       : a->reported_version;
+}
+
+/* An extension, for the program "swarm" when it is called as "docker". */
+static void add_reported_version(const struct agent_api *a, json_t *o)
+{
+    if (a->reported_version != NULL)
+        (void)json_object_set_new(o, "ReportedVersion", json_string(a->reported_version));
+}
+
 /* GoVersion must be there, the client prints it. */
 static void on_version(struct http_request *req, void *arg)
 {
     const struct agent_api *a = arg;
+    const char *version = api_engine_version(a, req);
     struct utsname u = { .machine = "", .release = "" };
-    json_t *engine;
+    json_t *engine, *all;
 
     uname(&u);
     engine = json_pack("{s:s, s:s, s:{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s}}", "Name", "Engine",
-                       "Version", a->version, "Details", "ApiVersion", DOCKER_API_VERSION, "Arch",
+                       "Version", version, "Details", "ApiVersion", DOCKER_API_VERSION, "Arch",
                        go_arch(u.machine), "Experimental", "false", "GitCommit", "", "GoVersion",
                        "none (C)", "KernelVersion", u.release, "MinAPIVersion",
                        DOCKER_API_VERSION_MIN, "Os", "linux");
-    http_reply_json(req, 200,
-                    json_pack("{s:{s:s}, s:[o], s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s}",
-                              "Platform", "Name", "swarm", "Components", engine, "Version",
-                              a->version, "ApiVersion", DOCKER_API_VERSION, "MinAPIVersion",
-                              DOCKER_API_VERSION_MIN, "GitCommit", "", "GoVersion", "none (C)",
-                              "Os", "linux", "Arch", go_arch(u.machine), "KernelVersion",
-                              u.release));
+    all = json_pack("{s:{s:s}, s:[o], s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s}", "Platform", "Name",
+                    "swarm", "Components", engine, "Version", version, "ApiVersion",
+                    DOCKER_API_VERSION, "MinAPIVersion", DOCKER_API_VERSION_MIN, "GitCommit", "",
+                    "GoVersion", "none (C)", "Os", "linux", "Arch", go_arch(u.machine),
+                    "KernelVersion", u.release);
+    if (a->reported_version != NULL)
+        (void)json_array_append_new(
+            json_object_get(all, "Components"),
+            json_pack("{s:s,s:s}", "Name", "swarmd", "Version", a->version));
+    add_reported_version(a, all);
+    http_reply_json(req, 200, all);
 }
 
 /* ---- info ------------------------------------------------------------------------------------ */
@@ -297,7 +315,7 @@ static void info_for_version(const struct http_request *req, json_t *info)
         set(info, "FirewallBackend", json_pack("{s:s}", "Driver", "nftables"));
 }
 
-static json_t *make_info(const struct agent_api *a)
+static json_t *make_info(const struct agent_api *a, const struct http_request *req)
 {
     json_t *info = json_object();
     char now[SW_RFC3339_MAX];
@@ -333,7 +351,8 @@ static json_t *make_info(const struct agent_api *a)
     set(info, "HttpsProxy", json_string(""));
     set(info, "NoProxy", json_string(""));
     set(info, "Labels", prefixed("", a->labels, a->n_labels));
-    set(info, "ServerVersion", json_string(a->version));
+    set(info, "ServerVersion", json_string(api_engine_version(a, req)));
+    add_reported_version(a, info);
     set(info, "Runtimes", json_pack("{s:{s:s}}", "swarm-shim", "path", "swarm-shim"));
     set(info, "DefaultRuntime", json_string("swarm-shim"));
     set(info, "Swarm", swarm_info(&f));
@@ -394,7 +413,7 @@ static void on_devices(void *arg, void *discovery, const struct sw_err *failure)
     struct http_daemon manager;
 
     http_on_close(w->req, NULL, NULL);
-    w->info = make_info(w->a);
+    w->info = make_info(w->a, w->req);
     if (failure != NULL)
         add_cdi_warning(w->info, failure->msg);
     else

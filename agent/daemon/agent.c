@@ -361,6 +361,7 @@ static int build_member(struct agent *a, struct sw_err *err)
                                       .hostname = a->hostname,
                                       .labels = a->o.labels.items,
                                       .n_labels = a->o.labels.n,
+                                      .system_memory_bytes = a->o.system_memory_bytes,
                                       .events = a->swarm_events,
                                       .acme_method = acme_method(&a->acme),
                                       .webhook_method =
@@ -823,6 +824,7 @@ static int build_api(struct agent *a, struct sw_err *err)
 
     a->api = (struct agent_api){ .loop = a->loop,
                                  .version = sw_version,
+                                 .reported_version = a->o.reported_version,
                                  .hostname = a->hostname,
                                  .state_dir = a->o.state_dir,
                                  .policy = a->o.policy,

@@ -16,7 +16,8 @@
 #include "common/log/log.h"
 #include "proto/pb.h"
 
-#define MTU_MIN 576 /* RFC 791: the datagram size that every host must accept */
+#define MTU_MIN     576 /* RFC 791: the datagram size that every host must accept */
+#define VERSION_MAX 32  /* characters */
 
 static const struct sw_opt rows[] = {
     { .name = "state-dir",
@@ -184,6 +185,18 @@ static const struct sw_opt rows[] = {
       .help =
           "Resource that services can reserve: a count, or the name, device path or CDI name of "
           "one item, such as gpu=nvidia.com/gpu=0; repeatable" },
+    { .name = "system-reserved-memory",
+      .type = SW_OPT_SIZE,
+      .at = offsetof(struct options, a.system_memory_bytes),
+      .arg = "SIZE",
+      .help = "Memory that the scheduler leaves to the system, so that tasks cannot reserve it; it "
+              "does not limit what they use (default: 0)" },
+    { .name = "reported-version",
+      .type = SW_OPT_STRING,
+      .at = offsetof(struct options, a.reported_version),
+      .arg = "VERSION",
+      .help = "Engine version that Docker's clients are told, such as 28.3.0, for tools that "
+              "require a minimum (default: the version of swarmd)" },
     { .name = "dns",
       .type = SW_OPT_LIST,
       .at = offsetof(struct options, dns),
@@ -421,6 +434,20 @@ static int settle_networks(struct options *o, struct sw_err *err)
     return 0;
 }
 
+/* It is sent in a header, and tools parse it as a version number. */
+static int settle_reported_version(struct options *o, struct sw_err *err)
+{
+    static const char allowed[] = "0123456789abcdefghijklmnopqrstuvwxyz.+-";
+    const char *v = o->a.reported_version;
+
+    if (v == NULL || *v == '\0')
+        o->a.reported_version = NULL;
+    else if (*v < '0' || *v > '9' || strspn(v, allowed) != strlen(v) || strlen(v) > VERSION_MAX)
+        return sw_err_set(err, SW_E_INVALID,
+                          "reported-version: \"%.64s\" is not a version such as 28.3.0", v);
+    return 0;
+}
+
 int options_settle(struct options *o, struct sw_err *err)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__LogDriver *driver = NULL;
@@ -446,6 +473,7 @@ int options_settle(struct options *o, struct sw_err *err)
         metrics_address_parse(o->a.metrics_addr, metrics, err) < 0)
         return sw_err_wrap(err, "metrics-addr");
     if (settle_containers(o, err) < 0 || settle_networks(o, err) < 0 ||
+        settle_reported_version(o, err) < 0 ||
         resources_parse(&resources, o->a.resources.items, o->a.resources.n, err) < 0)
         return err->code;
     return log_driver_parse(o->a.log_driver, o->a.log_opts, o->a.n_log_opts, &driver, err);

@@ -52,6 +52,8 @@ unsigned http_api_version(const struct http_request *req);
  * 1.50) no longer has. A request without a version keeps the fields of 1.44, because scripts that
  * were written against earlier releases of swarm name no version. */
 bool http_api_keeps_field(const struct http_request *req, unsigned removed_in);
+/** http_is_from_own_client() - whether the User-Agent is that of the program "swarm", of any release. */
+bool http_is_from_own_client(const struct http_request *req);
 /** http_arg() - what "{name}" of the route's pattern matched, decoded. NULL: no such name. */
 const char *http_arg(const struct http_request *req, const char *name);
 /** http_header() - first value of a header, any case. Return: NULL when absent. */

@@ -237,6 +237,13 @@ bool http_api_keeps_field(const struct http_request *req, unsigned removed_in)
     return (has_version ? req->api_version : 144u) < removed_in;
 }
 
+bool http_is_from_own_client(const struct http_request *req)
+{
+    const char *agent = http_header(req, "User-Agent");
+
+    return agent != NULL && strcmp(agent, "swarm-cli") == 0;
+}
+
 static bool check_version(struct http_request *req, const char *text)
 {
     if (req->api_version > DOCKER_API_MAX) {

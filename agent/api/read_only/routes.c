@@ -21,9 +21,10 @@ static void on_info(struct http_request *req, void *arg)
     state = f.belongs ? "active" : "inactive";
     http_reply_json(req, 200,
                     json_pack("{s:s, s:s, s:s, s:s, s:{s:s, s:s, s:s, s:b}}", "ID", a->id, "Name",
-                              a->hostname, "ServerVersion", a->version, "OSType", "linux", "Swarm",
-                              "NodeID", f.id, "NodeAddr", f.host, "LocalNodeState",
-                              f.locked ? "locked" : state, "ControlAvailable", f.manager));
+                              a->hostname, "ServerVersion", api_engine_version(a, req), "OSType",
+                              "linux", "Swarm", "NodeID", f.id, "NodeAddr", f.host,
+                              "LocalNodeState", f.locked ? "locked" : state, "ControlAvailable",
+                              f.manager));
 }
 
 static void on_other(struct http_request *req, void *arg)

@@ -169,6 +169,7 @@ static void fill_description(struct member *m, Swarm__V1__NodeDescription *d)
     d->resources = pb_clone(worker_resources(m->with.worker));
     d->resources->nano_cpus = (int64_t)get_nprocs() * SW_NS_PER_S;
     d->resources->memory_bytes = (int64_t)sw_node_memory_bytes();
+    d->system_memory_bytes = m->o.system_memory_bytes;
     d->data_workers = net_data_workers(m->with.net);
     d->ports_at_start = true;
     d->reloads_files = true;

@@ -52,7 +52,8 @@ struct member_options { /* all borrowed */
     const char *hostname;
     const char *const *labels; /* engine labels, "name=value" */
     size_t n_labels;
-    struct event_swarm *events; /* notified when the manager is started or ended; may be NULL */
+    int64_t system_memory_bytes; /* that tasks cannot reserve */
+    struct event_swarm *events;  /* notified when the manager is started or ended; may be NULL */
     struct sw_rpc_method webhook_method; /* served to the local manager and over the session */
     struct sw_rpc_method acme_method;    /* likewise */
     /** on_manager_started() - swarm-manager has been spawned. It outlives swarmd. */

@@ -38,6 +38,9 @@ static json_t *description_json(const struct api *a, const Swarm__V1__Node *n)
     (void)json_object_set_new(o, "Resources",
                               d->resources != NULL ? codec_write(&codec_resources, d->resources)
                                                    : json_object());
+    if (d->system_memory_bytes > 0) /* an extension */
+        (void)json_object_set_new(o, "SystemReservedMemoryBytes",
+                                  json_integer(d->system_memory_bytes));
     (void)json_object_set_new(o, "Engine", engine_json(d));
     (void)json_object_set_new(o, "TLSInfo", api_tls_json(a->view, n));
     return o;

@@ -101,6 +101,15 @@ static void index_plugin_volumes(struct nodes *t, uint64_t key, const Swarm__V1_
         t->n_changes += NODES_CHANGES_KEPT + 1;
 }
 
+/* The enforcer does not subtract the system's memory, so raising it stops no task. */
+static int64_t reservable_memory(const Swarm__V1__NodeDescription *d)
+{
+    const int64_t total = d->resources->memory_bytes;
+    const int64_t system = SW_MAX(d->system_memory_bytes, (int64_t)0);
+
+    return total > system ? total - system : 0;
+}
+
 int nodes_put(struct nodes *t, const Swarm__V1__Node *n)
 {
     uint32_t i = nodes_find(t, n->meta->key);
@@ -127,7 +136,7 @@ int nodes_put(struct nodes *t, const Swarm__V1__Node *n)
         t->rare[i].prevents |= node_problem_at(n, k)->prevents;
     t->ready[i] = nodes_is_ready(n);
     t->total_cpu[i] = r != NULL ? r->nano_cpus : 0;
-    t->total_mem[i] = r != NULL ? r->memory_bytes : 0;
+    t->total_mem[i] = r != NULL ? reservable_memory(n->description) : 0;
     return 0;
 }
 
