@@ -60,6 +60,8 @@ struct rules_return_addrs {
  * connection came through. @ifname is the task's interface on the ingress network. */
 void rules_return(struct sw_buf *b, const char *ifname,
                   const struct rules_return_addrs addrs[RULES_FAMILIES]);
+/** rules_return_only() - after rules_return(): the task may open no connection on @ifname. */
+void rules_return_only(struct sw_buf *b, const char *ifname, bool ip6);
 /** rules_return_link() - the rules that record and replace MACs for rules_return(). */
 void rules_return_link(struct sw_buf *b, const char *ifname);
 /** rules_return_routed() - the alternative to rules_return_link() for a task that has a route to each

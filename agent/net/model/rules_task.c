@@ -167,3 +167,10 @@ void rules_return(struct sw_buf *b, const char *ifname,
                       "drop\n",
                       ifname);
 }
+
+void rules_return_only(struct sw_buf *b, const char *ifname, bool ip6)
+{
+    sw_buf_printf(b, "add rule ip swarm ret_post oifname \"%s\" ct state new drop\n", ifname);
+    if (ip6)
+        sw_buf_printf(b, "add rule ip6 swarm ret_post oifname \"%s\" ct state new drop\n", ifname);
+}
