@@ -21,6 +21,7 @@ if(Python3_FOUND AND NOT SWARM_SANITIZE)
     swarm_script_test(test_pages test_pages.py ${CMAKE_SOURCE_DIR})
     swarm_script_test(test_performance_page ../bench/report --check)
     swarm_script_test(test_reference test_reference.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR}/bin)
+    swarm_script_test(test_command_reference test_command_reference.py $<TARGET_FILE:swarm-manual>)
     swarm_script_test(test_programs test_programs.py ${CMAKE_BINARY_DIR}/bin ${CMAKE_BUILD_TYPE}
                       swarm swarmd swarm-manager swarm-netd swarm-shim swarm-unpack
                       swarm-logger swarm-registry swarm-tls swarm-acme swarm-socket swarm-snapshot)
