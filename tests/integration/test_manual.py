@@ -114,7 +114,7 @@ def test_examples_work_as_shown(page, tmp_path, monkeypatch):
     steps = parse(page.read_text())
     join = all(step.action != "no-join" for step in steps)
     steps = [step for step in steps if step.action != "no-join"]
-    if not steps and (page.parent.name == "reference" or page.name in ("lxc.md", "replicated-volumes.md")):
+    if not steps and (page.parent.name in ("reference", "releases") or page.name in ("lxc.md", "replicated-volumes.md")):
         return
     if not steps:
         assert page.name in ("compatibility.md", "performance.md", "reference.md", "settings.md", "upgrading.md"), \

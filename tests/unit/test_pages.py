@@ -33,6 +33,7 @@ MESSAGES = f"{MANUAL}/reference/messages.md"
 API = f"{MANUAL}/reference/api.md"
 INDEX = f"{MANUAL}/reference/README.md"
 UPGRADING = f"{MANUAL}/upgrading.md"
+RELEASES = f"{MANUAL}/releases/"
 PERFORMANCE = f"{MANUAL}/performance.md"  # names the version that was measured
 PUBLISHED = "tests/unit/published_links.txt"
 VERSION_REMARK = re.compile(r"feature\s+level|\b(earlier|older)\s+(version|release)|\b(this|first)\s+release\b"
@@ -197,14 +198,19 @@ def wrong_routes(top: pathlib.Path) -> Iterator[Fault]:
 def version_remarks(page: pathlib.Path) -> Iterator[Fault]:
     text = page.read_text()
     for found in VERSION_REMARK.finditer(text):
-        yield text.count("\n", 0, found.start()) + 1, f"{found[0]!r}: remarks on versions belong in {UPGRADING}"
+        yield text.count("\n", 0, found.start()) + 1, f"{found[0]!r}: remarks on versions belong in {UPGRADING} or {RELEASES}"
 
 
 def unmapped_levels(top: pathlib.Path) -> Iterator[Fault]:
     levels = re.findall(r"SW_LEVEL_\w+ = (\d+)", (top / "common/base/level.h").read_text())
-    mapped = re.findall(r"^\| (\d+) \| \d+\.\d+\.\d+\S* \|", (top / UPGRADING).read_text(), re.M)
-    if not levels or mapped != levels:
-        yield 1, f"the table of versions has the levels {mapped}, but common/base/level.h has {levels}"
+    text = (top / UPGRADING).read_text()
+    releases = re.findall(r"^\| (\d+\.\d+\.\d+) \| (\d+) \|$", text, re.M)
+    version = re.findall(r"project\(swarm VERSION (\S+)", (top / "CMakeLists.txt").read_text())
+    if releases[-1:] != [(version[0], levels[-1])]:
+        yield 1, f"the table of releases must end with {version[0]} and level {levels[-1]}"
+    for level in levels[1:]:
+        if f"\n| {level} | " not in text:
+            yield 1, f"no row says what level {level} adds"
 
 
 def rule_checks(top: pathlib.Path, paths: list[str]) -> set[str]:
@@ -246,7 +252,7 @@ def main() -> int:
             faults += [(name, *fault) for fault in (*broken_links(top / name), *missing_paths(top / name, known))]
             if name.startswith(RULE_FOLDERS):
                 faults += [(name, *fault) for fault in unchecked_rules(top / name, checks)]
-            if name.startswith((MANUAL, "README.md")) and name not in (UPGRADING, PERFORMANCE):
+            if name.startswith((MANUAL, "README.md")) and not name.startswith((UPGRADING, RELEASES, PERFORMANCE)):
                 faults += [(name, *fault) for fault in version_remarks(top / name)]
     for name, number, text in sorted(faults):
         print(f"{name}:{number}: {text}")
