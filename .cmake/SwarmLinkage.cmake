@@ -32,6 +32,7 @@ swarm_link_static(SWARM_PROGRAM PkgConfig::JANSSON jansson)
 swarm_link_static(SWARM_PROGRAM PkgConfig::PROTOBUFC protobuf-c)
 swarm_link_static(SWARM_PROGRAM PkgConfig::SQLITE sqlite3 m)
 swarm_link_static(SWARM_PROGRAM PkgConfig::DEFLATE deflate)
+swarm_link_static(SWARM_PROGRAM PkgConfig::CRYPT crypt)
 
 # Debian's libcurl has the symbol version CURL_OPENSSL_4. Red Hat's has none, and its loader would print a warning
 # whenever a program starts. So the programs are linked against an import library without versions, which is never

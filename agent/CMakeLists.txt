@@ -7,7 +7,7 @@ foreach(dir base/problem base/disk base/hook base/event
             image/dockerfile image/unpack image image/registry
             container/cdi container/logger container
             storage/backup storage/move storage/replication storage/plugin
-            https/acme https/proxy
+            https/acme https/htpasswd https/proxy
             cluster/task cluster/session cluster/worker cluster/mounts cluster/diagnose cluster/member cluster/adapters
             build build/buildkit
             api/tls api/socket api/audit api/metrics api
@@ -20,12 +20,12 @@ foreach(dir base/problem base/disk base/hook base/event
 endforeach()
 
 swarm_program(swarmd SOURCES main.c USES agent_daemon agent_preflight)
-add_dependencies(swarmd swarm-socket)
+add_dependencies(swarmd swarm-socket swarm-htpasswd)
 swarm_printed(swarmd.8 man/man8 swarmd --help=man)
 swarm_printed(swarmd.conf.5 man/man5 swarmd --help=conf)
 # The helpers' man pages are aliases of swarmd(8), which describes them.
 foreach(page swarm-shim.8 swarm-unpack.8 swarm-logger.8 swarm-registry.8 swarm-tls.8 swarm-acme.8 swarm-socket.8
-             swarm-snapshot.8)
+             swarm-snapshot.8 swarm-htpasswd.8)
     file(WRITE ${CMAKE_BINARY_DIR}/printed/${page} ".so man8/swarmd.8\n")
     install(FILES ${CMAKE_BINARY_DIR}/printed/${page} DESTINATION share/man/man8)
 endforeach()

@@ -1,4 +1,4 @@
-# The only folder that includes <sodium.h> and <nettle/..>.
+# The only folder that includes <sodium.h> and, apart from agent/https/htpasswd, <nettle/..>.
 swarm_library(swarm_crypto USES swarm_io swarm_log swarm_base swarm_proto PkgConfig::SODIUM PkgConfig::NETTLE)
 if(TARGET IPSec::MB)
     target_compile_definitions(swarm_crypto PRIVATE SWARM_HAVE_IPSEC_MB)

@@ -15,7 +15,8 @@ import pytest
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.path.dirname(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")).rstrip("/"))
 PROGRAMS = ["swarm", "swarmd", "swarm-manager", "swarm-netd", "swarm-shim", "swarm-unpack",
-            "swarm-logger", "swarm-registry", "swarm-tls", "swarm-acme", "swarm-socket", "swarm-snapshot"]
+            "swarm-logger", "swarm-registry", "swarm-tls", "swarm-acme", "swarm-socket", "swarm-snapshot",
+            "swarm-htpasswd"]
 GROUPS = ["address", "alert", "builder", "cert", "compose", "config", "container", "context", "https", "image",
           "network", "node", "plugin", "route", "secret", "service", "snapshot", "stack", "system", "volume"]
 MANUAL = ["visualizer.png", *glob.glob("**/*.md", root_dir=os.path.join(TOP, "deploy/docs"), recursive=True)]

@@ -24,7 +24,7 @@ if(Python3_FOUND AND NOT SWARM_SANITIZE)
     swarm_script_test(test_command_reference test_command_reference.py $<TARGET_FILE:swarm-manual>)
     swarm_script_test(test_programs test_programs.py ${CMAKE_BINARY_DIR}/bin ${CMAKE_BUILD_TYPE}
                       swarm swarmd swarm-manager swarm-netd swarm-shim swarm-unpack
-                      swarm-logger swarm-registry swarm-tls swarm-acme swarm-socket swarm-snapshot)
+                      swarm-logger swarm-registry swarm-tls swarm-acme swarm-socket swarm-snapshot swarm-htpasswd)
     if(SWARM_STATIC AND NOT swarm_quickstart)
         swarm_script_test(test_libraries test_libraries.py ${CMAKE_BINARY_DIR})
     endif()

@@ -1,0 +1,3 @@
+swarm_library(agent_htpasswd EXCLUDE main.c
+              USES swarm_rules swarm_io swarm_base PkgConfig::CRYPT PkgConfig::NETTLE PkgConfig::UV)
+swarm_program(swarm-htpasswd SOURCES main.c USES agent_htpasswd swarm_confine)
