@@ -278,6 +278,20 @@ void update_attempt_record(Swarm__V1__Service *edit, const struct view_service *
     }
 }
 
+void update_attempt_keep_previous(Swarm__V1__Service *edit, const Swarm__V1__Service *was)
+{
+    Swarm__V1__UpdateAttempt *a = edit->update_attempt;
+
+    if (a == NULL ||
+        protobuf_c_message_get_packed_size(&edit->previous_spec->base) > WORKING_SPEC_MAX_BYTES)
+        return;
+    if (a->working_spec == NULL)
+        a->working_spec = sw_steal(edit->previous_spec);
+    pb_free(edit->previous_spec);
+    edit->previous_spec = was->previous_spec != NULL ? pb_clone(was->previous_spec) : NULL;
+    edit->previous_spec_version = was->previous_spec_version;
+}
+
 void update_attempt_abandon(Swarm__V1__Service *edit)
 {
     Swarm__V1__UpdateAttempt *a = edit->update_attempt;

@@ -21,6 +21,11 @@ bool update_attempt_is_stable(const struct view_service *s, uint64_t now_ns);
 void update_attempt_record(Swarm__V1__Service *edit, const struct view_service *was,
                            const Swarm__V1__SpecChange *change);
 
+/** update_attempt_keep_previous() - after a change from @was to @edit that no user has asked for,
+ * let "service rollback" return to the same specification as before. An automatic rollback keeps
+ * its target. */
+void update_attempt_keep_previous(Swarm__V1__Service *edit, const Swarm__V1__Service *was);
+
 /** update_attempt_abandon() - call it after spec_version of @edit has been incremented to end its
  * update. The rollback target is kept. */
 void update_attempt_abandon(Swarm__V1__Service *edit);

@@ -9,6 +9,7 @@
 #include "manager/view/level.h"
 #include "manager/view/rollout.h"
 #include "manager/view/spec_history.h"
+#include "manager/view/update/attempt.h"
 #include "proto/pb.h"
 
 static const struct level_feature feature = { "HTTPS", SW_LEVEL_AVAILABILITY, false };
@@ -128,8 +129,10 @@ void control_https_attach(const struct view *v, const struct view_service *s, st
     spec = pb_clone(s->s->spec);
     route_labels_resolve(v, spec, NULL);
     edit = update(x, s, spec);
+    update_attempt_keep_previous(edit, s->s);
     /* Otherwise an automatic rollback would undo this update, and both would repeat forever. */
-    route_labels_resolve(v, edit->previous_spec, NULL);
+    if (edit->previous_spec != NULL)
+        route_labels_resolve(v, edit->previous_spec, NULL);
     if (edit->update_attempt != NULL && edit->update_attempt->working_spec != NULL)
         route_labels_resolve(v, edit->update_attempt->working_spec, NULL);
 }
