@@ -15,7 +15,22 @@
 #define PATH_CHARS    SECRET_CHARS "~"
 #define DNS_LABEL_MAX 63
 
-enum option { PORT, STRIP, REDIRECT, HSTS, STICKY, ALLOW, AUTH, PROTOCOL, HTTP, OPTIONS };
+/* Headers are options instead of labels of their own, so that an earlier leader finds the route
+ * invalid and does not serve it without them. */
+enum option {
+    PORT,
+    STRIP,
+    REDIRECT,
+    HSTS,
+    STICKY,
+    ALLOW,
+    AUTH,
+    PROTOCOL,
+    HTTP,
+    REQUEST_HEADER,
+    RESPONSE_HEADER,
+    OPTIONS
+};
 
 static const struct {
     const char *name;
@@ -30,7 +45,14 @@ static const struct {
     [AUTH] = { "auth", "the name of a secret" },
     [PROTOCOL] = { "protocol", "http, h2c or https" },
     [HTTP] = { "http", "redirect, allow or only" },
+    [REQUEST_HEADER] = { "request-header", "NAME:VALUE, or NAME: to remove the header" },
+    [RESPONSE_HEADER] = { "response-header", "NAME:VALUE, or NAME: to remove the header" },
 };
+
+bool sw_route_has_any_host(const struct sw_route *r)
+{
+    return r->host_len == 1 && r->name[0] == '*';
+}
 
 bool sw_route_is_label(const char *key)
 {
@@ -55,6 +77,11 @@ bool sw_route_is_host(const char *host)
             return host[n] == '\0' && strspn(host, DIGITS) < n;
         host += n + 1;
     }
+}
+
+bool sw_route_is_pattern(const char *host)
+{
+    return strcmp(host, SW_ROUTE_ANY_HOST) == 0 || sw_route_is_host(host);
 }
 
 /* Return: the length of the leading segments of @path that are valid. */
@@ -92,6 +119,12 @@ static const char *host_advice(const char *host)
     return "a route begins with a DNS name such as shop.example.com or *.example.com";
 }
 
+static void to_lower(char *text)
+{
+    for (char *c = text; *c != '\0'; c++)
+        *c = (char)tolower((unsigned char)*c);
+}
+
 /* Parses HOST[/PATH]. If the host is valid, @name and @host_len are set even on failure. */
 static int parse_name(const char *text, char name[SW_ROUTE_NAME_MAX + 1], size_t *host_len,
                       struct sw_err *err)
@@ -105,11 +138,11 @@ static int parse_name(const char *text, char name[SW_ROUTE_NAME_MAX + 1], size_t
     SW_CLEANUP(sw_free_ptr) char *prefix = NULL;
     size_t path_len;
 
-    for (char *c = host; *c != '\0'; c++)
-        *c = (char)tolower((unsigned char)*c);
-    if (n > 1 && host[n - 1] == '.')
+    to_lower(host);
+    /* "*." is what remains of "*.$DOMAIN" if the variable is not set. */
+    if (n > 1 && host[n - 1] == '.' && strcmp(host, "*.") != 0)
         host[--n] = '\0';
-    if (!sw_route_is_host(host))
+    if (!sw_route_is_pattern(host))
         return sw_err_set(err, SW_E_INVALID, "invalid host \"%.80s\": %s", host, host_advice(host));
     /* Somebody who writes "/admin*" means "/admin", which must not be left to a shorter route. */
     prefix = sw_strndup(path, strspn(path, PATH_CHARS "/"));
@@ -177,10 +210,82 @@ static bool set_option(struct sw_route *r, enum option option, const char *value
     case HTTP:
         r->http = (enum sw_route_http)choice(value, http_modes);
         return r->http <= SW_ROUTE_HTTP_ONLY;
+    case REQUEST_HEADER:
+    case RESPONSE_HEADER:
     case OPTIONS:
         break;
     }
     return false;
+}
+
+static uint16_t add_header_text(struct sw_route *r, const char *text)
+{
+    const size_t at = r->header_text_len;
+
+    r->header_text_len += strlen(text) + 1;
+    memcpy(r->header_text + at, text, r->header_text_len - at);
+    return (uint16_t)at;
+}
+
+/* @text is NAME:VALUE. */
+static int add_header(struct sw_route *r, enum sw_route_direction direction, char *text,
+                      struct sw_err *err)
+{
+    char *name = sw_text_trim(strsep(&text, ":"));
+    const char *value = sw_text_trim(text);
+    size_t bytes = strlen(name) + strlen(value);
+    struct sw_route_header *h;
+
+    to_lower(name);
+    if (sw_route_header_check(direction, name, value, err) < 0)
+        return err->code;
+    for (h = r->headers; h < r->headers + r->n_headers; h++) {
+        if (h->direction != direction)
+            continue;
+        bytes += strlen(r->header_text + h->name_at) + strlen(r->header_text + h->value_at);
+        if (sw_route_header_is_same(name, r->header_text + h->name_at))
+            return sw_err_set(err, SW_E_INVALID,
+                              "the header %s is given twice: join its values with commas", name);
+    }
+    if (r->n_headers == SW_ROUTE_HEADERS_MAX || bytes > SW_ROUTE_HEADERS_BYTES)
+        return sw_err_set(err, SW_E_INVALID,
+                          "a route has at most %d headers, and %d bytes of them in each direction",
+                          SW_ROUTE_HEADERS_MAX, SW_ROUTE_HEADERS_BYTES);
+    r->n_headers++;
+    h->direction = direction;
+    h->name_at = add_header_text(r, name);
+    h->value_at = add_header_text(r, value);
+    return 0;
+}
+
+/* Removes the quotes around the text at @quote, and one of each pair within it.
+ * Return: the rest after the closing quote; NULL if there is none. */
+static char *unquote(char *quote)
+{
+    char *to = quote;
+
+    for (char *from = quote + 1; *from != '\0'; from++) {
+        if (*from == '"' && *++from != '"') {
+            *to = '\0';
+            return from;
+        }
+        *to++ = *from;
+    }
+    return NULL;
+}
+
+/* Like strsep() for commas, except for those in quotes. Return: NULL if the quotes are invalid. */
+static char *next_option(char **rest)
+{
+    char *option = *rest + strspn(*rest, " ");
+    char *quote = option + strcspn(option, "=,\"");
+
+    if (*quote == '=')
+        quote += 1 + strspn(quote + 1, " ");
+    if (*quote != '"')
+        return strsep(rest, ",");
+    *rest = unquote(quote);
+    return *rest != NULL && sw_text_trim(strsep(rest, ","))[0] == '\0' ? option : NULL;
 }
 
 /* No message repeats a value, because a user may have put a password into "auth". */
@@ -192,6 +297,10 @@ static int parse_option(char *text, struct sw_route *r, bool seen[OPTIONS], stru
 
     while (o < OPTIONS && strcmp(name, options[o].name) != 0)
         o++;
+    if (o == OPTIONS && r->n_headers > 0) /* it may be a part of a token */
+        return sw_err_set(err, SW_E_INVALID,
+                          "unknown option after a header: if a header has commas, write it as in "
+                          "response-header=\"Vary: Accept, Cookie\"");
     if (o == OPTIONS && text == NULL && strchr(name, '.') != NULL && sw_route_is_host(name))
         return sw_err_set(err, SW_E_INVALID,
                           "a route has one host: add a route for each, with another flag or a "
@@ -199,8 +308,10 @@ static int parse_option(char *text, struct sw_route *r, bool seen[OPTIONS], stru
     if (o == OPTIONS)
         return sw_err_set(err, SW_E_INVALID,
                           "unknown option \"%.*s\": the options are port, strip, redirect, hsts, "
-                          "sticky, allow, auth, protocol and http",
+                          "sticky, allow, auth, protocol, http, request-header and response-header",
                           (int)SW_MIN(strcspn(name, ":"), (size_t)60), name);
+    if ((o == REQUEST_HEADER || o == RESPONSE_HEADER) && text != NULL && strchr(text, ':') != NULL)
+        return add_header(r, o == REQUEST_HEADER ? SW_ROUTE_REQUEST : SW_ROUTE_RESPONSE, text, err);
     if (seen[o] && o != ALLOW)
         return sw_err_set(err, SW_E_INVALID, "the option %s is given twice", name);
     if (o == ALLOW && r->n_allow == SW_ROUTE_ALLOW_MAX)
@@ -218,6 +329,8 @@ static int check_combination(const struct sw_route *r, const bool seen[OPTIONS],
     if (seen[REDIRECT] && (seen[PORT] || seen[PROTOCOL] || r->sticky))
         return sw_err_set(err, SW_E_INVALID,
                           "a redirect reaches no task, so it takes no port, protocol or sticky");
+    if (seen[REDIRECT] && r->n_headers > 0)
+        return sw_err_set(err, SW_E_INVALID, "a redirect reaches no task, so it takes no headers");
     if (strcmp(r->redirect, r->name) == 0)
         return sw_err_set(err, SW_E_INVALID, "the route redirects to itself");
     if (r->hsts && r->http == SW_ROUTE_HTTP_ONLY)
@@ -229,22 +342,30 @@ int sw_route_parse(const char *text, struct sw_route *out, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(text);
     bool seen[OPTIONS] = { false };
+    bool has_control = false;
     char *rest = copy;
     int r;
 
     /* A YAML block scalar leaves line breaks in the value. */
     for (char *c = copy; *c != '\0'; c++) {
-        if (iscntrl((unsigned char)*c))
-            *c = isspace((unsigned char)*c) ? ' ' : '?';
+        if (!iscntrl((unsigned char)*c))
+            continue;
+        has_control = has_control || !isspace((unsigned char)*c);
+        *c = isspace((unsigned char)*c) ? ' ' : '?';
     }
     *out = (struct sw_route){ .port = 80 };
     r = parse_name(sw_text_trim(strsep(&rest, ",")), out->name, &out->host_len, err);
     while (r == 0 && rest != NULL) {
-        char *option = sw_text_trim(strsep(&rest, ","));
+        char *option = next_option(&rest);
 
-        if (option[0] != '\0')
+        if (option == NULL)
+            r = sw_err_set(err, SW_E_INVALID,
+                           "a value in quotes must end with a quote: double those within it");
+        else if (sw_text_trim(option)[0] != '\0')
             r = parse_option(option, out, seen, err);
     }
+    if (r == 0 && has_control)
+        r = sw_err_set(err, SW_E_INVALID, "a route must not contain control characters");
     if (r == 0)
         r = check_combination(out, seen, err);
     if (r < 0)

@@ -12,6 +12,7 @@
 
 #include "common/base/err.h"
 #include "common/base/ip.h"
+#include "common/rules/https/route_header.h"
 
 #define SW_LABEL_ROUTE "swarm.route" /* of a service; also swarm.route.NAME */
 #define SW_LABEL_HTTPS "swarm.https" /* of a node */
@@ -22,6 +23,8 @@
  * combination of service, port and protocol. */
 #define SW_PROXY_ENV_BACKENDS "BACKENDS"
 
+#define SW_ROUTE_ANY_HOST "*" /* the host of a route for all other hosts */
+
 #define SW_ROUTE_HOST_MAX  253
 #define SW_ROUTE_PATH_MAX  255
 #define SW_ROUTE_NAME_MAX  (SW_ROUTE_HOST_MAX + SW_ROUTE_PATH_MAX)
@@ -31,6 +34,12 @@
 /* The values are those of HttpsRoute in https.proto. */
 enum sw_route_protocol { SW_ROUTE_HTTP1, SW_ROUTE_H2C, SW_ROUTE_HTTPS };
 enum sw_route_http { SW_ROUTE_HTTP_REDIRECT, SW_ROUTE_HTTP_ALLOW, SW_ROUTE_HTTP_ONLY };
+
+struct sw_route_header {
+    enum sw_route_direction direction;
+    uint16_t name_at; /* offsets in sw_route.header_text */
+    uint16_t value_at;
+};
 
 struct sw_route {
     char name[SW_ROUTE_NAME_MAX + 1]; /* canonical host and path, which identify the route */
@@ -45,10 +54,15 @@ struct sw_route {
     char auth[SW_ROUTE_AUTH_MAX + 1];
     struct sw_prefix allow[SW_ROUTE_ALLOW_MAX];
     size_t n_allow;
+    struct sw_route_header headers[SW_ROUTE_HEADERS_MAX];
+    size_t n_headers;
+    char header_text[2 * (SW_ROUTE_HEADERS_BYTES + SW_ROUTE_HEADERS_MAX)];
+    size_t header_text_len;
 };
 
 /**
  * sw_route_parse() - parse the value of a route label
+ * @text: an option or its value may be in double quotes, as in CSV (RFC 4180, section 2)
  * @out: on failure only name and host_len are valid. They are the part of the site that the route may
  *       have meant, or "" and 0 if the host is invalid.
  *
@@ -56,11 +70,15 @@ struct sw_route {
  */
 int sw_route_parse(const char *text, struct sw_route *out, struct sw_err *err);
 
+/** sw_route_has_any_host() - true if the host of @r is SW_ROUTE_ANY_HOST. */
+bool sw_route_has_any_host(const struct sw_route *r);
 /** sw_route_is_label() - true for the keys swarm.route and swarm.route.NAME. */
 bool sw_route_is_label(const char *key);
 /** sw_route_is_host() - true for a DNS name in lower case (RFC 1123), which may begin with "*.". An IP
  * address is not a name. */
 bool sw_route_is_host(const char *host);
+/** sw_route_is_pattern() - true for such a name and for SW_ROUTE_ANY_HOST. */
+bool sw_route_is_pattern(const char *host);
 /** sw_route_is_path() - true for "" and for "/a/b", whose segments consist of unreserved characters
  * (RFC 3986, section 2.3) and are neither "." nor "..". */
 bool sw_route_is_path(const char *path);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/text.h"
+#include "common/rules/https/password_hash.h"
 #include "common/rules/route.h"
 #include "manager/https/policy/auth.h"
 #include "proto/pb.h"
@@ -14,7 +15,7 @@ static void check_name(const char *name)
 {
     SW_CLEANUP(sw_free_ptr) char *host = sw_strndup(name, strcspn(name, "/"));
 
-    if (name[0] != '\0' && (!sw_route_is_host(host) || !sw_route_is_path(name + strlen(host))))
+    if (name[0] != '\0' && (!sw_route_is_pattern(host) || !sw_route_is_path(name + strlen(host))))
         abort();
 }
 
@@ -31,7 +32,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     else if (!sw_text_is_utf8(err.msg))
         abort();
     check_name(route.name);
-    if (route_auth_parse(data, size, users, &err) == 0 && users->n_auth_digests == 0)
+    if (route_auth_parse(data, size, users, &err) == 0 && users->n_auth_digests == 0 &&
+        users->n_auth_hashes == 0)
         abort();
+    for (size_t i = 0; i < users->n_auth_hashes; i++) {
+        if (sw_password_hash_check(users->auth_hashes[i]->hash, &err) < 0)
+            abort();
+    }
     return 0;
 }

@@ -41,7 +41,8 @@ static bool works(const json_t *service, const json_t *route)
 static bool is_refused(const json_t *route)
 {
     return has_cause(route, "label") || has_cause(route, "disabled") ||
-           has_cause(route, "conflict") || has_cause(route, "auth");
+           has_cause(route, "conflict") || has_cause(route, "auth") ||
+           has_cause(route, "redirect") || has_cause(route, "upgrade");
 }
 
 static bool is_scaled_to_zero(const json_t *service)

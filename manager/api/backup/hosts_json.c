@@ -32,7 +32,8 @@ static void add_routes(json_t *hosts, const Swarm__V1__Annotations *service)
     for (size_t i = 0; i < service->n_labels; i++) {
         const Swarm__V1__Label *l = service->labels[i];
 
-        if (sw_route_is_label(l->key) && sw_route_parse(l->value, &route, &ignored) == 0)
+        if (sw_route_is_label(l->key) && sw_route_parse(l->value, &route, &ignored) == 0 &&
+            !sw_route_has_any_host(&route))
             add(hosts, route.name, route.host_len);
         else if (strncmp(l->key, "traefik.", strlen("traefik.")) == 0)
             add_traefik_hosts(hosts, l->value);

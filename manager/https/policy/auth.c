@@ -7,24 +7,34 @@
 #include "common/base/base64.h"
 #include "common/base/text.h"
 #include "common/crypto/secret.h"
+#include "common/rules/https/password_hash.h"
 #include "common/rules/label.h"
 #include "proto/pb.h"
 
 #define LINE_MAX_BYTES 1024
+#define WRAPPING       " \t\"'`"
 
-/* Taken literally, a hash from htpasswd would itself become the password. */
-static bool is_hash(const char *password)
+/* Return: @password as the hash that it was meant to be, for sw_free(); NULL if it is no hash. Taken
+ * literally, a hash would itself become the password.
+ *
+ * A hash is often copied with the quotes or the escapes of a shell or a stack file. nginx allows a
+ * comment after it. */
+static char *hash_in(const char *password)
 {
-    static const char *const prefixes[] = { "$apr1$", "$2a$", "$2b$", "$2y$",
-                                            "$1$",    "$5$",  "$6$",  "{SHA}" };
+    SW_CLEANUP(sw_free_ptr) char *hash = sw_strdup(password + strspn(password, WRAPPING));
+    size_t len = 0;
 
-    if (strncmp(password, "$$", 2) == 0) /* as escaped in a stack file */
-        password++;
-    for (size_t i = 0; i < SW_ARRAY_LEN(prefixes); i++) {
-        if (strncmp(password, prefixes[i], strlen(prefixes[i])) == 0)
-            return true;
+    for (const char *c = hash; *c != '\0'; c++) {
+        if ((*c != '$' && *c != '\\') || c[1] != '$')
+            hash[len++] = *c;
     }
-    return false;
+    while (len > 0 && strchr(WRAPPING, hash[len - 1]) != NULL)
+        len--;
+    hash[len] = '\0';
+    if (!sw_password_is_hash(hash))
+        return NULL;
+    hash[strcspn(hash, ":" WRAPPING)] = '\0';
+    return sw_steal(hash);
 }
 
 static const char *check_line(const char *line)
@@ -35,9 +45,7 @@ static const char *check_line(const char *line)
         return "expected user:password";
     if (strlen(line) > LINE_MAX_BYTES)
         return "it is longer than 1024 bytes";
-    if (!sw_text_is_utf8(line))
-        return SW_TEXT_NOT_UTF8;
-    return is_hash(colon + 1) ? "it has a password hash, but must have the password itself" : NULL;
+    return sw_text_is_utf8(line) ? NULL : SW_TEXT_NOT_UTF8;
 }
 
 static void add_digest(Swarm__V1__HttpsRoute *route, const char *line)
@@ -56,6 +64,56 @@ static void add_digest(Swarm__V1__HttpsRoute *route, const char *line)
     route->auth_digests[route->n_auth_digests++] = (ProtobufCBinaryData){ SW_SHA256_BYTES, digest };
 }
 
+static void add_hash(Swarm__V1__HttpsRoute *route, const char *user, const char *hash)
+{
+    Swarm__V1__HttpsPasswordHash *h = pb_new(&swarm__v1__https_password_hash__descriptor);
+
+    pb_set_string(&h->user, user);
+    pb_set_string(&h->hash, hash);
+    pb_add(&route->n_auth_hashes, &route->auth_hashes, h);
+}
+
+/* Other users are checked against a locked copy of the first hash, which takes as long. */
+static void add_hash_of_others(Swarm__V1__HttpsRoute *route)
+{
+    const char *first = route->auth_hashes[0]->hash;
+    SW_CLEANUP(sw_free_ptr)
+    char *locked =
+        sw_asprintf("%c%s", SW_PASSWORD_HASH_LOCK, first + (first[0] == SW_PASSWORD_HASH_LOCK));
+
+    add_hash(route, "", locked);
+}
+
+/* @hashed is the set of the users with a hash so far, which borrows from @line. @route may be NULL. */
+static int add_user(Swarm__V1__HttpsRoute *route, char *line, struct sw_map *hashed,
+                    struct sw_err *err)
+{
+    const char *why = check_line(line);
+    SW_CLEANUP(sw_free_ptr) char *hash = NULL;
+
+    if (why != NULL)
+        return sw_err_set(err, SW_E_INVALID, "%s", why);
+    hash = hash_in(strchr(line, ':') + 1);
+    if (hash == NULL) {
+        if (route != NULL)
+            add_digest(route, line);
+        return 0;
+    }
+    if (sw_password_hash_check(hash, err) < 0)
+        return err->code;
+    line[strcspn(line, ":")] = '\0';
+    if (strlen(line) > SW_PASSWORD_USER_MAX)
+        return sw_err_set(err, SW_E_INVALID, "the name is longer than %d bytes",
+                          SW_PASSWORD_USER_MAX);
+    /* Apache would take the first hash and Traefik the last. */
+    if (sw_strmap_get(hashed, line) != NULL)
+        return sw_err_set(err, SW_E_INVALID, "the user has a hash on an earlier line too");
+    sw_strmap_set(hashed, line, line);
+    if (route != NULL)
+        add_hash(route, line, hash);
+    return 0;
+}
+
 /* "echo" of cmd.exe keeps the quotes around its argument. */
 static char *unquote(char *line)
 {
@@ -71,6 +129,7 @@ int route_auth_parse(const uint8_t *data, size_t len, Swarm__V1__HttpsRoute *rou
                      struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    SW_CLEANUP(sw_map_fini) struct sw_map hashed = { 0 };
     size_t users = 0;
     char *rest;
 
@@ -79,18 +138,17 @@ int route_auth_parse(const uint8_t *data, size_t len, Swarm__V1__HttpsRoute *rou
         return err->code;
     rest = (char *)text.data;
     for (size_t number = 1; rest != NULL; number++) {
-        const char *line = unquote(sw_text_trim(strsep(&rest, "\n")));
-        const char *why = check_line(line);
+        char *line = unquote(sw_text_trim(strsep(&rest, "\n")));
 
         if (line[0] == '\0' || line[0] == '#')
             continue;
-        if (why != NULL)
-            return sw_err_set(err, SW_E_INVALID, "line %zu: %s", number, why);
+        if (add_user(route, line, &hashed, err) < 0)
+            return sw_err_wrap(err, "line %zu", number);
         if (++users > ROUTE_AUTH_USERS_MAX)
             return sw_err_set(err, SW_E_INVALID, "it has more than %d users", ROUTE_AUTH_USERS_MAX);
-        if (route != NULL)
-            add_digest(route, line);
     }
+    if (route != NULL && route->n_auth_hashes > 0)
+        add_hash_of_others(route);
     return users > 0 ? 0 : sw_err_set(err, SW_E_INVALID, "it has no line user:password");
 }
 

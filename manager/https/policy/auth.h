@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * auth.h - turn the secret of a route's option "auth" into digests, so that no node gets a password.
- * Pure. */
+ * auth.h - turn the secret of a route's option "auth" into digests and hashes, so that no node gets
+ * a password. Pure. */
 #ifndef SWARM_MANAGER_HTTPS_POLICY_AUTH_H
 #define SWARM_MANAGER_HTTPS_POLICY_AUTH_H
 
@@ -10,11 +10,11 @@
 #define ROUTE_AUTH_USERS_MAX 1000
 
 /**
- * route_auth_parse() - add the digest of each line "user:password" in @data to @route
+ * route_auth_parse() - add each line "user:password" or "user:hash" in @data to @route
  * @route: its auth_salt is set; NULL only checks the lines
  *
  * Return: 0; SW_E_INVALID, with the number but never the text of a line. @route may then have some
- * of the digests.
+ * of the users.
  */
 int route_auth_parse(const uint8_t *data, size_t len, Swarm__V1__HttpsRoute *route,
                      struct sw_err *err);

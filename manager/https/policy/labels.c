@@ -6,7 +6,12 @@
 #include "common/rules/predefined.h"
 #include "common/rules/settings/warnings.h"
 #include "manager/https/policy/auth.h"
+#include "manager/https/policy/traefik.h"
 #include "manager/view/https/settings.h"
+#include "manager/view/level.h"
+#include "manager/view/rollout.h"
+#include "manager/view/spec_compare.h"
+#include "manager/view/status.h"
 #include "proto/pb.h"
 
 static size_t count_service_labels(const Swarm__V1__ServiceSpec *spec)
@@ -140,15 +145,68 @@ int route_labels_check_removal(const struct view *v, const struct view_object *s
     return 0;
 }
 
+/* Return: the hostname of a node whose proxy is older than SW_LEVEL_PROXY, or NULL. */
+static const char *node_with_earlier_proxy(const struct view *v)
+{
+    const struct view_service *proxy = https_proxy_service(v);
+
+    if (proxy == NULL)
+        return NULL;
+    sw_list_each(link, &proxy->tasks)
+    {
+        const Swarm__V1__Task *t = sw_list_entry(link, struct view_task, of_service)->t;
+        const struct view_node *n = view_node(v, t->node);
+
+        if (n != NULL && n->n->description != NULL && status_wanted(t) && !status_ended(t) &&
+            level_of_node(n->n) < SW_LEVEL_PROXY)
+            return n->n->description->hostname;
+    }
+    return NULL;
+}
+
+static bool has_hashes(const struct view *v, const Swarm__V1__ServiceSpec *spec, const char *secret)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__HttpsRoute *r = pb_new(&swarm__v1__https_route__descriptor);
+    struct sw_err ignored;
+
+    return route_auth_read(v, spec, secret, r, &ignored) == 0 && r->n_auth_hashes > 0;
+}
+
+int route_label_check_nodes(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                            const struct sw_route *r, struct sw_err *err)
+{
+    const bool any_host = sw_route_has_any_host(r);
+    const char *node =
+        any_host || r->n_headers > 0 || r->auth[0] != '\0' ? node_with_earlier_proxy(v) : NULL;
+
+    if (node == NULL || (!any_host && r->n_headers == 0 && !has_hashes(v, spec, r->auth)))
+        return 0;
+    return sw_err_set(err, SW_E_PRECONDITION,
+                      "the proxy on %.64s is too old for %s, and refuses those requests: upgrade "
+                      "that node",
+                      node,
+                      any_host           ? "the host \"*\""
+                      : r->n_headers > 0 ? "routes with headers"
+                                         : "password hashes");
+}
+
 /* ---- warnings -------------------------------------------------------------------------------- */
+
+/* @text is owned, and may be NULL. */
+static void add_warning(struct sw_strs *out, char *text)
+{
+    if (text != NULL && out->n < SW_LABEL_WARNINGS_MAX)
+        sw_strs_take(out, text);
+    else
+        sw_free(text);
+}
 
 static void warn(struct sw_strs *out, const char *route, const char *why)
 {
-    if (out->n < SW_LABEL_WARNINGS_MAX)
-        sw_strs_take(out, sw_asprintf("The route %s is not served: %s.", route, why));
+    add_warning(out, sw_asprintf("The route %s is not served: %s.", route, why));
 }
 
-/* @names is a set of route names. */
+/* The keys of @names are route names. */
 static void warn_of_owners(const struct view *v, const char *service, const struct sw_map *names,
                            struct sw_strs *out)
 {
@@ -179,18 +237,71 @@ static bool has_avoidable_downtime(const Swarm__V1__ServiceSpec *spec)
             spec->update->order == SWARM__V1__UPDATE_CONFIG__ORDER__STOP_FIRST);
 }
 
-/* With the same image, a new port is usually the correction of a mistake. */
-static bool changes_image_and_port(const Swarm__V1__ServiceSpec *spec,
-                                   const Swarm__V1__ServiceSpec *was, const struct route_label *l)
+static bool has_two_versions(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                             const Swarm__V1__ServiceSpec *was)
 {
-    struct sw_route old;
+    const struct view_service *s =
+        view_as_service(view_by_name(v, VIEW_SERVICE, was->annotations->name));
+
+    return !spec_same_task(spec->task, was->task) || (s != NULL && rollout_is_unpromoted(s->s));
+}
+
+/* Finds the route of @routes, which maps names to labels, that gets the path of @old. */
+static bool find_successor(const struct sw_map *routes, const struct sw_route *old,
+                           struct sw_route *out)
+{
+    SW_CLEANUP(sw_free_ptr) char *name = sw_strdup(old->name);
     struct sw_err ignored;
     const char *text;
+    char *slash;
 
-    if (was == NULL || strcmp(spec->task->container->image, was->task->container->image) == 0)
-        return false;
-    text = view_label(was->annotations, l->key);
-    return text != NULL && sw_route_parse(text, &old, &ignored) == 0 && old.port != l->route.port;
+    while ((text = sw_strmap_get(routes, name)) == NULL && (slash = strrchr(name, '/')) != NULL)
+        *slash = '\0';
+    return text != NULL && sw_route_parse(text, out, &ignored) == 0 && out->redirect[0] == '\0';
+}
+
+static char *describe_change(const struct sw_route *old, const struct sw_route *next)
+{
+    const bool loses_auth = old->auth[0] != '\0' && next->auth[0] == '\0';
+
+    if (loses_auth || (old->n_allow > 0 && next->n_allow == 0))
+        return sw_asprintf("The route %s loses its option %s at once, also for the old tasks. If "
+                           "they need it, keep it until they have been replaced.",
+                           old->name, loses_auth ? "auth" : "allow");
+    if (strcmp(old->name, next->name) != 0 ||
+        (old->port == next->port && old->protocol == next->protocol))
+        return NULL;
+    return sw_asprintf("The route %s uses %sport %u at once, also for the old tasks, so requests "
+                       "may fail, or reach only the new tasks, during this update.",
+                       old->name, old->protocol != next->protocol ? "the new protocol on " : "",
+                       next->port);
+}
+
+/* A route belongs to the service, not to a version of its tasks. */
+static void warn_of_old_tasks(const struct view *v, const Swarm__V1__ServiceSpec *was,
+                              const struct sw_map *routes, struct sw_strs *out)
+{
+    struct route_label old = { 0 };
+    struct sw_route next;
+
+    while (route_label_next(v, was, &old)) {
+        if (old.invalid.code == 0 && old.route.redirect[0] == '\0' &&
+            find_successor(routes, &old.route, &next))
+            add_warning(out, describe_change(&old.route, &next));
+    }
+}
+
+static void warn_of_traefik(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                            struct sw_strs *out)
+{
+    struct route_label l = { 0 };
+
+    if (!traefik_has_labels(spec))
+        return;
+    while (route_label_next(v, spec, &l)) {
+        if (l.invalid.code == 0)
+            add_warning(out, traefik_warning(spec, &l.route));
+    }
 }
 
 void route_labels_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec,
@@ -203,6 +314,7 @@ void route_labels_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec,
 
     if (!route_labels_exist(spec) || spec->annotations == NULL)
         return;
+    warn_of_traefik(v, spec, out);
     if (https_settings(v) == NULL) {
         sw_strs_add(out, "Routes have no effect until you run \"swarm https enable\".");
         return;
@@ -216,13 +328,13 @@ void route_labels_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec,
             warn(out, l.key, "another label of the service has the same host and path");
         else if (l.route.auth[0] != '\0' && route_auth_read(v, spec, l.route.auth, NULL, &why) < 0)
             warn(out, l.route.name, why.msg);
-        else if (out->n < SW_LABEL_WARNINGS_MAX && changes_image_and_port(spec, was, &l))
-            sw_strs_take(out, sw_asprintf("The route %s uses port %u at once, also for the old "
-                                          "tasks, so requests may fail during this update.",
-                                          l.route.name, l.route.port));
+        else if (route_label_check_nodes(v, spec, &l.route, &why) < 0)
+            add_warning(out, sw_asprintf("The route %s: %s.", l.route.name, why.msg));
         sw_strs_add(&names, l.route.name);
-        sw_strmap_set(&seen, names.v[names.n - 1], &names);
+        sw_strmap_set(&seen, names.v[names.n - 1], spec->annotations->labels[l.next - 1]->value);
     }
+    if (route_labels_exist(was) && has_two_versions(v, spec, was))
+        warn_of_old_tasks(v, was, &seen, out);
     warn_of_owners(v, spec->annotations->name, &seen, out);
     if (!route_labels_exist(was) && has_avoidable_downtime(spec) &&
         route_labels_need_ingress(v, spec))

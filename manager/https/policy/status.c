@@ -86,6 +86,8 @@ static Swarm__V1__RouteStatus *status_of(const struct route_status_input *in,
     pb_set_string(&status->label, c->label);
     status->name = sw_asprintf("%s%s", c->route->host, c->route->path);
     status->owner = route_claim_owner(c) == c;
+    status->other_stack_owner = c->other_stack_owner;
+    status->spec_version = c->other_stack_owner != 0 ? c->spec_version : 0;
     pb_set_string(&status->cause, diagnose(in, c, stored, status, &problem));
     if (problem.len == 0)
         return status;

@@ -2,16 +2,22 @@
  *
  * How it works. A service has claims, a claim belongs to the entry of its host and path, and an entry
  * belongs to a host. A changed service gets new claims before it loses its old ones, so that entries
- * and hosts that stay are never removed in between. The proxy state drops what has not changed. */
+ * and hosts that stay are never removed in between. The proxy state drops what has not changed.
+ *
+ * A change can begin or end a loop only among the redirects that can be reached from its host. Those
+ * are checked after all changed services, each host once in a round. */
 #include "manager/https/policy/table.h"
 
 #include <assert.h>
 #include <string.h>
 
+#include "common/base/level.h"
+#include "common/rules/label.h"
 #include "manager/https/certs/records.h"
 #include "manager/https/policy/auth.h"
 #include "manager/https/policy/certificates.h"
 #include "manager/https/policy/labels.h"
+#include "manager/https/policy/redirects.h"
 #include "manager/view/https/settings.h"
 #include "manager/view/key_queue.h"
 #include "proto/pb.h"
@@ -23,6 +29,9 @@ struct host {
     struct sw_list entries;
     size_t n_wanting;     /* entries that want a certificate */
     struct sw_list dirty; /* in route_table.dirty_hosts if its certificate may have changed */
+
+    struct sw_list unchecked; /* in route_table.unchecked_hosts if its redirects may loop */
+    uint64_t round;           /* in which it was last put there */
 };
 
 struct route_entry {
@@ -33,6 +42,7 @@ struct route_entry {
     const struct route_claim *owner;
     uint64_t owner_service; /* outlives @owner while that service's claims are replaced */
     bool wants_certificate;
+    bool loops;
 };
 
 struct service {
@@ -49,6 +59,8 @@ struct route_table {
     struct sw_map hosts;
     struct keys dirty_services;
     struct sw_list dirty_hosts;
+    struct sw_list unchecked_hosts;
+    uint64_t round; /* counts the changes of entries */
     size_t n_backends;
     bool loading;
     uint64_t loaded_service; /* the last keys that were read */
@@ -57,18 +69,34 @@ struct route_table {
 
 /* ---- claims ---------------------------------------------------------------------------------- */
 
-static Swarm__V1__HttpsRoute *blocked_route(const struct view_service *s,
-                                            const struct sw_route *from)
+static Swarm__V1__HttpsRoute *blocked_route(const char *host, const char *path, uint64_t service,
+                                            const char *service_name)
 {
     Swarm__V1__HttpsRoute *r = pb_new(&swarm__v1__https_route__descriptor);
 
-    r->host = sw_strndup(from->name, from->host_len);
-    pb_set_string(&r->path, from->name + from->host_len);
-    pb_set_string(&r->service_name, s->s->spec->annotations->name);
-    r->service = s->o->key;
+    pb_set_string(&r->host, host);
+    pb_set_string(&r->path, path);
+    pb_set_string(&r->service_name, service_name);
+    r->service = service;
     r->http = SWARM__V1__HTTPS_ROUTE__HTTP__ALLOW;
     r->blocked = true;
     return r;
+}
+
+static void set_headers(Swarm__V1__HttpsRoute *r, const struct sw_route *from)
+{
+    for (size_t i = 0; i < from->n_headers; i++) {
+        Swarm__V1__HttpsHeader *h = pb_new(&swarm__v1__https_header__descriptor);
+
+        pb_set_string(&h->name, from->header_text + from->headers[i].name_at);
+        pb_set_string(&h->value, from->header_text + from->headers[i].value_at);
+        if (from->headers[i].direction == SW_ROUTE_REQUEST)
+            pb_add(&r->n_request_headers, &r->request_headers, h);
+        else
+            pb_add(&r->n_response_headers, &r->response_headers, h);
+        r->blocked = true;
+        r->blocked_below_level = SW_LEVEL_PROXY;
+    }
 }
 
 static void set_options(Swarm__V1__HttpsRoute *r, const struct sw_route *from)
@@ -83,17 +111,22 @@ static void set_options(Swarm__V1__HttpsRoute *r, const struct sw_route *from)
     pb_set_string(&r->redirect, from->redirect);
     for (size_t i = 0; i < from->n_allow; i++)
         pb_add(&r->n_allow, &r->allow, sw_strdup(sw_prefix_text(from->allow[i]).s));
+    set_headers(r, from);
 }
 
 static struct route_claim *claim_new(const struct view *v, const struct view_service *s,
                                      const struct route_label *l)
 {
+    SW_CLEANUP(sw_free_ptr) char *host = sw_strndup(l->route.name, l->route.host_len);
     struct route_claim *c = sw_calloc(1, sizeof(*c));
     struct sw_err err;
 
     sw_list_init(&c->of_entry);
     c->label = sw_strdup(l->key);
-    c->route = blocked_route(s, &l->route);
+    c->stack = sw_strdup(view_label(s->s->spec->annotations, SW_LABEL_STACK));
+    c->spec_version = s->s->spec_version;
+    c->route = blocked_route(host, l->route.name + l->route.host_len, s->o->key,
+                             s->s->spec->annotations->name);
     if (l->invalid.code != 0) {
         c->cause = "label";
         c->error = sw_asprintf("label %.80s: %s", l->key, l->invalid.msg);
@@ -103,6 +136,7 @@ static struct route_claim *claim_new(const struct view *v, const struct view_ser
         c->error = sw_strdup(err.msg);
     } else {
         set_options(c->route, &l->route);
+        c->is_valid = true;
     }
     return c;
 }
@@ -112,6 +146,7 @@ static void service_free(struct service *s)
     for (size_t i = 0; i < s->n_claims; i++) {
         pb_free(s->claims[i]->route);
         sw_free(s->claims[i]->label);
+        sw_free(s->claims[i]->stack);
         sw_free(s->claims[i]->error);
         sw_free(s->claims[i]);
     }
@@ -137,6 +172,7 @@ static struct host *host_of(struct route_table *t, const char *name)
     h->name = sw_strdup(name);
     sw_list_init(&h->entries);
     sw_list_init(&h->dirty);
+    sw_list_init(&h->unchecked);
     sw_strmap_set(&t->hosts, h->name, h);
     mark_host(t, h);
     return h;
@@ -176,7 +212,7 @@ static void update_host(struct route_table *t, struct host *h)
         struct route_entry *e = sw_list_entry(l, struct route_entry, of_host);
 
         set_wanting(t, e, wants_certificate(t, e->owner));
-        t->o.status_changed(t->o.arg, e->owner_service);
+        t->o.status_changed(t->o.arg, e->owner->route->service);
     }
     if (unused)
         host_free(sw_strmap_del(&t->hosts, h->name));
@@ -210,7 +246,9 @@ static unsigned rank_of(const struct route_table *t, const struct route_claim *c
 {
     bool has_it = t->loading ? c->stored_owner : c->route->service == c->entry->owner_service;
 
-    return 2U * has_it + (c->error == NULL || strcmp(c->cause, "label") != 0);
+    if (c->is_excluded)
+        return 0;
+    return 1 + 2U * has_it + (c->is_valid || strcmp(c->cause, "label") != 0);
 }
 
 static bool is_preferred(const struct route_table *t, const struct route_claim *a,
@@ -231,39 +269,174 @@ static void assert_route_keeps_its_owner(const struct route_table *t, const stru
     {
         const struct route_claim *c = sw_list_entry(l, struct route_claim, of_entry);
 
-        assert(owner != NULL && owner->route->blocked == (owner->error != NULL));
+        assert(owner != NULL && (owner->is_valid || owner->route->blocked));
         if (t->loading)
-            assert(!c->stored_owner || owner->stored_owner);
+            assert(!c->stored_owner || c->is_excluded || owner->stored_owner);
         else if (c->route->service == e->owner_service)
             assert(owner->route->service == e->owner_service);
     }
 }
 
-/* Chooses the owner of @e and publishes its route. An entry without claims is freed. */
-static void update_entry(struct route_table *t, struct route_entry *e)
+/* Rule 7. */
+static bool is_excluded(const struct route_table *t, const struct route_claim *c)
+{
+    return c->other_stack_owner != 0 && c->route->service != c->entry->owner_service &&
+           view_service(t->o.view, c->other_stack_owner) == NULL;
+}
+
+static bool is_of_other_stack(const struct route_table *t, const struct route_claim *c,
+                              const struct route_claim *owner)
+{
+    const struct view_service *s = view_service(t->o.view, c->route->service);
+
+    for (size_t i = 0; s != NULL && i < s->s->n_renamed_from; i++) {
+        if (s->s->renamed_from[i] == owner->route->service)
+            return false;
+    }
+    return !owner->is_excluded && owner->route->service != c->route->service &&
+           owner->stack != NULL && (c->stack == NULL || strcmp(c->stack, owner->stack) != 0);
+}
+
+/* Sets the error that the valid claim @c has because of other routes. */
+static void derive_error(struct route_claim *c)
+{
+    const struct route_entry *e = c->entry;
+
+    sw_free(sw_steal(c->error));
+    if (e->owner->is_excluded) {
+        c->cause = "conflict";
+        c->error = sw_asprintf("a service of another stack had this route and was removed: deploy "
+                               "that stack again, or take the route with \"swarm service update "
+                               "--force %s\"",
+                               c->route->service_name);
+    } else if (c == e->owner && e->loops && c->route->redirect[0] != '\0') {
+        c->cause = "redirect";
+        c->error = sw_asprintf("the redirect to %.200s leads back to this route: change it, or "
+                               "give that address a route to a service",
+                               c->route->redirect);
+    }
+}
+
+/* @e has an owner. */
+static void publish(struct route_table *t, struct route_entry *e)
+{
+    const Swarm__V1__HttpsRoute *r = e->owner->route;
+
+    sw_list_each(l, &e->claims)
+    {
+        struct route_claim *c = sw_list_entry(l, struct route_claim, of_entry);
+
+        if (c->is_valid)
+            derive_error(c);
+        t->o.status_changed(t->o.arg, c->route->service);
+    }
+    proxy_state_set(t->o.out, PROXY_ROUTE, e->name,
+                    e->owner->error != NULL
+                        ? blocked_route(r->host, r->path, r->service, r->service_name)
+                        : pb_clone(r));
+    set_wanting(t, e, wants_certificate(t, e->owner));
+}
+
+/* Marks the hosts whose routes can match the host of @name, which may be "". */
+static void mark_unchecked(struct route_table *t, const char *name)
+{
+    const struct route_patterns p = route_patterns_of(name);
+
+    for (size_t i = 0; name[0] != '\0' && i < ROUTE_PATTERNS; i++) {
+        struct host *h = sw_strmap_get(&t->hosts, p.hosts[i]);
+
+        if (h == NULL || h->round == t->round)
+            continue;
+        h->round = t->round;
+        sw_list_del(&h->unchecked);
+        sw_list_push_back(&t->unchecked_hosts, &h->unchecked);
+    }
+}
+
+static const struct route_claim *choose_owner(const struct route_table *t, struct route_entry *e)
 {
     const struct route_claim *owner = NULL;
 
     sw_list_each(l, &e->claims)
     {
-        const struct route_claim *c = sw_list_entry(l, struct route_claim, of_entry);
+        struct route_claim *c = sw_list_entry(l, struct route_claim, of_entry);
 
+        c->is_excluded = is_excluded(t, c);
         if (owner == NULL || is_preferred(t, c, owner))
             owner = c;
-        t->o.status_changed(t->o.arg, c->route->service);
     }
     assert_route_keeps_its_owner(t, e, owner);
-    proxy_state_set(t->o.out, PROXY_ROUTE, e->name, owner != NULL ? pb_clone(owner->route) : NULL);
-    set_wanting(t, e, owner != NULL && wants_certificate(t, owner));
-    if (owner != NULL) {
-        e->owner = owner;
-        e->owner_service = owner->route->service;
+    if (owner == NULL)
+        return NULL;
+    sw_list_each(l, &e->claims)
+    {
+        struct route_claim *c = sw_list_entry(l, struct route_claim, of_entry);
+
+        if (is_of_other_stack(t, c, owner))
+            c->other_stack_owner = owner->route->service;
+        else if (!c->is_excluded)
+            c->other_stack_owner = 0;
+    }
+    return owner;
+}
+
+/* Chooses the owner of @e and publishes its route. An entry without claims is freed. */
+static void update_entry(struct route_table *t, struct route_entry *e)
+{
+    t->round++;
+    mark_unchecked(t, e->name);
+    if (e->owner != NULL)
+        mark_unchecked(t, e->owner->route->redirect);
+    e->owner = choose_owner(t, e);
+    if (e->owner != NULL) {
+        e->owner_service = e->owner->is_excluded ? 0 : e->owner->route->service;
+        publish(t, e);
         return;
     }
+    proxy_state_set(t->o.out, PROXY_ROUTE, e->name, NULL);
+    set_wanting(t, e, false);
     sw_list_del(&e->of_host);
     if (sw_list_empty(&e->host->entries))
         mark_host(t, e->host);
     entry_free(sw_strmap_del(&t->entries, e->name));
+}
+
+/* ---- loops of redirects ---------------------------------------------------------------------- */
+
+static const Swarm__V1__HttpsRoute *find_route(const void *arg, const char *name)
+{
+    const struct route_entry *e = sw_strmap_get(&((const struct route_table *)arg)->entries, name);
+
+    return e != NULL ? e->owner->route : NULL;
+}
+
+static bool has_host(const void *arg, const char *name)
+{
+    const struct host *h = sw_strmap_get(&((const struct route_table *)arg)->hosts, name);
+
+    return h != NULL && !sw_list_empty(&h->entries);
+}
+
+/* Return: the steps that it took. */
+static size_t check_redirects(struct route_table *t, const struct host *h)
+{
+    const struct route_lookup routes = { find_route, has_host, t };
+    size_t steps = 0;
+
+    sw_list_each(l, &h->entries)
+    {
+        struct route_entry *e = sw_list_entry(l, struct route_entry, of_host);
+        const Swarm__V1__HttpsRoute *r = e->owner->route;
+        const bool redirects = r->redirect[0] != '\0';
+        const bool looped = e->loops;
+
+        e->loops = redirects && route_redirect_loops(&routes, r);
+        if (e->loops != looped)
+            publish(t, e);
+        mark_unchecked(t, r->redirect);
+        steps += redirects;
+    }
+    return steps;
 }
 
 /* ---- services -------------------------------------------------------------------------------- */
@@ -275,11 +448,12 @@ static struct service *add_service(struct route_table *t, const struct view_serv
     struct route_label l = { 0 };
 
     while (route_label_next(t->o.view, vs->s->spec, &l)) {
-        const Swarm__V1__RouteStatus *stored =
-            t->loading ? route_label_status(vs->s, s->n_claims, &l) : NULL;
+        const Swarm__V1__RouteStatus *stored = route_label_status(vs->s, s->n_claims, &l);
         struct route_claim *c = claim_new(t->o.view, vs, &l);
 
-        c->stored_owner = stored != NULL && stored->owner;
+        c->stored_owner = t->loading && stored != NULL && stored->owner;
+        if (stored != NULL && !stored->owner && stored->spec_version == c->spec_version)
+            c->other_stack_owner = stored->other_stack_owner;
         pb_add(&s->n_claims, &s->claims, c);
         if (l.route.name[0] != '\0')
             add_claim(t, c, l.route.name);
@@ -411,12 +585,15 @@ static size_t load_next(struct route_table *t)
 bool route_table_work(struct route_table *t)
 {
     for (size_t steps = 0; steps < SLICE_STEPS; steps++) {
+        struct sw_list *l;
         uint64_t key;
 
         if (t->loading)
             steps += load_next(t);
         else if (keys_pop(&t->dirty_services, &key))
             steps += update_service(t, key);
+        else if ((l = sw_list_pop_front(&t->unchecked_hosts)) != NULL)
+            steps += check_redirects(t, sw_list_entry(l, struct host, unchecked));
         else if (!sw_list_empty(&t->dirty_hosts))
             update_host(t, sw_list_entry(sw_list_pop_front(&t->dirty_hosts), struct host, dirty));
         else
@@ -436,7 +613,7 @@ size_t route_table_claims(const struct route_table *t, uint64_t service,
 
 const struct route_claim *route_claim_owner(const struct route_claim *c)
 {
-    return c->entry != NULL ? c->entry->owner : NULL;
+    return c->entry != NULL && !c->entry->owner->is_excluded ? c->entry->owner : NULL;
 }
 
 size_t route_table_backends(const struct route_table *t)
@@ -451,6 +628,7 @@ struct route_table *route_table_new(const struct route_table_options *o)
     t->o = *o;
     t->loading = true;
     sw_list_init(&t->dirty_hosts);
+    sw_list_init(&t->unchecked_hosts);
     update_options(t);
     return t;
 }

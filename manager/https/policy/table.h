@@ -12,16 +12,20 @@
 struct route_table; /* opaque */
 
 struct route_claim {
-    char *label; /* its key */
-    Swarm__V1__HttpsRoute
-        *route;        /* blocked if there is an @error; the host is "" if it is invalid */
-    char *error;       /* or NULL */
-    const char *cause; /* of @error, as in RouteStatus; static */
+    char *label;                  /* its key */
+    Swarm__V1__HttpsRoute *route; /* the host is "" if it is invalid */
+    char *error;                  /* why the proxies get the route as blocked; or NULL */
+    const char *cause;            /* of @error, as in RouteStatus; static */
+    uint64_t other_stack_owner;   /* these two as in RouteStatus */
+    uint64_t spec_version;
 
     /* private */
     struct route_entry *entry; /* NULL without a host */
     struct sw_list of_entry;
+    char *stack; /* or NULL */
     bool stored_owner;
+    bool is_valid;    /* if so, @error follows from the other routes */
+    bool is_excluded; /* by rule 7 */
 };
 
 struct route_table_options { /* all borrowed */
@@ -49,7 +53,7 @@ bool route_table_work(struct route_table *t);
  * the next route_table_work(). Return: their number. */
 size_t route_table_claims(const struct route_table *t, uint64_t service,
                           struct route_claim *const **out);
-/** route_claim_owner() - the claim that has the route of @c, which may be @c; NULL without a host. */
+/** route_claim_owner() - the claim that has the route of @c, which may be @c; NULL if none has. */
 const struct route_claim *route_claim_owner(const struct route_claim *c);
 /** route_table_backends() - the number of distinct combinations of service, port and protocol. */
 size_t route_table_backends(const struct route_table *t);

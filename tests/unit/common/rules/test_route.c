@@ -44,6 +44,36 @@ static void spellings_of_one_route_have_one_name(void **state)
     }
 }
 
+static void check_header(size_t i, enum sw_route_direction direction, const char *name,
+                         const char *value)
+{
+    assert_true(i < route.n_headers);
+    assert_int_equal(route.headers[i].direction, direction);
+    assert_string_equal(route.header_text + route.headers[i].name_at, name);
+    assert_string_equal(route.header_text + route.headers[i].value_at, value);
+}
+
+static void a_header_in_quotes_may_have_commas_and_quotes(void **state)
+{
+    (void)state;
+    assert_int_equal(
+        sw_route_parse(
+            "*/app,\n response-header = \"Content-Security-Policy: img-src 'self',\n*\" ,"
+            "\"response-header=Clear-Site-Data:\"\"cache\"\", \"\"storage\"\"\","
+            "request-header=X-A: \"b=c\",request-header=Server:,response-header=server:,"
+            "hsts",
+            &route, &err),
+        0);
+    assert_string_equal(route.name, "*/app");
+    assert_int_equal(route.n_headers, 5);
+    check_header(0, SW_ROUTE_RESPONSE, "content-security-policy", "img-src 'self', *");
+    check_header(1, SW_ROUTE_RESPONSE, "clear-site-data", "\"cache\", \"storage\"");
+    check_header(2, SW_ROUTE_REQUEST, "x-a", "\"b=c\"");
+    check_header(3, SW_ROUTE_REQUEST, "server", "");
+    check_header(4, SW_ROUTE_RESPONSE, "server", "");
+    assert_true(route.hsts);
+}
+
 static void errors_give_advice_and_the_name_to_block(void **state)
 {
     static const char *const cases[][3] = {
@@ -69,6 +99,21 @@ static void errors_give_advice_and_the_name_to_block(void **state)
         { "a.test,redirect=A.test/", "a.test", "to itself" },
         { "a.test,redirect=b.test,port=1", "a.test", "reaches no task" },
         { "a.test,hsts,http=only", "a.test", "needs HTTPS" },
+        { "*.", "", "invalid host" },
+        { "*,redirect=*", "*", "redirect takes" },
+        { "a.test,request-header=X-A", "a.test", "NAME:VALUE" },
+        { "a.test,request-header=:hunter2", "a.test", "name of a header" },
+        { "a.test,request-header=X A:hunter2", "a.test", "name of a header" },
+        { "a.test,request-header=X_Forwarded_For:1", "a.test", "x_forwarded_for, because tasks" },
+        { "a.test,request-header=Host:b.test", "a.test", "header host" },
+        { "a.test,response-header=Content-Length:", "a.test", "content-length, because" },
+        { "a.test,request-header=X-A:hunter2\xc3\xbc", "a.test", "printable ASCII" },
+        { "a.test,request-header=X-A:hunter2\x01", "a.test", "control characters" },
+        { "a.test,request-header=X-A:1,request-header=x_a:2", "a.test", "twice" },
+        { "a.test,request-header=X-A:b,hunter2", "a.test", "has commas" },
+        { "a.test,request-header=\"X-A:hunter2,auth=u", "a.test", "end with a quote" },
+        { "a.test,request-header=\"X-A:\"hunter2\"\"", "a.test", "end with a quote" },
+        { "a.test,redirect=b.test,response-header=X-A:1", "a.test", "no headers" },
     };
 
     (void)state;
@@ -101,6 +146,7 @@ static void limits_are_exact(void **state)
     check_limit("a/", "a", 254);
     check_limit("a,auth=", "a", 64);
     check_limit("a", ",allow=::1", 32);
+    check_limit("a,request-header=b:c,response-header=b:c,response-header=d:", "e", 3069);
 }
 
 int main(void)
@@ -108,6 +154,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(all_options_are_read),
         cmocka_unit_test(spellings_of_one_route_have_one_name),
+        cmocka_unit_test(a_header_in_quotes_may_have_commas_and_quotes),
         cmocka_unit_test(errors_give_advice_and_the_name_to_block),
         cmocka_unit_test(limits_are_exact),
     };

@@ -179,6 +179,164 @@ static void the_first_service_keeps_a_route_across_errors_and_elections(void **s
     assert_string_equal(store_status(older, false)->problem, "");
 }
 
+static uint64_t create_in_stack(const char *name, const char *route)
+{
+    Swarm__V1__Service *s = build_service(name, 1);
+
+    build_label(s, "swarm.route", route);
+    build_label(s, "com.docker.stack.namespace", name);
+    return model_create(&m, VIEW_SERVICE, s);
+}
+
+static void a_removed_stack_gets_its_route_back(void **state)
+{
+    uint64_t prod = create_in_stack("prod", "a.test");
+    uint64_t staging = create_in_stack("staging", "a.test");
+
+    (void)state;
+    receive();
+    (void)store_status(staging, false);
+    model_delete(&m, prod);
+    assert_true(receive()->routes[0]->blocked);
+    assert_false(store_status(staging, false)->owner);
+    stop_leader();
+    start_leader();
+    assert_true(receive()->routes[0]->blocked);
+    assert_non_null(strstr(store_status(staging, false)->problem, "update --force staging"));
+    prod = create_in_stack("prod", "a.test");
+    assert_int_equal(receive()->routes[0]->service, prod);
+    assert_non_null(strstr(store_status(staging, false)->problem, "prod already has"));
+    model_delete(&m, prod);
+    assert_true(receive()->routes[0]->blocked);
+    set_label(staging, "any", "update");
+    assert_false(receive()->routes[0]->blocked);
+    assert_true(store_status(staging, false)->owner);
+    prod = create_in_stack("prod", "a.test");
+    assert_null(receive());
+    set_label(staging, "swarm.route", NULL); /* a route that is given up passes on at once */
+    assert_int_equal(receive()->routes[0]->service, prod);
+    assert_false(update->routes[0]->blocked);
+}
+
+static bool loops(uint64_t service)
+{
+    while (receive() != NULL)
+        continue;
+    return strcmp(store_status(service, false)->cause, "redirect") == 0;
+}
+
+static void a_redirect_that_leads_back_to_its_route_is_blocked(void **state)
+{
+    uint64_t a = create("a", "a.test,redirect=a.test/admin");
+    uint64_t b, c, d;
+
+    (void)state;
+    assert_true(receive()->routes[0]->blocked);
+    assert_true(loops(a));
+    b = create("b", "a.test/admin");
+    assert_false(loops(a));
+    model_delete(&m, b);
+    assert_true(loops(a));
+
+    set_label(a, "swarm.route", "a.test/x,redirect=b.test");
+    b = create("b", "b.test,redirect=c.test");
+    d = create("d", "d.test,redirect=a.test/x");
+    assert_false(loops(a));
+    c = create("c", "c.test,redirect=a.test");
+    assert_true(loops(a));
+    assert_false(loops(b) || loops(c) || loops(d)); /* only the path /x loops */
+    set_label(c, "swarm.route", "c.test,redirect=a.test/x");
+    assert_true(loops(a) && loops(b) && loops(c));
+    set_label(b, "swarm.route", "b.test,redirect=elsewhere.test");
+    assert_false(loops(a) || loops(b) || loops(c));
+    set_label(a, "swarm.route", "a.test/x,strip,redirect=a.test");
+    assert_false(loops(a));
+
+    set_label(a, "swarm.route", "*,redirect=e.test");
+    assert_false(loops(a));
+    set_label(d, "swarm.route", "e.test/api");
+    assert_true(loops(a));
+    model_delete(&m, d);
+    assert_false(loops(a));
+}
+
+static void earlier_nodes_get_a_route_with_headers_as_blocked(void **state)
+{
+    uint64_t s = create("s", "a.test,request-header=X-User:,response-header=A: b");
+    const Swarm__V1__HttpsRoute *r = receive()->routes[0];
+
+    (void)state;
+    assert_true(r->blocked);
+    assert_int_equal(r->blocked_below_level, 14);
+    assert_string_equal(r->request_headers[0]->name, "x-user");
+    assert_string_equal(r->response_headers[0]->value, "b");
+    set_label(s, "swarm.route", "a.test,request-header=X-User:,auth=missing");
+    assert_true(receive()->routes[0]->blocked);
+    assert_int_equal(update->routes[0]->blocked_below_level, 0);
+}
+
+/* Checks the warnings for @next, which is owned. @part is in the only one, or NULL if there is none. */
+static void check_warning(Swarm__V1__Service *next, const Swarm__V1__ServiceSpec *was,
+                          const char *part)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs found = { 0 };
+
+    route_labels_warn(m.view, next->spec, was, &found);
+    pb_free(next);
+    if (found.n != (part != NULL) || (part != NULL && strstr(found.v[0], part) == NULL))
+        fail_msg("%zu warnings instead of \"%s\": %s", found.n, part != NULL ? part : "",
+                 found.n > 0 ? found.v[0] : "");
+}
+
+static void a_change_that_old_tasks_may_not_expect_gets_a_warning(void **state)
+{
+    static const char *const cases[][3] = {
+        { "a.test,auth=users", "a.test", "a.test loses its option auth" },
+        { "a.test/admin,allow=::1", "a.test", "a.test/admin loses its option allow" },
+        { "a.test", "a.test,port=81", "uses port 81" },
+        { "a.test", "a.test,protocol=h2c", "the new protocol" },
+        { "a.test,auth=users", "b.test", NULL },
+        { "a.test", "a.test,hsts", NULL },
+    };
+
+    (void)state;
+    for (size_t i = 0; i < 2 * SW_ARRAY_LEN(cases); i++) {
+        SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *was = build_service("s", 2);
+        Swarm__V1__Service *next = build_service("s", 2);
+
+        build_label(was, "swarm.route", cases[i / 2][0]);
+        build_label(next, "swarm.route", cases[i / 2][1]);
+        next->spec->task->force_update = i % 2;
+        check_warning(next, was->spec, i % 2 != 0 ? cases[i / 2][2] : NULL);
+    }
+}
+
+static void a_route_that_bypasses_a_protection_of_traefik_gets_a_warning(void **state)
+{
+    static const char *const cases[][4] = {
+        /* the route, the router's middlewares, the type of "m", the warning */
+        { "a.test", "m", "forwardAuth.address", "\"m\", so it requires no login" },
+        { "a.test,allow=::1", NULL, "forwardauth.address", "requires no login" },
+        { "a.test", "zip@file, m@swarm", "ipallowlist.sourcerange", "admits every address" },
+        { "a.test", "m,sso@file", "compress", "\"sso@file\", which may protect" },
+        { "a.test,allow=::1", "m", "ipallowlist.sourcerange", NULL },
+        { "a.test", "m", "stripprefix.prefixes", NULL },
+        { "a.test,redirect=b.test", "m", "forwardauth.address", NULL },
+    };
+
+    (void)state;
+    for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++) {
+        SW_CLEANUP(sw_free_ptr)
+        char *key = sw_asprintf("traefik.http.middlewares.m.%s", cases[i][2]);
+        Swarm__V1__Service *s = build_service("s", 2);
+
+        build_label(s, "swarm.route", cases[i][0]);
+        build_label(s, "traefik.http.routers.r.middlewares", cases[i][1]);
+        build_label(s, key, "value");
+        check_warning(s, NULL, cases[i][3]);
+    }
+}
+
 static void put_record(const Swarm__V1__TlsName *record)
 {
     struct txn *x = model_begin(&m);
@@ -311,6 +469,21 @@ static void no_rollback_undoes_the_attachment(void **state)
     assert_true(route_labels_are_attached(update_attempt_target(s->s)));
 }
 
+static void the_attachment_leaves_the_previous_version_as_it_was(void **state)
+{
+    const uint64_t key = create("s", "a.test");
+    const struct view_service *s = view_service(m.view, key);
+    struct txn *x;
+
+    (void)state;
+    set_label(key, "version", "2");
+    control_https_attach(m.view, s, x = model_begin(&m));
+    model_commit(&m, x);
+    assert_null(view_label(s->s->previous_spec->annotations, "version"));
+    assert_true(route_labels_are_attached(s->s->previous_spec));
+    assert_string_equal(view_label(update_attempt_target(s->s)->annotations, "version"), "2");
+}
+
 /* The credentials are those of RFC 7617, section 2. */
 static void a_password_file_may_be_saved_in_any_usual_way(void **state)
 {
@@ -334,13 +507,45 @@ static void a_password_file_may_be_saved_in_any_usual_way(void **state)
     }
 }
 
+#define APR1 "$apr1$saltSALT$QvIMw70iRswg4Z.57siJ21"
+
+static void a_hash_never_becomes_the_password(void **state)
+{
+    static const char *const files[] = { "ann:" APR1,
+                                         "ann:\"" APR1 "\"",
+                                         "'ann: " APR1 "'",
+                                         "ann:" APR1 ":Ann, from sales",
+                                         "ann:$$apr1$$saltSALT$$QvIMw70iRswg4Z.57siJ21",
+                                         "ann:\\$apr1\\$saltSALT\\$QvIMw70iRswg4Z.57siJ21" };
+    struct sw_err err;
+
+    (void)state;
+    for (size_t i = 0; i < SW_ARRAY_LEN(files); i++) {
+        SW_CLEANUP(pb_free_ptr)
+        Swarm__V1__HttpsRoute *r = pb_new(&swarm__v1__https_route__descriptor);
+
+        assert_int_equal(route_auth_parse((const uint8_t *)files[i], strlen(files[i]), r, &err), 0);
+        assert_int_equal(r->n_auth_digests, 0);
+        assert_int_equal(r->n_auth_hashes, 2);
+        assert_string_equal(r->auth_hashes[0]->user, "ann");
+        assert_string_equal(r->auth_hashes[0]->hash, APR1);
+        assert_string_equal(r->auth_hashes[1]->user, "");
+        assert_string_equal(r->auth_hashes[1]->hash, "!" APR1);
+    }
+}
+
 static void a_bad_password_file_is_refused_without_quoting_it(void **state)
 {
     static const char *const cases[][2] = {
         { "\n", "it has no line user:password" },
         { "a:b\nhunter2", "line 2: expected user:password" },
         { "a:", "line 1: expected user:password" },
-        { "a:$$apr1$$x$$y", "line 1: it has a password hash, but must have the password itself" },
+        { "a:'$argon2id$v=19$m=65536,t=2,p=1$c29tZXNhbHQ$RdescudvJCsgt3ub+b+dWRWJTmaaJObG'",
+          "line 1: the method of the hash is not supported: make a bcrypt hash with \"htpasswd -nB "
+          "USER\"" },
+        { "a:" APR1 ",b:" APR1, "line 1: the apr1 hash is damaged: give each user a line, and let "
+                                "no shell expand \"$\"" },
+        { "a:" APR1 "\na:" APR1, "line 2: the user has a hash on an earlier line too" },
     };
     struct sw_err err;
 
@@ -359,15 +564,22 @@ static unsigned n_blocked;
 
 static void change_any_routes(uint64_t seed)
 {
-    static const char *const labels[] = { "a.test",           "a.test",        "a.test/x",
-                                          "a.test,auth=none", "a.test,port=x", NULL };
+    static const char *const labels[] = { "a.test",
+                                          "a.test",
+                                          "a.test/x",
+                                          "a.test,auth=none",
+                                          "a.test,port=x",
+                                          NULL,
+                                          "a.test,redirect=a.test/x" };
+    static const char *const names[] = { "s0", "s1", "s2" };
     struct arbitrary a = { .state = seed };
     uint64_t services[3];
 
     (void)setup(NULL);
     for (size_t i = 0; i < SW_ARRAY_LEN(services); i++)
-        services[i] = create((const char *[]){ "s0", "s1", "s2" }[i], "a.test");
+        services[i] = create_in_stack(names[i], "a.test");
     for (int i = 0; i < 40; i++) {
+        const size_t other = arbitrary_below(&a, SW_ARRAY_LEN(services));
         const uint64_t key = services[arbitrary_below(&a, SW_ARRAY_LEN(services))];
         int64_t due_ms = INT64_MAX;
         Swarm__V1__Service *s;
@@ -375,6 +587,10 @@ static void change_any_routes(uint64_t seed)
 
         set_label(key, arbitrary_one_in(&a, 2) ? "swarm.route" : "swarm.route.b",
                   labels[arbitrary_below(&a, SW_ARRAY_LEN(labels))]);
+        if (services[other] != key && arbitrary_one_in(&a, 3)) {
+            model_delete(&m, services[other]);
+            services[other] = create_in_stack(names[other], NULL);
+        }
         for (size_t k = 0; receive() != NULL && k < update->n_routes; k++)
             n_blocked += update->routes[k]->blocked;
         route_status_update(
@@ -404,13 +620,20 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_change_among_many_routes_sends_one),
         TEST(the_first_service_keeps_a_route_across_errors_and_elections),
+        TEST(a_removed_stack_gets_its_route_back),
+        TEST(a_redirect_that_leads_back_to_its_route_is_blocked),
+        TEST(earlier_nodes_get_a_route_with_headers_as_blocked),
+        TEST(a_change_that_old_tasks_may_not_expect_gets_a_warning),
+        TEST(a_route_that_bypasses_a_protection_of_traefik_gets_a_warning),
         TEST(a_key_is_sent_only_while_a_route_needs_it),
         TEST(an_invalid_route_gets_renewals_but_no_first_certificate),
         TEST(a_new_leader_serves_the_pending_challenge),
         TEST(a_closed_port_is_a_problem_after_the_grace_period),
         TEST(the_proxy_runs_only_on_upgraded_workers_with_the_label),
         TEST(no_rollback_undoes_the_attachment),
+        TEST(the_attachment_leaves_the_previous_version_as_it_was),
         TEST(a_password_file_may_be_saved_in_any_usual_way),
+        TEST(a_hash_never_becomes_the_password),
         TEST(a_bad_password_file_is_refused_without_quoting_it),
         cmocka_unit_test(no_labels_or_stored_owners_make_an_assertion_fail),
     };
