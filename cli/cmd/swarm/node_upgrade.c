@@ -7,15 +7,11 @@
 #include <string.h>
 
 #include "cli/base/text.h"
-#include "cli/cmd/names.h"
 #include "cli/cmd/resource/volume_replicated.h"
-#include "cli/cmd/swarm/setup.h"
+#include "cli/cmd/swarm/node_login.h"
 #include "cli/provision/destination.h"
 #include "cli/provision/package.h"
 #include "cli/provision/rollout.h"
-#include "common/base/fd.h"
-
-#define FDS_PER_NODE 3 /* the pipes of its ssh process */
 
 const struct option node_upgrade_options[] = {
     SETUP_OPTIONS,
@@ -49,7 +45,6 @@ struct upgrade {
     const struct args *args;
     struct setup setup;
     char release_version[FACT_MAX]; /* "" until a node has verified the release */
-    char *self;                     /* the node ID of the daemon that the client uses */
     struct strv pending;            /* node IDs */
     struct target *targets;         /* one for each pending node, in the same order */
 };
@@ -60,7 +55,6 @@ static void upgrade_fini(struct upgrade *u)
         machine_free(u->targets[i].machine);
     sw_free(u->targets);
     strv_fini(&u->pending);
-    sw_free(u->self);
     setup_fini(&u->setup);
 }
 
@@ -85,42 +79,6 @@ static bool is_up_to_date(const struct upgrade *u, const json_t *node)
         return rollout_check_node(node, u->release_version, &ignored) == 0;
     return path != NULL && package_name_parse(path, &name) &&
            rollout_check_node(node, name.version, &ignored) == 0;
-}
-
-/* A manager rarely has an SSH key for itself. Return: NULL unless this computer is @node. */
-static struct machine *open_local(struct upgrade *u, const json_t *node)
-{
-    SW_CLEANUP(machine_free_ptr) struct machine *m = NULL;
-    struct sw_err ignored;
-    struct facts facts;
-
-    if (!text_prefix(u->cli->host, "unix://") || strcmp(js_str(node, "ID"), u->self) != 0 ||
-        machine_open(&m, NULL, hostname(node), &u->setup.login, &ignored) < 0 ||
-        machine_facts(m, &facts, &ignored) < 0 || strcmp(facts.node, u->self) != 0)
-        return NULL;
-    return sw_steal(m);
-}
-
-static int open_node(struct upgrade *u, const json_t *node, struct machine **out,
-                     struct facts *facts, struct sw_err *err)
-{
-    SW_CLEANUP(sw_free_ptr) char *context = destination_of_url(u->cli->host);
-    SW_CLEANUP(machine_free_ptr) struct machine *m = open_local(u, node);
-    SW_CLEANUP(sw_free_ptr) char *destination = NULL;
-    const char *id = js_str(node, "ID");
-
-    if (m == NULL && destination_of_node(node, args_str(u->args, "ssh-user"), context,
-                                         strcmp(id, u->self) == 0, &destination, err) < 0)
-        return err->code;
-    printf("%s: connecting to %s\n", hostname(node), m != NULL ? "this computer" : destination);
-    (void)fflush(stdout);
-    if (m == NULL && machine_open(&m, destination, hostname(node), &u->setup.login, err) < 0)
-        return err->code;
-    if (machine_become_root(m, err) < 0 || machine_facts(m, facts, err) < 0 ||
-        facts_check_identity(facts, id, hostname(node), err) < 0)
-        return err->code;
-    *out = sw_steal(m);
-    return 0;
 }
 
 static int skip_node(struct upgrade *u, const json_t *node, struct sw_err *err)
@@ -178,13 +136,8 @@ static int prepare(struct upgrade *u, const json_t *node, struct sw_err *err)
 
     if (is_up_to_date(u, node))
         return skip_node(u, node, err);
-    if (open_node(u, node, &m, &facts, err) < 0) {
-        fprintf(stderr,
-                "To change where the upgrade logs in, use --ssh-user, or run '%s node update "
-                "--label-add " DESTINATION_LABEL "=USER@HOST %s'.\n",
-                u->cli->program, js_str(node, "ID"));
+    if (node_login_open(u->cli, u->args, &u->setup, node, &m, &facts, err) < 0)
         return err->code;
-    }
     if (facts.unpackaged)
         return sw_err_set(err, SW_E_PRECONDITION, "swarmd was installed there without the package");
     if (choose_package(u, m, &facts, &path, err) < 0)
@@ -228,22 +181,9 @@ static int read_operands(struct upgrade *u, struct strv *ids, struct sw_err *err
     if (u->setup.packages.n > 0 && u->setup.release.named)
         return sw_err_set(err, SW_E_INVALID,
                           "a package cannot be used with --release or --release-key");
-    if (args_bool(u->args, "all") && names.n > 0)
-        return sw_err_set(err, SW_E_INVALID, "--all cannot be used with the name of a node");
     if (!args_bool(u->args, "all") && names.n == 0)
         strv_add(&names, "self");
-    if (setup_limit_requests(u->cli, err) < 0 || names_self(u->cli, "self", &u->self, err) < 0)
-        return err->code;
-    for (size_t i = 0; i < names.n; i++) {
-        json_auto_t *node = NULL;
-
-        if (cmd_get(u->cli, "/nodes/", strcmp(names.v[i], "self") == 0 ? u->self : names.v[i],
-                    &node, err) < 0)
-            return err->code;
-        if (!strv_has(ids, js_str(node, "ID")))
-            strv_add(ids, js_str(node, "ID"));
-    }
-    return 0;
+    return node_login_select(u->cli, u->args, &names, ids, err);
 }
 
 static int prepare_all(struct upgrade *u, struct sw_err *err)
@@ -254,9 +194,6 @@ static int prepare_all(struct upgrade *u, struct sw_err *err)
 
     if (read_operands(u, &ids, err) < 0 || cli_get(u->cli, "/nodes", &nodes, err) < 0)
         return err->code;
-    for (size_t i = 0; args_bool(u->args, "all") && i < json_array_size(nodes); i++)
-        strv_add(&ids, js_str(json_array_get(nodes, i), "ID"));
-    sw_fd_allow((unsigned)(FDS_PER_NODE * ids.n + 64));
     while ((node = rollout_next(nodes, &ids)) != NULL) {
         if (prepare(u, node, err) < 0)
             return sw_err_wrap(err, "no node was upgraded: %s", hostname(node));

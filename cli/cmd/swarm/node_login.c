@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/cmd/swarm/node_login.h"
+
+#include <string.h>
+
+#include "cli/base/text.h"
+#include "cli/cmd/names.h"
+#include "cli/provision/destination.h"
+#include "common/base/fd.h"
+
+#define FDS_PER_NODE 3 /* the pipes of its ssh process */
+
+static const char *hostname(const json_t *node)
+{
+    return js_str(node, "Description.Hostname");
+}
+
+int node_login_select(struct cli *cli, const struct args *args, const struct strv *names,
+                      struct strv *ids, struct sw_err *err)
+{
+    json_auto_t *all = NULL;
+
+    if (args_bool(args, "all") && names->n > 0)
+        return sw_err_set(err, SW_E_INVALID, "--all cannot be used with the name of a node");
+    if (setup_limit_requests(cli, err) < 0 ||
+        (args_bool(args, "all") && cli_get(cli, "/nodes", &all, err) < 0))
+        return err->code;
+    for (size_t i = 0; i < json_array_size(all); i++)
+        strv_add(ids, js_str(json_array_get(all, i), "ID"));
+    for (size_t i = 0; i < names->n; i++) {
+        SW_CLEANUP(sw_free_ptr) char *name = NULL;
+        json_auto_t *node = NULL;
+
+        if (names_self(cli, names->v[i], &name, err) < 0 ||
+            cmd_get(cli, "/nodes/", name, &node, err) < 0)
+            return err->code;
+        if (!strv_has(ids, js_str(node, "ID")))
+            strv_add(ids, js_str(node, "ID"));
+    }
+    sw_fd_allow((unsigned)(FDS_PER_NODE * ids->n + 64));
+    return 0;
+}
+
+/* It is asked each time, because the client may have gone on to another manager.
+ * Return: 1 if @node is the one at cli->host; 0; < 0. */
+static int is_self(struct cli *cli, const json_t *node, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *self = NULL;
+
+    if (names_self(cli, "self", &self, err) < 0)
+        return err->code;
+    return strcmp(js_str(node, "ID"), self) == 0;
+}
+
+int node_login_destination(struct cli *cli, const struct args *args, const json_t *node, char **out,
+                           struct sw_err *err)
+{
+    const int self = is_self(cli, node, err);
+    SW_CLEANUP(sw_free_ptr) char *context = destination_of_url(cli->host);
+
+    if (self < 0)
+        return self;
+    return destination_of_node(node, args_str(args, "ssh-user"), context, self > 0, out, err);
+}
+
+/* A manager rarely has an SSH key for itself. Return: NULL unless this computer is @node. */
+static struct machine *open_local(struct cli *cli, struct setup *s, const json_t *node)
+{
+    SW_CLEANUP(machine_free_ptr) struct machine *m = NULL;
+    struct sw_err ignored;
+    struct facts facts;
+
+    if (!text_prefix(cli->host, "unix://") || is_self(cli, node, &ignored) <= 0 ||
+        machine_open(&m, NULL, hostname(node), &s->login, &ignored) < 0 ||
+        machine_facts(m, &facts, &ignored) < 0 || strcmp(facts.node, js_str(node, "ID")) != 0)
+        return NULL;
+    return sw_steal(m);
+}
+
+static int open_node(struct cli *cli, const struct args *args, struct setup *s, const json_t *node,
+                     struct machine **out, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *destination = NULL;
+
+    *out = open_local(cli, s, node);
+    if (*out == NULL && node_login_destination(cli, args, node, &destination, err) < 0)
+        return err->code;
+    printf("%s: connecting to %s\n", hostname(node), *out != NULL ? "this computer" : destination);
+    (void)fflush(stdout);
+    return *out != NULL ? 0 : machine_open(out, destination, hostname(node), &s->login, err);
+}
+
+int node_login_open(struct cli *cli, const struct args *args, struct setup *s, const json_t *node,
+                    struct machine **out, struct facts *facts, struct sw_err *err)
+{
+    SW_CLEANUP(machine_free_ptr) struct machine *m = NULL;
+
+    if (open_node(cli, args, s, node, &m, err) < 0 || machine_become_root(m, err) < 0 ||
+        machine_facts(m, facts, err) < 0 ||
+        facts_check_identity(facts, js_str(node, "ID"), hostname(node), err) < 0) {
+        fprintf(stderr,
+                "To change where the command logs in, use --ssh-user, or run '%s node update "
+                "--label-add " DESTINATION_LABEL "=USER@HOST %s'.\n",
+                cli->program, js_str(node, "ID"));
+        return err->code;
+    }
+    *out = sw_steal(m);
+    return 0;
+}
