@@ -1,6 +1,6 @@
 set(quick net/netd image/unpack)
 # One line for each subject, lowest first.
-foreach(dir base/problem base/disk base/hook base/event
+foreach(dir base/problem base/disk base/hook base/event base/software
             sandbox sandbox/shim
             net net/netd net/address
             volume/plugin/client volume

@@ -19,6 +19,7 @@
 #include "agent/base/disk/disk.h"
 #include "agent/base/event/event.h"
 #include "agent/base/event/swarm.h"
+#include "agent/base/software/software.h"
 #include "agent/build/build.h"
 #include "agent/build/buildkit/buildkit.h"
 #include "agent/cluster/adapters/floating_addresses.h"
@@ -110,6 +111,7 @@ struct agent {
     struct member *member;
     struct managed_plugins *managed_plugins;
     struct health *health;
+    struct software_monitor *software;
     struct addresses *addresses;
     struct audit *audit;
     struct agent_api api;
@@ -435,6 +437,7 @@ static int open_member(struct agent *a, struct sw_err *err)
         .worker = a->worker,
         .volumes = a->volumes,
         .mounts = a->mounts,
+        .software = a->software,
         .plugins = a->plugins,
         .proxy = https_proxy_hooks(a->proxy),
         .backup_method = api_backup_method(&a->api),
@@ -952,6 +955,8 @@ int agent_new(struct agent **out, uv_loop_t *loop, const struct agent_options *o
     if (r == 0)
         r = build_builds(a, err);
     if (r == 0)
+        a->software = software_monitor_new(a->loop, describe_again, a);
+    if (r == 0)
         r = open_member(a, err);
     if (r == 0)
         build_health(a);
@@ -990,6 +995,7 @@ static void on_end(void *arg)
     image_gc_stop(a->image_gc);
     managed_free(sw_steal(a->managed_plugins));
     member_stop(a->member);
+    software_monitor_free(sw_steal(a->software));
     addresses_free(sw_steal(a->addresses));
     volume_mover_fini(&a->mover);
     volume_needs_link_free(sw_steal(a->volume_needs));

@@ -118,6 +118,10 @@ bool api_is_docker_program(const struct http_request *req);
  * problems that prevent tasks, as in "ready (disk-full)", because "docker node ls" shows no other
  * part of the status. Other clients get the plain state: some reject one that they do not know. */
 json_t *api_listed_node_json(const struct api *a, const struct view_node *n, bool for_docker);
+/** api_node_add_software() - add the extension Description.Software to the @object of @n, if @req asks for it.
+ * Return: @object. */
+json_t *api_node_add_software(json_t *object, const struct view_node *n,
+                              const struct http_request *req);
 /** api_node_name() - what people call a node by: its given name, else its hostname; borrowed. */
 const char *api_node_name(const struct view_node *n);
 /** api_node_host() - the node's hostname, which also identifies it in requests; "" if unknown.

@@ -58,7 +58,7 @@ def test_node_add_installs_haproxy_on_a_manager_of_a_swarm_with_https(lab, machi
             cat p/DEBIAN/control - >Packages""")
     add = f"cd /mnt/share/current; swarm node add --manager ann@{lab.ip(2)}"
     machines.client("swarm https enable")
-    assert "needs the package haproxy" in machines.client("swarm node promote node2")
+    wait_for("its record", lambda: "node2: HAProxy is not installed" in machines.client("swarm node promote node2"))
     assert re.search("WARNING: .*could not install haproxy", machines.client(add))
     machines.sh(2, "echo 'deb [trusted=yes] file:/tmp/repo ./' >/etc/apt/sources.list")
     assert "installing haproxy" in machines.client(add)

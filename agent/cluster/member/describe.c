@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "agent/base/problem/problem.h"
+#include "agent/base/software/software.h"
 #include "agent/cluster/member/address.h"
 #include "agent/cluster/member/member_priv.h"
 #include "agent/cluster/mounts/mounts.h"
@@ -193,6 +194,8 @@ static void fill_description(struct member *m, Swarm__V1__NodeDescription *d)
     add_plugin(d, "Network", "host");
     add_volume_drivers(m, d);
     add_labels(m, d);
+    if (m->with.software != NULL && software_monitor_record(m->with.software) != NULL)
+        d->software = pb_clone(software_monitor_record(m->with.software));
     (void)host_routes_describe(d); /* unknown routes must not keep the node from joining */
     net_standalone_endpoints(m->with.net, d);
     if (m->o.metrics_addr != NULL)

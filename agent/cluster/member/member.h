@@ -28,6 +28,7 @@ struct image_store;
 struct net;
 struct net_data_key;
 struct session;
+struct software_monitor;
 struct uv_loop_s;
 struct worker;
 struct member; /* opaque */
@@ -73,7 +74,8 @@ struct member_modules {
     struct net *net;
     struct worker *worker;
     struct volumes *volumes;
-    struct task_mounts *mounts; /* may be NULL */
+    struct task_mounts *mounts;              /* may be NULL */
+    const struct software_monitor *software; /* may be NULL */
     struct member_proxy proxy;
     struct plugins *plugins;                                /* may be NULL */
     struct sw_rpc_method disk_methods[MEMBER_DISK_METHODS]; /* served over the session */

@@ -3,12 +3,9 @@
 #ifndef SWARM_AGENT_STORAGE_REPLICATION_KERNELS_H
 #define SWARM_AGENT_STORAGE_REPLICATION_KERNELS_H
 
-#include <limits.h>
 #include <stdbool.h>
 
-struct kernel_release {
-    char name[NAME_MAX + 1]; /* as "uname -r" prints it; "": none */
-};
+#include "agent/base/software/kernel.h"
 
 /** kernels_newest_without_drbd() - the newest installed kernel, if that is not running and lacks the module.
  * @root: prefix of /boot and /lib/modules; "" on a real machine. It reads files, so call it on a thread. */

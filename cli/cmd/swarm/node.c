@@ -193,7 +193,8 @@ static int get_node(struct cli *cli, const char *name, struct sw_buf *raw, struc
 
     if (names_self(cli, name, &id, err) < 0)
         return err->code;
-    return inspect_path(cli, "/nodes/", id, "", raw, err);
+    return inspect_path(cli, "/nodes/", id,
+                        strcmp(cli->program, "docker") != 0 ? "?software=1" : "", raw, err);
 }
 
 static int run_inspect(struct cli *cli, const struct args *args, struct sw_err *err)

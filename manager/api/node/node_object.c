@@ -46,6 +46,57 @@ static json_t *description_json(const struct api *a, const Swarm__V1__Node *n)
     return o;
 }
 
+static json_t *program_json(const Swarm__V1__NodeProgram *p)
+{
+    json_t *o = json_pack("{s:b}", "Installed", p->installed);
+
+    if (p->version[0] != '\0')
+        (void)json_object_set_new(o, "Version", why_text(p->version));
+    if (p->error[0] != '\0')
+        (void)json_object_set_new(o, "Error", why_text(p->error));
+    return o;
+}
+
+static json_t *software_json(const Swarm__V1__NodeDescription *d)
+{
+    const Swarm__V1__NodeSoftware *s = d->software;
+    const struct {
+        const char *name;
+        const Swarm__V1__NodeProgram *program;
+    } programs[] = { { "HAProxy", s->haproxy },
+                     { "Restic", s->restic },
+                     { "DRBDUtils", s->drbd_utils },
+                     { "DRBD", s->drbd } };
+    json_t *o = json_object();
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(programs); i++) {
+        if (programs[i].program != NULL)
+            (void)json_object_set_new(o, programs[i].name, program_json(programs[i].program));
+    }
+    (void)json_object_set_new(o, "Kernel", why_text(d->kernel));
+    (void)json_object_set_new(o, "RebootRequired", json_boolean(s->reboot_reason[0] != '\0'));
+    if (s->reboot_reason[0] != '\0')
+        (void)json_object_set_new(o, "RebootReason", why_text(s->reboot_reason));
+    if (s->next_kernel[0] != '\0')
+        (void)json_object_set_new(o, "NextKernel", why_text(s->next_kernel));
+    if (s->next_kernel_drbd != SWARM__V1__NODE_SOFTWARE__MODULE__UNKNOWN)
+        (void)json_object_set_new(
+            o, "NextKernelDRBD",
+            json_boolean(s->next_kernel_drbd == SWARM__V1__NODE_SOFTWARE__MODULE__PRESENT));
+    return o;
+}
+
+json_t *api_node_add_software(json_t *object, const struct view_node *n,
+                              const struct http_request *req)
+{
+    const Swarm__V1__NodeDescription *d = n->n->description;
+
+    if (d != NULL && d->software != NULL && http_query_bool(req, "software", false))
+        (void)json_object_set_new(json_object_get(object, "Description"), "Software",
+                                  software_json(d));
+    return object;
+}
+
 static json_t *problem_json(const struct view *v, const Swarm__V1__NodeProblem *p)
 {
     static const char *const bits[] = { "tasks", "overlays", "ingress", "network" };

@@ -90,7 +90,9 @@ static int step(struct api_list *l, struct sw_err *err)
     if (n == NULL)
         return API_LIST_END;
     if (matches(l->filters, n))
-        api_list_add(l, api_listed_node_json(l->a, n, api_is_docker_program(l->req)));
+        api_list_add(
+            l, api_node_add_software(api_listed_node_json(l->a, n, api_is_docker_program(l->req)),
+                                     n, l->req));
     return API_LIST_MORE;
 }
 
@@ -184,7 +186,9 @@ static void inspect(struct http_request *req, void *arg)
     if (find(a, http_arg(req, "id"), &o, &err) < 0)
         http_reply_err(req, &err);
     else
-        http_reply_json(req, 200, api_node_json(a, view_as_node(o)));
+        http_reply_json(
+            req, 200,
+            api_node_add_software(api_node_json(a, view_as_node(o)), view_as_node(o), req));
 }
 
 /* @spec is set to the current specification, updated with the members that the request has. */

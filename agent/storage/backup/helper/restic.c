@@ -20,6 +20,7 @@
 #include "common/base/strs.h"
 #include "common/base/time.h"
 #include "common/io/file.h"
+#include "common/rules/software.h"
 
 #define PIPE_BYTES       (1 << 20)
 #define OUTPUT_MAX_BYTES ((size_t)256 << 20) /* a list of about 500,000 snapshots */
@@ -71,7 +72,8 @@ int restic_find(char **out, struct sw_err *err)
     }
     return sw_err_set(err, SW_E_PRECONDITION,
                       "restic is not installed: install version 0.14 or later on every manager, "
-                      "with \"apt install restic\" or \"dnf install restic\"");
+                      "with \"" SW_INSTALL_COMMAND
+                      "\", \"apt install restic\" or \"dnf install restic\"");
 }
 
 static _Noreturn void run_child(const struct operation *op, const struct jail_files *files,

@@ -19,6 +19,7 @@
 #include "common/base/ip.h"
 #include "common/base/user_ns.h"
 #include "common/io/file.h"
+#include "common/rules/software.h"
 
 #define COMMAND_S 120
 
@@ -101,7 +102,7 @@ int drbd_check_support(const char *dir, struct sw_err *err)
     if (!program_exists("drbdsetup") || !program_exists("drbdmeta") || !program_exists("mke2fs"))
         return sw_err_set(err, SW_E_UNSUPPORTED,
                           "install the packages drbd-utils and e2fsprogs, for example with "
-                          "\"swarm node add --replication HOST\"");
+                          "\"" SW_INSTALL_COMMAND "\"");
     /* Only the initial network namespace has this setting. */
     if (sw_in_user_ns() || access("/proc/sys/net/core/netdev_budget", F_OK) < 0)
         return sw_err_set(err, SW_E_UNSUPPORTED,

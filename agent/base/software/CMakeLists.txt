@@ -1,0 +1,1 @@
+swarm_library(agent_software USES swarm_io swarm_log swarm_proto swarm_base)

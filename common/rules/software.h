@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * software.h - the versions of the optional programs that swarm needs. Pure. */
+#ifndef SWARM_COMMON_RULES_SOFTWARE_H
+#define SWARM_COMMON_RULES_SOFTWARE_H
+
+#include <stdbool.h>
+
+/* deploy/install has these too. */
+#define SW_HAPROXY_MIN "2.6"
+#define SW_RESTIC_MIN  "0.14"
+#define SW_DRBD_SERIES "8.4" /* the module that Linux includes; version 9 has another interface */
+
+#define SW_INSTALL_COMMAND "swarm node install --all"
+
+/** sw_version_is_older() - compare two versions of numbers and dots, such as "2.10.1". An absent number
+ * counts as 0. Return: false also if @version is not known, that is, does not begin with a digit. */
+bool sw_version_is_older(const char *version, const char *than);
+
+#endif

@@ -1,0 +1,1 @@
+swarm_test(test_software_inventory SOURCES test_inventory.c USES agent_software)
