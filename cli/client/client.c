@@ -13,15 +13,18 @@
 #include "cli/render/escape.h"
 #include "cli/render/gojson.h"
 #include "common/base/macro.h"
+#include "common/base/time.h"
 
 #define ERROR_BODY_MAX (1u << 20)
+#define REPEATS_MAX    2 /* of a request, on other managers */
 
-static int create(struct client **out, const struct client_options *opt, struct ssh_proxy *ssh,
-                  struct sw_err *err)
+int client_create(struct client **out, const struct client_options *opt,
+                  const struct ssh_policy *policy, struct ssh_proxy *ssh, struct sw_err *err)
 {
     SW_CLEANUP(client_free_ptr) struct client *c = cli_alloc(sizeof(*c));
 
     c->ssh = ssh_proxy_ref(ssh);
+    c->policy = *policy;
     c->host = cli_strdup(opt->host);
     c->product = cli_strdup(opt->product);
     c->server_version = cli_strdup("");
@@ -43,14 +46,15 @@ static int create(struct client **out, const struct client_options *opt, struct 
 
 int client_new(struct client **out, const struct client_options *opt, struct sw_err *err)
 {
-    return create(out, opt, NULL, err);
+    return client_create(out, opt, &(struct ssh_policy){ 0 }, NULL, err);
 }
 
-int client_clone(struct client **out, const struct client *c, struct sw_err *err)
+int client_clone(struct client **out, struct client *c, struct sw_err *err)
 {
-    struct client_options opt = { c->host, c->product, c->version, c->tls };
-
-    return create(out, &opt, c->ssh, err);
+    if (failover_connect(c, err) < 0)
+        return err->code;
+    return client_create(out, &(struct client_options){ c->host, c->product, c->version, c->tls },
+                         &c->policy, c->ssh, err);
 }
 
 void client_free(struct client *c)
@@ -63,6 +67,7 @@ void client_free(struct client *c)
     sw_free(c->socket);
     sw_free(c->base);
     ssh_proxy_unref(c->ssh);
+    failover_free(c->failover);
     sw_free((char *)(uintptr_t)c->tls.ca);
     sw_free((char *)(uintptr_t)c->tls.cert);
     sw_free((char *)(uintptr_t)c->tls.key);
@@ -85,13 +90,17 @@ const char *client_api_version(const struct client *c)
     return c->version != NULL ? c->version : CLIENT_API_VERSION;
 }
 
+bool client_has_answered(const struct client *c)
+{
+    return c->server_version[0] != '\0';
+}
+
 const char *client_message(const struct client *c)
 {
     return c->message;
 }
 
-/* Keep the whole text beside the bounded one. */
-static int fail(struct client *c, struct sw_err *err, int code, char *text)
+int client_fail(struct client *c, struct sw_err *err, int code, char *text)
 {
     sw_free(c->message);
     c->message = text;
@@ -124,28 +133,29 @@ int client_fail_transport(struct client *c, CURLcode rc, struct sw_err *err)
         errno == EACCES) {
         SW_CLEANUP(sw_free_ptr) char *members = socket_group_hint(c->socket);
 
-        return fail(
+        return client_fail(
             c, err, SW_E_PERMISSION,
             cli_printf("permission denied while trying to connect to the daemon socket at %s: "
                        "run the command as root%s",
                        c->host, members));
     }
     if (c->ssh != NULL && rc != CURLE_OPERATION_TIMEDOUT)
-        return fail(c, err, SW_E_UNAVAILABLE, client_ssh_error(c));
+        return client_fail(c, err, SW_E_UNAVAILABLE, client_ssh_error(c));
     if (rc != CURLE_COULDNT_CONNECT && rc != CURLE_COULDNT_RESOLVE_HOST)
-        return fail(c, err, SW_E_UNAVAILABLE,
-                    cli_printf("error during connect to %s: %s", c->host, why));
+        return client_fail(c, err, SW_E_UNAVAILABLE,
+                           cli_printf("error during connect to %s: %s", c->host, why));
     if (strcmp(c->product, "docker") == 0)
-        return fail(
+        return client_fail(
             c, err, SW_E_UNAVAILABLE,
             cli_printf("Cannot connect to the Docker daemon at %s. Is the docker daemon running?",
                        c->host));
-    return fail(c, err, SW_E_UNAVAILABLE,
-                cli_printf("Cannot connect to the swarm daemon at %s. Is swarmd running?\n"
-                           "Start it with 'systemctl start swarmd', or name another daemon with "
-                           "--host or SWARM_HOST.\nTo create a cluster on another machine, run "
-                           "'swarm init USER@HOST'.",
-                           c->host));
+    return client_fail(
+        c, err, SW_E_UNAVAILABLE,
+        cli_printf("Cannot connect to the swarm daemon at %s. Is swarmd running?\n"
+                   "Start it with 'systemctl start swarmd', or name another daemon with "
+                   "--host or SWARM_HOST.\nTo create a cluster on another machine, run "
+                   "'swarm init USER@HOST'.",
+                   c->host));
 }
 
 static int code_of_status(long status)
@@ -180,12 +190,13 @@ int client_fail_status(struct client *c, long status, const struct sw_buf *body,
     while (len > 0 && strchr(" \t\r\n", message[len - 1]) != NULL)
         len--;
     if (len > 0)
-        return fail(c, err, code_of_status(status),
-                    cli_printf("Error response from daemon: %.*s", (int)len, message));
+        return client_fail(c, err, code_of_status(status),
+                           cli_printf("Error response from daemon: %.*s", (int)len, message));
     if (body->len > 0)
-        return fail(c, err, code_of_status(status),
-                    cli_printf("Error response from daemon: %.*s", (int)body->len, body->data));
-    return fail(
+        return client_fail(
+            c, err, code_of_status(status),
+            cli_printf("Error response from daemon: %.*s", (int)body->len, body->data));
+    return client_fail(
         c, err, code_of_status(status),
         cli_printf(
             "request returned %ld and no message, check if the daemon supports API version %s",
@@ -204,6 +215,7 @@ static size_t on_write(char *data, size_t size, size_t n, void *arg)
             sw_buf_add(&t->body, data, n);
         return n;
     }
+    t->delivered = true;
     if (t->s->on_data(t->s->arg, data, n, t->err) < 0) {
         t->sink_failed = true;
         return 0;
@@ -247,6 +259,26 @@ static size_t on_header(char *line, size_t size, size_t n, void *arg)
     return n;
 }
 
+/* libcurl calls this about once a second while it waits. */
+static int on_progress(void *arg, curl_off_t to_receive, curl_off_t received, curl_off_t to_send,
+                       curl_off_t sent)
+{
+    struct transfer *t = arg;
+    const struct client *c = t->c;
+
+    (void)to_receive;
+    (void)to_send;
+    /* ssh has its own timeout for connecting, and may be asking for a password. */
+    if (received + sent != t->moved || (c->ssh != NULL && !ssh_proxy_is_logged_in(c->ssh)))
+        t->progress_ns = sw_mono_ns();
+    t->moved = received + sent;
+    if (!t->silent)
+        t->silent = c->failover != NULL
+                        ? failover_is_silent(t)
+                        : sw_mono_ns() - t->progress_ns >= c->silence_ms * SW_NS_PER_MS;
+    return t->silent;
+}
+
 json_t *client_path_stat(const struct client *c)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
@@ -264,6 +296,12 @@ static void set_common(struct client *c, struct transfer *t, const char *url)
     curl_easy_setopt(c->curl, CURLOPT_HEADERFUNCTION, on_header);
     curl_easy_setopt(c->curl, CURLOPT_HEADERDATA, c);
     curl_easy_setopt(c->curl, CURLOPT_USERAGENT, CLIENT_AGENT);
+    if (c->failover == NULL && c->silence_ms == 0)
+        return;
+    t->progress_ns = sw_mono_ns();
+    curl_easy_setopt(c->curl, CURLOPT_XFERINFOFUNCTION, on_progress);
+    curl_easy_setopt(c->curl, CURLOPT_XFERINFODATA, t);
+    curl_easy_setopt(c->curl, CURLOPT_NOPROGRESS, 0L);
 }
 
 static void set_header(struct transfer *t, const char *name, const char *value)
@@ -337,22 +375,61 @@ int client_outcome(struct transfer *t, CURLcode rc, struct sw_err *err)
 
     if (t->sink_failed)
         return err->code;
+    if (t->silent && rc != CURLE_OK)
+        return client_fail(t->c, err, SW_E_UNAVAILABLE,
+                           cli_printf("the daemon at %s does not answer", t->c->host));
     curl_easy_getinfo(t->c->curl, CURLINFO_RESPONSE_CODE, &status);
     if (rc != CURLE_OK && status < 400)
         return client_fail_transport(t->c, rc, err);
     /* 110 is "Response is Stale" (RFC 7234, section 5.5.1). */
     if (t->c->refuses_stale && t->c->warning != NULL && strncmp(t->c->warning, "110 ", 4) == 0)
-        return fail(t->c, err, SW_E_UNAVAILABLE, cli_strdup("the manager has no leader"));
+        return client_fail(t->c, err, SW_E_UNAVAILABLE, cli_strdup("the manager has no leader"));
     return status >= 400 ? client_fail_status(t->c, status, &t->body, err) : 0;
+}
+
+static void choose_version(struct client *c)
+{
+    const char *theirs = c->server_version[0] != '\0' ? c->server_version : "1.24";
+
+    c->version =
+        cli_strdup(api_version_less(theirs, CLIENT_API_VERSION) ? theirs : CLIENT_API_VERSION);
+}
+
+static int parse_answer(struct transfer *t, json_t **out, struct sw_err *err)
+{
+    json_error_t at;
+    json_t *j = t->body.len == 0
+                    ? json_null()
+                    : json_loadb(sw_buf_str(&t->body), t->body.len, JSON_DECODE_ANY, &at);
+
+    if (j == NULL)
+        return client_fail(t->c, err, SW_E_PROTOCOL,
+                           cli_printf("the daemon's answer is not JSON: %s", at.text));
+    *out = j;
+    return 0;
+}
+
+int client_get_unversioned(struct client *c, const char *path, json_t **out, struct sw_err *err)
+{
+    const struct client_stream s = { .method = "GET", .path = path, .upload_fd = -1 };
+    SW_CLEANUP(transfer_fini) struct transfer t = { 0 };
+
+    prepare(c, &t, &s, "", err);
+    if (client_outcome(&t, curl_easy_perform(c->curl), err) < 0)
+        return err->code;
+    if (c->version == NULL && client_has_answered(c))
+        choose_version(c);
+    return out != NULL ? parse_answer(&t, out, err) : 0;
 }
 
 int client_negotiate(struct client *c, struct sw_err *err)
 {
     struct client_stream ping = { .method = "HEAD", .path = "/_ping", .upload_fd = -1 };
     struct transfer t = { 0 };
-    const char *theirs;
     int r;
 
+    if (failover_connect(c, err) < 0)
+        return err->code;
     if (c->version != NULL)
         return 0;
     prepare(c, &t, &ping, "", err);
@@ -366,9 +443,7 @@ int client_negotiate(struct client *c, struct sw_err *err)
     }
     if (r < 0 && c->server_version[0] == '\0')
         return r;
-    theirs = c->server_version[0] != '\0' ? c->server_version : "1.24";
-    c->version =
-        cli_strdup(api_version_less(theirs, CLIENT_API_VERSION) ? theirs : CLIENT_API_VERSION);
+    choose_version(c);
     return 0;
 }
 
@@ -388,9 +463,20 @@ int client_prepare(struct client *c, struct transfer *t, const struct client_str
 static int request(struct client *c, struct transfer *t, const struct client_stream *s,
                    struct sw_err *err)
 {
-    if (client_prepare(c, t, s, err) < 0)
-        return err->code;
-    return client_outcome(t, curl_easy_perform(c->curl), err);
+    for (unsigned repeats = 0;; repeats++) {
+        bool may_repeat = false;
+        int r;
+
+        if (client_prepare(c, t, s, err) < 0)
+            return err->code;
+        if (c->failover == NULL)
+            return client_outcome(t, curl_easy_perform(c->curl), err);
+        r = failover_perform(t, &may_repeat, err);
+        if (!may_repeat || repeats == REPEATS_MAX)
+            return r;
+        transfer_fini(t);
+        *t = (struct transfer){ 0 };
+    }
 }
 
 /* An older daemon would ignore the fields that it does not know. */
@@ -422,8 +508,6 @@ int client_call(struct client *c, const char *method, const char *path, const js
 {
     struct client_stream s = { .method = method, .path = path, .upload_fd = -1, .json = body };
     struct transfer t = { 0 };
-    json_error_t at;
-    json_t *j = NULL;
     int r;
 
     if (body != NULL && check_fields(c, path, body, err) < 0)
@@ -431,15 +515,8 @@ int client_call(struct client *c, const char *method, const char *path, const js
     r = request(c, &t, &s, err);
     if (r == 0)
         print_warning(c);
-    if (r == 0 && out != NULL) {
-        j = t.body.len == 0 ? json_null()
-                            : json_loadb(sw_buf_str(&t.body), t.body.len, JSON_DECODE_ANY, &at);
-        if (j == NULL)
-            r = fail(c, err, SW_E_PROTOCOL,
-                     cli_printf("the daemon's answer is not JSON: %s", at.text));
-        else
-            *out = j;
-    }
+    if (r == 0 && out != NULL)
+        r = parse_answer(&t, out, err);
     transfer_fini(&t);
     return r;
 }

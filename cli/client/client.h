@@ -36,7 +36,7 @@ struct client_options {
  * Return: 0; SW_E_INVALID for a host of unknown form. */
 int client_new(struct client **out, const struct client_options *opt, struct sw_err *err);
 /** client_clone() - a second connection to the same daemon, for requests while a stream is open. */
-int client_clone(struct client **out, const struct client *c, struct sw_err *err);
+int client_clone(struct client **out, struct client *c, struct sw_err *err);
 void client_free(struct client *c);
 SW_DEFINE_CLEANUP(client_free, struct client *);
 
@@ -47,6 +47,8 @@ void client_set_timeout(struct client *c, unsigned timeout_ms);
 /** client_negotiate() - ask _ping once. Return: 0; SW_E_UNAVAILABLE when nobody answers. */
 int client_negotiate(struct client *c, struct sw_err *err);
 const char *client_api_version(const struct client *c);
+/** client_has_answered() - whether a daemon has answered any request of @c. */
+bool client_has_answered(const struct client *c);
 /** client_message() - the last error in full: sw_err holds its first SW_ERR_MSG_MAX bytes. */
 const char *client_message(const struct client *c);
 

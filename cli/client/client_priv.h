@@ -21,6 +21,10 @@ struct client {
     bool ssh_runs_swarm;   /* the remote command is "swarm", not "docker" */
     unsigned timeout_ms;   /* of each request; 0: none */
     bool refuses_stale;    /* an answer that is marked as stale is an error; see poll.h */
+    unsigned
+        silence_ms; /* a request fails without progress for so long after the login; 0: never */
+    struct ssh_policy policy;  /* its timeout also applies to TCP */
+    struct failover *failover; /* NULL if there is only @host */
     char *product;
     char *version; /* negotiated, NULL before */
     char *server_version;
@@ -37,9 +41,22 @@ struct transfer {
     struct sw_buf body;            /* the body of an error, or the collected response */
     struct sw_err *err;
     bool sink_failed;
-    struct sw_buf sent; /* the JSON body of the request */
+    bool delivered;      /* on_data has been called */
+    bool silent;         /* it was aborted because the daemon does not answer */
+    int64_t progress_ns; /* monotonic; when @moved last changed */
+    curl_off_t moved;    /* bytes, in both directions */
+    struct sw_buf sent;  /* the JSON body of the request */
     struct curl_slist *headers;
 };
+
+/** client_create() - client_new() with @policy (copied). @ssh: a login to share, or NULL. */
+int client_create(struct client **out, const struct client_options *opt,
+                  const struct ssh_policy *policy, struct ssh_proxy *ssh, struct sw_err *err);
+/** client_get_unversioned() - GET @path without an API version, and negotiate the version from the
+ * answer. @out and the result are those of client_call(). */
+int client_get_unversioned(struct client *c, const char *path, json_t **out, struct sw_err *err);
+/** client_fail() - set @err, and keep the whole @text (owned) for client_message(). Return: @code. */
+int client_fail(struct client *c, struct sw_err *err, int code, char *text);
 
 /** client_prepare() - set up the curl handle for @s. @t and @s must outlive the transfer. */
 int client_prepare(struct client *c, struct transfer *t, const struct client_stream *s,
@@ -61,5 +78,17 @@ int client_fail_transport(struct client *c, CURLcode rc, struct sw_err *err);
  * wording. */
 int client_fail_status(struct client *c, long status, const struct sw_buf *body,
                        struct sw_err *err);
+
+/* ---- failover.c ------------------------------------------------------------------------------ */
+
+/** failover_connect() - select a manager, unless one has just answered or @c has no failover.
+ * Return: 0; SW_E_UNAVAILABLE; the error of the only host. */
+int failover_connect(struct client *c, struct sw_err *err);
+/** failover_perform() - run the prepared transfer. @may_repeat: set if it has failed and can safely be
+ * sent to another manager. Return: as client_outcome(). */
+int failover_perform(struct transfer *t, bool *may_repeat, struct sw_err *err);
+/** failover_is_silent() - whether to abort @t. It may block for a ping. */
+bool failover_is_silent(struct transfer *t);
+void failover_free(struct failover *f);
 
 #endif

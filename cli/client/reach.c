@@ -38,7 +38,7 @@ static int find_ssh(struct client *c, const char *at, struct sw_err *err)
     c->base = cli_strdup("http://localhost");
     if (c->ssh != NULL) /* a clone */
         return 0;
-    return ssh_proxy_new(&c->ssh, authority, sw_buf_str(&command), err);
+    return ssh_proxy_new(&c->ssh, authority, sw_buf_str(&command), &c->policy, err);
 }
 
 int client_parse_host(struct client *c, struct sw_err *err)
@@ -125,7 +125,9 @@ void client_set_transport(struct client *c, const char *url)
     curl_easy_setopt(c->curl, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(c->curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     curl_easy_setopt(c->curl, CURLOPT_ERRORBUFFER, c->curl_error);
-    curl_easy_setopt(c->curl, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_TIMEOUT_MS);
+    curl_easy_setopt(c->curl, CURLOPT_CONNECTTIMEOUT_MS,
+                     c->policy.connect_timeout_s != 0 ? c->policy.connect_timeout_s * 1000L
+                                                      : CONNECT_TIMEOUT_MS);
     curl_easy_setopt(c->curl, CURLOPT_TIMEOUT_MS, (long)c->timeout_ms);
     if (c->socket != NULL || c->ssh != NULL)
         curl_easy_setopt(c->curl, CURLOPT_NOPROXY, "*");

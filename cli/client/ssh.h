@@ -8,6 +8,12 @@
 
 #define SSH_SWARM_SOCKET "/run/swarm/swarm.sock" /* the API socket of a packaged swarmd */
 
+/* For a host that is one of several (failover.h). With zeros, ssh behaves as it is configured. */
+struct ssh_policy {
+    unsigned connect_timeout_s; /* until the server's greeting; prompts do not count */
+    bool known_host_only;       /* refuse an unknown host key, without asking */
+};
+
 /**
  * ssh_add_destination() - append the arguments that select a user, a port and a host to @argv
  * @authority: "[user@]host[:port]", with an IPv6 address in brackets

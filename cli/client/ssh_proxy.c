@@ -27,11 +27,16 @@
 #define PROXY_WAIT_MS   10000
 #define SHARED_SESSIONS 9u /* sshd's default MaxSessions, less one that it may still be closing */
 
+struct shared {        /* in memory that both processes share */
+    atomic_int status; /* for ssh_proxy_status() */
+    atomic_bool logged_in;
+};
+
 struct ssh_proxy {
     atomic_uint refs;
     pid_t client, pid;
-    int stop_fd;        /* the proxy ends when the client's end of this pipe is closed */
-    atomic_int *status; /* for ssh_proxy_status(); in memory that both processes share */
+    int stop_fd; /* the proxy ends when the client's end of this pipe is closed */
+    struct shared *shared;
     struct sockaddr_un address;
     char dir[sizeof(TEMPLATE)]; /* "" if /tmp is not writable */
     char control_path[sizeof(TEMPLATE "/control")];
@@ -80,14 +85,16 @@ static void serve_mux(struct server *s, struct ssh_session *session, int fd)
     struct sw_err err;
     int r;
 
-    *s->proxy->status = SSH_PROXY_CONNECTED;
+    s->proxy->shared->status = SSH_PROXY_CONNECTED;
+    s->proxy->shared->logged_in = true;
     mux_open(m, fd);
     while ((r = mux_poll(m, s->watch, WATCH_CHILDREN, -1, &err)) == 0 && !is_stopping(s))
         if (s->watch[WATCH_LISTENER].revents != 0 && (fd = accept_client(s)) >= 0)
             mux_open(m, fd);
+    s->proxy->shared->logged_in = false;
     if (r < 0)
         (void)dprintf(STDERR_FILENO, "%s\n", err.msg);
-    *s->proxy->status = ssh_session_end(session, r == MUX_ENDED ? EXIT_WAIT_MS : 0);
+    s->proxy->shared->status = ssh_session_end(session, r == MUX_ENDED ? EXIT_WAIT_MS : 0);
 }
 
 /* Removes the children that have exited from the @n in @pids. Return: how many are left. */
@@ -103,7 +110,7 @@ static size_t reap_sessions(const struct server *s, pid_t *pids, size_t n)
             if (pids[i] != pid)
                 continue;
             pids[i] = pids[--n];
-            *s->proxy->status = WIFEXITED(status) ? WEXITSTATUS(status) : SSH_NO_STATUS;
+            s->proxy->shared->status = WIFEXITED(status) ? WEXITSTATUS(status) : SSH_NO_STATUS;
         }
     }
     return n;
@@ -115,9 +122,10 @@ static void serve_plain(struct server *s, int fd)
     SW_CLEANUP(sw_free_ptr) pid_t *pids = NULL;
     size_t n = 0;
 
+    s->proxy->shared->logged_in = true;
     for (;; fd = accept_client(s)) {
         if (fd >= 0) {
-            *s->proxy->status = SSH_NO_STATUS;
+            s->proxy->shared->status = SSH_NO_STATUS;
             pids = cli_grow(pids, (n + 1) * sizeof(*pids));
             pids[n] = ssh_start_plain(&s->target, fd, n >= SHARED_SESSIONS);
             n += pids[n] > 0;
@@ -157,7 +165,7 @@ static void serve(struct server *s)
             serve_plain(s, fd);
             break;
         case SSH_LOGIN_FAILED:
-            *s->proxy->status = status;
+            s->proxy->shared->status = status;
             refuse_waiting(s, fd);
             break;
         }
@@ -232,12 +240,12 @@ static int start(struct ssh_proxy *p, struct ssh_target *t, struct sw_err *err)
     int stop[2];
     int r;
 
-    p->status =
-        mmap(NULL, sizeof(*p->status), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    if (p->status == MAP_FAILED || listener < 0 || !bind_and_listen(p, listener) ||
+    p->shared =
+        mmap(NULL, sizeof(*p->shared), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (p->shared == MAP_FAILED || listener < 0 || !bind_and_listen(p, listener) ||
         pipe2(stop, O_CLOEXEC) < 0)
         return sw_err_errno(err, errno, "create a socket for ssh");
-    *p->status = SSH_NO_STATUS;
+    p->shared->status = SSH_NO_STATUS;
     t->control_path = p->control_path;
     t->cancel_fd = stop[0];
     p->stop_fd = stop[1];
@@ -250,9 +258,11 @@ static int start(struct ssh_proxy *p, struct ssh_target *t, struct sw_err *err)
 }
 
 int ssh_proxy_new(struct ssh_proxy **out, const char *destination, const char *command,
-                  struct sw_err *err)
+                  const struct ssh_policy *policy, struct sw_err *err)
 {
-    struct ssh_target target = { .destination = destination, .command = command };
+    struct ssh_target target = { .destination = destination,
+                                 .command = command,
+                                 .policy = *policy };
     SW_CLEANUP(strv_fini) struct strv unused = { 0 };
     sigset_t all, previous;
     struct ssh_proxy *p;
@@ -293,8 +303,8 @@ void ssh_proxy_unref(struct ssh_proxy *p)
     sw_close_ptr(&p->stop_fd);
     if (ssh_stop(p->pid, PROXY_WAIT_MS) != 0)
         remove_files(p);
-    if (p->status != MAP_FAILED)
-        (void)munmap((void *)(uintptr_t)p->status, sizeof(*p->status));
+    if (p->shared != MAP_FAILED)
+        (void)munmap(p->shared, sizeof(*p->shared));
     sw_free(p);
 }
 
@@ -304,9 +314,14 @@ const char *ssh_proxy_socket(const struct ssh_proxy *p, bool *abstract)
     return &p->address.sun_path[*abstract ? 1 : 0];
 }
 
+bool ssh_proxy_is_logged_in(const struct ssh_proxy *p)
+{
+    return p->shared->logged_in;
+}
+
 int ssh_proxy_status(const struct ssh_proxy *p)
 {
-    for (int ms = 0; *p->status == SSH_NO_STATUS && ms < EXIT_WAIT_MS; ms += 10)
+    for (int ms = 0; p->shared->status == SSH_NO_STATUS && ms < EXIT_WAIT_MS; ms += 10)
         (void)usleep(10000);
-    return *p->status;
+    return p->shared->status;
 }

@@ -10,6 +10,7 @@
 
 #include <stdbool.h>
 
+#include "cli/client/ssh.h"
 #include "common/base/err.h"
 
 #define SSH_PROXY_CONNECTED (-2)
@@ -21,11 +22,12 @@ struct ssh_proxy; /* opaque */
  * @out:         returned; release with ssh_proxy_unref()
  * @destination: copied; "[user@]host[:port]"
  * @command:     copied; the remote command that runs "system dial-stdio"
+ * @policy:      copied
  *
  * Return: 0; as ssh_add_destination(); -errno.
  */
 int ssh_proxy_new(struct ssh_proxy **out, const char *destination, const char *command,
-                  struct sw_err *err);
+                  const struct ssh_policy *policy, struct sw_err *err);
 /** ssh_proxy_ref() - take a reference, on any thread. Return: @p, which may be NULL. */
 struct ssh_proxy *ssh_proxy_ref(struct ssh_proxy *p);
 /** ssh_proxy_unref() - drop a reference. The last one waits for the proxy to exit. NULL is legal. */
@@ -33,6 +35,9 @@ void ssh_proxy_unref(struct ssh_proxy *p);
 
 /** ssh_proxy_socket() - the path of the socket, or its name if @abstract is set. Borrowed. */
 const char *ssh_proxy_socket(const struct ssh_proxy *p, bool *abstract);
+
+/** ssh_proxy_is_logged_in() - false before and during a login, and after it has ended. */
+bool ssh_proxy_is_logged_in(const struct ssh_proxy *p);
 
 /** ssh_proxy_status() - find out why a connection was closed. Waits up to two seconds.
  * Return: ssh's exit status; SSH_PROXY_CONNECTED if the login still works; otherwise < 0. */

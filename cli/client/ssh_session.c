@@ -21,6 +21,7 @@
 #include "common/base/time.h"
 
 #define LOGIN_TIMEOUT_S 300
+#define JUMP_TIMEOUT_S  15u /* ConnectTimeout includes the login to a jump host */
 #define EXIT_WAIT_MS    2000
 #define TEXT_MAX        (1u << 20) /* bytes before the first response */
 #define SSH_FAILED      255        /* ssh's own exit status */
@@ -55,6 +56,10 @@ static _Noreturn void exec_ssh(const struct ssh_target *t, const char *option, c
     strv_add(&argv, "ssh");
     if (option != NULL)
         strv_add(&argv, option);
+    if (t->policy.connect_timeout_s != 0)
+        strv_take(&argv, cli_printf("-oConnectTimeout=%u", t->policy.connect_timeout_s));
+    if (t->policy.known_host_only)
+        strv_add(&argv, "-oStrictHostKeyChecking=yes");
     for (size_t i = 0; i < t->options.n; i++)
         strv_add(&argv, t->options.v[i]);
     (void)ssh_add_destination(&argv, t->destination, &ignored);
@@ -204,12 +209,15 @@ static bool choose_master(struct ssh_target *t, struct sw_buf *config)
         strv_fini(&t->options);
         return false;
     }
+    text = sw_buf_str(config);
+    if (t->policy.connect_timeout_s != 0 &&
+        (strstr(text, "\nproxyjump ") != NULL || strstr(text, "\nproxycommand ") != NULL))
+        t->policy.connect_timeout_s = SW_MAX(t->policy.connect_timeout_s, JUMP_TIMEOUT_S);
     if (ours != NULL) {
         text_split("-oControlMaster=no -oClearAllForwardings=yes -x -S", ' ', &t->options);
         strv_add(&t->options, ours);
         return true;
     }
-    text = sw_buf_str(config);
     line = strstr(text, "\ncontrolpath ");
     if (line != NULL) {
         line += strlen("\ncontrolpath ");
@@ -250,10 +258,9 @@ static void print_remote_text(struct sw_buf *text)
         (void)dprintf(STDERR_FILENO, "%.*s\n", (int)SW_MIN(text->len, 1024u), sw_buf_str(text));
 }
 
-static enum ssh_login negotiate(struct ssh_target *t, int fd, struct sw_buf *text)
+static enum ssh_login negotiate(struct ssh_target *t, int fd, int64_t deadline_ns,
+                                struct sw_buf *text)
 {
-    int64_t deadline_ns = sw_mono_ns() + LOGIN_TIMEOUT_S * SW_NS_PER_S;
-
     sw_buf_clear(text);
     (void)send(fd, MUX_REQUEST, strlen(MUX_REQUEST), MSG_NOSIGNAL);
     while (read_more(fd, t->cancel_fd, deadline_ns, text)) {
@@ -274,13 +281,21 @@ enum ssh_login ssh_log_in(struct ssh_target *t, struct ssh_session *out, int *st
     enum ssh_login result;
 
     for (bool shared = choose_master(t, &config);; shared = false) {
+        /* ConnectTimeout does not apply to a running master, whose server may be gone. */
+        bool limited = shared && t->policy.connect_timeout_s != 0;
+        int64_t deadline_ns =
+            sw_mono_ns() + (limited ? t->policy.connect_timeout_s : LOGIN_TIMEOUT_S) * SW_NS_PER_S;
+        bool silent;
+
         start_session(t, NULL, shared, out);
-        result = negotiate(t, out->fd, &text);
+        result = negotiate(t, out->fd, deadline_ns, &text);
         if (result == SSH_LOGIN_MUX)
             return result;
-        *status = stop_session(out, is_cancelled(t) ? 0 : EXIT_WAIT_MS);
-        if (result == SSH_LOGIN_PLAIN || !shared || *status == SSH_FAILED ||
-            *status == SSH_NO_STATUS)
+        silent =
+            limited && sw_mono_ns() + SW_NS_PER_MS >= deadline_ns; /* poll(2) has milliseconds */
+        *status = stop_session(out, silent || is_cancelled(t) ? 0 : EXIT_WAIT_MS);
+        if (result == SSH_LOGIN_PLAIN || !shared ||
+            (!silent && (*status == SSH_FAILED || *status == SSH_NO_STATUS)))
             break;
         /* The sessions of a master have the groups that the user had at its login, and the group of
          * the API socket may have been added since. */

@@ -7,6 +7,7 @@
 #include <sys/types.h>
 
 #include "cli/base/mem.h"
+#include "cli/client/ssh.h"
 
 #define SSH_NO_STATUS (-1) /* ssh was killed, or has not exited */
 
@@ -15,6 +16,7 @@ struct ssh_target {           /* the strings are borrowed */
     const char *command;      /* for the remote shell */
     const char *control_path; /* for a master of our own; "" if there can be none */
     int cancel_fd;            /* a login is abandoned when this becomes readable */
+    struct ssh_policy policy;
     /* Set by ssh_log_in(): */
     struct strv options;
     bool prints_text; /* the remote shell prints something before it runs the command */

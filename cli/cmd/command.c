@@ -11,7 +11,9 @@
 #include "cli/base/text.h"
 #include "cli/cmd/complete.h"
 #include "cli/cmd/endpoint.h"
+#include "cli/cmd/failover_rules.h"
 #include "cli/cmd/root.h"
+#include "cli/cmd/system/context_managers.h"
 #include "cli/render/escape.h"
 #include "common/base/macro.h"
 #include "common/base/version.h"
@@ -250,6 +252,21 @@ void cli_report(const struct cli *cli, const struct sw_err *err)
         escape_printf(stderr, "%s\n", cli_error(cli, err));
 }
 
+static int run_command(struct cli *cli, const struct path *p, const struct args *args,
+                       struct sw_err *err)
+{
+    const struct command *c = leaf(p);
+    enum failover_rule rule = failover_rule_of(p->n > 1 ? p->step[0]->name : NULL, c);
+    int r;
+
+    if (cli->client == NULL)
+        cli->without_failover = rule == FAILOVER_NEVER;
+    r = c->run(cli, args, err);
+    if (r == 0 && (rule == FAILOVER_CHANGES_MANAGERS || rule == FAILOVER_ADDS_MACHINES))
+        context_managers_refresh(cli, rule == FAILOVER_ADDS_MACHINES);
+    return r;
+}
+
 static int run_leaf(struct cli *cli, const struct path *p, char **argv, size_t argc)
 {
     const struct command *c = leaf(p);
@@ -268,7 +285,7 @@ static int run_leaf(struct cli *cli, const struct path *p, char **argv, size_t a
     } else {
         r = check_count(cli, p, args.pos.n);
         if (r == 0)
-            r = c->run(cli, &args, &err);
+            r = run_command(cli, p, &args, &err);
         if (r == CMD_HELP) {
             help_leaf(cli, p);
             r = 0;
@@ -385,7 +402,9 @@ int cli_client(struct cli *cli, struct client **out, struct sw_err *err)
         *err = cli->endpoint_error;
         return err->code;
     }
-    if (cli->client == NULL && client_new(&cli->client, &opt, err) < 0)
+    if (cli->client == NULL &&
+        (cli->managers != NULL && !cli->without_failover ? context_managers_connect(cli, &opt, err)
+                                                         : client_new(&cli->client, &opt, err)) < 0)
         return err->code;
     *out = cli->client;
     return 0;
@@ -450,6 +469,8 @@ int command_main(int argc, char **argv)
         if (r < 0)
             cli_report(&cli, &err);
         r = r < 0 ? 1 : command_call(&cli, &global.pos);
+        if (r != 0)
+            context_managers_explain_failure(&cli);
     }
     if (fflush(stdout) != 0 && r == 0)
         r = 1;

@@ -20,6 +20,9 @@ struct cli {
     char *context; /* context name; endpoint_find() sets this and the next three */
     char *host;
     struct client_tls tls;
+    json_t *managers;             /* the context's list (cli/client/failover.h), or NULL */
+    struct strv former_hosts;     /* a failover changes @host; its earlier strings stay valid */
+    bool without_failover;        /* the command changes the node that it is sent to */
     struct sw_err endpoint_error; /* why no host could be determined; code 0 if one was */
     const struct args *global;    /* options before the command name */
     const struct args *group;     /* options between the group name and the subcommand */

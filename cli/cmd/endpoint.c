@@ -10,6 +10,7 @@
 #include "cli/base/text.h"
 #include "cli/client/config.h"
 #include "cli/client/context.h"
+#include "cli/cmd/system/manager_list.h"
 #include "common/base/macro.h"
 
 #define SWARMD_SOCKET  "/run/swarm/swarm.sock"
@@ -118,6 +119,8 @@ void endpoint_fini(struct cli *cli)
     for (size_t i = 0; i < SW_ARRAY_LEN(all); i++)
         sw_free((char *)(uintptr_t)all[i]);
     cli->context = cli->host = NULL;
+    json_decref(sw_steal(cli->managers));
+    strv_fini(&cli->former_hosts);
     cli->tls = (struct client_tls){ .on = false };
     cli->endpoint_error = (struct sw_err){ 0 };
 }
@@ -139,7 +142,7 @@ void endpoint_prefer_stopped_swarmd(struct cli *cli)
     cli->host = cli_strdup("unix://" SWARMD_SOCKET);
 }
 
-static void take_context(struct cli *cli, const struct args *global, const char *name)
+void endpoint_of_context(struct cli *cli, const struct args *global, const char *name)
 {
     json_auto_t *meta = NULL;
     const char *host;
@@ -157,6 +160,8 @@ static void take_context(struct cli *cli, const struct args *global, const char 
     cli->tls.key = context_tls_file(name, "key.pem");
     cli->tls.verify = !js_bool(meta, "Endpoints.docker.SkipTLSVerify");
     cli->tls.on = !cli->tls.verify || cli->tls.ca != NULL || cli->tls.cert != NULL;
+    if (manager_list_is_possible(cli->host, &cli->tls))
+        cli->managers = manager_list_of_context(meta);
 }
 
 int endpoint_find(struct cli *cli, const struct args *global, struct sw_err *err)
@@ -174,6 +179,6 @@ int endpoint_find(struct cli *cli, const struct args *global, struct sw_err *err
     if (*name == '\0' || strcmp(name, CONTEXT_DEFAULT) == 0)
         endpoint_default(cli, global);
     else
-        take_context(cli, global, name);
+        endpoint_of_context(cli, global, name);
     return 0;
 }

@@ -7,6 +7,7 @@
 #include "cli/client/context.h"
 #include "cli/cmd/common.h"
 #include "cli/cmd/system/context.h"
+#include "cli/cmd/system/context_managers.h"
 #include "common/base/macro.h"
 
 static int check_pairs(const char *value, struct sw_err *err)
@@ -32,14 +33,22 @@ static int check_pairs(const char *value, struct sw_err *err)
         "docker", 0, OPT_LIST, "stringToString", "set the docker endpoint", "[]", check_pairs,     \
             false                                                                                  \
     }
+#define OPTION_FAILOVER                                                                            \
+    {                                                                                              \
+        "failover", 0, OPT_BOOL, NULL,                                                             \
+            "Learn and check the cluster's managers, and use another one if the host fails", NULL, \
+            NULL, false                                                                            \
+    }
 
 const struct option context_create_options[] = {
     OPTION_DESCRIPTION,
     OPTION_DOCKER,
+    OPTION_FAILOVER,
     { "from", 0, OPT_STRING, NULL, "create context from a named context", NULL, NULL, false },
     OPTION_END,
 };
-const struct option context_update_options[] = { OPTION_DESCRIPTION, OPTION_DOCKER, OPTION_END };
+const struct option context_update_options[] = { OPTION_DESCRIPTION, OPTION_DOCKER, OPTION_FAILOVER,
+                                                 OPTION_END };
 
 static int copy_endpoint(const struct cli *cli, struct bundle *b, const char *from,
                          struct sw_err *err)
@@ -107,6 +116,15 @@ static int take_endpoint(const struct cli *cli, const struct args *args, struct 
     return 0;
 }
 
+static int apply_failover(const struct cli *cli, const struct args *args, const char *name,
+                          struct sw_err *err)
+{
+    if (!args_set(args, "failover"))
+        return 0;
+    return args_bool(args, "failover") ? context_managers_enable(cli, name, err)
+                                       : context_managers_disable(name, err);
+}
+
 static void print_done(const char *name, const char *what)
 {
     puts(name);
@@ -140,6 +158,10 @@ int context_run_create(struct cli *cli, const struct args *args, struct sw_err *
         js_set_str(b.meta, "Metadata.Description", args_str(args, "description"));
     if (bundle_save(&b, name, err) < 0)
         return err->code;
+    if (apply_failover(cli, args, name, err) < 0) {
+        (void)context_remove(name, &(struct sw_err){ 0 });
+        return err->code;
+    }
     print_done(name, "created");
     return 0;
 }
@@ -161,6 +183,8 @@ int context_run_update(struct cli *cli, const struct args *args, struct sw_err *
     for (size_t i = 0; i < b.n; i++)
         if (context_tls_write(name, "docker", b.files[i].name, &b.files[i].content, err) < 0)
             return err->code;
+    if (apply_failover(cli, args, name, err) < 0)
+        return err->code;
     print_done(name, "updated");
     return 0;
 }
