@@ -169,6 +169,44 @@ static int read_data(struct convert *x, const char *key, const struct yn *o, str
     return 0;
 }
 
+bool convert_is_generated(const struct yn *secret)
+{
+    return !convert_is_external(secret) &&
+           strcmp(yn_text(yn_get(secret, "driver")), SW_GENERATE_DRIVER) == 0;
+}
+
+int convert_generated(const struct yn *secret, struct sw_generate *out, struct sw_err *err)
+{
+    static const char *const sources[] = { "file", "content", "environment" };
+    const struct yn *options = yn_get(secret, "driver_opts");
+    struct sw_generate g = sw_generate_default();
+    struct sw_err why;
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(sources); i++)
+        if (yn_get(secret, sources[i]) != NULL)
+            return yn_fail(secret, err, "a generated secret cannot have the key %s", sources[i]);
+    for (size_t i = 0; options != NULL && i < options->n; i++)
+        if (sw_generate_set(&g, options->items[i].key, yn_text(options->items[i].value), &why) < 0)
+            return yn_fail(options->items[i].value, err, "%s", why.msg);
+    *out = g;
+    return 0;
+}
+
+/* Makes @spec look as the leader stores it: with all options, and without the stack's label. */
+static int put_generated(struct convert *x, const struct yn *o, json_t *spec)
+{
+    struct sw_generate g = sw_generate_default();
+
+    if (convert_generated(o, &g, x->err) < 0 ||
+        check_data(x, o, true, js_str(spec, "Name"), g.length) < 0)
+        return x->err->code;
+    js_set_str(spec, "Driver.Name", SW_GENERATE_DRIVER);
+    js_set_str(spec, "Driver.Options.charset", g.charset);
+    js_set(spec, "Driver.Options.length", json_sprintf("%u", g.length));
+    (void)json_object_del(js_get(spec, "Labels"), STACK_LABEL);
+    return 0;
+}
+
 static int file_object(struct convert *x, const char *section, const char *key, const struct yn *o,
                        json_t **out)
 {
@@ -179,7 +217,10 @@ static int file_object(struct convert *x, const char *section, const char *key, 
 
     js_set_str(spec, "Name", name);
     json_object_set_new(spec, "Labels", convert_labels(x, yn_get(o, "labels")));
-    if (yn_get(o, "driver") != NULL) {
+    if (strcmp(section, "secrets") == 0 && convert_is_generated(o)) {
+        if (put_generated(x, o, spec) < 0)
+            return x->err->code;
+    } else if (yn_get(o, "driver") != NULL) {
         js_set_str(spec, "Driver.Name", yn_text(yn_get(o, "driver")));
         if (yn_get(o, "driver_opts") != NULL)
             js_set(spec, "Driver.Options", convert_map(yn_get(o, "driver_opts")));

@@ -4,6 +4,7 @@
 #define SWARM_CLI_STACKFILE_CONVERT_H
 
 #include "cli/stackfile/compose.h"
+#include "common/rules/service/generated_secret.h"
 
 struct convert {
     const struct compose *c;
@@ -27,6 +28,10 @@ json_t *convert_labels(const struct convert *x, const struct yn *labels);
 /** convert_object_name() - "name:" of a top-level thing, or "<stack>_<key>". Returned. */
 char *convert_object_name(const struct convert *x, const char *key, const struct yn *object);
 bool convert_is_external(const struct yn *object);
+/** convert_is_generated() - whether the top-level @secret has the driver "generate". */
+bool convert_is_generated(const struct yn *secret);
+/** convert_generated() - the options of such a secret. Return: 0; SW_E_INVALID. */
+int convert_generated(const struct yn *secret, struct sw_generate *out, struct sw_err *err);
 json_t *convert_map(const struct yn *map);    /* sorted, values as text */
 int64_t convert_duration(const struct yn *n); /* of a normalized duration; 0 for NULL */
 

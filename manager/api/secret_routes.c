@@ -167,12 +167,15 @@ static int read_update(struct http_request *req, void *copy, struct control_data
     sw_wipe(f.data->data, f.data->len);
     f.data->len = 0;
     pb_set_string(f.templating, "");
+    if (u->kind == VIEW_SECRET)
+        pb_free(sw_steal(((Swarm__V1__SecretSpec *)spec)->generator));
     if (http_body_json(req, false, &body, err) < 0 ||
         codec_read(codec_of(u->kind), spec, body, err) < 0)
         return err->code;
     u->annotations = *f.annotations;
     u->data = *f.data;
     u->templating = *f.templating;
+    u->generated = u->kind == VIEW_SECRET && ((Swarm__V1__SecretSpec *)spec)->generator != NULL;
     u->has_data = u->data.len > 0 ||
                   (http_query(req, "users") != NULL && docker_json_str(body, "Data") != NULL);
     return 0;

@@ -32,6 +32,12 @@ configs:
   inline: {content: '{{env "WHO"}} {{secret "filed"}} ${TYPED}', template_driver: golang}
   variable: {environment: TYPED}
 """
+GENERATED = """services:
+  one: &service {{image: "busybox:1", command: sleep 100000, secrets: [key], stop_grace_period: 0s}}
+  two: *service
+secrets:
+  key: {}
+"""
 
 
 @pytest.fixture(scope="module")
@@ -140,6 +146,37 @@ def test_all_stack_file_syntaxes_for_secrets_and_configs(lab, tmp_path):
     lab.docker("secret", "inspect", "its-own-name")
     lab.docker("stack", "rm", "all")
     assert lab.docker("secret", "ls", "--format", "{{.Name}}").stdout == "made-before\n"
+
+
+def test_generated_secret_is_shared_and_kept_by_both_clients(lab, tmp_path):
+    def options(definition):
+        (tmp_path / "stack.yml").write_text(GENERATED.format(definition))
+        return "--resolve-image", "never", "-c", str(tmp_path / "stack.yml"), "gen"
+
+    first = options("{driver: generate, driver_opts: {length: 40, charset: hex}}")
+    assert "generated with 40 hex characters unless it exists" in swarm(lab, "stack", "config", *first[2:4]).stderr
+    assert "create  secret gen_key\n        generated with 40 hex" in swarm(lab, "stack", "diff", *first).stdout
+    lab.docker("stack", "deploy", *first)
+    with open(inside(lab.wait_running("gen_one", 1)[0], "/run/secrets/key")) as f:
+        key = f.read()
+    assert len(key) == 40
+    wait_content(lab, "gen_two", "/run/secrets/key", key)
+    lab.docker("stack", "deploy", *first)
+    assert "secret" not in swarm(lab, "stack", "diff", *first).stdout
+
+    (tmp_path / "other").write_text("other")
+    from_file = options("{file: ./other}")
+    assert "a deploy does not replace it" in swarm(lab, "stack", "diff", *from_file, fails=True).stderr
+    assert "a deploy does not replace it" in lab.docker("stack", "deploy", *from_file, check=False).stderr
+
+    lab.docker("stack", "rm", "gen")
+    wait_for("the network to go", lambda: "gen_default" not in lab.docker("network", "ls").stdout)
+    longer = options("{driver: generate, driver_opts: {length: 64}}")
+    assert "keep    secret gen_key\n        it was generated with 40" in swarm(lab, "stack", "diff", *longer).stdout
+    assert "is not replaced" in swarm(lab, "stack", "deploy", "--prune", *longer).stderr
+    wait_content(lab, "gen_one", "/run/secrets/key", key)
+    assert "Keeping generated secret gen_key\n" in swarm(lab, "stack", "rm", "gen").stdout
+    lab.docker("secret", "rm", "gen_key")
 
 
 def in_memory(pid, text):

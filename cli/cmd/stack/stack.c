@@ -5,6 +5,7 @@
 
 #include "cli/cmd/natural.h"
 #include "cli/cmd/service/service.h"
+#include "cli/cmd/stack/stack_deploy.h"
 #include "cli/cmd/verdict/verdict.h"
 #include "common/base/macro.h"
 
@@ -153,6 +154,8 @@ static int run_config(struct cli *cli, const struct args *args, struct sw_err *e
     struct compose c;
     int r = stack_load(cli, args, &files, &c, err);
 
+    if (r == 0 && strcmp(cli->program, "docker") != 0)
+        r = stack_explain_generated(&c, err);
     if (r == 0) {
         compose_dump(&c, &out);
         printf("%s", sw_buf_str(&out));

@@ -21,6 +21,9 @@ static int compare_content(struct deploy *d, const char *base, const json_t *sto
     json_auto_t *answer = NULL;
     int r;
 
+    *out = STACK_CONTENT_SAME;
+    if (stack_is_generated(spec))
+        return 0;
     url_path(&url, base, js_str(stored, "ID"), "/compare");
     url_query(&url, "users", "others"); /* as in the update, where it allows empty content */
     r = client_call(d->client, "POST", sw_buf_str(&url), spec, &answer, err);

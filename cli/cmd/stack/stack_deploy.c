@@ -4,7 +4,7 @@
  * Everything is converted and checked before anything is changed. Then images are built (with
  * --build), obsolete services are removed (with --prune), and networks, secrets, configs and services
  * are created or updated, in that order. If the run fails before its first service, the objects that
- * it created are removed. */
+ * it created are removed, except for generated secrets. */
 #include <string.h>
 
 #include "cli/base/text.h"
@@ -114,8 +114,14 @@ static int put_file_objects(struct deploy *d, const char *section, const char *k
         const char *name = js_str(spec, "Name");
         json_auto_t *answer = NULL;
         json_auto_t *old = NULL;
-        int r = cmd_get(d->cli, base, name, &old, err);
+        int r;
 
+        if (strcmp(kind, "secret") == 0 && stack_is_generated(spec)) {
+            if (stack_put_generated(d, spec, err) < 0)
+                return err->code;
+            continue;
+        }
+        r = cmd_get(d->cli, base, name, &old, err);
         if (r == SW_E_NOT_FOUND) {
             printf("Creating %s %s\n", kind, name);
             fflush(stdout);

@@ -86,6 +86,23 @@ int stack_compare_service(struct deploy *d, const json_t *spec, const json_t *ol
  * Borrowed; NULL if there is none. */
 const char *stack_restarts_with(const struct deploy *d, const char *service);
 
+/* ---- stack_generated.c ----------------------------------------------------------------------- */
+
+/** stack_is_generated() - whether @spec is that of a secret with the driver "generate". */
+bool stack_is_generated(const json_t *spec);
+/** stack_describe_generated() - such as "32 alphanumeric characters". Release with sw_free(). */
+char *stack_describe_generated(const json_t *spec);
+/** stack_generated_difference() - a sentence on the options of @spec that the existing secret @stored
+ * does not have. Return: release with sw_free(); NULL if there are none. */
+char *stack_generated_difference(const json_t *spec, const json_t *stored);
+/** stack_check_generated() - Return: SW_E_INVALID if the files have other content for a generated secret. */
+int stack_check_generated(struct deploy *d, struct sw_err *err);
+/** stack_put_generated() - create the secret unless it exists, or else update its labels. */
+int stack_put_generated(struct deploy *d, json_t *spec, struct sw_err *err);
+/** stack_explain_generated() - for "stack config": say on standard error what a deploy does with the
+ * generated secrets. Return: 0; SW_E_INVALID for their options. */
+int stack_explain_generated(const struct compose *c, struct sw_err *err);
+
 /* ---- stack_preview.c ------------------------------------------------------------------------- */
 
 /** stack_name_dropped() - add the parameter "dropped" to @url, a request about @spec. It names the services of

@@ -52,6 +52,18 @@ static void print_changes(const json_t *changes)
     }
 }
 
+static void print_generated(const json_t *spec, const json_t *stored, bool listed)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *text =
+        stored == NULL ? stack_describe_generated(spec) : stack_generated_difference(spec, stored);
+
+    if (text != NULL && !listed)
+        printf("keep    secret %s\n", js_str(spec, "Name"));
+    if (text != NULL)
+        escape_printf(stdout, "        %s%s\n", stored == NULL ? "generated with " : "", text);
+}
+
 static int diff_file(struct diff *x, size_t kind, const json_t *spec, struct sw_err *err)
 {
     const char *name = js_str(spec, "Name");
@@ -65,6 +77,8 @@ static int diff_file(struct diff *x, size_t kind, const json_t *spec, struct sw_
         return stack_fail(x->d, files[kind].kind, name, "compare", err);
     if (content == STACK_CONTENT_ABSENT) {
         print_action(x, CREATE, files[kind].kind, name);
+        if (stack_is_generated(spec))
+            print_generated(spec, NULL, true);
         return 0;
     }
     json_object_set(before, "Labels", js_get(stored, "Spec.Labels"));
@@ -73,6 +87,8 @@ static int diff_file(struct diff *x, size_t kind, const json_t *spec, struct sw_
     if (content == STACK_CONTENT_CHANGED || json_array_size(changes) > 0)
         print_action(x, CHANGE, files[kind].kind, name);
     print_changes(changes);
+    if (stack_is_generated(spec))
+        print_generated(spec, stored, json_array_size(changes) > 0);
     if (content == STACK_CONTENT_CHANGED) {
         printf("        new content\n");
         strv_add(&x->renewed[kind], name);

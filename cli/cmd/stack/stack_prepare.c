@@ -116,6 +116,7 @@ static int check_cluster(struct deploy *d, struct sw_err *err)
 {
     if (cli_client(d->cli, &d->client, err) < 0 || check_manager(d, err) < 0 ||
         existing(d, "/services", "Spec.Name", &d->services, err) < 0 || stack_check(d, err) < 0 ||
+        stack_check_generated(d, err) < 0 ||
         existing(d, "/networks", "Name", &d->networks, err) < 0)
         return err->code;
     return report_conflicts(d, err);

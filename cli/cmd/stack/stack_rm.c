@@ -6,7 +6,7 @@
 
 #include "cli/client/poll.h"
 #include "cli/cmd/natural.h"
-#include "cli/cmd/stack/stack.h"
+#include "cli/cmd/stack/stack_deploy.h"
 #include "common/base/time.h"
 
 #define RETRY_MS     250
@@ -111,6 +111,30 @@ static int check_tasks(void *arg, struct sw_err *err)
     return running ? POLL_PENDING : 0;
 }
 
+/* Generated secrets do not have the stack's label, so they are found through its services. */
+static void print_kept_secrets(struct removal *x, const json_t *services)
+{
+    SW_CLEANUP(strv_fini) struct strv used = { 0 };
+    json_auto_t *secrets = NULL;
+    const json_t *each, *ref;
+    struct sw_err ignored;
+    size_t i, k;
+
+    json_array_foreach(services, i, each)
+    {
+        json_array_foreach(js_get(each, "Spec.TaskTemplate.ContainerSpec.Secrets"), k, ref)
+            strv_add(&used, js_str(ref, "SecretID"));
+    }
+    if (used.n == 0 || cli_get(x->cli, "/secrets", &secrets, &ignored) < 0)
+        return;
+    natural_sort(secrets, "Spec.Name");
+    json_array_foreach(secrets, i, each)
+    {
+        if (stack_is_generated(js_get(each, "Spec")) && strv_has(&used, js_str(each, "ID")))
+            printf("Keeping generated secret %s\n", js_str(each, "Spec.Name"));
+    }
+}
+
 static int remove_stack(struct removal *x, bool wait, struct sw_err *err)
 {
     const struct poll_options poll = {
@@ -135,6 +159,7 @@ static int remove_stack(struct removal *x, bool wait, struct sw_err *err)
         return 0;
     }
     x->failed = x->unavailable = false;
+    print_kept_secrets(x, services);
     remove_list(x, services, "/services/", "service", "Spec.Name");
     remove_list(x, secrets, "/secrets/", "secret", "Spec.Name");
     remove_list(x, configs, "/configs/", "config", "Spec.Name");

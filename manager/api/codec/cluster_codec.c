@@ -7,6 +7,7 @@
 #include "common/json/member.h"
 #include "common/json/table.h"
 #include "common/rules/log_driver.h"
+#include "common/rules/service/generated_secret.h"
 #include "manager/api/codec/part_codec.h"
 #include "manager/api/codec/spec_codec.h"
 #include "proto/pb.h"
@@ -76,6 +77,55 @@ static int write_config_templating(const void *msg, json_t *o, const char *name)
     return write_templating(((const Swarm__V1__ConfigSpec *)msg)->templating, o, name);
 }
 
+static const struct codec_field other_driver_fields[] = {
+    F_REFUSED_AS("Name", "a secret driver"),
+    F_REFUSED_AS("Options", "a secret driver"),
+};
+static const struct codec codec_other_driver =
+    CODEC("Driver", swarm__v1__secret_spec__descriptor, other_driver_fields);
+
+static int read_secret_driver(void *msg, const json_t *v, struct sw_err *err)
+{
+    Swarm__V1__SecretSpec *spec = msg;
+    json_t *options = docker_json_get(v, "Options");
+    struct sw_generate g = sw_generate_default();
+    const json_t *value;
+    const char *key;
+
+    if (strcmp(docker_json_text(v, "Name"), SW_GENERATE_DRIVER) != 0)
+        return json_is_string(v) && json_string_length(v) == 0
+                   ? 0
+                   : codec_read(&codec_other_driver, msg, v, err);
+    if (options != NULL && !json_is_object(options))
+        return codec_type_error(options, "Options", "map[string]string", err);
+    json_object_foreach(options, key, value)
+    {
+        if (!json_is_string(value))
+            return codec_type_error(value, "Options", "string", err);
+        if (sw_generate_set(&g, key, json_string_value(value), err) < 0)
+            return err->code;
+    }
+    pb_free(spec->generator);
+    spec->generator = pb_new(&swarm__v1__secret_generator__descriptor);
+    spec->generator->length = g.length;
+    pb_set_string(&spec->generator->charset, g.charset);
+    return 0;
+}
+
+static int write_secret_driver(const void *msg, json_t *o, const char *name)
+{
+    const Swarm__V1__SecretGenerator *g = ((const Swarm__V1__SecretSpec *)msg)->generator;
+    json_t *options = NULL;
+
+    if (g == NULL)
+        return 0;
+    if (g->length != 0)
+        options =
+            json_pack("{s:s,s:o}", "charset", g->charset, "length", json_sprintf("%u", g->length));
+    return json_object_set_new(
+        o, name, json_pack("{s:s,s:o*}", "Name", SW_GENERATE_DRIVER, "Options", options));
+}
+
 static const struct codec_field secret_fields[] = {
     F_CUSTOM("Name", part_read_name_secret, part_write_name_secret),
     F_CUSTOM("Labels", part_read_labels_secret, part_write_labels_secret),
@@ -83,7 +133,7 @@ static const struct codec_field secret_fields[] = {
       .kind = CODEC_BASE64,
       .offset = offsetof(Swarm__V1__SecretSpec, data),
       .flags = CODEC_READ_ONLY },
-    F_REFUSED_AS("Driver", "a secret driver"),
+    F_CUSTOM("Driver", read_secret_driver, write_secret_driver),
     F_CUSTOM("Templating", read_secret_templating, write_secret_templating),
 };
 const struct codec codec_secret_spec =

@@ -154,6 +154,7 @@ struct control_data_update { /* all copied */
     bool has_data; /* if false, @data and @templating are left unchanged */
     ProtobufCBinaryData data;
     char *templating;
+    bool generated; /* the request names the secret driver "generate" */
     bool all_users; /* also update services in its own stack and those still on an older revision */
     /* if not 0, replace the files in running tasks and send this signal instead of replacing the
      * tasks */

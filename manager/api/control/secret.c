@@ -5,9 +5,11 @@
 
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
+#include "common/base/id.h"
 #include "common/crypto/secret.h"
 #include "common/rules/limit.h"
 #include "common/rules/name.h"
+#include "common/rules/service/generated_secret.h"
 #include "manager/api/control/rollback.h"
 #include "manager/api/control/rotate.h"
 #include "manager/api/control/submit.h"
@@ -16,7 +18,8 @@
 #include "manager/view/revision.h"
 #include "proto/pb.h"
 
-#define INVALID "rpc error: code = InvalidArgument desc = "
+#define INVALID     "rpc error: code = InvalidArgument desc = "
+#define STACK_LABEL "com.docker.stack.namespace"
 
 static int check_size(enum view_kind kind, size_t len, struct sw_err *err)
 {
@@ -44,6 +47,42 @@ static int check_new(struct control *c, enum view_kind kind, const Swarm__V1__An
     return 0;
 }
 
+/* Every client's "stack rm" removes the secrets with this label, and a generated one must outlive its
+ * stack: it may be the only copy of the password for the data in a volume. */
+static void remove_stack_label(Swarm__V1__Annotations *a)
+{
+    for (size_t i = a->n_labels; i-- > 0;) {
+        if (strcmp(a->labels[i]->key, STACK_LABEL) != 0)
+            continue;
+        pb_free(a->labels[i]);
+        memmove(&a->labels[i], &a->labels[i + 1], (--a->n_labels - i) * sizeof(void *));
+    }
+}
+
+static int generate(Swarm__V1__SecretSpec *spec, struct sw_err *err)
+{
+    struct sw_generate g = sw_generate_default();
+    size_t length = spec->generator->length, n;
+    SW_CLEANUP(sw_free_ptr) uint8_t *text = NULL;
+
+    if (spec->data.len > 0)
+        return sw_err_set(err, SW_E_INVALID, INVALID "a generated secret cannot have data");
+    if (sw_generate_set(&g, "charset", spec->generator->charset, err) < 0)
+        return err->code;
+    n = strlen(g.alphabet);
+    text = sw_malloc(length);
+    sw_random(text, length);
+    for (size_t i = 0; i < length; i++) {
+        while (text[i] >= 256 - 256 % n) /* these would make the first characters more likely */
+            sw_random(&text[i], 1);
+        text[i] = (uint8_t)g.alphabet[text[i] % n];
+    }
+    pb_set_bytes(&spec->data, text, length);
+    sw_wipe(text, length);
+    remove_stack_label(spec->annotations);
+    return 0;
+}
+
 int control_secret_create(struct control *c, Swarm__V1__SecretSpec *spec, control_done *done,
                           void *arg, struct sw_err *err)
 {
@@ -55,7 +94,10 @@ int control_secret_create(struct control *c, Swarm__V1__SecretSpec *spec, contro
         return sw_err_set(err, -ENOMEM, "out of memory");
     }
     s->spec = spec;
-    r = check_new(c, VIEW_SECRET, spec->annotations, spec->data.len, err);
+    r = check_new(c, VIEW_SECRET, spec->annotations,
+                  spec->generator != NULL ? spec->generator->length : spec->data.len, err);
+    if (r == 0 && spec->generator != NULL)
+        r = generate(spec, err);
     return r < 0 ? r : control_create(c, VIEW_SECRET, sw_steal(s), done, arg, err);
 }
 
@@ -74,6 +116,23 @@ int control_config_create(struct control *c, Swarm__V1__ConfigSpec *spec, contro
     return r < 0 ? r : control_create(c, VIEW_CONFIG, sw_steal(s), done, arg, err);
 }
 
+/* No update generates content, and only "secret update" (all_users) replaces it. A deploy that has the
+ * present content makes the secret an ordinary one again. */
+static int update_generator(const struct view_object *o, const struct control_data_update *u,
+                            Swarm__V1__SecretSpec *next, struct sw_err *err)
+{
+    if (next->generator != NULL && !u->all_users && control_data_is_new(o, u))
+        return sw_err_set(err, SW_E_INVALID, INVALID SW_GENERATE_NOT_REPLACED,
+                          next->annotations->name);
+    if (u->generated && next->generator == NULL)
+        next->generator = pb_new(&swarm__v1__secret_generator__descriptor);
+    if (!u->generated && u->has_data && !u->all_users)
+        pb_free(sw_steal(next->generator));
+    if (next->generator != NULL)
+        remove_stack_label(next->annotations);
+    return 0;
+}
+
 static int update_make(struct control *c, void *op, const struct view_object *o, struct txn *x,
                        struct sw_err *err)
 {
@@ -89,6 +148,9 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
                           view_kind_name(o->kind));
     pb_free(*revision_fields(o->kind, edit).annotations);
     *revision_fields(o->kind, edit).annotations = sw_steal(next);
+    if (o->kind == VIEW_SECRET &&
+        update_generator(o, u, ((Swarm__V1__Secret *)edit)->spec, err) < 0)
+        return err->code;
     return rotate_content(c->view, o, u, x, err);
 }
 

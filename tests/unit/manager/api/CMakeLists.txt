@@ -19,3 +19,5 @@ swarm_test(test_api_read_only SOURCES test_read_only.c answer.c control/fake.c U
 swarm_test(test_api_status SOURCES test_status.c answer.c control/fake.c USES sim_model manager_api
     manager_control swarm_http PkgConfig::JANSSON PkgConfig::UV)
 swarm_test(test_api_image_volumes SOURCES test_image_volumes.c USES sim_model manager_api)
+swarm_test(test_api_generated_secrets SOURCES test_generated_secrets.c answer.c control/fake.c USES sim_model
+    manager_api manager_control swarm_http PkgConfig::UV)
