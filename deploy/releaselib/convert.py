@@ -33,6 +33,7 @@ def write_tarball(deb: Deb, directory: Path) -> Path:
         files.write(top / "share/doc/swarmd/INSTALL", (HERE / "INSTALL").read_bytes())
         for unit in top.glob("lib/systemd/system/*.service"):
             text = unit.read_text().replace("/usr/bin/swarm", "/usr/local/bin/swarm")
+            text = text.replace("/usr/lib/swarm/", "/usr/local/lib/swarm/")
             unit.write_text(text.replace("file:/usr/", "file:/usr/local/"))
         tar = run("tar", "--create", "--format=gnu", "--sort=name", f"--mtime=@{deb.epoch}", "--owner=0", "--group=0",
                   "--numeric-owner", "--file=-", top.name, cwd=root)

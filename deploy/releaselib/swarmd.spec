@@ -59,6 +59,7 @@ if [ -d /run/systemd/system ]; then
 elif [ -S /run/swarm/netd.sock ]; then
     swarmd --stop-all || :
 fi
+/usr/lib/swarm/docker-ssh remove || :
 rm -f /etc/swarm/release # written by the install script
 # Remove the links that swarmd.service creates. A file metadata.db shows that a dockerd has used the volumes.
 if [ "$(readlink /run/docker.sock)" = swarm/swarm.sock ]; then
@@ -80,6 +81,7 @@ fi
 %config(noreplace) /etc/swarm/*
 %config(noreplace) /etc/needrestart/conf.d/*
 /usr/bin/*
+/usr/lib/swarm
 /usr/lib/systemd/system/*
 /usr/lib/sysusers.d/*
 /usr/lib/tmpfiles.d/*

@@ -24,6 +24,7 @@ FILES = {
     "lib/systemd/system/swarm-node.service": 0o644,
     "lib/systemd/system/swarmd.service": 0o644,
     "lib/systemd/system/docker.service.d/swarmd.conf": 0o644,
+    "lib/swarm/docker-ssh": 0o755,
     "lib/sysusers.d/swarm.conf": 0o644,
     "lib/tmpfiles.d/swarm.conf": 0o644,
     "share/doc/swarmd/README.md": 0o644,
@@ -153,6 +154,34 @@ def test_docker_command_is_a_separate_package(deb, link):
     assert (link[1] / "usr/share/bash-completion/completions/docker").read_text().endswith(" docker\n")
     assert {"docker.io", "docker-ce-cli"} < set(field(link[0], "Conflicts").split(", "))
     assert field(link[0], "Depends") == f"swarmd (>= {field(deb[0], 'Version')})"
+
+
+def test_substitute_for_docker_neither_replaces_nor_shadows_a_client(tmp_path):
+    def call(program, *args):
+        env = {"DPKG_ROOT": str(tmp_path), "PATH": f"{tmp_path}/usr/bin:{tmp_path}/later"}
+        r = subprocess.run([program, *args], env=env, capture_output=True, text=True, timeout=10)
+        return r.returncode, r.stdout
+
+    def write_program(path):
+        path.write_text(f'#!/bin/sh\necho {path.name} "$@"\n')
+        path.chmod(0o755)
+
+    script, target, later = f"{TOP}/deploy/systemd/docker-ssh", tmp_path / "usr/bin/docker", tmp_path / "later"
+    target.parent.mkdir(parents=True)
+    later.mkdir()
+    for tool in "cat chmod cmp grep head ln mktemp rm".split():
+        (later / tool).symlink_to(shutil.which(tool))
+    write_program(later / "swarm")
+    assert call(script, "install") == call(script, "install") == (0, "")
+    assert os.listdir(target.parent) == ["docker"]
+    assert call(target, "--host=x", "system", "dial-stdio") == (0, "swarm --host=x system dial-stdio\n")
+    assert call(target, "system", "prune") == (127, "")
+    write_program(later / "docker")
+    assert call(target, "ps") == (0, "docker ps\n")
+    assert call(script, "remove") == call(script, "install") == (0, "") and not target.exists()
+    (later / "docker").unlink()
+    target.touch()
+    assert call(script, "install") == call(script, "remove") == (0, "") and target.read_text() == ""
 
 
 def field(path, name):
