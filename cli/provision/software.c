@@ -5,7 +5,7 @@
 #include <strings.h>
 
 #include "cli/base/text.h"
-#include "common/rules/software.h"
+#include "common/rules/node/software.h"
 
 #define DRBD_KERNEL_MIN "6.1" /* see agent/storage/replication/drbd/device.c */
 

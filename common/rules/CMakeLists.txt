@@ -1,1 +1,1 @@
-swarm_library(swarm_rules SUBDIRS calendar https service settings tls USES swarm_base)
+swarm_library(swarm_rules SUBDIRS calendar https node service settings tls USES swarm_base)

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "agent/base/problem/problem.h"
-#include "common/rules/software.h"
+#include "common/rules/node/software.h"
 
 struct kernel_release kernels_newest_without_drbd(const char *root)
 {

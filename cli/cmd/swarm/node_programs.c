@@ -7,9 +7,9 @@
 #include "cli/client/poll.h"
 #include "cli/render/escape.h"
 #include "common/base/time.h"
+#include "common/rules/node/software.h"
 #include "common/rules/route.h"
 #include "common/rules/settings/settings.h"
-#include "common/rules/software.h"
 
 #define RECORD_DELAY_NS (8 * SW_NS_PER_S) /* a node checks its programs every five seconds */
 #define WARNINGS_MAX    10

@@ -20,7 +20,7 @@
 #include "common/base/strs.h"
 #include "common/base/time.h"
 #include "common/io/file.h"
-#include "common/rules/software.h"
+#include "common/rules/node/software.h"
 
 #define PIPE_BYTES       (1 << 20)
 #define OUTPUT_MAX_BYTES ((size_t)256 << 20) /* a list of about 500,000 snapshots */

@@ -19,7 +19,7 @@
 #include "common/base/ip.h"
 #include "common/base/user_ns.h"
 #include "common/io/file.h"
-#include "common/rules/software.h"
+#include "common/rules/node/software.h"
 
 #define COMMAND_S 120
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * software.h - the versions of the optional programs that swarm needs. Pure. */
-#ifndef SWARM_COMMON_RULES_SOFTWARE_H
-#define SWARM_COMMON_RULES_SOFTWARE_H
+#ifndef SWARM_COMMON_RULES_NODE_SOFTWARE_H
+#define SWARM_COMMON_RULES_NODE_SOFTWARE_H
 
 #include <stdbool.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "common/rules/software.h"
+#include "common/rules/node/software.h"
 
 #include <stdlib.h>
 
