@@ -10,6 +10,8 @@
 
 #define SW_ACME_TOKEN_MAX 128
 #define SW_ACME_STEP_MS   120000 /* swarmd ends a step after this time */
+/* A chain and its key must fit into one buffer of HAProxy's runtime API, which has 16 KiB. */
+#define SW_ACME_PAIR_MAX_BYTES (12 * 1024)
 
 /** sw_acme_is_token() - true for 1 to SW_ACME_TOKEN_MAX characters of base64url. */
 bool sw_acme_is_token(const char *s);

@@ -3,6 +3,7 @@
  *
  * A name can point to any server, so no message contains a part of a response's body. */
 #include <errno.h>
+#include <strings.h>
 
 #include "agent/https/acme/helper/dns.h"
 #include "agent/https/acme/helper/network.h"
@@ -17,13 +18,51 @@ static bool is_cluster_address(const Swarm__V1__AcmeRequest *q, const char *addr
     return false;
 }
 
+static bool has_challenge(const Swarm__V1__AcmeRequest *q, const struct acme_response *response)
+{
+    const char *expected = q->order->key_authorization;
+
+    return response->status == 200 &&
+           strncmp(sw_buf_str(&response->body), expected, strlen(expected)) == 0;
+}
+
+/* CAs follow redirects (RFC 8555, 8.3). Only one to port 443 of the same name is followed here, so that
+ * a server cannot make a manager send requests to other hosts. */
+static bool is_redirect_to_https(const char *name, const struct acme_response *response)
+{
+    const char *host = response->location + strlen("https://");
+    size_t n = strlen(name);
+
+    return response->status / 100 == 3 && response->location[0] != '\0' &&
+           strncasecmp(host, name, n) == 0 &&
+           (host[n] == '/' || strncmp(host + n, ":443/", strlen(":443/")) == 0);
+}
+
+static int check_redirect(const Swarm__V1__AcmeRequest *q, const char *address, const char *url,
+                          struct sw_err *err)
+{
+    SW_CLEANUP(acme_response_fini) struct acme_response response = { 0 };
+    const struct network_request get = { .method = "GET", .url = url, .address = address };
+    struct sw_err why;
+
+    if (network_http(&get, &response, &why) == 0) {
+        if (has_challenge(q, &response))
+            return 0;
+        (void)sw_err_set(&why, SW_E_NOT_FOUND, "status %ld", response.status);
+    }
+    return sw_err_set(err, SW_E_NOT_FOUND,
+                      "%s redirects the challenge to HTTPS, which fails (%.40s): if that is a CDN "
+                      "in front of the cluster, exempt /.well-known/acme-challenge/ from its "
+                      "redirect, or use --dns",
+                      address, why.msg);
+}
+
 static int check_address(const Swarm__V1__AcmeRequest *q, const char *address, struct sw_err *err)
 {
     SW_CLEANUP(acme_response_fini) struct acme_response response = { 0 };
     SW_CLEANUP(sw_free_ptr)
     char *url = sw_asprintf("http://%s/.well-known/acme-challenge/%s", q->name, q->order->token);
     const struct network_request get = { .method = "GET", .url = url, .address = address };
-    const char *expected = q->order->key_authorization;
     bool ours = is_cluster_address(q, address);
     struct sw_err why;
     int r = network_http(&get, &response, &why);
@@ -37,9 +76,11 @@ static int check_address(const Swarm__V1__AcmeRequest *q, const char *address, s
                           "port 80 is closed (%s): correct the record, or forward that port to "
                           "the cluster",
                           address, why.msg);
-    if (response.status == 200 &&
-        strncmp(sw_buf_str(&response.body), expected, strlen(expected)) == 0)
+    if (has_challenge(q, &response))
         return 0;
+    /* The proxy itself redirects a challenge that it does not have yet. */
+    if (!ours && is_redirect_to_https(q->name, &response))
+        return check_redirect(q, address, response.location, err);
     if (ours)
         return sw_err_set(err, SW_E_NOT_FOUND,
                           "port 80 of %s does not serve the challenge (status %ld): check that no "

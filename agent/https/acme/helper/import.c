@@ -6,6 +6,8 @@
 #include <openssl/x509v3.h>
 #include <string.h>
 
+#include "agent/https/acme/helper/chain.h"
+#include "common/rules/tls/acme.h"
 #include "common/rules/tls/pem.h"
 #include "proto/pb.h"
 
@@ -66,34 +68,6 @@ static int read_key(const char *pem, EVP_PKEY **out, struct sw_err *err)
     return 0;
 }
 
-/* A renewed certificate often has the same key, so the one that expires last is chosen.
- * Return: its index, or -1. */
-static int find_leaf(STACK_OF(X509) * all, EVP_PKEY *key)
-{
-    int best = -1;
-
-    for (int i = 0; i < sk_X509_num(all); i++) {
-        X509 *cert = sk_X509_value(all, i);
-
-        if (X509_check_private_key(cert, key) == 1 &&
-            (best < 0 || ASN1_TIME_compare(X509_get0_notAfter(cert),
-                                           X509_get0_notAfter(sk_X509_value(all, best))) > 0))
-            best = i;
-    }
-    return best;
-}
-
-static int find_issuer(STACK_OF(X509) * all, X509 *subject)
-{
-    for (int i = 0; i < sk_X509_num(all); i++) {
-        X509 *cert = sk_X509_value(all, i);
-
-        if (X509_check_issued(cert, subject) == X509_V_OK && X509_self_signed(cert, 0) != 1)
-            return i;
-    }
-    return -1;
-}
-
 /* A key with a damaged private part still matches its certificate, but fails every handshake. */
 static bool key_is_consistent(EVP_PKEY *key)
 {
@@ -140,12 +114,7 @@ int import_pair(const char *pem, Swarm__V1__TlsKeyPair **out, struct sw_err *err
 
     if (import_certificates(pem, all, err) < 0 || read_key(pem, &key, err) < 0)
         return err->code;
-    for (int i = find_leaf(all, key); i >= 0;) {
-        X509 *cert = sk_X509_delete(all, i);
-
-        x509_require(sk_X509_push(chain, cert) > 0);
-        i = find_issuer(all, cert);
-    }
+    chain_build(all, key, chain);
     if (sk_X509_num(chain) == 0)
         return sw_err_set(err, SW_E_INVALID, "the private key does not match the certificate");
     if (check_usable(chain, key, err) < 0)
@@ -158,9 +127,10 @@ int import_pair(const char *pem, Swarm__V1__TlsKeyPair **out, struct sw_err *err
     if (pair->n_names > X509_NAMES_MAX)
         return sw_err_set(err, SW_E_INVALID, "the certificate has more than %d names",
                           X509_NAMES_MAX);
-    if (strlen(pair->chain) + strlen(pair->key) > X509_PAIR_MAX_BYTES)
+    if (strlen(pair->chain) + strlen(pair->key) > SW_ACME_PAIR_MAX_BYTES)
         return sw_err_set(err, SW_E_INVALID, "the chain and the key are larger than %d bytes",
-                          X509_PAIR_MAX_BYTES);
+                          SW_ACME_PAIR_MAX_BYTES);
+    chain_check(chain, all, pair);
     *out = sw_steal(pair);
     return 0;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * import.h - read certificates that come from a user or a CA. No I/O.
+ * import.h - read certificates that come from a user or a CA.
  *
  * Nothing of the input is kept as text. The result is encoded anew from what OpenSSL has parsed. */
 #ifndef SWARM_AGENT_HTTPS_ACME_HELPER_IMPORT_H
@@ -15,7 +15,8 @@ int import_certificates(const char *pem, STACK_OF(X509) * list, struct sw_err *e
  * @out: returned, release with pb_free()
  *
  * The chain consists of the certificate that has the key, and its issuers. Roots, duplicates and
- * unrelated certificates are left out. The validity period is not checked.
+ * unrelated certificates are left out. The leaf's validity period is not checked. What only
+ * clients would reject is no error, but the pair's defect (chain.h).
  *
  * Return: 0; SW_E_INVALID, also if a TLS server could not use the pair.
  */

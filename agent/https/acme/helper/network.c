@@ -74,17 +74,21 @@ static bool bypasses_proxy(const char *url)
 static void set_options(const struct network_request *q, struct acme_response *out)
 {
     SW_CLEANUP(sw_free_ptr) char *agent = sw_asprintf("swarm-acme/%s", sw_version);
-    bool plain = q->address != NULL;
+    bool direct = q->address != NULL;
 
     (void)curl_easy_setopt(easy, CURLOPT_URL, q->url);
     (void)curl_easy_setopt(easy, CURLOPT_PROTOCOLS,
-                           (long)(plain ? CURLPROTO_HTTP : CURLPROTO_HTTPS));
-    (void)curl_easy_setopt(easy, CURLOPT_NOPROXY, plain || bypasses_proxy(q->url) ? "*" : "");
-    (void)curl_easy_setopt(easy, CURLOPT_FORBID_REUSE, (long)plain);
+                           (long)(direct ? CURLPROTO_HTTP | CURLPROTO_HTTPS : CURLPROTO_HTTPS));
+    if (direct) {
+        (void)curl_easy_setopt(easy, CURLOPT_SSL_VERIFYPEER, 0L);
+        (void)curl_easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, 0L);
+    }
+    (void)curl_easy_setopt(easy, CURLOPT_NOPROXY, direct || bypasses_proxy(q->url) ? "*" : "");
+    (void)curl_easy_setopt(easy, CURLOPT_FORBID_REUSE, (long)direct);
     (void)curl_easy_setopt(easy, CURLOPT_USERAGENT, agent);
     (void)curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
     (void)curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_MS);
-    (void)curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, plain ? CHECK_MS : REQUEST_MS);
+    (void)curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, direct ? CHECK_MS : REQUEST_MS);
     (void)curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, on_body);
     (void)curl_easy_setopt(easy, CURLOPT_WRITEDATA, &out->body);
     (void)curl_easy_setopt(easy, CURLOPT_HEADERFUNCTION, on_header);
@@ -140,7 +144,7 @@ int network_http(const struct network_request *q, struct acme_response *out, str
         append(&headers, sw_asprintf("Authorization: Bearer %s", q->token));
     if (q->address != NULL)
         append(&connect_to,
-               sw_asprintf(strchr(q->address, ':') != NULL ? "::[%s]:80" : "::%s:80", q->address));
+               sw_asprintf(strchr(q->address, ':') != NULL ? "::[%s]:" : "::%s:", q->address));
     (void)curl_easy_setopt(easy, CURLOPT_HTTPHEADER, headers);
     (void)curl_easy_setopt(easy, CURLOPT_CONNECT_TO, connect_to);
     code = curl_easy_perform(easy);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * network.h - all I/O of swarm-acme's steps: HTTP requests, DNS queries and pauses. Calls block.
+ * network.h - the HTTP requests, DNS queries and pauses of swarm-acme's steps. Calls block.
  *
  * The fuzzer links its own implementation of these functions. */
 #ifndef SWARM_AGENT_HTTPS_ACME_HELPER_NETWORK_H
@@ -18,10 +18,12 @@ struct network_request { /* all borrowed */
     const char *method;
     const char *url; /* https, unless @address is set */
     const char *content_type;
-    const char *body;    /* NULL: none */
-    const char *token;   /* a bearer token; NULL: none */
-    const char *ca;      /* roots as PEM; NULL or "": those of the system */
-    const char *address; /* plain HTTP to port 80 of this IP address, without a proxy */
+    const char *body;  /* NULL: none */
+    const char *token; /* a bearer token; NULL: none */
+    const char *ca;    /* roots as PEM; NULL or "": those of the system */
+    /* Connect to the URL's port of this IP address, without a proxy, and accept any certificate, as a
+     * CA does for HTTP-01. */
+    const char *address;
 };
 
 /** network_http() - make one request, and replace @out with its response. Redirects are not followed.

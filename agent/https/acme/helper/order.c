@@ -6,6 +6,7 @@
 #include "agent/https/acme/helper/network.h"
 #include "agent/https/acme/helper/steps.h"
 #include "common/base/macro.h"
+#include "common/base/time.h"
 #include "common/json/member.h"
 #include "common/rules/tls/acme.h"
 #include "proto/pb.h"
@@ -95,29 +96,61 @@ static int post_new_order(struct acme_step *s, struct sw_err *err)
     return r;
 }
 
-static int choose_challenge(struct acme_step *s, Swarm__V1__AcmeOrder *o, struct sw_err *err)
+/* Sets @url, and @response to the key authorization (RFC 8555, 8.1); both for sw_free(). */
+static int read_challenge(const struct acme_client *c, const char *type, char **url,
+                          char **response, struct sw_err *err)
 {
-    struct acme_client *c = &s->client;
-    bool by_dns = c->settings->dns[0] != '\0';
-    const char *type = by_dns ? "dns-01" : "http-01";
     const json_t *challenge = find_challenge(c->response.json, "type", type);
     const char *token = sw_json_text(challenge, "token");
     SW_CLEANUP(sw_free_ptr) char *thumbprint = jws_thumbprint(c->key);
-    SW_CLEANUP(sw_free_ptr) char *response = sw_asprintf("%s.%s", token, thumbprint);
 
     if (challenge == NULL)
         return sw_err_set(err, SW_E_FORBIDDEN, "the CA does not offer the challenge %s", type);
     if (!sw_acme_is_token(token) || !acme_is_url(sw_json_text(challenge, "url")))
         return sw_err_set(err, SW_E_PROTOCOL, "the CA sent an invalid challenge");
-    pb_set_string(&o->challenge_url, sw_json_text(challenge, "url"));
-    if (!by_dns) {
-        pb_set_string(&o->token, token);
-        pb_set_string(&o->key_authorization, response);
-        return 0;
-    }
+    *url = sw_strdup(sw_json_text(challenge, "url"));
+    *response = sw_asprintf("%s.%s", token, thumbprint);
+    return 0;
+}
+
+static int use_http(struct acme_step *s, Swarm__V1__AcmeOrder *o, char **url, struct sw_err *err)
+{
+    if (read_challenge(&s->client, "http-01", url, &o->key_authorization, err) < 0)
+        return err->code;
+    o->token = sw_strndup(o->key_authorization, strcspn(o->key_authorization, "."));
+    return 0;
+}
+
+static int use_dns(struct acme_step *s, Swarm__V1__AcmeOrder *o, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *response = NULL;
+    SW_CLEANUP(sw_free_ptr) char *name = NULL;
+    SW_CLEANUP(sw_free_ptr) char *url = NULL;
+
+    if (read_challenge(&s->client, "dns-01", &url, &response, err) < 0 ||
+        dns_challenge_name(s->request->name, &name, err) < 0)
+        return err->code;
+    o->challenge_url = sw_steal(url);
     o->txt = pb_new(&swarm__v1__acme_txt_record__descriptor);
+    o->txt->name = sw_steal(name);
     o->txt->value = jws_digest(response);
-    return dns_challenge_name(s->request->name, &o->txt->name, err);
+    return 0;
+}
+
+/* The DNS provider may not have the name's zone, so an order for DNS-01 also gets the other challenge. */
+static int choose_challenge(struct acme_step *s, Swarm__V1__AcmeOrder *o, struct sw_err *err)
+{
+    struct sw_err ignored;
+    int r;
+
+    if (s->client.settings->dns[0] == '\0')
+        return use_http(s, o, &o->challenge_url, err);
+    r = use_dns(s, o, err);
+    if (r == 0)
+        (void)use_http(s, o, &o->http_challenge_url, &ignored);
+    else if (r != SW_E_UNAVAILABLE && use_http(s, o, &o->challenge_url, &ignored) == 0)
+        return 0;
+    return r;
 }
 
 int acme_create_order(struct acme_step *s, struct sw_err *err)
@@ -145,6 +178,47 @@ int acme_create_order(struct acme_step *s, struct sw_err *err)
 
 /* ---- completing: each function acts on the order in the latest response ----------------------- */
 
+static int report_expired(struct acme_step *s, struct sw_err *err)
+{
+    s->reply->expired = true;
+    return sw_err_set(err, SW_E_FORBIDDEN, "the order has expired at the CA");
+}
+
+/* CAs delete expired objects. */
+static int fetch_failed(struct acme_step *s, struct sw_err *err)
+{
+    return s->client.response.status == 404 ? report_expired(s, err) : err->code;
+}
+
+/* RFC 8555, 7.1.6. An order may still be "pending" in these cases. */
+static bool has_ended(const json_t *authorization)
+{
+    return acme_json_is(authorization, "status", "expired") ||
+           acme_json_is(authorization, "status", "deactivated") ||
+           acme_json_is(authorization, "status", "revoked");
+}
+
+static bool is_past_expiry(const json_t *order)
+{
+    int64_t expires_ns;
+
+    return sw_rfc3339_parse(sw_json_text(order, "expires"), &expires_ns) &&
+           expires_ns <= sw_now_ns();
+}
+
+/* A CA that is willing to try again leaves the challenge open (RFC 8555, 8.2). */
+static int report_open_challenge(struct acme_step *s, const json_t *challenge, struct sw_err *err)
+{
+    const json_t *error = json_object_get(challenge, "error");
+
+    if (!json_is_object(error) || acme_json_is(challenge, "status", "valid"))
+        return ACME_PENDING;
+    s->reply->challenge_failed = true;
+    (void)sw_err_set(err, SW_E_PERMISSION, "the CA could not validate the name: %s",
+                     acme_problem_detail(error));
+    return ACME_PENDING;
+}
+
 static int validate(struct acme_step *s, struct sw_err *err)
 {
     const char *url = s->request->order->challenge_url;
@@ -153,14 +227,18 @@ static int validate(struct acme_step *s, struct sw_err *err)
     const json_t *challenge;
 
     if (fetch_authorization(c, c->response.json, err) < 0)
-        return err->code;
+        return fetch_failed(s, err);
+    if (has_ended(c->response.json))
+        return report_expired(s, err);
     challenge = find_challenge(c->response.json, "url", url);
     if (acme_json_is(challenge, "status", "invalid"))
         return sw_err_set(err, SW_E_PERMISSION, "the CA could not validate the name: %s",
                           acme_problem_detail(json_object_get(challenge, "error")));
+    if (acme_json_is(c->response.json, "status", "valid"))
+        return ACME_PENDING;
     if (!acme_json_is(c->response.json, "status", "pending") ||
         !acme_json_is(challenge, "status", "pending") || s->validation_requested)
-        return ACME_PENDING;
+        return report_open_challenge(s, challenge, err);
     s->validation_requested = true;
     /* An earlier leader's request may just have taken effect, so only the order's status counts. */
     if (acme_post(c, url, ready, err) < 0 && err->code != SW_E_FORBIDDEN)
@@ -193,7 +271,9 @@ static int download(struct acme_step *s, struct sw_err *err)
 
     if (acme_post(c, sw_json_text(c->response.json, "certificate"), NULL, err) < 0)
         return err->code;
-    pem = sw_asprintf("%s\n%s", sw_buf_str(&c->response.body), s->request->order->key);
+    /* A private CA may issue directly from the root that also verifies its server. */
+    pem = sw_asprintf("%s\n%s%s", sw_buf_str(&c->response.body), c->settings->ca,
+                      s->request->order->key);
     if (import_pair(pem, &pair, err) < 0)
         return sw_err_wrap(err, "the CA sent an unusable certificate");
     for (size_t i = 0; i < pair->n_names; i++) {
@@ -212,8 +292,12 @@ static int explain_invalid(struct acme_step *s, struct sw_err *err)
 
     s->validation_requested = true;
     r = validate(s, err);
-    if (r < 0 && r != SW_E_FORBIDDEN)
+    if (s->reply->expired || (r < 0 && r != SW_E_FORBIDDEN))
         return r;
+    if (s->reply->challenge_failed) /* @err has the reason */
+        return SW_E_PERMISSION;
+    if (is_past_expiry(order))
+        return report_expired(s, err);
     return sw_err_set(err, SW_E_FORBIDDEN, "the CA rejected the order: %s",
                       acme_problem_detail(json_object_get(order, "error")));
 }
@@ -223,7 +307,7 @@ static int advance(struct acme_step *s, struct sw_err *err)
     const json_t *order;
 
     if (acme_post(&s->client, s->request->order->url, NULL, err) < 0)
-        return err->code;
+        return fetch_failed(s, err);
     order = s->client.response.json;
     if (acme_json_is(order, "status", "pending"))
         return validate(s, err);
@@ -250,7 +334,7 @@ int acme_complete_order(struct acme_step *s, struct sw_err *err)
                                    SW_MAX(waited_ms, FIRST_POLL_MS));
 
         waited_ms += pause_ms;
-        if (r != ACME_PENDING || waited_ms > POLL_TOTAL_MS)
+        if (r != ACME_PENDING || s->reply->challenge_failed || waited_ms > POLL_TOTAL_MS)
             return r;
         network_pause((unsigned)pause_ms);
     }

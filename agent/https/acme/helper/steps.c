@@ -116,7 +116,7 @@ Swarm__V1__AcmeReply *acme_step_run(const Swarm__V1__AcmeRequest *request)
 
     s.reply->outcome = outcome_of(r);
     s.reply->retry_after_s = SW_MAX(s.reply->retry_after_s, s.client.response.retry_after_s);
-    if (r < 0) {
+    if (r < 0 || s.reply->challenge_failed) {
         sw_shown_text(err.msg, sizeof(err.msg));
         pb_set_string(&s.reply->error, err.msg);
     }

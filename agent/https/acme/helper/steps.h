@@ -24,7 +24,7 @@ int acme_register(struct acme_step *s, struct sw_err *err);
 /** acme_create_order() - create an order and a key, and choose the challenge. */
 int acme_create_order(struct acme_step *s, struct sw_err *err);
 /** acme_complete_order() - continue from the CA's state of the order until the certificate has been
- * downloaded. Return: also ACME_PENDING. */
+ * downloaded. Return: also ACME_PENDING, and @err is then set if the reply has challenge_failed. */
 int acme_complete_order(struct acme_step *s, struct sw_err *err);
 /** acme_renewal_info() - ask when a certificate should be renewed. */
 int acme_renewal_info(struct acme_step *s, struct sw_err *err);

@@ -14,9 +14,7 @@
 #include "common/base/err.h"
 #include "swarm/v1/certificate.pb-c.h"
 
-/* A chain and its key must fit into one buffer of HAProxy's runtime API, which has 16 KiB. */
-#define X509_PAIR_MAX_BYTES (12 * 1024)
-#define X509_NAMES_MAX      100
+#define X509_NAMES_MAX 100
 
 static inline void x509_list_free(STACK_OF(X509) * list)
 {
