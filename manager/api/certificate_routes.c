@@ -10,6 +10,7 @@
 #include "manager/api/api_priv.h"
 #include "manager/api/control/https/certificate.h"
 #include "manager/https/acme/call.h"
+#include "manager/https/certs/chain.h"
 #include "manager/https/certs/summary.h"
 #include "manager/view/https/settings.h"
 #include "proto/pb.h"
@@ -85,9 +86,31 @@ struct import {
     struct http_request *req;
 };
 
-static void store(struct api *a, struct http_request *req, const Swarm__V1__TlsKeyPair *pair)
+/* May complete the chain of @pair. */
+static json_t *check_chain(const struct view *v, Swarm__V1__TlsKeyPair *pair)
+{
+    json_t *warnings = json_array();
+
+    for (size_t i = 0; i < pair->n_names; i++) {
+        if (cert_complete_chain(pair, cert_for_host(v, pair->names[i]), sw_now_ns() / SW_NS_PER_MS))
+            (void)json_array_append_new(
+                warnings, json_string("WARNING: the files lack the intermediate certificate, so "
+                                      "that of the previous certificate is used"));
+    }
+    if (pair->defect[0] != '\0')
+        (void)json_array_append_new(warnings,
+                                    json_sprintf("WARNING: clients may reject the certificate: "
+                                                 "%s; %s",
+                                                 pair->defect, cert_added_defect_advice(pair)));
+    if (pair->warning[0] != '\0')
+        (void)json_array_append_new(warnings, json_sprintf("WARNING: %s", pair->warning));
+    return warnings;
+}
+
+static void store(struct api *a, struct http_request *req, Swarm__V1__TlsKeyPair *pair)
 {
     const struct control_certificate c = { .action = CONTROL_CERTIFICATE_ADD, .pair = pair };
+    json_t *warnings = check_chain(a->view, pair);
     json_t *names = json_array();
     struct api_write *w;
     struct sw_err err;
@@ -96,7 +119,8 @@ static void store(struct api *a, struct http_request *req, const Swarm__V1__TlsK
         (void)json_array_append_new(names, json_string(pair->names[i]));
     http_set_object_name(req, pair->names[0]);
     w = api_write_new(a, req, api_ok_no_content);
-    api_write_created(w, json_pack("{s:o,s:s}", "Names", names, "Fingerprint", pair->fingerprint));
+    api_write_created(w, json_pack("{s:o,s:s,s:o}", "Names", names, "Fingerprint",
+                                   pair->fingerprint, "Warnings", warnings));
     if (control_certificate(a->control, &c, api_done, w, &err) < 0)
         api_refuse(w, &err);
 }

@@ -157,7 +157,10 @@ class Web(http.server.BaseHTTPRequestHandler):
         owner = self.server.owner
         handle = {"ca.test": owner.relay, CLOUDFLARE: owner.cloudflare.handle}.get(self.headers["Host"])
         body = self.rfile.read(int(self.headers["Content-Length"] or 0))
-        r = handle(self.command, self.path, self.headers, body) if handle else Response(404, {}, b"another site")
+        if site := owner.sites.get(self.headers["Host"].partition(":")[0]):
+            r = site(self)
+        else:
+            r = handle(self.command, self.path, self.headers, body) if handle else Response(404, {}, b"another site")
         self.send_response(r.status)
         for name, value in {**r.headers, "Content-Length": len(r.body)}.items():
             if name != "Transfer-Encoding":
@@ -187,6 +190,7 @@ class Servers(contextlib.ExitStack):
         self.zones = Zones(self.cloudflare, folder / "txt")
         self.cert, self.key = folder / "roots/ca-certificates.crt", folder / "key.pem"
         self.log, self.intercept = [], None
+        self.sites = {}  # by host: a function from a Web request to a Response
         self.callback(self.stop_pebble)
 
     def start(self, nodes):

@@ -53,17 +53,26 @@ class Cluster(Https):
                 return same and c.sock.getpeercert()["serialNumber"]
         return wait_for(f"the certificate of {certificate['Name']}", check, 20)
 
+    def temporary(self, host, node=1):
+        """Waits until host has a temporary certificate, and a handshake presents one of the cluster's CA."""
+        certificate = self.wait(host, lambda c: c.get("Source") == "temporary")
+        client = Https(self.lab, self.manager)
+        wait_for(f"a certificate for {host}", lambda: client.connect(host, node).close() or True, 20)
+        return certificate
+
     def change_leader(self):
         self.lab.run("kill", wait_for("a leader", self.lab.leader), "swarm-manager", "KILL")
 
 
 @contextlib.contextmanager
 def start_cluster(name, folder, nodes, managers):
-    """The hook "dns" keeps TXT records where the name server finds them."""
+    """The hook "dns" keeps TXT records where the name server finds them. It lacks the zone customer.test, and keeps
+    only one value for a name."""
     hook = folder / "hooks/dns"
     hook.parent.mkdir()
     hook.write_text(f'#!/bin/sh\ncd {folder}/txt\n'
-                    'case $1 in present) touch "./$2$3";; cleanup) rm -f "./$2$3";; esac\n')
+                    'case $2 in *.customer.test.) echo "no such zone"; exit 1;; esac\n'
+                    'rm -f "./$2"*\n[ $1 = cleanup ] || touch "./$2$3"\n')
     hook.chmod(0o755)
     with pytest.MonkeyPatch.context() as m:
         m.setenv("SWARMD_HOOK_DIR", str(hook.parent))

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Certificates from the cluster's CA, from files and by ACME, on one node."""
+import base64
 import contextlib
 import datetime
 import json
@@ -11,6 +12,7 @@ import time
 import pytest
 
 from helpers import debian13
+from helpers.acme_obstacles import Cdn, OpenChallenges
 from helpers.acme_servers import DIRECTORY, EAB_ID, EAB_KEY, HOST, TOKEN, Response, is_order, problem
 from helpers.certificate_lab import start_cluster
 from helpers.certificates import openssl
@@ -162,6 +164,130 @@ def test_unusable_files_are_refused_with_the_cause(c, pki, tmp_path):
     assert "refused.test" not in c.certificates()
 
 
+def test_chain_is_checked_before_it_is_served(c, pki, tmp_path):
+    def add(*texts):
+        warnings = c.swarm("cert", "add", "-", stdin="".join(texts)).removeprefix("chain.test\n")
+        return warnings, c.certificates()["chain.test"]
+
+    def leaf(*extensions, **options):
+        return "".join(issue(pki.folder, "chain", "subjectAltName=DNS:chain.test", *extensions, **options))
+
+    url = "authorityInfoAccess=caIssuers;URI:http://ca.test/issuer.der"
+    openssl("req", "-new", "-key", pki.folder / "middle.key", "-subj", "/CN=middle",
+            "-addext", "basicConstraints=CA:TRUE", "-out", tmp_path / "request")
+    openssl("x509", "-req", "-in", tmp_path / "request", "-copy_extensions", "copy", "-days", -1,
+            "-CA", pki.folder / "root.crt", "-CAkey", pki.folder / "root.key", "-out", tmp_path / "expired")
+    expired, alone = (tmp_path / "expired").read_text(), leaf(url, by="middle")
+    c.route("chain.test")
+    c.trust(pki.root)
+    for defect, texts in {
+            "lacks the intermediate": [alone],
+            "intermediate certificate has expired": [alone, expired],
+            "P-256 or P-384": [leaf(by="middle", key=("ec", "-pkeyopt", "ec_paramgen_curve:secp256k1")), pki.middle],
+    }.items():
+        warnings, listed = add(*texts)
+        assert defect in warnings and defect in listed["Problem"] and listed["State"] == "defective"
+    wait_for("the problem", lambda: "P-256 or P-384" in c.swarm("route", "ls"))
+
+    warnings, listed = add(leaf(by="root"))
+    assert "could not be checked" in warnings and "Problem" not in listed
+    for texts in [leaf(url, by="root"), pki.root], [expired, pki.middle, alone]:
+        warnings, listed = add(*texts)
+        assert not warnings and listed["State"] == "valid"
+        c.served(listed)
+    warnings, listed = add(leaf(url, by="middle"))
+    assert "that of the previous certificate is used" in warnings and listed["State"] == "valid"
+    c.served(listed)
+    c.swarm("cert", "rm", "chain.test")
+
+
+def test_acme_json_of_traefik_is_refused_with_a_command(c, pki, tmp_path):
+    entry = {"domain": {"main": "own.test"}, "certificate": base64.b64encode((pki.leaf + pki.middle).encode()).decode(),
+             "key": base64.b64encode(pki.key.encode()).decode(), "Store": "default"}
+    for entries in 1, 500:
+        (tmp_path / "acme.json").write_text(json.dumps({"le": {"Account": {}, "Certificates": [entry] * entries}}))
+        assert "acme.json | swarm cert add -" in c.swarm("cert", "add", tmp_path / "acme.json", ok=False)
+
+
+def test_removed_certificate_is_served_until_the_ca_has_issued(c, pki):
+    c.servers.intercept = lambda request, _: request.kind == "order-plz" and problem(403, "unauthorized", "not now")
+    c.use_acme()
+    c.swarm("cert", "add", "-", stdin=pki.leaf + pki.middle + pki.key)
+    c.route("rm.own.test", "twice.own.test")
+    c.trust(pki.root)
+    c.expect("rm.own.test", 308)
+    with c.requests("rm.own.test") as results:
+        c.swarm("cert", "rm", "own.test")
+        assert c.wait("twice.own.test", lambda x: "LastError" in x)["Source"] == "removed"
+        c.swarm("cert", "rm", "twice.own.test")
+        c.temporary("twice.own.test")
+        assert c.wait("rm.own.test", lambda x: "LastError" in x)["State"] == "renewing"
+    assert list(results) == [308]
+    c.servers.intercept = None
+    c.swarm("cert", "renew", "rm.own.test")
+    c.trust(c.servers.root)
+    c.served(c.issued("rm.own.test"))
+
+
+def test_open_challenge_is_shown_while_a_temporary_certificate_is_served(c):
+    c.servers.intercept = ca = OpenChallenges("the firewall of the CA forbids port 80")
+    c.use_acme()
+    c.route("open.test")
+    failing = c.problem("open.test", "no valid certificate: the CA could not validate the name: the firewall")
+    assert seconds(failing["NextAttemptAt"]) < time.time() + 61
+    assert c.temporary("open.test")["State"] == "pending" and "NotAfter" not in failing
+    route, = wait_for("the reason", lambda: [r for r in c.routes() if "firewall" in r["Problem"]])
+    assert (route["Certificate"], route["Expires"]) == ("none", "")
+    metrics = c.lab.get(1, 9323, "/metrics")
+    assert [line for line in metrics.splitlines() if "open.test" in line and "swarm_certificate" in line] == \
+        ['swarm_certificate_problem{name="open.test"} 1']
+
+    ca.expire()
+    c.swarm("cert", "renew", "open.test")
+    c.problem("open.test", "the order has expired")
+    ca.detail = None
+    c.swarm("cert", "renew", "open.test")
+    c.served(c.issued("open.test"))
+    assert len(c.servers.orders("open.test")) == 2
+
+
+def test_http_01_behind_a_cdn_that_redirects_to_https(c):
+    cdn = Cdn(c.servers, c.lab.ip(1))
+    cdn.add("cdn.test")
+    c.use_acme()
+    c.route("cdn.test")
+    c.served(c.issued("cdn.test"))
+    assert cdn.agents[0].startswith("swarm-acme/")  # the check has followed the redirect too
+
+
+@pytest.mark.slow
+def test_cdn_that_rejects_the_temporary_certificate_is_named_as_the_cause(c):
+    Cdn(c.servers, c.lab.ip(1), strict=True).add("strict.test")
+    c.use_acme()
+    c.route("strict.test")
+    c.problem("strict.test", "redirects the challenge to HTTPS, which fails (status 526)")
+
+
+def test_hosts_share_a_wildcard_and_the_hook_gets_one_value_at_a_time(c):
+    c.use_acme("--dns", "hook:dns")
+    c.route("a.shared.test", "b.shared.test", "*.shared.test", "shared.test")
+    wildcard = c.issued("*.shared.test")
+    c.served(c.issued("shared.test"))
+    for host in "a.shared.test", "b.shared.test":
+        assert c.issued(host)["Wildcard"] == "*.shared.test" and c.servers.orders(host) == []
+        c.served(wildcard, host)
+    assert len(c.servers.orders("shared.test")) == len(c.servers.orders("*.shared.test")) == 1
+
+
+@pytest.mark.slow
+def test_name_outside_the_zones_of_the_dns_provider_is_validated_by_http(c):
+    c.use_acme("--dns", "hook:dns")
+    c.route("customer.test", "nowhere.customer.test")
+    c.served(c.issued("customer.test"))
+    assert len(c.servers.orders("customer.test")) == 1
+    c.problem("nowhere.customer.test", "no such zone; validation by HTTP fails too: the name has no DNS record")
+
+
 def test_http_01_issues_in_a_confined_process(c):
     statuses = []
 
@@ -192,13 +318,13 @@ def test_dns_01_at_cloudflare_with_a_wildcard_cnames_and_paging(c):
     c.swarm("secret", "create", "cloudflare", "-", stdin="wrong-token\n")
     c.use_acme("--dns", "cloudflare:cloudflare")
     assert "in use" in c.swarm("secret", "rm", "cloudflare", ok=False)
-    c.route("cf.test")
-    c.problem("cf.test", "Invalid access token; the token needs the permissions")
+    c.route("*.cf.test")
+    c.problem("*.cf.test", "Invalid access token; the token needs the permissions")
     c.swarm("secret", "update", "cloudflare", "-", stdin=f'\ufeffexport CF_DNS_API_TOKEN="{TOKEN}"\r\n')
-    c.route("cf.test", "*.cf.test", "away.test", "*.dyn.cf.test", "nozone.test")
+    c.route("cf.test", "*.cf.test", "away.test", "*.dyn.cf.test", "*.nozone.test")
     for name in ("cf.test", "*.cf.test", "away.test", "*.dyn.cf.test"):
         c.served(c.issued(name), name.replace("*", "any"))
-    c.problem("nozone.test", "Cloudflare lists no active zone")
+    c.problem("*.nozone.test", "Cloudflare lists no active zone")
     wait_for("the removal of the records", lambda: cloudflare.records == others)
     assert any("page=2" in target for _, target in cloudflare.calls)
     assert TOKEN not in c.lab.log(1)

@@ -22,6 +22,7 @@ static const struct table_column columns[] = {
     { "NextAttemptAt", "NEXT ATTEMPT" },
     { "LastError", "LAST ERROR" },
     { "Fingerprint", "FINGERPRINT" },
+    { "Wildcard", "WILDCARD" },
 };
 static const struct table table = {
     columns,
@@ -66,6 +67,8 @@ static int cert_add(struct cli *cli, const struct args *args, struct sw_err *err
         return err->code;
     for (size_t i = 0; i < js_len(added, "Names"); i++)
         printf("%s\n", js_text(json_array_get(js_get(added, "Names"), i)));
+    (void)fflush(stdout);
+    cmd_warnings(added);
     return 0;
 }
 
@@ -179,7 +182,7 @@ const struct command cmd_cert[] = {
     { .name = "rm",
       .aliases = "remove",
       .usage = "CERTIFICATE [CERTIFICATE...]",
-      .summary = "Remove added or unused certificates",
+      .summary = "Remove unused certificates, or added ones once they have a replacement",
       .min = 1,
       .max = CMD_ANY,
       .run = cert_rm },

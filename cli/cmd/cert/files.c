@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/cmd/cert/files.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include "cli/cmd/common.h"
@@ -11,6 +12,22 @@
 static bool is_der(const struct sw_buf *b)
 {
     return b->len > 2 && b->data[0] == 0x30 && b->data[1] >= 0x80 && b->data[1] <= 0x83;
+}
+
+static bool is_traefik_store(const struct sw_buf *b)
+{
+    const char *text = sw_buf_str(b);
+
+    return strstr(text, "-----BEGIN") == NULL && strstr(text, "\"Account\"") != NULL &&
+           strstr(text, "\"Certificates\"") != NULL;
+}
+
+static int refuse_traefik_store(struct sw_err *err)
+{
+    return sw_err_set(err, SW_E_INVALID,
+                      "this is Traefik's acme.json; for each host, run: jq -r '.[].Certificates[]? "
+                      "| select(.domain.main == \"HOST\") | .certificate, .key | @base64d' "
+                      "acme.json | swarm cert add -");
 }
 
 static int copy_blocks(struct sw_buf *text, struct sw_buf *out, struct sw_err *err)
@@ -35,9 +52,12 @@ static int copy_blocks(struct sw_buf *text, struct sw_buf *out, struct sw_err *e
 int cert_file_read_pem(const char *path, struct sw_buf *out, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    int r = cmd_read(path, SW_PEM_MAX_BYTES, &text, err);
 
-    if (cmd_read(path, SW_PEM_MAX_BYTES, &text, err) < 0)
-        return err->code;
+    if ((r == 0 || r == -EFBIG) && is_traefik_store(&text))
+        return refuse_traefik_store(err);
+    if (r < 0)
+        return r;
     return copy_blocks(&text, out, err) < 0 ? sw_err_wrap(err, "%s", path) : 0;
 }
 

@@ -36,8 +36,9 @@ static void log_reply(const Swarm__V1__AcmeRequest *q, const Swarm__V1__AcmeRepl
         log_info("certificate revoked name=%s fingerprint=%.16s", q->name, q->pair->fingerprint);
     else if (q->step == SWARM__V1__ACME_REQUEST__STEP__SIGN ||
              q->step == SWARM__V1__ACME_REQUEST__STEP__COMPLETE_ORDER)
-        log_info("certificate issued name=%s fingerprint=%.16s expires=%s", q->name,
-                 reply->pair->fingerprint, cert_time_text(reply->pair->not_after_ms).s);
+        log_info("certificate issued name=%s fingerprint=%.16s expires=%s source=%s", q->name,
+                 reply->pair->fingerprint, cert_time_text(reply->pair->not_after_ms).s,
+                 q->order != NULL ? "acme" : "cluster");
 }
 
 static void on_step_done(struct acme_call *call, Swarm__V1__AcmeReply *reply)

@@ -38,14 +38,15 @@ int cert_add(const struct view *v, const Swarm__V1__TlsKeyPair *pair, int64_t no
     return 0;
 }
 
-static void remove_added(const struct view *v, const Swarm__V1__TlsKeyPair *pair, struct txn *x)
+static void remove_added(const struct view *v, const Swarm__V1__TlsKeyPair *pair, int64_t now_ms,
+                         struct txn *x)
 {
     for (size_t i = 0; i < pair->n_names; i++) {
         SW_CLEANUP(pb_free_ptr) Swarm__V1__TlsName *r = cert_record_copy(v, pair->names[i]);
 
-        if (r->added == NULL || strcmp(r->added->fingerprint, pair->fingerprint) != 0)
+        if (!cert_has_added(r) || strcmp(r->added->fingerprint, pair->fingerprint) != 0)
             continue;
-        pb_free(sw_steal(r->added));
+        r->added->removed_ms = now_ms;
         if (view_cluster(v)->https != NULL)
             cert_record_put(v, x, r);
         else /* there is no planner to delete it */
@@ -58,14 +59,20 @@ static int not_found(const char *name, struct sw_err *err)
     return sw_err_set(err, SW_E_NOT_FOUND, "no such certificate: %.253s", name);
 }
 
-int cert_remove(const struct view *v, const char *name, struct txn *x, struct sw_err *err)
+int cert_remove(const struct view *v, const char *name, int64_t now_ms, struct txn *x,
+                struct sw_err *err)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__TlsName *r = cert_record_copy(v, name);
 
     if (!cert_record_is_listed(r))
         return not_found(name, err);
-    if (r->added != NULL) {
-        remove_added(v, r->added, x);
+    if (cert_has_added(r)) {
+        remove_added(v, r->added, now_ms, x);
+        return 0;
+    }
+    if (r->in_use && r->issued != NULL && r->issued->removed_ms != 0) {
+        r->issued->withdrawn = true;
+        cert_record_put(v, x, r);
         return 0;
     }
     if (r->in_use)
@@ -102,7 +109,9 @@ static void end_backoff(Swarm__V1__TlsBackoff *b, int64_t now_ms)
 int cert_renew(const struct view *v, const char *name, int64_t now_ms, struct txn *x,
                struct sw_err *err)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__TlsName *r = cert_record_copy(v, name);
+    const Swarm__V1__TlsName *wildcard = cert_renewed_with(v, cert_record(v, name));
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__TlsName *r = cert_record_copy(v, wildcard != NULL ? wildcard->name : name);
     SW_CLEANUP(pb_free_ptr) Swarm__V1__TlsIssuers *issuers = pb_clone(cert_issuers(v));
 
     if (cert_added_for_host(v, name) != NULL)
@@ -117,6 +126,7 @@ int cert_renew(const struct view *v, const char *name, int64_t now_ms, struct tx
         return err->code;
     r->renew = r->ignore_check = true;
     end_backoff(r->backoff, now_ms);
+    end_backoff(r->temporary_backoff, now_ms);
     if (r->order != NULL)
         r->order->poll_ms = 0;
     cert_record_put(v, x, r);

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/rules/tls/acme.h"
 #include "manager/https/certs/exposure.h"
 #include "manager/https/certs/policy/policy.h"
 #include "manager/https/certs/settings.h"
@@ -22,6 +23,7 @@
 #define EVALUATIONS_MAX 64                    /* in one run */
 #define CHANGES_MAX     12                    /* the largest records still fit in one transaction */
 #define STARTUP_MS      (10 * CERT_SECOND_MS) /* for the caller to name all hosts */
+#define TXT_POLL_MS     CERT_SECOND_MS        /* while another name has the same TXT record */
 #define AT_ONCE         1
 
 enum demand { DEMAND_UNKNOWN, DEMAND_WANTED, DEMAND_UNWANTED };
@@ -69,6 +71,25 @@ static void mark_all(struct cert_planner *p)
     sw_list_each(l, &p->names)
     {
         sw_list_entry(l, struct entry, link)->due_ms = AT_ONCE;
+    }
+}
+
+/* A host depends on the wildcard above it. That in turn keeps a removed certificate, and delays a
+ * revocation, for its hosts. */
+static void mark_related(struct cert_planner *p, const char *name)
+{
+    const Swarm__V1__TlsName *wildcard = cert_wildcard_record(p->o.view, name);
+
+    if (wildcard != NULL)
+        (void)mark(p, wildcard->name);
+    if (name[0] != '*')
+        return;
+    sw_list_each(l, &p->names)
+    {
+        struct entry *e = sw_list_entry(l, struct entry, link);
+
+        if (cert_name_covers(name, e->name))
+            e->due_ms = AT_ONCE;
     }
 }
 
@@ -129,12 +150,37 @@ static void assert_step_is_committed(const struct cert_planner *p, const struct 
     assert(p->context.now_ms >= cert_order_allowed_ms(stored));
 }
 
+/* Hooks that were written for lego may keep only one value for a name, so each gets its turn from
+ * "present" to "cleanup". The search begins with the entries that have started a step last. */
+static bool must_wait_for_txt(const struct cert_planner *p, const struct entry *e,
+                              const Swarm__V1__AcmeRequest *q)
+{
+    if (q->txt == NULL || sw_acme_hook(q->txt->provider) == NULL)
+        return false;
+    for (const struct sw_list *l = p->names.prev; l != &p->names; l = l->prev) {
+        const struct entry *other = sw_list_entry(l, struct entry, link);
+        const Swarm__V1__AcmeTxtRecord *txt = other->request != NULL ? other->request->txt : NULL;
+        const Swarm__V1__TlsName *r = cert_record(p->o.view, other->name);
+
+        if (other != e &&
+            ((txt != NULL && strcmp(txt->name, q->txt->name) == 0) ||
+             (r != NULL && cert_order_blocks_txt(&p->context, r, q->txt->name, q->step))))
+            return true;
+    }
+    return false;
+}
+
 /* The record is unchanged. @q is owned, and may be NULL. */
 static void start(struct cert_planner *p, struct entry *e, Swarm__V1__AcmeRequest *q,
                   const Swarm__V1__TlsBackoff *backoff)
 {
     unsigned job = q != NULL ? free_job(p, q->step) : CERT_JOBS;
 
+    if (job < CERT_JOBS && must_wait_for_txt(p, e, q)) {
+        (void)cert_is_due(&p->context, p->context.now_ms + TXT_POLL_MS);
+        pb_free(sw_steal(q));
+        job = CERT_JOBS;
+    }
     forget_step(e);
     e->due_ms = p->context.due_ms;
     if (job == CERT_JOBS) {
@@ -185,14 +231,18 @@ static void evaluate_issuers(struct cert_planner *p)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__AcmeRequest *q = NULL;
     const Swarm__V1__TlsIssuers *stored = cert_issuers(p->o.view);
+    const Swarm__V1__TlsBackoff *backoff =
+        stored->ca == NULL ? stored->ca_backoff : stored->account_backoff;
     struct entry *e = &p->issuers;
 
     begin_evaluation(p, e);
     if (e->reply != NULL)
         cert_issuers_apply(&p->context, e->request, e->reply);
     q = cert_issuers_decide(&p->context);
+    if (q != NULL && q->step == CERT_STEP(SIGN))
+        backoff = stored->default_backoff;
     if (pb_equal(p->context.next_issuers, stored))
-        start(p, e, sw_steal(q), stored->ca == NULL ? stored->ca_backoff : stored->account_backoff);
+        start(p, e, sw_steal(q), backoff);
 }
 
 static bool is_in_use(struct cert_planner *p, const struct entry *e, bool was_in_use)
@@ -202,6 +252,30 @@ static bool is_in_use(struct cert_planner *p, const struct entry *e, bool was_in
     if (e->demand == DEMAND_UNKNOWN)
         return was_in_use && !cert_is_due(&p->context, p->o.now_ms + STARTUP_MS);
     return e->demand == DEMAND_WANTED;
+}
+
+/* True if a host may still have to copy the removed certificate of the record of @e. */
+static bool keeps_removed(struct cert_planner *p, const struct entry *e)
+{
+    if (!cert_is_due(&p->context, p->o.now_ms + STARTUP_MS))
+        return true;
+    sw_list_each(l, &p->names)
+    {
+        const struct entry *host = sw_list_entry(l, struct entry, link);
+
+        if (cert_name_covers(e->name, host->name) && is_in_use(p, host, false) &&
+            cert_needs_removed(&p->context, host->name))
+            return true;
+    }
+    return false;
+}
+
+static const Swarm__V1__TlsBackoff *backoff_of(const Swarm__V1__TlsName *r,
+                                               const Swarm__V1__AcmeRequest *q)
+{
+    if (q != NULL && q->step == CERT_STEP(SIGN) && r->temporary_backoff != NULL)
+        return r->temporary_backoff;
+    return r->backoff != NULL ? r->backoff : r->revoke_backoff;
 }
 
 static void evaluate_name(struct cert_planner *p, struct entry *e, struct txn *x)
@@ -216,9 +290,13 @@ static void evaluate_name(struct cert_planner *p, struct entry *e, struct txn *x
         cert_name_apply(&p->context, r, e->request, e->reply);
     r->in_use = is_in_use(p, e, r->in_use);
     q = cert_name_decide(&p->context, r);
+    if (r->added != NULL && !cert_has_added(r) && !keeps_removed(p, e))
+        pb_free(sw_steal(r->added));
     if (!cert_name_is_empty(&p->context, r)) {
+        const Swarm__V1__TlsBackoff *backoff = backoff_of(r, q);
+
         if (pb_equal(r, stored))
-            start(p, e, sw_steal(q), r->backoff != NULL ? r->backoff : r->revoke_backoff);
+            start(p, e, sw_steal(q), backoff);
         else
             cert_record_put(v, x, r);
     } else if (stored != NULL) {
@@ -329,13 +407,6 @@ static bool changes_only_budget(const struct view *v, const struct view_change *
     return pb_equal(before, &after);
 }
 
-static bool has_added(const struct view *v, const void *resource)
-{
-    const Swarm__V1__TlsName *r = resource_payload(v, resource, &swarm__v1__tls_name__descriptor);
-
-    return r != NULL && r->added != NULL;
-}
-
 static bool changes_access_to_keys(const Swarm__V1__Node *before, const Swarm__V1__Node *after)
 {
     return before == NULL || after == NULL || before->role != after->role ||
@@ -348,8 +419,7 @@ bool cert_planner_note(struct cert_planner *p, const struct view_change *c)
 
     if (name != NULL) {
         (void)mark(p, name);
-        if (name[0] == '*' && has_added(p->o.view, c->before) != has_added(p->o.view, c->after))
-            mark_all(p);
+        mark_related(p, name);
     } else if (cert_issuers_changed(c)) {
         p->issuers.due_ms = AT_ONCE;
         if (!changes_only_budget(p->o.view, c))
@@ -366,7 +436,11 @@ bool cert_planner_note(struct cert_planner *p, const struct view_change *c)
 
 void cert_planner_want(struct cert_planner *p, const char *host, bool wanted)
 {
+    if (strcmp(host, CERT_ANY_HOST) == 0)
+        return;
     mark(p, host)->demand = wanted ? DEMAND_WANTED : DEMAND_UNWANTED;
+    if (host[0] != '*')
+        mark_related(p, host);
 }
 
 struct cert_planner *cert_planner_new(const struct cert_planner_options *o)

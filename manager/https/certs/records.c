@@ -55,34 +55,79 @@ bool cert_issuers_changed(const struct view_change *c)
 }
 
 /* A wildcard matches exactly one label (RFC 9525, 6.3). */
-static const Swarm__V1__TlsName *wildcard_record(const struct view *v, const char *host)
+const Swarm__V1__TlsName *cert_wildcard_record(const struct view *v, const char *host)
 {
     const char *dot = strchr(host, '.');
     char name[SW_ROUTE_HOST_MAX + 1];
 
-    if (dot == NULL)
+    if (dot == NULL || host[0] == '*')
         return NULL;
     (void)snprintf(name, sizeof(name), "*%s", dot);
     return cert_record(v, name);
+}
+
+bool cert_name_covers(const char *name, const char *host)
+{
+    return name[0] == '*' ? strcmp(name + 1, strchrnul(host, '.')) == 0 : strcmp(name, host) == 0;
+}
+
+bool cert_has_added(const Swarm__V1__TlsName *r)
+{
+    return r != NULL && r->added != NULL && r->added->removed_ms == 0;
+}
+
+bool cert_is_from_cluster_ca(const Swarm__V1__TlsKeyPair *p)
+{
+    return p->directory[0] == '\0' && p->removed_ms == 0;
+}
+
+bool cert_is_temporary(const Swarm__V1__TlsName *r)
+{
+    return r->directory[0] != '\0' && r->issued != NULL && cert_is_from_cluster_ca(r->issued);
+}
+
+const Swarm__V1__TlsName *cert_renewed_with(const struct view *v, const Swarm__V1__TlsName *r)
+{
+    const Swarm__V1__TlsName *wildcard;
+
+    if (r == NULL || !r->in_use || r->issued == NULL || r->issued->wildcard[0] == '\0' ||
+        r->order != NULL || r->backoff != NULL)
+        return NULL;
+    wildcard = cert_wildcard_record(v, r->name);
+    return wildcard != NULL && wildcard->in_use && wildcard->directory[0] != '\0' ? wildcard : NULL;
 }
 
 const Swarm__V1__TlsName *cert_added_for_host(const struct view *v, const char *host)
 {
     const Swarm__V1__TlsName *r = cert_record(v, host);
 
+    if (!cert_has_added(r))
+        r = cert_wildcard_record(v, host);
+    return cert_has_added(r) ? r : NULL;
+}
+
+const Swarm__V1__TlsKeyPair *cert_removed_for_host(const struct view *v, const char *host)
+{
+    const Swarm__V1__TlsName *r = cert_record(v, host);
+
     if (r == NULL || r->added == NULL)
-        r = wildcard_record(v, host);
-    return r != NULL && r->added != NULL ? r : NULL;
+        r = cert_wildcard_record(v, host);
+    return r != NULL && !cert_has_added(r) ? r->added : NULL;
 }
 
 const Swarm__V1__TlsKeyPair *cert_for_host(const struct view *v, const char *host)
 {
     const Swarm__V1__TlsName *r = cert_added_for_host(v, host);
+    const Swarm__V1__TlsKeyPair *removed;
 
+    if (strcmp(host, CERT_ANY_HOST) == 0)
+        return cert_issuers(v)->default_pair;
     if (r != NULL)
         return r->added;
     r = cert_record(v, host);
-    return r != NULL ? r->issued : NULL;
+    removed = cert_removed_for_host(v, host);
+    /* The commit that marks the record as in use also chooses what follows the removed certificate. */
+    return r != NULL && r->issued != NULL && (r->in_use || removed == NULL) ? r->issued : removed;
 }
 
 const Swarm__V1__AcmeOrder *cert_challenge_for_host(const struct view *v, const char *host)
@@ -122,5 +167,5 @@ Swarm__V1__TlsName *cert_record_copy(const struct view *v, const char *name)
 
 bool cert_record_is_listed(const Swarm__V1__TlsName *r)
 {
-    return r != NULL && (r->in_use || r->added != NULL || r->issued != NULL);
+    return r != NULL && (r->in_use || cert_has_added(r) || r->issued != NULL);
 }

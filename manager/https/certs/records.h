@@ -9,6 +9,11 @@
 #include "manager/view/txn.h"
 #include "swarm/v1/certificate.pb-c.h"
 
+/* Stands for all hosts without a route of their own. It has no record, but the default certificate. */
+#define CERT_ANY_HOST "*"
+/* Joins the errors of DNS-01 and HTTP-01 in a message. */
+#define CERT_HTTP_FAILS_TOO "; validation by HTTP fails too: "
+
 /** cert_record() - the record of exactly @name, or NULL. */
 const Swarm__V1__TlsName *cert_record(const struct view *v, const char *name);
 /** cert_issuers() - the record of the issuers, or an empty one. Never NULL. */
@@ -28,11 +33,29 @@ const char *cert_changed_name(const struct view_change *c);
 /** cert_issuers_changed() - true if @c is a change of the record of the issuers. */
 bool cert_issuers_changed(const struct view_change *c);
 
+/** cert_wildcard_record() - the record of the wildcard that matches @host; NULL if there is none, or if
+ * @host is a wildcard itself. */
+const Swarm__V1__TlsName *cert_wildcard_record(const struct view *v, const char *host);
+/** cert_name_covers() - true if @name is @host, or a wildcard that matches it. */
+bool cert_name_covers(const char *name, const char *host);
+/** cert_has_added() - true if @r, which may be NULL, has an added certificate that is not removed. */
+bool cert_has_added(const Swarm__V1__TlsName *r);
+/** cert_is_temporary() - true if r->issued is from the cluster's CA, although @r needs one by ACME. */
+bool cert_is_temporary(const Swarm__V1__TlsName *r);
+/** cert_is_from_cluster_ca() - true if the issued certificate @p is neither by ACME nor a removed one. */
+bool cert_is_from_cluster_ca(const Swarm__V1__TlsKeyPair *p);
+
+/** cert_renewed_with() - the record of the wildcard whose next certificate will replace the copy that
+ * @r has. Return: NULL if @r is NULL, has none, or its own attempts have begun. */
+const Swarm__V1__TlsName *cert_renewed_with(const struct view *v, const Swarm__V1__TlsName *r);
+
 /** cert_added_for_host() - the record whose added certificate covers @host: its own, or else that of
  * the wildcard. Return: NULL if there is none. */
 const Swarm__V1__TlsName *cert_added_for_host(const struct view *v, const char *host);
-/** cert_for_host() - the certificate to serve for @host, which may be a wildcard. An added one takes
- * precedence. Return: NULL if there is none yet. */
+/** cert_removed_for_host() - likewise, an added certificate that is removed but still stored, or NULL. */
+const Swarm__V1__TlsKeyPair *cert_removed_for_host(const struct view *v, const char *host);
+/** cert_for_host() - the certificate to serve for @host, which may be a wildcard or CERT_ANY_HOST. An
+ * added one takes precedence. Return: NULL if there is none yet. */
 const Swarm__V1__TlsKeyPair *cert_for_host(const struct view *v, const char *host);
 /** cert_challenge_for_host() - the order whose token and key authorization the proxies must serve
  * (HTTP-01), or NULL. */

@@ -105,10 +105,18 @@ Swarm__V1__AcmeReply *cert_reply_decode(Swarm__V1__AcmeRequest__Step step, const
 
         failure->outcome = reply->outcome;
         failure->retry_after_s = reply->retry_after_s;
+        failure->challenge_failed = reply->challenge_failed;
+        failure->expired = reply->expired;
         return failure;
     }
     pb_set_string(&reply->error, "");
-    if (reply->pair != NULL)
+    if (reply->pair != NULL) {
         set_shown(&reply->pair->issuer_name, reply->pair->issuer_name);
+        set_shown(&reply->pair->defect, reply->pair->defect);
+        set_shown(&reply->pair->warning, reply->pair->warning);
+        pb_set_string(&reply->pair->wildcard, ""); /* only the leader sets these */
+        reply->pair->removed_ms = 0;
+        reply->pair->withdrawn = false;
+    }
     return sw_steal(reply);
 }

@@ -11,9 +11,12 @@
 #define CERT_PROBLEM_MAX 1024
 
 struct cert_summary {
-    const Swarm__V1__TlsKeyPair *pair; /* borrowed from the view; NULL if there is none yet */
-    const char *source;                /* "added", "acme" or "cluster"; "" without a pair */
-    const char *state; /* "pending", "valid", "renewing", "expired", "held" or "unused" */
+    /* Borrowed from the view. NULL if there is none yet or only a temporary one, which browsers reject. */
+    const Swarm__V1__TlsKeyPair *pair;
+    /* "added", "removed", "acme", "cluster" or "default"; without a pair, "temporary" or "" */
+    const char *source;
+    const char
+        *state; /* "pending", "valid", "defective", "renewing", "expired", "held" or "unused" */
     char problem[CERT_PROBLEM_MAX]; /* what is wrong and what to do; "" if nothing */
     int64_t since_ms;               /* of the problem */
     int64_t due_ms;                 /* when the problem changes by itself; 0 for never */

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/https/policy/certificates.h"
 
+#include <string.h>
+
 #include "manager/https/certs/summary.h"
 #include "manager/view/resource/holds.h"
 #include "manager/view/resource/resource.h"
@@ -17,10 +19,20 @@ Swarm__V1__HttpsCertificate *route_certificate(const struct view *v, const char 
         return NULL;
     c = pb_new(&swarm__v1__https_certificate__descriptor);
     pb_set_string(&c->name, host);
-    pb_add(&c->n_hosts, &c->hosts, sw_strdup(host));
+    /* Nodes that know no default certificate ignore an entry without hosts. */
+    if (strcmp(host, CERT_ANY_HOST) != 0)
+        pb_add(&c->n_hosts, &c->hosts, sw_strdup(host));
     pb_set_string(&c->chain, pair->chain);
     pb_set_string(&c->key, pair->key);
     return c;
+}
+
+bool route_certificate_serves_any_host(const struct view *v, const char *name)
+{
+    const Swarm__V1__TlsName *r = cert_record(v, name);
+
+    return cert_has_added(r) ||
+           (name[0] == '*' && r != NULL && r->issued != NULL && r->issued->directory[0] != '\0');
 }
 
 static const Swarm__V1__AcmeOrder *order_of(const struct view *v, const Swarm__V1__Resource *r)
@@ -53,6 +65,7 @@ static bool changes_all_problems(const struct view *v, const struct view_change 
     before = resource_payload(v, c->before, &swarm__v1__tls_issuers__descriptor);
     after = cert_issuers(v);
     return before == NULL || before->generation != after->generation ||
+           !pb_equal(before->default_pair, after->default_pair) ||
            !pb_equal(before->ca_backoff, after->ca_backoff) ||
            !pb_equal(before->account_backoff, after->account_backoff);
 }

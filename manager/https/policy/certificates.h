@@ -6,8 +6,12 @@
 #include "manager/https/policy/proxy_state.h"
 #include "manager/view/view.h"
 
-/** route_certificate() - the certificate to serve for @host, or NULL. Release it with pb_free(). */
+/** route_certificate() - the certificate to serve for @host, or NULL. That of "*" is the default
+ * certificate. Release it with pb_free(). */
 Swarm__V1__HttpsCertificate *route_certificate(const struct view *v, const char *host);
+/** route_certificate_serves_any_host() - true if the route "*" uses the certificate of @name, even if no other
+ * route has that host: it is added, or a wildcard by ACME. */
+bool route_certificate_serves_any_host(const struct view *v, const char *name);
 
 /** route_certificates_note() - apply the change @c to the challenges in @out.
  * Return: the hosts whose certificate or status it may change, borrowed from @c: a host, a wildcard,

@@ -63,6 +63,7 @@ struct route_table {
     uint64_t round; /* counts the changes of entries */
     size_t n_backends;
     bool loading;
+    bool serves_any_host;    /* the route "*" wants certificates */
     uint64_t loaded_service; /* the last keys that were read */
     uint64_t loaded_certificate;
 };
@@ -192,21 +193,35 @@ static bool wants_certificate(const struct route_table *t, const struct route_cl
     return owner->route->http != SWARM__V1__HTTPS_ROUTE__HTTP__ONLY;
 }
 
+/* The route "*" also uses certificates whose names have no route. Such a name is a host only until
+ * update_host(). */
+static void set_serves_any_host(struct route_table *t, bool serves)
+{
+    t->serves_any_host = serves;
+    for (const Swarm__V1__TlsName *r = NULL; (r = cert_record_next(t->o.view, r)) != NULL;)
+        mark_host(t, host_of(t, r->name));
+}
+
 static void set_wanting(struct route_table *t, struct route_entry *e, bool wants)
 {
     if (wants == e->wants_certificate)
         return;
     e->wants_certificate = wants;
-    if (wants ? ++e->host->n_wanting == 1 : --e->host->n_wanting == 0)
-        t->o.want_certificate(t->o.arg, e->host->name, wants);
+    if (wants ? ++e->host->n_wanting != 1 : --e->host->n_wanting != 0)
+        return;
+    t->o.want_certificate(t->o.arg, e->host->name, wants);
+    if (strcmp(e->host->name, CERT_ANY_HOST) == 0)
+        set_serves_any_host(t, wants);
 }
 
 static void update_host(struct route_table *t, struct host *h)
 {
     bool unused = sw_list_empty(&h->entries);
+    bool sent = !unused || strcmp(h->name, CERT_ANY_HOST) == 0 ||
+                (t->serves_any_host && route_certificate_serves_any_host(t->o.view, h->name));
 
     proxy_state_set(t->o.out, PROXY_CERTIFICATE, h->name,
-                    unused ? NULL : route_certificate(t->o.view, h->name));
+                    sent ? route_certificate(t->o.view, h->name) : NULL);
     sw_list_each(l, &h->entries)
     {
         struct route_entry *e = sw_list_entry(l, struct route_entry, of_host);
@@ -565,9 +580,12 @@ bool route_table_note(struct route_table *t, const struct view_change *c)
         return t->with_auth.len > 0;
     }
     pattern = route_certificates_note(t->o.view, c, t->o.out);
-    if (pattern != NULL)
-        mark_hosts(t, pattern);
-    return pattern != NULL;
+    if (pattern == NULL)
+        return false;
+    if (t->serves_any_host || strcmp(pattern, CERT_ANY_HOST) == 0)
+        (void)host_of(t, pattern);
+    mark_hosts(t, pattern);
+    return true;
 }
 
 static size_t load_next(struct route_table *t)
@@ -630,6 +648,7 @@ struct route_table *route_table_new(const struct route_table_options *o)
     sw_list_init(&t->dirty_hosts);
     sw_list_init(&t->unchecked_hosts);
     update_options(t);
+    (void)host_of(t, CERT_ANY_HOST); /* for the default certificate */
     return t;
 }
 

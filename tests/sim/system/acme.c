@@ -62,6 +62,8 @@ static void on_call(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, v
     r->account_url = sw_strdup("account");
     if (q->step == CERT_STEP(CREATE_CA)) {
         r->pair = pair_new("ca.test", "ca");
+    } else if (q->step == CERT_STEP(SIGN)) {
+        r->pair = pair_new(q->name, "signed");
     } else if (q->step == CERT_STEP(CREATE_ORDER)) {
         r->order = pb_new(&swarm__v1__acme_order__descriptor);
         r->order->url = sw_asprintf("%u", ++orders);
@@ -84,8 +86,8 @@ static const char *find_missing(void)
 {
     for (const Swarm__V1__TlsName *r = NULL;
          (r = cert_record_next(cluster.committed, r)) != NULL;) {
-        if (r->in_use &&
-            (r->issued == NULL || sw_uint_or(r->issued->fingerprint, 0) != *issued_for(r->name)))
+        if (r->in_use && (r->issued == NULL || cert_is_temporary(r) ||
+                          sw_uint_or(r->issued->fingerprint, 0) != *issued_for(r->name)))
             return r->name;
     }
     return NULL;

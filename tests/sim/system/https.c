@@ -29,6 +29,7 @@ static struct proxy {
         uint32_t port;    /* 0: it is blocked */
     } routes[HOSTS];
     bool has_options;
+    bool has_default_certificate;
     bool has_certificate[HOSTS];
 } proxies[SIM_HOSTS_MAX];
 static uint64_t fixed_service;
@@ -38,6 +39,11 @@ static uint64_t fixed_service;
 static size_t host_number(const char *route)
 {
     return sw_uint_or(route + 1, 0);
+}
+
+static bool *has_certificate(struct proxy *p, const char *name)
+{
+    return name[0] == '*' ? &p->has_default_certificate : &p->has_certificate[host_number(name)];
 }
 
 static void on_update(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
@@ -58,9 +64,9 @@ static void on_update(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len,
         (p->has_options || u->n_routes + u->n_certificates > 0))
         sim_fail("O16: %s got routes without ever having the label", n->host.name);
     for (size_t i = 0; i < u->n_removed_certificates; i++)
-        p->has_certificate[host_number(u->removed_certificates[i])] = false;
+        *has_certificate(p, u->removed_certificates[i]) = false;
     for (size_t i = 0; i < u->n_certificates; i++)
-        p->has_certificate[host_number(u->certificates[i]->name)] = true;
+        *has_certificate(p, u->certificates[i]->name) = true;
     for (size_t i = 0; i < u->n_removed_routes; i++)
         p->routes[host_number(u->removed_routes[i])] = (struct route){ 0 };
     for (size_t i = 0; i < u->n_routes; i++)
@@ -199,6 +205,8 @@ static void check_node(const struct node *n, bool enabled)
     bool serves = enabled && (n->is_manager || (label != NULL && strcmp(label, "true") == 0));
     const struct proxy *p = &proxies[n->host.index];
 
+    if (p->has_default_certificate != serves)
+        sim_fail("O16: %s lacks or wrongly has the default certificate", n->host.name);
     for (size_t host = 0; host < HOSTS; host++) {
         struct route want = expected_route(host, enabled);
 

@@ -121,7 +121,7 @@ static bool has_certificate(void)
     for (const Swarm__V1__TlsName *r = NULL;
          (r = cert_record_next(cluster.committed, r)) != NULL;) {
         if (strcmp(r->name, "h1.test") == 0)
-            return r->issued != NULL;
+            return r->issued != NULL && !cert_is_temporary(r);
     }
     return false;
 }

@@ -25,7 +25,7 @@ static int make(struct control *c, void *arg, const struct view_object *cluster,
     if (op->action == CONTROL_CERTIFICATE_ADD)
         return cert_add(c->view, op->pair, now_ms, x, err);
     if (op->action == CONTROL_CERTIFICATE_REMOVE)
-        return cert_remove(c->view, op->name, x, err);
+        return cert_remove(c->view, op->name, now_ms, x, err);
     if (op->action == CONTROL_CERTIFICATE_RENEW)
         return cert_renew(c->view, op->name, now_ms, x, err);
     return cert_rotate_ca(c->view, x, err);

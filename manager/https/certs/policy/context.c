@@ -37,6 +37,11 @@ bool cert_is_due(struct cert_context *c, int64_t at_ms)
     return at_ms <= c->now_ms;
 }
 
+bool cert_is_exposed(const struct cert_context *c, const Swarm__V1__TlsKeyPair *p)
+{
+    return p->generation < cert_issuers(c->view)->generation;
+}
+
 /* swarm-acme parses what servers send, so each step gets only the secrets that it needs. */
 Swarm__V1__AcmeRequest *cert_request_new(const struct cert_context *c,
                                          Swarm__V1__AcmeRequest__Step step, const char *name)

@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0
- * issuers.c - create the cluster's CA, and keep the ACME account registered.
+ * issuers.c - create the cluster's CA and the default certificate, and register the ACME account.
  *
  * No request goes to a CA until a name needs the account. A key is committed before the CA sees it. */
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/rules/route.h"
 #include "manager/https/certs/policy/policy.h"
 #include "manager/https/certs/records.h"
 #include "manager/view/https/settings.h"
 #include "proto/pb.h"
+
+#define DEFAULT_NAME SW_PROXY_SERVICE ".invalid" /* of no host (RFC 6761, 6.4) */
 
 static bool needs_key(const Swarm__V1__TlsIssuers *s)
 {
@@ -38,6 +41,7 @@ bool cert_account_require(struct cert_context *c)
 Swarm__V1__AcmeRequest *cert_issuers_decide(struct cert_context *c)
 {
     Swarm__V1__TlsIssuers *s = c->next_issuers;
+    Swarm__V1__AcmeRequest *q;
 
     if (https_settings(c->view) == NULL)
         return NULL;
@@ -53,6 +57,9 @@ Swarm__V1__AcmeRequest *cert_issuers_decide(struct cert_context *c)
     if (s->ca == NULL && cert_is_due(c, cert_backoff_end_ms(s->ca_backoff)))
         return cert_request_new(c, CERT_STEP(CREATE_CA),
                                 view_object(c->view, view_cluster(c->view)->meta->key)->id);
+    if (cert_signed_is_due(c, s->default_pair) &&
+        (q = cert_sign_request(c, DEFAULT_NAME, s->default_backoff)) != NULL)
+        return q;
     if (s->account == NULL || c->held || is_registered(c, s) ||
         !cert_is_due(c, cert_backoff_end_ms(s->account_backoff)))
         return NULL;
@@ -82,12 +89,28 @@ static void apply_to_account(struct cert_context *c, const Swarm__V1__AcmeReques
     }
 }
 
+static void apply_to_default(struct cert_context *c, const Swarm__V1__AcmeRequest *q,
+                             const Swarm__V1__AcmeReply *reply)
+{
+    Swarm__V1__TlsIssuers *s = c->next_issuers;
+
+    if (reply->outcome != CERT_OUTCOME(OK)) {
+        cert_backoff_add(&s->default_backoff, reply, c->now_ms);
+        return;
+    }
+    pb_free(s->default_pair);
+    s->default_pair = cert_signed_new(c, q, reply);
+    pb_free(sw_steal(s->default_backoff));
+}
+
 void cert_issuers_apply(struct cert_context *c, const Swarm__V1__AcmeRequest *q,
                         const Swarm__V1__AcmeReply *reply)
 {
     Swarm__V1__TlsIssuers *s = c->next_issuers;
 
-    if (q->step != CERT_STEP(CREATE_CA)) {
+    if (q->step == CERT_STEP(SIGN)) {
+        apply_to_default(c, q, reply);
+    } else if (q->step != CERT_STEP(CREATE_CA)) {
         apply_to_account(c, q, reply);
     } else if (reply->outcome != CERT_OUTCOME(OK)) {
         cert_backoff_add(&s->ca_backoff, reply, c->now_ms);

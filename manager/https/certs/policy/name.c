@@ -5,8 +5,10 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "manager/https/certs/chain.h"
 #include "manager/https/certs/policy/policy.h"
 #include "manager/https/certs/records.h"
+#include "manager/https/certs/reply.h"
 #include "manager/https/certs/settings.h"
 #include "proto/pb.h"
 
@@ -26,24 +28,20 @@ static void *take_at(size_t *n, void *array, size_t i)
     return item;
 }
 
-static bool is_exposed(const struct cert_context *c, const Swarm__V1__TlsKeyPair *p)
-{
-    return p->generation < cert_issuers(c->view)->generation;
-}
-
 /* Return: the index of the next certificate to revoke; r->n_replaced if there is none. */
 static size_t first_exposed(const struct cert_context *c, const Swarm__V1__TlsName *r)
 {
     size_t i = 0;
 
-    while (i < r->n_replaced && !is_exposed(c, r->replaced[i]))
+    while (i < r->n_replaced && !cert_is_exposed(c, r->replaced[i]))
         i++;
     return i;
 }
 
 void cert_name_retire(Swarm__V1__TlsName *r)
 {
-    if (r->issued != NULL && r->issued->directory[0] != '\0')
+    /* A wildcard certificate is revoked by the wildcard's own record. */
+    if (r->issued != NULL && r->issued->directory[0] != '\0' && r->issued->wildcard[0] == '\0')
         pb_add(&r->n_replaced, &r->replaced, sw_steal(r->issued));
     if (r->n_replaced > REPLACED_MAX)
         pb_free(take_at(&r->n_replaced, r->replaced, 0));
@@ -57,10 +55,15 @@ static void forget_failures(Swarm__V1__TlsName *r)
     pb_set_string(&r->check_error, "");
 }
 
-/* From COMPLETE on, the CA may have issued the certificate, so that order is always finished. */
+/* From COMPLETE on, the CA may have issued the certificate, unless it has reported a failure. */
+static bool may_be_issued(const Swarm__V1__AcmeOrder *o)
+{
+    return o != NULL && o->stage == CERT_STAGE(COMPLETE) && !o->challenge_failed;
+}
+
 static void cancel_order(Swarm__V1__TlsName *r)
 {
-    if (r->order != NULL && r->order->stage != CERT_STAGE(COMPLETE))
+    if (!may_be_issued(r->order))
         cert_order_end(r);
 }
 
@@ -71,7 +74,7 @@ static void reinstate(const struct cert_context *c, Swarm__V1__TlsName *r)
         return;
     for (size_t i = r->n_replaced; i-- > 0;) {
         if (strcmp(r->replaced[i]->directory, r->directory) == 0 &&
-            !is_exposed(c, r->replaced[i])) {
+            r->replaced[i]->not_after_ms > c->now_ms && !cert_is_exposed(c, r->replaced[i])) {
             Swarm__V1__TlsKeyPair *pair = take_at(&r->n_replaced, r->replaced, i);
 
             cert_name_retire(r);
@@ -85,7 +88,8 @@ static void reinstate(const struct cert_context *c, Swarm__V1__TlsName *r)
  * certificate that is not valid yet. */
 static void correct_future_times(const struct cert_context *c, Swarm__V1__TlsName *r)
 {
-    if (r->issued != NULL && r->issued->stored_ms > c->now_ms + CERT_HOUR_MS) {
+    if (r->issued != NULL && !cert_is_temporary(r) &&
+        r->issued->stored_ms > c->now_ms + CERT_HOUR_MS) {
         r->issued->stored_ms = c->now_ms;
         r->renew |= r->issued->not_before_ms > c->now_ms;
         pb_free(sw_steal(r->renewal_info));
@@ -119,14 +123,22 @@ static void follow_settings(const struct cert_context *c, Swarm__V1__TlsName *r)
     }
 }
 
+/* True if r->issued could serve a route that comes back. */
+static bool is_worth_keeping(struct cert_context *c, const Swarm__V1__TlsName *r)
+{
+    if (r->issued->removed_ms != 0 && cert_added_for_host(c->view, r->name) != NULL)
+        return false;
+    return !cert_is_temporary(r) && !cert_is_exposed(c, r->issued) &&
+           !cert_is_due(c, r->issued->not_after_ms);
+}
+
 static void drop_obsolete(struct cert_context *c, Swarm__V1__TlsName *r)
 {
     if (r->order != NULL && r->order->generation < cert_issuers(c->view)->generation)
         cancel_order(r);
     if (r->order != NULL && cert_is_due(c, r->order->stage_ms + ORDER_MAX_AGE_MS))
         cert_order_end(r);
-    if (!r->in_use && r->issued != NULL &&
-        (is_exposed(c, r->issued) || cert_is_due(c, r->issued->not_after_ms)))
+    if (!r->in_use && r->issued != NULL && !is_worth_keeping(c, r))
         cert_name_retire(r);
     for (size_t i = r->n_replaced; i-- > 0;) {
         if (cert_is_due(c, r->replaced[i]->not_after_ms))
@@ -147,31 +159,69 @@ static bool has_other_issuer(const struct cert_context *c, const Swarm__V1__TlsN
 {
     const Swarm__V1__TlsKeyPair *ca = cert_issuers(c->view)->ca;
 
+    if (r->issued->removed_ms != 0)
+        return true;
     if (r->directory[0] != '\0')
         return strcmp(r->issued->directory, r->directory) != 0;
     return r->issued->directory[0] == '\0' && ca != NULL &&
            strcmp(r->issued->ca_fingerprint, ca->fingerprint) != 0;
 }
 
+static int64_t renewal_ms(const struct cert_context *c, const Swarm__V1__TlsName *r)
+{
+    const Swarm__V1__TlsName *wildcard = cert_wildcard_record(c->view, r->name);
+
+    if (r->issued->wildcard[0] != '\0' && wildcard != NULL && wildcard->in_use)
+        return cert_sharing_end_ms(r->issued);
+    return cert_renewal_ms(r);
+}
+
 static bool needs_certificate(struct cert_context *c, const Swarm__V1__TlsName *r)
 {
-    return r->in_use && (r->issued == NULL || r->renew || is_exposed(c, r->issued) ||
-                         has_other_issuer(c, r) || cert_is_due(c, cert_renewal_ms(r)));
+    return r->in_use && (r->issued == NULL || r->renew || cert_is_exposed(c, r->issued) ||
+                         has_other_issuer(c, r) || cert_is_due(c, renewal_ms(c, r)));
+}
+
+static void copy_certificate(struct cert_context *c, Swarm__V1__TlsName *r)
+{
+    const Swarm__V1__TlsKeyPair *source =
+        r->in_use ? cert_copy_source(c, r, needs_certificate(c, r)) : NULL;
+
+    if (source == NULL)
+        return;
+    cert_name_retire(r);
+    r->issued = cert_copy_new(c, r, source);
+    r->renew = false;
+}
+
+/* An expired certificate by ACME stays. It shows clients the true cause, and the leader's clock may be
+ * wrong. */
+static bool needs_temporary(struct cert_context *c, const Swarm__V1__TlsName *r)
+{
+    if (!r->in_use || r->directory[0] == '\0')
+        return false;
+    if (r->issued == NULL || cert_is_temporary(r))
+        return cert_signed_is_due(c, r->issued);
+    return r->issued->removed_ms != 0 &&
+           (r->issued->withdrawn || cert_is_due(c, r->issued->not_after_ms));
+}
+
+static Swarm__V1__AcmeRequest *sign_temporary(struct cert_context *c, Swarm__V1__TlsName *r)
+{
+    if (needs_temporary(c, r))
+        return cert_sign_request(c, r->name, r->temporary_backoff);
+    pb_free(sw_steal(r->temporary_backoff));
+    return NULL;
 }
 
 static Swarm__V1__AcmeRequest *sign(struct cert_context *c, const Swarm__V1__TlsName *r,
                                     const char **obstacle)
 {
     const Swarm__V1__TlsIssuers *issuers = cert_issuers(c->view);
-    Swarm__V1__AcmeRequest *q;
 
     if (issuers->ca_backoff != NULL)
         *obstacle = issuers->ca_backoff->error;
-    if (issuers->ca == NULL || !cert_is_due(c, cert_backoff_end_ms(r->backoff)))
-        return NULL;
-    q = cert_request_new(c, CERT_STEP(SIGN), r->name);
-    q->pair = pb_clone(issuers->ca);
-    return q;
+    return cert_sign_request(c, r->name, r->backoff);
 }
 
 static Swarm__V1__AcmeRequest *obtain(struct cert_context *c, Swarm__V1__TlsName *r)
@@ -198,9 +248,13 @@ static Swarm__V1__AcmeRequest *revoke(struct cert_context *c, const Swarm__V1__T
 {
     size_t i = first_exposed(c, r);
     Swarm__V1__AcmeRequest *q;
+    int64_t copies_ms;
 
     if (i == r->n_replaced || !cert_is_due(c, cert_backoff_end_ms(r->revoke_backoff)) ||
         (r->issued != NULL && !cert_is_due(c, r->issued->stored_ms + REVOKE_DELAY_MS)))
+        return NULL;
+    copies_ms = cert_copies_end_ms(c->view, r->name, r->replaced[i]);
+    if (copies_ms == INT64_MAX || !cert_is_due(c, copies_ms + REVOKE_DELAY_MS))
         return NULL;
     q = cert_request_new(c, CERT_STEP(REVOKE), r->name);
     q->pair = pb_clone(r->replaced[i]);
@@ -216,6 +270,7 @@ static Swarm__V1__AcmeRequest *clean_up(struct cert_context *c, const Swarm__V1_
     Swarm__V1__AcmeRequest *q;
 
     if (r->n_stale_txt == 0 || c->dns_token == NULL ||
+        cert_order_blocks_txt(c, r, r->stale_txt[0]->name, CERT_STEP(CLEANUP)) ||
         !cert_is_due(c, cert_backoff_end_ms(r->cleanup_backoff)))
         return NULL;
     q = cert_request_new(c, CERT_STEP(CLEANUP), r->name);
@@ -239,12 +294,21 @@ static Swarm__V1__AcmeRequest *ask_renewal_info(struct cert_context *c, const Sw
 
 static Swarm__V1__AcmeRequest *decide(struct cert_context *c, Swarm__V1__TlsName *r)
 {
-    Swarm__V1__AcmeRequest *q;
+    Swarm__V1__AcmeRequest *q, *cleanup;
 
     follow_settings(c, r);
     correct_future_times(c, r);
     drop_obsolete(c, r);
+    copy_certificate(c, r);
+    q = sign_temporary(c, r);
+    if (q != NULL)
+        return q;
     q = obtain(c, r);
+    /* A hook that keeps one value for a name would otherwise delete the new one. */
+    if (q != NULL && q->step == CERT_STEP(PRESENT) && (cleanup = clean_up(c, r)) != NULL) {
+        pb_free(q);
+        return cleanup;
+    }
     if (q != NULL || c->held)
         return q;
     q = revoke(c, r);
@@ -258,8 +322,7 @@ static bool must_finish_order(const struct cert_context *c, const Swarm__V1__Tls
 {
     const Swarm__V1__AcmeAccount *account = cert_issuers(c->view)->account;
 
-    return r->order != NULL && r->order->stage == CERT_STAGE(COMPLETE) &&
-           r->order->stage_ms > c->now_ms - ORDER_MAX_AGE_MS &&
+    return may_be_issued(r->order) && r->order->stage_ms > c->now_ms - ORDER_MAX_AGE_MS &&
            strcmp(r->directory, directory_for(c, r)) == 0 &&
            (account == NULL || strcmp(account->url, r->order->account_url) == 0);
 }
@@ -295,28 +358,61 @@ bool cert_name_is_empty(struct cert_context *c, const Swarm__V1__TlsName *r)
 {
     size_t n = r->n_failed_validations_ms;
 
-    return !cert_record_is_listed(r) && r->order == NULL && r->n_replaced == 0 &&
-           r->n_stale_txt == 0 && cert_is_due(c, r->retry_after_ms) &&
+    return !cert_record_is_listed(r) && r->added == NULL && r->order == NULL &&
+           r->n_replaced == 0 && r->n_stale_txt == 0 && cert_is_due(c, r->retry_after_ms) &&
            (n == 0 || cert_is_due(c, r->failed_validations_ms[n - 1] + CERT_HOUR_MS));
 }
 
 /* ---- replies --------------------------------------------------------------------------------- */
 
-static void on_issued(const struct cert_context *c, Swarm__V1__TlsName *r,
-                      const Swarm__V1__AcmeRequest *q, const Swarm__V1__TlsKeyPair *pair)
+/* @pair is owned. */
+static void set_issued(Swarm__V1__TlsName *r, Swarm__V1__TlsKeyPair *pair)
 {
     cert_name_retire(r);
-    r->issued = pb_clone(pair);
-    r->issued->stored_ms = c->now_ms;
-    r->issued->generation = q->order != NULL ? q->order->generation : q->generation;
-    pb_set_string(&r->issued->directory, r->directory);
-    if (q->step == CERT_STEP(SIGN))
-        pb_set_string(&r->issued->ca_fingerprint, q->pair->fingerprint);
-    else
-        cert_history_add(&r->n_issuances_ms, &r->issuances_ms, c->now_ms);
+    r->issued = pair;
     r->renew = r->ignore_check = false;
     forget_failures(r);
     cert_order_end(r);
+}
+
+/* A temporary certificate leaves the order and its failures alone. */
+static void on_signed(const struct cert_context *c, Swarm__V1__TlsName *r,
+                      const Swarm__V1__AcmeRequest *q, const Swarm__V1__AcmeReply *reply)
+{
+    const bool temporary = r->directory[0] != '\0';
+
+    if (reply->outcome != CERT_OUTCOME(OK)) {
+        cert_backoff_add(temporary ? &r->temporary_backoff : &r->backoff, reply, c->now_ms);
+    } else if (temporary) {
+        cert_name_retire(r);
+        r->issued = cert_signed_new(c, q, reply);
+    } else {
+        set_issued(r, cert_signed_new(c, q, reply));
+    }
+}
+
+static void on_issued(struct cert_context *c, Swarm__V1__TlsName *r,
+                      const Swarm__V1__AcmeRequest *q, const Swarm__V1__TlsKeyPair *received)
+{
+    Swarm__V1__TlsKeyPair *pair;
+
+    cert_history_add(&r->n_issuances_ms, &r->issuances_ms, c->now_ms);
+    if (received->not_after_ms <= c->now_ms && r->issued != NULL && !cert_is_temporary(r) &&
+        r->issued->not_after_ms > c->now_ms) {
+        SW_CLEANUP(pb_free_ptr)
+        Swarm__V1__AcmeReply *refusal =
+            cert_reply_failed("the CA sent a certificate that has expired: check the clocks");
+
+        refusal->outcome = CERT_OUTCOME(REFUSED);
+        cert_order_apply(c, r, q, refusal);
+        return;
+    }
+    pair = pb_clone(received);
+    pair->stored_ms = c->now_ms;
+    pair->generation = q->order->generation;
+    pb_set_string(&pair->directory, r->directory);
+    (void)cert_complete_chain(pair, r->issued, c->now_ms);
+    set_issued(r, pair);
 }
 
 static void on_revoked(const struct cert_context *c, Swarm__V1__TlsName *r,
@@ -364,11 +460,10 @@ static void on_renewal_info(const struct cert_context *c, Swarm__V1__TlsName *r,
 void cert_name_apply(struct cert_context *c, Swarm__V1__TlsName *r, const Swarm__V1__AcmeRequest *q,
                      const Swarm__V1__AcmeReply *reply)
 {
-    if (reply->outcome == CERT_OUTCOME(OK) &&
-        (q->step == CERT_STEP(SIGN) || q->step == CERT_STEP(COMPLETE_ORDER)))
+    if (q->step == CERT_STEP(SIGN))
+        on_signed(c, r, q, reply);
+    else if (q->step == CERT_STEP(COMPLETE_ORDER) && reply->outcome == CERT_OUTCOME(OK))
         on_issued(c, r, q, reply->pair);
-    else if (q->step == CERT_STEP(SIGN))
-        cert_backoff_add(&r->backoff, reply, c->now_ms);
     else if (q->step == CERT_STEP(REVOKE))
         on_revoked(c, r, q, reply);
     else if (q->step == CERT_STEP(CLEANUP))

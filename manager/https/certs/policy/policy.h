@@ -33,11 +33,14 @@ void cert_context_load(struct cert_context *c);
 void cert_context_fini(struct cert_context *c);
 /** cert_is_due() - true if @at_ms has been reached. Otherwise it is noted in c->due_ms. */
 bool cert_is_due(struct cert_context *c, int64_t at_ms);
+/** cert_is_exposed() - true if a node that was removed by force may have the key of @p. */
+bool cert_is_exposed(const struct cert_context *c, const Swarm__V1__TlsKeyPair *p);
 /** cert_request_new() - a request for @step, with the settings and the account if it needs them. */
 Swarm__V1__AcmeRequest *cert_request_new(const struct cert_context *c,
                                          Swarm__V1__AcmeRequest__Step step, const char *name);
 
-/** cert_issuers_decide(), cert_issuers_apply() - the cluster's CA and the account, in c->next_issuers. */
+/** cert_issuers_decide(), cert_issuers_apply() - the cluster's CA, the default certificate and the
+ * account, in c->next_issuers. */
 Swarm__V1__AcmeRequest *cert_issuers_decide(struct cert_context *c);
 void cert_issuers_apply(struct cert_context *c, const Swarm__V1__AcmeRequest *q,
                         const Swarm__V1__AcmeReply *reply);
@@ -53,6 +56,34 @@ bool cert_name_is_empty(struct cert_context *c, const Swarm__V1__TlsName *r);
 /** cert_name_retire() - stop serving r->issued, if there is one. */
 void cert_name_retire(Swarm__V1__TlsName *r);
 
+/** cert_copy_source() - the wildcard or removed certificate that is to replace r->issued now, borrowed
+ * from the view; otherwise NULL. @needed tells whether @r would otherwise get a new certificate. */
+const Swarm__V1__TlsKeyPair *cert_copy_source(struct cert_context *c, const Swarm__V1__TlsName *r,
+                                              bool needed);
+/** cert_copy_new() - a copy of that certificate, for pb_free(). */
+Swarm__V1__TlsKeyPair *cert_copy_new(const struct cert_context *c, const Swarm__V1__TlsName *r,
+                                     const Swarm__V1__TlsKeyPair *source);
+/** cert_needs_removed() - true if @host, which a route needs, has not yet copied its removed
+ * certificate or decided against it. */
+bool cert_needs_removed(struct cert_context *c, const char *host);
+/** cert_awaits_wildcard() - true if @r need not order a certificate, because a wildcard that covers it
+ * is about to get one. */
+bool cert_awaits_wildcard(struct cert_context *c, const Swarm__V1__TlsName *r);
+/** cert_copies_end_ms() - when the last host below the wildcard @name got another certificate than @p;
+ * 0 if there is no such host; INT64_MAX if one still serves @p. */
+int64_t cert_copies_end_ms(const struct view *v, const char *name, const Swarm__V1__TlsKeyPair *p);
+
+/** cert_sign_request() - a request for a certificate for @name from the cluster's CA; NULL if that does
+ * not exist yet, or until @backoff, which may be NULL, has ended. */
+Swarm__V1__AcmeRequest *cert_sign_request(struct cert_context *c, const char *name,
+                                          const Swarm__V1__TlsBackoff *backoff);
+/** cert_signed_new() - the certificate in @reply to that request, for pb_free(). */
+Swarm__V1__TlsKeyPair *cert_signed_new(const struct cert_context *c,
+                                       const Swarm__V1__AcmeRequest *q,
+                                       const Swarm__V1__AcmeReply *reply);
+/** cert_signed_is_due() - true if the temporary or default certificate @p is NULL or must be replaced. */
+bool cert_signed_is_due(struct cert_context *c, Swarm__V1__TlsKeyPair *p);
+
 /** cert_order_decide() - begin or continue an order. @obstacle is set to a borrowed text if that is not
  * possible. */
 Swarm__V1__AcmeRequest *cert_order_decide(struct cert_context *c, Swarm__V1__TlsName *r,
@@ -62,5 +93,9 @@ void cert_order_apply(struct cert_context *c, Swarm__V1__TlsName *r,
                       const Swarm__V1__AcmeRequest *q, const Swarm__V1__AcmeReply *reply);
 /** cert_order_end() - forget the order, if there is one, and schedule the removal of its TXT record. */
 void cert_order_end(Swarm__V1__TlsName *r);
+/** cert_order_blocks_txt() - true if @r uses the TXT record @name, so that @step, PRESENT or CLEANUP, must
+ * not run for another value yet. */
+bool cert_order_blocks_txt(const struct cert_context *c, const Swarm__V1__TlsName *r,
+                           const char *name, Swarm__V1__AcmeRequest__Step step);
 
 #endif

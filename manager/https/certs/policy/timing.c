@@ -37,6 +37,11 @@ int64_t cert_renewal_ms(const Swarm__V1__TlsName *r)
     return SW_MAX(at_ms, p->stored_ms + min_age_ms);
 }
 
+int64_t cert_sharing_end_ms(const Swarm__V1__TlsKeyPair *p)
+{
+    return p->not_after_ms - (p->not_after_ms - p->not_before_ms) / 8;
+}
+
 int64_t cert_retry_after_ms(const Swarm__V1__AcmeReply *reply)
 {
     return SW_MIN(reply->retry_after_s * CERT_SECOND_MS, WEEK_MS);
@@ -75,6 +80,11 @@ void cert_backoff_add(Swarm__V1__TlsBackoff **b, const Swarm__V1__AcmeReply *rep
 int64_t cert_backoff_end_ms(const Swarm__V1__TlsBackoff *b)
 {
     return b != NULL ? b->retry_ms : 0;
+}
+
+bool cert_backoff_is_lasting(const Swarm__V1__TlsBackoff *b)
+{
+    return b != NULL && b->retry_ms - b->since_ms >= CERT_MINUTE_MS;
 }
 
 void cert_history_add(size_t *n, int64_t **times, int64_t now_ms)

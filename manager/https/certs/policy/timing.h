@@ -19,6 +19,9 @@
 
 /** cert_renewal_ms() - when r->issued, which must exist, is to be renewed. */
 int64_t cert_renewal_ms(const Swarm__V1__TlsName *r);
+/** cert_sharing_end_ms() - when the hosts that share the wildcard certificate @p stop relying on its
+ * renewal. It is later than cert_renewal_ms(). */
+int64_t cert_sharing_end_ms(const Swarm__V1__TlsKeyPair *p);
 
 /** cert_retry_after_ms() - the delay that the server in @reply asked for, at most a week. */
 int64_t cert_retry_after_ms(const Swarm__V1__AcmeReply *reply);
@@ -26,6 +29,8 @@ int64_t cert_retry_after_ms(const Swarm__V1__AcmeReply *reply);
 void cert_backoff_add(Swarm__V1__TlsBackoff **b, const Swarm__V1__AcmeReply *reply, int64_t now_ms);
 /** cert_backoff_end_ms() - when the next attempt may be made; 0 if @b is NULL. */
 int64_t cert_backoff_end_ms(const Swarm__V1__TlsBackoff *b);
+/** cert_backoff_is_lasting() - true if @b, which may be NULL, is more than an outage of a few seconds. */
+bool cert_backoff_is_lasting(const Swarm__V1__TlsBackoff *b);
 
 /** cert_history_add() - append @now_ms to a repeated field, and keep the last CERT_HISTORY_MAX. */
 void cert_history_add(size_t *n, int64_t **times, int64_t now_ms);

@@ -7,10 +7,17 @@ import { plural } from './words.js';
 /** @typedef {import('./model.js').Service} Service */
 
 /** @type {Record<string, string>} */
-const ISSUERS = { acme: 'Certificate by ACME', cluster: 'Certificate of the cluster’s CA', added: 'Added certificate' };
+const ISSUERS = {
+  acme: 'Certificate by ACME',
+  cluster: 'Certificate of the cluster’s CA',
+  added: 'Added certificate',
+  removed: 'Removed certificate',
+};
 
 /** @param {Model} model @param {Route} r */
 function certificate(model, { issuer = '', expires }) {
+  if (issuer === 'temporary') return 'Temporary certificate, which browsers reject';
+  if (issuer === 'default') return 'An added or wildcard certificate, or else one that browsers reject';
   if (!expires) return 'No certificate';
   const date = new Date(expires).toISOString().slice(0, 10);
   return `${ISSUERS[issuer] || issuer}, ${expires > model.clock() ? 'valid until' : 'expired on'} ${date}`;

@@ -362,6 +362,37 @@ static void a_key_is_sent_only_while_a_route_needs_it(void **state)
     assert_string_equal(receive()->removed_certificates[0], "x.a.test");
 }
 
+static void the_default_certificate_is_always_sent_and_added_ones_for_any_host(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__TlsName *record = pb_new(&swarm__v1__tls_name__descriptor);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__TlsIssuers *issuers = pb_clone(cert_issuers(m.view));
+    struct txn *x = model_begin(&m);
+    uint64_t any;
+
+    (void)state;
+    issuers->default_pair = pb_new(&swarm__v1__tls_key_pair__descriptor);
+    cert_issuers_put(m.view, x, issuers);
+    model_commit(&m, x);
+    pb_set_string(&record->name, "*.a.test");
+    record->added = pb_new(&swarm__v1__tls_key_pair__descriptor);
+    put_record(record);
+    assert_int_equal(receive()->n_certificates, 1);
+    assert_string_equal(update->certificates[0]->name, "*");
+    assert_int_equal(update->certificates[0]->n_hosts, 0);
+
+    any = create("any", "*");
+    assert_int_equal(receive()->n_certificates, 1);
+    assert_string_equal(update->certificates[0]->hosts[0], "*.a.test");
+    pb_set_string(&record->name, "b.test");
+    put_record(record);
+    assert_string_equal(receive()->certificates[0]->hosts[0], "b.test");
+    stop_leader();
+    start_leader();
+    assert_int_equal(receive()->n_certificates, 3);
+    model_delete(&m, any);
+    assert_int_equal(receive()->n_removed_certificates, 2);
+}
+
 static void an_invalid_route_gets_renewals_but_no_first_certificate(void **state)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__TlsName *record = pb_new(&swarm__v1__tls_name__descriptor);
@@ -626,6 +657,7 @@ int main(void)
         TEST(a_change_that_old_tasks_may_not_expect_gets_a_warning),
         TEST(a_route_that_bypasses_a_protection_of_traefik_gets_a_warning),
         TEST(a_key_is_sent_only_while_a_route_needs_it),
+        TEST(the_default_certificate_is_always_sent_and_added_ones_for_any_host),
         TEST(an_invalid_route_gets_renewals_but_no_first_certificate),
         TEST(a_new_leader_serves_the_pending_challenge),
         TEST(a_closed_port_is_a_problem_after_the_grace_period),

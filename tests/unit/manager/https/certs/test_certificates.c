@@ -9,6 +9,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/parse.h"
+#include "manager/https/certs/chain.h"
 #include "manager/https/certs/commands.h"
 #include "manager/https/certs/reply.h"
 #include "manager/https/certs/settings.h"
@@ -293,6 +294,7 @@ static int add_wildcard(struct world *w)
 
     pb_add(&p->n_names, &p->names, sw_strdup("simulated"));
     pb_add(&p->n_names, &p->names, sw_strdup("*.simulated"));
+    p->fingerprint = sw_asprintf("added%u", ++w->serial);
     p->not_before_ms = w->now_ms;
     p->not_after_ms = w->now_ms + 100 * DAY;
     r = cert_add(w->m.view, p, w->now_ms, x, &err);
@@ -313,6 +315,339 @@ static void added_certificate_needs_no_ca_and_is_one_problem(void **state)
     world_remove_node(w, true);
     expect_state(w, 0, "valid", "removed by force");
     assert_int_equal(w->network_steps, 0);
+}
+
+static int remove_certificate(struct world *w, const char *name)
+{
+    struct txn *x = model_begin(&w->m);
+    struct sw_err err;
+    int r = cert_remove(w->m.view, name, w->now_ms, x, &err);
+
+    model_commit(&w->m, x);
+    return r;
+}
+
+static const Swarm__V1__TlsKeyPair *served(struct world *w, size_t site)
+{
+    const Swarm__V1__TlsKeyPair *p = cert_for_host(w->m.view, w->sites[site].name);
+
+    assert_non_null(p);
+    return p;
+}
+
+static void expect_source(struct world *w, size_t site, const char *source)
+{
+    struct cert_summary s;
+
+    cert_summary_of_host(w->m.view, w->sites[site].name, w->now_ms, &s);
+    assert_string_equal(s.source, source);
+    assert_int_equal(s.pair == NULL, strcmp(source, "temporary") == 0);
+    assert_true(served(w, site)->not_after_ms > w->now_ms);
+}
+
+static void temporary_certificate_is_renewed_and_never_shown_as_valid(void **state)
+{
+    struct world *w = *state;
+
+    w->ca_down = true;
+    world_advance(w, MINUTE);
+    for (int i = 0; i < 10; i++) {
+        json_auto_t *j =
+            cert_record_json(w->m.view, cert_record(w->m.view, "s0.simulated"), w->now_ms);
+
+        expect_source(w, 0, "temporary");
+        expect_state(w, 0, "pending", "no valid certificate: timeout");
+        assert_null(json_object_get(j, "NotAfter"));
+        assert_null(json_object_get(j, "RenewAt"));
+        assert_int_equal(count_problems(w), 1);
+        world_advance(w, 10 * DAY);
+    }
+    rotate_ca(w);
+    assert_string_equal(served(w, 0)->ca_fingerprint, cert_issuers(w->m.view)->ca->fingerprint);
+    w->ca_down = false;
+    expect_issued_after(w, HOUR + MINUTE, 1);
+    expect_source(w, 0, "acme");
+}
+
+static void expired_certificate_stays_and_is_a_problem(void **state)
+{
+    struct world *w = *state;
+
+    expect_issued_after(w, DAY, 1);
+    w->ca_down = true;
+    world_advance(w, 100 * DAY);
+    expect_state(w, 0, "expired", "no valid certificate");
+    assert_string_equal(served(w, 0)->fingerprint, "0");
+}
+
+static void default_certificate_follows_the_clusters_ca(void **state)
+{
+    struct world *w = *state;
+    const Swarm__V1__TlsKeyPair *p;
+
+    cert_planner_want(w->planner, CERT_ANY_HOST, true);
+    world_advance(w, 100 * DAY);
+    assert_true(cert_for_host(w->m.view, CERT_ANY_HOST)->not_after_ms > w->now_ms + 9 * DAY);
+    world_remove_node(w, true);
+    world_advance(w, MINUTE);
+    assert_int_equal(cert_for_host(w->m.view, CERT_ANY_HOST)->generation, 1);
+    rotate_ca(w);
+    p = cert_for_host(w->m.view, CERT_ANY_HOST);
+    assert_string_equal(p->ca_fingerprint, cert_issuers(w->m.view)->ca->fingerprint);
+    assert_null(cert_record(w->m.view, CERT_ANY_HOST));
+}
+
+static void removed_certificate_is_served_until_it_is_replaced(void **state)
+{
+    struct world *w = *state;
+
+    assert_int_equal(add_wildcard(w), 0);
+    world_want(w, 1, true);
+    world_advance(w, DAY);
+    w->ca_down = true;
+    assert_int_equal(remove_certificate(w, "simulated"), 0);
+    world_new_leader(w);
+    world_advance(w, HOUR);
+    expect_source(w, 0, "removed");
+    expect_state(w, 0, "renewing", "the removed certificate is served until it is replaced");
+    assert_null(cert_record(w->m.view, "*.simulated"));
+
+    assert_int_equal(remove_certificate(w, "s1.simulated"), 0);
+    world_advance(w, MINUTE);
+    expect_source(w, 1, "temporary");
+    expect_source(w, 0, "removed");
+    w->ca_down = false;
+    expect_issued_after(w, HOUR + MINUTE, 1);
+    expect_source(w, 0, "acme");
+}
+
+static void removed_certificate_is_not_served_after_its_expiry(void **state)
+{
+    struct world *w = *state;
+
+    w->ca_down = true;
+    assert_int_equal(add_wildcard(w), 0);
+    world_advance(w, 99 * DAY);
+    assert_int_equal(remove_certificate(w, "*.simulated"), 0);
+    world_advance(w, DAY + MINUTE);
+    expect_source(w, 0, "temporary");
+}
+
+/* Site 1 is the wildcard above the others. */
+static void want_wildcard(struct world *w)
+{
+    (void)snprintf(w->sites[1].name, sizeof(w->sites[1].name), "*.sub.simulated");
+    for (size_t i = 2; i < 6; i++) {
+        (void)snprintf(w->sites[i].name, sizeof(w->sites[i].name), "s%zu.sub.simulated", i);
+        world_want(w, i, true);
+    }
+    world_want(w, 1, true);
+    world_configure(w, "https://ca.test", "hook:dns");
+}
+
+static void expect_shared(struct world *w)
+{
+    for (size_t i = 2; i < 6; i++) {
+        assert_string_equal(served(w, i)->fingerprint, served(w, 1)->fingerprint);
+        expect_state(w, i, "valid", "");
+    }
+}
+
+static void hosts_share_a_wildcard_through_renewal_and_revocation(void **state)
+{
+    struct world *w = *state;
+
+    want_wildcard(w);
+    world_advance(w, 200 * DAY);
+    expect_shared(w);
+    assert_int_equal(w->sites[1].issued, 4);
+    assert_int_equal(world_renew(w, 3), 0);
+    world_advance(w, HOUR);
+    world_remove_node(w, true);
+    world_advance(w, HOUR);
+    expect_shared(w);
+    assert_int_equal(w->sites[1].issued, 6);
+    for (const struct order *o = w->orders; o < w->orders + w->n_orders; o++) {
+        assert_true(o->site <= &w->sites[1]);
+        if (o->issued_ms > w->now_ms - 80 * DAY)
+            assert_int_equal(o->revoked, o->generation == 0);
+    }
+}
+
+static void hosts_get_their_own_before_a_failing_wildcard_expires(void **state)
+{
+    struct world *w = *state;
+
+    want_wildcard(w);
+    world_advance(w, DAY);
+    world_configure(w, "https://ca.test", "");
+    world_advance(w, 76 * DAY);
+    expect_state(w, 1, "valid", "--dns");
+    expect_shared(w);
+    world_advance(w, 3 * DAY);
+    assert_int_equal(w->sites[2].issued, 1);
+    world_configure(w, "https://ca.test", "hook:dns");
+    world_advance(w, HOUR);
+    expect_shared(w);
+}
+
+static void hosts_keep_the_wildcard_of_a_removed_route_until_it_is_due(void **state)
+{
+    struct world *w = *state;
+
+    want_wildcard(w);
+    world_advance(w, DAY);
+    world_want(w, 1, false);
+    world_advance(w, MINUTE);
+    assert_int_equal(remove_certificate(w, "*.sub.simulated"), 0);
+    world_advance(w, 58 * DAY);
+    expect_source(w, 2, "acme");
+    assert_int_equal(w->sites[2].issued, 0);
+    world_advance(w, 2 * DAY);
+    assert_int_equal(w->sites[2].issued, 1);
+}
+
+static void hosts_do_not_wait_for_a_wildcard_that_fails(void **state)
+{
+    struct world *w = *state;
+
+    w->sites[1].no_zone = true;
+    want_wildcard(w);
+    world_advance(w, 5 * MINUTE);
+    expect_source(w, 1, "temporary");
+    expect_source(w, 2, "acme");
+}
+
+static void name_that_dns_cannot_validate_uses_http_in_the_same_order(void **state)
+{
+    struct world *w = *state;
+
+    world_configure(w, "https://ca.test", "hook:dns");
+    w->sites[0].no_zone = w->sites[1].txt_invisible = true;
+    world_want(w, 1, true);
+    world_want(w, 2, true);
+    expect_issued_after(w, MINUTE, 1);
+    world_advance(w, 2 * MINUTE);
+    assert_int_equal(w->n_orders, 3);
+    for (const struct order *o = w->orders; o < w->orders + w->n_orders; o++) {
+        assert_int_equal(o->by_http, o->site != &w->sites[2]);
+        assert_int_equal(o->site->issued, 1);
+        assert_false(o->has_txt);
+    }
+}
+
+static void name_that_fails_both_ways_shows_both_and_seldom_asks_the_ca(void **state)
+{
+    struct world *w = *state;
+    struct site *s = w->sites;
+
+    world_configure(w, "https://ca.test", "hook:dns");
+    s->no_zone = s->check_fails = s->validation_fails = true;
+    world_advance(w, MINUTE);
+    expect_state(w, 0, "pending", "refused; validation by HTTP fails too: wrong address");
+    world_advance(w, DAY);
+    assert_in_range(s->failed, 12, 25);
+    s->validation_fails = false; /* only the check fails, as behind NAT */
+    expect_issued_after(w, 13 * HOUR, 1);
+}
+
+static void hook_has_one_value_at_a_time_for_a_name(void **state)
+{
+    struct world *w = *state;
+
+    (void)snprintf(w->sites[1].name, sizeof(w->sites[1].name), "*.s0.simulated");
+    world_want(w, 1, true);
+    world_configure(w, "https://ca.test", "hook:dns");
+    expect_issued_after(w, 2 * MINUTE, 1);
+    assert_int_equal(w->sites[1].issued, 1);
+    assert_false(w->orders[0].by_http || w->orders[1].by_http);
+}
+
+static void open_challenge_is_shown_polled_and_replaced(void **state)
+{
+    struct world *w = *state;
+    struct site *s = w->sites;
+
+    s->validation_fails = s->stays_open = true;
+    world_advance(w, MINUTE);
+    expect_state(w, 0, "pending", "no valid certificate: refused");
+    world_advance(w, 55 * MINUTE);
+    assert_int_equal(s->orders, 1);
+    assert_in_range(s->polls, 12, 25);
+    world_advance(w, 30 * MINUTE);
+    assert_int_equal(s->orders, 2);
+    world_configure(w, "https://ca.test", "hook:dns");
+    world_advance(w, MINUTE);
+    assert_int_equal(s->orders, 3);
+    s->validation_fails = false;
+    expect_issued_after(w, 2 * MINUTE, 1);
+}
+
+static void slow_order_is_polled_within_minutes_despite_retry_after(void **state)
+{
+    struct world *w = *state;
+
+    w->ca_is_slow = true;
+    world_advance(w, DAY);
+    expect_state(w, 0, "pending", "has not finished the order");
+    w->ca_is_slow = false;
+    expect_issued_after(w, 6 * MINUTE, 1);
+    assert_int_equal(w->sites[0].orders, 1);
+}
+
+static void expired_order_is_replaced_at_once(void **state)
+{
+    struct world *w = *state;
+    struct site *s = w->sites;
+
+    s->check_fails = s->validation_fails = true;
+    w->order_lifetime_ms = 30 * MINUTE;
+    world_advance(w, 3 * DAY + 3 * HOUR);
+    assert_true(s->failed >= 48);
+    s->check_fails = s->validation_fails = false;
+    expect_issued_after(w, 2 * MINUTE, 1);
+}
+
+static void defect_of_an_issued_certificate_is_a_problem(void **state)
+{
+    struct world *w = *state;
+
+    w->defect = "it is wrong";
+    expect_issued_after(w, DAY, 1);
+    expect_state(w, 0, "defective", "clients may reject the CA's certificate: it is wrong");
+}
+
+static void certificate_that_arrives_expired_replaces_no_valid_one(void **state)
+{
+    struct world *w = *state;
+
+    expect_issued_after(w, DAY, 1);
+    w->lifetime_ms = -DAY;
+    assert_int_equal(world_renew(w, 0), 0);
+    expect_issued_after(w, MINUTE / 2, 2);
+    expect_state(w, 0, "renewing", "the CA sent a certificate that has expired");
+    assert_string_equal(served(w, 0)->fingerprint, "0");
+}
+
+static void chain_is_completed_only_from_the_same_issuer(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__TlsKeyPair *p = pb_new(&swarm__v1__tls_key_pair__descriptor);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__TlsKeyPair *previous = pb_clone(p);
+
+    (void)state;
+    p->chain = sw_strdup("-----BEGIN new\n");
+    p->renewal_id = sw_strdup("key.2");
+    p->defect = sw_strdup("incomplete");
+    p->lacks_issuer = true;
+    previous->chain = sw_strdup("-----BEGIN old\n-----BEGIN issuer\n");
+    previous->renewal_id = sw_strdup("key2.1");
+    previous->not_after_ms = 2;
+    assert_false(cert_complete_chain(p, previous, 1));
+    pb_set_string(&previous->renewal_id, "key.1");
+    assert_false(cert_complete_chain(p, previous, 2));
+    assert_true(cert_complete_chain(p, previous, 1));
+    assert_string_equal(p->chain, "-----BEGIN new\n-----BEGIN issuer\n");
+    assert_string_equal(p->defect, "");
 }
 
 static void adding_is_refused_with_an_older_manager(void **state)
@@ -378,7 +713,7 @@ static void reply_with_a_blank_line_in_pem_is_refused(void **state)
 static void random_action(struct world *w, bool removes_nodes)
 {
     size_t i = model_below(&w->m, RANDOM_SITES);
-    uint64_t action = model_below(&w->m, 20);
+    uint64_t action = model_below(&w->m, 23);
     bool rarely = model_below(&w->m, 4) == 0;
 
     if (action < 7)
@@ -395,6 +730,12 @@ static void random_action(struct world *w, bool removes_nodes)
         w->retry_after_s = rarely ? 1000 : 0;
     else if (action == 18)
         world_hold(w, rarely);
+    else if (action == 19)
+        w->sites[i].no_zone = rarely;
+    else if (action == 20 && rarely)
+        (void)add_wildcard(w);
+    else if (action <= 21)
+        (void)remove_certificate(w, rarely ? w->sites[i].name : "*.simulated");
     else if (removes_nodes)
         world_remove_node(w, true);
     world_advance(w, (int64_t)model_below(&w->m, rarely ? 5 * MINUTE : 3000));
@@ -420,6 +761,8 @@ static void expect_settled(struct world *w)
 static void random_run(struct world *w, uint64_t seed)
 {
     (void)snprintf(w->sites[0].name, sizeof(w->sites[0].name), "db.internal");
+    if (seed % 4 == 1)
+        want_wildcard(w);
     world_configure(w, "https://ca.test", seed % 2 ? "hook:dns" : "");
     w->lifetime_ms = 160 * HOUR;
     w->fault_percent = (unsigned)model_below(&w->m, 15);
@@ -430,7 +773,8 @@ static void random_run(struct world *w, uint64_t seed)
     w->retry_after_s = w->fault_percent = 0;
     world_hold(w, false);
     for (size_t i = 0; i < RANDOM_SITES; i++)
-        w->sites[i].validation_fails = false;
+        w->sites[i].validation_fails = w->sites[i].no_zone = false;
+    (void)remove_certificate(w, "*.simulated");
     rotate_ca(w);
     world_advance(w, 4 * HOUR);
     expect_settled(w);
@@ -477,6 +821,24 @@ int main(void)
         TEST(removed_manager_is_a_problem_until_the_ca_is_rotated),
         TEST(recovers_from_a_clock_that_was_a_year_ahead),
         TEST(added_certificate_needs_no_ca_and_is_one_problem),
+        TEST(temporary_certificate_is_renewed_and_never_shown_as_valid),
+        TEST(expired_certificate_stays_and_is_a_problem),
+        TEST(default_certificate_follows_the_clusters_ca),
+        TEST(removed_certificate_is_served_until_it_is_replaced),
+        TEST(removed_certificate_is_not_served_after_its_expiry),
+        TEST(hosts_share_a_wildcard_through_renewal_and_revocation),
+        TEST(hosts_get_their_own_before_a_failing_wildcard_expires),
+        TEST(hosts_keep_the_wildcard_of_a_removed_route_until_it_is_due),
+        TEST(hosts_do_not_wait_for_a_wildcard_that_fails),
+        TEST(name_that_dns_cannot_validate_uses_http_in_the_same_order),
+        TEST(name_that_fails_both_ways_shows_both_and_seldom_asks_the_ca),
+        TEST(hook_has_one_value_at_a_time_for_a_name),
+        TEST(open_challenge_is_shown_polled_and_replaced),
+        TEST(slow_order_is_polled_within_minutes_despite_retry_after),
+        TEST(expired_order_is_replaced_at_once),
+        TEST(defect_of_an_issued_certificate_is_a_problem),
+        TEST(certificate_that_arrives_expired_replaces_no_valid_one),
+        TEST(chain_is_completed_only_from_the_same_issuer),
         TEST(adding_is_refused_with_an_older_manager),
         TEST(invalid_settings_are_refused),
         TEST(reply_with_a_blank_line_in_pem_is_refused),

@@ -44,6 +44,11 @@ static Swarm__V1__TlsKeyPair *pair_new(size_t number, int64_t from_ms, int64_t l
     return p;
 }
 
+static const char *domain_of(const struct site *s)
+{
+    return s->name[0] == '*' ? s->name + 2 : s->name;
+}
+
 static void create_order(struct world *w, const Swarm__V1__AcmeRequest *q, Swarm__V1__AcmeReply *r)
 {
     struct site *s = w->sites;
@@ -63,9 +68,38 @@ static void create_order(struct world *w, const Swarm__V1__AcmeRequest *q, Swarm
     r->order->url = sw_asprintf("%zu", w->n_orders);
     w->orders[w->n_orders++] =
         (struct order){ .site = s, .created_ms = w->now_ms, .generation = q->generation };
-    if (q->settings->dns[0] != '\0')
+    if (q->name[0] != '*') {
+        pb_set_string(&r->order->token, r->order->url);
+        pb_set_string(q->settings->dns[0] != '\0' ? &r->order->http_challenge_url
+                                                  : &r->order->challenge_url,
+                      "http");
+    }
+    if (q->settings->dns[0] != '\0') {
         r->order->txt = pb_new(&swarm__v1__acme_txt_record__descriptor);
-    pb_set_string(r->order->txt != NULL ? &r->order->txt->value : &r->order->token, r->order->url);
+        pb_set_string(&r->order->txt->name, domain_of(s));
+        pb_set_string(&r->order->txt->value, r->order->url);
+    }
+}
+
+/* Like many hooks, it keeps one value for a name. */
+static void change_txt(struct world *w, const Swarm__V1__AcmeRequest *q, Swarm__V1__AcmeReply *r)
+{
+    struct order *o = order_of(w, q->txt->value);
+
+    if (o->site->no_zone && q->step == CERT_STEP(PRESENT)) {
+        r->outcome = CERT_OUTCOME(FAILED);
+        return;
+    }
+    for (struct order *other = w->orders; other < w->orders + w->n_orders; other++)
+        other->has_txt &= strcmp(domain_of(other->site), q->txt->name) != 0;
+    o->has_txt = q->step == CERT_STEP(PRESENT);
+}
+
+static bool check_fails(struct world *w, const Swarm__V1__AcmeOrder *order)
+{
+    const struct site *s = order_of(w, order->url)->site;
+
+    return s->check_fails || (order->txt != NULL && s->txt_invisible);
 }
 
 static void complete_order(struct world *w, const Swarm__V1__AcmeRequest *q,
@@ -75,8 +109,23 @@ static void complete_order(struct world *w, const Swarm__V1__AcmeRequest *q,
     struct site *s = o->site;
 
     assert_true(pb_equal(q->order, cert_record(w->m.view, s->name)->order));
-    assert_true(o->has_txt || cert_challenge_for_host(w->m.view, s->name) != NULL);
-    if (o->issued_ms == 0 && !o->invalid && s->validation_fails) {
+    o->by_http = strcmp(q->order->challenge_url, "http") == 0;
+    /* An order that is stuck loses its turn at the hook after ten minutes. */
+    assert_true(o->by_http ? cert_challenge_for_host(w->m.view, s->name) != NULL
+                           : o->has_txt || w->now_ms - o->created_ms >= 10 * CERT_MINUTE_MS);
+    s->polls++;
+    if (w->order_lifetime_ms != 0 && w->now_ms > o->created_ms + w->order_lifetime_ms) {
+        r->outcome = CERT_OUTCOME(REFUSED);
+        r->expired = true;
+        return;
+    }
+    if (w->ca_is_slow || (s->validation_fails && s->stays_open)) {
+        r->outcome = CERT_OUTCOME(PENDING);
+        r->challenge_failed = !w->ca_is_slow;
+        r->retry_after_s = 86400;
+        return;
+    }
+    if (o->issued_ms == 0 && !o->invalid && (s->validation_fails || !(o->by_http || o->has_txt))) {
         assert_true(w->now_ms - s->failed_ms[s->failed % 5] >= CERT_HOUR_MS);
         s->failed_ms[s->failed++ % 5] = w->now_ms;
         o->invalid = true;
@@ -90,14 +139,20 @@ static void complete_order(struct world *w, const Swarm__V1__AcmeRequest *q,
         r->outcome = CERT_OUTCOME(PENDING);
     else
         r->pair = pair_new(o - w->orders, o->issued_ms, w->lifetime_ms);
+    if (r->pair != NULL && w->defect != NULL)
+        pb_set_string(&r->pair->defect, w->defect);
 }
 
 static void revoke(struct world *w, const Swarm__V1__AcmeRequest *q)
 {
-    const Swarm__V1__TlsKeyPair *served = cert_for_host(w->m.view, q->name);
     struct order *o = order_of(w, q->pair->fingerprint);
 
-    assert_true(served == NULL || strcmp(served->fingerprint, q->pair->fingerprint) != 0);
+    for (const struct site *s = w->sites; s < w->sites + SITES_MAX; s++) {
+        const Swarm__V1__TlsKeyPair *served = cert_for_host(w->m.view, s->name);
+
+        if (served != NULL && (s == o->site || s->has_certificate))
+            assert_string_not_equal(served->fingerprint, q->pair->fingerprint);
+    }
     assert_true(o->generation < cert_issuers(w->m.view)->generation);
     o->revoked = true;
 }
@@ -117,8 +172,8 @@ static Swarm__V1__AcmeReply *execute(struct world *w, const Swarm__V1__AcmeReque
     } else if (q->step == CERT_STEP(CREATE_ORDER)) {
         create_order(w, q, r);
     } else if (q->txt != NULL) {
-        order_of(w, q->txt->value)->has_txt = q->step == CERT_STEP(PRESENT);
-    } else if (q->step == CERT_STEP(CHECK) && order_of(w, q->order->url)->site->check_fails) {
+        change_txt(w, q, r);
+    } else if (q->step == CERT_STEP(CHECK) && check_fails(w, q->order)) {
         r->outcome = CERT_OUTCOME(FAILED);
     } else if (q->step == CERT_STEP(COMPLETE_ORDER)) {
         complete_order(w, q, r);
@@ -186,21 +241,49 @@ void world_new_leader(struct world *w)
     }
 }
 
+/* While a site is wanted, it never loses its certificate. Only the user can make it exchange a valid one
+ * for a temporary one. */
+static void assert_sites_keep_certificates(struct world *w)
+{
+    for (struct site *s = w->sites; s < w->sites + SITES_MAX; s++) {
+        const Swarm__V1__TlsName *r = s->wanted ? cert_record(w->m.view, s->name) : NULL;
+        const Swarm__V1__TlsKeyPair *p = s->wanted ? cert_for_host(w->m.view, s->name) : NULL;
+        const bool added = p != NULL && (r == NULL || p != r->issued);
+        const bool temporary = p != NULL && !added && cert_is_temporary(r);
+
+        if (!s->wanted)
+            continue;
+        assert_true(p != NULL || !s->has_certificate);
+        assert_true(!temporary || s->trusted_until_ms <= w->now_ms);
+        if (p == NULL || (!added && !r->in_use))
+            continue;
+        s->has_certificate = true;
+        s->trusted_until_ms =
+            p->withdrawn || (!added && cert_is_from_cluster_ca(p)) ? 0 : p->not_after_ms;
+    }
+}
+
 static void run(struct world *w)
 {
     struct txn *x = model_begin(&w->m);
+    bool changes;
 
     for (unsigned i = 0; i < CERT_JOBS; i++) {
         if (w->jobs[i].reply != NULL && w->jobs[i].at_ms <= w->now_ms)
             cert_planner_finish(w->planner, i, sw_steal(w->jobs[i].reply));
     }
     w->due_ms = cert_planner_run(w->planner, w->now_ms, x);
-    if (txn_len(x) > 0)
+    changes = txn_len(x) > 0;
+    if (changes) {
         w->due_ms = w->now_ms;
+        assert_sites_keep_certificates(w);
+    }
     if (fault(w))
         txn_free(x);
     else
         model_commit(&w->m, x);
+    if (changes)
+        assert_sites_keep_certificates(w);
     if (fault(w))
         world_new_leader(w);
 }
@@ -230,6 +313,10 @@ void world_advance(struct world *w, int64_t ms)
 void world_want(struct world *w, size_t site, bool wanted)
 {
     w->sites[site].wanted = wanted;
+    if (!wanted) {
+        w->sites[site].has_certificate = false;
+        w->sites[site].trusted_until_ms = 0;
+    }
     cert_planner_want(w->planner, w->sites[site].name, wanted);
     w->due_ms = w->now_ms;
 }

@@ -17,6 +17,12 @@ struct site {
     char name[32];
     bool wanted;
     bool check_fails, validation_fails;
+    bool no_zone;       /* the DNS provider refuses its records */
+    bool txt_invisible; /* the provider accepts them, but is not the zone's name server */
+    bool stays_open;    /* a failed challenge stays pending */
+    bool has_certificate;
+    int64_t trusted_until_ms; /* the expiry of what it serves; 0 if browsers reject that */
+    unsigned polls;
     unsigned orders, issued, failed;
     int64_t failed_ms[5];
 };
@@ -25,7 +31,7 @@ struct order {
     struct site *site;
     int64_t created_ms, issued_ms;
     uint64_t generation;
-    bool invalid, has_txt, stored, revoked;
+    bool invalid, by_http, has_txt, stored, revoked;
 };
 
 struct world {
@@ -43,6 +49,9 @@ struct world {
     int64_t window_ms[2];   /* the renewal window, from the issuance; zeros for none */
     uint32_t retry_after_s; /* not 0: orders are refused */
     bool ca_down;
+    int64_t order_lifetime_ms; /* 0 for no limit */
+    bool ca_is_slow;           /* orders stay pending, with a Retry-After of a day */
+    const char *defect;        /* of the next certificates, or NULL */
 
     struct site sites[SITES_MAX];
     struct order orders[ORDERS_MAX];
