@@ -70,7 +70,8 @@ uint32_t kern_cont_addr(const struct kern_cont *c)
 
 /* A container gets an egress link if it asks for one, if it has no other gateway and is not
  * confined to internal or IPv6-only networks, or if it is on an overlay network and publishes
- * host-mode ports. */
+ * host-mode ports. The ingress network does not count if only routes need it, unless there is no
+ * other network. */
 bool choose_egress(const struct kern_cont *c, const struct net_attach *a)
 {
     bool overlay = false;
@@ -82,6 +83,8 @@ bool choose_egress(const struct kern_cont *c, const struct net_attach *a)
     if (kern_gateway_port(c) != NULL)
         return false;
     for (size_t i = 0; i < c->n_ports; i++) {
+        if (c->ports[i].net->t->ingress && a->unpublished && c->n_ports > 1)
+            continue;
         overlay = overlay || c->ports[i].net->t->local == NULL;
         if (c->ports[i].net->t->local == NULL && !c->ports[i].net->t->internal)
             return true;

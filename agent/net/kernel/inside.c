@@ -54,6 +54,9 @@ int inside_sysctls(const struct net_attach *a, bool mesh, struct sw_err *err)
         return 0;
     /* Clients come in by the ingress interface although the default route is elsewhere. */
     r = ns_sysctl("net/ipv4/conf/all/rp_filter", "2", err);
+    /* It may have no default route, and still gets clients during an update that publishes a port. */
+    if (a->unpublished)
+        default_sysctl(a, "net/ipv4/conf/all/src_valid_mark", "1");
     /* Disable TIME_WAIT. A client may reuse its source port through another node. Its timestamps
      * and sequence numbers then start at different values, because they depend on the destination
      * address, and a TIME_WAIT socket of the previous connection would reject the new one for a
@@ -288,6 +291,9 @@ static void inside_return_text(struct sw_buf *b, const struct kern_cont *c,
     if (c->egress_addr != 0)
         addrs[RULES_IP4].egress = sw_ip4(c->egress_addr);
     rules_return(b, p->inner_name, addrs);
+    /* A task on internal networks would reach all published ports at a node's ingress address. */
+    if (c->egress_addr == 0 && kern_gateway_port(c) == NULL)
+        rules_return_only(b, p->inner_name, p->addr6.len != 0);
 }
 
 static bool is_on_overlay(const struct kern_cont *c)

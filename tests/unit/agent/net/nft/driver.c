@@ -212,6 +212,19 @@ static void user_namespace(struct fixture *f)
     check(f, kern_nft(k, k->nft, &b, &f->err));
 }
 
+static void task_that_only_replies(struct fixture *f)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+    struct rules_return_addrs addrs[RULES_FAMILIES] = { 0 };
+    struct kern *k = lab_in(&f->lab, 0);
+
+    assert_true(sw_ip_parse("10.0.0.5", &addrs[RULES_IP4].own));
+    assert_true(sw_ip_parse("fd00:1::5", &addrs[RULES_IP6].own));
+    rules_return(&b, "eth0", addrs);
+    rules_return_only(&b, "eth0", true);
+    check(f, kern_nft(k, k->nft, &b, &f->err));
+}
+
 static void replicated_volumes(struct fixture *f)
 {
     const struct net_replication_link links[] = { { 7000, IP(10, 0, 0, 3) }, { 7001, 0 } };
@@ -282,6 +295,7 @@ static void generate_all_rules(void **state)
     floating_address(f, "192.0.2.10");
     floating_address(f, "2001:db8::10");
     user_namespace(f);
+    task_that_only_replies(f);
     check(f, net_probe(&f->err));
 }
 
