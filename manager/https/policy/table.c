@@ -188,7 +188,7 @@ static void host_free(struct host *h)
 /* An invalid route gets no first certificate, but the one that the proxies serve for it is renewed. */
 static bool wants_certificate(const struct route_table *t, const struct route_claim *owner)
 {
-    if (owner->error != NULL)
+    if (!owner->is_valid)
         return cert_for_host(t->o.view, owner->route->host) != NULL;
     return owner->route->http != SWARM__V1__HTTPS_ROUTE__HTTP__ONLY;
 }

@@ -233,6 +233,7 @@ static void a_redirect_that_leads_back_to_its_route_is_blocked(void **state)
     (void)state;
     assert_true(receive()->routes[0]->blocked);
     assert_true(loops(a));
+    assert_int_equal(n_wanted, 1); /* clients get the 503, not a TLS error */
     b = create("b", "a.test/admin");
     assert_false(loops(a));
     model_delete(&m, b);
