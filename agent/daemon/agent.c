@@ -699,6 +699,7 @@ static int build_containers(struct agent *a, struct sw_err *err)
         return r;
     a->standalone_table = standalone_table_new(a->loop, a->ctr_table);
     w.ctr_table = a->ctr_table;
+    w.libexec_dir = a->o.libexec_dir;
     w.proxy = a->proxy = https_proxy_new(a->loop, a->net, a->member);
     return worker_new(&a->worker, &w, err);
 }

@@ -11,7 +11,8 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 
-#define WORD " [-A-Za-z0-9._~*/:]+"
+#define WORD  " [-A-Za-z0-9._~*/:]+"
+#define VALUE " [-A-Za-z0-9._~*/:$=+{}!]+"
 
 struct controller {
     struct proxy_desired desired;
@@ -22,7 +23,7 @@ struct controller {
 static void check_command(const char *text)
 {
     static const char syntax[] =
-        "^((add|set) map" WORD WORD WORD "|del map" WORD WORD "|show(" WORD
+        "^((add|set) map" WORD WORD VALUE "|del map" WORD WORD "|show(" WORD
         ")+|(disable|del|shutdown sessions) server" WORD "|(new|del|abort) ssl cert" WORD
         "|del ssl crt-list" WORD WORD "|commit ssl cert" WORD "; abort ssl cert" WORD
         "|(set ssl cert|add ssl crt-list)" WORD " <<\n([-A-Za-z0-9+/=._* ]+\n)+)\n$";

@@ -18,7 +18,7 @@ from helpers.lab import wait_for
 from helpers.own_names import TOP
 
 DRIVER = os.path.join(TOP, "build/tests/proxy_driver")
-FILES = "certificates backends values trusted allowed protected routes".split()
+VERIFIER = os.path.join(TOP, "build/bin/swarm-htpasswd")
 PORT, BACKENDS, SALT = 8000, "32", "5a" * 16
 
 
@@ -69,17 +69,20 @@ def certificate(folder, name, *hosts):
 
 
 class Rig:
-    def __init__(self, program, folder):
+    def __init__(self, program, folder, config=None, verifier=False):
+        """config: a file to use instead of the present haproxy.cfg. verifier: whether to start swarm-htpasswd."""
         self.folder, self.driver = folder, None
         self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         self.tls.check_hostname, self.tls.verify_mode = False, ssl.CERT_NONE
-        for name in FILES:
-            (folder / name).touch()
-        (folder / "haproxy.cfg").write_bytes(subprocess.check_output([DRIVER, BACKENDS], timeout=10))
+        subprocess.run([DRIVER, BACKENDS], cwd=folder, check=True, timeout=10)
+        if config:
+            spare = (folder / "haproxy.cfg").read_text().partition("backend b0\n")[1:]
+            (folder / "haproxy.cfg").write_text(config.read_text() + "".join(spare))
+        command = [*([VERIFIER, "verifier"] if verifier else []), program, "-dMglobal", "-f", "haproxy.cfg"]
         with open(folder / "access.log", "w") as log:
-            self.process = subprocess.Popen([program, "-dMglobal", "-f", "haproxy.cfg"], cwd=folder, stdout=log, env={
-                "PROXY_THREADS": "2", "PROXY_SOCKET": "unix@socket", "PROXY_HTTP": "0.0.0.0:80,:::80",
-                "PROXY_HTTPS": "0.0.0.0:443,:::443"})
+            self.process = subprocess.Popen(command, cwd=folder, stdout=log, env={
+                "PROXY_THREADS": "2", "PROXY_SOCKET": "unix@socket", "PROXY_VERIFIER": "verifier",
+                "PROXY_HTTP": "0.0.0.0:80,0.0.0.0:81,:::80", "PROXY_HTTPS": "0.0.0.0:443,0.0.0.0:444,:::443"})
 
     def __enter__(self):
         try:
@@ -125,10 +128,12 @@ class Rig:
     def table(self, *endpoints, **fields):
         return self.tell("table", encode("network", "NetworkTableDiff", {"endpoints": list(endpoints), **fields}))
 
-    def connect(self, sni="a.test", source="127.0.0.1"):
-        """Without sni, to port 80."""
-        s = socket.create_connection(("::1" if ":" in source else "127.0.0.1", 443 if sni else 80), 10, (source, 0))
-        return self.tls.wrap_socket(s, server_hostname=sni) if sni else s
+    def connect(self, sni="a.test", source="127.0.0.1", port=None, preface=b""):
+        """Without sni, to port 80. With "", to port 443 without SNI. The preface is sent before TLS."""
+        port = port or (80 if sni is None else 443)
+        s = socket.create_connection(("::1" if ":" in source else "127.0.0.1", port), 10, (source, 0))
+        s.sendall(preface)
+        return s if sni is None else self.tls.wrap_socket(s, server_hostname=sni or None)
 
     def served_certificate(self, sni):
         with self.connect(sni) as s:

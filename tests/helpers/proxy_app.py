@@ -11,8 +11,10 @@ import os
 import signal
 import socket
 import socketserver
+import struct
 import threading
 import time
+import urllib.parse
 
 PAGE = b"""<!doctype html><title>routed</title><script>
 const socket = new WebSocket(`wss://${location.host}/socket`), received = [];
@@ -57,15 +59,42 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.server.proceed.acquire(timeout=10)
         self.wfile.write(b"0\r\n\r\n")
 
+    def poll(self, header):
+        """Waits until the proxy closes the connection."""
+        self.wfile.write(header)
+        self.server.waiting.append(self)
+        with contextlib.suppress(OSError):
+            self.connection.recv(1)
+        self.server.waiting.remove(self)
+        self.close_connection = True
+
     def answer(self):
         path = self.requestline.split()[1]  # self.path lacks repeated slashes
         self.server.paths.append(path)
+        if path == "/crash/upload":
+            self.close_connection = True
+            return self.skip(100000)
         size = self.body_size()
+        if path.startswith("/poll"):
+            return self.poll(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n" * ("stream" in path))
+        if path == "/upgrade":
+            protocol = self.headers["Upgrade"].encode()
+            self.wfile.write(b"HTTP/1.1 101 OK\r\nConnection: Upgrade\r\nUpgrade: %s\r\n\r\n" % protocol)
+            self.close_connection = True
+            return self.wfile.write(self.rfile.readline() + str(sorted(self.headers)).lower().encode())
+        if path.startswith("/respond?"):  # with the headers of the query, and more than one buffer of data
+            lines = "".join(f"{k}: {v}\r\n" for k, v in urllib.parse.parse_qsl(path[9:]))
+            return self.wfile.write(f"HTTP/1.1 200 OK\r\n{lines}Content-Length: 99999\r\n\r\n{'x' * 99999}".encode())
         if path == "/socket":
             return self.websocket()
         if path == "/events":
             return self.events()
-        if path == "/crash":
+        if path.startswith("/crash"):
+            self.wfile.write(b"HTTP/1.1 200 OK\r\nA" * ("header" in path))
+            if "reset" in path:
+                self.connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+                self.close_connection = True
+                return os.close(self.connection.detach())
             return self.connection.shutdown(socket.SHUT_RDWR)
         if path.startswith("/sleep/"):
             time.sleep(float(path[7:]))
@@ -74,7 +103,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             {"name": self.server.name, "path": path, "size": size, "peer": self.client_address, **headers}).encode()
         self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body))
 
-    do_GET = do_POST = do_PUT = answer
+    do_GET = do_POST = do_PUT = do_DELETE = answer
 
 
 class App(socketserver.ThreadingTCPServer):
@@ -83,7 +112,7 @@ class App(socketserver.ThreadingTCPServer):
 
     def __init__(self, name, address, tls=None):
         super().__init__(address, Handler)
-        self.name, self.paths, self.proceed = name, [], threading.Semaphore(0)
+        self.name, self.paths, self.waiting, self.proceed = name, [], [], threading.Semaphore(0)
         if tls:
             self.socket = tls.wrap_socket(self.socket, server_side=True)
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()

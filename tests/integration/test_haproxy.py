@@ -3,8 +3,10 @@
 import base64
 import concurrent.futures
 import contextlib
+import hashlib
 import http.client
 import json
+import pathlib
 import posixpath
 import random
 import re
@@ -25,6 +27,8 @@ from helpers.proxy_app import App, WebSocket
 
 H2C, HTTPS = HTTP_ALLOW, HTTP_ONLY = 1, 2
 CURL = ["curl", "-sSk", "--noproxy", "*", "--max-time", "120", "--resolve", "a.test:443:127.0.0.1"]
+HEALTH = "/.well-known/swarm/health"
+PREVIOUS_CONFIG = pathlib.Path(__file__).parent / "states/haproxy-3719a298.cfg"
 
 
 @pytest.fixture(scope="module", params=["system", pytest.param("debian13", marks=pytest.mark.slow)])
@@ -48,8 +52,8 @@ def cert(tmp_path_factory):
 
 
 @pytest.fixture
-def rig(program, apps, cert, tmp_path):
-    with Rig(program, tmp_path) as rig:
+def rig(request, program, apps, cert, tmp_path):
+    with Rig(program, tmp_path, **getattr(request, "param", {})) as rig:
         rig.table(task(11), task(21, service=2))
         rig.update(complete=True, routes=[route("a.test")], certificates=[cert])
         yield rig
@@ -59,8 +63,53 @@ def basic(user):
     return "Authorization: Basic " + base64.b64encode(user.encode()).decode()
 
 
-def names(rig, *headers):
-    return {rig.get("/", *headers).seen["name"] for _ in range(4)}
+def names(rig, *headers, **options):
+    return {rig.get("/", *headers, **options).seen["name"] for _ in range(4)}
+
+
+def headers(**values):
+    return [{"name": name.replace("_", "-"), "value": value} for name, value in values.items()]
+
+
+def sha1_hash(password):
+    return "{SHA}" + base64.b64encode(hashlib.sha1(password.encode()).digest()).decode()
+
+
+def statuses(*arguments):
+    """Of the requests of one run of curl, which share a connection."""
+    r = subprocess.run([*CURL, "-w%{stderr}%{http_code}\n", *arguments], capture_output=True, text=True, timeout=150)
+    return r.stderr.splitlines()
+
+
+def access_log(rig, lines):
+    def read():
+        found = (rig.folder / "access.log").read_text().splitlines()
+        return len(found) >= lines and [json.loads(line) for line in found]
+    return wait_for("the log", read, 5, every=0.01)
+
+
+def has_certificate(rig, host):
+    return rig.served_certificate(host) != rig.served_certificate("")
+
+
+def grpc_channel(cert):
+    import grpc
+
+    return grpc.secure_channel("ipv4:127.0.0.1:443", grpc.ssl_channel_credentials(cert["chain"].encode()),
+                               [("grpc.ssl_target_name_override", "a.test"), ("grpc.enable_http_proxy", 0)])
+
+
+@contextlib.contextmanager
+def tls_task(rig):
+    certificate(rig.folder, "task", "task")
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(rig.folder / "task.crt", rig.folder / "task.key")
+    rig.update(routes=[route("a.test", port=9443, protocol=HTTPS)])
+    with App("tls", ("127.0.0.11", 9443), tls) as app:
+        try:
+            yield app
+        finally:
+            app.shutdown()
 
 
 # ---- routes and their options ----
@@ -77,6 +126,75 @@ def test_exact_host_and_then_the_longest_path_wins(rig):
         assert rig.get(host=host).status == 404, host
     for target in "/a%2Fb/C.d;x=%2F?q=100%&r=%7E//../", "/caf%C3%A9/100%25/a..b/.git":
         assert rig.get(target).seen["path"] == target
+
+
+def test_route_for_all_other_hosts_comes_last(rig):
+    rig.update(routes=[route("*", 2), route("*/admin", users=[]), route("*.w.test/x"), route("b.test/x")])
+    for host, path, name in (("a.test", "/admin", 11), ("a.test", "/ADMIN", 11), ("x.w.test", "/x", 11),
+                             ("x.w.test", "/", 21), ("b.test", "/", 21), ("x.y.z.test", "/", 21), ("one", "/", 21),
+                             ("192.0.2.1", "/", 21), ("[::1]:443", "/", 21)):
+        assert rig.get(path, host=host, sni="other.test").seen["name"] == name, (host, path)
+    for host in "x.y.z.test", "x.w.test", "b.test", "one":
+        assert [rig.get(path, host=host).status for path in ("/admin", "//admin", "/ADMIN")] == [401, 401, 400]
+
+
+def test_path_is_unchanged_unless_a_decision_depends_on_it(rig):
+    def seen(target, host="a.test"):
+        r = rig.get(target, host=host)
+        return r.seen["path"] if r.status == 200 else r.status
+
+    odd = ["/bucket//key", "/sign/https://b.test/a.png", "/./a/.", "/%7Eann?x=%7E&y=100%"]
+    upward = ["//a", "/a/../b", "/a/%2e%2E/b", "/a/.../b", "/a/..;/b", "/a/..%2Fb", "/" + "A" * 20000]
+    rig.update(routes=[route("a.test/api", 2), route("b.test/x", users=[]), route("b.test"),
+                       route("c.test", allow=["127.0.0.0/8"]), route("*.test/x", users=[])])
+    for target in odd + upward:
+        assert seen(target) == seen(target, "c.test") == target
+    for target in odd:
+        assert seen("/api" + target) == "/api" + target
+    for target, result in {"//api/a?%7E": "/api/a?%7E", "/%61pi/a": "/api/a", "/x/../api": "/api",
+                           "/api/a/../b": "/api/b", "/api/a/%2e./b": "/api/b", "/api/..%2Fb": 400, "/api/..;/b": 400,
+                           "/100%": 400}.items():
+        assert seen(target) == result, target
+    assert [seen(target, "b.test") for target in ("//y/x", "/%7Eann?x=%7E", "/a/..;/b")] == ["/y/x", "/~ann?x=%7E", 400]
+    rig.update(removed_routes=["b.test/x"])
+    assert seen("//y/x", "b.test") == "//y/x"
+
+
+def test_headers_of_a_route_are_set_and_removed_as_they_are_written(rig):
+    text = "%[src] %ci \"a\", 'b'; \\n $HOME ${PROXY_SOCKET} # <<; add map values marker 1 %1"
+    large = headers(**{f"x_{i}": "v" * 90 for i in range(32)})
+    rig.update(routes=[
+        route("a.test/app", users=["ann:a"], blocked=True, blocked_below_level=14, hsts=True,
+              request_headers=headers(x_text=text, x_user="", authorization="", x_forwarded_proto="other")),
+        route("a.test/respond", hsts=True,
+              response_headers=headers(x_text=text, server="", strict_transport_security="a")),
+        route("b.test", request_headers=large), route("c.test", response_headers=large),
+        route("d.test", blocked=True, blocked_below_level=1000)])
+    for method in "GET", "POST":
+        seen = rig.get("/app", basic("ann:a"), "X-Text: a", "X-TEXT: b", "X_Text: c", "X_User: d", method=method).seen
+        assert (seen["x-text"], seen["x-forwarded-proto"]) == (text, "other")
+        assert not {"x_text", "x_user", "authorization", "swarm-relay"} & set(seen)
+        r = rig.get("/respond?Server=a&X-Text=a&X-Text=b", method=method)
+        assert (r.headers.get_all("X-Text"), r.headers.get_all("Strict-Transport-Security")) == ([text], ["a"])
+        assert not {"server", "swarm-relay"} & set(r.headers)
+        assert rig.get("/respond?a=b", host="c.test", method=method).headers["x-31"] == "v" * 90
+    assert statuses("-HHost: b.test", "-d", "x" * 99999, "https://a.test/") == ["200"]
+    assert rig.get("/APP").status == 400 and rig.get(host="d.test").status == 503
+    assert "marker" not in rig.command("show map values")
+    for wrong in headers(x="a\r\nb: c"), headers(**{"x y": "a"}), headers(content_length="1"), headers(x="a" * 3072):
+        assert "invalid" in rig.update(routes=[route("a.test", request_headers=wrong)])
+        assert rig.get().status == 503
+
+
+def test_headers_of_one_connection_are_removed_and_many_others_pass(rig):
+    seen = rig.get("/", "Connection: X-Forwarded-For", "Keep-Alive: 5", "Proxy-Connection: a", "Upgrade-A: b").seen
+    assert not {"connection", "keep-alive", "proxy-connection"} & set(seen) and seen["upgrade-a"] == "b"
+    rig.update(routes=[route("a.test", hsts=True)])
+    r = rig.get("/respond?Keep-Alive=5&Strict-Transport-Security=includeSubDomains")
+    assert r.headers.get_all("Strict-Transport-Security") == ["includeSubDomains"] and "Keep-Alive" not in r.headers
+    url = "https://a.test/respond?" + "&".join(f"x{i}=a" for i in range(300))
+    assert statuses(url) == statuses("--http1.1", "-da", url) == ["200"]
+    assert statuses("-da", "https://a.test/?q=café") == ["200"]
 
 
 def test_port_80_redirects_strip_and_hsts(rig):
@@ -110,6 +228,81 @@ def test_client_address_cannot_be_forged(rig):
     assert rig.get("/", *chain).status == 403
     for last in "192.0.2.9", "2001:db8:8000::", "32.1.13.184", "unknown":
         assert rig.get("/", f"X-Forwarded-For: 2001:db8::5, {last}", source="127.0.1.1").status == 403, last
+
+
+def proxy_header(client, version=1):
+    if version == 1:
+        return f"PROXY TCP4 {client} 192.0.2.1 1000 81\r\n".encode()
+    return b"\r\n\r\n\0\r\nQUIT\n\x21\x21\0\x24" + 2 * socket.inet_pton(socket.AF_INET6, client) + b"\1\1\1\1"
+
+
+def test_proxy_protocol_is_accepted_only_from_its_senders(rig):
+    def client(source, preface=b"", *more, sni=None):
+        with contextlib.suppress(ConnectionError, ssl.SSLError):
+            r = rig.get("/", *more, source=source, preface=preface, sni=sni)
+            return r.seen["x-forwarded-for"] if r.status == 200 else r.status
+
+    rig.table(settings={"ingress": True, "id": "a", "subnet": 0x7f010200, "subnet_len": 24},
+              nodes=[{"key": 1, "data_addr": "127.1.0.1"}, {"key": 2, "data_addr": "127.1.0.2"}])
+    rig.update(options={"proxy_protocol": ["127.1.0.0/16", "127.1.0.2/32", "127.1.2.2/32"],
+                        "trusted_proxies": ["127.2.0.0/16", "198.51.100.0/24"]},
+               routes=[route("a.test", http=HTTP_ALLOW), route("a.test/net", allow=["192.0.2.9/32"])])
+    v1, forwarded = proxy_header("192.0.2.9"), "X-Forwarded-For: 192.0.2.7"
+    for sni in None, "a.test":
+        assert client("127.1.1.1", v1, forwarded, sni=sni) == client("127.1.0.2", v1, sni=sni) == "192.0.2.9"
+        assert client("127.1.1.1", proxy_header("2001:db8::1", 2), sni=sni) == "2001:db8::1"
+        assert client("127.1.1.1", sni=sni) is None
+        # any client, a trusted proxy, a node, and two addresses of the ingress network
+        for source in "127.0.0.1", "127.2.0.1", "127.1.0.1", "127.1.2.1", "127.1.2.2":
+            assert client(source, v1, sni=sni) in (400, None) and client(source, sni=sni) == source
+    assert client("127.1.1.1", v1 + proxy_header("192.0.2.8")) == 400
+    assert client("127.1.1.1", proxy_header("198.51.100.1"), forwarded) == "192.0.2.7"
+    assert rig.get("/net", source="127.1.1.1", preface=v1).status == 200
+    for preface in v1, b"PROXY UNKNOWN\r\n", b"\r\n\r\n\0\r\nQUIT\n\x20\0\0\0":
+        assert rig.get(HEALTH, source="127.1.1.1", preface=preface).status == 200
+    rig.table(removed_nodes=[1])
+    assert client("127.1.0.1", v1) == "192.0.2.9"
+
+
+def test_health_path_needs_no_host_and_fails_on_the_drain_ports(rig):
+    rig.update(options={"access_log": True}, routes=[route("*", users=[])])
+    for port, sni, status, state in ((80, None, 200, "serving"), (443, "", 200, "serving"),
+                                     (81, None, 503, "draining"), (444, "", 503, "draining")):
+        with rig.connect(sni, port=port) as s:
+            s.sendall(f"GET {HEALTH} HTTP/1.0\r\n\r\n".encode())
+            r = http.client.HTTPResponse(s)
+            r.begin()
+            assert (r.status, r.headers["swarm-health"], r.read().decode()) == (status, state, state + "\n")
+        assert rig.get(HEALTH, host="192.0.2.1", sni=sni, port=port).status == status
+        rig.connect(sni, port=port).close()
+    assert not [line for line in rig.tell("metrics") if line[0] != "#"]
+    r = rig.get("/last", port=444)
+    assert (r.status, r.headers["Connection"]) == (200, "close")
+    assert [entry["path"] for entry in access_log(rig, 1)] == ["/last"]
+
+
+@pytest.mark.parametrize("rig", [{"verifier": True}], indirect=True, ids=["verifier"])
+def test_hashed_password_is_verified_once(rig):
+    def status(user):
+        return rig.get("/", basic(user)).status
+
+    def use(password):
+        hashes = {"ann": sha1_hash(password), "é; b\\": sha1_hash("a:b"), "": "!" + sha1_hash("a")}
+        hashes = [{"user": user, "hash": text} for user, text in hashes.items()]
+        rig.update(routes=[route("a.test", users=["bob:b"], auth_hashes=hashes)])
+
+    use("a")
+    assert [status(user) for user in ("ann:a", "é; b\\:a:b", "bob:b")] == [200] * 3
+    for user in ("ann:b", "ann:b", "ann", "ann\0x:a", ":a", "eve:a", "bob:a", "ann:" + sha1_hash("a"),
+                 "ann:" + "a" * 2000):
+        assert status(user) == 401, user[:20]
+    assert rig.get("/", basic("ann:a") + " x").status == rig.get().status == 401
+    use("new")
+    assert [status("ann:a"), status("ann:new")] == [401, 200]
+    (rig.folder / "verifier").unlink()
+    assert [status(user) for user in ("ann:new", "bob:b", "ann:other")] == [200, 200, 503]
+    command = {"user": "a", "hash": "$1$a; help"}
+    assert "invalid" in rig.update(routes=[route("a.test", users=[], auth_hashes=[command])])
 
 
 def test_allow_and_auth(rig):
@@ -186,18 +379,20 @@ def test_no_spelling_of_a_host_or_request_gets_past_auth(rig):
                                         "-w%{http_version} %{http_code}"]) in (b"2 400", b"2 401")
 
 
-def test_sticky_client_keeps_its_task_also_one_that_was_added_later(rig):
+@pytest.mark.parametrize("method", ["GET", "POST"])
+def test_sticky_client_keeps_its_task_also_one_that_was_added_later(rig, method):
     rig.update(routes=[route("a.test", sticky=True)])
     rig.table(task(12))
     cookies = {r.seen["name"]: r.headers["Set-Cookie"] for r in (rig.get() for _ in range(4))}
     assert cookies[12].endswith("; Path=/; HttpOnly; SameSite=Lax; Secure")
     for name in 11, 12:
         cookie = f"Cookie: a=b; {cookies[name].split(';')[0]}; swarm_task=of-a-shorter-path"
-        assert names(rig, cookie) == {name} and "Set-Cookie" not in rig.get("/", cookie).headers
+        assert names(rig, cookie, method=method) == {name}
+        assert "Set-Cookie" not in rig.get("/", cookie, method=method).headers
     rig.table(task(12, serving=False))
     assert rig.get("/", cookie).headers["Set-Cookie"] == cookies[11]
-    for value in "", "#1", "x" * 5000:
-        assert rig.get("/", f"Cookie: swarm_task={value}").headers["Set-Cookie"] == cookies[11]
+    for value in "", "#1", "x" * 5000, "a:b":
+        assert rig.get("/", f"Cookie: swarm_task={value}", method=method).headers["Set-Cookie"] == cookies[11]
 
 
 def test_challenge_is_answered_before_auth_and_redirects(rig):
@@ -211,9 +406,10 @@ def test_challenge_is_answered_before_auth_and_redirects(rig):
 
 # ---- protocols ----
 
-@pytest.mark.parametrize("version", ["--http1.1", "--http2"])
-def test_events_are_not_buffered(rig, apps, version):
-    with subprocess.Popen([*CURL, version, "-N", "https://a.test/events"], stdout=subprocess.PIPE) as curl:
+@pytest.mark.parametrize("version, method", [("--http1.1", "GET"), ("--http2", "GET"), ("--http2", "POST")])
+def test_events_are_not_buffered(rig, apps, version, method):
+    with subprocess.Popen([*CURL, version, "-X", method, "-N", "https://a.test/events"],
+                          stdout=subprocess.PIPE) as curl:
         delays = []
         for i in range(9):
             began = time.monotonic()
@@ -230,7 +426,7 @@ def test_upload(rig, size):
     for version in "--http1.1", "--http2":
         command = [*CURL, "--max-time", "600", version, "-T", f.name, "https://a.test/./up", "--path-as-is"]
         seen = json.loads(subprocess.check_output(command))
-        assert (seen["size"], seen["path"]) == (size, "/up")
+        assert (seen["size"], seen["path"]) == (size, "/./up")
 
 
 @pytest.mark.parametrize("version", ["-tls1_2", "-tls1_3"])
@@ -263,29 +459,34 @@ def test_grpc_streams_in_both_directions_and_returns_its_status(rig, cert):
     server.add_insecure_port("127.0.0.11:9000")
     server.start()
     rig.update(routes=[route("a.test", port=9000, protocol=H2C)])
-    with grpc.secure_channel("ipv4:127.0.0.1:443", grpc.ssl_channel_credentials(cert["chain"].encode()), [
-            ("grpc.ssl_target_name_override", "a.test"), ("grpc.enable_http_proxy", 0)]) as channel:
+    with grpc_channel(cert) as channel:
         call = channel.stream_stream("/a.Test/Double")(requests(), timeout=10)
         answered.set_result(next(call))
         assert next(call) == b"aaaa"
         assert (call.code(), call.details()) == (grpc.StatusCode.NOT_FOUND, "the end")
+        error = pytest.raises(grpc.RpcError, channel.unary_unary("/a.Test/Other"), b"", timeout=10).value
+        assert error.code() == grpc.StatusCode.UNIMPLEMENTED  # a response that has only trailers
     server.stop(0).wait(10)
 
 
-def test_task_with_tls(rig):
-    certificate(rig.folder, "task", "task")
-    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    tls.load_cert_chain(rig.folder / "task.crt", rig.folder / "task.key")
-    rig.update(routes=[route("a.test", port=9443, protocol=HTTPS)])
-    with App("tls", ("127.0.0.11", 9443), tls) as app, WebSocket(rig.connect(), "a.test") as ws:
+@pytest.mark.parametrize("log", [False, True])
+def test_task_with_tls_and_upgrades(rig, log):
+    rig.update(options={"access_log": log})
+    with tls_task(rig), WebSocket(rig.connect(), "a.test") as ws, rig.connect() as s:
         assert rig.get().seen["name"] == "tls" and ws.echoes()
-        app.shutdown()
+        s.sendall(b"GET /upgrade HTTP/1.1\r\nHost: a.test\r\n"
+                  b"Connection: keep-alive, Upgrade\r\nUpgrade: SPDY/3.1\r\n\r\n")
+        assert re.match(rb"HTTP/1.1 101.*upgrade: spdy/3.1", s.recv(4096), re.I | re.S)
+        s.sendall(b"hello\n")
+        rest = s.makefile("rb").read()
+        assert rest.startswith(b"hello\n") and b"websocket" not in rest and b"swarm" not in rest
 
 
 # ---- tasks ----
 
-def test_connections_to_tasks_are_reused_by_new_clients(rig):
-    assert len({rig.get().seen["peer"][1] for _ in range(30)}) < 15
+@pytest.mark.parametrize("method", ["GET", "POST"])
+def test_connections_to_tasks_are_reused_by_new_clients(rig, method):
+    assert len({rig.get(method=method).seen["peer"][1] for _ in range(30)}) < 15
 
 
 @pytest.mark.slow
@@ -303,15 +504,86 @@ def test_idle_connection_to_a_task_is_closed_within_two_seconds(rig):
             assert c.recv(1) == b""
 
 
-def test_only_failed_connects_are_retried(rig, apps):
+def test_failed_connects_are_retried(rig):
     rig.table(task(13))  # nothing listens there
-    assert names(rig) == {11}
-    with contextlib.suppress(http.client.RemoteDisconnected):  # what 3.0 does if it has reused the connection
-        assert rig.get("/crash", "Content-Length: 0", method="POST").status == 502
-    assert apps[11].paths.count("/crash") == 1
+    assert names(rig) == names(rig, method="POST") == {11}
 
 
-def test_disabled_task_is_busy_until_its_requests_end(rig):
+@pytest.mark.parametrize("tls", [False, True])
+def test_request_whose_task_dies_runs_once_and_gets_502(rig, apps, tls):
+    with tls_task(rig) if tls else contextlib.nullcontext(apps[11]) as app:
+        for version in "--http1.1", "--http2":
+            for how, method in ("close", "POST"), ("reset", "PUT"), ("header", "DELETE"):
+                for before in [], ["https://a.test/"] * 3:  # these leave connections to reuse, on both sides
+                    path = f"/crash/{how}{version}{len(before)}"
+                    app.paths.clear()
+                    result = statuses(version, "-X", method, "-da", *before, "https://a.test" + path)
+                    assert (result, app.paths.count(path)) == (["200"] * len(before) + ["502"], 1), path
+
+
+def test_grpc_call_keeps_its_trailers_and_gets_502_if_its_task_dies(rig, cert):
+    def frame(kind, flags, stream, data=b""):
+        return len(data).to_bytes(3, "big") + bytes([kind, flags]) + stream.to_bytes(4, "big") + data
+
+    def literals(*fields):  # RFC 7541, section 6.2.2
+        return b"".join(b"\0" + b"".join(bytes([len(text)]) + text for text in field) for field in fields)
+
+    def receive_call(c):
+        c.settimeout(10)
+        c.sendall(frame(4, 0, 0))
+        received = b""
+        while b"marker" not in received:
+            received += c.recv(4096) or pytest.fail("closed")
+
+    rig.update(routes=[route("a.test", port=9001, protocol=H2C)])
+    with socket.create_server(("127.0.0.11", 9001)) as listener, grpc_channel(cert) as channel:
+        listener.settimeout(10)
+        call = channel.unary_unary("/a.Test/Dies").future(b"marker", timeout=10)
+        with listener.accept()[0] as c:
+            receive_call(c)
+        assert "502" in call.details()
+        call = channel.unary_unary("/a.Test/HasLength").future(b"marker", timeout=10)
+        with listener.accept()[0] as c:
+            receive_call(c)
+            header = b"\x88" + literals((b"content-type", b"application/grpc"), (b"content-length", b"6"))
+            c.sendall(frame(1, 4, 1, header) + frame(0, 0, 1, b"\0\0\0\0\1a")
+                      + frame(1, 5, 1, literals((b"grpc-status", b"0"))))
+            assert call.result() == b"a"
+
+
+def test_upload_whose_task_dies_before_its_end_gets_502(rig, apps):
+    if rig.command("show version").startswith("2."):
+        pytest.skip("HAProxy 2 sends no response after a failed write to the task")
+    with open(rig.folder / "sparse", "w") as f:
+        f.truncate(20 << 20)
+    for version in "--http1.1", "--http2":
+        apps[11].paths.clear()
+        urls = "https://a.test/", "https://a.test/crash/upload"
+        assert statuses(version, "-HExpect:", "--data-binary", "@" + f.name, *urls) == ["200", "502"]
+        assert apps[11].paths == ["/", "/crash/upload"]
+
+
+@pytest.mark.parametrize("log", [False, True])
+def test_task_learns_that_its_client_has_left(rig, apps, log):
+    rig.update(options={"access_log": log})
+    for version in "--http1.1", "--http2":
+        for method in "GET", "POST":
+            for kind in "", "/stream":
+                path = f"/poll/{version}/{method}/{log}{kind}"
+                apps[11].paths.clear()
+                with subprocess.Popen([*CURL, version, "-N", "-X", method, "https://a.test" + path],
+                                      stdout=subprocess.PIPE) as curl:
+                    wait_for(path, lambda: apps[11].waiting, 10, every=0.01)
+                    assert not kind or curl.stdout.read(1) == b"a"
+                    curl.kill()
+                wait_for("the end of " + path, lambda: not apps[11].waiting, 5, every=0.01)
+                assert apps[11].paths == [path]
+    assert not log or len(access_log(rig, 8)) == 8
+
+
+@pytest.mark.parametrize("log", [False, True])
+def test_disabled_task_is_busy_until_its_requests_end(rig, log):
+    rig.update(options={"access_log": log})
     with WebSocket(rig.connect(), "a.test") as ws:
         rig.table(task(12))
         lines = rig.table(task(11, serving=False), task(12, serving=False))
@@ -331,6 +603,16 @@ def test_silent_node_is_avoided_and_its_sessions_end_when_it_is_down(rig):
         assert ws.sock.recv(1) == b""
     rig.tell("answers", 11)
     assert names(rig) == {11, 12}
+
+
+def test_post_gets_502_when_its_node_is_declared_down(rig, apps):
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        result = pool.submit(statuses, "-da", "https://a.test/poll")
+        wait_for("the request", lambda: apps[11].waiting, 10, every=0.01)
+        rig.table(task(12))
+        rig.tell("silent", 11)
+        rig.table(nodes=[{"key": 11, "down": True}])
+        assert result.result() == ["502"]
 
 
 def test_request_that_waits_to_retry_does_not_reach_the_next_service(rig):
@@ -354,17 +636,28 @@ def test_certificates_are_replaced_and_removed_while_connections_stay(rig, cert)
     with WebSocket(rig.connect(), "a.test") as ws:
         rig.update(certificates=[renewed])
         assert rig.served_certificate("a.test") == renewed["chain"]
-        pytest.raises(ssl.SSLError, rig.connect, "x.w.test")
+        assert not has_certificate(rig, "x.w.test")
         rig.update(removed_certificates=["first"])
-        pytest.raises(ssl.SSLError, rig.connect)
-        assert ws.echoes() and not rig.command("show ssl cert").removeprefix("# filename").strip()
+        assert not has_certificate(rig, "a.test")
+        assert ws.echoes() and rig.command("show ssl cert").removeprefix("# filename").split() == ["default"]
+
+
+def test_default_certificate_is_served_for_every_other_name(rig, cert):
+    for name in "one", "two":
+        default = {**certificate(rig.folder, name, "swarm-proxy.invalid"), "name": "*", "hosts": []}
+        rig.update(certificates=[default])
+        assert rig.served_certificate("") == rig.served_certificate("other.test") == default["chain"]
+    assert rig.served_certificate("a.test") == cert["chain"] and rig.update(certificates=[default]) == []
+    rig.update(certificates=[{**default, "chain": cert["chain"]}])
+    rig.update(removed_certificates=["*"])
+    assert rig.served_certificate("") == default["chain"]
 
 
 def test_text_never_becomes_a_command(rig, cert):
     command = "add map values marker 1"
     for extra in (f"; {command}", f"\n\n{command}\n", " <<", "\\", ":x"):
         lines = rig.update(
-            options={"trusted_proxies": ["::/0" + extra]},
+            options={"proxy_protocol" if " " in extra else "trusted_proxies": ["::/0" + extra]},
             routes=[route("b.test" + extra), route("b.test/a" + extra), route("c.test", redirect="a.test" + extra),
                     route("a.test/d", allow=["::/0" + extra]), route("a.test/e", auth_salt="00" + extra),
                     route("f.test", service_name="f" + extra)],
@@ -383,7 +676,7 @@ def test_bad_certificate_does_not_block_the_next(rig, cert):
     for change, result in (({"key": good["key"]}, "rejected"), ({"chain": cert["chain"] * 60}, "invalid"),
                            ({"chain": cert["chain"].replace("MII", "\n\nclear map routes\n", 1)}, "rejected")):
         assert result in rig.update(certificates=[{**cert, "name": "bad", "hosts": ["bad.test"], **change}])
-        pytest.raises(ssl.SSLError, rig.connect, "bad.test")
+        assert not has_certificate(rig, "bad.test")
     rig.update(certificates=[{**good, "chain": good["chain"] + cert["chain"] * 38}])  # near the limit
     assert rig.get(sni="good.test").status == 200
 
@@ -394,7 +687,7 @@ def test_certificate_stays_while_its_successor_is_rejected(rig, cert):
     assert "rejected" in rig.update(complete=True, certificates=[wrong])
     assert rig.served_certificate("a.test") == cert["chain"]
     assert "rejected" not in rig.update(removed_certificates=["first"])
-    pytest.raises(ssl.SSLError, rig.connect)
+    assert not has_certificate(rig, "a.test")
 
 
 # ---- starting, adopting and stopping ----
@@ -408,7 +701,8 @@ def test_clients_are_refused_until_it_is_filled(program, apps, tmp_path):
 
 
 def test_adoption_changes_only_what_differs(rig, cert):
-    state = {"complete": True, "options": {"trusted_proxies": ["fd00::/8"], "access_log": True}, "certificates": [cert],
+    state = {"complete": True, "certificates": [cert],
+             "options": {"trusted_proxies": ["fd00::/8"], "access_log": True, "proxy_protocol": ["fd01::/64"]},
              "routes": [route("a.test"), route("*.w.test/~a", users=["a:b"], allow=["::/0"])]}
     rig.table(task(12))
     rig.update(**state)
@@ -429,11 +723,39 @@ def test_adoption_changes_only_what_differs(rig, cert):
     assert "unfinished" not in rig.command("show ssl cert")
 
 
+@pytest.mark.parametrize("rig", [{"config": PREVIOUS_CONFIG}], indirect=True, ids=["previous"])
+def test_process_of_the_previous_release_ignores_no_restriction(rig, cert):
+    rig.table(nodes=[{"key": 1, "data_addr": "127.1.0.1"}])
+    default = {**cert, "name": "*", "hosts": []}
+    lines = rig.update(options={"proxy_protocol": ["127.0.0.0/8"]}, certificates=[default], routes=[
+        route("a.test/in", request_headers=headers(x="")), route("a.test/out", response_headers=headers(x="a")),
+        route("a.test/hash", users=["bob:b"], auth_hashes=[{"user": "ann", "hash": sha1_hash("a")}]),
+        route("*"), route("*/admin", users=[])])
+    assert "outdated" in lines
+    for path, status in {"/": 200, "/in": 503, "/IN": 400, "/out": 503, "/hash": 401}.items():
+        assert rig.get(path, basic("ann:a")).status == status, path
+    assert [rig.get(path, host="one").status for path in ("/admin", "/ADMIN")] == [401, 400]
+    assert rig.get("/", "X-Forwarded-For: 192.0.2.9").seen["x-forwarded-for"] == "127.0.0.1"
+
+
+@pytest.mark.slow
+def test_stopped_process_serves_a_post_on_a_connection_that_it_has_accepted(rig):
+    def is_listening():
+        with socket.socket() as s:
+            return s.connect_ex(("127.0.0.1", 80)) == 0
+
+    with rig.connect() as s:
+        rig.process.send_signal(signal.SIGUSR1)
+        wait_for("the end of the grace period", lambda: not is_listening(), 10)
+        s.sendall(b"POST / HTTP/1.1\r\nHost: a.test\r\n\r\n")
+        assert s.recv(12) == b"HTTP/1.1 200"
+
+
 def test_stopping_process_still_disables_servers_and_sends_its_clients_away(rig):
     rig.process.send_signal(signal.SIGUSR1)
     wait_for("the header", lambda: rig.get().headers["Connection"] == "close", 2, every=0.01)
     rig.table(task(11, serving=False), task(12))
-    assert names(rig) == {12}
+    assert names(rig) == {12} and rig.get(HEALTH).status == 200
 
 
 # ---- statistics ----
@@ -443,7 +765,7 @@ def test_metrics_and_access_log(rig):
     for target in "/", "/", "/sleep/0.03", "/none", "/auth":
         rig.get(target)
     rig.get(sni=None)
-    pytest.raises(ssl.SSLError, rig.connect, "unknown.test")
+    rig.connect("unknown.test").close()
     lines = rig.tell("metrics")
     subprocess.run(["promtool", "check", "metrics"], input="\n".join(lines) + "\n", text=True, check=True, timeout=30)
     series = {k.removeprefix("swarm_route_"): float(v) for k, v in (s.split() for s in lines if s[0] != "#")}
@@ -459,3 +781,16 @@ def test_metrics_and_access_log(rig):
     entry = json.loads(wait_for("the log", (rig.folder / "access.log").read_text, 5))
     assert entry.items() >= {"client": "127.0.0.1", "method": "GET", "host": "a.test", "path": '/a"b', "status": 200,
                              "service": "s1", "task": f"127.0.0.11:{PORT}"}.items()
+
+
+def test_requests_that_fail_are_logged_and_counted_once(rig):
+    rig.update(options={"access_log": True}, routes=[route("a.test/none", 9)])
+    for method in "GET", "POST":
+        urls = ["https://a.test" + path for path in ("/", "/crash", "/none")]
+        assert statuses("-X", method, *urls) == ["200", "502", "503"]
+    assert sorted((e["method"], e["path"], e["status"], e["termination"] == "--") for e in access_log(rig, 6)) == [
+        (method, *rest) for method in ("GET", "POST")
+        for rest in (("/", 200, True), ("/crash", 502, False), ("/none", 503, False))]
+    lines = rig.tell("metrics")
+    for series in 'requests_total{%s,code="2xx"}', 'requests_total{%s,code="5xx"}', "response_seconds_count{%s}":
+        assert "swarm_route_%s 2" % (series % 'route="a.test",service="s1"') in lines

@@ -25,7 +25,7 @@ static int make_ctr(struct unit *u, struct sw_err *err)
         policy_check(u->w->o.policy, spec, err) < 0 ||
         devices_check_requested(task_assigned(u->task), &devices, err) < 0 ||
         unit_check_volumes(u, err) < 0 ||
-        (unit_is_proxy(u) && proxy_container_configure(spec, err) < 0)) {
+        (unit_is_proxy(u) && proxy_container_configure(spec, u->w->o.libexec_dir, err) < 0)) {
         pb_free(spec);
         return err->code;
     }

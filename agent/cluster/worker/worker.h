@@ -22,6 +22,7 @@ struct worker_options {
     struct uv_loop_s *loop;      /* all borrowed */
     struct ctr_table *ctr_table; /* must outlive the worker */
     struct proxy *proxy;         /* likewise; the controller of the HTTPS proxy. May be NULL. */
+    const char *libexec_dir;     /* borrowed; needed only with @proxy */
     const char *hostname;        /* of the node, for templates; copied */
     const char *policy;          /* path of the node's policy (policy.h), borrowed; or NULL */
     /* the generic resources that the node offers, as for resources_parse(); copied */

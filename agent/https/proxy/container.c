@@ -6,15 +6,20 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/https/proxy/model/items.h"
+#include "agent/https/proxy/placeholder.h"
 #include "agent/https/proxy/runtime.h"
 #include "common/base/macro.h"
 #include "common/base/parse.h"
+#include "common/rules/https_health.h"
 #include "common/rules/route.h"
 #include "proto/pb.h"
 
-#define CONFIG_DIR "/etc/haproxy"
-#define CONFIG     CONFIG_DIR "/haproxy.cfg"
-#define TLS_CONFIG CONFIG_DIR "/openssl.cnf"
+#define CONFIG_DIR      "/etc/haproxy"
+#define CONFIG          CONFIG_DIR "/haproxy.cfg"
+#define TLS_CONFIG      CONFIG_DIR "/openssl.cnf"
+#define VERIFIER        "/swarm-htpasswd"
+#define VERIFIER_SOCKET PROXY_SOCKET_DIR "/htpasswd.sock"
 /* Distributions do not assign this ID. A process of the same user could read the private keys. */
 #define USER        "65443:65443"
 #define THREADS_MAX 8 /* OpenSSL 3.0 gets slower with more */
@@ -48,10 +53,20 @@ unsigned proxy_container_backends(const Swarm__V1__ContainerConfig *config)
     return backends == 0 ? 1 : (unsigned)SW_MIN(backends, (uint64_t)PROXY_BACKENDS_MAX);
 }
 
+static void add_addresses(Swarm__V1__ContainerSpec *c, const char *name, int port, int drain_port)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *ip6 = access("/proc/sys/net/ipv6", F_OK) == 0
+                    ? sw_asprintf(",:::%d,:::%d", port, drain_port)
+                    : sw_strdup("");
+
+    pb_add(&c->n_env, &c->env,
+           sw_asprintf("%s=0.0.0.0:%d,0.0.0.0:%d%s", name, port, drain_port, ip6));
+}
+
 /* haproxy.cfg refers to the variables PROXY_*. */
 static void set_environment(Swarm__V1__ContainerSpec *c, unsigned backends)
 {
-    const bool ip6 = access("/proc/sys/net/ipv6", F_OK) == 0;
     int threads = THREADS_MAX;
     cpu_set_t cpus;
 
@@ -61,8 +76,8 @@ static void set_environment(Swarm__V1__ContainerSpec *c, unsigned backends)
     pb_add(&c->n_env, &c->env, sw_asprintf("PROXY_THREADS=%d", threads));
     pb_add(&c->n_env, &c->env, sw_strdup("OPENSSL_CONF=" TLS_CONFIG));
     pb_add(&c->n_env, &c->env, sw_strdup("PROXY_SOCKET=" PROXY_SOCKET));
-    pb_add(&c->n_env, &c->env, sw_asprintf("PROXY_HTTP=0.0.0.0:80%s", ip6 ? ",:::80" : ""));
-    pb_add(&c->n_env, &c->env, sw_asprintf("PROXY_HTTPS=0.0.0.0:443%s", ip6 ? ",:::443" : ""));
+    add_addresses(c, "PROXY_HTTP", 80, SW_HTTP_DRAIN_PORT);
+    add_addresses(c, "PROXY_HTTPS", 443, SW_HTTPS_DRAIN_PORT);
 }
 
 static Swarm__V1__Mount *add_mount(Swarm__V1__ContainerSpec *c, const char *target)
@@ -90,6 +105,22 @@ static void set_mounts(Swarm__V1__ContainerSpec *c)
     }
 }
 
+/* Begins the command. The verifier forks, and then executes the rest of its arguments. */
+static void add_verifier(Swarm__V1__ContainerSpec *c, const char *libexec_dir)
+{
+    SW_CLEANUP(sw_free_ptr) char *program = sw_asprintf("%s" VERIFIER, libexec_dir);
+    Swarm__V1__Mount *m;
+
+    if (access(program, X_OK) < 0)
+        return;
+    m = add_mount(c, VERIFIER);
+    m->read_only = true;
+    pb_set_string(&m->source, program);
+    pb_add(&c->n_command, &c->command, sw_strdup(VERIFIER));
+    pb_add(&c->n_command, &c->command, sw_strdup(VERIFIER_SOCKET));
+    pb_add(&c->n_env, &c->env, sw_strdup("PROXY_VERIFIER=" VERIFIER_SOCKET));
+}
+
 static void set_process(Swarm__V1__ContainerSpec *c, const char *program)
 {
     /* Without the shared pools of -dMglobal, most buffers go through malloc() under load. */
@@ -110,7 +141,8 @@ static void set_process(Swarm__V1__ContainerSpec *c, const char *program)
     c->read_only = true;
 }
 
-int proxy_container_configure(Swarm__V1__ContainerConfig *config, struct sw_err *err)
+int proxy_container_configure(Swarm__V1__ContainerConfig *config, const char *libexec_dir,
+                              struct sw_err *err)
 {
     Swarm__V1__ContainerSpec *given = config->container;
     const char *program = find_program();
@@ -125,6 +157,7 @@ int proxy_container_configure(Swarm__V1__ContainerConfig *config, struct sw_err 
                           "HAProxy is not installed on this node: install the package haproxy, "
                           "version 2.6 or later");
     c = pb_new(&swarm__v1__container_spec__descriptor);
+    add_verifier(c, libexec_dir);
     set_process(c, program);
     set_environment(c, proxy_container_backends(config));
     set_mounts(c);
@@ -139,27 +172,35 @@ int proxy_container_configure(Swarm__V1__ContainerConfig *config, struct sw_err 
     return 0;
 }
 
+static struct container_file text_file(const char *path, const char *text)
+{
+    return (
+        struct container_file){ .target = path, .data = text, .len = strlen(text), .mode = 0444 };
+}
+
 struct proxy_files *proxy_files_new(const Swarm__V1__ContainerConfig *config)
 {
     struct proxy_files *f = sw_calloc(1, sizeof(*f));
+    struct container_file *file = f->files;
 
+    f->config = proxy_config(proxy_container_backends(config));
+    f->certificate = proxy_placeholder_new();
     for (size_t i = 0; i < PROXY_EMPTY_FILES; i++) {
         (void)snprintf(f->paths[i], sizeof(f->paths[i]), CONFIG_DIR "/%s", proxy_empty_files[i]);
-        f->files[i] = (struct container_file){ .target = f->paths[i], .data = "", .mode = 0444 };
+        *file++ = text_file(f->paths[i], "");
     }
-    f->config = proxy_config(proxy_container_backends(config));
-    f->files[PROXY_EMPTY_FILES] = (struct container_file){
-        .target = CONFIG, .data = f->config, .len = strlen(f->config), .mode = 0444
-    };
-    f->files[PROXY_EMPTY_FILES + 1] = (struct container_file){
-        .target = TLS_CONFIG, .data = tls_config, .len = strlen(tls_config), .mode = 0444
-    };
+    *file++ = text_file(CONFIG, f->config);
+    *file++ = text_file(TLS_CONFIG, tls_config);
+    *file++ = text_file(CONFIG_DIR "/actions.lua", proxy_actions_text);
+    *file = text_file(CONFIG_DIR "/" PROXY_DEFAULT_CERTIFICATE, f->certificate);
     return f;
 }
 
 void proxy_files_free(struct proxy_files *f)
 {
-    if (f != NULL)
-        sw_free(f->config);
+    if (f == NULL)
+        return;
+    sw_free(f->config);
+    proxy_secret_free(f->certificate);
     sw_free(f);
 }

@@ -9,20 +9,23 @@
 
 /**
  * proxy_container_configure() - turn the configuration of the proxy's task into that of HAProxy
+ * @libexec_dir: contains swarm-htpasswd. Without that, passwords that are stored as hashes get 503.
  *
  * Of what the managers have specified for the process, only the labels, the stop grace period and the
  * number of backends remain.
  *
  * Return: 0; SW_E_PRECONDITION if HAProxy is not installed; SW_E_INVALID.
  */
-int proxy_container_configure(Swarm__V1__ContainerConfig *config, struct sw_err *err);
+int proxy_container_configure(Swarm__V1__ContainerConfig *config, const char *libexec_dir,
+                              struct sw_err *err);
 /** proxy_container_backends() - the number of spare backends, 1 to PROXY_BACKENDS_MAX. */
 unsigned proxy_container_backends(const Swarm__V1__ContainerConfig *config);
 
 struct proxy_files { /* the in-memory files of the container */
-    struct container_file files[PROXY_EMPTY_FILES + 2];
+    struct container_file files[PROXY_EMPTY_FILES + 4];
     char paths[PROXY_EMPTY_FILES][32];
     char *config;
+    char *certificate;
 };
 
 /** proxy_files_new() - release the result with proxy_files_free(). */

@@ -30,7 +30,7 @@ void proxy_changed(struct proxy *p)
 
 static void on_table(void *arg, const Swarm__V1__NetworkTableDiff *diff)
 {
-    proxy_servers_on_table(&((struct proxy *)arg)->desired.servers, diff);
+    proxy_desired_on_table(&((struct proxy *)arg)->desired, diff);
     proxy_changed(arg);
 }
 

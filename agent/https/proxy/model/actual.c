@@ -13,12 +13,14 @@
 #define KEY_MAX            1024
 #define NAME_MAX_CHARS     48
 #define FORCED_MAINTENANCE 1 /* a bit of srv_admin_state */
+#define NO_SUCH_MAP        "Unknown map identifier"
 
 const char *proxy_map_name(enum proxy_kind kind)
 {
     static const char *const names[PROXY_KINDS] = {
         [PROXY_BACKEND] = "backends", [PROXY_VALUE] = "values",        [PROXY_TRUSTED] = "trusted",
         [PROXY_ALLOWED] = "allowed",  [PROXY_PROTECTED] = "protected", [PROXY_ROUTE] = "routes",
+        [PROXY_CLUSTER] = "cluster",  [PROXY_SENDER] = "senders",
     };
 
     assert(kind >= PROXY_BACKEND && kind < PROXY_KINDS);
@@ -115,6 +117,10 @@ static bool read_map_entry(struct proxy_actual *a, enum proxy_kind kind, char *l
     unsigned backend;
     char *f[3];
 
+    if (kind >= PROXY_CLUSTER && strncmp(line, NO_SUCH_MAP, strlen(NO_SUCH_MAP)) == 0) {
+        a->outdated = true;
+        return true;
+    }
     if (!split(line, " ", f, SW_ARRAY_LEN(f)) || !proxy_is_word(f[1], KEY_MAX, "-._~*/:") ||
         strncmp(f[0], "0x", 2) != 0)
         return false;
@@ -153,6 +159,8 @@ static bool read_server(struct proxy_actual *a, char *line)
         return true;
     if (!split(line, " ", f, SW_ARRAY_LEN(f)))
         return false;
+    if (strcmp(f[1], "relay") == 0) /* in haproxy.cfg */
+        return true;
     key = server_key(a, f[1], f[3], &backend);
     if (key == NULL || proxy_actual_get(a, PROXY_SERVER, key) != NULL)
         return false;

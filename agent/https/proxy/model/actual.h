@@ -24,6 +24,7 @@ struct proxy_actual {
     unsigned backends;
     struct sw_map draining; /* the disabled servers that may still have requests */
     struct sw_map rejected; /* the certificates that HAProxy has refused */
+    bool outdated;          /* the process runs the haproxy.cfg of feature level 13 or earlier */
 };
 
 void proxy_actual_init(struct proxy_actual *a, unsigned backends);

@@ -7,7 +7,8 @@
 extern const char proxy_config_text[]; /* haproxy.cfg */
 
 const char *const proxy_empty_files[PROXY_EMPTY_FILES] = {
-    "certificates", "backends", "values", "trusted", "allowed", "protected", "routes",
+    "certificates", "backends", "values",  "trusted", "allowed",
+    "protected",    "routes",   "cluster", "senders",
 };
 
 char *proxy_config(unsigned backends)

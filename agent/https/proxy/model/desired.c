@@ -93,6 +93,12 @@ size_t proxy_desired_update(struct proxy_desired *d, const Swarm__V1__HttpsUpdat
     return invalid;
 }
 
+void proxy_desired_on_table(struct proxy_desired *d, const Swarm__V1__NetworkTableDiff *diff)
+{
+    proxy_servers_on_table(&d->servers, diff);
+    proxy_sources_on_table(&d->sources, &d->items, diff);
+}
+
 void proxy_desired_assume(struct proxy_desired *d, const char *target)
 {
     struct proxy_group group = { 0 };
@@ -118,5 +124,6 @@ void proxy_desired_fini(struct proxy_desired *d)
     remove_older_entries(d);
     sw_map_fini(&d->entries);
     proxy_servers_fini(&d->servers, &d->items);
+    proxy_sources_fini(&d->sources, &d->items);
     proxy_items_fini(&d->items);
 }

@@ -15,20 +15,30 @@
  * route is a digest of its name. */
 enum proxy_kind {
     PROXY_DESTINATION, /* "ADDRESS . PORT", an element of the nftables filter */
-    PROXY_CERTIFICATE, /* a digest of the value: the SNI names on one line, then the PEM text */
-    PROXY_SERVER,      /* "TARGET/TASK-HASH": an enum proxy_server_state, then "ADDRESS:PORT" */
+    /* A digest of the value: the SNI names on one line, then the PEM text. Or PROXY_DEFAULT_CERTIFICATE,
+     * whose first line is a digest. */
+    PROXY_CERTIFICATE,
+    PROXY_SERVER, /* "TARGET/TASK-HASH": an enum proxy_server_state, then "ADDRESS:PORT" */
     /* The others are the entries of HAProxy's maps. */
     PROXY_BACKEND, /* TARGET; the value in HAProxy is the spare backend that serves it */
-    /* "ready", "log", "check-all-paths", "ID:DIGEST" for a user of `auth`, or a challenge's path with its response */
+    /* "ready", "log", "check-all-paths", or a challenge's path with its response. For the options of a
+     * route: "ID:DIGEST" for a user with a plain password; "ID:hash:USER" with the hash of a user, whose name
+     * is in hexadecimal; "ID:request" and "ID:response" with the Base64 form of the text for actions.lua. */
     PROXY_VALUE,
-    PROXY_TRUSTED,   /* the CIDR of a trusted proxy */
-    PROXY_ALLOWED,   /* "ID:8:" or "ID:32:", and the first hexadecimal digits of an address */
-    PROXY_PROTECTED, /* "HOST/PATH/" in lower case: RANK, which is higher for a more specific route */
-    PROXY_ROUTE,     /* "HOST/PATH/": "ID:FLAGS:TARGET:RANK:PATH:SALT:REDIRECT:SERVICE" */
+    PROXY_TRUSTED, /* the CIDR of a trusted proxy */
+    PROXY_ALLOWED, /* "ID:8:" or "ID:32:", and the first hexadecimal digits of an address */
+    /* "HOST/PATH/" in lower case: RANK, which is higher for a more specific route. If PATH is not empty,
+     * also "HOST:" with the highest rank that the host can have. */
+    PROXY_PROTECTED,
+    PROXY_ROUTE, /* "HOST/PATH/": "ID:FLAGS:TARGET:RANK:PATH:SALT:REDIRECT:SERVICE" */
+    /* An outdated process lacks these two maps. */
+    PROXY_CLUSTER, /* a CIDR from which containers can connect: "ingress" or "node" */
+    PROXY_SENDER, /* a CIDR that sends the PROXY protocol: "address" if it has only one, or "subnet" */
     PROXY_KINDS
 };
 
-#define PROXY_ROUTE_ID_CHARS 16
+#define PROXY_ROUTE_ID_CHARS      16
+#define PROXY_DEFAULT_CERTIFICATE "default" /* a file at the start, and in no crt-list */
 
 enum proxy_server_state {
     PROXY_SERVING = '+',

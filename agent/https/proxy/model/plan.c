@@ -58,12 +58,22 @@ static void mark_all(struct proxy_plan *p, enum proxy_kind kind)
         proxy_plan_mark(p, kind, e->key);
 }
 
-static int compare_keys(const void *a, const void *b)
+static bool is_for_any_host(const char *key)
 {
-    return strcmp(*(char *const *)a, *(char *const *)b);
+    return strncmp(key, SW_ROUTE_ANY_HOST "/", strlen(SW_ROUTE_ANY_HOST "/")) == 0;
 }
 
-/* In this order a wildcard host precedes an exact one, and a path precedes those below it. */
+static int compare_keys(const void *a, const void *b)
+{
+    const char *first = *(char *const *)a;
+    const char *second = *(char *const *)b;
+
+    if (is_for_any_host(first) != is_for_any_host(second))
+        return is_for_any_host(first) ? -1 : 1;
+    return strcmp(first, second);
+}
+
+/* In this order a host precedes the more specific ones, and a path precedes those below it. */
 static struct sw_strs take_dirty(struct proxy_plan *p, enum proxy_kind kind)
 {
     struct sw_strs keys = { 0 };
@@ -111,6 +121,12 @@ static void add_to_map(struct pass *x, struct difference d)
     (void)proxy_actual_set(x->actual, d.kind, d.key, d.wanted);
 }
 
+static void add_to_new_map(struct pass *x, struct difference d)
+{
+    if (!x->actual->outdated)
+        add_to_map(x, d);
+}
+
 static void remove_from_map(struct pass *x, struct difference d)
 {
     if (d.wanted != NULL || strcmp(d.key, READY) == 0)
@@ -121,10 +137,35 @@ static void remove_from_map(struct pass *x, struct difference d)
 
 /* ---- certificates ---------------------------------------------------------------------------- */
 
+static void upload(struct pass *x, struct difference d)
+{
+    proxy_batch_add(x->out, PROXY_REPLY_IGNORED, "set ssl cert %s <<%s", d.key,
+                    d.wanted + strcspn(d.wanted, "\n"));
+    /* A transaction that has failed would block all later ones. */
+    proxy_batch_add(x->out, PROXY_REPLY_IGNORED, "commit ssl cert %s; abort ssl cert %s", d.key,
+                    d.key);
+}
+
+/* A listing does not tell which one HAProxy has, so it is sent again after each. If HAProxy rejects it,
+ * the previous one stays. */
+static void replace_default_certificate(struct pass *x, struct difference d)
+{
+    SW_CLEANUP(sw_free_ptr) char *digest = sw_strndup(d.wanted, strcspn(d.wanted, "\n"));
+
+    if (x->actual->outdated || (d.entry != NULL && strcmp(d.entry->value, digest) == 0))
+        return;
+    upload(x, d);
+    (void)proxy_actual_set(x->actual, d.kind, d.key, digest);
+}
+
 static void add_certificate(struct pass *x, struct difference d)
 {
     SW_CLEANUP(sw_free_ptr) char *names = NULL;
 
+    if (strcmp(d.key, PROXY_DEFAULT_CERTIFICATE) == 0) {
+        replace_default_certificate(x, d);
+        return;
+    }
     if (d.entry != NULL && (d.entry->enabled || sw_strmap_get(&x->actual->rejected, d.key) != NULL))
         return;
     if (x->uploads++ >= UPLOADS_PER_BATCH) {
@@ -133,11 +174,7 @@ static void add_certificate(struct pass *x, struct difference d)
     }
     names = sw_strndup(d.wanted, strcspn(d.wanted, "\n"));
     proxy_batch_add(x->out, PROXY_REPLY_IGNORED, "new ssl cert %s", d.key);
-    proxy_batch_add(x->out, PROXY_REPLY_IGNORED, "set ssl cert %s <<%s", d.key,
-                    d.wanted + strlen(names));
-    /* A transaction that has failed would block all later ones. */
-    proxy_batch_add(x->out, PROXY_REPLY_IGNORED, "commit ssl cert %s; abort ssl cert %s", d.key,
-                    d.key);
+    upload(x, d);
     proxy_batch_add(x->out, PROXY_REPLY_CERTIFICATE, "add ssl crt-list certificates <<\n%s %s\n",
                     d.key, names);
     (void)proxy_actual_set(x->actual, d.kind, d.key, names);
@@ -155,7 +192,7 @@ static bool successor_was_rejected(const struct proxy_actual *a, const struct pr
 
 static void remove_certificate(struct pass *x, struct difference d)
 {
-    if (d.wanted != NULL)
+    if (d.wanted != NULL || strcmp(d.key, PROXY_DEFAULT_CERTIFICATE) == 0)
         return;
     if (x->uploads > 0) { /* its successor may be among them */
         proxy_plan_mark(x->plan, d.kind, d.key);
@@ -349,6 +386,8 @@ static const struct {
     { PROXY_SERVER, add_server, remove_server },
     { PROXY_VALUE, add_to_map, remove_from_map },
     { PROXY_TRUSTED, add_to_map, remove_from_map },
+    { PROXY_CLUSTER, add_to_new_map, remove_from_map },
+    { PROXY_SENDER, add_to_new_map, remove_from_map },
     { PROXY_ALLOWED, add_to_map, remove_from_map },
     { PROXY_PROTECTED, add_to_map, remove_from_map },
     { PROXY_ROUTE, add_to_map, remove_from_map },

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * driver.c - runs the proxy's plan against a real HAProxy, without a cluster and with a fake clock.
  *
- *   proxy_driver BACKENDS           prints the configuration
+ *   proxy_driver BACKENDS           writes the container's files into the working directory
  *   proxy_driver BACKENDS SOCKET    reads the requests of handle(), one on each line
  *
  * After each request it prints the first line of every command that it has executed, the busy tasks,
@@ -11,14 +11,18 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
-#include "agent/https/proxy/model/config.h"
+#include "agent/https/proxy/container.h"
 #include "agent/https/proxy/model/plan.h"
 #include "agent/https/proxy/model/stats.h"
 #include "agent/https/proxy/runtime.h"
 #include "common/base/base64.h"
+#include "common/base/macro.h"
 #include "common/base/parse.h"
 #include "common/base/time.h"
+#include "common/crypto/secret.h"
+#include "common/rules/route.h"
 #include "proto/pb.h"
 
 static struct proxy_desired desired;
@@ -68,7 +72,7 @@ static void handle(const char *verb, const char *argument)
         complete = true;
     } else if (strcmp(verb, "table") == 0) {
         message = decode(&swarm__v1__network_table_diff__descriptor, argument);
-        proxy_servers_on_table(&desired.servers, message);
+        proxy_desired_on_table(&desired, message);
     } else if (strcmp(verb, "silent") == 0 || strcmp(verb, "answers") == 0) {
         proxy_servers_on_silent(&desired.servers, sw_uint_or(argument, 0), verb[0] == 's');
     } else if (strcmp(verb, "advance") == 0) {
@@ -106,8 +110,33 @@ static void settle(void)
         printf("busy %" PRIu64 "\n", task);
     if (plan.actual.rejected.len > 0)
         puts("rejected");
+    if (plan.actual.outdated)
+        puts("outdated");
     puts("end");
     (void)fflush(stdout);
+}
+
+static bool write_files(const char *backends)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__ContainerConfig *config = pb_new(&swarm__v1__container_config__descriptor);
+    struct proxy_files *files;
+    struct sw_err err;
+    bool ok = sw_crypto_init(&err) == 0;
+
+    config->container = pb_new(&swarm__v1__container_spec__descriptor);
+    pb_add(&config->container->n_env, &config->container->env,
+           sw_asprintf(SW_PROXY_ENV_BACKENDS "=%s", backends));
+    files = proxy_files_new(config);
+    for (size_t i = 0; ok && i < SW_ARRAY_LEN(files->files); i++) {
+        const struct container_file *f = &files->files[i];
+        SW_CLEANUP(sw_close_ptr)
+        int fd = open(strrchr(f->target, '/') + 1, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+
+        ok = write(fd, f->data, f->len) == (ssize_t)f->len;
+    }
+    proxy_files_free(files);
+    return ok;
 }
 
 int main(int argc, char **argv)
@@ -116,11 +145,8 @@ int main(int argc, char **argv)
     char *line = NULL;
     size_t size = 0;
 
-    if (argc < 3) {
-        SW_CLEANUP(sw_free_ptr) char *config = proxy_config(backends);
-
-        return puts(config) < 0;
-    }
+    if (argc < 3)
+        return !write_files(argv[1]);
     socket_fd = open(argv[2], O_PATH | O_CLOEXEC);
     proxy_desired_init(&desired, on_change, &plan);
     proxy_plan_init(&plan, &desired, backends);

@@ -116,7 +116,7 @@ static void only_task(struct fixture *f, uint32_t task)
     e->addr = 0x0a000000 + task;
     e->serving = d->complete = true;
     pb_add(&d->n_endpoints, &d->endpoints, e);
-    proxy_servers_on_table(&f->desired.servers, d);
+    proxy_desired_on_table(&f->desired, d);
 }
 
 static void specific_routes_are_added_first_and_removed_last(void **state)
@@ -124,16 +124,19 @@ static void specific_routes_are_added_first_and_removed_last(void **state)
     Swarm__V1__HttpsUpdate empty = SWARM__V1__HTTPS_UPDATE__INIT;
     struct fixture *f = *state;
 
+    route(f, "*", "", 80);
     route(f, "*.a.test", "", 80);
     route(f, "0.a.test", "", 80);
     route(f, "0.a.test", "/admin", 80);
     EXPECT(f, "allow 10.0.0.5 . 80\n", "add map backends 7-80-0 b0\n", "enable server b0/5-",
            ":8:C00003 1\n", ":8:C00002 1\n", "add map protected 0.a.test/admin/ 1006\n",
-           "routes 0.a.test/admin/ ", "routes 0.a.test/ ", "routes *.a.test/ ", "values ready");
+           "routes 0.a.test/admin/ ", "routes 0.a.test/ ", "routes *.a.test/ ", "routes */ ",
+           "values ready");
     empty.complete = true;
     (void)proxy_desired_update(&f->desired, &empty);
-    EXPECT(f, "del map routes *.a.test/\n", "routes 0.a.test/\n", "routes 0.a.test/admin/\n",
-           "del map protected", "del map allowed", "disable server", "forbid 10.0.0.5 . 80\n");
+    EXPECT(f, "del map routes */\n", "routes *.a.test/\n", "routes 0.a.test/\n",
+           "routes 0.a.test/admin/\n", "del map protected", "del map allowed", "disable server",
+           "forbid 10.0.0.5 . 80\n");
 }
 
 static void new_task_is_enabled_before_the_old_one_is_disabled(void **state)
