@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  * manager_alerts.c - connect manager/status/alerts to Raft and the manager's files. */
+#include "common/base/time.h"
 #include "manager/daemon/manager_priv.h"
 #include "manager/status/alerts/alerts.h"
+#include "manager/view/node/reboot.h"
 #include "manager/view/node_index.h"
 
 static const struct view_node *self(void *arg)
@@ -9,6 +11,21 @@ static const struct view_node *self(void *arg)
     struct manager *m = arg;
 
     return manager_is_loaded(m) ? view_node_by_id(m->view, m->identity->cert.node_id.b) : NULL;
+}
+
+/* One of two managers cannot reboot without the loss of the quorum. */
+static bool expects_no_quorum(struct manager *m, size_t n_members)
+{
+    if (n_members != 2 || !manager_is_loaded(m))
+        return false;
+    sw_list_each(l, view_managers(m->view))
+    {
+        const Swarm__V1__Node *n = sw_list_entry(l, struct view_node, of_managers)->n;
+
+        if (node_reboot_is_stopping(n) && (int64_t)n->reboot->until_ns > sw_now_ns())
+            return true;
+    }
+    return false;
 }
 
 /* Of the voters that are connected to each other, the one with the lowest Raft ID reports. */
@@ -21,6 +38,8 @@ static bool reports_quorum(void *arg)
     if (!manager_votes(m))
         return false;
     n = consensus_members(m->consensus, members, CONSENSUS_MEMBERS_MAX);
+    if (expects_no_quorum(arg, n))
+        return false;
     for (size_t i = 0; i < n && i < CONSENSUS_MEMBERS_MAX; i++) {
         if (members[i].voter && members[i].member < m->file->raft_id &&
             raft_peers_is_up(m->peers, members[i].member))

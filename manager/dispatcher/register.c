@@ -20,6 +20,7 @@
 #include "manager/view/patch.h"
 #include "proto/pb.h"
 
+#define BOOT_ID_CHARS  36
 #define KEYS_BYTES_MAX 4096
 /* A full description, plus the rest of the node. */
 #define BURST_BYTES (WRITE_LIMIT_BYTES + WRITE_LIMIT_BYTES / 4)
@@ -81,6 +82,13 @@ static void set_certificate(const struct session *s, Swarm__V1__Node *n)
     cert_status_note_use(s->d->view, n->certificate, &s->peer);
 }
 
+static bool is_boot_id(const char *text)
+{
+    const size_t len = strspn(text, "0123456789abcdef-");
+
+    return len > 0 && len <= BOOT_ID_CHARS && text[len] == '\0';
+}
+
 static int fill(struct session *s, Swarm__V1__Node *n)
 {
     const Swarm__V1__Cluster *cluster = view_cluster(s->d->view);
@@ -89,6 +97,8 @@ static int fill(struct session *s, Swarm__V1__Node *n)
     set_certificate(s, n);
     if (set_status(n, SWARM__V1__NODE_STATE__NODE_READY, "") < 0)
         return -1;
+    if (is_boot_id(s->request->machine_boot_id))
+        pb_set_string(&n->status->boot_id, s->request->machine_boot_id);
     if (s->describing) {
         void *copy = pb_clone(s->said);
 

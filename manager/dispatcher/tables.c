@@ -12,6 +12,7 @@
 #include "common/rules/settings/settings.h"
 #include "manager/dispatcher/assign.h"
 #include "manager/dispatcher/hostname.h"
+#include "manager/view/node/reboot.h"
 #include "manager/view/status.h"
 #include "manager/view/subnets.h"
 #include "proto/pb.h"
@@ -81,6 +82,16 @@ static void copy_strings(size_t n, char *const *src, size_t *out_n, char ***out)
         pb_add(out_n, out, sw_strdup(src[i]));
 }
 
+/* The only task of a service keeps its traffic for as long as it runs. */
+static bool is_about_to_stop(const struct view_task *t)
+{
+    const Swarm__V1__ServiceSpec *spec = t->service != NULL ? t->service->s->spec : NULL;
+
+    return t->node != NULL && node_reboot_is_stopping(t->node->n) && spec != NULL &&
+           (spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED ||
+            spec->replicated->replicas > 1);
+}
+
 Swarm__V1__NetworkEndpoint *tables_endpoint(const struct view_task *t,
                                             const Swarm__V1__NetworkAttachment *at)
 {
@@ -94,7 +105,7 @@ Swarm__V1__NetworkEndpoint *tables_endpoint(const struct view_task *t,
     e->service = t->t->service;
     e->node = t->t->node;
     e->addr = at->addr;
-    e->serving = tables_task_serves(t->t) && !view_task_is_away(t);
+    e->serving = tables_task_serves(t->t) && !view_task_is_away(t) && !is_about_to_stop(t);
     e->starting = task_is_starting(t->t) && !view_task_is_away(t);
     if (hostname_of_task(t, &hostname, &err) == -ENOMEM)
         sw_out_of_memory();

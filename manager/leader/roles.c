@@ -8,6 +8,7 @@
 #include "common/base/time.h"
 #include "common/log/log.h"
 #include "manager/view/description.h"
+#include "manager/view/node/reboot.h"
 #include "manager/view/node_index.h"
 #include "proto/pb.h"
 
@@ -82,6 +83,20 @@ static void leave_raft(struct roles *r, const struct view_node *n, uint64_t memb
     }
 }
 
+/* With two managers, the other one could not lead alone. */
+static void yield_before_reboot(struct roles *r, const struct view_node *n)
+{
+    struct sw_err err;
+
+    if (!node_reboot_is_planned(n->n) || n->n->manager == NULL ||
+        n->n->manager->raft_id != r->self || r->n_members < 3 ||
+        uv_now(r->o.loop) < r->transfer_after)
+        return;
+    r->busy = consensus_transfer(r->consensus, 0, transferred, r, &err) == 0;
+    if (r->busy)
+        log_info("transferring the leadership before a reboot node=%s", n->o->id);
+}
+
 static bool is_member(const struct roles *r, uint64_t member)
 {
     for (size_t i = 0; i < r->n_members; i++) {
@@ -133,6 +148,8 @@ static void look_at_node(struct roles *r, struct view_node *n, struct txn *x)
             write_role(n, wanted, x);
         else if (address_of(r, n)[0] != '\0' && strcmp(address_of(r, n), n->n->manager->addr) != 0)
             write_address(n, address_of(r, n), x);
+        else
+            yield_before_reboot(r, n);
         return;
     }
     if (n->n->role == SWARM__V1__NODE_ROLE__WORKER && n->n->manager == NULL)

@@ -4,6 +4,7 @@
 #include "common/base/macro.h"
 #include "manager/view/cluster/initial_defaults.h"
 #include "manager/view/level.h"
+#include "manager/view/node/reboot.h"
 #include "manager/view/service_labels.h"
 #include "manager/volume/record.h"
 #include "manager/volume/restored.h"
@@ -39,7 +40,8 @@ int64_t volume_policy_wait_ns(const struct view *v, const Swarm__V1__ServiceSpec
     const char *label = view_label(spec->annotations, SW_LABEL_LOST_VOLUME);
     int64_t wait_ns;
 
-    if (volume_restored_is_unused(v, copy))
+    if (volume_restored_is_unused(v, copy) ||
+        (copy != NULL && node_reboot_of(v, copy->node) != NULL))
         return SW_LOST_VOLUME_WAIT;
     if (label != NULL)
         return sw_lost_volume_ns(label);

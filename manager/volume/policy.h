@@ -16,7 +16,7 @@ bool volume_policy_follows(const Swarm__V1__ServiceSpec *spec);
  * @record, @copy: the volume and its copy on that node; both may be NULL
  *
  * A service without the label waits at least as long as every other user of @copy, so that it does not
- * start on an empty volume while they wait for the data.
+ * start on an empty volume while they wait for the data. Every service waits for a planned reboot.
  * Return: as sw_lost_volume_ns().
  */
 int64_t volume_policy_wait_ns(const struct view *v, const Swarm__V1__ServiceSpec *spec,

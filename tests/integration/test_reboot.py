@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Health checks and dependencies after a reboot, and the exit of the manager process at a demotion."""
+"""Health checks and dependencies after a reboot, planned reboots, and the exit of the manager process at a demotion."""
 import pathlib
 from collections.abc import Iterator
 
 import pytest
 
 from helpers.cli import swarm
-from helpers.lab import Lab, make_lab, wait_for
+from helpers.lab import ApiError, Lab, make_lab, wait_for
 from helpers.task_files import QUICK
 
 PORT = 8200
@@ -59,6 +59,32 @@ def test_traffic_and_dependents_wait_for_health_after_a_power_failure(lab: Lab, 
     assert lab.wait_running("app", 1, 60)[0]["ID"] == app["ID"]
     wait_for("both services", lambda: starts.read_text() == "start\n" * 2 and lab.get(1, PORT), 60)
     assert "Err" not in status(lab, "app")
+
+
+def test_planned_reboot_moves_tasks_and_expires(lab: Lab) -> None:
+    """Only the API is used, which reboots nothing. slow_node_reboot.py runs the command."""
+    def plan(name: str, seconds: int = 60, **more: object) -> None:
+        boot_id = lab.api("GET", f"/nodes/{name}?software=1")["Status"]["BootID"]
+        lab.api("POST", f"/nodes/{name}/reboot", {"BootID": boot_id, "Timeout": seconds * 10**9, **more})
+
+    def record(name: str) -> dict:
+        return lab.api("GET", f"/nodes/{name}").get("Reboot", {})
+
+    swarm(lab, "service", "create", *QUICK, "--name", "moved", "--replicas", "2", "busybox:1", "sleep", "1000")
+    lab.wait_running("moved", 2, 60)
+    for more, message in (({"BootID": "0"}, "boot ID"), ({"Timeout": 0}, "Timeout"), ({"Stop": True}, "not prepared")):
+        with pytest.raises(ApiError, match=message):
+            plan("node2", **more)
+    plan("node2")
+    with pytest.raises(ApiError, match="node node2 is being rebooted"):
+        plan("node1")
+    wait_for("the move", lambda: record("node2")["Stage"] == "prepared", 60)
+    assert {lab.number_of(t["NodeID"]) for t in lab.wait_running("moved", 2, 60)} == {1}
+    swarm(lab, "service", "rm", "moved")
+    lab.api("DELETE", "/nodes/node2/reboot")
+    assert not record("node2")
+    plan("node2", 1)
+    wait_for("the record to expire", lambda: not record("node2"))
 
 
 @pytest.mark.parametrize("adopted", [False, True])

@@ -101,6 +101,11 @@ int control_validate_service(const Swarm__V1__ServiceSpec *spec, const Swarm__V1
 int control_node_update(struct control *c, const char *what, uint64_t version,
                         Swarm__V1__NodeSpec *spec, control_done *done, void *arg,
                         struct sw_err *err);
+/** control_node_reboot() - create or renew the record of a planned reboot, or remove it if @plan is NULL.
+ * @plan: owned. Its stage is PREPARING, or STOPPING to enter that stage. A renewal never shortens the record.
+ * Fails with SW_E_CONFLICT if another node has a record, or if the boot ID or the stage does not fit. */
+int control_node_reboot(struct control *c, const char *what, Swarm__V1__NodeReboot *plan,
+                        control_done *done, void *arg, struct sw_err *err);
 int control_node_remove(struct control *c, const char *what, bool force, control_done *done,
                         void *arg, struct sw_err *err);
 /** control_node_drop() - remove a node unconditionally, even a manager. It must have left the Raft

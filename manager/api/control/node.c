@@ -3,12 +3,15 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/rules/name.h"
 #include "manager/api/control/submit.h"
 #include "manager/https/certs/exposure.h"
 #include "manager/trust/ca/cert_status.h"
+#include "manager/view/description.h"
 #include "manager/view/level.h"
+#include "manager/view/node/reboot.h"
 #include "proto/pb.h"
 
 static size_t count_managers(const struct view *v)
@@ -108,6 +111,80 @@ int control_node_update(struct control *c, const char *what, uint64_t version,
     }
     *u = (struct update){ version, spec };
     return control_change(c, &how, what, u, done, arg, err);
+}
+
+/* The cluster's level is not raised, because a manager that is downgraded later only ignores the record. */
+static int check_new_reboot(const struct view *v, const Swarm__V1__Node *n,
+                            const Swarm__V1__NodeReboot *plan, struct sw_err *err)
+{
+    static const struct level_feature feature = { "a planned reboot", SW_LEVEL_PROXY, false };
+
+    if (level_check(v, &feature, err) < 0)
+        return err->code;
+    if (n->status == NULL || plan->boot_id[0] == '\0' ||
+        strcmp(n->status->boot_id, plan->boot_id) != 0)
+        return sw_err_set(err, SW_E_CONFLICT, "BootID is not the node's current boot ID");
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        const Swarm__V1__Node *other = sw_list_entry(l, struct view_object, link)->msg;
+
+        if (other != n && other->reboot != NULL)
+            return sw_err_set(err, SW_E_CONFLICT, "node %s is being rebooted",
+                              description_hostname(other->description));
+    }
+    return 0;
+}
+
+static int plan_reboot(struct control *c, void *op, const struct view_object *o, struct txn *x,
+                       struct sw_err *err)
+{
+    const Swarm__V1__NodeReboot *plan = op;
+    const Swarm__V1__Node *n = o->msg;
+    const bool renews = n->reboot != NULL && strcmp(n->reboot->boot_id, plan->boot_id) == 0;
+    Swarm__V1__Node *copy;
+
+    if (plan->stage == REBOOT_STAGE(STOPPING) &&
+        (!renews || n->reboot->stage == REBOOT_STAGE(PREPARING)))
+        return sw_err_set(err, SW_E_CONFLICT, "the node is not prepared for a reboot");
+    if (!renews && check_new_reboot(c->view, n, plan, err) < 0)
+        return err->code;
+    copy = txn_edit_node(x, view_as_node(o));
+    if (!renews) {
+        pb_free(copy->reboot);
+        copy->reboot = pb_clone(plan);
+        /* As in guard_managers(): of two requests for different nodes, the second is tried again. */
+        (void)txn_edit(x, view_object(c->view, view_cluster(c->view)->meta->key));
+    } else if (plan->stage == REBOOT_STAGE(STOPPING)) {
+        copy->reboot->stage = REBOOT_STAGE(STOPPING);
+        copy->reboot->stopping_ns = plan->since_ns;
+    }
+    copy->reboot->until_ns = SW_MAX(copy->reboot->until_ns, plan->until_ns);
+    return 0;
+}
+
+static int end_reboot(struct control *c, void *op, const struct view_object *o, struct txn *x,
+                      struct sw_err *err)
+{
+    (void)c;
+    (void)op;
+    if (view_as_node(o)->n->reboot == NULL)
+        return sw_err_set(err, SW_E_NOT_FOUND, "no reboot of node %s is planned", o->id);
+    pb_free(sw_steal(txn_edit_node(x, view_as_node(o))->reboot));
+    return 0;
+}
+
+static void plan_free(void *op)
+{
+    pb_free(op);
+}
+
+int control_node_reboot(struct control *c, const char *what, Swarm__V1__NodeReboot *plan,
+                        control_done *done, void *arg, struct sw_err *err)
+{
+    static const struct control_change planning = { VIEW_NODE, plan_reboot, plan_free };
+    static const struct control_change ending = { VIEW_NODE, end_reboot, NULL };
+
+    return control_change(c, plan != NULL ? &planning : &ending, what, plan, done, arg, err);
 }
 
 /* Its tasks that did not end are orphaned in the same transaction, or, when they are

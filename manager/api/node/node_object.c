@@ -4,6 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "manager/api/api_priv.h"
+#include "manager/api/node/node_reboot.h"
 #include "manager/status/problems/failed_drain.h"
 #include "manager/status/why/text.h"
 #include "manager/storage/move/left_behind.h"
@@ -90,10 +91,14 @@ json_t *api_node_add_software(json_t *object, const struct view_node *n,
                               const struct http_request *req)
 {
     const Swarm__V1__NodeDescription *d = n->n->description;
+    const Swarm__V1__NodeStatus *status = n->n->status;
 
     if (d != NULL && d->software != NULL && http_query_bool(req, "software", false))
         (void)json_object_set_new(json_object_get(object, "Description"), "Software",
                                   software_json(d));
+    if (status != NULL && status->boot_id[0] != '\0' && http_query_bool(req, "software", false))
+        (void)json_object_set_new(json_object_get(object, "Status"), "BootID",
+                                  json_string(status->boot_id));
     return object;
 }
 
@@ -177,6 +182,8 @@ json_t *api_node_json(const struct api *a, const struct view_node *n)
     add_problems(a->view, node, status);
     add_drain_warning(a->view, n, status);
     (void)json_object_set_new(o, "Status", status);
+    if (node->reboot != NULL) /* an extension */
+        (void)json_object_set_new(o, "Reboot", api_node_reboot_json(node));
     if (node->manager != NULL) {
         bool leader = a->o.leader(a->o.arg) == node->manager->raft_id;
         json_t *m = json_object();

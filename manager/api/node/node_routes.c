@@ -7,6 +7,7 @@
 #include "manager/api/api_priv.h"
 #include "manager/api/node/node_diagnose.h"
 #include "manager/api/node/node_disk.h"
+#include "manager/api/node/node_reboot.h"
 #include "manager/status/why/why.h"
 #include "proto/pb.h"
 
@@ -288,6 +289,8 @@ const struct http_route api_node_routes[] = {
     { "POST", "/nodes/prune", api_on_node_prune, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/update", update, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/ping", api_on_node_ping, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/nodes/{id}/reboot", api_on_node_reboot_plan, HTTP_BODY_WHOLE, 0 },
+    { "DELETE", "/nodes/{id}/reboot", api_on_node_reboot_end, HTTP_BODY_WHOLE, 0 },
     { "DELETE", "/nodes/{id}", remove_node, HTTP_BODY_WHOLE, 0 },
 };
 const size_t api_node_routes_n = SW_ARRAY_LEN(api_node_routes);

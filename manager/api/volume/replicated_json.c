@@ -98,6 +98,8 @@ json_t *replicated_status_json(const struct view *v, struct replicator *r,
     if (replicator_lacks_reserve(r, record->config->primary) ||
         replicator_lacks_reserve(r, record->config->standby))
         (void)json_object_set_new(o, "LowDiskSpace", json_true());
+    if (record->stays_for_reboot)
+        (void)json_object_set_new(o, "StaysForReboot", json_true());
     set_text(o, "MoveError", record->move_error);
     set_text(o, "ConversionError", replicated_conversion_failure(v, stored->name));
     set_text(o, "ConvertingTo",

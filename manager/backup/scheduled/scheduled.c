@@ -15,12 +15,14 @@
 #include "common/log/log.h"
 #include "manager/backup/scheduled/policy/record.h"
 #include "manager/backup/scheduled/policy/status.h"
+#include "manager/view/node/reboot.h"
 #include "manager/view/resource/holds.h"
 #include "proto/pb.h"
 
 #define SETTLE_NS (10 * SW_NS_PER_S) /* the nodes reconnect after an election */
 #define RECORD_NS (10 * SW_NS_PER_S) /* for the outcome to be committed; clients are waiting */
 #define REPEAT_NS (60 * SW_NS_PER_S) /* until a run whose outcome was lost is repeated */
+#define REBOOT_MS 5000               /* between checks whether a planned reboot has ended */
 
 enum state { IDLE, RUNNING, RECORDING };
 
@@ -277,6 +279,9 @@ static int64_t step(void *arg, struct txn *x)
         backup_record_check(s->view, s->outcome.error != NULL ? &s->failure : NULL, now_ns, x);
     else if (s->state == RECORDING)
         backup_record_run(s->view, &s->outcome, x);
+    else if (sw_list_empty(&s->queued) && SW_MIN(backup_ns, check_ns) <= 0 &&
+             node_reboot_exists(s->view))
+        return REBOOT_MS; /* the backup would lack that node's volumes */
     else if (!sw_list_empty(&s->queued) || backup_ns <= 0)
         start_run(s, false);
     else if (check_ns <= 0)

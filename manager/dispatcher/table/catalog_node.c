@@ -7,6 +7,7 @@
 #include "manager/dispatcher/table/catalog_priv.h"
 #include "manager/dispatcher/tables.h"
 #include "manager/trust/ca/cert_status.h"
+#include "manager/view/node/reboot.h"
 #include "proto/pb.h"
 
 #define MEMBER_WORK     6 /* units for one record with keys */
@@ -210,13 +211,15 @@ size_t catalog_node_refresh(struct catalog *c, uint64_t node)
     return work;
 }
 
-/* An endpoint is out of service while its node is down, and its hostname may contain the node's. */
+/* An endpoint is out of service while its node is down or about to reboot, and its hostname may
+ * contain the node's. */
 static bool changes_endpoints(const Swarm__V1__Node *before, const Swarm__V1__Node *after)
 {
     const Swarm__V1__NodeDescription *a = before->description;
     const Swarm__V1__NodeDescription *b = after->description;
 
-    if (tables_node_is_down(before) != tables_node_is_down(after))
+    if (tables_node_is_down(before) != tables_node_is_down(after) ||
+        node_reboot_is_stopping(before) != node_reboot_is_stopping(after))
         return true;
     if (a == NULL || b == NULL)
         return a != b;

@@ -7,6 +7,7 @@
 #include "common/base/time.h"
 #include "manager/service/scheduler/constraint.h"
 #include "manager/view/level.h"
+#include "manager/view/node/reboot.h"
 #include "manager/view/resource/holds.h"
 #include "manager/volume/record.h"
 #include "proto/pb.h"
@@ -89,6 +90,8 @@ static const char *exclusion(const Swarm__V1__FloatingAddress *a, const struct v
         return "is down";
     if (node->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN)
         return "is drained";
+    if (node_reboot_is_planned(node->n))
+        return "is being rebooted";
     if (level_of_node(node->n) < SW_LEVEL_AVAILABILITY)
         return "needs an upgrade";
     if (constraint_parse(a->constraints, a->n_constraints, &set, &err) < 0 ||

@@ -9,6 +9,7 @@
 #include "manager/service/orchestrator/cron.h"
 #include "manager/service/orchestrator/dependency.h"
 #include "manager/service/orchestrator/removal_order.h"
+#include "manager/view/node/reboot.h"
 #include "manager/view/resource/holds.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/status.h"
@@ -469,8 +470,9 @@ static void note_node(struct orchestrator *o, uint64_t key, const Swarm__V1__Nod
         mark.fit = before->role != after->role || !same_message(before->spec, after->spec) ||
                    !same_message(before->description, after->description) ||
                    strcmp(a != NULL ? a->addr : "", b != NULL ? b->addr : "") != 0 ||
-                   !same_problems(a, b);
+                   !same_problems(a, b) || node_reboot_differs(before, after);
         mark.health = (a != NULL ? a->state : 0) != (b != NULL ? b->state : 0) ||
+                      node_reboot_differs(before, after) ||
                       (before->spec != NULL ? before->spec->availability : 0) !=
                           (after->spec != NULL ? after->spec->availability : 0);
         if (!mark.fit && !mark.health)

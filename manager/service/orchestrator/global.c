@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * global.c - which nodes a global service runs on (SwarmKit, orchestrator/global). */
 #include "manager/service/orchestrator/step.h"
+#include "manager/view/node/reboot.h"
 #include "manager/view/problems.h"
 
 enum fitness global_fitness(const struct orch_step *x, const struct svc *s, uint64_t node)
@@ -19,6 +20,9 @@ enum fitness global_fitness(const struct orch_step *x, const struct svc *s, uint
         return FIT_AWAY;
     if (vn->n->spec != NULL &&
         vn->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE)
+        return FIT_PAUSED;
+    /* A global job gets its task, which waits for the node. */
+    if (s->mode == SVC_GLOBAL && node_reboot_is_planned(vn->n))
         return FIT_PAUSED;
     return FIT_YES;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * move.c - replaces a running task that the scheduler wants on another node (Task.move_to, see
- * scheduler/policy/mover.h).
+ * scheduler/policy/mover.h and reboots.h).
  *
  * The replacement is created for that node. The old task is told to stop when the replacement runs,
  * or when it is prepared if the order is stop-first. If anything else happens to either task before
@@ -10,6 +10,9 @@
 #include "manager/service/orchestrator/dependency.h"
 #include "manager/service/orchestrator/step.h"
 #include "manager/view/exclusive.h"
+#include "manager/view/node/reboot.h"
+#include "manager/volume/folder.h"
+#include "proto/data_mount.h"
 
 struct move {
     struct entry *old;
@@ -37,14 +40,31 @@ static struct move find_move(struct slot_eval *v)
     return m;
 }
 
+static bool writes_to_mount(const struct view_task *t)
+{
+    const Swarm__V1__TaskSpec *spec = view_task_spec(t, NULL);
+    const Swarm__V1__ContainerSpec *c = spec != NULL ? spec->container : NULL;
+
+    for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
+        if (!c->mounts[i]->read_only && data_mount_kind(c->mounts[i]) != DATA_MOUNT_NONE &&
+            folder_mount_use(view_task_service(t), c->mounts[i]) != SW_MOUNT_DISPOSABLE)
+            return true;
+    }
+    return false;
+}
+
 /* A move that restores an affinity follows the update order, because the service may not tolerate
- * two tasks in a slot. Rebalancing is an explicit choice of start-first. */
-static bool is_start_first(const struct slot_eval *v)
+ * two tasks in a slot. Rebalancing is an explicit choice of start-first. A planned reboot must not
+ * interrupt a stateless service, so it follows the update order only if the two tasks could share files. */
+static bool is_start_first(const struct slot_eval *v, const struct entry *old)
 {
     const char *rebalance = view_label(v->msg->spec->annotations, SW_LABEL_REBALANCE);
 
     if (exclusive_service(v->msg))
         return false;
+    if (old->vt->node != NULL && node_reboot_is_planned(old->vt->node->n) &&
+        !writes_to_mount(old->vt))
+        return true;
     return sw_setting_value(SW_LABEL_REBALANCE, rebalance) || update_start_first(v->svc);
 }
 
@@ -69,8 +89,8 @@ static void create_replacement(struct slot_eval *v, const struct entry *old)
         .slot = v->slot->id,
         .node = old->t->move_to,
         .replaces = old->vt->o->key,
-        .desired = is_start_first(v) ? SWARM__V1__TASK_STATE__TASK_RUNNING
-                                     : SWARM__V1__TASK_STATE__TASK_READY,
+        .desired = is_start_first(v, old) ? SWARM__V1__TASK_STATE__TASK_RUNNING
+                                          : SWARM__V1__TASK_STATE__TASK_READY,
         .moved = true,
     };
 
@@ -87,7 +107,7 @@ static bool can_take_over(const struct slot_eval *v, const struct move *m)
     if (state == SWARM__V1__TASK_STATE__TASK_RUNNING)
         return m->next->clean || !is_live(v, m->old);
     return state == SWARM__V1__TASK_STATE__TASK_READY && m->next->clean && is_live(v, m->old) &&
-           m->next->t->desired == SWARM__V1__TASK_STATE__TASK_READY && !is_start_first(v) &&
+           m->next->t->desired == SWARM__V1__TASK_STATE__TASK_READY && !is_start_first(v, m->old) &&
            !dependency_is_unmet(v, m->next);
 }
 
@@ -117,7 +137,7 @@ bool move_evaluate(struct slot_eval *v)
     if (m.next == NULL)
         create_replacement(v, m.old);
     else if (m.next->t->desired == SWARM__V1__TASK_STATE__TASK_READY &&
-             !dependency_holds(v, m.next) && is_start_first(v))
+             !dependency_holds(v, m.next) && is_start_first(v, m.old))
         slot_desire(v->x, m.next, SWARM__V1__TASK_STATE__TASK_RUNNING);
     v->slot->class = SLOT_LIVE;
     return true;

@@ -4,7 +4,7 @@
  * How it works. A task is wanted while its desired state is at most COMPLETE. A wanted task is in
  * one of four conditions:
  *
- *   live     It has not ended, and its node is still eligible.
+ *   live     It has not ended, and its node is still eligible or is away for a planned reboot.
  *   ended    It is told to stop, and is replaced if the restart policy allows (restart.c). Its
  *            own restart delay must pass first, so a missing image does not cause a hot loop.
  *   away     Its node is DOWN. It is replaced but stays wanted: if the node returns before the
@@ -27,7 +27,9 @@
 #include "manager/service/orchestrator/step.h"
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/view/exclusive.h"
+#include "manager/view/node/reboot.h"
 #include "manager/volume/moving_volume.h"
+#include "manager/volume/replicated/tasks.h"
 
 Swarm__V1__TaskState slot_running(const struct svc *s)
 {
@@ -76,12 +78,22 @@ bool slot_task_serves(const struct orch_step *x, const Swarm__V1__Task *t)
            !t->status->stopping && !slot_node_dead(x, t);
 }
 
+/* What is left on a node for its planned reboot could not be moved. But a replicated volume may fail over. */
+static bool returns_with_node(const struct orch_step *x, const Swarm__V1__Task *t)
+{
+    const struct view_task *vt = view_task(x->view, t->meta->key);
+
+    return vt != NULL && vt->node != NULL && node_reboot_is_stopping(vt->node->n) &&
+           vt->service != NULL && vt->service->s->job_status == NULL &&
+           !replicated_mounts_any(view_task_spec(vt, NULL));
+}
+
 bool slot_node_lost(const struct orch_step *x, const Swarm__V1__Task *t)
 {
     const struct view_task *vt;
 
     if (slot_node_dead(x, t))
-        return true;
+        return !returns_with_node(x, t);
     if (t->node == 0 || !moving_volume_is_drained(view_node(x->view, t->node)))
         return false;
     vt = view_task(x->view, t->meta->key);

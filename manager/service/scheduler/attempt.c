@@ -10,6 +10,7 @@
 #include "manager/service/scheduler/scheduler_priv.h"
 #include "manager/service/scheduler/shortage.h"
 #include "manager/service/scheduler/volume_affinity.h"
+#include "manager/view/node/reboot.h"
 #include "manager/view/status.h"
 #include "manager/volume/local_volume.h"
 #include "manager/volume/moving_volume.h"
@@ -269,7 +270,7 @@ static bool waits_for_replica(struct attempt *a, const struct view_task *vt, uin
     return true;
 }
 
-/* No other node can run the task, so a primary takes it even while it is drained. */
+/* No other node can run the task, so a primary takes it even while it is drained or about to reboot. */
 static void try_primary(struct attempt *a, const struct view_task *vt, uint64_t primary,
                         const struct volume_answer *answer)
 {
@@ -279,7 +280,8 @@ static void try_primary(struct attempt *a, const struct view_task *vt, uint64_t 
     uint32_t node = nodes_find(&a->s->nodes, primary);
     enum filter k = FILTER_READY;
 
-    if (moving_volume_is_drained(n) && n->n->status->state == SWARM__V1__NODE_STATE__NODE_READY)
+    if ((moving_volume_is_drained(n) || (n != NULL && node_reboot_is_planned(n->n))) &&
+        n->n->status->state == SWARM__V1__NODE_STATE__NODE_READY)
         k++;
     while (k < FILTERS && filter_types[k].passes(&a->f, node))
         k++;

@@ -12,6 +12,7 @@
 #include "manager/view/description.h"
 #include "manager/view/exclusive.h"
 #include "manager/view/level.h"
+#include "manager/view/node/reboot.h"
 #include "manager/view/problems.h"
 #include "manager/view/status.h"
 #include "manager/view/subnets.h"
@@ -32,7 +33,9 @@ static void describe_ready(const struct filter_run *f, uint32_t i, struct sw_buf
 {
     const Swarm__V1__Node *n = node_of(f, i);
 
-    if (n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN)
+    if (node_reboot_is_planned(n))
+        sw_buf_puts(out, "the node is being rebooted");
+    else if (n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN)
         sw_buf_puts(out, "the node is down");
     else if (n->status == NULL || n->status->state != SWARM__V1__NODE_STATE__NODE_READY)
         sw_buf_puts(out, "the node is not connected to the leader");

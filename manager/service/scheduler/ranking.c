@@ -7,6 +7,7 @@
 #include "manager/service/scheduler/policy/policy.h"
 #include "manager/service/scheduler/preference.h"
 #include "manager/service/scheduler/scheduler.h"
+#include "manager/view/node/reboot.h"
 #include "manager/view/problems.h"
 
 struct branch {
@@ -73,13 +74,14 @@ bool ranking_evaluate(const struct ranking_input *in, uint32_t node, struct cand
     return true;
 }
 
-/* Counts the service's tasks that will stay on @node. Those on a node that is down or drained are
- * being moved. */
+/* Counts the service's tasks that will stay on @node. Those on a node that is down, drained or about to
+ * reboot are being moved. */
 static uint32_t staying(const struct filter_run *f, uint32_t node)
 {
     const Swarm__V1__Node *n = f->nodes->rare[node].msg;
 
     if ((n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN) ||
+        node_reboot_is_planned(n) ||
         (n->spec != NULL &&
          n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN))
         return 0;

@@ -58,6 +58,7 @@ static void clear(struct scheduler *s)
     specs_fini(&s->specs);
     policies_clear(&s->policies);
     mover_init(&s->mover);
+    reboots_fini(&s->reboots);
     place_cache_clear(&s->places);
     nodes_fini(&s->nodes);
     sw_list_init(&s->dirty);
@@ -270,6 +271,7 @@ static void note(void *arg, const struct view_change *c)
 
     s->event |= resource_changed(c, RESOURCE_REPLICATED_VOLUME) != NULL;
     volume_tracker_note(&s->volumes, c);
+    reboots_note(&s->reboots, c);
     s->event |= holds_changed(c);
     switch (c->kind) {
     case VIEW_NODE:
@@ -558,6 +560,9 @@ int64_t scheduler_step(struct scheduler *s, const struct view *v, int64_t now_ns
     order_by_version(s);
     place_all(s, &a);
     check = s->stale ? 0 : mover_step(s, v, now_ns, txn);
+    if (check != 0 && (wake == 0 || check < wake))
+        wake = check;
+    check = s->stale ? 0 : reboots_step(s, v, now_ns, txn);
     if (check != 0 && (wake == 0 || check < wake))
         wake = check;
     if (volume_tracker_end(&s->volumes, txn) || s->stale || !sw_list_empty(&s->dirty))

@@ -13,6 +13,7 @@
 #include "manager/service/scheduler/nodes.h"
 #include "manager/service/scheduler/place.h"
 #include "manager/service/scheduler/policy/policy.h"
+#include "manager/service/scheduler/policy/reboots.h"
 #include "manager/service/scheduler/scheduler.h"
 #include "manager/service/scheduler/specs.h"
 #include "manager/service/scheduler/stopping_writers.h"
@@ -35,6 +36,7 @@ struct scheduler {
     struct place_cache places;
     struct policies policies;
     struct mover mover;
+    struct reboots reboots;
     struct volume_tracker volumes;
     int64_t volume_retry_ns; /* when the first wait for a volume ends; 0: never */
     struct stopping_writers writers;

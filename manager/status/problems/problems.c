@@ -28,6 +28,7 @@
 #include "manager/status/problems/failed_drain.h"
 #include "manager/status/problems/nodes.h"
 #include "manager/status/problems/object_state.h"
+#include "manager/status/problems/reboots.h"
 #include "manager/status/problems/redact.h"
 #include "manager/status/problems/resources.h"
 #include "manager/status/problems/routes.h"
@@ -37,6 +38,7 @@
 #include "manager/view/cursor.h"
 #include "manager/view/status.h"
 #include "manager/volume/moving_volume.h"
+#include "proto/pb.h"
 
 #define STATE(x) SWARM__V1__TASK_STATE__TASK_##x
 
@@ -112,6 +114,7 @@ struct problems {
 
     json_t *of_nodes;
     int64_t nodes_due_ms;
+    uint64_t rebooting; /* the node with a planned reboot; 0: none */
     bool watches_drain; /* failed_drain_is_possible() for some node */
     struct down_node down[PROBLEMS_MAX];
     size_t n_down;
@@ -179,6 +182,7 @@ static void forget_nodes(struct problems *p)
     json_decref(sw_steal(p->of_nodes));
     p->nodes_due_ms = 0;
     p->n_down = 0;
+    p->rebooting = 0;
     p->watches_drain = false;
     sw_map_fini(&p->stranded);
     sw_map_init(&p->stranded);
@@ -251,6 +255,8 @@ static void step_nodes(struct problems *p)
     }
     n = view_as_node(view_cursor_next(&p->owners));
     if (n != NULL && json_array_size(p->of_nodes) < PROBLEMS_MAX) {
+        if (n->n->reboot != NULL)
+            p->rebooting = n->o->key;
         if (nodes_has_problem(n->n))
             add_node(p, n);
         if (failed_drain_is_possible(p->view, n))
@@ -708,6 +714,7 @@ int problems_find(struct problems *p, int64_t now_ms, int64_t cut_ms, json_t **o
         else if (diverged_index_load(&p->diverged, p->view))
             p->phase = PHASE_SERVICES;
     }
+    reboots_defer(p->view, view_node(p->view, p->rebooting), p->found, now_ms, &p->due_ms);
     p->was_full = json_array_size(p->found) >= PROBLEMS_MAX;
     *out = sw_steal(p->found);
     return 0;
@@ -820,6 +827,7 @@ static void node_changed(struct problems *p, const Swarm__V1__Node *before,
 
     /* A node that is down may have joined again as this one. */
     if (nodes_has_problem(before) || nodes_has_problem(after) ||
+        !pb_equal(before != NULL ? before->reboot : NULL, after != NULL ? after->reboot : NULL) ||
         (p->n_down > 0 && is_new_to_others))
         mark_nodes(p);
     if (before == NULL || after == NULL ||

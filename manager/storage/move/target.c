@@ -3,6 +3,7 @@
 
 #include "manager/storage/move/other_mounts.h"
 #include "manager/view/level.h"
+#include "manager/view/node/reboot.h"
 #include "manager/volume/folder.h"
 
 bool target_is_failed_attempt(const struct move_plan *p, const Swarm__V1__VolumeMove *move)
@@ -42,7 +43,7 @@ static int choose_node(const struct move_plan *p, struct scheduler *scheduler,
         const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
         struct sw_err why;
 
-        if (node == p->source || !plan_node_is_ready(node) ||
+        if (node == p->source || !plan_node_is_ready(node) || node_reboot_is_planned(node->n) ||
             node->n->spec->availability != SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE ||
             (*out != NULL && rank_of(p, node) >= rank_of(p, *out)))
             continue;

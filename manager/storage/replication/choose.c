@@ -7,6 +7,7 @@
 #include "manager/service/scheduler/inspect.h"
 #include "manager/storage/replication/loop.h"
 #include "manager/view/level.h"
+#include "manager/view/node/reboot.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/record.h"
 
@@ -77,6 +78,8 @@ static const char *refusal(const struct review *w, const struct view_node *n)
         return "is down";
     if (n->n->spec->availability != SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE)
         return "is drained or paused";
+    if (node_reboot_is_planned(n->n))
+        return "is being rebooted";
     if (!choose_allows(w, n->o->key))
         return "is ruled out by the placement of a service";
     if (level_of_node(n->n) < SW_LEVEL_AVAILABILITY)

@@ -3,6 +3,7 @@
  * leader's memory, but every manager shows problems. */
 #include "common/rules/task_status.h"
 #include "manager/storage/replication/loop.h"
+#include "manager/view/node/reboot.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/record.h"
 #include "proto/pb.h"
@@ -168,6 +169,16 @@ static void describe_file_system(struct review *w, const struct side *primary)
                       (record->nearly_full_ns != 0 ? NOT_FULL_PERCENT : FULL_PERCENT));
 }
 
+static bool stays_for_reboot(const struct review *w, const struct view_node *primary)
+{
+    const Swarm__V1__ReplicaConfig *c = w->record->config;
+    const char *name;
+
+    return primary != NULL && node_reboot_is_planned(primary->n) && w->record->move_to == 0 &&
+           (c->standby == 0 || !choose_allows(w, c->standby) ||
+            choose_local_data(w, &name) == c->primary);
+}
+
 void describe_volume(struct review *w)
 {
     Swarm__V1__ReplicatedVolume *record = w->record;
@@ -188,6 +199,7 @@ void describe_volume(struct review *w)
     set_since(w, &record->drain_blocked_ns,
               moving_volume_is_drained(primary.node) && !volume_node_is_down(primary.node) &&
                   record->move_to == 0);
+    record->stays_for_reboot = stays_for_reboot(w, primary.node);
     record->diverged_node = divergence_find(w);
     set_since(w, &record->diverged_ns, record->diverged_node != 0);
     set_since(w, &record->degraded_ns, text.len > 0);

@@ -5,6 +5,7 @@
 
 #include "manager/storage/replication/loop.h"
 #include "manager/view/level.h"
+#include "manager/view/node/reboot.h"
 #include "manager/view/resource/holds.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/record.h"
@@ -205,6 +206,7 @@ static uint64_t node_with_room(struct review *w)
 static uint64_t automatic_target(struct review *w)
 {
     const Swarm__V1__ReplicaConfig *c = w->record->config;
+    const struct view_node *primary = view_node(w->r->view, c->primary);
     uint64_t node = group_primary(w);
     struct sw_err err;
 
@@ -212,9 +214,14 @@ static uint64_t automatic_target(struct review *w)
     if (group_move_to(w) == c->primary)
         return 0;
     if (node == c->primary) {
-        if (!moving_volume_is_drained(view_node(w->r->view, node)) && choose_allows(w, node))
+        const bool must_leave = moving_volume_is_drained(primary) || !choose_allows(w, node);
+
+        if (!must_leave && (primary == NULL || !node_reboot_is_planned(primary->n)))
             return node_with_room(w);
-        node = choose_check(w, c->standby, &err) == 0 ? c->standby : choose_node(w, c->primary);
+        if (choose_check(w, c->standby, &err) == 0)
+            node = c->standby;
+        else /* a reboot is shorter than a whole copy */
+            node = must_leave ? choose_node(w, c->primary) : 0;
         if (node == 0)
             pb_set_string(&w->record->move_error, c->standby != 0 ? err.msg : sw_buf_str(&w->why));
     }

@@ -55,8 +55,7 @@ static bool is_portable(const Swarm__V1__Mount *m)
     return !m->replicated && m->volume_driver[0] != '\0' && strcmp(m->volume_driver, "local") != 0;
 }
 
-/* True if a folder or a volume of @vt, named or anonymous, may keep its data on the task's node. */
-static bool has_local_data(const struct view *v, const struct view_task *vt)
+bool move_plan_has_local_data(const struct view *v, const struct view_task *vt)
 {
     const Swarm__V1__ContainerSpec *c = view_task_spec(vt, NULL)->container;
 
@@ -81,7 +80,7 @@ static void find_movable(struct planner *p)
         if (!status_wanted(vt->t) || node == NODES_NONE || !p->f.nodes->ready[node] ||
             view_task_spec(vt, NULL) == NULL)
             continue;
-        if (!has_local_data(p->f.view, vt))
+        if (!move_plan_has_local_data(p->f.view, vt))
             p->tasks[p->n_tasks++] = (struct movable){ vt, node };
     }
     qsort(p->tasks, p->n_tasks, sizeof(*p->tasks), compare_movable);
@@ -415,7 +414,7 @@ void move_plan_explain(const struct view *v, const struct view_service *s, int64
                           vt->t->slot, to->n->description->hostname);
             return;
         }
-        held = held || (settings.rebalance && has_local_data(v, vt));
+        held = held || (settings.rebalance && move_plan_has_local_data(v, vt));
     }
     if (held)
         sw_buf_puts(out, "rebalancing does not move the tasks that have a local volume");

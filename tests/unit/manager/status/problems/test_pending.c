@@ -9,6 +9,7 @@
 
 #include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
+#include "tests/sim/model_reboot.h"
 #include "tests/unit/manager/status/problems/outlets.h"
 
 #define AVAILABILITY(x) SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_##x
@@ -235,6 +236,64 @@ static void paused_update_is_not_resolved_while_it_awaits_promotion(void **state
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, outlets_setup, outlets_teardown)
 
+static void reboot_and_stop(uint64_t node)
+{
+    model_reboot_plan(&world.m, node, MODEL_S(900));
+    outlets_pass(10);
+    model_reboot_stop(&world.m, node);
+    model_node_state(&world.m, node, NODE_STATE(DOWN));
+}
+
+static void planned_reboot_sends_no_alert_until_it_expires(void **state)
+{
+    Swarm__V1__ReplicaConfig config = SWARM__V1__REPLICA_CONFIG__INIT;
+    Swarm__V1__ReplicatedVolume record = SWARM__V1__REPLICATED_VOLUME__INIT;
+    Swarm__V1__Service *s = build_service("db", 1);
+    struct txn *x;
+
+    (void)state;
+    reboot_and_stop(world.nodes[1]);
+    build_constraint(s, "node.hostname==n1");
+    (void)model_create(&world.m, VIEW_SERVICE, s);
+    config.primary = world.nodes[0];
+    config.standby = world.nodes[1];
+    record.config = &config;
+    record.degraded_ns = (uint64_t)world.m.now_ns;
+    x = model_begin(&world.m);
+    (void)resource_create(x, RESOURCE_REPLICATED_VOLUME, "data", &record);
+    model_commit(&world.m, x);
+    outlets_pass(400);
+    outlets_new_leader();
+    outlets_pass(480);
+    assert_int_equal(outlets_showing("node-down"), OUTLET_PENDING);
+    assert_int_equal(outlets_showing("volume-degraded"), OUTLET_PENDING);
+    assert_int_equal(outlets_showing("replicas-waiting"), OUTLET_PENDING);
+    assert_int_equal(world.messages, 0);
+    outlets_pass(30);
+    assert_int_equal(outlets_showing("node-down"), OUTLET_ALL);
+    assert_int_equal(outlets_showing("volume-degraded"), OUTLET_ALL);
+    assert_int_equal(outlets_showing("replicas-waiting"), OUTLET_ALL);
+}
+
+static void planned_reboot_hides_no_failure_of_another_node(void **state)
+{
+    (void)state;
+    model_reboot_plan(&world.m, world.nodes[1], MODEL_S(900));
+    model_node_state(&world.m, world.nodes[0], NODE_STATE(DOWN));
+    outlets_pass(10);
+    assert_int_equal(outlets_showing("node-down"), OUTLET_ALL);
+}
+
+static void canceling_a_reboot_sends_the_alert_at_once(void **state)
+{
+    (void)state;
+    reboot_and_stop(world.nodes[1]);
+    outlets_pass(60);
+    model_reboot_end(&world.m, world.nodes[1]);
+    outlets_pass(10);
+    assert_int_equal(outlets_showing("node-down"), OUTLET_ALL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -250,6 +309,9 @@ int main(void)
         TEST(pending_time_follows_the_state_while_nobody_asks),
         TEST(rollback_by_a_user_is_no_problem),
         TEST(paused_update_is_not_resolved_while_it_awaits_promotion),
+        TEST(planned_reboot_sends_no_alert_until_it_expires),
+        TEST(planned_reboot_hides_no_failure_of_another_node),
+        TEST(canceling_a_reboot_sends_the_alert_at_once),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

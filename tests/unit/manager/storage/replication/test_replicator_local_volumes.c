@@ -8,6 +8,7 @@
 
 #include "manager/volume/edit.h"
 #include "manager/volume/record.h"
+#include "tests/sim/model_reboot.h"
 #include "tests/unit/manager/storage/replication/fixture.h"
 
 static void failover_waits_for_a_local_volume_as_long_as_its_policy_says(void **state)
@@ -268,6 +269,28 @@ static void new_volume_waits_for_the_node_of_the_local_one(void **state)
     assert_int_equal(runs_on(db), 2);
 }
 
+static void planned_reboot_keeps_the_task_with_its_local_volume_despite_the_label(void **state)
+{
+    uint64_t db = deploy_db_with_a_local_volume();
+    Swarm__V1__Service *s = model_edit(&w.m, db);
+
+    (void)state;
+    build_label(s, "swarm.lost-volume", "new");
+    model_update(&w.m, s);
+    model_reboot_plan(&w.m, w.nodes[0].key, MODEL_S(900));
+    world_run(&w, 10);
+    assert_volume("data", "protected n0 n1");
+    assert_true(record("data")->stays_for_reboot);
+    model_reboot_stop(&w.m, w.nodes[0].key);
+    power(0, false, 120);
+    assert_contains(task(db)->status->err, "waiting for volume files");
+    world_power(&w, 0, true);
+    model_reboot_return(&w.m, w.nodes[0].key);
+    world_run(&w, 20);
+    assert_volume("data", "protected n0 n1");
+    assert_int_equal(runs_on(db), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -286,6 +309,7 @@ int main(void)
         TEST(local_volume_is_left_after_two_failovers_without_a_task),
         TEST(failover_no_longer_counts_once_the_node_has_returned),
         TEST(new_volume_waits_for_the_node_of_the_local_one),
+        TEST(planned_reboot_keeps_the_task_with_its_local_volume_despite_the_label),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "tests/sim/model_reboot.h"
 #include "tests/unit/manager/storage/replication/fixture.h"
 
 static void drain_swaps_the_roles_without_a_resynchronization(void **state)
@@ -120,6 +121,31 @@ static void job_follows_a_failover(void **state)
                      TASK_STATE(RUNNING));
 }
 
+static void planned_reboot_swaps_the_roles_but_uses_no_third_node(void **state)
+{
+    uint64_t db = deploy_db();
+
+    (void)state;
+    model_node_availability(&w.m, w.nodes[1].key, SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE);
+    model_reboot_plan(&w.m, w.nodes[0].key, MODEL_S(900));
+    world_run(&w, 30);
+    assert_volume("data", "protected n0 n1");
+    assert_string_equal(record("data")->move_error, "n1 is drained or paused");
+    assert_false(record("data")->stays_for_reboot);
+    model_node_availability(&w.m, w.nodes[1].key,
+                            SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE);
+    world_run(&w, 3);
+    assert_volume("data", "protected n1 n0");
+    assert_int_equal(runs_on(db), 1);
+    model_reboot_stop(&w.m, w.nodes[0].key);
+    power(0, false, 120);
+    assert_volume("data", "single n1 n0");
+    world_power(&w, 0, true);
+    model_reboot_return(&w.m, w.nodes[0].key);
+    world_run(&w, 20);
+    assert_volume("data", "protected n1 n0");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -130,6 +156,7 @@ int main(void)
         TEST(group_moves_as_soon_as_the_obstacle_of_one_volume_is_gone),
         TEST(move_waits_for_a_running_job),
         TEST(job_follows_a_failover),
+        TEST(planned_reboot_swaps_the_roles_but_uses_no_third_node),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
