@@ -10,6 +10,7 @@
 #include "cli/cmd/service/service.h"
 #include "cli/cmd/swarm/node_ping.h"
 #include "cli/cmd/swarm/node_programs.h"
+#include "cli/cmd/swarm/node_reboot.h"
 #include "cli/cmd/swarm/setup.h"
 #include "cli/cmd/verdict/drain.h"
 #include "cli/cmd/verdict/verdict.h"
@@ -460,6 +461,13 @@ const struct command cmd_node[] = {
       .options = ps_options,
       .max = CMD_ANY,
       .run = run_ps },
+    { .name = "reboot",
+      .usage = "[OPTIONS] NODE... | --all",
+      .summary = "Reboot one node after the other over SSH",
+      .more = node_reboot_more,
+      .options = node_reboot_options,
+      .max = CMD_ANY,
+      .run = node_reboot_run },
     { .name = "rm",
       .aliases = "remove",
       .usage = "[OPTIONS] NODE [NODE...]",

@@ -1,0 +1,172 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs "node reboot" on three managers, with a real sshd and sudo. helpers/rebooting.py replaces the reboot."""
+import json
+import os
+import signal
+import subprocess
+
+import pytest
+
+from helpers import ssh_lab, webhooks
+from helpers.empty_machines import built_version, make_package
+from helpers.lab import wait_for
+from helpers.rebooting import RebootingMachines, Requests
+
+lab = ssh_lab.lab  # a fixture
+
+CREATE = "swarm service create --detach --no-resolve-image"
+DB = "trap 'echo stop >>/data/log; exit' TERM; echo start >>/data/log; while :; do sleep 0.1; done"
+
+
+@pytest.fixture(scope="module")
+def cluster(lab, tmp_path_factory):
+    made = RebootingMachines(lab, lab.count, tmp_path_factory.mktemp("share"))
+    try:
+        lab.sock = made.socket
+        package = make_package(made.share / "current", built_version())
+        made.trust(1, 2, 3)
+        for node in (1, 2, 3):
+            made.sh(node, f"dpkg -i /mnt/share/current/{package.name}; usermod -aG swarm-users ann")
+        made.sh(1, f"swarm init --advertise-addr {lab.ip(1)}")
+        token = made.sh(1, "swarm join-token -q manager").strip()
+        for node in (2, 3):
+            made.sh(node, f"swarm join --advertise-addr {lab.ip(node)} --token {token} {lab.ip(1)}:2377")
+        lab.images("busybox", "web")
+        made.client(f"swarm context create lab --docker host=ssh://ann@{lab.ip(1)}/run/swarm/swarm.sock\n"
+                    "swarm context use lab")
+        yield made
+    finally:
+        made.close()
+
+
+@pytest.fixture
+def machines(lab, cluster):
+    wait_for("three managers", lambda: str(lab.nodes()).count("'reachable'") == 3, 60)
+    cluster.requests.clear()
+    yield cluster
+    cluster.stay_off.clear()
+    for node in list(cluster.off):
+        cluster.boot(node)
+    cluster.sh(1, "swarm service ls -q | xargs -r swarm service rm")
+
+
+@pytest.fixture
+def alerts(lab, machines):
+    with webhooks.serve(lab, 8099) as server:
+        machines.sh(1, f"swarm alert add ops http://{webhooks.HOST}:8099/")
+        yield lambda: [p["kind"] for r in server.requests for p in json.loads(r.body)["problems"]]
+        machines.sh(1, "swarm alert rm ops")
+
+
+def boot_ids(lab):
+    return {n["Description"]["Hostname"]: n["Status"]["BootID"] for n in lab.api("GET", "/nodes?software=1")}
+
+
+def records(lab):
+    return {name: n["Reboot"]["Stage"] for name, n in ssh_lab.nodes(lab).items() if "Reboot" in n}
+
+
+def create_on(lab, machines, node, name, arguments):
+    """The service starts on that node, and no constraint keeps it there."""
+    others = [f"node{i}" for i in (1, 2, 3) if i != node]
+    machines.sh(1, "".join(f"swarm node update --availability pause {n}\n" for n in others) +
+                f"{CREATE} --name {name} {arguments}")
+    task, = lab.wait_running(name, 1, 60)
+    machines.sh(1, "".join(f"swarm node update --availability active {n}\n" for n in others))
+    return task
+
+
+def test_all_nodes_reboot_without_a_failed_request_or_an_alert(lab, machines, alerts):
+    (machines.share / "db").write_text(DB)
+    create_on(lab, machines, 2, "single", "-p 8081:80 web:1")
+    db = create_on(lab, machines, 2, "db", "--mount source=data,target=/data -l swarm.lost-volume=new "
+                                           "-l swarm.drain-volume=move busybox:1 sh -c \"$(cat /mnt/share/db)\"")
+    machines.sh(1, f"{CREATE} --name everywhere --mode global -p 8082:80 web:1\n"
+                   "swarm address add 192.168.150.50")
+    lab.wait_running("everywhere", 3, 60)
+    machines.sh(1, "swarm node update --availability pause node3")
+    wait_for("the ports", lambda: all(lab.get(n, port) for n in (1, 2, 3) for port in (8081, 8082)))
+    before, leader = boot_ids(lab), lab.leader()
+
+    def targets():
+        return [lab.ip(n) for n in (1, 2, 3) if n not in machines.requests[-1:]]
+
+    with Requests(f"swl-{lab.name}-client", (8081, 8082), targets) as client:
+        output = machines.client("swarm node reboot --all")
+    print(output, client.succeeded, "requests")
+    assert client.failed == [] and client.succeeded > 100
+    assert alerts() == []
+    assert sorted(machines.requests) == [1, 2, 3] and machines.requests[-1] == leader
+    assert not set(before.values()) & set(boot_ids(lab).values())
+    assert "node2: the tasks of db stop, and return with the node" in output
+    assert "before a reboot" in machines.sh(leader, "cat /var/log/swarmd")
+    assert [t["ID"] for t in lab.tasks("db")] == [db["ID"]]
+    assert machines.sh(2, "cat /var/lib/swarm/volumes/data/_data/log").split() == ["start", "stop", "start"]
+    assert records(lab) == {} and ssh_lab.nodes(lab)["node3"]["Spec"]["Availability"] == "pause"
+    machines.sh(1, "swarm node update --availability active node3; swarm address rm 192.168.150.50")
+
+
+def test_repeated_command_completes_the_reboot_of_an_interrupted_one(lab, machines, alerts):
+    machines.sh(2, "touch /run/reboot-required")
+    machines.sh(1, "swarm node update --availability drain node2")
+    machines.stay_off.add(2)
+    command = machines.command(machines.laptop, "exec swarm node reboot --all --if-needed")
+    with subprocess.Popen(command, env=lab.env, stdin=subprocess.DEVNULL, start_new_session=True) as first:
+        try:
+            machines.wait_off(2)
+        finally:
+            os.killpg(first.pid, signal.SIGINT)
+    wait_for("node2 to be down", lambda: ssh_lab.nodes(lab)["node2"]["Status"]["State"] == "down")
+    assert records(lab) == {"node2": "stopping"}
+    machines.boot(2)
+    output = machines.client("swarm node reboot --all --if-needed")
+    assert "node2: completing the reboot of an earlier run" in output and "node1: no reboot is due" in output
+    assert machines.requests == [2] and records(lab) == {} and alerts() == []
+    assert ssh_lab.nodes(lab)["node2"]["Spec"]["Availability"] == "drain"
+    machines.sh(1, "swarm node update --availability active node2")
+
+
+def test_node_that_does_not_return_stops_the_command_and_causes_an_alert(lab, machines, alerts):
+    machines.stay_off.update((2, 3))
+    output = machines.client("swarm node reboot --timeout 20s node2 node3", status=1)
+    assert "stopped after 0 of 2 nodes" in output and "timeout after 20s: it has not returned" in output
+    lost, = machines.requests
+    wait_for("the alert", lambda: alerts() == ["node-down"])
+    assert records(lab) == {}
+    assert "would lose the quorum" in machines.client("swarm node reboot node1", status=1)
+    assert 'its state is "down"' in machines.client(f"swarm node reboot node{lost}", status=1)
+    assert machines.requests == [lost]
+
+
+def test_nothing_is_rebooted_while_something_is_in_the_way(lab, machines):
+    machines.sh(3, "touch /etc/swarm/disabled")
+    assert "swarmd would not start after a reboot" in machines.client("swarm node reboot --all", status=1)
+    machines.sh(3, "rm /etc/swarm/disabled")
+    assert "sudo needs the password of bob" in machines.client("swarm node reboot --ssh-user bob node2", status=1)
+
+    machines.sh(1, f"{CREATE} --name job --mode replicated-job --constraint node.hostname==node2 "
+                   "--stop-grace-period 0s busybox:1 sleep 1000")
+    wait_for("the job", lambda: lab.tasks("job")[0]["Status"]["State"] == "running", 60)
+    assert "of a job is running" in machines.client("swarm node reboot --timeout 5s node2", status=1)
+    machines.sh(1, "swarm service rm job")
+
+    machines.sh(2, "mkdir -p /tmp/only-here")
+    task = create_on(lab, machines, 2, "app", "--mount type=bind,source=/tmp/only-here,target=/c,readonly web:1")
+    assert "task app.1 could not be started on another node" in machines.client("swarm node reboot node2", status=1)
+    assert [t["ID"] for t in lab.running("app")] == [task["ID"]]
+    assert machines.requests == [] and records(lab) == {}
+
+
+def test_locked_manager_is_unlocked_and_this_computer_is_the_last(lab, machines):
+    machines.sh(1, "swarm update --autolock")
+    key = machines.sh(1, "swarm unlock-key -q").strip()
+    command = machines.command(2, "swarm node reboot --accept-host-key node2 node3 >/mnt/share/output 2>&1")
+    subprocess.run(command, env=lab.env, stdin=subprocess.DEVNULL, timeout=170, start_new_session=True, check=False)
+    machines.wait_off(2)
+    output = (machines.share / "output").read_text()
+    assert "Node node3 has rebooted" in output and "This computer, node2, is rebooting" in output, output
+    assert "its manager will be locked" in output and machines.requests == [3, 2]
+    wait_for("node2 to boot", lambda: not machines.off, 60)
+    machines.sh(2, f"echo {key} | swarm unlock; swarm update --autolock=false")
+    wait_for("node2 to return", lambda: records(lab) == {"node2": "returned"}, 60)
+    lab.api("DELETE", "/nodes/node2/reboot")
