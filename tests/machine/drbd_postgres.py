@@ -72,6 +72,23 @@ def deploy(c: Cluster) -> None:
     primary.sh("swarm volume import --force --replace pgdata </files/database.tar", 300)
 
 
+def insert(s: socket.socket, numbers: Iterator[int], stop: threading.Event) -> Iterator[int]:
+    """Yields each committed number. Source: "Frontend/Backend Protocol" in PostgreSQL's manual."""
+    with s.makefile("rb") as replies:
+        def request(kind: bytes, body: bytes) -> None:
+            s.sendall(kind + struct.pack("!I", len(body) + 4) + body)
+            while kind != b"Z":  # ReadyForQuery
+                kind, length = struct.unpack("!cI", replies.read(5))
+                body = replies.read(length - 4)
+                if kind == b"E":
+                    raise OSError(body)
+        request(b"", b"\0\3\0\0user\0db\0database\0postgres\0\0")
+        while not stop.wait(0.1):
+            number = next(numbers)
+            request(b"Q", b"insert into commits values (%d)\0" % number)
+            yield number
+
+
 class Writers:
     """One client for each VM."""
 
@@ -85,24 +102,8 @@ class Writers:
     def _run(self, node: Node) -> None:
         while not self.stop.wait(0.5):
             with contextlib.suppress(OSError, struct.error), connect(node.address, 5432) as s:
-                for number in self._insert(s):
+                for number in insert(s, self.numbers, self.stop):
                     self.acknowledged[node].append(number)
-
-    def _insert(self, s: socket.socket) -> Iterator[int]:
-        """Yields each committed number. Source: "Frontend/Backend Protocol" in PostgreSQL's manual."""
-        with s.makefile("rb") as replies:
-            def request(kind: bytes, body: bytes) -> None:
-                s.sendall(kind + struct.pack("!I", len(body) + 4) + body)
-                while kind != b"Z":  # ReadyForQuery
-                    kind, length = struct.unpack("!cI", replies.read(5))
-                    body = replies.read(length - 4)
-                    if kind == b"E":
-                        raise OSError(body)
-            request(b"", b"\0\3\0\0user\0db\0database\0postgres\0\0")
-            while not self.stop.wait(0.1):
-                number = next(self.numbers)
-                request(b"Q", b"insert into commits values (%d)\0" % number)
-                yield number
 
     def count(self, node: Optional[Node] = None) -> int:
         return sum(len(numbers) for n, numbers in self.acknowledged.items() if node in (None, n))

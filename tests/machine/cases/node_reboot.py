@@ -1,0 +1,148 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs "node reboot --all" on three managers, with PostgreSQL on a replicated volume and one stateless task.
+
+No commit is lost, no request fails and no alert is sent. It prints how long the database was away."""
+import contextlib
+import functools
+import itertools
+import pathlib
+import re
+import shutil
+import struct
+import threading
+import time
+import types
+from concurrent.futures import ThreadPoolExecutor
+from socket import create_connection
+
+import drbd_postgres
+import ssh_site
+from drbd_host import host, wait_for
+from helpers import webhooks
+from helpers.inside import Netns
+from helpers.rebooting import Requests
+from machine import same
+
+FILES = "/srv"  # where the VMs mount Site.extra_disk
+WEB_PORT, DB_PORT = 8081, 5432
+
+
+class Writer(threading.Thread):
+    """Inserts numbers through the routing mesh, and remembers each acknowledged commit with its time."""
+
+    def __init__(self, targets):
+        super().__init__(daemon=True)
+        self.targets, self.numbers, self.commits, self.stop = targets, itertools.count(), [], threading.Event()
+
+    def run(self):
+        with Netns(name=ssh_site.NAMESPACE):
+            while not self.stop.wait(0.2):
+                address = self.targets()[0]
+                with contextlib.suppress(OSError, struct.error), create_connection((address, DB_PORT), 2) as s:
+                    s.settimeout(20)
+                    for number in drbd_postgres.insert(s, self.numbers, self.stop):
+                        self.commits.append((number, time.monotonic()))
+                        if address not in self.targets():
+                            break
+
+    def wait_commits(self):
+        before = len(self.commits)
+        wait_for("commits", lambda: len(self.commits) >= before + 5, 600)
+
+    def pauses(self):
+        """Returns the times without a commit that were longer than two seconds."""
+        times = [at for _, at in self.commits]
+        return [later - earlier for earlier, later in zip(times, times[1:]) if later - earlier > 2]
+
+
+def make_disk(site):
+    root = f"{site.folder}/disk"
+    for name, path in drbd_postgres.guest_files(site.machines.folder).items():
+        host("install", "-D", path, f"{root}/{name}")
+    host("mke2fs", "-q", "-t", "ext4", "-O", "^has_journal", "-d", root, site.extra_disk, "200M")
+
+
+def deploy(site, servers):
+    first = servers[0]
+    site.laptop(f"swarm init {' '.join(f'ann@{address_of(s)}' for s in servers)}", 1800)
+    first.sh("swarm load </files/web.tar", 300)
+    options = " ".join(option.replace("/files/", f"{FILES}/") for option in drbd_postgres.OPTIONS)
+    first.sh(f"""set -e
+swarm service create --detach --no-resolve-image --name web --publish {WEB_PORT}:80 \\
+    --health-cmd 'wget -q -O /dev/null http://127.0.0.1/' --health-interval 10s --health-timeout 60s web:1
+swarm service create --detach --no-resolve-image --name db --publish {DB_PORT}:5432 {options} \\
+    --mount source=pgdata,target=/data,volume-driver=replicated,volume-opt=size={drbd_postgres.VOLUME_MIB}M \\
+    web:1 sh -c 'until test -e /data/pg/PG_VERSION; do sleep 1; done; {drbd_postgres.SERVER}'""", 300)
+    row = first.until("swarm volume ls --all-nodes | grep 'pgdata .*primary, protected'", 900)
+    primary, = (s for s in servers if row.startswith(f"node{s.host_number} "))
+    primary.until("swarm ps -q -f name=db | grep .", 300)
+    primary.sh(f"swarm volume import --force --replace pgdata <{FILES}/database.tar", 300)
+    first.sh("swarm service update --force db", 600)
+    first.until("swarm volume ls --all-nodes | grep 'pgdata .*standby, protected'", 600)
+    for server in servers:
+        server.until(f"curl -fsS -m 20 http://{address_of(server)}:{WEB_PORT}/", 300)
+    first.until("swarm status", 600)
+
+
+def address_of(server):
+    return f"192.168.150.{server.host_number}"
+
+
+def reboot_all(site):
+    """QEMU exits when its guest reboots, and ends with the thread that has started it, so this thread boots them."""
+    with ThreadPoolExecutor(1) as pool:
+        command = pool.submit(site.laptop, "swarm node reboot --all >output 2>&1 || { cat output; false; }", 3600)
+        while not command.done():
+            for server in site.servers:
+                if server.qemu.poll() is not None:
+                    server.cut_power()
+                    server.boot()
+            time.sleep(0.5)
+        command.result()
+
+
+def addresses_in_service(site):
+    """Like a load balancer, the clients do not use the node that the command has begun with last."""
+    away = re.findall(r"^(\S+): preparing$", pathlib.Path(site.home, "output").read_text(), re.M)[-1:]
+    return [address_of(s) for s in site.servers if f"node{s.host_number}" not in away]
+
+
+def stored_numbers(address):
+    return set(map(int, host(*ssh_site.ENTER, f"{drbd_postgres.BIN}/psql", "-h", address, "-U", "db", "-XAt", "-c",
+                             "select n from commits", "postgres", seconds=300).split()))
+
+
+def check(site, alerts):
+    servers = site.add_servers(1, 2, 3)
+    deploy(site, servers)
+    site.laptop(f"swarm alert add ops http://{ssh_site.LAPTOP}:8099/")
+    boot_ids = {server.sh("cat /proc/sys/kernel/random/boot_id") for server in servers}
+    output = pathlib.Path(site.home, "output")
+    output.touch()
+    targets = functools.partial(addresses_in_service, site)
+    writer = Writer(targets)
+    writer.start()
+    try:
+        writer.wait_commits()
+        with Requests(ssh_site.NAMESPACE, [WEB_PORT], targets, timeout=30) as client:
+            reboot_all(site)
+        print(output.read_text(), flush=True)
+        writer.wait_commits()
+    finally:
+        writer.stop.set()
+        writer.join()
+    time.sleep(30)  # for an alert that the end of the last reboot would cause
+    pauses = writer.pauses()
+    print(f"{client.succeeded} requests, {len(writer.commits)} commits; the database was away for "
+          f"{sum(pauses):.0f} s in all: {', '.join(f'{pause:.1f} s' for pause in pauses)}", flush=True)
+    assert not boot_ids & {server.sh("cat /proc/sys/kernel/random/boot_id") for server in servers}
+    same(sorted({number for number, _ in writer.commits} - stored_numbers(address_of(servers[0]))), [], "lost commits")
+    same(client.failed, [], "failed requests")
+    same([request.body for request in alerts.requests], [], "alerts")
+
+
+def case(machines):
+    with ssh_site.site(machines) as site, webhooks.serve(types.SimpleNamespace(name=ssh_site.NAME), 8099) as alerts:
+        shutil.copy(machines.packages.client(), f"{site.folder}/bin/swarm")
+        make_disk(site)
+        check(site, alerts)
