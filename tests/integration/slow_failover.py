@@ -137,7 +137,7 @@ def test_package_with_dockers_client_replaces_the_substitute_until_it_is_removed
         shutil.copy(f"{TOP}/deploy/packaging/{name}", machines.share)
     laptop("""for p in ours theirs; do
             mkdir -p $p/DEBIAN
-            printf 'Package: %s\\nVersion: 1\\nArchitecture: all\\nMaintainer: a\\nDescription: a\\n' $p >$p/DEBIAN/control
+            printf '%s: %s\\n' Package $p Version 1 Architecture all Maintainer a Description a >$p/DEBIAN/control
         done
         install -t ours/DEBIAN /mnt/share/postinst /mnt/share/prerm /mnt/share/triggers
         install -D -t ours/usr/lib/swarm /mnt/share/docker-ssh
