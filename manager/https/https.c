@@ -12,6 +12,7 @@
 #include "manager/https/policy/status.h"
 #include "manager/view/https/settings.h"
 #include "manager/view/key_queue.h"
+#include "manager/view/level.h"
 
 #define WRITE_DELAY_MS 100
 #define POLL_MS        500
@@ -113,6 +114,17 @@ static void write_batch(struct leader *l, struct txn *x)
         l->write_ms = 0;
 }
 
+/* Rule 8. While a manager is not upgraded, each step tries again. */
+static void raise_level(const struct leader *l, struct txn *x)
+{
+    static const struct level_feature feature = { "a password hash", SW_LEVEL_PROXY, false };
+    const struct view *v = l->https->o.view;
+    struct sw_err ignored;
+
+    if (route_table_needs_level(l->table) && level_of_cluster(v) < SW_LEVEL_PROXY)
+        (void)level_use(v, &feature, x, &ignored);
+}
+
 static void on_outcome(void *arg, const struct sw_err *err)
 {
     struct leader *l = ((struct https *)arg)->leader;
@@ -143,6 +155,8 @@ static int64_t step(void *arg, struct txn *x)
     poll |= backend_failures_confirm(&l->failures, now_ms);
     if (now_ms >= l->check_ms)
         refresh(l);
+    if (x != NULL)
+        raise_level(l, x);
     if (x != NULL && l->write_ms != 0 && now_ms >= l->write_ms)
         write_batch(l, x);
     due_ms = poll ? SW_MIN(l->check_ms, now_ms + POLL_MS) : l->check_ms;

@@ -32,7 +32,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     else if (!sw_text_is_utf8(err.msg))
         abort();
     check_name(route.name);
-    if (route_auth_parse(data, size, users, &err) == 0 && users->n_auth_digests == 0 &&
+    if (route_auth_parse(data, size, users, &err) >= 0 && users->n_auth_digests == 0 &&
         users->n_auth_hashes == 0)
         abort();
     for (size_t i = 0; i < users->n_auth_hashes; i++) {

@@ -169,7 +169,7 @@ static bool has_hashes(const struct view *v, const Swarm__V1__ServiceSpec *spec,
     SW_CLEANUP(pb_free_ptr) Swarm__V1__HttpsRoute *r = pb_new(&swarm__v1__https_route__descriptor);
     struct sw_err ignored;
 
-    return route_auth_read(v, spec, secret, r, &ignored) == 0 && r->n_auth_hashes > 0;
+    return route_auth_read(v, spec, secret, r, &ignored) >= 0 && r->n_auth_hashes > 0;
 }
 
 int route_label_check_nodes(const struct view *v, const Swarm__V1__ServiceSpec *spec,

@@ -53,9 +53,10 @@ struct service {
 
 struct route_table {
     struct route_table_options o;
-    struct sw_map services;  /* by key */
-    struct sw_map with_auth; /* those that depend on a secret */
-    struct sw_map entries;   /* by name */
+    struct sw_map services;   /* by key */
+    struct sw_map with_auth;  /* those that depend on a secret */
+    struct sw_map with_level; /* those with ROUTE_AUTH_NEEDS_LEVEL */
+    struct sw_map entries;    /* by name */
     struct sw_map hosts;
     struct keys dirty_services;
     struct sw_list dirty_hosts;
@@ -121,6 +122,7 @@ static struct route_claim *claim_new(const struct view *v, const struct view_ser
     SW_CLEANUP(sw_free_ptr) char *host = sw_strndup(l->route.name, l->route.host_len);
     struct route_claim *c = sw_calloc(1, sizeof(*c));
     struct sw_err err;
+    int r = 0;
 
     sw_list_init(&c->of_entry);
     c->label = sw_strdup(l->key);
@@ -128,11 +130,13 @@ static struct route_claim *claim_new(const struct view *v, const struct view_ser
     c->spec_version = s->s->spec_version;
     c->route = blocked_route(host, l->route.name + l->route.host_len, s->o->key,
                              s->s->spec->annotations->name);
+    if (l->invalid.code == 0 && l->route.auth[0] != '\0')
+        r = route_auth_read(v, s->s->spec, l->route.auth, c->route, &err);
+    c->needs_level = r == ROUTE_AUTH_NEEDS_LEVEL;
     if (l->invalid.code != 0) {
         c->cause = "label";
         c->error = sw_asprintf("label %.80s: %s", l->key, l->invalid.msg);
-    } else if (l->route.auth[0] != '\0' &&
-               route_auth_read(v, s->s->spec, l->route.auth, c->route, &err) < 0) {
+    } else if (r < 0) {
         c->cause = "auth";
         c->error = sw_strdup(err.msg);
     } else {
@@ -474,6 +478,8 @@ static struct service *add_service(struct route_table *t, const struct view_serv
             add_claim(t, c, l.route.name);
         if (l.invalid.code == 0 && l.route.auth[0] != '\0')
             sw_map_set(&t->with_auth, vs->o->key, s);
+        if (c->needs_level)
+            sw_map_set(&t->with_level, vs->o->key, s);
         if (c->error == NULL && l.route.redirect[0] == '\0')
             sw_map_set(&backends, (uint64_t)l.route.protocol << 16 | l.route.port, s);
     }
@@ -501,6 +507,7 @@ static size_t update_service(struct route_table *t, uint64_t key)
     const struct service *s = NULL;
 
     (void)sw_map_del(&t->with_auth, key);
+    (void)sw_map_del(&t->with_level, key);
     if (vs != NULL && https_settings(t->o.view) != NULL && route_labels_exist(vs->s->spec)) {
         s = add_service(t, vs);
         update_entries(t, s, false);
@@ -639,6 +646,11 @@ size_t route_table_backends(const struct route_table *t)
     return t->n_backends;
 }
 
+bool route_table_needs_level(const struct route_table *t)
+{
+    return t->with_level.len > 0;
+}
+
 struct route_table *route_table_new(const struct route_table_options *o)
 {
     struct route_table *t = sw_calloc(1, sizeof(*t));
@@ -666,6 +678,7 @@ void route_table_free(struct route_table *t)
         host_free(item);
     sw_map_fini(&t->services);
     sw_map_fini(&t->with_auth);
+    sw_map_fini(&t->with_level);
     sw_map_fini(&t->entries);
     sw_map_fini(&t->hosts);
     keys_fini(&t->dirty_services);

@@ -543,11 +543,10 @@ static void a_password_file_may_be_saved_in_any_usual_way(void **state)
 
 static void a_hash_never_becomes_the_password(void **state)
 {
-    static const char *const files[] = { "ann:" APR1,
-                                         "ann:\"" APR1 "\"",
-                                         "'ann: " APR1 "'",
-                                         "ann:" APR1 ":Ann, from sales",
+    static const char *const files[] = { "ann:" APR1, "ann:" APR1 ":Ann, from sales",
                                          "ann:$$apr1$$saltSALT$$QvIMw70iRswg4Z.57siJ21",
+                                         /* An earlier leader would misread these. */
+                                         "ann:\"" APR1 "\"", "'ann: " APR1 "'",
                                          "ann:\\$apr1\\$saltSALT\\$QvIMw70iRswg4Z.57siJ21" };
     struct sw_err err;
 
@@ -556,7 +555,8 @@ static void a_hash_never_becomes_the_password(void **state)
         SW_CLEANUP(pb_free_ptr)
         Swarm__V1__HttpsRoute *r = pb_new(&swarm__v1__https_route__descriptor);
 
-        assert_int_equal(route_auth_parse((const uint8_t *)files[i], strlen(files[i]), r, &err), 0);
+        assert_int_equal(route_auth_parse((const uint8_t *)files[i], strlen(files[i]), r, &err),
+                         i < 3 ? 0 : ROUTE_AUTH_NEEDS_LEVEL);
         assert_int_equal(r->n_auth_digests, 0);
         assert_int_equal(r->n_auth_hashes, 2);
         assert_string_equal(r->auth_hashes[0]->user, "ann");
