@@ -1,10 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Routes as users set them up and get them wrong, on a manager and two workers."""
 import base64
+import concurrent.futures
 import contextlib
 import json
 import pathlib
+import statistics
 import subprocess
+import threading
+import time
 
 import pytest
 
@@ -26,6 +30,9 @@ services:
 secrets:
   staff: {file: staff.txt}
 """
+BCRYPT = "$2y$04$abcdefghijklmnopqrstuu/LVz6MZlItEy42I2juLihZ66HnQx/cy"  # all of "open sesame"
+COSTLY = "$2y$12$abcdefghijklmnopqrstuuq2uHH4t8IjTa8PV9VUUF1vssBH6WaR2"
+APR1 = "$apr1$saltSALT$QvIMw70iRswg4Z.57siJ21"
 
 
 @pytest.fixture(scope="module")
@@ -131,6 +138,62 @@ def test_a_protected_path_never_falls_to_a_shorter_route(https):
     https.expect("shop.test/admin/", 503, headers=login("ann:two"))
 
 
+def test_hashes_are_verified_also_without_swarmd(https):
+    https.swarm("secret", "create", "hashes", "-", stdin=f"ann:{BCRYPT}\nbob:'{APR1.replace('$', '$$')}'\ncat:plain\n")
+    update(https, "--route-add", "hashes.test,auth=hashes", "shop")
+    https.expect("hashes.test", "shop", headers=login("ann:open sesame"))
+    for wrong in "ann:other", "ann:" + BCRYPT, "dan:open sesame", "cat:open sesame", ":open sesame":
+        assert https.get("hashes.test", headers=login(wrong)).status == 401
+    https.lab.run("kill", 1, "swarmd", "TERM")
+    try:
+        wait_for("swarmd to exit", lambda: https.lab.pid("swarmd", 1) is None)
+        for user in "ann:open sesame", "bob:open sesame", "cat:plain":
+            assert https.get("hashes.test", headers=login(user)).text == "shop"
+    finally:
+        https.lab.run("start", 1)
+    wait_for("the API", lambda: https.lab.api("GET", "/secrets"))
+    https.swarm("secret", "update", "hashes", "-", stdin=f"ann:{APR1[:-1]}0\nbob:{APR1}\n")
+    https.expect("hashes.test", 401, headers=login("ann:open sesame"))
+    https.expect("hashes.test", "shop", headers=login("bob:open sesame"))
+    https.swarm("secret", "update", "hashes", "-", stdin="bob:$argon2id$v=19$m=65536,t=2,p=1$c2FsdA$" + "A" * 43)
+    assert "line 1: the method of the hash is not supported" in problem(https, "shop", "auth")
+    update(https, "--route-rm", "hashes.test", "shop")
+
+
+def test_the_route_for_all_other_hosts_sets_headers(https):
+    policy = "default-src 'self'; img-src a.test, \"%[src]\" \\"
+    quoted = policy.replace('"', '""')
+    update(https, "--route-add", f'*,http=allow,response-header="Content-Security-Policy: {quoted}",'
+                                 "response-header=ETag:,request-header=Range: bytes=1-2", "shop")
+    r = https.expect("http://other.test", "ho")
+    assert r.headers["Content-Security-Policy"] == policy and "ETag" not in r.headers
+    r = https.get("shop.test")
+    assert r.text == "shop" and "ETag" in r.headers and "Content-Security-Policy" not in r.headers
+    assert "cannot change the header x-real-ip" in update(https, "--route-add", "*,request-header=X-Real-IP:1", "shop",
+                                                          ok=False)
+    update(https, "--route-rm", "*", "shop")
+    https.expect("http://other.test", 404)
+
+
+def test_a_route_opens_no_way_out_of_an_internal_network(https):
+    def run(service, script):
+        return https.swarm("service", "exec", "-T", service, "sh", "-c", script + "; true")
+
+    https.swarm("network", "create", "-d", "overlay", "--internal", "closed")
+    https.create("closed", "--network", "closed", "--route", "closed.test", "--constraint", "node.hostname==node2")
+    https.create("open", "--network", "closed", "--route", "open.test", "--publish", "8080:80")
+    https.expect("closed.test", "closed")
+    https.expect("open.test", "open")
+    assert "default" in run("open", "ip route") and "default" not in run("closed", "ip route")
+    node = run("closed", "ip neigh show to 10.0.0.0/24").split()[0]  # the proxy's node, on the ingress network
+    fetch = f"timeout 1 wget -qO- http://{node}:8080/"
+    assert run("closed", "wget -qO- http://open/") == "open\n"
+    assert run("shop", fetch) == "open\n" and "open" not in run("closed", fetch)
+    update(https, "--publish-add", "8081:80", "--update-order", "start-first", "--constraint-add", "node.role==manager",
+           "closed")  # the new task stays pending
+    wait_for("the old task at the new port", lambda: https.lab.get(1, 8081) == "closed\n")
+
+
 def test_a_stack_has_routes_and_a_repeated_deploy_changes_nothing(https, tmp_path):
     (tmp_path / "stack.yml").write_text(STACK)
     (tmp_path / "staff.txt").write_text("bob:pass\n")
@@ -152,7 +215,7 @@ def test_users_can_neither_change_nor_forge_the_proxy(https):
     with pytest.raises(ApiError, match="runtime proxy is not supported"):
         https.lab.create("forged", Runtime="proxy")
     assert "swarm-proxy" in https.create("other", "--publish", "443:80", ok=False)
-    assert "swarm-proxy" in https.lab.docker("service", "ls").stdout
+    assert "swarm-proxy" in https.swarm("service", "ls")
 
 
 def test_enable_changes_only_the_given_settings(https):
@@ -200,6 +263,37 @@ def test_a_worker_gets_keys_only_with_the_label(https):
     files = subprocess.run(["grep", "-rlsF", "-D", "skip", "-e", key, f"/var/lib/swarm-lab/{lab.name}"],
                            capture_output=True, timeout=60)
     assert not files.stdout
+
+
+@pytest.mark.slow
+def test_a_known_user_does_not_wait_behind_wrong_passwords(https):
+    def guess(client):
+        found = set()
+        for i in range(1000):
+            if stop.is_set():
+                break
+            with contextlib.closing(https.connect("guessed.test", tls=False, timeout=30)) as c:
+                c.request("GET", "/", headers=login(f"ann:{client}-{i}"))
+                found.add(c.getresponse().status)
+        return found
+
+    def seconds(headers):
+        start = time.monotonic()
+        assert https.get("http://guessed.test", headers=headers).text == "guessed"
+        return time.monotonic() - start
+
+    https.swarm("secret", "create", "guessed", "-", stdin="ann:" + COSTLY)
+    https.create("guessed", "--route", "guessed.test,auth=guessed,http=only")
+    https.expect("http://guessed.test", "guessed", headers=login("ann:open sesame"))
+    stop = threading.Event()
+    with concurrent.futures.ThreadPoolExecutor(100) as pool:
+        clients = [pool.submit(guess, client) for client in range(100)]
+        try:
+            times = [seconds(login("ann:open sesame")) for _ in range(30) if not stop.wait(0.2)]
+        finally:
+            stop.set()
+    assert set().union(*(c.result() for c in clients)) == {401, 429}
+    assert statistics.median(times) < 0.1, times  # one hash takes longer
 
 
 @pytest.mark.slow
