@@ -6,6 +6,8 @@ import datetime
 import json
 import pathlib
 import re
+import socket
+import ssl
 import subprocess
 import time
 
@@ -17,6 +19,7 @@ from helpers.acme_servers import DIRECTORY, EAB_ID, EAB_KEY, HOST, TOKEN, Respon
 from helpers.certificate_lab import start_cluster
 from helpers.certificates import openssl
 from helpers.cli import SWARM
+from helpers.inside import Netns
 from helpers.lab import UnixHTTP, wait_for
 
 EC = ("ec", "-pkeyopt", "ec_paramgen_curve:prime256v1")
@@ -119,6 +122,26 @@ def test_added_certificate_takes_precedence_until_it_is_removed(c, pki, tmp_path
     c.served(issued)
 
 
+def test_other_hosts_get_an_added_or_the_default_certificate_and_none_is_issued(c, pki):
+    def has_default(server_name):
+        tls = ssl.create_default_context(cadata=c.swarm("cert", "ca"))
+        tls.check_hostname = False
+        with Netns(name=c.servers.namespace), socket.create_connection((c.lab.ip(1), 443), 5) as plain, \
+                tls.wrap_socket(plain, server_hostname=server_name) as s:
+            return s.getpeercert()["subjectAltName"] == (("DNS", "swarm-proxy.invalid"),)
+
+    wait_for("the default certificate", lambda: has_default(None))
+    c.use_acme()
+    c.swarm("cert", "add", "-", stdin=pki.leaf + pki.middle + pki.key)
+    c.route("*")
+    c.trust(pki.root)
+    c.served(c.issued("*.own.test"), "other.own.test")
+    assert has_default("stranger.test")
+    wait_for("the status", lambda: [(r["Certificate"], r["Problem"]) for r in c.routes()] == [("default", "")])
+    assert not {"*", "stranger.test"} & set(c.certificates())
+    c.swarm("cert", "rm", "own.test")
+
+
 def test_pem_is_accepted_as_people_save_it(c, pki, tmp_path):
     clean = pki.leaf + pki.middle + pki.key
     openssl("ec", "-in", pki.folder / "leaf.key", "-out", tmp_path / "sec1")
@@ -189,6 +212,9 @@ def test_chain_is_checked_before_it_is_served(c, pki, tmp_path):
         assert defect in warnings and defect in listed["Problem"] and listed["State"] == "defective"
     wait_for("the problem", lambda: "P-256 or P-384" in c.swarm("route", "ls"))
 
+    for suffix, file in (".crt", c.servers.cert), (".key", c.servers.key):  # the only root of the nodes' system
+        (pki.folder / f"system{suffix}").write_text(file.read_text())
+    assert add(leaf(url, by="system"))[0] == ""
     warnings, listed = add(leaf(by="root"))
     assert "could not be checked" in warnings and "Problem" not in listed
     for texts in [leaf(url, by="root"), pki.root], [expired, pki.middle, alone]:
@@ -238,6 +264,7 @@ def test_open_challenge_is_shown_while_a_temporary_certificate_is_served(c):
     assert c.temporary("open.test")["State"] == "pending" and "NotAfter" not in failing
     route, = wait_for("the reason", lambda: [r for r in c.routes() if "firewall" in r["Problem"]])
     assert (route["Certificate"], route["Expires"]) == ("none", "")
+    assert "open.test: no valid certificate" in c.swarm("service", "update", "--wait-timeout", "1s", "site", ok=False)
     metrics = c.lab.get(1, 9323, "/metrics")
     assert [line for line in metrics.splitlines() if "open.test" in line and "swarm_certificate" in line] == \
         ['swarm_certificate_problem{name="open.test"} 1']

@@ -436,7 +436,7 @@ bool cert_planner_note(struct cert_planner *p, const struct view_change *c)
 
 void cert_planner_want(struct cert_planner *p, const char *host, bool wanted)
 {
-    if (strcmp(host, CERT_ANY_HOST) == 0)
+    if (strcmp(host, SW_ROUTE_ANY_HOST) == 0)
         return;
     mark(p, host)->demand = wanted ? DEMAND_WANTED : DEMAND_UNWANTED;
     if (host[0] != '*')

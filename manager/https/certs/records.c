@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/rules/route.h"
 #include "manager/view/resource/resource.h"
 #include "proto/pb.h"
 
@@ -120,7 +119,7 @@ const Swarm__V1__TlsKeyPair *cert_for_host(const struct view *v, const char *hos
     const Swarm__V1__TlsName *r = cert_added_for_host(v, host);
     const Swarm__V1__TlsKeyPair *removed;
 
-    if (strcmp(host, CERT_ANY_HOST) == 0)
+    if (strcmp(host, SW_ROUTE_ANY_HOST) == 0)
         return cert_issuers(v)->default_pair;
     if (r != NULL)
         return r->added;

@@ -6,11 +6,10 @@
 #ifndef SWARM_MANAGER_HTTPS_CERTS_RECORDS_H
 #define SWARM_MANAGER_HTTPS_CERTS_RECORDS_H
 
+#include "common/rules/route.h"
 #include "manager/view/txn.h"
 #include "swarm/v1/certificate.pb-c.h"
 
-/* Stands for all hosts without a route of their own. It has no record, but the default certificate. */
-#define CERT_ANY_HOST "*"
 /* Joins the errors of DNS-01 and HTTP-01 in a message. */
 #define CERT_HTTP_FAILS_TOO "; validation by HTTP fails too: "
 
@@ -54,8 +53,8 @@ const Swarm__V1__TlsName *cert_renewed_with(const struct view *v, const Swarm__V
 const Swarm__V1__TlsName *cert_added_for_host(const struct view *v, const char *host);
 /** cert_removed_for_host() - likewise, an added certificate that is removed but still stored, or NULL. */
 const Swarm__V1__TlsKeyPair *cert_removed_for_host(const struct view *v, const char *host);
-/** cert_for_host() - the certificate to serve for @host, which may be a wildcard or CERT_ANY_HOST. An
- * added one takes precedence. Return: NULL if there is none yet. */
+/** cert_for_host() - the certificate to serve for @host, which may be a wildcard. An added one takes
+ * precedence. SW_ROUTE_ANY_HOST has the default certificate. Return: NULL if there is none yet. */
 const Swarm__V1__TlsKeyPair *cert_for_host(const struct view *v, const char *host);
 /** cert_challenge_for_host() - the order whose token and key authorization the proxies must serve
  * (HTTP-01), or NULL. */

@@ -173,7 +173,7 @@ void cert_summary_of_host(const struct view *v, const char *host, int64_t now_ms
 
     if (r == NULL)
         r = cert_record(v, host);
-    if (strcmp(host, CERT_ANY_HOST) == 0 && default_pair != NULL)
+    if (strcmp(host, SW_ROUTE_ANY_HOST) == 0 && default_pair != NULL)
         *out = (struct cert_summary){ .pair = default_pair, .source = "default", .state = "valid" };
     else if (cert_record_is_listed(r))
         cert_summary_of_record(v, r, now_ms, out);

@@ -20,7 +20,7 @@ Swarm__V1__HttpsCertificate *route_certificate(const struct view *v, const char 
     c = pb_new(&swarm__v1__https_certificate__descriptor);
     pb_set_string(&c->name, host);
     /* Nodes that know no default certificate ignore an entry without hosts. */
-    if (strcmp(host, CERT_ANY_HOST) != 0)
+    if (strcmp(host, SW_ROUTE_ANY_HOST) != 0)
         pb_add(&c->n_hosts, &c->hosts, sw_strdup(host));
     pb_set_string(&c->chain, pair->chain);
     pb_set_string(&c->key, pair->key);

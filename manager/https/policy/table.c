@@ -214,14 +214,14 @@ static void set_wanting(struct route_table *t, struct route_entry *e, bool wants
     if (wants ? ++e->host->n_wanting != 1 : --e->host->n_wanting != 0)
         return;
     t->o.want_certificate(t->o.arg, e->host->name, wants);
-    if (strcmp(e->host->name, CERT_ANY_HOST) == 0)
+    if (strcmp(e->host->name, SW_ROUTE_ANY_HOST) == 0)
         set_serves_any_host(t, wants);
 }
 
 static void update_host(struct route_table *t, struct host *h)
 {
     bool unused = sw_list_empty(&h->entries);
-    bool sent = !unused || strcmp(h->name, CERT_ANY_HOST) == 0 ||
+    bool sent = !unused || strcmp(h->name, SW_ROUTE_ANY_HOST) == 0 ||
                 (t->serves_any_host && route_certificate_serves_any_host(t->o.view, h->name));
 
     proxy_state_set(t->o.out, PROXY_CERTIFICATE, h->name,
@@ -589,7 +589,7 @@ bool route_table_note(struct route_table *t, const struct view_change *c)
     pattern = route_certificates_note(t->o.view, c, t->o.out);
     if (pattern == NULL)
         return false;
-    if (t->serves_any_host || strcmp(pattern, CERT_ANY_HOST) == 0)
+    if (t->serves_any_host || strcmp(pattern, SW_ROUTE_ANY_HOST) == 0)
         (void)host_of(t, pattern);
     mark_hosts(t, pattern);
     return true;
@@ -660,7 +660,7 @@ struct route_table *route_table_new(const struct route_table_options *o)
     sw_list_init(&t->dirty_hosts);
     sw_list_init(&t->unchecked_hosts);
     update_options(t);
-    (void)host_of(t, CERT_ANY_HOST); /* for the default certificate */
+    (void)host_of(t, SW_ROUTE_ANY_HOST); /* for the default certificate */
     return t;
 }
 

@@ -385,16 +385,16 @@ static void default_certificate_follows_the_clusters_ca(void **state)
     struct world *w = *state;
     const Swarm__V1__TlsKeyPair *p;
 
-    cert_planner_want(w->planner, CERT_ANY_HOST, true);
+    cert_planner_want(w->planner, SW_ROUTE_ANY_HOST, true);
     world_advance(w, 100 * DAY);
-    assert_true(cert_for_host(w->m.view, CERT_ANY_HOST)->not_after_ms > w->now_ms + 9 * DAY);
+    assert_true(cert_for_host(w->m.view, SW_ROUTE_ANY_HOST)->not_after_ms > w->now_ms + 9 * DAY);
     world_remove_node(w, true);
     world_advance(w, MINUTE);
-    assert_int_equal(cert_for_host(w->m.view, CERT_ANY_HOST)->generation, 1);
+    assert_int_equal(cert_for_host(w->m.view, SW_ROUTE_ANY_HOST)->generation, 1);
     rotate_ca(w);
-    p = cert_for_host(w->m.view, CERT_ANY_HOST);
+    p = cert_for_host(w->m.view, SW_ROUTE_ANY_HOST);
     assert_string_equal(p->ca_fingerprint, cert_issuers(w->m.view)->ca->fingerprint);
-    assert_null(cert_record(w->m.view, CERT_ANY_HOST));
+    assert_null(cert_record(w->m.view, SW_ROUTE_ANY_HOST));
 }
 
 static void removed_certificate_is_served_until_it_is_replaced(void **state)
