@@ -6,6 +6,7 @@ import json
 import os
 import threading
 import time
+from pathlib import Path
 
 import pytest
 
@@ -251,6 +252,23 @@ def test_task_reports_the_rate_limit_of_docker_hub(lab, start):
         wait_for("the reason", lambda: any("rate limit" in t["Status"].get("Err", "") for t in lab.tasks("limited")))
     finally:
         lab.api("DELETE", "/services/limited")
+
+
+@pytest.mark.parametrize("addresses", [["192.168.150.1"], ["192.168.150.1", "127.9.9.9"]])
+def test_subnet_does_not_make_docker_hub_insecure(lab, start, daemon_json, addresses):
+    hub = start(address="192.168.150.1", port=80)
+    daemon_json({"insecure-registries": ["192.168.150.0/24"]})
+    hosts = Path(f"/run/swarm-lab/{lab.name}/1/hosts")
+    before = hosts.read_text()
+    line = "{} registry-1.docker.io\n".format
+    hosts.write_text(before.replace(line(HUB["address"]), "".join(map(line, addresses))))
+    try:
+        for name in "ann/app:1", "registry-1.docker.io/ann/app:1":
+            refusal(pull, lab, name)
+    finally:
+        hosts.write_text(before)
+    assert hub.log == []
+    publish(lab, "192.168.150.1:80/ann/app:1")  # the subnet applies to other registries
 
 
 def test_tag_is_resolved_by_a_slow_registry_and_not_from_the_node(lab, start):

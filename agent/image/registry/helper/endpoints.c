@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -292,30 +293,50 @@ static bool is_within(const struct addrinfo *all, struct sw_prefix p)
     return false;
 }
 
-/* An entry matches by name, with or without the port, or by address. Loopback is always
- * insecure. */
+/* @every: whether all addresses must be on loopback, or only one. */
+static bool is_loopback(const struct addrinfo *all, bool every)
+{
+    static const struct sw_ip ipv6 = { .len = 16, .b[15] = 1 };
+    size_t n = 0, local = 0;
+
+    for (const struct addrinfo *a = all; a != NULL; a = a->ai_next, n++) {
+        const struct sw_ip ip = address_of(a->ai_addr);
+
+        local += (ip.len == 4 && ip.b[0] == 127) || sw_ip_equal(ip, ipv6);
+    }
+    return local > 0 && (!every || local == n);
+}
+
+static bool is_hub(const char *name)
+{
+    const size_t len = strlen(name), suffix = strlen("." HUB);
+
+    return strcasecmp(name, HUB) == 0 ||
+           (len > suffix && strcasecmp(name + len - suffix, "." HUB) == 0);
+}
+
+/* An entry matches by name, with or without the port, or by address. Loopback is always insecure.
+ * Docker Hub never matches by address: a wrong DNS answer would expose its password. */
 static bool is_insecure(const struct endpoints *s, const char *authority)
 {
-    static const char *const loopback[] = { "127.0.0.0/8", "::1/128" };
     const struct addrinfo hints = { .ai_socktype = SOCK_STREAM };
     size_t len = authority[0] == '[' ? strcspn(authority, "]") : strcspn(authority, ":/");
     SW_CLEANUP(sw_free_ptr)
     char *name = sw_strndup(authority + (authority[0] == '['), len - (authority[0] == '['));
     struct addrinfo *all = NULL;
     struct sw_prefix p;
-    bool found = false;
+    bool found;
 
     if (getaddrinfo(name, NULL, &hints, &all) != 0)
         all = NULL;
-    for (size_t i = 0; i < SW_ARRAY_LEN(loopback); i++)
-        found = found || (sw_prefix_parse(loopback[i], &p) && is_within(all, p));
+    found = is_loopback(all, is_hub(name));
     for (const char *line = sw_buf_str(&s->insecure); !found && *line != '\0';) {
         char entry[ENDPOINTS_HOST_MAX];
         size_t n = strcspn(line, "\n");
 
         (void)snprintf(entry, sizeof(entry), "%.*s", (int)n, line);
         found = strcmp(entry, name) == 0 || strcmp(entry, authority) == 0 ||
-                (sw_prefix_or_ip_parse(entry, &p) && is_within(all, p));
+                (!is_hub(name) && sw_prefix_or_ip_parse(entry, &p) && is_within(all, p));
         line += n + 1;
     }
     if (all != NULL)
