@@ -186,12 +186,12 @@ def ns(i, in_container=False):
 
 def test_names_of_the_network_are_answered_inside_the_container(resolver):
     resolver.attach(forward=False)
-    assert resolver.ask("web") == (0x1234, NOERROR, False, [("10.90.0.2", 600)])
-    assert resolver.ask("WWW.net") == (0x1234, NOERROR, False, [("10.90.0.2", 600)])
+    assert resolver.ask("web") == (0x1234, NOERROR, False, [("10.90.0.2", 5)])
+    assert resolver.ask("WWW.net") == (0x1234, NOERROR, False, [("10.90.0.2", 5)])
     assert resolver.ask("tasks.web") == (0x1234, NOERROR, False, [("10.90.0.11", 5)])
     assert resolver.ask("web", AAAA) == (0x1234, NOERROR, False, [])
     assert resolver.ask("example.org") == (0x1234, NXDOMAIN, False, [])
-    assert resolver.ask_tcp("web") == (0x1234, NOERROR, False, [("10.90.0.2", 600)])
+    assert resolver.ask_tcp("web") == (0x1234, NOERROR, False, [("10.90.0.2", 5)])
 
 
 def test_the_stock_resolver_of_libc_works(resolver):
@@ -226,7 +226,7 @@ def test_unknown_names_are_asked_of_the_nameservers(resolver):
     ids = {q[:2] for q, _ in up.seen}
     ports = {peer[1] for _, peer in up.seen}
     assert len(ids) > 15 and len(ports) > 15  # neither can be guessed from the last
-    assert resolver.ask("web")[3] == [("10.90.0.2", 600)]
+    assert resolver.ask("web")[3] == [("10.90.0.2", 5)]
     assert len(up.seen) == 22  # our own names never left
 
 

@@ -179,7 +179,7 @@ static void reply_begin(struct reply *r, const struct dns_query *q, const uint8_
 }
 
 /* One record for the name in the question. Return: where its data goes; NULL when it is full. */
-static uint8_t *reply_record(struct reply *r, uint16_t type, uint32_t ttl, size_t n)
+static uint8_t *reply_record(struct reply *r, uint16_t type, size_t n)
 {
     uint8_t *p = r->p + r->len;
 
@@ -190,7 +190,7 @@ static uint8_t *reply_record(struct reply *r, uint16_t type, uint32_t ttl, size_
     put16(p, 0xc000u | DNS_HDR);
     put16(p + 2, type);
     put16(p + 4, CLASS_IN);
-    put32(p + 6, ttl);
+    put32(p + 6, DNS_TTL_S);
     put16(p + 10, (uint32_t)n);
     r->len += 12 + n;
     r->answers++;
@@ -245,8 +245,7 @@ static void answer_addrs(struct reply *r, uint16_t type, const struct dns_record
     for (size_t i = 0; i < n && !r->truncated; i++) {
         struct sw_ip ip =
             type == TYPE_A ? dns_names_ip4(names, addrs[i]) : dns_names_ip6(names, addrs[i]);
-        uint32_t ttl = rec->vip ? DNS_TTL_VIP_S : DNS_TTL_TASK_S;
-        uint8_t *p = ip.len != 0 ? reply_record(r, type, ttl, ip.len) : NULL;
+        uint8_t *p = ip.len != 0 ? reply_record(r, type, ip.len) : NULL;
 
         if (p != NULL)
             memcpy(p, ip.b, ip.len);
@@ -385,7 +384,7 @@ static bool answer_reverse(const struct dns_asker *a, struct reply *r, unsigned 
             continue;
         if ((r->q->type == TYPE_PTR || r->q->type == TYPE_ANY) &&
             encode_name(text, dns_names_network(d), name, sizeof(name), &len)) {
-            uint8_t *p = reply_record(r, TYPE_PTR, DNS_TTL_TASK_S, len);
+            uint8_t *p = reply_record(r, TYPE_PTR, len);
 
             if (p != NULL)
                 memcpy(p, name, len);

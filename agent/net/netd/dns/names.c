@@ -425,7 +425,7 @@ bool dns_names_find(const struct dns_names *d, const char *name, struct dns_reco
         return false;
     while (kind < KIND_STARTING && n->refs[kind] == 0)
         kind++;
-    *out = (struct dns_record){ kind == KIND_VIP, n->addrs[kind].n, n->addrs[kind].addrs };
+    *out = (struct dns_record){ n->addrs[kind].n, n->addrs[kind].addrs };
     return true;
 }
 

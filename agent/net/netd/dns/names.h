@@ -19,14 +19,14 @@
 #include "common/base/ip.h"
 #include "swarm/v1/network.pb-c.h"
 
-#define DNS_NAME_MAX   253u
-#define DNS_TTL_VIP_S  600u
-#define DNS_TTL_TASK_S 5u
+#define DNS_NAME_MAX 253u
+/* Short, because nginx and others keep an answer that long, and a service that is created again gets
+ * another virtual IP. Docker's is 600. */
+#define DNS_TTL_S 5u
 
 struct dns_names; /* opaque */
 
 struct dns_record {
-    bool vip; /* the addresses are virtual */
     size_t n;
     const uint32_t *addrs; /* borrowed from the names */
 };

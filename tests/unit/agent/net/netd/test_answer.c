@@ -108,7 +108,7 @@ static enum dns_verdict ask(struct fixture *f, const char *name, uint16_t type)
     return run(f);
 }
 
-/* The whole answer section as text, sorted records separated by spaces: "600 A 10.90.0.2". */
+/* The whole answer section as text, sorted records separated by spaces: "5 A 10.90.0.2". */
 static const char *answers(struct fixture *f)
 {
     static char text[2000];
@@ -135,16 +135,16 @@ static void names_of_services_tasks_and_containers_are_answered(void **state)
     static const struct {
         const char *name, *want;
     } t[] = {
-        { "web", "600 A 10.90.0.2" },
-        { "WeB", "600 A 10.90.0.2" },
-        { "www", "600 A 10.90.0.2" },
+        { "web", "5 A 10.90.0.2" },
+        { "WeB", "5 A 10.90.0.2" },
+        { "www", "5 A 10.90.0.2" },
         { "tasks.web", "5 A 10.90.0.11, 5 A 10.90.0.12" },
         { "db", "5 A 10.90.0.21" },
         { "tool", "5 A 10.90.0.31" },
         { "t1", "5 A 10.90.0.31" },
         { "web.1.abc", "5 A 10.90.0.11" },
-        { "web.backend", "600 A 10.90.0.2" },
-        { "web.front", "600 A 10.91.0.9" },
+        { "web.backend", "5 A 10.90.0.2" },
+        { "web.front", "5 A 10.91.0.9" },
         { "tasks.web.BACKEND", "5 A 10.90.0.11, 5 A 10.90.0.12" },
         { "tool.front", "5 A 10.91.0.31" },
         { "none", "" },
@@ -219,7 +219,7 @@ static void dual_stack_overlay_has_aaaa_and_ip6_arpa_records(void **state)
     dns_names_free(f->names[0]);
     assert_int_equal(dns_names_new(&f->names[0], &f->net[0].t, &f->err), 0);
     assert_int_equal(ask(f, "web", LDNS_RR_TYPE_AAAA), DNS_ANSWER);
-    assert_string_equal(answers(f), "600 AAAA fd00::a5a:2");
+    assert_string_equal(answers(f), "5 AAAA fd00::a5a:2");
     assert_int_equal(ask(f, "tasks.db", LDNS_RR_TYPE_AAAA), DNS_ANSWER);
     assert_string_equal(answers(f), "5 AAAA fd00::a5a:15");
     assert_int_equal(ask(f, "B.0.0.0.a.5.a.0" ZEROS_AND_FD00 ".IP6.arpa", LDNS_RR_TYPE_PTR),
@@ -270,7 +270,7 @@ static void a_container_sees_its_own_networks_only(void **state)
     f->asker.networks = (const struct dns_names *const *)&f->names[1];
     assert_int_equal(ask(f, "db", LDNS_RR_TYPE_A), DNS_FORWARD);
     assert_int_equal(ask(f, "web", LDNS_RR_TYPE_A), DNS_ANSWER);
-    assert_string_equal(answers(f), "600 A 10.91.0.9");
+    assert_string_equal(answers(f), "5 A 10.91.0.9");
 }
 
 static void the_order_of_addresses_changes_with_the_random_number(void **state)
@@ -440,16 +440,16 @@ static void names_of_the_askers_stack_take_precedence_on_all_networks(void **sta
         dns_names_free(f->names[i]);
         assert_int_equal(dns_names_new(&f->names[i], &f->net[i].t, &f->err), 0);
     }
-    assert_string_equal(ask_as(f, "Blue", "db"), "600 A 10.90.0.2");
-    assert_string_equal(ask_as(f, "red", "db"), "600 A 10.90.0.3");
-    assert_string_equal(ask_as(f, "red", "db.shared"), "600 A 10.90.0.3");
+    assert_string_equal(ask_as(f, "Blue", "db"), "5 A 10.90.0.2");
+    assert_string_equal(ask_as(f, "red", "db"), "5 A 10.90.0.3");
+    assert_string_equal(ask_as(f, "red", "db.shared"), "5 A 10.90.0.3");
     assert_string_equal(ask_as(f, "red", "tasks.db"), "5 A 10.90.0.12");
     assert_string_equal(ask_as(f, "red", "primary"), "5 A 10.90.0.12");
-    assert_string_equal(ask_as(f, "Blue", "cache"), "600 A 10.91.0.2");
-    assert_string_equal(ask_as(f, "Blue", "cache.shared"), "600 A 10.90.0.4");
-    assert_string_equal(ask_as(f, "Blue", "api"), "600 A 10.90.0.5");
-    assert_string_equal(ask_as(f, "Blue", "red_db"), "600 A 10.90.0.3");
-    assert_string_equal(ask_as(f, NULL, "db"), "600 A 10.90.0.2, 600 A 10.90.0.3");
+    assert_string_equal(ask_as(f, "Blue", "cache"), "5 A 10.91.0.2");
+    assert_string_equal(ask_as(f, "Blue", "cache.shared"), "5 A 10.90.0.4");
+    assert_string_equal(ask_as(f, "Blue", "api"), "5 A 10.90.0.5");
+    assert_string_equal(ask_as(f, "Blue", "red_db"), "5 A 10.90.0.3");
+    assert_string_equal(ask_as(f, NULL, "db"), "5 A 10.90.0.2, 5 A 10.90.0.3");
     assert_int_equal(ask(f, "red db", LDNS_RR_TYPE_A), DNS_FORWARD);
 }
 

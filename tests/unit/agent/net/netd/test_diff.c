@@ -21,7 +21,7 @@ static struct sw_err err;
 
 /* A lookup's result in a form that can be compared with memcmp(). */
 struct answer {
-    bool known, vip;
+    bool known;
     uint8_t times[256]; /* by host number */
 };
 
@@ -31,7 +31,6 @@ static struct answer look_up(const struct dns_names *d, const char *name)
     struct dns_record record = { 0 };
 
     a.known = dns_names_find(d, name, &record);
-    a.vip = record.vip;
     for (size_t i = 0; i < record.n; i++)
         a.times[record.addrs[i] & 0xff]++;
     return a;

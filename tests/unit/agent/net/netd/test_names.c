@@ -43,7 +43,7 @@ static int teardown(void **state)
     return 0;
 }
 
-/* "vip 10.90.0.2", "10.90.0.11 10.90.0.12", "" or "unknown" */
+/* "10.90.0.2", "10.90.0.11 10.90.0.12", "" or "unknown" */
 static const char *look(const struct fixture *f, const char *name)
 {
     static char text[200];
@@ -53,8 +53,6 @@ static const char *look(const struct fixture *f, const char *name)
     if (!dns_names_find(f->names, name, &r))
         return "unknown";
     text[0] = 0;
-    if (r.vip)
-        at = snprintf(text, sizeof(text), "vip");
     for (size_t i = 0; i < r.n; i++)
         at += snprintf(text + at, sizeof(text) - (size_t)at, "%s%u.%u.%u.%u", at > 0 ? " " : "",
                        r.addrs[i] >> 24, r.addrs[i] >> 16 & 255, r.addrs[i] >> 8 & 255,
@@ -64,8 +62,8 @@ static const char *look(const struct fixture *f, const char *name)
 
 static void a_service_with_a_virtual_address_has_that_alone(void **state)
 {
-    assert_string_equal(look(*state, "web"), "vip 10.90.0.2");
-    assert_string_equal(look(*state, "www"), "vip 10.90.0.2");
+    assert_string_equal(look(*state, "web"), "10.90.0.2");
+    assert_string_equal(look(*state, "www"), "10.90.0.2");
 }
 
 static void tasks_of_a_service_are_the_serving_ones(void **state)
@@ -82,7 +80,7 @@ static void a_service_without_virtual_address_has_its_tasks(void **state)
 
 static void a_service_without_tasks_is_still_known(void **state)
 {
-    assert_string_equal(look(*state, "idle"), "vip 10.90.0.3");
+    assert_string_equal(look(*state, "idle"), "10.90.0.3");
     assert_string_equal(look(*state, "tasks.idle"), "");
     assert_string_equal(look(*state, "none"), "");
 }
@@ -118,7 +116,7 @@ static void several_services_may_share_an_alias(void **state)
     assert_int_equal(dns_names_new(&d, &f->net.t, &f->err), 0);
     dns_names_free(f->names);
     f->names = d;
-    assert_string_equal(look(f, "www"), "vip 10.90.0.2 10.90.0.4");
+    assert_string_equal(look(f, "www"), "10.90.0.2 10.90.0.4");
 }
 
 static void the_ingress_network_has_no_names(void **state)
@@ -179,7 +177,7 @@ static void hostname_resolves_unless_a_service_has_that_name(void **state)
     dns_names_free(d);
     assert_string_equal(look(f, "broker"), "10.90.0.11");
     assert_string_equal(look(f, "cache"), "10.90.0.12 10.90.0.21");
-    assert_string_equal(look(f, "web"), "vip 10.90.0.2");
+    assert_string_equal(look(f, "web"), "10.90.0.2");
 }
 
 static void starting_task_has_only_its_own_names(void **state)
