@@ -255,7 +255,7 @@ void update_measure(struct slot_eval *v)
 
         if (!v->e[i].clean || !update_attempt_created(v->msg, t))
             continue;
-        replaceable = !status_ended(t) && update_waits_for(v, &v->e[i]);
+        replaceable = !restart_ended_by_itself(t) && update_waits_for(v, &v->e[i]);
         if (last == NULL || status_wanted(t) || !status_wanted(last))
             last = t; /* a replacement is dropped if the node of the first task returns */
         if (!ended_early(t, monitor))

@@ -491,6 +491,26 @@ static void large_service_keeps_no_unused_specification(void **state)
     assert_int_equal(get(f, web)->n_history, 0);
 }
 
+/* The new task is orphaned and replaced in one step, in which its slot must still count as busy. */
+static void removing_the_node_of_a_new_task_does_not_exceed_the_parallelism(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t web = service(f, 2, 1, 0, MODEL_S(1), ORDER(STOP_FIRST));
+    const Swarm__V1__Task *next;
+
+    model_node_availability(&f->m, model_task(&f->m, model_in_slot(&f->m, web, 1))->node,
+                            SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE);
+    change_image(f, web, "nginx:2");
+    model_settle(&f->m);
+    next = model_task(&f->m, model_in_slot(&f->m, web, 1));
+    assert_true(next->by_update);
+    assert_int_not_equal(next->node, model_task(&f->m, model_in_slot(&f->m, web, 2))->node);
+    model_node_remove(&f->m, next->node);
+    model_settle(&f->m);
+    assert_int_equal(running(f, web), 2);
+    assert_int_equal(fresh(f, web, TASK_STATE(NEW)), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -514,6 +534,7 @@ int main(void)
         T(a_newer_specification_replaces_a_running_update),
         T(large_service_keeps_no_unused_specification),
         T(scaling_during_an_update_does_not_disturb_it),
+        T(removing_the_node_of_a_new_task_does_not_exceed_the_parallelism),
         T(a_failed_start_first_update_keeps_the_old_task),
     };
 
