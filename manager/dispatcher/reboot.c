@@ -5,6 +5,7 @@
 #include "common/rules/service/depends_on.h"
 #include "common/rules/task_status.h"
 #include "manager/dispatcher/session.h"
+#include "manager/dispatcher/status.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
 
@@ -31,9 +32,11 @@ static void mark_task(struct session *s, const struct view_task *vt, struct txn 
 {
     bool set_status = status_current_state(vt->t) == TASK(RUNNING);
     bool set_wait = must_wait(vt) && vt->t->restart_wait[0] == '\0';
+    bool is_being_written = status_queue_mark_restarting(s->d->statuses, vt->o->key);
     Swarm__V1__Task *t;
 
-    if (!set_status && !set_wait)
+    /* Once that status is stored, this edit is out of sequence, and the task is examined again. */
+    if (!set_status && !set_wait && !is_being_written)
         return;
     t = txn_edit_task(x, vt);
     if (set_status)

@@ -3,7 +3,8 @@
  *
  * The stored state of such a task is still RUNNING. It is marked as restarting before the node is
  * registered, so that it never counts as healthy on a ready node, and so that the node's first
- * assignment already says whether the task must wait for its dependencies. */
+ * assignment already says whether the task must wait for its dependencies. The same holds for a
+ * status RUNNING from before the reboot that has not been stored yet. */
 #ifndef SWARM_MANAGER_DISPATCHER_REBOOT_H
 #define SWARM_MANAGER_DISPATCHER_REBOOT_H
 

@@ -384,6 +384,20 @@ static const Swarm__V1__TaskStatus *last_written(const struct status_queue *q,
     return sw_map_get(&q->sent_by_task, t->o->key) != NULL ? NULL : t->t->status;
 }
 
+static bool mark_restarting(struct entry *e)
+{
+    if (e == NULL || e->status->state != SWARM__V1__TASK_STATE__TASK_RUNNING)
+        return false;
+    e->status->restarting = e->status->stopping = true;
+    return true;
+}
+
+bool status_queue_mark_restarting(struct status_queue *q, uint64_t task)
+{
+    (void)mark_restarting(sw_map_get(&q->by_task, task));
+    return mark_restarting(sw_map_get(&q->sent_by_task, task)); /* see take_back() */
+}
+
 void status_queue_add(struct status_queue *q, uint64_t node, const Swarm__V1__TaskStatusReport *r)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__TaskStatus *copy = NULL;

@@ -24,6 +24,10 @@ struct status_queue *status_queue_new(struct uv_loop_s *loop, struct sw_turn_que
 void status_queue_free(struct status_queue *q); /* asynchronous as every uv handle */
 /** status_queue_add() - @node reported @r (borrowed). Of a task of another node: dropped. */
 void status_queue_add(struct status_queue *q, uint64_t node, const Swarm__V1__TaskStatusReport *r);
+/** status_queue_mark_restarting() - a reboot has interrupted @task, so a status RUNNING that waits to be
+ * written must not make it healthy. Return: true if such a status has already been proposed, and so may
+ * still be stored as it was. */
+bool status_queue_mark_restarting(struct status_queue *q, uint64_t task);
 /** status_queue_look() - release the statuses that the rate limit now allows. Call it a few times
  * per second. */
 void status_queue_look(struct status_queue *q);

@@ -259,6 +259,33 @@ static void applied_time_uses_the_managers_clock(void **state)
     assert_int_equal(s->running_ns, TEST_REAL_NS);
 }
 
+static void queued_status_from_before_a_reboot_does_not_make_the_task_healthy(void **state)
+{
+    struct fixture *f = *state;
+
+    report(f, TASK_STATE(RUNNING), "started");
+    assert_false(status_queue_mark_restarting(f->q, f->task));
+    drain(f);
+    assert_int_equal(state_of(f), TASK_STATE(RUNNING));
+    assert_int_not_equal(status_current_state(model_task(&f->m, f->task)), TASK_STATE(RUNNING));
+    report(f, TASK_STATE(RUNNING), "started");
+    drain(f);
+    assert_int_equal(status_current_state(model_task(&f->m, f->task)), TASK_STATE(RUNNING));
+}
+
+static void proposed_status_from_before_a_reboot_is_reported_and_marked_for_a_retry(void **state)
+{
+    struct fixture *f = *state;
+
+    proposals.fail_later = SW_E_EXHAUSTED;
+    report(f, TASK_STATE(RUNNING), "started");
+    run_until(f, 1);
+    assert_true(status_queue_mark_restarting(f->q, f->task));
+    proposals.fail_later = 0;
+    run_until(f, 2);
+    assert_true(model_task(&f->m, f->task)->status->restarting);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -271,6 +298,8 @@ int main(void)
         T(messages_are_rate_limited_but_state_changes_are_not),
         T(after_a_loss_of_leadership_nothing_is_left),
         T(applied_time_uses_the_managers_clock),
+        T(queued_status_from_before_a_reboot_does_not_make_the_task_healthy),
+        T(proposed_status_from_before_a_reboot_is_reported_and_marked_for_a_retry),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
