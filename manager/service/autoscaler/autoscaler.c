@@ -14,8 +14,9 @@
 #include "proto/pb.h"
 
 #define TASKS_PER_STEP    2000
-#define READING_GAP_MIN   (SW_NS_PER_S / 2) /* a shorter one gives a noisy CPU usage */
-#define SAMPLE_ROUNDS_MAX 2                 /* a sample is used in at most this many rounds */
+#define READING_GAP_MIN   (SW_NS_PER_S / 2)  /* a shorter one gives a noisy CPU usage */
+#define KEEP_SAMPLE_NS    (60 * SW_NS_PER_S) /* after its task has failed */
+#define SAMPLE_ROUNDS_MAX 2                  /* a sample is used in at most this many rounds */
 
 struct sample {
     uint64_t read_ns, cpu_ns; /* the last reading; @read_ns is 0 before the first */
@@ -25,14 +26,22 @@ struct sample {
     bool warm;          /* the task had finished its warm-up before @usage was measured */
 };
 
+/* Exists while the last task of a slot that has stopped did so by itself. */
+struct failed_slot {
+    bool short_lived;                     /* that task exited during its warm-up */
+    uint64_t usage[SW_AUTOSCALE_METRICS]; /* the last sample of an overloaded task */
+    uint64_t expires;                     /* the first round in which @usage is not used */
+    uint64_t next_round;                  /* the first round that has not used it yet */
+};
+
 struct service {
     struct sw_list link; /* autoscaler.services */
     uint64_t key;
     struct sw_autoscale policy;
     struct autoscale_window window;
-    struct sw_map samples;     /* by the key of a running task */
-    struct sw_map short_lived; /* the set of slots whose last task exited during its warm-up */
-    uint64_t round;            /* counts the evaluations */
+    struct sw_map samples; /* by the key of a running task */
+    struct sw_map failed;  /* struct failed_slot, by slot */
+    uint64_t round;        /* counts the evaluations */
     int64_t due_ns;
 };
 
@@ -48,12 +57,14 @@ struct autoscaler {
 
 static void service_free(struct autoscaler *a, struct service *s)
 {
-    struct sample *sample;
+    void *each;
 
-    for (size_t it = 0; (sample = sw_map_next(&s->samples, &it)) != NULL;)
-        sw_free(sample);
+    for (size_t it = 0; (each = sw_map_next(&s->samples, &it)) != NULL;)
+        sw_free(each);
+    for (size_t it = 0; (each = sw_map_next(&s->failed, &it)) != NULL;)
+        sw_free(each);
     sw_map_fini(&s->samples);
-    sw_map_fini(&s->short_lived);
+    sw_map_fini(&s->failed);
     (void)sw_map_del(&a->by_key, s->key);
     sw_list_del(&s->link);
     sw_free(s);
@@ -66,7 +77,7 @@ static struct service *service_new(struct autoscaler *a, uint64_t key)
     sw_map_set(&a->by_key, key, s);
     s->key = key;
     sw_map_init(&s->samples);
-    sw_map_init(&s->short_lived);
+    sw_map_init(&s->failed);
     sw_list_push_back(&a->services, &s->link);
     a->due_ns = 0;
     return s;
@@ -104,6 +115,7 @@ static void note_service(void *arg, const struct view_change *c)
     struct autoscaler *a = arg;
     struct service *s = sw_map_get(&a->by_key, c->key);
     struct sw_autoscale policy;
+    struct failed_slot *slot;
 
     if (after == NULL || !autoscale_policy(after->spec, &policy)) {
         if (s != NULL)
@@ -118,6 +130,8 @@ static void note_service(void *arg, const struct view_change *c)
     s->policy = policy;
     s->window = (struct autoscale_window){ 0 };
     s->round += SAMPLE_ROUNDS_MAX; /* the samples were taken with another number of tasks */
+    for (size_t it = 0; (slot = sw_map_next(&s->failed, &it)) != NULL;)
+        slot->expires = 0;
 }
 
 static bool is_measured(const Swarm__V1__Task *t)
@@ -125,18 +139,40 @@ static bool is_measured(const Swarm__V1__Task *t)
     return status_wanted(t) && status_current_state(t) == SWARM__V1__TASK_STATE__TASK_RUNNING;
 }
 
-/* Tasks that keep failing under load never finish their warm-up, so their replacements get none.
+static bool exceeds_target(const struct service *s, const struct sample *sample)
+{
+    for (size_t i = 0; i < SW_AUTOSCALE_METRICS; i++) {
+        if (s->policy.target[i] != 0 && sample->usage[i] > s->policy.target[i])
+            return true;
+    }
+    return false;
+}
+
+/* Tasks that keep failing under load never finish their warm-up, so their replacements get none. They
+ * also have too few samples for a window, so from the second failure on the last one is kept.
  * @t: NULL if the task was deleted. */
 static void forget_task(struct service *s, uint64_t key, const Swarm__V1__Task *t)
 {
     SW_CLEANUP(sw_free_ptr) struct sample *sample = sw_map_del(&s->samples, key);
+    struct failed_slot *slot;
 
     if (sample == NULL || t == NULL || t->slot == 0)
         return;
-    if (!sample->warm && status_wanted(t) && status_ended(t))
-        sw_map_set(&s->short_lived, t->slot, s);
-    else
-        (void)sw_map_del(&s->short_lived, t->slot);
+    if (!status_wanted(t) || !status_ended(t)) {
+        sw_free(sw_map_del(&s->failed, t->slot));
+        return;
+    }
+    slot = sw_map_get(&s->failed, t->slot);
+    if (slot == NULL) {
+        slot = sw_calloc(1, sizeof(*slot));
+        sw_map_set(&s->failed, t->slot, slot);
+    } else if (s->round < sample->expires && (sample->warm || slot->short_lived)) {
+        const int64_t rounds = KEEP_SAMPLE_NS / autoscale_interval_ns(&s->policy);
+
+        memcpy(slot->usage, sample->usage, sizeof(slot->usage));
+        slot->expires = exceeds_target(s, sample) ? s->round + (uint64_t)rounds : 0;
+    }
+    slot->short_lived = !sample->warm;
 }
 
 void autoscaler_note(struct autoscaler *a, const struct view_change *c)
@@ -211,12 +247,30 @@ static bool is_warm(const struct service *s, const Swarm__V1__Task *t, int64_t n
                s->policy.warm_up_ns + 2 * autoscale_interval_ns(&s->policy);
 }
 
-static bool is_startup_peak(const struct service *s, const struct sample *sample, uint64_t slot)
+static bool is_startup_peak(const struct service *s, const struct sample *sample,
+                            const struct failed_slot *slot)
 {
     uint64_t target = s->policy.target[SW_AUTOSCALE_CPU];
 
     return !sample->warm && target != 0 && sample->usage[SW_AUTOSCALE_CPU] > target &&
-           sw_map_get(&s->short_lived, slot) == NULL;
+           (slot == NULL || !slot->short_lived);
+}
+
+/* Return: the usage that counts for @t in this round; NULL if there is none. @sample may be NULL. */
+static const uint64_t *usage_of(struct service *s, const struct view_task *t,
+                                const struct sample *sample)
+{
+    struct failed_slot *slot = sw_map_get(&s->failed, t->t->slot);
+
+    if (sample != NULL && s->round < sample->expires) {
+        if (slot != NULL)
+            slot->expires = 0;
+        return is_startup_peak(s, sample, slot) ? NULL : sample->usage;
+    }
+    if (slot == NULL || !is_placed(t) || s->round >= slot->expires || s->round < slot->next_round)
+        return NULL;
+    slot->next_round = s->round + 1; /* a slot may have two tasks */
+    return slot->usage;
 }
 
 /* Adds up the recent samples, and requests the next ones. */
@@ -229,20 +283,20 @@ static struct autoscale_usage collect(struct service *s, const struct view_servi
     {
         const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
         struct sample *sample = is_measured(t->t) ? sample_of(s, t->o->key) : NULL;
+        const uint64_t *used;
 
         if (usage.unplaced > 0 && is_placed(t))
             usage.unplaced--;
-        if (sample == NULL)
-            continue;
-        sample->warm |= is_warm(s, t->t, now_ns);
-        sample->requested = s->round + 1;
-        if (source->request != NULL)
-            source->request(source->arg, t->t->node, t->o->key);
-        if (s->round >= sample->expires || is_startup_peak(s, sample, t->t->slot))
-            continue;
-        usage.tasks++;
-        for (size_t i = 0; i < SW_AUTOSCALE_METRICS; i++)
-            usage.sum[i] += sample->usage[i];
+        if (sample != NULL) {
+            sample->warm |= is_warm(s, t->t, now_ns);
+            sample->requested = s->round + 1;
+            if (source->request != NULL)
+                source->request(source->arg, t->t->node, t->o->key);
+        }
+        used = usage_of(s, t, sample);
+        usage.tasks += used != NULL;
+        for (size_t i = 0; used != NULL && i < SW_AUTOSCALE_METRICS; i++)
+            usage.sum[i] += used[i];
     }
     s->round++;
     return usage;

@@ -356,6 +356,31 @@ static void task_that_keeps_failing_under_load_is_scaled_up(void **state)
     assert_int_equal(service()->spec->replicated->replicas, 3);
 }
 
+static void fail_after(int seconds, uint64_t nano_cpus)
+{
+    (void)run(seconds, nano_cpus, f.node);
+    model_report(&f.m, model_in_slot(&f.m, f.service, 1), TASK_STATE(FAILED));
+    model_run(&f.m);
+}
+
+/* With the restart delay, a task that runs for 10 s is alive in only two rounds. */
+static void tasks_that_fail_before_their_sample_is_used_are_scaled_up(void **state)
+{
+    (void)state;
+    replace_service(build_service("overloaded", 1), "max=3 cpu=0.25");
+    for (int i = 0; i < 4; i++)
+        fail_after(i == 0 ? 10 : 15, 3 * CPU / 4);
+    assert_int_equal(service()->spec->replicated->replicas, 3);
+}
+
+static void one_failure_during_a_peak_adds_no_replica(void **state)
+{
+    (void)state;
+    replace_service(build_service("web", 1), "max=3 cpu=0.25 up-window=3s warm-up=0s");
+    fail_after(3, CPU);
+    assert_int_equal(run(30, CPU / 8, f.node), 1);
+}
+
 static void missing_samples_pause_a_window_for_five_minutes(void **state)
 {
     const struct autoscale_usage both = { 2, { 3000, 0 }, 0 }, one = { 1, { 1500, 0 }, 0 };
@@ -387,6 +412,8 @@ int main(void)
         LOOP(automatic_rollback_keeps_the_count),
         LOOP(loop_sleeps_without_an_autoscaled_service),
         LOOP(pending_tasks_do_not_prevent_scaling_down),
+        LOOP(tasks_that_fail_before_their_sample_is_used_are_scaled_up),
+        LOOP(one_failure_during_a_peak_adds_no_replica),
         LOOP(outage_of_all_tasks_keeps_the_count),
         LOOP(high_cpu_usage_counts_only_after_the_warm_up),
         LOOP(task_that_keeps_failing_under_load_is_scaled_up),
