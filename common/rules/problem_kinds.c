@@ -228,6 +228,17 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .remedy = "Deploy a corrected version. To keep the earlier one, run \"swarm service update\" "
                 "without options.",
       .command = "swarm service why NAME" },
+    { .name = "port-unrestricted",
+      .severity = SW_PROBLEM_WARNING,
+      .object = SW_PROBLEM_OF_SERVICE,
+      .check = "services",
+      .subject = "Service",
+      .predicate = "has a port that is not restricted",
+      .meaning = "A port is published on all addresses, and a swarm.host-ip label is misspelt, is "
+                 "on the container or names no published port.",
+      .remedy = "Correct or remove the label.",
+      .command = "swarm service inspect --pretty NAME",
+      .page = "../networking.md#publishing-on-one-address" },
     { .name = "disk-filling",
       .severity = SW_PROBLEM_WARNING,
       .object = SW_PROBLEM_OF_NODE,

@@ -28,6 +28,7 @@
 #include "manager/status/problems/failed_drain.h"
 #include "manager/status/problems/nodes.h"
 #include "manager/status/problems/object_state.h"
+#include "manager/status/problems/open_ports.h"
 #include "manager/status/problems/reboots.h"
 #include "manager/status/problems/redact.h"
 #include "manager/status/problems/resources.h"
@@ -495,6 +496,16 @@ static void add_routes(json_t *list, const struct view_service *v)
                  sw_buf_str(&why), PROBLEMS_ERROR_MAX);
 }
 
+static void add_open_ports(json_t *list, const struct view_service *v)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
+
+    if (open_ports_find(v->s->spec, &why))
+        text_put(problem_add(list, "port-unrestricted", v->o->key, state_service_name(v->s),
+                             state_ms(v->s->meta->updated_ns)),
+                 "error", sw_buf_str(&why), PROBLEMS_ERROR_MAX);
+}
+
 static void add_service(struct problems *p, json_t *list, const struct view_service *v)
 {
     add_diverged(p, list, v);
@@ -510,6 +521,7 @@ static void add_service(struct problems *p, json_t *list, const struct view_serv
         add_group(list, "failed", v, &p->scan.failed);
     add_skipped(p, list, v);
     add_routes(list, v);
+    add_open_ports(list, v);
     add_group(list, "waiting", v, &p->scan.waiting);
 }
 
@@ -853,7 +865,8 @@ static bool stops_or_starts(const Swarm__V1__Service *before, const Swarm__V1__S
 static bool needs_search(const Swarm__V1__Service *before, const Swarm__V1__Service *after)
 {
     return is_paused(after) || was_rolled_back(after) || after->cron != NULL ||
-           after->n_routes > 0 || stops_or_starts(before, after);
+           after->n_routes > 0 || stops_or_starts(before, after) ||
+           open_ports_find(after->spec, NULL);
 }
 
 /* Every service with a waiting task has a finding. */

@@ -20,6 +20,7 @@ export const KINDS = {
   "differed": {"severity": "error", "object": "volume", "subject": "Volume", "predicate": "had copies that differed", "remedy": "Check the data, and then delete the kept blocks with \"swarm volume verify --discard\"."},
   "volume-anonymous": {"severity": "error", "object": "service", "subject": "Service", "predicate": "has data in an anonymous volume", "remedy": "Stop the service, copy the data with \"swarm volume export NODE/NAME | swarm volume import NODE/NEW\", mount that volume, and remove the anonymous ones with \"swarm volume rm NODE/NAME\"."},
   "update-rolled-back": {"severity": "warning", "object": "service", "subject": "Service", "predicate": "was rolled back", "remedy": "Deploy a corrected version. To keep the earlier one, run \"swarm service update\" without options."},
+  "port-unrestricted": {"severity": "warning", "object": "service", "subject": "Service", "predicate": "has a port that is not restricted", "remedy": "Correct or remove the label."},
   "disk-filling": {"severity": "warning", "object": "node", "subject": "Node", "predicate": "has a disk that is filling", "remedy": "Delete what fills it, or enlarge it."},
   "manager-disk-low": {"severity": "warning", "object": "node", "subject": "Manager", "predicate": "has almost no disk space", "remedy": "Free some space on the file system of its state directory."},
   "degraded": {"severity": "warning", "object": "volume", "subject": "Volume", "predicate": "has only one current copy", "remedy": "Bring its standby back, or add a node that can hold a copy."},

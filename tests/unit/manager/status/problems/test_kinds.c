@@ -245,6 +245,23 @@ static void let_run_hang(void)
     world.nodes_obey = false;
 }
 
+static void misspell_host_ip(void)
+{
+    Swarm__V1__Service *s = build_service("web", 1);
+
+    build_publish(s, 8081, 80, false);
+    build_label(s, "swarm.hostip", "127.0.0.1");
+    create(s);
+}
+
+static void remove_misspelt_label(void)
+{
+    Swarm__V1__Service *s = model_edit(&world.m, object);
+
+    build_label(s, "swarm.hostip", NULL);
+    model_update(&world.m, s);
+}
+
 static void break_route(void)
 {
     Swarm__V1__Service *s = build_service("web", 1);
@@ -511,6 +528,7 @@ static const struct scenario {
     { "update-paused", pause_update, deploy_correction, 0 },
     { "update-rolled-back", roll_back, deploy_correction, 0 },
     { "runs-skipped", let_run_hang, remove_object, 180 },
+    { "port-unrestricted", misspell_host_ip, remove_misspelt_label, 0 },
     { "route-failing", break_route, remove_object, 0 },
     { "volume-diverged", leave_data, remove_object, 0 },
     { "volume-anonymous", write_to_anonymous_volume, remove_object, 0 },
