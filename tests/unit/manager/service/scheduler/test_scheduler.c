@@ -699,6 +699,31 @@ static void what_a_removed_service_still_uses_is_known_to_the_next_leader(void *
     assert_int_equal(model_count(&f->m, fresh, TASK_STATE(RUNNING), TASK_STATE(ASSIGNED)), 4);
 }
 
+static void set_system_memory(struct fixture *f, uint64_t node, int64_t bytes)
+{
+    struct txn *x = model_begin(&f->m);
+
+    txn_edit_node(x, view_node(f->m.view, node))->description->system_memory_bytes = bytes;
+    model_commit(&f->m, x);
+    model_run(&f->m);
+}
+
+static void memory_of_the_system_cannot_be_reserved_and_evicts_nothing(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__Service *s = build_service("db", 8);
+    uint64_t db;
+
+    set_system_memory(f, f->n[0], GIB);
+    set_system_memory(f, f->n[1], 9 * GIB);
+    build_reserve(s, 0, 4 * GIB);
+    db = create(f, s);
+    assert_int_equal(on(f, 0, db), 1);
+    assert_int_equal(on(f, 1, db), 0);
+    set_system_memory(f, f->n[2], GIB);
+    assert_int_equal(on(f, 2, db), 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -724,6 +749,7 @@ int main(void)
         T(task_with_host_options_is_not_placed_on_an_earlier_node),
         T(task_with_a_subpath_runs_only_on_an_upgraded_node),
         T(preferences_equalise_branches),
+        T(memory_of_the_system_cannot_be_reserved_and_evicts_nothing),
         T(overflow_goes_to_branches_with_room),
         T(a_node_where_it_fails_again_and_again_comes_last),
         T(placements_are_the_same_for_every_leader),
