@@ -28,6 +28,7 @@ TIMEOUT = float(os.environ.get("SCALE_TIMEOUT", 600))
 IDLE_SECONDS = float(os.environ.get("SCALE_IDLE_SECONDS", 10))
 PROFILES = os.environ.get("SCALE_PROFILES")
 
+AGENTS = os.path.join(BUILD, "bench", "simulated_agents")
 MANAGERS = (1, 2, 3)
 SERVICES = 10
 AGENT_SUBNET = "198.18.0.0/15"
@@ -45,8 +46,7 @@ class Agents:
         for i in MANAGERS:
             lab.run("exec", i, "--", "ip", "route", "add", AGENT_SUBNET, "via", lab.ip(250))
         token = lab.api("GET", "/swarm")["JoinTokens"]["Worker"]
-        program = os.path.join(BUILD, "bench", "simulated_agents")
-        self.process = subprocess.Popen([LAB, "client", "--", program, str(count), lab.ip(1)], env=lab.env,
+        self.process = subprocess.Popen([LAB, "client", "--", AGENTS, str(count), lab.ip(1)], env=lab.env,
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
         self.send(token)
 
@@ -61,7 +61,10 @@ class Agents:
         self.send("")
         if not select.select([self.process.stdout], [], [], TIMEOUT)[0]:
             raise RuntimeError("the simulated agents do not answer")
-        return dict(json.loads(self.process.stdout.readline()))
+        line = self.process.stdout.readline()
+        if not line:
+            raise RuntimeError("the simulated agents have exited")
+        return dict(json.loads(line))
 
     def stop(self) -> None:
         self.process.kill()
@@ -357,4 +360,7 @@ def measure(nodes: int, tasks: int) -> bool:
 
 
 def bench_scale() -> bool:
+    if not os.access(AGENTS, os.X_OK):
+        print(f"bench: scale needs {AGENTS}; run: ninja -C {BUILD} simulated_agents", file=sys.stderr)
+        return False
     return all([measure(*map(int, size.split(":"))) for size in SIZES.split(",")])
