@@ -7,6 +7,7 @@
 
 #include "cli/cmd/container/container.h"
 #include "cli/cmd/container/container_options.h"
+#include "cli/cmd/system/client_info.h"
 #include "common/base/macro.h"
 #include "common/base/version.h"
 
@@ -257,14 +258,27 @@ static const struct option of_up[] = {
     REFUSED("watch"),
     OPTION_END,
 };
-static const struct option of_version[] = { SWITCH("short", 0, "Show only the version number"),
-                                            OPTION_END };
+static const struct option of_version[] = {
+    VALUE("format", 'f',
+          "Format the output (\"pretty\", \"json\"); JSON has the matching version of Docker "
+          "Compose"),
+    SWITCH("short", 0, "Show only the version number"),
+    OPTION_END,
+};
 
 static int run_version(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    (void)cli;
-    (void)err;
-    printf("%s%s\n", args_bool(args, "short") ? "" : "swarm compose version ", sw_version);
+    const char *format = args_str(args, "format");
+
+    if (*format != '\0' && strcmp(format, "pretty") != 0 && strcmp(format, "json") != 0)
+        return sw_err_set(err, SW_E_INVALID, "unsupported format \"%s\": use pretty or json",
+                          format);
+    if (args_bool(args, "short"))
+        puts(strcmp(cli->program, "docker") == 0 ? CLIENT_INFO_COMPOSE_VERSION : sw_version);
+    else if (strcmp(format, "json") == 0)
+        puts("{\"version\":\"v" CLIENT_INFO_COMPOSE_VERSION "\"}");
+    else
+        printf("swarm compose version %s\n", sw_version);
     return 0;
 }
 

@@ -20,6 +20,8 @@ static int remove_one(struct composing *x, const char *kind, const char *before,
     r = client_call(x->client, "DELETE", sw_buf_str(&url), NULL, NULL, err);
     if (r != 0 && r != SW_E_CONFLICT && r != SW_E_FORBIDDEN)
         return r == SW_E_NOT_FOUND ? 0 : r;
+    if (r == 0) /* only now is it known to be a change */
+        compose_report_begin(x, kind, name, "Removing");
     compose_report(x, kind, name, r == 0 ? "Removed" : "Resource is still in use");
     return 0;
 }

@@ -60,6 +60,7 @@ static int ensure_volume(struct composing *x, const char *key, struct sw_err *er
     if (r != OBJECT_ABSENT)
         return r;
     compose_set_labels(x, body, "volume", key, hashed);
+    compose_report_begin(x, "Volume", name, "Creating");
     if (cmd_post(x->cli, "/volumes/create", body, err) < 0)
         return sw_err_wrap(err, "volume %s", name);
     compose_report(x, "Volume", name, "Created");
@@ -95,6 +96,7 @@ static int remove_network(struct composing *x, const json_t *found, struct sw_er
         if (cmd_post(x->cli, leave, who, err) < 0)
             return err->code;
     }
+    compose_report_begin(x, "Network", name, "Removing");
     if (client_call(x->client, "DELETE", path, NULL, NULL, err) < 0)
         return err->code;
     compose_report(x, "Network", name, "Removed");
@@ -113,6 +115,7 @@ static int ensure_network(struct composing *x, const char *key, struct sw_err *e
     if (r == 0 && remove_network(x, found, err) < 0)
         return err->code;
     compose_set_labels(x, body, "network", key, wanted);
+    compose_report_begin(x, "Network", js_str(wanted, "name"), "Creating");
     if (cmd_post(x->cli, "/networks/create", body, err) < 0)
         return sw_err_wrap(err, "network %s", js_str(wanted, "name"));
     compose_report(x, "Network", js_str(wanted, "name"), "Created");

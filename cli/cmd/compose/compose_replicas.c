@@ -83,6 +83,7 @@ static int add(struct composing *x, const char *service, int64_t number, struct 
     json_auto_t *body = NULL;
     SW_CLEANUP(sw_free_ptr) char *id = NULL;
 
+    compose_report_begin(x, "Container", name, "Creating");
     if (compose_body(x, &r, &body, err) < 0 || compose_make(x, &r, body, &id, err) < 0)
         return err->code;
     compose_report(x, "Container", name, "Created");
@@ -100,6 +101,7 @@ static int add_successor(struct composing *x, const json_t *old, struct sw_err *
     json_auto_t *body = NULL;
     SW_CLEANUP(sw_free_ptr) char *id = NULL;
 
+    compose_report_begin(x, "Container", name, "Recreate");
     if (!args_bool(x->args, "renew-anon-volumes") &&
         container_get(x->cli, js_str(old, "Id"), &inspected, err) < 0)
         return err->code;

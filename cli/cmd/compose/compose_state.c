@@ -54,6 +54,12 @@ void compose_report(struct composing *x, const char *kind, const char *name, con
         fprintf(stderr, " %s %s  %s\n", kind, name, what);
 }
 
+void compose_report_begin(struct composing *x, const char *kind, const char *name, const char *what)
+{
+    if (what != NULL && strcmp(compose_progress(x), "plain") == 0)
+        compose_report(x, kind, name, what);
+}
+
 /* ---- queries --------------------------------------------------------------------------------- */
 
 int compose_list(struct composing *x, const char *path, json_t **out, struct sw_err *err)
@@ -147,18 +153,22 @@ int compose_pick(const struct composing *x, const char *service, const char *sta
 /* ---- actions --------------------------------------------------------------------------------- */
 
 static const struct action {
-    const char *method, *path, *done;
+    const char *method, *path, *begun, *done;
     const char *option, *parameter; /* a command option and its query parameter */
     const char *before, *after;     /* hooks */
     int harmless;                   /* the error that means there was nothing to do */
 } actions[] = {
-    [ACT_START] = { "POST", "/start", "Started", "", "", NULL, "post_start", 0 },
-    [ACT_STOP] = { "POST", "/stop", "Stopped", "timeout", "t", "pre_stop", NULL, SW_E_NOT_FOUND },
-    [ACT_RESTART] = { "POST", "/restart", "Started", "timeout", "t", "pre_stop", "post_start", 0 },
-    [ACT_KILL] = { "POST", "/kill", "Killed", "signal", "signal", NULL, NULL, SW_E_CONFLICT },
-    [ACT_PAUSE] = { "POST", "/pause", "Paused", "", "", NULL, NULL, 0 },
-    [ACT_UNPAUSE] = { "POST", "/unpause", "Unpaused", "", "", NULL, NULL, 0 },
-    [ACT_REMOVE] = { "DELETE", "?force=1", "Removed", "volumes", "v", NULL, NULL, SW_E_NOT_FOUND },
+    [ACT_START] = { "POST", "/start", "Starting", "Started", "", "", NULL, "post_start", 0 },
+    [ACT_STOP] = { "POST", "/stop", "Stopping", "Stopped", "timeout", "t", "pre_stop", NULL,
+                   SW_E_NOT_FOUND },
+    [ACT_RESTART] = { "POST", "/restart", "Restarting", "Started", "timeout", "t", "pre_stop",
+                      "post_start", 0 },
+    [ACT_KILL] = { "POST", "/kill", "Killing", "Killed", "signal", "signal", NULL, NULL,
+                   SW_E_CONFLICT },
+    [ACT_PAUSE] = { "POST", "/pause", NULL, "Paused", "", "", NULL, NULL, 0 },
+    [ACT_UNPAUSE] = { "POST", "/unpause", NULL, "Unpaused", "", "", NULL, NULL, 0 },
+    [ACT_REMOVE] = { "DELETE", "?force=1", "Removing", "Removed", "volumes", "v", NULL, NULL,
+                     SW_E_NOT_FOUND },
 };
 
 static void begin(struct composing *x, const struct action *a, const json_t *c,
@@ -167,6 +177,7 @@ static void begin(struct composing *x, const struct action *a, const json_t *c,
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     struct client_stream s = { .method = a->method, .upload_fd = -1 };
 
+    compose_report_begin(x, "Container", js_str(c, "Name"), a->begun);
     if (a->before != NULL && strcmp(js_str(c, "State"), "running") == 0 &&
         compose_hooks(x, c, a->before, outcome) < 0)
         /* a failing hook must not prevent the stop */

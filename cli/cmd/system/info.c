@@ -6,6 +6,7 @@
 #include "cli/client/api_fields.h"
 #include "cli/client/auth.h"
 #include "cli/cmd/pretty.h"
+#include "cli/cmd/system/client_info.h"
 #include "cli/cmd/system/system.h"
 #include "cli/render/escape.h"
 #include "cli/render/human.h"
@@ -65,6 +66,7 @@ static const char server_template[] =
     "{{- if .Labels}}\n Labels:{{range .Labels}}\n  {{.}}{{end}}{{end}}\n"
     " Experimental: {{.ExperimentalBuild}}\n"
     "{{- if .Insecure}}\n Insecure Registries:{{range .Insecure}}\n  {{.}}{{end}}{{end}}\n"
+    "{{- if .Mirrors}}\n Registry Mirrors:{{range .Mirrors}}\n  {{.}}{{end}}{{end}}\n"
     " Live Restore Enabled: {{.LiveRestoreEnabled}}\n\n";
 
 static void human_ns(json_t *c, const char *key, int64_t ns)
@@ -211,6 +213,7 @@ static int format_info(struct cli *cli, const char *format, json_t *info, struct
     json_auto_t *merged = NULL;
     struct sw_err ignored;
 
+    json_object_set_new(info, "ClientInfo", client_info_json(cli));
     if (!api_version_less(client_api_version(cli->client), "1.49") &&
         client_call_auth(cli->client, &s, &merged, &ignored) == 0 &&
         json_object_update_recursive(merged, info) == 0)
@@ -227,6 +230,7 @@ int system_run_info(struct cli *cli, const struct args *args, struct sw_err *err
     const char *state;
     int r = cli_get(cli, "/info", &info, err);
 
+    client_info_use_reported_version(cli, info);
     if (*format != '\0')
         return r < 0 ? r : format_info(cli, format, info, err);
     printf("Client:\n Version:    %s\n Context:    %s\n Debug Mode: false\n", sw_version,
@@ -243,6 +247,7 @@ int system_run_info(struct cli *cli, const struct args *args, struct sw_err *err
     managers(c);
     security(c);
     insecure(c);
+    json_object_set(c, "Mirrors", js_arr(c, "RegistryConfig.Mirrors"));
     js_set_str(c, "Memory", "0B");
     pretty_bytes(c, "Memory", info, "MemTotal");
     pretty_print(&out, server_template, c);

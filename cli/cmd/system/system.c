@@ -3,9 +3,9 @@
 #include "cli/cmd/system/system.h"
 
 #include <string.h>
-#include <sys/utsname.h>
 
 #include "cli/cmd/pretty.h"
+#include "cli/cmd/system/client_info.h"
 #include "cli/cmd/system/prune.h"
 #include "cli/render/omitted.h"
 #include "cli/render/template.h"
@@ -31,30 +31,6 @@ int system_format(const char *format, const json_t *object, struct sw_err *err)
         return sw_err_wrap(err, "template parsing error");
     printf("%s\n", sw_buf_str(&out));
     return 0;
-}
-
-static const char *machine(void)
-{
-    static struct utsname u;
-
-    if (uname(&u) < 0)
-        return "";
-    if (strcmp(u.machine, "x86_64") == 0)
-        return "amd64";
-    return strcmp(u.machine, "aarch64") == 0 ? "arm64" : u.machine;
-}
-
-static json_t *client_part(struct cli *cli)
-{
-    json_t *c = json_object();
-    const char *api = cli->client != NULL ? client_api_version(cli->client) : CLIENT_API_VERSION;
-
-    js_set_str(c, "Version", sw_version);
-    js_set_str(c, "ApiVersion", api);
-    js_set_str(c, "DefaultAPIVersion", CLIENT_API_VERSION);
-    js_set_str(c, "Os", "linux");
-    js_set_str(c, "Arch", machine());
-    return c;
 }
 
 static const char client_template[] =
@@ -97,7 +73,8 @@ int system_run_version(struct cli *cli, const struct args *args, struct sw_err *
     json_auto_t *server = NULL;
     int r = cli_get(cli, "/version", &server, err);
 
-    json_object_set_new(both, "Client", client_part(cli));
+    json_object_set_new(both, "Client", client_info_version(cli));
+    client_info_use_reported_version(cli, server);
     if (r == 0)
         json_object_set(both, "Server", server);
     if (*format != '\0') {
