@@ -2,6 +2,7 @@
  * check_labels.c - warnings about the labels that are settings (common/rules/settings). */
 #include "cli/stackfile/check.h"
 
+#include "cli/spec/job_mode.h"
 #include "cli/spec/labels.h"
 
 struct labeled {
@@ -67,8 +68,10 @@ void check_service_labels(struct convert *x, const struct yn *service, const str
                           const json_t *spec)
 {
     const char *name = js_str(spec, "Name");
+    json_auto_t *as_new = json_deep_copy(spec);
 
-    check((struct labeled){ x, labels, name }, spec, SW_ON_SERVICE);
+    (void)job_mode_imply_json(as_new, NULL); /* the leader warns if an existing service is no job */
+    check((struct labeled){ x, labels, name }, as_new, SW_ON_SERVICE);
     check((struct labeled){ x, yn_get(service, "labels"), name },
           js_get(spec, "TaskTemplate.ContainerSpec"), SW_ON_CONTAINER);
     note_keys(js_obj(notes_of(x, name), "keys"), service, labels);

@@ -19,6 +19,7 @@ NODES = (1, 2, 3, 4)
 DAEMONS = ("swarmd", "swarm-manager", "swarm-netd", "swarm-socket")
 CLIENT_IP = "192.168.150.250"
 DEADLINE_S = 180
+ALL_RUNTIMES = '?filters={"runtime":["container","proxy"]}'  # the default omits swarm-proxy
 UNAVAILABLE = (ApiError, OSError, http.client.HTTPException)
 CRASH = re.compile(r"ended .*signal=(4|6|7|8|11|31)\b|Assertion|Sanitizer|double free")
 CLONE_NEWNET = 0x40000000
@@ -93,7 +94,10 @@ class Cluster:
         return self.lab.api("GET", path, node=node or self.manager())
 
     def services(self):
-        return {s["Spec"]["Name"]: s for s in self.get("/services")}
+        return {s["Spec"]["Name"]: s for s in self.get("/services" + ALL_RUNTIMES)}
+
+    def tasks(self):
+        return self.get("/tasks" + ALL_RUNTIMES)
 
     def argv(self, args, node=None):
         node = node or self.manager()

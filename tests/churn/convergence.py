@@ -55,7 +55,7 @@ def addresses_of(task):
 
 class Snapshot:
     def __init__(self, c):
-        self.nodes, self.services, self.tasks = c.get("/nodes"), c.services(), c.get("/tasks")
+        self.nodes, self.services, self.tasks = c.get("/nodes"), c.services(), c.tasks()
         running = [t for t in self.tasks if t["Status"]["State"] == "running"]
         self.running = {name: [t for t in running if t.get("ServiceID") == s["ID"]]
                         for name, s in self.services.items() if must_converge(name)}

@@ -130,7 +130,7 @@ def test_repeated_deploy_keeps_the_update_and_a_rollback_skips_the_unfinished_ve
     def stored():
         service = lab.service(name)
         history = lab.api("GET", f"/services/{name}/history")
-        return service["Spec"], service["PreviousSpec"], service["UpdateStatus"], history
+        return service["Spec"], service.get("RollbackSpec", service["PreviousSpec"]), service["UpdateStatus"], history
 
     deploy("sleep 100000")
     lab.wait_running(name, 2)

@@ -10,6 +10,7 @@
 #include "cli/spec/imageref.h"
 #include "cli/spec/ports.h"
 #include "common/base/macro.h"
+#include "common/rules/route.h"
 
 static const struct table_column columns[] = {
     { "ID", "ID" },       { "Name", "NAME" },   { "Mode", "MODE" }, { "Replicas", "REPLICAS" },
@@ -194,6 +195,16 @@ int services_print(const json_t *services, const struct args *args, struct sw_er
     return 0;
 }
 
+/* Scripts for Docker update or remove every service that is listed. */
+static void omit_proxy(json_t *services)
+{
+    for (size_t i = json_array_size(services); i-- > 0;) {
+        if (strcmp(js_str(json_array_get(services, i), "Spec.TaskTemplate.Runtime"),
+                   SW_PROXY_RUNTIME) == 0)
+            (void)json_array_remove(services, i);
+    }
+}
+
 int service_run_ls(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     json_auto_t *filters = NULL;
@@ -202,5 +213,7 @@ int service_run_ls(struct cli *cli, const struct args *args, struct sw_err *err)
     if (cmd_filters(args, &filters, err) < 0 ||
         cmd_list(cli, "/services?status=true", filters, &services, err) < 0)
         return err->code;
+    if (strcmp(cli->program, "docker") == 0 && json_object_get(filters, "runtime") == NULL)
+        omit_proxy(services);
     return services_print(services, args, err);
 }

@@ -4,8 +4,10 @@
 #include <string.h>
 
 #include "cli/cmd/stack/stack_deploy.h"
+#include "cli/spec/job_mode.h"
 #include "cli/stackfile/dependencies.h"
 #include "common/base/macro.h"
+#include "common/rules/service/cron.h"
 
 static int check_manager(struct deploy *d, struct sw_err *err)
 {
@@ -112,6 +114,22 @@ static int report_conflicts(struct deploy *d, struct sw_err *err)
     return found.errors.n > 0 && !d->as_docker;
 }
 
+static void imply_job_modes(struct deploy *d)
+{
+    json_t *spec;
+    size_t i;
+
+    json_array_foreach(js_get(d->wanted, "services"), i, spec)
+    {
+        const char *name = js_str(spec, "Name");
+
+        if (job_mode_imply_json(spec, js_get(json_object_get(d->services, name), "Spec")))
+            compose_warn(&stack_world,
+                         "service %s: update_config is ignored, because " SW_CRON " makes it a job",
+                         name);
+    }
+}
+
 static int check_cluster(struct deploy *d, struct sw_err *err)
 {
     if (cli_client(d->cli, &d->client, err) < 0 || check_manager(d, err) < 0 ||
@@ -119,6 +137,7 @@ static int check_cluster(struct deploy *d, struct sw_err *err)
         stack_check_generated(d, err) < 0 ||
         existing(d, "/networks", "Name", &d->networks, err) < 0)
         return err->code;
+    imply_job_modes(d);
     return report_conflicts(d, err);
 }
 

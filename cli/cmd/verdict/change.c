@@ -44,15 +44,22 @@ static bool continues_rollback(const json_t *before, const json_t *after)
                   js_str(after, "UpdateStatus.StartedAt")) == 0;
 }
 
+static const json_t *rollback_target(const json_t *service)
+{
+    const json_t *target = js_get(service, "RollbackSpec");
+
+    return target != NULL ? target : js_get(service, "PreviousSpec");
+}
+
 /* True if a further change has come between the request and the first read. The request itself
- * either keeps the previous specification or makes that of @before the previous one. */
+ * either keeps the target of a rollback or makes the specification of @before that target. */
 static bool is_second_change(const json_t *before, const json_t *after)
 {
-    const json_t *previous = js_get(after, "PreviousSpec");
+    const json_t *previous = rollback_target(after);
 
     return previous != NULL && !is_same_spec(previous, js_get(after, "Spec")) &&
            !is_same_spec(previous, js_get(before, "Spec")) &&
-           !is_same_spec(previous, js_get(before, "PreviousSpec"));
+           !is_same_spec(previous, rollback_target(before));
 }
 
 static bool is_overtaken(const struct change *c, const json_t *service, const json_t *last)

@@ -183,6 +183,22 @@ static json_t *autoscale_status_json(const Swarm__V1__AutoscaleStatus *s)
     return o;
 }
 
+/* In Docker, every update makes the current specification the previous one, and updaters compare the two
+ * to learn whether theirs has changed anything. A repeated update keeps the target of a rollback here,
+ * which is then shown as the extension RollbackSpec. */
+static void add_previous_spec(json_t *o, const Swarm__V1__Service *s)
+{
+    const bool repeated = s->repeated_version != 0 && s->repeated_version == s->spec_version;
+
+    if (s->previous_spec == NULL)
+        return;
+    (void)json_object_set_new(
+        o, "PreviousSpec", codec_write(&codec_service_spec, repeated ? s->spec : s->previous_spec));
+    if (repeated && !pb_equal(s->spec, s->previous_spec))
+        (void)json_object_set_new(o, "RollbackSpec",
+                                  codec_write(&codec_service_spec, s->previous_spec));
+}
+
 json_t *api_service_json(const struct api *a, const struct view_service *s, bool defaults)
 {
     json_t *o = api_head(s->o);
@@ -191,9 +207,7 @@ json_t *api_service_json(const struct api *a, const struct view_service *s, bool
     if (defaults)
         insert_defaults(spec, s->s);
     (void)json_object_set_new(o, "Spec", spec);
-    if (s->s->previous_spec != NULL)
-        (void)json_object_set_new(o, "PreviousSpec",
-                                  codec_write(&codec_service_spec, s->s->previous_spec));
+    add_previous_spec(o, s->s);
     (void)json_object_set_new(o, "Endpoint", endpoint_json(a->view, s->s));
     if (s->s->stopped_ns != 0) /* an extension */
         api_set_time(o, "StoppedAt", s->s->stopped_ns);

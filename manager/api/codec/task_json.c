@@ -268,7 +268,9 @@ static void put_status(struct task_json *j, struct sw_buf *out, const Swarm__V1_
         put_string(j, out, s->message);
     }
     put_error(j, out, t, left);
-    if (s->container_id[0] != '\0') {
+    /* Docker's agent reports it from the state "starting" on, even if it has no container. */
+    if (s->container_id[0] != '\0' ||
+        (t->node != 0 && s->state >= SWARM__V1__TASK_STATE__TASK_STARTING)) {
         PUT(out, ",\"ContainerStatus\":{\"ContainerID\":");
         put_string(j, out, s->container_id);
         PUT(out, ",\"PID\":");

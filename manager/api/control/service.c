@@ -407,6 +407,7 @@ static void replace_spec(Swarm__V1__Service *s, const Swarm__V1__Service *was,
     }
     s->spec = next;
     s->spec_version++;
+    s->repeated_version = repeated ? s->spec_version : 0;
     if (s->job_status != NULL)
         cron_job_respecify(s, was->spec, sw_now_ns());
     if (s->job_status != NULL && is_job(next) && s->cron == NULL) {
@@ -455,6 +456,7 @@ Swarm__V1__Service *control_respecify(struct txn *x, const struct view_service *
     }
     /* A repeated request is still stored if it has new registry credentials, for example. */
     if (repeated && !runs_again && pb_equal(s->s->spec, next)) {
+        copy->repeated_version = copy->spec_version;
         pb_free(next);
         return copy;
     }

@@ -14,6 +14,8 @@
 #include "manager/api/control/label_settings.h"
 #include "manager/api/object_name.h"
 #include "manager/api/service/image_volumes.h"
+#include "manager/api/service/job_mode.h"
+#include "manager/api/service/runtime_filter.h"
 #include "manager/api/service/task_counts.h"
 #include "manager/api/service/warnings.h"
 #include "manager/api/service/zones.h"
@@ -58,13 +60,14 @@ struct service_list {
     struct diverged_index diverged; /* loaded at the first service that has a local volume */
 };
 
-static bool matches(const struct docker_filters *f, const struct view_service *s)
+static bool matches(const struct api_list *l, const struct view_service *s)
 {
+    const struct docker_filters *f = l->filters;
     const Swarm__V1__Annotations *a = s->s->spec->annotations;
 
     return docker_filters_prefix(f, "id", s->o->id) && docker_filters_prefix(f, "name", a->name) &&
            docker_filters_labels(f, "label", api_label, a) &&
-           docker_filters_match(f, "mode", mode_name(s->s->spec));
+           docker_filters_match(f, "mode", mode_name(s->s->spec)) && runtime_filter_service(l, s);
 }
 
 /* Planned waits, such as for a move or for the creation of a replicated volume, do not count. */
@@ -138,7 +141,7 @@ static void step_status(struct service_list *l)
         !diverged_index_load(&l->diverged, l->list.a->view))
         return;
     view_cursor_close(&l->tasks);
-    if (s == NULL || !matches(l->list.filters, s))
+    if (s == NULL || !matches(&l->list, s))
         return; /* it was removed or changed in the meantime */
     j = api_service_json(l->list.a, s, false);
     (void)json_object_set_new(j, "ServiceStatus", status_json(s->s, &l->counts));
@@ -160,7 +163,7 @@ static int step(struct api_list *list, struct sw_err *err)
     s = view_as_service(api_list_next(list, VIEW_SERVICE));
     if (s == NULL)
         return API_LIST_END;
-    if (!matches(list->filters, s))
+    if (!matches(list, s))
         return API_LIST_MORE;
     if (l->with_status) {
         l->counts = (struct task_counts){ 0 };
@@ -364,6 +367,7 @@ static void create(struct http_request *req, void *arg)
     }
     api_report_name(req, spec->annotations);
     one_replica(spec);
+    job_mode_imply(spec, NULL, &warnings);
     if (!api_zones_attach(a, req, spec, NULL)) {
         pb_free(spec);
         return;
@@ -403,6 +407,8 @@ static void update(struct http_request *req, void *arg)
         http_reply_err(req, &err);
         return;
     }
+    if (u.spec != NULL)
+        job_mode_imply(u.spec, view_as_service(o)->s->spec, &warnings);
     if (u.spec != NULL && !api_zones_attach(a, req, u.spec, view_as_service(o)->s->spec)) {
         pb_free(u.spec);
         return;

@@ -19,6 +19,7 @@
 
 #include "common/base/alloc.h"
 #include "manager/api/api_priv.h"
+#include "manager/api/service/runtime_filter.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/status.h"
 #include "manager/volume/local_volume.h"
@@ -212,7 +213,7 @@ static bool matches(struct task_list *l, const struct view_task *t)
            owners_have(&l->nodes, t->t->node) &&
            (l->states == 0 || (l->states & state_bit((int)api_task_desired(t))) != 0) &&
            docker_filters_labels(f, "label", api_label, view_task_service(t)) &&
-           name_matches(l, t) && volume_matches(l, t) &&
+           name_matches(l, t) && volume_matches(l, t) && runtime_filter_task(&l->list, t) &&
            (!l->check_current || is_current(l, t) == l->want_current);
 }
 
@@ -267,9 +268,6 @@ static int step_resolve(struct task_list *l, struct sw_err *err)
         r = resolve_next(l, VIEW_NODE, &l->nodes, err);
     if (r != 0)
         return r < 0 ? r : API_LIST_MORE;
-    if (!docker_filters_match(l->list.filters, "runtime", "container") &&
-        !docker_filters_match(l->list.filters, "runtime", ""))
-        return API_LIST_END;
     if (l->services.n > 0)
         l->source = &l->services;
     if (l->nodes.n > 0 && (l->source == NULL || l->nodes.n_tasks < l->services.n_tasks))

@@ -33,7 +33,9 @@
 #define VISUALIZER_WARNING                                                                         \
     "The service publishes the port of the visualizer, which it hides on the managers. Publish "   \
     "another port, or move the visualizer with \"visualizer-addr\" in swarmd.conf."
-#define SSH_PORT 22
+/* An update stores three specifications in the 2 MiB of one request, with the rest of the service. */
+#define SPEC_WARNING_BYTES ((size_t)640 << 10)
+#define SSH_PORT           22
 #define SSH_WARNING                                                                                \
     "The service publishes port 22. On a node that runs an SSH server, that server keeps the "     \
     "port, "                                                                                       \
@@ -165,6 +167,19 @@ static void warn_of_job_constraints(const struct view *v, const Swarm__V1__Servi
                     sw_buf_str(&list)));
 }
 
+static void warn_of_size(const Swarm__V1__ServiceSpec *spec, struct sw_strs *out)
+{
+    const size_t bytes = protobuf_c_message_get_packed_size(&spec->base);
+
+    if (bytes > SPEC_WARNING_BYTES)
+        sw_strs_take(
+            out,
+            sw_asprintf(
+                "The specification has %zu KiB. Above about 680 KiB, a service cannot be updated, "
+                "scaled or rolled back. Move large variables, labels and arguments to configs.",
+                bytes / 1024));
+}
+
 /* Return: the service that has the name of @spec; NULL if there is none, or @spec is NULL. */
 static const struct view_service *service_of(const struct api *a,
                                              const Swarm__V1__ServiceSpec *spec)
@@ -198,6 +213,7 @@ void api_service_warn(const struct api *a, struct api_write *w, const struct api
         sw_strs_take(&found,
                      sw_asprintf("With more than %d mounts, tasks may be slow to start or fail.",
                                  SW_MOUNTS_MAX));
+    warn_of_size(spec, &found);
     for (size_t i = 0; i < r->ignored->n; i++)
         sw_strs_add(&found, r->ignored->v[i]);
     unusable_fields_drop(spec, was, &found);

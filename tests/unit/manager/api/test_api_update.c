@@ -13,6 +13,7 @@
 #include "common/base/macro.h"
 #include "manager/api/api.h"
 #include "manager/api/codec/spec_codec.h"
+#include "manager/https/policy/proxy_service.h"
 #include "manager/view/level.h"
 #include "proto/pb.h"
 #include "tests/unit/manager/api/answer.h"
@@ -473,6 +474,130 @@ static void many_mounts_get_a_warning(void **state)
         1025);
 }
 
+static void large_specification_gets_a_warning(void **state)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf env = SW_BUF_INIT;
+
+    (void)state;
+    for (int i = 0; i < 7; i++)
+        sw_buf_printf(&env, ",%s'V%d=%0100000d'", i == 0 ? "'Env':[" : "", i, 0);
+    sw_buf_puts(&env, "]");
+    (void)create_service("a", sw_buf_str(&env), "", "has 683 KiB. Above about 680 KiB");
+}
+
+/* Return: the response, for json_decref(). */
+static json_t *get_as(const char *agent, const char *target)
+{
+    const struct http_header header = { "User-Agent", agent };
+    struct answer a;
+    json_t *value;
+
+    answer_ask_with(&a, t.router, target, &header);
+    while (a.req != NULL && uv_run(&t.loop, UV_RUN_NOWAIT) != 0)
+        continue;
+    value = json_loads(sw_buf_str(&a.body), 0, NULL);
+    answer_is(&a, 200, "");
+    return value;
+}
+
+static void expect_image(const char *member, const char *image)
+{
+    json_auto_t *service = get_as("test", "/services/a");
+    const char *found = NULL;
+
+    (void)json_unpack(service, "{s:{s:{s:{s:s}}}}", member, "TaskTemplate", "ContainerSpec",
+                      "Image", &found);
+    assert_string_equal(found != NULL ? found : "none", image);
+}
+
+static void repeated_update_changes_previous_spec_but_not_the_rollback_target(void **state)
+{
+    static const char to_b[] =
+        "{\"Name\":\"a\",\"TaskTemplate\":{\"ContainerSpec\":{\"Image\":\"b\"}}}";
+    static const char to_c[] =
+        "{\"Name\":\"a\",\"TaskTemplate\":{\"ContainerSpec\":{\"Image\":\"c\"}}}";
+    uint64_t key;
+
+    (void)state;
+    (void)create_service("a", "", "", "");
+    key = view_by_name(f.m.view, VIEW_SERVICE, "a")->key;
+    post("/services/a/update", key, to_b, 200, "");
+    expect_image("PreviousSpec", "a");
+    expect_image("RollbackSpec", "none");
+    post("/services/a/update", key, to_b, 200, "");
+    expect_image("PreviousSpec", "b");
+    expect_image("RollbackSpec", "a");
+    post("/services/a/update", key, to_c, 200, "");
+    expect_image("PreviousSpec", "b");
+    expect_image("RollbackSpec", "none");
+}
+
+static void schedule_implies_a_job_mode_but_never_changes_one(void **state)
+{
+    static const char rest[] =
+        "\"Labels\":{\"swarm.cron\":\"@daily\"},\"Mode\":{\"Replicated\":{\"Replicas\":2}},"
+        "\"UpdateConfig\":{\"Parallelism\":1},\"TaskTemplate\":{\"ContainerSpec\":{\"Image\":\"a\"}"
+        "}}";
+    SW_CLEANUP(sw_free_ptr) char *job = sw_asprintf("{\"Name\":\"job\",%s", rest);
+    SW_CLEANUP(sw_free_ptr) char *web = sw_asprintf("{\"Name\":\"web\",%s", rest);
+    const struct view_service *s;
+
+    (void)state;
+    create("/services/create", job, "gets the mode replicated-job");
+    s = view_as_service(view_by_name(f.m.view, VIEW_SERVICE, "job"));
+    post("/services/job/update", s->o->key, job, 200, "UpdateConfig is ignored");
+    assert_non_null(s->s->cron);
+    assert_int_equal(s->s->spec->replicated_job->total_completions, 2);
+    create("/services/create",
+           "{'Name':'all','Labels':{'swarm.cron':'@daily'},'Mode':{'Global':{}},"
+           "'TaskTemplate':{'ContainerSpec':{'Image':'a'}}}",
+           "gets the mode global-job");
+
+    (void)create_service("web", "", "", "");
+    s = view_as_service(view_by_name(f.m.view, VIEW_SERVICE, "web"));
+    post("/services/web/update", s->o->key, web, 200, "needs the mode replicated-job");
+    assert_null(s->s->job_status);
+}
+
+static size_t count_as(const char *agent, const char *path, const char *filters)
+{
+    SW_CLEANUP(sw_free_ptr) char *target = sw_asprintf("%s?filters={%s}", path, filters);
+    json_auto_t *list = get_as(agent, target);
+
+    assert_true(json_is_array(list));
+    return json_array_size(list);
+}
+
+static void proxy_is_listed_only_for_our_client_or_on_request(void **state)
+{
+    static const char *const paths[] = { "/services", "/tasks" };
+    static const Swarm__V1__HttpsSettings settings = SWARM__V1__HTTPS_SETTINGS__INIT;
+    Swarm__V1__Service *proxy = build_global("swarm-proxy");
+
+    (void)state;
+    (void)a_manager();
+    pb_free(proxy->spec);
+    proxy->spec = proxy_service_spec(&settings, NULL, 0);
+    pb_free(sw_steal(proxy->spec->task->placement));
+    (void)model_create(&f.m, VIEW_SERVICE, proxy);
+    (void)model_create(&f.m, VIEW_SERVICE, build_global("web"));
+    model_settle(&f.m);
+    for (size_t i = 0; i < SW_ARRAY_LEN(paths); i++) {
+        const size_t each = count_as("test", paths[i], "\"runtime\":[\"proxy\"]");
+
+        assert_int_not_equal(each, 0);
+        assert_int_equal(count_as("Docker-Client/28.2.2", paths[i], ""), each);
+        assert_int_equal(count_as("swarm-cli", paths[i], ""), 2 * each);
+        assert_int_equal(count_as("swarm-cli", paths[i], "\"runtime\":[\"container\"]"), each);
+        assert_int_equal(count_as("test", paths[i], "\"runtime\":[\"container\",\"proxy\"]"),
+                         2 * each);
+        assert_int_equal(count_as("test", paths[i], "\"runtime\":[\"plugin\"]"), 0);
+        assert_int_equal(count_as("test", paths[i], "\"name\":[\"swarm\"]"), 0);
+    }
+    assert_int_equal(count_as("test", "/services", "\"name\":[\"swarm-proxy\"]"), 1);
+    assert_int_not_equal(count_as("test", "/tasks", "\"service\":[\"swarm-proxy\"]"), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -492,6 +617,10 @@ int main(void)
         T(manual_run_is_refused_until_the_managers_are_upgraded),
         T(external_plugin_volume_gets_a_warning_with_an_earlier_manager),
         T(many_mounts_get_a_warning),
+        T(large_specification_gets_a_warning),
+        T(repeated_update_changes_previous_spec_but_not_the_rollback_target),
+        T(schedule_implies_a_job_mode_but_never_changes_one),
+        T(proxy_is_listed_only_for_our_client_or_on_request),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -155,6 +155,8 @@ static void assert_deploy_changes_nothing(const char *image)
     after = *stored();
     after.meta = before->meta;
     after.spec_base = before->spec_base;
+    assert_int_equal(after.repeated_version, after.spec_version);
+    after.repeated_version = before->repeated_version;
     assert_true(pb_equal(before, &after));
 }
 
