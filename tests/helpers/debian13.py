@@ -23,7 +23,7 @@ def run(*argv):
     return r.stdout.strip()
 
 
-def download(work):
+def download(work, packages):
     """Uses a private, empty apt state, so that all dependencies are downloaded too."""
     for folder in "lists/partial", "archives/partial", "none":
         (work / folder).mkdir(parents=True)
@@ -35,32 +35,40 @@ def download(work):
     apt = ["apt-get", "-qq", *(f"-o{k}={v}" for k, v in options.items())]
     work.chmod(0o755)
     run(*apt, "update")
-    run(*apt, "install", "--download-only", "--no-install-recommends", *PACKAGES)
+    run(*apt, "install", "--download-only", "--no-install-recommends", *packages)
     return (work / "archives").glob("*.deb")
 
 
-def fill(root):
-    shutil.rmtree(root, ignore_errors=True)
-    with tempfile.TemporaryDirectory() as work:
-        for package in download(Path(work)):
-            run("dpkg-deb", "-x", package, root)
-    # The Go programs run with any recent libc. HAProxy needs Debian 13's loader and libraries.
-    haproxy = root / "usr/sbin/haproxy"
+def use_own_libraries(root, executable):
     libraries = next(root.glob("usr/lib/*/libc.so.6")).parent
-    loader = libraries / os.path.basename(run("patchelf", "--print-interpreter", haproxy))
-    run("patchelf", "--set-interpreter", loader, "--force-rpath", "--set-rpath", libraries, haproxy)
+    loader = libraries / os.path.basename(run("patchelf", "--print-interpreter", executable))
+    run("patchelf", "--set-interpreter", loader, "--force-rpath", "--set-rpath", libraries, executable)
 
 
-def program(name):
-    """The path of one of PROGRAMS. The first call downloads them all."""
+def unpacked(folder, packages, executable):
+    """The folder of the cache that has these packages. `executable` is changed to use Debian 13's loader and libraries."""
     CACHE.mkdir(exist_ok=True)
-    done = CACHE / "+".join(PACKAGES)
+    root, done = CACHE / folder, CACHE / "+".join(packages)
     with open(CACHE / "lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not done.exists():
-            fill(CACHE / "root")
+            shutil.rmtree(root, ignore_errors=True)
+            with tempfile.TemporaryDirectory() as work:
+                for package in download(Path(work), packages):
+                    run("dpkg-deb", "-x", package, root)
+            use_own_libraries(root, (root / executable).resolve())
             done.touch()
-    return str(CACHE / "root" / PROGRAMS[name] / name)
+    return root
+
+
+def program(name):
+    """The path of one of PROGRAMS. The first call downloads them all. The Go programs run with any recent libc."""
+    return str(unpacked("root", PACKAGES, "usr/sbin/haproxy") / PROGRAMS[name] / name)
+
+
+def ansible():
+    """The folder with Debian 13's python3 and ansible-playbook. Debian 12's Ansible lacks the modules that run a client."""
+    return unpacked("ansible", ["ansible", "python3-docker", "python3-jsondiff"], "usr/bin/python3") / "usr/bin"
 
 
 if __name__ == "__main__":
