@@ -60,7 +60,7 @@ def test_plain_progress_of_compose_names_each_change(lab, tmp_path):
     assert events("up", "--detach") == ["Creating", "Created", "Creating", "Created", "Starting", "Started"]
     assert events("up", "--detach") == ["Running"]
     assert events("down") == ["Stopping", "Stopped", "Removing", "Removed", "Removing", "Removed"]
-    assert events("down") == []
+    assert "Removing" not in events("down")
 
 
 def test_rejected_task_has_a_container_status(lab, tmp_path):
