@@ -56,7 +56,7 @@ def test_it_can_lead(lab):
 
 
 def test_addresses_of_other_interfaces_are_no_substitute(lab):
-    """As when DHCP answers late after a power cut, and a bridge has its address already."""
+    """As when DHCP answers late after a power cut, and a bridge and a floating address are there already."""
     def address():
         return lab.api("GET", "/info", node=4)["Swarm"]["NodeAddr"]
     lab.run("kill", 4, "all")
@@ -64,11 +64,13 @@ def test_addresses_of_other_interfaces_are_no_substitute(lab):
     lab.run("exec", 4, "--", "ip", "link", "add", "other0", "type", "bridge")
     lab.run("exec", 4, "--", "ip", "addr", "add", "10.99.0.1/24", "dev", "other0")
     lab.run("exec", 4, "--", "ip", "link", "set", "other0", "up")
+    lab.run("exec", 4, "--", "ip", "addr", "add", lab.ip(200) + "/32", "dev", "eth0")
     try:
         lab.run("start", 4)
         assert address() == lab.ip(4)
     finally:
         lab.run("exec", 4, "--", "ip", "link", "del", "other0")
+        lab.run("exec", 4, "--", "ip", "addr", "del", lab.ip(200) + "/32", "dev", "eth0")
         lab.run("exec", 4, "--", "ip", "addr", "add", lab.ip(4) + "/24", "dev", "eth0")
     wait_for("its session, as before", lambda: "session with the leader is up" in
              lab.log(4).rsplit("which is kept", 1)[1], 30)

@@ -329,6 +329,15 @@ static int replace_host(char **address, const char *old, const char *new)
     return pb_set_string(address, text);
 }
 
+static bool was_secondary(const Swarm__V1__NodeFile *n, const char *address)
+{
+    for (size_t i = 0; i < n->n_secondary_addrs; i++) {
+        if (strcmp(n->secondary_addrs[i], address) == 0)
+            return true;
+    }
+    return false;
+}
+
 /* The machine has lost its address: has the same interface another? Those of other interfaces are
  * no substitute: bridges and second cards have theirs before DHCP has answered on the right one. */
 static bool find_new(const Swarm__V1__NodeFile *n, const char *old, struct sw_ip_text *out)
@@ -336,10 +345,10 @@ static bool find_new(const Swarm__V1__NodeFile *n, const char *old, struct sw_ip
     struct interface_addrs found = { 0 };
 
     if (n->interface[0] != '\0')
-        interfaces_addrs(n->interface, strchr(old, ':') != NULL ? 16 : 4, &found);
+        interfaces_replacements(n->interface, strchr(old, ':') != NULL ? 16 : 4, &found);
     *out = sw_ip_text(found.ips[0]);
     /* It gives itself a link-local address while there is no DHCP. */
-    if (found.n == 1 && !sw_ip_is_link_local(found.ips[0]))
+    if (found.n == 1 && !sw_ip_is_link_local(found.ips[0]) && !was_secondary(n, out->s))
         return true;
     log_warn("this machine does not have the node's address %s now, which is kept; if it has moved "
              "for good, start swarmd with --advertise-addr",

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/net/address/interface.h"
 #include "agent/net/net.h"
 #include "common/base/macro.h"
 #include "common/base/parse.h"
@@ -82,6 +83,18 @@ void interfaces_addrs(const char *name, uint8_t len, struct interface_addrs *out
                        used > 0 ? ", " : "", sw_ip_text(ip).s, i->ifa_name);
     }
     freeifaddrs(list);
+}
+
+void interfaces_replacements(const char *name, uint8_t len, struct interface_addrs *out)
+{
+    struct interface_addrs all;
+
+    interfaces_addrs(name, len, &all);
+    *out = (struct interface_addrs){ 0 };
+    for (unsigned i = 0; i < SW_MIN(all.n, INTERFACE_ADDRS_MAX); i++) {
+        if (!address_is_static_host(all.ips[i]))
+            out->ips[out->n++] = all.ips[i];
+    }
 }
 
 bool interfaces_find(struct sw_ip ip, char name[IF_NAMESIZE])

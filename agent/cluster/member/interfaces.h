@@ -24,6 +24,9 @@ struct interface_addrs {
  * empty if it cannot be read.
  */
 void interfaces_addrs(const char *name, uint8_t len, struct interface_addrs *out);
+/** interfaces_replacements() - the same, as candidates for an address that the node has lost. Those
+ * that are configured like a floating address are left out too. @out->text is empty. */
+void interfaces_replacements(const char *name, uint8_t len, struct interface_addrs *out);
 /** interfaces_find() - whether an interface has @ip, and if so its @name. */
 bool interfaces_find(struct sw_ip ip, char name[IF_NAMESIZE]);
 /** interfaces_is_own_bridge() - whether swarmd created @link as the gateway of a container network. */

@@ -51,8 +51,34 @@ static struct sw_ip advertised_ip(const struct member *m)
 /* Return: the number of addresses in @out. */
 static size_t list_addrs(const struct member *m, struct interface_addrs *out)
 {
-    interfaces_addrs(m->node->interface, advertised_ip(m).len, out);
+    interfaces_replacements(m->node->interface, advertised_ip(m).len, out);
     return SW_MIN(out->n, INTERFACE_ADDRS_MAX);
+}
+
+/* After a reboot, a floating address may be there before DHCP has answered. */
+static void store_secondaries(struct address_watch *w)
+{
+    Swarm__V1__NodeFile *node = w->m->node;
+
+    if (node->n_secondary_addrs == w->policy.n_secondaries)
+        return;
+    while (node->n_secondary_addrs > 0)
+        sw_free(node->secondary_addrs[--node->n_secondary_addrs]);
+    for (size_t i = 0; i < w->policy.n_secondaries; i++)
+        pb_add(&node->n_secondary_addrs, &node->secondary_addrs,
+               sw_strdup(sw_ip_text(w->policy.secondaries[i]).s));
+    w->unsaved = true;
+}
+
+static void load_secondaries(struct address_watch *w)
+{
+    const Swarm__V1__NodeFile *node = w->m->node;
+    struct sw_ip ip;
+
+    for (size_t i = 0; i < node->n_secondary_addrs; i++) {
+        if (sw_ip_parse(node->secondary_addrs[i], &ip))
+            move_policy_present(&w->policy, advertised_ip(w->m), &ip, 1);
+    }
 }
 
 /* Return: the address to move to now, or an empty one. */
@@ -72,6 +98,7 @@ static struct sw_ip find_replacement(struct address_watch *w)
     if (w->missing)
         return move_policy_missing(&w->policy, found.ips, n, sw_mono_ns() / SW_NS_PER_MS);
     move_policy_present(&w->policy, own, found.ips, n);
+    store_secondaries(w);
     if (node->own_addr && strcmp(name, node->interface) != 0) /* such as a new bridge */
         (void)pb_set_string(&node->interface, name);
     return (struct sw_ip){ 0 };
@@ -175,6 +202,7 @@ int moved_watch(struct member *m, struct sw_err *err)
     w->fd = sw_steal_fd(&fd);
     w->poll.data = w;
     (void)uv_poll_start(&w->poll, UV_READABLE, on_readable);
+    load_secondaries(w);
     note_secondaries(w);
     sw_timer_start(&w->check, BATCH_MS);
     m->address_watch = sw_steal(w);

@@ -17,6 +17,7 @@ struct scan {
     int ours;             /* index of the interface on which we have added it; 0: none */
     uint32_t remaining_s; /* its lifetime there */
     bool foreign;         /* somebody else has configured it */
+    bool static_host;     /* and has done so as address_is_static_host() describes */
     int in_subnet;        /* index of the interface with the smallest subnet that contains it */
     uint8_t subnet_bits;
 };
@@ -45,6 +46,7 @@ static void scan_address(void *arg, struct nlmsghdr *h)
         s->remaining_s = times.ifa_valid;
     } else {
         s->foreign = true;
+        s->static_host = p.bits == 8 * p.ip.len && (ifa->ifa_flags & IFA_F_PERMANENT);
     }
 }
 
@@ -116,19 +118,34 @@ static void note_mac(void *arg, const struct link_info *link)
         memcpy(state->own[state->n_own++].b, link->mac, sizeof(link->mac));
 }
 
+static int scan_all(struct nlk *k, struct scan *s, struct sw_err *err)
+{
+    const struct ifaddrmsg all = { .ifa_family = s->ip.len == 4 ? AF_INET : AF_INET6 };
+
+    if (nlk_open(k, NETLINK_ROUTE, err) < 0)
+        return err->code;
+    return nlk_dump(k, nlk_msg(RTM_GETADDR, NLM_F_DUMP, &all, sizeof(all)), scan_address, s, err);
+}
+
+bool address_is_static_host(struct sw_ip ip)
+{
+    SW_CLEANUP(nlk_close) struct nlk k = { 0 };
+    struct scan s = { .ip = ip };
+    struct sw_err ignored;
+
+    return scan_all(&k, &s, &ignored) == 0 && s.static_host;
+}
+
 int address_interface_apply(const struct address_request *request, struct address_interface *state,
                             struct sw_err *err)
 {
     SW_CLEANUP(nlk_close) struct nlk k = { 0 };
-    const struct ifaddrmsg all = { .ifa_family = request->ip.len == 4 ? AF_INET : AF_INET6 };
     const uint32_t lifetime_s = request->routed ? ADDRESS_ROUTED_LIFETIME_S : ADDRESS_LIFETIME_S;
     struct scan s = { .ip = request->ip };
     struct sw_err unusable = { 0 };
     bool wanted;
 
-    if (nlk_open(&k, NETLINK_ROUTE, err) < 0 ||
-        nlk_dump(&k, nlk_msg(RTM_GETADDR, NLM_F_DUMP, &all, sizeof(all)), scan_address, &s, err) <
-            0)
+    if (scan_all(&k, &s, err) < 0)
         return err->code;
     wanted =
         choose_interface(&k, request, &s, state, &unusable) == 0 &&

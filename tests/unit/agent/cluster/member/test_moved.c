@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "agent/cluster/member/address.h"
 #include "agent/cluster/member/interfaces.h"
 #include "agent/cluster/member/member_priv.h"
 #include "proto/pb.h"
@@ -31,6 +32,11 @@ void interfaces_addrs(const char *name, uint8_t len, struct interface_addrs *out
 {
     (void)name, (void)len;
     *out = f.eth0;
+}
+
+void interfaces_replacements(const char *name, uint8_t len, struct interface_addrs *out)
+{
+    interfaces_addrs(name, len, out);
 }
 
 bool interfaces_is_own_bridge(const char *link)
@@ -144,6 +150,21 @@ static void secondary_address_is_taken_after_ten_minutes(void **state)
     assert_string_equal(f.m.node->advertise_addr, FLOATING ":2377");
 }
 
+static void floating_address_is_not_taken_at_the_next_start(void **state)
+{
+    struct sw_err err;
+
+    (void)state;
+    has_for(OLD, FLOATING, 1);
+    assert_int_equal(f.saves, 1);
+    moved_unwatch(&f.m);
+    has_for(FLOATING, NULL, 0);
+    assert_int_equal(address_update(f.m.node, NULL, &err), 0);
+    assert_int_equal(moved_watch(&f.m, &err), 0);
+    has_for(FLOATING, NULL, 590);
+    assert_string_equal(f.m.node->advertise_addr, OLD ":2377");
+}
+
 static void link_local_and_ambiguous_addresses_are_never_taken(void **state)
 {
     (void)state;
@@ -173,6 +194,7 @@ int main(void)
         TEST(outage_does_not_move_the_node_to_a_floating_address),
         TEST(new_address_is_taken_after_ten_seconds),
         TEST(secondary_address_is_taken_after_ten_minutes),
+        TEST(floating_address_is_not_taken_at_the_next_start),
         TEST(link_local_and_ambiguous_addresses_are_never_taken),
         TEST(failed_steps_of_a_move_are_retried_until_they_succeed),
     };
