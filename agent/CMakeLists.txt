@@ -7,7 +7,7 @@ foreach(dir base/problem base/disk base/hook base/event base/software
             image/dockerfile image/unpack image image/registry
             container/cdi container/logger container
             storage/backup storage/move storage/replication storage/plugin
-            https/acme https/htpasswd https/proxy
+            https/acme https/health https/htpasswd https/proxy
             cluster/task cluster/session cluster/worker cluster/mounts cluster/diagnose cluster/member cluster/adapters
             build build/buildkit
             api/tls api/socket api/audit api/metrics api

@@ -24,6 +24,7 @@
 #include "agent/build/buildkit/buildkit.h"
 #include "agent/cluster/adapters/floating_addresses.h"
 #include "agent/cluster/adapters/health.h"
+#include "agent/cluster/adapters/https_health.h"
 #include "agent/cluster/adapters/https_proxy.h"
 #include "agent/cluster/adapters/image_source.h"
 #include "agent/cluster/adapters/standby_images.h"
@@ -113,6 +114,8 @@ struct agent {
     struct health *health;
     struct software_monitor *software;
     struct addresses *addresses;
+    struct floating_addresses_link addresses_link;
+    struct https_health *https_health;
     struct audit *audit;
     struct agent_api api;
     struct node_backup *backup;
@@ -305,8 +308,10 @@ static void on_worker_started(void *arg)
     socket_mounts_repair(&a->socket_repair, a->loop, a->ctr_table, a->sockets);
     standalone_table_ready(a->standalone_table);
     node_backup_start(a->backup);
-    a->addresses =
-        floating_addresses_start(a->loop, a->o.state_dir, a->o.hook_dir, a->o.policy, a->member);
+    https_health_start(a->https_health);
+    a->addresses_link = (struct floating_addresses_link){ a->member, a->https_health };
+    a->addresses = floating_addresses_start(a->loop, a->o.state_dir, a->o.hook_dir, a->o.policy,
+                                            &a->addresses_link);
     task_mounts_start(a->mounts, a->worker);
     member_start(a->member);
     release_api(a);
@@ -440,6 +445,7 @@ static int open_member(struct agent *a, struct sw_err *err)
         .software = a->software,
         .plugins = a->plugins,
         .proxy = https_proxy_hooks(a->proxy),
+        .https_health = a->https_health,
         .backup_method = api_backup_method(&a->api),
         .task_api_method = { .method = SWARM__V1__METHOD__METHOD_TASK_API,
                              .name = "node.task-api",
@@ -700,6 +706,7 @@ static int build_containers(struct agent *a, struct sw_err *err)
     a->standalone_table = standalone_table_new(a->loop, a->ctr_table);
     w.ctr_table = a->ctr_table;
     w.libexec_dir = a->o.libexec_dir;
+    a->https_health = https_health_link(a->loop, a->net, a->o.run_dir, a->o.libexec_dir, a->member);
     w.proxy = a->proxy = https_proxy_new(a->loop, a->net, a->member);
     return worker_new(&a->worker, &w, err);
 }
@@ -998,6 +1005,7 @@ static void on_end(void *arg)
     member_stop(a->member);
     software_monitor_free(sw_steal(a->software));
     addresses_free(sw_steal(a->addresses));
+    https_health_free(sw_steal(a->https_health));
     volume_mover_fini(&a->mover);
     volume_needs_link_free(sw_steal(a->volume_needs));
     replication_free(sw_steal(a->replication));

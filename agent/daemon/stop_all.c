@@ -8,6 +8,7 @@
 #include <uv.h>
 
 #include "agent/api/socket/holder.h"
+#include "agent/https/health/shutdown.h"
 #include "agent/net/address/address.h"
 #include "agent/net/kernel/kern.h"
 #include "agent/net/netd/netd_pipe.h"
@@ -19,16 +20,37 @@
 #include "agent/volume/plugin/plugin_volume.h"
 #include "common/base/alloc.h"
 #include "common/base/process.h"
+#include "common/base/time.h"
 #include "common/crypto/secret.h"
 #include "common/io/unixsock.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
 #include "swarm/v1/netd.pb-c.h"
 
-/* TimeoutStopSec= in swarm-node.service must be longer than these timeouts. */
+/* TimeoutStopSec= in swarm-node.service must be longer than these timeouts and
+ * SW_SHUTDOWN_DELAY_MAX_S together. */
 #define CONTAINERS_MS 300000
 #define UNMOUNT_MS    60000
 #define PROGRAM_MS    10000
+/* For requests that the new holder of a floating address forwards, and this node passes on to others. */
+#define HANDOVER_NS (5 * SW_NS_PER_S)
+
+static void sleep_until(int64_t mono_ns)
+{
+    for (int64_t left_ns; (left_ns = mono_ns - sw_mono_ns()) > 0;)
+        (void)poll(NULL, 0, (int)(left_ns / SW_NS_PER_MS) + 1);
+}
+
+/* The node serves as usual meanwhile. swarm-netd still answers, so the leader keeps its tasks. */
+static void redirect_clients(const struct agent_options *o)
+{
+    int64_t until_ns = https_health_shutdown(o->run_dir);
+
+    if (addresses_hand_over(o->state_dir))
+        until_ns = SW_MAX(until_ns, sw_mono_ns() + HANDOVER_NS);
+    addresses_remove_all(o->state_dir);
+    sleep_until(until_ns);
+}
 
 /* Stop the process that listens on @path with SIGTERM, or with SIGKILL after PROGRAM_MS. */
 static void end_listener(const char *path, const char *name)
@@ -125,8 +147,8 @@ int agent_stop_all(const struct agent_options *o, struct sw_err *err)
     int r;
 
     socket_holder_stop(o->run_dir); /* first, so that no container waits for the API */
+    redirect_clients(o);
     announce_stopping(netd);
-    addresses_remove_all(o->state_dir); /* a standby takes over while the containers stop */
     replicas = replication_shutdown_begin(o->state_dir, o->run_dir, o->cgroup_parent);
     r = container_stop_all(bundles, o->cgroup_parent, CONTAINERS_MS, err);
     replication_shutdown_end(replicas);

@@ -129,9 +129,8 @@ static void flush_done(struct net_job *j)
         net_netd_table(net, t);
         net_https_flushed(net, t, &f->tables[i].diff);
     }
-    for (size_t i = 0; net->ingress_watch != NULL && i < f->n_nodes; i++)
-        net->ingress_watch->on_silent(net->ingress_watch->arg, f->nodes[i],
-                                      f->reach[i] != KERN_REACHABLE);
+    for (size_t i = 0; i < f->n_nodes; i++)
+        net_https_silent(net, f->nodes[i], f->reach[i] != KERN_REACHABLE);
     flush_free(f);
     net_problem_limits(net, false);
     net_flush_soon(net); /* for changes that arrived meanwhile */

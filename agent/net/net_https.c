@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/net/net_https.h"
 
+#include <sys/socket.h>
+
 #include "agent/net/model/rules.h"
 #include "agent/net/net_priv.h"
 #include "agent/net/netlink/nft.h"
@@ -22,12 +24,12 @@ static void report_table(const struct net_ingress_watch *watch, const struct net
     watch->on_table(watch->arg, &diff);
 }
 
-void net_watch_ingress(struct net *net, const struct net_ingress_watch *watch)
+void net_watch_ingress(struct net *net, enum net_watcher who, const struct net_ingress_watch *watch)
 {
     const struct net_table *t;
     uint64_t node;
 
-    net->ingress_watch = watch;
+    net->ingress_watches[who] = watch;
     if (watch == NULL)
         return;
     for (size_t it = 0; sw_map_next_key(&net->silent, &it, &node) != NULL;)
@@ -45,12 +47,55 @@ void net_https_flushed(const struct net *net, const struct net_table *t,
     SW_CLEANUP(pb_free_ptr) Swarm__V1__NetworkTableDiff *diff = NULL;
     struct sw_err err;
 
-    if (net->ingress_watch == NULL || !t->msg->ingress)
-        return;
-    if (pb_unpack_exact(&swarm__v1__network_table_diff__descriptor, encoded->data, encoded->len,
-                        &diff, &err) < 0)
-        sw_out_of_memory();
-    net->ingress_watch->on_table(net->ingress_watch->arg, diff);
+    for (size_t i = 0; t->msg->ingress && i < NET_WATCHERS; i++) {
+        const struct net_ingress_watch *watch = net->ingress_watches[i];
+
+        if (watch == NULL)
+            continue;
+        if (diff == NULL && pb_unpack_exact(&swarm__v1__network_table_diff__descriptor,
+                                            encoded->data, encoded->len, &diff, &err) < 0)
+            sw_out_of_memory();
+        watch->on_table(watch->arg, diff);
+    }
+}
+
+void net_https_silent(const struct net *net, uint64_t node, bool silent)
+{
+    for (size_t i = 0; i < NET_WATCHERS; i++) {
+        if (net->ingress_watches[i] != NULL)
+            net->ingress_watches[i]->on_silent(net->ingress_watches[i]->arg, node, silent);
+    }
+}
+
+void net_https_synced(const struct net *net)
+{
+    for (size_t i = 0; i < NET_WATCHERS; i++) {
+        if (net->ingress_watches[i] != NULL)
+            net->ingress_watches[i]->on_synced(net->ingress_watches[i]->arg);
+    }
+}
+
+/* Without the interface, a missing routing rule would send it to a machine with the task's address. */
+int net_ingress_bind(int fd)
+{
+    const uint32_t mark = RULES_ROUTE_MARK;
+
+    if (setsockopt(fd, SOL_SOCKET, SO_MARK, &mark, sizeof(mark)) < 0)
+        return -1;
+    return setsockopt(fd, SOL_SOCKET, SO_BINDTODEVICE, KERN_LEG_NAME, sizeof(KERN_LEG_NAME));
+}
+
+int net_https_drain(uint8_t len, struct sw_ip proxy, char *const *host_ips, size_t n,
+                    struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    struct nft_ctx *ctx = nft_open();
+    int r;
+
+    rules_https_drain(&text, len, proxy, host_ips, n);
+    r = nft_run(ctx, &text, err);
+    nft_close(ctx);
+    return r;
 }
 
 int net_https_filter(int netns_fd, enum net_filter_change change,

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
- * net_https.h - what the controller of the HTTPS proxy needs from the network: the endpoints of the
- * ingress network, and the filter for the proxy's outgoing connections. */
+ * net_https.h - what agent/https needs from the network: the endpoints of the ingress network, the
+ * filter for the proxy's outgoing connections, and the rules of a node that drains. */
 #ifndef SWARM_AGENT_NET_NET_HTTPS_H
 #define SWARM_AGENT_NET_NET_HTTPS_H
 
 #include <stdbool.h>
 
 #include "common/base/err.h"
+#include "common/base/ip.h"
 #include "common/base/strs.h"
 #include "swarm/v1/network.pb-c.h"
 
@@ -24,9 +25,32 @@ struct net_ingress_watch {
     void *arg;
 };
 
+enum net_watcher { NET_WATCHER_PROXY, NET_WATCHER_HEALTH, NET_WATCHERS };
+
 /** net_watch_ingress() - report the present state inside this call, and then each change. @watch is
  * borrowed until it is replaced; NULL ends the watch. */
-void net_watch_ingress(struct net *net, const struct net_ingress_watch *watch);
+void net_watch_ingress(struct net *net, enum net_watcher who,
+                       const struct net_ingress_watch *watch);
+
+/** net_port_conflict() - say which program or container of this node has a port that @service
+ * publishes. Release the result with sw_free(). Return: "" if none is known. */
+char *net_port_conflict(struct net *net, uint64_t service);
+
+/** net_ingress_bind() - let the socket @fd connect only into the ingress network. Any thread.
+ * Return: 0; -1 with errno set. */
+int net_ingress_bind(int fd);
+
+/**
+ * net_https_drain() - send new connections for ports 80 and 443 to the drain ports of one proxy
+ * @len:      the length of an address of the family to change
+ * @proxy:    its address of that family; empty: leave the connections to the routing mesh again
+ * @host_ips: borrowed; the @n entries of HttpsSettings.host_ips
+ *
+ * The effect ends when the rules of the routing mesh are rebuilt. Blocks; any thread, also while no
+ * swarmd runs. Return: 0; an error of nft_run(), also if the node has no such rules.
+ */
+int net_https_drain(uint8_t len, struct sw_ip proxy, char *const *host_ips, size_t n,
+                    struct sw_err *err);
 
 enum net_filter_change { NET_FILTER_REPLACE, NET_FILTER_ADD, NET_FILTER_DELETE };
 

@@ -236,6 +236,20 @@ static void check_end(struct check *c)
     sw_buf_fini(&c->publishers);
 }
 
+char *net_port_conflict(struct net *net, uint64_t service)
+{
+    const Swarm__V1__NetworkService *s = sw_map_get(&net->port_conflicts, service);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+
+    if (s != NULL) {
+        struct check c = check_begin(net);
+
+        (void)find_conflict(net, &c.publishers, s, &text);
+        sw_buf_fini(&c.publishers);
+    }
+    return sw_strdup(sw_buf_str(&text));
+}
+
 void net_ports_forget(struct net *net)
 {
     void *s;

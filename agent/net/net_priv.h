@@ -226,7 +226,7 @@ struct net {
     struct net_applied applied;
     struct net_reset reset;
     struct net_listeners listeners;
-    const struct net_ingress_watch *ingress_watch; /* NULL: none */
+    const struct net_ingress_watch *ingress_watches[NET_WATCHERS]; /* NULL: none */
     bool synced; /* the kernel has had the complete tables of a leader */
     uint64_t netd_starts;
     uint64_t announcements;
@@ -269,6 +269,8 @@ void net_node_silent(struct net *net, uint64_t node, enum kern_reach reach);
 /** net_https_flushed() - the kernel has been given @encoded, a NetworkTableDiff of @t. */
 void net_https_flushed(const struct net *net, const struct net_table *t,
                        const struct sw_buf *encoded);
+void net_https_silent(const struct net *net, uint64_t node, bool silent);
+void net_https_synced(const struct net *net);
 
 /* net_applied.c */
 void net_applied_check(struct net *net); /* call when netd has answered a piece or is gone */

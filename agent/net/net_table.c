@@ -233,8 +233,7 @@ static void sweep_done(struct net_job *j)
     if (j->result < 0)
         log_warn("left-over networks not removed error=%s", j->err.msg);
     j->net->synced = true;
-    if (j->net->ingress_watch != NULL)
-        j->net->ingress_watch->on_synced(j->net->ingress_watch->arg);
+    net_https_synced(j->net);
     sw_free(j);
 }
 

@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0
- * https_routes.c - /https, an extension: the settings of HTTPS and the state of the proxies. */
+ * https_routes.c - /https, an extension: the settings of HTTPS and the state of the proxies and ports. */
 #include <string.h>
 
+#include "common/base/time.h"
 #include "common/json/member.h"
 #include "common/rules/host_ip.h"
+#include "common/rules/https/health.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/control/https/settings.h"
 #include "manager/https/certs/settings.h"
+#include "manager/https/policy/health.h"
 #include "manager/https/policy/proxy_service.h"
 #include "manager/status/problems/text.h"
 #include "manager/view/https/settings.h"
@@ -37,6 +40,8 @@ static const char *state_of(const struct api *a, const Swarm__V1__Node *n,
 {
     if (n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN)
         return "down";
+    if (proxy->serving > 0 && https_node_health(n) == HTTPS_HEALTH(FAILING))
+        return "unreachable";
     if (proxy->serving > 0)
         return a->o.proxy_is_current(a->o.arg, n->meta->key) ? "serving" : "updating";
     if (n->spec->availability != SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE)
@@ -51,6 +56,7 @@ static json_t *proxies_json(const struct api *a)
     sw_list_each(l, view_list(a->view, VIEW_NODE))
     {
         const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
+        SW_CLEANUP(sw_free_ptr) char *error = NULL;
         struct proxy_condition proxy;
         json_t *j;
 
@@ -59,7 +65,31 @@ static json_t *proxies_json(const struct api *a)
         proxy = proxy_service_condition(a->view, n->o->key);
         j = json_pack("{s:s,s:s}", "NodeID", n->o->id, "State", state_of(a, n->n, &proxy));
         text_put(j, "Hostname", api_node_host(n), TEXT_MAX);
-        text_put(j, "Error", proxy.serving == 0 ? proxy.error : NULL, TEXT_MAX);
+        if (proxy.serving == 0)
+            error = proxy_service_error(a->view, n->o->key);
+        else if (https_node_health(n->n) == HTTPS_HEALTH(FAILING))
+            error = sw_strdup(https_ports_of(n->n).error);
+        text_put(j, "Error", error, TEXT_MAX);
+        (void)json_array_append_new(all, j);
+    }
+    return all;
+}
+
+static json_t *nodes_json(const struct api *a)
+{
+    json_t *all = json_array();
+
+    if (https_settings(a->view) == NULL)
+        return all;
+    sw_list_each(l, view_list(a->view, VIEW_NODE))
+    {
+        const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
+        const struct https_ports ports = https_ports_of(n->n);
+        json_t *j = json_pack("{s:s,s:s,s:b,s:b}", "NodeID", n->o->id, "Ports", ports.state,
+                              "Checked", ports.checked, "Pending", ports.pending);
+
+        text_put(j, "Hostname", api_node_host(n), TEXT_MAX);
+        text_put(j, "Error", ports.error, TEXT_MAX);
         (void)json_array_append_new(all, j);
     }
     return all;
@@ -93,11 +123,13 @@ static void inspect(struct http_request *req, void *arg)
         proxy_service_warn(a->view, &warnings);
     http_reply_json(
         req, 200,
-        json_pack("{s:b,s:o,s:s,s:o,s:o,s:b,s:o,s:o}", "Enabled", s->enabled, "ACME",
+        json_pack("{s:b,s:o,s:s,s:o,s:o,s:b,s:o,s:I,s:o,s:o,s:o}", "Enabled", s->enabled, "ACME",
                   cert_settings_json(acme), "Directory", cert_directory(acme), "TrustedProxies",
                   strings_json(s->trusted_proxies, s->n_trusted_proxies), "HostIPs",
-                  strings_json(s->host_ips, s->n_host_ips), "AccessLog", s->access_log, "Proxies",
-                  proxies_json(a), "Warnings", api_warnings_json(&warnings)));
+                  strings_json(s->host_ips, s->n_host_ips), "AccessLog", s->access_log,
+                  "ProxyProtocol", strings_json(s->proxy_protocol, s->n_proxy_protocol),
+                  "ShutdownDelay", (json_int_t)https_shutdown_delay_ns(s), "Nodes", nodes_json(a),
+                  "Proxies", proxies_json(a), "Warnings", api_warnings_json(&warnings)));
 }
 
 /* ---- writing --------------------------------------------------------------------------------- */
@@ -114,6 +146,24 @@ static int add_trusted_proxy(Swarm__V1__HttpsSettings *s, const char *text, stru
             "invalid trusted proxy \"%.60s\": expected an address, or a subnet without host bits",
             text);
     return pb_add(&s->n_trusted_proxies, &s->trusted_proxies, sw_strdup(sw_prefix_text(p).s));
+}
+
+static int add_proxy_protocol(Swarm__V1__HttpsSettings *s, const char *text, struct sw_err *err)
+{
+    struct sw_prefix p;
+
+    if (!sw_prefix_or_ip_parse(text, &p) || !sw_prefix_is_subnet(p))
+        return sw_err_set(
+            err, SW_E_INVALID,
+            "invalid source of the PROXY protocol \"%.60s\": expected an address, or a "
+            "subnet without host bits",
+            text);
+    if (p.bits == 0)
+        return sw_err_set(err, SW_E_INVALID,
+                          "with the PROXY protocol from %s, any client could forge its address: "
+                          "name the addresses of the load balancer",
+                          text);
+    return pb_add(&s->n_proxy_protocol, &s->proxy_protocol, sw_strdup(sw_prefix_text(p).s));
 }
 
 static int add_host_ip(Swarm__V1__HttpsSettings *s, const char *text, struct sw_err *err)
@@ -162,6 +212,19 @@ static int read_acme(const struct view *v, const json_t *value, Swarm__V1__Https
     return 0;
 }
 
+static int read_shutdown_delay(int64_t ns, Swarm__V1__HttpsSettings *s, struct sw_err *err)
+{
+    if (ns < 0 || ns > SW_SHUTDOWN_DELAY_MAX_S * SW_NS_PER_S)
+        return sw_err_set(err, SW_E_INVALID, "the shutdown delay must be between 0 and %d seconds",
+                          SW_SHUTDOWN_DELAY_MAX_S);
+    pb_free(sw_steal(s->shutdown_delay_ns));
+    if (ns == https_shutdown_delay_ns(s)) /* the default needs no feature level */
+        return 0;
+    s->shutdown_delay_ns = pb_new(&swarm__v1__optional_int64__descriptor);
+    s->shutdown_delay_ns->value = ns;
+    return 0;
+}
+
 static int read_member(const struct view *v, const char *name, const json_t *value,
                        Swarm__V1__HttpsSettings *s, struct sw_err *err)
 {
@@ -175,6 +238,12 @@ static int read_member(const struct view *v, const char *name, const json_t *val
         clear_strings(s->host_ips, &s->n_host_ips);
         return read_addresses(name, value, add_host_ip, s, err);
     }
+    if (strcmp(name, "ProxyProtocol") == 0) {
+        clear_strings(s->proxy_protocol, &s->n_proxy_protocol);
+        return read_addresses(name, value, add_proxy_protocol, s, err);
+    }
+    if (strcmp(name, "ShutdownDelay") == 0 && json_is_integer(value))
+        return read_shutdown_delay(json_integer_value(value), s, err);
     if (strcmp(name, "AccessLog") != 0 || !json_is_boolean(value))
         return sw_err_set(err, SW_E_INVALID, "the field \"%.60s\" is unknown or has the wrong type",
                           name);

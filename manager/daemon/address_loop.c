@@ -64,7 +64,7 @@ static void update(struct address_loop *l, const Swarm__V1__Resource *r, struct 
         if (report->address == r->meta->key)
             address_apply_report(a, report->node, report->msg, sw_now_ns());
     }
-    address_plan(l->m->view, r->meta->key, a, sw_now_ns());
+    address_plan(l->m->view, r->meta->key, r->name, a, sw_now_ns());
     if (!pb_equal(a, stored))
         resource_update(x, r, a);
     txn_mark(x);

@@ -3,6 +3,7 @@
 #include "manager/api/control/https/settings.h"
 #include "manager/daemon/manager_priv.h"
 #include "manager/dispatcher/topic.h"
+#include "manager/https/policy/health.h"
 
 /* The dispatcher asks at the start of each session. The proxy's state is too large to be sent whole
  * with every change, so it has a stream of its own. */
@@ -10,6 +11,22 @@ static void *on_session(void *arg, uint64_t node)
 {
     https_on_session(((struct manager *)arg)->https, node);
     return NULL;
+}
+
+static void *health_order(void *arg, uint64_t node)
+{
+    return https_health_order(((struct manager *)arg)->view, node);
+}
+
+static void mark_health_orders(void *arg, const struct view_change *c)
+{
+    const struct manager *m = arg;
+    const enum https_health_scope scope = https_health_scope(m->view, c);
+
+    if (scope == HTTPS_HEALTH_ALL_NODES)
+        dispatcher_mark_topic_all(m->dispatcher, SW_TOPIC_HTTPS_HEALTH);
+    else if (scope == HTTPS_HEALTH_THAT_NODE)
+        dispatcher_mark_topic(m->dispatcher, SW_TOPIC_HTTPS_HEALTH, c->key);
 }
 
 static void want_certificate(void *arg, const char *host, bool wanted)
@@ -44,5 +61,8 @@ void *manager_https_new(void *manager, struct leader_loop *loop)
     m->https = https_new(loop, &o);
     dispatcher_set_topic(m->dispatcher, SW_TOPIC_PROXY,
                          &(struct dispatcher_topic){ .desired = on_session, .arg = m });
+    dispatcher_set_topic(m->dispatcher, SW_TOPIC_HTTPS_HEALTH,
+                         &(struct dispatcher_topic){
+                             .desired = health_order, .on_change = mark_health_orders, .arg = m });
     return m->https;
 }

@@ -181,12 +181,25 @@ static bool qualifies(const Swarm__V1__Node *n)
     return n != NULL && https_node_qualifies(n);
 }
 
+static bool is_earlier_proxy_node(const Swarm__V1__Node *n)
+{
+    return qualifies(n) && level_of_node(n) < SW_LEVEL_PROXY;
+}
+
+static bool may_outdate_proxy(const struct view_change *c)
+{
+    return is_earlier_proxy_node(c->before) && !is_earlier_proxy_node(c->after);
+}
+
 static bool on_change(void *arg, const struct view_change *c)
 {
     struct leader *l = ((struct https *)arg)->leader;
 
     if (c->kind == VIEW_NODE && qualifies(c->before) != qualifies(c->after))
         https_nodes_add(&l->nodes, c->key);
+    if (c->kind == VIEW_NODE && may_outdate_proxy(c) &&
+        https_proxy_service(l->https->o.view) != NULL)
+        mark_status(l, https_proxy_service(l->https->o.view)->o->key); /* for resize_proxy() */
     if (c->kind == VIEW_TASK || !route_table_note(l->table, c))
         return false;
     if (c->kind == VIEW_CLUSTER)

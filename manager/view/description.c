@@ -177,6 +177,7 @@ static Swarm__V1__NodeDescription awaited_part(const Swarm__V1__NodeDescription 
     part.data_addr = d->data_addr;
     part.data_workers = d->data_workers;
     part.trust_root = d->trust_root;
+    part.https_health = d->https_health;
     part.problems = d->problems;
     part.n_problems = d->n_problems;
     return part;

@@ -43,7 +43,7 @@ bool description_same_images(const Swarm__V1__NodeDescription *a,
                              const Swarm__V1__NodeDescription *b);
 /** description_is_awaited() - true if something is waiting for the change from @was to @now: a
  * standalone container for its address, a task for its volume, other nodes for this node's
- * address, the scheduler for its problems, or a root rotation for this node. */
+ * address, the scheduler for its problems, a floating address for its HTTPS ports, or a root rotation for this node. */
 bool description_is_awaited(const Swarm__V1__NodeDescription *was,
                             const Swarm__V1__NodeDescription *now);
 

@@ -20,6 +20,10 @@ static void check(const uint8_t *data, size_t size, const char *address)
            memmem(data, size, mac.b, sizeof(mac.b)) != NULL);
     len = address_packet_build(ADDRESS_ANNOUNCEMENT, ip, mac, own);
     assert(address_packet_claims(own, len, ip, &again) && memcmp(&mac, &again, sizeof(mac)) == 0);
+    assert(!address_packet_is_offer(own, len, ip));
+    (void)address_packet_is_offer(data, size, ip);
+    len = address_packet_build(ADDRESS_OFFER, ip, mac, own);
+    assert(address_packet_claims(own, len, ip, &again) && address_packet_is_offer(own, len, ip));
     len = address_packet_build(ADDRESS_PROBE, ip, mac, own);
     assert(!address_packet_claims(own, len, ip, &again));
 }

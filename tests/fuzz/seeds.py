@@ -242,6 +242,12 @@ def address_packet() -> Seeds:
 
 
 @generator
+def health_response() -> Seeds:
+    yield b"HTTP/1.1 200 OK\r\nswarm-health: serving\r\n\r\nserving\n"
+    yield b"HTTP/1.1 503 Service Unavailable\r\nswarm-health: draining\r\n\r\n"
+
+
+@generator
 def netd_path() -> Seeds:
     def message(steps: int, kind: int, way: int, size: int, nonce: int) -> bytes:
         return (bytes([steps, 9, kind, way, 3, 4]) + struct.pack(">HH", 4789, size)

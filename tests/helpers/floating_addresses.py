@@ -77,3 +77,16 @@ def unplugged(lab, node):
         yield
     finally:
         ip(lab, "sw", "link", "set", f"p{node}", "master", "br0")
+
+
+@contextlib.contextmanager
+def arp_filtered(lab, address):
+    """The switch passes no ARP about an address that its provider has not assigned, as in a cloud."""
+    def nft(commands):
+        subprocess.run(["ip", "netns", "exec", f"swl-{lab.name}-sw", "nft", commands], check=True, timeout=30)
+    nft("add table bridge cloud; add chain bridge cloud c { type filter hook forward priority 0; }; "
+        f"add rule bridge cloud c arp daddr ip {address} drop; add rule bridge cloud c arp saddr ip {address} drop")
+    try:
+        yield
+    finally:
+        nft("delete table bridge cloud")

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Floating addresses, as a client on the lab's network sees them. Node 1 is the only manager."""
+import concurrent.futures
 import contextlib
 import os
 import socket
@@ -11,8 +12,8 @@ import pytest
 
 from helpers.cli import swarm
 from helpers.earlier import TODAYS
-from helpers.floating_addresses import (BOTH, NODES, PORT, V4, V6, add_on_node2, address_lab, answers, holders, inspect,
-                                        ip, unplugged, wait_held)
+from helpers.floating_addresses import (BOTH, NODES, PORT, V4, V6, add_on_node2, address_lab, answers, arp_filtered,
+                                        holders, inspect, ip, unplugged, wait_held)
 from helpers.inside import Netns
 from helpers.lab import ApiError, wait_for
 from helpers.webhooks import HOST, serve
@@ -185,17 +186,55 @@ def test_failover_needs_no_manager_even_after_a_restart(lab):
 
 
 @pytest.mark.slow
-def test_shutdown_releases_the_address(lab):
+def test_shutdown_hands_the_address_over_with_its_open_connections(lab):
     add_on_node2(lab)
+    wait_for("a standby", lambda: all(inspect(lab, address)["Standbys"] for address in BOTH))
+    time.sleep(1)  # until the holder has stored that
+    connections = [connect(lab, address) for address in BOTH]
     stop_swarmd(lab, 2)
-    lab.run("exec", 2, "--", f"{TODAYS}/swarmd", "--stop-all", "--state-dir", f"/var/lib/swarm-lab/{lab.name}/2",
-            "--run-dir", os.path.dirname(lab.sock(2)), "--cgroup-parent", f"swarm-lab-{lab.name}-2")
-    assert 2 not in holders(lab, V4) + holders(lab, V6)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        with always_answers(lab):
+            shutdown = pool.submit(lab.run, "exec", 2, "--", f"{TODAYS}/swarmd", "--stop-all", "--state-dir",
+                                   f"/var/lib/swarm-lab/{lab.name}/2", "--run-dir", os.path.dirname(lab.sock(2)),
+                                   "--cgroup-parent", f"swarm-lab-{lab.name}-2")
+            wait_for("the handover", lambda: holders(lab, V4) == holders(lab, V6) == [3])
+        assert all(map(is_served, connections))
+        shutdown.result()
     wait_held(lab, 3)
     lab.run("kill", 2, "all")
     lab.run("start", 2)
     wait_for("a standby", lambda: inspect(lab, V4)["Standbys"])
     wait_held(lab, 3)
+
+
+@pytest.mark.slow
+def test_rebooted_node_without_a_leader_takes_the_address_last_and_gives_it_back(lab):
+    add_on_node2(lab)
+    wait_for("a standby", lambda: all(inspect(lab, address)["Standbys"] for address in BOTH))
+    time.sleep(1)  # until it has stored its orders
+    stop_swarmd(lab, 1)
+    lab.run("kill", 1, "swarm-manager")
+    try:
+        lab.run("kill", 3, "all")
+        lab.run("start", 3)
+        ip(lab, "sw", "link", "set", "p2", "down")
+        wait_for("the standby", lambda: holders(lab, V4) == holders(lab, V6) == [3])
+        ip(lab, "sw", "link", "set", "p2", "up")
+        wait_held(lab, 2, recorded=False)
+    finally:
+        ip(lab, "sw", "link", "set", "p2", "up")
+        lab.run("start", 1)
+    wait_held(lab, 2)
+
+
+@pytest.mark.slow
+def test_network_that_filters_arp_is_a_problem_and_the_address_stays(lab):
+    with arp_filtered(lab, V4):
+        swarm(lab, "address", "add", V4)
+        first = holders(lab, V4)
+        wait_for("the problem", lambda: "--hook" in inspect(lab, V4)["Problem"])
+        assert holders(lab, V4) == first and inspect(lab, V4)["Holder"]["Hostname"] == f"node{first[0]}"
+    wait_for("its end", lambda: inspect(lab, V4)["Problem"] == "")
 
 
 @pytest.mark.slow

@@ -19,6 +19,7 @@
 #include "agent/api/tls/files.h"
 #include "agent/api/tls/protocol.h"
 #include "agent/api/tls/read_only.h"
+#include "agent/api/tls/request.h"
 #include "agent/api/tls/validity.h"
 #include "common/base/fd.h"
 #include "common/base/macro.h"
@@ -33,6 +34,7 @@
 struct options {
     struct tls_files files;
     const char *read_only_ca;
+    const char *request;
     int64_t sockets;
     int64_t log_level;
 };
@@ -66,6 +68,11 @@ static const struct sw_opt rows[] = {
       .at = offsetof(struct options, files.key),
       .arg = "FILE",
       .help = "TLS key of this node" },
+    { .name = "request",
+      .type = SW_OPT_STRING,
+      .at = offsetof(struct options, request),
+      .arg = "TEXT",
+      .help = "Instead, send this as a TLS client on standard input, and print the response" },
     { .name = "log-level",
       .type = SW_OPT_CHOICE,
       .at = offsetof(struct options, log_level),
@@ -216,6 +223,8 @@ int main(int argc, char **argv)
 
     if (!sw_conf_program(&conf, sw_version, argc, argv, &o, &status))
         return status;
+    if (o.request != NULL)
+        return tls_request(o.request);
     if (getsockopt(0, SOL_SOCKET, SO_TYPE, &type, &len) < 0 || type != SOCK_SEQPACKET ||
         o.files.ca == NULL || o.files.cert == NULL || o.files.key == NULL) {
         (void)fputs("swarm-tls: this program is started by swarmd; see swarmd's option --host\n"

@@ -5,15 +5,27 @@
 #include "agent/cluster/member/topic.h"
 #include "agent/cluster/session/session.h"
 #include "agent/container/policy.h"
+#include "agent/https/health/health.h"
 
-static bool is_connected(void *member)
+static bool is_connected(void *arg)
 {
-    return session_is_up(member_session(member));
+    const struct floating_addresses_link *link = arg;
+
+    return session_is_up(member_session(link->member));
 }
 
-static void report(void *member, const Swarm__V1__AddressReport *r)
+static enum address_service service(void *arg, struct sw_ip ip)
 {
-    member_report_topic(member, SW_TOPIC_FLOATING_ADDRESSES, r);
+    const struct floating_addresses_link *link = arg;
+
+    return https_health_service(link->https_health, ip, is_connected(arg));
+}
+
+static void report(void *arg, const Swarm__V1__AddressReport *r)
+{
+    const struct floating_addresses_link *link = arg;
+
+    member_report_topic(link->member, SW_TOPIC_FLOATING_ADDRESSES, r);
 }
 
 static void on_desired(void *all, const void *orders, bool new_session)
@@ -29,7 +41,7 @@ static void release(void *all)
 
 struct addresses *floating_addresses_start(struct uv_loop_s *loop, const char *state_dir,
                                            const char *hook_dir, const char *policy,
-                                           struct member *member)
+                                           struct floating_addresses_link *link)
 {
     const struct addresses_options options = { .loop = loop,
                                                .state_dir = state_dir,
@@ -37,14 +49,15 @@ struct addresses *floating_addresses_start(struct uv_loop_s *loop, const char *s
                                                .policy = policy,
                                                .check_policy = policy_check_floating_address,
                                                .is_connected = is_connected,
+                                               .service = service,
                                                .report = report,
-                                               .arg = member };
+                                               .arg = link };
     const struct member_topic topic = { .on_desired = on_desired,
                                         .on_left = release,
                                         .on_refused = release,
                                         .desired_type = &swarm__v1__address_orders__descriptor,
                                         .arg = addresses_new(&options) };
 
-    member_set_topic(member, SW_TOPIC_FLOATING_ADDRESSES, &topic);
+    member_set_topic(link->member, SW_TOPIC_FLOATING_ADDRESSES, &topic);
     return topic.arg;
 }

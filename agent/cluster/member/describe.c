@@ -13,6 +13,7 @@
 #include "agent/cluster/member/member_priv.h"
 #include "agent/cluster/mounts/mounts.h"
 #include "agent/cluster/worker/worker.h"
+#include "agent/https/health/health.h"
 #include "agent/net/host_routes.h"
 #include "agent/volume/describe.h"
 #include "agent/volume/plugin/client/plugin.h"
@@ -198,6 +199,8 @@ static void fill_description(struct member *m, Swarm__V1__NodeDescription *d)
         d->software = pb_clone(software_monitor_record(m->with.software));
     (void)host_routes_describe(d); /* unknown routes must not keep the node from joining */
     net_standalone_endpoints(m->with.net, d);
+    if (m->with.https_health != NULL)
+        https_health_describe(m->with.https_health, d);
     if (m->o.metrics_addr != NULL)
         pb_set_string(&d->metrics_addr, m->o.metrics_addr);
     if (m->identity != NULL)

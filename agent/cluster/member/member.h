@@ -23,6 +23,7 @@
 #include "common/rpc/rpc.h"
 
 struct event_swarm;
+struct https_health;
 struct image_fetcher;
 struct image_store;
 struct net;
@@ -77,6 +78,7 @@ struct member_modules {
     struct task_mounts *mounts;              /* may be NULL */
     const struct software_monitor *software; /* may be NULL */
     struct member_proxy proxy;
+    const struct https_health *https_health;                /* may be NULL */
     struct plugins *plugins;                                /* may be NULL */
     struct sw_rpc_method disk_methods[MEMBER_DISK_METHODS]; /* served over the session */
     struct sw_rpc_method backup_method;                     /* likewise */

@@ -11,7 +11,7 @@
 #include "agent/https/proxy/runtime.h"
 #include "common/base/macro.h"
 #include "common/base/parse.h"
-#include "common/rules/https_health.h"
+#include "common/rules/https/health.h"
 #include "common/rules/route.h"
 #include "proto/pb.h"
 

@@ -26,6 +26,7 @@ struct proxy_instance {
     bool stopping;
     unsigned failures; /* batches in a row */
     int64_t failing_since_ns;
+    int64_t since_ns; /* monotonic: when the process was started or adopted */
 };
 
 struct proxy_stream {

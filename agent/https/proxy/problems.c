@@ -4,7 +4,11 @@
 
 #include "agent/base/problem/problem.h"
 #include "agent/https/proxy/priv.h"
+#include "common/base/time.h"
 #include "common/rules/route.h"
+
+/* The leader replaces the proxies when the last of their nodes has been upgraded. */
+#define UPGRADE_NS (1800 * SW_NS_PER_S)
 
 void proxy_problems_check(const struct proxy *p)
 {
@@ -32,6 +36,12 @@ void proxy_problems_check(const struct proxy *p)
         problem_set("proxy-outdated", 0, PROBLEM_WARNING,
                     "HAProxy was updated, but the previous version is still running: run \"swarm "
                     "service restart " SW_PROXY_SERVICE "\"");
+    else if (i != NULL && i->plan.listed && i->plan.actual.outdated &&
+             sw_mono_ns() - i->since_ns > UPGRADE_NS)
+        problem_set(
+            "proxy-outdated", 0, PROBLEM_WARNING,
+            "the HTTPS proxy still has the configuration of an earlier release: upgrade the other "
+            "nodes, or run \"swarm service restart " SW_PROXY_SERVICE "\"");
     else
         problem_clear("proxy-outdated", 0);
 }

@@ -122,7 +122,7 @@ void proxy_forget(struct proxy *p)
     p->forgetting = !sw_list_empty(&p->instances); /* one that is stopping still has clients */
     if (p->forgetting)
         return;
-    net_watch_ingress(p->o.net, NULL);
+    net_watch_ingress(p->o.net, NET_WATCHER_PROXY, NULL);
     p->watching = p->has_routes = p->has_table = false;
     proxy_desired_fini(&p->desired);
     proxy_desired_init(&p->desired, on_item, p);
@@ -134,7 +134,7 @@ void proxy_add(struct proxy *p, struct proxy_instance *i)
         proxy_probes_start(p);
     sw_list_push_front(&p->instances, &i->link);
     if (!p->watching)
-        net_watch_ingress(p->o.net, &p->watch);
+        net_watch_ingress(p->o.net, NET_WATCHER_PROXY, &p->watch);
     p->watching = true;
 }
 

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/net/address/address.h"
 
+#include <string.h>
+
 #include "agent/net/address/candidate.h"
 #include "agent/net/address/election.h"
 #include "agent/net/address/handover.h"
 #include "agent/net/address/interface.h"
+#include "agent/net/address/offer.h"
 #include "common/base/list.h"
 #include "common/io/file.h"
 #include "common/io/timer.h"
@@ -15,6 +18,8 @@
 
 #define FILE_NAME      "addresses.pb"
 #define FILE_MAX_BYTES 65536
+#define BOOT_ID        "/proc/sys/kernel/random/boot_id"
+#define BOOT_ID_BYTES  64
 
 struct entry {
     struct sw_list link;
@@ -28,6 +33,7 @@ struct addresses {
     struct sw_timer timer;            /* runs only while there are entries */
     Swarm__V1__AddressOrders *orders; /* NULL: none */
     Swarm__V1__AddressOrders *saved;  /* what the file has, or gets while @saving */
+    struct sw_buf boot_id;            /* empty if it is not known */
     bool saving;
     bool freed;
 };
@@ -78,6 +84,7 @@ static void save(struct addresses *all)
     } else if (all->freed) {
         pb_free(all->orders);
         pb_free(all->saved);
+        sw_buf_fini(&all->boot_id);
         sw_free(all);
     }
 }
@@ -119,6 +126,9 @@ static void on_tick(void *arg)
 
 static void add_entry(struct addresses *all, const Swarm__V1__AddressOrder *order)
 {
+    const char *boot_id =
+        all->orders->boot_id; /* "" from the leader, and from an earlier version */
+    const bool rebooted = boot_id[0] != '\0' && strcmp(boot_id, sw_buf_str(&all->boot_id)) != 0;
     struct sw_err err;
     struct entry *e;
     struct sw_ip ip;
@@ -134,7 +144,7 @@ static void add_entry(struct addresses *all, const Swarm__V1__AddressOrder *orde
     }
     e = sw_calloc(1, sizeof(*e));
     e->ip = ip;
-    e->candidate = address_candidate_new(&all->o, ip, order);
+    e->candidate = address_candidate_new(&all->o, ip, order, rebooted);
     sw_list_push_back(&all->entries, &e->link);
     if (!sw_timer_is_running(&all->timer))
         sw_timer_start(&all->timer, ELECTION_TICK_MS);
@@ -163,6 +173,8 @@ static const Swarm__V1__AddressOrder *order_for(const Swarm__V1__AddressOrders *
 void addresses_assign(struct addresses *all, const Swarm__V1__AddressOrders *orders)
 {
     set_orders(all, orders);
+    if (orders != NULL)
+        pb_set_string(&all->orders->boot_id, sw_buf_str(&all->boot_id));
     sw_list_each(l, &all->entries)
     {
         struct entry *e = sw_list_entry(l, struct entry, link);
@@ -175,8 +187,10 @@ void addresses_assign(struct addresses *all, const Swarm__V1__AddressOrders *ord
 struct addresses *addresses_new(const struct addresses_options *o)
 {
     struct addresses *all = sw_calloc(1, sizeof(*all));
+    struct sw_err ignored;
 
     all->o = *o;
+    (void)sw_file_read(BOOT_ID, BOOT_ID_BYTES, &all->boot_id, &ignored);
     sw_list_init(&all->entries);
     sw_timer_init(&all->timer, o->loop, on_tick, all);
     all->saved = load(o->state_dir);
@@ -192,6 +206,13 @@ void addresses_free(struct addresses *all)
     sw_list_each_safe(l, &all->entries) entry_free(sw_list_entry(l, struct entry, link));
     all->freed = true;
     save(all);
+}
+
+bool addresses_hand_over(const char *state_dir)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__AddressOrders *orders = load(state_dir);
+
+    return orders != NULL && address_offer_all(orders);
 }
 
 void addresses_remove_all(const char *state_dir)

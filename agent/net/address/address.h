@@ -3,6 +3,7 @@
 #ifndef SWARM_AGENT_NET_ADDRESS_ADDRESS_H
 #define SWARM_AGENT_NET_ADDRESS_ADDRESS_H
 
+#include "agent/net/address/service.h"
 #include "common/base/err.h"
 #include "common/base/ip.h"
 #include "swarm/v1/address.pb-c.h"
@@ -19,6 +20,8 @@ struct addresses_options { /* the strings are borrowed until the loop has ended 
     int (*check_policy)(const char *policy, struct sw_ip ip, struct sw_err *err);
     /** is_connected() - true if the node has a session with the leader. */
     bool (*is_connected)(void *arg);
+    /** service() - would the node serve the clients of @ip? */
+    enum address_service (*service)(void *arg, struct sw_ip ip);
     /** report() - send the borrowed @report to the leader, if there is a session. */
     void (*report)(void *arg, const Swarm__V1__AddressReport *report);
     void *arg;
@@ -30,6 +33,10 @@ struct addresses *addresses_new(const struct addresses_options *o);
 void addresses_free(struct addresses *all);
 /** addresses_assign() - apply and store the leader's complete @orders (borrowed; NULL: none), and report again. */
 void addresses_assign(struct addresses *all, const Swarm__V1__AddressOrders *orders);
+/** addresses_hand_over() - offer the addresses that the node holds to their standbys, while no swarmd
+ * runs. Blocks for six seconds at most. Return: true if a standby has taken one, and now forwards its
+ * open connections to this node. */
+bool addresses_hand_over(const char *state_dir);
 /** addresses_remove_all() - remove the addresses of the stored orders, while no swarmd runs. Blocks. */
 void addresses_remove_all(const char *state_dir);
 

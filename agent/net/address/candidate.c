@@ -49,6 +49,7 @@ struct address_candidate {
     struct sw_ip ip;
     Swarm__V1__AddressOrder *order;
     bool assigned; /* the leader has sent an order since swarmd started */
+    bool rebooted; /* it has sent none since the machine started */
     bool retired;  /* the leader has withdrawn it */
     struct election election;
 
@@ -131,13 +132,21 @@ static void announce_other_holder(const struct address_candidate *c)
     (void)address_probe_send(c->fd, ADDRESS_ANNOUNCEMENT, c->ip, &other, &ignored);
 }
 
+/* After a reboot, the node has neither tasks nor the keys of the overlay until a leader sends them. */
+static enum address_service service_of(const struct address_candidate *c)
+{
+    return c->rebooted ? ADDRESS_CANNOT_SERVE : c->o.service(c->o.arg, c->ip);
+}
+
 static void probe(struct address_candidate *c)
 {
     const bool was_holder = c->election.holds && c->election.handover == 0;
-    struct election_probe result = { .connected = c->o.is_connected(c->o.arg) };
+    struct election_probe result = { .connected = c->o.is_connected(c->o.arg),
+                                     .service = service_of(c) };
 
     if (c->probed) {
-        result.answered = address_probe_receive(c->fd, c->ip, &c->interface, &c->other);
+        result.answered =
+            address_probe_receive(c->fd, c->ip, &c->interface, &c->other, &result.offered);
         result.higher_mac = memcmp(&c->other, &c->interface.mac, sizeof(c->other)) > 0;
         if (result.answered)
             c->other_alive = ALIVE_PROBES;
@@ -148,6 +157,8 @@ static void probe(struct address_candidate *c)
             announce_other_holder(c);
     }
     announce(c);
+    if (c->election.offering && c->interface.present)
+        (void)send_packet(c, ADDRESS_OFFER);
     c->probed = send_packet(c, ADDRESS_PROBE);
 }
 
@@ -274,6 +285,7 @@ static void report(struct address_candidate *c)
                (has_hook(c) ? c->hook.epoch == r->epoch : election_is_sole_holder(&c->election));
     pb_set_string(&r->address, c->order->address);
     pb_set_string(&r->failure, failure_of(c));
+    r->unanswered = !has_hook(c) && election_is_unanswered(&c->election, c->order);
     if (election_is_blocked(&c->election, c->order))
         r->occupant = sw_strdup(address_mac_text(c->other).s);
     /* The outcome of an adoption or a conflict is known after the next probes. */
@@ -327,6 +339,7 @@ void address_candidate_assign(struct address_candidate *c, const Swarm__V1__Addr
         c->order->epoch = 0;
     }
     c->assigned = true;
+    c->rebooted = false;
     c->retired = order == NULL;
     election_order(&c->election, c->order);
     if (has_hook(c) && c->election.handover > 0)
@@ -336,13 +349,14 @@ void address_candidate_assign(struct address_candidate *c, const Swarm__V1__Addr
 }
 
 struct address_candidate *address_candidate_new(const struct addresses_options *o, struct sw_ip ip,
-                                                const Swarm__V1__AddressOrder *order)
+                                                const Swarm__V1__AddressOrder *order, bool rebooted)
 {
     struct address_candidate *c = sw_calloc(1, sizeof(*c));
 
     c->o = *o;
     c->ip = ip;
     c->fd = -1;
+    c->rebooted = rebooted;
     c->order = pb_clone(order);
     /* A standby that has taken over keeps the address when it gets the same order again. */
     c->election.epoch = order->preempt ? 0 : order->epoch;

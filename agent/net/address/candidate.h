@@ -8,9 +8,11 @@
 
 struct address_candidate; /* opaque */
 
-/** address_candidate_new() - @o and @order are copied. @ip is the parsed order->address. */
+/** address_candidate_new() - @o and @order are copied. @ip is the parsed order->address.
+ * @rebooted: @order is from before the last boot. */
 struct address_candidate *address_candidate_new(const struct addresses_options *o, struct sw_ip ip,
-                                                const Swarm__V1__AddressOrder *order);
+                                                const Swarm__V1__AddressOrder *order,
+                                                bool rebooted);
 /** address_candidate_assign() - the leader has sent @order, which is copied. With NULL, the candidate
  * releases the address and then becomes idle. */
 void address_candidate_assign(struct address_candidate *c, const Swarm__V1__AddressOrder *order);

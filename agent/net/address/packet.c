@@ -4,14 +4,25 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { ARP_OPERATION = 7, ARP_SENDER_MAC = 8, ARP_TARGET_IP = 24, ARP_BYTES = 28 };
+enum {
+    ARP_OPERATION = 7,
+    ARP_SENDER_MAC = 8,
+    ARP_TARGET_MAC = 18,
+    ARP_TARGET_IP = 24,
+    ARP_BYTES = 28
+};
 enum { ARP_REQUEST = 1, ARP_REPLY = 2 };
 enum { ND_FLAGS = 4, ND_TARGET = 8, ND_OPTIONS = 24, ND_OPTION_UNIT = 8 };
 enum { ND_SOLICITATION = 135, ND_ADVERTISEMENT = 136 };
-enum { ND_SOURCE_MAC = 1, ND_TARGET_MAC = 2, ND_OVERRIDE = 0x20 };
+enum { ND_SOURCE_MAC = 1, ND_TARGET_MAC = 2, ND_EXPERIMENT = 253, ND_OVERRIDE = 0x20 };
 
 /* Ethernet, IPv4, the lengths of their addresses, and the high byte of the operation. */
 static const uint8_t arp_header[ARP_OPERATION] = { 0, 1, 8, 0, 6, 4, 0 };
+
+#define MARKER_BYTES 6
+#define ND_MARKER    (ND_OPTIONS + ND_OPTION_UNIT + 2) /* offset, in the second option */
+
+static const uint8_t offer_marker[MARKER_BYTES] = { 2, 's', 'w', 'o', 'f', 'r' };
 
 struct address_mac_text address_mac_text(struct address_mac mac)
 {
@@ -35,6 +46,8 @@ size_t address_packet_build(enum address_packet kind, struct sw_ip ip, struct ad
         if (!probe) /* with the sender 0.0.0.0, a probe changes no neighbor's cache */
             memcpy(out + ADDRESS_ARP_SENDER_IP, ip.b, ip.len);
         memcpy(out + ARP_TARGET_IP, ip.b, ip.len);
+        if (kind == ADDRESS_OFFER)
+            memcpy(out + ARP_TARGET_MAC, offer_marker, MARKER_BYTES);
         return ARP_BYTES;
     }
     out[0] = probe ? ND_SOLICITATION : ND_ADVERTISEMENT;
@@ -43,7 +56,12 @@ size_t address_packet_build(enum address_packet kind, struct sw_ip ip, struct ad
     out[ND_OPTIONS] = probe ? ND_SOURCE_MAC : ND_TARGET_MAC;
     out[ND_OPTIONS + 1] = 1;
     memcpy(out + ND_OPTIONS + 2, mac.b, sizeof(mac.b));
-    return ND_OPTIONS + ND_OPTION_UNIT;
+    if (kind != ADDRESS_OFFER)
+        return ND_OPTIONS + ND_OPTION_UNIT;
+    out[ND_OPTIONS + ND_OPTION_UNIT] = ND_EXPERIMENT;
+    out[ND_OPTIONS + ND_OPTION_UNIT + 1] = 1;
+    memcpy(out + ND_MARKER, offer_marker, MARKER_BYTES);
+    return ND_MARKER + MARKER_BYTES;
 }
 
 static const uint8_t *arp_claim(const uint8_t *data, size_t len, struct sw_ip ip)
@@ -81,4 +99,11 @@ bool address_packet_claims(const uint8_t *data, size_t len, struct sw_ip ip,
     if (found != NULL)
         memcpy(mac->b, found, sizeof(mac->b));
     return found != NULL;
+}
+
+bool address_packet_is_offer(const uint8_t *data, size_t len, struct sw_ip ip)
+{
+    const size_t at = ip.len == 4 ? ARP_TARGET_MAC : ND_MARKER;
+
+    return len >= at + MARKER_BYTES && memcmp(data + at, offer_marker, MARKER_BYTES) == 0;
 }

@@ -10,7 +10,7 @@
 
 #include "common/base/ip.h"
 
-#define ADDRESS_PACKET_MAX    32
+#define ADDRESS_PACKET_MAX    40
 #define ADDRESS_ARP_SENDER_IP 14 /* offset */
 
 struct address_mac {
@@ -24,7 +24,13 @@ struct address_mac_text {
 /** address_mac_text() - @mac in lower case, with colons. */
 struct address_mac_text address_mac_text(struct address_mac mac);
 
-enum address_packet { ADDRESS_PROBE, ADDRESS_ANNOUNCEMENT };
+enum address_packet {
+    ADDRESS_PROBE,
+    ADDRESS_ANNOUNCEMENT,
+    /* An announcement that asks the other nodes to take the address. Its marker is where other machines
+     * ignore it: in ARP's target hardware address, or in an experimental option (RFC 4727). */
+    ADDRESS_OFFER,
+};
 
 /** address_packet_build() - write a message about @ip from the interface with @mac. Return: its length. */
 size_t address_packet_build(enum address_packet kind, struct sw_ip ip, struct address_mac mac,
@@ -33,5 +39,7 @@ size_t address_packet_build(enum address_packet kind, struct sw_ip ip, struct ad
  * then set to that interface's address. */
 bool address_packet_claims(const uint8_t *data, size_t len, struct sw_ip ip,
                            struct address_mac *mac);
+/** address_packet_is_offer() - true if a message that claims @ip is an ADDRESS_OFFER. */
+bool address_packet_is_offer(const uint8_t *data, size_t len, struct sw_ip ip);
 
 #endif

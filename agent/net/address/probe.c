@@ -132,7 +132,7 @@ static bool is_own(const struct address_interface *interface, const struct addre
 }
 
 bool address_probe_receive(int fd, struct sw_ip ip, const struct address_interface *interface,
-                           struct address_mac *mac)
+                           struct address_mac *mac, bool *offered)
 {
     bool claimed = false;
 
@@ -155,6 +155,8 @@ bool address_probe_receive(int fd, struct sw_ip ip, const struct address_interfa
         if (!claimed || memcmp(&sender, mac, sizeof(sender)) > 0)
             *mac = sender;
         claimed = true;
+        if (address_packet_is_offer(data, (size_t)len, ip))
+            *offered = true;
     }
     return claimed;
 }

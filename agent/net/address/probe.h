@@ -13,8 +13,8 @@ int address_probe_open(struct sw_ip ip, const struct address_interface *interfac
 int address_probe_send(int fd, enum address_packet kind, struct sw_ip ip,
                        const struct address_interface *interface, struct sw_err *err);
 /** address_probe_receive() - read what has arrived. Return: true if another machine claims @ip, with
- * the highest such address in @mac. */
+ * the highest such address in @mac. @offered is set if one of the claims is an offer. */
 bool address_probe_receive(int fd, struct sw_ip ip, const struct address_interface *interface,
-                           struct address_mac *mac);
+                           struct address_mac *mac, bool *offered);
 
 #endif

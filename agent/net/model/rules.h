@@ -132,6 +132,9 @@ void rules_https_link(struct sw_buf *b, const char *link, const char *leg);
 void rules_https_filter(struct sw_buf *b, bool replace);
 /** rules_https_destination() - add or delete an element such as "10.0.0.5 . 80". */
 void rules_https_destination(struct sw_buf *b, const char *destination, bool add);
+/** rules_https_drain() - replace the rules of the chain "https_drain", as net_https_drain() describes. */
+void rules_https_drain(struct sw_buf *b, uint8_t len, struct sw_ip proxy, char *const *host_ips,
+                       size_t n);
 
 /* The bit of the packet mark that routes an IPv4 packet into the ingress network. Tailscale
  * (0xff0000), wg-quick (0xca6c) and kube-proxy (0xc000) do not use it. */

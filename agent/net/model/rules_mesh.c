@@ -57,6 +57,7 @@ static void published_ports(struct sw_buf *b, struct balancer *lb, const struct 
 
     balancer_start(lb, spec, seed, b);
     host_listeners(b, spec);
+    sw_buf_printf(b, "add chain %s https_drain\nadd rule %s ports jump https_drain\n", t, t);
     if (spec == &specs[RULES_IP4])
         rules_route_balance(b);
     else

@@ -8,6 +8,7 @@
 #include "manager/api/node/node_diagnose.h"
 #include "manager/api/node/node_disk.h"
 #include "manager/api/node/node_reboot.h"
+#include "manager/https/policy/proxy_service.h"
 #include "manager/status/why/why.h"
 #include "proto/pb.h"
 
@@ -215,6 +216,16 @@ static int read_update(struct api *a, struct http_request *req, struct view_obje
     return r;
 }
 
+/* @next is NULL if the node is removed. */
+static void warn_of_last_proxy(const struct api *a, struct api_write *w, const struct view_node *n,
+                               const Swarm__V1__NodeSpec *next)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
+
+    proxy_service_warn_last(a->view, n, next, &warnings);
+    api_write_warn(w, api_warnings_json(&warnings));
+}
+
 static void update(struct http_request *req, void *arg)
 {
     Swarm__V1__NodeSpec *spec;
@@ -233,6 +244,7 @@ static void update(struct http_request *req, void *arg)
     http_set_object_name(req, api_node_name(view_as_node(o)));
     w = api_write_new(a, req, api_ok_empty);
     api_write_check_data(w, (struct data_change){ .node = view_as_node(o), .next_node = spec });
+    warn_of_last_proxy(a, w, view_as_node(o), spec);
     if (control_node_update(a->control, o->id, version, spec, api_done, w, &err) < 0)
         api_refuse(w, &err);
 }
@@ -254,6 +266,7 @@ static void remove_node(struct http_request *req, void *arg)
     http_set_object_name(req, api_node_name(view_as_node(o)));
     w = api_write_new(a, req, api_ok_empty);
     api_write_check_data(w, (struct data_change){ .node = view_as_node(o) });
+    warn_of_last_proxy(a, w, view_as_node(o), NULL);
     if (control_node_remove(a->control, o->id, http_query_bool(req, "force", false), api_done, w,
                             &err) < 0)
         api_refuse(w, &err);

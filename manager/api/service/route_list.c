@@ -9,6 +9,7 @@
 #include "common/base/time.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/list.h"
+#include "manager/https/policy/health.h"
 #include "manager/https/policy/labels.h"
 #include "manager/https/policy/proxy_service.h"
 #include "manager/status/problems/text.h"
@@ -19,7 +20,7 @@
 
 struct route_list {
     struct api_list list;
-    char *proxy_problem; /* NULL if a proxy is running */
+    char *proxy_problem; /* https_health_problem() */
 };
 
 struct service {
@@ -126,16 +127,6 @@ static json_t *route_json(const struct service *c, const struct route_label *l,
     return j;
 }
 
-char *api_proxy_problem(const struct view *v)
-{
-    struct proxy_condition proxy = proxy_service_condition(v, 0);
-
-    if (proxy.serving > 0)
-        return NULL;
-    return sw_asprintf("no proxy is running: %s",
-                       proxy.error[0] != '\0' ? proxy.error : "see \"swarm https status\"");
-}
-
 json_t *api_service_routes_json(const struct view *v, const struct view_service *s,
                                 const char *proxy_problem)
 {
@@ -192,6 +183,6 @@ void api_list_https_routes(struct http_request *req, void *arg)
 
     if (l == NULL)
         return;
-    l->proxy_problem = api_proxy_problem(a->view);
+    l->proxy_problem = https_health_problem(a->view);
     api_list_start(&l->list, view_count(a->view, VIEW_SERVICE));
 }

@@ -7,10 +7,8 @@
 
 #include "manager/view/view.h"
 
-/** api_proxy_problem() - why no HTTPS proxy serves. Return: release with sw_free(); NULL if one does. */
-char *api_proxy_problem(const struct view *v);
 /** api_service_routes_json() - the elements of GET /routes for @s. If it has any, the time is
- * proportional to its tasks. @proxy_problem: from api_proxy_problem(). Release with json_decref(). */
+ * proportional to its tasks. @proxy_problem: from https_health_problem(). Release with json_decref(). */
 json_t *api_service_routes_json(const struct view *v, const struct view_service *s,
                                 const char *proxy_problem);
 

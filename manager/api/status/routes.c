@@ -5,6 +5,7 @@
 #include "common/base/alloc.h"
 #include "manager/api/service/route_list.h"
 #include "manager/api/status/sections.h"
+#include "manager/https/policy/health.h"
 
 #define WORK_OF_ROUTE (16 * API_WORK_OBJECT)
 
@@ -31,7 +32,7 @@ bool status_routes_step(struct status_routes *s, struct api_list *l)
 
     if (s->services.view == NULL) {
         view_cursor_open(&s->services, l->a->view, VIEW_SERVICE);
-        s->proxy_problem = api_proxy_problem(l->a->view);
+        s->proxy_problem = https_health_problem(l->a->view);
         status_open_list(l, "Routes", "Failing");
     }
     v = view_as_service(api_list_advance(l, &s->services));

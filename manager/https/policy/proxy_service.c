@@ -6,13 +6,21 @@
 #include "common/base/parse.h"
 #include "common/base/time.h"
 #include "common/rules/label.h"
+#include "common/rules/node/software.h"
 #include "common/rules/route.h"
+#include "manager/view/description.h"
 #include "manager/view/https/settings.h"
+#include "manager/view/level.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
 
 #define BACKENDS_MIN 256
 #define STOP_GRACE_S 30
+/* The nodes ignore it. An upgraded node keeps its HAProxy running, and only a new task gets the new
+ * haproxy.cfg. */
+#define ENV_FORMAT "PROXY_FORMAT=2"
+#define ADD_A_PROXY                                                                                \
+    "Let a worker run it with \"swarm node update --label-add " SW_LABEL_HTTPS "=true NODE\"."
 
 static uint64_t backends_of(const Swarm__V1__ServiceSpec *spec)
 {
@@ -27,7 +35,30 @@ bool proxy_service_has_room(const Swarm__V1__ServiceSpec *spec, size_t n_backend
     return 2 * n_backends <= backends_of(spec);
 }
 
-static Swarm__V1__TaskSpec *task_spec(const Swarm__V1__ServiceSpec *was, size_t n_backends)
+static bool has_format(const Swarm__V1__ServiceSpec *spec)
+{
+    return spec != NULL && spec->task->container->n_env > 1;
+}
+
+static bool are_nodes_upgraded(const struct view *v)
+{
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
+
+        if (https_node_qualifies(n) && level_of_node(n) < SW_LEVEL_PROXY)
+            return false;
+    }
+    return true;
+}
+
+bool proxy_service_is_outdated(const struct view *v, const Swarm__V1__ServiceSpec *spec)
+{
+    return !has_format(spec) && are_nodes_upgraded(v);
+}
+
+static Swarm__V1__TaskSpec *task_spec(const struct view *v, const Swarm__V1__ServiceSpec *was,
+                                      size_t n_backends)
 {
     Swarm__V1__TaskSpec *t = pb_new(&swarm__v1__task_spec__descriptor);
     Swarm__V1__ContainerSpec *c = pb_new(&swarm__v1__container_spec__descriptor);
@@ -37,6 +68,8 @@ static Swarm__V1__TaskSpec *task_spec(const Swarm__V1__ServiceSpec *was, size_t 
         backends *= 2;
     pb_set_string(&c->image, "haproxy");
     pb_add(&c->n_env, &c->env, sw_asprintf(SW_PROXY_ENV_BACKENDS "=%zu", backends));
+    if (has_format(was) || are_nodes_upgraded(v))
+        pb_add(&c->n_env, &c->env, sw_strdup(ENV_FORMAT));
     c->stop_grace_ns = pb_new(&swarm__v1__optional_int64__descriptor);
     c->stop_grace_ns->value = STOP_GRACE_S * SW_NS_PER_S;
     t->container = c;
@@ -69,7 +102,8 @@ static void add_label(Swarm__V1__Annotations *a, const char *key, const char *va
     pb_add(&a->n_labels, &a->labels, l);
 }
 
-Swarm__V1__ServiceSpec *proxy_service_spec(const Swarm__V1__HttpsSettings *settings,
+Swarm__V1__ServiceSpec *proxy_service_spec(const struct view *v,
+                                           const Swarm__V1__HttpsSettings *settings,
                                            const Swarm__V1__ServiceSpec *was, size_t n_backends)
 {
     Swarm__V1__ServiceSpec *s = pb_new(&swarm__v1__service_spec__descriptor);
@@ -78,7 +112,7 @@ Swarm__V1__ServiceSpec *proxy_service_spec(const Swarm__V1__HttpsSettings *setti
     pb_set_string(&s->annotations->name, SW_PROXY_SERVICE);
     add_label(s->annotations, SW_LABEL_PREFER_LOCAL, "true");
     add_label(s->annotations, "swarm.restart.max-delay", "30s");
-    s->task = task_spec(was, n_backends);
+    s->task = task_spec(v, was, n_backends);
     s->mode_case = SWARM__V1__SERVICE_SPEC__MODE_GLOBAL;
     s->global = pb_new(&swarm__v1__global_mode__descriptor);
     /* All nodes at once, since each keeps its old task until the new one serves. A node without
@@ -134,6 +168,37 @@ struct proxy_condition proxy_service_condition(const struct view *v, uint64_t no
     return c;
 }
 
+/* Return: NULL unless @n is known to have a version of HAProxy that is too old. */
+static char *describe_old_haproxy(const Swarm__V1__Node *n)
+{
+    const Swarm__V1__NodeSoftware *s = n->description != NULL ? n->description->software : NULL;
+
+    if (s == NULL || s->haproxy == NULL ||
+        !sw_version_is_older(s->haproxy->version, SW_HAPROXY_MIN))
+        return NULL;
+    return sw_asprintf("HAProxy %.20s on %.64s is too old: install version " SW_HAPROXY_MIN
+                       " or later",
+                       s->haproxy->version, description_hostname(n->description));
+}
+
+char *proxy_service_error(const struct view *v, uint64_t node)
+{
+    const struct view_service *s = https_proxy_service(v);
+
+    if (s == NULL)
+        return sw_strdup("");
+    sw_list_each(l, &s->tasks)
+    {
+        const uint64_t key = sw_list_entry(l, struct view_task, of_service)->t->node;
+        const struct view_node *n = node == 0 || key == node ? view_node(v, key) : NULL;
+        char *error = n != NULL && https_node_qualifies(n->n) ? describe_old_haproxy(n->n) : NULL;
+
+        if (error != NULL)
+            return error;
+    }
+    return sw_strdup(proxy_service_condition(v, node).error);
+}
+
 size_t proxy_service_count_nodes(const struct view *v)
 {
     size_t n = 0;
@@ -155,10 +220,78 @@ void proxy_service_warn(const struct view *v, struct sw_strs *out)
 
     if (n < SW_MIN(view_count(v, VIEW_NODE), (size_t)2))
         sw_strs_take(
+            out,
+            sw_asprintf("%s " ADD_A_PROXY,
+                        n == 0 ? "No active node can run the proxy."
+                               : "Only one active node can run the proxy, so all routes fail with "
+                                 "that node."));
+}
+
+/* A change of the role takes effect later than the request for it. */
+static bool keeps_proxy(const Swarm__V1__Node *n, const Swarm__V1__NodeSpec *spec)
+{
+    Swarm__V1__NodeSpec spec_copy;
+    Swarm__V1__Node next = *n;
+
+    if (spec == NULL || spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN)
+        return false;
+    spec_copy = *spec;
+    next.spec = &spec_copy;
+    next.role = spec->desired_role;
+    return https_node_qualifies(&next);
+}
+
+static bool is_paused(const Swarm__V1__NodeSpec *spec)
+{
+    return spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE;
+}
+
+struct other_proxies {
+    size_t staying;
+    size_t active; /* those of them on a node that is not paused */
+};
+
+static struct other_proxies count_others(const struct view *v, const struct view_service *s,
+                                         uint64_t node)
+{
+    struct other_proxies others = { 0 };
+
+    sw_list_each(l, &s->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
+        const struct view_node *n = t->t->node != node ? view_node(v, t->t->node) : NULL;
+
+        if (n == NULL || !proxy_task_serves(t) || !keeps_proxy(n->n, n->n->spec))
+            continue;
+        others.staying++;
+        others.active += !is_paused(n->n->spec);
+    }
+    return others;
+}
+
+void proxy_service_warn_last(const struct view *v, const struct view_node *n,
+                             const Swarm__V1__NodeSpec *next, struct sw_strs *out)
+{
+    const struct view_service *s = https_proxy_service(v);
+    const char *name = description_hostname(n->n->description);
+    struct other_proxies others;
+
+    if (s == NULL || !keeps_proxy(n->n, n->n->spec) ||
+        proxy_service_condition(v, n->o->key).serving == 0)
+        return;
+    others = count_others(v, s, n->o->key);
+    if (!keeps_proxy(n->n, next)) {
+        if (others.staying == 0)
+            sw_strs_take(
+                out,
+                sw_asprintf(
+                    "This stops the last HTTPS proxy, on %.64s, and so all routes. " ADD_A_PROXY,
+                    name));
+    } else if (is_paused(next) && !is_paused(n->n->spec) && others.active == 0) {
+        sw_strs_take(
             out, sw_asprintf(
-                     "%s Let a worker run it with \"swarm node update --label-add " SW_LABEL_HTTPS
-                     "=true NODE\".",
-                     n == 0 ? "No active node can run the proxy."
-                            : "Only one active node can run the proxy, so all routes fail with "
-                              "that node."));
+                     "%.64s is the last active node with an HTTPS proxy. While it is paused, that "
+                     "proxy is not replaced if its task ends. " ADD_A_PROXY,
+                     name));
+    }
 }

@@ -8,12 +8,16 @@
 #include "manager/view/view.h"
 
 /** proxy_service_spec() - the specification for @settings with room for @n_backends. It keeps the
- * restart counter of @was, which may be NULL, and never has fewer backends.
+ * restart counter of @was, which may be NULL, and never has fewer backends or an earlier format.
  * Return: release it with pb_free(). */
-Swarm__V1__ServiceSpec *proxy_service_spec(const Swarm__V1__HttpsSettings *settings,
+Swarm__V1__ServiceSpec *proxy_service_spec(const struct view *v,
+                                           const Swarm__V1__HttpsSettings *settings,
                                            const Swarm__V1__ServiceSpec *was, size_t n_backends);
 /** proxy_service_has_room() - true if @spec need not be replaced for @n_backends. */
 bool proxy_service_has_room(const Swarm__V1__ServiceSpec *spec, size_t n_backends);
+/** proxy_service_is_outdated() - true if the tasks of @spec may have the haproxy.cfg of a level below 14,
+ * and all their nodes now have a later one. */
+bool proxy_service_is_outdated(const struct view *v, const Swarm__V1__ServiceSpec *spec);
 /** proxy_service_protect() - refuse a user's change of @s if it is the built-in service.
  * Return: 0; SW_E_INVALID. */
 int proxy_service_protect(const Swarm__V1__Service *s, struct sw_err *err);
@@ -26,10 +30,17 @@ struct proxy_condition {
 
 /** proxy_service_condition() - of the proxy's tasks on @node, or on all nodes if that is 0. */
 struct proxy_condition proxy_service_condition(const struct view *v, uint64_t node);
+/** proxy_service_error() - why no proxy serves on @node, or on any node if that is 0. Release it with
+ * sw_free(). Return: "" if no cause is known. */
+char *proxy_service_error(const struct view *v, uint64_t node);
 /** proxy_service_count_nodes() - how many active nodes can run the proxy. */
 size_t proxy_service_count_nodes(const struct view *v);
 /** proxy_service_warn() - append a warning if fewer than two active nodes can run the proxy. */
 void proxy_service_warn(const struct view *v, struct sw_strs *out);
+/** proxy_service_warn_last() - append a warning if @n has the only proxy that would stay, and giving it
+ * the specification @next (NULL: removing it) stops that proxy or prevents its replacement. */
+void proxy_service_warn_last(const struct view *v, const struct view_node *n,
+                             const Swarm__V1__NodeSpec *next, struct sw_strs *out);
 /** proxy_task_serves() - true if @t, a task of any service, gets new connections. */
 bool proxy_task_serves(const struct view_task *t);
 

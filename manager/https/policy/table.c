@@ -532,6 +532,8 @@ static void update_options(struct route_table *t)
     o->access_log = s != NULL && s->access_log;
     for (size_t i = 0; s != NULL && i < s->n_trusted_proxies; i++)
         pb_add(&o->n_trusted_proxies, &o->trusted_proxies, sw_strdup(s->trusted_proxies[i]));
+    for (size_t i = 0; s != NULL && i < s->n_proxy_protocol; i++)
+        pb_add(&o->n_proxy_protocol, &o->proxy_protocol, sw_strdup(s->proxy_protocol[i]));
     proxy_state_set(t->o.out, PROXY_OPTIONS, "", o);
 }
 

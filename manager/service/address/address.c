@@ -5,7 +5,10 @@
 
 #include "common/base/text.h"
 #include "common/base/time.h"
+#include "common/rules/https/health.h"
 #include "manager/service/scheduler/constraint.h"
+#include "manager/view/https/health.h"
+#include "manager/view/https/settings.h"
 #include "manager/view/level.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/resource/holds.h"
@@ -14,6 +17,7 @@
 
 #define ROLE(x)         SWARM__V1__ADDRESS_ORDER__ROLE__##x
 #define MAC_CHARS       17
+#define UNANSWERED_NS   (6 * SW_NS_PER_S) /* a holder that has failed is down by then */
 #define CONFIRM_NS      (10 * SW_NS_PER_S)
 #define CONFIRM_HOOK_NS (100 * SW_NS_PER_S) /* all attempts of one node */
 
@@ -115,7 +119,7 @@ const char *address_unfit(const Swarm__V1__FloatingAddress *a, const struct view
 
 bool address_is_affected(const struct view_change *c)
 {
-    return c->kind == VIEW_NODE || holds_changed(c) ||
+    return c->kind == VIEW_NODE || c->kind == VIEW_CLUSTER || holds_changed(c) ||
            resource_changed(c, RESOURCE_FLOATING_ADDRESS) != NULL;
 }
 
@@ -128,6 +132,7 @@ void address_set_holder(Swarm__V1__FloatingAddress *a, uint64_t node, int64_t no
     a->epoch = SW_MAX(a->epoch + 1, (uint64_t)(now_ns / SW_NS_PER_MS));
     a->since_ns = (uint64_t)now_ns;
     a->confirmed = false;
+    a->n_unanswered = 0;
     pb_set_string(&a->occupant, "");
 }
 
@@ -148,6 +153,25 @@ static void set_failure(Swarm__V1__FloatingAddress *a, uint64_t node, const char
     pb_set_string(&a->failures[i]->message, text);
 }
 
+static void set_unanswered(Swarm__V1__FloatingAddress *a, uint64_t node, bool unanswered)
+{
+    size_t n = 0;
+    bool listed = false;
+
+    for (size_t i = 0; i < a->n_unanswered; i++) {
+        const uint64_t key = a->unanswered[i];
+
+        listed = listed || key == node;
+        if (rank_of(a, key) > 0 && (key != node || unanswered))
+            a->unanswered[n++] = key;
+    }
+    a->n_unanswered = n;
+    if (listed || !unanswered || rank_of(a, node) == 0)
+        return;
+    a->unanswered = sw_realloc(a->unanswered, (n + 1) * sizeof(*a->unanswered));
+    a->unanswered[a->n_unanswered++] = node;
+}
+
 void address_apply_report(Swarm__V1__FloatingAddress *a, uint64_t node,
                           const Swarm__V1__AddressReport *report, int64_t now_ns)
 {
@@ -159,6 +183,7 @@ void address_apply_report(Swarm__V1__FloatingAddress *a, uint64_t node,
     set_failure(a, node, report->failure);
     if (report->epoch != a->epoch)
         return;
+    set_unanswered(a, node, report->unanswered);
     if (report->holds && node != a->holder && rank_of(a, node) > 0)
         address_set_holder(a, node, now_ns);
     if (node != a->holder)
@@ -171,20 +196,23 @@ void address_apply_report(Swarm__V1__FloatingAddress *a, uint64_t node,
 }
 
 /* The first standby is preferred, because it may have taken over already. Otherwise the addresses are spread. */
-static uint64_t choose_holder(const struct view *v, const Swarm__V1__FloatingAddress *a)
+static uint64_t choose_among(const struct view *v, const Swarm__V1__FloatingAddress *a,
+                             bool (*suits)(const Swarm__V1__Node *n))
 {
     size_t fewest = SIZE_MAX;
     uint64_t best = 0;
 
     for (size_t i = 0; i < a->n_standbys; i++) {
-        if (address_unfit(a, view_node(v, a->standbys[i])) == NULL)
+        const struct view_node *node = view_node(v, a->standbys[i]);
+
+        if (address_unfit(a, node) == NULL && suits(node->n))
             return a->standbys[i];
     }
     for (const struct view_object *o = view_after(v, VIEW_NODE, 0); o != NULL && fewest > 0;
          o = view_after(v, VIEW_NODE, o->key)) {
         size_t held = 0;
 
-        if (address_unfit(a, view_as_node(o)) != NULL)
+        if (address_unfit(a, view_as_node(o)) != NULL || !suits(o->msg))
             continue;
         resource_each(r, v, RESOURCE_FLOATING_ADDRESS) held +=
             address_record(v, r)->holder == o->key;
@@ -194,6 +222,33 @@ static uint64_t choose_holder(const struct view *v, const Swarm__V1__FloatingAdd
         }
     }
     return best;
+}
+
+static bool is_any_node(const Swarm__V1__Node *n)
+{
+    (void)n;
+    return true;
+}
+
+static bool may_serve_https(const Swarm__V1__Node *n)
+{
+    return https_node_health(n) != HTTPS_HEALTH(FAILING);
+}
+
+static bool is_for_https(const struct view *v, const char *address)
+{
+    const Swarm__V1__HttpsSettings *s = https_settings(v);
+    struct sw_ip ip;
+
+    return s != NULL && sw_ip_parse(address, &ip) &&
+           sw_https_uses_address(s->host_ips, s->n_host_ips, ip);
+}
+
+static uint64_t choose_holder(const struct view *v, const Swarm__V1__FloatingAddress *a, bool https)
+{
+    const uint64_t node = https ? choose_among(v, a, may_serve_https) : 0;
+
+    return node != 0 ? node : choose_among(v, a, is_any_node);
 }
 
 static void choose_standbys(const struct view *v, Swarm__V1__FloatingAddress *a)
@@ -217,8 +272,10 @@ static void choose_standbys(const struct view *v, Swarm__V1__FloatingAddress *a)
     }
 }
 
-void address_plan(const struct view *v, uint64_t key, Swarm__V1__FloatingAddress *a, int64_t now_ns)
+void address_plan(const struct view *v, uint64_t key, const char *address,
+                  Swarm__V1__FloatingAddress *a, int64_t now_ns)
 {
+    const bool https = is_for_https(v, address);
     const struct view_node *holder = view_node(v, a->holder);
     const bool failed = has_failed(a, a->holder);
 
@@ -230,11 +287,16 @@ void address_plan(const struct view *v, uint64_t key, Swarm__V1__FloatingAddress
     }
     a->misplaced = false;
     if (failed || exclusion(a, holder) != NULL) {
-        uint64_t next = choose_holder(v, a);
+        uint64_t next = choose_holder(v, a, https);
 
         /* A drained node still serves the routing mesh, which is better than no holder. */
         a->misplaced = next == 0 && holder != NULL && !failed;
         if (!a->misplaced && next != a->holder)
+            address_set_holder(a, next, now_ns);
+    } else if (https && !may_serve_https(holder->n)) {
+        uint64_t next = choose_among(v, a, https_node_reaches_proxy);
+
+        if (next != 0)
             address_set_holder(a, next, now_ns);
     }
     if (a->hook[0] == '\0' && a->was_confirmed)
@@ -264,10 +326,11 @@ Swarm__V1__AddressOrders *address_orders(const struct view *v, uint64_t node)
         order->epoch = a->epoch;
         order->rank = rank_of(a, node);
         order->role = order->rank > 0 ? ROLE(STANDBY) : ROLE(CHECK);
+        order->confirmed = a->confirmed;
+        order->standbys = (uint32_t)a->n_standbys;
         if (node != a->holder)
             continue;
         order->role = ROLE(HOLDER);
-        order->confirmed = a->confirmed;
         order->preempt = a->was_confirmed && !a->confirmed && a->occupant[0] == '\0';
     }
     return all;
@@ -276,6 +339,16 @@ Swarm__V1__AddressOrders *address_orders(const struct view *v, uint64_t node)
 static const char *name_of(const struct view *v, uint64_t node)
 {
     return view_node(v, node) != NULL ? volume_node_name(view_node(v, node)) : "a removed node";
+}
+
+/* Return: 0 if there is none. */
+static uint64_t unanswered_standby(const Swarm__V1__FloatingAddress *a)
+{
+    for (size_t i = 0; i < a->n_unanswered; i++) {
+        if (rank_of(a, a->unanswered[i]) > 0)
+            return a->unanswered[i];
+    }
+    return 0;
 }
 
 int64_t address_problem(const struct view *v, const Swarm__V1__Resource *r, struct sw_buf *text)
@@ -298,6 +371,13 @@ int64_t address_problem(const struct view *v, const Swarm__V1__Resource *r, stru
     } else if (!a->confirmed) {
         sw_buf_printf(text, "%s has not taken it", name_of(v, a->holder));
         from_ns = (int64_t)a->since_ns + (a->hook[0] != '\0' ? CONFIRM_HOOK_NS : CONFIRM_NS);
+    } else if (unanswered_standby(a) != 0) {
+        sw_buf_printf(text,
+                      "%s gets no answer from the holder %s: if the network filters %s, as most "
+                      "clouds do, remove the address and add it with --hook",
+                      name_of(v, unanswered_standby(a)), name_of(v, a->holder),
+                      strchr(r->name, ':') != NULL ? "neighbor discovery" : "ARP");
+        from_ns += UNANSWERED_NS;
     } else if (a->n_failures > 0 && a->n_standbys == 0) {
         sw_buf_puts(text, "a failover may not be possible");
     } else {

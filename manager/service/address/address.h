@@ -22,9 +22,10 @@ void address_set_holder(Swarm__V1__FloatingAddress *a, uint64_t node, int64_t no
 /** address_apply_report() - take over what @node may say in its untrusted @report. Idempotent. */
 void address_apply_report(Swarm__V1__FloatingAddress *a, uint64_t node,
                           const Swarm__V1__AddressReport *report, int64_t now_ns);
-/** address_plan() - choose the holder and the standbys. @key is that of the record. Idempotent. */
-void address_plan(const struct view *v, uint64_t key, Swarm__V1__FloatingAddress *a,
-                  int64_t now_ns);
+/** address_plan() - choose the holder and the standbys. @key and @address are the key and the
+ * name of the record. Idempotent. */
+void address_plan(const struct view *v, uint64_t key, const char *address,
+                  Swarm__V1__FloatingAddress *a, int64_t now_ns);
 /** address_is_affected() - true if @c may change the result of address_plan(). */
 bool address_is_affected(const struct view_change *c);
 

@@ -77,7 +77,7 @@ int address_add(const struct view *v, const char *address,
     if (sw_floating_address_parse(address, &ip, err) < 0 || check_settings(a, err) < 0 ||
         check_unused(v, sw_ip_text(ip).s, err) < 0 || level_use(v, &feature, x, err) < 0)
         return err->code;
-    address_plan(v, txn_next_key(x), a, now_ns);
+    address_plan(v, txn_next_key(x), sw_ip_text(ip).s, a, now_ns);
     (void)resource_create(x, RESOURCE_FLOATING_ADDRESS, sw_ip_text(ip).s, a);
     return 0;
 }
@@ -99,7 +99,7 @@ int address_move(const struct view *v, const char *address, const struct view_no
         return sw_err_set(err, SW_E_PRECONDITION, "node %s %s", volume_node_name(node),
                           address_unfit(a, node));
     address_set_holder(a, node->o->key, now_ns);
-    address_plan(v, r->meta->key, a, now_ns);
+    address_plan(v, r->meta->key, r->name, a, now_ns);
     resource_update(x, r, a);
     return 0;
 }

@@ -33,6 +33,7 @@ static struct node {
     int64_t phase_ms;
     int64_t heard_ms;
     bool unplugged;
+    bool cannot_serve;
     Swarm__V1__AddressOrder *order;
     struct election election;
     struct election_probe probe; /* the result of the last one */
@@ -44,6 +45,7 @@ static const char *seeds = "";
 static int64_t now_ms;
 static bool has_quorum;
 static unsigned loss_percent;
+static bool filters_arp;
 static const struct node *neighbor_cache; /* where a client sends its packets */
 
 static const Swarm__V1__Resource *resource(void)
@@ -58,12 +60,13 @@ static bool is_connected(const struct node *n)
 
 static bool arrives(const struct node *n)
 {
-    return !n->unplugged && model_below(&m, 100) >= loss_percent;
+    return !n->unplugged && !filters_arp && model_below(&m, 100) >= loss_percent;
 }
 
 static void tick(struct node *n)
 {
     n->probe.connected = is_connected(n);
+    n->probe.service = n->cannot_serve ? ADDRESS_CANNOT_SERVE : ADDRESS_SERVES;
     election_tick(&n->election, n->order, n->probe);
     if (n->election.announcements > 0 && n->election.handover == 0) {
         n->election.announcements--;
@@ -74,6 +77,7 @@ static void tick(struct node *n)
     for (const struct node *other = nodes; other < nodes + n_nodes; other++) {
         if (other != n && other->election.holds && arrives(n) && arrives(other)) {
             n->probe.answered = true;
+            n->probe.offered |= other->election.offering;
             n->probe.higher_mac |= other->mac > n->mac;
         }
     }
@@ -90,6 +94,7 @@ static void exchange(struct node *n, Swarm__V1__FloatingAddress *a)
     election_order(&n->election, n->order);
     report.epoch = n->order->epoch;
     report.holds = election_is_sole_holder(&n->election);
+    report.unanswered = election_is_unanswered(&n->election, n->order);
     if (report.holds || !n->election.holds)
         address_apply_report(a, n->key, &report, m.now_ns);
     n->heard_ms = now_ms;
@@ -109,7 +114,7 @@ static void lead(void)
         if (is_connected(n) && (model_below(&m, 2) == 0 || now_ms - n->heard_ms >= 200))
             exchange(n, a);
     }
-    address_plan(m.view, resource()->meta->key, a, m.now_ns);
+    address_plan(m.view, resource()->meta->key, ADDRESS, a, m.now_ns);
     if (!pb_equal(a, address_record(m.view, resource()))) {
         struct txn *x = model_begin(&m);
 
@@ -177,7 +182,7 @@ static void disturb(void)
     struct txn *x = model_begin(&m);
     struct sw_err err;
 
-    switch (model_below(&m, 6)) {
+    switch (model_below(&m, 7)) {
     case 0:
         n->unplugged = !n->unplugged;
         break;
@@ -193,6 +198,9 @@ static void disturb(void)
     case 4:
         model_node_availability(&m, n->key, model_below(&m, 3));
         break;
+    case 5:
+        n->cannot_serve = !n->cannot_serve;
+        break;
     default:
         (void)address_move(m.view, ADDRESS, view_node(m.view, n->key), m.now_ns, x, &err);
     }
@@ -207,7 +215,7 @@ static struct node *settle(void)
     has_quorum = true;
     loss_percent = 0;
     for (struct node *n = nodes; n < nodes + n_nodes; n++) {
-        n->unplugged = false;
+        n->unplugged = n->cannot_serve = false;
         model_node_availability(&m, n->key, SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE);
     }
     pass(8000);
@@ -244,6 +252,47 @@ static void check_drain(const struct node *first)
     CHECK(sole_holder() == neighbor_cache && neighbor_cache != first);
 }
 
+static struct node *node_of(uint64_t key)
+{
+    struct node *n = nodes;
+
+    while (n->key != key)
+        n++;
+    return n;
+}
+
+/* Only the last standby can serve, and then the former holder instead. */
+static void check_yielding(struct node *first)
+{
+    const Swarm__V1__FloatingAddress *a = address_record(m.view, resource());
+    struct node *last = node_of(a->standbys[a->n_standbys - 1]);
+
+    has_quorum = model_below(&m, 2);
+    for (struct node *n = nodes; n < nodes + n_nodes; n++)
+        n->cannot_serve = true;
+    pass(10000);
+    CHECK(sole_holder() == first);
+    last->cannot_serve = false;
+    for (int i = 0; i < 8000 / STEP_MS; i++) {
+        pass(STEP_MS);
+        CHECK(neighbor_cache->election.holds);
+    }
+    CHECK(sole_holder() == last && neighbor_cache == last);
+    if (has_quorum)
+        return;
+    last->cannot_serve = true;
+    first->cannot_serve = false;
+    pass(8000);
+    CHECK(sole_holder() == first && neighbor_cache == first);
+}
+
+static void finish(void)
+{
+    for (size_t i = 0; i < n_nodes; i++)
+        pb_free(nodes[i].order);
+    model_fini(&m);
+}
+
 static void address_has_one_holder_after_any_faults(void **state)
 {
     (void)state;
@@ -253,9 +302,28 @@ static void address_has_one_holder_after_any_faults(void **state)
             disturb();
         check_failover(settle());
         check_drain(settle());
-        for (size_t i = 0; i < n_nodes; i++)
-            pb_free(nodes[i].order);
-        model_fini(&m);
+        check_yielding(settle());
+        finish();
+    }
+}
+
+static void address_stays_and_has_a_problem_if_the_network_filters_arp(void **state)
+{
+    (void)state;
+    for (seed = 1; seed <= sw_uint_or(seeds, 30); seed++) {
+        SW_CLEANUP(sw_buf_fini) struct sw_buf problem = SW_BUF_INIT;
+
+        start();
+        if (seed % 2 == 0)
+            (void)settle();
+        filters_arp = true;
+        (void)settle();
+        CHECK(address_problem(m.view, resource(), &problem) != 0);
+        CHECK(strstr(sw_buf_str(&problem), "--hook") != NULL);
+        filters_arp = false;
+        (void)settle();
+        CHECK(address_problem(m.view, resource(), &problem) == 0);
+        finish();
     }
 }
 
@@ -279,15 +347,14 @@ static void node_that_cannot_hold_it_gets_no_order_and_is_not_believed(void **st
     address_apply_report(a, a->standbys[0], &claim, m.now_ns);
     assert_true(pb_equal(a, address_record(m.view, resource())));
     pb_free(a);
-    for (size_t i = 0; i < n_nodes; i++)
-        pb_free(nodes[i].order);
-    model_fini(&m);
+    finish();
 }
 
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(address_has_one_holder_after_any_faults),
+        cmocka_unit_test(address_stays_and_has_a_problem_if_the_network_filters_arp),
         cmocka_unit_test(node_that_cannot_hold_it_gets_no_order_and_is_not_believed),
     };
 

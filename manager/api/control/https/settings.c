@@ -13,6 +13,9 @@
 #include "proto/pb.h"
 
 static const struct level_feature feature = { "HTTPS", SW_LEVEL_AVAILABILITY, false };
+/* Any worker may get a proxy, whose earlier version would take a PROXY header for a request. */
+static const struct level_feature proxy_protocol = { "the PROXY protocol", SW_LEVEL_PROXY, true };
+static const struct level_feature shutdown_delay = { "a shutdown delay", SW_LEVEL_PROXY, false };
 
 struct request {
     Swarm__V1__HttpsSettings *base; /* what @next was derived from; may be NULL */
@@ -43,7 +46,8 @@ static int put_proxy(struct control *c, const Swarm__V1__HttpsSettings *settings
 {
     const struct view_service *s = https_proxy_service(c->view);
     SW_CLEANUP(pb_free_ptr)
-    Swarm__V1__ServiceSpec *spec = proxy_service_spec(settings, s != NULL ? s->s->spec : NULL, 0);
+    Swarm__V1__ServiceSpec *spec =
+        proxy_service_spec(c->view, settings, s != NULL ? s->s->spec : NULL, 0);
     Swarm__V1__Service *created;
 
     if (s == NULL && view_by_name(c->view, VIEW_SERVICE, SW_PROXY_SERVICE) != NULL)
@@ -71,6 +75,20 @@ static int put_proxy(struct control *c, const Swarm__V1__HttpsSettings *settings
     return 0;
 }
 
+/* A setting that is already stored must not prevent other changes, whichever node has joined since. */
+static int use_levels(const struct view *v, const struct request *r, struct txn *x,
+                      struct sw_err *err)
+{
+    const bool had_proxy_protocol = r->base != NULL && r->base->n_proxy_protocol > 0;
+
+    if (level_use(v, &feature, x, err) < 0 ||
+        (r->next->shutdown_delay_ns != NULL && level_use(v, &shutdown_delay, x, err) < 0) ||
+        (r->next->n_proxy_protocol > 0 && !had_proxy_protocol &&
+         level_use(v, &proxy_protocol, x, err) < 0))
+        return err->code;
+    return 0;
+}
+
 static int set_make(struct control *c, void *op, const struct view_object *o, struct txn *x,
                     struct sw_err *err)
 {
@@ -82,7 +100,7 @@ static int set_make(struct control *c, void *op, const struct view_object *o, st
     if (!pb_equal(stored->https, r->base))
         return sw_err_set(err, SW_E_SEQUENCE,
                           "another request has changed the HTTPS settings; try again");
-    if (level_use(c->view, &feature, x, err) < 0 ||
+    if (use_levels(c->view, r, x, err) < 0 ||
         (r->next->enabled && put_proxy(c, r->next, x, err) < 0))
         return err->code;
     if (!r->next->enabled && proxy != NULL)
@@ -113,8 +131,9 @@ void control_https_resize(const struct view *v, size_t n_backends, struct txn *x
 {
     const struct view_service *s = https_proxy_service(v);
 
-    if (s != NULL && !proxy_service_has_room(s->s->spec, n_backends))
-        update(x, s, proxy_service_spec(https_settings(v), s->s->spec, n_backends));
+    if (s != NULL && (!proxy_service_has_room(s->s->spec, n_backends) ||
+                      proxy_service_is_outdated(v, s->s->spec)))
+        update(x, s, proxy_service_spec(v, https_settings(v), s->s->spec, n_backends));
 }
 
 void control_https_attach(const struct view *v, const struct view_service *s, struct txn *x)

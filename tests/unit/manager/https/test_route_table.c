@@ -479,7 +479,7 @@ static void the_proxy_runs_only_on_upgraded_workers_with_the_label(void **state)
     (void)add_node("old", SW_LEVEL_PLUGINS, "true");
     (void)add_node("invalid", SW_LEVEL_AVAILABILITY, "maybe");
     pb_free(s->spec);
-    s->spec = proxy_service_spec(https_settings(m.view), NULL, 0);
+    s->spec = proxy_service_spec(m.view, https_settings(m.view), NULL, 0);
     (void)model_create(&m, VIEW_SERVICE, s);
     model_run(&m);
     assert_int_equal(proxy_service_condition(m.view, 0).live, 1);

@@ -240,6 +240,7 @@ static void replicated_volumes(struct fixture *f)
 
 static void https_proxy(struct fixture *f, const char *container)
 {
+    char *const host_ips[] = { (char[]){ "192.0.2.10" }, (char[]){ "2001:db8::10" } };
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
     struct kern *k = lab_in(&f->lab, 0);
 
@@ -249,6 +250,9 @@ static void https_proxy(struct fixture *f, const char *container)
     rules_https_destination(&b, "10.0.0.5 . 80", true);
     rules_https_destination(&b, "10.0.0.6 . 8080", true);
     rules_https_destination(&b, "10.0.0.5 . 80", false);
+    rules_https_drain(&b, 4, sw_ip4(IP(10, 0, 0, 5)), NULL, 0);
+    rules_https_drain(&b, 4, sw_ip4(IP(10, 0, 0, 6)), host_ips, 2);
+    rules_https_drain(&b, 16, sw_ip6_embed(sw_prefix_unique_local("a"), 5), host_ips, 2);
     check(f, kern_nft(k, k->nft, &b, &f->err));
 }
 

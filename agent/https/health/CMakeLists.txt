@@ -1,0 +1,1 @@
+swarm_library(agent_https_health USES agent_address agent_net agent_problem swarm_io swarm_log swarm_rules swarm_proto swarm_base)

@@ -1,0 +1,214 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * What the managers make of the nodes' health checks, and of the last proxy. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "common/base/level.h"
+#include "manager/https/policy/health.h"
+#include "manager/https/policy/proxy_service.h"
+#include "manager/service/address/address.h"
+#include "manager/view/https/settings.h"
+#include "proto/pb.h"
+#include "tests/sim/model.h"
+
+#define AVAILABILITY(x) SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_##x
+
+static struct model m;
+static uint64_t a, b; /* a is a manager and has the only proxy */
+
+static const Swarm__V1__Node *node_of(uint64_t key)
+{
+    return view_node(m.view, key)->n;
+}
+
+static void set_level(uint64_t node, uint32_t level)
+{
+    struct txn *x = model_begin(&m);
+
+    txn_edit_node(x, view_node(m.view, node))->description->feature_level = level;
+    model_commit(&m, x);
+}
+
+static void report(uint64_t node, Swarm__V1__HttpsHealth__State state, const char *error)
+{
+    struct txn *x = model_begin(&m);
+    Swarm__V1__NodeDescription *d = txn_edit_node(x, view_node(m.view, node))->description;
+
+    pb_free(d->https_health);
+    d->https_health = pb_new(&swarm__v1__https_health__descriptor);
+    d->https_health->state = state;
+    pb_set_string(&d->https_health->error, error);
+    model_commit(&m, x);
+}
+
+static int setup(void **state)
+{
+    Swarm__V1__Service *proxy = build_global("unused");
+    Swarm__V1__Cluster *c;
+    Swarm__V1__Node *n;
+    struct txn *x;
+
+    (void)state;
+    model_init(&m, 1);
+    a = model_node(&m, "a", 0, 0);
+    b = model_node(&m, "b", 0, 0);
+    set_level(a, SW_LEVEL_AVAILABILITY);
+    set_level(b, SW_LEVEL_OWN);
+    x = model_begin(&m);
+    n = txn_edit_node(x, view_node(m.view, a));
+    n->role = n->spec->desired_role = SWARM__V1__NODE_ROLE__MANAGER;
+    c = txn_edit(x, view_after(m.view, VIEW_CLUSTER, 0));
+    c->https = pb_new(&swarm__v1__https_settings__descriptor);
+    c->https->enabled = true;
+    model_commit(&m, x);
+    pb_free(proxy->spec);
+    proxy->spec = proxy_service_spec(m.view, https_settings(m.view), NULL, 0);
+    (void)model_create(&m, VIEW_SERVICE, proxy);
+    model_run(&m);
+    set_level(a, SW_LEVEL_OWN);
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    model_fini(&m);
+    return 0;
+}
+
+static bool has_problem(const char *part)
+{
+    SW_CLEANUP(sw_free_ptr) char *text = https_health_problem(m.view);
+
+    return text != NULL && strstr(text, part) != NULL;
+}
+
+static void earlier_or_absent_node_is_unknown(void **state)
+{
+    (void)state;
+    assert_true(https_ports_of(node_of(b)).pending);
+    set_level(b, SW_LEVEL_AVAILABILITY);
+    assert_string_equal(https_ports_of(node_of(b)).state, "unknown");
+    assert_false(https_ports_of(node_of(b)).pending || https_ports_of(node_of(b)).checked);
+    report(a, HTTPS_HEALTH(SERVING), "");
+    assert_string_equal(https_ports_of(node_of(a)).state, "serving");
+    model_node_state(&m, a, NODE_STATE(DISCONNECTED));
+    assert_string_equal(https_ports_of(node_of(a)).state, "unknown");
+    assert_false(has_problem("no node"));
+}
+
+static void routes_have_a_problem_if_no_node_serves(void **state)
+{
+    (void)state;
+    report(a, HTTPS_HEALTH(FAILING), "port 443 is taken");
+    assert_true(has_problem("a: port 443 is taken"));
+    report(b, HTTPS_HEALTH(DRAINING), "");
+    assert_false(has_problem(""));
+}
+
+static void haproxy_that_is_too_old_is_named(void **state)
+{
+    struct txn *x = model_begin(&m);
+    Swarm__V1__NodeDescription *d = txn_edit_node(x, view_node(m.view, a))->description;
+
+    (void)state;
+    d->software = pb_new(&swarm__v1__node_software__descriptor);
+    d->software->haproxy = pb_new(&swarm__v1__node_program__descriptor);
+    d->software->haproxy->installed = true;
+    pb_set_string(&d->software->haproxy->version, "2.4.24");
+    model_commit(&m, x);
+    model_report(&m, model_on_node(&m, https_proxy_service(m.view)->o->key, a),
+                 SWARM__V1__TASK_STATE__TASK_FAILED);
+    assert_true(has_problem("HAProxy 2.4.24 on a is too old: install version 2.6 or later"));
+}
+
+static bool warns(uint64_t node, Swarm__V1__NodeAvailability availability, Swarm__V1__NodeRole role,
+                  const char *part)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__NodeSpec *next = pb_clone(node_of(node)->spec);
+    SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
+
+    next->availability = availability;
+    next->desired_role = role;
+    proxy_service_warn_last(m.view, view_node(m.view, node), next, &warnings);
+    return warnings.n == 1 && strstr(warnings.v[0], part) != NULL;
+}
+
+static void only_a_change_of_the_last_proxy_warns(void **state)
+{
+    const Swarm__V1__NodeRole manager = SWARM__V1__NODE_ROLE__MANAGER;
+    const Swarm__V1__NodeRole worker = SWARM__V1__NODE_ROLE__WORKER;
+    SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
+
+    (void)state;
+    assert_true(warns(a, AVAILABILITY(DRAIN), manager, "stops the last HTTPS proxy"));
+    assert_true(warns(a, AVAILABILITY(ACTIVE), worker, "stops the last HTTPS proxy"));
+    assert_true(warns(a, AVAILABILITY(PAUSE), manager, "is not replaced"));
+    assert_false(warns(a, AVAILABILITY(ACTIVE), manager, ""));
+    assert_false(warns(b, AVAILABILITY(DRAIN), worker, ""));
+    model_node_label(&m, b, "swarm.https", "true");
+    assert_true(warns(a, AVAILABILITY(DRAIN), manager, "stops")); /* that of b does not run yet */
+    model_run(&m);
+    assert_false(warns(a, AVAILABILITY(DRAIN), manager, ""));
+    model_node_availability(&m, a, AVAILABILITY(DRAIN));
+    proxy_service_warn_last(m.view, view_node(m.view, b), NULL, &warnings);
+    assert_int_equal(warnings.n, 1);
+}
+
+static void proxies_are_replaced_once_after_the_last_upgrade(void **state)
+{
+    const Swarm__V1__ServiceSpec *was = https_proxy_service(m.view)->s->spec;
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__ServiceSpec *next = proxy_service_spec(m.view, https_settings(m.view), was, 0);
+
+    (void)state;
+    assert_true(proxy_service_is_outdated(m.view, was));
+    assert_false(proxy_service_is_outdated(m.view, next) || pb_equal(was->task, next->task));
+    set_level(a, SW_LEVEL_AVAILABILITY);
+    assert_false(proxy_service_is_outdated(m.view, was));
+}
+
+static void address_leaves_a_failing_holder_only_for_a_node_that_serves(void **state)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__FloatingAddress *address = pb_new(&swarm__v1__floating_address__descriptor);
+    struct txn *x;
+
+    (void)state;
+    pb_set_string(&address->hook, "provider");
+    address->holder = a;
+    report(a, HTTPS_HEALTH(FAILING), "refused");
+    address_plan(m.view, 0, "192.0.2.10", address, m.now_ns);
+    assert_int_equal(address->holder, a);
+    report(b, HTTPS_HEALTH(SERVING), "");
+    address_plan(m.view, 0, "192.0.2.10", address, m.now_ns);
+    assert_int_equal(address->holder, b);
+
+    x = model_begin(&m);
+    Swarm__V1__Cluster *c = txn_edit(x, view_after(m.view, VIEW_CLUSTER, 0));
+    pb_add(&c->https->n_host_ips, &c->https->host_ips, sw_strdup("192.0.2.11"));
+    model_commit(&m, x);
+    address->holder = a;
+    address_plan(m.view, 0, "192.0.2.10", address, m.now_ns);
+    assert_int_equal(address->holder, a);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(earlier_or_absent_node_is_unknown),
+        TEST(routes_have_a_problem_if_no_node_serves),
+        TEST(haproxy_that_is_too_old_is_named),
+        TEST(only_a_change_of_the_last_proxy_warns),
+        TEST(proxies_are_replaced_once_after_the_last_upgrade),
+        TEST(address_leaves_a_failing_holder_only_for_a_node_that_serves),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
