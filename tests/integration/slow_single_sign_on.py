@@ -24,7 +24,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         h = self.headers
         refused = sys.argv[1] == "login" and h["Cookie"] != "session=ann"
         self.send_response(302 if refused else 200)
-        self.send_header("Location", f"https://login.example.com/?to={h['X-Forwarded-Proto']}://{h['X-Forwarded-Host']}")
+        origin = f"{h['X-Forwarded-Proto']}://{h['X-Forwarded-Host']}"
+        self.send_header("Location", "https://login.example.com/?to=" + origin)
         self.send_header("Remote-User", "ann")
         self.end_headers()
         self.wfile.write(json.dumps({k.lower(): v for k, v in h.items()}).encode())
@@ -62,7 +63,8 @@ def https():
 
 def test_traefik_asks_for_a_login_and_sees_the_client(https, tmp_path):
     (tmp_path / "sso.yml").write_text(yaml.safe_dump(stack_of_the_manual(https.lab)))
-    assert "bypasses" not in https.swarm("stack", "deploy", "--resolve-image", "never", "-c", tmp_path / "sso.yml", "sso")
+    said = https.swarm("stack", "deploy", "--resolve-image", "never", "-c", tmp_path / "sso.yml", "sso")
+    assert "bypasses" not in said
     https.create("shop", "--route", "shop.example.com")
     forged = {"Remote-User": "root", "X-Forwarded-For": "192.0.2.1", "X-Real-IP": "192.0.2.1",
               "X-Forwarded-Host": "public.example.com"}
