@@ -23,7 +23,9 @@ SECONDS = int(os.environ.get("HTTPS_SECONDS", 3))
 FEW, MANY, HOSTS_OF_A_SERVICE, UPDATES = 10, 1000, 33, 50
 # h2load resumes no sessions. With a duration instead of a count, it would reconnect forever.
 CLOSE = ["--h1", "-H", "Connection: close", f"-n{600 * SECONDS}"]
-LOADS = {"requests_http1": ["--h1", "-c64", f"-D{SECONDS}"], "requests_http2": ["-c16", "-m4", f"-D{SECONDS}"],
+HTTP1, HTTP2 = ["--h1", "-c64", f"-D{SECONDS}"], ["-c16", "-m4", f"-D{SECONDS}"]
+POST = ["-d", str(Path(__file__).with_name("https_post.json"))]
+LOADS = {"requests_http1": HTTP1, "requests_http2": HTTP2, "posts_http1": HTTP1 + POST, "posts_http2": HTTP2 + POST,
          "connections_40_at_once": [*CLOSE, "-c40"], "connections_one_by_one": [*CLOSE, "-c1"]}
 
 
