@@ -14,7 +14,8 @@ PAGE = pathlib.Path(__file__).resolve().parents[2] / "deploy/docs/reference/comm
 
 tables = subprocess.run([sys.argv[1], "reference"], capture_output=True, text=True, check=True, timeout=30).stdout
 assert "| `deploy STACK` |" in tables and "`-c/--compose-file`" in tables, tables
-text, count = re.subn(r"(?<=--write -->\n).*?(?=<!-- End of the generated)", lambda _: tables, PAGE.read_text(), flags=re.S)
+text, count = re.subn(r"(?<=--write -->\n).*?(?=<!-- End of the generated)", lambda _: tables, PAGE.read_text(),
+                      flags=re.S)
 assert count == 1, f"{PAGE} lacks the comments that enclose the generated tables"
 if sys.argv[2:] == ["--write"]:
     PAGE.write_text(text)

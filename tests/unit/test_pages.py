@@ -35,6 +35,7 @@ INDEX = f"{MANUAL}/reference/README.md"
 UPGRADING = f"{MANUAL}/upgrading.md"
 RELEASES = f"{MANUAL}/releases/"
 PERFORMANCE = f"{MANUAL}/performance.md"  # names the version that was measured
+WITH_VERSIONS = (UPGRADING, RELEASES, PERFORMANCE)
 PUBLISHED = "tests/unit/published_links.txt"
 VERSION_REMARK = re.compile(r"feature\s+level|\b(earlier|older)\s+(version|release)|\b(this|first)\s+release\b"
                             r"|(?<!-)\bdowngrade|(?<![\d.])(0\.1|1\.6)\.0(?!\.?\d)", re.I)
@@ -252,7 +253,7 @@ def main() -> int:
             faults += [(name, *fault) for fault in (*broken_links(top / name), *missing_paths(top / name, known))]
             if name.startswith(RULE_FOLDERS):
                 faults += [(name, *fault) for fault in unchecked_rules(top / name, checks)]
-            if name.startswith((MANUAL, "README.md")) and not name.startswith((UPGRADING, RELEASES, PERFORMANCE)):
+            if name.startswith((MANUAL, "README.md")) and not name.startswith(WITH_VERSIONS):
                 faults += [(name, *fault) for fault in version_remarks(top / name)]
     for name, number, text in sorted(faults):
         print(f"{name}:{number}: {text}")
