@@ -79,6 +79,16 @@ def test_each_type_is_posted_with_its_credentials(lab, alert, tmp_path):
     assert "no such webhook" in alert("rm", "other", ok=False)
 
 
+def test_add_with_test_keeps_only_a_webhook_that_works(lab, alert):
+    with serve(lab, 9009) as server:
+        assert "was not added" in alert("add", "--test", "phone", f"http://{HOST}:9009/moved", ok=False)
+        assert alert("ls", "-q") == ""
+        assert "was delivered to phone" in alert("add", "--test", "phone", f"http://{HOST}:9009/topic")
+        assert "test message" in server.requests[-1].body
+        alert("add", "--test", "phone", f"http://{HOST}:9009/moved", ok=False)  # the name is in use
+        assert alert("ls", "-q") == "phone\n"
+
+
 def test_certificate_is_verified_proxy_is_used_and_redirect_is_not_followed(lab, alert, settings, tmp_path):
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
                     "-keyout", "key", "-out", "crt", "-subj", "/CN=hooks", "-addext", f"subjectAltName=IP:{HOST}"],

@@ -97,6 +97,41 @@ static int set_interval(json_t *body, const struct args *args, struct sw_err *er
     return 0;
 }
 
+static int call_one(struct cli *cli, const char *method, const char *name, const char *after,
+                    struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    struct client *c = NULL;
+
+    /* An address that is given by mistake must not get into the path, which is logged. */
+    if (!sw_name_is_data(name))
+        return sw_err_set(err, SW_E_INVALID, "that is not the name of a webhook");
+    url_path(&url, "/alerts/", name, after);
+    if (cli_client(cli, &c, err) < 0)
+        return err->code;
+    return client_call(c, method, sw_buf_str(&url), NULL, NULL, err);
+}
+
+static int alert_test(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    if (call_one(cli, "POST", args->pos.v[0], "/test", err) < 0)
+        return err->code;
+    printf("The test message was delivered to %s.\n", args->pos.v[0]);
+    return 0;
+}
+
+/* The webhook is removed after a failure, so that the command can be repeated with another URL. */
+static int test_new_webhook(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    struct sw_err removal;
+
+    if (alert_test(cli, args, err) == 0)
+        return 0;
+    if (call_one(cli, "DELETE", args->pos.v[0], "", &removal) < 0)
+        return sw_err_wrap(err, "the webhook was added, but its test failed");
+    return sw_err_wrap(err, "the webhook was not added, because its test failed");
+}
+
 static int alert_add(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     json_auto_t *body = json_object();
@@ -117,23 +152,10 @@ static int alert_add(struct cli *cli, const struct args *args, struct sw_err *er
         set_from_file(body, "Token", args, "token-file", err) < 0 ||
         cmd_post(cli, "/alerts/create", body, err) < 0)
         return err->code;
+    if (args_bool(args, "test"))
+        return test_new_webhook(cli, args, err);
     printf("%s\n", args->pos.v[0]);
     return 0;
-}
-
-static int call_one(struct cli *cli, const char *method, const char *name, const char *after,
-                    struct sw_err *err)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-    struct client *c = NULL;
-
-    /* An address that is given by mistake must not get into the path, which is logged. */
-    if (!sw_name_is_data(name))
-        return sw_err_set(err, SW_E_INVALID, "that is not the name of a webhook");
-    url_path(&url, "/alerts/", name, after);
-    if (cli_client(cli, &c, err) < 0)
-        return err->code;
-    return client_call(c, method, sw_buf_str(&url), NULL, NULL, err);
 }
 
 static int remove_one(struct cli *cli, const struct args *args, const char *name,
@@ -152,17 +174,11 @@ static int alert_rm(struct cli *cli, const struct args *args, struct sw_err *err
     return cmd_each(cli, args, remove_one);
 }
 
-static int alert_test(struct cli *cli, const struct args *args, struct sw_err *err)
-{
-    if (call_one(cli, "POST", args->pos.v[0], "/test", err) < 0)
-        return err->code;
-    printf("The test message was delivered to %s.\n", args->pos.v[0]);
-    return 0;
-}
-
 static const struct option add_options[] = {
     { "interval", 0, OPT_DURATION, NULL, "Time between the pings of a heartbeat", "1m", NULL,
       false },
+    { "test", 0, OPT_BOOL, NULL,
+      "Send a test message, and keep the webhook only if it is delivered", NULL, NULL, false },
     { "token-file", 0, OPT_STRING, "file", "Read a bearer token from a file (\"-\" for STDIN)",
       NULL, NULL, false },
     { "type", 0, OPT_STRING, NULL,
