@@ -5,6 +5,7 @@
 
 #include "cli/base/text.h"
 #include "common/base/time.h"
+#include "common/rules/node/software.h"
 
 #define SHOWN_MAX 10
 
@@ -12,7 +13,8 @@ static void judge_restic(struct judge *j, const json_t *node)
 {
     static const struct finding unusable = {
         SEVERITY_WARNING, "backups", "A manager cannot run restic",
-        .advice = "Backups fail whenever this manager has to make them. On Fedora and RHEL (with "
+        .advice = "Backups fail whenever this manager has to make them. \"" SW_INSTALL_COMMAND "\" "
+                  "installs restic on all nodes over SSH. On Fedora and RHEL (with "
                   "EPEL), use \"dnf install restic\". If the package is older than 0.14, get "
                   "restic from https://restic.net.",
         .fix = "apt-get update && apt-get install -y restic"

@@ -80,6 +80,14 @@ const char *control_socket_path(const struct control_socket *s)
     return s->path;
 }
 
+void control_socket_forget_all(void)
+{
+    const sigset_t previous = block_signals();
+
+    all = NULL;
+    (void)sigprocmask(SIG_SETMASK, &previous, NULL);
+}
+
 void control_socket_free(struct control_socket *s)
 {
     struct control_socket **link = &all;

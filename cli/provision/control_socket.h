@@ -20,5 +20,8 @@ const char *control_socket_path(const struct control_socket *s);
 
 /** control_socket_free() - remove the socket and the directory. @s may be NULL. */
 void control_socket_free(struct control_socket *s);
+/** control_socket_forget_all() - after fork(2): a signal to the child does not remove the parent's sockets, and the
+ * child must not free them. */
+void control_socket_forget_all(void);
 
 #endif

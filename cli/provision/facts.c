@@ -43,6 +43,7 @@ int facts_parse(const char *text, struct facts *out, struct sw_err *err)
     read_value(&lines, "version=", f.version);
     read_value(&lines, "state=", f.state);
     read_value(&lines, "node=", f.node);
+    read_value(&lines, "instance=", f.instance);
     read_value(&lines, "time=", time);
     f.manager = strv_has(&lines, "manager=true");
     f.docker = strv_has(&lines, "docker=true");

@@ -13,13 +13,14 @@
 struct facts {             /* a text that is not known is "" */
     char system[FACT_MAX]; /* "Debian GNU/Linux 12 (bookworm)" */
     char hostname[FACT_MAX];
-    char kernel[FACT_MAX];  /* "6.1.0-18-amd64" */
-    char arch[FACT_MAX];    /* as dpkg names it */
-    char format[FACT_MAX];  /* of its packages: "deb", "rpm" or "tar" */
-    char package[FACT_MAX]; /* version of the installed package swarmd */
-    char version[FACT_MAX]; /* version of the running swarmd */
-    char state[FACT_MAX];   /* the API's LocalNodeState, or "stopped" */
-    char node[FACT_MAX];    /* node ID */
+    char kernel[FACT_MAX];   /* "6.1.0-18-amd64" */
+    char arch[FACT_MAX];     /* as dpkg names it */
+    char format[FACT_MAX];   /* of its packages: "deb", "rpm" or "tar" */
+    char package[FACT_MAX];  /* version of the installed package swarmd */
+    char version[FACT_MAX];  /* version of the running swarmd */
+    char state[FACT_MAX];    /* the API's LocalNodeState, or "stopped" */
+    char node[FACT_MAX];     /* node ID */
+    char instance[FACT_MAX]; /* equal only for two logins to the same machine */
     bool manager;
     bool docker;     /* dockerd is installed */
     bool unpackaged; /* swarmd was installed without the package */

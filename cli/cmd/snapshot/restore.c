@@ -409,7 +409,8 @@ static int finish(struct restore *r, struct sw_err *err)
                                                          NULL, &(struct strv){ 0 }, true, err) < 0)
             return err->code;
     }
-    if (wait_for_nodes(r, 0, r->setup.timeout_ns, err) < 0)
+    if (wait_for_nodes(r, 0, r->setup.timeout_ns, err) < 0 ||
+        (r->machine != NULL && init_remote_select(r->cli, r->first_host, NULL, err) < 0))
         return err->code;
     return cmd_post(r->cli, "/restore/finish", body, err);
 }

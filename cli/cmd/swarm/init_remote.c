@@ -4,15 +4,18 @@
 
 #include "cli/client/config.h"
 #include "cli/client/context.h"
+#include "cli/client/poll.h"
 #include "cli/client/ssh.h"
 #include "cli/cmd/endpoint.h"
 #include "cli/cmd/swarm/setup.h"
 #include "cli/cmd/swarm/swarm.h"
+#include "cli/cmd/system/context_managers.h"
 #include "cli/provision/destination.h"
 #include "common/base/time.h"
 #include "common/base/version.h"
 
 #define CONTEXT_NAME_TRIES 100
+#define RECORD_TIMEOUT_NS  (30 * SW_NS_PER_S)
 
 const char init_remote_more[] =
     "With a host, it logs in by SSH, checks the machine, installs swarmd and creates\n"
@@ -20,10 +23,25 @@ const char init_remote_more[] =
     "user must be root or be allowed to use sudo, and is added to the group\n"
     "swarm-users. After a failure, the command can be repeated.\n"
     "\n"
+    "With several hosts, it checks all of them before it changes any. It installs\n"
+    "swarmd, HAProxy, restic and DRBD on all at once, makes the first three managers\n"
+    "(one, if there are only two) and the others workers, and sets lost-volume=wait.\n"
+    "\n"
     "The machine downloads and verifies its package from the release directory that\n"
     "this client came from. Without one, the package of this client's version is taken\n"
     "from the current directory, the build directory, or this computer's installation.\n"
     "A machine with several addresses advertises the one that SSH connected to.";
+
+void init_remote_ports(const struct args *args, bool manager, struct strv *ports)
+{
+    if (args_set(args, "listen-addr"))
+        return; /* swarmd chooses the ports, and checks them */
+    if (manager)
+        strv_add(ports, "2377/tcp");
+    strv_add(ports, "7946/tcp");
+    if (args_int(args, "data-path-port") == 0)
+        strv_add(ports, "4789/udp");
+}
 
 static int install(struct setup *s, struct machine *m, const struct facts *facts,
                    const struct args *args, struct sw_err *err)
@@ -35,18 +53,13 @@ static int install(struct setup *s, struct machine *m, const struct facts *facts
     /* Only a warning, because this computer's clock may be the wrong one. */
     if (facts_check_clock(facts, sw_now_ns() / SW_NS_PER_S, "this computer", &skew) < 0)
         machine_say(m, "warning: %s", skew.msg);
-    if (!args_set(args, "listen-addr")) { /* otherwise swarmd chooses the ports, and checks them */
-        strv_add(&ports, "2377/tcp");
-        strv_add(&ports, "7946/tcp");
-        if (args_int(args, "data-path-port") == 0)
-            strv_add(&ports, "4789/udp");
-    }
+    init_remote_ports(args, true, &ports);
     if (setup_check(m, facts, &ports, err) < 0 || setup_install_replication(m, args, err) < 0)
         return err->code;
     return setup_install(s, m, facts, &plan, err);
 }
 
-static int create_swarm(struct machine *m, const struct strv *forwarded, struct sw_err *err)
+int init_remote_create(struct machine *m, const struct strv *forwarded, struct sw_err *err)
 {
     SW_CLEANUP(strv_fini) struct strv words = { 0 };
 
@@ -108,7 +121,7 @@ static int prepare(const struct args *args, struct setup *s, struct machine *m,
         if (setup_install_replication(m, args, err) < 0)
             return err->code;
     } else if (install(s, m, facts, args, err) < 0 ||
-               (forwarded != NULL && create_swarm(m, forwarded, err) < 0)) {
+               (forwarded != NULL && init_remote_create(m, forwarded, err) < 0)) {
         return err->code;
     }
     return setup_allow_user(m, err);
@@ -126,27 +139,95 @@ int init_remote_prepare(struct cli *cli, const struct args *args, struct setup *
     return use_endpoint(cli, destination, err);
 }
 
-int init_remote_finish(struct cli *cli, const struct setup *s, const char *destination,
-                       struct machine *m, struct sw_err *err)
+struct recording {
+    struct cli *cli;
+    const char *context;
+};
+
+/* A new manager may cause an election. */
+static int try_record(void *arg, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *context = NULL;
-    const char *variable = endpoint_host_variable();
+    const struct recording *r = arg;
+
+    return context_managers_record(r->cli, r->context, err) < 0 ? poll_request_failed(err) : 0;
+}
+
+int init_remote_select(struct cli *cli, const char *destination, char **context, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *url = cli_printf("ssh://%s" SSH_SWARM_SOCKET, destination);
+    SW_CLEANUP(sw_free_ptr) char *name = NULL;
+    struct recording r = { .cli = cli };
+    const struct poll_options poll = { .check = try_record,
+                                       .arg = &r,
+                                       .deadline_ns = poll_deadline(RECORD_TIMEOUT_NS) };
+
+    if (select_context(destination, url, &name, err) < 0)
+        return err->code;
+    r.context = name;
+    if (poll_until(&poll, err) < 0)
+        return sw_err_wrap(err, "record the managers in the context");
+    if (context != NULL)
+        *context = sw_steal(name);
+    return 0;
+}
+
+/* @context: as for init_remote_select() */
+static int wait_and_select(struct cli *cli, const char *destination, const struct node_wait *wait,
+                           char **context, struct sw_err *err)
+{
+    if (setup_label_node(cli, wait->id, destination, &(struct strv){ 0 }, false, err) < 0 ||
+        node_wait(cli, wait, err) < 0 || init_remote_select(cli, destination, context, err) < 0)
+        return err->code;
+    setup_show_manager_ports(cli, wait->id);
+    return 0;
+}
+
+int init_remote_adopt(struct cli *cli, const struct setup *s, const char *destination,
+                      struct machine *m, struct sw_err *err)
+{
     struct facts facts;
     const struct node_wait wait = { .machine = m, .id = facts.node, .timeout_ns = s->timeout_ns };
 
-    if (machine_facts(m, &facts, err) < 0 ||
-        setup_label_node(cli, facts.node, destination, &(struct strv){ 0 }, false, err) < 0 ||
-        node_wait(cli, &wait, err) < 0 || select_context(destination, cli->host, &context, err) < 0)
+    if (machine_facts(m, &facts, err) < 0 || setup_allow_user(m, err) < 0 ||
+        use_endpoint(cli, destination, err) < 0)
         return err->code;
-    setup_show_manager_ports(cli, facts.node);
-    printf("Swarm initialized: %s (%s) is a manager.\n"
-           "The current context is now \"%s\". Add machines with '%s node add USER@HOST'.\n",
-           destination, facts.node, context, cli->program);
+    return wait_and_select(cli, destination, &wait, NULL, err);
+}
+
+void init_remote_warn_of_override(void)
+{
+    const char *variable = endpoint_host_variable();
+
     if (variable == NULL && cmd_getenv(NULL, "DOCKER_CONTEXT") != NULL)
         variable = "DOCKER_CONTEXT";
     if (variable != NULL)
         fprintf(stderr, "WARNING: %s is set and overrides the context\n", variable);
+}
+
+static int finish(struct cli *cli, const struct setup *s, const char *destination,
+                  struct machine *m, bool created, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *context = NULL;
+    struct facts facts;
+    const struct node_wait wait = { .machine = m, .id = facts.node, .timeout_ns = s->timeout_ns };
+
+    if (machine_facts(m, &facts, err) < 0 ||
+        wait_and_select(cli, destination, &wait, &context, err) < 0)
+        return err->code;
+    if (created)
+        printf("Swarm initialized: %s (%s) is a manager.\n", destination, facts.node);
+    else
+        printf("No swarm was created: %s (%s) is already a manager.\n", destination, facts.node);
+    printf("The current context is now \"%s\". Add machines with '%s node add USER@HOST'.\n",
+           context, cli->program);
+    init_remote_warn_of_override();
     return 0;
+}
+
+int init_remote_finish(struct cli *cli, const struct setup *s, const char *destination,
+                       struct machine *m, struct sw_err *err)
+{
+    return finish(cli, s, destination, m, true, err);
 }
 
 static int set_up(struct cli *cli, const struct args *args, const struct strv *forwarded,
@@ -158,7 +239,7 @@ static int set_up(struct cli *cli, const struct args *args, const struct strv *f
     if (setup_connect(s, destination, &m, &facts, err) < 0 ||
         prepare(args, s, m, &facts, forwarded, err) < 0 ||
         use_endpoint(cli, destination, err) < 0 ||
-        init_remote_finish(cli, s, destination, m, err) < 0)
+        finish(cli, s, destination, m, !facts.manager, err) < 0)
         return err->code;
     /* The request may use the login of @m. */
     return args_bool(args, "autolock") ? swarm_say_unlock_key(cli, err) : 0;
@@ -170,9 +251,6 @@ int init_remote_run(struct cli *cli, const struct args *args, const struct strv 
     SW_CLEANUP(sw_free_ptr) char *destination = NULL;
     SW_CLEANUP(setup_fini) struct setup s = { 0 };
 
-    if (args_bool(args, "force-new-cluster"))
-        return sw_err_set(err, SW_E_INVALID,
-                          "--force-new-cluster cannot be used with a host: run it on the manager");
     if (destination_parse(args->pos.v[0], &destination, err) < 0 || setup_init(&s, args, err) < 0)
         return err->code;
     if (set_up(cli, args, forwarded, &s, destination, err) < 0)

@@ -48,9 +48,11 @@ const char node_add_more[] =
 
 struct add {
     struct cli *cli;
-    const struct args *args;
+    const struct args *args; /* NULL if swarmd is installed already */
     struct setup *setup;
     bool manager;
+    const struct strv *join_options;
+    const struct strv *labels;
     json_t *info; /* of the manager that the client uses */
     int64_t info_mono_ns;
 };
@@ -83,7 +85,7 @@ static int install_optional_programs(struct add *a, struct machine *m, struct sw
 {
     if (setup_install_replication(m, a->args, err) < 0)
         return err->code;
-    node_programs_install(a->cli, m, a->manager, args_list(a->args, "label"));
+    node_programs_install(a->cli, m, a->manager, a->labels);
     return 0;
 }
 
@@ -125,7 +127,8 @@ static int join(struct add *a, struct machine *m, const char *address, struct sw
     strv_add(&words, "client");
     strv_add(&words, "join");
     strv_add(&words, "--token-file=-");
-    args_pass_on(a->args, join_options, &words);
+    for (size_t i = 0; i < a->join_options->n; i++)
+        strv_add(&words, a->join_options->v[i]);
     strv_add(&words, "--");
     strv_add(&words, address);
     return machine_step(m, (const char *const *)words.v,
@@ -148,54 +151,85 @@ static int make_member(struct add *a, struct machine *m, struct facts *facts, st
         machine_say(m,
                     "the machine is already a member; its version and addresses are not changed");
     if (r != 0)
-        return r < 0 ? r : install_optional_programs(a, m, err);
+        return r < 0 ? r : a->args != NULL ? install_optional_programs(a, m, err) : 0;
     leader = find_leader(nodes);
     address = js_str(leader, "ManagerStatus.Addr");
     if (*address == '\0')
         return sw_err_set(err, SW_E_UNAVAILABLE, "the swarm has no leader");
-    if (install(a, m, facts, leader, err) < 0 || join(a, m, address, err) < 0)
+    r = a->args != NULL ? install(a, m, facts, leader, err) : check_connection(a, m, leader, err);
+    if (r < 0 || join(a, m, address, err) < 0)
         return err->code;
     return machine_facts(m, facts, err);
+}
+
+static int add_connected(struct add *a, const char *destination, struct machine *m,
+                         struct facts *facts, struct sw_err *err)
+{
+    const struct node_wait wait = {
+        .machine = m, .id = facts->node, .all_paths = true, .timeout_ns = a->setup->timeout_ns
+    };
+    json_auto_t *node = NULL;
+    int r;
+
+    if (make_member(a, m, facts, err) < 0 ||
+        setup_label_node(a->cli, facts->node, destination, a->labels, a->manager, err) < 0)
+        return err->code;
+    if (a->manager)
+        setup_allow_user_or_warn(m);
+    r = node_wait(a->cli, &wait, err);
+    /* Also after success, because a node becomes Ready without the port for image transfers. */
+    setup_show_blocked_ports(a->cli, facts->node);
+    if (r < 0 || cmd_get(a->cli, "/nodes/", facts->node, &node, err) < 0)
+        return err->code;
+    printf("Node %s (%s) is a %s of the swarm.\n", js_str(node, "Description.Hostname"),
+           facts->node, js_str(node, "Spec.Role"));
+    return 0;
 }
 
 static int add_machine(struct add *a, const char *destination, struct machine **login,
                        struct sw_err *err)
 {
     SW_CLEANUP(machine_free_ptr) struct machine *m = NULL;
-    json_auto_t *node = NULL;
     struct facts facts;
-    struct node_wait wait = { .id = facts.node,
-                              .all_paths = true,
-                              .timeout_ns = a->setup->timeout_ns };
-    int r;
 
     if (setup_connect(a->setup, destination, &m, &facts, err) < 0 ||
-        make_member(a, m, &facts, err) < 0 ||
-        setup_label_node(a->cli, facts.node, destination, args_list(a->args, "label"), a->manager,
-                         err) < 0)
+        add_connected(a, destination, m, &facts, err) < 0)
         return err->code;
-    if (a->manager)
-        setup_allow_user_or_warn(m);
-    wait.machine = m;
-    r = node_wait(a->cli, &wait, err);
-    /* Also after success, because a node becomes Ready without the port for image transfers. */
-    setup_show_blocked_ports(a->cli, facts.node);
-    if (r < 0 || cmd_get(a->cli, "/nodes/", facts.node, &node, err) < 0)
-        return err->code;
-    printf("Node %s (%s) is a %s of the swarm.\n", js_str(node, "Description.Hostname"), facts.node,
-           js_str(node, "Spec.Role"));
     if (login != NULL)
         *login = sw_steal(m);
     return 0;
 }
 
+int node_add_installed(struct cli *cli, struct setup *s, const struct node_join *how,
+                       struct sw_err *err)
+{
+    const struct strv no_labels = { 0 };
+    struct add a = { .cli = cli,
+                     .setup = s,
+                     .manager = how->manager,
+                     .join_options = how->options,
+                     .labels = &no_labels };
+    struct facts facts;
+
+    if (machine_facts(how->machine, &facts, err) < 0)
+        return err->code;
+    return add_connected(&a, how->destination, how->machine, &facts, err);
+}
+
 int node_add_machines(struct cli *cli, const struct args *args, struct setup *s,
                       const struct strv *destinations, struct machine **logins, struct sw_err *err)
 {
+    SW_CLEANUP(strv_fini) struct strv options = { 0 };
     SW_CLEANUP(add_fini)
-    struct add a = { .cli = cli, .args = args, .setup = s, .manager = args_bool(args, "manager") };
+    struct add a = { .cli = cli,
+                     .args = args,
+                     .setup = s,
+                     .manager = args_bool(args, "manager"),
+                     .join_options = &options,
+                     .labels = args_list(args, "label") };
     json_auto_t *cluster = NULL;
 
+    args_pass_on(args, join_options, &options);
     /* GET /swarm fails, with the reason, unless the daemon is a manager that has a leader. */
     if (setup_limit_requests(cli, err) < 0 || swarm_inspect(cli, &cluster, err) < 0 ||
         cli_get(cli, "/info", &a.info, err) < 0)

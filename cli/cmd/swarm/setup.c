@@ -8,6 +8,7 @@
 #include "cli/provision/destination.h"
 #include "cli/provision/package.h"
 #include "cli/provision/password.h"
+#include "cli/render/escape.h"
 #include "common/base/time.h"
 #include "common/crypto/secret.h"
 
@@ -91,6 +92,35 @@ int setup_check(struct machine *m, const struct facts *facts, const struct strv 
     return 0;
 }
 
+int setup_check_package(const struct setup *s, const struct facts *facts, struct sw_err *err)
+{
+    const char *path = NULL;
+
+    if ((s->packages.n > 0 || s->release.named) && facts->unpackaged)
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "swarmd was installed there without the package: remove it, or leave "
+                          "out %s to use it",
+                          s->release.named ? "--release" : "--package");
+    if (s->packages.n > 0 && (facts_check_deb(facts, err) < 0 ||
+                              source_choose_named(&s->packages, facts->arch, &path, err) < 0))
+        return err->code;
+    return 0;
+}
+
+size_t setup_print_failures(const struct strv *names, const struct sw_err *results)
+{
+    size_t failed = 0;
+
+    (void)fflush(stdout);
+    for (size_t i = 0; i < names->n; i++) {
+        if (results[i].code == 0)
+            continue;
+        escape_print_line(stderr, "%s: error: %s", names->v[i], results[i].msg);
+        failed++;
+    }
+    return failed;
+}
+
 static int start_installed(struct machine *m, const struct facts *facts, struct sw_err *err)
 {
     machine_say(m, "swarmd %s is already installed",
@@ -105,8 +135,7 @@ static int install_named_file(struct setup *s, struct machine *m, const struct f
     struct package_name name;
     const char *path = NULL;
 
-    if (facts_check_deb(facts, err) < 0 ||
-        source_choose_named(&s->packages, facts->arch, &path, err) < 0)
+    if (source_choose_named(&s->packages, facts->arch, &path, err) < 0)
         return err->code;
     if (package_name_parse(path, &name) && strcmp(name.version, facts->package) == 0)
         return start_installed(m, facts, err);
@@ -174,11 +203,8 @@ int setup_install(struct setup *s, struct machine *m, const struct facts *facts,
     struct sw_err release_err;
     int r;
 
-    if ((s->packages.n > 0 || s->release.named) && facts->unpackaged)
-        return sw_err_set(err, SW_E_PRECONDITION,
-                          "swarmd was installed there without the package: remove it, or leave "
-                          "out %s to use it",
-                          s->release.named ? "--release" : "--package");
+    if (setup_check_package(s, facts, err) < 0)
+        return err->code;
     if (s->packages.n > 0)
         return install_named_file(s, m, facts, err);
     if (s->release.named)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * setup.h - the commands that install swarmd over SSH: "init HOST", "node add" and "node upgrade".
+ * setup.h - the commands that install swarmd over SSH: "init HOST...", "node add" and "node upgrade".
  *
  * Their errors begin with the machine's name. Each can be repeated after a failure, because it
  * decides what to do from the machine's state and keeps none of its own. */
@@ -11,11 +11,13 @@
 #include "cli/provision/source.h"
 
 /* clang-format off */
-#define SETUP_OPTIONS \
+#define SETUP_LOGIN_OPTIONS \
     { "accept-host-key", 0, OPT_BOOL, NULL, "Trust and record the SSH key of a host that is not yet known", NULL, NULL, false }, \
+    { "sudo-password-file", 0, OPT_STRING, "file", "Read the password for sudo from a file (\"-\" for STDIN)", NULL, NULL, false }
+#define SETUP_OPTIONS \
+    SETUP_LOGIN_OPTIONS, \
     { "release", 0, OPT_STRING, "url", "Release directory to install from, instead of the one that this client came from", NULL, NULL, false }, \
     { "release-key", 0, OPT_STRING, "file", "OpenPGP public key that signed the release directory", NULL, NULL, false }, \
-    { "sudo-password-file", 0, OPT_STRING, "file", "Read the password for sudo from a file (\"-\" for STDIN)", NULL, NULL, false }, \
     { "timeout", 0, OPT_DURATION, NULL, "How long to wait for a node to become Ready (ns|us|ms|s|m|h)", "2m0s", NULL, false }
 #define SETUP_OPTION_PACKAGE \
     { "package", 0, OPT_LIST, "path", "Package to install, or a directory with one for each architecture", NULL, NULL, false }, \
@@ -44,6 +46,14 @@ int setup_connect(struct setup *s, const char *destination, struct machine **out
  * Return: as machine_step(). */
 int setup_check(struct machine *m, const struct facts *facts, const struct strv *ports,
                 struct sw_err *err);
+
+/** setup_check_package() - check that what --package or --release names can be used on the machine.
+ * Return: 0; SW_E_PRECONDITION; SW_E_NOT_FOUND. */
+int setup_check_package(const struct setup *s, const struct facts *facts, struct sw_err *err);
+
+/** setup_print_failures() - print the errors among @results, which has an element for each of @names.
+ * Return: their number. */
+size_t setup_print_failures(const struct strv *names, const struct sw_err *results);
 
 struct setup_plan {
     const char *version;       /* to install if the user has named no package or release */
@@ -120,14 +130,47 @@ int init_remote_prepare(struct cli *cli, const struct args *args, struct setup *
 /** init_remote_finish() - the machine has become a manager: wait for it, and select a context for it. */
 int init_remote_finish(struct cli *cli, const struct setup *s, const char *destination,
                        struct machine *m, struct sw_err *err);
+/** init_remote_select() - select the context for the manager @destination, at which @cli points, and record all
+ * present managers in it. @context: may be NULL; its name, returned, release with sw_free() */
+int init_remote_select(struct cli *cli, const char *destination, char **context,
+                       struct sw_err *err);
 /** node_add_machines() - "node add" for the parsed @destinations.
  * @logins: NULL to log out of each machine when it is added. Otherwise it has an element for each
  *          destination: returned, also after an error; release each with machine_free() */
 int node_add_machines(struct cli *cli, const struct args *args, struct setup *s,
                       const struct strv *destinations, struct machine **logins, struct sw_err *err);
 
+/* Parts of the commands, for "init" with several hosts. Return: as above. */
+
+/** init_remote_ports() - append the ports that must be free, for setup_check(). */
+void init_remote_ports(const struct args *args, bool manager, struct strv *ports);
+/** init_remote_create() - create the swarm on @m. @forwarded: the options for "swarm init" there. */
+int init_remote_create(struct machine *m, const struct strv *forwarded, struct sw_err *err);
+/** init_remote_adopt() - point @cli at the manager @m, wait for it, and select a context for it. */
+int init_remote_adopt(struct cli *cli, const struct setup *s, const char *destination,
+                      struct machine *m, struct sw_err *err);
+/** init_remote_warn_of_override() - warn if a variable takes precedence over the selected context. */
+void init_remote_warn_of_override(void);
+
+struct node_join { /* all borrowed */
+    const char *destination;
+    struct machine *machine; /* it runs swarmd */
+    bool manager;
+    const struct strv *options; /* for "swarm join" on the machine */
+};
+/** node_add_installed() - join the machine unless it is a member, and wait until the node works. */
+int node_add_installed(struct cli *cli, struct setup *s, const struct node_join *how,
+                       struct sw_err *err);
+
+/** init_summary_print() - say what the cluster is not protected against yet, and the commands for that.
+ * @nodes: from node_programs_list() */
+void init_summary_print(struct cli *cli, const json_t *nodes);
+
 /* The commands; see struct command. */
 
+/** init_hosts_run() - "init HOST HOST...". @forwarded: as for init_remote_run(). */
+int init_hosts_run(struct cli *cli, const struct args *args, const struct strv *forwarded,
+                   struct sw_err *err);
 /** init_remote_run() - "init HOST". @forwarded: the options for "swarm init" on the machine. */
 int init_remote_run(struct cli *cli, const struct args *args, const struct strv *forwarded,
                     struct sw_err *err);

@@ -6,6 +6,7 @@
 #include "cli/base/text.h"
 #include "cli/cmd/names.h"
 #include "cli/cmd/resource/volume_copy.h"
+#include "cli/cmd/swarm/node_programs.h"
 #include "cli/cmd/swarm/setup.h"
 #include "common/crypto/token.h"
 #include "common/rules/service/volume.h"
@@ -159,7 +160,8 @@ static int init_here(struct cli *cli, const struct args *args, struct sw_err *er
 }
 
 /* The options of "init" that concern the installation, not the swarm. */
-static const struct option install_options[] = { SETUP_OPTIONS, SETUP_OPTION_PACKAGE, OPTION_END };
+static const struct option install_options[] = { SETUP_OPTIONS, SETUP_OPTION_PACKAGE,
+                                                 NODE_PROGRAMS_OPTION, OPTION_END };
 
 static bool is_install_option(const char *name)
 {
@@ -183,8 +185,15 @@ static int run_init(struct cli *cli, const struct args *args, struct sw_err *err
         else if (args->values[i].set && args->pos.n == 0)
             return sw_err_set(err, SW_E_INVALID, "--%s needs a host to install on", one->name);
     }
-    return args->pos.n > 0 ? init_remote_run(cli, args, &forwarded, err)
-                           : init_here(cli, args, err);
+    if (args->pos.n == 0)
+        return init_here(cli, args, err);
+    if (args_bool(args, "force-new-cluster"))
+        return sw_err_set(err, SW_E_INVALID,
+                          "--force-new-cluster cannot be used with a host: run it on the manager");
+    if (args_bool(args, "replication") && (node_programs_wanted(args) & 1u << SOFTWARE_DRBD) == 0)
+        return sw_err_set(err, SW_E_INVALID, "--replication cannot be used with --without drbd");
+    return args->pos.n == 1 ? init_remote_run(cli, args, &forwarded, err)
+                            : init_hosts_run(cli, args, &forwarded, err);
 }
 
 /* --token-file exists because a command line is visible to every user of the machine. */
@@ -274,17 +283,14 @@ static int run_leave(struct cli *cli, const struct args *args, struct sw_err *er
     return 0;
 }
 
-/* Sets the cluster's label @key from the option of the same name. An empty value removes it. */
-static int set_volume_default(struct cli *cli, json_t *cluster, const struct args *args,
-                              const char *key, struct sw_err *err)
+int swarm_set_volume_default(struct cli *cli, json_t *cluster, const char *key, const char *value,
+                             struct sw_err *err)
 {
     const char *option = key + strlen("swarm.");
-    const struct sw_label label = { key, args_str(args, option) };
+    const struct sw_label label = { key, value };
     json_auto_t *copies = NULL;
     struct sw_label_err invalid;
 
-    if (!args_set(args, option))
-        return 0;
     if (*label.value == '\0') {
         json_object_del(js_get(cluster, "Spec.Labels"), key);
         return 0;
@@ -296,6 +302,17 @@ static int set_volume_default(struct cli *cli, json_t *cluster, const struct arg
         return sw_err_wrap(err, "--%s", option);
     js_put(js_obj(cluster, "Spec.Labels"), key, label.value);
     return 0;
+}
+
+/* Sets the cluster's label @key from the option of the same name. */
+static int set_volume_default(struct cli *cli, json_t *cluster, const struct args *args,
+                              const char *key, struct sw_err *err)
+{
+    const char *option = key + strlen("swarm.");
+
+    if (!args_set(args, option))
+        return 0;
+    return swarm_set_volume_default(cli, cluster, key, args_str(args, option), err);
 }
 
 static int run_update(struct cli *cli, const struct args *args, struct sw_err *err)
@@ -329,6 +346,7 @@ static const struct option init_options[] = {
     SWARM_OPTIONS,
     SETUP_OPTIONS,
     SETUP_OPTION_PACKAGE,
+    NODE_PROGRAMS_OPTION,
     { "advertise-addr", 0, OPT_STRING, NULL,
       "Advertised address (format: \"<ip|interface>[:port]\")", NULL, NULL, false },
     { "availability", 0, OPT_STRING, NULL,
@@ -451,11 +469,11 @@ const struct command cmd_swarm[] = {
       .options = ca_options,
       .run = swarm_run_ca },
     { .name = "init",
-      .usage = "[OPTIONS] [USER@HOST]",
+      .usage = "[OPTIONS] [USER@HOST...]",
       .summary = "Initialize a swarm",
       .more = init_remote_more,
       .options = init_options,
-      .max = 1,
+      .max = CMD_ANY,
       .run = run_init },
     { .name = "join",
       .usage = "[OPTIONS] HOST:PORT",

@@ -1,3 +1,5 @@
 swarm_test(test_cli_provision SOURCES test_decisions.c USES cli_provision)
 swarm_test(test_cli_provision_control_socket SOURCES test_control_socket.c USES cli_provision)
 swarm_test(test_cli_provision_reboot SOURCES test_reboot.c USES cli_provision)
+swarm_test(test_cli_provision_software SOURCES test_software.c USES cli_provision)
+swarm_test(test_cli_provision_parallel SOURCES test_parallel.c USES cli_provision)

@@ -1,0 +1,367 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * init_hosts.c - "init HOST HOST...": form a swarm from several machines.
+ *
+ * How it works
+ *
+ * 1. It logs in to one machine after the other, because ssh and sudo may prompt.
+ * 2. It checks all of them. Up to here nothing is changed, and every error is reported.
+ * 3. It installs on all of them at once. A missing optional program is only a warning.
+ * 4. It creates the swarm on the first, and joins the others in their order.
+ *
+ * If the first machine is a manager already, its swarm is completed, so the command can be repeated. */
+#include <string.h>
+
+#include "cli/base/text.h"
+#include "cli/cmd/swarm/node_programs.h"
+#include "cli/cmd/swarm/setup.h"
+#include "cli/cmd/swarm/swarm.h"
+#include "cli/provision/destination.h"
+#include "cli/provision/parallel.h"
+#include "cli/provision/rollout.h"
+#include "common/base/fd.h"
+#include "common/base/macro.h"
+#include "common/base/time.h"
+#include "common/base/version.h"
+#include "common/io/hostport.h"
+#include "common/rules/service/volume.h"
+
+#define MANAGERS     3
+#define FDS_PER_HOST 3 /* the pipes of its ssh process */
+
+struct host {
+    struct machine *machine; /* NULL if the login has failed */
+    struct facts facts;      /* before any change */
+    int64_t facts_mono_ns;
+    bool member;  /* of the first host's swarm, before any change */
+    bool manager; /* it is to become one */
+};
+
+struct init {
+    struct cli *cli;
+    const struct args *args;
+    struct setup setup;
+    struct strv join_options;
+    struct strv destinations;
+    struct host *hosts;     /* one for each destination */
+    struct sw_err *results; /* likewise */
+};
+
+static void init_fini(struct init *in)
+{
+    for (size_t i = 0; in->hosts != NULL && i < in->destinations.n; i++)
+        machine_free(in->hosts[i].machine);
+    sw_free(in->hosts);
+    sw_free(in->results);
+    strv_fini(&in->destinations);
+    strv_fini(&in->join_options);
+    setup_fini(&in->setup);
+}
+
+/* ---- arguments ---- */
+
+/* Otherwise it is the name of an interface, or a wildcard. */
+static bool is_address_of_one_machine(const char *value)
+{
+    struct sw_hostport parsed;
+    struct sw_err ignored;
+    const char *host = value;
+
+    if (!text_is_ip(value) && sw_hostport_parse(value, 1, &parsed, &ignored) == 0)
+        host = parsed.host;
+    return text_is_ip(host) && strcmp(host, "0.0.0.0") != 0 && strcmp(host, "::") != 0;
+}
+
+static int read_join_options(struct init *in, struct sw_err *err)
+{
+    static const char *const names[] = { "advertise-addr", "availability", "data-path-addr",
+                                         "listen-addr" };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(names); i++) {
+        const char *value = args_str(in->args, names[i]);
+
+        if (*value == '\0')
+            continue;
+        /* The others advertise the address from which they reach the first, which is in the same network. */
+        if (!is_address_of_one_machine(value))
+            strv_take(&in->join_options, cli_printf("--%s=%s", names[i], value));
+        else if (strcmp(names[i], "advertise-addr") != 0)
+            return sw_err_set(err, SW_E_INVALID,
+                              "with several hosts, --%s needs the name of an interface, not the "
+                              "address of one machine",
+                              names[i]);
+    }
+    return 0;
+}
+
+static int read_arguments(struct init *in, struct sw_err *err)
+{
+    for (size_t i = 0; i < in->args->pos.n; i++) {
+        SW_CLEANUP(sw_free_ptr) char *destination = NULL;
+
+        if (destination_parse(in->args->pos.v[i], &destination, err) < 0)
+            return err->code;
+        if (strv_has(&in->destinations, destination))
+            return sw_err_set(err, SW_E_INVALID, "%s is named twice", destination);
+        strv_add(&in->destinations, destination);
+    }
+    in->hosts = cli_alloc(in->destinations.n * sizeof(*in->hosts));
+    in->results = cli_alloc(in->destinations.n * sizeof(*in->results));
+    return read_join_options(in, err) < 0 ? err->code : setup_init(&in->setup, in->args, err);
+}
+
+/* ---- checks ---- */
+
+/* @members: set to the node IDs of its swarm, if it has one */
+static int check_first(struct host *first, struct strv *members, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf ids = SW_BUF_INIT;
+    int r = facts_may_init(&first->facts, err);
+    struct sw_err skew;
+
+    /* Only a warning, because this computer's clock may be the wrong one. */
+    if (facts_check_clock(&first->facts, sw_now_ns() / SW_NS_PER_S, "this computer", &skew) < 0)
+        machine_say(first->machine, "warning: %s", skew.msg);
+    if (r != FACTS_MEMBER)
+        return r;
+    if (machine_step(first->machine, MACHINE_WORDS("nodes"), NULL, &ids, err) < 0)
+        return err->code;
+    text_split(sw_buf_str(&ids), '\n', members);
+    first->member = true;
+    machine_say(first->machine,
+                "the machine is already a manager; its version and addresses are not changed");
+    return 0;
+}
+
+static int check_distinct(const struct init *in, size_t index, struct sw_err *err)
+{
+    const struct host *h = &in->hosts[index];
+
+    for (size_t i = 0; i < index; i++) {
+        const struct facts *other = &in->hosts[i].facts;
+
+        if (*other->instance != '\0' && strcmp(other->instance, h->facts.instance) == 0)
+            return sw_err_set(err, SW_E_INVALID, "this is the same machine as %s",
+                              in->destinations.v[i]);
+        if (*other->hostname != '\0' && strcmp(other->hostname, h->facts.hostname) == 0)
+            machine_say(
+                h->machine,
+                "warning: %s also has the hostname %s, so commands will need their node IDs",
+                in->destinations.v[i], other->hostname);
+    }
+    return 0;
+}
+
+static int check_other(struct init *in, size_t index, const struct strv *members,
+                       struct sw_err *err)
+{
+    const struct host *first = &in->hosts[0];
+    struct host *h = &in->hosts[index];
+    const int64_t later_s = (h->facts_mono_ns - first->facts_mono_ns) / SW_NS_PER_S;
+    int r;
+
+    if (check_distinct(in, index, err) < 0)
+        return err->code;
+    /* Without the first machine's list of nodes, the advice to leave a swarm could be wrong. */
+    if (in->results[0].code != 0) {
+        h->member = strcmp(h->facts.state, "inactive") != 0;
+        return 0;
+    }
+    r = facts_may_join(&h->facts, *h->facts.node != '\0' && strv_has(members, h->facts.node), err);
+    h->member = r == FACTS_MEMBER;
+    if (r != 0)
+        return r < 0 ? r : 0;
+    return facts_check_clock(&h->facts, first->facts.time_s + later_s, in->destinations.v[0], err);
+}
+
+static void connect_all(struct init *in)
+{
+    SW_CLEANUP(strv_fini) struct strv members = { 0 };
+
+    sw_fd_allow((unsigned)(FDS_PER_HOST * in->destinations.n + 64));
+    for (size_t i = 0; i < in->destinations.n; i++) {
+        struct host *h = &in->hosts[i];
+        struct sw_err err;
+        int r = setup_connect(&in->setup, in->destinations.v[i], &h->machine, &h->facts, &err);
+
+        h->facts_mono_ns = sw_mono_ns();
+        if (r == 0)
+            r = i == 0 ? check_first(h, &members, &err) : check_other(in, i, &members, &err);
+        if (r < 0)
+            in->results[i] = err;
+    }
+}
+
+static int check_system(void *arg, size_t index, struct sw_err *err)
+{
+    const struct init *in = arg;
+    const struct host *h = &in->hosts[index];
+    SW_CLEANUP(strv_fini) struct strv ports = { 0 };
+
+    if (h->member)
+        return 0;
+    if (setup_check_package(&in->setup, &h->facts, err) < 0)
+        return err->code;
+    init_remote_ports(in->args, index < (in->destinations.n >= MANAGERS ? MANAGERS : 1), &ports);
+    return setup_check(h->machine, &h->facts, &ports, err);
+}
+
+/* ---- installation ---- */
+
+static int install(void *arg, size_t index, struct sw_err *err)
+{
+    struct init *in = arg;
+    const struct host *first = &in->hosts[0], *h = &in->hosts[index];
+    struct setup_plan plan = { .version = sw_version, .or_later = true };
+    unsigned programs = node_programs_wanted(in->args);
+
+    if (*first->facts.version != '\0' && first->member)
+        plan = (struct setup_plan){ .version = first->facts.version,
+                                    .manager_login = in->destinations.v[0] };
+    /* With --replication, DRBD is not optional. */
+    if (setup_install_replication(h->machine, in->args, err) < 0)
+        return err->code;
+    if (args_bool(in->args, "replication"))
+        programs &= ~(1u << SOFTWARE_DRBD);
+    if (node_programs_install_set(h->machine, programs, err) < 0 && err->code != SW_E_PRECONDITION)
+        return err->code;
+    return h->member ? 0 : setup_install(&in->setup, h->machine, &h->facts, &plan, err);
+}
+
+/* ---- the swarm ---- */
+
+/* A value that the user has chosen since an earlier run is kept. */
+static int keep_tasks_with_their_volumes(struct cli *cli, struct sw_err *err)
+{
+    unsigned tries = 0;
+    int r;
+
+    do {
+        json_auto_t *cluster = NULL;
+
+        if (swarm_inspect(cli, &cluster, err) < 0)
+            return err->code;
+        if (json_object_get(js_get(cluster, "Spec.Labels"), SW_LABEL_LOST_VOLUME) != NULL)
+            return 0;
+        r = swarm_set_volume_default(cli, cluster, SW_LABEL_LOST_VOLUME, "wait", err);
+        if (r == 0)
+            r = swarm_update(cli, cluster, "", err);
+    } while (cmd_lost_race(r, err, &tries));
+    if (r == 0)
+        printf("Set lost-volume=wait: a task waits for the node that has its volume.\n");
+    return r;
+}
+
+static bool is_manager(const json_t *node)
+{
+    return strcmp(js_str(node, "Spec.Role"), "manager") == 0;
+}
+
+/* Two managers are less available than one, so none is added unless there will be three. */
+static int choose_managers(struct init *in, struct sw_err *err)
+{
+    json_auto_t *nodes = NULL;
+    size_t managers = 0, candidates = 0;
+
+    if (node_wait_list(in->cli, in->setup.timeout_ns, &nodes, err) < 0)
+        return err->code;
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        managers += is_manager(json_array_get(nodes, i));
+    for (size_t i = 1; i < in->destinations.n; i++) {
+        in->hosts[i].manager = is_manager(rollout_find(nodes, in->hosts[i].facts.node));
+        candidates += !in->hosts[i].manager;
+    }
+    if (managers + candidates < MANAGERS)
+        return 0;
+    for (size_t i = 1; i < in->destinations.n && managers < MANAGERS; i++) {
+        managers += !in->hosts[i].manager;
+        in->hosts[i].manager = true;
+    }
+    return 0;
+}
+
+/* @context: returned */
+static int form_swarm(struct init *in, const struct strv *forwarded, char **context,
+                      struct sw_err *err)
+{
+    const struct host *first = &in->hosts[0];
+
+    if ((!first->member && init_remote_create(first->machine, forwarded, err) < 0) ||
+        init_remote_adopt(in->cli, &in->setup, in->destinations.v[0], first->machine, err) < 0)
+        return sw_err_wrap(err, "%s", in->destinations.v[0]);
+    /* The key is shown at once, because a failure below must not leave a locked swarm without it. */
+    if ((args_bool(in->args, "autolock") && swarm_say_unlock_key(in->cli, err) < 0) ||
+        keep_tasks_with_their_volumes(in->cli, err) < 0 || choose_managers(in, err) < 0)
+        return err->code;
+    for (size_t i = 1; i < in->destinations.n; i++) {
+        const struct node_join how = { in->destinations.v[i], in->hosts[i].machine,
+                                       in->hosts[i].manager, &in->join_options };
+
+        if (node_add_installed(in->cli, &in->setup, &how, err) < 0)
+            return sw_err_wrap(err, "%s", in->destinations.v[i]);
+    }
+    return init_remote_select(in->cli, in->destinations.v[0], context, err);
+}
+
+static int report(struct init *in, const char *context, int64_t installed_ns, struct sw_err *err)
+{
+    SW_CLEANUP(strv_fini) struct strv earlier = { 0 };
+    json_auto_t *nodes = NULL;
+    size_t managers = 0, workers;
+
+    /* Only a swarmd that ran before the installation can have an outdated record. */
+    for (size_t i = 0; i < in->destinations.n; i++) {
+        struct host *h = &in->hosts[i];
+
+        if (*h->facts.version == '\0')
+            continue;
+        if (!h->member && machine_facts(h->machine, &h->facts, err) < 0)
+            return sw_err_wrap(err, "%s", in->destinations.v[i]);
+        strv_add(&earlier, h->facts.node);
+    }
+    if (node_programs_list(in->cli, &earlier, node_programs_wanted(in->args), installed_ns, &nodes,
+                           err) < 0)
+        return err->code;
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        managers += is_manager(json_array_get(nodes, i));
+    workers = json_array_size(nodes) - managers;
+    printf("%s %zu manager%s and %zu worker%s.\nThe current context is now \"%s\".\n",
+           in->hosts[0].member ? "The swarm existed already, and has" : "Swarm initialized with",
+           managers, managers == 1 ? "" : "s", workers, workers == 1 ? "" : "s", context);
+    init_summary_print(in->cli, nodes);
+    (void)fflush(stdout);
+    init_remote_warn_of_override();
+    return 0;
+}
+
+int init_hosts_run(struct cli *cli, const struct args *args, const struct strv *forwarded,
+                   struct sw_err *err)
+{
+    SW_CLEANUP(init_fini) struct init in = { .cli = cli, .args = args };
+    SW_CLEANUP(sw_free_ptr) char *context = NULL;
+    int64_t installed_ns;
+    size_t failed;
+
+    if (read_arguments(&in, err) < 0)
+        return err->code;
+    connect_all(&in);
+    parallel_run(in.destinations.n, check_system, &in, in.results);
+    failed = setup_print_failures(&in.destinations, in.results);
+    if (failed > 0)
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "%zu of %zu machines cannot be used, so none was changed", failed,
+                          in.destinations.n);
+    parallel_run(in.destinations.n, install, &in, in.results);
+    installed_ns = sw_mono_ns();
+    failed = setup_print_failures(&in.destinations, in.results);
+    if (failed > 0)
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "the installation failed on %zu of %zu machines: repeat the command to "
+                          "continue",
+                          failed, in.destinations.n);
+    if (form_swarm(&in, forwarded, &context, err) < 0) {
+        (void)fflush(stdout);
+        fprintf(stderr, "The swarm is not complete. Repeat the command to continue.\n");
+        return err->code;
+    }
+    return report(&in, context, installed_ns, err);
+}

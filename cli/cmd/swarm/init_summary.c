@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * init_summary.c - what a new swarm is not protected against yet. It asks the cluster, so that a repeated "init"
+ * leaves out what has been set up since. */
+#include <string.h>
+
+#include "cli/cmd/swarm/node_programs.h"
+#include "cli/cmd/swarm/setup.h"
+#include "cli/render/escape.h"
+#include "common/rules/node/software.h"
+
+#define NODE_LINES_MAX 10
+
+static void print_managers(const json_t *nodes)
+{
+    size_t managers = 0;
+
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        managers += strcmp(js_str(json_array_get(nodes, i), "Spec.Role"), "manager") == 0;
+    if (managers < 3)
+        printf("- If a manager fails, nothing is rescheduled until it returns. That needs three "
+               "managers:\n    repeat this command with three machines\n");
+}
+
+static void print_programs(const json_t *nodes)
+{
+    SW_CLEANUP(strv_fini) struct strv lines = { 0 };
+    bool missing = false;
+
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        for (enum software program = 0; program < SOFTWARE_COUNT; program++)
+            missing |= node_programs_describe(json_array_get(nodes, i), program, &lines) ==
+                       SOFTWARE_MISSING;
+    }
+    strv_sort(&lines);
+    for (size_t i = 0; i < lines.n && i < NODE_LINES_MAX; i++)
+        escape_print_line(stdout, "- %s.", lines.v[i]);
+    if (lines.n > NODE_LINES_MAX)
+        printf("- %zu more programs are not usable; see \"swarm node inspect\".\n",
+               lines.n - NODE_LINES_MAX);
+    if (missing)
+        printf("    " SW_INSTALL_COMMAND "\n");
+}
+
+static void print_unknown(const char *what, const struct sw_err *err)
+{
+    escape_print_line(stdout, "- Could not find out whether %s: %s", what, err->msg);
+}
+
+static void print_https(struct cli *cli)
+{
+    json_auto_t *settings = NULL;
+    struct sw_err err;
+
+    if (cli_get(cli, "/https", &settings, &err) < 0)
+        print_unknown("HTTPS is enabled", &err);
+    else if (!js_bool(settings, "Enabled"))
+        printf("- HTTPS is not enabled.\n    swarm https enable --email ADDRESS\n");
+}
+
+static void print_backups(struct cli *cli)
+{
+    json_auto_t *schedule = NULL;
+    struct sw_err err;
+    int r = cli_get(cli, "/snapshots/schedule", &schedule, &err);
+
+    if (r == SW_E_NOT_FOUND)
+        printf("- Nothing is backed up.\n    swarm snapshot schedule --now --env-file FILE -o "
+               "recovery.key REPOSITORY\n");
+    else if (r < 0)
+        print_unknown("backups are scheduled", &err);
+    else if (strcmp(js_str(schedule, "State"), "suspended") == 0)
+        printf("- Backups are suspended.\n    swarm snapshot schedule --on\n");
+}
+
+static void print_alerts(struct cli *cli)
+{
+    json_auto_t *webhooks = NULL;
+    struct sw_err err;
+
+    if (cli_get(cli, "/alerts", &webhooks, &err) < 0)
+        print_unknown("alerts are sent", &err);
+    else if (json_array_size(webhooks) == 0)
+        printf("- Nobody is notified of problems.\n    swarm alert add --test NAME URL\n");
+}
+
+void init_summary_print(struct cli *cli, const json_t *nodes)
+{
+    printf("\nNot protected yet:\n");
+    print_managers(nodes);
+    print_programs(nodes);
+    print_https(cli);
+    print_backups(cli);
+    print_alerts(cli);
+    printf("- A volume is stored on one node only, unless it has \"driver: replicated\".\n");
+}
