@@ -57,6 +57,7 @@ def volumes(listing):
     (["-o", "{}/missing/key", "{}/new"], "", "missing/key: No such file"),
     (["-o", "", "{}/new"], "", "key file is empty"),
     (["--rm", "-o", "{}/new"], "", "cannot be combined"),
+    (["--rm", "--now"], "", "cannot be combined"),
     (["{}"], "", "neither empty nor a restic repository"),
     (["{}/unmounted/new"], "", "No such file"),
     (["{}/repository"], "RESTIC_PASSWORD=another", "another password"),

@@ -8,8 +8,10 @@
 #include "cli/cmd/common.h"
 #include "cli/cmd/key_file.h"
 #include "cli/cmd/snapshot/call.h"
+#include "cli/cmd/snapshot/snapshot.h"
 #include "cli/cmd/snapshot/unsaved.h"
 #include "cli/cmd/snapshot/ways.h"
+#include "cli/cmd/swarm/node_programs.h"
 #include "common/backup/advice.h"
 #include "common/backup/key.h"
 #include "common/base/base64.h"
@@ -40,6 +42,7 @@ const struct option snapshot_schedule_options[] = {
       NULL, false },
     { "keep-weekly", 0, OPT_INT, NULL, "Number of past weeks for which a backup is kept", "8", NULL,
       false },
+    { "now", 0, OPT_BOOL, NULL, "Also make a backup now, and wait for it", NULL, NULL, false },
     { "off", 0, OPT_BOOL, NULL, "Suspend scheduled backups", NULL, NULL, false },
     { "on", 0, OPT_BOOL, NULL, "Resume scheduled backups", NULL, NULL, false },
     OPTION_KEY_OUTPUT,
@@ -314,6 +317,9 @@ static int update(struct cli *cli, struct client *c, const struct args *args, js
     print_advice(args, js_get(body, "Variables"));
     if (key_file_open(&out, key_path(args), err) < 0 || cli_get(cli, "/info", &info, err) < 0)
         return err->code;
+    /* Only this manager runs restic for a repository that is a directory. */
+    if (args->pos.n > 0 && args->pos.v[0][0] != '/')
+        node_programs_warn(cli, SOFTWARE_RESTIC);
     js_set_str(body, "NodeID", js_str(info, "Swarm.NodeID"));
     if (snapshot_call(c, "schedule", body, NULL, &status, err) < 0)
         return err->code;
@@ -348,10 +354,11 @@ static int change_schedule(struct cli *cli, const struct args *args, struct sw_e
     if (!args_bool(args, "rm")) {
         if (json_object_size(body) > 0)
             return update(cli, c, args, body, err);
-        return args_set(args, "output") ? snapshot_run_key(cli, args, err)
-                                        : snapshot_run_status(cli, args, err);
+        if (args_set(args, "output"))
+            return snapshot_run_key(cli, args, err);
+        return args_bool(args, "now") ? 0 : snapshot_run_status(cli, args, err);
     }
-    if (json_object_size(body) > 0 || args_set(args, "output"))
+    if (json_object_size(body) > 0 || args_set(args, "output") || args_bool(args, "now"))
         return sw_err_set(err, SW_E_INVALID, "--rm cannot be combined with other arguments");
     if (client_call(c, "DELETE", "/snapshots/schedule", NULL, NULL, err) < 0)
         return err->code;
@@ -367,6 +374,18 @@ static bool stdout_is_empty_file(void)
     return fstat(STDOUT_FILENO, &st) == 0 && S_ISREG(st.st_mode) && st.st_size == 0;
 }
 
+/* Standard output may have the recovery key, so nothing else is written to it. */
+static int back_up_now(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *id = NULL;
+
+    (void)fflush(stdout);
+    if (snapshot_create_backup(cli, args, &id, err) < 0)
+        return sw_err_wrap(err, "the backup %s", id != NULL ? "is not complete" : "failed");
+    fprintf(stderr, "Backup %s is complete.\n", id);
+    return 0;
+}
+
 int snapshot_run_schedule(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     bool prints_key = args->pos.n > 0 || args_set(args, "env-file") || args_set(args, "cacert") ||
@@ -378,5 +397,5 @@ int snapshot_run_schedule(struct cli *cli, const struct args *args, struct sw_er
     if (r < 0 && prints_key && !args_set(args, "output") && stdout_is_empty_file() &&
         snapshot_run_key(cli, args, &no_key) == 0)
         fprintf(stderr, "The output file has the recovery key that is still in use.\n");
-    return r;
+    return r == 0 && args_bool(args, "now") ? back_up_now(cli, args, err) : r;
 }

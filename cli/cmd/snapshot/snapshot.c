@@ -81,7 +81,7 @@ static const char *optional_id(const struct args *args)
     return args->pos.n > 0 ? args->pos.v[0] : NULL;
 }
 
-static int snapshot_create(struct cli *cli, const struct args *args, struct sw_err *err)
+int snapshot_create_backup(struct cli *cli, const struct args *args, char **id, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *problem = NULL;
     json_auto_t *result = NULL;
@@ -89,9 +89,19 @@ static int snapshot_create(struct cli *cli, const struct args *args, struct sw_e
     if (call(cli, args, "create", NULL, &result, err) < 0)
         return err->code;
     snapshot_warn_unsaved(cli);
-    printf("%s\n", js_str(result, "ID"));
+    *id = cli_strdup(js_str(result, "ID"));
     problem = sw_shown_copy(js_str(result, "Problem"));
     return *problem != '\0' ? sw_err_set(err, SW_E_INTERNAL, "%s", problem) : 0;
+}
+
+static int snapshot_create(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *id = NULL;
+    int r = snapshot_create_backup(cli, args, &id, err);
+
+    if (id != NULL)
+        printf("%s\n", id);
+    return r;
 }
 
 static json_t *row_of(const json_t *backup)

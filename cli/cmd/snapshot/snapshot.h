@@ -7,4 +7,9 @@
 
 extern const struct command cmd_snapshot[];
 
+/** snapshot_create_backup() - make a backup now, and show its progress on standard error.
+ * @id: returned, also for a backup that is not complete; release with sw_free()
+ * Return: 0; the API's error; SW_E_INTERNAL with what the backup lacks. */
+int snapshot_create_backup(struct cli *cli, const struct args *args, char **id, struct sw_err *err);
+
 #endif
