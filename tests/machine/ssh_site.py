@@ -18,6 +18,7 @@ NAME = f"ssh{os.getpid()}"
 NAMESPACE = f"swl-{NAME}-client"  # where snapshots.RestServer listens
 ENTER = ("nsenter", f"--net=/run/netns/{NAMESPACE}")
 LAPTOP = "192.168.150.250"
+OPTIONAL = ("drbd-utils", "haproxy", "restic")
 SSH_CONFIG = "StrictHostKeyChecking accept-new\nLogLevel ERROR\nKexAlgorithms curve25519-sha256\n"
 
 
@@ -33,17 +34,23 @@ class Server(Machine):
 
 
 class Site:
-    def __init__(self, machines: Machines) -> None:
-        self.machines = machines
+    def __init__(self, machines: Machines, empty: bool) -> None:
+        """empty: the VMs have neither swarmd nor HAProxy, restic and DRBD's tools. apt can install those three."""
+        self.machines, self.empty = machines, empty
         self.folder = tempfile.mkdtemp(dir=machines.folder)
         self.home = f"{self.folder}/home"
         self.servers: list[Server] = []
         self.extra_disk = f"{self.folder}/extra.img"  # the caller creates it; mounted read-only at /srv
         self.installed = f"{self.folder}/installed.disk"
         system = machines.default.system
-        self.template = machines.template(dataclasses.replace(
-            system, name=f"ssh_{system.name}", installed=(*system.installed, "haproxy", "restic", "sudo"),
-            available=(), docker=""))
+        if empty:
+            system = dataclasses.replace(
+                system, name=f"empty_{system.name}", available=OPTIONAL,
+                installed=(*(name for name in system.installed if name not in OPTIONAL), "sudo"))
+        else:
+            system = dataclasses.replace(system, name=f"ssh_{system.name}", available=(),
+                                         installed=(*system.installed, "haproxy", "restic", "sudo"))
+        self.template = machines.template(dataclasses.replace(system, docker=""))
 
     def start(self) -> None:
         os.makedirs(f"{self.home}/.ssh")
@@ -53,6 +60,8 @@ class Site:
             config.write(SSH_CONFIG)
         host(*ENTER, "ip", "-batch", "-", text=f"link set lo up\nlink add br0 type bridge\n"
              f"address add {LAPTOP}/24 dev br0\nlink set br0 address 52:54:00:00:03:fa up\n")
+        if self.empty:
+            return
         # apt-get takes more than a minute in a VM, so the package is installed once for all of them.
         first = self.machines.new(template=self.template)
         first.sh("apt-get install -y /files/swarmd.deb", 900)
@@ -78,7 +87,7 @@ class Site:
         """Boots a new machine nodeN at 192.168.150.N for each number."""
         servers = []
         for number in numbers:
-            server = self.machines.create(Server, self.installed, None, self.template)
+            server = self.machines.create(Server, None if self.empty else self.installed, None, self.template)
             server.host_number, server.extra_disk = number, self.extra_disk
             self.servers.append(server)
             servers.append(server)
@@ -92,7 +101,7 @@ class Site:
             server.sh(f"""set -e; n={server.host_number}
 printf 'auto eth1\\niface eth1 inet static\\naddress 192.168.150.%s/24\\n' $n >/etc/network/interfaces.d/eth1
 echo node$n >/etc/hostname; echo 127.0.1.1 node$n >>/etc/hosts; hostname node$n; ifup eth1
-echo /dev/vdc /srv ext4 ro >>/etc/fstab; mount /srv; systemctl restart swarmd
+echo /dev/vdc /srv ext4 ro >>/etc/fstab; mount /srv; {"true" if self.empty else "systemctl restart swarmd"}
 useradd --create-home --password '*' ann; echo 'ann ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/ann
 mkdir /home/ann/.ssh; echo '{key}' >/home/ann/.ssh/authorized_keys
 ln -s /lib/systemd/system/ssh.service /etc/systemd/system/multi-user.target.wants/; systemctl start ssh; sync""", 300)
@@ -100,8 +109,8 @@ ln -s /lib/systemd/system/ssh.service /etc/systemd/system/multi-user.target.want
 
 
 @contextlib.contextmanager
-def site(machines: Machines) -> Iterator[Site]:
-    made = Site(machines)
+def site(machines: Machines, empty: bool = False) -> Iterator[Site]:
+    made = Site(machines, empty)
     host("ip", "netns", "add", NAMESPACE)
     try:
         made.start()
