@@ -1,22 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "common/rules/node/software.h"
 
-#include <stdlib.h>
+#include "common/base/parse.h"
 
 static bool begins_with_digit(const char *text)
 {
     return *text >= '0' && *text <= '9';
 }
 
-static unsigned long take_number(const char **text)
+/* A number that is absent or too large ends the version. */
+static uint64_t take_number(const char **text)
 {
-    unsigned long number;
-    char *end;
+    uint64_t number = 0;
 
-    if (!begins_with_digit(*text))
-        return 0;
-    number = strtoul(*text, &end, 10);
-    *text = end + (*end == '.');
+    if (begins_with_digit(*text) && sw_uint_scan(text, 10, &number) == 0)
+        *text += **text == '.';
+    else
+        *text = "";
     return number;
 }
 
@@ -25,8 +25,8 @@ bool sw_version_is_older(const char *version, const char *than)
     if (!begins_with_digit(version))
         return false;
     while (begins_with_digit(than)) {
-        const unsigned long has = take_number(&version);
-        const unsigned long needs = take_number(&than);
+        const uint64_t has = take_number(&version);
+        const uint64_t needs = take_number(&than);
 
         if (has != needs)
             return has < needs;
