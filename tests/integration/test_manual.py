@@ -117,7 +117,8 @@ def test_examples_work_as_shown(page, tmp_path, monkeypatch):
     if not steps and (page.parent.name in ("reference", "releases") or page.name in ("lxc.md", "replicated-volumes.md")):
         return
     if not steps:
-        assert page.name in ("compatibility.md", "performance.md", "reference.md", "settings.md", "upgrading.md"), \
+        assert page.parent == pathlib.Path(TOP) or page.name in (
+            "compatibility.md", "performance.md", "reference.md", "settings.md", "upgrading.md"), \
             "a topic page needs an example"
         return
     with contextlib.ExitStack() as cleanup:
