@@ -125,8 +125,9 @@ def test_proxy_is_confined_and_reaches_only_routed_ports(lab):
     status = Path(f"/proc/{pid}/status").read_text()
     for line in "Uid:\t65443", "CapBnd:\t0000000000000000", "NoNewPrivs:\t1", "Seccomp:\t2":
         assert line in status
-    assert set(os.listdir(f"/proc/{pid}/root")) <= {*"dev etc lib lib64 proc run sys usr .dockerenv".split()}
-    assert all(os.statvfs(f"/proc/{pid}/root/{d}").f_flag & os.ST_RDONLY for d in (".", "usr", "lib"))
+    expected = "dev etc lib lib64 proc run swarm-htpasswd sys usr .dockerenv".split()
+    assert set(os.listdir(f"/proc/{pid}/root")) <= set(expected)
+    assert all(os.statvfs(f"/proc/{pid}/root/{d}").f_flag & os.ST_RDONLY for d in (".", "usr", "lib", "swarm-htpasswd"))
     with Netns(pid_of(target)), socket.create_server(("", 81)), Netns(pid):
         socket.create_connection((address(target), 80), 5).close()
         for destination in (address(target), 81), (lab.ip(1), 9323), (lab.ip(2), 9323):
