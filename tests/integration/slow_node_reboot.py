@@ -4,6 +4,7 @@ import json
 import os
 import signal
 import subprocess
+import time
 
 import pytest
 
@@ -11,6 +12,7 @@ from helpers import ssh_lab, webhooks
 from helpers.empty_machines import built_version, make_package
 from helpers.lab import wait_for
 from helpers.rebooting import RebootingMachines, Requests
+from helpers.snapshots import RestServer
 
 lab = ssh_lab.lab  # a fixture
 
@@ -32,8 +34,9 @@ def cluster(lab, tmp_path_factory):
         for node in (2, 3):
             made.sh(node, f"swarm join --advertise-addr {lab.ip(node)} --token {token} {lab.ip(1)}:2377")
         lab.images("busybox", "web")
+        wait_for("three managers", lambda: str(lab.nodes()).count("'reachable'") == 3, 60)
         made.client(f"swarm context create lab --docker host=ssh://ann@{lab.ip(1)}/run/swarm/swarm.sock\n"
-                    "swarm context use lab")
+                    "swarm context use lab; swarm context update --failover lab")
         yield made
     finally:
         made.close()
@@ -82,7 +85,8 @@ def test_all_nodes_reboot_without_a_failed_request_or_an_alert(lab, machines, al
     db = create_on(lab, machines, 2, "db", "--mount source=data,target=/data -l swarm.lost-volume=new "
                                            "-l swarm.drain-volume=move busybox:1 sh -c \"$(cat /mnt/share/db)\"")
     machines.sh(1, f"{CREATE} --name everywhere --mode global -p 8082:80 web:1\n"
-                   "swarm address add 192.168.150.50")
+                   "swarm address add 192.168.150.50; swarm https enable --shutdown-delay 1s")
+    wait_for("the proxies", lambda: [p["State"] for p in lab.api("GET", "/https")["Proxies"]] == ["serving"] * 3, 60)
     lab.wait_running("everywhere", 3, 60)
     machines.sh(1, "swarm node update --availability pause node3")
     wait_for("the ports", lambda: all(lab.get(n, port) for n in (1, 2, 3) for port in (8081, 8082)))
@@ -103,7 +107,9 @@ def test_all_nodes_reboot_without_a_failed_request_or_an_alert(lab, machines, al
     assert [t["ID"] for t in lab.tasks("db")] == [db["ID"]]
     assert machines.sh(2, "cat /var/lib/swarm/volumes/data/_data/log").split() == ["start", "stop", "start"]
     assert records(lab) == {} and ssh_lab.nodes(lab)["node3"]["Spec"]["Availability"] == "pause"
-    machines.sh(1, "swarm node update --availability active node3; swarm address rm 192.168.150.50")
+    assert "no manager answers" not in output
+    machines.sh(1, "swarm node update --availability active node3; swarm address rm 192.168.150.50\n"
+                   "swarm https disable")
 
 
 def test_repeated_command_completes_the_reboot_of_an_interrupted_one(lab, machines, alerts):
@@ -170,3 +176,27 @@ def test_locked_manager_is_unlocked_and_this_computer_is_the_last(lab, machines)
     machines.sh(2, f"echo {key} | swarm unlock; swarm update --autolock=false")
     wait_for("node2 to return", lambda: records(lab) == {"node2": "returned"}, 60)
     lab.api("DELETE", "/nodes/node2/reboot")
+
+
+def test_scheduled_backup_is_postponed_until_the_reboot_has_ended(lab, machines, tmp_path):
+    def status():
+        return lab.api("GET", "/snapshots/schedule")
+
+    with RestServer(lab, tmp_path, fail_every=0) as repository:
+        lab.api("POST", "/nodes/node2/reboot", {"BootID": boot_ids(lab)["node2"], "Timeout": 300 * 10**9})
+        machines.sh(1, f"swarm snapshot schedule --cron '* * * * *' {repository.url}")
+        time.sleep(60 - time.time() % 60 + 5)
+        assert status()["State"] == "scheduled" and not status().get("LastCompleteAt")
+        lab.api("DELETE", "/nodes/node2/reboot")
+        wait_for("the backup", lambda: status().get("LastCompleteAt"), 120)
+        machines.sh(1, "swarm snapshot schedule --rm")
+
+
+def test_one_of_two_managers_and_a_sole_manager_reboot_with_a_warning(lab, machines, alerts):
+    for node, warning in ((3, "one of only two managers"), (2, "the only manager")):
+        machines.sh(1, f"swarm node demote node{node}")
+        wait_for("the demotion", lambda n=node: "ManagerStatus" not in ssh_lab.nodes(lab)[f"node{n}"], 60)
+        output = machines.client("swarm node reboot node1")
+        assert f"WARNING: node1: it is {warning}" in output and "Node node1 has rebooted" in output
+        assert alerts() == []
+    machines.sh(1, "swarm node promote node2 node3")
