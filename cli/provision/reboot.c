@@ -411,7 +411,7 @@ int reboot_check_serving(const struct reboot_cluster *c, const json_t *node,
     if (b->served_proxy && proxy != NULL && !is(proxy, "State", "serving"))
         return pending(err, "the state of its proxy is \"%s\"", js_str(proxy, "State"));
     if (b->served_ports && ports != NULL && !is(ports, "Ports", "serving") &&
-        !json_is_false(js_get(ports, "Checked")))
+        !is(ports, "Ports", "unused") && !json_is_false(js_get(ports, "Checked")))
         return pending(err, "it does not serve ports 80 and 443%s%s",
                        is(ports, "Error", "") ? "" : ": ", js_str(ports, "Error"));
     return 0;
