@@ -149,7 +149,7 @@ static void warn(const char *name, const char *text)
 
 static int read_cluster(struct run *run, struct sw_err *err)
 {
-    SW_CLEANUP(cluster_fini) struct reboot_cluster c = { 0 };
+    struct reboot_cluster c = { 0 };
     struct cli *cli = run->cli;
 
     /* The nodes come first. The leader updates the tasks of a rebooted node before its boot ID. */
@@ -159,11 +159,12 @@ static int read_cluster(struct run *run, struct sw_err *err)
         snapshot_extension(cli, "/nodes/volumes/restores", NULL, &c.restores, err) < 0 ||
         snapshot_extension(cli, "/snapshots/schedule", NULL, &c.backups, err) < 0 ||
         snapshot_extension(cli, "/addresses", NULL, &c.addresses, err) < 0 ||
-        snapshot_extension(cli, "/https", NULL, &c.https, err) < 0)
+        snapshot_extension(cli, "/https", NULL, &c.https, err) < 0) {
+        cluster_fini(&c);
         return err->code;
+    }
     cluster_fini(&run->cluster);
     run->cluster = c;
-    c = (struct reboot_cluster){ 0 };
     return 0;
 }
 
