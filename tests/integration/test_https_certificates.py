@@ -393,11 +393,12 @@ def test_errors_of_cloudflare_are_retried(c):
     cloudflare.failures = [cloudflare.error(429, 971, "Please wait", {"Retry-After": 5}), Response(502, {}, b"<html>")]
     c.swarm("secret", "create", "retried", "-", stdin=TOKEN)
     c.use_acme("--dns", "cloudflare:retried")
-    c.route("retry.cf.test")
-    assert seconds(c.problem("retry.cf.test", "status 429: Please wait")["NextAttemptAt"]) > time.time() + 2
-    c.problem("retry.cf.test", "status 502")
-    c.issued("retry.cf.test")
-    assert len(c.servers.orders("retry.cf.test")) == 1
+    c.route("retry.sub.cf.test")
+    limited = c.problem("retry.sub.cf.test", "status 429: Please wait")
+    assert seconds(limited["NextAttemptAt"]) > time.time() + 2
+    c.problem("retry.sub.cf.test", "status 502")
+    c.issued("retry.sub.cf.test")
+    assert len(c.servers.orders("retry.sub.cf.test")) == 1
 
 
 @pytest.mark.slow
