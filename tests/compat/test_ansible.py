@@ -43,7 +43,8 @@ def test_second_run_changes_nothing(lab, tmp_path, program):
     (tmp_path / ".dockerignore").write_text("*\n")
     client = tmp_path / "docker"
     # Ansible refuses the default build of Compose, which reports the version "dev".
-    client.symlink_to(find_clients(tmp_path / "config", tool("docker-compose")).docker if program == "docker" else SWARM)
+    target = find_clients(tmp_path / "config", tool("docker-compose")).docker if program == "docker" else SWARM
+    client.symlink_to(target)
     names = re.findall(r"^    - name: (.*)", PLAYBOOK.read_text(), re.M)
 
     assert play(lab, tmp_path, client) == {name: "ok" if name == "tasks" else "changed" for name in names}

@@ -44,14 +44,16 @@ def test_reported_version_is_for_dockers_clients_only(lab, as_docker):
 
 
 def test_client_names_its_plugins_and_the_mirrors(as_docker):
-    plugins = {p["Name"]: p["Version"] for p in json.loads(as_docker("info", "--format", "json"))["ClientInfo"]["Plugins"]}
+    client = json.loads(as_docker("info", "--format", "json"))["ClientInfo"]
+    plugins = {p["Name"]: p["Version"] for p in client["Plugins"]}
     assert plugins == {"buildx": "v0.12.1+swarm", "compose": "v2.28.1+swarm"}
     assert json.loads(as_docker("compose", "version", "--format", "json")) == {"version": "v2.28.1+swarm"}
     assert " Registry Mirrors:\n  http://127.0.0.1:1/\n" in as_docker("info")
 
 
 def test_plain_progress_of_compose_names_each_change(lab, tmp_path):
-    (tmp_path / "compose.yaml").write_text('services: {a: {image: "busybox:1", command: sleep 100000, stop_grace_period: 0s}}')
+    (tmp_path / "compose.yaml").write_text(
+        'services: {a: {image: "busybox:1", command: sleep 100000, stop_grace_period: 0s}}')
 
     def events(*args):
         r = swarm(lab, "compose", "--progress", "plain", "--project-directory", tmp_path, "-p", "p", *args)
@@ -74,8 +76,10 @@ def test_rejected_task_has_a_container_status(lab, tmp_path):
 def test_memory_of_the_system_cannot_be_reserved(lab):
     description = lab.nodes()[0]["Description"]
     assert description["SystemReservedMemoryBytes"] == 64 << 20
-    lab.create("large", Resources={"Reservations": {"MemoryBytes": description["Resources"]["MemoryBytes"] - (1 << 20)}})
-    wait_for("the reason", lambda: any("insufficient resources" in t["Status"].get("Err", "") for t in lab.tasks("large")))
+    almost_all = description["Resources"]["MemoryBytes"] - (1 << 20)
+    lab.create("large", Resources={"Reservations": {"MemoryBytes": almost_all}})
+    wait_for("the reason",
+             lambda: any("insufficient resources" in t["Status"].get("Err", "") for t in lab.tasks("large")))
 
 
 @pytest.mark.parametrize("first", ["docker", "swarm"])

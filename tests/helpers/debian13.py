@@ -46,7 +46,7 @@ def use_own_libraries(root, executable):
 
 
 def unpacked(folder, packages, executable):
-    """The folder of the cache that has these packages. `executable` is changed to use Debian 13's loader and libraries."""
+    """The cache's folder with these packages. `executable` is changed to use Debian 13's loader and libraries."""
     CACHE.mkdir(exist_ok=True)
     root, done = CACHE / folder, CACHE / "+".join(packages)
     with open(CACHE / "lock", "w") as lock:
@@ -67,7 +67,7 @@ def program(name):
 
 
 def ansible():
-    """The folder with Debian 13's python3 and ansible-playbook. Debian 12's Ansible lacks the modules that run a client."""
+    """The folder with python3 and ansible-playbook. Debian 12's Ansible lacks docker_compose_v2."""
     return unpacked("ansible", ["ansible", "python3-docker", "python3-jsondiff"], "usr/bin/python3") / "usr/bin"
 
 
