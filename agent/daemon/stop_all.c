@@ -48,8 +48,8 @@ static void redirect_clients(const struct agent_options *o)
 
     if (addresses_hand_over(o->state_dir))
         until_ns = SW_MAX(until_ns, sw_mono_ns() + HANDOVER_NS);
-    addresses_remove_all(o->state_dir);
     sleep_until(until_ns);
+    addresses_remove_all(o->state_dir, false); /* a standby takes over while the containers stop */
 }
 
 /* Stop the process that listens on @path with SIGTERM, or with SIGKILL after PROGRAM_MS. */
@@ -157,6 +157,8 @@ int agent_stop_all(const struct agent_options *o, struct sw_err *err)
         log_warn("cannot unmount the volumes of plugins: %s", later.msg);
     if (managed_stop_all(o->state_dir, o->cgroup_parent, &later) < 0)
         log_warn("cannot stop the plugins: %s", later.msg);
+    /* The provider routes an address to this node until the hook of the next holder has run. */
+    addresses_remove_all(o->state_dir, true);
     end_listener(manager, "swarm-manager");
     end_listener(netd, "swarm-netd");
     if (cgroup_init(&parent, CGROUP_ROOT, o->cgroup_parent, "", &later) == 0)

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/dispatcher/lease.h"
 
+#include <assert.h>
+
 #include "common/base/alloc.h"
 #include "common/base/time.h"
+#include "common/rules/https/health.h"
 #include "manager/dispatcher/liveness.h"
 #include "manager/dispatcher/session.h"
 #include "manager/view/level.h"
@@ -40,6 +43,8 @@
 #define REPORT_WAIT_MAX_NS (4 * SW_NS_PER_S)
 /* Nothing restarts the failed tasks of a disconnected node, so it must not keep them forever. */
 #define DISCONNECTED_MAX_NS (90 * SW_NS_PER_S)
+static_assert(SW_SHUTDOWN_DELAY_MAX_S * SW_NS_PER_S < DISCONNECTED_MAX_NS,
+              "the tasks of a node must not be replaced during its shutdown delay");
 
 /* ---- durations ------------------------------------------------------------------------------- */
 
@@ -248,6 +253,12 @@ void lease_retry(struct session *s)
         schedule(s, LEASE_FULL, 0);
     else if (s->lease.state == LEASE_DISCONNECTED)
         schedule(s, LEASE_DISCONNECTED, 0);
+}
+
+void lease_on_stopping(struct session *s)
+{
+    if (s->lease.state == LEASE_DISCONNECTED && s->lease.liveness != NULL)
+        schedule(s, LEASE_DISCONNECTED, clock_ns(&s->d->leases));
 }
 
 void lease_defer(struct session *s)

@@ -106,6 +106,9 @@ bool lease_is_responsive(const struct session *s);
 /** lease_retry() - the down or disconnected state could not be written: try again at the next
  * check, unless the node has come back. */
 void lease_retry(struct session *s);
+/** lease_on_stopping() - the node's data plane says that it is stopping its tasks. A disconnected node is
+ * then down at once, because its HTTPS proxy accepts connections for only three more seconds. */
+void lease_on_stopping(struct session *s);
 /** lease_defer() - call register_node() at a later check if @s->put_off is still set. */
 void lease_defer(struct session *s);
 

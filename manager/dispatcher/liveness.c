@@ -27,6 +27,7 @@ struct ping {
 
 struct liveness {
     struct dispatcher *d;
+    struct session *session;
     uint64_t node;
     struct sw_timer timer;
     struct ping pings[PINGS];
@@ -128,6 +129,8 @@ static void on_report(void *arg, const void *reply, const struct sw_err *failed)
         c->answered_ns = SW_MAX(c->answered_ns, p->started_ns);
         c->stopping |= path->stopping;
         c->confirmed |= is_manager(c, p->peer);
+        if (path->stopping)
+            lease_on_stopping(c->session);
     }
 }
 
@@ -200,6 +203,7 @@ struct liveness *liveness_new(struct session *s, enum liveness_peers peers)
         return NULL;
     c = sw_calloc(1, sizeof(*c));
     c->d = s->d;
+    c->session = s;
     c->node = s->node;
     c->position = sw_hash_u64(s->node) % s->d->by_node.len; /* spreads the calls over the peers */
     for (size_t i = 0; i < PINGS; i++)

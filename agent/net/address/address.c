@@ -215,7 +215,7 @@ bool addresses_hand_over(const char *state_dir)
     return orders != NULL && address_offer_all(orders);
 }
 
-void addresses_remove_all(const char *state_dir)
+void addresses_remove_all(const char *state_dir, bool hooked)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__AddressOrders *orders = load(state_dir);
 
@@ -224,7 +224,8 @@ void addresses_remove_all(const char *state_dir)
         struct address_interface interface = { 0 };
         struct sw_err err;
 
-        if (!sw_ip_parse(orders->orders[i]->address, &request.ip))
+        if ((orders->orders[i]->hook[0] != '\0') != hooked ||
+            !sw_ip_parse(orders->orders[i]->address, &request.ip))
             continue;
         if (address_interface_apply(&request, &interface, &err) < 0)
             log_warn("floating address not removed addr=%s: %s", orders->orders[i]->address,

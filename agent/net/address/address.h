@@ -37,7 +37,8 @@ void addresses_assign(struct addresses *all, const Swarm__V1__AddressOrders *ord
  * runs. Blocks for six seconds at most. Return: true if a standby has taken one, and now forwards its
  * open connections to this node. */
 bool addresses_hand_over(const char *state_dir);
-/** addresses_remove_all() - remove the addresses of the stored orders, while no swarmd runs. Blocks. */
-void addresses_remove_all(const char *state_dir);
+/** addresses_remove_all() - remove the addresses of the stored orders, while no swarmd runs. Blocks.
+ * @hooked: selects those with a hook, or those without. */
+void addresses_remove_all(const char *state_dir, bool hooked);
 
 #endif

@@ -20,7 +20,7 @@
 
 /* How long the path fails before a node that shuts down stops its containers. */
 #define SW_SHUTDOWN_DELAY_DEFAULT_S 10
-#define SW_SHUTDOWN_DELAY_MAX_S     120
+#define SW_SHUTDOWN_DELAY_MAX_S     80
 
 /** sw_https_uses_address() - true if ports 80 and 443 are published on @ip, given the @n entries of
  * HttpsSettings.host_ips. */

@@ -221,6 +221,15 @@ static void stopping_node_is_not_kept(void **state)
     assert_int_equal(ms_until_down(0), 6600);
 }
 
+/* Its HTTPS proxy accepts connections for three seconds after the announcement. */
+static void disconnected_node_that_begins_to_stop_is_down_after_the_next_ping(void **state)
+{
+    (void)state;
+    disconnect_first_node();
+    f.m[0].stopping = true;
+    assert_in_range(ms_until_down(0), 0, 1500);
+}
+
 static void disconnected_node_that_dies_is_down_in_four_seconds(void **state)
 {
     (void)state;
@@ -414,6 +423,7 @@ int main(void)
         T(dead_machine_is_down_after_the_short_lease),
         T(machine_that_is_cut_off_is_not_pinged),
         T(stopping_node_is_not_kept),
+        T(disconnected_node_that_begins_to_stop_is_down_after_the_next_ping),
         T(disconnected_node_that_dies_is_down_in_four_seconds),
         T(peers_of_an_earlier_version_are_fast_enough),
         T(slow_peers_do_not_make_the_node_down),
