@@ -121,6 +121,8 @@ static void inspect(struct http_request *req, void *arg)
     }
     if (s->enabled)
         proxy_service_warn(a->view, &warnings);
+    if (https_address_is_missing(a->view))
+        sw_strs_add(&warnings, "Clients are not served, because " HTTPS_ADDRESS_MISSING ".");
     http_reply_json(
         req, 200,
         json_pack("{s:b,s:o,s:s,s:o,s:o,s:b,s:o,s:I,s:o,s:o,s:o}", "Enabled", s->enabled, "ACME",

@@ -10,6 +10,7 @@
 /* Runs are rate limited, so that a worker's reports cannot flood the log. */
 #define RUN_INTERVAL_NS  (200 * SW_NS_PER_MS)
 #define RUN_BURST        20
+#define OVERDUE_MS       1000
 #define REPORT_BYTES_MAX 1024
 
 struct report { /* a node's latest one for an address, until it is stored */
@@ -70,6 +71,19 @@ static void update(struct address_loop *l, const Swarm__V1__Resource *r, struct 
     txn_mark(x);
 }
 
+/* An overdue record is being written, or is held since a restore. */
+static int64_t next_step_ms(const struct view *v)
+{
+    const int64_t now_ns = sw_now_ns();
+    int64_t due_ns = INT64_MAX;
+
+    resource_each(r, v, RESOURCE_FLOATING_ADDRESS) due_ns =
+        SW_MIN(due_ns, address_due_ns(v, address_record(v, r)));
+    if (due_ns == INT64_MAX)
+        return LEADER_LOOP_NEVER;
+    return SW_MAX((due_ns - now_ns) / SW_NS_PER_MS + 1, (int64_t)OVERDUE_MS);
+}
+
 static int64_t step(void *arg, struct txn *x)
 {
     struct address_loop *l = arg;
@@ -82,7 +96,7 @@ static int64_t step(void *arg, struct txn *x)
     resource_each(r, l->m->view, RESOURCE_FLOATING_ADDRESS) update(l, r, x);
     if (txn_len(x) == 0)
         drop_reports(l, true);
-    return LEADER_LOOP_NEVER;
+    return next_step_ms(l->m->view);
 }
 
 static void on_report(void *arg, uint64_t node, const void *message)

@@ -2,6 +2,7 @@
 """The health of each node's ports 80 and 443, as users and a load balancer see it.
 
 Node 1 is the manager, node 2 a labelled worker, node 3 has no proxy."""
+import concurrent.futures
 import contextlib
 import json
 import os
@@ -18,7 +19,7 @@ from helpers.earlier import TODAYS
 from helpers.floating_addresses import V4, holders
 from helpers.https_lab import Https
 from helpers.inside import Netns
-from helpers.lab import make_lab, wait_for
+from helpers.lab import Lab, wait_for
 from helpers.load_balancer import ADDRESS, PATH, load_balancer
 from helpers.nginx import DEBIAN, SECOND
 
@@ -28,9 +29,13 @@ CLIENT = "192.168.150.250"
 
 
 @pytest.fixture(scope="module")
-def https():
-    lab = make_lab("balancer", 3, managers=1)
+def https(tmp_path_factory):
+    lab = Lab("balancer")
+    lab.hooks = tmp_path_factory.mktemp("hooks")
+    lab.env.update(SWARMD_HOOK_DIR=str(lab.hooks))
     try:
+        lab.up(3, 1)
+        lab.images("busybox")
         lab.run("exec", 3, "--", "ip", "addr", "add", "fd00:150::3/64", "dev", "eth0", "nodad")
         lab.client("ip", "addr", "add", "fd00:150::250/64", "dev", "eth0", "nodad")
         https = Https(lab)
@@ -116,7 +121,7 @@ def test_enable_shows_the_ports_of_every_node(https):
 
 @pytest.mark.parametrize("option, value, message", [
     ("--proxy-protocol", "0.0.0.0/0", "could forge"), ("--proxy-protocol", "10.0.0.1/8", "without host bits"),
-    ("--shutdown-delay", "3m", "between 0 and 120")])
+    ("--shutdown-delay", "90s", "between 0 and 80")])
 def test_invalid_setting_is_refused(https, option, value, message):
     assert message in https.swarm("https", "enable", option, value, ok=False)
 
@@ -183,11 +188,12 @@ def test_drain_and_reboot_lose_no_request_through_the_load_balancer(https, lab, 
 
 
 @slow
-@pytest.mark.parametrize("node", NODES)
-def test_shutdown_without_a_drain_takes_the_node_out_of_the_load_balancer_first(https, lab, balancer, node):
+@pytest.mark.parametrize("node, delay", [(1, "7s"), (2, "8s"), (2, "9s"), (2, "10s"), (3, "7s")])
+def test_shutdown_without_a_drain_takes_the_node_out_of_the_load_balancer_first(https, lab, balancer, node, delay):
     """The node has no task of the route, because those exit without finishing their requests."""
     def constrain(*constraints):
         lab.update("app", lambda spec: spec["TaskTemplate"].update(Placement={"Constraints": list(constraints)}))
+    https.enable("--shutdown-delay", delay)
     constrain(f"node.hostname!=node{node}")
     try:
         lab.wait_running("app", 2)
@@ -196,6 +202,31 @@ def test_shutdown_without_a_drain_takes_the_node_out_of_the_load_balancer_first(
             boot(lab, node)
     finally:
         constrain()
+        https.enable("--shutdown-delay", "7s")
+
+
+@slow
+def test_address_with_a_hook_is_served_until_the_shutdown_delay_has_ended(https, lab):
+    """The client's routing table stands for the provider."""
+    routed = "192.0.2.10"
+    hook = lab.hooks / "provider"
+    hook.write_text(f'#!/bin/sh\nexec nsenter --net=/run/netns/swl-{lab.name}-client ip route replace "$2" via '
+                    '"$(ip -4 -o addr show eth0 | awk \'{ sub("/.*", "", $4); print $4; exit }\')"\n')
+    hook.chmod(0o700)
+    https.swarm("address", "add", "--hook", "provider", routed)
+    try:
+        https.swarm("address", "move", routed, "node3")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            shutdown = pool.submit(shut_down, lab, 3)
+            wait_for("the delay", lambda: health(lab, lab.ip(3)) == "503")
+            time.sleep(2)
+            assert Https(lab, address=routed).get("app.test").status == 200
+            shutdown.result()
+        assert 3 not in holders(lab, routed)
+        wait_for("the next holder", lambda: health(lab, routed) == "200")
+        boot(lab, 3)
+    finally:
+        https.swarm("address", "rm", routed)
 
 
 @slow
@@ -273,6 +304,9 @@ def test_host_ip_is_checked_where_it_is(https, lab):
         wait_for("the states", lambda: ports(https) == {1: "unused", 2: "unused", 3: "serving"})
         set_availability(https, 3, "drain")
         wait_for_ports(https, 3, "draining")
+        https.enable("--host-ip", "192.168.150.99")
+        wait_for("the warning", lambda: "no ready node has an address" in https.swarm("https", "status"))
+        assert "--host-ip" in https.routes()[0]["Problem"]
     finally:
         set_availability(https, 3, "active")
         https.enable("--host-ip", "")

@@ -8,10 +8,8 @@
 #include "manager/view/https/settings.h"
 #include "manager/view/level.h"
 #include "manager/view/node/reboot.h"
+#include "manager/view/resource/resource.h"
 #include "proto/pb.h"
-
-#define INTERVAL_MS    10000
-#define INTERVAL_NODES 500 /* each further such number of nodes adds INTERVAL_MS */
 
 /* ---- orders ---------------------------------------------------------------------------------- */
 
@@ -43,8 +41,7 @@ Swarm__V1__HttpsHealthOrder *https_health_order(const struct view *v, uint64_t n
     order->node = node;
     order->drain = must_drain(n->n);
     order->shutdown_delay_ms = (uint32_t)(https_shutdown_delay_ns(settings) / SW_NS_PER_MS);
-    /* Each check costs a proxy a TLS handshake. */
-    order->interval_ms = (uint32_t)(view_count(v, VIEW_NODE) / INTERVAL_NODES + 1) * INTERVAL_MS;
+    order->interval_ms = https_check_interval_ms(v);
     for (size_t i = 0; i < settings->n_host_ips; i++)
         pb_add(&order->n_host_ips, &order->host_ips, sw_strdup(settings->host_ips[i]));
     return order;
@@ -61,7 +58,7 @@ enum https_health_scope https_health_scope(const struct view *v, const struct vi
         return HTTPS_HEALTH_ALL_NODES;
     if (c->kind != VIEW_NODE || https_settings(v) == NULL)
         return HTTPS_HEALTH_NO_NODE;
-    if (c->before == NULL && view_count(v, VIEW_NODE) % INTERVAL_NODES == 0)
+    if (c->before == NULL && view_count(v, VIEW_NODE) % HTTPS_INTERVAL_NODES == 0)
         return HTTPS_HEALTH_ALL_NODES;
     return must_drain(c->before) != must_drain(c->after) ? HTTPS_HEALTH_THAT_NODE
                                                          : HTTPS_HEALTH_NO_NODE;
@@ -102,6 +99,29 @@ struct https_ports https_ports_of(const Swarm__V1__Node *n)
     return p;
 }
 
+bool https_address_is_missing(const struct view *v)
+{
+    const Swarm__V1__HttpsSettings *s = https_settings(v);
+    bool missing = false;
+
+    if (s == NULL || s->n_host_ips == 0)
+        return false;
+    for (size_t i = 0; i < s->n_host_ips; i++) {
+        if (resource_find(v, RESOURCE_FLOATING_ADDRESS, s->host_ips[i]) != NULL)
+            return false;
+    }
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
+
+        if (https_node_health(n) == HTTPS_HEALTH(UNUSED))
+            missing = true;
+        else if (n->status != NULL && n->status->state != SWARM__V1__NODE_STATE__NODE_DOWN)
+            return false;
+    }
+    return missing;
+}
+
 char *https_health_problem(const struct view *v)
 {
     const Swarm__V1__Node *failing = NULL;
@@ -123,7 +143,7 @@ char *https_health_problem(const struct view *v)
             failing = n;
     }
     if (failing == NULL)
-        return NULL;
+        return https_address_is_missing(v) ? sw_strdup(HTTPS_ADDRESS_MISSING) : NULL;
     return sw_asprintf("no node is known to serve ports 80 and 443; %s: %s",
                        description_hostname(failing->description), https_ports_of(failing).error);
 }

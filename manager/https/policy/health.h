@@ -29,8 +29,14 @@ struct https_ports {
 /** https_ports_of() - the state of the ports of @n, while HTTPS is enabled. */
 struct https_ports https_ports_of(const Swarm__V1__Node *n);
 
+#define HTTPS_ADDRESS_MISSING "no ready node has an address of \"https enable --host-ip\""
+
+/** https_address_is_missing() - true if all nodes that are not down report that they have none of the addresses on
+ * which the ports are published. A floating address has a problem of its own, so it is never missing. */
+bool https_address_is_missing(const struct view *v);
+
 /** https_health_problem() - why no route works. Release it with sw_free(). Return: NULL if a proxy
- * runs, and some node serves or none is known to fail. It reads all nodes. */
+ * runs, and some node serves or none is known to fail, and no address is missing. It reads all nodes. */
 char *https_health_problem(const struct view *v);
 
 #endif

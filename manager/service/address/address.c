@@ -18,6 +18,7 @@
 #define ROLE(x)         SWARM__V1__ADDRESS_ORDER__ROLE__##x
 #define MAC_CHARS       17
 #define UNANSWERED_NS   (6 * SW_NS_PER_S) /* a holder that has failed is down by then */
+#define VERDICT_NS      (5 * SW_NS_PER_S) /* by which the nodes' times for a verdict on HTTPS differ */
 #define CONFIRM_NS      (10 * SW_NS_PER_S)
 #define CONFIRM_HOOK_NS (100 * SW_NS_PER_S) /* all attempts of one node */
 
@@ -133,6 +134,7 @@ void address_set_holder(Swarm__V1__FloatingAddress *a, uint64_t node, int64_t no
     a->since_ns = (uint64_t)now_ns;
     a->confirmed = false;
     a->n_unanswered = 0;
+    a->failing_since_ns = 0;
     pb_set_string(&a->occupant, "");
 }
 
@@ -251,6 +253,37 @@ static uint64_t choose_holder(const struct view *v, const Swarm__V1__FloatingAdd
     return node != 0 ? node : choose_among(v, a, is_any_node);
 }
 
+uint64_t address_better_node(const struct view *v, const char *address,
+                             const Swarm__V1__FloatingAddress *a, const struct view_node *node)
+{
+    if (may_serve_https(node->n) || !is_for_https(v, address))
+        return 0;
+    return choose_among(v, a, https_node_reaches_proxy);
+}
+
+/* When all proxies fail or recover, the nodes notice that one after the other. A difference between two
+ * of them counts only when each has checked again. */
+int64_t address_due_ns(const struct view *v, const Swarm__V1__FloatingAddress *a)
+{
+    if (a->failing_since_ns == 0)
+        return INT64_MAX;
+    return (int64_t)SW_MIN(a->failing_since_ns, (uint64_t)INT64_MAX / 2) +
+           https_check_interval_ms(v) * SW_NS_PER_MS + VERDICT_NS;
+}
+
+static void replace_failing_holder(const struct view *v, const char *address,
+                                   Swarm__V1__FloatingAddress *a, int64_t now_ns)
+{
+    const uint64_t next = address_better_node(v, address, a, view_node(v, a->holder));
+
+    if (next == 0)
+        a->failing_since_ns = 0;
+    else if (a->failing_since_ns == 0)
+        a->failing_since_ns = (uint64_t)now_ns;
+    else if (now_ns >= address_due_ns(v, a))
+        address_set_holder(a, next, now_ns);
+}
+
 static void choose_standbys(const struct view *v, Swarm__V1__FloatingAddress *a)
 {
     size_t n = 0;
@@ -275,7 +308,6 @@ static void choose_standbys(const struct view *v, Swarm__V1__FloatingAddress *a)
 void address_plan(const struct view *v, uint64_t key, const char *address,
                   Swarm__V1__FloatingAddress *a, int64_t now_ns)
 {
-    const bool https = is_for_https(v, address);
     const struct view_node *holder = view_node(v, a->holder);
     const bool failed = has_failed(a, a->holder);
 
@@ -287,17 +319,15 @@ void address_plan(const struct view *v, uint64_t key, const char *address,
     }
     a->misplaced = false;
     if (failed || exclusion(a, holder) != NULL) {
-        uint64_t next = choose_holder(v, a, https);
+        uint64_t next = choose_holder(v, a, is_for_https(v, address));
 
         /* A drained node still serves the routing mesh, which is better than no holder. */
         a->misplaced = next == 0 && holder != NULL && !failed;
         if (!a->misplaced && next != a->holder)
             address_set_holder(a, next, now_ns);
-    } else if (https && !may_serve_https(holder->n)) {
-        uint64_t next = choose_among(v, a, https_node_reaches_proxy);
-
-        if (next != 0)
-            address_set_holder(a, next, now_ns);
+        a->failing_since_ns = 0;
+    } else {
+        replace_failing_holder(v, address, a, now_ns);
     }
     if (a->hook[0] == '\0' && a->was_confirmed)
         choose_standbys(v, a);

@@ -26,6 +26,12 @@ void address_apply_report(Swarm__V1__FloatingAddress *a, uint64_t node,
  * name of the record. Idempotent. */
 void address_plan(const struct view *v, uint64_t key, const char *address,
                   Swarm__V1__FloatingAddress *a, int64_t now_ns);
+/** address_due_ns() - when address_plan() must run again without a change; INT64_MAX: never. */
+int64_t address_due_ns(const struct view *v, const Swarm__V1__FloatingAddress *a);
+/** address_better_node() - if HTTPS uses @address and fails on @node, an eligible node that serves it.
+ * Return: its key; otherwise 0. */
+uint64_t address_better_node(const struct view *v, const char *address,
+                             const Swarm__V1__FloatingAddress *a, const struct view_node *node);
 /** address_is_affected() - true if @c may change the result of address_plan(). */
 bool address_is_affected(const struct view_change *c);
 

@@ -98,6 +98,12 @@ int address_move(const struct view *v, const char *address, const struct view_no
     if (address_unfit(a, node) != NULL)
         return sw_err_set(err, SW_E_PRECONDITION, "node %s %s", volume_node_name(node),
                           address_unfit(a, node));
+    if (address_better_node(v, r->name, a, node) != 0)
+        return sw_err_set(
+            err, SW_E_PRECONDITION,
+            "node %s does not serve ports 80 and 443, so it would not keep the address: "
+            "see \"swarm https status\"",
+            volume_node_name(node));
     address_set_holder(a, node->o->key, now_ns);
     address_plan(v, r->meta->key, r->name, a, now_ns);
     resource_update(x, r, a);

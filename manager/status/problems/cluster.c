@@ -6,6 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "manager/https/policy/health.h"
 #include "manager/https/policy/proxy_service.h"
 #include "manager/status/problems/entry.h"
 #include "manager/status/problems/nodes.h"
@@ -13,6 +14,7 @@
 #include "manager/status/problems/text.h"
 #include "manager/view/description.h"
 #include "manager/view/https/settings.h"
+#include "manager/view/resource/resource.h"
 
 #define MINUTE_MS ((int64_t)60000)
 #define HOUR_MS   (60 * MINUTE_MS)
@@ -97,6 +99,16 @@ static bool has_too_few_proxies(struct finding *f)
     return true;
 }
 
+/* Another program may move the address, and the nodes notice that at their next checks. */
+static bool lacks_https_address(struct finding *f)
+{
+    if (!https_address_is_missing(f->view))
+        return false;
+    sw_buf_puts(&f->text, HTTPS_ADDRESS_MISSING);
+    f->pending_ms = 3 * (int64_t)https_check_interval_ms(f->view);
+    return true;
+}
+
 /* Nothing tests a webhook between two messages, so an old error says little. The end of the problem is
  * itself a message, and if that fails too, the problem begins again. */
 static bool is_failing(struct finding *f, const Swarm__V1__AlertWebhook *w)
@@ -135,6 +147,7 @@ static const struct {
     const char *code;
     bool (*holds)(struct finding *f);
 } conditions[] = {
+    { "https-address-missing", lacks_https_address },
     { "proxy-failing", has_too_few_proxies },
     { "webhook-failing", has_failing_webhook },
     { "ca-rotation-unfinished", has_unfinished_rotation },
@@ -186,6 +199,7 @@ void cluster_problems_find(struct cluster_problems *p, const struct view *v, jso
 static bool node_differs(const Swarm__V1__Node *a, const Swarm__V1__Node *b)
 {
     return nodes_spec_differs(a, b) || a->role != b->role ||
+           https_node_health(a) != https_node_health(b) ||
            strcmp(version_of(a), version_of(b)) != 0 ||
            (a->status != NULL ? (int)a->status->state : -1) !=
                (b->status != NULL ? (int)b->status->state : -1);
@@ -207,5 +221,7 @@ bool cluster_problems_note(struct cluster_problems *p, const struct view_change 
         p->known_mixed = false;
     if (c->kind == VIEW_NODE)
         return c->before == NULL || c->after == NULL || node_differs(c->before, c->after);
+    if (resource_changed(c, RESOURCE_FLOATING_ADDRESS) != NULL)
+        return c->before == NULL || c->after == NULL;
     return c->kind == VIEW_CLUSTER;
 }

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/view/https/health.h"
 
+#define INTERVAL_MS 10000
+
 Swarm__V1__HttpsHealth__State https_node_health(const Swarm__V1__Node *n)
 {
     if (n->status == NULL || n->status->state != SWARM__V1__NODE_STATE__NODE_READY ||
@@ -16,4 +18,10 @@ bool https_node_reaches_proxy(const Swarm__V1__Node *n)
 
     return state == HTTPS_HEALTH(SERVING) || state == HTTPS_HEALTH(DRAINING) ||
            state == HTTPS_HEALTH(UNUSED);
+}
+
+/* Each check costs a proxy a TLS handshake. */
+uint32_t https_check_interval_ms(const struct view *v)
+{
+    return (uint32_t)(view_count(v, VIEW_NODE) / HTTPS_INTERVAL_NODES + 1) * INTERVAL_MS;
 }

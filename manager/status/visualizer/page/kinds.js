@@ -38,6 +38,7 @@ export const KINDS = {
   "node-disconnected": {"severity": "warning", "object": "node", "subject": "Node", "predicate": "is disconnected", "remedy": "Start swarmd on it, and check that it reaches the managers."},
   "clock-wrong": {"severity": "warning", "object": "node", "subject": "Node", "predicate": "has a wrong clock", "remedy": "Run \"timedatectl set-ntp true\" on the node."},
   "warning": {"severity": "warning", "object": "node", "subject": "Node", "predicate": "has a warning", "remedy": "Remove the cause that the node names."},
+  "https-address-missing": {"severity": "warning", "object": "cluster", "subject": "The cluster", "predicate": "serves HTTPS on no address", "remedy": "Name an address of a node's interface, which behind NAT is the private one."},
   "https-failing": {"severity": "warning", "object": "node", "subject": "Node", "predicate": "does not serve HTTPS", "remedy": "Check the node's firewall and its paths to the nodes with a proxy."},
   "proxy-failing": {"severity": "warning", "object": "cluster", "subject": "The cluster", "predicate": "has too few HTTPS proxies", "remedy": "Let another node run the proxy."},
   "webhook-failing": {"severity": "warning", "object": "webhook", "subject": "Webhook", "predicate": "does not get its messages", "remedy": "Repair the server, or replace the webhook with \"swarm alert rm\" and \"swarm alert add\"."},

@@ -10,11 +10,12 @@
 #include "common/base/level.h"
 #include "manager/https/policy/health.h"
 #include "manager/https/policy/proxy_service.h"
-#include "manager/service/address/address.h"
+#include "manager/service/address/request.h"
 #include "manager/view/https/settings.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
 
+#define ADDRESS         "192.0.2.10"
 #define AVAILABILITY(x) SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_##x
 
 static struct model m;
@@ -172,29 +173,85 @@ static void proxies_are_replaced_once_after_the_last_upgrade(void **state)
     assert_false(proxy_service_is_outdated(m.view, was));
 }
 
-static void address_leaves_a_failing_holder_only_for_a_node_that_serves(void **state)
+static void set_host_ip(const char *address)
+{
+    struct txn *x = model_begin(&m);
+    Swarm__V1__Cluster *c = txn_edit(x, view_after(m.view, VIEW_CLUSTER, 0));
+
+    pb_add(&c->https->n_host_ips, &c->https->host_ips, sw_strdup(address));
+    model_commit(&m, x);
+}
+
+static void add_address(void)
+{
+    const Swarm__V1__FloatingAddress settings = SWARM__V1__FLOATING_ADDRESS__INIT;
+    struct txn *x = model_begin(&m);
+    struct sw_err err;
+
+    assert_int_equal(address_add(m.view, ADDRESS, &settings, m.now_ns, x, &err), 0);
+    model_commit(&m, x);
+}
+
+static void host_ip_that_no_node_has_is_a_problem_unless_it_is_a_floating_address(void **state)
+{
+    (void)state;
+    set_host_ip(ADDRESS);
+    report(a, HTTPS_HEALTH(UNUSED), "");
+    assert_false(has_problem(""));
+    report(b, HTTPS_HEALTH(UNUSED), "");
+    assert_true(has_problem("--host-ip"));
+    add_address();
+    assert_false(has_problem(""));
+}
+
+static uint64_t holder_after(Swarm__V1__FloatingAddress *address, int64_t seconds)
+{
+    address_plan(m.view, 0, ADDRESS, address, m.now_ns);
+    m.now_ns += MODEL_MS(1000 * seconds);
+    address_plan(m.view, 0, ADDRESS, address, m.now_ns);
+    return address->holder;
+}
+
+static void address_leaves_a_failing_holder_only_for_a_node_that_keeps_serving(void **state)
 {
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__FloatingAddress *address = pb_new(&swarm__v1__floating_address__descriptor);
-    struct txn *x;
 
     (void)state;
     pb_set_string(&address->hook, "provider");
     address->holder = a;
-    report(a, HTTPS_HEALTH(FAILING), "refused");
-    address_plan(m.view, 0, "192.0.2.10", address, m.now_ns);
-    assert_int_equal(address->holder, a);
     report(b, HTTPS_HEALTH(SERVING), "");
-    address_plan(m.view, 0, "192.0.2.10", address, m.now_ns);
-    assert_int_equal(address->holder, b);
-
-    x = model_begin(&m);
-    Swarm__V1__Cluster *c = txn_edit(x, view_after(m.view, VIEW_CLUSTER, 0));
-    pb_add(&c->https->n_host_ips, &c->https->host_ips, sw_strdup("192.0.2.11"));
-    model_commit(&m, x);
+    report(a, HTTPS_HEALTH(FAILING), "refused");
+    assert_int_equal(holder_after(address, 10), a);
+    report(b, HTTPS_HEALTH(FAILING), "refused");
+    assert_int_equal(holder_after(address, 100), a);
+    assert_int_equal(address_due_ns(m.view, address), INT64_MAX);
+    report(b, HTTPS_HEALTH(SERVING), "");
+    assert_int_equal(holder_after(address, 14), a);
+    assert_int_equal(address_due_ns(m.view, address), m.now_ns + MODEL_MS(1000));
+    assert_int_equal(holder_after(address, 1), b);
+    set_host_ip("192.0.2.11");
     address->holder = a;
-    address_plan(m.view, 0, "192.0.2.10", address, m.now_ns);
-    assert_int_equal(address->holder, a);
+    assert_int_equal(holder_after(address, 100), a);
+}
+
+static void move_to_a_failing_node_is_refused_if_another_serves(void **state)
+{
+    struct sw_err err;
+    struct txn *x;
+
+    (void)state;
+    add_address();
+    report(b, HTTPS_HEALTH(FAILING), "refused");
+    x = model_begin(&m);
+    assert_int_equal(address_move(m.view, ADDRESS, view_node(m.view, b), m.now_ns, x, &err), 0);
+    model_commit(&m, x);
+    report(a, HTTPS_HEALTH(SERVING), "");
+    x = model_begin(&m);
+    assert_int_equal(address_move(m.view, ADDRESS, view_node(m.view, b), m.now_ns, x, &err),
+                     SW_E_PRECONDITION);
+    assert_int_equal(txn_len(x), 0);
+    model_commit(&m, x);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -207,7 +264,9 @@ int main(void)
         TEST(haproxy_that_is_too_old_is_named),
         TEST(only_a_change_of_the_last_proxy_warns),
         TEST(proxies_are_replaced_once_after_the_last_upgrade),
-        TEST(address_leaves_a_failing_holder_only_for_a_node_that_serves),
+        TEST(host_ip_that_no_node_has_is_a_problem_unless_it_is_a_floating_address),
+        TEST(address_leaves_a_failing_holder_only_for_a_node_that_keeps_serving),
+        TEST(move_to_a_failing_node_is_refused_if_another_serves),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

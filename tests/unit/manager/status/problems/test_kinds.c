@@ -447,10 +447,42 @@ static void enable_https(void)
     commit();
 }
 
+static void report_https(Swarm__V1__HttpsHealth__State state)
+{
+    for (size_t i = 0; i < SW_ARRAY_LEN(world.nodes); i++) {
+        struct txn *x = model_begin(&world.m);
+        Swarm__V1__NodeDescription *d =
+            txn_edit_node(x, view_node(world.m.view, world.nodes[i]))->description;
+
+        pb_free(d->https_health);
+        d->https_health = NEW(https_health);
+        d->https_health->state = state;
+        model_commit(&world.m, x);
+    }
+}
+
+static void report_https_address(void)
+{
+    report_https(SWARM__V1__HTTPS_HEALTH__STATE__SERVING);
+}
+
 static void label_proxy_nodes(void)
 {
     model_node_label(&world.m, world.nodes[0], "swarm.https", "true");
     model_node_label(&world.m, world.nodes[1], "swarm.https", "true");
+}
+
+static void publish_https_elsewhere(void)
+{
+    Swarm__V1__Cluster *c;
+
+    label_proxy_nodes();
+    c = edit_cluster();
+    c->https = NEW(https_settings);
+    c->https->enabled = true;
+    pb_add(&c->https->n_host_ips, &c->https->host_ips, sw_strdup("203.0.113.5"));
+    commit();
+    report_https(SWARM__V1__HTTPS_HEALTH__STATE__UNUSED);
 }
 
 static void fail_delivery(void)
@@ -548,6 +580,7 @@ static const struct scenario {
     { "restore-held", hold_jobs, remove_object, 0 },
     { "certificate-failing", fail_revocation, remove_object, 0 },
     { "backup-failing", schedule_backups, make_backup, DAYS(2) },
+    { "https-address-missing", publish_https_elsewhere, report_https_address, 30 },
     { "proxy-failing", enable_https, label_proxy_nodes, 0 },
     { "webhook-failing", fail_delivery, deliver, 600 },
     { "ca-rotation-unfinished", begin_rotation, end_rotation, 3600 },
