@@ -94,3 +94,9 @@ def test_stack_file_with_a_schedule_and_no_mode_can_be_deployed_repeatedly(lab, 
         assert service["Spec"]["Mode"] == {"ReplicatedJob": {"MaxConcurrent": 2, "TotalCompletions": 2}}
         assert "NextRunAt" in service["CronStatus"] and lab.tasks(f"{first}_report") == []
     assert "Mode" not in swarm(lab, "stack", "diff", *file).stdout
+
+
+def test_stack_file_with_an_empty_schedule_makes_no_job(lab, tmp_path):
+    (tmp_path / "stack.yml").write_text(SCHEDULED.replace("0 3 29 2 *", "").replace("replicas: 2", "replicas: 0"))
+    swarm(lab, "stack", "deploy", "--resolve-image", "never", "-c", str(tmp_path / "stack.yml"), "unset")
+    assert lab.service("unset_report")["Spec"]["Mode"] == {"Replicated": {"Replicas": 0}}

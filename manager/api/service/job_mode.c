@@ -30,11 +30,14 @@ void job_mode_imply(Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *
                     struct sw_strs *warnings)
 {
     const struct sw_labels labels = service_labels(spec);
+    const char *schedule = sw_label_get(&labels, SW_CRON);
     const bool global = spec->mode_case == MODE(GLOBAL);
 
-    if ((!global && spec->mode_case != MODE(REPLICATED)) ||
-        sw_label_get(&labels, SW_CRON) == NULL ||
-        (was != NULL && was->mode_case != (global ? MODE(GLOBAL_JOB) : MODE(REPLICATED_JOB))))
+    if ((!global && spec->mode_case != MODE(REPLICATED)) || schedule == NULL)
+        return;
+    /* An empty value, as from an unset variable, makes no job. An existing job keeps its mode. */
+    if (was == NULL ? schedule[0] == '\0'
+                    : was->mode_case != (global ? MODE(GLOBAL_JOB) : MODE(REPLICATED_JOB)))
         return;
     if (global)
         make_global_job(spec);

@@ -552,6 +552,11 @@ static void schedule_implies_a_job_mode_but_never_changes_one(void **state)
            "{'Name':'all','Labels':{'swarm.cron':'@daily'},'Mode':{'Global':{}},"
            "'TaskTemplate':{'ContainerSpec':{'Image':'a'}}}",
            "gets the mode global-job");
+    create("/services/create",
+           "{'Name':'unset','Labels':{'swarm.cron':''},'Mode':{'Global':{}},"
+           "'TaskTemplate':{'ContainerSpec':{'Image':'a'}}}",
+           "swarm.cron");
+    assert_null(view_as_service(view_by_name(f.m.view, VIEW_SERVICE, "unset"))->s->job_status);
 
     (void)create_service("web", "", "", "");
     s = view_as_service(view_by_name(f.m.view, VIEW_SERVICE, "web"));
@@ -577,7 +582,7 @@ static void proxy_is_listed_only_for_our_client_or_on_request(void **state)
     (void)state;
     (void)a_manager();
     pb_free(proxy->spec);
-    proxy->spec = proxy_service_spec(&settings, NULL, 0);
+    proxy->spec = proxy_service_spec(f.m.view, &settings, NULL, 0);
     pb_free(sw_steal(proxy->spec->task->placement));
     (void)model_create(&f.m, VIEW_SERVICE, proxy);
     (void)model_create(&f.m, VIEW_SERVICE, build_global("web"));
