@@ -235,6 +235,20 @@ static int check_standby(const struct reboot_cluster *c, const json_t *volume, s
                       js_str(volume, "Name"), hostname(standby));
 }
 
+static int check_obstacles(const struct reboot_cluster *c, const json_t *node, struct sw_err *err)
+{
+    const json_t *volume;
+    size_t i;
+
+    json_array_foreach(c->volumes, i, volume)
+    {
+        if (names(volume, "Primary.NodeID", node) && !is(volume, "RebootObstacle", ""))
+            return sw_err_set(err, SW_E_PRECONDITION, "volume %s cannot be handed over: %s",
+                              js_str(volume, "Name"), js_str(volume, "RebootObstacle"));
+    }
+    return 0;
+}
+
 static int check_volumes(const struct reboot_cluster *c, const json_t *node, struct strv *warnings,
                          struct sw_err *err)
 {
@@ -277,7 +291,7 @@ int reboot_check_allowed(const struct reboot_cluster *c, const json_t *node, str
                              "a replicated volume that has a copy here",
                              count_managers(c->nodes) == 1 ? "the only manager"
                                                            : "one of only two managers"));
-    return check_volumes(c, node, warnings, err);
+    return check_obstacles(c, node, err) < 0 ? err->code : check_volumes(c, node, warnings, err);
 }
 
 /* ---- before the reboot ----------------------------------------------------------------------- */
@@ -286,6 +300,24 @@ static bool has_ended(const json_t *operation)
 {
     return is(operation, "Stage", "complete") || is(operation, "Stage", "aborted") ||
            is(operation, "Stage", "failed");
+}
+
+/* Such a volume may be unable to move or fail over, and a reboot makes its comparison begin again. */
+static int check_verified(const struct reboot_cluster *c, const json_t *node, struct sw_err *err)
+{
+    const json_t *volume;
+    size_t i;
+
+    json_array_foreach(c->volumes, i, volume)
+    {
+        const char *next = js_str(volume, "NextStep");
+
+        if (is(volume, "State", "unverified") &&
+            (names(volume, "Primary.NodeID", node) || names(volume, "Standby.NodeID", node)))
+            return pending(err, "volume %s is unverified until its copies have been compared%s%s",
+                           js_str(volume, "Name"), *next != '\0' ? ": " : "", next);
+    }
+    return 0;
 }
 
 int reboot_check_idle(const struct reboot_cluster *c, const json_t *node,
@@ -314,7 +346,7 @@ int reboot_check_idle(const struct reboot_cluster *c, const json_t *node,
             return pending(err, "volume %s is being moved",
                            js_text(json_array_get(js_get(each, "Volumes"), 0)));
     }
-    return 0;
+    return check_verified(c, node, err);
 }
 
 static int check_tasks_ended(const struct reboot_cluster *c, const json_t *node, struct sw_err *err)
@@ -373,10 +405,12 @@ int reboot_check_prepared(const struct reboot_cluster *c, const json_t *node,
         return sw_err_set(err, SW_E_PRECONDITION, "something else has rebooted it");
     if (!is(node, "Status.State", "ready"))
         return pending(err, "its state is \"%s\"", js_str(node, "Status.State"));
+    if (check_obstacles(c, node, err) < 0)
+        return err->code;
     if (is(node, "Reboot.Stage", "preparing"))
         return pending(err, "tasks are moving to other nodes");
-    if (check_tasks_ended(c, node, err) != 0 || check_handed_over(c, node, err) != 0 ||
-        check_slots(c, node, b, false, err) != 0)
+    if (check_tasks_ended(c, node, err) != 0 || check_verified(c, node, err) != 0 ||
+        check_handed_over(c, node, err) != 0 || check_slots(c, node, b, false, err) != 0)
         return REBOOT_PENDING;
     return reboot_check_idle(c, node, b, err);
 }

@@ -97,6 +97,24 @@ const Swarm__V1__VolumeCopy *folder_copy_of(const struct view *v, const char *pa
     return volume_copy_of(volume_record(v, folder_name(path, name)), slot);
 }
 
+const Swarm__V1__Mount *folder_data_mount(const Swarm__V1__Annotations *service,
+                                          const Swarm__V1__TaskSpec *task,
+                                          const struct view_node *node)
+{
+    const Swarm__V1__ContainerSpec *c = task != NULL ? task->container : NULL;
+    char name[FOLDER_NAME_BYTES];
+
+    for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
+        const char *path = data_mount_host_path(c->mounts[i]);
+
+        if (path != NULL && !c->mounts[i]->read_only &&
+            folder_mount_use(service, c->mounts[i]) == SW_MOUNT_DATA &&
+            !folder_is_exempt(node, folder_name(path, name)))
+            return c->mounts[i];
+    }
+    return NULL;
+}
+
 bool folder_holds_task(const struct view *v, const struct view_task *t)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };

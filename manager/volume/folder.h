@@ -41,6 +41,12 @@ bool folder_any(const Swarm__V1__ServiceSpec *service, const Swarm__V1__TaskSpec
  * network file system. It then ties no task to that node. */
 bool folder_is_exempt(const struct view_node *node, const char *name);
 
+/** folder_data_mount() - a mount of @task that may write data to a path of @node, whether or not that is a folder.
+ * Each argument may be NULL. Return: the mount, borrowed; NULL if there is none. */
+const Swarm__V1__Mount *folder_data_mount(const Swarm__V1__Annotations *service,
+                                          const Swarm__V1__TaskSpec *task,
+                                          const struct view_node *node);
+
 /** folder_holds_task() - true if a path of the host ties @t to its node. That ends when a user chooses the folder of
  * another node. @t may have ended. */
 bool folder_holds_task(const struct view *v, const struct view_task *t);

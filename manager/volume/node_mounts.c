@@ -1,6 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/volume/node_mounts.h"
 
+#include <string.h>
+
+#include "common/rules/service/volume.h"
+#include "manager/view/service_labels.h"
+
 #include "common/base/level.h"
 
 bool node_mounts_are_reported(const Swarm__V1__Node *n)
@@ -26,4 +31,19 @@ const Swarm__V1__NodeMount *node_mount_at(const Swarm__V1__Node *n, size_t i)
 bool node_mount_is_anonymous_data(const Swarm__V1__NodeMount *m)
 {
     return m->host_path[0] == '\0' && m->content == MOUNT_CONTENT(HAS_DATA);
+}
+
+const Swarm__V1__NodeMount *node_mount_anonymous_data(const Swarm__V1__Node *n,
+                                                      const Swarm__V1__ServiceSpec *service)
+{
+    const struct sw_labels labels = service_labels(service);
+    const Swarm__V1__NodeMount *m;
+
+    for (size_t i = 0; (m = node_mount_at(n, i)) != NULL; i++) {
+        if (node_mount_is_anonymous_data(m) && !m->ended &&
+            strcmp(m->service, service->annotations->name) == 0 &&
+            sw_mount_use(&labels, m->target) != SW_MOUNT_DISPOSABLE)
+            return m;
+    }
+    return NULL;
 }

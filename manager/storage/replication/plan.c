@@ -202,6 +202,22 @@ static uint64_t node_with_room(struct review *w)
                : 0;
 }
 
+/* A move goes on when the reboot is canceled, so none is started that would have to wait for long. */
+static bool may_move_for_reboot(struct review *w)
+{
+    w->unsettled = true;
+    for (size_t i = 0; i < w->group.names.n; i++) {
+        const Swarm__V1__ReplicatedVolume *m = placed_member(w, i);
+        SW_CLEANUP(sw_free_ptr)
+        char *obstacle = replicator_reboot_obstacle(w->r, w->group.names.v[i]);
+
+        if (obstacle != NULL || (m != NULL && (!replicated_volume_is_paired(m) ||
+                                               replica_in_effect(m->config).doubted)))
+            return false;
+    }
+    return !w->group.has_running_job;
+}
+
 /* Return: the node that the primary should hand the volume to without a user's request, or 0. */
 static uint64_t automatic_target(struct review *w)
 {
@@ -218,6 +234,8 @@ static uint64_t automatic_target(struct review *w)
 
         if (!must_leave && (primary == NULL || !node_reboot_is_planned(primary->n)))
             return node_with_room(w);
+        if (!must_leave && !may_move_for_reboot(w))
+            return 0;
         if (choose_check(w, c->standby, &err) == 0)
             node = c->standby;
         else /* a reboot is shorter than a whole copy */

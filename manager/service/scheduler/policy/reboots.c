@@ -2,7 +2,6 @@
 #include "manager/service/scheduler/policy/reboots.h"
 
 #include <inttypes.h>
-#include <string.h>
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
@@ -12,7 +11,6 @@
 #include "manager/view/status.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/node_mounts.h"
-#include "proto/data_mount.h"
 #include "proto/pb.h"
 
 #define UPDATE(x) SWARM__V1__UPDATE_STATUS__STATE__##x
@@ -82,24 +80,8 @@ static bool has_update_state(const Swarm__V1__Service *s, Swarm__V1__UpdateStatu
 /* Unlike a drain, a reboot ends soon, so no label is needed to keep a task with such data. */
 static bool has_undeclared_data(const struct view_task *t)
 {
-    const Swarm__V1__ContainerSpec *c = view_task_spec(t, NULL)->container;
-    const Swarm__V1__NodeMount *reported;
-    char name[FOLDER_NAME_BYTES];
-
-    for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
-        const char *path = data_mount_host_path(c->mounts[i]);
-
-        if (path != NULL && !c->mounts[i]->read_only &&
-            folder_mount_use(view_task_service(t), c->mounts[i]) == SW_MOUNT_DATA &&
-            !folder_is_exempt(t->node, folder_name(path, name)))
-            return true;
-    }
-    for (size_t i = 0; (reported = node_mount_at(t->node->n, i)) != NULL; i++) {
-        if (node_mount_is_anonymous_data(reported) && !reported->ended &&
-            strcmp(reported->service, t->service->o->name) == 0)
-            return true;
-    }
-    return false;
+    return folder_data_mount(view_task_service(t), view_task_spec(t, NULL), t->node) != NULL ||
+           node_mount_anonymous_data(t->node->n, t->service->s->spec) != NULL;
 }
 
 /* The replacement would have the specification of the paused update. */

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "proto/pb.h"
+#include "tests/sim/model_reboot.h"
 #include "tests/unit/manager/storage/replication/fixture.h"
 
 #define assert_state(expected) assert_string_equal(summary("data"), expected)
@@ -177,6 +178,19 @@ static void unverified_standby_does_not_take_over(void **state)
     power(0, true, 30);
     assert_state("protected n0 n1");
     assert_int_equal(runs_on(db), 0);
+}
+
+static void reboot_that_expires_during_a_comparison_moves_nothing_later(void **state)
+{
+    (void)state;
+    faults.is_slow = true;
+    let_an_older_leader_write();
+    world_run(&w, 5);
+    model_reboot_plan(&w.m, w.nodes[0].key, MODEL_S(60));
+    world_run(&w, 100);
+    faults.is_slow = false;
+    world_run(&w, 20);
+    assert_state("protected n0 n1");
 }
 
 static void volume_with_older_nodes_still_fails_over(void **state)
@@ -557,6 +571,7 @@ int main(void)
         DEPLOYED(single_primary_that_was_set_back_waits_for_a_promotion),
         DEPLOYED(volume_of_an_older_leader_is_unverified_until_it_is_compared),
         DEPLOYED(unverified_standby_does_not_take_over),
+        DEPLOYED(reboot_that_expires_during_a_comparison_moves_nothing_later),
         DEPLOYED(volume_with_older_nodes_still_fails_over),
         DEPLOYED(copies_are_compared_every_30_days),
         DEPLOYED(node_has_one_scheduled_comparison_at_a_time),

@@ -6,8 +6,10 @@
 
 #include <cmocka.h>
 
+#include "common/base/alloc.h"
 #include "manager/volume/edit.h"
 #include "manager/volume/record.h"
+#include "proto/pb.h"
 #include "tests/sim/model_reboot.h"
 #include "tests/unit/manager/storage/replication/fixture.h"
 
@@ -291,6 +293,81 @@ static void planned_reboot_keeps_the_task_with_its_local_volume_despite_the_labe
     assert_int_equal(runs_on(db), 0);
 }
 
+static uint64_t deploy_db_with_a_bind_mount(void)
+{
+    Swarm__V1__Service *s = service_with("db", "data");
+
+    add_mount(s, "/srv/uploads", false)->type = SWARM__V1__MOUNT__TYPE__BIND;
+    return deploy(s);
+}
+
+/* @text: NULL if there must be none */
+static void assert_reboot_obstacle(const char *text)
+{
+    SW_CLEANUP(sw_free_ptr) char *obstacle = replicator_reboot_obstacle(w.replicator, "data");
+
+    assert_int_equal(obstacle != NULL, text != NULL);
+    if (obstacle != NULL)
+        assert_contains(obstacle, text);
+}
+
+static void planned_reboot_leaves_a_bind_mount_only_if_it_is_declared(void **state)
+{
+    uint64_t db = deploy_db_with_a_bind_mount();
+    Swarm__V1__Service *s;
+
+    (void)state;
+    assert_reboot_obstacle("service db would leave /srv/uploads behind");
+    model_reboot_plan(&w.m, w.nodes[0].key, MODEL_S(900));
+    world_run(&w, 30);
+    assert_volume("data", "protected n0 n1");
+    assert_false(record("data")->stays_for_reboot);
+    s = model_edit(&w.m, db);
+    build_label(s, "swarm.mount./srv/uploads", "shared");
+    model_update(&w.m, s);
+    world_run(&w, 10);
+    assert_reboot_obstacle(NULL);
+    assert_int_equal(runs_on(db), 1);
+}
+
+static void constrained_task_returns_to_its_bind_mount_after_a_planned_reboot(void **state)
+{
+    uint64_t db = deploy_db_with_a_bind_mount();
+    Swarm__V1__Service *s = model_edit(&w.m, db);
+
+    (void)state;
+    build_constraint(s, "node.hostname==n0");
+    model_update(&w.m, s);
+    world_run(&w, 30);
+    assert_reboot_obstacle(NULL);
+    model_reboot_plan(&w.m, w.nodes[0].key, MODEL_S(900));
+    world_run(&w, 10);
+    assert_true(record("data")->stays_for_reboot);
+    assert_reboot_obstacle(NULL);
+    model_reboot_stop(&w.m, w.nodes[0].key);
+    power(0, false, 120);
+    world_power(&w, 0, true);
+    model_reboot_return(&w.m, w.nodes[0].key);
+    world_run(&w, 30);
+    assert_int_equal(runs_on(db), 0);
+}
+
+static void anonymous_volume_prevents_a_planned_reboot_unless_it_is_disposable(void **state)
+{
+    Swarm__V1__Service *s = service_with("db", "data");
+    uint64_t db;
+
+    (void)state;
+    pb_set_string(&add_mount(s, "", false)->target, "/cache");
+    db = deploy(s);
+    assert_reboot_obstacle("swarm.mount./cache=disposable");
+    s = model_edit(&w.m, db);
+    build_label(s, "swarm.mount./cache", "disposable");
+    model_update(&w.m, s);
+    world_run(&w, 2);
+    assert_reboot_obstacle(NULL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -309,6 +386,9 @@ int main(void)
         TEST(local_volume_is_left_after_two_failovers_without_a_task),
         TEST(failover_no_longer_counts_once_the_node_has_returned),
         TEST(new_volume_waits_for_the_node_of_the_local_one),
+        TEST(planned_reboot_leaves_a_bind_mount_only_if_it_is_declared),
+        TEST(constrained_task_returns_to_its_bind_mount_after_a_planned_reboot),
+        TEST(anonymous_volume_prevents_a_planned_reboot_unless_it_is_disposable),
         TEST(planned_reboot_keeps_the_task_with_its_local_volume_despite_the_label),
     };
 

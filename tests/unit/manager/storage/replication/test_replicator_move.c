@@ -146,6 +146,22 @@ static void planned_reboot_swaps_the_roles_but_uses_no_third_node(void **state)
     assert_volume("data", "protected n1 n0");
 }
 
+static void reboot_that_expires_during_a_job_moves_nothing_later(void **state)
+{
+    Swarm__V1__Service *s = build_job("dump", 1, 1);
+    uint64_t db = deploy_db();
+    uint64_t job;
+
+    (void)state;
+    (void)add_mount(s, "data", true);
+    job = deploy(s);
+    model_reboot_plan(&w.m, w.nodes[0].key, MODEL_S(60));
+    world_run(&w, 100);
+    model_report(&w.m, model_on_node(&w.m, job, w.nodes[0].key), TASK_STATE(COMPLETE));
+    world_run(&w, 10);
+    assert_int_equal(runs_on(db), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -156,6 +172,7 @@ int main(void)
         TEST(group_moves_as_soon_as_the_obstacle_of_one_volume_is_gone),
         TEST(move_waits_for_a_running_job),
         TEST(job_follows_a_failover),
+        TEST(reboot_that_expires_during_a_job_moves_nothing_later),
         TEST(planned_reboot_swaps_the_roles_but_uses_no_third_node),
     };
 
