@@ -98,6 +98,20 @@ int facts_may_join(const struct facts *f, bool listed, struct sw_err *err)
                       f->manager ? "manager" : "worker");
 }
 
+/* The first host may have been reinstalled, and this one may hold the cluster's data. */
+int facts_may_join_new(const struct facts *f, struct sw_err *err)
+{
+    if (strcmp(f->state, "inactive") == 0)
+        return 0;
+    if (check_state(f, err) < 0)
+        return err->code;
+    return sw_err_set(err, SW_E_PRECONDITION,
+                      "the machine is a %s of an existing swarm, and the first host is in none: to "
+                      "add machines to that swarm, name %s first; for a new one, omit this machine",
+                      f->manager ? "manager" : "worker",
+                      f->manager ? "this one" : "one of its managers");
+}
+
 int facts_may_init(const struct facts *f, struct sw_err *err)
 {
     if (strcmp(f->state, "inactive") == 0)

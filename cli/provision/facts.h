@@ -44,6 +44,10 @@ int facts_parse_release(const char *text, char version[FACT_MAX], struct sw_err 
  * Return: 0; FACTS_MEMBER if it has already joined; SW_E_PRECONDITION with the remedy. */
 int facts_may_join(const struct facts *f, bool listed, struct sw_err *err);
 
+/** facts_may_join_new() - likewise for a swarm that "init" has yet to create on its first host.
+ * Return: 0; SW_E_PRECONDITION with the remedy. */
+int facts_may_join_new(const struct facts *f, struct sw_err *err);
+
 /** facts_may_init() - decide whether the machine can create a swarm.
  * Return: 0; FACTS_MEMBER if it is already a manager; SW_E_PRECONDITION with the remedy. */
 int facts_may_init(const struct facts *f, struct sw_err *err);

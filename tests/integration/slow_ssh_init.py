@@ -100,7 +100,7 @@ def test_every_unusable_machine_is_named_and_none_is_changed(lab, machines):
         output = init(machines, 1, 2, 3, 4, f"root@{lab.ip(2)}:2222", f"ann@{lab.ip(1)}:2223", status=1)
     errors = dict(re.findall(r"^(\S+): error: (.*)", output, re.M))
     assert list(errors) == [f"ann@{lab.ip(3)}", f"ann@{lab.ip(4)}", f"root@{lab.ip(2)}:2222", f"ann@{lab.ip(1)}:2223"]
-    for error, expected in zip(errors.values(), ("port 7946/tcp is in use", "a manager of another swarm",
+    for error, expected in zip(errors.values(), ("port 7946/tcp is in use", "a manager of an existing swarm",
                                                  f"the same machine as ann@{lab.ip(2)}", "Connection refused")):
         assert expected in error
     assert output.endswith("4 of 6 machines cannot be used, so none was changed\n")

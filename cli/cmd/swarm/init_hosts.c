@@ -166,7 +166,11 @@ static int check_other(struct init *in, size_t index, const struct strv *members
         h->member = strcmp(h->facts.state, "inactive") != 0;
         return 0;
     }
-    r = facts_may_join(&h->facts, *h->facts.node != '\0' && strv_has(members, h->facts.node), err);
+    if (first->member)
+        r = facts_may_join(&h->facts, *h->facts.node != '\0' && strv_has(members, h->facts.node),
+                           err);
+    else
+        r = facts_may_join_new(&h->facts, err);
     h->member = r == FACTS_MEMBER;
     if (r != 0)
         return r < 0 ? r : 0;

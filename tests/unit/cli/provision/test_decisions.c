@@ -134,6 +134,10 @@ static void membership_decides_whether_a_machine_may_join_or_init(void **state)
     assert_int_equal(facts_may_join(&worker, true, &err), FACTS_MEMBER);
     assert_fails_with(facts_may_join(&worker, false, &err), "worker of another swarm");
     assert_fails_with(facts_may_join(&(struct facts){ .state = "locked" }, true, &err), "unlock");
+    assert_int_equal(facts_may_join_new(&empty, &err), 0);
+    assert_fails_with(facts_may_join_new(&worker, &err), "name one of its managers first");
+    assert_fails_with(facts_may_join_new(&manager, &err), "name this one first");
+    assert_null(strstr(err.msg, "leave"));
     assert_int_equal(facts_may_init(&empty, &err), 0);
     assert_int_equal(facts_may_init(&manager, &err), FACTS_MEMBER);
     assert_fails_with(facts_may_init(&worker, &err), "swarm leave");
