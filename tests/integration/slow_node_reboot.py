@@ -18,6 +18,15 @@ lab = ssh_lab.lab  # a fixture
 
 CREATE = "swarm service create --detach --no-resolve-image"
 DB = "trap 'echo stop >>/data/log; exit' TERM; echo start >>/data/log; while :; do sleep 0.1; done"
+# A substitute for sh. In the step "reboot", it exits with the status that ssh has after a lost connection.
+LOSES_CONNECTION = """#!/bin/sh
+[ "$1" = -s ] || exec /bin/sh "$@"
+script=$(cat)
+! printf '%s' "$script" | tail -n 1 | grep -Eq -- "--step '?reboot'? " || exit 255
+printf '%s' "$script" | /bin/sh -s
+"""
+# With it, the node's name is not the one of the machine, as with the option "hostname".
+UNAME = '#!/bin/sh\n[ "$1" = -n ] || exec /bin/uname "$@"\necho other\n'
 
 
 @pytest.fixture(scope="module")
@@ -163,9 +172,22 @@ def test_nothing_is_rebooted_while_something_is_in_the_way(lab, machines):
     assert machines.requests == [] and records(lab) == {}
 
 
+def test_connection_that_is_lost_before_the_reboot_cancels_it(lab, machines):
+    (machines.share / "sh").write_text(LOSES_CONNECTION)
+    machines.sh(2, "install /mnt/share/sh /usr/local/bin")
+    try:
+        output = machines.client("swarm node reboot --timeout 30s node2", status=1)
+    finally:
+        machines.sh(2, "rm /usr/local/bin/sh")
+    assert "node2: rebooting" in output and "node2: the SSH connection was lost" in output
+    assert machines.requests == [] and records(lab) == {}
+
+
 def test_locked_manager_is_unlocked_and_this_computer_is_the_last(lab, machines):
     machines.sh(1, "swarm update --autolock")
     key = machines.sh(1, "swarm unlock-key -q").strip()
+    (machines.share / "uname").write_text(UNAME)
+    machines.sh(3, "install /mnt/share/uname /usr/local/bin")
     command = machines.command(2, "swarm node reboot --accept-host-key node2 node3 >/mnt/share/output 2>&1")
     subprocess.run(command, env=lab.env, stdin=subprocess.DEVNULL, timeout=170, start_new_session=True, check=False)
     machines.wait_off(2)

@@ -355,7 +355,7 @@ static void say_staying(struct reboot *r)
 }
 
 /* Leaves the node in the stage "stopping". */
-static int prepare(struct reboot *r, struct sw_err *err)
+static int prepare(struct reboot *r, struct machine *m, struct sw_err *err)
 {
     const int64_t timeout_ns = r->run->setup.timeout_ns;
 
@@ -366,6 +366,9 @@ static int prepare(struct reboot *r, struct sw_err *err)
     if (wait_until(r, reboot_check_prepared, err) < 0 || plan(r, LEASE_NS, false, err) < 0 ||
         wait_protected(r, err) < 0 || wait_until(r, reboot_check_prepared, err) < 0 ||
         check_allowed(r->run, node_of(r), false, err) < 0 || read_unlock_key(r, err) < 0)
+        return err->code;
+    /* The login of the first pass may have ended since. */
+    if (machine_step(m, MACHINE_WORDS("reboot-check", r->before.boot_id), NULL, NULL, err) < 0)
         return err->code;
     r->renew_ns = 0;
     say_staying(r);
@@ -417,6 +420,17 @@ static void say_local(const struct reboot *r)
     (void)fflush(stdout);
 }
 
+/* The shutdown may close the connection before the step has ended. */
+static int start_reboot(const struct reboot *r, struct machine *m, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf output = SW_BUF_INIT;
+    int result = machine_step(m, MACHINE_WORDS("reboot", r->before.boot_id), NULL, &output, err);
+
+    if (result == SW_E_UNAVAILABLE && strstr(sw_buf_str(&output), "reboot=started") != NULL)
+        return 0;
+    return result;
+}
+
 static int reboot_node(struct reboot *r, struct machine *m, struct sw_err *err)
 {
     bool is_local;
@@ -427,14 +441,12 @@ static int reboot_node(struct reboot *r, struct machine *m, struct sw_err *err)
     is_local = reboot_is_local(node_of(r), sw_buf_str(&r->run->local_boot_id));
     reboot_before_init(&r->before, &r->run->cluster, node_of(r));
     say(r, "preparing");
-    if (prepare(r, err) < 0)
+    if (prepare(r, m, err) < 0)
         return fail(r, err);
     say(r, "rebooting");
     if (is_local)
         say_local(r);
-    /* The shutdown may close the connection before the step has ended. */
-    if (machine_step(m, MACHINE_WORDS("reboot", r->before.boot_id), NULL, NULL, err) < 0 &&
-        err->code != SW_E_UNAVAILABLE)
+    if (start_reboot(r, m, err) < 0)
         return fail(r, err);
     return is_local || wait_for_return(r, err) == 0 ? 0 : fail(r, err);
 }
