@@ -23,6 +23,7 @@ static const struct {
     { "node", " add ", FAILOVER_ADDS_MACHINES },
     { "node", " demote promote rm update ", FAILOVER_CHANGES_MANAGERS },
     { "plugin", NULL, FAILOVER_NEVER },
+    { "snapshot", " restore ", FAILOVER_NEVER },
     { "swarm", " init join leave restore unlock ", FAILOVER_NEVER },
     { "system", " dial-stdio prune ", FAILOVER_NEVER },
     { "volume", " import prune rm ", FAILOVER_NEVER },

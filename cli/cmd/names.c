@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/cmd/common.h"
+#include "cli/cmd/system/context_managers.h"
 
 void names_init(struct names *n, struct cli *cli, bool off)
 {
@@ -46,14 +47,10 @@ const char *names_service(struct names *n, const char *id)
     return lookup(n, "/services/", id, "Spec.Name", NULL);
 }
 
-int names_self(struct cli *cli, const char *name, char **out, struct sw_err *err)
+int names_node_in_use(struct cli *cli, char **out, struct sw_err *err)
 {
     json_auto_t *info = NULL;
 
-    if (strcmp(name, "self") != 0) {
-        *out = cli_strdup(name);
-        return 0;
-    }
     if (cli_get(cli, "/info", &info, err) < 0)
         return err->code;
     if (*js_str(info, "Swarm.NodeID") == '\0') {
@@ -65,5 +62,24 @@ int names_self(struct cli *cli, const char *name, char **out, struct sw_err *err
         return sw_err_set(err, SW_E_UNAVAILABLE, "node ID not found in /info");
     }
     *out = cli_strdup(js_str(info, "Swarm.NodeID"));
+    return 0;
+}
+
+int names_self(struct cli *cli, const char *name, char **out, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *in_use = NULL;
+    const json_t *own;
+
+    if (strcmp(name, "self") != 0) {
+        *out = cli_strdup(name);
+        return 0;
+    }
+    if (names_node_in_use(cli, &in_use, err) < 0)
+        return err->code;
+    own = context_managers_passed_over(cli);
+    if (own != NULL && *js_str(own, "ID") == '\0')
+        return sw_err_set(err, SW_E_UNAVAILABLE, "the node ID of %s is not known: name the node",
+                          js_str(own, "Host"));
+    *out = own != NULL ? cli_strdup(js_str(own, "ID")) : sw_steal(in_use);
     return 0;
 }

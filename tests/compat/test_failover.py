@@ -134,11 +134,34 @@ def test_next_manager_is_announced_and_needs_a_known_host_key(cluster):
     assert re.findall(r"^  (.) cannot be reached: .*255$", cluster.run("secret ls", 1).stderr, re.M) == list("abc")
 
 
-@pytest.mark.parametrize("command", ["leave --force", "rm -f db", "volume rm data", "system prune -f"])
+@pytest.mark.parametrize("command", ["leave --force", "rm -f db", "volume rm data", "system prune -f",
+                                     "network create local"])
 def test_command_that_changes_one_node_is_not_sent_to_another(cluster, command):
     cluster.down("a")
     assert "no other manager was tried" in cluster.run(command, 1).stderr
     assert cluster.writes() == []
+
+
+def test_snapshot_is_not_restored_onto_another_manager(cluster):
+    cluster.down("a")
+    (cluster.top / "key").write_text("RESTIC_REPOSITORY=rest:http://127.0.0.1:1/\nRESTIC_PASSWORD=secret\n")
+    assert "no other manager was tried" in cluster.run(f"snapshot restore --key-file {cluster.top}/key", 1).stderr
+
+
+def test_self_is_the_own_host_also_after_a_failover(cluster):
+    cluster.down("a")
+    cluster.daemons["b"].answers.insert(0, ("POST /nodes/.*/update", {}))
+    cluster.run("node update --availability drain self")
+    assert cluster.writes() == [("b", "/nodes/id-a/update")]
+
+
+def test_another_manager_changes_only_networks_of_the_swarm(cluster):
+    cluster.down("a")
+    cluster.daemons["b"].answers += [("GET /networks/one", {"Scope": "local"}), ("DELETE /networks/.*", {}),
+                                     ("GET /networks/all", {"Scope": "swarm"}), ("POST /networks/create", {"Id": "x"})]
+    cluster.run("network create --driver overlay all")
+    assert "one is not a network of the swarm" in cluster.run("network rm one all", 1).stderr
+    assert cluster.writes() == [("b", "/networks/create"), ("b", "/networks/all")]
 
 
 def test_read_is_repeated_on_the_next_manager(cluster):

@@ -5,6 +5,7 @@
 #include "cli/cmd/natural.h"
 #include "cli/cmd/option_map.h"
 #include "cli/cmd/resource/network.h"
+#include "cli/cmd/system/context_managers.h"
 #include "cli/cmd/system/prune.h"
 #include "cli/render/escape.h"
 #include "cli/render/human.h"
@@ -107,6 +108,9 @@ static int run_create(struct cli *cli, const struct args *args, struct sw_err *e
     set_map(b, args, "label", "Labels");
     js_set_str(b, "Name", args->pos.v[0]);
     js_set_bool(b, "CheckDuplicate", true); /* asked for up to API 1.43 */
+    /* Any other network exists only on the node that creates it. */
+    cli->without_failover =
+        strcmp(js_str(b, "Driver"), "overlay") != 0 && strcmp(js_str(b, "Scope"), "swarm") != 0;
     if (cli_client(cli, &c, err) < 0 ||
         client_call(c, "POST", "/networks/create", b, &answer, err) < 0)
         return err->code;
@@ -154,6 +158,10 @@ static int remove_one(struct cli *cli, const struct args *args, const char *name
             "want "
             "to continue?"))
         return 0;
+    if (context_managers_passed_over(cli) != NULL && strcmp(js_str(network, "Scope"), "swarm") != 0)
+        return sw_err_set(err, SW_E_UNAVAILABLE,
+                          "%s is not a network of the swarm, so only %s can remove it", name,
+                          js_str(context_managers_passed_over(cli), "Host"));
     r = client_call(c, "DELETE", sw_buf_str(&url), NULL, NULL, err);
     if (r == SW_E_NOT_FOUND && args_bool(args, "force"))
         return 0;

@@ -47,7 +47,7 @@ static int is_self(struct cli *cli, const json_t *node, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *self = NULL;
 
-    if (names_self(cli, "self", &self, err) < 0)
+    if (names_node_in_use(cli, &self, err) < 0)
         return err->code;
     return strcmp(js_str(node, "ID"), self) == 0;
 }

@@ -264,7 +264,7 @@ static int run_join_token(struct cli *cli, const struct args *args, struct sw_er
         printf("%s\n", js_str(cluster, worker ? "JoinTokens.Worker" : "JoinTokens.Manager"));
         return 0;
     }
-    if (names_self(cli, "self", &self, err) < 0)
+    if (names_node_in_use(cli, &self, err) < 0)
         return err->code;
     return swarm_say_join(cli, self, worker, !worker, err);
 }

@@ -135,6 +135,13 @@ int context_managers_connect(struct cli *cli, const struct client_options *opt, 
     return failover_client_new(&cli->client, opt, &failover, err);
 }
 
+const json_t *context_managers_passed_over(const struct cli *cli)
+{
+    return cli->managers != NULL && strcmp(cli->host, first_host(cli->managers)) != 0
+               ? manager_list_first(cli->managers)
+               : NULL;
+}
+
 void context_managers_refresh(struct cli *cli, bool quiet)
 {
     json_auto_t *next = NULL;

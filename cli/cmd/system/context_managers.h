@@ -21,6 +21,10 @@ int context_managers_disable(const char *name, struct sw_err *err);
  * Return: as client_new(). */
 int context_managers_connect(struct cli *cli, const struct client_options *opt, struct sw_err *err);
 
+/** context_managers_passed_over() - the entry of the context's own host, borrowed, if another manager has
+ * answered the last request; otherwise NULL. */
+const json_t *context_managers_passed_over(const struct cli *cli);
+
 /** context_managers_refresh() - read the managers again, if @cli has a list. A failure leaves that to a
  * later command. @quiet: do not announce new managers. */
 void context_managers_refresh(struct cli *cli, bool quiet);
