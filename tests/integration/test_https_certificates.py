@@ -140,6 +140,9 @@ def test_other_hosts_get_an_added_or_the_default_certificate_and_none_is_issued(
     wait_for("the status", lambda: [(r["Certificate"], r["Problem"]) for r in c.routes()] == [("default", "")])
     assert not {"*", "stranger.test"} & set(c.certificates())
     c.swarm("cert", "rm", "own.test")
+    c.served(c.problem("*.own.test", "add a route for *.own.test"), "other.own.test")
+    c.swarm("cert", "rm", "own.test", "*.own.test")
+    wait_for("the removal", lambda: not {"own.test", "*.own.test"} & set(c.certificates()))
 
 
 def test_pem_is_accepted_as_people_save_it(c, pki, tmp_path):

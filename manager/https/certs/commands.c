@@ -70,6 +70,14 @@ int cert_remove(const struct view *v, const char *name, int64_t now_ms, struct t
         remove_added(v, r->added, now_ms, x);
         return 0;
     }
+    if (cert_serves_removed(r)) {
+        r->added->withdrawn = true;
+        cert_record_put(v, x, r);
+        return 0;
+    }
+    /* Otherwise the wildcard of a domain that was given up would be a problem as long as "*" exists. */
+    if (r->any_host && (r->backoff != NULL || r->obstacle[0] != '\0'))
+        r->in_use = r->any_host = false;
     if (r->in_use && r->issued != NULL && r->issued->removed_ms != 0) {
         r->issued->withdrawn = true;
         cert_record_put(v, x, r);

@@ -44,6 +44,7 @@ struct cert_planner {
     struct cert_context context;
     bool settings_changed;
     bool nodes_changed;
+    enum demand any_host; /* of the route "*" */
     struct entry issuers;
     struct sw_list names; /* the one that started a step last is at the end */
     struct sw_map by_name;
@@ -254,6 +255,39 @@ static bool is_in_use(struct cert_planner *p, const struct entry *e, bool was_in
     return e->demand == DEMAND_WANTED;
 }
 
+static bool is_covered_by_wildcard(const struct cert_planner *p, const char *host)
+{
+    const Swarm__V1__TlsName *w = cert_wildcard_record(p->o.view, host);
+
+    return cert_has_added(w) ||
+           (w != NULL && w->in_use && w->issued != NULL && !cert_is_from_cluster_ca(w->issued));
+}
+
+/* Return: the new value of r->any_host. */
+static bool is_used_by_any_host(struct cert_planner *p, const struct entry *e,
+                                const Swarm__V1__TlsName *r)
+{
+    if (https_settings(p->o.view) == NULL || e->demand == DEMAND_WANTED)
+        return false;
+    if (r->added == NULL && !cert_is_wildcard_for_any_host(r))
+        return false;
+    if ((e->demand == DEMAND_UNKNOWN || p->any_host == DEMAND_UNKNOWN) &&
+        !cert_is_due(&p->context, p->o.now_ms + STARTUP_MS))
+        return r->any_host;
+    return p->any_host == DEMAND_WANTED &&
+           (cert_has_added(r) || cert_is_wildcard_for_any_host(r) ||
+            (!r->added->withdrawn && !is_covered_by_wildcard(p, r->name)));
+}
+
+static void update_use(struct cert_planner *p, const struct entry *e, Swarm__V1__TlsName *r)
+{
+    const bool any_host = is_used_by_any_host(p, e, r);
+
+    r->in_use = is_in_use(p, e, r->in_use) ||
+                (any_host && !cert_has_added(r) && cert_is_wildcard_for_any_host(r));
+    r->any_host = any_host;
+}
+
 /* True if a host may still have to copy the removed certificate of the record of @e. */
 static bool keeps_removed(struct cert_planner *p, const struct entry *e)
 {
@@ -288,9 +322,9 @@ static void evaluate_name(struct cert_planner *p, struct entry *e, struct txn *x
     begin_evaluation(p, e);
     if (e->reply != NULL)
         cert_name_apply(&p->context, r, e->request, e->reply);
-    r->in_use = is_in_use(p, e, r->in_use);
+    update_use(p, e, r);
     q = cert_name_decide(&p->context, r);
-    if (r->added != NULL && !cert_has_added(r) && !keeps_removed(p, e))
+    if (r->added != NULL && !cert_has_added(r) && !cert_serves_removed(r) && !keeps_removed(p, e))
         pb_free(sw_steal(r->added));
     if (!cert_name_is_empty(&p->context, r)) {
         const Swarm__V1__TlsBackoff *backoff = backoff_of(r, q);
@@ -358,6 +392,7 @@ int64_t cert_planner_run(struct cert_planner *p, int64_t now_ms, struct txn *x)
     if (now_ms < c->now_ms - CERT_MINUTE_MS) /* the clock was set back */
         mark_all(p);
     c->now_ms = now_ms;
+    c->new_orders = 0;
     c->next_issuers = pb_clone(cert_issuers(c->view));
     if (p->settings_changed) {
         cert_context_load(c);
@@ -436,8 +471,11 @@ bool cert_planner_note(struct cert_planner *p, const struct view_change *c)
 
 void cert_planner_want(struct cert_planner *p, const char *host, bool wanted)
 {
-    if (strcmp(host, SW_ROUTE_ANY_HOST) == 0)
+    if (strcmp(host, SW_ROUTE_ANY_HOST) == 0) {
+        p->any_host = wanted ? DEMAND_WANTED : DEMAND_UNWANTED;
+        mark_all(p);
         return;
+    }
     mark(p, host)->demand = wanted ? DEMAND_WANTED : DEMAND_UNWANTED;
     if (host[0] != '*')
         mark_related(p, host);

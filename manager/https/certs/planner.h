@@ -31,7 +31,8 @@ struct cert_planner *cert_planner_new(const struct cert_planner_options *o);
 void cert_planner_free(struct cert_planner *p);
 
 /** cert_planner_want() - whether a route needs a certificate for @host. A name that is not mentioned in
- * the planner's first seconds is not needed. */
+ * the planner's first seconds is not needed. SW_ROUTE_ANY_HOST gets no certificate, but keeps the added
+ * ones and the wildcards by ACME in use. */
 void cert_planner_want(struct cert_planner *p, const char *host, bool wanted);
 /** cert_planner_note() - look at an applied change. Return: true if cert_planner_run() is needed. */
 bool cert_planner_note(struct cert_planner *p, const struct view_change *c);

@@ -75,6 +75,18 @@ bool cert_has_added(const Swarm__V1__TlsName *r)
     return r != NULL && r->added != NULL && r->added->removed_ms == 0;
 }
 
+bool cert_serves_removed(const Swarm__V1__TlsName *r)
+{
+    return r->any_host && !r->in_use && r->added != NULL && r->added->removed_ms != 0 &&
+           !r->added->withdrawn;
+}
+
+bool cert_is_wildcard_for_any_host(const Swarm__V1__TlsName *r)
+{
+    return r->name[0] == '*' && r->issued != NULL &&
+           (r->issued->directory[0] != '\0' || (r->any_host && r->in_use));
+}
+
 bool cert_is_from_cluster_ca(const Swarm__V1__TlsKeyPair *p)
 {
     return p->directory[0] == '\0' && p->removed_ms == 0;
@@ -166,5 +178,6 @@ Swarm__V1__TlsName *cert_record_copy(const struct view *v, const char *name)
 
 bool cert_record_is_listed(const Swarm__V1__TlsName *r)
 {
-    return r != NULL && (r->in_use || cert_has_added(r) || r->issued != NULL);
+    return r != NULL &&
+           (r->in_use || cert_has_added(r) || cert_serves_removed(r) || r->issued != NULL);
 }

@@ -39,6 +39,12 @@ const Swarm__V1__TlsName *cert_wildcard_record(const struct view *v, const char 
 bool cert_name_covers(const char *name, const char *host);
 /** cert_has_added() - true if @r, which may be NULL, has an added certificate that is not removed. */
 bool cert_has_added(const Swarm__V1__TlsName *r);
+/** cert_serves_removed() - true if the route "*" still uses r->added, which the user has removed. Nothing is
+ * issued in its place, because no route has the name. */
+bool cert_serves_removed(const Swarm__V1__TlsName *r);
+/** cert_is_wildcard_for_any_host() - true if the route "*" would use r->issued and have it renewed: it is a
+ * wildcard by ACME, or has replaced one under that route. */
+bool cert_is_wildcard_for_any_host(const Swarm__V1__TlsName *r);
 /** cert_is_temporary() - true if r->issued is from the cluster's CA, although @r needs one by ACME. */
 bool cert_is_temporary(const Swarm__V1__TlsName *r);
 /** cert_is_from_cluster_ca() - true if the issued certificate @p is neither by ACME nor a removed one. */

@@ -43,6 +43,8 @@ static bool is_reached(struct cert_summary *s, int64_t at_ms, int64_t now_ms)
 /* Without ACME, "cert rm" would leave a public site with a certificate that browsers reject. */
 static const char *replacement_advice(const Swarm__V1__TlsName *r)
 {
+    if (r->any_host)
+        return "after you have given each host a route, because none is issued for the route '*'";
     return r->directory[0] != '\0' ? "to have one issued" : "to use the cluster's own CA";
 }
 
@@ -66,6 +68,16 @@ static void check_added(const Swarm__V1__TlsIssuers *issuers, const Swarm__V1__T
                     "'swarm cert rm' %s",
                     is_reached(s, p->not_after_ms, now_ms) ? "expired" : "expires",
                     cert_time_text(p->not_after_ms).s, replacement_advice(r));
+}
+
+static void check_removed(const Swarm__V1__TlsName *r, int64_t now_ms, struct cert_summary *s)
+{
+    set_problem(
+        s, s->pair->removed_ms,
+        "the route '*' still uses the removed certificate, which %s at %s: add a route for %s "
+        "to have it replaced, or run 'swarm cert rm' again to use the default certificate",
+        is_reached(s, s->pair->not_after_ms, now_ms) ? "expired" : "expires",
+        cert_time_text(s->pair->not_after_ms).s, r->name);
 }
 
 static void check_cluster_ca(const Swarm__V1__TlsIssuers *issuers, int64_t now_ms,
@@ -120,7 +132,7 @@ static void check_issued(const Swarm__V1__TlsIssuers *issuers, const Swarm__V1__
 static const char *state_of(const struct view *v, const Swarm__V1__TlsName *r,
                             const Swarm__V1__TlsKeyPair *p, int64_t now_ms)
 {
-    const bool added = cert_has_added(r);
+    const bool added = cert_has_added(r) || cert_serves_removed(r);
 
     if (!added && !r->in_use)
         return "unused";
@@ -139,6 +151,8 @@ static const char *source_of(const Swarm__V1__TlsName *r)
 {
     if (cert_has_added(r))
         return "added";
+    if (cert_serves_removed(r))
+        return "removed";
     if (r->issued == NULL)
         return "";
     if (cert_is_from_cluster_ca(r->issued))
@@ -150,13 +164,16 @@ void cert_summary_of_record(const struct view *v, const Swarm__V1__TlsName *r, i
                             struct cert_summary *out)
 {
     const Swarm__V1__TlsKeyPair *issued = cert_is_temporary(r) ? NULL : r->issued;
-    const Swarm__V1__TlsKeyPair *p = cert_has_added(r) ? r->added : issued;
+    const Swarm__V1__TlsKeyPair *p =
+        cert_has_added(r) || cert_serves_removed(r) ? r->added : issued;
 
     *out = (struct cert_summary){ .pair = p,
                                   .source = source_of(r),
                                   .state = state_of(v, r, p, now_ms) };
     if (cert_has_added(r))
         check_added(cert_issuers(v), r, now_ms, out);
+    else if (cert_serves_removed(r))
+        check_removed(r, now_ms, out);
     else if (r->in_use)
         check_issued(cert_issuers(v), r, now_ms, out);
     if (out->problem[0] == '\0' && cert_backoff_is_lasting(r->revoke_backoff))

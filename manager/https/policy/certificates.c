@@ -31,8 +31,7 @@ bool route_certificate_serves_any_host(const struct view *v, const char *name)
 {
     const Swarm__V1__TlsName *r = cert_record(v, name);
 
-    return cert_has_added(r) ||
-           (name[0] == '*' && r != NULL && r->issued != NULL && r->issued->directory[0] != '\0');
+    return r != NULL && (r->added != NULL || cert_is_wildcard_for_any_host(r));
 }
 
 static const Swarm__V1__AcmeOrder *order_of(const struct view *v, const Swarm__V1__Resource *r)

@@ -10,7 +10,7 @@
  * certificate. Release it with pb_free(). */
 Swarm__V1__HttpsCertificate *route_certificate(const struct view *v, const char *host);
 /** route_certificate_serves_any_host() - true if the route "*" uses the certificate of @name, even if no other
- * route has that host: it is added, or a wildcard by ACME. */
+ * route has that host: it is added, removed but still stored, or a wildcard by ACME. */
 bool route_certificate_serves_any_host(const struct view *v, const char *name);
 
 /** route_certificates_note() - apply the change @c to the challenges in @out.

@@ -17,6 +17,7 @@
 #define REVOKE_DELAY_MS  (5 * CERT_SECOND_MS) /* for the proxies to get the replacement */
 #define ORDER_MAX_AGE_MS (7 * CERT_DAY_MS)
 #define INFO_POLL_MS     (6 * CERT_HOUR_MS) /* RFC 9773, 4.3.3 */
+#define DEFECT_RETRY_MS  (2 * CERT_DAY_MS)  /* the longest backoff: each attempt is an issuance */
 
 /* Return: element @i of a repeated message field, which is removed from it. */
 static void *take_at(size_t *n, void *array, size_t i)
@@ -38,13 +39,19 @@ static size_t first_exposed(const struct cert_context *c, const Swarm__V1__TlsNa
     return i;
 }
 
+/* @pair is owned. */
+static void keep_for_revocation(Swarm__V1__TlsName *r, Swarm__V1__TlsKeyPair *pair)
+{
+    pb_add(&r->n_replaced, &r->replaced, pair);
+    if (r->n_replaced > REPLACED_MAX)
+        pb_free(take_at(&r->n_replaced, r->replaced, 0));
+}
+
 void cert_name_retire(Swarm__V1__TlsName *r)
 {
     /* A wildcard certificate is revoked by the wildcard's own record. */
     if (r->issued != NULL && r->issued->directory[0] != '\0' && r->issued->wildcard[0] == '\0')
-        pb_add(&r->n_replaced, &r->replaced, sw_steal(r->issued));
-    if (r->n_replaced > REPLACED_MAX)
-        pb_free(take_at(&r->n_replaced, r->replaced, 0));
+        keep_for_revocation(r, sw_steal(r->issued));
     pb_free(sw_steal(r->issued));
     pb_free(sw_steal(r->renewal_info));
 }
@@ -74,7 +81,8 @@ static void reinstate(const struct cert_context *c, Swarm__V1__TlsName *r)
         return;
     for (size_t i = r->n_replaced; i-- > 0;) {
         if (strcmp(r->replaced[i]->directory, r->directory) == 0 &&
-            r->replaced[i]->not_after_ms > c->now_ms && !cert_is_exposed(c, r->replaced[i])) {
+            r->replaced[i]->defect[0] == '\0' && r->replaced[i]->not_after_ms > c->now_ms &&
+            !cert_is_exposed(c, r->replaced[i])) {
             Swarm__V1__TlsKeyPair *pair = take_at(&r->n_replaced, r->replaced, i);
 
             cert_name_retire(r);
@@ -95,7 +103,7 @@ static void correct_future_times(const struct cert_context *c, Swarm__V1__TlsNam
         pb_free(sw_steal(r->renewal_info));
     }
     if (r->backoff != NULL &&
-        r->backoff->retry_ms > SW_MAX(r->retry_after_ms, c->now_ms + CERT_DAY_MS))
+        r->backoff->retry_ms > SW_MAX(r->retry_after_ms, c->now_ms + DEFECT_RETRY_MS))
         r->backoff->retry_ms = c->now_ms + CERT_HOUR_MS;
 }
 
@@ -111,6 +119,7 @@ static void follow_settings(const struct cert_context *c, Swarm__V1__TlsName *r)
 
     if (r->settings_hash != c->settings_hash) {
         r->settings_hash = c->settings_hash;
+        r->dns_rejected = false;
         forget_failures(r);
         cancel_order(r);
     }
@@ -134,6 +143,10 @@ static bool is_worth_keeping(struct cert_context *c, const Swarm__V1__TlsName *r
 
 static void drop_obsolete(struct cert_context *c, Swarm__V1__TlsName *r)
 {
+    /* The backoff after a defective certificate presumes that the present one can stay. */
+    if (r->backoff != NULL && r->backoff->after_defect && r->issued != NULL &&
+        (cert_is_exposed(c, r->issued) || r->issued->withdrawn))
+        forget_failures(r);
     if (r->order != NULL && r->order->generation < cert_issuers(c->view)->generation)
         cancel_order(r);
     if (r->order != NULL && cert_is_due(c, r->order->stage_ms + ORDER_MAX_AGE_MS))
@@ -391,6 +404,37 @@ static void on_signed(const struct cert_context *c, Swarm__V1__TlsName *r,
     }
 }
 
+/* Return: until when r->issued is better than a new certificate with a defect; 0 if it is not. */
+static int64_t refuses_defect_until_ms(const struct cert_context *c, const Swarm__V1__TlsName *r)
+{
+    const Swarm__V1__TlsKeyPair *p = r->issued;
+
+    if (p == NULL || r->renew || cert_is_temporary(r) || cert_is_exposed(c, p) || p->withdrawn ||
+        p->defect[0] != '\0')
+        return 0;
+    return p->not_after_ms - SW_MIN((p->not_after_ms - p->not_before_ms) / 8, CERT_DAY_MS);
+}
+
+/* @pair is owned. */
+static void refuse_defective(const struct cert_context *c, Swarm__V1__TlsName *r,
+                             Swarm__V1__TlsKeyPair *pair)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__AcmeReply *failure = cert_reply_failed("");
+
+    sw_free(failure->error);
+    failure->error =
+        sw_asprintf("clients may reject the CA's new certificate: %s; correct the CA or "
+                    "add its root to --acme-ca. 'swarm cert renew' accepts the next "
+                    "certificate even with a defect",
+                    pair->defect);
+    forget_failures(r);
+    cert_backoff_add(&r->backoff, failure, c->now_ms);
+    r->backoff->retry_ms = SW_MIN(c->now_ms + DEFECT_RETRY_MS, refuses_defect_until_ms(c, r));
+    r->backoff->after_defect = true;
+    keep_for_revocation(r, pair);
+    cert_order_end(r);
+}
+
 static void on_issued(struct cert_context *c, Swarm__V1__TlsName *r,
                       const Swarm__V1__AcmeRequest *q, const Swarm__V1__TlsKeyPair *received)
 {
@@ -412,7 +456,12 @@ static void on_issued(struct cert_context *c, Swarm__V1__TlsName *r,
     pair->generation = q->order->generation;
     pb_set_string(&pair->directory, r->directory);
     (void)cert_complete_chain(pair, r->issued, c->now_ms);
-    set_issued(r, pair);
+    if (r->order->txt != NULL)
+        r->dns_rejected = false;
+    if (pair->defect[0] != '\0' && refuses_defect_until_ms(c, r) > c->now_ms)
+        refuse_defective(c, r, pair);
+    else
+        set_issued(r, pair);
 }
 
 static void on_revoked(const struct cert_context *c, Swarm__V1__TlsName *r,

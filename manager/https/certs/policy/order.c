@@ -7,8 +7,10 @@
  * A temporary failure repeats the stage, so a certificate that the CA has issued is never lost. A
  * refusal ends the order.
  *
- * While PRESENT or CHECK of DNS-01 keeps failing, a CHECK of the order's HTTP-01 challenge precedes each
- * further attempt. If that passes, the order continues with it at COMPLETE. */
+ * While PRESENT of DNS-01 keeps failing, a CHECK of the order's HTTP-01 challenge precedes each further
+ * attempt. If that passes, the order continues with it at COMPLETE. A failing CHECK of DNS-01 has that
+ * effect only after the CA has rejected a TXT record, because both checks run inside the cluster: the CA
+ * may see the record and be unable to reach port 80. */
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -147,6 +149,7 @@ static void begin(struct cert_context *c, Swarm__V1__TlsName *r, const char **ob
         }
         cert_budget_spend(c->next_issuers, c->now_ms);
     }
+    c->new_orders += cert_wildcard_record(c->view, r->name) != NULL;
     r->order = pb_new(&swarm__v1__acme_order__descriptor);
     r->order->generation = cert_issuers(c->view)->generation;
     pb_set_string(&r->order->account_url, cert_issuers(c->view)->account->url);
@@ -166,7 +169,8 @@ Swarm__V1__AcmeRequest *cert_order_decide(struct cert_context *c, Swarm__V1__Tls
         cert_order_end(r);
     if (!cert_is_due(c, SW_MAX(cert_backoff_end_ms(r->backoff), cert_order_allowed_ms(r))))
         return NULL;
-    if ((r->order == NULL || r->order->stage == CERT_STAGE(CREATE)) && cert_awaits_wildcard(c, r))
+    if ((r->order == NULL || r->order->stage == CERT_STAGE(CREATE)) &&
+        cert_awaits_wildcard(c, r, obstacle))
         cert_order_end(r);
     else if (r->order == NULL)
         begin(c, r, obstacle);
@@ -216,6 +220,8 @@ static void on_http_checked(const struct cert_context *c, Swarm__V1__TlsName *r,
             return;
         both = sw_asprintf("%s" CERT_HTTP_FAILS_TOO "%s", r->backoff->error, reply->error);
     }
+    if (r->backoff != NULL)
+        pb_set_string(&o->dns_error, r->backoff->error);
     pb_set_string(&r->check_error, both != NULL ? both : "");
     pb_set_string(&o->challenge_url, o->http_challenge_url);
     discard_txt(r);
@@ -232,7 +238,7 @@ static void on_checked(const struct cert_context *c, Swarm__V1__TlsName *r,
     int64_t age_ms = c->now_ms - o->stage_ms;
     bool passed = reply->outcome == CERT_OUTCOME(OK);
 
-    o->check_http = !passed && offers_http(o) && age_ms >= CERT_MINUTE_MS;
+    o->check_http = !passed && r->dns_rejected && offers_http(o) && age_ms >= CERT_MINUTE_MS;
     if (!passed && age_ms < (o->txt != NULL ? DNS_WAIT_MS : HTTP_WAIT_MS)) {
         o->poll_ms = c->now_ms + SW_MAX(age_ms / 4, CERT_SECOND_MS);
         return;
@@ -249,14 +255,17 @@ static void on_checked(const struct cert_context *c, Swarm__V1__TlsName *r,
 static void on_validation_failed(const struct cert_context *c, Swarm__V1__TlsName *r)
 {
     SW_CLEANUP(sw_free_ptr) char *text = NULL;
+    const char *dns_error = r->order->dns_error;
 
+    r->dns_rejected = r->order->txt != NULL;
     cert_history_add(&r->n_failed_validations_ms, &r->failed_validations_ms, c->now_ms);
     if (r->check_error[0] != '\0') {
         /* The next order waits in CHECK, where a correction is noticed within a minute. */
         r->backoff->retry_ms = c->now_ms + CERT_MINUTE_MS;
     } else if (r->order->txt == NULL && r->order->token[0] != '\0') {
-        text = sw_asprintf("%s; the name works from inside the cluster, so check its public DNS "
-                           "records, and that port 80 is open to the CA",
+        text = sw_asprintf("%s%s%s; the name works from inside the cluster, so check its public "
+                           "DNS records, and that port 80 is open to the CA",
+                           dns_error, dns_error[0] != '\0' ? CERT_HTTP_FAILS_TOO : "",
                            r->backoff->error);
         pb_set_string(&r->backoff->error, text);
     }

@@ -25,6 +25,8 @@ struct cert_context {
     int64_t now_ms;
     Swarm__V1__TlsIssuers *next_issuers; /* a copy, which is committed together with the records */
     int64_t due_ms;                      /* when to decide about the record again; 0 for never */
+    unsigned new_orders;               /* of hosts below a wildcard, which are not committed yet */
+    char obstacle[4 * SW_ERR_MSG_MAX]; /* for cert_awaits_wildcard() */
 };
 
 /** cert_context_load() - read the settings and the hold from c->view. */
@@ -67,8 +69,9 @@ Swarm__V1__TlsKeyPair *cert_copy_new(const struct cert_context *c, const Swarm__
  * certificate or decided against it. */
 bool cert_needs_removed(struct cert_context *c, const char *host);
 /** cert_awaits_wildcard() - true if @r need not order a certificate, because a wildcard that covers it
- * is about to get one. */
-bool cert_awaits_wildcard(struct cert_context *c, const Swarm__V1__TlsName *r);
+ * is expected to get one. If that fails, @obstacle is set to its error, borrowed until the next call. */
+bool cert_awaits_wildcard(struct cert_context *c, const Swarm__V1__TlsName *r,
+                          const char **obstacle);
 /** cert_copies_end_ms() - when the last host below the wildcard @name got another certificate than @p;
  * 0 if there is no such host; INT64_MAX if one still serves @p. */
 int64_t cert_copies_end_ms(const struct view *v, const char *name, const Swarm__V1__TlsKeyPair *p);

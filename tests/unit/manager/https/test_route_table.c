@@ -387,6 +387,8 @@ static void the_default_certificate_is_always_sent_and_added_ones_for_any_host(v
     pb_set_string(&record->name, "b.test");
     put_record(record);
     assert_string_equal(receive()->certificates[0]->hosts[0], "b.test");
+    record->added->removed_ms = 1;
+    put_record(record);
     stop_leader();
     start_leader();
     assert_int_equal(receive()->n_certificates, 3);

@@ -507,33 +507,187 @@ static void hosts_keep_the_wildcard_of_a_removed_route_until_it_is_due(void **st
     assert_int_equal(w->sites[2].issued, 1);
 }
 
-static void hosts_do_not_wait_for_a_wildcard_that_fails(void **state)
+static void hosts_wait_an_hour_for_a_wildcard_that_fails_and_show_its_error(void **state)
 {
     struct world *w = *state;
 
     w->sites[1].no_zone = true;
     want_wildcard(w);
+    world_advance(w, 55 * MINUTE);
+    assert_int_equal(w->sites[2].orders, 0);
+    expect_state(w, 2, "pending", "the certificate of *.sub.simulated, which fails: refused");
+    assert_int_equal(world_renew(w, 3), 0);
+    world_advance(w, MINUTE);
+    expect_source(w, 3, "acme");
     world_advance(w, 5 * MINUTE);
     expect_source(w, 1, "temporary");
     expect_source(w, 2, "acme");
+    expect_state(w, 2, "valid", "");
 }
 
-static void name_that_dns_cannot_validate_uses_http_in_the_same_order(void **state)
+static unsigned count_issued_to_hosts(const struct world *w)
+{
+    unsigned n = 0;
+
+    for (size_t i = 2; i < SITES_MAX; i++)
+        n += w->sites[i].issued;
+    return n;
+}
+
+static void twenty_hosts_a_week_get_a_first_certificate_below_a_failing_wildcard(void **state)
+{
+    struct world *w = *state;
+
+    w->sites[1].no_zone = true;
+    want_wildcard(w);
+    for (size_t i = 6; i < 32; i++) {
+        (void)snprintf(w->sites[i].name, sizeof(w->sites[i].name), "s%zu.sub.simulated", i);
+        world_want(w, i, true);
+    }
+    world_advance(w, DAY);
+    world_new_leader(w);
+    world_advance(w, 6 * DAY);
+    assert_int_equal(count_issued_to_hosts(w), 20);
+    world_advance(w, 3 * HOUR);
+    assert_int_equal(count_issued_to_hosts(w), 30);
+}
+
+static void hosts_order_no_first_certificate_while_the_wildcard_is_rate_limited(void **state)
+{
+    struct world *w = *state;
+
+    w->retry_after_s = 86400;
+    want_wildcard(w);
+    world_advance(w, MINUTE);
+    w->retry_after_s = 0;
+    world_advance(w, DAY + MINUTE);
+    assert_int_equal(w->sites[2].orders, 0);
+    expect_shared(w);
+}
+
+static void want_any_host(struct world *w, bool wanted)
+{
+    (void)snprintf(w->sites[9].name, sizeof(w->sites[9].name), SW_ROUTE_ANY_HOST);
+    world_want(w, 9, wanted);
+    world_advance(w, MINUTE);
+}
+
+static void wildcard_is_renewed_for_the_route_of_any_host(void **state)
+{
+    struct world *w = *state;
+
+    want_wildcard(w);
+    world_advance(w, DAY);
+    world_want(w, 1, false);
+    want_any_host(w, true);
+    world_new_leader(w);
+    world_advance(w, 100 * DAY);
+    assert_int_equal(w->sites[1].issued, 2);
+    world_remove_node(w, true);
+    world_advance(w, HOUR);
+    assert_int_equal(w->sites[1].issued, 3);
+    expect_state(w, 1, "valid", "");
+    assert_int_equal(remove_certificate(w, "*.sub.simulated"), SW_E_CONFLICT);
+    want_any_host(w, false);
+    expect_state(w, 1, "unused", "");
+
+    want_any_host(w, true);
+    w->sites[1].no_zone = true;
+    world_advance(w, 61 * DAY);
+    expect_state(w, 1, "renewing", "cannot be renewed");
+    assert_int_equal(remove_certificate(w, "*.sub.simulated"), 0);
+    world_advance(w, MINUTE);
+    assert_false(cert_record_is_listed(cert_record(w->m.view, "*.sub.simulated")));
+}
+
+static void route_of_any_host_keeps_a_removed_certificate_and_reports_it(void **state)
+{
+    struct world *w = *state;
+
+    (void)snprintf(w->sites[1].name, sizeof(w->sites[1].name), "simulated");
+    (void)snprintf(w->sites[2].name, sizeof(w->sites[2].name), "*.simulated");
+    assert_int_equal(add_wildcard(w), 0);
+    want_any_host(w, true);
+    world_advance(w, 90 * DAY);
+    expect_state(w, 1, "valid", "none is issued for the route '*'");
+    assert_int_equal(remove_certificate(w, "simulated"), 0);
+    world_new_leader(w);
+    world_advance(w, DAY);
+    expect_source(w, 0, "acme");
+    expect_source(w, 1, "removed");
+    expect_source(w, 2, "removed");
+    expect_state(w, 1, "valid", "add a route for simulated");
+
+    world_want(w, 1, true);
+    world_advance(w, 10 * DAY);
+    expect_source(w, 1, "cluster"); /* a name without a dot is private */
+    expect_state(w, 2, "expired", "add a route for *.simulated");
+    assert_int_equal(remove_certificate(w, "*.simulated"), 0);
+    world_advance(w, MINUTE);
+    assert_null(cert_record(w->m.view, "*.simulated"));
+    assert_int_equal(count_problems(w), 0);
+}
+
+static void name_that_the_provider_refuses_uses_http_in_the_same_order(void **state)
 {
     struct world *w = *state;
 
     world_configure(w, "https://ca.test", "hook:dns");
-    w->sites[0].no_zone = w->sites[1].txt_invisible = true;
+    w->sites[0].no_zone = true;
     world_want(w, 1, true);
-    world_want(w, 2, true);
     expect_issued_after(w, MINUTE, 1);
-    world_advance(w, 2 * MINUTE);
-    assert_int_equal(w->n_orders, 3);
+    assert_int_equal(w->n_orders, 2);
     for (const struct order *o = w->orders; o < w->orders + w->n_orders; o++) {
-        assert_int_equal(o->by_http, o->site != &w->sites[2]);
+        assert_int_equal(o->by_http, o->site == &w->sites[0]);
         assert_int_equal(o->site->issued, 1);
         assert_false(o->has_txt);
     }
+}
+
+static void txt_record_that_the_cluster_cannot_see_is_submitted_to_the_ca(void **state)
+{
+    struct world *w = *state;
+
+    world_configure(w, "https://ca.test", "hook:dns");
+    w->sites[0].txt_unchecked = w->sites[0].unreachable = true;
+    expect_issued_after(w, 7 * MINUTE, 1);
+    expect_issued_after(w, 61 * DAY, 2);
+    assert_int_equal(w->sites[0].failed, 0);
+}
+
+static void http_is_used_after_the_ca_has_rejected_the_txt_record(void **state)
+{
+    struct world *w = *state;
+
+    world_configure(w, "https://ca.test", "hook:dns");
+    w->sites[0].txt_invisible = true;
+    expect_issued_after(w, 10 * MINUTE, 1);
+    expect_issued_after(w, 61 * DAY, 2);
+    assert_int_equal(w->sites[0].failed, 1);
+}
+
+static void dns_is_used_again_after_the_ca_has_rejected_http(void **state)
+{
+    struct world *w = *state;
+    struct site *s = w->sites;
+
+    world_configure(w, "https://ca.test", "hook:dns");
+    s->txt_invisible = s->txt_unchecked = s->unreachable = true;
+    world_advance(w, 10 * MINUTE);
+    assert_int_equal(s->failed, 2);
+    s->txt_invisible = false;
+    expect_issued_after(w, HOUR + 5 * MINUTE, 1);
+}
+
+static void error_of_the_provider_is_shown_if_the_ca_rejects_http(void **state)
+{
+    struct world *w = *state;
+
+    world_configure(w, "https://ca.test", "hook:dns");
+    w->sites[0].no_zone = w->sites[0].unreachable = true;
+    world_advance(w, MINUTE);
+    assert_int_equal(w->sites[0].failed, 1);
+    expect_state(w, 0, "pending", "refused; validation by HTTP fails too: refused; the name works");
 }
 
 static void name_that_fails_both_ways_shows_both_and_seldom_asks_the_ca(void **state)
@@ -615,6 +769,41 @@ static void defect_of_an_issued_certificate_is_a_problem(void **state)
     w->defect = "it is wrong";
     expect_issued_after(w, DAY, 1);
     expect_state(w, 0, "defective", "clients may reject the CA's certificate: it is wrong");
+}
+
+static void defective_renewal_is_served_only_on_the_last_day(void **state)
+{
+    struct world *w = *state;
+
+    expect_issued_after(w, DAY, 1);
+    w->defect = "it is wrong";
+    world_advance(w, 66 * DAY);
+    assert_string_equal(served(w, 0)->fingerprint, "0");
+    assert_int_equal(w->sites[0].issued, 1 + 4);
+    expect_state(w, 0, "renewing", "clients may reject the CA's new certificate: it is wrong");
+    world_advance(w, 22 * DAY - HOUR);
+    assert_string_equal(served(w, 0)->fingerprint, "0");
+    world_advance(w, 2 * HOUR);
+    expect_state(w, 0, "defective", "it is wrong");
+}
+
+static void defective_certificate_is_accepted_after_renew_or_for_an_exposed_key(void **state)
+{
+    struct world *w = *state;
+
+    world_want(w, 1, true);
+    world_advance(w, DAY);
+    w->defect = "it is wrong";
+    world_advance(w, 60 * DAY);
+    assert_int_equal(world_renew(w, 0), 0);
+    world_advance(w, MINUTE);
+    expect_state(w, 0, "defective", "it is wrong");
+    expect_state(w, 1, "renewing", "it is wrong");
+    world_remove_node(w, true);
+    world_advance(w, 5 * MINUTE);
+    expect_state(w, 1, "defective", "it is wrong");
+    for (const struct order *o = w->orders; o < w->orders + w->n_orders; o++)
+        assert_int_equal(o->revoked, o->generation == 0);
 }
 
 static void certificate_that_arrives_expired_replaces_no_valid_one(void **state)
@@ -764,6 +953,8 @@ static void random_run(struct world *w, uint64_t seed)
     if (seed % 4 == 1)
         want_wildcard(w);
     world_configure(w, "https://ca.test", seed % 2 ? "hook:dns" : "");
+    (void)snprintf(w->sites[RANDOM_SITES].name, sizeof(w->sites[0].name), SW_ROUTE_ANY_HOST);
+    world_want(w, RANDOM_SITES, seed % 5 < 2);
     w->lifetime_ms = 160 * HOUR;
     w->fault_percent = (unsigned)model_below(&w->m, 15);
     for (int i = 0; i < 150; i++)
@@ -829,14 +1020,24 @@ int main(void)
         TEST(hosts_share_a_wildcard_through_renewal_and_revocation),
         TEST(hosts_get_their_own_before_a_failing_wildcard_expires),
         TEST(hosts_keep_the_wildcard_of_a_removed_route_until_it_is_due),
-        TEST(hosts_do_not_wait_for_a_wildcard_that_fails),
-        TEST(name_that_dns_cannot_validate_uses_http_in_the_same_order),
+        TEST(hosts_wait_an_hour_for_a_wildcard_that_fails_and_show_its_error),
+        TEST(twenty_hosts_a_week_get_a_first_certificate_below_a_failing_wildcard),
+        TEST(hosts_order_no_first_certificate_while_the_wildcard_is_rate_limited),
+        TEST(wildcard_is_renewed_for_the_route_of_any_host),
+        TEST(route_of_any_host_keeps_a_removed_certificate_and_reports_it),
+        TEST(name_that_the_provider_refuses_uses_http_in_the_same_order),
+        TEST(txt_record_that_the_cluster_cannot_see_is_submitted_to_the_ca),
+        TEST(http_is_used_after_the_ca_has_rejected_the_txt_record),
+        TEST(dns_is_used_again_after_the_ca_has_rejected_http),
+        TEST(error_of_the_provider_is_shown_if_the_ca_rejects_http),
         TEST(name_that_fails_both_ways_shows_both_and_seldom_asks_the_ca),
         TEST(hook_has_one_value_at_a_time_for_a_name),
         TEST(open_challenge_is_shown_polled_and_replaced),
         TEST(slow_order_is_polled_within_minutes_despite_retry_after),
         TEST(expired_order_is_replaced_at_once),
         TEST(defect_of_an_issued_certificate_is_a_problem),
+        TEST(defective_renewal_is_served_only_on_the_last_day),
+        TEST(defective_certificate_is_accepted_after_renew_or_for_an_exposed_key),
         TEST(certificate_that_arrives_expired_replaces_no_valid_one),
         TEST(chain_is_completed_only_from_the_same_issuer),
         TEST(adding_is_refused_with_an_older_manager),

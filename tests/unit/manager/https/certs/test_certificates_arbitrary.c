@@ -199,6 +199,7 @@ static void run_seed(uint64_t seed)
         numbers[2] = now_ms + 60 * CERT_DAY_MS;
         cert_planner_want(planner, HOST, wanted);
         cert_planner_want(planner, WILDCARD, seed % 2 == 0);
+        cert_planner_want(planner, SW_ROUTE_ANY_HOST, seed % 3 == 0);
         for (unsigned job = 0; job < CERT_JOBS; job++) {
             if (replies[job] == NULL || rarely())
                 continue;

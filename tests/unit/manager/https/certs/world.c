@@ -99,7 +99,14 @@ static bool check_fails(struct world *w, const Swarm__V1__AcmeOrder *order)
 {
     const struct site *s = order_of(w, order->url)->site;
 
-    return s->check_fails || (order->txt != NULL && s->txt_invisible);
+    return s->check_fails || (order->txt != NULL && (s->txt_invisible || s->txt_unchecked));
+}
+
+static bool is_validated(const struct order *o)
+{
+    const struct site *s = o->site;
+
+    return !s->validation_fails && (o->by_http ? !s->unreachable : o->has_txt && !s->txt_invisible);
 }
 
 static void complete_order(struct world *w, const Swarm__V1__AcmeRequest *q,
@@ -125,7 +132,7 @@ static void complete_order(struct world *w, const Swarm__V1__AcmeRequest *q,
         r->retry_after_s = 86400;
         return;
     }
-    if (o->issued_ms == 0 && !o->invalid && (s->validation_fails || !(o->by_http || o->has_txt))) {
+    if (o->issued_ms == 0 && !o->invalid && !is_validated(o)) {
         assert_true(w->now_ms - s->failed_ms[s->failed % 5] >= CERT_HOUR_MS);
         s->failed_ms[s->failed++ % 5] = w->now_ms;
         o->invalid = true;

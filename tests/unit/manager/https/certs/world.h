@@ -19,6 +19,8 @@ struct site {
     bool check_fails, validation_fails;
     bool no_zone;       /* the DNS provider refuses its records */
     bool txt_invisible; /* the provider accepts them, but is not the zone's name server */
+    bool txt_unchecked; /* the CA sees its records, but the cluster does not, as with split DNS */
+    bool unreachable;   /* the CA cannot connect to port 80 */
     bool stays_open;    /* a failed challenge stays pending */
     bool has_certificate;
     int64_t trusted_until_ms; /* the expiry of what it serves; 0 if browsers reject that */
