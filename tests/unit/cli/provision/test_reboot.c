@@ -164,9 +164,9 @@ static void kernel_without_drbd_is_refused_only_where_a_copy_is(void **state)
     load(&problems, "[{'Kind':'drbd-module'}]");
     js_set(node('c'), "Status.Problems", problems);
     assert_says(allowed('c'), SW_E_PRECONDITION, "has no module drbd, which volume db needs");
-    for (char id = 'a'; id <= 'b'; id++) {
-        js_set_bool(node(id), "Description.Software.NextKernelDRBD", false);
-        js_set_str(node(id), "Description.Software.NextKernel", "6.8.0");
+    for (const char *id = "ab"; *id != '\0'; id++) {
+        js_set_bool(node(*id), "Description.Software.NextKernelDRBD", false);
+        js_set_str(node(*id), "Description.Software.NextKernel", "6.8.0");
     }
     assert_int_equal(allowed('a'), 0);
     assert_says(allowed('b'), SW_E_PRECONDITION, "its next kernel 6.8.0 has no module drbd");
