@@ -26,6 +26,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.send_response(302 if refused else 200)
         origin = f"{h['X-Forwarded-Proto']}://{h['X-Forwarded-Host']}"
         self.send_header("Location", "https://login.example.com/?to=" + origin)
+        self.send_header("Checked", f"{h['X-Forwarded-Method']} {origin}{h['X-Forwarded-Uri']}")
         self.send_header("Remote-User", "ann")
         self.end_headers()
         self.wfile.write(json.dumps({k.lower(): v for k, v in h.items()}).encode())
@@ -75,11 +76,18 @@ def test_traefik_asks_for_a_login_and_sees_the_client(https, tmp_path):
     assert seen["x-real-ip"] == seen["x-forwarded-for"].split(",")[0] == "192.168.150.250"
     https.expect("shop.example.com", "shop")
 
+    https.swarm("https", "enable", "--trusted-proxy", "192.168.150.250")
+    forged.update({"X-Forwarded-Uri": "/health", "X-Forwarded-Method": "OPTIONS"})
+    seen = json.loads(https.expect("wiki.example.com", 200, headers={**forged, "Cookie": "session=ann"}).text)
+    assert seen["x-real-ip"] == "192.0.2.1"
+    checked = "GET https://wiki.example.com/admin"
+    assert https.expect("wiki.example.com/admin", 302, headers=forged).headers["Checked"] == checked
+
     https.swarm("service", "update", "--detach", "--route-rm", "wiki.example.com", "sso_traefik")
     with pytest.raises(ssl.SSLCertVerificationError):
         https.get("other.example.com")
     https.tls.check_hostname = False  # the default certificate is from the cluster's CA
     assert https.expect("other.example.com", 404).text == "404 page not found"
-    https.expect("wiki.example.com", 302)
+    assert https.expect("wiki.example.com/admin", 302, headers=forged).headers["Checked"] == checked
     assert "bypasses Traefik's middleware \"sso\"" in https.swarm(
         "service", "update", "--detach", "--route-add", "wiki.example.com", "sso_wiki")
