@@ -23,6 +23,7 @@ import pytest
 from helpers import debian13
 from helpers.haproxy_rig import PORT, Rig, certificate, private_network, route, task
 from helpers.lab import wait_for
+from helpers.own_names import TOP
 from helpers.proxy_app import App, WebSocket
 
 H2C, HTTPS = HTTP_ALLOW, HTTP_ONLY = 1, 2
@@ -171,9 +172,10 @@ def test_headers_of_a_route_are_set_and_removed_as_they_are_written(rig):
         route("b.test", request_headers=large), route("c.test", response_headers=large),
         route("d.test", blocked=True, blocked_below_level=1000)])
     for method in "GET", "POST":
-        seen = rig.get("/app", basic("ann:a"), "X-Text: a", "X-TEXT: b", "X_Text: c", "X_User: d", method=method).seen
+        seen = rig.get("/app", basic("ann:a"), "X-Text: a", "X-TEXT: b", "X_Text: c", "X_User: d",
+                       "X.User: e", method=method).seen
         assert (seen["x-text"], seen["x-forwarded-proto"]) == (text, "other")
-        assert not {"x_text", "x_user", "authorization", "swarm-relay"} & set(seen)
+        assert not {"x_text", "x_user", "x.user", "authorization", "swarm-relay"} & set(seen)
         r = rig.get("/respond?Server=a&X-Text=a&X-Text=b", method=method)
         assert (r.headers.get_all("X-Text"), r.headers.get_all("Strict-Transport-Security")) == ([text], ["a"])
         assert not {"server", "swarm-relay"} & set(r.headers)
@@ -692,6 +694,14 @@ def test_certificate_stays_while_its_successor_is_rejected(rig, cert):
 
 # ---- starting, adopting and stopping ----
 
+def test_limit_of_open_files_lets_every_client_use_the_relay(rig):
+    """Both frontends count a connection, and HAProxy reserves two files for each."""
+    config = (pathlib.Path(TOP) / "agent/https/proxy/model/haproxy.cfg").read_text()
+    files, clients = (int(re.search(rf"^ +{name} (\d+)", config, re.M)[1]) for name in ("fd-hard-limit", "maxconn"))
+    info = dict(re.findall(r"^(Maxsock|Maxconn): (\d+)", rig.command("show info"), re.M))
+    assert 4 * clients + int(info["Maxsock"]) - 2 * int(info["Maxconn"]) <= files
+
+
 def test_clients_are_refused_until_it_is_filled(program, apps, tmp_path):
     with Rig(program, tmp_path) as rig:
         rig.table(task(11))
@@ -749,6 +759,15 @@ def test_stopped_process_serves_a_post_on_a_connection_that_it_has_accepted(rig)
         wait_for("the end of the grace period", lambda: not is_listening(), 10)
         s.sendall(b"POST / HTTP/1.1\r\nHost: a.test\r\n\r\n")
         assert s.recv(12) == b"HTTP/1.1 200"
+
+
+def test_request_whose_task_dies_gets_502_from_a_stopping_process(rig, apps):
+    rig.process.send_signal(signal.SIGUSR1)
+    wait_for("the header", lambda: rig.get().headers["Connection"] == "close", 2, every=0.01)
+    for version in "--http1.1", "--http2":
+        rig.get()  # leaves a connection to the task
+        path = "/crash/close-stopping" + version
+        assert (statuses(version, "-da", "https://a.test" + path), apps[11].paths.count(path)) == (["502"], 1)
 
 
 def test_stopping_process_still_disables_servers_and_sends_its_clients_away(rig):

@@ -1,8 +1,15 @@
 -- SPDX-License-Identifier: Apache-2.0
--- The actions that HAProxy's rules cannot express. Only requests of routes with these options run them.
--- Each sets a variable as its last step, and haproxy.cfg refuses the request if that is missing.
+-- The actions that HAProxy's rules cannot express. An ordinary request runs none of them.
+-- Those for a route's options set a variable as their last step, and haproxy.cfg refuses the request if
+-- that is missing.
 
 local VERIFIER_TIMEOUT_S = 10
+local RELAY_TIMEOUT_S = 1
+
+-- CGI treats "_" in a name like "-", and some servers do so with every other special character.
+local function folded(name)
+    return (name:gsub("%W", "-"))
+end
 
 -- Each line of the text is "name:value". An empty value only removes the header.
 -- Returns false if the message has no room for a header.
@@ -11,13 +18,13 @@ local function set_headers(http, side, text)
     local replaced, added = {}, {}
 
     for name, value in text:gmatch("([^:\n]+):([^\n]*)\n") do
-        replaced[(name:gsub("_", "-"))] = true
+        replaced[folded(name)] = true
         if value ~= "" then
             added[#added + 1] = { name = name, value = value }
         end
     end
     for name in pairs(get(http)) do
-        if replaced[(name:gsub("_", "-"))] then -- CGI treats "_" like "-"
+        if replaced[folded(name)] then
             delete(http, name)
         end
     end
@@ -57,3 +64,14 @@ core.register_action("verify_password", { "http-req" }, function(txn, path)
         txn:set_var("req.verdict", verdict)
     end
 end, 1)
+
+-- No sample fetch tells whether the grace period of a stopping process is over.
+core.register_action("check_relay", { "http-req" }, function(txn)
+    local socket = core.tcp()
+
+    socket:settimeout(RELAY_TIMEOUT_S)
+    if not socket:connect("abns@relay") then
+        txn:set_var("req.relay_closed", 1)
+    end
+    socket:close()
+end)
