@@ -11,6 +11,7 @@
 #include "manager/https/certs/settings.h"
 #include "manager/https/policy/health.h"
 #include "manager/https/policy/proxy_service.h"
+#include "manager/https/policy/trust.h"
 #include "manager/status/problems/text.h"
 #include "manager/view/https/settings.h"
 #include "proto/pb.h"
@@ -119,6 +120,7 @@ static void inspect(struct http_request *req, void *arg)
         http_reply_err(req, &err);
         return;
     }
+    https_trust_warn(a->view, &warnings);
     if (s->enabled)
         proxy_service_warn(a->view, &warnings);
     if (https_address_is_missing(a->view))

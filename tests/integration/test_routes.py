@@ -220,7 +220,8 @@ def test_users_can_neither_change_nor_forge_the_proxy(https):
 
 def test_enable_changes_only_the_given_settings(https):
     tasks = task_ids(https, "swarm-proxy")
-    https.enable("--trusted-proxy", "10.1.0.0/16,fd00::1")
+    assert "covers the ingress network" in https.enable("--trusted-proxy", "10.0.0.0/8")
+    assert "claim any" not in https.enable("--trusted-proxy", "10.1.0.0/16,fd00::1")
     assert "fd00::1/128" in https.enable("--access-log")
     assert "without host bits" in https.swarm("https", "enable", "--trusted-proxy", "10.1.2.3/8", ok=False)
     with pytest.raises(ApiError, match='"Acceslog" is unknown'):
