@@ -460,6 +460,13 @@ static size_t check_redirects(struct route_table *t, const struct host *h)
 
 /* ---- services -------------------------------------------------------------------------------- */
 
+/* Rule 7. A stop, the autoscaler and new content of a secret also change Service.spec_version. */
+static bool is_forced_since(const Swarm__V1__Service *s, uint64_t spec_version)
+{
+    return s->previous_spec != NULL && s->previous_spec_version >= spec_version &&
+           s->spec->task->force_update > s->previous_spec->task->force_update;
+}
+
 static struct service *add_service(struct route_table *t, const struct view_service *vs)
 {
     SW_CLEANUP(sw_map_fini) struct sw_map backends = { 0 };
@@ -471,7 +478,7 @@ static struct service *add_service(struct route_table *t, const struct view_serv
         struct route_claim *c = claim_new(t->o.view, vs, &l);
 
         c->stored_owner = t->loading && stored != NULL && stored->owner;
-        if (stored != NULL && !stored->owner && stored->spec_version == c->spec_version)
+        if (stored != NULL && !stored->owner && !is_forced_since(vs->s, stored->spec_version))
             c->other_stack_owner = stored->other_stack_owner;
         pb_add(&s->n_claims, &s->claims, c);
         if (l.route.name[0] != '\0')
