@@ -13,6 +13,7 @@
 #include "manager/view/https/settings.h"
 #include "manager/view/key_queue.h"
 #include "manager/view/level.h"
+#include "manager/view/status.h"
 
 #define WRITE_DELAY_MS 100
 #define POLL_MS        500
@@ -98,7 +99,8 @@ static void write_batch(struct leader *l, struct txn *x)
     };
     uint64_t key;
 
-    o->resize_proxy(o->view, route_table_backends(l->table), x);
+    o->resize_proxy(o->view, route_table_backends(l->table), https_nodes_need_new_format(&l->nodes),
+                    x);
     for (l->n_batch = 0; l->n_batch < BATCH_SERVICES && keys_pop(&l->unwritten, &key);) {
         const struct view_service *s = view_service(o->view, key);
 
@@ -181,14 +183,38 @@ static bool qualifies(const Swarm__V1__Node *n)
     return n != NULL && https_node_qualifies(n);
 }
 
-static bool is_earlier_proxy_node(const Swarm__V1__Node *n)
+/* A node that is down does not count. */
+static bool is_earlier_node(const Swarm__V1__Node *n)
 {
-    return qualifies(n) && level_of_node(n) < SW_LEVEL_PROXY;
+    return n != NULL && level_of_node(n) < SW_LEVEL_PROXY &&
+           (n->status == NULL || n->status->state != SWARM__V1__NODE_STATE__NODE_DOWN);
 }
 
-static bool may_outdate_proxy(const struct view_change *c)
+static bool is_live(const Swarm__V1__Task *t)
 {
-    return is_earlier_proxy_node(c->before) && !is_earlier_proxy_node(c->after);
+    return t != NULL && status_wanted(t) && !status_ended(t);
+}
+
+/* Return: true if @c may have removed the last proxy from the nodes that are not upgraded. */
+static bool may_outdate_proxy(const struct view *v, const struct view_change *c)
+{
+    const struct view_node *n;
+
+    if (c->kind == VIEW_NODE)
+        return is_earlier_node(c->before) && !is_earlier_node(c->after);
+    if (c->kind != VIEW_TASK || !is_live(c->before) || is_live(c->after))
+        return false;
+    n = view_node(v, ((const Swarm__V1__Task *)c->before)->node);
+    return n != NULL && is_earlier_node(n->n);
+}
+
+/* The next write_batch() calls resize_proxy(). */
+static void mark_proxy(void *arg)
+{
+    const struct view_service *s = https_proxy_service(((struct leader *)arg)->https->o.view);
+
+    if (s != NULL)
+        mark_status(arg, s->o->key);
 }
 
 static bool on_change(void *arg, const struct view_change *c)
@@ -197,9 +223,8 @@ static bool on_change(void *arg, const struct view_change *c)
 
     if (c->kind == VIEW_NODE && qualifies(c->before) != qualifies(c->after))
         https_nodes_add(&l->nodes, c->key);
-    if (c->kind == VIEW_NODE && may_outdate_proxy(c) &&
-        https_proxy_service(l->https->o.view) != NULL)
-        mark_status(l, https_proxy_service(l->https->o.view)->o->key); /* for resize_proxy() */
+    if (may_outdate_proxy(l->https->o.view, c))
+        mark_proxy(l);
     if (c->kind == VIEW_TASK || !route_table_note(l->table, c))
         return false;
     if (c->kind == VIEW_CLUSTER)
@@ -227,9 +252,12 @@ static void start(void *arg)
     l->table = route_table_new(
         &(struct route_table_options){ h->o.view, &l->state, want_certificate, mark_status, l });
     l->failures = (struct backend_failures){ .changed = mark_status, .arg = l };
-    l->nodes = (struct https_nodes){
-        .o = &h->o, .state = &l->state, .failures = &l->failures, .wake = wake, .arg = l
-    };
+    l->nodes = (struct https_nodes){ .o = &h->o,
+                                     .state = &l->state,
+                                     .failures = &l->failures,
+                                     .wake = wake,
+                                     .found_outdated = mark_proxy,
+                                     .arg = l };
     add_qualifying_nodes(l);
 }
 

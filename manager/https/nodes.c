@@ -65,6 +65,8 @@ static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len
     }
     if (report->n_failures > 0)
         n->all->wake(n->all->arg);
+    if (report->outdated_task != 0)
+        n->all->found_outdated(n->all->arg);
     set_report(n, sw_steal(report));
 }
 
@@ -212,6 +214,18 @@ bool https_nodes_is_current(const struct https_nodes *all, uint64_t node)
     const struct node *n = sw_map_get(&all->by_key, node);
 
     return n != NULL && n->report != NULL && n->report->applied == n->reader.sequence;
+}
+
+bool https_nodes_need_new_format(const struct https_nodes *all)
+{
+    const struct node *n;
+
+    for (size_t it = 0; (n = sw_map_next(&all->by_key, &it)) != NULL;) {
+        if (n->report != NULL && n->report->outdated_task != 0 &&
+            proxy_task_has_current_format(all->o->view, n->key, n->report->outdated_task))
+            return true;
+    }
+    return false;
 }
 
 void https_nodes_fini(struct https_nodes *all)

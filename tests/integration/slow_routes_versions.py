@@ -83,6 +83,12 @@ def test_earlier_versions_refuse_what_they_cannot_protect(programs, https):
     for node in 2, 1:
         check_served(https, node)
 
+    change_version(lab, 2, programs, "all")  # a proxy that is outdated after all have been replaced
+    check_refused(https, 2, 401)
+    change_version(lab, 2, earlier.TODAYS, "swarmd")
+    check_served(https, 2)
+    wait_for("no cause", lambda: not any(r["Cause"] for r in https.routes()))
+
     # An earlier leader would take a hash in quotes as the password, so it can no longer be a manager.
     https.swarm("secret", "update", "users", "-", stdin=f'ann:"{HASH}"')
     change_version(lab, 2, programs, "swarmd")

@@ -91,6 +91,7 @@ void unit_proxy_started(struct unit *u)
     if (!info.spec->https_proxy || info.stage != CTR_RUNNING)
         return;
     o.pid = info.pid;
+    o.task = u->key;
     o.backends = proxy_container_backends(info.spec);
     proxy_of(u)->instance = proxy_instance_new(u->w->o.proxy, &o);
 }

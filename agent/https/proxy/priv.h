@@ -33,9 +33,10 @@ struct proxy_stream {
     struct sw_rpc_stream *rpc;       /* NULL: none */
     Swarm__V1__HttpsUpdate **pieces; /* of an update that is not complete */
     size_t n_pieces;
-    uint64_t sequence; /* of the last complete update */
-    uint64_t version;  /* proxy.version after it */
-    uint64_t applied;  /* HttpsReport.applied */
+    uint64_t sequence;      /* of the last complete update */
+    uint64_t version;       /* proxy.version after it */
+    uint64_t applied;       /* HttpsReport.applied */
+    uint64_t outdated_task; /* likewise */
 };
 
 struct proxy_probes {

@@ -37,6 +37,7 @@ void proxy_forget(struct proxy *p);
 void proxy_when_applied(struct proxy *p, void (*done)(void *arg), void *arg);
 
 struct proxy_instance_options {
+    uint64_t task;     /* its key */
     int pid;           /* of a new or an adopted HAProxy */
     unsigned backends; /* proxy_container_backends() */
     /* The callbacks must not free the instance. */

@@ -34,6 +34,7 @@ void proxy_stream_report(struct proxy *p)
     struct sw_err err;
 
     report->applied = p->stream.applied;
+    report->outdated_task = p->stream.outdated_task;
     proxy_probes_describe(p, report);
     if (p->stream.rpc != NULL && sw_rpc_stream_send_msg(p->stream.rpc, &report->base, &err) < 0)
         proxy_stream_close(p); /* the leader opens another */

@@ -6,12 +6,11 @@
 #include "common/rules/predefined.h"
 #include "common/rules/settings/warnings.h"
 #include "manager/https/policy/auth.h"
+#include "manager/https/policy/proxy_service.h"
 #include "manager/https/policy/traefik.h"
 #include "manager/view/https/settings.h"
-#include "manager/view/level.h"
 #include "manager/view/rollout.h"
 #include "manager/view/spec_compare.h"
-#include "manager/view/status.h"
 #include "proto/pb.h"
 
 static size_t count_service_labels(const Swarm__V1__ServiceSpec *spec)
@@ -145,25 +144,6 @@ int route_labels_check_removal(const struct view *v, const struct view_object *s
     return 0;
 }
 
-/* Return: the hostname of a node whose proxy is older than SW_LEVEL_PROXY, or NULL. */
-static const char *node_with_earlier_proxy(const struct view *v)
-{
-    const struct view_service *proxy = https_proxy_service(v);
-
-    if (proxy == NULL)
-        return NULL;
-    sw_list_each(link, &proxy->tasks)
-    {
-        const Swarm__V1__Task *t = sw_list_entry(link, struct view_task, of_service)->t;
-        const struct view_node *n = view_node(v, t->node);
-
-        if (n != NULL && n->n->description != NULL && status_wanted(t) && !status_ended(t) &&
-            level_of_node(n->n) < SW_LEVEL_PROXY)
-            return n->n->description->hostname;
-    }
-    return NULL;
-}
-
 static bool has_hashes(const struct view *v, const Swarm__V1__ServiceSpec *spec, const char *secret)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__HttpsRoute *r = pb_new(&swarm__v1__https_route__descriptor);
@@ -175,19 +155,17 @@ static bool has_hashes(const struct view *v, const Swarm__V1__ServiceSpec *spec,
 int route_label_check_nodes(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                             const struct sw_route *r, struct sw_err *err)
 {
-    const bool any_host = sw_route_has_any_host(r);
-    const char *node =
-        any_host || r->n_headers > 0 || r->auth[0] != '\0' ? node_with_earlier_proxy(v) : NULL;
+    struct sw_err why;
 
-    if (node == NULL || (!any_host && r->n_headers == 0 && !has_hashes(v, spec, r->auth)))
+    if (sw_route_has_any_host(r))
+        return proxy_service_check_format(v, "the host \"*\"", err);
+    if (r->n_headers > 0)
+        return proxy_service_check_format(v, "routes with headers", err);
+    if (r->auth[0] == '\0' || proxy_service_check_format(v, "password hashes", &why) == 0 ||
+        !has_hashes(v, spec, r->auth))
         return 0;
-    return sw_err_set(err, SW_E_PRECONDITION,
-                      "the proxy on %.64s is too old for %s, and refuses those requests: upgrade "
-                      "that node",
-                      node,
-                      any_host           ? "the host \"*\""
-                      : r->n_headers > 0 ? "routes with headers"
-                                         : "password hashes");
+    *err = why;
+    return err->code;
 }
 
 /* ---- warnings -------------------------------------------------------------------------------- */

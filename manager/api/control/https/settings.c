@@ -46,8 +46,7 @@ static int put_proxy(struct control *c, const Swarm__V1__HttpsSettings *settings
 {
     const struct view_service *s = https_proxy_service(c->view);
     SW_CLEANUP(pb_free_ptr)
-    Swarm__V1__ServiceSpec *spec =
-        proxy_service_spec(c->view, settings, s != NULL ? s->s->spec : NULL, 0);
+    Swarm__V1__ServiceSpec *spec = proxy_service_spec(settings, s != NULL ? s->s->spec : NULL, 0);
     Swarm__V1__Service *created;
 
     if (s == NULL && view_by_name(c->view, VIEW_SERVICE, SW_PROXY_SERVICE) != NULL)
@@ -75,6 +74,13 @@ static int put_proxy(struct control *c, const Swarm__V1__HttpsSettings *settings
     return 0;
 }
 
+static int use_proxy_protocol(const struct view *v, struct txn *x, struct sw_err *err)
+{
+    if (level_use(v, &proxy_protocol, x, err) < 0)
+        return err->code;
+    return proxy_service_check_format(v, "the PROXY protocol", err);
+}
+
 /* A setting that is already stored must not prevent other changes, whichever node has joined since. */
 static int use_levels(const struct view *v, const struct request *r, struct txn *x,
                       struct sw_err *err)
@@ -83,8 +89,7 @@ static int use_levels(const struct view *v, const struct request *r, struct txn 
 
     if (level_use(v, &feature, x, err) < 0 ||
         (r->next->shutdown_delay_ns != NULL && level_use(v, &shutdown_delay, x, err) < 0) ||
-        (r->next->n_proxy_protocol > 0 && !had_proxy_protocol &&
-         level_use(v, &proxy_protocol, x, err) < 0))
+        (r->next->n_proxy_protocol > 0 && !had_proxy_protocol && use_proxy_protocol(v, x, err) < 0))
         return err->code;
     return 0;
 }
@@ -127,13 +132,20 @@ int control_https_set(struct control *c, Swarm__V1__HttpsSettings *next, control
     return control_change(c, &how, view_object(c->view, cluster->meta->key)->id, r, done, arg, err);
 }
 
-void control_https_resize(const struct view *v, size_t n_backends, struct txn *x)
+void control_https_resize(const struct view *v, size_t n_backends, bool outdated, struct txn *x)
 {
     const struct view_service *s = https_proxy_service(v);
+    Swarm__V1__ServiceSpec *spec;
 
-    if (s != NULL && (!proxy_service_has_room(s->s->spec, n_backends) ||
-                      proxy_service_is_outdated(v, s->s->spec)))
-        update(x, s, proxy_service_spec(v, https_settings(v), s->s->spec, n_backends));
+    if (s == NULL)
+        return;
+    outdated = proxy_service_is_outdated(v, s->s->spec, outdated);
+    if (!outdated && proxy_service_has_room(s->s->spec, n_backends))
+        return;
+    spec = proxy_service_spec(https_settings(v), s->s->spec, n_backends);
+    if (outdated)
+        proxy_service_raise_format(spec);
+    update(x, s, spec);
 }
 
 void control_https_attach(const struct view *v, const struct view_service *s, struct txn *x)

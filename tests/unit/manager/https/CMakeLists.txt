@@ -1,2 +1,3 @@
 swarm_test(test_route_table SOURCES test_route_table.c USES sim_model manager_https_policy manager_control test_arbitrary)
 swarm_test(test_https_health SOURCES test_health.c USES sim_model manager_https_policy manager_address)
+swarm_test(test_proxy_service SOURCES test_proxy_service.c USES sim_model manager_https_policy manager_control)

@@ -67,7 +67,7 @@ static int setup(void **state)
     c->https->enabled = true;
     model_commit(&m, x);
     pb_free(proxy->spec);
-    proxy->spec = proxy_service_spec(m.view, https_settings(m.view), NULL, 0);
+    proxy->spec = proxy_service_spec(https_settings(m.view), NULL, 0);
     (void)model_create(&m, VIEW_SERVICE, proxy);
     model_run(&m);
     set_level(a, SW_LEVEL_OWN);
@@ -163,14 +163,12 @@ static void only_a_change_of_the_last_proxy_warns(void **state)
 static void proxies_are_replaced_once_after_the_last_upgrade(void **state)
 {
     const Swarm__V1__ServiceSpec *was = https_proxy_service(m.view)->s->spec;
-    SW_CLEANUP(pb_free_ptr)
-    Swarm__V1__ServiceSpec *next = proxy_service_spec(m.view, https_settings(m.view), was, 0);
 
     (void)state;
-    assert_true(proxy_service_is_outdated(m.view, was));
-    assert_false(proxy_service_is_outdated(m.view, next) || pb_equal(was->task, next->task));
+    assert_true(proxy_service_is_outdated(m.view, was, true));
+    assert_false(proxy_service_is_outdated(m.view, was, false));
     set_level(a, SW_LEVEL_AVAILABILITY);
-    assert_false(proxy_service_is_outdated(m.view, was));
+    assert_false(proxy_service_is_outdated(m.view, was, true));
 }
 
 static void set_host_ip(const char *address)

@@ -17,6 +17,7 @@
 #include "manager/https/policy/proxy_service.h"
 #include "manager/https/policy/status.h"
 #include "manager/view/https/settings.h"
+#include "manager/view/rollout.h"
 #include "manager/view/update/attempt.h"
 #include "proto/pb.h"
 #include "tests/lib/test_arbitrary.h"
@@ -188,6 +189,41 @@ static uint64_t create_in_stack(const char *name, const char *route)
     return model_create(&m, VIEW_SERVICE, s);
 }
 
+static void force_update(uint64_t service)
+{
+    Swarm__V1__Service *s = model_edit(&m, service);
+
+    s->spec->task->force_update++;
+    model_update(&m, s);
+}
+
+static void only_a_forced_update_takes_the_route_of_a_removed_stack(void **state)
+{
+    uint64_t prod = create_in_stack("prod", "a.test");
+    uint64_t staging = create_in_stack("staging", "a.test");
+    struct txn *x;
+
+    (void)state;
+    receive();
+    force_update(staging); /* too early */
+    assert_null(receive());
+    (void)store_status(staging, false);
+    model_delete(&m, prod);
+    assert_true(receive()->routes[0]->blocked);
+    x = model_begin(&m);
+    rollout_stop(txn_edit(x, view_object(m.view, staging)), m.now_ns);
+    model_commit(&m, x);
+    assert_null(receive());
+    assert_false(store_status(staging, false)->owner);
+    set_label(staging, "any", "update");
+    assert_null(receive());
+    assert_false(store_status(staging, false)->owner);
+    force_update(staging);
+    stop_leader();
+    start_leader();
+    assert_false(receive()->routes[0]->blocked);
+}
+
 static void a_removed_stack_gets_its_route_back(void **state)
 {
     uint64_t prod = create_in_stack("prod", "a.test");
@@ -208,7 +244,7 @@ static void a_removed_stack_gets_its_route_back(void **state)
     assert_non_null(strstr(store_status(staging, false)->problem, "prod already has"));
     model_delete(&m, prod);
     assert_true(receive()->routes[0]->blocked);
-    set_label(staging, "any", "update");
+    force_update(staging);
     assert_false(receive()->routes[0]->blocked);
     assert_true(store_status(staging, false)->owner);
     prod = create_in_stack("prod", "a.test");
@@ -481,7 +517,7 @@ static void the_proxy_runs_only_on_upgraded_workers_with_the_label(void **state)
     (void)add_node("old", SW_LEVEL_PLUGINS, "true");
     (void)add_node("invalid", SW_LEVEL_AVAILABILITY, "maybe");
     pb_free(s->spec);
-    s->spec = proxy_service_spec(m.view, https_settings(m.view), NULL, 0);
+    s->spec = proxy_service_spec(https_settings(m.view), NULL, 0);
     (void)model_create(&m, VIEW_SERVICE, s);
     model_run(&m);
     assert_int_equal(proxy_service_condition(m.view, 0).live, 1);
@@ -655,6 +691,7 @@ int main(void)
         TEST(a_change_among_many_routes_sends_one),
         TEST(the_first_service_keeps_a_route_across_errors_and_elections),
         TEST(a_removed_stack_gets_its_route_back),
+        TEST(only_a_forced_update_takes_the_route_of_a_removed_stack),
         TEST(a_redirect_that_leads_back_to_its_route_is_blocked),
         TEST(earlier_nodes_get_a_route_with_headers_as_blocked),
         TEST(a_change_that_old_tasks_may_not_expect_gets_a_warning),
