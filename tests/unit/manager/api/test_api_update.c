@@ -582,7 +582,7 @@ static void proxy_is_listed_only_for_our_client_or_on_request(void **state)
     (void)state;
     (void)a_manager();
     pb_free(proxy->spec);
-    proxy->spec = proxy_service_spec(f.m.view, &settings, NULL, 0);
+    proxy->spec = proxy_service_spec(&settings, NULL, 0);
     pb_free(sw_steal(proxy->spec->task->placement));
     (void)model_create(&f.m, VIEW_SERVICE, proxy);
     (void)model_create(&f.m, VIEW_SERVICE, build_global("web"));
