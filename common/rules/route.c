@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 #include <string.h>
+#include <strings.h>
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
@@ -274,14 +275,40 @@ static char *unquote(char *quote)
     return NULL;
 }
 
+/* @header is NAME:VALUE and the rest of the route. Return: the quote that opens VALUE, or else @header. */
+static char *find_value_quote(char *header)
+{
+    /* Their values are invalid without quotes (RFC 9110, section 8.8.3; W3C Clear Site Data). */
+    static const char *const quoted[] = { "etag", "clear-site-data" };
+    const size_t name_len = strcspn(header, " :,");
+    char *value = header + name_len + strspn(header + name_len, " ");
+    const char *next_quote;
+
+    if (*value != ':')
+        return header;
+    value += 1 + strspn(value + 1, " ");
+    if (*value != '"')
+        return header;
+    next_quote = strchr(value + 1, '"');
+    for (size_t i = 0; i < SW_ARRAY_LEN(quoted); i++) {
+        if (name_len == strlen(quoted[i]) && strncasecmp(header, quoted[i], name_len) == 0 &&
+            next_quote != NULL && next_quote[1] != '"')
+            return header;
+    }
+    return value;
+}
+
 /* Like strsep() for commas, except for those in quotes. Return: NULL if the quotes are invalid. */
 static char *next_option(char **rest)
 {
     char *option = *rest + strspn(*rest, " ");
     char *quote = option + strcspn(option, "=,\"");
 
-    if (*quote == '=')
+    if (*quote == '=') {
         quote += 1 + strspn(quote + 1, " ");
+        if (*quote != '"') /* other options have no valid value with a quote */
+            quote = find_value_quote(quote);
+    }
     if (*quote != '"')
         return strsep(rest, ",");
     *rest = unquote(quote);

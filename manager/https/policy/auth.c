@@ -98,6 +98,13 @@ static void add_hash_of_others(Swarm__V1__HttpsRoute *route)
     add_hash(route, "", locked);
 }
 
+/* True if @user comes from a line of YAML or TOML, or from a label of Traefik. */
+static bool has_pasted_syntax(const char *user)
+{
+    return strchr(user, '"') != NULL || user[0] == '\'' || user[0] == '`' ||
+           strncmp(user, "- ", 2) == 0 || strcasestr(user, "users=") != NULL;
+}
+
 /* @hashed is the set of the users with a hash so far, which borrows from @line. @route may be NULL. */
 static int add_user(Swarm__V1__HttpsRoute *route, char *line, struct sw_map *hashed,
                     struct sw_err *err)
@@ -113,9 +120,13 @@ static int add_user(Swarm__V1__HttpsRoute *route, char *line, struct sw_map *has
             add_digest(route, line);
         return 0;
     }
+    line[strcspn(line, ":")] = '\0';
+    if (has_pasted_syntax(line))
+        return sw_err_set(err, SW_E_INVALID,
+                          "the name has a part of a list or a label: write only user:hash, with "
+                          "one user on each line");
     if (sw_password_hash_check(hash, err) < 0)
         return err->code;
-    line[strcspn(line, ":")] = '\0';
     if (strlen(line) > SW_PASSWORD_USER_MAX)
         return sw_err_set(err, SW_E_INVALID, "the name is longer than %d bytes",
                           SW_PASSWORD_USER_MAX);

@@ -184,7 +184,18 @@ static void warn(struct sw_strs *out, const char *route, const char *why)
     add_warning(out, sw_asprintf("The route %s is not served: %s.", route, why));
 }
 
-/* The keys of @names are route names. */
+static bool has_route(const struct view *v, const Swarm__V1__ServiceSpec *spec, const char *name)
+{
+    struct route_label l = { 0 };
+
+    while (route_label_next(v, spec, &l)) {
+        if (strcmp(l.route.name, name) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* The keys of @names are route names. The stored status follows a change of the labels with a delay. */
 static void warn_of_owners(const struct view *v, const char *service, const struct sw_map *names,
                            struct sw_strs *out)
 {
@@ -198,7 +209,8 @@ static void warn_of_owners(const struct view *v, const char *service, const stru
         for (size_t i = 0; o != self && i < s->n_routes; i++) {
             SW_CLEANUP(sw_free_ptr) char *why = NULL;
 
-            if (!s->routes[i]->owner || sw_strmap_get(names, s->routes[i]->name) == NULL)
+            if (!s->routes[i]->owner || sw_strmap_get(names, s->routes[i]->name) == NULL ||
+                !has_route(v, s->spec, s->routes[i]->name))
                 continue;
             why = sw_asprintf("the service %s already has it", s->spec->annotations->name);
             warn(out, s->routes[i]->name, why);
@@ -238,14 +250,18 @@ static bool find_successor(const struct sw_map *routes, const struct sw_route *o
     return text != NULL && sw_route_parse(text, out, &ignored) == 0 && out->redirect[0] == '\0';
 }
 
-static char *describe_change(const struct sw_route *old, const struct sw_route *next)
+static char *describe_loss(const char *route, const char *option, const char *effect,
+                           bool has_old_tasks)
 {
-    const bool loses_auth = old->auth[0] != '\0' && next->auth[0] == '\0';
-
-    if (loses_auth || (old->n_allow > 0 && next->n_allow == 0))
+    if (has_old_tasks)
         return sw_asprintf("The route %s loses its option %s at once, also for the old tasks. If "
                            "they need it, keep it until they have been replaced.",
-                           old->name, loses_auth ? "auth" : "allow");
+                           route, option);
+    return sw_asprintf("The route %s loses its option %s, so it %s.", route, option, effect);
+}
+
+static char *describe_new_backend(const struct sw_route *old, const struct sw_route *next)
+{
     if (strcmp(old->name, next->name) != 0 ||
         (old->port == next->port && old->protocol == next->protocol))
         return NULL;
@@ -256,16 +272,33 @@ static char *describe_change(const struct sw_route *old, const struct sw_route *
 }
 
 /* A route belongs to the service, not to a version of its tasks. */
-static void warn_of_old_tasks(const struct view *v, const Swarm__V1__ServiceSpec *was,
-                              const struct sw_map *routes, struct sw_strs *out)
+static void warn_of_changes(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                            const Swarm__V1__ServiceSpec *was, struct sw_strs *out)
 {
+    const bool has_old_tasks = has_two_versions(v, spec, was);
+    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
+    SW_CLEANUP(sw_map_fini) struct sw_map routes = { 0 };
+    struct route_label l = { 0 };
     struct route_label old = { 0 };
     struct sw_route next;
 
+    /* An invalid label counts, because it keeps its path from a shorter route. */
+    while (route_label_next(v, spec, &l) && l.next <= count_service_labels(spec)) {
+        sw_strs_add(&names, l.route.name);
+        sw_strmap_set(&routes, names.v[names.n - 1], spec->annotations->labels[l.next - 1]->value);
+    }
     while (route_label_next(v, was, &old)) {
-        if (old.invalid.code == 0 && old.route.redirect[0] == '\0' &&
-            find_successor(routes, &old.route, &next))
-            add_warning(out, describe_change(&old.route, &next));
+        if (old.invalid.code != 0 || old.route.redirect[0] != '\0' ||
+            !find_successor(&routes, &old.route, &next))
+            continue;
+        if (old.route.auth[0] != '\0' && next.auth[0] == '\0')
+            add_warning(out,
+                        describe_loss(old.route.name, "auth", "requires no login", has_old_tasks));
+        if (old.route.n_allow > 0 && next.n_allow == 0)
+            add_warning(
+                out, describe_loss(old.route.name, "allow", "admits every address", has_old_tasks));
+        if (has_old_tasks)
+            add_warning(out, describe_new_backend(&old.route, &next));
     }
 }
 
@@ -311,8 +344,8 @@ void route_labels_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec,
         sw_strs_add(&names, l.route.name);
         sw_strmap_set(&seen, names.v[names.n - 1], spec->annotations->labels[l.next - 1]->value);
     }
-    if (route_labels_exist(was) && has_two_versions(v, spec, was))
-        warn_of_old_tasks(v, was, &seen, out);
+    if (route_labels_exist(was))
+        warn_of_changes(v, spec, was, out);
     warn_of_owners(v, spec->annotations->name, &seen, out);
     if (!route_labels_exist(was) && has_avoidable_downtime(spec) &&
         route_labels_need_ingress(v, spec))

@@ -2,6 +2,7 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -68,10 +69,36 @@ static void a_header_in_quotes_may_have_commas_and_quotes(void **state)
     assert_int_equal(route.n_headers, 5);
     check_header(0, SW_ROUTE_RESPONSE, "content-security-policy", "img-src 'self', *");
     check_header(1, SW_ROUTE_RESPONSE, "clear-site-data", "\"cache\", \"storage\"");
-    check_header(2, SW_ROUTE_REQUEST, "x-a", "\"b=c\"");
+    check_header(2, SW_ROUTE_REQUEST, "x-a", "b=c");
     check_header(3, SW_ROUTE_REQUEST, "server", "");
     check_header(4, SW_ROUTE_RESPONSE, "server", "");
     assert_true(route.hsts);
+}
+
+static void quotes_around_the_value_of_a_header_are_removed_unless_it_needs_them(void **state)
+{
+    static const char *const cases[][2] = {
+        { "Content-Security-Policy:\"default-src 'self'; img-src *\"",
+          "default-src 'self'; img-src *" },
+        { "Cache-Control : \"no-cache, no-store\" ", "no-cache, no-store" },
+        { "X-A:\"\"\"b\"\"\"", "\"b\"" },
+        { "X-A:\"\"", "" },
+        { "Alt-Svc:h2=\":443\"", "h2=\":443\"" },
+        { "ETag:\"v1\"", "\"v1\"" },
+        { "ETag:W/\"v1\"", "W/\"v1\"" },
+        { "ETag:\"\"\"v1\"\"\"", "\"v1\"" },
+        { "Clear-Site-Data: \"*\"", "\"*\"" },
+        { "Clear-Site-Data:\"\"\"cache\"\", \"\"storage\"\"\"", "\"cache\", \"storage\"" },
+    };
+    char text[200];
+
+    (void)state;
+    for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++) {
+        (void)snprintf(text, sizeof(text), "a.test,response-header=%s,hsts", cases[i][0]);
+        assert_int_equal(sw_route_parse(text, &route, &err), 0);
+        assert_string_equal(route.header_text + route.headers[0].value_at, cases[i][1]);
+        assert_true(route.hsts);
+    }
 }
 
 static void errors_give_advice_and_the_name_to_block(void **state)
@@ -113,6 +140,7 @@ static void errors_give_advice_and_the_name_to_block(void **state)
         { "a.test,request-header=X-A:b,hunter2", "a.test", "has commas" },
         { "a.test,request-header=\"X-A:hunter2,auth=u", "a.test", "end with a quote" },
         { "a.test,request-header=\"X-A:\"hunter2\"\"", "a.test", "end with a quote" },
+        { "a.test,request-header=X-A:\"hunter2,auth=u", "a.test", "end with a quote" },
         { "a.test,redirect=b.test,response-header=X-A:1", "a.test", "no headers" },
     };
 
@@ -155,6 +183,7 @@ int main(void)
         cmocka_unit_test(all_options_are_read),
         cmocka_unit_test(spellings_of_one_route_have_one_name),
         cmocka_unit_test(a_header_in_quotes_may_have_commas_and_quotes),
+        cmocka_unit_test(quotes_around_the_value_of_a_header_are_removed_unless_it_needs_them),
         cmocka_unit_test(errors_give_advice_and_the_name_to_block),
         cmocka_unit_test(limits_are_exact),
     };

@@ -327,9 +327,12 @@ static void check_warning(Swarm__V1__Service *next, const Swarm__V1__ServiceSpec
 
 static void a_change_that_old_tasks_may_not_expect_gets_a_warning(void **state)
 {
-    static const char *const cases[][3] = {
-        { "a.test,auth=users", "a.test", "a.test loses its option auth" },
-        { "a.test/admin,allow=::1", "a.test", "a.test/admin loses its option allow" },
+    static const char *const cases[][4] = {
+        /* before, after, the warning if tasks are replaced, and if none is */
+        { "a.test,auth=users", "a.test", "a.test loses its option auth at once",
+          "auth, so it requires no login" },
+        { "a.test/admin,allow=::1", "a.test", "a.test/admin loses its option allow at once",
+          "allow, so it admits every address" },
         { "a.test", "a.test,port=81", "uses port 81" },
         { "a.test", "a.test,protocol=h2c", "the new protocol" },
         { "a.test,auth=users", "b.test", NULL },
@@ -344,7 +347,35 @@ static void a_change_that_old_tasks_may_not_expect_gets_a_warning(void **state)
         build_label(was, "swarm.route", cases[i / 2][0]);
         build_label(next, "swarm.route", cases[i / 2][1]);
         next->spec->task->force_update = i % 2;
-        check_warning(next, was->spec, i % 2 != 0 ? cases[i / 2][2] : NULL);
+        check_warning(next, was->spec, cases[i / 2][i % 2 != 0 ? 2 : 3]);
+    }
+}
+
+static void an_invalid_label_does_not_lose_its_protection(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *was = build_service("s", 2);
+    Swarm__V1__Service *next = build_service("s", 2);
+
+    (void)state;
+    build_label(was, "swarm.route", "a.test/admin,auth=users");
+    build_label(next, "swarm.route", "a.test/admin,auht=users");
+    build_label(next, "swarm.route.2", "a.test");
+    check_warning(next, was->spec, NULL);
+}
+
+static void a_route_that_was_just_removed_is_not_reported_as_taken(void **state)
+{
+    const uint64_t old = create("old", "a.test");
+
+    (void)state;
+    receive();
+    assert_true(store_status(old, false)->owner);
+    for (int removed = 0; removed < 2; removed++) {
+        Swarm__V1__Service *next = build_service("new", 2);
+
+        build_label(next, "swarm.route", "a.test");
+        check_warning(next, NULL, removed ? NULL : "the service old already has it");
+        set_label(old, "swarm.route", "b.test");
     }
 }
 
@@ -604,6 +635,9 @@ static void a_hash_never_becomes_the_password(void **state)
     }
 }
 
+#define NOT_A_NAME                                                                                 \
+    "the name has a part of a list or a label: write only user:hash, with one user on each line"
+
 static void a_bad_password_file_is_refused_without_quoting_it(void **state)
 {
     static const char *const cases[][2] = {
@@ -615,6 +649,12 @@ static void a_bad_password_file_is_refused_without_quoting_it(void **state)
           "USER\"" },
         { "a:" APR1 ",b:" APR1, "line 1: the apr1 hash is damaged: give each user a line, and let "
                                 "no shell expand \"$\"" },
+        { "# staff\n  - \"a:$$apr1$$saltSALT$$QvIMw70iRswg4Z.57siJ21\"", "line 2: " NOT_A_NAME },
+        { "- a:" APR1, "line 1: " NOT_A_NAME },
+        { "'a:" APR1 "',", "line 1: " NOT_A_NAME },
+        { "users = [\"a:" APR1 "\"]", "line 1: " NOT_A_NAME },
+        { "traefik.http.middlewares.x.basicauth.users=a:" APR1, "line 1: " NOT_A_NAME },
+        { "traefik.http.middlewares.x.basicauth.users=a:" APR1 ",b:" APR1, "line 1: " NOT_A_NAME },
         { "a:" APR1 "\na:" APR1, "line 2: the user has a hash on an earlier line too" },
     };
     struct sw_err err;
@@ -695,6 +735,8 @@ int main(void)
         TEST(a_redirect_that_leads_back_to_its_route_is_blocked),
         TEST(earlier_nodes_get_a_route_with_headers_as_blocked),
         TEST(a_change_that_old_tasks_may_not_expect_gets_a_warning),
+        TEST(an_invalid_label_does_not_lose_its_protection),
+        TEST(a_route_that_was_just_removed_is_not_reported_as_taken),
         TEST(a_route_that_bypasses_a_protection_of_traefik_gets_a_warning),
         TEST(a_key_is_sent_only_while_a_route_needs_it),
         TEST(the_default_certificate_is_always_sent_and_added_ones_for_any_host),
