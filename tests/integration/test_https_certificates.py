@@ -116,7 +116,7 @@ def test_added_certificate_takes_precedence_until_it_is_removed(c, pki, tmp_path
     with contextlib.closing(UnixHTTP(c.lab.sock(1).replace("swarm.sock", "read-only.sock"), 10)) as read_only:
         read_only.request("GET", "/certificates")
         assert read_only.getresponse().status == 403
-    c.swarm("cert", "rm", "*.own.test")
+    assert "also removed from own.test." in c.swarm("cert", "rm", "*.own.test")
     assert "added" not in c.swarm("cert", "ls")
     c.trust()
     c.served(issued)

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/cmd/cert/cert.h"
 
+#include <string.h>
+#include <strings.h>
+
 #include "cli/client/poll.h"
 #include "cli/cmd/cert/files.h"
 #include "cli/cmd/common.h"
@@ -86,11 +89,48 @@ static int call_one(struct cli *cli, const char *method, const char *name, const
     return 0;
 }
 
+/* Return: the fingerprint of the added certificate of the listed name @c, or "". */
+static const char *added_fingerprint(const json_t *c)
+{
+    return strcmp(js_str(c, "Source"), "added") == 0 ? js_str(c, "Fingerprint") : "";
+}
+
+static void warn_of_other_names(const json_t *certificates, const char *name)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf others = SW_BUF_INIT;
+    const char *removed = "";
+    const json_t *c;
+    size_t i;
+
+    json_array_foreach(certificates, i, c)
+    {
+        if (strcasecmp(js_str(c, "Name"), name) == 0)
+            removed = added_fingerprint(c);
+    }
+    if (removed[0] == '\0')
+        return;
+    json_array_foreach(certificates, i, c)
+    {
+        if (strcmp(added_fingerprint(c), removed) == 0 && strcasecmp(js_str(c, "Name"), name) != 0)
+            sw_buf_printf(&others, "%s%s", others.len > 0 ? ", " : "", js_str(c, "Name"));
+    }
+    (void)fflush(stdout);
+    if (others.len > 0)
+        fprintf(stderr, "WARNING: The certificate was also removed from %s.\n",
+                sw_buf_str(&others));
+}
+
 static int remove_one(struct cli *cli, const struct args *args, const char *name,
                       struct sw_err *err)
 {
+    json_auto_t *before = NULL;
+
     (void)args;
-    return call_one(cli, "DELETE", name, "", err);
+    if (cli_get(cli, "/certificates", &before, err) < 0 ||
+        call_one(cli, "DELETE", name, "", err) < 0)
+        return err->code;
+    warn_of_other_names(before, name);
+    return 0;
 }
 
 static int renew_one(struct cli *cli, const struct args *args, const char *name, struct sw_err *err)
