@@ -205,11 +205,11 @@ static bool is_unverified(const struct view_service *s, const Swarm__V1__Service
 
     if (!attempt_of(s->s).unverified || target == NULL)
         return false;
-    /* The version that a user is rolling back is deployed again. The restored version is then the
-     * better target, provided that it is known to run. */
+    /* An update interrupts a user's rollback. The restored version is then a better target than the
+     * one that the user has rejected, provided that it is known to run. */
     if (change->action != SPEC_ACTION(ROLLBACK) && state_of(s->s) == STATE(ROLLBACK_STARTED) &&
-        target == s->s->previous_spec && spec_same_tasks(target, next) &&
-        !spec_same_tasks(s->s->spec, next) && has_run_successfully(s, change->time_ns))
+        target == s->s->previous_spec && !spec_same_tasks(s->s->spec, next) &&
+        has_run_successfully(s, change->time_ns))
         return false;
     return state_of(s->s) == STATE(UPDATING) || !tasks_show_success(s, change->time_ns);
 }

@@ -587,6 +587,20 @@ static void rollback_succeeds_after_a_deploy_that_changed_nothing(void **state)
     assert_int_equal(fewest_good, 2);
 }
 
+static void update_that_fails_during_a_rollback_returns_to_the_restored_version(void **state)
+{
+    (void)state;
+    for (unsigned second = 0; second < 12; second++) {
+        create(build_service("web", 2), ACTION(ROLLBACK));
+        deploy("new");
+        assert_ends(STATE(COMPLETED), "new", 2);
+        roll_back();
+        run_for(second);
+        deploy("bad");
+        assert_ends(STATE(ROLLBACK_COMPLETED), "good", 2);
+    }
+}
+
 static void update_pauses_if_its_target_is_the_failing_version(void **state)
 {
     (void)state;
@@ -671,6 +685,7 @@ int main(void)
         T(paused_update_is_tried_again_in_the_slot_that_failed),
         T(version_that_failed_is_never_the_target),
         T(repeated_rollbacks_keep_the_target),
+        T(update_that_fails_during_a_rollback_returns_to_the_restored_version),
         T(interrupted_rollback_to_a_bad_version_keeps_the_target),
         T(version_deployed_during_its_rollback_is_rolled_back_if_it_fails),
         T(missing_image_is_rolled_back_each_time_that_it_is_deployed),
