@@ -19,6 +19,7 @@
 #include "common/base/time.h"
 #include "common/rules/host_ip.h"
 #include "common/rules/port_conflict.h"
+#include "common/rules/route.h"
 #include "proto/pb.h"
 
 #define KIND        SW_PORT_CONFLICT
@@ -138,10 +139,12 @@ static bool find_host_listener(const struct net *net, const Swarm__V1__NetworkSe
         sw_buf_printf(&addrs, " and %zu more", n - ADDRS_SHOWN);
     if (n > 0)
         sw_buf_printf(text,
-                      SW_PORT_CONFLICT_FORMAT
-                      "is not published on %s of this node, because a "
-                      "program of the host listens there; stop it or publish another port",
-                      p->published, protocols[protocol_index(p)].name, s->name, sw_buf_str(&addrs));
+                      SW_PORT_CONFLICT_FORMAT "is not published on %s of this node, because a "
+                                              "program of the host listens there; stop it or %s",
+                      p->published, protocols[protocol_index(p)].name, s->name, sw_buf_str(&addrs),
+                      strcmp(s->name, SW_PROXY_SERVICE) == 0
+                          ? "choose another address with \"swarm https enable --host-ip\""
+                          : "publish another port");
     return n > 0;
 }
 

@@ -69,7 +69,7 @@ static json_t *proxies_json(const struct api *a)
         if (proxy.serving == 0)
             error = proxy_service_error(a->view, n->o->key);
         else if (https_node_health(n->n) == HTTPS_HEALTH(FAILING))
-            error = sw_strdup(https_ports_of(n->n).error);
+            error = sw_strdup(https_ports_of(n->n, true).error);
         text_put(j, "Error", error, TEXT_MAX);
         (void)json_array_append_new(all, j);
     }
@@ -78,6 +78,7 @@ static json_t *proxies_json(const struct api *a)
 
 static json_t *nodes_json(const struct api *a)
 {
+    const bool has_proxy = proxy_service_condition(a->view, 0).serving > 0;
     json_t *all = json_array();
 
     if (https_settings(a->view) == NULL)
@@ -85,7 +86,7 @@ static json_t *nodes_json(const struct api *a)
     sw_list_each(l, view_list(a->view, VIEW_NODE))
     {
         const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
-        const struct https_ports ports = https_ports_of(n->n);
+        const struct https_ports ports = https_ports_of(n->n, has_proxy);
         json_t *j = json_pack("{s:s,s:s,s:b,s:b}", "NodeID", n->o->id, "Ports", ports.state,
                               "Checked", ports.checked, "Pending", ports.pending);
 

@@ -292,6 +292,7 @@ def test_other_program_on_port_443_is_the_cause(https, lab, tmp_path):
             wait_for("the server", lambda: ":443 " in lab.run("exec", 2, "--", "ss", "-Hltn"))
             said = https.enable()
             assert "node2 unreachable failing port 443/tcp" in " ".join(said.split()) and "WARNING" in said
+            assert "--host-ip" in said and "another port" not in said
             assert ports(https) == {1: "serving", 2: "failing", 3: "serving"}
         finally:
             server.kill()
@@ -299,9 +300,12 @@ def test_other_program_on_port_443_is_the_cause(https, lab, tmp_path):
 
 @slow
 def test_host_ip_is_checked_where_it_is(https, lab):
-    https.enable("--host-ip", lab.ip(3))
+    def enable(address):
+        return [line.split()[2] for line in https.enable("--host-ip", address).splitlines() if line.startswith("node")]
     try:
-        wait_for("the states", lambda: ports(https) == {1: "unused", 2: "unused", 3: "serving"})
+        assert enable(lab.ip(3)) == ["unused", "unused", "serving"]
+        assert enable("") == ["serving"] * 3
+        assert enable(lab.ip(3)) == ["unused", "unused", "serving"]
         set_availability(https, 3, "drain")
         wait_for_ports(https, 3, "draining")
         https.enable("--host-ip", "192.168.150.99")

@@ -5,6 +5,8 @@
  * must not wait for a check, because the proxy that gets the redirected connections may be stopping. */
 #include "agent/https/health/health.h"
 
+#include <string.h>
+
 #include "agent/base/problem/problem.h"
 #include "agent/https/health/check.h"
 #include "agent/https/health/file.h"
@@ -292,14 +294,33 @@ static void follow_service(struct https_health *h)
     h->o.on_change(h->o.arg);
 }
 
+static bool has_same_addresses(const Swarm__V1__HttpsHealthOrder *a,
+                               const Swarm__V1__HttpsHealthOrder *b)
+{
+    if (a->n_host_ips != b->n_host_ips)
+        return false;
+    for (size_t i = 0; i < a->n_host_ips; i++) {
+        if (strcmp(a->host_ips[i], b->host_ips[i]) != 0)
+            return false;
+    }
+    return true;
+}
+
 void https_health_assign(struct https_health *h, const Swarm__V1__HttpsHealthOrder *order)
 {
+    const bool has_new_addresses =
+        h->order != NULL && order != NULL && !has_same_addresses(h->order, order);
+
     if (pb_equal(h->order, order))
         return;
     pb_free(h->order);
     h->order = order != NULL ? pb_clone(order) : NULL;
     if (order == NULL || order->service != h->proxies.service || order->node != h->proxies.node)
         follow_service(h);
+    if (has_new_addresses) {
+        health_verdict_forget(&h->verdict);
+        h->o.on_change(h->o.arg);
+    }
     update_problem(h);
     update_soon(h);
     check_now(h);

@@ -57,6 +57,11 @@ bool health_verdict_add(struct health_verdict *v, const struct health_result *r,
     return true;
 }
 
+void health_verdict_forget(struct health_verdict *v)
+{
+    *v = (struct health_verdict){ .last = v->last };
+}
+
 uint64_t health_verdict_pause_ms(const struct health_verdict *v, uint64_t interval_ms,
                                  int64_t now_ms)
 {

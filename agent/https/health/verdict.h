@@ -29,6 +29,8 @@ struct health_verdict { /* {0}: no check has finished */
 bool health_state_works(Swarm__V1__HttpsHealth__State state);
 /** health_verdict_add() - apply the result of a check. Return: true if @v->reported has changed. */
 bool health_verdict_add(struct health_verdict *v, const struct health_result *r, int64_t now_ms);
+/** health_verdict_forget() - report UNKNOWN until new checks have a result. */
+void health_verdict_forget(struct health_verdict *v);
 /** health_verdict_pause_ms() - the time until the next check. @interval_ms applies while all is well. */
 uint64_t health_verdict_pause_ms(const struct health_verdict *v, uint64_t interval_ms,
                                  int64_t now_ms);

@@ -155,6 +155,7 @@ struct starting {
     struct cli *cli;
     json_t **status; /* the last answer */
     unsigned checks;
+    unsigned skipped_checks; /* the first ones, which may get the state from before the change */
     unsigned settling;
 };
 
@@ -171,7 +172,7 @@ static int check_proxies(void *arg, struct sw_err *err)
 {
     struct starting *w = arg;
 
-    if (w->checks++ == 0) /* the leader needs a moment to apply the new settings */
+    if (w->checks++ < w->skipped_checks)
         return POLL_PENDING;
     json_decref(sw_steal(*w->status));
     if (cli_get(w->cli, "/https", w->status, err) < 0)
@@ -190,9 +191,14 @@ static int check_proxies(void *arg, struct sw_err *err)
 static int wait_for_proxies(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     json_auto_t *s = NULL;
+    /* The leader needs a moment to apply the new settings. With new addresses, each node must also
+     * withdraw the result of its last check. */
+    struct starting starting = { .cli = cli,
+                                 .status = &s,
+                                 .skipped_checks = args_set(args, "host-ip") ? SETTLE_POLLS : 1 };
     const struct poll_options poll = { .client = cli->client,
                                        .check = check_proxies,
-                                       .arg = &(struct starting){ .cli = cli, .status = &s },
+                                       .arg = &starting,
                                        .interval_ms = POLL_MS,
                                        .deadline_ns =
                                            poll_deadline(START_TIMEOUT_S * SW_NS_PER_S) };

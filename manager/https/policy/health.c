@@ -81,7 +81,7 @@ static struct https_ports unknown_ports(const Swarm__V1__Node *n)
     return p;
 }
 
-struct https_ports https_ports_of(const Swarm__V1__Node *n)
+struct https_ports https_ports_of(const Swarm__V1__Node *n, bool has_proxy)
 {
     const Swarm__V1__HttpsHealth__State state = https_node_health(n);
     struct https_ports p = { .state = "failing", .error = "", .checked = true };
@@ -90,7 +90,7 @@ struct https_ports https_ports_of(const Swarm__V1__Node *n)
         return unknown_ports(n);
     if (state == HTTPS_HEALTH(FAILING))
         p.error = n->description->https_health->error;
-    else if (state == HTTPS_HEALTH(NO_PROXY))
+    else if (state == HTTPS_HEALTH(NO_PROXY) || !has_proxy)
         p.error = "no proxy is running";
     else if (state == HTTPS_HEALTH(UNUSED))
         p.state = "unused";
@@ -145,5 +145,6 @@ char *https_health_problem(const struct view *v)
     if (failing == NULL)
         return https_address_is_missing(v) ? sw_strdup(HTTPS_ADDRESS_MISSING) : NULL;
     return sw_asprintf("no node is known to serve ports 80 and 443; %s: %s",
-                       description_hostname(failing->description), https_ports_of(failing).error);
+                       description_hostname(failing->description),
+                       https_ports_of(failing, true).error);
 }

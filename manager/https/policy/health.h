@@ -26,8 +26,9 @@ struct https_ports {
     bool pending;      /* its first result is about to arrive */
 };
 
-/** https_ports_of() - the state of the ports of @n, while HTTPS is enabled. */
-struct https_ports https_ports_of(const Swarm__V1__Node *n);
+/** https_ports_of() - the state of the ports of @n, while HTTPS is enabled. @has_proxy: some proxy of the
+ * cluster serves. The managers know that seconds before the nodes report it. */
+struct https_ports https_ports_of(const Swarm__V1__Node *n, bool has_proxy);
 
 #define HTTPS_ADDRESS_MISSING "no ready node has an address of \"https enable --host-ip\""
 

@@ -264,6 +264,11 @@ char *proxy_service_error(const struct view *v, uint64_t node)
     return sw_strdup(proxy_service_condition(v, node).error);
 }
 
+static bool is_down(const Swarm__V1__Node *n)
+{
+    return n->status == NULL || n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN;
+}
+
 size_t proxy_service_count_nodes(const struct view *v)
 {
     size_t n = 0;
@@ -274,22 +279,65 @@ size_t proxy_service_count_nodes(const struct view *v)
 
         n += https_node_qualifies(node) &&
              node->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE &&
-             node->status != NULL && node->status->state != SWARM__V1__NODE_STATE__NODE_DOWN;
+             !is_down(node);
     }
     return n;
 }
 
+bool proxy_service_has_no_node(const struct view *v)
+{
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
+
+        if (https_node_qualifies(n) && !is_down(n) &&
+            n->spec->availability != SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN)
+            return false;
+    }
+    return true;
+}
+
+/* Names only the remedies for which the cluster has a node. */
+static void add_remedies(const struct view *v, struct sw_buf *text)
+{
+    const Swarm__V1__Node *inactive = NULL;
+    const Swarm__V1__Node *down = NULL;
+    bool has_others = false;
+
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
+
+        if (!https_node_qualifies(n))
+            has_others = true;
+        else if (is_down(n))
+            down = n;
+        else if (n->spec->availability != SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE)
+            inactive = n;
+    }
+    if (inactive != NULL)
+        sw_buf_printf(text,
+                      " Make a node active with \"swarm node update --availability active %.64s\".",
+                      description_hostname(inactive->description));
+    else if (down != NULL)
+        sw_buf_printf(text, " Start %.64s, which is down.",
+                      description_hostname(down->description));
+    if (has_others)
+        sw_buf_puts(text, " " ADD_A_PROXY);
+}
+
 void proxy_service_warn(const struct view *v, struct sw_strs *out)
 {
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     size_t n = proxy_service_count_nodes(v);
 
-    if (n < SW_MIN(view_count(v, VIEW_NODE), (size_t)2))
-        sw_strs_take(
-            out,
-            sw_asprintf("%s " ADD_A_PROXY,
-                        n == 0 ? "No active node can run the proxy."
-                               : "Only one active node can run the proxy, so all routes fail with "
-                                 "that node."));
+    if (n >= SW_MIN(view_count(v, VIEW_NODE), (size_t)2))
+        return;
+    sw_buf_puts(&text, n == 0 ? "No active node can run the proxy."
+                              : "Only one active node can run the proxy, so all routes fail with "
+                                "that node.");
+    add_remedies(v, &text);
+    sw_strs_add(out, sw_buf_str(&text));
 }
 
 /* A change of the role takes effect later than the request for it. */

@@ -43,6 +43,9 @@ struct proxy_condition proxy_service_condition(const struct view *v, uint64_t no
 char *proxy_service_error(const struct view *v, uint64_t node);
 /** proxy_service_count_nodes() - how many active nodes can run the proxy. */
 size_t proxy_service_count_nodes(const struct view *v);
+/** proxy_service_has_no_node() - true if all nodes that could run the proxy are drained or down. A paused
+ * one keeps its proxy. */
+bool proxy_service_has_no_node(const struct view *v);
 /** proxy_service_warn() - append a warning if fewer than two active nodes can run the proxy. */
 void proxy_service_warn(const struct view *v, struct sw_strs *out);
 /** proxy_service_warn_last() - append a warning if @n has the only proxy that would stay, and giving it

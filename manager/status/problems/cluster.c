@@ -86,17 +86,28 @@ static bool has_unfinished_rotation(struct finding *f)
     return is_rotating(view_cluster(f->view));
 }
 
-static bool has_too_few_proxies(struct finding *f)
+static bool describe_proxy_nodes(struct finding *f)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
 
-    if (https_settings(f->view) != NULL)
-        proxy_service_warn(f->view, &warnings);
+    proxy_service_warn(f->view, &warnings);
     if (warnings.n == 0)
         return false;
     sw_buf_puts(&f->text, warnings.v[0]);
     f->pending_ms = proxy_service_count_nodes(f->view) > 0 ? PROBLEM_MAINTENANCE_MS : 0;
     return true;
+}
+
+static bool has_no_proxy_node(struct finding *f)
+{
+    return https_settings(f->view) != NULL && proxy_service_has_no_node(f->view) &&
+           describe_proxy_nodes(f);
+}
+
+static bool has_too_few_proxies(struct finding *f)
+{
+    return https_settings(f->view) != NULL && !proxy_service_has_no_node(f->view) &&
+           describe_proxy_nodes(f);
 }
 
 /* Another program may move the address, and the nodes notice that at their next checks. */
@@ -148,6 +159,7 @@ static const struct {
     bool (*holds)(struct finding *f);
 } conditions[] = {
     { "https-address-missing", lacks_https_address },
+    { "proxy-missing", has_no_proxy_node },
     { "proxy-failing", has_too_few_proxies },
     { "webhook-failing", has_failing_webhook },
     { "ca-rotation-unfinished", has_unfinished_rotation },

@@ -10,7 +10,7 @@
 
 #include "manager/view/view.h"
 
-#define CLUSTER_CONDITIONS 5
+#define CLUSTER_CONDITIONS 6
 
 struct cluster_problems { /* {0} is a new one; the members are private */
     int64_t seen_ms[CLUSTER_CONDITIONS];

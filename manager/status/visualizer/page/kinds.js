@@ -19,6 +19,7 @@ export const KINDS = {
   "skipped": {"severity": "error", "object": "service", "subject": "Job", "predicate": "has skipped runs", "remedy": "End the run that hangs, and give the job a time limit."},
   "differed": {"severity": "error", "object": "volume", "subject": "Volume", "predicate": "had copies that differed", "remedy": "Check the data, and then delete the kept blocks with \"swarm volume verify --discard\"."},
   "volume-anonymous": {"severity": "error", "object": "service", "subject": "Service", "predicate": "has data in an anonymous volume", "remedy": "Stop the service, copy the data with \"swarm volume export NODE/NAME | swarm volume import NODE/NEW\", mount that volume, and remove the anonymous ones with \"swarm volume rm NODE/NAME\"."},
+  "proxy-missing": {"severity": "error", "object": "cluster", "subject": "The cluster", "predicate": "has no node for the HTTPS proxy", "remedy": "Make a manager, or a worker with the label swarm.https=true, active."},
   "update-rolled-back": {"severity": "warning", "object": "service", "subject": "Service", "predicate": "was rolled back", "remedy": "Deploy a corrected version. To keep the earlier one, run \"swarm service update\" without options."},
   "port-unrestricted": {"severity": "warning", "object": "service", "subject": "Service", "predicate": "has a port that is not restricted", "remedy": "Correct or remove the label."},
   "disk-filling": {"severity": "warning", "object": "node", "subject": "Node", "predicate": "has a disk that is filling", "remedy": "Delete what fills it, or enlarge it."},

@@ -91,15 +91,42 @@ static bool has_problem(const char *part)
 static void earlier_or_absent_node_is_unknown(void **state)
 {
     (void)state;
-    assert_true(https_ports_of(node_of(b)).pending);
+    assert_true(https_ports_of(node_of(b), true).pending);
     set_level(b, SW_LEVEL_AVAILABILITY);
-    assert_string_equal(https_ports_of(node_of(b)).state, "unknown");
-    assert_false(https_ports_of(node_of(b)).pending || https_ports_of(node_of(b)).checked);
+    assert_string_equal(https_ports_of(node_of(b), true).state, "unknown");
+    assert_false(https_ports_of(node_of(b), true).pending ||
+                 https_ports_of(node_of(b), true).checked);
     report(a, HTTPS_HEALTH(SERVING), "");
-    assert_string_equal(https_ports_of(node_of(a)).state, "serving");
+    assert_string_equal(https_ports_of(node_of(a), true).state, "serving");
     model_node_state(&m, a, NODE_STATE(DISCONNECTED));
-    assert_string_equal(https_ports_of(node_of(a)).state, "unknown");
+    assert_string_equal(https_ports_of(node_of(a), true).state, "unknown");
     assert_false(has_problem("no node"));
+}
+
+static void no_node_serves_without_a_proxy(void **state)
+{
+    (void)state;
+    report(a, HTTPS_HEALTH(SERVING), "");
+    assert_string_equal(https_ports_of(node_of(a), false).state, "failing");
+    assert_string_equal(https_ports_of(node_of(a), false).error, "no proxy is running");
+}
+
+static void drained_cluster_is_told_to_make_a_node_active(void **state)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
+
+    (void)state;
+    model_node_availability(&m, a, AVAILABILITY(PAUSE));
+    assert_false(proxy_service_has_no_node(m.view));
+    model_node_availability(&m, a, AVAILABILITY(DRAIN));
+    assert_true(proxy_service_has_no_node(m.view));
+    proxy_service_warn(m.view, &warnings);
+    assert_non_null(strstr(warnings.v[0], "--availability active a\". Let a worker"));
+    model_node_label(&m, b, "swarm.https", "true");
+    model_node_availability(&m, b, AVAILABILITY(DRAIN));
+    proxy_service_warn(m.view, &warnings);
+    assert_non_null(strstr(warnings.v[1], "--availability active"));
+    assert_null(strstr(warnings.v[1], "worker"));
 }
 
 static void routes_have_a_problem_if_no_node_serves(void **state)
@@ -258,6 +285,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(earlier_or_absent_node_is_unknown),
+        TEST(no_node_serves_without_a_proxy),
+        TEST(drained_cluster_is_told_to_make_a_node_active),
         TEST(routes_have_a_problem_if_no_node_serves),
         TEST(haproxy_that_is_too_old_is_named),
         TEST(only_a_change_of_the_last_proxy_warns),

@@ -81,6 +81,16 @@ static void taken_port_is_reported_by_the_first_check(void **state)
     assert_int_equal(health_verdict_pause_ms(&v, INTERVAL_MS, now_ms), INTERVAL_MS);
 }
 
+static void result_for_earlier_addresses_is_not_reported(void **state)
+{
+    (void)state;
+    (void)check(serving, 1);
+    health_verdict_forget(&v);
+    assert_int_equal(check(refused, 2), 0);
+    assert_int_equal(v.reported.state, HEALTH_STATE(UNKNOWN));
+    assert_int_equal(check(serving, 1), 1);
+}
+
 static void only_the_proxy_is_recognized(void **state)
 {
     static const struct {
@@ -151,6 +161,7 @@ int main(void)
         TEST(failures_of_less_than_six_seconds_are_not_reported),
         TEST(lasting_failure_is_reported_once_and_ends_with_two_successes),
         TEST(taken_port_is_reported_by_the_first_check),
+        TEST(result_for_earlier_addresses_is_not_reported),
         TEST(only_the_proxy_is_recognized),
         TEST(proxies_of_other_nodes_come_first_unless_they_are_silent),
     };

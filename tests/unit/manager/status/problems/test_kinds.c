@@ -472,6 +472,12 @@ static void label_proxy_nodes(void)
     model_node_label(&world.m, world.nodes[1], "swarm.https", "true");
 }
 
+static void enable_https_on_one_node(void)
+{
+    model_node_label(&world.m, world.nodes[0], "swarm.https", "true");
+    enable_https();
+}
+
 static void publish_https_elsewhere(void)
 {
     Swarm__V1__Cluster *c;
@@ -581,7 +587,8 @@ static const struct scenario {
     { "certificate-failing", fail_revocation, remove_object, 0 },
     { "backup-failing", schedule_backups, make_backup, DAYS(2) },
     { "https-address-missing", publish_https_elsewhere, report_https_address, 30 },
-    { "proxy-failing", enable_https, label_proxy_nodes, 0 },
+    { "proxy-missing", enable_https, label_proxy_nodes, 0 },
+    { "proxy-failing", enable_https_on_one_node, label_proxy_nodes, 1800 },
     { "webhook-failing", fail_delivery, deliver, 600 },
     { "ca-rotation-unfinished", begin_rotation, end_rotation, 3600 },
     { "versions-mixed", upgrade_one_node, upgrade_the_other, DAYS(7) },
