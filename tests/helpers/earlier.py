@@ -236,11 +236,11 @@ def seen_standalone(lab):
             for name, c in found.items()}
 
 
-def seen(lab):
+def seen(lab, services_query=""):
     """What the API shows, without the fields that change over time."""
     out = {}
     for path in ("swarm", "nodes", "services", "networks", "secrets", "configs"):
-        out[path] = lab.api("GET", "/" + path)
+        out[path] = lab.api("GET", "/" + path + (services_query if path == "services" else ""))
         for one in out[path] if isinstance(out[path], list) else [out[path]]:
             for name in ("Version", "UpdatedAt", "Status", "State", "Description"):
                 one.pop(name, None)

@@ -23,6 +23,9 @@ PAGES = [pathlib.Path(TOP, "README.md"), *sorted(pathlib.Path(TOP, "deploy/docs"
 SAME_LAB = {pathlib.Path(TOP, "deploy/docs/stacks.md"): ("jobs.md", "secrets.md")}
 OWN_LAB = [page for page in PAGES if page.name != "tutorial.md"  # slow_tutorial.py follows it
            and all(page != first.with_name(name) for first, names in SAME_LAB.items() for name in names)]
+# Guides that have no example, or whose examples need more than a lab.
+WITHOUT_LAB = ("ci.md", "compatibility.md", "lxc.md", "performance.md", "reference.md", "replicated-volumes.md",
+               "settings.md", "traefik.md", "upgrading.md")
 QUERY_SECONDS = 40
 COMMAND_SECONDS = 60
 
@@ -114,11 +117,8 @@ def test_examples_work_as_shown(page, tmp_path, monkeypatch):
     steps = parse(page.read_text())
     join = all(step.action != "no-join" for step in steps)
     steps = [step for step in steps if step.action != "no-join"]
-    if not steps and (page.parent.name in ("reference", "releases") or page.name in ("lxc.md", "replicated-volumes.md")):
-        return
     if not steps:
-        assert page.parent == pathlib.Path(TOP) or page.name in (
-            "compatibility.md", "performance.md", "reference.md", "settings.md", "upgrading.md"), \
+        assert page.parent != pathlib.Path(TOP, "deploy/docs") or page.name in WITHOUT_LAB, \
             "a topic page needs an example"
         return
     with contextlib.ExitStack() as cleanup:

@@ -199,7 +199,8 @@ def wrong_routes(top: pathlib.Path) -> Iterator[Fault]:
 def version_remarks(page: pathlib.Path) -> Iterator[Fault]:
     text = page.read_text()
     for found in VERSION_REMARK.finditer(text):
-        yield text.count("\n", 0, found.start()) + 1, f"{found[0]!r}: remarks on versions belong in {UPGRADING} or {RELEASES}"
+        line = text.count("\n", 0, found.start()) + 1
+        yield line, f"{found[0]!r}: remarks on versions belong in {UPGRADING} or {RELEASES}"
 
 
 def unmapped_levels(top: pathlib.Path) -> Iterator[Fault]:
