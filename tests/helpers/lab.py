@@ -9,6 +9,7 @@ import signal
 import socket
 import subprocess
 import tempfile
+import threading
 import time
 import urllib.parse
 
@@ -25,7 +26,8 @@ def on_term(*_):
     raise KeyboardInterrupt
 
 
-signal.signal(signal.SIGTERM, on_term)
+if threading.current_thread() is threading.main_thread():  # execnet now and then starts a worker in another thread
+    signal.signal(signal.SIGTERM, on_term)
 
 
 def docker_major():
