@@ -178,7 +178,8 @@ def test_old_entry_of_a_node_that_has_joined_again_is_to_be_removed(lab):
     token = lab.api("GET", "/swarm")["JoinTokens"]["Worker"]
     shell(lab, 4, f"swarm leave; swarm join --token {token} {lab.ip(1)}:2377")
     (finding,) = wait_report(lab, [("nodes", "node4")])["Findings"]
-    assert finding["Summary"] == "A node has left the swarm" and "disk=ssd" in finding["Nodes"][0]["Detail"]
+    detail = finding["Nodes"][0]["Detail"]  # doctor's own text, or that of the managers' problem
+    assert finding["Summary"] == "A node has left the swarm" and ("disk=ssd" in detail or "the labels disk;" in detail)
     shell(lab, 1, finding["Command"])
     wait_report(lab, [])
 
