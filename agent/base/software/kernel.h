@@ -14,6 +14,7 @@ struct kernel_release {
     char name[NAME_MAX + 1]; /* as "uname -r" prints it; "": none */
 };
 
+/** kernel_running() - the release of the running kernel; its name is "" if uname(2) fails. */
 struct kernel_release kernel_running(void);
 /** kernel_newest() - the newest installed kernel, which the next boot will probably use. */
 struct kernel_release kernel_newest(const char *root);

@@ -13,6 +13,8 @@
     { "without", 0, OPT_LIST, "program", "Do not install this program (\"haproxy\", \"restic\", \"drbd\")", NULL, node_programs_check_option, false }
 /* clang-format on */
 
+/** node_programs_check_option() - validate a value of --without.
+ * Return: 0, or the error of software_parse(). */
 int node_programs_check_option(const char *value, struct sw_err *err);
 /** node_programs_wanted() - Return: the set of all programs except those of NODE_PROGRAMS_OPTION. */
 unsigned node_programs_wanted(const struct args *args);
