@@ -14,8 +14,8 @@
 
 struct event_attribute;
 
-/** api_engine_version() - the version to tell the sender of @req. The program "swarm" always gets the
- * real one, from which it chooses what to install on other nodes. */
+/** api_engine_version() - the version to tell the sender of @req; borrowed from @a. The program
+ * "swarm" always gets the real one, from which it chooses what to install on other nodes. */
 const char *api_engine_version(const struct agent_api *a, const struct http_request *req);
 
 struct api_table {

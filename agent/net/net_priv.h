@@ -269,7 +269,9 @@ void net_node_silent(struct net *net, uint64_t node, enum kern_reach reach);
 /** net_https_flushed() - the kernel has been given @encoded, a NetworkTableDiff of @t. */
 void net_https_flushed(const struct net *net, const struct net_table *t,
                        const struct sw_buf *encoded);
+/** net_https_silent() - call on_silent() of each struct net_ingress_watch, inside this call. */
 void net_https_silent(const struct net *net, uint64_t node, bool silent);
+/** net_https_synced() - likewise for on_synced(). */
 void net_https_synced(const struct net *net);
 
 /* net_applied.c */

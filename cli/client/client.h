@@ -35,7 +35,9 @@ struct client_options {
 /** client_new() - connects to nothing yet. @out: returned, release with client_free().
  * Return: 0; SW_E_INVALID for a host of unknown form. */
 int client_new(struct client **out, const struct client_options *opt, struct sw_err *err);
-/** client_clone() - a second connection to the same daemon, for requests while a stream is open. */
+/** client_clone() - a second connection to the same daemon, for requests while a stream is open. If
+ * @c has failover, it may first block to select a manager; the clone stays with that one.
+ * @out: returned, release with client_free(). Return: 0; as client_new() and failover_connect(). */
 int client_clone(struct client **out, struct client *c, struct sw_err *err);
 void client_free(struct client *c);
 SW_DEFINE_CLEANUP(client_free, struct client *);

@@ -49,7 +49,8 @@ struct transfer {
     struct curl_slist *headers;
 };
 
-/** client_create() - client_new() with @policy (copied). @ssh: a login to share, or NULL. */
+/** client_create() - client_new() with @policy (copied).
+ * @ssh: a login to share, or NULL; the client takes its own reference. */
 int client_create(struct client **out, const struct client_options *opt,
                   const struct ssh_policy *policy, struct ssh_proxy *ssh, struct sw_err *err);
 /** client_get_unversioned() - GET @path without an API version, and negotiate the version from the
@@ -89,6 +90,7 @@ int failover_connect(struct client *c, struct sw_err *err);
 int failover_perform(struct transfer *t, bool *may_repeat, struct sw_err *err);
 /** failover_is_silent() - whether to abort @t. It may block for a ping. */
 bool failover_is_silent(struct transfer *t);
+/** failover_free() - also drops the reference to the manager list. NULL is legal. */
 void failover_free(struct failover *f);
 
 #endif

@@ -14,7 +14,8 @@
 int endpoint_find(struct cli *cli, const struct args *global, struct sw_err *err);
 /** endpoint_default() - like endpoint_find(), but always selects the "default" context. */
 void endpoint_default(struct cli *cli, const struct args *global);
-/** endpoint_of_context() - like endpoint_find(), for the stored context @name. @cli has no endpoint yet. */
+/** endpoint_of_context() - like endpoint_find(), for the stored context @name. @cli has no endpoint
+ * yet. If the context cannot be loaded, cli->endpoint_error is set and cli->host is "". */
 void endpoint_of_context(struct cli *cli, const struct args *global, const char *name);
 void endpoint_fini(struct cli *cli);
 

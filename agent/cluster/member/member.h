@@ -54,7 +54,7 @@ struct member_options { /* all borrowed */
     const char *hostname;
     const char *const *labels; /* engine labels, "name=value" */
     size_t n_labels;
-    int64_t system_memory_bytes; /* that tasks cannot reserve */
+    int64_t system_memory_bytes; /* memory of the node that tasks cannot reserve */
     struct event_swarm *events;  /* notified when the manager is started or ended; may be NULL */
     struct sw_rpc_method webhook_method; /* served to the local manager and over the session */
     struct sw_rpc_method acme_method;    /* likewise */

@@ -24,7 +24,8 @@ struct https_health_options { /* all borrowed until the loop has ended */
     void *arg;
 };
 
-/** https_health_new() - it does nothing until https_health_start(). @o is copied. */
+/** https_health_new() - it does nothing until https_health_start(). @o is copied.
+ * Return: never NULL; release with https_health_free(). */
 struct https_health *https_health_new(const struct https_health_options *o);
 /** https_health_start() - continue with the order that the previous swarmd had, if any. */
 void https_health_start(struct https_health *h);
@@ -33,7 +34,8 @@ void https_health_free(struct https_health *h);
 /** https_health_assign() - apply the leader's @order, which is copied. NULL: HTTPS is disabled. */
 void https_health_assign(struct https_health *h, const Swarm__V1__HttpsHealthOrder *order);
 
-/** https_health_describe() - set @d->https_health, unless HTTPS is disabled. */
+/** https_health_describe() - set @d->https_health, unless HTTPS is disabled. That field must be
+ * NULL before; @d owns the new message. */
 void https_health_describe(const struct https_health *h, Swarm__V1__NodeDescription *d);
 /** https_health_service() - would HTTPS work on the floating address @ip, if this node held it?
  * @connected: the node has a session. Return: ADDRESS_SERVES also if HTTPS does not use @ip. */

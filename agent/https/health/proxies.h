@@ -27,12 +27,16 @@ struct health_proxy_list {
 };
 
 void health_proxies_fini(struct health_proxies *p); /* leaves it zeroed */
-/** health_proxies_on_table(), health_proxies_on_silent() - as in struct net_ingress_watch.
+/** health_proxies_on_table() - apply a difference of the ingress table, or a complete copy in one
+ * piece. @diff is borrowed.
  * Return: true if the list may have changed. */
 bool health_proxies_on_table(struct health_proxies *p, const Swarm__V1__NetworkTableDiff *diff);
+/** health_proxies_on_silent() - record whether the data plane of @node has stopped answering.
+ * Return: true if @node has a proxy, so that the list may have changed. */
 bool health_proxies_on_silent(struct health_proxies *p, uint64_t node, bool silent);
 /** health_proxies_list() - the proxies of other nodes, this node's own, and then those of silent
- * nodes. Within each group the order is stable, and differs from node to node. */
+ * nodes; only the first HEALTH_PROXIES_MAX. Within each group the order is stable, and differs from
+ * node to node. */
 struct health_proxy_list health_proxies_list(const struct health_proxies *p);
 
 #endif

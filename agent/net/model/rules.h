@@ -60,7 +60,8 @@ struct rules_return_addrs {
  * connection came through. @ifname is the task's interface on the ingress network. */
 void rules_return(struct sw_buf *b, const char *ifname,
                   const struct rules_return_addrs addrs[RULES_FAMILIES]);
-/** rules_return_only() - after rules_return(): the task may open no connection on @ifname. */
+/** rules_return_only() - after rules_return(): the task may open no connection on @ifname.
+ * @ip6: the interface has an IPv6 address, so add the rule for IPv6 too. */
 void rules_return_only(struct sw_buf *b, const char *ifname, bool ip6);
 /** rules_return_link() - the rules that record and replace MACs for rules_return(). */
 void rules_return_link(struct sw_buf *b, const char *ifname);
@@ -132,7 +133,10 @@ void rules_https_link(struct sw_buf *b, const char *link, const char *leg);
 void rules_https_filter(struct sw_buf *b, bool replace);
 /** rules_https_destination() - add or delete an element such as "10.0.0.5 . 80". */
 void rules_https_destination(struct sw_buf *b, const char *destination, bool add);
-/** rules_https_drain() - replace the rules of the chain "https_drain", as net_https_drain() describes. */
+/** rules_https_drain() - replace the rules of the chain "https_drain", as net_https_drain()
+ * describes. If @proxy is not of the family of @len, the chain is only flushed.
+ * @len: the length of an address in bytes, 4 or 16
+ * @n: the number of @host_ips; with 0, the rules apply to all addresses of the node */
 void rules_https_drain(struct sw_buf *b, uint8_t len, struct sw_ip proxy, char *const *host_ips,
                        size_t n);
 

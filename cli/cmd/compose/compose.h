@@ -84,8 +84,8 @@ int compose_pick(const struct composing *x, const char *service, const char *sta
                  const char **id, struct sw_err *err);
 /** compose_report() - print a progress line like " Container p-web-1 Started" to standard error. */
 void compose_report(struct composing *x, const char *kind, const char *name, const char *what);
-/** compose_report_begin() - likewise for " Container p-web-1 Starting", but only with "--progress plain".
- * Ansible recognizes a change by these lines. @what may be NULL. */
+/** compose_report_begin() - likewise for " Container p-web-1 Starting", but only with
+ * "--progress plain". Ansible recognizes a change by these lines. A NULL @what prints nothing. */
 void compose_report_begin(struct composing *x, const char *kind, const char *name,
                           const char *what);
 

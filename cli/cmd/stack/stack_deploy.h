@@ -95,9 +95,13 @@ char *stack_describe_generated(const json_t *spec);
 /** stack_generated_difference() - a sentence on the options of @spec that the existing secret @stored
  * does not have. Return: release with sw_free(); NULL if there are none. */
 char *stack_generated_difference(const json_t *spec, const json_t *stored);
-/** stack_check_generated() - Return: SW_E_INVALID if the files have other content for a generated secret. */
+/** stack_check_generated() - compare the secrets of the files with the stored generated ones.
+ * Return: 0; SW_E_INVALID if the files have other content for one; the API's error. */
 int stack_check_generated(struct deploy *d, struct sw_err *err);
-/** stack_put_generated() - create the secret unless it exists, or else update its labels. */
+/** stack_put_generated() - create the secret unless it exists, or else update its labels. Options
+ * that differ only cause a warning. @spec is borrowed.
+ * Return: 0, also if another deploy has just created it; the API's error, which is SW_E_UNSUPPORTED
+ * if the leader is too old. */
 int stack_put_generated(struct deploy *d, json_t *spec, struct sw_err *err);
 /** stack_explain_generated() - for "stack config": say on standard error what a deploy does with the
  * generated secrets. Return: 0; SW_E_INVALID for their options. */

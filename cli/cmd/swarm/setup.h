@@ -130,8 +130,9 @@ int init_remote_prepare(struct cli *cli, const struct args *args, struct setup *
 /** init_remote_finish() - the machine has become a manager: wait for it, and select a context for it. */
 int init_remote_finish(struct cli *cli, const struct setup *s, const char *destination,
                        struct machine *m, struct sw_err *err);
-/** init_remote_select() - select the context for the manager @destination, at which @cli points, and record all
- * present managers in it. @context: may be NULL; its name, returned, release with sw_free() */
+/** init_remote_select() - select the context for the manager @destination, at which @cli points,
+ * and record all present managers in it. The context is created if there is none.
+ * @context: may be NULL; its name, returned on success only, release with sw_free() */
 int init_remote_select(struct cli *cli, const char *destination, char **context,
                        struct sw_err *err);
 /** node_add_machines() - "node add" for the parsed @destinations.

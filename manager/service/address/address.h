@@ -26,7 +26,8 @@ void address_apply_report(Swarm__V1__FloatingAddress *a, uint64_t node,
  * name of the record. Idempotent. */
 void address_plan(const struct view *v, uint64_t key, const char *address,
                   Swarm__V1__FloatingAddress *a, int64_t now_ns);
-/** address_due_ns() - when address_plan() must run again without a change; INT64_MAX: never. */
+/** address_due_ns() - when address_plan() must run again without a change.
+ * Return: a wall clock time, which may have passed; INT64_MAX for never. */
 int64_t address_due_ns(const struct view *v, const Swarm__V1__FloatingAddress *a);
 /** address_better_node() - if HTTPS uses @address and fails on @node, an eligible node that serves it.
  * Return: its key; otherwise 0. */

@@ -32,11 +32,13 @@ void proxy_actual_fini(struct proxy_actual *a);
 
 /** proxy_map_name() - HAProxy's name of the map of @kind, which is PROXY_BACKEND or a later one. */
 const char *proxy_map_name(enum proxy_kind kind);
+/** proxy_actual_get() - Return: the entry, borrowed until it is removed; NULL if there is none. */
 struct proxy_entry *proxy_actual_get(const struct proxy_actual *a, enum proxy_kind kind,
                                      const char *key);
 /** proxy_actual_set() - add an entry or change its value. Both texts are copied. */
 struct proxy_entry *proxy_actual_set(struct proxy_actual *a, enum proxy_kind kind, const char *key,
                                      const char *value);
+/** proxy_actual_remove() - free @e, an entry of @kind. It does not update @a->targets. */
 void proxy_actual_remove(struct proxy_actual *a, enum proxy_kind kind, struct proxy_entry *e);
 
 /** proxy_actual_list() - add the commands whose replies fill an empty struct proxy_actual. */

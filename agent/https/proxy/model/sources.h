@@ -17,6 +17,8 @@ struct proxy_sources { /* starts zeroed; the members are private */
 /** proxy_sources_on_table() - apply a difference or a copy in one piece. @diff is borrowed. */
 void proxy_sources_on_table(struct proxy_sources *s, struct proxy_items *items,
                             const Swarm__V1__NetworkTableDiff *diff);
+/** proxy_sources_fini() - also releases the items that @s has put into @items, so call it before
+ * proxy_items_fini(). */
 void proxy_sources_fini(struct proxy_sources *s, struct proxy_items *items);
 
 #endif

@@ -76,8 +76,9 @@ bool cert_awaits_wildcard(struct cert_context *c, const Swarm__V1__TlsName *r,
  * 0 if there is no such host; INT64_MAX if one still serves @p. */
 int64_t cert_copies_end_ms(const struct view *v, const char *name, const Swarm__V1__TlsKeyPair *p);
 
-/** cert_sign_request() - a request for a certificate for @name from the cluster's CA; NULL if that does
- * not exist yet, or until @backoff, which may be NULL, has ended. */
+/** cert_sign_request() - a request for a certificate for @name from the cluster's CA.
+ * Return: release with pb_free(); NULL if the CA does not exist yet, or until @backoff, which may
+ * be NULL, has ended. That time is then noted in c->due_ms. */
 Swarm__V1__AcmeRequest *cert_sign_request(struct cert_context *c, const char *name,
                                           const Swarm__V1__TlsBackoff *backoff);
 /** cert_signed_new() - the certificate in @reply to that request, for pb_free(). */

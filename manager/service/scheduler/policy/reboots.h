@@ -32,7 +32,8 @@ void reboots_fini(struct reboots *r);
 /** reboots_note() - an applied change. Cheap. */
 void reboots_note(struct reboots *r, const struct view_change *c);
 /** reboots_step() - add the moves and the changes of records to @txn.
- * Return: when to call again, in ns; 0: after a note. */
+ * Return: the time at which to call again, on the clock of @now_ns; 0: only after
+ * reboots_note(). */
 int64_t reboots_step(struct scheduler *s, const struct view *v, int64_t now_ns, struct txn *txn);
 
 #endif
