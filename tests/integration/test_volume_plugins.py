@@ -151,6 +151,12 @@ def test_rclone_with_a_stack(lab, rclone, tmp_path):
     swarm(lab, "stack", "rm", "st")
 
 
+def test_rclone_does_not_deadlock_on_several_volumes_at_once(lab, rclone, tmp_path):
+    mounts = [f"--mount=src=many{i},dst=/data{i},volume-driver=rclone,volume-opt=remote={tmp_path}" for i in range(6)]
+    assert sh(lab, "grep -c fuse.rclone /proc/mounts", *mounts) == "6\n"
+    swarm(lab, "volume", "rm", *(f"many{i}" for i in range(6)))
+
+
 def test_task_waits_for_a_node_with_the_plugin_or_its_volume(lab, rclone, tmp_path):
     swarm(lab, "volume", "create", "-d", "rclone", "-o", f"remote={tmp_path}", "external")
     wait_for("the leader to know the volume", lambda: "plugin" in refusal(lab, "volume", "move", "external", "node2"))

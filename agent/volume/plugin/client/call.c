@@ -3,8 +3,12 @@
  * refused, because Mount and Unmount need not be idempotent. */
 #include "agent/volume/plugin/client/call.h"
 
+#include <string.h>
+
 #include "agent/volume/plugin/client/plugin_priv.h"
 #include "common/base/alloc.h"
+
+#define SERIAL_PAUSE_MS 100
 
 struct plugin_call {
     struct sw_list link;   /* plugin.calls */
@@ -13,6 +17,8 @@ struct plugin_call {
     const char *method;
     json_t *body;
     bool no_retry;
+    bool serial; /* see is_serial() */
+    bool queued; /* it has been waiting for an earlier serial call */
     struct sw_timer wake;
     uint64_t wait_until_ms;         /* by plugin_now_ms() */
     struct plugin_request *request; /* NULL while it waits */
@@ -26,6 +32,10 @@ void plugin_call_cancel(struct plugin_call *c)
         return;
     plugin_request_cancel(c->request);
     sw_list_del(&c->link);
+    if (c->serial) {
+        c->plugin->next_serial_ms = plugin_now_ms() + SERIAL_PAUSE_MS;
+        plugin_calls_resume(c->plugin);
+    }
     sw_timer_fini(&c->wake);
     json_decref(c->body);
     sw_free(c->name);
@@ -78,17 +88,49 @@ static void refuse(struct plugin_call *c)
     finish(c, NULL, &err);
 }
 
+/* rclone's plugin (1.60) deadlocks for good if these calls overlap or follow each other closely, even
+ * for different volumes. It handles them under one lock, so sending one at a time costs only the pauses. */
+static bool is_serial(const char *name, const char *method)
+{
+    return strstr(name, "rclone") != NULL && (strcmp(method, "VolumeDriver.Mount") == 0 ||
+                                              strcmp(method, "VolumeDriver.Unmount") == 0);
+}
+
+static bool follows_serial_call(const struct plugin_call *c)
+{
+    for (struct sw_list *l = c->link.prev; l != &c->plugin->calls; l = l->prev) {
+        if (sw_list_entry(l, struct plugin_call, link)->serial)
+            return true;
+    }
+    return false;
+}
+
+/* The earlier calls have deadlines, and the end of each resumes this one. */
+static void send_in_order(struct plugin_call *c, uint64_t now_ms)
+{
+    const struct plugin *p = c->plugin;
+
+    c->queued = c->serial && (follows_serial_call(c) || now_ms < p->next_serial_ms);
+    if (!c->queued)
+        c->request = plugin_request(p, c->method, c->body, PLUGIN_CALL_MS, on_reply, c);
+    else if (now_ms < p->next_serial_ms)
+        sw_timer_start(&c->wake, p->next_serial_ms - now_ms);
+}
+
 static void on_wake(void *arg)
 {
     struct plugin_call *c = arg;
     const uint64_t now_ms = plugin_now_ms();
     const struct plugin *p = c->plugin;
 
+    if (c->queued)
+        c->wait_until_ms = now_ms + PLUGIN_WAIT_MS;
+    c->queued = false;
     if (p == NULL || p->state == PLUGIN_REFUSED || (p->state == PLUGIN_FAILED && c->no_retry) ||
         now_ms >= c->wait_until_ms)
         refuse(c);
     else if (p->state == PLUGIN_READY)
-        c->request = plugin_request(p, c->method, c->body, PLUGIN_CALL_MS, on_reply, c);
+        send_in_order(c, now_ms);
     else
         sw_timer_start(&c->wake, c->wait_until_ms - now_ms);
 }
@@ -134,6 +176,7 @@ struct plugin_call *plugin_call(struct plugins *all, const char *name, const cha
     sw_timer_start(&c->wake, 0);
     if (c->plugin == NULL)
         return c;
+    c->serial = is_serial(name, method);
     sw_list_push_back(&c->plugin->calls, &c->link);
     if (c->plugin->state == PLUGIN_REFUSED) /* its spec file may have been corrected */
         plugin_activate(c->plugin);

@@ -29,6 +29,7 @@ struct plugin {
     struct sw_work *lookup;       /* of its host name, or NULL */
     unsigned lookups;             /* so far */
     struct sw_list calls;         /* call.c */
+    uint64_t next_serial_ms;      /* call.c: no serial call is sent before this time */
 };
 
 struct plugins {
