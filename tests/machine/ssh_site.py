@@ -27,8 +27,9 @@ class Server(Machine):
     extra_disk = ""
 
     def command(self, args: list[str]) -> list[str]:
-        return [*ENTER, *args, "-drive", f"file={self.extra_disk},format=raw,if=none,id=extra,readonly=on",
-                "-device", "virtio-blk-pci,drive=extra",
+        extra = ["-drive", f"file={self.extra_disk},format=raw,if=none,id=extra,readonly=on",
+                 "-device", "virtio-blk-pci,drive=extra"] if self.extra_disk else []
+        return [*ENTER, *args, *extra,
                 "-netdev", f"tap,id=lan,ifname={self.name},script=no,downscript=no",
                 "-device", f"virtio-net-pci,netdev=lan,mac=52:54:00:00:03:{self.host_number:02}"]
 
@@ -40,7 +41,8 @@ class Site:
         self.folder = tempfile.mkdtemp(dir=machines.folder)
         self.home = f"{self.folder}/home"
         self.servers: list[Server] = []
-        self.extra_disk = f"{self.folder}/extra.img"  # the caller creates it; mounted read-only at /srv
+        # The caller creates it. It is mounted read-only at /srv, where empty VMs need their apt archive instead.
+        self.extra_disk = "" if empty else f"{self.folder}/extra.img"
         self.installed = f"{self.folder}/installed.disk"
         system = machines.default.system
         if empty:
@@ -101,7 +103,7 @@ class Site:
             server.sh(f"""set -e; n={server.host_number}
 printf 'auto eth1\\niface eth1 inet static\\naddress 192.168.150.%s/24\\n' $n >/etc/network/interfaces.d/eth1
 echo node$n >/etc/hostname; echo 127.0.1.1 node$n >>/etc/hosts; hostname node$n; ifup eth1
-echo /dev/vdc /srv ext4 ro >>/etc/fstab; mount /srv; {"true" if self.empty else "systemctl restart swarmd"}
+{"" if self.empty else "echo /dev/vdc /srv ext4 ro >>/etc/fstab; mount /srv; systemctl restart swarmd"}
 useradd --create-home --password '*' ann; echo 'ann ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/ann
 mkdir /home/ann/.ssh; echo '{key}' >/home/ann/.ssh/authorized_keys
 ln -s /lib/systemd/system/ssh.service /etc/systemd/system/multi-user.target.wants/; systemctl start ssh; sync""", 300)

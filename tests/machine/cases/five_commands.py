@@ -9,7 +9,7 @@ import time
 import types
 
 import ssh_site
-from drbd_host import host, wait_for
+from drbd_host import wait_for
 from helpers import five_commands
 from helpers.releases import assemble, make_key
 from helpers.tutorial_steps import web_server
@@ -68,8 +68,6 @@ def cut_power(site, scenario, servers, server):
 
 
 def check(site, scenario, release):
-    pathlib.Path(site.folder, "disk").mkdir()
-    host("mke2fs", "-q", "-t", "ext4", "-d", f"{site.folder}/disk", site.extra_disk, "8M")
     servers = site.add_servers(1, 2, 3)
     for server in servers:
         prepare(server)
