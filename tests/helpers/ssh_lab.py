@@ -1,14 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Fixtures: a lab of empty machines that are reached over SSH."""
-import pathlib
 import re
 
 import pytest
 
 from helpers.empty_machines import Machines, built_version, make_package
 from helpers.lab import make_lab, wait_for
-from helpers.manual import QUERY, commands, match
-from helpers.own_names import TOP
 
 
 @pytest.fixture(scope="module")
@@ -34,20 +31,17 @@ def nodes(lab):
     return {n["Description"]["Hostname"]: n for n in lab.nodes()}
 
 
-def five_commands_of_the_first_page(lab, machines):
-    page = pathlib.Path(TOP, "deploy/docs/README.md").read_text()
-    steps = commands(1, re.search(r"```console\n(.*?)\n```", page, re.S)[1].splitlines())
-    assert [s.host for s in steps] == ["client"] * 5
-    for s in steps:
-        def output_matches():
-            output = machines.client("cd /mnt/share/current; " + s.text + (" || true" if QUERY.match(s.text) else ""))
-            assert match(s.lines, output, {}) is not None or not s.lines or QUERY.match(s.text), output
-            return not s.lines or match(s.lines, output, {}) is not None
+def init_and_add_two_managers(lab, machines):
+    def client(command):
+        return machines.client(f"cd /mnt/share/current; {command}")
 
-        if "nginx" in s.text:  # a lab has no registry
-            lab.images("web")
-            machines.client("swarm tag web:1 nginx")
-        wait_for(s.text, output_matches)
+    assert 'The current context is now "192.168.150.1".' in client(f"swarm init ann@{lab.ip(1)}")
+    for i in (2, 3):
+        output = client(f"swarm node add --manager ann@{lab.ip(i)}")
+        assert re.search(rf"^Node node{i} \(\w+\) is a manager of the swarm\.$", output, re.M), output
+    lab.images("web")
+    client("swarm tag web:1 nginx; swarm service create --detach --name web --replicas 2 --publish 8081:80 nginx")
+    wait_for("the page", lambda: "Hello" in client(f"curl -s http://{lab.ip(3)}:8081/ || true"))
     assert {name: n["Spec"]["Labels"] for name, n in nodes(lab).items()} == {
         f"node{i}": {"swarm.ssh": f"ann@{lab.ip(i)}"} for i in (1, 2, 3)}
     assert machines.client("swarm context show") == "192.168.150.1\n"

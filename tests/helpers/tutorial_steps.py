@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Follows deploy/docs/tutorial.md, for slow_tutorial.py in a lab and for the case "tutorial" of tests/machine."""
 import contextlib
+import dataclasses
 import functools
 import http.server
 import pathlib
@@ -12,8 +13,6 @@ import time
 from helpers.inside import Netns
 from helpers.manual import PLACEHOLDER, QUERY, match, parse
 from helpers.own_names import TOP
-
-FIRST_WITH_DRBD = 10  # this section and the later ones cannot run in a lab
 
 
 def sections():
@@ -28,6 +27,16 @@ def sections():
     return steps
 
 
+def substitute(step, substitutes):
+    """Returns the step with these texts replaced in its command and its lines."""
+    def adapt(text):
+        for old, new in substitutes.items():
+            text = text.replace(old, new)
+        return text
+
+    return dataclasses.replace(step, text=adapt(step.text), lines=[adapt(line) for line in step.lines])
+
+
 class Reader:
     """client(script) runs a script on the reader's computer and returns its output. values: of the placeholders."""
 
@@ -40,7 +49,7 @@ class Reader:
             self.client(f'mkdir -p $(dirname {step.text}); printf "%s\\n" {content} >{step.text}')
             return
         command = PLACEHOLDER.sub(lambda name: self.values[name[1]], step.text)
-        is_query = (QUERY.match(command) or "volume moves" in command) and " -d " not in command
+        is_query = QUERY.match(command) and " -d " not in command
         deadline = time.monotonic() + (self.query_seconds if is_query else 0)
         while True:
             output = self.client(command + " || true" * command.startswith("curl -s "))  # its output decides

@@ -3,7 +3,7 @@
 
     /usr/bin/python3 -m pytest tests/integration/slow_ssh_install.py
 
-node1 to node3 form the swarm of the manual's first page. node4 and node5 join it later, and node6 is the laptop."""
+node1 to node3 form the swarm. node4 and node5 join it later, and node6 is the laptop."""
 import hashlib
 import os
 import pathlib
@@ -61,17 +61,17 @@ class Terminal:
 
 
 @step()
-def test_the_five_commands_of_the_first_page(lab, machines):
-    ssh_lab.five_commands_of_the_first_page(lab, machines)
+def test_init_and_node_add_form_a_swarm(lab, machines):
+    ssh_lab.init_and_add_two_managers(lab, machines)
 
 
-@step(test_the_five_commands_of_the_first_page)
+@step(test_init_and_node_add_form_a_swarm)
 def test_init_can_be_repeated(lab, machines):
     assert "already a manager" in machines.client(f"swarm context use default; swarm init ann@{lab.ip(1)}")
     assert machines.client("swarm context show; swarm context ls --quiet") == f"{lab.ip(1)}\n{lab.ip(1)}\ndefault\n"
 
 
-@step(test_the_five_commands_of_the_first_page)
+@step(test_init_and_node_add_form_a_swarm)
 def test_a_machine_that_cannot_be_added_is_left_unchanged(lab, machines):
     def refusal(options):
         return machines.client(f"swarm node add {options}", status=1).splitlines()[-1]

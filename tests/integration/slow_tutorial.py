@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Follows deploy/docs/tutorial.md on a laptop and five empty machines, up to the sections that need DRBD."""
+"""Follows deploy/docs/tutorial.md on a laptop and five empty machines.
+
+A lab has no DRBD, so the database has a local volume. No machine is lost; tests/machine covers that."""
 import pytest
 
 from helpers import tutorial_images
@@ -7,11 +9,12 @@ from helpers.empty_machines import BIN, Machines, built_version, make_package
 from helpers.lab import make_lab
 from helpers.releases import assemble, make_key
 from helpers.snapshots import RestServer
-from helpers.tutorial_steps import FIRST_WITH_DRBD, Reader, sections, web_server
+from helpers.tutorial_steps import Reader, sections, substitute, web_server
 
 pytestmark = pytest.mark.slow
 LAPTOP = 6
 TIMEOUT_S = 900  # a backup, a restore and the cleanup each handle five images with a Debian root
+WITHOUT_DRBD = {"swarm init": "swarm init --without drbd", " {driver: replicated, driver_opts: {size: 1G}}": ""}
 # The machines have no package source, but they see the host's HAProxy and restic.
 PACKAGE = ("Package: $p\nStatus: install ok installed\nVersion: 1\nArchitecture: all\n"
            "Maintainer: none\nDescription: of the host\n")
@@ -50,9 +53,10 @@ def repository(machines):
 def test_the_tutorial_works_as_shown(machines, server, repository):
     values = {"release": server.url, "webhook": server.url + "/topic", "repository": repository}
     reader, steps = Reader(machines.client, values), sections()
-    for section in range(1, FIRST_WITH_DRBD):
+    for section in range(1, 6):
         for step in steps[section]:
-            reader.follow(step)
+            if "book_data primary, protected" not in step.lines:
+                reader.follow(substitute(step, WITHOUT_DRBD))
             if step.text.startswith("swarm init"):
                 tutorial_images.load(machines)
     assert server.alerts

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The first example of the manual: "init HOST" and "node add" on empty machines, with a real sshd, sudo and apt.
+"""The commands "init HOST" and "node add" on empty machines, with a real sshd, sudo and apt.
 
 slow_ssh_install.py continues with the failures, deploy/install and "node upgrade"."""
 import re
@@ -16,11 +16,11 @@ lab, machines = ssh_lab.lab, ssh_lab.machines  # fixtures
 
 
 @step()
-def test_the_five_commands_of_the_first_page(lab, machines):
-    ssh_lab.five_commands_of_the_first_page(lab, machines)
+def test_init_and_node_add_form_a_swarm(lab, machines):
+    ssh_lab.init_and_add_two_managers(lab, machines)
 
 
-@step(test_the_five_commands_of_the_first_page)
+@step(test_init_and_node_add_form_a_swarm)
 def test_stack_deploy_builds_a_project_of_the_laptop_for_all_nodes(lab, machines):
     project = machines.share / "project"
     project.mkdir()
@@ -35,7 +35,7 @@ def test_stack_deploy_builds_a_project_of_the_laptop_for_all_nodes(lab, machines
     machines.client("swarm stack rm site; rm -r project")
 
 
-@step(test_the_five_commands_of_the_first_page)
+@step(test_init_and_node_add_form_a_swarm)
 def test_node_add_gives_the_user_access_only_with_the_manager_option(lab, machines):
     listing = f"swarm -H ssh://ann@{lab.ip(3)}/run/swarm/swarm.sock node ls"
     add = f"swarm node add ann@{lab.ip(3)}"
@@ -48,7 +48,7 @@ def test_node_add_gives_the_user_access_only_with_the_manager_option(lab, machin
     assert "node1" in machines.client(listing)
 
 
-@step(test_the_five_commands_of_the_first_page)
+@step(test_init_and_node_add_form_a_swarm)
 def test_node_add_installs_haproxy_on_a_manager_of_a_swarm_with_https(lab, machines):
     """The machine's own HAProxy is moved into a package, which a local repository offers only later."""
     machines.sh(2, """mkdir -p /tmp/repo/p/DEBIAN /tmp/repo/p/usr/sbin; cd /tmp/repo; mv /usr/sbin/haproxy p/usr/sbin

@@ -5,7 +5,6 @@ Each machine in turn loses its power while a visitor adds guests, and the site r
 it has confirmed. Then all three are destroyed, and one command restores the site on three new machines.
 The sections that only slow_tutorial.py needs to run are left out, because they would take long in emulation."""
 import contextlib
-import dataclasses
 import itertools
 import pathlib
 import shutil
@@ -18,14 +17,15 @@ from drbd_host import host, wait_for
 from helpers import tutorial_images
 from helpers.releases import assemble, make_key
 from helpers.snapshots import RestServer
-from helpers.tutorial_steps import Reader, sections, web_server
+from helpers.tutorial_steps import Reader, sections, substitute, web_server
 from machine import Failed
 
 CURL = "curl -fsS -m 30 --cacert ca.pem --resolve book.example.com:443:192.168.150.50 https://book.example.com/"
 # Emulated nodes copy about 1 MiB/s, so the volume is smaller, and the images get /usr from a bind mount. Health checks
 # would use much of the processor, and Python starts too slowly for gunicorn's timeout.
-# The greeting changes in section 4, which is left out.
-SUBSTITUTES = {"1G": "128M", "-c compose.yaml": "-c compose.yaml -c emulated.yaml", "Welcome,": "Guests:"}
+# The greeting changes in section 2, which is left out.
+SUBSTITUTES = {"1G": "128M", "Welcome,": "Guests:", "swarm init": "swarm init --timeout 10m",
+               "-c compose.yaml": "--wait-timeout 20m -c compose.yaml -c emulated.yaml"}
 OVERRIDE = """services:
   web:
     volumes: ["/srv/usr:/usr:ro"]
@@ -66,13 +66,8 @@ class Visitor(threading.Thread):
 
 
 def follow(reader, steps):
-    def adapt(text):
-        for old, new in SUBSTITUTES.items():
-            text = text.replace(old, new)
-        return text
-
     for step in steps:
-        reader.follow(dataclasses.replace(step, text=adapt(step.text), lines=[adapt(line) for line in step.lines]))
+        reader.follow(substitute(step, SUBSTITUTES))
 
 
 def split_debian_root(site):
@@ -120,19 +115,18 @@ def cut_power_of_each(servers, visitor):
 
 
 def deploy(site, reader, steps):
-    follow(reader, steps[1])
-    load_images(site)
-    follow(reader, steps[2] + steps[3])
-    follow(reader, [step for step in steps[5] if "restic" in step.text or "snapshot schedule" in step.text])
-    follow(reader, steps[8])
+    for step in steps:
+        follow(reader, [step])
+        if step.text.startswith("swarm init"):
+            load_images(site)
 
 
 def check(site, reader):
     split_debian_root(site)
     steps, servers = sections(), site.add_servers(1, 2, 3)
-    deploy(site, reader, steps)
-    *prepare, after_power_cut = steps[10]
-    follow(reader, prepare)
+    deploy(site, reader, steps[1])
+    before_power_cut, after_power_cut = steps[3][:-2], steps[3][-2:]
+    follow(reader, before_power_cut)
 
     visitor = Visitor(site)
     visitor.start()
@@ -141,9 +135,9 @@ def check(site, reader):
     finally:
         visitor.stop.set()
         visitor.join()
-    follow(reader, [after_power_cut])
+    follow(reader, after_power_cut + steps[4])
 
-    back_up, *restore = steps[11]
+    back_up, *restore = steps[6]
     follow(reader, [back_up])
     for server in servers:
         site.machines.end(server)
@@ -160,5 +154,6 @@ def case(machines):
                 RestServer(lab, folder / "repository", login="ann:secret") as backups:
             assemble(folder / "release", web.url, make_key(folder / "key"), machines.packages.current("amd64"),
                      machines.packages.client())
-            values = {"release": web.url, "repository": backups.url.replace("//", "//ann:secret@")}
-            check(site, Reader(site.laptop, values, 600))
+            values = {"release": web.url, "webhook": f"{web.url}/topic",
+                      "repository": backups.url.replace("//", "//ann:secret@")}
+            check(site, Reader(lambda script: site.laptop(script, 1800), values, 600))
