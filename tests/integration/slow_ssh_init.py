@@ -190,6 +190,16 @@ def test_commands_decide_from_records_that_follow_the_packages(lab, machines):
 
 
 @step(test_commands_decide_from_records_that_follow_the_packages)
+def test_promote_names_the_command_that_gives_access_to_the_new_manager(lab, machines):
+    command = f"swarm node add --manager ann@{lab.ip(4)}"
+    assert f"    {command}\n" in machines.client("swarm node promote node4")
+    machines.client(command)
+    assert "node1" in machines.client(f"swarm -H ssh://ann@{lab.ip(4)}/run/swarm/swarm.sock node ls")
+    machines.client("swarm node demote node4")
+    wait_for("three managers", lambda: sum("ManagerStatus" in node for node in nodes(lab).values()) == 3)
+
+
+@step(test_commands_decide_from_records_that_follow_the_packages)
 def test_the_context_works_without_the_first_machine(lab, machines, scenario):
     machines.sh(1, "ip link set eth0 down")
     change = "swarm service update -d --label-add a=b book_web && echo changed || true"

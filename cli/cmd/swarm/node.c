@@ -14,6 +14,7 @@
 #include "cli/cmd/swarm/setup.h"
 #include "cli/cmd/verdict/drain.h"
 #include "cli/cmd/verdict/verdict.h"
+#include "cli/provision/destination.h"
 #include "cli/render/escape.h"
 #include "cli/render/human.h"
 #include "cli/spec/labels.h"
@@ -329,6 +330,23 @@ static int to_worker(json_t *spec, const struct args *args, struct sw_err *err)
     return 0;
 }
 
+/* An SSH context can use a manager only if the user has access to the socket there. */
+static void remind_of_access(struct cli *cli, const char *id)
+{
+    SW_CLEANUP(sw_free_ptr) char *context = destination_of_url(cli->host);
+    SW_CLEANUP(sw_free_ptr) char *destination = NULL;
+    json_auto_t *node = NULL;
+    struct sw_err ignored;
+
+    if (context == NULL || cmd_get(cli, "/nodes/", id, &node, &ignored) < 0 ||
+        destination_of_node(node, "", context, false, &destination, &ignored) < 0)
+        return;
+    escape_printf(stderr,
+                  "To use this manager when another is down, your user needs access to it:\n"
+                  "    swarm node add --manager %s\n",
+                  destination);
+}
+
 static int run_promote(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     for (size_t i = 0; i < args->pos.n; i++) {
@@ -338,10 +356,13 @@ static int run_promote(struct cli *cli, const struct args *args, struct sw_err *
 
         if (r < 0)
             return r;
-        if (r > 0)
+        if (r > 0) {
             printf("Node %s is already a manager.\n", id);
-        else
-            printf("Node %s promoted to a manager in the swarm.\n", name);
+            continue;
+        }
+        printf("Node %s promoted to a manager in the swarm.\n", name);
+        (void)fflush(stdout);
+        remind_of_access(cli, id);
     }
     node_programs_remind(cli);
     return 0;
