@@ -198,7 +198,8 @@ const struct command cmd_volume[] = {
       .summary = "Move a volume and the tasks that use it to another node",
       .more =
           "The data is copied while the tasks run. They are stopped only for the last changes.\n"
-          "A drain does the same for services with the label swarm.drain-volume=move.",
+          "A drain does the same, depending on the service's label swarm.drain-volume\n"
+          "and on \"swarm update --drain-volume\".",
       .options = volume_move_options,
       .min = 1,
       .max = 2,
