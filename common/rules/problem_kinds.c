@@ -20,7 +20,7 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .remedy = "More than half of the managers must be running, unlocked and connected. Only if "
                 "the others are lost for good, run \"swarm init --force-new-cluster\" on one.",
       .command = "swarm doctor --local",
-      .page = "../operations.md" },
+      .page = "../recovery.md" },
     { .name = "manager-unwritable",
       .severity = SW_PROBLEM_ERROR,
       .object = SW_PROBLEM_OF_NODE,
