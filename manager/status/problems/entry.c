@@ -37,6 +37,13 @@ void problem_defer(json_t *problem, int64_t until_ms, int64_t now_ms, int64_t *d
     problem_note_due(due_ms, until_ms);
 }
 
+bool problem_has_come(int64_t at_ms, int64_t now_ms, int64_t *due_ms)
+{
+    if (at_ms > now_ms)
+        problem_note_due(due_ms, at_ms);
+    return at_ms <= now_ms;
+}
+
 const struct sw_problem_kind *problem_kind(const json_t *problem)
 {
     const struct sw_problem_kind *k = sw_problem_kind_by_code(sw_json_text(problem, "kind"));

@@ -20,6 +20,8 @@ json_t *problem_add(json_t *list, const char *code, uint64_t key, const char *na
 void problem_defer(json_t *problem, int64_t until_ms, int64_t now_ms, int64_t *due_ms);
 /** problem_note_due() - lower @due_ms to @at_ms. In both, 0 means never. */
 void problem_note_due(int64_t *due_ms, int64_t at_ms);
+/** problem_has_come() - Return: true if @now_ms has reached @at_ms. Otherwise it is noted in @due_ms. */
+bool problem_has_come(int64_t at_ms, int64_t now_ms, int64_t *due_ms);
 
 const struct sw_problem_kind *problem_kind(const json_t *problem); /* never NULL */
 bool problem_is_pending(const json_t *problem);

@@ -30,10 +30,8 @@
 #include "manager/status/problems/object_state.h"
 #include "manager/status/problems/open_ports.h"
 #include "manager/status/problems/reboots.h"
-#include "manager/status/problems/redact.h"
 #include "manager/status/problems/resources.h"
-#include "manager/status/problems/routes.h"
-#include "manager/status/problems/runs.h"
+#include "manager/status/problems/service_scan.h"
 #include "manager/status/problems/text.h"
 #include "manager/status/problems/waits.h"
 #include "manager/view/cursor.h"
@@ -60,27 +58,6 @@ struct tally {
 struct down_node {
     json_t *problem; /* borrowed from problems.of_nodes */
     struct tally replicas[MOVES];
-};
-
-/* Replicas of one service that have the same kind of problem. */
-struct group {
-    json_t *replicas;
-    int64_t count;
-    int64_t failures;
-    int64_t since_ms;
-    int64_t last_ms;
-    struct sw_buf error; /* from the latest failure */
-    int exit_code;
-    bool completed; /* the latest failure was an exit with 0 */
-};
-
-/* The search in one service. */
-struct scan {
-    bool grouping; /* the second pass */
-    struct group loop, failed, waiting;
-    struct group latest; /* only the error of the latest failure */
-    int64_t due_ms;
-    int64_t stalled_ms; /* when the first task that waits without a reason becomes a problem */
 };
 
 /* Exists for each service that has a problem, may get one at a known time, or is dirty. */
@@ -125,20 +102,13 @@ struct problems {
     enum phase phase;
     struct view_cursor owners; /* nodes or services */
     struct view_cursor tasks;  /* of the current owner; closed between two owners */
-    struct scan scan;
+    struct service_scan scan;
+    bool grouping; /* the second pass over the tasks of a service */
     json_t *found; /* the result so far */
     bool was_full; /* the last result */
     size_t n_replicas;
     size_t steps;
 };
-
-/* Return: true if @at_ms has been reached. Otherwise it is noted in @due_ms. */
-static bool has_come(const struct problems *p, int64_t *due_ms, int64_t at_ms)
-{
-    if (at_ms > p->now_ms)
-        problem_note_due(due_ms, at_ms);
-    return at_ms <= p->now_ms;
-}
 
 static void add_to_result(struct problems *p, const json_t *list)
 {
@@ -306,267 +276,6 @@ static void step_moves(struct problems *p)
     enter_services(p);
 }
 
-/* ---- one service ----------------------------------------------------------------------------- */
-
-static void group_fini(struct group *g)
-{
-    json_decref(g->replicas);
-    sw_buf_fini(&g->error);
-}
-
-static void scan_clear(struct scan *s)
-{
-    group_fini(&s->loop);
-    group_fini(&s->failed);
-    group_fini(&s->waiting);
-    group_fini(&s->latest);
-    *s = (struct scan){ 0 };
-}
-
-static void group_set_error(struct group *g, int64_t at_ms, const char *error, int exit_code)
-{
-    if (at_ms < g->last_ms)
-        return;
-    g->last_ms = at_ms;
-    g->exit_code = exit_code;
-    sw_buf_clear(&g->error);
-    sw_buf_puts(&g->error, error != NULL ? error : "");
-}
-
-static size_t replicas_to_list(const struct problems *p)
-{
-    return p->n_replicas < REPLICAS_IN_ALL ? PROBLEMS_REPLICAS_MAX : REPLICAS_AT_LAST;
-}
-
-/* Adds a replica to the group. The error is taken from @r, or from the task if @r is NULL. */
-static void group_add(const struct problems *p, struct group *g, const Swarm__V1__Task *t,
-                      const struct failed_replica *r, int64_t since_ms, int64_t last_ms)
-{
-    if (g->count++ == 0) {
-        g->replicas = json_array();
-        g->since_ms = since_ms;
-    }
-    if ((size_t)g->count <= replicas_to_list(p))
-        (void)json_array_append_new(
-            g->replicas,
-            json_integer((json_int_t)(state_has_slot(p->view, t) ? t->slot : t->node)));
-    g->since_ms = SW_MIN(g->since_ms, since_ms);
-    if (last_ms >= g->last_ms)
-        g->completed = r != NULL && r->completed;
-    group_set_error(g, last_ms, r != NULL ? r->error : state_task_error(t),
-                    r != NULL ? r->exit_code : 0);
-}
-
-/* A reason that another replica gives says more, so it takes precedence. */
-static void group_add_stalled(const struct problems *p, struct group *g, const Swarm__V1__Task *t)
-{
-    group_add(p, g, t, NULL, waits_start_ms(t), 0);
-    if (g->last_ms == 0)
-        waits_describe_stalled(t, &g->error);
-}
-
-static void add_group(json_t *list, const char *kind, const struct view_service *v,
-                      const struct group *g)
-{
-    json_t *j;
-
-    if (g->count == 0)
-        return;
-    j = problem_add(list, kind, v->o->key, state_service_name(v->s), g->since_ms);
-    (void)json_object_set(j, "replicas", g->replicas);
-    state_put_int(j, "count", g->count);
-    state_put_int(j, "failures", g->failures);
-    state_put_int(j, "last", g->last_ms);
-    state_put_int(j, "exit", g->exit_code);
-    state_put_int(j, "completed", g->completed);
-    redact_put(j, "error", sw_buf_str(&g->error), PROBLEMS_ERROR_MAX);
-}
-
-static bool is_paused(const Swarm__V1__Service *s)
-{
-    const Swarm__V1__UpdateStatus *u = s != NULL ? s->update_status : NULL;
-
-    return u != NULL && !u->awaits_promotion &&
-           (u->state == SWARM__V1__UPDATE_STATUS__STATE__PAUSED ||
-            u->state == SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_PAUSED);
-}
-
-/* The update's own message only names a task, which is soon deleted, so the error is taken from
- * @latest. Its time is 0 if there was no failure since the update began. */
-static void add_paused(json_t *list, const struct view_service *v, const struct group *latest)
-{
-    const Swarm__V1__UpdateStatus *u = v->s->update_status;
-    bool failed = latest->last_ms != 0;
-    json_t *j;
-
-    if (!is_paused(v->s))
-        return;
-    j = problem_add(list, "paused", v->o->key, state_service_name(v->s),
-                    state_ms(v->s->meta->updated_ns));
-    redact_put(j, "error",
-               failed                  ? sw_buf_str(&latest->error)
-               : u->failure[0] != '\0' ? u->failure
-                                       : u->message,
-               PROBLEMS_ERROR_MAX);
-    state_put_int(j, "exit", failed ? latest->exit_code : 0);
-}
-
-/* By the leader. A rollback that a user has asked for has no failure. */
-static bool was_rolled_back(const Swarm__V1__Service *s)
-{
-    const Swarm__V1__UpdateStatus *u = s->update_status;
-
-    return u != NULL && u->failure[0] != '\0' &&
-           (u->state == SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_STARTED ||
-            u->state == SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_COMPLETED);
-}
-
-static void add_rolled_back(json_t *list, const struct view_service *v)
-{
-    const Swarm__V1__UpdateStatus *u = v->s->update_status;
-
-    if (was_rolled_back(v->s))
-        redact_put(problem_add(list, "update-rolled-back", v->o->key, state_service_name(v->s),
-                               state_ms(u->started_ns)),
-                   "error", u->failure, PROBLEMS_ERROR_MAX);
-}
-
-static void add_diverged(struct problems *p, json_t *list, const struct view_service *v)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    json_auto_t *slots = json_array();
-    struct diverged d = diverged_find(&p->diverged, p->view, v, slots, replicas_to_list(p));
-    json_t *j;
-
-    if (d.n_copies == 0)
-        return;
-    p->steps += d.n_copies + d.n_slots;
-    diverged_describe(p->view, v, &d, &text);
-    j = problem_add(list, "volume", v->o->key, state_service_name(v->s),
-                    state_ms(d.copy->departed_ns));
-    (void)json_object_set(j, "replicas", slots);
-    state_put_int(j, "count", (int64_t)d.n_slots);
-    text_put(j, "error", sw_buf_str(&text), DIVERGED_TEXT_MAX);
-}
-
-static void add_anonymous(struct problems *p, json_t *list, const struct view_service *v)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    const uint64_t since_ns = anonymous_describe(&p->anonymous, p->view, v, &text);
-
-    if (since_ns != 0)
-        text_put(problem_add(list, "volume-anonymous", v->o->key, state_service_name(v->s),
-                             state_ms(since_ns)),
-                 "error", sw_buf_str(&text), PROBLEMS_ERROR_MAX);
-}
-
-static void add_failed_run(json_t *list, const struct view_service *v, const struct group *replicas)
-{
-    const Swarm__V1__CronRun *run = runs_failed(v->s);
-    json_t *j;
-
-    if (run == NULL)
-        return;
-    j = problem_add(list, "failed", v->o->key, state_service_name(v->s), state_ms(run->ended_ns));
-    state_put_int(j, "run", state_ms(run->started_ns));
-    state_put_int(j, "last", state_ms(run->ended_ns));
-    state_put_int(j, "exit", run->exit_code != 0 ? run->exit_code : replicas->exit_code);
-    state_put_int(j, "count", replicas->count);
-    (void)json_object_set(j, "replicas", replicas->replicas);
-    redact_put(j, "error", run->message, PROBLEMS_ERROR_MAX);
-}
-
-static void add_skipped(struct problems *p, json_t *list, const struct view_service *v)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
-    int64_t since_ms = runs_skipped_ms(v->s, &why);
-
-    if (since_ms != 0 && has_come(p, &p->scan.due_ms, since_ms))
-        text_put(problem_add(list, "skipped", v->o->key, state_service_name(v->s), since_ms),
-                 "error", sw_buf_str(&why), PROBLEMS_ERROR_MAX);
-}
-
-static void add_routes(json_t *list, const struct view_service *v)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
-    int64_t since_ms = routes_failing_since_ms(v->s, &why);
-
-    if (since_ms != 0)
-        text_put(problem_add(list, "route", v->o->key, state_service_name(v->s), since_ms), "error",
-                 sw_buf_str(&why), PROBLEMS_ERROR_MAX);
-}
-
-static void add_open_ports(json_t *list, const struct view_service *v)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
-
-    if (open_ports_find(v->s->spec, &why))
-        text_put(problem_add(list, "port-unrestricted", v->o->key, state_service_name(v->s),
-                             state_ms(v->s->meta->updated_ns)),
-                 "error", sw_buf_str(&why), PROBLEMS_ERROR_MAX);
-}
-
-static void add_service(struct problems *p, json_t *list, const struct view_service *v)
-{
-    add_diverged(p, list, v);
-    add_anonymous(p, list, v);
-    if (v->s->stopped_ns != 0)
-        return;
-    add_paused(list, v, &p->scan.latest);
-    add_rolled_back(list, v);
-    add_group(list, "loop", v, &p->scan.loop);
-    if (v->s->cron != NULL)
-        add_failed_run(list, v, &p->scan.failed);
-    else
-        add_group(list, "failed", v, &p->scan.failed);
-    add_skipped(p, list, v);
-    add_routes(list, v);
-    add_open_ports(list, v);
-    add_group(list, "waiting", v, &p->scan.waiting);
-}
-
-/* @t is the newest task of its replica. Return: true if it has exited with 0 and is not about to be
- * replaced. */
-static bool has_finished(struct problems *p, const Swarm__V1__Task *t)
-{
-    if (status_state(t) != STATE(COMPLETE))
-        return false;
-    return !state_restarts_after_exit_0(p->view, t) ||
-           (has_come(p, &p->scan.due_ms, state_task_ms(t) + PROBLEMS_GRACE_MS) &&
-            !status_wanted(t));
-}
-
-static void group_task(struct problems *p, const Swarm__V1__Task *t)
-{
-    const struct failed_replica *r = failures_of(p->failures, t);
-    const struct view_service *v = view_service(p->view, t->service);
-    struct scan *s = &p->scan;
-
-    /* In a crash loop each new attempt may wait on its node. Do not report that as a second
-     * problem. A global task has a node even before it is assigned. */
-    if (waits_has_reason(t) &&
-        (status_state(t) < STATE(ASSIGNED) || r == NULL || r->in_loop == 0) &&
-        has_come(p, &s->due_ms, waits_since_ms(t) + waits_limit_ms(p->view, t)))
-        group_add(p, &s->waiting, t, NULL, waits_since_ms(t), waits_since_ms(t));
-    if (waits_has_no_reason(p->view, t) &&
-        has_come(p, &s->stalled_ms, waits_stalled_ms(p->view, t)))
-        group_add_stalled(p, &s->waiting, t);
-    if (r == NULL || r->newest != t->meta->key)
-        return;
-    if (r->at_ms[0] > s->latest.last_ms)
-        group_set_error(&s->latest, r->at_ms[0], r->error, r->exit_code);
-    if (has_finished(p, t))
-        return;
-    if ((v != NULL && v->s->cron != NULL && !runs_is_active(v->s, t->job_iteration)) ||
-        (r->task == r->newest && has_come(p, &s->due_ms, state_task_ms(t) + PROBLEMS_GRACE_MS) &&
-         !status_wanted(t))) {
-        group_add(p, &s->failed, t, r, state_task_ms(t), state_task_ms(t));
-    } else if (r->in_loop > 0 && !has_come(p, &s->due_ms, r->at_ms[0] + FAILURES_WINDOW_MS)) {
-        group_add(p, &s->loop, t, r, r->loop_ms, r->at_ms[0]);
-        s->loop.failures += r->in_loop;
-    }
-}
-
 /* ---- all services ---------------------------------------------------------------------------- */
 
 static void finding_free(struct finding *f)
@@ -593,6 +302,20 @@ static void use_finding(struct problems *p, const struct finding *f)
     problem_note_due(&p->due_ms, f->due_ms);
 }
 
+/* A scan may span several slices, between which the time advances. */
+static struct service_scan *current_scan(struct problems *p)
+{
+    struct service_scan *s = &p->scan;
+
+    s->view = p->view;
+    s->failures = p->failures;
+    s->diverged = &p->diverged;
+    s->anonymous = &p->anonymous;
+    s->now_ms = p->now_ms;
+    s->max_replicas = p->n_replicas < REPLICAS_IN_ALL ? PROBLEMS_REPLICAS_MAX : REPLICAS_AT_LAST;
+    return s;
+}
+
 static void end_scan(struct problems *p, uint64_t key)
 {
     const struct view_service *v = view_service(p->view, key);
@@ -601,16 +324,16 @@ static void end_scan(struct problems *p, uint64_t key)
     if (f != NULL) {
         json_decref(f->problems);
         f->problems = json_array();
-        add_service(p, f->problems, v);
+        service_scan_finish(current_scan(p), f->problems, v);
         f->due_ms = p->scan.due_ms;
         f->is_unwell = f->due_ms != 0 || json_array_size(f->problems) > 0;
         problem_note_due(&f->due_ms, p->scan.stalled_ms);
-        p->steps += PROBLEM_STEPS * json_array_size(f->problems);
+        p->steps += p->scan.steps + PROBLEM_STEPS * json_array_size(f->problems);
         use_finding(p, f);
         if (!f->dirty && f->due_ms == 0 && json_array_size(f->problems) == 0)
             finding_free(sw_map_del(&p->findings, key));
     }
-    scan_clear(&p->scan);
+    service_scan_clear(&p->scan);
 }
 
 static void step_scan(struct problems *p)
@@ -618,16 +341,16 @@ static void step_scan(struct problems *p)
     uint64_t service = p->tasks.owner;
     const struct view_task *t = next_task(p);
 
-    if (t != NULL && p->scan.grouping) {
-        group_task(p, t->t);
+    if (t != NULL && p->grouping) {
+        service_scan_task(current_scan(p), t->t);
     } else if (t != NULL) {
         failures_sweep_task(p->failures, t->t);
-    } else if (p->scan.grouping) {
+    } else if (p->grouping) {
         end_scan(p, service);
     } else {
         p->steps += p->failures->replicas.len / 4;
         failures_sweep_end(p->failures, service);
-        p->scan.grouping = true;
+        p->grouping = true;
         view_cursor_open_tasks(&p->tasks, p->view, service);
     }
 }
@@ -661,7 +384,7 @@ static void step_services(struct problems *p)
     }
     if (f != NULL)
         f->dirty = false;
-    p->scan.grouping = p->failures->replicas.len == 0;
+    p->grouping = p->failures->replicas.len == 0;
     failures_sweep_begin(p->failures);
     view_cursor_open_tasks(&p->tasks, p->view, o->key);
 }
@@ -686,7 +409,7 @@ static void begin_round(struct problems *p)
     p->dirty = false;
     p->due_ms = 0;
     p->n_replicas = 0;
-    if (p->cut_ms != 0 && has_come(p, &p->due_ms, p->cut_ms + PROBLEMS_GRACE_MS))
+    if (p->cut_ms != 0 && problem_has_come(p->cut_ms + PROBLEMS_GRACE_MS, p->now_ms, &p->due_ms))
         (void)problem_add(p->found, "cut", 0, NULL, p->cut_ms);
     if (p->unwritable_ms != 0)
         text_put(problem_add(p->found, "manager-unwritable", 0, NULL, p->unwritable_ms), "error",
@@ -864,9 +587,8 @@ static bool stops_or_starts(const Swarm__V1__Service *before, const Swarm__V1__S
 
 static bool needs_search(const Swarm__V1__Service *before, const Swarm__V1__Service *after)
 {
-    return is_paused(after) || was_rolled_back(after) || after->cron != NULL ||
-           after->n_routes > 0 || stops_or_starts(before, after) ||
-           open_ports_find(after->spec, NULL);
+    return service_scan_update_has_problem(after) || after->cron != NULL || after->n_routes > 0 ||
+           stops_or_starts(before, after) || open_ports_find(after->spec, NULL);
 }
 
 /* Every service with a waiting task has a finding. */
@@ -937,7 +659,7 @@ static void forget_all(struct problems *p)
     p->resources = resource_problems_new(p->view);
     json_decref(sw_steal(p->of_cluster));
     forget_nodes(p);
-    scan_clear(&p->scan);
+    service_scan_clear(&p->scan);
     view_cursor_close(&p->owners);
     view_cursor_close(&p->tasks);
     json_decref(sw_steal(p->found));

@@ -1,0 +1,281 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/status/problems/service_scan.h"
+
+#include "common/base/alloc.h"
+#include "manager/status/problems/entry.h"
+#include "manager/status/problems/object_state.h"
+#include "manager/status/problems/open_ports.h"
+#include "manager/status/problems/problems.h"
+#include "manager/status/problems/redact.h"
+#include "manager/status/problems/routes.h"
+#include "manager/status/problems/runs.h"
+#include "manager/status/problems/text.h"
+#include "manager/status/problems/waits.h"
+#include "manager/view/status.h"
+
+#define STATE(x) SWARM__V1__TASK_STATE__TASK_##x
+
+static void group_fini(struct replica_group *g)
+{
+    json_decref(g->replicas);
+    sw_buf_fini(&g->error);
+}
+
+void service_scan_clear(struct service_scan *s)
+{
+    group_fini(&s->loop);
+    group_fini(&s->failed);
+    group_fini(&s->waiting);
+    group_fini(&s->latest);
+    *s = (struct service_scan){ 0 };
+}
+
+static void group_set_error(struct replica_group *g, int64_t at_ms, const char *error,
+                            int exit_code)
+{
+    if (at_ms < g->last_ms)
+        return;
+    g->last_ms = at_ms;
+    g->exit_code = exit_code;
+    sw_buf_clear(&g->error);
+    sw_buf_puts(&g->error, error != NULL ? error : "");
+}
+
+/* Adds a replica to the group. The error is taken from @r, or from the task if @r is NULL. */
+static void group_add(const struct service_scan *s, struct replica_group *g,
+                      const Swarm__V1__Task *t, const struct failed_replica *r, int64_t since_ms,
+                      int64_t last_ms)
+{
+    if (g->count++ == 0) {
+        g->replicas = json_array();
+        g->since_ms = since_ms;
+    }
+    if ((size_t)g->count <= s->max_replicas)
+        (void)json_array_append_new(
+            g->replicas,
+            json_integer((json_int_t)(state_has_slot(s->view, t) ? t->slot : t->node)));
+    g->since_ms = SW_MIN(g->since_ms, since_ms);
+    if (last_ms >= g->last_ms)
+        g->completed = r != NULL && r->completed;
+    group_set_error(g, last_ms, r != NULL ? r->error : state_task_error(t),
+                    r != NULL ? r->exit_code : 0);
+}
+
+/* A reason that another replica gives says more, so it takes precedence. */
+static void group_add_stalled(const struct service_scan *s, struct replica_group *g,
+                              const Swarm__V1__Task *t)
+{
+    group_add(s, g, t, NULL, waits_start_ms(t), 0);
+    if (g->last_ms == 0)
+        waits_describe_stalled(t, &g->error);
+}
+
+static void add_group(json_t *list, const char *kind, const struct view_service *v,
+                      const struct replica_group *g)
+{
+    json_t *j;
+
+    if (g->count == 0)
+        return;
+    j = problem_add(list, kind, v->o->key, state_service_name(v->s), g->since_ms);
+    (void)json_object_set(j, "replicas", g->replicas);
+    state_put_int(j, "count", g->count);
+    state_put_int(j, "failures", g->failures);
+    state_put_int(j, "last", g->last_ms);
+    state_put_int(j, "exit", g->exit_code);
+    state_put_int(j, "completed", g->completed);
+    redact_put(j, "error", sw_buf_str(&g->error), PROBLEMS_ERROR_MAX);
+}
+
+static bool is_paused(const Swarm__V1__Service *s)
+{
+    const Swarm__V1__UpdateStatus *u = s != NULL ? s->update_status : NULL;
+
+    return u != NULL && !u->awaits_promotion &&
+           (u->state == SWARM__V1__UPDATE_STATUS__STATE__PAUSED ||
+            u->state == SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_PAUSED);
+}
+
+/* The update's own message only names a task, which is soon deleted, so the error is taken from
+ * @latest. Its time is 0 if there was no failure since the update began. */
+static void add_paused(json_t *list, const struct view_service *v,
+                       const struct replica_group *latest)
+{
+    const Swarm__V1__UpdateStatus *u = v->s->update_status;
+    bool failed = latest->last_ms != 0;
+    json_t *j;
+
+    if (!is_paused(v->s))
+        return;
+    j = problem_add(list, "paused", v->o->key, state_service_name(v->s),
+                    state_ms(v->s->meta->updated_ns));
+    redact_put(j, "error",
+               failed                  ? sw_buf_str(&latest->error)
+               : u->failure[0] != '\0' ? u->failure
+                                       : u->message,
+               PROBLEMS_ERROR_MAX);
+    state_put_int(j, "exit", failed ? latest->exit_code : 0);
+}
+
+/* By the leader. A rollback that a user has asked for has no failure. */
+static bool was_rolled_back(const Swarm__V1__Service *s)
+{
+    const Swarm__V1__UpdateStatus *u = s->update_status;
+
+    return u != NULL && u->failure[0] != '\0' &&
+           (u->state == SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_STARTED ||
+            u->state == SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_COMPLETED);
+}
+
+static void add_rolled_back(json_t *list, const struct view_service *v)
+{
+    const Swarm__V1__UpdateStatus *u = v->s->update_status;
+
+    if (was_rolled_back(v->s))
+        redact_put(problem_add(list, "update-rolled-back", v->o->key, state_service_name(v->s),
+                               state_ms(u->started_ns)),
+                   "error", u->failure, PROBLEMS_ERROR_MAX);
+}
+
+static void add_diverged(struct service_scan *s, json_t *list, const struct view_service *v)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    json_auto_t *slots = json_array();
+    struct diverged d = diverged_find(s->diverged, s->view, v, slots, s->max_replicas);
+    json_t *j;
+
+    if (d.n_copies == 0)
+        return;
+    s->steps += d.n_copies + d.n_slots;
+    diverged_describe(s->view, v, &d, &text);
+    j = problem_add(list, "volume", v->o->key, state_service_name(v->s),
+                    state_ms(d.copy->departed_ns));
+    (void)json_object_set(j, "replicas", slots);
+    state_put_int(j, "count", (int64_t)d.n_slots);
+    text_put(j, "error", sw_buf_str(&text), DIVERGED_TEXT_MAX);
+}
+
+static void add_anonymous(struct service_scan *s, json_t *list, const struct view_service *v)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    const uint64_t since_ns = anonymous_describe(s->anonymous, s->view, v, &text);
+
+    if (since_ns != 0)
+        text_put(problem_add(list, "volume-anonymous", v->o->key, state_service_name(v->s),
+                             state_ms(since_ns)),
+                 "error", sw_buf_str(&text), PROBLEMS_ERROR_MAX);
+}
+
+static void add_failed_run(json_t *list, const struct view_service *v,
+                           const struct replica_group *replicas)
+{
+    const Swarm__V1__CronRun *run = runs_failed(v->s);
+    json_t *j;
+
+    if (run == NULL)
+        return;
+    j = problem_add(list, "failed", v->o->key, state_service_name(v->s), state_ms(run->ended_ns));
+    state_put_int(j, "run", state_ms(run->started_ns));
+    state_put_int(j, "last", state_ms(run->ended_ns));
+    state_put_int(j, "exit", run->exit_code != 0 ? run->exit_code : replicas->exit_code);
+    state_put_int(j, "count", replicas->count);
+    (void)json_object_set(j, "replicas", replicas->replicas);
+    redact_put(j, "error", run->message, PROBLEMS_ERROR_MAX);
+}
+
+static void add_skipped(struct service_scan *s, json_t *list, const struct view_service *v)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
+    int64_t since_ms = runs_skipped_ms(v->s, &why);
+
+    if (since_ms != 0 && problem_has_come(since_ms, s->now_ms, &s->due_ms))
+        text_put(problem_add(list, "skipped", v->o->key, state_service_name(v->s), since_ms),
+                 "error", sw_buf_str(&why), PROBLEMS_ERROR_MAX);
+}
+
+static void add_routes(json_t *list, const struct view_service *v)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
+    int64_t since_ms = routes_failing_since_ms(v->s, &why);
+
+    if (since_ms != 0)
+        text_put(problem_add(list, "route", v->o->key, state_service_name(v->s), since_ms), "error",
+                 sw_buf_str(&why), PROBLEMS_ERROR_MAX);
+}
+
+static void add_open_ports(json_t *list, const struct view_service *v)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
+
+    if (open_ports_find(v->s->spec, &why))
+        text_put(problem_add(list, "port-unrestricted", v->o->key, state_service_name(v->s),
+                             state_ms(v->s->meta->updated_ns)),
+                 "error", sw_buf_str(&why), PROBLEMS_ERROR_MAX);
+}
+
+void service_scan_finish(struct service_scan *s, json_t *list, const struct view_service *v)
+{
+    add_diverged(s, list, v);
+    add_anonymous(s, list, v);
+    if (v->s->stopped_ns != 0)
+        return;
+    add_paused(list, v, &s->latest);
+    add_rolled_back(list, v);
+    add_group(list, "loop", v, &s->loop);
+    if (v->s->cron != NULL)
+        add_failed_run(list, v, &s->failed);
+    else
+        add_group(list, "failed", v, &s->failed);
+    add_skipped(s, list, v);
+    add_routes(list, v);
+    add_open_ports(list, v);
+    add_group(list, "waiting", v, &s->waiting);
+}
+
+/* @t is the newest task of its replica. Return: true if it has exited with 0 and is not about to be
+ * replaced. */
+static bool has_finished(struct service_scan *s, const Swarm__V1__Task *t)
+{
+    if (status_state(t) != STATE(COMPLETE))
+        return false;
+    return !state_restarts_after_exit_0(s->view, t) ||
+           (problem_has_come(state_task_ms(t) + PROBLEMS_GRACE_MS, s->now_ms, &s->due_ms) &&
+            !status_wanted(t));
+}
+
+void service_scan_task(struct service_scan *s, const Swarm__V1__Task *t)
+{
+    const struct failed_replica *r = failures_of(s->failures, t);
+    const struct view_service *v = view_service(s->view, t->service);
+
+    /* In a crash loop each new attempt may wait on its node. Do not report that as a second
+     * problem. A global task has a node even before it is assigned. */
+    if (waits_has_reason(t) &&
+        (status_state(t) < STATE(ASSIGNED) || r == NULL || r->in_loop == 0) &&
+        problem_has_come(waits_since_ms(t) + waits_limit_ms(s->view, t), s->now_ms, &s->due_ms))
+        group_add(s, &s->waiting, t, NULL, waits_since_ms(t), waits_since_ms(t));
+    if (waits_has_no_reason(s->view, t) &&
+        problem_has_come(waits_stalled_ms(s->view, t), s->now_ms, &s->stalled_ms))
+        group_add_stalled(s, &s->waiting, t);
+    if (r == NULL || r->newest != t->meta->key)
+        return;
+    if (r->at_ms[0] > s->latest.last_ms)
+        group_set_error(&s->latest, r->at_ms[0], r->error, r->exit_code);
+    if (has_finished(s, t))
+        return;
+    if ((v != NULL && v->s->cron != NULL && !runs_is_active(v->s, t->job_iteration)) ||
+        (r->task == r->newest &&
+         problem_has_come(state_task_ms(t) + PROBLEMS_GRACE_MS, s->now_ms, &s->due_ms) &&
+         !status_wanted(t))) {
+        group_add(s, &s->failed, t, r, state_task_ms(t), state_task_ms(t));
+    } else if (r->in_loop > 0 &&
+               !problem_has_come(r->at_ms[0] + FAILURES_WINDOW_MS, s->now_ms, &s->due_ms)) {
+        group_add(s, &s->loop, t, r, r->loop_ms, r->at_ms[0]);
+        s->loop.failures += r->in_loop;
+    }
+}
+
+bool service_scan_update_has_problem(const Swarm__V1__Service *service)
+{
+    return is_paused(service) || was_rolled_back(service);
+}
