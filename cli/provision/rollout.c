@@ -48,9 +48,10 @@ int rollout_check_node(const json_t *node, const char *version, struct sw_err *e
             return sw_err_set(err, SW_E_UNAVAILABLE, "%s", js_str(problem, "Message"));
     }
     if (is(node, "Spec.Role", "manager") && !is_reachable(node))
-        return sw_err_set(err, SW_E_UNAVAILABLE,
-                          "the leader does not reach its manager: check that the manager port "
-                          "(2377/tcp by default) is open on it");
+        return sw_err_set(
+            err, SW_E_UNAVAILABLE,
+            "the leader does not reach its manager yet; if this lasts, check that the "
+            "manager port (2377/tcp by default) is open on it");
     return 0;
 }
 
