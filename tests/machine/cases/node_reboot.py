@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs "node reboot --all" on three managers, with PostgreSQL on a replicated volume and one stateless task.
 
-No commit is lost, no request fails and no alert is sent. It prints how long the database was away."""
+It is refused while the next kernel lacks DRBD. Then no commit is lost, no request fails and no alert is sent.
+It prints how long the database was away."""
 import contextlib
 import functools
 import itertools
@@ -88,10 +89,28 @@ def address_of(server):
     return f"192.168.150.{server.host_number}"
 
 
+def wait_software(server, field, value):
+    server.until(f"swarm node inspect node1 node2 node3 | grep -c '\"{field}\": {value}' | grep -x 3", 300)
+
+
+def install_kernels(site, servers):
+    """QEMU loads the kernel itself, so the disks have none. A new file in /boot makes a reboot due."""
+    for server in servers:
+        server.sh("mkdir /lib/modules/99; touch /lib/modules/99/modules.dep /lib/modules/99/modules.builtin "
+                  "/boot/vmlinuz-99 /boot/vmlinuz-$(uname -r)")
+    wait_software(servers[0], "NextKernelDRBD", "false")
+    assert "its next kernel 99 has no module drbd" in site.laptop("! swarm node reboot --all --if-needed")
+    for server in servers:
+        server.sh("rm -r /lib/modules/99 /boot/vmlinuz-99")
+    wait_software(servers[0], "NextKernelDRBD", "true")
+    servers[0].until("swarm status", 600)
+
+
 def reboot_all(site):
     """QEMU exits when its guest reboots, and ends with the thread that has started it, so this thread boots them."""
     with ThreadPoolExecutor(1) as pool:
-        command = pool.submit(site.laptop, "swarm node reboot --all >output 2>&1 || { cat output; false; }", 3600)
+        command = pool.submit(site.laptop, "swarm node reboot --all --if-needed >output 2>&1 || { cat output; false; }",
+                              3600)
         while not command.done():
             for server in site.servers:
                 if server.qemu.poll() is not None:
@@ -115,8 +134,10 @@ def stored_numbers(address):
 def check(site, alerts):
     servers = site.add_servers(1, 2, 3)
     deploy(site, servers)
-    site.laptop(f"swarm alert add ops http://{ssh_site.LAPTOP}:8099/")
     boot_ids = {server.sh("cat /proc/sys/kernel/random/boot_id") for server in servers}
+    install_kernels(site, servers)
+    same({server.sh("cat /proc/sys/kernel/random/boot_id") for server in servers}, boot_ids, "boots after the refusal")
+    site.laptop(f"swarm alert add ops http://{ssh_site.LAPTOP}:8099/")
     output = pathlib.Path(site.home, "output")
     output.touch()
     targets = functools.partial(addresses_in_service, site)
@@ -139,6 +160,7 @@ def check(site, alerts):
     same(sorted({number for number, _ in writer.commits} - stored_numbers(address_of(servers[0]))), [], "lost commits")
     same(client.failed, [], "failed requests")
     same([request.body for request in alerts.requests], [], "alerts")
+    wait_software(servers[0], "RebootRequired", "false")
 
 
 def case(machines):
