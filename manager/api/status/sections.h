@@ -29,6 +29,8 @@ void status_nodes_fini(struct status_nodes *s);
 struct status_services {
     struct view_cursor tasks; /* open while the tasks of a service are being counted */
     struct task_counts counts;
+    struct sw_map
+        completed; /* a set: its slots whose task has exited with 0 and is not restarted */
     int total, converged, stopped, jobs;
     json_t *stacks; /* a set of names; NULL before the first step */
 };

@@ -2,6 +2,7 @@
  * services.c - the services that do not run as specified, and the numbers of the others. */
 #include "common/rules/label.h"
 #include "manager/api/status/sections.h"
+#include "manager/status/problems/object_state.h"
 #include "manager/view/status.h"
 
 #define UPDATE(x) SWARM__V1__UPDATE_STATUS__STATE__##x
@@ -46,6 +47,19 @@ static bool awaits_restart(const struct view_task *t)
            api_task_desired(t) == SWARM__V1__TASK_STATE__TASK_READY && !status_ended(t->t);
 }
 
+/* Tasks arrive oldest first, so the newest one of a slot decides. */
+static void note_completion(struct status_services *s, const struct view *v,
+                            const struct view_task *t)
+{
+    if (t->t->slot == 0 || t->t->desired >= SWARM__V1__TASK_STATE__TASK_REMOVE)
+        return;
+    if (status_state(t->t) == SWARM__V1__TASK_STATE__TASK_COMPLETE &&
+        !state_restarts_after_exit_0(v, t->t))
+        sw_map_set(&s->completed, t->t->slot, s);
+    else
+        (void)sw_map_del(&s->completed, t->t->slot);
+}
+
 static void end_service(struct status_services *s, struct api_list *l, const struct view_service *v)
 {
     uint64_t desired = task_counts_desired(&s->counts, v->s);
@@ -53,7 +67,7 @@ static void end_service(struct status_services *s, struct api_list *l, const str
     json_t *o;
 
     count_service(s, v);
-    if (s->counts.running == desired && update == NULL) {
+    if (s->counts.running + s->completed.len == desired && update == NULL) {
         s->converged++;
         return;
     }
@@ -75,6 +89,7 @@ static void step_tasks(struct status_services *s, struct api_list *l)
     if (t != NULL) {
         task_counts_add(&s->counts, t);
         s->counts.desired += awaits_restart(t);
+        note_completion(s, l->a->view, t);
         return;
     }
     v = view_service(l->a->view, s->tasks.owner);
@@ -93,6 +108,8 @@ static void begin_service(struct status_services *s, const struct view *view,
         return;
     }
     s->counts = (struct task_counts){ 0 };
+    sw_map_fini(&s->completed);
+    sw_map_init(&s->completed);
     view_cursor_open_tasks(&s->tasks, view, v->o->key);
 }
 
@@ -102,6 +119,7 @@ bool status_services_step(struct status_services *s, struct api_list *l)
 
     if (s->stacks == NULL) {
         s->stacks = json_object();
+        sw_map_init(&s->completed);
         status_open_list(l, "Services", "Unconverged");
     }
     if (s->tasks.view != NULL) {
@@ -122,5 +140,6 @@ bool status_services_step(struct status_services *s, struct api_list *l)
 void status_services_fini(struct status_services *s)
 {
     view_cursor_close(&s->tasks);
+    sw_map_fini(&s->completed);
     json_decref(s->stacks);
 }

@@ -210,6 +210,31 @@ static void only_services_that_are_not_as_specified_are_listed(void **state)
     expect("Stacks", "{'Total':1}");
 }
 
+static void replica_that_has_completed_for_good_is_as_specified(void **state)
+{
+    const char *names[] = { "schema", "failed", "restarts" };
+
+    (void)state;
+    (void)add_node("node1", 1);
+    for (size_t i = 0; i < SW_ARRAY_LEN(names); i++) {
+        Swarm__V1__Service *s = build_service(names[i], 1);
+        uint64_t key;
+
+        build_restart(s,
+                      i == 2 ? SWARM__V1__RESTART_POLICY__CONDITION__ANY
+                             : SWARM__V1__RESTART_POLICY__CONDITION__NONE,
+                      MODEL_S(5), 0, 0);
+        key = model_create(&f.m, VIEW_SERVICE, s);
+        model_run(&f.m);
+        model_report(&f.m, model_in_slot(&f.m, key, 1),
+                     i == 1 ? TASK_STATE(FAILED) : TASK_STATE(COMPLETE));
+        model_run(&f.m);
+    }
+    expect("Services", "{'Converged':1,'Jobs':0,'Stopped':0,'Total':3,'Unconverged':["
+                       "{'DesiredTasks':1,'Name':'failed','RunningTasks':0},"
+                       "{'DesiredTasks':1,'Name':'restarts','RunningTasks':0}]}");
+}
+
 static void many_tasks_are_counted_over_several_turns(void **state)
 {
     (void)state;
@@ -372,6 +397,7 @@ int main(void)
         TEST(quorum_counts_only_voters_and_is_unknown_without_a_leader),
         TEST(fullest_disk_is_chosen_by_blocks_or_inodes),
         TEST(only_services_that_are_not_as_specified_are_listed),
+        TEST(replica_that_has_completed_for_good_is_as_specified),
         TEST(many_tasks_are_counted_over_several_turns),
         TEST(each_volume_is_listed_with_what_protects_it),
         TEST(mounts_on_an_earlier_version_are_listed_from_the_tasks_as_unknown),
