@@ -152,6 +152,23 @@ static void service_of_an_earlier_release_keeps_its_plugin(void **state)
     assert_contains(err.msg, "uses a plugin");
 }
 
+static void removing_the_driver_from_a_mount_gets_a_warning(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *was = service_with("db", "data");
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *s = pb_clone(was);
+    Swarm__V1__Mount *m = s->spec->task->container->mounts[0];
+
+    (void)state;
+    (void)deploy(service_with("db", "data"));
+    pb_set_string(&m->volume_driver, "");
+    while (m->n_volume_driver_opts > 0)
+        pb_free(m->volume_driver_opts[--m->n_volume_driver_opts]);
+    assert_true(resolves(s, was));
+    assert_contains(err.msg, "volume data stays replicated");
+    assert_true(resolves(s, s));
+    assert_null(strstr(err.msg, "stays replicated"));
+}
+
 static void earlier_releases_get_no_copy_and_block_the_feature_as_managers(void **state)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *s = service_with("other", "logs");
@@ -181,6 +198,7 @@ int main(void)
         TEST(volumes_that_one_task_mounts_are_brought_together),
         TEST(volume_outlives_its_service_until_it_is_removed),
         TEST(service_of_an_earlier_release_keeps_its_plugin),
+        TEST(removing_the_driver_from_a_mount_gets_a_warning),
         TEST(earlier_releases_get_no_copy_and_block_the_feature_as_managers),
     };
 
