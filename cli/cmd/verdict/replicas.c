@@ -21,6 +21,7 @@ struct count {
     size_t leaving;   /* tasks that are outdated or have been told to stop, and have not ended */
     json_t *without_data; /* a task that has started on another copy than its own */
     size_t complete;
+    size_t outdated;    /* tasks of an earlier specification that still run */
     int64_t monitor_ns; /* how much longer a task must run */
 };
 
@@ -262,6 +263,7 @@ static void count_tasks(struct replicas *r, const struct replicas_input *in, str
         }
         (void)remember(r, in, c, task, false);
         c->leaving += is_leaving(in, task);
+        c->outdated += is_running(in, task);
     }
     json_array_foreach(in->current, i, task) count_current(r, in, c, task);
     note_deleted_tasks(r, c);
@@ -344,13 +346,17 @@ static enum finding_state describe_shortage(const struct replicas_input *in, con
                                             const char *summary, struct finding *out)
 {
     const json_t *node = node_of(in, c->waiting);
+    SW_CLEANUP(sw_free_ptr)
+    char *rest =
+        c->outdated > 0 ? cli_printf("; %zu outdated still running", c->outdated) : cli_strdup("");
 
     if (c->waiting == NULL)
-        return finding_set(out, FINDING_PENDING, "%s", summary);
+        return finding_set(out, FINDING_PENDING, "%s%s", summary, rest);
     if (node != NULL && !has(node, "Status.State", "ready"))
-        return finding_set(out, FINDING_PENDING, "%s (the state of node %s is %s)", summary,
-                           js_str(node, "Description.Hostname"), js_str(node, "Status.State"));
-    return finding_set(out, FINDING_PENDING, "%s (%s)", summary, error_of(c->waiting));
+        return finding_set(out, FINDING_PENDING, "%s (the state of node %s is %s)%s", summary,
+                           js_str(node, "Description.Hostname"), js_str(node, "Status.State"),
+                           rest);
+    return finding_set(out, FINDING_PENDING, "%s (%s)%s", summary, error_of(c->waiting), rest);
 }
 
 static enum finding_state judge_count(const struct replicas_input *in, const struct count *c,

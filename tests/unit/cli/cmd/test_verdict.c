@@ -247,6 +247,8 @@ static void outdated_task_must_stop_unless_a_canary_awaits_promotion(void **stat
     add(f->outdated, 2, "running", "2030-01-01T10:00:00Z");
     assert_int_equal(after(f, 0), FINDING_PENDING);
     set(f, "Spec.Mode.Replicated.Replicas", "2");
+    assert_int_equal(after(f, 0), FINDING_PENDING);
+    assert_string_equal(f->finding.text, "1 of 2 tasks running; 1 outdated still running");
     set(f, "UpdateStatus", "{'State':'paused','AwaitsPromotion':true}");
     assert_int_equal(after(f, 0), FINDING_READY);
     assert_string_equal(f->finding.text,
