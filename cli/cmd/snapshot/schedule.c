@@ -129,7 +129,7 @@ static void print_last_copies(FILE *to, const json_t *s)
                 (long long)js_int(s, "MoreLastCopies"));
 }
 
-static void print_status(FILE *to, const json_t *s)
+static void print_status(FILE *to, const json_t *s, bool backup_follows)
 {
     SW_CLEANUP(sw_free_ptr) char *ago = cmd_ago(cmd_time(s, "LastBackup.CreatedAt"));
     const json_t *each;
@@ -146,7 +146,7 @@ static void print_status(FILE *to, const json_t *s)
                 js_str(s, "LastBackup.State"), ago);
     else if (strcmp(js_str(s, "State"), "held") == 0)
         print_field(to, "Last backup:", "none; backups are held since the restore");
-    else
+    else if (!backup_follows)
         print_field(to, "Last backup:", "none; \"swarm snapshot create\" makes one now");
     print_checks(to, s);
     print_field(to, "Problem:", js_str(s, "Problem"));
@@ -180,7 +180,7 @@ int snapshot_run_status(struct cli *cli, const struct args *args, struct sw_err 
         return cmd_inspect_names(cli, &names, args_str(args, "format"), get_status, NULL, err);
     if (cli_get(cli, "/snapshots/schedule", &status, err) < 0)
         return err->code;
-    print_status(stdout, status);
+    print_status(stdout, status, false);
     snapshot_print_ways(cli, stdout);
     return 0;
 }
@@ -323,7 +323,7 @@ static int update(struct cli *cli, struct client *c, const struct args *args, js
     js_set_str(body, "NodeID", js_str(info, "Swarm.NodeID"));
     if (snapshot_call(c, "schedule", body, NULL, &status, err) < 0)
         return err->code;
-    print_status(stderr, status);
+    print_status(stderr, status, args_bool(args, "now"));
     snapshot_print_ways(cli, stderr);
     json_array_foreach(js_get(status, "Warnings"), i, warning)
     {
