@@ -149,7 +149,8 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .predicate = "is not fully in service after a restore",
       .meaning = "A restored cluster still has holds. Its alert is sent only after the alerts were "
                  "released.",
-      .remedy = "Make sure that the old cluster is off, and then run \"swarm snapshot release\".",
+      .remedy = "After a practice restore, leave it so. Otherwise make sure that the old "
+                "cluster is off, and then run \"swarm snapshot release\".",
       .command = "swarm snapshot release --help",
       .page = "restore.md#holds" },
     { .name = "backup-failing",

@@ -13,7 +13,7 @@ export const KINDS = {
   "failed": {"severity": "error", "object": "service", "subject": "Service", "predicate": "has failed replicas", "remedy": "Read the output of the failed tasks, remove the cause, and start them again."},
   "route": {"severity": "error", "object": "service", "subject": "Service", "predicate": "has a route that does not work", "remedy": "Correct the route, or the port on which the service listens."},
   "address": {"severity": "error", "object": "address", "subject": "Address", "predicate": "has a problem", "remedy": "Make another node able to hold the address."},
-  "held": {"severity": "error", "object": "cluster", "subject": "The cluster", "predicate": "is not fully in service after a restore", "remedy": "Make sure that the old cluster is off, and then run \"swarm snapshot release\"."},
+  "held": {"severity": "error", "object": "cluster", "subject": "The cluster", "predicate": "is not fully in service after a restore", "remedy": "After a practice restore, leave it so. Otherwise make sure that the old cluster is off, and then run \"swarm snapshot release\"."},
   "backup": {"severity": "error", "object": "cluster", "subject": "Backup schedule", "predicate": "is failing", "remedy": "Remove the cause, and make a backup with \"swarm snapshot create\"."},
   "certificate": {"severity": "error", "object": "host", "subject": "Host", "predicate": "has a certificate problem", "remedy": "Check that the name resolves to the cluster and that ports 80 and 443 are open, or add a new certificate."},
   "skipped": {"severity": "error", "object": "service", "subject": "Job", "predicate": "has skipped runs", "remedy": "End the run that hangs, and give the job a time limit."},
