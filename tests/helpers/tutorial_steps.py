@@ -14,6 +14,8 @@ from helpers.inside import Netns
 from helpers.manual import PLACEHOLDER, QUERY, match, parse
 from helpers.own_names import TOP
 
+BY_OUTPUT = ("curl -s ", "swarm status")  # their output decides, not their exit status
+
 
 def sections():
     """Returns the steps of each section, by the number in its heading."""
@@ -52,7 +54,7 @@ class Reader:
         is_query = QUERY.match(command) and " -d " not in command
         deadline = time.monotonic() + (self.query_seconds if is_query else 0)
         while True:
-            output = self.client(command + " || true" * command.startswith("curl -s "))  # its output decides
+            output = self.client(command + " || true" * command.startswith(BY_OUTPUT))
             found = match(step.lines, output, self.values) if step.lines else {}
             if found is not None or time.monotonic() >= deadline:
                 break
