@@ -17,8 +17,9 @@ struct plugin_call {
     const char *method;
     json_t *body;
     bool no_retry;
-    bool serial; /* see is_serial() */
-    bool queued; /* it has been waiting for an earlier serial call */
+    bool serial;              /* see is_serial() */
+    bool queued;              /* it has been waiting for an earlier serial call */
+    uint64_t queued_until_ms; /* the limit for that */
     struct sw_timer wake;
     uint64_t wait_until_ms;         /* by plugin_now_ms() */
     struct plugin_request *request; /* NULL while it waits */
@@ -105,16 +106,24 @@ static bool follows_serial_call(const struct plugin_call *c)
     return false;
 }
 
-/* The earlier calls have deadlines, and the end of each resumes this one. */
+/* The end of each earlier call resumes this one. A Mount may thus be sent after its task was stopped, which
+ * is harmless because rclone does not attach a volume to one node. */
 static void send_in_order(struct plugin_call *c, uint64_t now_ms)
 {
     const struct plugin *p = c->plugin;
+    const bool pauses = now_ms < p->next_serial_ms;
+    struct sw_err err;
 
-    c->queued = c->serial && (follows_serial_call(c) || now_ms < p->next_serial_ms);
-    if (!c->queued)
+    c->queued = c->serial && (pauses || follows_serial_call(c));
+    if (!c->queued) {
         c->request = plugin_request(p, c->method, c->body, PLUGIN_CALL_MS, on_reply, c);
-    else if (now_ms < p->next_serial_ms)
-        sw_timer_start(&c->wake, p->next_serial_ms - now_ms);
+    } else if (now_ms < c->queued_until_ms) {
+        sw_timer_start(&c->wake, (pauses ? p->next_serial_ms : c->queued_until_ms) - now_ms);
+    } else {
+        (void)sw_err_set(&err, SW_E_UNAVAILABLE, "volume plugin %s is busy with other volumes",
+                         c->name);
+        finish(c, NULL, &err);
+    }
 }
 
 static void on_wake(void *arg)
@@ -177,6 +186,7 @@ struct plugin_call *plugin_call(struct plugins *all, const char *name, const cha
     if (c->plugin == NULL)
         return c;
     c->serial = is_serial(name, method);
+    c->queued_until_ms = plugin_now_ms() + PLUGIN_CALL_MS;
     sw_list_push_back(&c->plugin->calls, &c->link);
     if (c->plugin->state == PLUGIN_REFUSED) /* its spec file may have been corrected */
         plugin_activate(c->plugin);
