@@ -47,14 +47,17 @@ static bool awaits_restart(const struct view_task *t)
            api_task_desired(t) == SWARM__V1__TASK_STATE__TASK_READY && !status_ended(t->t);
 }
 
-/* Tasks arrive oldest first, so the newest one of a slot decides. */
+/* Tasks arrive oldest first, so the newest one of a slot decides. After the rollback of a start-first update,
+ * however, an older one may still run. */
 static void note_completion(struct status_services *s, const struct view *v,
                             const struct view_task *t)
 {
     if (t->t->slot == 0 || t->t->desired >= SWARM__V1__TASK_STATE__TASK_REMOVE)
         return;
+    if (status_wanted(t->t) && !status_ended(t->t))
+        sw_map_set(&s->active, t->t->slot, s);
     if (status_state(t->t) == SWARM__V1__TASK_STATE__TASK_COMPLETE &&
-        !state_restarts_after_exit_0(v, t->t))
+        sw_map_get(&s->active, t->t->slot) == NULL && !state_restarts_after_exit_0(v, t->t))
         sw_map_set(&s->completed, t->t->slot, s);
     else
         (void)sw_map_del(&s->completed, t->t->slot);
@@ -110,6 +113,8 @@ static void begin_service(struct status_services *s, const struct view *view,
     s->counts = (struct task_counts){ 0 };
     sw_map_fini(&s->completed);
     sw_map_init(&s->completed);
+    sw_map_fini(&s->active);
+    sw_map_init(&s->active);
     view_cursor_open_tasks(&s->tasks, view, v->o->key);
 }
 
@@ -120,6 +125,7 @@ bool status_services_step(struct status_services *s, struct api_list *l)
     if (s->stacks == NULL) {
         s->stacks = json_object();
         sw_map_init(&s->completed);
+        sw_map_init(&s->active);
         status_open_list(l, "Services", "Unconverged");
     }
     if (s->tasks.view != NULL) {
@@ -141,5 +147,6 @@ void status_services_fini(struct status_services *s)
 {
     view_cursor_close(&s->tasks);
     sw_map_fini(&s->completed);
+    sw_map_fini(&s->active);
     json_decref(s->stacks);
 }
