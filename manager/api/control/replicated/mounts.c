@@ -175,11 +175,12 @@ void replicated_mounts_resolve(const struct view *v, Swarm__V1__ServiceSpec *spe
             sw_strs_take(warnings, sw_asprintf("tasks can't mount %.200s: %s", m->target, err.msg));
         if (r > 0)
             warn_of_volume(v, m, warnings);
-        if (r > 0 && !replicated_mount_names_driver(m) && earlier_mount(was, m) != NULL)
-            sw_strs_take(warnings,
-                         sw_asprintf("volume %s stays replicated: run \"swarm volume convert %s "
-                                     "local\", or remove the service and then the volume",
-                                     m->source, m->source));
+        if (r > 0 && earlier_mount(was, m) != NULL && earlier_mount(spec, m) == NULL)
+            sw_strs_take(
+                warnings,
+                sw_asprintf("volume %s stays replicated: run \"swarm volume convert %s "
+                            "local\", or remove the service and then the volume with its data",
+                            m->source, m->source));
     }
     if (warnings == NULL || !replicated_mounts_any(spec->task))
         return;
