@@ -103,8 +103,8 @@ struct problems {
     struct view_cursor owners; /* nodes or services */
     struct view_cursor tasks;  /* of the current owner; closed between two owners */
     struct service_scan scan;
-    bool grouping; /* the second pass over the tasks of a service */
     json_t *found; /* the result so far */
+    bool grouping; /* the second pass over the tasks of a service */
     bool was_full; /* the last result */
     size_t n_replicas;
     size_t steps;

@@ -33,7 +33,7 @@ void plugin_call_cancel(struct plugin_call *c)
         return;
     plugin_request_cancel(c->request);
     sw_list_del(&c->link);
-    if (c->serial) {
+    if (c->plugin != NULL && c->serial) {
         c->plugin->next_serial_ms = plugin_now_ms() + SERIAL_PAUSE_MS;
         plugin_calls_resume(c->plugin);
     }
