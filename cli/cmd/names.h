@@ -11,6 +11,7 @@ struct names {
     json_t *known; /* "node/<id>" -> name */
 };
 
+/** names_init() - an empty cache. @cli is borrowed, and must outlive it. Release it with names_fini(). */
 void names_init(struct names *n, struct cli *cli, bool off);
 void names_fini(struct names *n);
 const char *names_node(struct names *n,

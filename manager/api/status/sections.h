@@ -29,9 +29,8 @@ void status_nodes_fini(struct status_nodes *s);
 struct status_services {
     struct view_cursor tasks; /* open while the tasks of a service are being counted */
     struct task_counts counts;
-    struct sw_map
-        completed;        /* a set: its slots whose task has exited with 0 and is not restarted */
-    struct sw_map active; /* a set: its slots with a task that runs or is about to */
+    struct sw_map completed; /* a set of its slots that have exited with 0 for good */
+    struct sw_map active;    /* a set of its slots with a task that runs or is about to */
     int total, converged, stopped, jobs;
     json_t *stacks; /* a set of names; NULL before the first step */
 };

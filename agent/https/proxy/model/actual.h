@@ -27,6 +27,7 @@ struct proxy_actual {
     bool outdated;          /* the process runs the haproxy.cfg of feature level 13 or earlier */
 };
 
+/** proxy_actual_init() - an empty state for that number of backends. Release it with proxy_actual_fini(). */
 void proxy_actual_init(struct proxy_actual *a, unsigned backends);
 void proxy_actual_fini(struct proxy_actual *a);
 
