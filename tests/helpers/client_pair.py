@@ -25,10 +25,18 @@ class Pair:
                               cwd=self.folder, env=dict(os.environ, DOCKER_HOST="unix://" + self.lab.sock(1)))
 
     def same(self, *args):
-        """Ages may differ by a second between the two calls, and with them the width of their column."""
+        """Ages may differ by a second between the two calls, and with them the width of their column. An object may
+        change too, as when a node reports its volumes: a difference counts once Docker's client repeats its output."""
         def plain(text):
             return re.sub(r" {2,}", "  ", AGE.sub("AGE  ", text))
-        theirs, mine = self.run("docker", *args), self.run(self.ours, *args)
+        theirs = self.run("docker", *args)
+        for _ in range(10):
+            mine = self.run(self.ours, *args)
+            if plain(mine.stdout) == plain(theirs.stdout):
+                break
+            before, theirs = theirs, self.run("docker", *args)
+            if plain(theirs.stdout) == plain(before.stdout):
+                break
         assert plain(mine.stdout) == plain(theirs.stdout)
         assert plain(mine.stderr) == plain(theirs.stderr)
         assert mine.returncode == theirs.returncode
