@@ -136,17 +136,20 @@ static uint64_t other_specs_ended_ns(const struct view_service *s)
 }
 
 /* True if a task ran for the monitoring period while all tasks had the current specification, and was
- * then stopped, as by a drain or "service stop". */
+ * then stopped, as by a drain or "service stop". The tasks of an update count only if none of them was
+ * stopped before the end of that period. */
 static bool stopped_task_shows_success(const struct view_service *s)
 {
     uint64_t since_ns = other_specs_ended_ns(s);
+    bool update_passed = false;
+    bool update_interrupted = false;
 
     sw_list_each(l, &s->tasks)
     {
         const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
         uint64_t until_ns;
 
-        if (status_wanted(t) || t->by_update)
+        if (status_wanted(t))
             continue;
         if (status_state(t) == SWARM__V1__TASK_STATE__TASK_SHUTDOWN)
             until_ns = t->status->applied_ns;
@@ -154,11 +157,16 @@ static bool stopped_task_shows_success(const struct view_service *s)
             until_ns = t->meta->updated_ns;
         else
             continue;
-        if (passed_monitoring(s->s, t, until_ns) &&
-            (int64_t)(until_ns - since_ns) > update_attempt_monitor_ns(s->s->spec->update))
+        if ((int64_t)(until_ns - since_ns) <= update_attempt_monitor_ns(s->s->spec->update))
+            continue;
+        if (!passed_monitoring(s->s, t, until_ns))
+            update_interrupted |= t->by_update;
+        else if (t->by_update)
+            update_passed = true;
+        else
             return true;
     }
-    return false;
+    return update_passed && !update_interrupted;
 }
 
 /* For a specification whose update did not complete or was not needed, as in a stopped service. */

@@ -439,6 +439,38 @@ static void version_whose_tasks_were_stopped_is_the_target_if_they_ran_long_enou
     }
 }
 
+static void stopped_version_is_the_target_after_a_rollback_that_was_undone(void **state)
+{
+    (void)state;
+    create(build_service("web", 1), ACTION(ROLLBACK));
+    deploy("new");
+    for (unsigned i = 0; i < 20 && running("new") == 0; i++)
+        run_for(1);
+    roll_back();
+    roll_back();
+    assert_ends(STATE(ROLLBACK_COMPLETED), "new", 1);
+    act(CONTROL_SERVICE_STOP);
+    run_for(3);
+    deploy("bad");
+    assert_string_equal(update_attempt_target(stored())->task->container->image, "new");
+}
+
+static void version_whose_last_task_was_stopped_before_it_ran_is_not_the_target(void **state)
+{
+    (void)state;
+    create(build_service("web", 2), ACTION(ROLLBACK));
+    deploy("new");
+    for (unsigned i = 0; i < 30 && running("good") > 0; i++)
+        run_for(1);
+    model_advance(&f.m, MODEL_S(20));
+    test_clock_pass(20000);
+    assert_int_equal(running("new"), 1);
+    act(CONTROL_SERVICE_STOP);
+    run_for(3);
+    deploy("bad");
+    assert_string_equal(update_attempt_target(stored())->task->container->image, "good");
+}
+
 static void version_whose_task_was_drained_during_its_monitoring_is_not_the_target(void **state)
 {
     (void)state;
@@ -692,6 +724,8 @@ int main(void)
         T(rollback_of_scaling_does_not_make_a_bad_version_the_target),
         T(version_whose_task_was_scaled_away_before_it_ran_is_not_the_target),
         T(version_whose_tasks_were_stopped_is_the_target_if_they_ran_long_enough),
+        T(stopped_version_is_the_target_after_a_rollback_that_was_undone),
+        T(version_whose_last_task_was_stopped_before_it_ran_is_not_the_target),
         T(version_whose_task_was_drained_during_its_monitoring_is_not_the_target),
         T(version_that_ran_without_an_update_is_the_target),
         T(target_gets_the_newest_content_if_an_older_leader_deleted_its_own),
