@@ -109,8 +109,10 @@ bool volume_drain_wants(const struct view *v, const struct view_node *node,
     if (!volume_policy_drain_moves_copy(v, s->s->spec, record, copy) ||
         !volume_drain_applies(v, node, next, s, copy))
         return false;
-    if (folder_is_name(name)) /* it cannot be moved, so its tasks stay */
-        return copy != NULL && volume_users_find(copy->users, copy->n_users, s->o->name) != NULL;
+    /* A folder cannot be moved, so its tasks stay. So do those of a service that has been renamed. */
+    if (folder_is_name(name))
+        return copy != NULL && (volume_users_find(copy->users, copy->n_users, s->o->name) != NULL ||
+                                (s->s->n_renamed_from > 0 && copy->has_data));
     there = local_volume_on(node, name);
     return there == NULL || !there->mounted; /* NFS and the like are not moved */
 }

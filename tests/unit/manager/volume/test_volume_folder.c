@@ -326,6 +326,28 @@ static void rename_that_is_undone_gives_no_service_a_folder_of_its_own(void **st
     assert_int_equal(task(renamed, 1)->node, 0);
 }
 
+static void renamed_service_stays_with_its_folder_on_a_drained_node(void **state)
+{
+    Swarm__V1__Service *old = binding(build_service("db", 1), PATH, "1m");
+    Swarm__V1__Service *next = binding(build_service("renamed", 1), PATH, "1m");
+    uint64_t db, renamed;
+
+    (void)state;
+    build_label(old, "swarm.drain-volume", "move");
+    build_label(next, "swarm.drain-volume", "move");
+    db = start(old);
+    report_folder(n[0], SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA, false);
+    model_node_availability(&m, n[0], SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN);
+    next->renamed_from = sw_malloc(sizeof(db));
+    next->renamed_from[next->n_renamed_from++] = db;
+    renamed = start(next);
+    assert_int_equal(task(db, 1)->node, n[0]);
+    model_delete(&m, db);
+    run();
+    pass(120);
+    assert_int_equal(task(renamed, 1)->node, n[0]);
+}
+
 static void long_path_is_cut_between_characters(void **state)
 {
     char path[300] = "/";
@@ -355,6 +377,7 @@ int main(void)
         T(volume_may_move_once_the_folder_has_been_chosen_there),
         T(choice_of_a_diverged_volume_includes_the_folder),
         T(rename_that_is_undone_gives_no_service_a_folder_of_its_own),
+        T(renamed_service_stays_with_its_folder_on_a_drained_node),
         T(long_path_is_cut_between_characters),
     };
 
