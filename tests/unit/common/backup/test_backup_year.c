@@ -285,8 +285,7 @@ static void check_restore(struct world *w, const struct backup_history *h, unsig
         assert_true(before == NULL || w->day - before->listed_day > HALF_YEAR_DAYS);
         return;
     }
-    assert_non_null(before);
-    assert_int_equal(predecessor->size, before->saved);
+    assert_true(before != NULL && predecessor->size == before->saved);
     w->n_doubts++;
 }
 
