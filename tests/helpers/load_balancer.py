@@ -26,7 +26,9 @@ defaults
 listen https
     bind {address}:443
     option httpchk GET {path}
-    default-server check check-ssl verify none inter 300ms fall 2 rise 2 send-proxy-v2 check-send-proxy
+    default-server check check-ssl verify none fall 2 rise 2 send-proxy-v2 check-send-proxy
+    # "inter" also limits the TLS handshake of a check, which a busy machine delays.
+    default-server inter 2s fastinter 300ms downinter 300ms
 """
 
 
