@@ -107,7 +107,7 @@ def test_the_visualizer_shows_routes_certificates_and_problems(https, chrome):
     https.create("shop", "--route", "shop.test", "-l", "swarm.route.api=shop.test/api,<i>x</i>")
     chrome.open(f"http://127.0.0.1:{https.lab.forward(1, 8080)}/")
     chrome.sees(".chip .ports", r"shop\.test/api \+1")
-    chrome.sees(".problem", 'has a failing route.*unknown option "<i>x</i>"')
+    chrome.sees(".problem", 'has a route that does not work.*unknown option "<i>x</i>"')
     chrome.click('.problem[aria-label^="shop"]')
     chrome.sees(".routes .certificate", r"Certificate of the cluster’s CA, valid until \d{4}-")
     chrome.sees(".routes .bad", "the options are port")
