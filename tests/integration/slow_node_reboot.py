@@ -17,6 +17,8 @@ from helpers.snapshots import RestServer
 lab = ssh_lab.lab  # a fixture
 
 CREATE = "swarm service create --detach --no-resolve-image"
+# Without a health check, a new task gets connections before its server listens.
+HEALTH = "--health-cmd 'wget -q -O /dev/null http://127.0.0.1/' --health-interval 1s --health-start-period 1m"
 DB = "trap 'echo stop >>/data/log; exit' TERM; echo start >>/data/log; while :; do sleep 0.1; done"
 # A substitute for sh. In the step "reboot", it exits with the status that ssh has after a lost connection.
 LOSES_CONNECTION = """#!/bin/sh
@@ -59,7 +61,8 @@ def machines(lab, cluster):
     cluster.stay_off.clear()
     for node in list(cluster.off):
         cluster.boot(node)
-    cluster.sh(1, "swarm service ls -q | xargs -r swarm service rm")
+    cluster.sh(1, "swarm https disable --force; swarm service ls -q | xargs -r swarm service rm\n"
+                  "for node in node1 node2 node3; do swarm node update --availability active $node; done")
 
 
 @pytest.fixture
@@ -90,10 +93,10 @@ def create_on(lab, machines, node, name, arguments):
 
 def test_all_nodes_reboot_without_a_failed_request_or_an_alert(lab, machines, alerts):
     (machines.share / "db").write_text(DB)
-    create_on(lab, machines, 2, "single", "-p 8081:80 web:1")
+    create_on(lab, machines, 2, "single", f"-p 8081:80 {HEALTH} web:1")
     db = create_on(lab, machines, 2, "db", "--mount source=data,target=/data -l swarm.lost-volume=new "
                                            "-l swarm.drain-volume=move busybox:1 sh -c \"$(cat /mnt/share/db)\"")
-    machines.sh(1, f"{CREATE} --name everywhere --mode global -p 8082:80 web:1\n"
+    machines.sh(1, f"{CREATE} --name everywhere --mode global -p 8082:80 {HEALTH} web:1\n"
                    "swarm address add 192.168.150.50; swarm https enable --shutdown-delay 1s")
     wait_for("the proxies", lambda: [p["State"] for p in lab.api("GET", "/https")["Proxies"]] == ["serving"] * 3, 60)
     lab.wait_running("everywhere", 3, 60)
@@ -117,8 +120,7 @@ def test_all_nodes_reboot_without_a_failed_request_or_an_alert(lab, machines, al
     assert machines.sh(2, "cat /var/lib/swarm/volumes/data/_data/log").split() == ["start", "stop", "start"]
     assert records(lab) == {} and ssh_lab.nodes(lab)["node3"]["Spec"]["Availability"] == "pause"
     assert "no manager answers" not in output
-    machines.sh(1, "swarm node update --availability active node3; swarm address rm 192.168.150.50\n"
-                   "swarm https disable")
+    machines.sh(1, "swarm address rm 192.168.150.50")
 
 
 def test_repeated_command_completes_the_reboot_of_an_interrupted_one(lab, machines, alerts):
@@ -138,7 +140,6 @@ def test_repeated_command_completes_the_reboot_of_an_interrupted_one(lab, machin
     assert "node2: completing the reboot of an earlier run" in output and "node1: no reboot is due" in output
     assert machines.requests == [2] and records(lab) == {} and alerts() == []
     assert ssh_lab.nodes(lab)["node2"]["Spec"]["Availability"] == "drain"
-    machines.sh(1, "swarm node update --availability active node2")
 
 
 def test_node_that_does_not_return_stops_the_command_and_causes_an_alert(lab, machines, alerts):
