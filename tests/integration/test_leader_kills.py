@@ -6,6 +6,7 @@ import http.client
 import json
 import os
 import re
+import signal
 import statistics
 import threading
 import time
@@ -117,7 +118,13 @@ def own_services(lab, node):
         if leader == node:
             return {s["Spec"]["Name"]: s["Spec"].get("Labels") or {}
                     for s in lab.api("GET", "/services", node=node)}
-        os.kill(wait_for("its process", lambda: lab.manager_pid(leader), 20), 9)
-        wait_for("the killed one is back", lambda: lab.manager_pid(leader) is not None and
-                 len(lab.nodes(leader)) == 3, 20)
+        # Followers campaign in the order of their ids, so the third manager might win every time.
+        third = lab.manager_pid(6 - leader - node)
+        os.kill(third, signal.SIGSTOP)
+        try:
+            os.kill(wait_for("its process", lambda: lab.manager_pid(leader), 20), 9)
+            wait_for("the killed one is back", lambda: lab.manager_pid(leader) is not None and
+                     len(lab.nodes(leader)) == 3, 20)
+        finally:
+            os.kill(third, signal.SIGCONT)
     raise AssertionError(f"node {node} never led")
