@@ -8,10 +8,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/sysinfo.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "agent/sandbox/core/boottime.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/macro.h"
@@ -551,13 +551,14 @@ json_t *ps_row(const struct ps_format *f, const struct ps_world *w, pid_t pid)
 
 void ps_world_now(struct ps_world *w)
 {
-    struct sysinfo si = { 0 };
+    const int64_t now_ns = sw_now_ns();
+    /* Rounding the uptime instead would make a process's start time vary between calls. */
+    const int64_t boot_s = (now_ns - boottime_ns()) / SW_NS_PER_S;
 
-    (void)sysinfo(&si);
     *w = (struct ps_world){ .proc = "/proc",
                             .passwd = "/etc/passwd",
-                            .now_s = sw_now_ns() / SW_NS_PER_S,
-                            .up_s = (uint64_t)si.uptime,
+                            .now_s = now_ns / SW_NS_PER_S,
+                            .up_s = (uint64_t)(now_ns / SW_NS_PER_S - boot_s),
                             .memory_kib = sw_node_memory_bytes() / 1024,
                             .ticks = (unsigned)sysconf(_SC_CLK_TCK) };
 }
