@@ -37,6 +37,8 @@ class Pair:
             before, theirs = theirs, self.run("docker", *args)
             if plain(theirs.stdout) == plain(before.stdout):
                 break
+        else:
+            raise AssertionError(f"the output changes with every call:\n{before.stdout}\n{theirs.stdout}")
         assert plain(mine.stdout) == plain(theirs.stdout)
         assert plain(mine.stderr) == plain(theirs.stderr)
         assert mine.returncode == theirs.returncode
