@@ -135,9 +135,21 @@ static uint64_t other_specs_ended_ns(const struct view_service *s)
     return ended_ns;
 }
 
+/* Return: when @t, which is no longer wanted, was stopped; 0 if it has not run, or has ended by itself. */
+static uint64_t stopped_at_ns(const Swarm__V1__Service *s, const Swarm__V1__Task *t)
+{
+    uint64_t at_ns = 0;
+
+    if (status_state(t) == SWARM__V1__TASK_STATE__TASK_SHUTDOWN)
+        at_ns = t->status->applied_ns;
+    else if (status_state(t) == SWARM__V1__TASK_STATE__TASK_RUNNING)
+        at_ns = t->meta->updated_ns;
+    return s->stopped_ns != 0 ? SW_MIN(at_ns, s->stopped_ns) : at_ns;
+}
+
 /* True if a task ran for the monitoring period while all tasks had the current specification, and was
- * then stopped, as by a drain or "service stop". The tasks of an update count only if none of them was
- * stopped before the end of that period. */
+ * then stopped, as by a drain or "service stop". The tasks of an update count only if each of them has
+ * run for that period. */
 static bool stopped_task_shows_success(const struct view_service *s)
 {
     uint64_t since_ns = other_specs_ended_ns(s);
@@ -146,25 +158,19 @@ static bool stopped_task_shows_success(const struct view_service *s)
 
     sw_list_each(l, &s->tasks)
     {
-        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
         uint64_t until_ns;
 
-        if (status_wanted(t))
+        if (status_wanted(t->t))
             continue;
-        if (status_state(t) == SWARM__V1__TASK_STATE__TASK_SHUTDOWN)
-            until_ns = t->status->applied_ns;
-        else if (status_state(t) == SWARM__V1__TASK_STATE__TASK_RUNNING)
-            until_ns = t->meta->updated_ns;
-        else
-            continue;
-        if ((int64_t)(until_ns - since_ns) <= update_attempt_monitor_ns(s->s->spec->update))
-            continue;
-        if (!passed_monitoring(s->s, t, until_ns))
-            update_interrupted |= t->by_update;
-        else if (t->by_update)
+        until_ns = stopped_at_ns(s->s, t->t);
+        if (until_ns == 0 || !passed_monitoring(s->s, t->t, until_ns)) {
+            update_interrupted |= t->t->by_update && has_current_spec(t);
+        } else if ((int64_t)(until_ns - since_ns) > update_attempt_monitor_ns(s->s->spec->update)) {
+            if (!t->t->by_update)
+                return true;
             update_passed = true;
-        else
-            return true;
+        }
     }
     return update_passed && !update_interrupted;
 }

@@ -458,14 +458,31 @@ static void stopped_version_is_the_target_after_a_rollback_that_was_undone(void 
 static void version_whose_last_task_was_stopped_before_it_ran_is_not_the_target(void **state)
 {
     (void)state;
-    create(build_service("web", 2), ACTION(ROLLBACK));
+    for (unsigned seconds = 0; seconds <= 3; seconds += 3) {
+        create(build_service("web", 2), ACTION(ROLLBACK));
+        deploy("new");
+        for (unsigned i = 0; i < 30 && running("good") > 0; i++)
+            run_for(1);
+        model_advance(&f.m, MODEL_S(20));
+        test_clock_pass(20000);
+        assert_int_equal(running("new"), 1);
+        act(CONTROL_SERVICE_STOP);
+        run_for(seconds);
+        deploy("bad");
+        assert_string_equal(update_attempt_target(stored())->task->container->image, "good");
+    }
+}
+
+static void time_that_a_task_takes_to_stop_does_not_count_as_monitoring(void **state)
+{
+    (void)state;
+    create(build_service("web", 1), ACTION(ROLLBACK));
     deploy("new");
-    for (unsigned i = 0; i < 30 && running("good") > 0; i++)
+    for (unsigned i = 0; i < 20 && running("new") == 0; i++)
         run_for(1);
-    model_advance(&f.m, MODEL_S(20));
-    test_clock_pass(20000);
-    assert_int_equal(running("new"), 1);
     act(CONTROL_SERVICE_STOP);
+    model_advance(&f.m, MODEL_S(10));
+    test_clock_pass(10000);
     run_for(3);
     deploy("bad");
     assert_string_equal(update_attempt_target(stored())->task->container->image, "good");
@@ -726,6 +743,7 @@ int main(void)
         T(version_whose_tasks_were_stopped_is_the_target_if_they_ran_long_enough),
         T(stopped_version_is_the_target_after_a_rollback_that_was_undone),
         T(version_whose_last_task_was_stopped_before_it_ran_is_not_the_target),
+        T(time_that_a_task_takes_to_stop_does_not_count_as_monitoring),
         T(version_whose_task_was_drained_during_its_monitoring_is_not_the_target),
         T(version_that_ran_without_an_update_is_the_target),
         T(target_gets_the_newest_content_if_an_older_leader_deleted_its_own),
