@@ -243,6 +243,13 @@ static bool has_finished(struct service_scan *s, const Swarm__V1__Task *t)
             !status_wanted(t));
 }
 
+/* In a start-first update, the older task may fail after the newest one. */
+static bool has_failed(const struct failed_replica *r, const Swarm__V1__Task *t)
+{
+    return r->task == t->meta->key || status_state(t) == STATE(FAILED) ||
+           status_state(t) == STATE(REJECTED);
+}
+
 void service_scan_task(struct service_scan *s, const Swarm__V1__Task *t)
 {
     const struct failed_replica *r = failures_of(s->failures, t);
@@ -264,7 +271,7 @@ void service_scan_task(struct service_scan *s, const Swarm__V1__Task *t)
     if (has_finished(s, t))
         return;
     if ((v != NULL && v->s->cron != NULL && !runs_is_active(v->s, t->job_iteration)) ||
-        (r->task == r->newest &&
+        (has_failed(r, t) &&
          problem_has_come(state_task_ms(t) + PROBLEMS_GRACE_MS, s->now_ms, &s->due_ms) &&
          !status_wanted(t))) {
         group_add(s, &s->failed, t, r, state_task_ms(t), state_task_ms(t));
