@@ -125,7 +125,8 @@ static void record_images(const struct view_service *s)
         r->serving = sw_strdup(image);
         r->serving_ns = sim.now_ns;
     }
-    if (count_tasks(s, serves_current_image) > 0 && (ended || serves_completely(s)))
+    if (count_tasks(s, serves_current_image) > 0 &&
+        (ended || serves_completely(s) || update_state(s->s) == UPDATE(ROLLBACK_STARTED)))
         (void)json_object_set(r->candidates, image, json_true());
 }
 
