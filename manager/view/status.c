@@ -3,7 +3,11 @@
 
 #include <errno.h>
 
+#include "common/base/macro.h"
+#include "common/base/time.h"
 #include "proto/pb.h"
+
+#define DEFAULT_STOP_GRACE_NS (10 * SW_NS_PER_S)
 
 int status_write(Swarm__V1__Task *t, Swarm__V1__TaskState state, int64_t now_ns,
                  const char *message, const char *err)
@@ -43,4 +47,11 @@ bool status_ended(const Swarm__V1__Task *t)
 bool status_wanted(const Swarm__V1__Task *t)
 {
     return t->desired <= SWARM__V1__TASK_STATE__TASK_COMPLETE;
+}
+
+int64_t status_stop_grace_ns(const Swarm__V1__ContainerSpec *c)
+{
+    if (c == NULL || c->stop_grace_ns == NULL)
+        return DEFAULT_STOP_GRACE_NS;
+    return SW_MAX(c->stop_grace_ns->value, 0);
 }

@@ -26,5 +26,8 @@ Swarm__V1__TaskState status_current_state(const Swarm__V1__Task *t);
 bool status_ended(const Swarm__V1__Task *t);
 /** status_wanted() - desired at most COMPLETE: nobody told it to stop. */
 bool status_wanted(const Swarm__V1__Task *t);
+/** status_stop_grace_ns() - how long a task may go on running after it has been told to stop.
+ * @c: borrowed; NULL gives the default. Source: SwarmKit api/defaults/service.go. */
+int64_t status_stop_grace_ns(const Swarm__V1__ContainerSpec *c);
 
 #endif

@@ -37,7 +37,6 @@ struct orchestrator; /* opaque */
 
 /* Defaults: SwarmKit api/defaults/service.go. */
 #define ORCH_RESTART_DELAY_NS (5 * 1000000000ll)
-#define ORCH_STOP_GRACE_NS    (10 * 1000000000ll)
 /* how long to wait for an old task after its grace period */
 #define ORCH_OLD_TASK_LIMIT_NS (60 * 1000000000ll)
 /* how long a drain waits for one replacement, in addition to its grace and start periods */

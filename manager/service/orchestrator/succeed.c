@@ -66,13 +66,11 @@ bool succeed_may_return(const struct orch_step *x, const struct svc *s, const st
 static int64_t longest_wait(const struct slot_eval *v, const struct entry *old)
 {
     const Swarm__V1__TaskSpec *spec = view_task_spec(old->vt, NULL);
-    const Swarm__V1__ContainerSpec *c = spec != NULL ? spec->container : NULL;
-    int64_t grace =
-        c != NULL && c->stop_grace_ns != NULL ? c->stop_grace_ns->value : ORCH_STOP_GRACE_NS;
+    int64_t grace = status_stop_grace_ns(spec != NULL ? spec->container : NULL);
     int64_t stop_requested_ns =
         old->t->desired != old->vt->t->desired ? v->x->now_ns : (int64_t)old->t->meta->updated_ns;
 
-    return step_later(step_later(stop_requested_ns, SW_MAX(grace, 0)), ORCH_OLD_TASK_LIMIT_NS);
+    return step_later(step_later(stop_requested_ns, grace), ORCH_OLD_TASK_LIMIT_NS);
 }
 
 /* Return: true when @e must not start yet because of @old, an earlier task of the slot. */

@@ -12,8 +12,6 @@
 #include "manager/volume/rename.h"
 #include "proto/data_mount.h"
 
-#define DEFAULT_GRACE_NS (10 * 1000000000ll)
-
 struct source { /* in by_source while it has mounts */
     char *key;
     struct sw_list mounts; /* writer_mount.link */
@@ -160,7 +158,7 @@ static void writer_add(struct stopping_writers *w, const Swarm__V1__Task *t, con
     sw_map_set(&w->by_task, t->meta->key, writer);
     writer->task = t->meta->key;
     writer->since_ns = (int64_t)t->meta->updated_ns;
-    writer->grace_ns = c->stop_grace_ns != NULL ? c->stop_grace_ns->value : DEFAULT_GRACE_NS;
+    writer->grace_ns = status_stop_grace_ns(c);
     for (size_t i = 0; i < c->n_mounts; i++) {
         if (!is_writable(c->mounts[i]) || !may_be_remote(c->mounts[i], node))
             continue;
