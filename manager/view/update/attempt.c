@@ -138,13 +138,19 @@ static uint64_t other_specs_ended_ns(const struct view_service *s)
 /* Return: when @t, which is no longer wanted, was stopped; 0 if it has not run, or has ended by itself. */
 static uint64_t stopped_at_ns(const Swarm__V1__Service *s, const Swarm__V1__Task *t)
 {
+    const bool has_stopped = status_state(t) == SWARM__V1__TASK_STATE__TASK_SHUTDOWN;
     uint64_t at_ns = 0;
 
-    if (status_state(t) == SWARM__V1__TASK_STATE__TASK_SHUTDOWN)
+    if (has_stopped)
         at_ns = t->status->applied_ns;
     else if (status_state(t) == SWARM__V1__TASK_STATE__TASK_RUNNING)
         at_ns = t->meta->updated_ns;
-    return s->stopped_ns != 0 ? SW_MIN(at_ns, s->stopped_ns) : at_ns;
+    if (s->stopped_ns != 0 && s->stopped_ns <= at_ns)
+        return s->stopped_ns;
+    /* The time of the request is not stored, and the task may have used its whole grace period. */
+    if (has_stopped && t->by_update)
+        at_ns -= SW_MIN(at_ns, (uint64_t)status_stop_grace_ns(s->spec->task->container));
+    return at_ns;
 }
 
 /* True if a task ran for the monitoring period while all tasks had the current specification, and was

@@ -476,16 +476,22 @@ static void version_whose_last_task_was_stopped_before_it_ran_is_not_the_target(
 static void time_that_a_task_takes_to_stop_does_not_count_as_monitoring(void **state)
 {
     (void)state;
-    create(build_service("web", 1), ACTION(ROLLBACK));
-    deploy("new");
-    for (unsigned i = 0; i < 20 && running("new") == 0; i++)
-        run_for(1);
-    act(CONTROL_SERVICE_STOP);
-    model_advance(&f.m, MODEL_S(10));
-    test_clock_pass(10000);
-    run_for(3);
-    deploy("bad");
-    assert_string_equal(update_attempt_target(stored())->task->container->image, "good");
+    for (unsigned later_actions = 0; later_actions <= 2; later_actions++) {
+        create(build_service("web", 1), ACTION(ROLLBACK));
+        deploy("new");
+        for (unsigned i = 0; i < 20 && running("new") == 0; i++)
+            run_for(1);
+        act(CONTROL_SERVICE_STOP);
+        model_advance(&f.m, MODEL_S(10));
+        test_clock_pass(10000);
+        run_for(3);
+        if (later_actions >= 1)
+            act(CONTROL_SERVICE_START);
+        if (later_actions == 2)
+            act(CONTROL_SERVICE_STOP);
+        deploy("bad");
+        assert_string_equal(update_attempt_target(stored())->task->container->image, "good");
+    }
 }
 
 static void version_whose_task_was_drained_during_its_monitoring_is_not_the_target(void **state)
