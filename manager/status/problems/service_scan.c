@@ -274,7 +274,9 @@ void service_scan_task(struct service_scan *s, const Swarm__V1__Task *t)
         (has_failed(r, t) &&
          problem_has_come(state_task_ms(t) + PROBLEMS_GRACE_MS, s->now_ms, &s->due_ms) &&
          !status_wanted(t))) {
-        group_add(s, &s->failed, t, r, state_task_ms(t), state_task_ms(t));
+        const int64_t failed_ms = SW_MAX(state_task_ms(t), r->at_ms[0]);
+
+        group_add(s, &s->failed, t, r, failed_ms, failed_ms);
     } else if (r->in_loop > 0 &&
                !problem_has_come(r->at_ms[0] + FAILURES_WINDOW_MS, s->now_ms, &s->due_ms)) {
         group_add(s, &s->loop, t, r, r->loop_ms, r->at_ms[0]);

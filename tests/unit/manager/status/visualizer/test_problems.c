@@ -391,6 +391,31 @@ static void start_first_failure_is_cleared_by_the_rollback(void **state)
     assert_int_equal(count("problems"), 0);
 }
 
+static void replica_has_failed_since_the_old_task_of_a_failed_update_did(void **state)
+{
+    Swarm__V1__Service *s = build_service("web", 1);
+    uint64_t web, old;
+    int64_t failed_ms;
+
+    (void)state;
+    build_restart(s, SWARM__V1__RESTART_POLICY__CONDITION__NONE, 0, 0, 0);
+    web = start(s);
+    old = model_in_slot(&m, web, 1);
+    s = model_edit(&m, web);
+    build_image(s, "web:broken");
+    build_update(s, 1, 0, MODEL_S(5))->order = SWARM__V1__UPDATE_CONFIG__ORDER__START_FIRST;
+    model_update(&m, s);
+    model_settle(&m);
+    model_report(&m, model_in_slot(&m, web, 1), TASK_STATE(REJECTED));
+    pass(1000);
+    failed_ms = now_ms();
+    model_report(&m, old, TASK_STATE(FAILED));
+    pass(1000);
+    assert_string_equal(json_string_value(of_last("problems", "kind")), "failed");
+    assert_int_equal(number("problems", "since"), failed_ms);
+    assert_int_equal(number("problems", "last"), failed_ms);
+}
+
 /* Return: the number of slices that the search for problems takes. */
 static unsigned judge_all(void)
 {
@@ -730,6 +755,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(problem_of_a_node_is_listed_until_the_node_is_down, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(replica_counts_as_moved_before_it_runs, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            replica_has_failed_since_the_old_task_of_a_failed_update_did, setup, teardown),
         cmocka_unit_test_setup_teardown(start_first_failure_is_cleared_by_the_rollback, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(replica_without_a_node_does_not_count_as_moved, setup,
