@@ -7,6 +7,7 @@
 #include "common/rules/settings/warnings.h"
 #include "manager/https/policy/auth.h"
 #include "manager/https/policy/proxy_service.h"
+#include "manager/https/policy/redirects.h"
 #include "manager/https/policy/traefik.h"
 #include "manager/view/https/settings.h"
 #include "manager/view/rollout.h"
@@ -236,17 +237,22 @@ static bool has_two_versions(const struct view *v, const Swarm__V1__ServiceSpec 
     return !spec_same_task(spec->task, was->task) || (s != NULL && rollout_is_unpromoted(s->s));
 }
 
-/* Finds the route of @routes, which maps names to labels, that gets the path of @old. */
+/* Finds the route of @routes, which maps names to labels, that gets the requests of @old. */
 static bool find_successor(const struct sw_map *routes, const struct sw_route *old,
                            struct sw_route *out)
 {
-    SW_CLEANUP(sw_free_ptr) char *name = sw_strdup(old->name);
+    const struct route_patterns p = route_patterns_of(old->name);
+    const char *path = strchrnul(old->name, '/');
+    const char *text = NULL;
     struct sw_err ignored;
-    const char *text;
-    char *slash;
 
-    while ((text = sw_strmap_get(routes, name)) == NULL && (slash = strrchr(name, '/')) != NULL)
-        *slash = '\0';
+    for (size_t i = 0; text == NULL && i < ROUTE_PATTERNS; i++) {
+        SW_CLEANUP(sw_free_ptr) char *name = sw_asprintf("%s%s", p.hosts[i], path);
+        char *slash;
+
+        while ((text = sw_strmap_get(routes, name)) == NULL && (slash = strrchr(name, '/')) != NULL)
+            *slash = '\0';
+    }
     return text != NULL && sw_route_parse(text, out, &ignored) == 0 && out->redirect[0] == '\0';
 }
 
