@@ -268,6 +268,23 @@ static int check_volumes(const struct reboot_cluster *c, const json_t *node, str
     return used != NULL ? check_kernel(node, used, warnings, err) : 0;
 }
 
+static bool has_last_proxy(const struct reboot_cluster *c, const json_t *node)
+{
+    const json_t *proxy;
+    bool found = false;
+    size_t i;
+
+    json_array_foreach(js_get(c->https, "Proxies"), i, proxy)
+    {
+        if (!is(proxy, "State", "serving") && !is(proxy, "State", "updating"))
+            continue;
+        if (!names(proxy, "NodeID", node))
+            return false;
+        found = true;
+    }
+    return found;
+}
+
 int reboot_check_allowed(const struct reboot_cluster *c, const json_t *node, struct strv *warnings,
                          struct sw_err *err)
 {
@@ -291,6 +308,9 @@ int reboot_check_allowed(const struct reboot_cluster *c, const json_t *node, str
                              "a replicated volume that has a copy here",
                              count_managers(c->nodes) == 1 ? "the only manager"
                                                            : "one of only two managers"));
+    if (has_last_proxy(c, node))
+        strv_add(warnings, "it has the only running HTTPS proxy, so no route is served until it is "
+                           "back: to add one, give a worker the label swarm.https=true");
     return check_obstacles(c, node, err) < 0 ? err->code : check_volumes(c, node, warnings, err);
 }
 

@@ -81,6 +81,10 @@ def records(lab):
     return {name: n["Reboot"]["Stage"] for name, n in ssh_lab.nodes(lab).items() if "Reboot" in n}
 
 
+def wait_for_proxies(lab, count):
+    wait_for("proxies", lambda: [p["State"] for p in lab.api("GET", "/https")["Proxies"]] == ["serving"] * count, 60)
+
+
 def create_on(lab, machines, node, name, arguments):
     """The service starts on that node, and no constraint keeps it there."""
     others = [f"node{i}" for i in (1, 2, 3) if i != node]
@@ -98,7 +102,7 @@ def test_all_nodes_reboot_without_a_failed_request_or_an_alert(lab, machines, al
                                            "-l swarm.drain-volume=move busybox:1 sh -c \"$(cat /mnt/share/db)\"")
     machines.sh(1, f"{CREATE} --name everywhere --mode global -p 8082:80 {HEALTH} web:1\n"
                    "swarm address add 192.168.150.50; swarm https enable --shutdown-delay 1s")
-    wait_for("the proxies", lambda: [p["State"] for p in lab.api("GET", "/https")["Proxies"]] == ["serving"] * 3, 60)
+    wait_for_proxies(lab, 3)
     lab.wait_running("everywhere", 3, 60)
     machines.sh(1, "swarm node update --availability pause node3")
     wait_for("the ports", lambda: all(lab.get(n, port) for n in (1, 2, 3) for port in (8081, 8082)))
@@ -216,10 +220,13 @@ def test_scheduled_backup_is_postponed_until_the_reboot_has_ended(lab, machines,
 
 
 def test_one_of_two_managers_and_a_sole_manager_reboot_with_a_warning(lab, machines, alerts):
+    machines.sh(1, "swarm https enable --shutdown-delay 1s")
     for node, warning in ((3, "one of only two managers"), (2, "the only manager")):
         machines.sh(1, f"swarm node demote node{node}")
         wait_for("the demotion", lambda n=node: "ManagerStatus" not in ssh_lab.nodes(lab)[f"node{n}"], 60)
+        wait_for_proxies(lab, node - 1)
         output = machines.client("swarm node reboot node1")
+        assert ("the only running HTTPS proxy" in output) == (node == 2), output
         assert f"WARNING: node1: it is {warning}" in output and "Node node1 has rebooted" in output
         assert alerts() == []
     machines.sh(1, "swarm node promote node2 node3")

@@ -141,6 +141,21 @@ static void quorum_that_can_be_kept_is_kept(void **state)
     assert_non_null(strstr(warnings.v[1], "the only manager"));
 }
 
+static void node_with_the_only_running_proxy_gets_a_warning(void **state)
+{
+    (void)state;
+    load(&c.https,
+         "{'Proxies':[{'NodeID':'a','State':'serving'},{'NodeID':'b','State':'updating'}]}");
+    assert_int_equal(allowed('a'), 0);
+    js_set_str(json_array_get(js_get(c.https, "Proxies"), 1), "State", "starting");
+    assert_int_equal(allowed('b'), 0);
+    assert_int_equal(allowed('d'), 0);
+    assert_int_equal(warnings.n, 0);
+    assert_int_equal(allowed('a'), 0);
+    assert_int_equal(warnings.n, 1);
+    assert_non_null(strstr(warnings.v[0], "the only running HTTPS proxy"));
+}
+
 static void node_that_is_down_or_has_no_boot_id_is_refused(void **state)
 {
     (void)state;
@@ -322,6 +337,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T(leader_is_last_unless_the_command_runs_on_another_node),
         T(quorum_that_can_be_kept_is_kept),
+        T(node_with_the_only_running_proxy_gets_a_warning),
         T(node_that_is_down_or_has_no_boot_id_is_refused),
         T(kernel_without_drbd_is_refused_only_where_a_copy_is),
         T(primary_whose_standby_is_paused_is_refused),
