@@ -89,3 +89,20 @@ bool oracle_may_wait(const struct view *v, const struct view_task *t)
     }
     return false;
 }
+
+bool oracle_may_wait_after_reboot(const struct view *v, const struct view_task *t)
+{
+    struct sw_dependencies all;
+
+    if (t->service == NULL || status_state(t->t) != TASK_STATE(RUNNING) ||
+        status_current_state(t->t) != TASK_STATE(STARTING))
+        return false;
+    oracle_dependencies(t->service, &all);
+    for (size_t i = 0; i < all.n; i++) {
+        if (all.v[i].condition == SW_CONDITION_HEALTHY &&
+            view_by_name(v, VIEW_SERVICE, all.v[i].service) != NULL &&
+            !oracle_condition_is_met(v, &all.v[i], false))
+            return true;
+    }
+    return false;
+}

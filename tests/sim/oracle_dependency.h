@@ -22,4 +22,8 @@ bool oracle_condition_is_met(const struct view *v, const struct sw_dependency *d
 /** oracle_may_wait() - true if an unmet condition explains why @t has the desired state READY. */
 bool oracle_may_wait(const struct view *v, const struct view_task *t);
 
+/** oracle_may_wait_after_reboot() - true if an unhealthy dependency explains why the node of @t has not
+ * started it again. */
+bool oracle_may_wait_after_reboot(const struct view *v, const struct view_task *t);
+
 #endif

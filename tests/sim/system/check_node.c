@@ -7,6 +7,7 @@
 
 #include "manager/view/status.h"
 #include "proto/pb.h"
+#include "tests/sim/oracle_dependency.h"
 #include "tests/sim/system/cluster.h"
 
 #define EACH(o, kind)                                                                              \
@@ -44,7 +45,8 @@ static void check_task(void *arg, const struct worker_task *w)
 
     if (t == NULL || t->node != node_object(count->node))
         sim_fail("assignment: %s keeps task %" PRIu64 ", which is not its own", name, a->key);
-    if (runs != (status_state(t->t) == SWARM__V1__TASK_STATE__TASK_RUNNING))
+    if (runs != (status_state(t->t) == SWARM__V1__TASK_STATE__TASK_RUNNING) &&
+        !oracle_may_wait_after_reboot(cluster.committed, t))
         sim_fail("O10: the container of task %" PRIu64 " on %s %s, but its state is %d", a->key,
                  name, runs ? "runs" : "does not run", (int)status_state(t->t));
     count->running += runs;
