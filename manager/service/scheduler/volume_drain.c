@@ -5,6 +5,7 @@
 
 #include "manager/service/scheduler/constraint.h"
 #include "manager/view/spec_history.h"
+#include "manager/view/status.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/policy.h"
@@ -52,23 +53,29 @@ static uint64_t constrained_since_ns(const Swarm__V1__Service *s)
 }
 
 /* The constraints of @s exclude @node. Return: true if that is because the node has changed. A task
- * shows this if the node does not meet the task's own constraints either, as it once did. */
+ * shows this if the node does not meet the task's own constraints either, as it once did. An ended
+ * task counts only as the node's newest, because relation_adopt_placement() may have given its version
+ * constraints that this node never met. */
 static bool has_changed(const struct view *v, const struct view_node *node,
                         const struct view_service *s, const Swarm__V1__VolumeCopy *copy)
 {
-    bool has_task = false;
+    const struct view_task *newest = NULL;
 
     sw_list_each(l, &node->tasks)
     {
         const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
 
-        if (t->service == s && !volume_drain_allows(view_task_spec(t, NULL), node->n))
+        if (t->service != s)
+            continue;
+        if (!status_ended(t->t) && !volume_drain_allows(view_task_spec(t, NULL), node->n))
             return true;
-        has_task |= t->service == s;
+        if (newest == NULL || t->o->key > newest->o->key)
+            newest = t;
     }
+    if (newest != NULL)
+        return !volume_drain_allows(view_task_spec(newest, NULL), node->n);
     /* It is scaled to zero. A restore may have brought back constraints from before the last use. */
-    return !has_task && copy != NULL &&
-           volume_users_find(copy->users, copy->n_users, s->o->name) != NULL &&
+    return copy != NULL && volume_users_find(copy->users, copy->n_users, s->o->name) != NULL &&
            copy->used_ns > view_cluster(v)->restored_ns &&
            copy->used_ns > constrained_since_ns(s->s);
 }
