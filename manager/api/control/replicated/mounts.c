@@ -88,6 +88,19 @@ static void warn_of_volume(const struct view *v, const Swarm__V1__Mount *m, stru
                              m->source, (unsigned long long)(record->size_bytes >> 20)));
 }
 
+static char *describe_removed_driver(const struct view *v, const char *name)
+{
+    const Swarm__V1__ReplicatedVolume *record = replicated_volume_find(v, name);
+
+    if (record != NULL && record->config->primary == 0 && !record->from_local)
+        return sw_asprintf("volume %s stays replicated, but no node has created it: remove the "
+                           "service, run \"swarm volume rm %s\", and deploy again",
+                           name, name);
+    return sw_asprintf("volume %s stays replicated: run \"swarm volume convert %s "
+                       "local\", or remove the service and then the volume with its data",
+                       name, name);
+}
+
 static bool is_mounted_by_service(const struct view *v, const char *name)
 {
     sw_list_each(l, view_list(v, VIEW_SERVICE))
@@ -176,11 +189,7 @@ void replicated_mounts_resolve(const struct view *v, Swarm__V1__ServiceSpec *spe
         if (r > 0)
             warn_of_volume(v, m, warnings);
         if (r > 0 && earlier_mount(was, m) != NULL && earlier_mount(spec, m) == NULL)
-            sw_strs_take(
-                warnings,
-                sw_asprintf("volume %s stays replicated: run \"swarm volume convert %s "
-                            "local\", or remove the service and then the volume with its data",
-                            m->source, m->source));
+            sw_strs_take(warnings, describe_removed_driver(v, m->source));
     }
     if (warnings == NULL || !replicated_mounts_any(spec->task))
         return;

@@ -159,12 +159,17 @@ static void removing_the_driver_from_a_mount_gets_a_warning(void **state)
     Swarm__V1__Mount *m = s->spec->task->container->mounts[0];
 
     (void)state;
+    w.nodes[0].unsupported = w.nodes[1].unsupported = w.nodes[2].unsupported = "install drbd-utils";
     (void)deploy(service_with("db", "data"));
     pb_set_string(&m->volume_driver, "");
     while (m->n_volume_driver_opts > 0)
         pb_free(m->volume_driver_opts[--m->n_volume_driver_opts]);
     assert_true(resolves(s, was));
-    assert_contains(err.msg, "volume data stays replicated");
+    assert_contains(err.msg, "no node has created it: remove the service");
+    w.nodes[0].unsupported = NULL;
+    world_run(&w, 5);
+    assert_true(resolves(s, was));
+    assert_contains(err.msg, "volume data stays replicated: run \"swarm volume convert");
     assert_true(resolves(s, s));
     assert_null(strstr(err.msg, "stays replicated"));
 }
