@@ -137,7 +137,8 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .subject = "Address",
       .predicate = "has a problem",
       .meaning = "No node holds a floating address, or it could not fail over.",
-      .remedy = "Make another node able to hold the address.",
+      .remedy = "Make another node able to hold the address, or remove it from a machine outside "
+                "the cluster.",
       .command = "swarm address ls",
       .page = "addresses.md#problems" },
     { .name = "restore-held",

@@ -12,7 +12,7 @@ export const KINDS = {
   "loop": {"severity": "error", "object": "service", "subject": "Service", "predicate": "is in a crash loop", "remedy": "Read the output of the failed tasks. If an update caused it, run \"swarm service rollback\"."},
   "failed": {"severity": "error", "object": "service", "subject": "Service", "predicate": "has failed replicas", "remedy": "Read the output of the failed tasks, remove the cause, and start them again."},
   "route": {"severity": "error", "object": "service", "subject": "Service", "predicate": "has a route that does not work", "remedy": "Correct the route, or the port on which the service listens."},
-  "address": {"severity": "error", "object": "address", "subject": "Address", "predicate": "has a problem", "remedy": "Make another node able to hold the address."},
+  "address": {"severity": "error", "object": "address", "subject": "Address", "predicate": "has a problem", "remedy": "Make another node able to hold the address, or remove it from a machine outside the cluster."},
   "held": {"severity": "error", "object": "cluster", "subject": "The cluster", "predicate": "is not fully in service after a restore", "remedy": "After a practice restore, leave it so. Otherwise make sure that the old cluster is off, and then run \"swarm snapshot release\"."},
   "backup": {"severity": "error", "object": "cluster", "subject": "Backup schedule", "predicate": "is failing", "remedy": "Remove the cause, and make a backup with \"swarm snapshot create\"."},
   "certificate": {"severity": "error", "object": "host", "subject": "Host", "predicate": "has a certificate problem", "remedy": "Check that the name resolves to the cluster and that ports 80 and 443 are open, or add a new certificate."},
