@@ -290,10 +290,13 @@ int reboot_check_allowed(const struct reboot_cluster *c, const json_t *node, str
 {
     int r;
 
+    /* Fewer than five managers lose their quorum without a second one. */
     if (!is(node, "Status.State", "ready"))
-        return sw_err_set(err, SW_E_PRECONDITION,
-                          "its state is \"%s\": repair or remove it, or name only the other nodes",
-                          js_str(node, "Status.State"));
+        return sw_err_set(
+            err, SW_E_PRECONDITION, "its state is \"%s\": repair or remove it, or name only the %s",
+            js_str(node, "Status.State"),
+            js_get(node, "ManagerStatus") != NULL && count_managers(c->nodes) < 5 ? "workers"
+                                                                                  : "other nodes");
     if (*js_str(node, "Status.BootID") == '\0')
         return sw_err_set(err, SW_E_PRECONDITION,
                           "its boot ID is not known, because it or the leader runs an earlier "

@@ -162,7 +162,10 @@ static void node_that_is_down_or_has_no_boot_id_is_refused(void **state)
     js_del(node('d'), "Status.BootID");
     assert_says(allowed('d'), SW_E_PRECONDITION, "node upgrade");
     js_set_str(node('d'), "Status.State", "down");
-    assert_says(allowed('d'), SW_E_PRECONDITION, "\"down\"");
+    assert_says(allowed('d'), SW_E_PRECONDITION,
+                "\"down\": repair or remove it, or name only the other nodes");
+    js_set_str(node('c'), "Status.State", "down");
+    assert_says(allowed('c'), SW_E_PRECONDITION, "name only the workers");
 }
 
 #define VOLUME                                                                                     \
