@@ -123,7 +123,7 @@ def test_all_nodes_reboot_without_a_failed_request_or_an_alert(lab, machines, al
     assert [t["ID"] for t in lab.tasks("db")] == [db["ID"]]
     assert machines.sh(2, "cat /var/lib/swarm/volumes/data/_data/log").split() == ["start", "stop", "start"]
     assert records(lab) == {} and ssh_lab.nodes(lab)["node3"]["Spec"]["Availability"] == "pause"
-    assert "no manager answers" not in output
+    assert "no manager answers" not in output and "systemctl start" not in output
     machines.sh(1, "swarm address rm 192.168.150.50")
 
 

@@ -127,7 +127,9 @@ static int connect_stream(void *client)
     int fd;
 
     if (hijack_dial(&h, client, &err) < 0) {
-        fprintf(stderr, "%s\n", err.msg);
+        /* The client reports a daemon that has stopped, unless it can go on with another manager. */
+        if (err.code != SW_E_UNAVAILABLE)
+            fprintf(stderr, "%s\n", err.msg);
         return err.code;
     }
     fd = fcntl(hijack_fd(h), F_DUPFD_CLOEXEC, 0);
