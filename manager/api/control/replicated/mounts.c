@@ -92,7 +92,8 @@ static char *describe_removed_driver(const struct view *v, const char *name)
 {
     const Swarm__V1__ReplicatedVolume *record = replicated_volume_find(v, name);
 
-    if (record != NULL && record->config->primary == 0 && !record->from_local)
+    if (record != NULL && record->config->primary == 0 && !record->from_local &&
+        replicated_volume_is_confirmed(v, record))
         return sw_asprintf("volume %s stays replicated, but no node has created it: remove the "
                            "service, run \"swarm volume rm %s\", and deploy again",
                            name, name);
