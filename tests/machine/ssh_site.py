@@ -28,7 +28,7 @@ class Server(Machine):
 
     def command(self, args: list[str]) -> list[str]:
         extra = ["-drive", f"file={self.extra_disk},format=raw,if=none,id=extra,readonly=on",
-                 "-device", "virtio-blk-pci,drive=extra"] if self.extra_disk else []
+                 "-device", "virtio-blk-pci,drive=extra"]
         return [*ENTER, *args, *extra,
                 "-netdev", f"tap,id=lan,ifname={self.name},script=no,downscript=no",
                 "-device", f"virtio-net-pci,netdev=lan,mac=52:54:00:00:03:{self.host_number:02}"]
@@ -41,8 +41,8 @@ class Site:
         self.folder = tempfile.mkdtemp(dir=machines.folder)
         self.home = f"{self.folder}/home"
         self.servers: list[Server] = []
-        # The caller creates it. It is mounted read-only at /srv, where empty VMs need their apt archive instead.
-        self.extra_disk = "" if empty else f"{self.folder}/extra.img"
+        self.extra_disk = f"{self.folder}/extra.img"  # the caller creates it
+        self.extra_mount = "/mnt" if empty else "/srv"  # empty VMs need the apt archive in /srv
         self.installed = f"{self.folder}/installed.disk"
         system = machines.default.system
         if empty:
@@ -103,7 +103,8 @@ class Site:
             server.sh(f"""set -e; n={server.host_number}
 printf 'auto eth1\\niface eth1 inet static\\naddress 192.168.150.%s/24\\n' $n >/etc/network/interfaces.d/eth1
 echo node$n >/etc/hostname; echo 127.0.1.1 node$n >>/etc/hosts; hostname node$n; ifup eth1
-{"" if self.empty else "echo /dev/vdc /srv ext4 ro >>/etc/fstab; mount /srv; systemctl restart swarmd"}
+echo /dev/vdc {self.extra_mount} ext4 ro >>/etc/fstab; mount {self.extra_mount}
+{"" if self.empty else "systemctl restart swarmd"}
 useradd --create-home --password '*' ann; echo 'ann ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/ann
 mkdir /home/ann/.ssh; echo '{key}' >/home/ann/.ssh/authorized_keys
 ln -s /lib/systemd/system/ssh.service /etc/systemd/system/multi-user.target.wants/; systemctl start ssh; sync""", 300)

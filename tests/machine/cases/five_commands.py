@@ -2,15 +2,17 @@
 """Five commands take three VMs that have none of the packages to HTTPS, a replicated volume, backups and alerts.
 
 Each machine in turn then loses its power. Meanwhile the same context changes a service and lists the backups, the
-other two machines serve the site, the volume is in use again, and an alert names the machine."""
+other two machines serve the site, the volume is in use again, and an alert names the machine. At the end,
+planned_reboot.py reboots all of them."""
 import json
 import pathlib
 import time
 import types
 
+import planned_reboot
 import ssh_site
 from drbd_host import wait_for
-from helpers import five_commands
+from helpers import five_commands, webhooks
 from helpers.releases import assemble, make_key
 from helpers.tutorial_steps import web_server
 from machine import same
@@ -99,4 +101,7 @@ def case(machines):
                                        "/root/project", 600) as scenario:
             assemble(folder / "release", web.url, make_key(folder / "key"), machines.packages.current("amd64"),
                      machines.packages.client())
+            planned_reboot.make_disk(site)
             check(site, scenario, web.url)
+            with webhooks.serve(lab, planned_reboot.WEBHOOK_PORT) as alerts:
+                planned_reboot.check(site, alerts)

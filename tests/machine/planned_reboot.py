@@ -8,24 +8,20 @@ import functools
 import itertools
 import pathlib
 import re
-import shutil
 import struct
 import threading
 import time
-import types
 from concurrent.futures import ThreadPoolExecutor
 from socket import create_connection
 
 import drbd_postgres
 import ssh_site
 from drbd_host import host, wait_for
-from helpers import webhooks
 from helpers.inside import Netns
 from helpers.rebooting import Requests
 from machine import same
 
-FILES = "/srv"  # where the VMs mount Site.extra_disk
-WEB_PORT, DB_PORT = 8081, 5432
+WEB_PORT, DB_PORT, WEBHOOK_PORT = 8081, 5432, 8099
 
 
 class Writer(threading.Thread):
@@ -65,23 +61,22 @@ def make_disk(site):
 
 def deploy(site, servers):
     first = servers[0]
-    site.laptop(f"swarm init {' '.join(f'ann@{address_of(s)}' for s in servers)}", 1800)
     first.sh("swarm load </files/web.tar", 300)
-    options = " ".join(option.replace("/files/", f"{FILES}/") for option in drbd_postgres.OPTIONS)
+    options = " ".join(option.replace("/files/", f"{site.extra_mount}/") for option in drbd_postgres.OPTIONS)
     first.sh(f"""set -e
-swarm service create --detach --no-resolve-image --name web --publish {WEB_PORT}:80 \\
+swarm service create --detach --no-resolve-image --name web --publish {WEB_PORT}:80 -l 'swarm.route=*,http=only' \\
     --health-cmd 'wget -q -O /dev/null http://127.0.0.1/' --health-interval 10s --health-timeout 60s web:1
 swarm service create --detach --no-resolve-image --name db --publish {DB_PORT}:5432 {options} \\
     --mount source=pgdata,target=/data,volume-driver=replicated,volume-opt=size={drbd_postgres.VOLUME_MIB}M \\
     web:1 sh -c 'until test -e /data/pg/PG_VERSION; do sleep 1; done; {drbd_postgres.SERVER}'""", 300)
     row = first.until("swarm volume ls --all-nodes | grep 'pgdata .*primary, protected'", 900)
     primary, = (s for s in servers if row.startswith(f"node{s.host_number} "))
-    primary.until("swarm ps -q -f name=db | grep .", 300)
-    primary.sh(f"swarm volume import --force --replace pgdata <{FILES}/database.tar", 300)
+    primary.until("swarm ps -q -f name=^db | grep .", 300)
+    primary.sh(f"swarm volume import --force --replace pgdata <{site.extra_mount}/database.tar", 300)
     first.sh("swarm service update --force db", 600)
     first.until("swarm volume ls --all-nodes | grep 'pgdata .*standby, protected'", 600)
     for server in servers:
-        server.until(f"curl -fsS -m 20 http://{address_of(server)}:{WEB_PORT}/", 300)
+        server.until(f"curl -fsS -m 20 --fail-early {address_of(server)}:{WEB_PORT} {address_of(server)}", 300)
     first.until("swarm status", 600)
 
 
@@ -132,12 +127,13 @@ def stored_numbers(address):
 
 
 def check(site, alerts):
-    servers = site.add_servers(1, 2, 3)
+    """The site's three servers are a swarm with HTTPS. `alerts` is a webhook server that it does not know yet."""
+    servers = site.servers
     deploy(site, servers)
     boot_ids = {server.sh("cat /proc/sys/kernel/random/boot_id") for server in servers}
     install_kernels(site, servers)
     same({server.sh("cat /proc/sys/kernel/random/boot_id") for server in servers}, boot_ids, "boots after the refusal")
-    site.laptop(f"swarm alert add ops http://{ssh_site.LAPTOP}:8099/")
+    site.laptop(f"swarm alert add ops http://{ssh_site.LAPTOP}:{WEBHOOK_PORT}/")
     output = pathlib.Path(site.home, "output")
     output.touch()
     targets = functools.partial(addresses_in_service, site)
@@ -145,7 +141,7 @@ def check(site, alerts):
     writer.start()
     try:
         writer.wait_commits()
-        with Requests(ssh_site.NAMESPACE, [WEB_PORT], targets, timeout=30) as client:
+        with Requests(ssh_site.NAMESPACE, [WEB_PORT, 80], targets, timeout=30) as client:
             reboot_all(site)
         print(output.read_text(), flush=True)
         writer.wait_commits()
@@ -161,10 +157,3 @@ def check(site, alerts):
     same(client.failed, [], "failed requests")
     same([request.body for request in alerts.requests], [], "alerts")
     wait_software(servers[0], "RebootRequired", "false")
-
-
-def case(machines):
-    with ssh_site.site(machines) as site, webhooks.serve(types.SimpleNamespace(name=ssh_site.NAME), 8099) as alerts:
-        shutil.copy(machines.packages.client(), f"{site.folder}/bin/swarm")
-        make_disk(site)
-        check(site, alerts)
