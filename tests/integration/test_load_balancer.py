@@ -22,6 +22,7 @@ from helpers.inside import Netns
 from helpers.lab import Lab, wait_for
 from helpers.load_balancer import ADDRESS, PATH, load_balancer
 from helpers.nginx import DEBIAN, SECOND
+from helpers.proxy_load import post_requests
 
 slow = pytest.mark.slow
 NODES = 1, 2, 3
@@ -169,14 +170,14 @@ def no_lost_request(lab, balancer):
     behind = Https(lab, address=ADDRESS)
     behind.trust()
     with behind.no_lost_request("app.test"):
-        yield
+        yield behind
         balancer.wait_for(*NODES)
 
 
 @slow
 @pytest.mark.parametrize("node", NODES)
 def test_drain_and_reboot_lose_no_request_through_the_load_balancer(https, lab, balancer, node):
-    with no_lost_request(lab, balancer):
+    with no_lost_request(lab, balancer) as behind, post_requests(behind, "app.test", NODES) as posts:
         set_availability(https, node, "drain")
         wait_for_ports(https, node, "draining")
         lab.wait_running("app", 2)
@@ -185,6 +186,8 @@ def test_drain_and_reboot_lose_no_request_through_the_load_balancer(https, lab, 
         wait_for_ports(https, node, "draining")
         set_availability(https, node, "active")
         wait_until_all_serve(https)
+    # Node 3 has no proxy that could ask its clients to reconnect, so their kept connections break.
+    assert posts.pop(200) > 0 and [error for error in posts if node != 3 or "'Connection': 'close'" in error] == []
 
 
 @slow
