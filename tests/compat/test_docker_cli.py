@@ -196,7 +196,7 @@ def test_the_containers_of_a_node(lab):
                "--hostname", "h-{{.Task.Slot}}", "--publish", "mode=host,target=80,published=8123", "--limit-memory",
                "32M", "--mount", "type=volume,source=data,target=/data", "busybox:1", "sh", "-c",
                "echo out; echo err >&2; exec sleep 100000", timeout=90)
-    cid, image, command, ports = lab.docker("ps", "--no-trunc", "--filter", "name=look.1", "--format",
+    cid, image, command, ports = lab.docker("ps", "--no-trunc", "--filter", "name=^look.1", "--format",
                                             "{{.ID}}|{{.Image}}|{{.Command}}|{{.Ports}}").stdout.strip().split("|")
     assert image.startswith("busybox:1@sha256:")
     assert command == "\"sh -c 'echo out; echo err >&2; exec sleep 100000'\"" \
@@ -222,7 +222,7 @@ def test_the_containers_of_a_node(lab):
     row = lab.docker("stats", "--no-stream", "--format", "{{.Name}} {{.MemUsage}} {{.PIDs}}", cid).stdout
     assert re.fullmatch(r"look\.1\.\w{25} [\d.]+[KM]iB / 32MiB 1\n", row)
     lab.docker("service", "rm", "look")
-    wait_for("its end", lambda: not lab.docker("ps", "-aq", "--filter", "name=look.1").stdout)
+    wait_for("its end", lambda: not lab.docker("ps", "-aq", "--filter", "name=^look.1").stdout)
     lab.docker("network", "rm", "seen")
 
 

@@ -126,7 +126,7 @@ def test_data_in_the_volume_of_an_image_is_reported_and_outlasts_its_task(lab):
         swarm(lab, "update", "--task-history-limit", "1")
         replace_task("--force")
         wait_for("the old container to be removed",
-                 lambda: len(swarm(lab, "ps", "-aq", "-f", "name=pg.1", node=2).stdout.split()) == 1)
+                 lambda: len(swarm(lab, "ps", "-aq", "-f", "name=^pg.1", node=2).stdout.split()) == 1)
         swarm(lab, "update", "--task-history-limit", "5")
         swarm(lab, "system", "prune", "-f", "--volumes", node=2)
         expected = [("anonymous", "data", True, first), ("anonymous", "empty", False, "")]

@@ -19,7 +19,7 @@ def with_programs(system):
 
 
 def write_page(m, text):
-    m.sh(f"swarm exec $(swarm ps -qf name=shop) sh -c 'echo {text} >/www/index.html'")
+    m.sh(f"swarm exec $(swarm ps -qf name=^shop) sh -c 'echo {text} >/www/index.html'")
     same(m.sh(GET), text)
 
 

@@ -92,10 +92,10 @@ def leader_killed(c, writers, primary, standby):
 
 @fault
 def swarmd_of_primary_killed(c, writers, primary, standby):
-    container = primary.sh("swarm ps -q -f name=db")
+    container = primary.sh("swarm ps -q -f name=^db")
     kill(primary, "swarmd")
     writers.wait_commits(primary)
-    assert primary.until("swarm ps -q -f name=db") == container
+    assert primary.until("swarm ps -q -f name=^db") == container
 
 
 @fault

@@ -20,7 +20,7 @@ print(b'plaintext' in data)"""
 
 
 def in_task(node, script):
-    return node.until(f'swarm exec -w /data $(swarm ps -q -f name=app) sh -c "{script}"', 120)
+    return node.until(f'swarm exec -w /data $(swarm ps -q -f name=^app) sh -c "{script}"', 120)
 
 
 def check_files(node):

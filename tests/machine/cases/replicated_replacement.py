@@ -9,7 +9,7 @@ from machine import same
 TASK = "n=0; while echo $n >>/data/records && sync /data/records; do n=$((n + 1)); sleep 1; done"
 PACKAGE = "/tmp/swarmd_$(dpkg-deb -f /files/next.deb Version)_amd64.deb"
 INSTALLED = "dpkg-query -W -f '${Version}' swarmd"
-CONTAINER = "swarm ps -q -f name=log | grep ."
+CONTAINER = "swarm ps -q -f name=^log | grep ."
 
 
 def check(c):

@@ -27,7 +27,7 @@ def scenario(function):
 
 
 def container(node):
-    return node.sh(f"swarm ps -q -f name={SERVICE} | grep .")
+    return node.sh(f"swarm ps -q -f name=^{SERVICE} | grep .")
 
 
 def findings(c, name=VOLUME):

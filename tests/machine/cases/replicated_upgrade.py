@@ -5,7 +5,7 @@ from drbd_ledger import SERVICE, VOLUME, ledger
 from machine import same
 
 EARLIER = "3719a29"
-CONTAINER = f"swarm ps -q -f name={SERVICE} | grep ."
+CONTAINER = f"swarm ps -q -f name=^{SERVICE} | grep ."
 
 
 def make_standby_stale(c, db, primary, standby):
