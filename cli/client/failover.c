@@ -182,6 +182,7 @@ static struct candidate *find_ready(struct selection *s)
     const struct failover *f = s->c->failover;
     struct candidate *current = s->current;
     bool is_new = f->searched_ns == 0;
+    bool is_last_choice = s->n > 1;
 
     if (current != NULL && !f->lost) {
         probe(s->c, current, true, false);
@@ -195,10 +196,18 @@ static struct candidate *find_ready(struct selection *s)
         probe(s->c, k, false, false);
         if (k->state == STATE_READY)
             return k;
+        is_last_choice &= k->state != STATE_NO_LEADER;
     }
-    if (current == NULL || !(f->lost || (is_new && current->timed_out && s->n > 1)))
+    if (current == NULL || !(f->lost || current->timed_out))
         return NULL;
-    probe(s->c, current, false, is_new || s->n == 1);
+    /* If all of them fail, the cause may be a slow link or busy machines. A new login takes longer still. */
+    if (!is_new && is_last_choice && s->c->ssh != NULL && ssh_proxy_is_logged_in(s->c->ssh)) {
+        probe(s->c, current, true, true);
+        if (current->state != STATE_UNREACHABLE)
+            return current->state == STATE_READY ? current : NULL;
+    }
+    if (f->lost || (is_new && s->n > 1))
+        probe(s->c, current, false, is_new || s->n == 1);
     return current->state == STATE_READY ? current : NULL;
 }
 

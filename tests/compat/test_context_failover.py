@@ -182,6 +182,25 @@ def test_daemon_that_stops_answering_is_left(cluster, request_line):
     assert cluster.run("secret ls -q").stdout == "from-b\n"
 
 
+@pytest.mark.slow
+def test_running_command_waits_for_its_manager_if_no_other_is_usable(cluster):
+    slow = cluster.daemons["a"]
+    slow.hangs = "GET /secrets"
+    cluster.down("b")
+    cluster.publish("c", LocalNodeState="locked")
+
+    def recover():
+        slow.hangs = None
+        slow.awake.set()
+
+    timer = threading.Timer(15, recover)  # longer than the ping and a check of /info wait together
+    timer.start()
+    try:
+        assert cluster.run("secret ls -q").stdout == "from-a\n"
+    finally:
+        timer.cancel()
+
+
 @pytest.mark.parametrize("state, text", [
     ({"Cluster": {"ID": "theirs"}}, "belongs to another cluster"), ({"Error": "no leader"}, "is not ready"),
     ({"LocalNodeState": "locked"}, "is locked"), ({"ControlAvailable": False, "NodeID": ""}, "has left the cluster")])
