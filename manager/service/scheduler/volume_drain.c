@@ -52,14 +52,19 @@ static uint64_t constrained_since_ns(const Swarm__V1__Service *s)
     return s->meta->created_ns;
 }
 
+static uint64_t ended_ns(const struct view_task *t)
+{
+    return status_ended(t->t) ? t->t->status->applied_ns : UINT64_MAX;
+}
+
 /* The constraints of @s exclude @node. Return: true if that is because the node has changed. A task
  * shows this if the node does not meet the task's own constraints either, as it once did. An ended
- * task counts only as the node's newest, because relation_adopt_placement() may have given its version
+ * task counts only if it was the last there, because relation_adopt_placement() may have given its version
  * constraints that this node never met. */
 static bool has_changed(const struct view *v, const struct view_node *node,
                         const struct view_service *s, const Swarm__V1__VolumeCopy *copy)
 {
-    const struct view_task *newest = NULL;
+    const struct view_task *last = NULL;
 
     sw_list_each(l, &node->tasks)
     {
@@ -69,11 +74,11 @@ static bool has_changed(const struct view *v, const struct view_node *node,
             continue;
         if (!status_ended(t->t) && !volume_drain_allows(view_task_spec(t, NULL), node->n))
             return true;
-        if (newest == NULL || t->o->key > newest->o->key)
-            newest = t;
+        if (last == NULL || ended_ns(t) >= ended_ns(last))
+            last = t;
     }
-    if (newest != NULL)
-        return !volume_drain_allows(view_task_spec(newest, NULL), node->n);
+    if (last != NULL)
+        return !volume_drain_allows(view_task_spec(last, NULL), node->n);
     /* It is scaled to zero. A restore may have brought back constraints from before the last use. */
     return copy != NULL && volume_users_find(copy->users, copy->n_users, s->o->name) != NULL &&
            copy->used_ns > view_cluster(v)->restored_ns &&
