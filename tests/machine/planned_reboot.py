@@ -127,7 +127,7 @@ def stored_numbers(address):
 
 
 def check(site, alerts):
-    """The site's three servers are a swarm with HTTPS. `alerts` is a webhook server that it does not know yet."""
+    """The site's three servers are a swarm with HTTPS and without a webhook. `alerts` is a webhook server."""
     servers = site.servers
     deploy(site, servers)
     boot_ids = {server.sh("cat /proc/sys/kernel/random/boot_id") for server in servers}

@@ -103,5 +103,7 @@ def case(machines):
                      machines.packages.client())
             planned_reboot.make_disk(site)
             check(site, scenario, web.url)
+            # With a webhook, the end of the warning about the kernel without DRBD would be sent during the reboot.
+            site.laptop("swarm alert rm phone")
             with webhooks.serve(lab, planned_reboot.WEBHOOK_PORT) as alerts:
                 planned_reboot.check(site, alerts)
