@@ -2,6 +2,7 @@
  * endpoint.c - resolve options, environment and contexts to a daemon address. */
 #include "cli/cmd/endpoint.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -140,6 +141,12 @@ void endpoint_prefer_stopped_swarmd(struct cli *cli)
         return;
     sw_free((char *)(uintptr_t)cli->host);
     cli->host = cli_strdup("unix://" SWARMD_SOCKET);
+}
+
+bool endpoint_is_missing(const struct cli *cli)
+{
+    return strcmp(cli->host, "unix://" SWARMD_SOCKET) == 0 && access(SWARMD_SOCKET, F_OK) < 0 &&
+           errno == ENOENT;
 }
 
 void endpoint_of_context(struct cli *cli, const struct args *global, const char *name)

@@ -22,6 +22,8 @@ void endpoint_fini(struct cli *cli);
 /** endpoint_prefer_stopped_swarmd() - select the socket of a swarmd that was stopped, if @cli has
  * dockerd's instead. Call it before the first request. */
 void endpoint_prefer_stopped_swarmd(struct cli *cli);
+/** endpoint_is_missing() - true if @cli has the default socket, and that does not exist. */
+bool endpoint_is_missing(const struct cli *cli);
 
 /** endpoint_host_variable() - the name of the environment variable that overrides the current
  * context, or NULL if none is set. */

@@ -72,6 +72,15 @@ static const char *why_no_summary(const char *state, const struct sw_err *err)
     return NULL;
 }
 
+/* A node whose swarmd has not started since the boot has no socket either. */
+static const char *advice_without_daemon(const struct status_responses *r)
+{
+    if (r->has_no_endpoint)
+        return "Which cluster to show: create one with \"swarm init USER@HOST...\", or select one "
+               "with \"swarm context use\". If this machine is a node, run \"swarm doctor\".";
+    return "Why the daemon does not answer: run \"swarm doctor\" on its node.";
+}
+
 static void explain_missing_summary(json_t *report, const struct status_responses *r)
 {
     const char *what = js_get(report, "Problems") != NULL ? "The nodes, services, routes and data"
@@ -80,9 +89,7 @@ static void explain_missing_summary(json_t *report, const struct status_response
 
     if (r->info.body == NULL) {
         add_failure(report, what, &r->info.error);
-        add_unchecked(
-            report,
-            cli_strdup("Why the daemon does not answer: run \"swarm doctor\" on its node."));
+        add_unchecked(report, cli_strdup(advice_without_daemon(r)));
         return;
     }
     add_own_node(report, r->info.body);

@@ -22,6 +22,7 @@ struct status_responses {
     struct status_response summary;  /* GET /status */
     struct status_response problems; /* GET /problems */
     struct status_response info;     /* GET /info; needed only if there is no summary */
+    bool has_no_endpoint; /* no daemon is selected, and this machine has no socket of one */
 };
 
 /** status_report() - merge @r, which is borrowed. Any member of a body may be absent or have any type.

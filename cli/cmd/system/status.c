@@ -84,6 +84,7 @@ int status_run(struct cli *cli, const struct args *args, struct sw_err *err)
     if (cli_client(cli, &c, err) < 0)
         return err->code;
     collect(c, text_prefix(cli->host, "unix://"), &responses);
+    responses.has_no_endpoint = endpoint_is_missing(cli);
     report = status_report(&responses);
     if (format[0] == '\0' || strcmp(format, "text") == 0) {
         status_print(&out, report, args_bool(args, "all"), screen_lines(), sw_now_ns());

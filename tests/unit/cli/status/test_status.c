@@ -275,6 +275,18 @@ static void node_without_a_summary_says_why(void **state)
     }
 }
 
+static void machine_without_a_daemon_or_context_is_advised_to_create_a_cluster(void **state)
+{
+    (void)state;
+    json_decref(sw_steal(r.summary.body));
+    json_decref(sw_steal(r.problems.body));
+    fail_with(&r.info, SW_E_UNAVAILABLE, "Cannot connect");
+    assert_null(strstr(run(STATUS_INCOMPLETE, false), "swarm init"));
+    r.has_no_endpoint = true;
+    expect(STATUS_INCOMPLETE, "\"swarm init USER@HOST...\"");
+    expect(STATUS_INCOMPLETE, "doctor\".\n");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -289,6 +301,7 @@ int main(void)
         TEST(older_cluster_is_advised_to_move_volumes_in_a_drain),
         TEST(outdated_or_partial_state_is_never_healthy),
         TEST(node_without_a_summary_says_why),
+        TEST(machine_without_a_daemon_or_context_is_advised_to_create_a_cluster),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
