@@ -44,6 +44,20 @@ static int check_mounts(const char *version, const json_t *mounts, struct sw_err
     return 0;
 }
 
+static void warn_ignored(struct strv *warnings, const struct sw_err *why)
+{
+    strv_take(warnings, cli_printf("%s; the setting is ignored", why->msg));
+}
+
+/* Only a warning, because earlier releases of the client sent such a service to any daemon. */
+static void check_service(const char *version, const json_t *spec, struct strv *warnings)
+{
+    struct sw_err why;
+
+    if (check_mounts(version, js_get(spec, "TaskTemplate.ContainerSpec.Mounts"), &why) < 0)
+        strv_take(warnings, cli_printf("%s; the daemon may ignore the setting", why.msg));
+}
+
 static void check_endpoint(const char *version, const json_t *endpoint, struct strv *warnings)
 {
     const json_t *options = js_get(endpoint, "DriverOpts");
@@ -51,13 +65,13 @@ static void check_endpoint(const char *version, const json_t *endpoint, struct s
 
     if (js_int(endpoint, "GwPriority") != 0 &&
         api_require(version, "1.48", "gw-priority", &why) < 0)
-        strv_add(warnings, why.msg);
+        warn_ignored(warnings, &why);
     if (json_object_get(options, ENDPOINT_OPTION "sysctls") != NULL &&
         api_require(version, "1.46", ENDPOINT_OPTION "sysctls", &why) < 0)
-        strv_add(warnings, why.msg);
+        warn_ignored(warnings, &why);
     if (json_object_get(options, ENDPOINT_OPTION "ifname") != NULL &&
         api_require(version, "1.48", ENDPOINT_OPTION "ifname", &why) < 0)
-        strv_add(warnings, why.msg);
+        warn_ignored(warnings, &why);
 }
 
 int api_fields_check(const char *version, const char *path, const json_t *body,
@@ -66,8 +80,8 @@ int api_fields_check(const char *version, const char *path, const json_t *body,
     const char *network;
     json_t *endpoint;
 
-    if (text_prefix(path, "/services/create"))
-        return check_mounts(version, js_get(body, "TaskTemplate.ContainerSpec.Mounts"), err);
+    if (text_prefix(path, "/services/"))
+        check_service(version, body, warnings);
     if (text_prefix(path, "/networks/create") && json_is_false(js_get(body, "EnableIPv4")))
         return api_require(version, "1.48", "--ipv4=false", err);
     if (text_prefix(path, "/networks/"))

@@ -18,7 +18,8 @@ int api_require(const char *version, const char *needed, const char *what, struc
 
 /**
  * api_fields_check() - check the @body of a request to @path against the API @version
- * @warnings: receives one text for each setting that is lost but harmless, such as an interface name
+ * @warnings: receives one text for each setting that is lost but harmless, such as an interface name,
+ *            and for the mounts of a service
  *
  * Return: 0; SW_E_UNSUPPORTED if the loss would be harmful, as when a whole volume is mounted
  * instead of a subpath.

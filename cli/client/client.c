@@ -460,9 +460,25 @@ int client_prepare(struct client *c, struct transfer *t, const struct client_str
     return 0;
 }
 
+/* An older daemon would ignore the fields that it does not know. */
+static int check_fields(struct client *c, const char *path, const json_t *body, struct sw_err *err)
+{
+    SW_CLEANUP(strv_fini) struct strv warnings = { 0 };
+
+    if (client_negotiate(c, err) < 0 ||
+        api_fields_check(c->version, path, body, &warnings, err) < 0)
+        return err->code;
+    /* Docker's client prints no warnings here, so neither do we when called as "docker". */
+    for (size_t i = 0; i < warnings.n && strcmp(c->product, "docker") != 0; i++)
+        fprintf(stderr, "WARNING: %s\n", warnings.v[i]);
+    return 0;
+}
+
 static int request(struct client *c, struct transfer *t, const struct client_stream *s,
                    struct sw_err *err)
 {
+    if (s->json != NULL && check_fields(c, s->path, s->json, err) < 0)
+        return err->code;
     for (unsigned repeats = 0;; repeats++) {
         bool may_repeat = false;
         int r;
@@ -477,20 +493,6 @@ static int request(struct client *c, struct transfer *t, const struct client_str
         transfer_fini(t);
         *t = (struct transfer){ 0 };
     }
-}
-
-/* An older daemon would ignore the fields that it does not know. */
-static int check_fields(struct client *c, const char *path, const json_t *body, struct sw_err *err)
-{
-    SW_CLEANUP(strv_fini) struct strv warnings = { 0 };
-
-    if (client_negotiate(c, err) < 0 ||
-        api_fields_check(c->version, path, body, &warnings, err) < 0)
-        return err->code;
-    /* Docker's client prints no warnings here, so neither do we when called as "docker". */
-    for (size_t i = 0; i < warnings.n && strcmp(c->product, "docker") != 0; i++)
-        fprintf(stderr, "WARNING: %s; the setting is ignored\n", warnings.v[i]);
-    return 0;
 }
 
 /* For answers without a body. 299 is "Miscellaneous Persistent Warning" (RFC 7234, section 5.5.7). */
@@ -510,8 +512,6 @@ int client_call(struct client *c, const char *method, const char *path, const js
     struct transfer t = { 0 };
     int r;
 
-    if (body != NULL && check_fields(c, path, body, err) < 0)
-        return err->code;
     r = request(c, &t, &s, err);
     if (r == 0)
         print_warning(c);

@@ -69,6 +69,15 @@ def test_an_older_daemon_does_not_get_to_ignore_a_field_silently(daemon):
     assert done.returncode == 0 and done.stderr.startswith('WARNING: "gw-priority" requires API version 1.48')
 
 
+@pytest.mark.parametrize("version, warnings", [("1.44", 1), ("1.45", 0)])
+def test_the_subpath_of_a_service_gets_a_warning_on_an_older_daemon(daemon, version, warnings):
+    daemon.speak(version)
+    done = daemon.run("service", "create", "--detach", "--no-resolve-image",
+                      "--mount", "src=v,dst=/v,volume-subpath=s", "web")
+    assert done.returncode == 0
+    assert done.stderr.count('WARNING: "volume-subpath" requires API version 1.45') == warnings
+
+
 def test_formats_come_from_config_json(daemon, tmp_path):
     (tmp_path / "config.json").write_text(json.dumps({
         "psFormat": "table{{.Names}}\\t{{.Size}}", "imagesFormat": "i {{.Repository}}", "networksFormat": "n {{.Name}}",

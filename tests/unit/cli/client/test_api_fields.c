@@ -21,7 +21,9 @@ static void a_field_needs_the_version_that_introduced_it(void **state)
     } rows[] = {
         { "1.44", "1.45", "/containers/create?name=a", "{\"HostConfig\":{" SUBPATH "}}", true },
         { "1.9", "1.45", "/services/create", "{\"TaskTemplate\":{\"ContainerSpec\":{" SUBPATH "}}}",
-          true },
+          false },
+        { "1.44", "1.45", "/services/s/update",
+          "{\"TaskTemplate\":{\"ContainerSpec\":{" SUBPATH "}}}", false },
         { "1.47", "1.48", "/containers/create",
           "{\"HostConfig\":{\"Mounts\":[{\"Type\":\"image\"}]}}", true },
         { "1.47", "1.48", "/networks/create", "{\"EnableIPv4\":false}", true },
