@@ -27,6 +27,7 @@ struct drain {
     struct moved_service *services;
     size_t n_services;
     struct progress progress;
+    struct verdict_line line;
     struct finding finding;
     const json_t *suspect; /* borrowed from @services */
     int64_t blocked_ns, ready_ns;
@@ -249,7 +250,7 @@ static int check(void *arg, struct sw_err *err)
                       FINDING_SETTLE_NS))
         return 0;
     if (d->finding.state == FINDING_PENDING)
-        verdict_show(&d->progress, d->name, &d->finding);
+        verdict_show(&d->progress, &d->line, d->name, &d->finding, sw_mono_ns());
     return POLL_PENDING;
 }
 
@@ -268,7 +269,7 @@ int drain_wait(struct cli *cli, const struct args *args, const char *id, json_t 
     d.progress.once = true;
     r = poll_until(&poll, &err);
     if (r == 0 && d.finding.state == FINDING_READY)
-        verdict_show(&d.progress, d.name, &d.finding);
+        verdict_show(&d.progress, &d.line, d.name, &d.finding, sw_mono_ns());
     progress_fini(&d.progress);
     (void)fflush(stdout);
     if ((r == 0 || r == SW_E_DEADLINE) && d.finding.state != FINDING_READY)

@@ -13,6 +13,7 @@
 #include "common/base/macro.h"
 
 #define DEFAULT_TIMEOUT_NS (600 * SW_NS_PER_S)
+#define FULL_TEXT_NS       (10 * SW_NS_PER_S) /* longer than most steps of a normal start */
 /* The interval grows with the number of services, because each takes three requests. */
 #define POLL_MS         200
 #define POLL_SERVICE_MS 20
@@ -28,6 +29,7 @@ struct awaited {
     struct replicas replicas;
     int64_t route_refused_ns;
     struct finding finding;
+    struct verdict_line line;
 };
 
 struct waiting {
@@ -58,15 +60,23 @@ int64_t verdict_timeout_ns(const struct args *args)
 
 /* ---- output ---------------------------------------------------------------------------------- */
 
-void verdict_show(struct progress *p, const char *name, const struct finding *f)
+void verdict_show(struct progress *p, struct verdict_line *l, const char *name,
+                  const struct finding *f, int64_t now_ns)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf line = SW_BUF_INIT;
     size_t used = strlen(name) + 4;
     size_t room = p->width > used + 20 ? p->width - used : 20;
 
+    if (strcmp(l->shown.text, f->text) != 0)
+        *l = (struct verdict_line){ .shown = *f, .since_ns = now_ns };
     escape_value(&line, f->text);
-    if (p->terminal && line.len > room) /* a line that wraps cannot be rewritten */
-        line.data[room] = '\0';
+    if (p->terminal && line.len > room) {
+        if (f->state == FINDING_PENDING && !l->is_printed && now_ns - l->since_ns >= FULL_TEXT_NS) {
+            progress_message(p, name, sw_buf_str(&line));
+            l->is_printed = true;
+        }
+        line.data[room] = '\0'; /* a line that wraps cannot be rewritten */
+    }
     progress_put(p, name, sw_buf_str(&line), 0, 0);
 }
 
@@ -245,7 +255,7 @@ static int check(void *arg, struct sw_err *err)
             r = 0;
         }
         if (r == 0 && a->finding.state != FINDING_FAILED)
-            verdict_show(&w->progress, a->name, &a->finding);
+            verdict_show(&w->progress, &a->line, a->name, &a->finding, sw_mono_ns());
         failed |= a->finding.state == FINDING_FAILED;
         ready &= a->finding.state == FINDING_READY;
     }

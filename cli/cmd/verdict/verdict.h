@@ -49,8 +49,16 @@ void verdict_expect(struct verdict *v, struct cli *cli, const struct args *args,
 int verdict_wait(struct verdict *v, struct cli *cli, const struct args *args);
 void verdict_fini(struct verdict *v);
 
-/** verdict_show() - show @f as the progress line of the service or node @name. */
-void verdict_show(struct progress *p, const char *name, const struct finding *f);
+struct verdict_line { /* the state of verdict_show(); initially zero */
+    struct finding shown;
+    int64_t since_ns;
+    bool is_printed; /* in full */
+};
+
+/** verdict_show() - show @f as the progress line of the service or node @name. A reason for waiting that
+ * does not fit the terminal is also printed once in full, if it lasts. @now_ns is monotonic. */
+void verdict_show(struct progress *p, struct verdict_line *l, const char *name,
+                  const struct finding *f, int64_t now_ns);
 /** verdict_explain() - print @f, which has failed or is pending at the timeout, on stderr, and then
  * describe @task unless that is NULL. */
 void verdict_explain(struct cli *cli, const struct args *args, const char *name,

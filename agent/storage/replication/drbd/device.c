@@ -76,7 +76,8 @@ static int check_module(struct sw_err *err)
         program_run(PROGRAM_ARGS("modprobe", "drbd"), -1, COMMAND_S, 0, err) < 0)
         return sw_err_set(err, SW_E_UNSUPPORTED,
                           "the kernel module drbd cannot be loaded; on Ubuntu, install "
-                          "linux-modules-extra-$(uname -r)");
+                          "linux-modules-extra-$(uname -r), for example with \"" SW_INSTALL_COMMAND
+                          "\"");
     if (drbd_status_read(&text, err) < 0 ||
         strncmp(sw_buf_str(&text), version, strlen(version)) != 0)
         return sw_err_set(err, SW_E_UNSUPPORTED,

@@ -11,6 +11,7 @@
 #include "cli/cmd/verdict/change.h"
 #include "cli/cmd/verdict/replicas.h"
 #include "cli/cmd/verdict/routes.h"
+#include "cli/cmd/verdict/verdict.h"
 
 #define REQUEST "2030-01-01T12:00:00Z"
 
@@ -365,6 +366,28 @@ static void conflict_fails_only_if_it_lasts(void **state)
     assert_string_equal(f->finding.text, "route a.test: taken");
 }
 
+static void lasting_reason_that_does_not_fit_the_terminal_is_printed_once_in_full(void **state)
+{
+    const struct finding f = {
+        FINDING_PENDING,
+        "0 of 1 tasks running (waiting for replicated volume data: node1: install the packages "
+        "drbd-utils and e2fsprogs, for example with \"swarm node install --all\")"
+    };
+    SW_CLEANUP(progress_fini) struct progress p = { .terminal = true, .width = 80 };
+    struct verdict_line line = { 0 };
+
+    (void)state;
+    for (int s = 0; s < 30; s++) {
+        char screen[1024] = "";
+
+        p.out = fmemopen(screen, sizeof(screen), "w");
+        verdict_show(&p, &line, "db", &f, (100 + s) * SW_NS_PER_S);
+        assert_int_equal(fclose(p.out), 0);
+        assert_non_null(strstr(screen, "db: 0 of 1 tasks running"));
+        assert_int_equal(strstr(screen, f.text) != NULL, s == 10);
+    }
+}
+
 int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -387,6 +410,7 @@ int main(void)
         T(without_a_history_any_change_but_autoscaling_overtakes),
         T(route_needs_a_valid_certificate_and_time_for_the_probes),
         T(conflict_fails_only_if_it_lasts),
+        cmocka_unit_test(lasting_reason_that_does_not_fit_the_terminal_is_printed_once_in_full),
     };
 
     js_setup();
