@@ -307,6 +307,12 @@ static void print_routes(const struct page *p, const json_t *routes)
 
 /* ---- data ---- */
 
+/* The cluster records only its own runs, and a restore drops that record. The repository is not read. */
+static bool may_have_unrecorded_backups(const json_t *backups)
+{
+    return !is_equal(backups, "State", "off") && time_ns(backups, "LastCompleteAt") == 0;
+}
+
 static void print_backups(const struct page *p, const json_t *backups)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
@@ -319,10 +325,12 @@ static void print_backups(const struct page *p, const json_t *backups)
     else if (complete_ns != 0)
         add_span(&text, "; the last complete one was ", p->now_ns - complete_ns, " ago");
     else
-        sw_buf_puts(&text, "; none is complete yet");
+        sw_buf_puts(&text, "; no complete one is recorded");
     if (next_ns > p->now_ns)
         add_span(&text, ", the next is in ", next_ns - p->now_ns, "");
     print_line(p, "Backups", &text);
+    if (may_have_unrecorded_backups(backups))
+        print_text(p, "", "\"swarm snapshot ls\" also lists any from before a restore", TEXT_LINES);
 }
 
 /* In the order in which items are shown. */
@@ -363,6 +371,8 @@ static void describe_backup(const struct page *p, const json_t *item, struct sw_
         sw_buf_puts(state, "excluded from backups");
     else if (saved_ns != 0)
         add_span(state, "backed up ", p->now_ns - saved_ns, " ago");
+    else if (may_have_unrecorded_backups(js_get(p->report, "Backups")))
+        sw_buf_puts(state, "no backup recorded");
     else
         sw_buf_puts(state, "no backup");
     if (js_bool(item, "BackupFailed"))

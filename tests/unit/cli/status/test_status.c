@@ -148,6 +148,19 @@ static void pending_conditions_and_unprotected_data_are_no_problem(void **state)
            "            new          not protected: replicated (syncing), no backup\n");
 }
 
+static void restored_cluster_is_not_said_to_have_no_backup(void **state)
+{
+    (void)state;
+    js_del(r.summary.body, "Backups.LastCompleteAt");
+    js_set(r.summary.body, "Data.Items", parse("[{'Type':'volume','Name':'db','Protection':[]}]"));
+    expect(STATUS_HEALTHY,
+           "scheduled; no complete one is recorded, the next is in 3 hours\n"
+           "          \"swarm snapshot ls\" also lists any from before a restore\n");
+    expect(STATUS_HEALTHY, "one copy, no backup recorded\n");
+    js_set(r.summary.body, "Backups", parse("{'State':'off'}"));
+    expect(STATUS_HEALTHY, "one copy, no backup\n");
+}
+
 static void mounts_are_listed_and_only_those_with_data_count_as_unprotected(void **state)
 {
     static const char *const items[] = {
@@ -295,6 +308,7 @@ int main(void)
         TEST(healthy_cluster_is_shown_on_a_few_lines),
         TEST(problem_is_shown_with_its_remedy_and_its_stack),
         TEST(pending_conditions_and_unprotected_data_are_no_problem),
+        TEST(restored_cluster_is_not_said_to_have_no_backup),
         TEST(mounts_are_listed_and_only_those_with_data_count_as_unprotected),
         TEST(text_is_bounded_unless_all_is_asked_for),
         TEST(remedies_are_left_out_until_all_problems_fit_the_screen),
