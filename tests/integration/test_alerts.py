@@ -81,11 +81,14 @@ def test_each_type_is_posted_with_its_credentials(lab, alert, tmp_path):
 
 def test_add_with_test_keeps_only_a_webhook_that_works(lab, alert):
     with serve(lab, 9009) as server:
-        assert "was not added" in alert("add", "--test", "phone", f"http://{HOST}:9009/moved", ok=False)
+        for _ in range(2):
+            assert "was not added" in alert("add", "--test", "phone", f"http://{HOST}:9009/moved", ok=False)
         assert alert("ls", "-q") == ""
         assert "was delivered to phone" in alert("add", "--test", "phone", f"http://{HOST}:9009/topic")
         assert "test message" in server.requests[-1].body
         alert("add", "--test", "phone", f"http://{HOST}:9009/moved", ok=False)  # the name is in use
+        repeated = alert("add", "--test", "phone", f"http://{HOST}:9009/topic", ok=False)
+        assert '"swarm alert test"' in repeated and '"swarm alert rm phone"' in repeated
         assert alert("ls", "-q") == "phone\n"
 
 

@@ -128,7 +128,10 @@ static int test_new_webhook(struct cli *cli, const struct args *args, struct sw_
     if (alert_test(cli, args, err) == 0)
         return 0;
     if (call_one(cli, "DELETE", args->pos.v[0], "", &removal) < 0)
-        return sw_err_wrap(err, "the webhook was added, but its test failed");
+        return sw_err_wrap(
+            err,
+            "the webhook was added (remove it with \"swarm alert rm %s\"), but its test failed",
+            args->pos.v[0]);
     return sw_err_wrap(err, "the webhook was not added, because its test failed");
 }
 

@@ -99,10 +99,10 @@ static int add_make(struct control *c, void *op, const struct view_object *o, st
     Swarm__V1__Cluster *copy;
 
     if (alert_webhook_by_name(cur->alerts, w->name) != NULL)
-        return sw_err_set(
-            err, SW_E_CONFLICT,
-            "webhook %s already exists; to change it, remove it first with \"swarm alert rm %s\"",
-            w->name, w->name);
+        return sw_err_set(err, SW_E_CONFLICT,
+                          "webhook %s already exists; to test it, use \"swarm alert test\"; to "
+                          "change it, remove it first with \"swarm alert rm %s\"",
+                          w->name, w->name);
     if (cur->alerts != NULL && cur->alerts->n_webhooks >= ALERT_WEBHOOKS_MAX)
         return sw_err_set(err, SW_E_PRECONDITION, "a swarm can have at most %d webhooks",
                           ALERT_WEBHOOKS_MAX);
