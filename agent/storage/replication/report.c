@@ -153,6 +153,15 @@ static int check_obstacles(const struct volume_copy *c, const struct replica_fac
     return 0;
 }
 
+/* /proc/drbd shows no progress once a resynchronization has ended, but the state SYNCING lasts a little longer. */
+static unsigned synced_percent(const Swarm__V1__ReplicaOrder *stored, const struct drbd_status *s)
+{
+    if (stored != NULL && stored->config->state == SWARM__V1__REPLICA_CONFIG__STATE__SYNCING &&
+        s->disk == REPLICA_DISK_UP_TO_DATE && s->peer_disk == REPLICA_DISK_UP_TO_DATE)
+        return 100;
+    return s->synced_percent;
+}
+
 void copy_update_report(struct volume_copy *c, const struct drbd_status *s,
                         const struct replica_facts *f, Swarm__V1__ReplicaReport__Status status)
 {
@@ -176,7 +185,7 @@ void copy_update_report(struct volume_copy *c, const struct drbd_status *s,
     r.copied_out = f->copied_out;
     r.file_system_bytes = f->file_system_bytes;
     r.in_use = f->mounted && f->in_use;
-    r.synced_percent = s->synced_percent;
+    r.synced_percent = synced_percent(stored, s);
     r.fs_error = f->fs_error;
     r.damaged = copy_is_damaged(c);
     r.mount_fails = failing && c->failure.step == REPLICA_MOUNT;

@@ -14,6 +14,7 @@
 
 #include "agent/storage/replication/drbd/program.h"
 #include "agent/storage/replication/drbd/status.h"
+#include "agent/storage/replication/replication_priv.h"
 #include "agent/storage/replication/step.h"
 #include "agent/volume/local.h"
 #include "agent/volume/mounts.h"
@@ -313,6 +314,33 @@ static void only_a_conversion_creates_a_local_volume_of_the_same_name(void **sta
     assert_int_equal(local_volume_remove(f->volumes, "db", true, &f->err), SW_E_CONFLICT);
 }
 
+static void finished_resync_is_reported_as_100_percent(void **state)
+{
+    const struct drbd_status before = drbd_status_find(
+        "1000: cs:WFBitMapS ro:Primary/Secondary ds:UpToDate/Outdated C r-----\n", 1000);
+    const struct drbd_status after = drbd_status_find(
+        "1000: cs:Connected ro:Primary/Secondary ds:UpToDate/UpToDate C r-----\n", 1000);
+    const struct replica_facts facts = { .link = REPLICA_CONNECTED };
+    Swarm__V1__ReplicaConfig config = SWARM__V1__REPLICA_CONFIG__INIT;
+    Swarm__V1__ReplicaOrder order = SWARM__V1__REPLICA_ORDER__INIT;
+    Swarm__V1__ReplicaRecord record = SWARM__V1__REPLICA_RECORD__INIT;
+    struct volume_copy c = { .record = &record };
+
+    (void)state;
+    record.order = &order;
+    order.config = &config;
+    config.state = SWARM__V1__REPLICA_CONFIG__STATE__SYNCING;
+    copy_update_report(&c, &before, &facts, SWARM__V1__REPLICA_REPORT__STATUS__WORKING);
+    assert_int_equal(c.report->synced_percent, 0);
+    copy_update_report(&c, &after, &facts, SWARM__V1__REPLICA_REPORT__STATUS__WORKING);
+    assert_int_equal(c.report->synced_percent, 100);
+    /* From now on, the field is the progress of a comparison. */
+    config.state = SWARM__V1__REPLICA_CONFIG__STATE__PROTECTED;
+    copy_update_report(&c, &after, &facts, SWARM__V1__REPLICA_REPORT__STATUS__READY);
+    assert_int_equal(c.report->synced_percent, 0);
+    pb_free(c.report);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -329,6 +357,7 @@ int main(void)
         TEST(frozen_writes_complete_only_after_their_users_are_killed),
         TEST(container_waits_until_the_volume_is_usable),
         TEST(only_a_conversion_creates_a_local_volume_of_the_same_name),
+        cmocka_unit_test(finished_resync_is_reported_as_100_percent),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
