@@ -285,12 +285,27 @@ static bool has_last_proxy(const struct reboot_cluster *c, const json_t *node)
     return found;
 }
 
+static bool has_worker_for_proxy(const struct reboot_cluster *c)
+{
+    const json_t *node;
+    size_t i;
+
+    json_array_foreach(c->nodes, i, node)
+    {
+        if (is(node, "Spec.Role", "worker") && is(node, "Status.State", "ready") &&
+            is(node, "Spec.Availability", "active") && https_entry(c, "Proxies", node) == NULL)
+            return true;
+    }
+    return false;
+}
+
 int reboot_check_allowed(const struct reboot_cluster *c, const json_t *node, struct strv *warnings,
                          struct sw_err *err)
 {
     int r;
 
-    /* Fewer than five managers lose their quorum without a second one. */
+    /* While one manager is down, rebooting another keeps the quorum only with five or more managers.
+     * With fewer, the advice is therefore limited to the workers. */
     if (!is(node, "Status.State", "ready"))
         return sw_err_set(
             err, SW_E_PRECONDITION, "its state is \"%s\": repair or remove it, or name only the %s",
@@ -312,8 +327,12 @@ int reboot_check_allowed(const struct reboot_cluster *c, const json_t *node, str
                              count_managers(c->nodes) == 1 ? "the only manager"
                                                            : "one of only two managers"));
     if (has_last_proxy(c, node))
-        strv_add(warnings, "it has the only running HTTPS proxy, so no route is served until it is "
-                           "back: to add one, give a worker the label swarm.https=true");
+        strv_take(
+            warnings,
+            cli_printf(
+                "it has the only running HTTPS proxy, so no route is served until it is back%s",
+                has_worker_for_proxy(c) ? ": to add one, give a worker the label swarm.https=true"
+                                        : ""));
     return check_obstacles(c, node, err) < 0 ? err->code : check_volumes(c, node, warnings, err);
 }
 

@@ -154,6 +154,22 @@ static void node_with_the_only_running_proxy_gets_a_warning(void **state)
     assert_int_equal(allowed('a'), 0);
     assert_int_equal(warnings.n, 1);
     assert_non_null(strstr(warnings.v[0], "the only running HTTPS proxy"));
+    assert_non_null(strstr(warnings.v[0], "give a worker the label"));
+}
+
+static void label_is_not_advised_without_a_worker_that_could_add_a_proxy(void **state)
+{
+    (void)state;
+    load(&c.https, "{'Proxies':[{'NodeID':'d','State':'serving'}]}");
+    assert_int_equal(allowed('d'), 0);
+    load(&c.https, "{'Proxies':[{'NodeID':'a','State':'serving'}]}");
+    js_set_str(node('d'), "Spec.Availability", "drain");
+    assert_int_equal(allowed('a'), 0);
+    json_array_remove(c.nodes, 3);
+    assert_int_equal(allowed('a'), 0);
+    assert_int_equal(warnings.n, 3);
+    for (size_t i = 0; i < warnings.n; i++)
+        assert_null(strstr(warnings.v[i], "worker"));
 }
 
 static void node_that_is_down_or_has_no_boot_id_is_refused(void **state)
@@ -341,6 +357,7 @@ int main(void)
         T(leader_is_last_unless_the_command_runs_on_another_node),
         T(quorum_that_can_be_kept_is_kept),
         T(node_with_the_only_running_proxy_gets_a_warning),
+        T(label_is_not_advised_without_a_worker_that_could_add_a_proxy),
         T(node_that_is_down_or_has_no_boot_id_is_refused),
         T(kernel_without_drbd_is_refused_only_where_a_copy_is),
         T(primary_whose_standby_is_paused_is_refused),
