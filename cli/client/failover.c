@@ -183,6 +183,7 @@ static struct candidate *find_ready(struct selection *s)
     struct candidate *current = s->current;
     bool is_new = f->searched_ns == 0;
     bool is_last_choice = s->n > 1;
+    bool waits_long;
 
     if (current != NULL && !f->lost) {
         probe(s->c, current, true, false);
@@ -206,8 +207,10 @@ static struct candidate *find_ready(struct selection *s)
         if (current->state != STATE_UNREACHABLE)
             return current->state == STATE_READY ? current : NULL;
     }
-    if (f->lost || (is_new && s->n > 1))
-        probe(s->c, current, false, is_new || s->n == 1);
+    /* TLS has no session to reuse, so its last attempt is a new connection. */
+    waits_long = is_new || s->n == 1 || (is_last_choice && s->c->ssh == NULL);
+    if (f->lost || (waits_long && s->n > 1))
+        probe(s->c, current, false, waits_long);
     return current->state == STATE_READY ? current : NULL;
 }
 

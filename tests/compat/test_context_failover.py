@@ -75,6 +75,20 @@ class Cluster:
                 ("GET /nodes/.*", (404, {"message": "no such node"})),
                 ("GET /secrets", [{"ID": f"from-{name}"}]), ("POST /secrets/create", {"ID": f"at-{name}"})]
 
+    def serve_tls(self, stack, ca, name, port, certified=None):
+        """Serves the answers of a daemon until stack is closed. certified: another address for its certificate."""
+        certificate(ca, self.top / name, name, addresses=[certified or self.addresses[name]])
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(self.top / name / "cert.pem", self.top / name / "key.pem")
+        server = socketserver.ThreadingTCPServer((self.addresses[name], port), Failing)
+        server.socket = tls.wrap_socket(server.socket, server_side=True)
+        server.daemon_threads, server.answers, server.asked = True, self.daemons[name].answers, []
+        server.drops, server.hangs, server.awake = None, None, self.daemons[name].awake
+        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+        stack.callback(server.server_close)
+        stack.callback(server.shutdown)
+        return server
+
     def down(self, *names):
         for name in names:
             (self.top / f"{name}.down").touch()
@@ -182,12 +196,8 @@ def test_daemon_that_stops_answering_is_left(cluster, request_line):
     assert cluster.run("secret ls -q").stdout == "from-b\n"
 
 
-@pytest.mark.slow
-def test_running_command_waits_for_its_manager_if_no_other_is_usable(cluster):
-    slow = cluster.daemons["a"]
+def assert_command_waits_for(cluster, slow):
     slow.hangs = "GET /secrets"
-    cluster.down("b")
-    cluster.publish("c", LocalNodeState="locked")
 
     def recover():
         slow.hangs = None
@@ -199,6 +209,27 @@ def test_running_command_waits_for_its_manager_if_no_other_is_usable(cluster):
         assert cluster.run("secret ls -q").stdout == "from-a\n"
     finally:
         timer.cancel()
+
+
+@pytest.mark.slow
+def test_running_command_waits_for_its_manager_if_no_other_is_usable(cluster):
+    cluster.down("b")
+    cluster.publish("c", LocalNodeState="locked")
+    assert_command_waits_for(cluster, cluster.daemons["a"])
+
+
+@pytest.mark.slow
+def test_running_command_waits_for_its_manager_over_tls_too(cluster, tmp_path):
+    ca = authority(tmp_path / "ca", "ours")
+    cluster.managers, cluster.addresses = ["a", "b"], {"a": "127.0.0.1", "b": "127.0.0.2"}
+    cluster.publish()
+    cluster.publish("b", LocalNodeState="locked")
+    with contextlib.ExitStack() as stack:
+        slow = cluster.serve_tls(stack, ca, "a", 0)
+        port = slow.server_address[1]
+        cluster.serve_tls(stack, ca, "b", port)
+        cluster.run(f"context update prod --failover --docker host=tcp://127.0.0.1:{port},ca={tmp_path}/a/ca.pem")
+        assert_command_waits_for(cluster, slow)
 
 
 @pytest.mark.parametrize("state, text", [
@@ -272,26 +303,17 @@ def test_failover_is_opt_in_and_needs_authenticated_hosts(cluster):
 
 
 def test_tls_context_fails_over_to_the_same_port(cluster, tmp_path):
-    def serve(name, port):
-        certificate(ca, tmp_path / name, name, addresses=["127.0.0.1" if name == "b" else cluster.addresses[name]])
-        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        tls.load_cert_chain(tmp_path / name / "cert.pem", tmp_path / name / "key.pem")
-        server = socketserver.ThreadingTCPServer((cluster.addresses[name], port), Handler)
-        server.socket = tls.wrap_socket(server.socket, server_side=True)
-        server.daemon_threads, server.answers, server.asked = True, cluster.daemons[name].answers, []
-        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
-        return stack.callback(server.server_close), stack.callback(server.shutdown), server.server_address[1]
-
     ca = authority(tmp_path / "ca", "ours")
     cluster.addresses = {"a": "127.0.0.1", "b": "127.0.0.2", "c": "127.0.0.3"}
     cluster.publish()
     with contextlib.ExitStack() as stack:
-        close, shutdown, port = serve("a", 0)
-        serve("b", port)  # with a certificate for another address
-        serve("c", port)
+        first = cluster.serve_tls(stack, ca, "a", 0)
+        port = first.server_address[1]
+        cluster.serve_tls(stack, ca, "b", port, certified="127.0.0.1")
+        cluster.serve_tls(stack, ca, "c", port)
         cluster.run(f"context update prod --failover --docker host=tcp://127.0.0.1:{port},ca={tmp_path}/a/ca.pem")
-        shutdown()
-        close()
+        first.shutdown()
+        first.server_close()
         r = cluster.run("secret ls -q")
     assert (r.stdout, r.stderr) == ("from-c\n", "WARNING: a cannot be reached; using c instead\n")
 
