@@ -12,6 +12,7 @@
 #include "common/base/alloc.h"
 #include "common/base/level.h"
 #include "common/base/parse.h"
+#include "manager/service/scheduler/volume_drain.h"
 #include "manager/storage/move/forecast.h"
 #include "manager/storage/move/left_behind.h"
 #include "manager/view/cluster/initial_defaults.h"
@@ -990,6 +991,34 @@ static void volume_of_a_service_without_tasks_leaves_an_excluded_node(void **sta
     assert_only_copy_on(0, 2);
 }
 
+/* The failed task is newer and has no constraint, but the kept one has used the volume last. */
+static void task_that_a_rollback_has_kept_shows_that_its_node_has_changed(void **state)
+{
+    const uint64_t db = constrained_database();
+    const uint64_t kept = task_of(db)->meta->key;
+    Swarm__V1__Service *s = model_edit(&w.m, db);
+    uint64_t failed;
+
+    (void)state;
+    build_image(s, "db:2");
+    pb_free(sw_steal(s->spec->task->placement));
+    build_update(s, 1, 0, MODEL_S(5))->order = SWARM__V1__UPDATE_CONFIG__ORDER__START_FIRST;
+    s->spec->update->failure_action = SWARM__V1__UPDATE_CONFIG__FAILURE_ACTION__ROLLBACK;
+    model_update(&w.m, s);
+    model_settle(&w.m);
+    failed = task_of(db)->meta->key;
+    assert_true(failed > kept);
+    assert_int_equal(task_of(db)->node, w.nodes[0].key);
+    model_report(&w.m, failed, TASK_STATE(FAILED));
+    model_advance(&w.m, MODEL_S(30));
+    assert_int_equal(task_of(db)->meta->key, kept);
+    model_report(&w.m, kept, TASK_STATE(FAILED));
+    set_label(0, false);
+    assert_non_null(model_task(&w.m, failed));
+    assert_true(volume_drain_applies(w.m.view, view_node(w.m.view, w.nodes[0].key), NULL,
+                                     view_service(w.m.view, db), NULL));
+}
+
 static void new_constraint_is_not_a_drain(void **state)
 {
     Swarm__V1__Service *s;
@@ -1176,6 +1205,7 @@ int main(void)
         TEST(task_stays_on_an_excluded_node_until_its_volume_can_move),
         TEST(volume_follows_a_constraint_that_is_newer_than_its_task),
         TEST(volume_of_a_service_without_tasks_leaves_an_excluded_node),
+        TEST(task_that_a_rollback_has_kept_shows_that_its_node_has_changed),
         TEST(new_constraint_is_not_a_drain),
         TEST(kills_at_every_stage_lose_no_write),
     };

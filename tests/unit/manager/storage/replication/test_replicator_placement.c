@@ -152,18 +152,25 @@ static void service_of_an_earlier_release_keeps_its_plugin(void **state)
     assert_contains(err.msg, "uses a plugin");
 }
 
+static Swarm__V1__Service *without_driver(const Swarm__V1__Service *was)
+{
+    Swarm__V1__Service *s = pb_clone(was);
+    Swarm__V1__Mount *m = s->spec->task->container->mounts[0];
+
+    pb_set_string(&m->volume_driver, "");
+    while (m->n_volume_driver_opts > 0)
+        pb_free(m->volume_driver_opts[--m->n_volume_driver_opts]);
+    return s;
+}
+
 static void removing_the_driver_from_a_mount_gets_a_warning(void **state)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *was = service_with("db", "data");
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *s = pb_clone(was);
-    Swarm__V1__Mount *m = s->spec->task->container->mounts[0];
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *s = without_driver(was);
 
     (void)state;
     w.nodes[0].unsupported = w.nodes[1].unsupported = w.nodes[2].unsupported = "install drbd-utils";
     (void)deploy(service_with("db", "data"));
-    pb_set_string(&m->volume_driver, "");
-    while (m->n_volume_driver_opts > 0)
-        pb_free(m->volume_driver_opts[--m->n_volume_driver_opts]);
     assert_true(resolves(s, was));
     assert_contains(err.msg, "no node has created it: remove the service");
     w.nodes[0].unsupported = NULL;
@@ -172,6 +179,25 @@ static void removing_the_driver_from_a_mount_gets_a_warning(void **state)
     assert_contains(err.msg, "volume data stays replicated: run \"swarm volume convert");
     assert_true(resolves(s, s));
     assert_null(strstr(err.msg, "stays replicated"));
+}
+
+static void volume_that_was_created_after_the_backup_is_not_called_uncreated(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *was = service_with("db", "data");
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *s = without_driver(was);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicatedVolume *saved = NULL;
+
+    (void)state;
+    w.nodes[0].unsupported = w.nodes[1].unsupported = w.nodes[2].unsupported = "install drbd-utils";
+    (void)deploy(service_with("db", "data"));
+    saved = pb_clone(record("data"));
+    w.nodes[0].unsupported = NULL;
+    world_run(&w, 5);
+    assert_true(has_files(0));
+    world_restore(&w, "data", saved);
+    assert_int_equal(record("data")->config->primary, 0);
+    assert_true(resolves(s, was));
+    assert_contains(err.msg, "volume data stays replicated: run \"swarm volume convert");
 }
 
 static void earlier_releases_get_no_copy_and_block_the_feature_as_managers(void **state)
@@ -204,6 +230,7 @@ int main(void)
         TEST(volume_outlives_its_service_until_it_is_removed),
         TEST(service_of_an_earlier_release_keeps_its_plugin),
         TEST(removing_the_driver_from_a_mount_gets_a_warning),
+        TEST(volume_that_was_created_after_the_backup_is_not_called_uncreated),
         TEST(earlier_releases_get_no_copy_and_block_the_feature_as_managers),
     };
 
