@@ -9,7 +9,8 @@ from machines import start_swarm
 FLOATING = "10.0.2.50"
 GET = f"curl -fsS -m 20 --cacert /root/ca.pem --resolve shop.test:443:{FLOATING} https://shop.test/"
 PROXY_PID = "pgrep -x haproxy -u 65443"  # Debian's haproxy.service runs too
-OLD_PROGRAMS = "ls -l /proc/[0-9]*/exe 2>/dev/null | grep 'swarm.*(deleted)' | grep -v swarm-shim"
+# swarm-htpasswd is part of the proxy's container, which an upgrade leaves running.
+OLD_PROGRAMS = "ls -l /proc/[0-9]*/exe 2>/dev/null | grep 'swarm.*(deleted)' | grep -Ev 'swarm-(shim|htpasswd)'"
 
 
 def with_programs(system):
@@ -65,6 +66,9 @@ def check_upgrade(m):
     m.sh("touch /tmp/stop; while systemctl is-active -q client; do sleep 0.2; done")
     same(m.sh("sort -u /tmp/responses"), "hello", "responses during the upgrade")
     same(m.sh(PROXY_PID), pid, "the proxy's process")
+    m.sh("swarm service restart swarm-proxy", 300)
+    m.until("! ls -l /proc/[0-9]*/exe 2>/dev/null | grep 'swarm-htpasswd (deleted)'", 120)
+    same(m.until(GET, 120), "hello")
 
 
 def check_reboot(m):
