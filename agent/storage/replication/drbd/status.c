@@ -91,6 +91,15 @@ static uint64_t number_after(const char *line, const char *key)
     return at != NULL ? SW_MIN(sw_uint_or(at + strlen(key), 0), (uint64_t)1 << 48) : 0;
 }
 
+/* From "(LEFT/TOTAL)". DRBD's own percentage counts whole units of 4 MiB, so it is 100 while up to that much is left. */
+static unsigned percent_done(const char *line)
+{
+    const uint64_t left = number_after(line, "(");
+    const uint64_t total = number_after(line, "/");
+
+    return left < total ? (unsigned)((total - left) * 100 / total) : 0;
+}
+
 static void parse_details(const char *line, struct drbd_status *out)
 {
     if (strstr(line, " ns:") != NULL) {
@@ -101,9 +110,9 @@ static void parse_details(const char *line, struct drbd_status *out)
         out->uses_disk = number_after(line, " lo:") != 0;
         out->left_kib = out->marked_kib = number_after(line, " oos:");
     } else if (strstr(line, "sync'ed:") != NULL) {
-        out->synced_percent = (unsigned)SW_MIN(number_after(line, "sync'ed:"), 100u);
+        out->synced_percent = percent_done(line);
     } else if (strstr(line, "verified:") != NULL) {
-        out->synced_percent = (unsigned)SW_MIN(number_after(line, "verified:"), 100u);
+        out->synced_percent = percent_done(line);
         out->left_unit_kib = strstr(line, ")M") != NULL ? 1024 : 1;
         out->left_kib = number_after(line, "(") * out->left_unit_kib;
     }

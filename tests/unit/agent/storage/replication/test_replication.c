@@ -100,8 +100,20 @@ static void resync_counts_as_connected_and_a_handshake_does_not(void **state)
     assert_false(s.primary || s.suspended);
     assert_int_equal(s.link, REPLICA_CONNECTED);
     assert_int_equal(s.disk, REPLICA_DISK_INCONSISTENT);
-    assert_int_equal(s.synced_percent, 6);
+    assert_int_equal(s.synced_percent, 3);
     assert_int_equal(drbd_status_find(proc, 1002).link, REPLICA_CONNECTING);
+}
+
+static void resync_is_not_complete_while_blocks_are_left(void **state)
+{
+    const struct drbd_status s = drbd_status_find(
+        "1000: cs:SyncTarget ro:Secondary/Primary ds:Inconsistent/UpToDate C r-----\n"
+        "    ns:0 nr:2976 dw:2976 dr:22460 al:0 bm:0 lo:0 pe:4 ua:0 ap:0 ep:1 wo:f oos:2272\n"
+        "\t[===================>] sync'ed:100.0% (2272/24736)K\n",
+        1000);
+
+    (void)state;
+    assert_int_equal(s.synced_percent, 90);
 }
 
 static void comparison_has_its_progress_and_its_marked_blocks(void **state)
@@ -348,6 +360,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(frozen_primary_is_recognized_without_a_connection),
         cmocka_unit_test(resync_counts_as_connected_and_a_handshake_does_not),
+        cmocka_unit_test(resync_is_not_complete_while_blocks_are_left),
         cmocka_unit_test(comparison_has_its_progress_and_its_marked_blocks),
         cmocka_unit_test(transient_and_truncated_states_are_not_acted_on),
         cmocka_unit_test(id_cannot_name_another_directory),
