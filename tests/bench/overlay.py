@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Overlay throughput and round trip next to plain kernel VXLAN and wireguard-go, all on one machine.
 
@@ -9,7 +8,8 @@ of own/peer. "wire" mode: packets cross the underlay one by one at its MTU.
 The *_cpu metrics are the CPU time of the whole machine (both ends, iperf3 and the underlay) for each
 byte or datagram received, so they need an otherwise idle machine. idle_cpu is that of one swarm-netd.
 
-    overlay.py [--build DIR] [--rounds N] [--seconds S] [--wireguard] [--realtime] [--only NAME]
+    tests/python tests/bench/overlay.py [--build DIR] [--rounds N] [--seconds S]
+                                        [--wireguard] [--realtime] [--only NAME]
 Prints one JSON line for each metric and peer: {"bench","metric","value","unit","peer",...}.
 """
 import argparse
