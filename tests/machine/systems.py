@@ -33,7 +33,8 @@ STATIC_IN_PACKAGE = ("libdeflate0", "libjansson4", "libprotobuf-c1", "libsodium2
 TOOLS = ("curl", "drbd-utils", "e2fsprogs", "openssh-server", "ufw")
 FOR_CASES = ("nfs-kernel-server", "socat", "swarm")
 FOR_EARLIER_PACKAGE = ("libcap-ng0", "libfyaml0", "libipsec-mb1", "libraft2", "libuv1")
-FOR_LAB_TESTS = ("curl", "gcc", "iptables", "libc6-dev", "libcmocka0", "nftables", "python3-pytest")
+FOR_LAB_TESTS = ("curl", "gcc", "iptables", "libc6-dev", "libcmocka0", "nftables", "python3-cryptography",
+                 "python3-pytest")
 
 DEBIAN_12 = System("debian12", "bookworm", "amd64", PC, "ttyS0", TOOLS, FOR_CASES + FOR_EARLIER_PACKAGE, "docker.io")
 DEBIAN_13 = System("debian13", "trixie", "amd64", PC, "ttyS0", TOOLS, (*FOR_CASES, "libfyaml0"), "docker-cli")
