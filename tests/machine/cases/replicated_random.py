@@ -117,7 +117,7 @@ class Schedule:
         volume = self.c.volume(VOLUME)
         return self.c.roles(volume)[0] is primary and ("MovingTo" not in volume or volume["State"] == "single" or
                                                        (volume["State"] == "syncing" and
-                                                        volume.get("SyncedPercent", 0) < 80))
+                                                        volume.get("SyncedPercent", 0) < 50))
 
     def snapshot_set_back(self, node):
         old = [path for path, commits in self.snapshots[node] if commits + SNAPSHOT_AGE_COMMITS <= len(self.db.commits)]

@@ -50,7 +50,6 @@ def keeps_its_roles(c, seconds):
 
 
 def wait_synced(c, percent):
-    """DRBD counts in steps of 4 MiB, and rounds up."""
     c.wait_volume(VOLUME, f"is {percent} % synchronized", lambda v: v.get("SyncedPercent", 0) >= percent)
 
 
@@ -119,7 +118,7 @@ def former_standby_returns(c, db):
         db.write_random(primary, 12)
         c.limit_links("8mbit")
         c.swarm("node", "update", "--label-add", "excluded=true", standby.name)
-        wait_synced(c, 65)
+        wait_synced(c, 50)
         spare.cut_power()
         c.boot(standby)
         c.swarm("node", "update", "--label-rm", "excluded", standby.name)
