@@ -18,7 +18,7 @@
 #define CONFIG_DIR      "/etc/haproxy"
 #define CONFIG          CONFIG_DIR "/haproxy.cfg"
 #define TLS_CONFIG      CONFIG_DIR "/openssl.cnf"
-#define VERIFIER        "/swarm-htpasswd"
+#define VERIFIER        "/" PROXY_VERIFIER
 #define VERIFIER_SOCKET PROXY_SOCKET_DIR "/htpasswd.sock"
 /* Distributions do not assign this ID. A process of the same user could read the private keys. */
 #define USER        "65443:65443"

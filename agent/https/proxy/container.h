@@ -7,6 +7,8 @@
 #include "agent/sandbox/container.h"
 #include "swarm/v1/container.pb-c.h"
 
+#define PROXY_VERIFIER "swarm-htpasswd" /* mounted in the root directory of the container */
+
 /**
  * proxy_container_configure() - turn the configuration of the proxy's task into that of HAProxy
  * @libexec_dir: contains swarm-htpasswd. Without that, passwords that are stored as hashes get 503.

@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 
 #include "agent/base/problem/problem.h"
+#include "agent/https/proxy/container.h"
 #include "agent/https/proxy/priv.h"
 #include "common/base/time.h"
 #include "common/rules/route.h"
@@ -10,13 +11,38 @@
 /* The leader replaces the proxies when the last of their nodes has been upgraded. */
 #define UPGRADE_NS (1800 * SW_NS_PER_S)
 
+#define RESTART "run \"swarm service restart " SW_PROXY_SERVICE "\""
+
+/* @path: relative to the directory of the process in /proc. */
+static bool was_replaced(const struct proxy_instance *i, const char *path)
+{
+    struct stat file;
+
+    return fstatat(i->proc_fd, path, &file, 0) == 0 && file.st_nlink == 0;
+}
+
+/* Return: NULL if the proxy needs no restart. */
+static const char *describe_outdated(const struct proxy *p, const struct proxy_instance *i)
+{
+    if (was_replaced(i, "exe"))
+        return "HAProxy was updated, but the previous version is still running: " RESTART;
+    if (i->plan.listed && i->plan.actual.outdated && sw_mono_ns() - i->since_ns > UPGRADE_NS)
+        return "the HTTPS proxy still has the configuration of an earlier release: upgrade the "
+               "other nodes, or " RESTART;
+    if (proxy_items_get(&p->desired.items, PROXY_VALUE, PROXY_HAS_HASHES) != NULL &&
+        was_replaced(i, "root/" PROXY_VERIFIER))
+        return "the HTTPS proxy still verifies passwords with the previous " PROXY_VERIFIER
+               ": when all nodes are upgraded, " RESTART;
+    return NULL;
+}
+
 void proxy_problems_check(const struct proxy *p)
 {
     const struct proxy_instance *i = proxy_serving(p);
     size_t it = 0;
     const struct proxy_entry *rejected =
         i != NULL ? sw_map_next(&i->plan.actual.rejected, &it) : NULL;
-    struct stat program;
+    const char *outdated = i != NULL ? describe_outdated(p, i) : NULL;
 
     if (rejected != NULL)
         problem_set("proxy-certificate", 0, PROBLEM_WARNING,
@@ -32,16 +58,8 @@ void proxy_problems_check(const struct proxy *p)
             "see \"swarm service ps " SW_PROXY_SERVICE "\"");
     else
         problem_clear("proxy-backends", 0);
-    if (i != NULL && fstatat(i->proc_fd, "exe", &program, 0) == 0 && program.st_nlink == 0)
-        problem_set("proxy-outdated", 0, PROBLEM_WARNING,
-                    "HAProxy was updated, but the previous version is still running: run \"swarm "
-                    "service restart " SW_PROXY_SERVICE "\"");
-    else if (i != NULL && i->plan.listed && i->plan.actual.outdated &&
-             sw_mono_ns() - i->since_ns > UPGRADE_NS)
-        problem_set(
-            "proxy-outdated", 0, PROBLEM_WARNING,
-            "the HTTPS proxy still has the configuration of an earlier release: upgrade the other "
-            "nodes, or run \"swarm service restart " SW_PROXY_SERVICE "\"");
+    if (outdated != NULL)
+        problem_set("proxy-outdated", 0, PROBLEM_WARNING, "%s", outdated);
     else
         problem_clear("proxy-outdated", 0);
 }

@@ -66,8 +66,17 @@ def check_upgrade(m):
     m.sh("touch /tmp/stop; while systemctl is-active -q client; do sleep 0.2; done")
     same(m.sh("sort -u /tmp/responses"), "hello", "responses during the upgrade")
     same(m.sh(PROXY_PID), pid, "the proxy's process")
+
+
+def check_outdated_verifier(m):
+    warning = "swarm node inspect self | grep 'with the previous swarm-htpasswd'"
+    m.sh(f"! {warning}")
+    m.sh("echo 'ann:{SHA}EfatjsUqKYSrqv18O1FlA3hcIHI=' | swarm secret create staff -")
+    m.sh("swarm service update -d --route-add shop.test/staff,auth=staff shop")
+    m.until(warning)
     m.sh("swarm service restart swarm-proxy", 300)
     m.until("! ls -l /proc/[0-9]*/exe 2>/dev/null | grep 'swarm-htpasswd (deleted)'", 120)
+    m.until(f"! {warning}")
     same(m.until(GET, 120), "hello")
 
 
@@ -97,5 +106,6 @@ def case(machines):
     check_backup(m)
     check_restore(m)
     check_upgrade(m)
+    check_outdated_verifier(m)
     check_reboot(m)
     check_purge(m)

@@ -21,9 +21,10 @@ enum proxy_kind {
     PROXY_SERVER, /* "TARGET/TASK-HASH": an enum proxy_server_state, then "ADDRESS:PORT" */
     /* The others are the entries of HAProxy's maps. */
     PROXY_BACKEND, /* TARGET; the value in HAProxy is the spare backend that serves it */
-    /* "ready", "log", "check-all-paths", or a challenge's path with its response. For the options of a
-     * route: "ID:DIGEST" for a user with a plain password; "ID:hash:USER" with the hash of a user, whose name
-     * is in hexadecimal; "ID:request" and "ID:response" with the Base64 form of the text for actions.lua. */
+    /* "ready", "log", "check-all-paths", PROXY_HAS_HASHES, or a challenge's path with its response. For the
+     * options of a route: "ID:DIGEST" for a user with a plain password; "ID:hash:USER" with the hash of a
+     * user, whose name is in hexadecimal; "ID:request" and "ID:response" with the Base64 form of the text
+     * for actions.lua. */
     PROXY_VALUE,
     PROXY_TRUSTED, /* the CIDR of a trusted proxy */
     PROXY_ALLOWED, /* "ID:8:" or "ID:32:", and the first hexadecimal digits of an address */
@@ -38,7 +39,8 @@ enum proxy_kind {
 };
 
 #define PROXY_ROUTE_ID_CHARS      16
-#define PROXY_DEFAULT_CERTIFICATE "default" /* a file at the start, and in no crt-list */
+#define PROXY_DEFAULT_CERTIFICATE "default"    /* a file at the start, and in no crt-list */
+#define PROXY_HAS_HASHES          "has-hashes" /* only ../problems.c reads it */
 
 enum proxy_server_state {
     PROXY_SERVING = '+',

@@ -104,6 +104,7 @@ static void put_hash(struct proxy_items *all, struct proxy_group *group, const c
     sw_hex((const uint8_t *)h->user, strlen(h->user),
            key + snprintf(key, sizeof(key), "%s:hash:", id));
     proxy_items_put(all, group, PROXY_VALUE, key, h->hash);
+    proxy_items_put(all, group, PROXY_VALUE, PROXY_HAS_HASHES, "1");
 }
 
 static void put_headers(struct proxy_items *all, struct proxy_group *group, const char *id,

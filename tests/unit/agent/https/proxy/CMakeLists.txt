@@ -1,4 +1,5 @@
 swarm_test(test_proxy_plan SOURCES test_plan.c USES agent_proxy_model)
+swarm_test(test_proxy_problems SOURCES test_problems.c USES agent_proxy)
 
 # For tests/integration/test_haproxy.py.
 add_executable(proxy_driver driver.c)
