@@ -404,6 +404,20 @@ static bool is_carried_over(const Swarm__V1__Service *s, const struct view_task 
            spec_same_endpoint(endpoint, s->spec->endpoint);
 }
 
+/* True if the update has put a second task into the slot of @t, because the node of one was down. */
+static bool has_second_task(const struct view_service *vs, const Swarm__V1__Task *t)
+{
+    sw_list_each(l, &vs->tasks)
+    {
+        const Swarm__V1__Task *other = sw_list_entry(l, struct view_task, of_service)->t;
+
+        if (other != t && t->slot != 0 && other->slot == t->slot && other->by_update &&
+            other->spec_version == t->spec_version && status_wanted(other))
+            return true;
+    }
+    return false;
+}
+
 /* All that failed must have been counted, also what is deleted since. */
 static void check_completed(struct oracle *o, const Swarm__V1__Service *before,
                             const Swarm__V1__Service *s)
@@ -419,10 +433,14 @@ static void check_completed(struct oracle *o, const Swarm__V1__Service *before,
 
         if (!status_wanted(t) && status_state(t) != TASK_STATE(FAILED))
             continue; /* its node may report its start only after it has been replaced */
+        if (status_state(t) == TASK_STATE(FAILED) && has_second_task(vs, t))
+            continue; /* that one is monitored instead; the failure is checked below */
         if (t->by_update && t->spec_version == s->spec_version && t->status->running_ns != 0 &&
             (int64_t)t->status->running_ns + monitor_of(c) > o->w->m.now_ns)
-            oracle_fail(o->w, "12.7: update of service %lu completed before it was watched",
-                        ul(s->meta->key));
+            oracle_fail(
+                o->w,
+                "12.7: update of service %lu completed before task %lu was monitored for %lu ms",
+                ul(s->meta->key), ul(t->meta->key), ul((uint64_t)(monitor_of(c) / MODEL_MS(1))));
     }
     if (s->spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED ||
         (c != NULL && c->failure_action == SWARM__V1__UPDATE_CONFIG__FAILURE_ACTION__CONTINUE))
