@@ -36,7 +36,8 @@ class Site:
         """Sends bytes over HTTP/1.1. Returns the statuses, and the last response's headers, body and trailers."""
         self.task.prepare(action or answer())
         with self.connect() as s, s.makefile("rb") as stream:
-            s.sendall(data)
+            with contextlib.suppress(ConnectionError, ssl.SSLEOFError):  # a refusal need not wait for the last byte
+                s.sendall(data)
             statuses = []
             while not statuses or statuses[-1] < 200:
                 if not (line := stream.readline()):
@@ -177,7 +178,7 @@ def vanishing_client(site, data, how="close", first=b""):
         else:
             s.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", how == "reset", 0))
             s.close()
-        return site.task.next_event(3)
+        return site.task.next_event()
 
 
 def pipelining(site):
@@ -192,7 +193,7 @@ def slow_upload(site):
     site.task.prepare(answer())
     with site.connect() as s, s.makefile("rb") as stream:
         s.sendall(request("POST /", "Transfer-Encoding: chunked", body=chunks(b"a")))
-        begun = site.task.next_event(3)
+        begun = site.task.next_event()
         time.sleep(0.05)
         with contextlib.suppress(OSError):
             s.sendall(chunks(b"b") + b"0\r\n\r\n")

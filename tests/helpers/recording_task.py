@@ -56,16 +56,16 @@ class Connection(socketserver.StreamRequestHandler):
         while line := self.rfile.readline().decode("latin-1"):
             method, _, rest = line.partition(" ")
             request = Request(method, rest.rpartition(" ")[0], read_fields(self.rfile))
-            action = self.server.action
+            action, self.events = self.server.action, self.server.events  # prepare() replaces them
             self.server.requests.append(request)
-            self.server.events.put("request")
+            self.events.put("request")
             if ("expect", "100-continue") in request.headers:
                 self.wfile.write(b"HTTP/1.1 100 Continue\r\n\r\n")
             try:
                 request.body, request.trailers, request.complete = read_body(self.rfile, request.headers)
             finally:
                 if not request.complete:
-                    self.server.events.put("closed")
+                    self.events.put("closed")
             if not request.complete or not action(self, request):
                 return
 
@@ -90,7 +90,7 @@ def wait_for_close(first=b""):
         with contextlib.suppress(ConnectionError):
             connection.wfile.write(first)
             connection.rfile.read(1)
-        connection.server.events.put("closed")
+        connection.events.put("closed")
     return action
 
 
@@ -120,9 +120,9 @@ class RecordingTask(socketserver.ThreadingTCPServer):
     def prepare(self, action):
         self.action, self.requests, self.events = action, [], queue.Queue()
 
-    def next_event(self, seconds=5):
+    def next_event(self):
         try:
-            return self.events.get(timeout=seconds)
+            return self.events.get(timeout=10)
         except queue.Empty:
             return None
 
