@@ -65,8 +65,8 @@ def snapshot_before_commits(db, node):
 
 @scenario
 def commit_is_flushed_on_both_disks(c, db):
-    """While flushes are slow, a commit is on the disk as soon as it is acknowledged. DRBD does not wait for the standby
-    to carry out a flush without data, so this depends on the images' attribute S. The control removes it."""
+    """While flushes are slow, a commit is on the disk as soon as it is acknowledged. This depends on the images'
+    attribute S. The control removes it."""
     def lost_by(node, method):
         node.data.flush_seconds = 0.25
         db.commit(primary, method)
@@ -83,6 +83,19 @@ def commit_is_flushed_on_both_disks(c, db):
         # A commit that shares a transaction of the journal is flushed anyway.
         assert any(lost_by(standby, OVERWRITE) for _ in range(3)), "the check does not notice a missing flush"
         standby.sh(f"chattr +S {standby.image(VOLUME)}; sync")
+
+
+@scenario
+def standby_is_lost_during_fdatasync(c, db):
+    """DRBD never completes a flush without data that the local disk finishes while the device is suspended."""
+    primary, standby = db.deploy("16M")
+    path = f"{primary.mount_point(VOLUME)}/_data/unchanged"
+    primary.sh(f"touch {path}; sync {path}; systemd-run --unit=syncs sh -c 'yes {path} | xargs -P 4 sync --data'")
+    primary.until("[ $(pgrep -cx sync) = 4 ]")
+    c.isolate(standby)
+    c.wait_state(VOLUME, "single", primary)
+    primary.sh("systemctl kill --signal=KILL syncs")
+    primary.until("! pgrep -x sync", 30)
 
 
 @scenario

@@ -99,9 +99,13 @@ static int mount_device(const struct drbd_device *d, struct sw_err *err)
 
     if (sw_dir_make(at, 0700, err) < 0)
         return err->code;
-    /* The inode tables of a new image contain zeros already. */
-    return run(PROGRAM_ARGS("mount", "-t", "ext4", "-o", "nodev,noinit_itable,errors=remount-ro",
-                            device, at),
+    /* noinit_itable: the inode tables of a new image contain zeros already.
+     * nobarrier: DRBD never completes a flush without data that the disk finishes while the device is
+     * suspended, because "resume-io" finds only the requests in its transfer log. No flush is needed:
+     * each write is durable when it completes; see set_synchronous() in image.c.
+     * Source: Linux, drivers/block/drbd/drbd_req.c, RQ_COMPLETION_SUSP. */
+    return run(PROGRAM_ARGS("mount", "-t", "ext4", "-o",
+                            "nodev,noinit_itable,nobarrier,errors=remount-ro", device, at),
                err);
 }
 

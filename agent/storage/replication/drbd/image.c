@@ -37,8 +37,8 @@ static uint64_t metadata_bytes(uint64_t bytes)
     return (2 + bytes / 4096 / 8 / MIB) * MIB;
 }
 
-/* After an overwrite, DRBD completes a flush without waiting for the standby's disk. With this flag
- * ("chattr +S"), a write is durable before the standby acknowledges it. */
+/* With this flag ("chattr +S"), a write is durable before either copy acknowledges it. Flushes cannot
+ * ensure that: DRBD does not wait for the standby's, and the volume is mounted without them. */
 static int set_synchronous(int fd, struct sw_err *err)
 {
     int flags = 0;
