@@ -20,7 +20,9 @@ struct write {
     const struct node *node;
     int64_t time_ns;
     bool is_left;
-    uint64_t left_at; /* app.renamed_at when a task first started without it */
+    uint64_t left_at;  /* app.renamed_at when a task first started without it */
+    uint64_t replaces; /* the task whose write this one started without, or 0 */
+    bool is_dropped;   /* its task was shut down, and the one that it was to replace continued */
 };
 
 static struct write writes[WRITES_MAX];
@@ -28,9 +30,19 @@ static unsigned n_writes;
 static int64_t last_down_ns;     /* when any node was last seen as down */
 static int64_t last_excluded_ns; /* likewise with a label that the constraints exclude */
 
+static bool is_wanted(const struct view *v, uint64_t task)
+{
+    const struct view_task *t = view_task(v, task);
+
+    return t != NULL && status_wanted(t->t) && !status_ended(t->t);
+}
+
 static void on_commit(void *arg, const struct view *v)
 {
     (void)arg;
+    /* A replacement can start after the failed node has returned, before it is told to stop. */
+    for (struct write *w = writes; w < writes + n_writes; w++)
+        w->is_dropped |= w->replaces != 0 && is_wanted(v, w->replaces) && !is_wanted(v, w->task);
     sw_list_each(l, view_list(v, VIEW_NODE))
     {
         const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
@@ -144,7 +156,7 @@ static bool may_leave(const struct write *now, const struct write *missing)
 {
     if (now->app->policy != NULL && strcmp(now->app->policy, "wait") == 0)
         return false;
-    return last_down_ns >= missing->time_ns ||
+    return last_down_ns >= missing->time_ns || missing->is_dropped ||
            (missing->task < now->app->renamed_at && last_excluded_ns >= missing->time_ns);
 }
 
@@ -173,6 +185,7 @@ void mounts_check_start(const struct node *n, const Swarm__V1__ContainerConfig *
         if (copy_of(p, &now) != NULL)
             copy_of(p, &now)->has_write[n_writes] = true;
     }
+    now.replaces = missing != NULL ? missing->task : 0;
     writes[n_writes++] = now;
     (void)sim_post(n->agent, sim_spread(SIM_MS(100), SIM_S(3)), send_description, n->agent->owner);
 }
