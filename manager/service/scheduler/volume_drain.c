@@ -57,6 +57,29 @@ static uint64_t ended_ns(const struct view_task *t)
     return status_ended(t->t) ? t->t->status->applied_ns : UINT64_MAX;
 }
 
+/* True if an update has replaced @t by a task on another node, without its data. */
+static bool is_left_by_update(const struct view_task *t)
+{
+    if (status_wanted(t->t) || t->t->slot == 0 || t->t->spec_version == t->service->s->spec_version)
+        return false;
+    sw_list_each(l, &t->service->tasks)
+    {
+        const struct view_task *next = sw_list_entry(l, struct view_task, of_service);
+
+        if (next->t->slot == t->t->slot && next->t->by_update && next->t->node != t->t->node &&
+            next->t->volume != NULL && next->t->volume->left && next->o->key > t->o->key &&
+            ended_ns(next) >= ended_ns(t))
+            return true;
+    }
+    return false;
+}
+
+/* A task that a new constraint has replaced gets that constraint too if another replica is kept. */
+static bool shows_change(const struct view_task *t)
+{
+    return !volume_drain_allows(view_task_spec(t, NULL), t->node->n) && !is_left_by_update(t);
+}
+
 /* The constraints of @s exclude @node. Return: true if that is because the node has changed. A task
  * shows this if the node does not meet the task's own constraints either, as it once did. An ended
  * task counts only if it was the last there, because relation_adopt_placement() may have given its version
@@ -72,13 +95,13 @@ static bool has_changed(const struct view *v, const struct view_node *node,
 
         if (t->service != s)
             continue;
-        if (!status_ended(t->t) && !volume_drain_allows(view_task_spec(t, NULL), node->n))
+        if (!status_ended(t->t) && shows_change(t))
             return true;
         if (last == NULL || ended_ns(t) >= ended_ns(last))
             last = t;
     }
     if (last != NULL)
-        return !volume_drain_allows(view_task_spec(last, NULL), node->n);
+        return shows_change(last);
     /* It is scaled to zero. A restore may have brought back constraints from before the last use. */
     return copy != NULL && volume_users_find(copy->users, copy->n_users, s->o->name) != NULL &&
            copy->used_ns > view_cluster(v)->restored_ns &&

@@ -1019,6 +1019,29 @@ static void task_that_a_rollback_has_kept_shows_that_its_node_has_changed(void *
                                      view_service(w.m.view, db), NULL));
 }
 
+/* The replica on n0 is kept, so the version of both replicas adopts the constraint. */
+static void replica_that_a_new_constraint_replaces_does_not_drain_its_node(void **state)
+{
+    Swarm__V1__Service *s = build_service("db", 2);
+    uint64_t db;
+
+    (void)state;
+    make_cluster_new();
+    build_label(s, "swarm.lost-volume", "10m");
+    db = model_create(&w.m, VIEW_SERVICE, world_service(s, "a"));
+    model_run(&w.m); /* ticks() allows only one copy of a volume */
+    s = model_edit(&w.m, db);
+    build_constraint(s, "node.hostname==n0");
+    model_update(&w.m, s);
+    for (unsigned step = 0; step < 5; step++) {
+        model_obey(&w.m);
+        model_settle(&w.m);
+        for (unsigned i = 1; i < NODES; i++)
+            assert_false(volume_drain_applies(w.m.view, view_node(w.m.view, w.nodes[i].key), NULL,
+                                              view_service(w.m.view, db), NULL));
+    }
+}
+
 static void new_constraint_is_not_a_drain(void **state)
 {
     Swarm__V1__Service *s;
@@ -1206,6 +1229,7 @@ int main(void)
         TEST(volume_follows_a_constraint_that_is_newer_than_its_task),
         TEST(volume_of_a_service_without_tasks_leaves_an_excluded_node),
         TEST(task_that_a_rollback_has_kept_shows_that_its_node_has_changed),
+        TEST(replica_that_a_new_constraint_replaces_does_not_drain_its_node),
         TEST(new_constraint_is_not_a_drain),
         TEST(kills_at_every_stage_lose_no_write),
     };
