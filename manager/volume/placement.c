@@ -515,13 +515,34 @@ static enum volume_verdict judge(const struct placement *p, struct volume_need *
 
 /* ---- all volumes of the task ----------------------------------------------------------------- */
 
+/* True if a node has reported a run of the slot that a restore has lost, on another copy than @bound. */
+static bool has_lost_run_elsewhere(const struct placement *p, const struct volume_need *n,
+                                   const Swarm__V1__VolumeCopy *bound)
+{
+    if (view_cluster(p->q->view)->restored_ns == 0 ||
+        local_volume_is_follower(p->service->spec, n->name))
+        return false;
+    for (size_t i = 0; i < n->record->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *copy = n->record->copies[i];
+
+        if (copy != bound && copy->node != 0 && !copy->outdated &&
+            volume_writer_epoch(n->record, copy->identity, volume_writer_hash(p->slot)) != 0)
+            return true;
+    }
+    return false;
+}
+
 /* The first task with a volume may have started without the leader knowing. A slot therefore keeps a copy
- * without data, until its node has reported the end of its tasks. */
-static bool holds_slot(const struct placement *p, const Swarm__V1__VolumeCopy *copy)
+ * without data, until its node has reported the end of its tasks or the slot's data is found. */
+static bool holds_slot(const struct placement *p, const struct volume_need *n,
+                       const Swarm__V1__VolumeCopy *copy)
 {
     const struct view_node *node = view_node(p->q->view, copy->node);
 
-    return copy->has_data || volume_node_is_down(node) || volume_node_has_slot(node, p->q->task->t);
+    if (copy->has_data)
+        return true;
+    return (volume_node_is_down(node) || volume_node_has_slot(node, p->q->task->t)) &&
+           !has_lost_run_elsewhere(p, n, copy);
 }
 
 /* A job does not stay with the copy of a replica that no longer exists. */
@@ -756,7 +777,8 @@ static void add_needs(const struct placement *p)
 
         n->record = volume_batch_get(&records, n->name);
         bound = volume_copy_of(n->record, p->slot);
-        n->is_bound = bound != NULL && holds_slot(p, bound) && !has_lost_its_replica(p, n, bound);
+        n->is_bound =
+            bound != NULL && holds_slot(p, n, bound) && !has_lost_its_replica(p, n, bound);
         p->answer->n_copies += n->record != NULL ? n->record->n_copies : 0;
         if (n->is_bound) {
             n->was_written = volume_writers_is_tentative(p->q->view, bound, p->slot);

@@ -505,6 +505,32 @@ static void first_copy_that_is_reported_after_the_wait_is_diverged(void **state)
     assert_string_equal(state_on(n[2]), "outdated");
 }
 
+static void update_returns_to_a_late_copy_if_no_task_has_started_without_it(void **state)
+{
+    Swarm__V1__VolumeWriter writer = SWARM__V1__VOLUME_WRITER__INIT;
+    Swarm__V1__VolumeWriter *writers[] = { &writer };
+    Swarm__V1__Service *edited;
+    uint64_t db;
+
+    (void)state;
+    restore_without(n[2], NULL);
+    db = database(NULL);
+    model_advance(&m, MODEL_S(600));
+    assert_int_equal(task(db, 1)->node, n[0]);
+    writer.slot_hash = volume_writer_hash((struct volume_slot){ "db", 1 });
+    writer.epoch = 5;
+    report(n[2], "data", IDENTITY(.id = 7, .n_writers = 1, .writers = writers));
+    connect_node(n[2]);
+    model_settle(&m);
+    edited = model_edit(&m, db);
+    build_image(edited, "db:2");
+    model_update(&m, edited);
+    run();
+    assert_int_equal(task(db, 1)->node, n[2]);
+    assert_true(task(db, 1)->volume->claims[0]->must_exist);
+    assert_string_equal(state_on(n[2]), "current");
+}
+
 static void replicas_that_the_backup_lacks_get_their_own_latest_copies(void **state)
 {
     uint64_t db;
@@ -653,6 +679,7 @@ int main(void)
         T(removed_manager_is_awaited_until_the_volume_is_created),
         T(restore_does_not_delay_new_services_a_week_later),
         T(first_copy_that_is_reported_after_the_wait_is_diverged),
+        T(update_returns_to_a_late_copy_if_no_task_has_started_without_it),
         T(replicas_that_the_backup_lacks_get_their_own_latest_copies),
         T(constraint_does_not_bypass_the_first_copy),
         T(pending_slot_keeps_its_latest_copy_when_that_node_is_removed),
