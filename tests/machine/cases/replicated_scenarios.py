@@ -80,7 +80,7 @@ def commit_is_flushed_on_both_disks(c, db):
             for method in (*METHODS, OVERWRITE, OVERWRITE):
                 assert not lost_by(node, method), f"{node.name} has not flushed a commit of method {method}"
         standby.sh(f"chattr -S {standby.image(VOLUME)}")
-        # A commit that shares a transaction of the journal is flushed anyway.
+        # Another write to the standby's disk may flush the commit anyway.
         assert any(lost_by(standby, OVERWRITE) for _ in range(3)), "the check does not notice a missing flush"
         standby.sh(f"chattr +S {standby.image(VOLUME)}; sync")
 

@@ -99,7 +99,7 @@ static int mount_device(const struct drbd_device *d, struct sw_err *err)
 
     if (sw_dir_make(at, 0700, err) < 0)
         return err->code;
-    /* noinit_itable: the inode tables of a new image contain zeros already.
+    /* noinit_itable: the inode tables of a new image contain zeros already, and zeroing them flushes.
      * nobarrier: DRBD never completes a flush without data that the disk finishes while the device is
      * suspended, because "resume-io" finds only the requests in its transfer log. No flush is needed:
      * each write is durable when it completes; see set_synchronous() in image.c.

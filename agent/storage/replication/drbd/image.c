@@ -148,7 +148,8 @@ int drbd_loop_open(struct drbd_loop *loop, const char *dir, const char *name, st
     (void)snprintf(attribute, sizeof(attribute), "/sys/block/loop%d/queue/stable_writes", number);
     if (drbd_sysfs_write(attribute, "1", err) < 0)
         return err->code;
-    /* fstrim would give the reserved space away. DRBD inherits this limit. */
+    /* fstrim would give the reserved space away. DRBD inherits this limit. It also makes the kernel
+     * write zeros instead of using FALLOC_FL_ZERO_RANGE, for which ext4 ignores "chattr +S". */
     (void)snprintf(attribute, sizeof(attribute), "/sys/block/loop%d/queue/discard_max_bytes",
                    number);
     return drbd_sysfs_write(attribute, "0", err);
