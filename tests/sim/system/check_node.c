@@ -308,6 +308,27 @@ static void check_node_list(const struct node *n, const Swarm__V1__Node *self)
     entries_clear(&expected);
 }
 
+/* A join whose response is lost leaves a node object that no machine has. If that is a manager, the
+ * demotion of the only real one is accepted, and must wait. */
+static bool is_last_real_manager(const struct node *n)
+{
+    bool has_other = false;
+
+    for (unsigned i = 0; i < cluster.n_nodes; i++) {
+        const struct node *other = cluster.nodes[i];
+        const struct view_node *object = node_object(other);
+
+        if (other != n && object != NULL &&
+            (other->is_manager || object->n->spec->desired_role == SWARM__V1__NODE_ROLE__MANAGER))
+            return false;
+    }
+    EACH(o, VIEW_NODE)
+    {
+        has_other |= view_as_node(o)->n->spec->desired_role == SWARM__V1__NODE_ROLE__MANAGER;
+    }
+    return n->is_manager && has_other;
+}
+
 void check_node_at_rest(struct node *n)
 {
     const struct view_node *self = node_object(n);
@@ -323,7 +344,8 @@ void check_node_at_rest(struct node *n)
     }
     if (!session_is_up(n->session) || self->n->status->state != SWARM__V1__NODE_STATE__NODE_READY)
         sim_fail("liveness: %s has no session or is not ready", n->host.name);
-    if (n->is_manager != (self->n->spec->desired_role == SWARM__V1__NODE_ROLE__MANAGER))
+    if (n->is_manager != (self->n->spec->desired_role == SWARM__V1__NODE_ROLE__MANAGER) &&
+        !is_last_real_manager(n))
         sim_fail("liveness: %s does not have the role that it should have", n->host.name);
     check_tasks(n, self);
     check_networks_and_keys(n, self);
