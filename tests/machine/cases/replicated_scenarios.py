@@ -91,10 +91,10 @@ def standby_is_lost_during_fdatasync(c, db):
     primary, standby = db.deploy("16M")
     path = f"{primary.mount_point(VOLUME)}/_data/unchanged"
     primary.sh(f"touch {path}; sync {path}; systemd-run --unit=syncs sh -c 'yes {path} | xargs -P 4 sync --data'")
-    primary.until("pgrep -x sync")
+    primary.until("pgrep -x xargs")
     c.isolate(standby)
     c.wait_state(VOLUME, "single", primary)
-    primary.sh("systemctl kill --signal=KILL syncs")
+    primary.sh("pgrep -x xargs && ! journalctl -u syncs | grep 'sync:' && systemctl kill --signal=KILL syncs")
     primary.until("! pgrep -x sync", 30)
 
 
