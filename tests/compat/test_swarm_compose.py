@@ -174,6 +174,7 @@ volumes: {{own: , shared: {{external: true, name: shop_shared}}}}"""})
 
 
 def test_only_changed_services_are_recreated_and_data_is_kept(compose, lab):
+    compose.env.update(H="", C="")  # in case the caller has set them
     text = "services:\n  a: {%s, volumes: [/own], hostname: '${H:-h}', cap_add: ['${C:-KILL}']}\n" % IDLE
     compose.write({"compose.yaml": text + "  b: {%s}" % IDLE})
     compose("up", "-d")
