@@ -92,8 +92,14 @@ def standby_is_lost_during_fdatasync(c, db):
     path = f"{primary.mount_point(VOLUME)}/_data/unchanged"
     primary.sh(f"touch {path}; sync {path}; systemd-run --unit=syncs sh -c 'yes {path} | xargs -P 4 sync --data'")
     primary.until("pgrep -x xargs")
+    # Slow flushes are nearly always in progress. QEMU omits a flush unless something has been written.
+    primary.sh(f"systemd-run --unit=writes sh -c 'while dd if=/dev/zero of={STATE}/other bs=4k count=1000 "
+               "oflag=direct conv=notrunc; do :; done'")
+    primary.data.flush_seconds = 0.05
     c.isolate(standby)
     c.wait_state(VOLUME, "single", primary)
+    primary.data.flush_seconds = 0
+    primary.sh("systemctl stop writes")
     primary.sh("pgrep -x xargs && ! journalctl -u syncs | grep 'sync:' && systemctl kill --signal=KILL syncs")
     primary.until("! pgrep -x sync", 30)
 
