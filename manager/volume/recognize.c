@@ -7,6 +7,7 @@
 #include "common/base/time.h"
 #include "manager/volume/edit.h"
 #include "manager/volume/moving_volume.h"
+#include "manager/volume/writers.h"
 #include "proto/pb.h"
 
 /* A machine can join again this long before its former node is declared down. */
@@ -130,6 +131,21 @@ static bool is_gone(const struct view *v, const Swarm__V1__Volume *record,
            (local_volume_on(node, record->name) == NULL && local_volume_list_is_complete(node));
 }
 
+/* True if a missed move or choice makes @other current in place of @copy. A move keeps the writers. If
+ * @other lacks one, its source may have been a stale copy with the same ID, which an earlier move has left. */
+static bool takes_over(const struct view *v, const Swarm__V1__Volume *record,
+                       const Swarm__V1__VolumeCopy *copy, const Swarm__V1__VolumeCopy *other,
+                       int64_t now_ns)
+{
+    const bool unused = !was_used_since_restore(v, record, copy, now_ns);
+
+    if (was_moved_to(record, copy, other) &&
+        volume_writers_include(identity_of(other), identity_of(copy)))
+        return unused || is_gone(v, record, copy);
+    return unused && copy->n_users > 0 && was_replaced_by(copy, other) &&
+           !identity_of(other)->stamp->failover;
+}
+
 /* The disk of @other may say that it has replaced a current copy. */
 static void catch_up(const struct view *v, Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *other,
                      int64_t now_ns)
@@ -140,7 +156,6 @@ static void catch_up(const struct view *v, Swarm__V1__Volume *record, Swarm__V1_
     for (size_t i = 0; i < record->n_copies; i++) {
         Swarm__V1__VolumeCopy *copy = record->copies[i];
         bool moved = was_moved_to(record, copy, other);
-        bool unused;
 
         /* Another slot may have been placed there before the move was recognized. */
         if (other->n_users > 0 && !(moved && copy->n_users > 0 && is_gone(v, record, copy)))
@@ -153,9 +168,7 @@ static void catch_up(const struct view *v, Swarm__V1__Volume *record, Swarm__V1_
         if (copy == other || is_being_moved(v, record, copy) ||
             !(moved || was_replaced_by(copy, other)))
             continue;
-        unused = !was_used_since_restore(v, record, copy, now_ns);
-        if (moved ? unused || is_gone(v, record, copy)
-                  : unused && !stamp->failover && copy->n_users > 0) {
+        if (takes_over(v, record, copy, other, now_ns)) {
             uint64_t epoch = copy->epoch;
 
             volume_edit_hand_over(record, copy, other, now_ns);

@@ -5,6 +5,8 @@
 #include "common/base/macro.h"
 #include "manager/volume/edit.h"
 
+#define WRITERS_MAX 8 /* of VolumeIdentity.writers; a node then replaces the oldest entry */
+
 #define FNV_OFFSET 2166136261u
 #define FNV_PRIME  16777619u
 
@@ -30,6 +32,18 @@ uint64_t volume_writer_epoch(const Swarm__V1__Volume *record,
             epoch = SW_MAX(epoch, identity->writers[i]->epoch);
     }
     return record != NULL && epoch < record->chosen_epoch ? 0 : epoch;
+}
+
+bool volume_writers_include(const Swarm__V1__VolumeIdentity *identity,
+                            const Swarm__V1__VolumeIdentity *part)
+{
+    for (size_t i = 0; i < part->n_writers; i++) {
+        const uint64_t epoch = volume_writer_epoch(NULL, identity, part->writers[i]->slot_hash);
+
+        if (epoch < part->writers[i]->epoch && (epoch != 0 || identity->n_writers < WRITERS_MAX))
+            return false;
+    }
+    return true;
 }
 
 static bool is_choice_after(const Swarm__V1__VolumeStamp *stamp, uint64_t epoch)

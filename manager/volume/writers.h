@@ -17,6 +17,9 @@ uint32_t volume_writer_hash(struct volume_slot slot);
  * if that is 0. @record and @identity may be NULL. Return: 0 if there was none since the last "volume use". */
 uint64_t volume_writer_epoch(const Swarm__V1__Volume *record,
                              const Swarm__V1__VolumeIdentity *identity, uint32_t slot_hash);
+/** volume_writers_include() - false if @identity is known to lack a run that @part has. */
+bool volume_writers_include(const Swarm__V1__VolumeIdentity *identity,
+                            const Swarm__V1__VolumeIdentity *part);
 /** volume_writers_is_superseded() - true if a user has given up what a task with @epoch wrote outside
  * @bound, the current copy of its slot. */
 bool volume_writers_is_superseded(const Swarm__V1__Volume *record,

@@ -87,6 +87,62 @@ static void restored_store_learns_of_a_move(void **state)
     assert_int_equal(task(db, 1)->node, n[2]);
 }
 
+/* Reports a copy with the ID 101 whose only writer is @slot of the service "db". */
+static void report_moved(uint64_t node, uint64_t move, uint64_t slot, uint64_t epoch)
+{
+    Swarm__V1__VolumeWriter writer = SWARM__V1__VOLUME_WRITER__INIT;
+    Swarm__V1__VolumeWriter *writers[] = { &writer };
+
+    writer.slot_hash = volume_writer_hash((struct volume_slot){ "db", slot });
+    writer.epoch = epoch;
+    report(node, "data", IDENTITY(.id = 101, .move = move, .n_writers = 1, .writers = writers));
+    run();
+}
+
+/* Return: a restored service whose copy got to n0 by move 3, and was written there in epoch 4. */
+static uint64_t restored_moved_database(void)
+{
+    uint64_t db = restored_database();
+
+    vanish(n[0], false);
+    report_moved(n[0], 3, 1, 4);
+    return db;
+}
+
+static void missed_move_of_a_stale_copy_does_not_make_it_current(void **state)
+{
+    uint64_t db = restored_moved_database();
+
+    (void)state;
+    report_moved(n[2], 5, 1, 2);
+    pass(30);
+    assert_int_equal(task(db, 1)->node, n[0]);
+    assert_string_equal(state_on(n[2]), "diverged");
+}
+
+static void later_run_of_another_slot_does_not_make_a_stale_copy_current(void **state)
+{
+    uint64_t db = restored_moved_database();
+
+    (void)state;
+    report_moved(n[2], 5, 2, 6);
+    pass(30);
+    assert_int_equal(task(db, 1)->node, n[0]);
+}
+
+static void task_waits_for_the_moved_copy_that_has_its_last_run(void **state)
+{
+    uint64_t db = restored_moved_database();
+
+    (void)state;
+    vanish(n[0], false);
+    report_moved(n[2], 6, 1, 2);
+    pass(30);
+    assert_int_equal(task(db, 1)->node, 0);
+    report_moved(n[1], 5, 1, 4);
+    assert_int_equal(task(db, 1)->node, n[1]);
+}
+
 static void restored_store_learns_of_a_choice(void **state)
 {
     uint64_t db = restored_database();
@@ -651,6 +707,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T(task_waits_for_a_manager_that_a_restore_has_removed),
         T(restored_store_learns_of_a_move),
+        T(missed_move_of_a_stale_copy_does_not_make_it_current),
+        T(later_run_of_another_slot_does_not_make_a_stale_copy_current),
+        T(task_waits_for_the_moved_copy_that_has_its_last_run),
         T(restored_store_learns_of_a_choice),
         T(failover_and_return_that_a_restore_has_lost_leave_a_diverged_copy),
         T(choice_that_is_reported_too_late_after_a_restore_is_diverged),
