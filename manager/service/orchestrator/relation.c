@@ -2,6 +2,7 @@
  * relation.c - is a task's older specification as good as the current one? */
 #include "common/base/alloc.h"
 #include "manager/service/orchestrator/step.h"
+#include "manager/service/scheduler/volume_drain.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/update/attempt.h"
 #include "manager/volume/local_volume.h"
@@ -91,7 +92,6 @@ void relation_adopt_placement(struct orch_step *x, struct svc *s)
     for (size_t i = 0; i < s->msg->n_history; i++) {
         const uint64_t version = s->msg->history[i]->spec_version;
         struct version *v = cache_version(s, version);
-        Swarm__V1__TaskSpec *edit;
 
         if (v == NULL || s->msg->history[i]->task == NULL)
             continue;
@@ -99,9 +99,7 @@ void relation_adopt_placement(struct orch_step *x, struct svc *s)
             if (v->relation == RELATION_PLACEMENT)
                 v->relation = RELATION_UNKNOWN; /* an earlier step has changed it */
         } else if (runs_on_allowed_nodes(s, vs, version)) {
-            edit = txn_edit_service(x->txn, vs)->history[i]->task;
-            pb_free(edit->placement);
-            edit->placement = pb_clone(spec->placement);
+            volume_drain_adopt_placement(vs, txn_edit_service(x->txn, vs)->history[i]);
         }
     }
     txn_mark(x->txn);

@@ -14,6 +14,12 @@
 /** volume_drain_allows() - true if @node meets the constraints of @spec, or if they are invalid. */
 bool volume_drain_allows(const Swarm__V1__TaskSpec *spec, const Swarm__V1__Node *node);
 
+/** volume_drain_adopt_placement() - give the present placement of @s to @edit, a copy of an entry of its
+ * history. It records the nodes of that version's tasks which this excludes, so that they do not count as
+ * changed. The time is proportional to the service's tasks. */
+void volume_drain_adopt_placement(const struct view_service *s,
+                                  Swarm__V1__ServiceSpecVersion *edit);
+
 /** volume_drain_has_changed() - the constraints of @s exclude @node, which has its @volumes. Return: true if
  * that is because the node has changed. */
 bool volume_drain_has_changed(const struct view *v, const struct view_node *node,

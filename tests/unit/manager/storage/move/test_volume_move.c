@@ -1042,6 +1042,66 @@ static void replica_that_a_new_constraint_replaces_does_not_drain_its_node(void 
     }
 }
 
+static bool has_to_leave(uint64_t service, unsigned node)
+{
+    return volume_drain_applies(w.m.view, view_node(w.m.view, w.nodes[node].key), NULL,
+                                view_service(w.m.view, service), NULL);
+}
+
+static void add_constraint(uint64_t service, const char *constraint)
+{
+    Swarm__V1__Service *s = model_edit(&w.m, service);
+
+    build_constraint(s, constraint);
+    model_update(&w.m, s);
+    model_settle(&w.m);
+}
+
+/* Return: a service whose first task n0 has rejected, and whose second task runs on n1. */
+static uint64_t database_rejected_on_n0(void)
+{
+    Swarm__V1__Service *s = build_service("db", 1);
+    uint64_t db;
+
+    make_cluster_new();
+    set_label(0, true);
+    build_constraint(s, "node.labels.db==yes");
+    db = model_create(&w.m, VIEW_SERVICE, world_service(s, "a"));
+    model_settle(&w.m);
+    assert_int_equal(task_of(db)->node, w.nodes[0].key);
+    set_label(0, false);
+    model_report(&w.m, task_of(db)->meta->key, TASK_STATE(REJECTED));
+    model_settle(&w.m);
+    set_label(1, true);
+    wait_s(30);
+    wait_s(30);
+    assert_runs_on(db, 1);
+    return db;
+}
+
+static void rejected_task_does_not_turn_a_new_constraint_into_a_drain(void **state)
+{
+    const uint64_t db = database_rejected_on_n0();
+
+    (void)state;
+    set_label(0, true);
+    add_constraint(db, "node.hostname!=n0");
+    assert_false(has_to_leave(db, 0));
+    add_constraint(db, "node.hostname!=n2"); /* the version adopts a second placement */
+    assert_false(has_to_leave(db, 0));
+    set_label(1, false);
+    assert_true(has_to_leave(db, 1));
+}
+
+static void new_constraint_does_not_hide_that_a_node_has_lost_its_label(void **state)
+{
+    const uint64_t db = database_rejected_on_n0();
+
+    (void)state;
+    add_constraint(db, "node.hostname!=n2");
+    assert_true(has_to_leave(db, 0));
+}
+
 static void new_constraint_is_not_a_drain(void **state)
 {
     Swarm__V1__Service *s;
@@ -1230,6 +1290,8 @@ int main(void)
         TEST(volume_of_a_service_without_tasks_leaves_an_excluded_node),
         TEST(task_that_a_rollback_has_kept_shows_that_its_node_has_changed),
         TEST(replica_that_a_new_constraint_replaces_does_not_drain_its_node),
+        TEST(rejected_task_does_not_turn_a_new_constraint_into_a_drain),
+        TEST(new_constraint_does_not_hide_that_a_node_has_lost_its_label),
         TEST(new_constraint_is_not_a_drain),
         TEST(kills_at_every_stage_lose_no_write),
     };
