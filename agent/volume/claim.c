@@ -3,8 +3,7 @@
 
 #include "common/rules/task_status.h"
 #include "proto/pb.h"
-
-#define WRITERS_MAX 8 /* keeps an identity below VOLUME_IDENTITY_BYTES_MAX */
+#include "proto/pb_limits.h"
 
 int volume_claim_refuse_moved(const char *name, const char *hostname, struct sw_err *err)
 {
@@ -59,7 +58,7 @@ bool volume_claim_add_writer(const Swarm__V1__VolumeClaim *claim,
         if (oldest == NULL || identity->writers[i]->epoch < oldest->epoch)
             oldest = identity->writers[i];
     }
-    if (entry == NULL && identity->n_writers >= WRITERS_MAX)
+    if (entry == NULL && identity->n_writers >= VOLUME_WRITERS_MAX)
         entry = oldest;
     if (entry == NULL) {
         entry = pb_new(&swarm__v1__volume_writer__descriptor);

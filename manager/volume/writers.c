@@ -4,8 +4,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "manager/volume/edit.h"
-
-#define WRITERS_MAX 8 /* of VolumeIdentity.writers; a node then replaces the oldest entry */
+#include "proto/pb_limits.h"
 
 #define FNV_OFFSET 2166136261u
 #define FNV_PRIME  16777619u
@@ -40,7 +39,8 @@ bool volume_writers_include(const Swarm__V1__VolumeIdentity *identity,
     for (size_t i = 0; i < part->n_writers; i++) {
         const uint64_t epoch = volume_writer_epoch(NULL, identity, part->writers[i]->slot_hash);
 
-        if (epoch < part->writers[i]->epoch && (epoch != 0 || identity->n_writers < WRITERS_MAX))
+        if (epoch < part->writers[i]->epoch &&
+            (epoch != 0 || identity->n_writers < VOLUME_WRITERS_MAX))
             return false;
     }
     return true;
