@@ -85,7 +85,7 @@ def test_name_conflicts_and_start_errors_match_docker(lab):
             (("run", "-d", "busybox:1", "nosuch"), 127, 'exec: "nosuch": executable file not found in $PATH'),
             (("run", "-d", "busybox:1", "/etc"), 126, 'exec: "/etc": permission denied'),
             (("run", "-d", "--network", "nosuch", *FOREVER), 125, "nosuch"),
-            (("run", "-d", "--volumes-from", "c2", *FOREVER), 125, "No such container: c2"),
+            (("run", "-d", "--volumes-from", "nosuch", *FOREVER), 125, "No such container: nosuch"),
             (("run", "-d", "--volumes-from", "c1:x", *FOREVER), 125, "invalid mode: x"),
             (("run", "-d", "nosuch:1"), 125, "registry-1.docker.io"),  # unreachable from a lab
             (("rm", "c1"), 1, "You cannot remove a running container")):

@@ -421,7 +421,8 @@ def test_ranges_of_ports(lab):
 
 
 def test_links_are_checked_and_can_be_removed(lab):
-    assert refusal(Container, lab, "app", start=False, Links=["db"]).startswith("400: could not get container for db")
+    message = refusal(Container, lab, "app", start=False, Links=["nosuch"])
+    assert message.startswith("400: could not get container for nosuch")
     Container(lab, "db")
     app = Container(lab, "app", Links=["db:first", "/db:/app/second"])
     lab.docker("rm", "--link", "/app/first")
