@@ -478,7 +478,8 @@ dd if=/dev/zero of=fill3 bs=4k; sync
 systemd-run --unit log bash -c 'while :; do printf %4096s >>{STATE}/fill4 || sleep 0.2; done 2>/dev/null'
 kill -KILL {pid}""", 200)
     db.wait_commits(standby)
-    c.wait_volume(VOLUME, "reports the incident", lambda v: v.get("Incident"), 30)
+    # If the node reports this before three tasks are rejected, it gets no more, and the volume has no incident.
+    wait_for("the node's problem", lambda: "(disk-full)" in c.swarm("node", "ls", "-f", f"name={primary.name}"), 30)
     primary.sh(f"systemctl stop log; rm {STATE}/fill?")
     c.wait_state(VOLUME, primary=standby)
     keeps_its_roles(c, 20)
