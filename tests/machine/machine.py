@@ -33,8 +33,8 @@ def same(got: object, wanted: object, what: str = "got") -> None:
         raise Failed(f"{what}:\n{got}\n-- not:\n{wanted}")
 
 
-def free_ports(count: int) -> list[int]:
-    sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
+def free_ports(address: str, count: int) -> list[int]:
+    sockets = [socket.create_server((address, 0)) for _ in range(count)]
     ports = [s.getsockname()[1] for s in sockets]
     for s in sockets:
         s.close()
@@ -55,6 +55,8 @@ class Machine:
         self.name, self.template, self.disk, self.folder, self.lan = name, template, disk, folder, lan
         self.console = f"{folder}/{name}.console"
         self.share = f"{folder}/{name}.share"  # //10.0.2.4/qemu in the guest, if the host has Samba
+        # On a shared address, another VM or a connection could take a free port before QEMU binds it.
+        self.loopback = "127." + ".".join(str(1 + byte % 254) for byte in os.urandom(3))
         self.ports: dict[int, int] = {}
         self.number = 0
         self.qemu: Optional[subprocess.Popen[bytes]] = None
@@ -69,8 +71,8 @@ class Machine:
     def start(self) -> None:
         """Starts the VM without waiting for it to boot."""
         path = f"{self.folder}/{self.name}.shell"
-        self.ports = dict(zip(PORTS, free_ports(len(PORTS))))
-        forwards = "".join(f",hostfwd=tcp:127.0.0.1:{here}-:{there}" for there, here in self.ports.items())
+        self.ports = dict(zip(PORTS, free_ports(self.loopback, len(PORTS))))
+        forwards = "".join(f",hostfwd=tcp:{self.loopback}:{here}-:{there}" for there, here in self.ports.items())
         if os.path.exists(SMBD):
             os.makedirs(self.share, exist_ok=True)
             forwards += ",smb=" + self.share
@@ -152,6 +154,8 @@ class Machine:
 
     def said(self) -> str:
         """Returns the end of the console output."""
+        if not os.path.exists(self.console):
+            return "QEMU has not started"
         with open(self.console, errors="replace") as f:
             return f.read()[-2500:]
 
@@ -225,7 +229,7 @@ ifup eth1 && echo machine{self.lan} >/etc/hostname && hostname -F /etc/hostname"
     def get(self, port: int, path: str = "/", seconds: float = 5) -> str:
         """Sends an HTTP GET to one of the VM's PORTS and returns the body."""
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        with opener.open(f"http://127.0.0.1:{self.ports[port]}{path}", timeout=seconds) as answer:
+        with opener.open(f"http://{self.loopback}:{self.ports[port]}{path}", timeout=seconds) as answer:
             return str(answer.read(), "utf-8")
 
     def answers(self, port: int, seconds: float = 60, each: float = 5) -> str:
