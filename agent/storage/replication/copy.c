@@ -101,6 +101,7 @@ static int record_success(struct volume_copy *c, const struct replica_job *j, st
     }
     while (step == REPLICA_MOUNT && note.mount_id == 0)
         sw_random(&note.mount_id, sizeof(note.mount_id));
+    note.nobarrier |= step == REPLICA_MOUNT || step == REPLICA_REMOUNT;
     note.sealed |= step == REPLICA_SEAL;
     return set_note(c, &note, err);
 }
@@ -300,7 +301,7 @@ static struct replica_facts facts_of(const struct volume_copy *c, const struct d
 /* Adds the cases that depend on how the steps are carried out. */
 static struct replica_decision decide(const struct volume_copy *c, const struct replica_facts *f)
 {
-    const struct replica_decision d = replica_decide(c->order, f);
+    struct replica_decision d = replica_decide(c->order, f);
 
     if (has_unsaved_results(c))
         return (struct replica_decision){ .step = REPLICA_ACCEPT };
@@ -321,6 +322,8 @@ static struct replica_decision decide(const struct volume_copy *c, const struct 
     /* The previous swarmd ended before it had checked the mount. No container has got it. */
     if (f->mounted && c->note.mount_id == 0 && !f->busy && (d.usable || d.step == REPLICA_COPY_OUT))
         return (struct replica_decision){ .step = REPLICA_MOUNT };
+    if (d.step == REPLICA_WAIT && d.usable && !c->note.nobarrier)
+        d.step = REPLICA_REMOUNT;
     return d;
 }
 

@@ -201,6 +201,11 @@ static int mount_volume(struct replica_job *j, struct sw_err *err)
     return drbd_fs_mount(&j->device, j->repair, &j->file_system, err);
 }
 
+static int remount(struct replica_job *j, struct sw_err *err)
+{
+    return drbd_fs_disable_barriers(&j->device, err);
+}
+
 static int unmount(struct replica_job *j, struct sw_err *err)
 {
     return drbd_fs_unmount(&j->device, err);
@@ -247,6 +252,7 @@ static const struct {
     [REPLICA_DELETE] = { "delete", delete_files },
     [REPLICA_FORMAT] = { "format", format },
     [REPLICA_MOUNT] = { "mount", mount_volume },
+    [REPLICA_REMOUNT] = { "remount", remount },
     [REPLICA_UNMOUNT] = { "unmount", unmount },
     [REPLICA_RESIZE] = { "resize", resize },
     [REPLICA_COPY_OUT] = { "copy-out", copy_out },

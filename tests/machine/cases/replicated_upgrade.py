@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The package of commit 3719a29 calls a volume protected although its standby was set back to a snapshot. After the
-upgrade, the volume is not called protected until its copies have been compared and are equal."""
+upgrade, the volume is not called protected until its copies have been compared and are equal. It stays mounted, and
+gains the option nobarrier."""
 from drbd_ledger import SERVICE, VOLUME, ledger
 from machine import same
 
@@ -21,12 +22,19 @@ def make_standby_stale(c, db, primary, standby):
     assert len(c.differing_blocks(c.volume(VOLUME))) >= 512, "the earlier package has synchronized the standby"
 
 
+def mount_options(node):
+    """Those of the first mount, and all of its file system."""
+    return set(node.sh("grep -m1 ^/dev/drbd /proc/mounts | cut -d' ' -f4 | tr , ' '; cat /proc/fs/ext4/drbd*/options")
+               .split())
+
+
 def case(machines):
     with ledger(machines, earlier=machines.packages.earlier(EARLIER)) as db:
         c = db.c
         primary, standby = db.deploy("16M")
         make_standby_stale(c, db, primary, standby)
-        container = primary.sh(CONTAINER)
+        container, options = primary.sh(CONTAINER), mount_options(primary)
+        assert {"barrier", "nodev"} <= options, options
 
         c.upgrade_manager()
         c.wait_state(VOLUME, "unverified", seconds=60)
@@ -36,6 +44,7 @@ def case(machines):
         c.wait_state(VOLUME, primary=primary, seconds=400)
         c.compare_copies(VOLUME)
         same(primary.sh(CONTAINER), container)
+        same(mount_options(primary), options - {"barrier"} | {"nobarrier"})
 
         db.check()
         primary.cut_power()

@@ -708,6 +708,7 @@ void drbd_run(struct drbd *d, int n, const struct replica_decision *step,
         k->mounted = k->in_use || k->suspended || k->broken;
         break;
     case REPLICA_WAIT:
+    case REPLICA_REMOUNT:
     case REPLICA_RESIZE:
     case REPLICA_COPY_OUT:
     case REPLICA_STEPS:

@@ -89,6 +89,7 @@ enum replica_step {
     /* File system steps. */
     REPLICA_FORMAT, /* with from_local, also copy the files in and sync them */
     REPLICA_MOUNT,
+    REPLICA_REMOUNT, /* update the options of a mount of 1.7.0; not from replica_decide() */
     REPLICA_UNMOUNT,
     REPLICA_RESIZE,   /* the device and the file system, to ReplicaOrder.usable_bytes */
     REPLICA_COPY_OUT, /* into a new local volume */

@@ -156,6 +156,14 @@ int drbd_fs_mount(const struct drbd_device *d, bool repair, struct drbd_fs_mount
     return 0;
 }
 
+int drbd_fs_disable_barriers(const struct drbd_device *d, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *at = path_of(d, DRBD_MOUNT_POINT);
+
+    /* Given only the directory, mount(8) keeps the other options. */
+    return run(PROGRAM_ARGS("mount", "-o", "remount,nobarrier", at), err);
+}
+
 int drbd_fs_unmount(const struct drbd_device *d, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *at = path_of(d, DRBD_MOUNT_POINT);

@@ -39,6 +39,9 @@ int drbd_fs_format(const struct drbd_device *d, uint64_t bytes, const char *from
  * one is SW_E_CORRUPT. */
 int drbd_fs_mount(const struct drbd_device *d, bool repair, struct drbd_fs_mounted *out,
                   struct sw_err *err);
+/** drbd_fs_disable_barriers() - remount with "nobarrier", which drbd_fs_mount() sets too. The file system
+ * may be in use. */
+int drbd_fs_disable_barriers(const struct drbd_device *d, struct sw_err *err);
 /** drbd_fs_unmount() - does nothing if it is not mounted. */
 int drbd_fs_unmount(const struct drbd_device *d, struct sw_err *err);
 /** drbd_fs_grow() - grow the mounted file system to @bytes. */

@@ -188,7 +188,7 @@ static void node_accepts_any_order_and_facts(void **state)
 {
     (void)state;
     arbitrary_seeds(5000, run_decision);
-    assert_int_equal(steps, SW_BIT(REPLICA_STEPS) - 1);
+    assert_int_equal(steps, (SW_BIT(REPLICA_STEPS) - 1) & ~SW_BIT(REPLICA_REMOUNT));
     assert_int_equal(statuses, SW_BIT(REPLICA_STATUS(SET_BACK) + 1) - 1);
 }
 
