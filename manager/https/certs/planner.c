@@ -267,15 +267,17 @@ static bool is_covered_by_wildcard(const struct cert_planner *p, const char *hos
 static bool is_used_by_any_host(struct cert_planner *p, const struct entry *e,
                                 const Swarm__V1__TlsName *r)
 {
+    const bool wildcard = cert_is_wildcard_for_any_host(r);
+
     if (https_settings(p->o.view) == NULL || e->demand == DEMAND_WANTED)
         return false;
-    if (r->added == NULL && !cert_is_wildcard_for_any_host(r))
+    if (r->added == NULL && !wildcard)
         return false;
     if ((e->demand == DEMAND_UNKNOWN || p->any_host == DEMAND_UNKNOWN) &&
         !cert_is_due(&p->context, p->o.now_ms + STARTUP_MS))
         return r->any_host;
     return p->any_host == DEMAND_WANTED &&
-           (cert_has_added(r) || cert_is_wildcard_for_any_host(r) ||
+           (cert_has_added(r) || wildcard ||
             (!r->added->withdrawn && !is_covered_by_wildcard(p, r->name)));
 }
 

@@ -164,15 +164,16 @@ void cert_summary_of_record(const struct view *v, const Swarm__V1__TlsName *r, i
                             struct cert_summary *out)
 {
     const Swarm__V1__TlsKeyPair *issued = cert_is_temporary(r) ? NULL : r->issued;
-    const Swarm__V1__TlsKeyPair *p =
-        cert_has_added(r) || cert_serves_removed(r) ? r->added : issued;
+    const bool added = cert_has_added(r);
+    const bool removed = cert_serves_removed(r);
+    const Swarm__V1__TlsKeyPair *p = added || removed ? r->added : issued;
 
     *out = (struct cert_summary){ .pair = p,
                                   .source = source_of(r),
                                   .state = state_of(v, r, p, now_ms) };
-    if (cert_has_added(r))
+    if (added)
         check_added(cert_issuers(v), r, now_ms, out);
-    else if (cert_serves_removed(r))
+    else if (removed)
         check_removed(r, now_ms, out);
     else if (r->in_use)
         check_issued(cert_issuers(v), r, now_ms, out);

@@ -92,7 +92,8 @@ static void judge(struct review *w, uint64_t keep, int64_t waited_ns, struct rep
 void upkeep_plan(struct review *w, struct replica_input *in)
 {
     const Swarm__V1__ReplicaConfig c = replica_in_effect(w->record->config);
-    const bool has_marks = c.keep != 0 && replica_is_compared(&c, in->primary);
+    const bool has_marks =
+        c.keep != 0 && in->primary != NULL && replica_is_compared(&c, in->primary);
     const int64_t waited_ns = plan_duration(w, &w->volume->sampled_ns, has_marks);
 
     if (in->primary_down || (in->primary != NULL && (in->primary->repaired == w->record->repair ||

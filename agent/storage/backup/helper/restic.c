@@ -377,7 +377,10 @@ int restic_run(struct operation *op, const char *const *args, struct sw_buf *out
 {
     SW_CLEANUP(restic_free_ptr) struct restic *r = NULL;
 
-    return restic_start(&r, op, args, err) != 0 ? err->code : restic_finish(r, output, err);
+    if (restic_start(&r, op, args, err) != 0)
+        return err->code;
+    assert(r != NULL);
+    return restic_finish(r, output, err);
 }
 
 int restic_run_unlocking(struct operation *op, const char *const *args, struct sw_buf *output,
