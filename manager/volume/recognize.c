@@ -178,11 +178,61 @@ static void catch_up(const struct view *v, Swarm__V1__Volume *record, Swarm__V1_
             if (other->n_users == 0)
                 other->epoch = epoch;
         } else if (copy->n_users > 0 &&
-                   !local_volume_is_in_use(view_node(v, other->node), record->name)) {
+                   (moved || !local_volume_is_in_use(view_node(v, other->node), record->name))) {
+            /* A stamp may be that of a task whose status is still to come. A move is examined only once. */
             mark_diverged(copy, other, now_ns);
         }
         if (moved)
             other->last_move = identity_of(other)->move;
+    }
+}
+
+/* True if a slot of @copy has had a run with @other that @copy lacks, and no user has given that up. */
+static bool lacks_run_of(const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy,
+                         const Swarm__V1__VolumeCopy *other)
+{
+    if (volume_writers_include(identity_of(copy), identity_of(other)))
+        return false;
+    for (size_t i = 0; i < copy->n_users; i++) {
+        for (size_t k = 0; k < copy->users[i]->n_slots; k++) {
+            const uint32_t hash = volume_writer_hash(
+                (struct volume_slot){ copy->users[i]->service, copy->users[i]->slots[k] });
+            const uint64_t epoch = volume_writer_epoch(NULL, other->identity, hash);
+
+            if (epoch > volume_writer_epoch(NULL, copy->identity, hash) &&
+                !volume_writers_is_superseded(record, copy, epoch))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* A missed move of a stale copy may have made @copy current before the copy with the last run was reported.
+ * The real source of a move has no run that the target lacks, once the target's node has listed it. */
+static void check_stale_target(const struct view *v, Swarm__V1__Volume *record,
+                               Swarm__V1__VolumeCopy *copy, int64_t now_ns)
+{
+    if (view_cluster(v)->restored_ns == 0 || copy->last_move == 0 || !copy->listed ||
+        is_being_moved(v, record, copy))
+        return;
+    for (size_t i = 0; copy->n_users > 0 && i < record->n_copies; i++) {
+        Swarm__V1__VolumeCopy *other = record->copies[i];
+        const Swarm__V1__VolumeIdentity *identity = identity_of(other);
+
+        if (other->node == 0 || other->n_users + other->n_departed > 0 ||
+            identity->id != volume_copy_id(copy) || identity->move >= copy->last_move ||
+            identity->move == identity_of(copy)->move || is_being_moved(v, record, other) ||
+            !lacks_run_of(record, copy, other))
+            continue;
+        /* With another stamp, the run may be that of a failover to the stale source. */
+        if (was_used_since_restore(v, record, copy, now_ns) ||
+            epoch_of(identity->stamp) != epoch_of(identity_of(copy)->stamp) ||
+            !volume_writers_include(identity, identity_of(copy))) {
+            mark_diverged(copy, other, now_ns);
+        } else {
+            volume_edit_hand_over(record, copy, other, now_ns);
+            mark_diverged(other, copy, now_ns);
+        }
     }
 }
 
@@ -416,6 +466,8 @@ void volume_recognize(const struct view *v, Swarm__V1__Volume *record, int64_t n
             check_return(v, record, copy, now_ns);
         skip_unused_node(v, record, copy, now_ns);
     }
+    for (size_t i = 0; i < record->n_copies; i++)
+        check_stale_target(v, record, record->copies[i], now_ns);
     for (size_t i = 0; i < record->n_copies; i++) {
         unavailable +=
             record->copies[i]->n_users > 0 && volume_copy_is_unavailable(v, record->copies[i]);

@@ -33,14 +33,23 @@ uint64_t volume_writer_epoch(const Swarm__V1__Volume *record,
     return record != NULL && epoch < record->chosen_epoch ? 0 : epoch;
 }
 
+/* A node replaces only the oldest entry of a full list. */
+static bool may_have_dropped(const Swarm__V1__VolumeIdentity *identity, uint64_t epoch)
+{
+    for (size_t i = 0; i < identity->n_writers; i++) {
+        if (identity->writers[i]->epoch < epoch)
+            return false;
+    }
+    return identity->n_writers >= VOLUME_WRITERS_MAX;
+}
+
 bool volume_writers_include(const Swarm__V1__VolumeIdentity *identity,
                             const Swarm__V1__VolumeIdentity *part)
 {
     for (size_t i = 0; i < part->n_writers; i++) {
         const uint64_t epoch = volume_writer_epoch(NULL, identity, part->writers[i]->slot_hash);
 
-        if (epoch < part->writers[i]->epoch &&
-            (epoch != 0 || identity->n_writers < VOLUME_WRITERS_MAX))
+        if (epoch < part->writers[i]->epoch && !may_have_dropped(identity, part->writers[i]->epoch))
             return false;
     }
     return true;

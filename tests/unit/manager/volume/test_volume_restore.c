@@ -143,6 +143,104 @@ static void task_waits_for_the_moved_copy_that_has_its_last_run(void **state)
     assert_int_equal(task(db, 1)->node, n[1]);
 }
 
+/* Return: a restored service that has followed move 5 from n0 to n2. Both were last written in epoch 2. */
+static uint64_t restored_database_after_move(void)
+{
+    uint64_t db = restored_database();
+
+    vanish(n[0], false);
+    report_moved(n[0], 0, 1, 2);
+    restore(); /* the task must stay pending during further reports */
+    report_moved(n[2], 5, 1, 2);
+    assert_string_equal(state_on(n[2]), "current");
+    return db;
+}
+
+static void target_of_an_earlier_move_replaces_an_unused_stale_copy(void **state)
+{
+    uint64_t db = restored_database_after_move();
+
+    (void)state;
+    report_moved(n[1], 3, 1, 4);
+    pass(30);
+    assert_int_equal(task(db, 1)->node, n[1]);
+    assert_string_equal(state_on(n[2]), "diverged");
+}
+
+static void target_of_an_earlier_move_is_diverged_if_a_task_has_the_stale_copy(void **state)
+{
+    uint64_t db = restored_database_after_move();
+
+    (void)state;
+    pass(30);
+    report_moved(n[1], 3, 1, 4);
+    assert_int_equal(task(db, 1)->node, n[2]);
+    assert_string_equal(state_on(n[1]), "diverged");
+    assert_string_equal(use(n[2], NULL), "");
+    assert_string_equal(state_on(n[1]), "outdated");
+}
+
+static void recorded_copy_is_current_again_if_it_reports_a_later_run(void **state)
+{
+    uint64_t db = restored_database_after_move();
+
+    (void)state;
+    vanish(n[0], false);
+    report_moved(n[0], 0, 1, 4);
+    pass(30);
+    assert_int_equal(task(db, 1)->node, n[0]);
+}
+
+static void stale_source_of_a_missed_move_is_not_diverged(void **state)
+{
+    uint64_t db = restored_database();
+
+    (void)state;
+    report_moved(n[2], 5, 1, 4);
+    report_moved(n[1], 3, 1, 4);
+    pass(30);
+    vanish(n[2], false);
+    report_moved(n[2], 5, 1, task(db, 1)->volume->claims[0]->epoch);
+    assert_int_equal(task(db, 1)->node, n[2]);
+    assert_string_equal(state_on(n[0]), "outdated");
+    assert_string_equal(state_on(n[1]), "unused");
+}
+
+static void full_list_of_writers_may_lack_only_older_runs(void **state)
+{
+    Swarm__V1__VolumeWriter entries[9];
+    Swarm__V1__VolumeWriter *writers[9];
+    const Swarm__V1__VolumeIdentity *full = IDENTITY(.n_writers = 8, .writers = writers);
+    const Swarm__V1__VolumeIdentity *part = IDENTITY(.n_writers = 1, .writers = &writers[8]);
+
+    (void)state;
+    for (size_t i = 0; i < 9; i++) {
+        entries[i] = (Swarm__V1__VolumeWriter)SWARM__V1__VOLUME_WRITER__INIT;
+        entries[i].slot_hash = i + 1;
+        entries[i].epoch = i == 3 ? 10 : 20;
+        writers[i] = &entries[i];
+    }
+    entries[8].epoch = 10;
+    assert_true(volume_writers_include(full, part));
+    assert_false(volume_writers_include(IDENTITY(.n_writers = 7, .writers = writers), part));
+    entries[8].epoch = 11;
+    assert_false(volume_writers_include(full, part));
+}
+
+static void rejected_target_of_a_move_is_diverged_although_it_is_in_use(void **state)
+{
+    uint64_t db = restored_moved_database();
+
+    (void)state;
+    pass(30);
+    (void)model_create(&m, VIEW_SERVICE, mounting(on_n2(build_global("agent")), "data"));
+    run();
+    assert_true(local_volume_is_in_use(view_node(m.view, n[2]), "data"));
+    report_moved(n[2], 5, 1, 6);
+    assert_int_equal(task(db, 1)->node, n[0]);
+    assert_string_equal(state_on(n[2]), "diverged");
+}
+
 static void restored_store_learns_of_a_choice(void **state)
 {
     uint64_t db = restored_database();
@@ -710,6 +808,12 @@ int main(void)
         T(missed_move_of_a_stale_copy_does_not_make_it_current),
         T(later_run_of_another_slot_does_not_make_a_stale_copy_current),
         T(task_waits_for_the_moved_copy_that_has_its_last_run),
+        T(target_of_an_earlier_move_replaces_an_unused_stale_copy),
+        T(target_of_an_earlier_move_is_diverged_if_a_task_has_the_stale_copy),
+        T(recorded_copy_is_current_again_if_it_reports_a_later_run),
+        T(stale_source_of_a_missed_move_is_not_diverged),
+        T(full_list_of_writers_may_lack_only_older_runs),
+        T(rejected_target_of_a_move_is_diverged_although_it_is_in_use),
         T(restored_store_learns_of_a_choice),
         T(failover_and_return_that_a_restore_has_lost_leave_a_diverged_copy),
         T(choice_that_is_reported_too_late_after_a_restore_is_diverged),
