@@ -260,18 +260,20 @@ int stopping_writers_check(struct stopping_writers *w, const struct filter_run *
         SW_CLEANUP(sw_free_ptr) char *key = NULL;
         SW_CLEANUP(sw_free_ptr) char *program = NULL;
         const struct view_task *writer;
-        const struct source *s;
+        const struct source *by_name;
+        const struct source *by_program;
 
         if (!is_writable(m))
             continue;
         key = source_key(m, f->svc->msg->spec->annotations->name, t->t->slot);
-        s = sw_strmap_get(&w->by_source, key);
-        program = s == NULL ? program_key(m, c) : NULL;
-        if (program != NULL)
-            s = sw_strmap_get(&w->by_source, program);
-        if (s == NULL || (!is_template(m) && has_active_task(f->svc)))
+        program = program_key(m, c);
+        by_name = sw_strmap_get(&w->by_source, key);
+        by_program = program != NULL ? sw_strmap_get(&w->by_source, program) : NULL;
+        if ((by_name == NULL && by_program == NULL) || (!is_template(m) && has_active_task(f->svc)))
             continue;
-        writer = find_writer(w, f->view, s, program != NULL, now_ns);
+        writer = by_name != NULL ? find_writer(w, f->view, by_name, false, now_ns) : NULL;
+        if (writer == NULL && by_program != NULL)
+            writer = find_writer(w, f->view, by_program, true, now_ns);
         if (writer != NULL) {
             explain(m, writer, why);
             return STOPPING_WRITERS_WAIT;

@@ -143,6 +143,24 @@ static void bind_mount_is_compared_only_within_a_service_name(void **state)
     assert_true(waits(create(writer("proxy", 1, BIND, "/run/docker.sock")), 1));
 }
 
+static void expired_writer_of_the_same_name_does_not_hide_a_renamed_one(void **state)
+{
+    uint64_t files, old, next;
+
+    (void)state;
+    (void)start_and_remove("archive", BIND, "/srv/files");
+    model_advance(&m, MODEL_S(71));
+    files = create(writer("files", 1, BIND, "/srv/files"));
+    assert_false(waits(files, 1));
+    old = model_in_slot(&m, files, 1);
+    model_report(&m, old, TASK_STATE(RUNNING));
+    model_delete(&m, files);
+    next = create(writer("archive", 1, BIND, "/srv/files"));
+    assert_true(waits(next, 1));
+    stop(old);
+    assert_false(waits(next, 1));
+}
+
 static void readers_and_other_volumes_do_not_wait(void **state)
 {
     (void)state;
@@ -259,6 +277,7 @@ int main(void)
         CASE(new_service_waits_for_the_task_of_a_removed_one),
         CASE(scaling_to_zero_and_back_waits),
         CASE(bind_mount_is_compared_only_within_a_service_name),
+        CASE(expired_writer_of_the_same_name_does_not_hide_a_renamed_one),
         CASE(readers_and_other_volumes_do_not_wait),
         CASE(local_volume_is_left_to_its_node),
         CASE(volume_that_the_node_reports_as_mounted_is_waited_for),
