@@ -59,51 +59,16 @@ static uint64_t ended_ns(const struct view_task *t)
     return status_ended(t->t) ? t->t->status->applied_ns : UINT64_MAX;
 }
 
-/* True if the version of @t has adopted constraints that the node of @t did not meet at that time. */
-static bool is_excluded_by_adoption(const struct view_task *t)
-{
-    const Swarm__V1__Service *s = t->service->s;
-
-    for (size_t i = 0; i < s->n_history; i++) {
-        const Swarm__V1__ServiceSpecVersion *h = s->history[i];
-
-        if (h->spec_version != t->t->spec_version || t->o->key > h->last_excluded_task)
-            continue;
-        for (size_t k = 0; k < h->n_excluded_nodes; k++) {
-            if (h->excluded_nodes[k] == t->t->node)
-                return true;
-        }
-    }
-    return false;
-}
-
 /* True if the node of @t does not meet the task's own constraints, as it once did. */
 static bool shows_change(const struct view_task *t)
 {
-    return !volume_drain_allows(view_task_spec(t, NULL), t->node->n) && !is_excluded_by_adoption(t);
+    return !volume_drain_allows(view_task_spec(t, NULL), t->node->n);
 }
 
 void volume_drain_adopt_placement(const struct view_service *s, Swarm__V1__ServiceSpecVersion *edit)
 {
-    SW_CLEANUP(sw_map_fini) struct sw_map listed = { 0 };
     const Swarm__V1__TaskSpec *spec = s->s->spec->task;
 
-    edit->n_excluded_nodes = 0;
-    edit->last_excluded_task = 0;
-    sw_list_each(l, &s->tasks)
-    {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
-
-        if (t->t->spec_version != edit->spec_version || t->node == NULL ||
-            volume_drain_allows(spec, t->node->n) || shows_change(t))
-            continue;
-        edit->last_excluded_task = SW_MAX(edit->last_excluded_task, t->o->key);
-        if (sw_map_get(&listed, t->t->node) != NULL)
-            continue;
-        sw_map_set(&listed, t->t->node, edit);
-        edit->excluded_nodes = sw_realloc(edit->excluded_nodes, listed.len * sizeof(uint64_t));
-        edit->excluded_nodes[edit->n_excluded_nodes++] = t->t->node;
-    }
     pb_free(edit->task->placement);
     edit->task->placement = pb_clone(spec->placement);
 }
