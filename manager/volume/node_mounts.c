@@ -28,6 +28,15 @@ const Swarm__V1__NodeMount *node_mount_at(const Swarm__V1__Node *n, size_t i)
     return d != NULL && i < d->n_mounts && d->mounts[i]->service[0] != '\0' ? d->mounts[i] : NULL;
 }
 
+bool node_mount_may_have_data(const Swarm__V1__NodeMount *m)
+{
+    if (m->remote || m->unchanged)
+        return false;
+    if (m->content == MOUNT_CONTENT(UNKNOWN))
+        return m->incomplete || m->host_path[0] != '\0';
+    return m->content == MOUNT_CONTENT(HAS_DATA);
+}
+
 bool node_mount_is_anonymous_data(const Swarm__V1__NodeMount *m)
 {
     return m->host_path[0] == '\0' && m->content == MOUNT_CONTENT(HAS_DATA);

@@ -18,6 +18,9 @@ bool node_mounts_are_truncated(const Swarm__V1__Node *n);
 /** node_mount_at() - the entry @i of @n, which may be NULL. Return: NULL after the last. */
 const Swarm__V1__NodeMount *node_mount_at(const Swarm__V1__Node *n, size_t i);
 
+/** node_mount_may_have_data() - true unless @m is known to be empty, special, remote or unchanged. An anonymous
+ * volume that is waiting for its first search counts as empty, because each task starts with a new one. */
+bool node_mount_may_have_data(const Swarm__V1__NodeMount *m);
 /** node_mount_is_anonymous_data() - true if @m is an anonymous volume to which a task has written. */
 bool node_mount_is_anonymous_data(const Swarm__V1__NodeMount *m);
 /** node_mount_anonymous_data() - such a volume on @n, which may be NULL, of a task of @service that
