@@ -6,7 +6,6 @@
 #include "common/base/alloc.h"
 #include "common/rules/image_ref.h"
 #include "common/rules/label.h"
-#include "common/rules/service/volume.h"
 #include "manager/volume/shared_mount.h"
 #include "proto/pb.h"
 
@@ -187,10 +186,9 @@ bool rename_holds(const struct view *v, const Swarm__V1__Service *s, struct sw_b
         sw_buf_printf(
             why,
             "waiting until service %s is removed, which %s no longer in the stack file and writes "
-            "to %s with the same program: deploy with --prune. To run both, set the service "
-            "label " SW_LABEL_MOUNT "%s=shared",
-            old->s->spec->annotations->name, s->rename_presumed ? "seems to be" : "is", place,
-            m->target);
+            "to %s with the same program: deploy with --prune. To let both write there, put it "
+            "back into the file and run \"swarm stack deploy\"",
+            old->s->spec->annotations->name, s->rename_presumed ? "seems to be" : "is", place);
         return true;
     }
     return false;

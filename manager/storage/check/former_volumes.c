@@ -16,6 +16,7 @@
 
 struct place { /* of a volume's data; initialize with {0} */
     char *volume;
+    uint64_t slot;
     const char *hostname;
 };
 
@@ -48,16 +49,36 @@ static const Swarm__V1__Mount *mount_at(const Swarm__V1__ServiceSpec *spec, cons
     return NULL;
 }
 
-static bool mounts_volume(const Swarm__V1__ServiceSpec *spec, const char *source)
+/* @id: that of the service with @spec, or NULL. */
+static bool mounts_volume(const Swarm__V1__ServiceSpec *spec, const char *id,
+                          const struct place *data, bool writable)
 {
     const Swarm__V1__ContainerSpec *c = spec->task->container;
 
     for (size_t i = 0; i < c->n_mounts; i++) {
+        SW_CLEANUP(sw_free_ptr) char *name = NULL;
+
         if (c->mounts[i]->type == SWARM__V1__MOUNT__TYPE__VOLUME &&
-            strcmp(c->mounts[i]->source, source) == 0)
+            !(writable && c->mounts[i]->read_only))
+            name = replicated_mount_name(c->mounts[i], spec->annotations, id, data->slot);
+        if (name != NULL && strcmp(name, data->volume) == 0)
             return true;
     }
     return false;
+}
+
+/* Return: the name of a service that still writes to @data after the change, or NULL. */
+static const char *writer_of(const struct data_change *c, const struct place *data)
+{
+    sw_list_each(l, view_list(c->view, VIEW_SERVICE))
+    {
+        const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
+
+        if (s != c->service && mounts_volume(s->s->spec, s->o->id, data, true) &&
+            !(c->prunes && rename_is_dropped(c->view, c->dropped, s->o->key)))
+            return s->s->spec->annotations->name;
+    }
+    return NULL;
 }
 
 static const struct view_node *node_that_lists(const struct view *v, const char *volume)
@@ -100,6 +121,7 @@ static bool find_data(const struct view *v, const struct view_service *s, const 
 
     for (uint64_t slot = 0; slot <= last && out->hostname == NULL; slot++) {
         sw_free(out->volume);
+        out->slot = slot;
         out->volume = replicated_mount_name(m, spec->annotations, s->o->id, slot);
         if (out->volume != NULL)
             out->hostname = holder_of(v, out->volume, volume_policy_follows(spec));
@@ -119,24 +141,29 @@ static bool is_new(const struct data_change *c, const Swarm__V1__Mount *m)
     return name != NULL && holder_of(c->view, name, false) == NULL;
 }
 
-static bool must_wait(const struct data_change *c)
-{
-    return volume_policy_wait_ns(c->view, c->next, NULL, NULL) == SW_LOST_VOLUME_WAIT;
-}
-
-/* @owner: the service that has written to @data; NULL if it is the one that changes. */
+/* @source is the name under which @data can be mounted. @owner is the service that has written to it, or
+ * NULL if that is the one that changes. */
 static const char *warn_starts_empty(const struct data_change *c, const Swarm__V1__Mount *m,
-                                     const struct place *data, const char *owner,
-                                     struct data_answer *a)
+                                     const struct place *data, const char *source,
+                                     const char *owner, struct data_answer *a)
 {
-    return check_warn(
-        a, sw_asprintf("service %s starts with the new, empty volume %s at %s, and %s%s%s data "
-                       "stays in volume %s on %s. To continue with that data, mount %s instead (in "
-                       "a stack file, give the volume \"name: %s\")",
-                       c->next->annotations->name, m->source, m->target,
-                       owner != NULL ? "service " : "its", owner != NULL ? owner : "",
-                       owner != NULL ? "'s" : "", data->volume, data->hostname, data->volume,
-                       data->volume));
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    const char *writer = writer_of(c, data);
+
+    sw_buf_printf(&text, "service %s starts with the new, empty volume %s at %s, and ",
+                  c->next->annotations->name, m->source, m->target);
+    if (owner != NULL)
+        sw_buf_printf(&text, "service %s's", owner);
+    sw_buf_printf(&text, "%s data stays in volume %s on %s", owner != NULL ? "" : "its",
+                  data->volume, data->hostname);
+    if (writer != NULL)
+        sw_buf_printf(&text, ", which service %s still uses", writer);
+    else
+        sw_buf_printf(&text,
+                      ". To continue with that data, mount %s instead (in a stack file, give the "
+                      "volume \"name: %s\")",
+                      source, source);
+    return check_warn(a, sw_strdup(sw_buf_str(&text)));
 }
 
 /* Compares the next specification with that of @s, which is the same service or one that it replaces. */
@@ -145,6 +172,7 @@ static void compare(const struct data_change *c, const struct view_service *s,
 {
     const Swarm__V1__ContainerSpec *was = s->s->spec->task->container;
     const bool is_own = s == c->service;
+    const char *id = is_own ? s->o->id : NULL;
 
     for (size_t i = 0; i < was->n_mounts && i < CHECK_MOUNTS_MAX; i++) {
         SW_CLEANUP(place_fini) struct place data = { 0 };
@@ -152,14 +180,17 @@ static void compare(const struct data_change *c, const struct view_service *s,
         const Swarm__V1__Mount *next = mount_at(c->next, m->target);
         const char *line;
 
-        if (m->read_only || !is_named(m) || mounts_volume(c->next, m->source) ||
-            is_disposable(s->s->spec, m->target) || is_disposable(c->next, m->target) ||
-            !find_data(c->view, s, m, &data))
+        if (m->read_only || !is_named(m) || is_disposable(s->s->spec, m->target) ||
+            is_disposable(c->next, m->target) || !find_data(c->view, s, m, &data) ||
+            mounts_volume(c->next, id, &data, false))
             continue;
         if (next != NULL && is_new(c, next)) {
-            line =
-                warn_starts_empty(c, next, &data, is_own ? NULL : s->s->spec->annotations->name, a);
-            if (a->without_data == NULL && must_wait(c))
+            /* With the name of one slot's volume, all replicas would write to that. */
+            line = warn_starts_empty(c, next, &data,
+                                     strstr(m->source, ".Slot") != NULL ? m->source : data.volume,
+                                     is_own ? NULL : s->s->spec->annotations->name, a);
+            if (a->without_data == NULL &&
+                volume_policy_wait_ns(c->view, c->next, NULL, NULL) == SW_LOST_VOLUME_WAIT)
                 a->without_data = line;
         } else if (is_own) {
             (void)check_warn(a,
@@ -200,8 +231,7 @@ static const char *user_in_other_stack(const Swarm__V1__Volume *record, const ch
     return NULL;
 }
 
-/* A file is often deployed under several names on purpose. While the other stack exists, only a service
- * that must wait for its data is therefore told of it. */
+/* A file is often deployed under several names on purpose, so only a volume that is no longer used counts. */
 static void check_other_stacks(const struct data_change *c, const char *stack,
                                const Swarm__V1__Mount *m, struct data_answer *a)
 {
@@ -216,13 +246,13 @@ static void check_other_stacks(const struct data_change *c, const char *stack,
         const char *user = user_in_other_stack(record, volume, service);
         struct place data = { .volume = record->name };
 
-        if (user == NULL || (view_by_name(c->view, VIEW_SERVICE, user) != NULL && !must_wait(c)))
+        if (user == NULL || view_by_name(c->view, VIEW_SERVICE, user) != NULL)
             continue;
         data.hostname = holder_of(c->view, record->name, true);
-        if (data.hostname == NULL)
+        if (data.hostname == NULL || writer_of(c, &data) != NULL)
             continue;
         if (is_new(c, m))
-            (void)warn_starts_empty(c, m, &data, user, a);
+            (void)warn_starts_empty(c, m, &data, data.volume, user, a);
         return;
     }
 }

@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
- * sharing.c - directories to which a second service begins to write. */
+ * sharing.c - directories to which a second service begins to write. The services of one stack share them on
+ * purpose, unless the stack file has dropped one. */
+#include <string.h>
+
 #include "common/base/alloc.h"
-#include "common/rules/service/volume.h"
+#include "common/rules/label.h"
 #include "manager/storage/check/parts.h"
+#include "manager/volume/node_mounts.h"
 #include "manager/volume/rename.h"
 #include "manager/volume/shared_mount.h"
 #include "proto/data_mount.h"
@@ -23,17 +27,26 @@ static bool can_meet(const struct data_change *c, const Swarm__V1__ServiceSpec *
     return false;
 }
 
-static void warn(const struct data_change *c, const struct view_service *other,
-                 const Swarm__V1__Mount *m, struct data_answer *a)
+/* True if the nodes have seen that @s does not write to the host's @path, which may be NULL. */
+static bool only_reads(const struct view_service *s, const char *path)
 {
-    SW_CLEANUP(sw_free_ptr) char *place = shared_mount_describe(m);
+    const Swarm__V1__NodeMount *m;
+    bool is_known = false;
 
-    (void)check_warn(
-        a, sw_asprintf("services %s and %s both write to %s, which destroys the data of a "
-                       "database. If they share it on purpose, mount it read-only or set the "
-                       "service label " SW_LABEL_MOUNT "%s=shared",
-                       c->next->annotations->name, other->s->spec->annotations->name, place,
-                       m->target));
+    sw_list_each(l, &s->tasks)
+    {
+        const struct view_node *node = sw_list_entry(l, struct view_task, of_service)->node;
+
+        for (size_t i = 0; path != NULL && node != NULL && (m = node_mount_at(node->n, i)); i++) {
+            if (strcmp(m->host_path, path) != 0 ||
+                strcmp(m->service, s->s->spec->annotations->name) != 0)
+                continue;
+            if (!m->unchanged && m->content != MOUNT_CONTENT(SPECIAL))
+                return false;
+            is_known = true;
+        }
+    }
+    return is_known;
 }
 
 static void check_released(const struct data_change *c, struct data_answer *a)
@@ -42,9 +55,14 @@ static void check_released(const struct data_change *c, struct data_answer *a)
 
     while ((s = rename_next_released(c->view, c->service, c->next, c->now_ns, s)) != NULL) {
         const Swarm__V1__Mount *m = shared_mount_find(c->next, s->s->spec);
+        SW_CLEANUP(sw_free_ptr) char *place = m != NULL ? shared_mount_describe(m) : NULL;
 
         if (m != NULL)
-            warn(c, s, m, a);
+            (void)check_warn(a, sw_asprintf("service %s no longer waits for service %s, and both "
+                                            "write to %s. If one replaces the other, remove the "
+                                            "old one",
+                                            s->s->spec->annotations->name,
+                                            c->next->annotations->name, place));
     }
 }
 
@@ -52,17 +70,29 @@ static void check_released(const struct data_change *c, struct data_answer *a)
 static void check_mount(const struct data_change *c, const Swarm__V1__Service *next,
                         const Swarm__V1__Mount *m, struct data_answer *a)
 {
+    SW_CLEANUP(sw_free_ptr) char *place = shared_mount_describe(m);
+    const char *stack = view_label(c->next->annotations, SW_LABEL_STACK);
+    const char *name = c->next->annotations->name;
+
     sw_list_each(l, view_list(c->view, VIEW_SERVICE))
     {
         const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
+        const char *its_stack = view_label(s->s->spec->annotations, SW_LABEL_STACK);
 
         if (s == c->service || !shared_mount_is_written_by(s->s->spec, m) ||
             rename_position(next, s->o->key) < next->n_renamed_from)
             continue;
-        if ((c->prunes && rename_is_dropped(c->view, c->dropped, s->o->key)) ||
-            !can_meet(c, s->s->spec, m))
+        if (rename_is_dropped(c->view, c->dropped, s->o->key)
+                ? c->prunes
+                : stack != NULL && its_stack != NULL && strcmp(stack, its_stack) == 0)
             continue;
-        warn(c, s, m, a);
+        if (!can_meet(c, s->s->spec, m) || only_reads(s, data_mount_host_path(m)))
+            continue;
+        (void)check_warn(
+            a, sw_asprintf("services %s and %s can both write to %s, which is safe only if their "
+                           "programs expect that. Otherwise mount it read-only in %s, or give that "
+                           "service a new, empty one",
+                           name, s->s->spec->annotations->name, place, name));
         return;
     }
 }
@@ -73,9 +103,7 @@ void check_sharing(const struct data_change *c, struct data_answer *a)
     SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
     Swarm__V1__Service next = SWARM__V1__SERVICE__INIT;
     Swarm__V1__ServiceSpec spec = *c->next;
-    const bool was_held = c->service != NULL && rename_holds(c->view, c->service->s, &why);
 
-    sw_buf_clear(&why);
     next.spec = &spec;
     if (c->service == NULL)
         rename_begin(c->view, &next, c->dropped, c->now_ns);
@@ -88,7 +116,7 @@ void check_sharing(const struct data_change *c, struct data_answer *a)
         const Swarm__V1__Mount *m = container->mounts[i];
 
         if (shared_mount_needs_one_writer(c->next, m) &&
-            (c->service == NULL || was_held || !shared_mount_is_written_by(c->service->s->spec, m)))
+            (c->service == NULL || !shared_mount_is_written_by(c->service->s->spec, m)))
             check_mount(c, &next, m, a);
     }
     if (c->service != NULL && !c->rollback)

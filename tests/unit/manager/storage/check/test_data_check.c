@@ -3,8 +3,11 @@
 
 #include "common/rules/label.h"
 #include "manager/storage/check/check.h"
+#include "manager/volume/node_mounts.h"
 #include "manager/volume/rename.h"
 #include "tests/unit/manager/volume/fixture.h"
+
+#define DATA MOUNT_CONTENT(HAS_DATA)
 
 static char answered[4096];
 static bool without_data;
@@ -92,7 +95,8 @@ static bool runs(uint64_t service)
     return status_state(task(service, 1)) == TASK_STATE(RUNNING);
 }
 
-static void report_mount(uint64_t service, const char *host_path, Swarm__V1__MountContent content)
+/* Replaces the report of the node of the first task. */
+static void report_mount(uint64_t service, const char *host_path, Swarm__V1__NodeMount found)
 {
     struct txn *x = model_begin(&m);
     Swarm__V1__NodeDescription *d = describe(x, task(service, 1)->node);
@@ -101,9 +105,14 @@ static void report_mount(uint64_t service, const char *host_path, Swarm__V1__Mou
     pb_set_string(&mount->service, view_service(m.view, service)->s->spec->annotations->name);
     pb_set_string(&mount->target, "/data");
     pb_set_string(&mount->host_path, host_path);
-    pb_set_string(&mount->volume, host_path[0] == '\0' ? "0123" : "");
-    mount->content = content;
+    pb_set_string(&mount->volume, host_path[0] == '\0' && found.content == DATA ? "0123" : "");
+    mount->content = found.content;
+    mount->unchanged = found.unchanged;
+    mount->incomplete = found.incomplete;
+    while (d->n_mounts > 0)
+        pb_free(d->mounts[--d->n_mounts]);
     pb_add(&d->n_mounts, &d->mounts, mount);
+    d->feature_level = SW_LEVEL_MOUNTS;
     model_commit(&m, x);
 }
 
@@ -140,7 +149,26 @@ static void volume_of_a_slot_is_found_by_its_template(void **state)
 {
     (void)state;
     deploy(with("s_db", "old-{{.Task.Slot}}"), "");
-    expect(ask_about(with("s_db", "new-{{.Task.Slot}}"), ""), "stays in volume old-1 on n0");
+    expect(ask_about(with("s_db", "new-{{.Task.Slot}}"), ""),
+           "stays in volume old-1 on n0. To continue with that data, mount old-{{.Task.Slot}} ");
+}
+
+static void volume_that_is_named_after_a_renamed_service_is_found(void **state)
+{
+    (void)state;
+    deploy(with("s_db", "{{.Service.Name}}"), "");
+    assert_string_equal(ask_about(with("s_db", "s_db"), ""), "");
+    expect(ask_about(with("s_pg", "{{.Service.Name}}"), "s_db"), "stays in volume s_db on n0");
+}
+
+static void volume_with_another_writer_is_not_advised(void **state)
+{
+    (void)state;
+    deploy(with("live_db", "live"), "");
+    deploy(with("test_db", "live"), "");
+    assert_string_equal(ask_about(with("test_db", "test"), ""),
+                        "service test_db starts with the new, empty volume test at /data, and its "
+                        "data stays in volume live on n0, which service live_db still uses\n");
 }
 
 static void renamed_stack_names_the_volume_of_the_former_one(void **state)
@@ -148,20 +176,26 @@ static void renamed_stack_names_the_volume_of_the_former_one(void **state)
     uint64_t db = deploy(with("old_db", "old_data"), "");
 
     (void)state;
-    assert_string_equal(ask_about(with("new_db", "new_data"), ""), "");
-    expect(ask_about(waiting(with("new_db", "new_data")), ""), "in volume old_data on n0");
+    assert_string_equal(ask_about(waiting(with("new_db", "new_data")), ""), "");
     model_delete(&m, db);
     run();
     expect(ask_about(with("new_db", "new_data"), ""), "service old_db's data stays in volume");
     assert_string_equal(ask_about(with("new_web", "new_data"), ""), "");
     assert_string_equal(ask_about(with("old_db", "old_data"), ""), "");
+    deploy(labelled(with("third_db", "old_data"), "swarm.mount./data", "shared"), "");
+    assert_string_equal(ask_about(with("new_db", "new_data"), ""), "");
 }
 
 static void service_and_volume_are_renamed_together(void **state)
 {
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *s = with("s_pg", "s_pg");
+
     (void)state;
     deploy(with("s_db", "s_db"), "");
-    expect(ask_about(with("s_pg", "s_pg"), "s_db"), "service s_db's data stays in volume s_db");
+    expect(ask_about(with("s_pg", "s_pg"), "s_db"),
+           "service s_db's data stays in volume s_db on n0, which service s_db still uses\n");
+    expect(ask((struct data_change){ .next = s->spec, .dropped = "s_db", .prunes = true }),
+           "To continue with that data, mount s_db instead");
     assert_string_equal(ask_about(imaged(with("s_pg", "s_pg"), "redis"), "s_db"), "");
 }
 
@@ -170,9 +204,9 @@ static void update_warns_of_a_folder_only_if_it_has_data(void **state)
     uint64_t db = deploy(with("s_db", "/srv/db"), "");
 
     (void)state;
-    report_mount(db, "/srv/db", SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY);
+    report_mount(db, "/srv/db", (Swarm__V1__NodeMount){ .content = MOUNT_CONTENT(EMPTY) });
     assert_string_equal(ask_about(imaged(with("s_db", "/srv/db"), "postgres:17"), ""), "");
-    report_mount(db, "/srv/db", SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA);
+    report_mount(db, "/srv/db", (Swarm__V1__NodeMount){ .content = DATA });
     assert_string_equal(ask_about(with("s_db", "/srv/db"), ""), "");
     expect(ask_about(imaged(with("s_db", "/srv/db"), "postgres:17"), ""),
            "service s_db has data in /srv/db on n0, but its new tasks may start on other nodes");
@@ -203,7 +237,7 @@ static void anonymous_volume_is_named_before_an_update_and_a_removal(void **stat
 
     (void)state;
     assert_string_equal(ask((struct data_change){ .service = view_service(m.view, db) }), "");
-    report_mount(db, "", SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA);
+    report_mount(db, "", (Swarm__V1__NodeMount){ .content = DATA });
     expect(ask_about(with("s_db", "named"), ""), "\"swarm volume export n0/0123\"");
     none = with("s_db", "");
     none->spec->replicated->replicas = 0;
@@ -248,13 +282,35 @@ static void second_writer_is_warned_of_once(void **state)
 
     (void)state;
     deploy(with("s_db", "data"), "");
-    expect(ask_about(with("t_db", "data"), ""), "services t_db and s_db both write to volume data");
+    assert_string_equal(ask_about(with("t_db", "data"), ""),
+                        "services t_db and s_db can both write to volume data, which is safe only "
+                        "if their programs expect that. Otherwise mount it read-only in t_db, or "
+                        "give that service a new, empty one\n");
     last_mount(s)->read_only = true;
     assert_string_equal(ask_about(s, ""), "");
     assert_string_equal(
         ask_about(labelled(with("t_db", "data"), "swarm.mount./data", "shared"), ""), "");
     assert_true(runs(deploy(with("t_db", "data"), "")));
     assert_string_equal(ask_about(imaged(with("t_db", "data"), "postgres:17"), ""), "");
+}
+
+static void services_of_one_stack_share_a_volume_unless_one_is_dropped(void **state)
+{
+    (void)state;
+    deploy(with("s_app", "data"), "");
+    assert_string_equal(ask_about(with("s_cron", "data"), ""), "");
+    expect(ask_about(imaged(with("s_new", "data"), "other"), "s_app"), "can both write");
+}
+
+static void file_that_the_other_stack_only_reads_is_not_shared(void **state)
+{
+    uint64_t db = deploy(with("s_db", "/srv/init.sql"), "");
+
+    (void)state;
+    report_mount(db, "/srv/init.sql", (Swarm__V1__NodeMount){ .content = DATA, .unchanged = true });
+    assert_string_equal(ask_about(with("t_db", "/srv/init.sql"), ""), "");
+    report_mount(db, "/srv/init.sql", (Swarm__V1__NodeMount){ .content = MOUNT_CONTENT(EMPTY) });
+    expect(ask_about(with("t_db", "/srv/init.sql"), ""), "can both write");
 }
 
 static void system_paths_and_separate_nodes_are_not_shared(void **state)
@@ -282,8 +338,8 @@ static void renamed_service_waits_until_the_old_one_is_gone(void **state)
     assert_string_equal(
         ask_about(imaged(with("s_pg", "data"), "docker.io/library/postgres:17@sha256:0"), "x,s_db"),
         "service s_pg is waiting until service s_db is removed, which is no longer in the stack "
-        "file and writes to volume data with the same program: deploy with --prune. To run both, "
-        "set the service label swarm.mount./data=shared\n");
+        "file and writes to volume data with the same program: deploy with --prune. To let both "
+        "write there, put it back into the file and run \"swarm stack deploy\"\n");
     pg = deploy(imaged(with("s_pg", "data"), "postgres:17"), "s_db");
     pass(3600);
     model_new_leader(&m);
@@ -338,7 +394,7 @@ static void file_that_has_both_services_again_ends_the_wait(void **state)
     deploy(with("s_db", "data"), "");
     pg = deploy(with("s_pg", "data"), "s_db");
     expect(ask_about(with("s_pg", "data"), NULL), "is waiting until service s_db is removed");
-    expect(ask_about(with("s_pg", "data"), ""), "services s_pg and s_db both write");
+    assert_string_equal(ask_about(with("s_pg", "data"), ""), "");
     s = model_edit(&m, pg);
     rename_continue(m.view, s, view_service(m.view, pg)->s, "");
     model_update(&m, s);
@@ -373,7 +429,8 @@ static void rename_by_dockers_client_is_presumed_unless_the_deploy_updates_both(
     assert_false(runs(twin));
     forced->spec->task->force_update = 1;
     assert_string_equal(ask_about(forced, NULL), "");
-    expect(ask_about(with("s_db", "data"), NULL), "services s_db and s_twin both write");
+    expect(ask_about(with("s_db", "data"), NULL),
+           "service s_twin no longer waits for service s_db");
     note_update(db);
     assert_true(runs(twin));
     model_delete(&m, twin);
@@ -414,6 +471,8 @@ int main(void)
         T(renamed_volume_names_the_data_that_stays),
         T(switch_to_an_existing_volume_is_no_start_without_data),
         T(volume_of_a_slot_is_found_by_its_template),
+        T(volume_that_is_named_after_a_renamed_service_is_found),
+        T(volume_with_another_writer_is_not_advised),
         T(renamed_stack_names_the_volume_of_the_former_one),
         T(service_and_volume_are_renamed_together),
         T(update_warns_of_a_folder_only_if_it_has_data),
@@ -421,6 +480,8 @@ int main(void)
         T(anonymous_volume_is_named_before_an_update_and_a_removal),
         T(change_of_a_node_names_the_volumes_of_the_tasks_that_must_leave),
         T(second_writer_is_warned_of_once),
+        T(services_of_one_stack_share_a_volume_unless_one_is_dropped),
+        T(file_that_the_other_stack_only_reads_is_not_shared),
         T(system_paths_and_separate_nodes_are_not_shared),
         T(renamed_service_waits_until_the_old_one_is_gone),
         T(renamed_service_waits_if_its_constraints_exclude_the_data),
