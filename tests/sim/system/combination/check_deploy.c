@@ -12,12 +12,13 @@
 
 #define PROVEN_NS SIM_S(6) /* longer than any monitor period */
 
-/* What is known about the images of one service. */
+/* What is known about the versions of one service. */
 struct record {
     char *proven;       /* the last one that has certainly worked; NULL if none has */
     json_t *candidates; /* as keys: that one, and later ones that may have worked */
     char *serving;      /* the one with which all replicas serve now, or NULL */
     int64_t serving_ns; /* since when */
+    uint64_t retried;   /* the last version with which a failed update was tried again */
 };
 
 static struct sw_map records; /* by the key of the service */
@@ -78,13 +79,18 @@ static void check_unchanged(const Swarm__V1__Service *a, const Swarm__V1__Servic
         sim_fail("C1: the update of %s continues without a promotion", name);
 }
 
+static bool is_retried(const Swarm__V1__Service *s)
+{
+    return s->update_attempt != NULL && s->update_attempt->retried_ns != 0;
+}
+
 static void check_update_is_needed(const struct view_task *t)
 {
     const struct view_task *old = view_task(cluster.committed, t->t->replaces);
-    const Swarm__V1__UpdateAttempt *attempt = t->service->s->update_attempt;
 
-    if (attempt != NULL && attempt->retried_ns != 0)
-        return; /* a failed update is tried again */
+    /* A retry replaces equal tasks. The next deploy may be committed before a task of the retry. */
+    if (is_retried(t->service->s) || t->t->spec_version == record_of(t->t->service)->retried)
+        return;
     if (t->t->by_update && old != NULL && is_serving(old) && !is_drained(old->node) &&
         pb_equal(view_task_spec(old, NULL), view_task_spec(t, NULL)))
         sim_fail("C1: an update of %s replaces task %lu with an equal one", t->service->o->name,
@@ -150,6 +156,8 @@ static void check_service(const Swarm__V1__Service *a, const Swarm__V1__Service 
         sim_note("  %s: version=%lu revision=%lu %s: %s", b->spec->annotations->name,
                  ul(b->spec_version), ul(label_number(b, SPEC_REVISION)), service_image(b),
                  b->update_status != NULL ? b->update_status->message : "");
+    if (is_retried(b))
+        record_of(b->meta->key)->retried = b->spec_version;
     if (starts_rollback(a, b)) {
         if (strstr(b->update_status->message, "rolled back due to") != NULL)
             check_rollback_target(b);
