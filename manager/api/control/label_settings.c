@@ -18,10 +18,17 @@ static int check_affinity(const struct view *v, const Swarm__V1__ServiceSpec *sp
 {
     const char *next = view_label(spec->annotations, SW_LABEL_AFFINITY);
     const char *stored = view_label(was != NULL ? was->annotations : NULL, SW_LABEL_AFFINITY);
+    const char *follower;
 
     if (next == NULL || (stored != NULL && strcmp(next, stored) == 0))
         return 0;
-    return affinity_names_check(v, spec, err);
+    follower = affinity_names_follower(v, spec, spec->annotations->name);
+    if (follower == NULL)
+        return 0;
+    return sw_err_set(err, SW_E_INVALID,
+                      "label " SW_LABEL_AFFINITY
+                      ": forms a cycle, because service %s has an affinity to %s",
+                      follower, spec->annotations->name);
 }
 
 static void drop(Swarm__V1__Annotations *a, const char *key, const struct sw_err *why,

@@ -29,13 +29,12 @@ static bool refers_to(const struct view *v, const struct sw_placement *p, const 
     return strcasecmp(name, self) == 0;
 }
 
-int affinity_names_check(const struct view *v, const Swarm__V1__ServiceSpec *spec,
-                         struct sw_err *err)
+const char *affinity_names_follower(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                                    const char *name)
 {
     SW_CLEANUP(keys_fini) struct keys queue = { 0 };
     SW_CLEANUP(sw_map_fini) struct sw_map seen = { 0 };
     struct sw_labels labels = service_labels(spec);
-    const char *self = labels.service;
 
     for (;;) { /* breadth first; each service is queued at most once */
         struct sw_label_err ignored;
@@ -46,18 +45,15 @@ int affinity_names_check(const struct view *v, const Swarm__V1__ServiceSpec *spe
         for (size_t i = 0; i < p.affinity.n; i++) {
             const struct view_object *o = affinity_names_find(v, &p, p.affinity.v[i]);
 
-            if (refers_to(v, &p, p.affinity.v[i], self))
-                return sw_err_set(err, SW_E_INVALID,
-                                  "label " SW_LABEL_AFFINITY
-                                  ": forms a cycle, because service %s has an affinity to %s",
-                                  labels.service, self);
+            if (refers_to(v, &p, p.affinity.v[i], name))
+                return labels.service;
             if (o != NULL && sw_map_get(&seen, o->key) == NULL) {
                 sw_map_set(&seen, o->key, &seen);
                 keys_push(&queue, o->key);
             }
         }
         if (!keys_pop(&queue, &key))
-            return 0;
+            return NULL;
         labels = service_labels(view_service(v, key)->s->spec);
     }
 }

@@ -15,10 +15,10 @@
 const struct view_object *affinity_names_find(const struct view *v, const struct sw_placement *p,
                                               const char *name);
 
-/** affinity_names_check() - fail for @spec, of a new or an existing service, if its affinities lead
- * back to it. No service in such a cycle could be placed first.
- * Return: 0; SW_E_INVALID. */
-int affinity_names_check(const struct view *v, const Swarm__V1__ServiceSpec *spec,
-                         struct sw_err *err);
+/** affinity_names_follower() - follow the affinities of @spec. Return: the name, borrowed, of the first
+ * service with an affinity to the service @name; NULL if there is none. @spec may be that of a new
+ * service, and @name its own. */
+const char *affinity_names_follower(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                                    const char *name);
 
 #endif

@@ -8,6 +8,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "manager/service/scheduler/policy/affinity.h"
+#include "manager/service/scheduler/policy/affinity_names.h"
 #include "manager/service/scheduler/preference.h"
 #include "manager/service/scheduler/scheduler_priv.h"
 #include "manager/service/scheduler/volume_affinity.h"
@@ -147,7 +148,7 @@ static bool fits_once_vacated(const struct filter_run *f, uint32_t node)
 
 /* Adds the node that a pending task of @other waits for: the one with its volume, or else the oldest
  * that fits. The choice does not depend on this service, so all that avoid @other vacate the same
- * node. */
+ * node. None is vacated if @other needs this service, because it would wait for the next node. */
 static void add_awaited_node(struct planner *p, const struct policy *other)
 {
     SW_CLEANUP(volume_answer_fini) struct volume_answer volume = { 0 };
@@ -158,7 +159,8 @@ static void add_awaited_node(struct planner *p, const struct policy *other)
     bool tied;
 
     p->plan->looks += vs->n_tasks;
-    if (vt == NULL)
+    if (vt == NULL || affinity_names_follower(f.view, vs->s->spec,
+                                              p->f.svc->msg->spec->annotations->name) != NULL)
         return;
     f.spec = specs_find(other->svc, vt->t->spec_version);
     volume_affinity_find(&p->plan->s->volumes, &f, vt, p->plan->now_ns, &volume);

@@ -80,6 +80,29 @@ static void node_is_vacated_for_an_avoided_service_that_fits_nowhere_else(void *
     assert_string_equal(layout(db), "010");
 }
 
+/* The avoided service fits only next to the one that avoids it, so it can never run. */
+static void check_node_is_not_vacated(const char *needed)
+{
+    uint64_t a = create(labeled("a", 1, "swarm.anti-affinity", "b"));
+    uint64_t task = model_in_slot(&m, a, 1);
+
+    (void)create(labeled("c", 1, "swarm.affinity", "a"));
+    assert_string_equal(layout(create(labeled("b", 1, "swarm.affinity", needed))), "000");
+    assert_int_equal(model_in_slot(&m, a, 1), task);
+}
+
+static void node_is_not_vacated_for_a_service_that_needs_this_one(void **state)
+{
+    (void)state;
+    check_node_is_not_vacated("a");
+}
+
+static void node_is_not_vacated_for_a_service_that_needs_this_one_through_a_third(void **state)
+{
+    (void)state;
+    check_node_is_not_vacated("c");
+}
+
 static void global_service_is_not_kept_from_its_nodes(void **state)
 {
     uint64_t web = create(labeled("web", 1, "swarm.anti-affinity", "probe"));
@@ -187,15 +210,12 @@ static void drain_places_the_follower_in_the_same_round(void **state)
 static void cycle_of_affinities_is_found(void **state)
 {
     Swarm__V1__Service *s = labeled("c", 1, "swarm.affinity", "a");
-    struct sw_err err;
 
     (void)state;
     (void)create(labeled("a", 0, "swarm.affinity", "b"));
-    assert_int_equal(affinity_names_check(m.view, s->spec, &err), 0);
+    assert_null(affinity_names_follower(m.view, s->spec, "c"));
     (void)create(labeled("b", 0, "swarm.affinity", "c"));
-    assert_int_equal(affinity_names_check(m.view, s->spec, &err), SW_E_INVALID);
-    assert_string_equal(err.msg, "label swarm.affinity: "
-                                 "forms a cycle, because service b has an affinity to c");
+    assert_string_equal(affinity_names_follower(m.view, s->spec, "c"), "b");
     pb_free(s);
 }
 
@@ -207,6 +227,8 @@ int main(void)
         TEST(anti_affinity_holds_in_both_directions),
         TEST(anti_affinity_to_itself_allows_one_task_per_node_and_updates),
         TEST(node_is_vacated_for_an_avoided_service_that_fits_nowhere_else),
+        TEST(node_is_not_vacated_for_a_service_that_needs_this_one),
+        TEST(node_is_not_vacated_for_a_service_that_needs_this_one_through_a_third),
         TEST(global_service_is_not_kept_from_its_nodes),
         TEST(global_task_is_assigned_before_tasks_that_avoid_it),
         TEST(name_refers_to_the_own_stack_first),
