@@ -365,6 +365,31 @@ static int check_combination(const struct sw_route *r, const bool seen[OPTIONS],
     return 0;
 }
 
+/* True if @word stands before "=", or after a comma without a letter or digit between them. */
+static bool has_option(const char *text, const char *word)
+{
+    const size_t len = strlen(word);
+    bool after_comma = false;
+
+    for (const char *c = text; *c != '\0'; c++) {
+        if (strncasecmp(c, word, len) == 0 && !isalnum((unsigned char)c[len])) {
+            const char *next = c + len;
+
+            while (sw_text_blank(next) > 0)
+                next += sw_text_blank(next);
+            if (after_comma || *next == '=')
+                return true;
+        }
+        after_comma = *c == ',' || (after_comma && !isalnum((unsigned char)*c));
+    }
+    return false;
+}
+
+bool sw_route_restricts_access(const char *text)
+{
+    return has_option(text, options[AUTH].name) || has_option(text, options[ALLOW].name);
+}
+
 int sw_route_parse(const char *text, struct sw_route *out, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(text);

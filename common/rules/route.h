@@ -70,6 +70,10 @@ struct sw_route {
  */
 int sw_route_parse(const char *text, struct sw_route *out, struct sw_err *err);
 
+/** sw_route_restricts_access() - true if @text, which need not be valid, has the option auth or allow in
+ * any case, also within quotes or after another separator than a comma. */
+bool sw_route_restricts_access(const char *text);
+
 /** sw_route_has_any_host() - true if the host of @r is SW_ROUTE_ANY_HOST. */
 bool sw_route_has_any_host(const struct sw_route *r);
 /** sw_route_is_label() - true for the keys swarm.route and swarm.route.NAME. */

@@ -3,7 +3,9 @@
 
 #include <string.h>
 
+#include "common/base/text.h"
 #include "common/rules/predefined.h"
+#include "common/rules/settings/spelling.h"
 #include "common/rules/settings/warnings.h"
 #include "manager/https/policy/auth.h"
 #include "manager/https/policy/proxy_service.h"
@@ -53,14 +55,46 @@ static const char *why_unreachable(const struct view *v, const Swarm__V1__Servic
     return NULL;
 }
 
+static bool resembles_route_label(const char *key)
+{
+    const char *suffix;
+    const struct sw_setting *s = sw_setting_resembling(key, &suffix);
+
+    return s != NULL && sw_route_is_label(s->key);
+}
+
+/* Rule 3. Return: the key of a label with auth or allow that is invalid or misspelt; or NULL. */
+static const char *find_invalid_restriction(const Swarm__V1__ServiceSpec *spec)
+{
+    const Swarm__V1__Label *l;
+    struct sw_route route;
+    struct sw_err ignored;
+
+    for (size_t next = 0; (l = next_label(spec, &next)) != NULL;) {
+        if (sw_route_restricts_access(l->value) &&
+            (next > count_service_labels(spec) || sw_route_parse(l->value, &route, &ignored) < 0))
+            return l->key;
+    }
+    for (size_t i = 0; i < count_service_labels(spec); i++) {
+        l = spec->annotations->labels[i];
+        if (!sw_route_is_label(l->key) && sw_route_restricts_access(l->value) &&
+            resembles_route_label(l->key))
+            return l->key;
+    }
+    return NULL;
+}
+
 bool route_label_next(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                       struct route_label *l)
 {
+    const bool is_first = l->next == 0;
     const Swarm__V1__Label *label = next_label(spec, &l->next);
     const char *why;
 
     if (label == NULL)
         return false;
+    if (is_first)
+        l->closed_by = find_invalid_restriction(spec);
     l->key = label->key;
     l->invalid.code = 0;
     if (sw_route_parse(label->value, &l->route, &l->invalid) < 0)
@@ -72,6 +106,14 @@ bool route_label_next(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                          "a stack file)");
     else if (why != NULL)
         (void)sw_err_set(&l->invalid, SW_E_UNSUPPORTED, "%s", why);
+    else if (l->closed_by != NULL)
+        (void)sw_err_set(
+            &l->invalid, SW_E_UNSUPPORTED,
+            "the label %.80s has auth or allow and is invalid, which closes all routes "
+            "of the service: correct it",
+            l->closed_by);
+    if (l->invalid.code != 0)
+        sw_text_repair(l->invalid.msg);
     return true;
 }
 

@@ -11,11 +11,15 @@ struct route_label { /* {0} is before the first label */
     const char *key; /* borrowed from the specification */
     struct sw_route route;
     struct sw_err invalid; /* why it cannot be served; the code is 0 if it can */
-    size_t next;           /* private */
+
+    /* private */
+    size_t next;
+    const char *closed_by;
 };
 
 /** route_label_next() - read the next route label of @spec into @l. Labels of the container follow
- * those of the service, and are invalid. Return: false after the last one. */
+ * those of the service, and are invalid. If an invalid label has auth or allow, all others are invalid
+ * too. Return: false after the last one. */
 bool route_label_next(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                       struct route_label *l);
 /** route_labels_exist() - true if there is such a label. It parses none. @spec may be NULL. */

@@ -128,6 +128,8 @@ static struct route_claim *claim_new(const struct view *v, const struct view_ser
     c->label = sw_strdup(l->key);
     c->stack = sw_strdup(view_label(s->s->spec->annotations, SW_LABEL_STACK));
     c->spec_version = s->s->spec_version;
+    c->restricts_access =
+        l->invalid.code == 0 && (l->route.auth[0] != '\0' || l->route.n_allow > 0);
     c->route = blocked_route(host, l->route.name + l->route.host_len, s->o->key,
                              s->s->spec->annotations->name);
     if (l->invalid.code == 0 && l->route.auth[0] != '\0')
@@ -277,6 +279,9 @@ static bool is_preferred(const struct route_table *t, const struct route_claim *
         return rank_of(t, a) > rank_of(t, b);
     if (a->route->service != b->route->service)
         return a->route->service < b->route->service;
+    /* "HOST/$PATH,auth=users" has the name of the route of "/" if the variable is not set. */
+    if (a->restricts_access != b->restricts_access)
+        return a->restricts_access;
     return strcmp(a->label, b->label) <= 0;
 }
 

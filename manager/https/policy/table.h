@@ -25,6 +25,7 @@ struct route_claim {
     char *stack; /* or NULL */
     bool stored_owner;
     bool needs_level;
+    bool restricts_access;
     bool is_valid;    /* if so, @error follows from the other routes */
     bool is_excluded; /* by rule 7 */
 };

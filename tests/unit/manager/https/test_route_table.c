@@ -180,6 +180,89 @@ static void the_first_service_keeps_a_route_across_errors_and_elections(void **s
     assert_string_equal(store_status(older, false)->problem, "");
 }
 
+/* Return: whether "shop.test" is blocked while the service also has the label @key. */
+static bool is_closed_by(const char *key, const char *value)
+{
+    uint64_t service = create("web", "shop.test");
+    bool blocked = false;
+
+    set_label(service, key, value);
+    receive();
+    for (size_t i = 0; i < update->n_routes; i++) {
+        if (strcmp(update->routes[i]->host, "shop.test") == 0 && update->routes[i]->path[0] == '\0')
+            blocked = update->routes[i]->blocked;
+    }
+    model_delete(&m, service);
+    receive();
+    return blocked;
+}
+
+static void an_invalid_label_with_auth_or_allow_closes_all_routes(void **state)
+{
+    static const char *const values[] = { "\"shop.test/admin,allow=::1\"",
+                                          "'shop.test/admin,auth=users'",
+                                          "\u201cshop.test/admin,auth=users\u201d",
+                                          "/admin,auth=users",
+                                          "${HOST}/admin,\u00a0auth\u00a0=users\r\n",
+                                          "shop.test//admin,allow=::1",
+                                          "shop.test/ admin,allow=::1",
+                                          "shop.test/admin,auth=",
+                                          "shop.test/admin,Auth=users",
+                                          "shop.test/admin, \"ALLOW: ::1\"",
+                                          "shop.test auth=users" };
+    static const char *const keys[] = { "Swarm.Route.admin", "swarm.routes.admin",
+                                        "swarm.route_admin", "\u201cswarm.route.admin",
+                                        "\ufeffswarm.route.admin" };
+
+    (void)state;
+    for (size_t i = 0; i < SW_ARRAY_LEN(values); i++) {
+        if (!is_closed_by("swarm.route.admin", values[i]))
+            fail_msg("%s", values[i]);
+    }
+    for (size_t i = 0; i < SW_ARRAY_LEN(keys); i++) {
+        if (!is_closed_by(keys[i], "shop.test/admin,allow=::1"))
+            fail_msg("%s", keys[i]);
+    }
+}
+
+static void other_labels_close_no_other_route(void **state)
+{
+    static const char *const values[] = {
+        "shop.test/admin,allow=::1", "shop.test/admin,auth=missing", "auth.shop.test/auth,port=x",
+        "/api,http=allow", "/api,response-header=\"Access-Control-Allow-Headers: A, Authorization\""
+    };
+
+    (void)state;
+    for (size_t i = 0; i < SW_ARRAY_LEN(values); i++) {
+        if (is_closed_by("swarm.route.other", values[i]))
+            fail_msg("%s", values[i]);
+    }
+    assert_false(is_closed_by("x-swarm.route.admin", "shop.test/admin,allow=::1"));
+    assert_false(is_closed_by("description", "auth=users"));
+}
+
+static void a_closed_route_names_the_invalid_label_and_opens_after_the_correction(void **state)
+{
+    uint64_t service = create("web", "shop.test");
+
+    (void)state;
+    set_label(service, "swarm.route.admin", "/admin,allow=::1");
+    assert_true(receive()->routes[0]->blocked);
+    assert_string_equal(store_status(service, false)->problem,
+                        "label swarm.route: the label swarm.route.admin has auth or allow and is "
+                        "invalid, which closes all routes of the service: correct it");
+    set_label(service, "swarm.route.admin", "shop.test/admin,allow=::1");
+    assert_int_equal(receive()->n_routes, 2);
+    assert_false(update->routes[0]->blocked || update->routes[1]->blocked);
+}
+
+static void of_two_labels_with_one_name_the_restricted_one_is_served(void **state)
+{
+    (void)state;
+    set_label(create("web", "shop.test"), "swarm.route.admin", "shop.test/,allow=::1");
+    assert_int_equal(receive()->routes[0]->n_allow, 1);
+}
+
 static uint64_t create_in_stack(const char *name, const char *route)
 {
     Swarm__V1__Service *s = build_service(name, 1);
@@ -733,6 +816,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_change_among_many_routes_sends_one),
         TEST(the_first_service_keeps_a_route_across_errors_and_elections),
+        TEST(an_invalid_label_with_auth_or_allow_closes_all_routes),
+        TEST(other_labels_close_no_other_route),
+        TEST(a_closed_route_names_the_invalid_label_and_opens_after_the_correction),
+        TEST(of_two_labels_with_one_name_the_restricted_one_is_served),
         TEST(a_removed_stack_gets_its_route_back),
         TEST(only_a_forced_update_takes_the_route_of_a_removed_stack),
         TEST(a_redirect_that_leads_back_to_its_route_is_blocked),
