@@ -223,3 +223,16 @@ bool sw_password_is_hash(const char *text)
     return has_digest(after_scheme(text, "$$")) || is_htdigest(text) ||
            (starts_with(text, "JDJ") && strlen(text) == CADDY_HASH_CHARS);
 }
+
+bool sw_password_contains_hash(const char *text)
+{
+    for (const char *c = text; (c = strpbrk(c, "${")) != NULL; c++) {
+        const char *rest = after_scheme(c, *c == '$' ? "$$" : "{}");
+
+        if (rest != NULL && *c == '$')
+            return has_digest(rest); /* which covers all later "$" */
+        if (rest != NULL && strspn(rest, BASE64 "._-=") >= DIGEST_CHARS_MIN)
+            return true;
+    }
+    return false;
+}

@@ -17,6 +17,9 @@
 /** sw_password_is_hash() - true if @text looks like a hash of any method, even a damaged one. A hash
  * without a prefix, such as that of DES, cannot be told from a password. */
 bool sw_password_is_hash(const char *text);
+/** sw_password_contains_hash() - true if "$NAME$" or "{NAME}" anywhere in @text is followed by a digest. A
+ * prefix alone does not count, because random passwords have such characters. */
+bool sw_password_contains_hash(const char *text);
 /** sw_password_hash_check() - check that @hash can be verified, in about a second at most.
  * Return: 0; SW_E_INVALID, with a message that does not repeat it. */
 int sw_password_hash_check(const char *hash, struct sw_err *err);

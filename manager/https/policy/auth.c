@@ -12,29 +12,33 @@
 #include "proto/pb.h"
 
 #define LINE_MAX_BYTES 1024
-#define WRAPPING       " \t\"'`"
 
-/* Return: @password as the hash that it was meant to be, for sw_free(); NULL if it is no hash. Taken
- * literally, a hash would itself become the password.
- *
- * A hash is often copied with the quotes or the escapes of a shell or a stack file. nginx allows a
- * comment after it. */
-static char *hash_in(const char *password)
+/* Return: the length of the blank or quote at @s, which is valid UTF-8; or 0. Word processors and web
+ * pages also use guillemets, the acute accent, and the punctuation from U+2000 to U+203F. */
+static size_t wrapping_len(const char *s)
 {
-    SW_CLEANUP(sw_free_ptr) char *hash = sw_strdup(password + strspn(password, WRAPPING));
+    if (*s != '\0' && strchr("\r\"'`", *s) != NULL)
+        return 1;
+    if (*s == '\xc2' && strchr("\xab\xbb\xb4", s[1]) != NULL)
+        return 2;
+    return strncmp(s, "\xe2\x80", 2) == 0 ? 3 : sw_text_blank(s);
+}
+
+/* A hash is often copied with the quotes or the escapes of a shell or a stack file.
+ * Return: @password without the escapes, and with a space for each quote or blank; for sw_free(). */
+static char *unwrap(const char *password)
+{
+    char *out = sw_strdup(password);
     size_t len = 0;
 
-    for (const char *c = hash; *c != '\0'; c++) {
-        if ((*c != '$' && *c != '\\') || c[1] != '$')
-            hash[len++] = *c;
+    for (const char *c = password; *c != '\0'; c += SW_MAX(wrapping_len(c), (size_t)1)) {
+        if (wrapping_len(c) > 0)
+            out[len++] = ' ';
+        else if ((*c != '$' && *c != '\\') || c[1] != '$')
+            out[len++] = *c;
     }
-    while (len > 0 && strchr(WRAPPING, hash[len - 1]) != NULL)
-        len--;
-    hash[len] = '\0';
-    if (!sw_password_is_hash(hash))
-        return NULL;
-    hash[strcspn(hash, ":" WRAPPING)] = '\0';
-    return sw_steal(hash);
+    out[len] = '\0';
+    return out;
 }
 
 /* Before SW_LEVEL_PROXY, a leader refuses these and takes any other hash as the password. */
@@ -101,8 +105,8 @@ static void add_hash_of_others(Swarm__V1__HttpsRoute *route)
 /* True if @user comes from a line of YAML or TOML, or from a label of Traefik. */
 static bool has_pasted_syntax(const char *user)
 {
-    return strchr(user, '"') != NULL || user[0] == '\'' || user[0] == '`' ||
-           strncmp(user, "- ", 2) == 0 || strcasestr(user, "users=") != NULL;
+    return strchr(user, '"') != NULL || wrapping_len(user) > 0 || strncmp(user, "- ", 2) == 0 ||
+           strcasestr(user, "users=") != NULL;
 }
 
 /* @hashed is the set of the users with a hash so far, which borrows from @line. @route may be NULL. */
@@ -110,16 +114,24 @@ static int add_user(Swarm__V1__HttpsRoute *route, char *line, struct sw_map *has
                     struct sw_err *err)
 {
     const char *why = check_line(line);
-    SW_CLEANUP(sw_free_ptr) char *hash = NULL;
+    SW_CLEANUP(sw_free_ptr) char *value = NULL;
+    char *hash;
 
     if (why != NULL)
         return sw_err_set(err, SW_E_INVALID, "%s", why);
-    hash = hash_in(strchr(line, ':') + 1);
-    if (hash == NULL) {
+    value = unwrap(strchr(line, ':') + 1);
+    hash = sw_text_trim(value);
+    if (!sw_password_is_hash(hash)) {
+        /* Taken literally, a hash would itself become the password. */
+        if (sw_password_contains_hash(hash))
+            return sw_err_set(err, SW_E_INVALID,
+                              "there is other text before the hash: write only user:hash, with one "
+                              "user on each line");
         if (route != NULL)
             add_digest(route, line);
         return 0;
     }
+    hash[strcspn(hash, ": ")] = '\0'; /* nginx allows a comment after it */
     line[strcspn(line, ":")] = '\0';
     if (has_pasted_syntax(line))
         return sw_err_set(err, SW_E_INVALID,

@@ -698,11 +698,13 @@ static void a_password_file_may_be_saved_in_any_usual_way(void **state)
 
 static void a_hash_never_becomes_the_password(void **state)
 {
-    static const char *const files[] = { "ann:" APR1, "ann:" APR1 ":Ann, from sales",
-                                         "ann:$$apr1$$saltSALT$$QvIMw70iRswg4Z.57siJ21",
-                                         /* An earlier leader would misread these. */
-                                         "ann:\"" APR1 "\"", "'ann: " APR1 "'",
-                                         "ann:\\$apr1\\$saltSALT\\$QvIMw70iRswg4Z.57siJ21" };
+    static const char *const files[] = {
+        "ann:" APR1, "ann:" APR1 ":Ann, from sales", "ann:$$apr1$$saltSALT$$QvIMw70iRswg4Z.57siJ21",
+        /* An earlier leader would misread these. */
+        "ann:\"" APR1 "\"", "'ann: " APR1 "'", "ann:\u201c" APR1 "\u201d",
+        "ann:\u2018" APR1 "\u2019\r\n", "ann:\u00ab\u202f" APR1 "\u202f\u00bb", "ann:\u00a0" APR1,
+        "ann:\ufeff" APR1, "ann:\\$apr1\\$saltSALT\\$QvIMw70iRswg4Z.57siJ21"
+    };
     struct sw_err err;
 
     (void)state;
@@ -724,6 +726,9 @@ static void a_hash_never_becomes_the_password(void **state)
 #define NOT_A_NAME                                                                                 \
     "the name has a part of a list or a label: write only user:hash, with one user on each line"
 
+#define TEXT_BEFORE_HASH                                                                           \
+    "there is other text before the hash: write only user:hash, with one user on each line"
+
 static void a_bad_password_file_is_refused_without_quoting_it(void **state)
 {
     static const char *const cases[][2] = {
@@ -736,6 +741,13 @@ static void a_bad_password_file_is_refused_without_quoting_it(void **state)
         { "a:" APR1 ",b:" APR1, "line 1: the apr1 hash is damaged: give each user a line, and let "
                                 "no shell expand \"$\"" },
         { "# staff\n  - \"a:$$apr1$$saltSALT$$QvIMw70iRswg4Z.57siJ21\"", "line 2: " NOT_A_NAME },
+        { "\u201ca:" APR1 "\u201d", "line 1: " NOT_A_NAME },
+        { "a:<" APR1 ">", "line 1: " TEXT_BEFORE_HASH },
+        { "a::" APR1, "line 1: " TEXT_BEFORE_HASH },
+        { "a:a:$$apr1$$saltSALT$$QvIMw70iRswg4Z.57siJ21", "line 1: " TEXT_BEFORE_HASH },
+        { "a:secret,b:" APR1, "line 1: " TEXT_BEFORE_HASH },
+        { "a:\u300c" APR1 "\u300d", "line 1: " TEXT_BEFORE_HASH },
+        { "a:({sha}W6ph5Mm5Pz8GgiULbPgzG37mj9g=)", "line 1: " TEXT_BEFORE_HASH },
         { "- a:" APR1, "line 1: " NOT_A_NAME },
         { "'a:" APR1 "',", "line 1: " NOT_A_NAME },
         { "users = [\"a:" APR1 "\"]", "line 1: " NOT_A_NAME },

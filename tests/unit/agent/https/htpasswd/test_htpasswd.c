@@ -93,12 +93,14 @@ static void passwords_with_such_characters_remain_passwords(void **state)
                                              "$uper$ecret$",
                                              "{me}2024!",
                                              "scrypt:hello",
+                                             "x7$5$Kq{SHA}2w",
+                                             "k{Zr}9!mQ4-xT7&pL2#vB8",
                                              "W8r/fyL/UzygmbNAjq2HbA67qac=",
                                              "939e7578ed9e3c518a452acee763bce9" };
 
     (void)state;
     for (size_t i = 0; i < SW_ARRAY_LEN(passwords); i++) {
-        if (sw_password_is_hash(passwords[i]))
+        if (sw_password_is_hash(passwords[i]) || sw_password_contains_hash(passwords[i]))
             fail_msg("%s", passwords[i]);
     }
 }
