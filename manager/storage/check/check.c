@@ -3,6 +3,10 @@
 
 #include "common/base/alloc.h"
 #include "manager/storage/check/parts.h"
+#include "manager/view/service_labels.h"
+#include "manager/volume/folder.h"
+#include "manager/volume/shared_mount.h"
+#include "proto/pb.h"
 
 void data_answer_fini(struct data_answer *a)
 {
@@ -13,7 +17,7 @@ const char *check_warn(struct data_answer *a, char *line)
 {
     if (a->warnings.n > CHECK_LINES_MAX || sw_strs_has(&a->warnings, line)) {
         sw_free(line);
-        return NULL;
+        return a->warnings.n > CHECK_LINES_MAX ? a->warnings.v[CHECK_LINES_MAX] : NULL;
     }
     if (a->warnings.n == CHECK_LINES_MAX) {
         sw_free(line);
@@ -21,6 +25,54 @@ const char *check_warn(struct data_answer *a, char *line)
     }
     sw_strs_take(&a->warnings, line);
     return line;
+}
+
+bool check_is_declared(const Swarm__V1__ServiceSpec *spec, const char *target, bool is_host_path)
+{
+    const struct sw_labels labels = service_labels(spec);
+    enum sw_mount_use use = sw_mount_use(&labels, target);
+
+    return use == SW_MOUNT_DISPOSABLE || (use == SW_MOUNT_SHARED && is_host_path) ||
+           !sw_setting_value(SW_LABEL_FOLLOW_VOLUME, sw_label_get(&labels, SW_LABEL_FOLLOW_VOLUME));
+}
+
+static bool has_too_many_mounts(const Swarm__V1__ServiceSpec *spec)
+{
+    const Swarm__V1__ContainerSpec *c = spec->task->container;
+    size_t i = CHECK_MOUNTS_MAX;
+
+    while (i < c->n_mounts && !shared_mount_needs_one_writer(spec, c->mounts[i]))
+        i++;
+    return i < c->n_mounts;
+}
+
+static bool has_same_mounts(const Swarm__V1__ContainerSpec *a, const Swarm__V1__ContainerSpec *b)
+{
+    for (size_t i = 0; i < a->n_mounts && a->n_mounts == b->n_mounts; i++) {
+        if (!pb_equal(a->mounts[i], b->mounts[i]))
+            return false;
+    }
+    return a->n_mounts == b->n_mounts;
+}
+
+/* The parts with these bounds warn only of new mounts and of a new placement. */
+static void check_bounds(const struct data_change *c, struct data_answer *a)
+{
+    const Swarm__V1__ServiceSpec *next = c->next;
+    const Swarm__V1__ServiceSpec *was = c->service != NULL ? c->service->s->spec : next;
+    const bool has_too_many_slots = was->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED &&
+                                    was->replicated->replicas > CHECK_SLOTS_MAX &&
+                                    (local_volume_any(next->task) || folder_any(next, next->task));
+    const bool moves = !pb_equal(was->task->placement, next->task->placement);
+
+    if (c->service != NULL && !moves &&
+        has_same_mounts(was->task->container, next->task->container))
+        return;
+    if ((moves && has_too_many_slots) || has_too_many_mounts(was) || has_too_many_mounts(next))
+        (void)check_warn(
+            a, sw_asprintf("only the first %d mounts and %d replicas of service %s were "
+                           "checked, so this change may leave or share the data of the others",
+                           CHECK_MOUNTS_MAX, CHECK_SLOTS_MAX, next->annotations->name));
 }
 
 static void check_service(const struct data_change *request, struct data_answer *a)
@@ -44,6 +96,7 @@ static void check_service(const struct data_change *request, struct data_answer 
     check_constraints(&c, a);
     check_sharing(&c, a);
     check_task_mounts(&c, a);
+    check_bounds(&c, a);
 }
 
 void data_check(const struct data_change *c, struct data_answer *out)

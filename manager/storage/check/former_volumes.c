@@ -7,7 +7,6 @@
 #include "common/base/macro.h"
 #include "common/rules/label.h"
 #include "manager/storage/check/parts.h"
-#include "manager/view/service_labels.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/record.h"
 #include "manager/volume/rename.h"
@@ -28,14 +27,6 @@ static void place_fini(struct place *p)
 static bool is_named(const Swarm__V1__Mount *m)
 {
     return data_mount_kind(m) == DATA_MOUNT_NAMED || data_mount_kind(m) == DATA_MOUNT_REPLICATED;
-}
-
-static bool is_disposable(const Swarm__V1__ServiceSpec *spec, const char *target)
-{
-    const struct sw_labels labels = service_labels(spec);
-
-    return sw_mount_use(&labels, target) == SW_MOUNT_DISPOSABLE ||
-           !sw_setting_value(SW_LABEL_FOLLOW_VOLUME, sw_label_get(&labels, SW_LABEL_FOLLOW_VOLUME));
 }
 
 static const Swarm__V1__Mount *mount_at(const Swarm__V1__ServiceSpec *spec, const char *target)
@@ -81,24 +72,25 @@ static const char *writer_of(const struct data_change *c, const struct place *da
     return NULL;
 }
 
-static const struct view_node *node_that_lists(const struct view *v, const char *volume)
+/* @or_may: a node with an incomplete list counts too. */
+static const char *node_that_lists(const struct view *v, const char *volume, bool or_may)
 {
     sw_list_each(l, view_list(v, VIEW_NODE))
     {
         const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
 
-        if (local_volume_on(node, volume) != NULL)
-            return node;
+        if (local_volume_on(node, volume) != NULL ||
+            (or_may && node->n_tasks > 0 && !local_volume_list_is_complete(node)))
+            return volume_node_name(node);
     }
     return NULL;
 }
 
 /* Return: the hostname of a node on which a task may have written to @volume, or NULL. */
-static const char *holder_of(const struct view *v, const char *volume, bool has_record)
+static const char *holder_of(const struct view *v, const char *volume)
 {
     const Swarm__V1__ReplicatedVolume *replicated = replicated_volume_find(v, volume);
     const Swarm__V1__Volume *record = volume_record(v, volume);
-    const struct view_node *node;
 
     if (replicated != NULL)
         return replicated->primary_hostname[0] != '\0' ? replicated->primary_hostname : NULL;
@@ -108,8 +100,7 @@ static const char *holder_of(const struct view *v, const char *volume, bool has_
         if (copy->n_users > 0 && copy->has_data && copy->loss == VOLUME_LOSS(NONE))
             return copy->hostname;
     }
-    node = has_record ? NULL : node_that_lists(v, volume);
-    return node != NULL ? volume_node_name(node) : NULL;
+    return NULL;
 }
 
 /* Return: true if @m, a mount of @s, has data in one of its first slots. */
@@ -124,7 +115,9 @@ static bool find_data(const struct view *v, const struct view_service *s, const 
         out->slot = slot;
         out->volume = replicated_mount_name(m, spec->annotations, s->o->id, slot);
         if (out->volume != NULL)
-            out->hostname = holder_of(v, out->volume, volume_policy_follows(spec));
+            out->hostname = holder_of(v, out->volume);
+        if (out->volume != NULL && out->hostname == NULL && !volume_policy_follows(spec))
+            out->hostname = node_that_lists(v, out->volume, true); /* it has no record */
     }
     return out->hostname != NULL;
 }
@@ -138,7 +131,8 @@ static bool is_new(const struct data_change *c, const Swarm__V1__Mount *m)
         return false;
     name = replicated_mount_name(m, c->next->annotations,
                                  c->service != NULL ? c->service->o->id : NULL, 1);
-    return name != NULL && holder_of(c->view, name, false) == NULL;
+    return name != NULL && holder_of(c->view, name) == NULL &&
+           node_that_lists(c->view, name, false) == NULL;
 }
 
 /* @source is the name under which @data can be mounted. @owner is the service that has written to it, or
@@ -180,8 +174,8 @@ static void compare(const struct data_change *c, const struct view_service *s,
         const Swarm__V1__Mount *next = mount_at(c->next, m->target);
         const char *line;
 
-        if (m->read_only || !is_named(m) || is_disposable(s->s->spec, m->target) ||
-            is_disposable(c->next, m->target) || !find_data(c->view, s, m, &data) ||
+        if (m->read_only || !is_named(m) || check_is_declared(s->s->spec, m->target, false) ||
+            check_is_declared(c->next, m->target, false) || !find_data(c->view, s, m, &data) ||
             mounts_volume(c->next, id, &data, false))
             continue;
         if (next != NULL && is_new(c, next)) {
@@ -238,7 +232,8 @@ static void check_other_stacks(const struct data_change *c, const char *stack,
     const char *service = suffix_in(stack, c->next->annotations->name);
     const char *volume = suffix_in(stack, m->source);
 
-    if (service == NULL || volume == NULL || m->read_only || is_disposable(c->next, m->target))
+    if (service == NULL || volume == NULL || m->read_only ||
+        check_is_declared(c->next, m->target, false))
         return;
     sw_list_each(l, view_list(c->view, VIEW_VOLUME))
     {
@@ -248,7 +243,7 @@ static void check_other_stacks(const struct data_change *c, const char *stack,
 
         if (user == NULL || view_by_name(c->view, VIEW_SERVICE, user) != NULL)
             continue;
-        data.hostname = holder_of(c->view, record->name, true);
+        data.hostname = holder_of(c->view, record->name);
         if (data.hostname == NULL || writer_of(c, &data) != NULL)
             continue;
         if (is_new(c, m))

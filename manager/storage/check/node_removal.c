@@ -7,14 +7,11 @@
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/record.h"
 
-#define NAMED_MAX 20
-
 struct removal {
     const struct view *view;
     const struct view_node *node;
     struct sw_map elsewhere; /* names of the volumes that other nodes have */
     struct sw_map named;
-    size_t n;
     struct data_answer *answer;
 };
 
@@ -27,11 +24,10 @@ static void removal_fini(struct removal *r)
 static void name_copy(struct removal *r, const char *volume, const char *kind, const char *result)
 {
     sw_strmap_set(&r->named, volume, r);
-    if (r->n++ < NAMED_MAX)
-        (void)check_warn(
-            r->answer, sw_asprintf("node %s has %s copy of %s %s%s", volume_node_name(r->node),
-                                   sw_strmap_get(&r->elsewhere, volume) == NULL ? "the only" : kind,
-                                   folder_noun(volume), volume, result));
+    (void)check_warn(r->answer,
+                     sw_asprintf("node %s has %s copy of %s %s%s", volume_node_name(r->node),
+                                 sw_strmap_get(&r->elsewhere, volume) == NULL ? "the only" : kind,
+                                 folder_noun(volume), volume, result));
 }
 
 static bool name_current(void *arg, const struct volume_visit *at)
@@ -99,7 +95,8 @@ void check_node_removal(const struct data_change *c, struct data_answer *a)
         if (!own->volumes[i]->mounted && sw_strmap_get(&r.named, own->volumes[i]->name) == NULL)
             name_other(&r, own->volumes[i]->name);
     }
-    if (r.n > NAMED_MAX)
-        (void)check_warn(a, sw_asprintf("node %s has %zu more such copies", volume_node_name(node),
-                                        r.n - NAMED_MAX));
+    if (!local_volume_list_is_complete(node))
+        (void)check_warn(a, sw_asprintf("node %s has not listed all of its volumes, so it may have "
+                                        "the only copy of others",
+                                        volume_node_name(node)));
 }

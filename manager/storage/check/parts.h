@@ -11,9 +11,11 @@
 #define CHECK_MOUNTS_MAX 32
 #define CHECK_LINES_MAX  24
 
-/** check_warn() - add @line (owned) unless @a has it already or is full. Return: the stored line; NULL
- * if it was not added. */
+/** check_warn() - add @line (owned) unless @a has it already or is full. Return: the stored line, or
+ * the last one of a full answer; NULL for a repeated one. */
 const char *check_warn(struct data_answer *a, char *line);
+/** check_is_declared() - true if the labels of @spec say that its tasks may leave the mount at @target. */
+bool check_is_declared(const Swarm__V1__ServiceSpec *spec, const char *target, bool is_host_path);
 /** check_allows() - true if the constraints of @spec allow @node, or are invalid. */
 bool check_allows(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Node *node);
 

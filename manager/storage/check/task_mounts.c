@@ -1,28 +1,25 @@
 /* SPDX-License-Identifier: Apache-2.0
  * task_mounts.c - anonymous volumes and paths of the host, whose data a service's next task may not find.
- * Only what the nodes have reported counts, so an empty folder or a socket causes no warning. */
+ * A mount counts unless its node has reported that it holds no data (node_mount_may_have_data()). */
 #include <string.h>
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/rules/limit.h"
 #include "common/rules/service/backup_mount.h"
 #include "manager/storage/check/parts.h"
+#include "manager/view/description.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/spec_compare.h"
+#include "manager/view/status.h"
 #include "manager/volume/folder.h"
+#include "manager/volume/node_mounts.h"
 #include "manager/volume/policy.h"
-#include "manager/volume/record.h"
 #include "manager/volume/rename.h"
 #include "proto/data_mount.h"
 
-static bool is_declared(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__NodeMount *m)
-{
-    const struct sw_labels labels = service_labels(spec);
-    enum sw_mount_use use = sw_mount_use(&labels, m->target);
-
-    return use == SW_MOUNT_DISPOSABLE || (use == SW_MOUNT_SHARED && m->host_path[0] != '\0') ||
-           !sw_setting_value(SW_LABEL_FOLLOW_VOLUME, sw_label_get(&labels, SW_LABEL_FOLLOW_VOLUME));
-}
+#define OR_DISPOSABLE                                                                              \
+    "; if that data may be lost, set the service label " SW_LABEL_MOUNT "%s=disposable"
 
 static bool mounts_path(const Swarm__V1__ServiceSpec *spec, const char *path)
 {
@@ -50,9 +47,17 @@ static bool allows_other_node(const struct data_change *c, const struct view_nod
     return false;
 }
 
+/* A new placement alone replaces only the tasks on the nodes that it excludes. */
 static bool replaces_tasks(const struct data_change *c)
 {
-    return c->service == NULL || c->ends_tasks || !spec_same_tasks(c->service->s->spec, c->next);
+    Swarm__V1__TaskSpec task = *c->next->task;
+    Swarm__V1__ServiceSpec next = *c->next;
+
+    if (c->service == NULL || c->ends_tasks)
+        return true;
+    task.placement = c->service->s->spec->task->placement;
+    next.task = &task;
+    return !spec_same_tasks(c->service->s->spec, &next);
 }
 
 static bool scales_down(const struct data_change *c)
@@ -64,27 +69,33 @@ static bool scales_down(const struct data_change *c)
            c->next->replicated->replicas < was->replicated->replicas;
 }
 
-static void check_anonymous(const struct data_change *c, const struct view_node *node,
-                            const Swarm__V1__NodeMount *m, struct data_answer *a)
+static bool admits(const Swarm__V1__Node *node, const Swarm__V1__ServiceSpec *spec)
 {
-    if (c->next == NULL)
-        (void)check_warn(a, sw_asprintf("removing service %s deletes the data in its anonymous "
-                                        "volume at %s on %s. A named volume would outlive it",
-                                        m->service, m->target, volume_node_name(node)));
-    else if (!m->ended && replaces_tasks(c))
-        (void)check_warn(
-            a, sw_asprintf("the new tasks of service %s start without the data in the anonymous "
-                           "volume at %s. Save it with \"swarm volume export %s/%s\", or set the "
-                           "service label " SW_LABEL_MOUNT "%s=disposable",
-                           c->next->annotations->name, m->target, volume_node_name(node), m->volume,
-                           m->target));
-    else if (!m->ended && scales_down(c))
-        (void)check_warn(
-            a, sw_asprintf(
-                   "the replicas that service %s loses will not get the data in their anonymous "
-                   "volumes at %s back. \"swarm status --all\" names those volumes; mount a named "
-                   "one, or set the service label " SW_LABEL_MOUNT "%s=disposable",
-                   c->next->annotations->name, m->target, m->target));
+    return node->spec->availability != SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN &&
+           check_allows(spec, node);
+}
+
+/* True if the update of a service or a node takes the tasks of @s off @node. They stay with a volume
+ * that should move, because the other data blocks that (manager/storage/move/other_mounts.h). */
+static bool is_evicted(const struct data_change *c, const struct view_service *s,
+                       const struct view_node *node)
+{
+    SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
+    const Swarm__V1__ServiceSpec *spec = c->next != NULL ? c->next : s->s->spec;
+    Swarm__V1__NodeSpec next_spec = *(c->next_node != NULL ? c->next_node : node->n->spec);
+    Swarm__V1__Node next = *node->n;
+
+    next.spec = &next_spec;
+    if (c->next_node != NULL)
+        next.role = next_spec.desired_role;
+    if (!admits(node->n, s->s->spec) || admits(&next, spec) || !volume_policy_follows(spec))
+        return false;
+    local_volumes_of_slot(spec, s->o->id, 1, &volumes);
+    for (size_t i = 0; i < volumes.n && volume_policy_drain_moves(c->view, spec); i++) {
+        if (!local_volume_is_follower(spec, volumes.names[i]))
+            return false;
+    }
+    return true;
 }
 
 static bool only_names(const Swarm__V1__ServiceSpec *spec, const char *volume)
@@ -108,7 +119,7 @@ static bool asks_to_wait(const Swarm__V1__ServiceSpec *spec)
 }
 
 static void warn_of_own_options(const struct data_change *c, const struct view_node *node,
-                                const char *volume, struct data_answer *a)
+                                const char *volume, const char *target, struct data_answer *a)
 {
     if (volume_policy_follows(c->next) && allows_other_node(c, node))
         (void)check_warn(
@@ -116,10 +127,9 @@ static void warn_of_own_options(const struct data_change *c, const struct view_n
             sw_asprintf(
                 "volume %s on %s has driver options that service %s lacks, so " SW_LABEL_LOST_VOLUME
                 " does not cover it, and tasks may start without its data on other nodes. "
-                "If it is bound to a folder, give the mount the same options and set that label; "
-                "if all nodes see "
-                "the same files, declare the mount shared",
-                volume, volume_node_name(node), c->next->annotations->name));
+                "If it is bound to a folder, give the mount the same options; if it is "
+                "network storage, set the service label " SW_LABEL_MOUNT "%s=shared",
+                volume, volume_node_name(node), c->next->annotations->name, target));
 }
 
 /* The leader learns that a node's volume has options, but not which. The first node is enough. */
@@ -140,7 +150,7 @@ static void check_label_covers_volumes(const struct data_change *c, struct data_
             const Swarm__V1__NodeVolume *there = local_volume_on(node, name);
 
             if (there != NULL && there->mounted) {
-                warn_of_own_options(c, node, name, a);
+                warn_of_own_options(c, node, name, spec->mounts[i]->target, a);
                 break;
             }
         }
@@ -161,7 +171,7 @@ static void check_backup_labels(const struct data_change *c, struct data_answer 
 {
     const Swarm__V1__ContainerSpec *spec = c->next->task->container;
 
-    for (size_t i = 0; i < SW_MIN(spec->n_mounts, CHECK_MOUNTS_MAX); i++) {
+    for (size_t i = 0; i < SW_MIN(spec->n_mounts, SW_MOUNTS_MAX); i++) {
         const Swarm__V1__Mount *m = spec->mounts[i];
 
         if (asks_for_impossible_backup(c->next, m) &&
@@ -175,83 +185,175 @@ static void check_backup_labels(const struct data_change *c, struct data_answer 
     }
 }
 
-static void check_path(const struct data_change *c, const struct view_node *node,
-                       const Swarm__V1__NodeMount *m, struct data_answer *a)
-{
-    const Swarm__V1__ServiceSpec *was = c->service->s->spec;
-    const char *name = volume_node_name(node);
+/* ---- one mount on one node ------------------------------------------------------------------- */
 
-    if (c->next == NULL || m->ended)
-        return;
-    if (!m->remote && only_names(c->next, m->volume) && (replaces_tasks(c) || a->evicts))
-        warn_of_own_options(c, node, m->volume, a);
-    if (!mounts_path(was, m->host_path))
-        return;
-    if (!mounts_path(c->next, m->host_path))
-        (void)check_warn(a, sw_asprintf("service %s no longer mounts %s, whose data stays on %s",
-                                        m->service, m->host_path, name));
-    else if (!m->remote && volume_policy_follows(c->next) && !local_volume_any(c->next->task) &&
-             view_label(c->next->annotations, SW_LABEL_LOST_VOLUME) == NULL &&
-             !folder_any(c->next, c->next->task) && (replaces_tasks(c) || a->evicts) &&
-             allows_other_node(c, node))
+/* @data is a clause that names the service, the mount and the node. */
+static void check_anonymous(const struct data_change *c, const struct view_service *s,
+                            const struct view_node *node, const Swarm__V1__NodeMount *m,
+                            const char *data, struct data_answer *a)
+{
+    if ((c->next != NULL && replaces_tasks(c)) || is_evicted(c, s, node))
         (void)check_warn(
             a,
-            sw_asprintf("service %s has data in %s on %s, but its new tasks may start on other "
-                        "nodes. To keep them with it, set the service label " SW_LABEL_LOST_VOLUME
-                        "=wait; otherwise mount it read-only, or set " SW_LABEL_MOUNT
-                        "%s=disposable or shared",
-                        m->service, m->host_path, name, m->target));
+            sw_asprintf("%s, and its new tasks start without the data. Save it with \"swarm "
+                        "volume export %s/%s\"" OR_DISPOSABLE,
+                        data, volume_node_name(node),
+                        description_hostname_is_plain(m->volume) ? m->volume : "NAME", m->target));
+    else if (c->next != NULL && scales_down(c))
+        (void)check_warn(
+            a, sw_asprintf("the replicas that service %s loses will not get the data in their "
+                           "anonymous volumes at %s back. \"swarm status --all\" names those "
+                           "volumes" OR_DISPOSABLE,
+                           m->service, m->target, m->target));
 }
 
-/* A label of the new service comes too late, because the folder has no record yet. */
-static void check_path_of_dropped(const struct data_change *c, const struct view_node *node,
-                                  const Swarm__V1__NodeMount *m, struct data_answer *a)
+/* An update that allows the node keeps the task with its folder. constraints.c and node_update.c warn of the
+ * folders that a task waits for. */
+static void check_path(const struct data_change *c, const struct view_service *s,
+                       const struct view_node *node, const Swarm__V1__NodeMount *m,
+                       const char *data, struct data_answer *a)
 {
+    const Swarm__V1__ServiceSpec *spec = c->next != NULL ? c->next : s->s->spec;
+    const bool was_mounted = mounts_path(s->s->spec, m->host_path);
+
+    if (only_names(spec, m->volume)) {
+        if (is_evicted(c, s, node))
+            (void)check_warn(
+                a, sw_asprintf("%s, and its task may start elsewhere without it" OR_DISPOSABLE,
+                               data, m->target));
+        else if (c->next != NULL && replaces_tasks(c))
+            warn_of_own_options(c, node, m->volume, m->target, a);
+    } else if (was_mounted && !mounts_path(spec, m->host_path)) {
+        (void)check_warn(a, sw_asprintf("%s, which it no longer mounts", data));
+    } else if (was_mounted && !folder_any(spec, spec->task) && is_evicted(c, s, node)) {
+        (void)check_warn(
+            a, sw_asprintf("%s, and its task may start elsewhere without it. To return to it, undo "
+                           "this change and run \"swarm volume use %s/%s\"" OR_DISPOSABLE,
+                           data, volume_node_name(node), m->host_path, m->target));
+    }
+}
+
+/* A new service inherits only the folders that it waits for. */
+static void check_path_of_dropped(const struct data_change *c, const struct view_node *node,
+                                  const Swarm__V1__NodeMount *m, const char *data,
+                                  struct data_answer *a)
+{
+    /* With a constraint, several replicas would all write to that folder. */
+    const bool is_single = c->next->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED ||
+                           c->next->replicated->replicas <= 1;
     char name[FOLDER_NAME_BYTES];
 
-    if (m->remote || !mounts_path(c->next, m->host_path) || !volume_policy_follows(c->next) ||
+    if (!mounts_path(c->next, m->host_path) || !volume_policy_follows(c->next) ||
         local_volume_any(c->next->task) || !allows_other_node(c, node) ||
         (folder_any(c->next, c->next->task) &&
          volume_record(c->view, folder_name(m->host_path, name)) != NULL))
         return;
-    (void)check_warn(a, sw_asprintf("service %s has data in %s on %s, but service %s may start on "
-                                    "another node. Give it the constraint node.hostname==%s",
-                                    m->service, m->host_path, volume_node_name(node),
-                                    c->next->annotations->name, volume_node_name(node)));
+    (void)check_warn(a, sw_asprintf("%s, but service %s may start on another node%s%s", data,
+                                    c->next->annotations->name,
+                                    is_single ? ". Give it the constraint node.hostname==" : "",
+                                    is_single ? volume_node_name(node) : ""));
 }
 
-/* @s is the service that changes, or a dropped one. Return: true if @node has caused a line. */
-static bool check_node(const struct data_change *c, const struct view_service *s,
-                       const struct view_node *node, struct data_answer *a)
+static void check_mount(const struct data_change *c, const struct view_service *s,
+                        const struct view_node *node, const Swarm__V1__NodeMount *m,
+                        struct data_answer *a)
 {
-    const Swarm__V1__NodeDescription *d = node != NULL ? node->n->description : NULL;
-    const Swarm__V1__ServiceSpec *spec = c->next != NULL ? c->next : s->s->spec;
-    const size_t before = a->warnings.n;
+    const bool is_path = m->host_path[0] != '\0';
+    const bool is_known = m->content == MOUNT_CONTENT(HAS_DATA);
+    SW_CLEANUP(sw_free_ptr) char *data = NULL;
 
-    for (size_t i = 0; d != NULL && i < d->n_mounts; i++) {
-        const Swarm__V1__NodeMount *m = d->mounts[i];
-
-        if (m->content != SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA ||
-            strcmp(m->service, s->s->spec->annotations->name) != 0 || is_declared(spec, m))
-            continue;
-        if (m->host_path[0] == '\0')
-            check_anonymous(c, node, m, a);
-        else
-            (s == c->service ? check_path : check_path_of_dropped)(c, node, m, a);
+    if (!node_mount_may_have_data(m) ||
+        check_is_declared(c->next != NULL ? c->next : s->s->spec, m->target, is_path))
+        return;
+    data =
+        sw_asprintf("service %s %s data in %s%s on %s", m->service, is_known ? "has" : "may have",
+                    is_path ? m->host_path : "its anonymous volume at ", is_path ? "" : m->target,
+                    volume_node_name(node));
+    if (c->node == NULL && c->next == NULL) {
+        if (!is_path)
+            (void)check_warn(
+                a, sw_asprintf("%s. Removing the service deletes that volume, unlike a named one",
+                               data));
+    } else if (c->node == NULL && s != c->service && is_path) {
+        check_path_of_dropped(c, node, m, data, a);
+    } else if (c->node != NULL && c->next_node == NULL) {
+        /* The tasks of a global service have nowhere else to go, so they leave nothing. */
+        if (!m->ended && volume_policy_follows(s->s->spec))
+            (void)check_warn(a, sw_asprintf("%s, which stays on that machine", data));
+    } else if (!m->ended) {
+        (is_path ? check_path : check_anonymous)(c, s, node, m, data, a);
     }
-    return a->warnings.n > before;
 }
 
-/* A large service gets the lines of one node. */
+/* ---- the reports ----------------------------------------------------------------------------- */
+
+/* @only may be NULL. */
+static void check_report(const struct data_change *c, const struct view_service *only,
+                         const struct view_node *node, struct data_answer *a)
+{
+    const Swarm__V1__NodeMount *m;
+
+    for (size_t i = 0; (m = node_mount_at(node->n, i)) != NULL; i++) {
+        const struct view_service *s =
+            only != NULL ? only : view_as_service(view_by_name(c->view, VIEW_SERVICE, m->service));
+
+        if (s != NULL && strcmp(m->service, s->s->spec->annotations->name) == 0)
+            check_mount(c, s, node, m, a);
+    }
+}
+
+/* Anonymous volumes with data come first in a report, so they are missing only if it ends among them. */
+static bool may_omit_anonymous(const Swarm__V1__Node *n, const Swarm__V1__ContainerSpec *c)
+{
+    const Swarm__V1__NodeMount *last;
+
+    for (size_t i = 0; !node_mounts_are_reported(n) && i < c->n_mounts; i++) {
+        if (data_mount_kind(c->mounts[i]) == DATA_MOUNT_ANONYMOUS)
+            return true;
+    }
+    if (!node_mounts_are_truncated(n))
+        return false;
+    last = node_mount_at(n, n->description->n_mounts - 2);
+    return last == NULL || (last->host_path[0] == '\0' && node_mount_may_have_data(last));
+}
+
+static void check_unreported(const struct data_change *c, const struct view_task *t,
+                             struct data_answer *a)
+{
+    const Swarm__V1__ServiceSpec *was = t->service->s->spec;
+    const Swarm__V1__Node *n = t->node->n;
+    bool anonymous, path, leaves;
+
+    if ((node_mounts_are_reported(n) && !node_mounts_are_truncated(n)) || status_ended(t->t))
+        return;
+    anonymous = may_omit_anonymous(n, was->task->container);
+    path = folder_data_mount(was->annotations, was->task, t->node) != NULL;
+    leaves = (c->node != NULL && c->next_node == NULL) || is_evicted(c, t->service, t->node);
+    if (leaves ? anonymous || path
+               : anonymous && c->node == NULL &&
+                     (c->next == NULL || replaces_tasks(c) || scales_down(c)))
+        (void)check_warn(
+            a, sw_asprintf("the report of node %s about its mounts is incomplete, so this "
+                           "change may leave or delete data that is not listed here",
+                           volume_node_name(t->node)));
+}
+
+/* @s is the service that changes, or a dropped one. */
 static void check_tasks(const struct data_change *c, const struct view_service *s,
                         struct data_answer *a)
 {
-    size_t n = 0;
+    SW_CLEANUP(sw_map_fini) struct sw_map seen = { 0 };
 
-    for (struct sw_list *l = s->tasks.prev; l != &s->tasks; l = l->prev) {
-        if (n++ == 4 * CHECK_SLOTS_MAX ||
-            check_node(c, s, sw_list_entry(l, struct view_task, of_service)->node, a))
-            return;
+    sw_list_each(l, &s->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
+
+        if (t->node == NULL)
+            continue;
+        if (sw_map_get(&seen, t->t->node) == NULL)
+            check_report(c, s, t->node, a);
+        sw_map_set(&seen, t->t->node, a);
+        check_unreported(c, t, a);
     }
 }
 
@@ -276,63 +378,19 @@ void check_service_removal(const struct data_change *c, struct data_answer *a)
 {
     sw_list_each(l, view_list(c->view, VIEW_NODE))
     {
-        (void)check_node(c, c->service, view_as_node(sw_list_entry(l, struct view_object, link)),
-                         a);
+        check_report(c, c->service, view_as_node(sw_list_entry(l, struct view_object, link)), a);
     }
+    check_tasks(c, c->service, a);
 }
 
-static bool admits(const Swarm__V1__Node *node, const Swarm__V1__ServiceSpec *spec)
-{
-    return node->spec->availability != SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN &&
-           check_allows(spec, node);
-}
-
-static bool is_evicted(const struct data_change *c, const Swarm__V1__ServiceSpec *spec)
-{
-    Swarm__V1__Node next = *c->node->n;
-    Swarm__V1__NodeSpec next_spec = *c->next_node;
-
-    next.spec = &next_spec;
-    next.role = next_spec.desired_role;
-    return admits(c->node->n, spec) && !admits(&next, spec);
-}
-
-/* Return: for sw_free(). */
-static char *describe_left(const struct view_node *node, const Swarm__V1__NodeMount *m)
-{
-    if (m->host_path[0] == '\0')
-        return sw_asprintf(
-            "service %s has data in its anonymous volume at %s on %s, and its task starts "
-            "elsewhere without it. "
-            "Save it with \"swarm volume export %s/%s\", or set the service label " SW_LABEL_MOUNT
-            "%s=disposable",
-            m->service, m->target, volume_node_name(node), volume_node_name(node), m->volume,
-            m->target);
-    return sw_asprintf(
-        "service %s has data in %s on %s, and its task may start elsewhere without it. The service "
-        "label " SW_LABEL_LOST_VOLUME
-        "=wait keeps a task with its folders; if that is not needed, set " SW_LABEL_MOUNT
-        "%s=disposable or shared",
-        m->service, m->host_path, volume_node_name(node), m->target);
-}
-
-/* The tasks of a global service have nowhere else to go, so they leave nothing. */
 void check_node_mounts(const struct data_change *c, struct data_answer *a)
 {
-    const Swarm__V1__NodeDescription *d = c->node->n->description;
+    check_report(c, NULL, c->node, a);
+    sw_list_each(l, &c->node->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
 
-    for (size_t i = 0; d != NULL && i < d->n_mounts; i++) {
-        const Swarm__V1__NodeMount *m = d->mounts[i];
-        const struct view_service *s =
-            view_as_service(view_by_name(c->view, VIEW_SERVICE, m->service));
-        const Swarm__V1__ServiceSpec *spec = s != NULL ? s->s->spec : NULL;
-        const bool is_path = m->host_path[0] != '\0';
-
-        if (s == NULL || m->content != SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA || m->remote ||
-            m->ended || !volume_policy_follows(spec) || is_declared(spec, m) ||
-            (is_path && folder_any(spec, spec->task) && !only_names(spec, m->volume)) ||
-            (c->next_node != NULL && !is_evicted(c, spec)))
-            continue;
-        (void)check_warn(a, describe_left(c->node, m));
+        if (t->service != NULL)
+            check_unreported(c, t, a);
     }
 }

@@ -9,7 +9,7 @@
 
 #define DATA MOUNT_CONTENT(HAS_DATA)
 
-static char answered[4096];
+static char answered[16384];
 static bool without_data;
 
 /* Return: the warnings, one on each line. */
@@ -199,26 +199,79 @@ static void service_and_volume_are_renamed_together(void **state)
     assert_string_equal(ask_about(imaged(with("s_pg", "s_pg"), "redis"), "s_db"), "");
 }
 
-static void update_warns_of_a_folder_only_if_it_has_data(void **state)
+static const char *ask_about_node(Swarm__V1__NodeAvailability availability,
+                                  Swarm__V1__NodeRole role)
+{
+    const struct view_node *node = view_node(m.view, n[0]);
+    Swarm__V1__NodeSpec next = *node->n->spec;
+
+    next.availability = availability;
+    next.desired_role = role;
+    return ask((struct data_change){ .node = node, .next_node = &next });
+}
+
+static const char *ask_about_drain(void)
+{
+    return ask_about_node(SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN,
+                          SWARM__V1__NODE_ROLE__WORKER);
+}
+
+static void folder_is_named_only_if_its_task_is_taken_off_the_node(void **state)
+{
+    static const char left[] =
+        "service s_db has data in /srv/db on n0, and its task may start elsewhere without it. To "
+        "return to it, undo this change and run \"swarm volume use n0//srv/db\"; if that data may "
+        "be lost, set the service label swarm.mount./data=disposable\n";
+    uint64_t db = deploy(with("s_db", "/srv/db"), "");
+
+    (void)state;
+    report_mount(db, "/srv/db", (Swarm__V1__NodeMount){ .content = DATA });
+    assert_string_equal(ask_about(imaged(with("s_db", "/srv/db"), "postgres:17"), ""), "");
+    assert_string_equal(ask_about(on_n2(with("s_db", "/srv/db")), ""), left);
+    assert_string_equal(ask_about_drain(), left);
+    assert_string_equal(
+        ask_about(labelled(on_n2(with("s_db", "/srv/db")), "swarm.mount./data", "Shared"), ""), "");
+    assert_string_equal(ask_about(with("s_db", "/srv/pg"), ""),
+                        "service s_db has data in /srv/db on n0, which it no longer mounts\n");
+    assert_string_equal(ask((struct data_change){ .node = view_node(m.view, n[0]) }),
+                        "service s_db has data in /srv/db on n0, which stays on that machine\n");
+}
+
+static void folder_counts_unless_it_is_known_to_have_no_data(void **state)
 {
     uint64_t db = deploy(with("s_db", "/srv/db"), "");
 
     (void)state;
+    expect(ask_about_drain(), "about its mounts is incomplete"); /* an earlier node */
+    report_mount(db, "/srv/db", (Swarm__V1__NodeMount){ .content = MOUNT_CONTENT(UNKNOWN) });
+    expect(ask_about_drain(), "service s_db may have data in /srv/db on n0");
     report_mount(db, "/srv/db", (Swarm__V1__NodeMount){ .content = MOUNT_CONTENT(EMPTY) });
-    assert_string_equal(ask_about(imaged(with("s_db", "/srv/db"), "postgres:17"), ""), "");
+    assert_string_equal(ask_about_drain(), "");
+    report_mount(db, "/srv/db", (Swarm__V1__NodeMount){ .content = DATA, .unchanged = true });
+    assert_string_equal(ask_about_drain(), "");
+}
+
+static void folder_that_blocks_a_move_is_not_left(void **state)
+{
+    uint64_t db = deploy(
+        labelled(mounting(with("s_db", "/srv/db"), "data"), "swarm.drain-volume", "move"), "");
+
+    (void)state;
     report_mount(db, "/srv/db", (Swarm__V1__NodeMount){ .content = DATA });
-    assert_string_equal(ask_about(with("s_db", "/srv/db"), ""), "");
-    expect(ask_about(imaged(with("s_db", "/srv/db"), "postgres:17"), ""),
-           "service s_db has data in /srv/db on n0, but its new tasks may start on other nodes");
-    assert_string_equal(ask_about(waiting(imaged(with("s_db", "/srv/db"), "postgres:17")), ""), "");
-    assert_string_equal(ask_about(labelled(imaged(with("s_db", "/srv/db"), "postgres:17"),
-                                           "swarm.mount./data", "Shared"),
-                                  ""),
-                        "");
-    expect(ask_about(waiting(with("s_pg", "/srv/db")), "s_db"), "constraint node.hostname==n0");
-    expect(ask_about(with("s_db", "/srv/pg"), ""), "no longer mounts /srv/db, whose data stays");
-    expect(ask((struct data_change){ .node = view_node(m.view, n[0]) }),
-           "service s_db has data in /srv/db on n0");
+    expect(ask_about_drain(), "its tasks stay there");
+    assert_null(strstr(answered, "elsewhere"));
+}
+
+static void constraint_for_a_renamed_service_is_advised_only_to_one_replica(void **state)
+{
+    uint64_t db = deploy(with("s_db", "/srv/db"), "");
+    Swarm__V1__Service *two = with("s_pg", "/srv/db");
+
+    (void)state;
+    report_mount(db, "/srv/db", (Swarm__V1__NodeMount){ .content = DATA });
+    expect(ask_about(with("s_pg", "/srv/db"), "s_db"), "constraint node.hostname==n0");
+    two->spec->replicated->replicas = 2;
+    expect(ask_about(two, "s_db"), "but service s_pg may start on another node\n");
 }
 
 static void backup_label_on_a_system_path_is_warned_of(void **state)
@@ -236,25 +289,22 @@ static void anonymous_volume_is_named_before_an_update_and_a_removal(void **stat
     Swarm__V1__Service *none;
 
     (void)state;
+    report_mount(db, "", (Swarm__V1__NodeMount){ .content = MOUNT_CONTENT(UNKNOWN) });
     assert_string_equal(ask((struct data_change){ .service = view_service(m.view, db) }), "");
+    report_mount(db, "", (Swarm__V1__NodeMount){ .incomplete = true });
+    expect(ask((struct data_change){ .service = view_service(m.view, db) }), "may have data");
     report_mount(db, "", (Swarm__V1__NodeMount){ .content = DATA });
     expect(ask_about(with("s_db", "named"), ""), "\"swarm volume export n0/0123\"");
+    expect(ask_about(on_n2(with("s_db", "")), ""), "its new tasks start without the data");
+    none = with("s_db", "");
+    build_constraint(none, "node.hostname==n0");
+    assert_string_equal(ask_about(none, ""), "");
     none = with("s_db", "");
     none->spec->replicated->replicas = 0;
     expect(ask_about(none, ""), "the replicas that service s_db loses");
     expect(ask((struct data_change){ .service = view_service(m.view, db) }),
-           "removing service s_db deletes the data in its anonymous volume at /data on n0");
-}
-
-static const char *ask_about_node(Swarm__V1__NodeAvailability availability,
-                                  Swarm__V1__NodeRole role)
-{
-    const struct view_node *node = view_node(m.view, n[0]);
-    Swarm__V1__NodeSpec next = *node->n->spec;
-
-    next.availability = availability;
-    next.desired_role = role;
-    return ask((struct data_change){ .node = node, .next_node = &next });
+           "service s_db has data in its anonymous volume at /data on n0. Removing the service "
+           "deletes");
 }
 
 static void change_of_a_node_names_the_volumes_of_the_tasks_that_must_leave(void **state)
@@ -272,6 +322,95 @@ static void change_of_a_node_names_the_volumes_of_the_tasks_that_must_leave(void
     expect(ask_about_node(active, SWARM__V1__NODE_ROLE__MANAGER), "volume data of service s_db");
     expect(ask((struct data_change){ .node = view_node(m.view, n[0]) }),
            "the only copy of volume data: service s_db continues without that data when");
+}
+
+/* ---- bounds ---------------------------------------------------------------------------------- */
+
+static void truncate_report(uint64_t node)
+{
+    struct txn *x = model_begin(&m);
+    Swarm__V1__NodeDescription *d = describe(x, node);
+
+    pb_add(&d->n_mounts, &d->mounts, pb_new(&swarm__v1__node_mount__descriptor));
+    model_commit(&m, x);
+}
+
+static Swarm__V1__Service *on_n0(Swarm__V1__Service *s)
+{
+    build_constraint(s, "node.hostname==n0");
+    return s;
+}
+
+static void mount_that_a_truncated_report_lacks_may_have_data(void **state)
+{
+    uint64_t db = deploy(on_n0(with("s_db", "/srv/db")), "");
+    uint64_t app = deploy(on_n0(with("s_app", "/srv/app")), "");
+
+    (void)state;
+    report_mount(app, "/srv/app", (Swarm__V1__NodeMount){ .content = MOUNT_CONTENT(EMPTY) });
+    truncate_report(n[0]);
+    assert_string_equal(ask_about_drain(),
+                        "the report of node n0 about its mounts is incomplete, so this change may "
+                        "leave or delete data that is not listed here\n");
+    assert_string_equal(ask((struct data_change){ .service = view_service(m.view, db) }), "");
+    report_mount(app, "", (Swarm__V1__NodeMount){ .content = DATA });
+    truncate_report(n[0]);
+    expect(ask((struct data_change){ .service = view_service(m.view, db) }),
+           "about its mounts is incomplete");
+    assert_string_equal(ask_about(on_n0(with("s_db", "/srv/db")), ""), "");
+}
+
+static void node_with_an_incomplete_list_may_have_more_copies(void **state)
+{
+    struct txn *x = model_begin(&m);
+    Swarm__V1__NodeDescription *d = describe(x, n[0]);
+
+    (void)state;
+    pb_add(&d->n_problems, &d->problems, pb_new(&swarm__v1__node_problem__descriptor));
+    pb_set_string(&d->problems[0]->kind, "volume-list");
+    model_commit(&m, x);
+    expect(ask((struct data_change){ .node = view_node(m.view, n[0]) }), "has not listed all");
+}
+
+static Swarm__V1__Service *with_volumes(const char *prefix, int count)
+{
+    Swarm__V1__Service *s = waiting(build_service("many", 1));
+
+    for (int i = 0; i < count; i++) {
+        SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/%d", i);
+        SW_CLEANUP(sw_free_ptr) char *name = sw_asprintf("%s%d", prefix, i);
+
+        pb_set_string(&last_mount(mounting(s, name))->target, path);
+    }
+    return s;
+}
+
+static void mounts_beyond_the_bound_are_warned_of_when_they_change(void **state)
+{
+    (void)state;
+    assert_string_equal(ask_about(with_volumes("a", 32), ""), "");
+    expect(ask_about(with_volumes("a", 33), ""), "only the first 32 mounts");
+    deploy(with_volumes("a", 33), "");
+    assert_string_equal(ask_about(imaged(with_volumes("a", 33), "other"), ""), "");
+    expect(ask_about(with_volumes("a", 32), ""), "only the first 32 mounts");
+    expect(ask_about(with_volumes("b", 33), ""), "more data is affected than is listed here");
+    assert_true(without_data);
+}
+
+static Swarm__V1__Service *with_replicas(uint64_t replicas)
+{
+    Swarm__V1__Service *s = with("s_db", "data");
+
+    s->spec->replicated->replicas = replicas;
+    return s;
+}
+
+static void replicas_beyond_the_bound_are_warned_of_with_a_new_constraint(void **state)
+{
+    (void)state;
+    deploy(with_replicas(65), "");
+    assert_string_equal(ask_about(imaged(with_replicas(65), "other"), ""), "");
+    expect(ask_about(on_n0(with_replicas(65)), ""), "and 64 replicas of service s_db were checked");
 }
 
 /* ---- data that is shared --------------------------------------------------------------------- */
@@ -475,10 +614,17 @@ int main(void)
         T(volume_with_another_writer_is_not_advised),
         T(renamed_stack_names_the_volume_of_the_former_one),
         T(service_and_volume_are_renamed_together),
-        T(update_warns_of_a_folder_only_if_it_has_data),
+        T(folder_is_named_only_if_its_task_is_taken_off_the_node),
+        T(folder_counts_unless_it_is_known_to_have_no_data),
+        T(folder_that_blocks_a_move_is_not_left),
+        T(constraint_for_a_renamed_service_is_advised_only_to_one_replica),
         T(backup_label_on_a_system_path_is_warned_of),
         T(anonymous_volume_is_named_before_an_update_and_a_removal),
         T(change_of_a_node_names_the_volumes_of_the_tasks_that_must_leave),
+        T(mount_that_a_truncated_report_lacks_may_have_data),
+        T(node_with_an_incomplete_list_may_have_more_copies),
+        T(mounts_beyond_the_bound_are_warned_of_when_they_change),
+        T(replicas_beyond_the_bound_are_warned_of_with_a_new_constraint),
         T(second_writer_is_warned_of_once),
         T(services_of_one_stack_share_a_volume_unless_one_is_dropped),
         T(file_that_the_other_stack_only_reads_is_not_shared),
