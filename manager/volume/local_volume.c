@@ -197,6 +197,9 @@ bool local_volume_is_read_only(const Swarm__V1__ServiceSpec *spec, const char *n
 
 bool local_volume_task_has_run(const Swarm__V1__Task *t)
 {
+    /* If it is stopped while it starts, its last status may not show that the process has run. */
+    if (status_state(t) == SWARM__V1__TASK_STATE__TASK_STARTING && !status_wanted(t))
+        return true;
     return t->status != NULL && (t->status->running_ns != 0 || t->status->pid != 0 ||
                                  t->status->state == SWARM__V1__TASK_STATE__TASK_COMPLETE);
 }

@@ -42,7 +42,7 @@ bool local_volume_is_read_only(const Swarm__V1__ServiceSpec *spec, const char *n
 /** local_volume_is_follower() - true if @spec is a job, or mounts the volume @name only read-only. Such
  * a service needs the data of others, and has no use for a copy of its own. */
 bool local_volume_is_follower(const Swarm__V1__ServiceSpec *spec, const char *name);
-/** local_volume_task_has_run() - true if the task's process has started, and so may have written data. */
+/** local_volume_task_has_run() - true if the task's process may have started and written data. */
 bool local_volume_task_has_run(const Swarm__V1__Task *t);
 /** local_volume_is_mounted_by() - true if @name is one of the local volumes or folders of @t. */
 bool local_volume_is_mounted_by(const struct view_task *t, const char *name);

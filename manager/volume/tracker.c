@@ -231,7 +231,7 @@ static unsigned progress_of(const Swarm__V1__Task *task)
 {
     if (task == NULL || task->node == 0)
         return 0;
-    return 1u + local_volume_task_has_run(task) + status_ended(task);
+    return 1u + local_volume_task_has_run(task) + 2u * status_ended(task);
 }
 
 void volume_tracker_note_task(struct volume_tracker *t, const Swarm__V1__Task *before,

@@ -360,6 +360,23 @@ static void long_path_is_cut_between_characters(void **state)
     assert_string_equal(folder_name("//srv//db/", name), PATH);
 }
 
+static void slot_that_is_scaled_away_while_it_starts_returns_to_its_folder(void **state)
+{
+    uint64_t db = model_create(&m, VIEW_SERVICE, binding(build_service("db", 1), PATH, "wait"));
+    uint64_t first;
+
+    (void)state;
+    model_settle(&m);
+    first = model_in_slot(&m, db, 1);
+    model_report(&m, first, TASK_STATE(STARTING));
+    model_scale(&m, db, 0);
+    model_settle(&m);
+    model_report(&m, first, TASK_STATE(SHUTDOWN));
+    fill_n0();
+    scale(db, 1);
+    assert_int_equal(task(db, 1)->node, n[0]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -379,6 +396,7 @@ int main(void)
         T(rename_that_is_undone_gives_no_service_a_folder_of_its_own),
         T(renamed_service_stays_with_its_folder_on_a_drained_node),
         T(long_path_is_cut_between_characters),
+        T(slot_that_is_scaled_away_while_it_starts_returns_to_its_folder),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
