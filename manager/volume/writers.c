@@ -99,6 +99,14 @@ static Swarm__V1__VolumeCopy *last_written(const Swarm__V1__Volume *record,
     return last;
 }
 
+/* True if @copy has come from a later move than @other. After a restore, its source may have been a stale copy. */
+static bool may_be_stale(const struct view *v, const Swarm__V1__VolumeCopy *copy,
+                         const Swarm__V1__VolumeCopy *other)
+{
+    return view_cluster(v)->restored_ns != 0 && volume_copy_id(copy) == volume_copy_id(other) &&
+           other->n_users + other->n_departed == 0 && copy->last_move > other->identity->move;
+}
+
 /* Entries with one ID come from a move, a rejoin or a cloned machine, which recognize.c handles. */
 static bool is_recorded(const Swarm__V1__Volume *record, uint64_t id, struct volume_slot slot)
 {
@@ -151,9 +159,16 @@ static bool reconcile_slot(const struct view *v, Swarm__V1__Volume *record,
         if (epoch == 0 || other == bound || other->loss > VOLUME_LOSS(NODE_REMOVED) ||
             (other->outdated && epoch <= other->epoch) ||
             volume_writers_is_superseded(record, bound, epoch) ||
-            is_recorded(record, volume_copy_id(other), slot) ||
+            (is_recorded(record, volume_copy_id(other), slot) && !may_be_stale(v, bound, other)) ||
             is_decided_by_tasks(v, record, other, slot))
             continue;
+        /* Both have the same last run. The slot's next run will overwrite that evidence. */
+        if (may_be_stale(v, bound, other) &&
+            epoch == volume_writer_epoch(NULL, bound->identity, hash)) {
+            other->outdated = true;
+            other->epoch = SW_MAX(other->epoch, epoch);
+            continue;
+        }
         other->has_data = true;
         volume_edit_depart(other, slot, now_ns);
     }
