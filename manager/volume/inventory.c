@@ -9,6 +9,7 @@
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/recognize.h"
+#include "manager/volume/usage.h"
 #include "manager/volume/writers.h"
 #include "proto/pb.h"
 
@@ -217,6 +218,7 @@ void volume_inventory_update(struct volume_batch *b, const struct volume_holders
     add_reported(b, h, record);
     volume_recognize(b->view, record, b->now_ns);
     volume_writers_reconcile(b->view, record, b->now_ns);
+    volume_usage_rebind_followers(b->view, record);
     for (size_t i = record->n_copies; i-- > 0;) {
         if (!tidy(b->view, b->now_ns, record, record->copies[i]))
             volume_edit_remove_copy(record, i);

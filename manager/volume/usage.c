@@ -132,59 +132,68 @@ static Swarm__V1__VolumeCopy *left_copy(const struct usage *u)
     return found;
 }
 
-static bool has_writer(const struct usage *u, const Swarm__V1__VolumeCopy *copy)
+enum user_rank { RANK_JOB, RANK_READER, RANK_WRITER };
+
+/* Return: that of the most important replicas that use @copy. */
+static enum user_rank rank_of(const struct view *v, const Swarm__V1__Volume *record,
+                              const Swarm__V1__VolumeCopy *copy)
 {
     for (size_t i = 0; i < copy->n_users; i++) {
-        const struct view_service *s = volume_user_service(u->view, u->record, copy->users[i]);
+        const struct view_service *s = volume_user_service(v, record, copy->users[i]);
 
-        if (s != NULL && !local_volume_is_follower(s->s->spec, u->record->name) &&
+        if (s != NULL && !local_volume_is_follower(s->s->spec, record->name) &&
             !volume_user_is_scaled_away(s, copy->users[i]))
-            return true;
+            return RANK_WRITER;
     }
-    return false;
+    return volume_copy_has_replicas(v, record, copy, "") ? RANK_READER : RANK_JOB;
 }
 
-/* @is_unwritten: its present copy is empty. Further replicas keep such a copy, so that they stay spread. */
-static bool may_follow(const struct usage *u, const Swarm__V1__VolumeUser *user, bool is_unwritten)
+static void rebind_from(const struct view *v, const Swarm__V1__Volume *record,
+                        Swarm__V1__VolumeCopy *from, Swarm__V1__VolumeCopy *to, bool to_writer)
 {
-    const struct view_service *s = volume_user_service(u->view, u->record, user);
+    const bool is_unwritten = to_writer && volume_copy_is_unwritten(v, record, from);
 
-    if (s == NULL)
-        return true;
-    if (is_unwritten)
-        return is_job(s) ||
-               (user->slots[0] == 1 &&
-                volume_users_find(u->here->users, u->here->n_users, user->service) == NULL);
-    return local_volume_is_follower(s->s->spec, u->record->name) &&
-           sw_lost_volume_ns(view_label(s->s->spec->annotations, SW_LABEL_LOST_VOLUME)) !=
-               SW_LOST_VOLUME_WAIT;
+    for (size_t i = from->n_users; i-- > 0;) {
+        const struct view_service *s = volume_user_service(v, record, from->users[i]);
+        const char *label =
+            s != NULL ? view_label(s->s->spec->annotations, SW_LABEL_LOST_VOLUME) : NULL;
+        bool follows = from->n_departed > 0;
+
+        if (is_unwritten) /* further replicas keep such a copy, so that they stay spread */
+            follows = from->users[i]->slots[0] <= 1 || is_job(s);
+        else if (sw_lost_volume_ns(label) == SW_LOST_VOLUME_WAIT)
+            follows = false;
+        else if (s != NULL && is_job(s)) /* a restore may have lost the writer's departure */
+            follows |= to_writer && record->chosen_epoch < from->epoch;
+        if (follows)
+            volume_edit_bind_user(from, i, to);
+    }
+    if (is_unwritten && from->n_users == 0) {
+        from->outdated = true;
+        from->has_data = false;
+        from->epoch = to->epoch;
+    }
 }
 
-/* The slot has just been bound. Followers join it from a copy without a writer: one that never had any, or
- * @left, which may be NULL. A job that writes for read-only replicas follows the last of those. */
-static void rebind_followers(const struct usage *u, const Swarm__V1__VolumeCopy *left)
+void volume_usage_rebind_followers(const struct view *v, Swarm__V1__Volume *record)
 {
-    for (size_t i = 0; !is_job(u->service) && i < u->record->n_copies; i++) {
-        Swarm__V1__VolumeCopy *from = u->record->copies[i];
-        bool is_unwritten = !u->read_only && u->slot.number == 1 &&
-                            volume_copy_is_unwritten(u->view, u->record, from);
-        bool is_abandoned = left != NULL && from == left &&
-                            !(u->read_only ? volume_copy_has_replicas(u->view, u->record, from, "")
-                                           : has_writer(u, from));
+    Swarm__V1__VolumeCopy *to = NULL;
+    enum user_rank best = RANK_READER;
 
-        if (from == u->here || !(is_unwritten || is_abandoned))
-            continue;
-        for (size_t k = from->n_users; k-- > 0;) {
-            if (!may_follow(u, from->users[k], is_unwritten))
-                continue;
-            volume_edit_bind_user(from, k, u->here);
-            u->here->epoch = u->record->epoch; /* overrules their tasks on @from */
+    for (size_t i = 0; record->n_copies > 1 && i < record->n_copies; i++) {
+        enum user_rank rank = rank_of(v, record, record->copies[i]);
+
+        if (rank > best || (rank == best && (to == NULL || record->copies[i]->epoch > to->epoch))) {
+            to = record->copies[i];
+            best = rank;
         }
-        if (is_unwritten && from->n_users == 0) {
-            from->outdated = true;
-            from->has_data = false;
-            from->epoch = u->here->epoch;
-        }
+    }
+    /* A follower with a later epoch has left that copy because it cannot run there. */
+    for (size_t i = 0; to != NULL && i < record->n_copies; i++) {
+        Swarm__V1__VolumeCopy *from = record->copies[i];
+
+        if (from->epoch < to->epoch && rank_of(v, record, from) < best)
+            rebind_from(v, record, from, to, best == RANK_WRITER);
     }
 }
 
@@ -215,7 +224,6 @@ static void on_assigned(struct usage *u)
         u->here->has_data |= u->claim.must_exist;
         u->here->epoch = SW_MAX(u->here->epoch, u->claim.epoch);
         u->here->unwritten |= is_created_for_reader(u);
-        rebind_followers(u, u->bound);
     } else if (u->bound != NULL && u->bound->unwritten) {
         u->here->unwritten |= is_created_for_reader(u);
     }
@@ -310,7 +318,6 @@ static void on_run(struct usage *u)
         left->has_data |= left->listed;
         volume_edit_depart(left, u->slot, u->now_ns);
     }
-    rebind_followers(u, u->bound != NULL ? u->bound : left);
 }
 
 static void note_time(const struct usage *u)

@@ -203,7 +203,7 @@ static void stale_source_of_a_missed_move_is_not_diverged(void **state)
     report_moved(n[2], 5, 1, task(db, 1)->volume->claims[0]->epoch);
     assert_int_equal(task(db, 1)->node, n[2]);
     assert_string_equal(state_on(n[0]), "outdated");
-    assert_string_equal(state_on(n[1]), "unused");
+    assert_string_equal(state_on(n[1]), "outdated");
 }
 
 static void full_list_of_writers_may_lack_only_older_runs(void **state)
@@ -800,6 +800,35 @@ static void constraint_chooses_among_the_copies_of_a_removed_service(void **stat
     assert_int_equal(task(create(on_n2(build_service("other", 1)), "wait"), 1)->node, n[2]);
 }
 
+static void newer_copy_that_is_reported_after_a_run_on_the_stale_one_is_diverged(void **state)
+{
+    uint64_t db = restored_database_after_move();
+
+    (void)state;
+    pass(30);
+    vanish(n[2], false);
+    report_moved(n[2], 5, 1, task(db, 1)->volume->claims[0]->epoch);
+    report_moved(n[1], 3, 1, 4);
+    assert_int_equal(task(db, 1)->node, n[2]);
+    assert_string_equal(state_on(n[1]), "diverged");
+}
+
+static void job_joins_a_service_whose_first_run_the_restore_has_lost(void **state)
+{
+    uint64_t job = create(build_job("backup", 1, 1), NULL);
+
+    (void)state;
+    assert_int_equal(task(job, 0)->node, n[0]);
+    model_report(&m, model_in_slot(&m, job, 0), TASK_STATE(COMPLETE));
+    restore();
+    report_written(n[2], 1, 5);
+    (void)database(NULL);
+    pass(30);
+    model_update(&m, model_edit(&m, job));
+    run();
+    assert_int_equal(task(job, 0)->node, n[2]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -852,6 +881,8 @@ int main(void)
         T(created_copy_of_another_replica_does_not_end_the_wait),
         T(constraint_applies_to_a_copy_that_was_written_after_the_restore),
         T(constraint_chooses_among_the_copies_of_a_removed_service),
+        T(newer_copy_that_is_reported_after_a_run_on_the_stale_one_is_diverged),
+        T(job_joins_a_service_whose_first_run_the_restore_has_lost),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
