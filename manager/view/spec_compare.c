@@ -202,6 +202,16 @@ bool spec_same_task(const Swarm__V1__TaskSpec *a, const Swarm__V1__TaskSpec *b)
     return same(a, b, &swarm__v1__task_spec__descriptor, normalize_task);
 }
 
+bool spec_same_but_placement(const Swarm__V1__TaskSpec *a, const Swarm__V1__TaskSpec *b)
+{
+    static const Swarm__V1__TaskSpec empty = SWARM__V1__TASK_SPEC__INIT;
+    Swarm__V1__TaskSpec x = a != NULL ? *a : empty;
+    Swarm__V1__TaskSpec y = b != NULL ? *b : empty;
+
+    x.placement = y.placement = NULL;
+    return spec_same_task(&x, &y);
+}
+
 bool spec_same_endpoint(const Swarm__V1__EndpointSpec *a, const Swarm__V1__EndpointSpec *b)
 {
     return same(a, b, &swarm__v1__endpoint_spec__descriptor, normalize_endpoint);

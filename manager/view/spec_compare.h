@@ -16,6 +16,8 @@
 
 /** spec_same_task() - true if tasks created from @a and from @b are interchangeable. */
 bool spec_same_task(const Swarm__V1__TaskSpec *a, const Swarm__V1__TaskSpec *b);
+/** spec_same_but_placement() - likewise, apart from the nodes on which they may run. */
+bool spec_same_but_placement(const Swarm__V1__TaskSpec *a, const Swarm__V1__TaskSpec *b);
 /** spec_same_endpoint() - true if @a and @b have the same mode and ports. */
 bool spec_same_endpoint(const Swarm__V1__EndpointSpec *a, const Swarm__V1__EndpointSpec *b);
 /** spec_same_tasks() - true if @a and @b exist and pass both of these comparisons, so that a change

@@ -20,6 +20,7 @@
 #include "common/base/alloc.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/service/runtime_filter.h"
+#include "manager/service/scheduler/volume_drain.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/status.h"
 #include "manager/volume/local_volume.h"
@@ -49,6 +50,7 @@ struct current {
     uint64_t version;
     uint64_t spec_version;
     bool is;
+    bool is_but_placement;
 };
 
 struct task_list {
@@ -145,27 +147,31 @@ static int resolve_next(struct task_list *l, enum view_kind kind, struct owners 
 }
 
 /* True if the task has the service's present specification, or an older one that asks for the same
- * task: a change of replicas or labels leaves tasks as they are. */
+ * task: a change of replicas or labels leaves tasks as they are, and so does a change of the placement
+ * that allows their nodes. */
 static bool is_current(struct task_list *l, const struct view_task *t)
 {
     const Swarm__V1__Service *s = t->service != NULL ? t->service->s : NULL;
     struct current *c = &l->current[t->t->spec_version % CURRENT_SLOTS];
-    const Swarm__V1__EndpointSpec *endpoint = NULL;
-    const Swarm__V1__TaskSpec *spec;
 
     if (s == NULL || s->spec == NULL)
         return false;
     if (t->t->spec_version == s->spec_version)
         return true;
-    if (c->service == s->meta->key && c->version == s->meta->version &&
-        c->spec_version == t->t->spec_version)
-        return c->is;
-    spec = view_task_spec(t, &endpoint);
-    *c = (struct current){ s->meta->key, s->meta->version, t->t->spec_version,
-                           spec_same_task(spec, s->spec->task) &&
-                               spec_same_endpoint(endpoint, s->spec->endpoint) };
-    l->list.work += (size_t)8 * API_WORK_OBJECT;
-    return c->is;
+    if (c->service != s->meta->key || c->version != s->meta->version ||
+        c->spec_version != t->t->spec_version) {
+        const Swarm__V1__EndpointSpec *endpoint = NULL;
+        const Swarm__V1__TaskSpec *spec = view_task_spec(t, &endpoint);
+
+        *c = (struct current){ s->meta->key, s->meta->version, t->t->spec_version, false, false };
+        if (spec_same_endpoint(endpoint, s->spec->endpoint)) {
+            c->is = spec_same_task(spec, s->spec->task);
+            c->is_but_placement = spec_same_but_placement(spec, s->spec->task);
+        }
+        l->list.work += (size_t)8 * API_WORK_OBJECT;
+    }
+    return c->is || (c->is_but_placement && status_wanted(t->t) && t->node != NULL &&
+                     volume_drain_allows(s->spec->task, t->node->n));
 }
 
 void api_task_name(const struct view_task *t, char out[API_TASK_NAME_MAX])
