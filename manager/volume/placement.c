@@ -499,7 +499,8 @@ static enum volume_verdict judge(const struct placement *p, struct volume_need *
         assert(n->copy != NULL); /* the index of holders has only existing nodes */
         return judge_lost(p, n);
     }
-    if (fit.refusal != NULL &&
+    /* A service does not take a copy along that it has never used. */
+    if (fit.refusal != NULL && (n->is_bound || fit.excluded == NULL) &&
         p->q->awaits_move(p->q->arg, p->q, node, &p->answer->volumes, &n->why))
         return judge_awaiting_move(p, n, node);
     if (fit.excluded != NULL)

@@ -134,8 +134,20 @@ bool oracle_awaits_move(const struct oracle *o, const struct view_task *vt)
         if ((just_changed || by_default ||
              view_label(s->spec->annotations, "swarm.drain-volume") != NULL) &&
             strcmp(first_mount(s->spec->task), first_mount(view_task_spec(vt, NULL))) == 0)
-            return vt->node->n->spec->availability ==
-                   SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN;
+            return true;
+    }
+    return false;
+}
+
+/* True if the service of @vt has had another task on its node. */
+static bool has_earlier_task(const struct view_task *vt)
+{
+    sw_list_each(l, &vt->node->tasks)
+    {
+        const struct view_task *other = sw_list_entry(l, struct view_task, of_node);
+
+        if (other != vt && other->t->service == vt->t->service)
+            return true;
     }
     return false;
 }
@@ -174,7 +186,9 @@ static void check_assignment(struct oracle *o, const struct view_task *vt)
     check_generic(o, vn);
     if (vn->n->status->state != NODE_STATE(READY) ||
         (vn->n->spec->availability != SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE &&
-         !o->w->tasks_stay_with_data && !oracle_awaits_move(o, vt)))
+         !o->w->tasks_stay_with_data &&
+         !(vn->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN &&
+           oracle_awaits_move(o, vt))))
         oracle_fail(o->w, "13.2: task %lu assigned to node %lu, which takes none", ul(vt->o->key),
                     ul(vn->o->key));
     if (spec->placement == NULL)
@@ -184,7 +198,8 @@ static void check_assignment(struct oracle *o, const struct view_task *vt)
                     ul(vn->o->key));
     if (constraint_parse(spec->placement->constraints, spec->placement->n_constraints, &set,
                          &err) == 0) {
-        if (!constraint_match(&set, vn->n) && !o->w->tasks_stay_with_data)
+        if (!constraint_match(&set, vn->n) && !o->w->tasks_stay_with_data &&
+            !(oracle_awaits_move(o, vt) && has_earlier_task(vt)))
             oracle_fail(o->w, "13.2: task %lu assigned against its constraints", ul(vt->o->key));
         constraint_fini(&set);
     }

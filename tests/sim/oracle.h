@@ -35,7 +35,7 @@ struct oracle {
 void oracle_turn(struct oracle *o, const struct view_task *vt, const Swarm__V1__Task *before);
 
 /** oracle_awaits_move() - true if a service with swarm.drain-volume=move has the first volume of @vt,
- * which may then run on a drained node. */
+ * which may then run on a node that is drained or that its constraints exclude. */
 bool oracle_awaits_move(const struct oracle *o, const struct view_task *vt);
 
 /** oracle_parallelism() - check that a new task does not exceed the parallelism of its update. */

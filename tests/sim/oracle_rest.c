@@ -162,7 +162,7 @@ static void check_wanted_task(struct oracle *o, const struct view_service *vs,
             !oracle_awaits_move(o, vt))
             oracle_fail(o->w, "O2: task %lu runs on a drained node", key);
         if (vt->t->spec_version == vs->s->spec_version && takes_tasks(vt->node) &&
-            !allowed(vs, vt->node))
+            !allowed(vs, vt->node) && !oracle_awaits_move(o, vt))
             oracle_fail(o->w, "O2: task %lu runs against its constraints", key);
     } else if (s <= TASK_STATE(PENDING)) {
         if (vt->t->status->err[0] == '\0')

@@ -213,7 +213,6 @@ static void look_at_svc(struct orch_step *x, struct svc *s)
         drain_advance(x, s);
     first_start_step(x, s);
     update_step(x, s);
-    relation_adopt_placement(x, s);
     relation_prune_history(x, s);
 }
 

@@ -5,8 +5,6 @@
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/update/attempt.h"
-#include "manager/volume/local_volume.h"
-#include "manager/volume/policy.h"
 #include "proto/pb.h"
 
 #define LARGE_SERVICE_BYTES (256u * 1024)
@@ -15,8 +13,6 @@ static enum relation compare(const Swarm__V1__Service *s, uint64_t version)
 {
     for (size_t i = 0; s->spec != NULL && i < s->n_history; i++) {
         const Swarm__V1__ServiceSpecVersion *h = s->history[i];
-        Swarm__V1__TaskSpec a = SWARM__V1__TASK_SPEC__INIT;
-        Swarm__V1__TaskSpec b = SWARM__V1__TASK_SPEC__INIT;
 
         if (h->spec_version != version)
             continue;
@@ -24,13 +20,8 @@ static enum relation compare(const Swarm__V1__Service *s, uint64_t version)
             return RELATION_OUTDATED;
         if (spec_same_task(h->task, s->spec->task))
             return RELATION_CLEAN;
-        if (h->task != NULL)
-            a = *h->task;
-        if (s->spec->task != NULL)
-            b = *s->spec->task;
-        a.placement = NULL;
-        b.placement = NULL;
-        return spec_same_task(&a, &b) ? RELATION_PLACEMENT : RELATION_OUTDATED;
+        return spec_same_but_placement(h->task, s->spec->task) ? RELATION_PLACEMENT
+                                                               : RELATION_OUTDATED;
     }
     return RELATION_OUTDATED; /* nobody knows what it was made from */
 }
@@ -39,7 +30,6 @@ bool relation_is_clean(const struct orch_step *x, struct svc *s, const struct vi
 {
     struct version *v;
 
-    (void)x;
     if (vt->t->spec_version == s->msg->spec_version)
         return true;
     v = cache_version(s, vt->t->spec_version);
@@ -53,56 +43,12 @@ bool relation_is_clean(const struct orch_step *x, struct svc *s, const struct vi
         return false; /* only now, because update_restart_version() reads v->relation */
     if (v->relation == RELATION_PLACEMENT && !status_wanted(vt->t)) /* nothing left to move */
         return status_state(vt->t) != SWARM__V1__TASK_STATE__TASK_REJECTED;
+    /* A task that stays with its data is replaced by the move, so an update need not restart it first. */
     if (v->relation == RELATION_PLACEMENT)
         return vt->node != NULL && !s->constraints_bad &&
-               constraint_match(&s->constraints, vt->node->n);
+               (constraint_match(&s->constraints, vt->node->n) ||
+                volume_drain_keeps_task(x->view, vt));
     return v->relation == RELATION_CLEAN;
-}
-
-/* True if tasks of @version are wanted, the present constraints allow their nodes, and no task lacks a node. */
-static bool runs_on_allowed_nodes(const struct svc *s, const struct view_service *vs,
-                                  uint64_t version)
-{
-    bool found = false;
-
-    sw_list_each(l, &vs->tasks)
-    {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
-
-        if (!status_wanted(t->t) || (t->t->spec_version != version && t->node != NULL))
-            continue;
-        if (t->node == NULL || !constraint_match(&s->constraints, t->node->n))
-            return false;
-        found = true;
-    }
-    return found;
-}
-
-/* A task that a change of the placement has kept would become outdated when its node loses a label. The
- * update would then replace it without its volumes. With the new placement as its own, it is treated like
- * any other task on that node (scheduler/volume_drain.h). */
-void relation_adopt_placement(struct orch_step *x, struct svc *s)
-{
-    const Swarm__V1__TaskSpec *spec = s->msg->spec->task;
-    const struct view_service *vs = view_service(x->view, s->key);
-
-    if (vs == NULL || s->constraints.n == 0 || s->n_outdated > 0 || !local_data_any(s->msg, spec) ||
-        !volume_policy_drain_moves(x->view, s->msg->spec) || txn_peek(x->txn, s->key) != NULL)
-        return;
-    for (size_t i = 0; i < s->msg->n_history; i++) {
-        const uint64_t version = s->msg->history[i]->spec_version;
-        struct version *v = cache_version(s, version);
-
-        if (v == NULL || s->msg->history[i]->task == NULL)
-            continue;
-        if (compare(s->msg, version) != RELATION_PLACEMENT) {
-            if (v->relation == RELATION_PLACEMENT)
-                v->relation = RELATION_UNKNOWN; /* an earlier step has changed it */
-        } else if (runs_on_allowed_nodes(s, vs, version)) {
-            volume_drain_adopt_placement(vs, txn_edit_service(x->txn, vs)->history[i]);
-        }
-    }
-    txn_mark(x->txn);
 }
 
 /* A few unused entries are let be: each write of a service makes a client's concurrent update fail.

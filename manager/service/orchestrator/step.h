@@ -110,7 +110,6 @@ void task_create(struct orch_step *x, const struct svc *s, const struct task_pla
 
 /* ---- relation.c: older specifications -------------------------------------------------------- */
 bool relation_is_clean(const struct orch_step *x, struct svc *s, const struct view_task *vt);
-void relation_adopt_placement(struct orch_step *x, struct svc *s);
 void relation_prune_history(struct orch_step *x, struct svc *s);
 
 /* ---- restart.c ------------------------------------------------------------------------------- */

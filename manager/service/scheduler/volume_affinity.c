@@ -5,6 +5,7 @@
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/view/status.h"
 #include "manager/volume/replicated/tasks.h"
+#include "proto/pb.h"
 
 #define NOT_PRIMARY    "is not the primary of its replicated volume"
 #define FORMER_PRIMARY "is no longer the primary of its replicated volume"
@@ -77,14 +78,25 @@ static void fit(const void *arg, const struct volume_question *q, uint64_t node,
     }
 }
 
-static bool has_task_on(const struct view_node *node, const struct view_service *s)
+/* A task is restarted on a node that excludes it, but a service does not start there anew. Nor does an update that
+ * brings the constraints, and perhaps secrets, replace a running task before the move does. */
+static bool is_restart_on(const struct view_node *node, const struct view_task *task,
+                          const Swarm__V1__TaskSpec *spec)
 {
+    bool found = false;
+
     sw_list_each(l, &node->tasks)
     {
-        if (sw_list_entry(l, struct view_task, of_node)->service == s)
-            return true;
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
+        const Swarm__V1__TaskSpec *own =
+            t->service == task->service ? view_task_spec(t, NULL) : NULL;
+
+        if (own != NULL && t->t->slot == task->t->slot && status_wanted(t->t) &&
+            !status_ended(t->t) && !pb_equal(own->placement, spec->placement))
+            return false;
+        found |= t->service == task->service;
     }
-    return false;
+    return found;
 }
 
 static bool awaits_move(const void *arg, const struct volume_question *q,
@@ -96,15 +108,13 @@ static bool awaits_move(const void *arg, const struct volume_question *q,
 
     if (replicated_mounts_any(f->spec->task) && is_tied_elsewhere(q, node->o->key))
         return false;
-    /* A drain does not override constraints that the service has been given. */
-    if (!volume_drain_allows(f->spec->task, node->n) &&
-        !volume_drain_has_changed(q->view, node, s, volumes))
-        return false;
     if (!volume_drain_awaits(q->view, node, NULL, s, volumes))
         return false;
-    /* A task is restarted on a node that excludes it, but a service does not start there anew. */
-    *refusal = first_refusal(f, nodes_find(f->nodes, node->o->key),
-                             has_task_on(node, s) ? FILTER_CONSTRAINTS : FILTERS);
+    *refusal = node->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE
+                   ? filter_types[FILTER_READY].phrase
+                   : first_refusal(f, nodes_find(f->nodes, node->o->key),
+                                   is_restart_on(node, q->task, f->spec->task) ? FILTER_CONSTRAINTS
+                                                                               : FILTERS);
     return true;
 }
 

@@ -1,113 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/service/scheduler/volume_drain.h"
 
-#include <string.h>
-
-#include "common/base/alloc.h"
-#include "common/base/macro.h"
 #include "manager/service/scheduler/constraint.h"
-#include "manager/view/spec_history.h"
-#include "manager/view/status.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/replicated/tasks.h"
-#include "proto/pb.h"
-
-static size_t count_constraints(const Swarm__V1__TaskSpec *spec)
-{
-    return spec != NULL && spec->placement != NULL ? spec->placement->n_constraints : 0;
-}
 
 bool volume_drain_allows(const Swarm__V1__TaskSpec *spec, const Swarm__V1__Node *node)
 {
     SW_CLEANUP(constraint_fini) struct constraint_set set = { NULL, 0 };
+    const Swarm__V1__Placement *p = spec != NULL ? spec->placement : NULL;
     struct sw_err err;
 
-    return count_constraints(spec) == 0 ||
-           constraint_parse(spec->placement->constraints, count_constraints(spec), &set, &err) <
-               0 ||
+    return p == NULL || constraint_parse(p->constraints, p->n_constraints, &set, &err) < 0 ||
            constraint_match(&set, node);
-}
-
-static bool same_constraints(const Swarm__V1__TaskSpec *a, const Swarm__V1__TaskSpec *b)
-{
-    if (count_constraints(a) != count_constraints(b))
-        return false;
-    for (size_t i = 0; i < count_constraints(a); i++) {
-        if (strcmp(a->placement->constraints[i], b->placement->constraints[i]) != 0)
-            return false;
-    }
-    return true;
-}
-
-/* Return: since when @s has had its present constraints. */
-static uint64_t constrained_since_ns(const Swarm__V1__Service *s)
-{
-    for (size_t i = s->n_spec_history; i > 1; i--) {
-        SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *earlier = spec_history_spec(s, i - 2);
-        const Swarm__V1__SpecChange *change = s->spec_history[i - 1]->change;
-
-        if (earlier != NULL && change != NULL && !same_constraints(earlier->task, s->spec->task))
-            return change->time_ns;
-    }
-    return s->meta->created_ns;
-}
-
-static uint64_t ended_ns(const struct view_task *t)
-{
-    return status_ended(t->t) ? t->t->status->applied_ns : UINT64_MAX;
-}
-
-/* True if the node of @t does not meet the task's own constraints, as it once did. */
-static bool shows_change(const struct view_task *t)
-{
-    return !volume_drain_allows(view_task_spec(t, NULL), t->node->n);
-}
-
-void volume_drain_adopt_placement(const struct view_service *s, Swarm__V1__ServiceSpecVersion *edit)
-{
-    const Swarm__V1__TaskSpec *spec = s->s->spec->task;
-
-    pb_free(edit->task->placement);
-    edit->task->placement = pb_clone(spec->placement);
-}
-
-/* The constraints of @s exclude @node. Return: true if that is because the node has changed. An ended
- * task counts only if it was the last there, because a later one may have had other constraints. */
-static bool has_changed(const struct view *v, const struct view_node *node,
-                        const struct view_service *s, const Swarm__V1__VolumeCopy *copy)
-{
-    const struct view_task *last = NULL;
-
-    sw_list_each(l, &node->tasks)
-    {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
-
-        if (t->service != s)
-            continue;
-        if (!status_ended(t->t) && shows_change(t))
-            return true;
-        if (last == NULL || ended_ns(t) >= ended_ns(last))
-            last = t;
-    }
-    if (last != NULL)
-        return shows_change(last);
-    /* It is scaled to zero. A restore may have brought back constraints from before the last use. */
-    return copy != NULL && volume_users_find(copy->users, copy->n_users, s->o->name) != NULL &&
-           copy->used_ns > view_cluster(v)->restored_ns &&
-           copy->used_ns > constrained_since_ns(s->s);
-}
-
-bool volume_drain_has_changed(const struct view *v, const struct view_node *node,
-                              const struct view_service *s, const struct local_volumes *volumes)
-{
-    for (size_t i = 0; i < volumes->n; i++) {
-        if (has_changed(v, node, s,
-                        volume_copy_on(volume_record(v, volumes->names[i]), node->o->key)))
-            return true;
-    }
-    return false;
 }
 
 bool volume_drain_applies(const struct view *v, const struct view_node *node,
@@ -115,14 +22,14 @@ bool volume_drain_applies(const struct view *v, const struct view_node *node,
                           const Swarm__V1__VolumeCopy *copy)
 {
     const Swarm__V1__Node *n = next != NULL ? next : node->n;
-    const Swarm__V1__TaskSpec *spec = s->s->spec->task;
 
+    (void)v;
     if (n->spec != NULL &&
         n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN)
         return true;
-    if (volume_drain_allows(spec, n))
-        return false;
-    return (next != NULL && volume_drain_allows(spec, node->n)) || has_changed(v, node, s, copy);
+    /* The constraints may have selected another copy, to which the service is then bound. */
+    return !volume_drain_allows(s->s->spec->task, n) &&
+           (copy == NULL || volume_users_find(copy->users, copy->n_users, s->o->name) != NULL);
 }
 
 bool volume_drain_wants(const struct view *v, const struct view_node *node,

@@ -2,8 +2,8 @@
  * volume_drain.h - which volumes must be moved from a node, and which tasks stay there until then.
  * The scheduler, the orchestrator and manager/storage/move all decide by this file. Pure.
  *
- * A service has to leave a node that is drained, or that has changed so that the service's constraints
- * exclude it, for example by losing a label. A change of the constraints themselves does not count.
+ * A service has to leave a node that is drained, or that its constraints exclude. It makes no difference
+ * whether the node or the constraints have changed.
  *
  * All arguments are borrowed. @next is the node as it will be after a change, or NULL. */
 #ifndef SWARM_MANAGER_SERVICE_SCHEDULER_VOLUME_DRAIN_H
@@ -14,19 +14,7 @@
 /** volume_drain_allows() - true if @node meets the constraints of @spec, or if they are invalid. */
 bool volume_drain_allows(const Swarm__V1__TaskSpec *spec, const Swarm__V1__Node *node);
 
-/** volume_drain_adopt_placement() - give the present placement of @s to @edit, a copy of an entry of its
- * history. It records the nodes of that version's tasks which this excludes, so that they do not count as
- * changed. The time is proportional to the service's tasks. */
-void volume_drain_adopt_placement(const struct view_service *s,
-                                  Swarm__V1__ServiceSpecVersion *edit);
-
-/** volume_drain_has_changed() - the constraints of @s exclude @node, which has its @volumes. Return: true if
- * that is because the node has changed. */
-bool volume_drain_has_changed(const struct view *v, const struct view_node *node,
-                              const struct view_service *s, const struct local_volumes *volumes);
-
-/** volume_drain_applies() - true if @s has to leave @node, where its volume has @copy (may be NULL). If the
- * constraints exclude the node, the time is proportional to the node's tasks. */
+/** volume_drain_applies() - true if @s has to leave @node, where its volume has @copy (may be NULL). */
 bool volume_drain_applies(const struct view *v, const struct view_node *node,
                           const Swarm__V1__Node *next, const struct view_service *s,
                           const Swarm__V1__VolumeCopy *copy);

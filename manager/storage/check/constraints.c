@@ -5,7 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
-#include "manager/service/scheduler/constraint.h"
+#include "manager/service/scheduler/volume_drain.h"
 #include "manager/storage/check/parts.h"
 #include "manager/storage/use/use.h"
 #include "manager/view/constraint_history.h"
@@ -16,76 +16,55 @@
 #include "manager/volume/rename.h"
 #include "proto/pb.h"
 
-#define LINES_MAX 8
-
-#define WAITS                                                                                      \
-    "its task waits until you change the constraints, or run \"swarm volume move\" or \"swarm "    \
-    "volume use\""
+#define MOVES "its task stays until the volume has been moved, which restarts it"
+#define WAITS "its task waits until you change the constraints, or run \"swarm volume move\""
 #define WAITS_FOR_FOLDER                                                                           \
-    "its task waits until you change the constraints, or copy the folder and run \"swarm volume "  \
-    "use NODE//PATH\""
+    "its task does not leave it. Change the constraints, or stop the service, copy the folder "    \
+    "and "                                                                                         \
+    "run \"swarm volume use NODE//PATH\""
 #define LEAVES                                                                                     \
     "its task starts elsewhere without that data. To return to it, undo this change and run "      \
-    "\"swarm volume use\"; \"swarm volume move\" takes a volume along"
+    "\"swarm volume use\", which gives up what the task has written since"
 
 struct preview {
     const struct view *view;
     const struct view_service *service;
     Swarm__V1__ServiceSpec spec; /* a shallow copy */
     char *name;                  /* in lower case */
-    struct constraint_set constraints;
     bool is_job, is_constrained, is_renamed;
     bool restored;                         /* the next Service.constraints_restored */
     const Swarm__V1__VolumeCopy *switched; /* a new constraint selects another copy instead */
     struct volume_slot slot;
     struct local_volumes volumes; /* of @slot */
-    struct sw_strs lines;
+    struct data_answer *answer;
 };
 
 static void preview_fini(struct preview *p)
 {
     sw_free(p->name);
-    constraint_fini(&p->constraints);
     local_volumes_fini(&p->volumes);
-    sw_strs_fini(&p->lines);
-}
-
-/* Return: false if @spec has no constraints, or invalid ones. */
-static bool parse_constraints(const Swarm__V1__ServiceSpec *spec, struct constraint_set *out)
-{
-    const Swarm__V1__Placement *p = spec->task->placement;
-    struct sw_err ignored;
-
-    return p != NULL && p->n_constraints > 0 &&
-           constraint_parse(p->constraints, p->n_constraints, out, &ignored) == 0;
 }
 
 static bool allows(const struct preview *p, const struct view_node *node)
 {
-    return node != NULL && (!p->is_constrained || constraint_match(&p->constraints, node->n));
-}
-
-/* @line is owned. */
-static void add_line(struct preview *p, char *line)
-{
-    if (p->lines.n < LINES_MAX && !sw_strs_has(&p->lines, line))
-        sw_strs_add(&p->lines, line);
-    sw_free(line);
+    return node != NULL && volume_drain_allows(p->spec.task, node->n);
 }
 
 static void warn_excluded(struct preview *p, const char *volume, const char *hostname,
                           const char *result)
 {
-    add_line(p,
-             sw_asprintf("%s %s is on %s, which the constraints of service %s exclude: %s",
-                         folder_noun(volume), volume, hostname, p->spec.annotations->name, result));
+    (void)check_warn(p->answer,
+                     sw_asprintf("%s %s is on %s, which the constraints of service %s exclude: %s",
+                                 folder_noun(volume), volume, hostname, p->spec.annotations->name,
+                                 result));
 }
 
 static void warn_separate(struct preview *p, const char *volume, const char *other)
 {
-    add_line(p, sw_asprintf("service %s gets its own copy of volume %s, because its constraints "
-                            "keep it apart from service %s: they do not share the data",
-                            p->spec.annotations->name, volume, other));
+    (void)check_warn(
+        p->answer, sw_asprintf("service %s gets its own copy of volume %s, because its constraints "
+                               "keep it apart from service %s: they do not share the data",
+                               p->spec.annotations->name, volume, other));
 }
 
 /* ---- a slot that has a copy ------------------------------------------------------------------ */
@@ -104,15 +83,6 @@ static const Swarm__V1__VolumeCopy *earlier_copy(const struct preview *p,
     return NULL;
 }
 
-/* If a label or a role of the node has excluded it, that counts as a drain, and has had its own warning. */
-static bool is_being_drained(const struct preview *p, const Swarm__V1__Volume *record,
-                             const Swarm__V1__VolumeCopy *copy)
-{
-    return p->service != NULL &&
-           pb_equal(p->spec.task->placement, p->service->s->spec->task->placement) &&
-           volume_policy_drain_moves_copy(p->view, &p->spec, record, copy);
-}
-
 /* This and check_unbound() predict judge_excluded() of manager/volume/placement.c, which needs a stored task. */
 static void check_bound(struct preview *p, const Swarm__V1__Volume *record,
                         const Swarm__V1__VolumeCopy *copy)
@@ -126,15 +96,17 @@ static void check_bound(struct preview *p, const Swarm__V1__Volume *record,
     if (node == NULL || allows(p, node) || (p->switched != NULL && p->switched->node == copy->node))
         return;
     wait_ns = volume_policy_wait_ns(p->view, &p->spec, record, copy);
-    if (wait_ns == SW_LOST_VOLUME_WAIT || (wait_ns != 0 && p->restored)) {
+    if (volume_policy_drain_moves_copy(p->view, &p->spec, record, copy)) {
+        if (p->service != NULL && !volume_drain_allows(p->service->s->spec->task, node->n))
+            return; /* an earlier change has had the warning */
+        result = folder_is_name(record->name) ? WAITS_FOR_FOLDER : MOVES;
+    } else if (wait_ns == SW_LOST_VOLUME_WAIT || (wait_ns != 0 && p->restored)) {
         result = folder_is_name(record->name) ? WAITS_FOR_FOLDER : WAITS;
         if (earlier != NULL)
             choice = sw_asprintf(
                 "its task waits until you choose a copy. The data that it had before is on %s: "
                 "\"swarm volume use %s/%s\" returns to that, without what it has written since",
                 earlier->hostname, earlier->hostname, record->name);
-    } else if (is_being_drained(p, record, copy)) {
-        return;
     } else if (earlier != NULL) {
         result = "its task returns to its earlier copy, without what it has written since";
     }
@@ -183,9 +155,8 @@ static bool is_awaited(const struct preview *p, const struct view_node *holder, 
  * whose task has not been placed yet. */
 static void check_unused(struct preview *p, const char *volume)
 {
-    SW_CLEANUP(constraint_fini) struct constraint_set theirs = { 0 };
     const struct view_service *other = find_other_service(p, volume);
-    bool disjoint = other != NULL && parse_constraints(other->s->spec, &theirs);
+    bool disjoint = other != NULL && other->s->spec->task->placement != NULL;
     const struct view_node *holder = NULL;
 
     sw_list_each(l, view_list(p->view, VIEW_NODE))
@@ -197,7 +168,8 @@ static void check_unused(struct preview *p, const char *volume)
             return;
         if (reported != NULL)
             holder = node;
-        disjoint = disjoint && !(allows(p, node) && constraint_match(&theirs, node->n));
+        disjoint =
+            disjoint && !(allows(p, node) && volume_drain_allows(other->s->spec->task, node->n));
     }
     if (disjoint)
         warn_separate(p, volume, other->s->spec->annotations->name);
@@ -256,9 +228,11 @@ static void check_further_replicas(struct preview *p, const Swarm__V1__Volume *r
         const Swarm__V1__VolumeCopy *copy = volume_copy_on(record, o->key);
 
         if ((copy == NULL || copy->n_users == 0) && allows(p, view_as_node(o))) {
-            add_line(p, sw_asprintf("replicas of service %s get their own copies of volume %s on "
-                                    "nodes where service %s does not run",
-                                    p->spec.annotations->name, record->name, other));
+            (void)check_warn(
+                p->answer,
+                sw_asprintf("replicas of service %s get their own copies of volume %s on "
+                            "nodes where service %s does not run",
+                            p->spec.annotations->name, record->name, other));
             return;
         }
     }
@@ -273,7 +247,7 @@ static void check_slots(struct preview *p)
 
     if (p->spec.mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED)
         last = SW_MAX(first, SW_MIN(p->spec.replicated->replicas, (uint64_t)CHECK_SLOTS_MAX));
-    for (uint64_t number = first; number <= last && p->lines.n < LINES_MAX; number++) {
+    for (uint64_t number = first; number <= last; number++) {
         bool needs_data = number == first || p->volumes.of_slot || p->volumes.folders_of_slot;
 
         p->slot = (struct volume_slot){ p->name, number };
@@ -311,16 +285,12 @@ static bool restores_constraints(struct preview *p, bool rollback)
 
 bool check_allows(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Node *node)
 {
-    SW_CLEANUP(constraint_fini) struct constraint_set constraints = { 0 };
-
-    return !parse_constraints(spec, &constraints) || constraint_match(&constraints, node);
+    return volume_drain_allows(spec->task, node);
 }
 
 static bool evicts(const struct data_change *c)
 {
-    SW_CLEANUP(constraint_fini) struct constraint_set constraints = { 0 };
-
-    if (c->service == NULL || !parse_constraints(c->next, &constraints) ||
+    if (c->service == NULL ||
         pb_equal(c->next->task->placement, c->service->s->spec->task->placement))
         return false;
     sw_list_each(l, &c->service->tasks)
@@ -328,7 +298,7 @@ static bool evicts(const struct data_change *c)
         const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
 
         if (t->node != NULL && status_wanted(t->t) && !status_ended(t->t) &&
-            !constraint_match(&constraints, t->node->n))
+            !volume_drain_allows(c->next->task, t->node->n))
             return true;
     }
     return false;
@@ -349,8 +319,9 @@ static bool is_renamed(const struct data_change *c, Swarm__V1__ServiceSpec *spec
 
 void check_constraints(const struct data_change *c, struct data_answer *a)
 {
+    SW_CLEANUP(sw_strs_fini) struct sw_strs notes = { 0 };
     SW_CLEANUP(preview_fini)
-    struct preview p = { .view = c->view, .service = c->service, .spec = *c->next };
+    struct preview p = { .view = c->view, .service = c->service, .spec = *c->next, .answer = a };
 
     a->evicts = evicts(c);
     if ((!local_volume_any(p.spec.task) && !folder_any(&p.spec, p.spec.task)) ||
@@ -360,19 +331,16 @@ void check_constraints(const struct data_change *c, struct data_answer *a)
     for (char *at = p.name; *at != '\0'; at++)
         *at = (char)tolower((unsigned char)*at);
     p.is_job = p.spec.mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB;
-    p.is_constrained = parse_constraints(&p.spec, &p.constraints);
+    p.is_constrained = p.spec.task->placement != NULL && p.spec.task->placement->n_constraints > 0;
     p.is_renamed = p.is_constrained && is_renamed(c, &p.spec);
     if (p.service != NULL && p.is_constrained) {
         p.restored = restores_constraints(&p, c->rollback);
         if (!c->rollback)
             p.switched =
-                volume_use_by_constraint(p.view, p.service, &p.spec, c->now_ns, NULL, &p.lines);
+                volume_use_by_constraint(p.view, p.service, &p.spec, c->now_ns, NULL, &notes);
     }
-    for (size_t i = 0; i < p.lines.n; i++)
+    for (size_t i = 0; i < notes.n; i++)
         (void)check_warn(
-            a, sw_asprintf("the new constraint acts as \"swarm volume use\": %s", p.lines.v[i]));
-    sw_strs_fini(&p.lines);
+            a, sw_asprintf("the new constraint acts as \"swarm volume use\": %s", notes.v[i]));
     check_slots(&p);
-    for (size_t i = 0; i < p.lines.n; i++)
-        (void)check_warn(a, sw_strdup(p.lines.v[i]));
 }

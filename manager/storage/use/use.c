@@ -4,7 +4,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "manager/service/scheduler/constraint.h"
+#include "manager/service/scheduler/volume_drain.h"
 #include "manager/view/constraint_history.h"
 #include "manager/view/level.h"
 #include "manager/volume/batch.h"
@@ -43,14 +43,7 @@ static void use_fini(struct use *u)
 
 bool volume_use_allows(const Swarm__V1__ServiceSpec *spec, const struct view_node *node)
 {
-    SW_CLEANUP(constraint_fini) struct constraint_set set = { 0 };
-    const Swarm__V1__Placement *p = spec->task->placement;
-    struct sw_err ignored;
-
-    if (node == NULL || p == NULL)
-        return node != NULL;
-    return constraint_parse(p->constraints, p->n_constraints, &set, &ignored) == 0 &&
-           constraint_match(&set, node->n);
+    return node != NULL && volume_drain_allows(spec->task, node->n);
 }
 
 static const Swarm__V1__ServiceSpec *spec_of(const struct use *u, const struct view_service *s)

@@ -158,10 +158,10 @@ struct permission policy_permission(const struct data_service *d, const Swarm__V
         if ((s->up & SW_BIT(i)) == 0 && now_ns - s->down_since_ns[i] >= service->wait_ns)
             p.always |= SW_BIT(i);
     }
-    if (service->wait_ns == 0 || !service->is_restored)
+    if (service->wait_ns == 0 || (service->leaves_in_drain && !service->is_restored))
         p.always |= p.excluded;
     p.if_separated = service->wait_ns == 0;
-    p.to_return = p.excluded;
+    p.to_return = service->leaves_in_drain ? p.excluded : 0;
     p.if_missing = cluster.restored_ns != 0 && sim.now_ns - cluster.restored_ns >= service->wait_ns;
     return p;
 }
