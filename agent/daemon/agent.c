@@ -599,6 +599,11 @@ static void store_writer(void *arg, const Swarm__V1__VolumeClaim *claim)
     volume_store_writer(((struct agent *)arg)->volumes, claim);
 }
 
+static bool may_start(void *arg, const struct worker_task *t, uint64_t waited_ms)
+{
+    return task_mounts_may_start(((struct agent *)arg)->mounts, t, waited_ms);
+}
+
 static int keep_anonymous_volumes(void *arg, const struct worker_task *t, struct sw_err *err)
 {
     return task_mounts_keep(((struct agent *)arg)->mounts, t, err);
@@ -678,6 +683,7 @@ static int build_containers(struct agent *a, struct sw_err *err)
         .check_volume = check_volume,
         .check_claim = check_claim,
         .store_stamp = store_stamp,
+        .may_start = may_start,
         .store_writer = store_writer,
         .before_removal = keep_anonymous_volumes,
         .arg = a,

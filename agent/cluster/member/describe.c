@@ -208,8 +208,8 @@ static void fill_description(struct member *m, Swarm__V1__NodeDescription *d)
                      m->identity->roots[0].record_len);
     /* These get the room that is left. */
     add_volumes_and_problems(m, d);
-    add_images(m, d);
     task_mounts_describe(m->with.mounts, d);
+    add_images(m, d);
 }
 
 Swarm__V1__NodeDescription *describe_node(void *arg)

@@ -12,6 +12,7 @@
 #include <uv.h>
 
 #include "agent/cluster/mounts/kept.h"
+#include "agent/cluster/mounts/path_changes.h"
 #include "agent/cluster/mounts/report.h"
 #include "agent/cluster/mounts/scanner.h"
 #include "agent/cluster/mounts/task_places.h"
@@ -30,17 +31,22 @@
 #define PUBLISH_MS    UINT64_C(30000)
 #define PUBLISH_BURST 20
 
+#define START_WAIT_MS 5000  /* for the checksums of a task's paths */
+#define NEW_DATA_MS   60000 /* new data is reported that long, even if its task is deleted */
+
 #define SAVED_BYTES_MAX ((size_t)16 << 20)
 
 struct task_mounts {
     struct task_mounts_options o;
     struct worker *worker; /* NULL before task_mounts_start() */
     struct sw_map places;
+    struct path_changes changes;
     struct task_places finder;
     struct scanner scanner;
     struct sw_timer round;
     bool changed; /* since the last round began */
     bool left;
+    bool had_session;
 
     Swarm__V1__NodeDescription *published;
     uint64_t charged_ms; /* loop time up to which the rate limit is used */
@@ -74,17 +80,34 @@ static void list_volume(struct task_mounts *m, const struct local_volume *v)
     p->listed = true;
 }
 
+/* A path outlives its tasks until it was examined after their end, and the leader has had time to get the result. */
+static void list_host_path(struct task_mounts *m, struct place *p)
+{
+    if (p->tasks != p->listed_tasks)
+        scanner_renew(p);
+    p->tasks = p->listed_tasks;
+    if (p->listed || m->left)
+        return;
+    if (p->mount->ended_ns == 0)
+        p->mount->ended_ns = sw_now_ns();
+    p->listed = !p->examined || uv_now(m->o.loop) < p->keep_until_ms;
+}
+
 static void update_table(struct task_mounts *m)
 {
     struct place *p;
 
-    for (size_t it = 0; (p = sw_map_next(&m->places, &it)) != NULL;)
+    for (size_t it = 0; (p = sw_map_next(&m->places, &it)) != NULL;) {
         p->listed = false;
+        p->listed_tasks = 0;
+    }
     worker_each(m->worker, list_task, &m->finder);
     task_places_trim_cache(&m->finder);
     for (size_t i = 0; i < local_volumes_count(m->o.volumes); i++)
         list_volume(m, local_volumes_at(m->o.volumes, i));
     for (size_t it = 0; (p = sw_map_next(&m->places, &it)) != NULL;) {
+        if (p->kind == PLACE_HOST_PATH)
+            list_host_path(m, p);
         if (p->kept)
             local_volume_set_kept(m->o.volumes, p->volume, !m->left);
         if (p->kept ? local_volume_find(m->o.volumes, p->volume) != NULL : p->listed)
@@ -92,6 +115,7 @@ static void update_table(struct task_mounts *m)
         scanner_forget(p);
         place_remove(&m->places, p);
     }
+    path_changes_trim(&m->changes, &m->places);
 }
 
 /* ---- the report ------------------------------------------------------------------------------ */
@@ -126,17 +150,30 @@ static Swarm__V1__NodeDescription *load_report(const char *state_dir)
     return report;
 }
 
+static bool has_new_data(const struct task_mounts *m)
+{
+    const struct place *p;
+
+    for (size_t it = 0; (p = sw_map_next(&m->places, &it)) != NULL;) {
+        if (p->keep_until_ms == UINT64_MAX)
+            return true;
+    }
+    return false;
+}
+
 /* Return: the loop time at which a change that had to wait can be published; UINT64_MAX if there is none. */
 static uint64_t publish(struct task_mounts *m)
 {
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__NodeDescription *report = mount_report_build(&m->places, sw_now_ns());
     const uint64_t now_ms = uv_now(m->o.loop);
+    /* The placement of the next task depends on new data, so other changes must not delay it. */
+    const uint64_t burst_ms = PUBLISH_BURST * PUBLISH_MS * (has_new_data(m) ? 2U : 1U);
 
     if (pb_equal(report, m->published))
         return UINT64_MAX;
-    if (m->charged_ms > now_ms + PUBLISH_BURST * PUBLISH_MS)
-        return m->charged_ms - PUBLISH_BURST * PUBLISH_MS;
+    if (m->charged_ms > now_ms + burst_ms)
+        return m->charged_ms - burst_ms;
     m->charged_ms = SW_MAX(m->charged_ms, now_ms) + PUBLISH_MS;
     pb_free(m->published);
     m->published = sw_steal(report);
@@ -177,14 +214,20 @@ static void on_scanned(void *arg)
 {
     struct task_mounts *m = arg;
     const uint64_t now_ms = uv_now(m->o.loop);
-    const struct place *p;
+    struct place *p;
     uint64_t due_ms;
+    bool sent;
 
+    path_changes_save(&m->changes);
     kept_trim(&m->places, m->o.volumes, m->released);
     report_kept(m);
     due_ms = publish(m);
-    for (size_t it = 0; (p = sw_map_next(&m->places, &it)) != NULL;)
+    sent = due_ms == UINT64_MAX && m->had_session;
+    for (size_t it = 0; (p = sw_map_next(&m->places, &it)) != NULL;) {
+        if (sent && p->keep_until_ms == UINT64_MAX)
+            p->keep_until_ms = now_ms + NEW_DATA_MS;
         due_ms = SW_MIN(due_ms, SW_MIN(p->due_ms, now_ms + ROUND_MAX_MS));
+    }
     if (m->changed)
         due_ms = 0;
     if (due_ms != UINT64_MAX)
@@ -203,7 +246,21 @@ void task_mounts_refresh(struct task_mounts *m)
 void task_mounts_start(struct task_mounts *m, struct worker *w)
 {
     m->worker = w;
+    update_table(m); /* before the tasks can be deleted */
     task_mounts_refresh(m);
+}
+
+bool task_mounts_may_start(struct task_mounts *m, const struct worker_task *t, uint64_t waited_ms)
+{
+    const bool timed_out = waited_ms >= START_WAIT_MS;
+    bool may_start;
+
+    if (m->worker == NULL && !timed_out) /* the earlier tasks are not known yet */
+        return false;
+    may_start = task_places_may_start(&m->finder, t, timed_out);
+    path_changes_save(&m->changes);
+    task_mounts_refresh(m);
+    return may_start;
 }
 
 /* ---- backups --------------------------------------------------------------------------------- */
@@ -294,6 +351,7 @@ void task_mounts_release(struct task_mounts *m, const Swarm__V1__ServicePaths *p
     pb_free(m->released);
     m->released = paths != NULL ? pb_clone(paths) : NULL;
     m->left = false;
+    m->had_session = true;
     if (new_session)
         pb_free(sw_steal(m->reported));
     task_mounts_refresh(m);
@@ -303,6 +361,7 @@ void task_mounts_on_left(struct task_mounts *m)
 {
     task_mounts_release(m, NULL, true);
     m->left = true;
+    m->had_session = false;
 }
 
 /* ---- creation -------------------------------------------------------------------------------- */
@@ -312,12 +371,16 @@ struct task_mounts *task_mounts_new(const struct task_mounts_options *o)
     struct task_mounts *m = sw_calloc(1, sizeof(*m));
 
     m->o = *o;
-    m->finder =
-        (struct task_places){ .places = &m->places, .images = o->images, .volumes = o->volumes };
+    m->finder = (struct task_places){ .places = &m->places,
+                                      .changes = &m->changes,
+                                      .scanner = &m->scanner,
+                                      .images = o->images,
+                                      .volumes = o->volumes };
     scanner_init(&m->scanner, o->loop, on_scanned, m);
     sw_timer_init(&m->round, o->loop, on_round, m);
     m->published = load_report(o->state_dir);
     kept_load(&m->places, o->volumes);
+    path_changes_init(&m->changes, o->loop, o->state_dir, &m->places);
     return m;
 }
 
@@ -332,6 +395,7 @@ void task_mounts_free(struct task_mounts *m)
     for (size_t it = 0; (p = sw_map_next(&m->places, &it)) != NULL;)
         place_remove(&m->places, p);
     sw_map_fini(&m->places);
+    path_changes_fini(&m->changes);
     task_places_trim_cache(&m->finder);
     task_places_trim_cache(&m->finder);
     pb_free(m->published);

@@ -37,10 +37,12 @@ void task_mounts_start(struct task_mounts *m, struct worker *w);
 
 /** task_mounts_refresh() - a task or a volume has changed; look at all of them soon. @m may be NULL. */
 void task_mounts_refresh(struct task_mounts *m);
+/** task_mounts_may_start() - implements worker_options.may_start. */
+bool task_mounts_may_start(struct task_mounts *m, const struct worker_task *t, uint64_t waited_ms);
 /** task_mounts_keep() - implements worker_options.before_removal. */
 int task_mounts_keep(struct task_mounts *m, const struct worker_task *t, struct sw_err *err);
 /** task_mounts_describe() - add `mounts` and the contents of `volumes` to @d, which is complete
- * otherwise. It does no I/O. @m may be NULL. */
+ * except for the images. It does no I/O. @m may be NULL. */
 void task_mounts_describe(const struct task_mounts *m, Swarm__V1__NodeDescription *d);
 
 struct task_mount {

@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "agent/cluster/mounts/path_changes.h"
 #include "common/base/time.h"
 #include "proto/pb.h"
 
@@ -36,9 +37,17 @@ void place_remove(struct sw_map *table, struct place *p)
     sw_free(p);
 }
 
+bool place_is_unchanged(const struct place *p)
+{
+    return p->content == MOUNT_CONTENT(HAS_DATA) && !p->incomplete && !p->remote &&
+           p->changes != NULL && !p->changes->record->changed;
+}
+
 static int rank_of_content(const struct place *p)
 {
-    return p->content == MOUNT_CONTENT(HAS_DATA) ? 0 : p->content == MOUNT_CONTENT(UNKNOWN) ? 1 : 2;
+    if (p->content == MOUNT_CONTENT(HAS_DATA) || p->incomplete)
+        return 0;
+    return p->content == MOUNT_CONTENT(UNKNOWN) ? 1 : 2;
 }
 
 /* In minutes, so that the tasks of a crash loop do not displace each other. */

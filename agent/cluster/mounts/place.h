@@ -23,11 +23,21 @@ struct place {
     char *container_id;           /* of an anonymous volume with a @backup_name */
     bool listed;                  /* found by the current update of the table */
 
+    /* For a path of the host: */
+    struct path_record *changes;  /* borrowed */
+    uint64_t tasks, listed_tasks; /* a hash of those that have not ended; while they are listed */
+    bool starting;                /* a task waits for the checksum */
+    uint64_t keep_until_ms;       /* loop time; reported until then, even without a task.
+ UINT64_MAX: it has new data, which the leader was not told yet */
+
     bool examined; /* in its present state: the end of its task resets this */
     Swarm__V1__MountContent content;
     bool remote;
     bool is_file;
+    bool incomplete;           /* the last search has failed, has reached a limit, or is overdue */
+    bool outdated;             /* a task has started or ended since the last search began */
     uint64_t added_ms, due_ms; /* loop time */
+    uint64_t pending_ms;       /* since when a search has been due without a result; or 0 */
     struct sw_list queue;      /* scanner.queue */
     struct scan_job *job;      /* while a thread examines it */
 };
@@ -38,7 +48,9 @@ struct place *place_add(struct sw_map *table, enum place_kind kind, const char *
                         const char *path, const char *volume);
 /** place_remove() - @p must have no job. It may be the current one of an iteration. */
 void place_remove(struct sw_map *table, struct place *p);
-/** place_compare_value() - negative if @a is the anonymous volume that is more likely to matter: it has
+/** place_is_unchanged() - true if @p is a path of the host with content that no task has changed. */
+bool place_is_unchanged(const struct place *p);
+/** place_compare_value() - negative if @a is the anonymous volume that is more likely to matter: it may have
  * data, or else was used longer, or else is older. Volumes in use are ordered by age. */
 int place_compare_value(const struct place *a, const struct place *b);
 

@@ -10,8 +10,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/base/map.h"
 #include "common/base/time.h"
+#include "common/rules/service/container_path.h"
 
 #define DEPTH_MAX 32            /* each level needs a descriptor */
 #define STAGING   ".swarm-fill" /* see agent/sandbox/core/mounts_copy.c */
@@ -160,6 +163,89 @@ void mount_probe_directory(struct mount_probe *p)
     p->content = search(p, open(p->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC), 0, examine_any);
 }
 
+/* ---- paths of the host ----------------------------------------------------------------------- */
+
+/* The directories above a mount point are created with it. */
+static bool is_for_mount_point(const struct mount_probe *p, const char *path)
+{
+    for (size_t i = 0; i < p->mount_points.n; i++) {
+        if (sw_container_path_contains(path, p->mount_points.v[i]))
+            return true;
+    }
+    return false;
+}
+
+/* A sum does not depend on the order of the entries. No program can set the ctime. Inode numbers are left out,
+ * because some file systems choose new ones at each mount. */
+static void add_to_checksum(struct mount_probe *p, const char *path, const struct stat *st)
+{
+    const int64_t values[] = { st->st_mode,         st->st_size,        st->st_mtim.tv_sec,
+                               st->st_mtim.tv_nsec, st->st_ctim.tv_sec, st->st_ctim.tv_nsec };
+    uint64_t hash = sw_hash_bytes(path, strlen(path));
+
+    if ((S_ISDIR(st->st_mode) || st->st_size == 0) && is_for_mount_point(p, path))
+        return;
+    for (size_t i = 0; !S_ISDIR(st->st_mode) && i < SW_ARRAY_LEN(values); i++)
+        hash = sw_hash_u64(hash ^ (uint64_t)values[i]);
+    p->checksum += hash;
+}
+
+/* @fd: owned; the result of open(2) for the directory @dir, which is at @path in the container.
+ * Return: false if the checksum is incomplete. */
+static bool add_directory(struct mount_probe *p, int fd, const struct stat *dir, const char *path,
+                          unsigned depth)
+{
+    DIR *d = fd >= 0 ? fdopendir(fd) : NULL;
+    bool complete = d != NULL;
+    bool empty = true;
+
+    while (complete) {
+        SW_CLEANUP(sw_free_ptr) char *child = NULL;
+        const struct dirent *e;
+        struct stat st;
+
+        errno = 0;
+        e = readdir(d);
+        if (e == NULL) {
+            complete = errno == 0;
+            break;
+        }
+        if (is_ignored(e->d_name, depth))
+            continue;
+        complete = p->entries++ < p->max_entries &&
+                   fstatat(fd, e->d_name, &st, AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT) == 0;
+        if (!complete || S_ISSOCK(st.st_mode) || S_ISFIFO(st.st_mode))
+            continue;
+        empty = false;
+        child = sw_asprintf("%s/%s", path, e->d_name);
+        if (!S_ISDIR(st.st_mode))
+            add_to_checksum(p, child, &st);
+        else
+            complete =
+                depth < DEPTH_MAX && st.st_dev == dir->st_dev &&
+                add_directory(
+                    p, openat(fd, e->d_name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC), &st,
+                    child, depth + 1);
+    }
+    if (empty && depth > 0)
+        add_to_checksum(p, path, dir);
+    if (d != NULL)
+        (void)closedir(d);
+    else if (fd >= 0)
+        (void)close(fd);
+    return complete;
+}
+
+static bool compute_checksum(struct mount_probe *p, const struct stat *st)
+{
+    p->entries = 0;
+    if (S_ISDIR(st->st_mode))
+        return add_directory(p, open(p->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC), st, p->target,
+                             0);
+    add_to_checksum(p, p->target, st);
+    return S_ISREG(st->st_mode);
+}
+
 void mount_probe_host_path(struct mount_probe *p)
 {
     char real[PATH_MAX];
@@ -180,6 +266,7 @@ void mount_probe_host_path(struct mount_probe *p)
     p->is_file = S_ISREG(st.st_mode);
     /* The path may contain a symbolic link, or have been mounted by autofs just now. */
     p->remote = realpath(p->path, real) != NULL && is_remote(real);
+    p->has_checksum = p->target != NULL && !p->remote && compute_checksum(p, &st);
 }
 
 /* ---- anonymous volumes ----------------------------------------------------------------------- */

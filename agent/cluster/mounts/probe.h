@@ -7,6 +7,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 
+#include "common/base/strs.h"
 #include "swarm/v1/objects.pb-c.h"
 
 #define MOUNT_CONTENT(x) SWARM__V1__MOUNT_CONTENT__MOUNT_##x
@@ -17,18 +18,27 @@ struct mount_probe {
     int64_t created_ns;
     int64_t started_ns; /* of its container; 0 if that is not known */
     size_t max_entries; /* to read; the content is unknown if that is not enough */
+    /* For a path of the host, as paths in the container: */
+    char *target; /* NULL: no checksum is wanted */
+    struct sw_strs mount_points;
 
     /* The result: */
     Swarm__V1__MountContent content;
     bool remote;
     bool is_file;
     size_t entries; /* that were read */
+    bool has_checksum;
+    uint64_t checksum;
 };
 
 /** mount_probe_directory() - any entry counts as data, except sockets, FIFOs and "lost+found". */
 void mount_probe_directory(struct mount_probe *p);
 /** mount_probe_host_path() - likewise, but it may also be a file or a device. A path on a network file
- * system is only reported as remote. */
+ * system is only reported as remote.
+ *
+ * The checksum covers the name, mode, size, mtime and ctime of each file, and the name of each empty directory. It
+ * leaves out sockets, FIFOs and empty mount points. There is none after an error, beyond a limit, or if another
+ * file system is mounted below the path. */
 void mount_probe_host_path(struct mount_probe *p);
 /** mount_probe_anonymous() - only a regular file counts that is not empty, and that was not just copied from
  * the image. */

@@ -12,10 +12,8 @@
 /* Tasks that come and go within this time do not change the report. */
 #define STEADY_NS (60 * SW_NS_PER_S)
 
-#define ENTRY_BYTES   4    /* the tag and length of an entry */
-#define CONTENT_BYTES 4    /* NodeVolume.content, and perhaps a longer length */
-#define SPARE_BYTES   1024 /* the leader takes the images of a full description for truncated */
-#define MINIMUM_BYTES 1024 /* are used even if images must be left out for them */
+#define ENTRY_BYTES   4 /* the tag and length of an entry */
+#define CONTENT_BYTES 4 /* NodeVolume.content, and perhaps a longer length */
 
 /* ---- building -------------------------------------------------------------------------------- */
 
@@ -48,12 +46,14 @@ static void add_entry(Swarm__V1__NodeDescription *d, const struct place *p, bool
     if (p->kind == PLACE_HOST_PATH)
         pb_set_string(&m->host_path, p->path);
     if (p->volume != NULL && (p->kind == PLACE_HOST_PATH || p->content == MOUNT_CONTENT(HAS_DATA) ||
-                              (ended && p->content == MOUNT_CONTENT(UNKNOWN))))
+                              p->incomplete || (ended && p->content == MOUNT_CONTENT(UNKNOWN))))
         pb_set_string(&m->volume, p->volume);
     m->content = p->content;
     m->from_image = p->mount->from_image;
     m->remote = p->remote;
     m->ended = ended;
+    m->unchanged = place_is_unchanged(p);
+    m->incomplete = p->incomplete && p->content == MOUNT_CONTENT(UNKNOWN);
     pb_add(&d->n_mounts, &d->mounts, m);
 }
 
@@ -101,7 +101,7 @@ static void add_named(Swarm__V1__NodeDescription *d, const struct place *p)
 /* Without an entry, the leader still knows a path of the host from the service, and takes it for data. */
 static int urgency_of(const Swarm__V1__NodeMount *m)
 {
-    if (m->host_path[0] == '\0' && m->content == MOUNT_CONTENT(HAS_DATA))
+    if (m->host_path[0] == '\0' && (m->content == MOUNT_CONTENT(HAS_DATA) || m->incomplete))
         return 0;
     return m->remote || m->content == MOUNT_CONTENT(SPECIAL) ? 1 : m->host_path[0] != '\0' ? 2 : 3;
 }
@@ -175,12 +175,8 @@ static void apply_volumes(const Swarm__V1__NodeDescription *report, size_t room,
 
 void mount_report_apply(const Swarm__V1__NodeDescription *report, Swarm__V1__NodeDescription *d)
 {
-    Swarm__V1__NodeDescription without_images = *d;
-    size_t room;
+    size_t room = room_in(d, ENTRY_BYTES);
 
-    without_images.n_images = 0;
-    room = SW_MIN(room_in(&without_images, ENTRY_BYTES), MINIMUM_BYTES);
-    room = SW_MIN(SW_MAX(room, room_in(d, SPARE_BYTES)), (size_t)REPORT_BYTES_MAX);
     for (size_t i = 0; i < report->n_mounts; i++) {
         const size_t bytes =
             protobuf_c_message_get_packed_size(&report->mounts[i]->base) + ENTRY_BYTES;
@@ -192,5 +188,5 @@ void mount_report_apply(const Swarm__V1__NodeDescription *report, Swarm__V1__Nod
         pb_add(&d->n_mounts, &d->mounts, pb_clone(report->mounts[i]));
         room -= bytes;
     }
-    apply_volumes(report, room_in(d, SPARE_BYTES), d);
+    apply_volumes(report, room_in(d, 0), d);
 }

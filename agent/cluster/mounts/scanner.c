@@ -3,25 +3,28 @@
 
 #include <uv.h>
 
+#include "agent/cluster/mounts/path_changes.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/io/work.h"
 
 #define SLOW_MS         1000
+#define OVERDUE_MS      10000 /* after that, the last result of a place no longer counts */
 #define INTERVAL_MIN_MS 2000
 #define INTERVAL_MAX_MS 60000
 #define SETTLED_MS      600000 /* also keeps temporary files from changing the report often */
 #define MS_PER_PLACE    200    /* limits the threads that many empty places start */
-#define MS_PER_ENTRY    30     /* limits the time that is spent on a large tree */
+#define MS_PER_ENTRY    3      /* limits the time that is spent on a large tree */
 
-#define ENTRIES_MAX       10000
-#define ENTRIES_MAX_ENDED 500000 /* such a volume is examined only once */
+#define ENTRIES_MAX           10000 /* a task waits for the checksum of that many */
+#define ENTRIES_MAX_ANONYMOUS 1000000
 
 struct scan_job {
     struct sw_list link; /* scanner.jobs */
     struct scanner *s;
     struct place *place; /* NULL after scanner_forget() */
     struct sw_work *work;
+    bool queued; /* false for scanner_examine_now() */
 };
 
 struct request { /* belongs to the thread */
@@ -51,8 +54,12 @@ static int run_request(void *data, struct sw_err *err)
 
 static void free_request(void *data)
 {
-    sw_free(((struct request *)data)->p.path);
-    sw_free(data);
+    struct request *r = data;
+
+    sw_strs_fini(&r->p.mount_points);
+    sw_free(r->p.target);
+    sw_free(r->p.path);
+    sw_free(r);
 }
 
 static bool is_final(const struct place *p)
@@ -60,14 +67,21 @@ static bool is_final(const struct place *p)
     return p->kind == PLACE_ANONYMOUS && p->mount->ended_ns != 0;
 }
 
+static bool has_changed_data(const struct place *p)
+{
+    return p->content == MOUNT_CONTENT(HAS_DATA) && !place_is_unchanged(p);
+}
+
 static uint64_t next_due_ms(const struct scanner *s, const struct place *p, size_t entries)
 {
     const uint64_t now_ms = uv_now(s->loop);
-    uint64_t wait_ms = SW_MIN((now_ms - p->added_ms) / 2, INTERVAL_MAX_MS);
+    uint64_t wait_ms = p->added_ms != 0 ? SW_MIN((now_ms - p->added_ms) / 2, INTERVAL_MAX_MS) : 0;
 
+    if (p->outdated)
+        return 0;
     if (is_final(p))
         return UINT64_MAX;
-    if (p->remote || p->content == MOUNT_CONTENT(HAS_DATA) || p->content == MOUNT_CONTENT(SPECIAL))
+    if (p->remote || p->content == MOUNT_CONTENT(SPECIAL) || has_changed_data(p))
         wait_ms = SETTLED_MS;
     wait_ms = SW_MAX(wait_ms, INTERVAL_MIN_MS);
     wait_ms = SW_MAX(wait_ms, SW_MAX(s->n_places * MS_PER_PLACE, entries * MS_PER_ENTRY));
@@ -85,29 +99,54 @@ static void end_job(struct scan_job *j)
     sw_free(j);
 }
 
+static void use_result(const struct scanner *s, struct place *p, const struct mount_probe *result)
+{
+    const bool had_changed_data = has_changed_data(p);
+
+    /* Data that was seen is not given up because of an error. */
+    if (result->content != MOUNT_CONTENT(UNKNOWN) || p->content != MOUNT_CONTENT(HAS_DATA))
+        p->content = result->content;
+    p->remote = result->remote;
+    p->is_file = result->is_file;
+    p->incomplete = result->content == MOUNT_CONTENT(UNKNOWN) && !result->remote;
+    p->examined = !p->outdated;
+    p->pending_ms = 0;
+    if (result->target != NULL) {
+        path_changes_note_checksum(p->changes, result, p->tasks == 0 && !p->outdated);
+        p->starting = false;
+    }
+    if (p->changes != NULL && has_changed_data(p) && !had_changed_data)
+        p->keep_until_ms = UINT64_MAX;
+    p->due_ms = next_due_ms(s, p, result->entries);
+}
+
 static void on_probed(void *arg, void *data, const struct sw_err *err)
 {
     const struct request *r = data;
     struct scan_job *j = arg;
     struct scanner *s = j->s;
-    struct place *p = j->place;
 
     (void)err;
-    if (p != NULL) {
-        /* Data that was seen is not given up because of an error. */
-        if (r->p.content != MOUNT_CONTENT(UNKNOWN) || p->content != MOUNT_CONTENT(HAS_DATA))
-            p->content = r->p.content;
-        p->remote = r->p.remote;
-        p->is_file = r->p.is_file;
-        p->examined = true;
-        p->due_ms = next_due_ms(s, p, r->p.entries);
-    }
-    if (s->current == j || s->current == NULL)
+    if (j->place != NULL)
+        use_result(s, j->place, &r->p);
+    if (s->current == j || (s->current == NULL && j->queued))
         sw_timer_start(&s->next, 0);
     end_job(j);
 }
 
-static void start_job(struct scanner *s, struct place *p)
+static void request_checksum(const struct place *p, struct mount_probe *probe)
+{
+    const Swarm__V1__HostPathRecord *r = p->changes != NULL ? p->changes->record : NULL;
+
+    if (r == NULL || r->changed || !(r->in_use || p->starting))
+        return;
+    probe->target = sw_strdup(r->target);
+    for (size_t i = 0; i < r->n_mount_points; i++)
+        sw_strs_add(&probe->mount_points, r->mount_points[i]);
+}
+
+/* Return: NULL if no thread can be created. */
+static struct scan_job *start_job(struct scanner *s, struct place *p)
 {
     struct scan_job *j = sw_calloc(1, sizeof(*j));
     struct request *r = sw_malloc(sizeof(*r));
@@ -124,17 +163,21 @@ static void start_job(struct scanner *s, struct place *p)
                            { .path = sw_strdup(p->path),
                              .created_ns = p->mount->created_ns,
                              .started_ns = p->mount->started_ns,
-                             .max_entries = is_final(p) ? ENTRIES_MAX_ENDED : ENTRIES_MAX } };
+                             .max_entries = p->kind == PLACE_ANONYMOUS ? ENTRIES_MAX_ANONYMOUS
+                                                                       : ENTRIES_MAX } };
+    request_checksum(p, &r->p);
     if (sw_work_start(&j->work, s->loop, &ops, &ignored) < 0) {
         free_request(r);
         sw_free(j);
-        return;
+        return NULL;
     }
     j->s = s;
     j->place = p;
-    p->job = s->current = j;
+    p->job = j;
+    p->outdated = false;
     sw_list_push_back(&s->jobs, &j->link);
     s->n_jobs++;
+    return j;
 }
 
 /* Anonymous volumes are in the state directory, so they do not hang with a file server. */
@@ -143,18 +186,33 @@ static bool has_thread_for(const struct scanner *s, const struct place *p)
     return s->n_jobs + (p->kind == PLACE_ANONYMOUS ? 0 : 2) < SCANNER_THREADS_MAX;
 }
 
+static void note_no_result(struct place *p, bool overdue)
+{
+    if (overdue && p->content == MOUNT_CONTENT(EMPTY))
+        p->content = MOUNT_CONTENT(UNKNOWN);
+    p->incomplete |= !p->remote && (overdue || p->content == MOUNT_CONTENT(UNKNOWN));
+}
+
 static void on_next(void *arg)
 {
     struct scanner *s = arg;
 
+    if (s->current != NULL && s->current->place != NULL)
+        note_no_result(s->current->place, false);
     s->current = NULL;
     while (s->current == NULL && !sw_list_empty(&s->queue)) {
         struct place *p = sw_list_entry(s->queue.next, struct place, queue);
 
         sw_list_del(&p->queue);
-        p->due_ms = uv_now(s->loop) + INTERVAL_MAX_MS; /* in case it gets no thread */
+        p->due_ms = uv_now(s->loop) + OVERDUE_MS; /* in case there is no result */
+        if (p->pending_ms == 0)
+            p->pending_ms = uv_now(s->loop);
         if (p->job == NULL && has_thread_for(s, p))
-            start_job(s, p);
+            s->current = start_job(s, p);
+        if (s->current != NULL)
+            s->current->queued = true;
+        else
+            note_no_result(p, uv_now(s->loop) >= p->pending_ms + OVERDUE_MS);
     }
     if (s->current != NULL)
         sw_timer_start(&s->next, SLOW_MS);
@@ -189,7 +247,22 @@ void scanner_forget(struct place *p)
         p->job->place = NULL;
     p->job = NULL;
     p->examined = false;
+    p->pending_ms = 0;
     p->due_ms = 0;
+}
+
+void scanner_renew(struct place *p)
+{
+    p->outdated = true;
+    p->examined = false;
+    p->due_ms = 0;
+    p->added_ms = 0;
+}
+
+void scanner_examine_now(struct scanner *s, struct place *p)
+{
+    if (p->job == NULL && has_thread_for(s, p))
+        (void)start_job(s, p);
 }
 
 void scanner_init(struct scanner *s, struct uv_loop_s *loop, void (*on_done)(void *arg), void *arg)

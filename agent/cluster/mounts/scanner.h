@@ -36,5 +36,9 @@ void scanner_run(struct scanner *s, const struct sw_map *table);
 bool scanner_is_busy(const struct scanner *s);
 /** scanner_forget() - discard the result of the job of @p, if it has one, and make @p due. */
 void scanner_forget(struct place *p);
+/** scanner_renew() - a task of @p has started or ended: examine it again, as often as a new place. */
+void scanner_renew(struct place *p);
+/** scanner_examine_now() - examine @p outside the queue, unless it has a job or no thread is left. */
+void scanner_examine_now(struct scanner *s, struct place *p);
 
 #endif

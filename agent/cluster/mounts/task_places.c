@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 
 #include "agent/cluster/mounts/kept.h"
+#include "agent/cluster/mounts/path_changes.h"
 #include "agent/cluster/mounts/scanner.h"
 #include "agent/cluster/worker/worker.h"
 #include "agent/container/spec/anonymous.h"
@@ -28,6 +29,8 @@ struct visit {
     const struct worker_task *t;
     int64_t ended_ns;    /* 0 if it has not ended */
     struct sw_err *keep; /* if not NULL, keep the volumes; its code is set on failure */
+    bool *may_start;     /* if not NULL, the task is about to start; cleared if it must wait */
+    bool timed_out;
 };
 
 static const struct sw_strs *volumes_of_image(struct task_places *f, const char *id)
@@ -72,34 +75,63 @@ void task_places_trim_cache(struct task_places *f)
     }
 }
 
-static struct place *add(const struct visit *v, enum place_kind kind, const char *key,
-                         const char *path, const char *volume, const char *target)
+/* A relative name of a config is below the root. One of a secret is below /run, which is a tmpfs. */
+static void note_file(struct path_record *p, const Swarm__V1__FileTarget *file)
 {
-    struct place *p = place_add(v->f->places, kind, key, path, volume);
+    SW_CLEANUP(sw_free_ptr) char *path = file != NULL ? sw_asprintf("/%s", file->name) : NULL;
 
-    pb_set_string(&p->mount->service, v->t->assigned->service_name);
-    pb_set_string(&p->mount->service_id, v->t->assigned->service_id);
-    pb_set_string(&p->mount->target, target);
-    if (kind == PLACE_ANONYMOUS) {
-        p->backup_name =
-            sw_backup_anonymous_name(v->t->assigned->service_name, v->t->assigned->slot, target);
-        p->container_id = sw_strdup(v->t->container_id);
-    } else {
-        p->backup_name = sw_backup_bind_name(path);
-    }
-    return p;
+    if (path != NULL)
+        path_changes_note_mount_point(p, path);
+}
+
+/* The mount points of a task are created when it is prepared, while its predecessor may still run. */
+static void note_mount_points(const struct visit *v, struct path_record *p)
+{
+    const Swarm__V1__ContainerSpec *c = v->t->spec->container;
+    const struct sw_strs *paths = volumes_of_image(v->f, v->t->image_id);
+
+    for (size_t i = 0; i < c->n_mounts; i++)
+        path_changes_note_mount_point(p, c->mounts[i]->target);
+    for (size_t i = 0; paths != NULL && i < paths->n; i++)
+        path_changes_note_mount_point(p, paths->v[i]);
+    for (size_t i = 0; i < c->n_configs; i++)
+        note_file(p, c->configs[i]->file);
+    for (size_t i = 0; i < c->n_secrets; i++)
+        note_file(p, c->secrets[i]->file);
+}
+
+static void prepare_start(const struct visit *v, struct place *p)
+{
+    path_changes_note_start(p->changes, v->t->assigned->key);
+    p->starting = !p->changes->record->in_use && !p->changes->record->changed;
+    if (p->starting && v->timed_out)
+        path_changes_set_changed(p->changes);
+    else if (p->starting)
+        scanner_examine_now(v->f->scanner, p);
+    scanner_renew(p);
+    *v->may_start &= v->timed_out || path_changes_allow_start(p->changes);
 }
 
 /* Several tasks share the place. It has ended when the last of them has. */
 static void visit_host_path(const struct visit *v, const Swarm__V1__Mount *m, const char *path)
 {
-    SW_CLEANUP(sw_free_ptr)
-    char *key = sw_asprintf("%s\n%s\n%s", v->t->assigned->service_name, m->target, path);
-    struct place *p = sw_strmap_get(v->f->places, key);
+    const bool running = v->t->status->state == SWARM__V1__TASK_STATE__TASK_RUNNING;
+    struct place *p =
+        path_changes_add_place(v->f->changes, v->f->places, v->t->assigned->service_name, m->target,
+                               path, m->type == SWARM__V1__MOUNT__TYPE__VOLUME ? m->source : "");
 
-    if (p == NULL)
-        p = add(v, PLACE_HOST_PATH, key, path,
-                m->type == SWARM__V1__MOUNT__TYPE__VOLUME ? m->source : NULL, m->target);
+    /* After a power failure, only the managers may know that the task was running. */
+    if (running || v->t->started_ns != 0 ||
+        v->t->assigned->state == SWARM__V1__TASK_STATE__TASK_RUNNING)
+        path_changes_note_run(p->changes, v->t->assigned->key, running);
+    if (v->ended_ns == 0) {
+        p->listed_tasks += sw_hash_u64(v->t->assigned->key) | 1;
+        note_mount_points(v, p->changes);
+    }
+    if (v->may_start != NULL) {
+        p->tasks = UINT64_MAX; /* so that the next update finds a difference */
+        prepare_start(v, p);
+    }
     if (!p->listed || v->ended_ns == 0 ||
         (p->mount->ended_ns != 0 && v->ended_ns > p->mount->ended_ns))
         p->mount->ended_ns = v->ended_ns;
@@ -116,7 +148,13 @@ static struct place *add_anonymous(const struct visit *v, const char *name, cons
 
     if (stat(dir, &st) < 0)
         return NULL;
-    p = add(v, PLACE_ANONYMOUS, name, data, name, target);
+    p = place_add(v->f->places, PLACE_ANONYMOUS, name, data, name);
+    pb_set_string(&p->mount->service, v->t->assigned->service_name);
+    pb_set_string(&p->mount->service_id, v->t->assigned->service_id);
+    pb_set_string(&p->mount->target, target);
+    p->backup_name =
+        sw_backup_anonymous_name(v->t->assigned->service_name, v->t->assigned->slot, target);
+    p->container_id = sw_strdup(v->t->container_id);
     /* Nothing changes this directory after "_data" was created in it. */
     p->mount->created_ns = st.st_mtim.tv_sec * SW_NS_PER_S + st.st_mtim.tv_nsec;
     return p;
@@ -199,20 +237,20 @@ static void visit_mount(const struct visit *v, const Swarm__V1__Mount *m)
         visit_host_path(v, m, host_path_of(v, m));
 }
 
-static void visit_task(struct task_places *f, const struct worker_task *t, struct sw_err *keep)
+static void visit_task(struct visit v)
 {
-    struct visit v = { .f = f, .t = t, .keep = keep };
+    const struct worker_task *t = v.t;
     const struct sw_strs *paths;
 
     if (t->container_id[0] == '\0' || t->spec->https_proxy || t->assigned->service_name[0] == '\0')
         return;
     if (t->status->state > SWARM__V1__TASK_STATE__TASK_RUNNING)
         v.ended_ns = (int64_t)t->status->timestamp_ns;
-    if (keep != NULL && v.ended_ns == 0)
+    if (v.keep != NULL && v.ended_ns == 0)
         v.ended_ns = sw_now_ns();
     for (size_t i = 0; i < t->spec->container->n_mounts; i++)
         visit_mount(&v, t->spec->container->mounts[i]);
-    paths = volumes_of_image(f, t->image_id);
+    paths = volumes_of_image(v.f, t->image_id);
     for (size_t i = 0; paths != NULL && i < paths->n; i++) {
         if (!has_mount_at(t->spec->container, paths->v[i]))
             visit_anonymous(&v, paths->v[i], true);
@@ -221,14 +259,22 @@ static void visit_task(struct task_places *f, const struct worker_task *t, struc
 
 void task_places_list(struct task_places *f, const struct worker_task *t)
 {
-    visit_task(f, t, NULL);
+    visit_task((struct visit){ .f = f, .t = t });
+}
+
+bool task_places_may_start(struct task_places *f, const struct worker_task *t, bool timed_out)
+{
+    bool may_start = true;
+
+    visit_task((struct visit){ .f = f, .t = t, .may_start = &may_start, .timed_out = timed_out });
+    return may_start;
 }
 
 int task_places_keep(struct task_places *f, const struct worker_task *t, struct sw_err *err)
 {
     struct sw_err failure = { 0 };
 
-    visit_task(f, t, &failure);
+    visit_task((struct visit){ .f = f, .t = t, .keep = &failure });
     if (failure.code < 0)
         *err = failure;
     return failure.code;

@@ -6,13 +6,17 @@
 
 #include "agent/cluster/mounts/place.h"
 
+struct path_changes;
 struct image_store;
+struct scanner;
 struct sw_err;
 struct volumes;
 struct worker_task;
 
 struct task_places {
     struct sw_map *places; /* all borrowed */
+    struct path_changes *changes;
+    struct scanner *scanner;
     const struct image_store *images;
     struct volumes *volumes;
     struct sw_map image_volumes; /* a cache by image ID; starts as {0} */
@@ -20,6 +24,9 @@ struct task_places {
 
 /** task_places_list() - add or update the places of @t, and mark them as listed. */
 void task_places_list(struct task_places *f, const struct worker_task *t);
+/** task_places_may_start() - @t is about to start: take the checksums of its paths of the host, or count them as
+ * changed if @timed_out. Return: false while that is in progress. */
+bool task_places_may_start(struct task_places *f, const struct worker_task *t, bool timed_out);
 /** task_places_keep() - the container of @t is about to be removed: keep its anonymous volumes.
  * Return: 0; -errno if one is still in the bundle. */
 int task_places_keep(struct task_places *f, const struct worker_task *t, struct sw_err *err);

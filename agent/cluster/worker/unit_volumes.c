@@ -8,11 +8,11 @@
 #define STAMP_POLL_MS 10
 #define STAMP_WAIT_S  60
 
-/* A start that waits for a stamp to reach the disk, or has failed before ctr_start(). */
+/* A start that waits for a stamp to reach the disk or for may_start(), or has failed before ctr_start(). */
 struct delayed_start {
     struct sw_timer timer;
-    int64_t deadline_ns; /* by sw_mono_ns() */
-    struct sw_err err;   /* its code is 0 until the start has failed */
+    int64_t since_ns;  /* by sw_mono_ns() */
+    struct sw_err err; /* its code is 0 until the start has failed */
 };
 
 static bool is_local_volume(const Swarm__V1__Mount *m)
@@ -83,9 +83,23 @@ int unit_check_volumes(const struct unit *u, struct sw_err *err)
 
 /* ---- the start ------------------------------------------------------------------------------- */
 
-/* Return: 0 if the container may start; > 0 while a stamp is being written; < 0. */
-static int check_and_stamp(const struct unit *u, struct sw_err *err)
+struct start_query {
+    const struct worker_options *o;
+    uint64_t waited_ms;
+    bool may_start;
+};
+
+static void ask_may_start(void *arg, const struct worker_task *t)
 {
+    struct start_query *q = arg;
+
+    q->may_start = q->o->may_start(q->o->arg, t, q->waited_ms);
+}
+
+/* Return: 0 if the container may start; > 0 if it must wait; < 0. */
+static int check_and_stamp(const struct unit *u, int64_t waited_ns, struct sw_err *err)
+{
+    struct start_query q = { &u->w->o, (uint64_t)(waited_ns / SW_NS_PER_MS), true };
     const struct worker_options *o = &u->w->o;
     const Swarm__V1__AssignedTask *t = task_assigned(u->task);
     int result = unit_check_volumes(u, err);
@@ -98,7 +112,9 @@ static int check_and_stamp(const struct unit *u, struct sw_err *err)
         if (r != 0)
             result = r;
     }
-    return result;
+    if (result >= 0 && o->may_start != NULL)
+        unit_visit(u, ask_may_start, &q);
+    return q.may_start ? result : 1;
 }
 
 void unit_store_writers(const struct unit *u)
@@ -123,9 +139,10 @@ static void on_start_timer(void *arg)
 {
     struct unit *u = arg;
     struct sw_err err = u->delayed_start->err;
-    int r = err.code < 0 ? err.code : check_and_stamp(u, &err);
+    const int64_t waited_ns = sw_mono_ns() - u->delayed_start->since_ns;
+    int r = err.code < 0 ? err.code : check_and_stamp(u, waited_ns, &err);
 
-    if (r > 0 && sw_mono_ns() < u->delayed_start->deadline_ns) {
+    if (r > 0 && waited_ns < STAMP_WAIT_S * SW_NS_PER_S) {
         sw_timer_start(&u->delayed_start->timer, STAMP_POLL_MS);
         return;
     }
@@ -146,7 +163,7 @@ void unit_start_ctr(struct unit *u)
 {
     struct delayed_start *d;
     struct sw_err err;
-    const int r = check_and_stamp(u, &err);
+    const int r = check_and_stamp(u, 0, &err);
 
     if (r == 0) {
         ctr_start(u->ctr);
@@ -155,7 +172,7 @@ void unit_start_ctr(struct unit *u)
     d = u->delayed_start = sw_calloc(1, sizeof(*d));
     if (r < 0)
         d->err = err;
-    d->deadline_ns = sw_mono_ns() + STAMP_WAIT_S * SW_NS_PER_S;
+    d->since_ns = sw_mono_ns();
     sw_timer_init(&d->timer, u->w->o.loop, on_start_timer, u);
     sw_timer_start(&d->timer, r < 0 ? 0 : STAMP_POLL_MS);
 }

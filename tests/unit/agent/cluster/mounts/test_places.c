@@ -13,6 +13,7 @@
 #include <uv.h>
 
 #include "agent/cluster/mounts/kept.h"
+#include "agent/cluster/mounts/path_changes.h"
 #include "agent/cluster/mounts/report.h"
 #include "agent/cluster/mounts/scanner.h"
 #include "agent/sandbox/core/copy_tree.h"
@@ -156,14 +157,13 @@ static void crash_loop_does_not_change_the_report(void **state)
     expect_report(100, "");
 }
 
-static void long_report_is_truncated_and_leaves_room_for_the_images(void **state)
+static void report_fills_the_description_and_is_then_truncated(void **state)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__NodeDescription *report = NULL;
     SW_CLEANUP(pb_free_ptr) Swarm__V1__NodeDescription *d = NEW(node_description);
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__NodeDescription *full = NEW(node_description);
 
     (void)state;
-    for (int i = 0; i < 2000; i++) {
+    for (int i = 0; i < 5000; i++) {
         SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/srv/%d", i);
 
         (void)add_host_path("app", path);
@@ -171,16 +171,11 @@ static void long_report_is_truncated_and_leaves_room_for_the_images(void **state
     (void)add(1, 1, RUNNING, MOUNT_CONTENT(HAS_DATA));
     report = mount_report_build(&f.places, S(10));
     mount_report_apply(report, d);
-    assert_in_range(protobuf_c_message_get_packed_size(&d->base), 15000, 16 * 1024 + 4);
+    assert_in_range(protobuf_c_message_get_packed_size(&d->base), DESCRIPTION_BYTES_MAX - 16384,
+                    DESCRIPTION_BYTES_MAX);
+    assert_true(d->n_mounts > 2500);
     assert_string_equal(d->mounts[0]->volume, "v1");
     assert_string_equal(d->mounts[d->n_mounts - 1]->service, "");
-
-    for (int i = 0; i < 600; i++)
-        pb_add(&full->n_images, &full->images, sw_asprintf("%098d", i));
-    mount_report_apply(report, full);
-    assert_in_range(protobuf_c_message_get_packed_size(&full->base), 61000,
-                    DESCRIPTION_BYTES_MAX - 512);
-    assert_string_equal(full->mounts[0]->volume, "v1");
 }
 
 /* ---- kept volumes ---- */
@@ -210,6 +205,23 @@ static void volumes_that_were_used_longest_are_kept_with_the_newest(void **state
         keep(add(i, i * 1000, i * 1000 + (i == 6 ? 600 : i), MOUNT_CONTENT(HAS_DATA)));
     expect_volumes("v1 v2 v3 v6 v9");
     expect_report(20000, "v6+ v1+ v2+ v3+");
+}
+
+static void volume_whose_search_has_failed_is_named_and_kept_like_data(void **state)
+{
+    struct place *large = add(0, 1, RUNNING, MOUNT_CONTENT(UNKNOWN));
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__NodeDescription *d = NULL;
+
+    (void)state;
+    large->incomplete = true;
+    d = mount_report_build(&f.places, S(10));
+    assert_true(d->mounts[0]->incomplete);
+    assert_string_equal(d->mounts[0]->volume, "v0");
+    large->mount->ended_ns = S(900);
+    keep(large);
+    for (int i = 1; i <= 9; i++)
+        keep(add(i, i * 1000, i * 1000 + 1, MOUNT_CONTENT(HAS_DATA)));
+    expect_volumes("v0 v1 v2 v3 v9");
 }
 
 static void kept_volume_survives_a_restart_until_the_leader_releases_it(void **state)
@@ -316,11 +328,153 @@ static void path_that_hangs_delays_no_other_and_gets_no_second_thread(void **sta
     }
     assert_int_equal(local->content, MOUNT_CONTENT(HAS_DATA));
     assert_int_equal(nfs->content, MOUNT_CONTENT(UNKNOWN));
+    assert_true(nfs->incomplete);
     assert_int_equal(hanging, 1);
     assert_int_equal(sem_post(&server_answers), 0);
     finish_round();
     assert_int_equal(nfs->content, MOUNT_CONTENT(HAS_DATA));
     scanner_fini(&s);
+}
+
+static void place_without_a_thread_is_incomplete(void **state)
+{
+    struct place *p = add(1, 1, RUNNING, MOUNT_CONTENT(UNKNOWN));
+    struct scanner s;
+
+    (void)state;
+    scanner_init(&s, &f.loop, on_scanned, NULL);
+    s.n_jobs = SCANNER_THREADS_MAX;
+    scanner_run(&s, &f.places);
+    finish_round();
+    assert_true(p->incomplete);
+    s.n_jobs = 0;
+    p->due_ms = 0;
+    scanner_run(&s, &f.places);
+    while (p->content == MOUNT_CONTENT(UNKNOWN))
+        finish_round();
+    assert_false(p->incomplete);
+    scanner_fini(&s);
+}
+
+/* ---- unchanged paths ---- */
+
+static struct path_record *path_at(struct path_changes *c, const char *service, const char *target)
+{
+    return path_changes_add_place(c, &f.places, service, target, "/srv/init", "")->changes;
+}
+
+static void find_checksum(struct path_record *p, uint64_t checksum, bool idle)
+{
+    path_changes_note_checksum(
+        p, &(struct mount_probe){ .has_checksum = true, .checksum = checksum }, idle);
+}
+
+static void save(struct path_changes *c)
+{
+    path_changes_save(c);
+    (void)uv_run(&f.loop, UV_RUN_DEFAULT);
+}
+
+static void start_task(struct path_record *p, uint64_t task, uint64_t checksum)
+{
+    path_changes_note_start(p, task);
+    assert_false(path_changes_allow_start(p));
+    find_checksum(p, checksum, false);
+    assert_false(path_changes_allow_start(p));
+    save(p->owner);
+    assert_true(path_changes_allow_start(p));
+    path_changes_note_run(p, task, true);
+}
+
+static void restart(struct path_changes *c)
+{
+    save(c);
+    forget_places();
+    path_changes_fini(c);
+    path_changes_init(c, &f.loop, f.root, &f.places);
+}
+
+static void change_counts_only_while_a_task_may_run(void **state)
+{
+    struct path_record *p;
+    struct path_changes c;
+
+    (void)state;
+    path_changes_init(&c, &f.loop, f.root, &f.places);
+    p = path_at(&c, "db", "/init");
+    start_task(p, 1, 100);
+    find_checksum(p, 100, true);
+    start_task(p, 2, 200);
+    find_checksum(p, 200, false);
+    assert_false(p->record->changed);
+    find_checksum(p, 300, true);
+    find_checksum(p, 200, true);
+    assert_true(p->record->changed);
+    assert_true(path_at(&c, "db", "/elsewhere")->record->changed);
+    assert_false(path_at(&c, "web", "/init")->record->changed);
+    path_changes_fini(&c);
+}
+
+static void path_in_use_is_compared_after_a_restart_and_a_change_is_remembered(void **state)
+{
+    struct path_changes c;
+
+    (void)state;
+    path_changes_init(&c, &f.loop, f.root, &f.places);
+    start_task(path_at(&c, "db", "/init"), 1, 100);
+    restart(&c);
+    assert_int_equal(f.places.len, 1);
+    path_changes_note_run(path_at(&c, "db", "/init"), 1, true);
+    assert_false(path_at(&c, "db", "/init")->record->changed);
+    find_checksum(path_at(&c, "db", "/init"), 200, true);
+    forget_places();
+    path_changes_trim(&c, &f.places);
+    restart(&c);
+    assert_int_equal(f.places.len, 0);
+    assert_true(path_at(&c, "db", "/init")->record->changed);
+    path_changes_fini(&c);
+}
+
+static void task_whose_start_was_not_seen_counts_as_a_change(void **state)
+{
+    struct path_record *p;
+    struct path_changes c;
+
+    (void)state;
+    path_changes_init(&c, &f.loop, f.root, &f.places);
+    p = path_at(&c, "before-the-upgrade", "/init");
+    path_changes_note_run(p, 1, false);
+    assert_true(p->record->changed);
+
+    p = path_at(&c, "during-a-downgrade", "/init");
+    start_task(p, 2, 100);
+    path_changes_note_run(p, 3, false);
+    assert_true(p->record->changed);
+
+    p = path_at(&c, "unreadable", "/init");
+    path_changes_note_checksum(p, &(struct mount_probe){ 0 }, false);
+    assert_true(p->record->changed);
+    path_changes_fini(&c);
+}
+
+static void only_the_last_changed_paths_without_a_task_are_remembered(void **state)
+{
+    struct path_changes c;
+
+    (void)state;
+    path_changes_init(&c, &f.loop, f.root, &f.places);
+    for (unsigned i = 0; i <= PATH_CHANGES_UNUSED_MAX; i++) {
+        SW_CLEANUP(sw_free_ptr) char *service = sw_asprintf("s%u", i);
+        struct path_record *p = path_at(&c, service, "/init");
+
+        path_changes_note_start(p, i + 1);
+        path_changes_set_changed(p);
+    }
+    forget_places();
+    path_changes_trim(&c, &f.places);
+    assert_false(path_at(&c, "s0", "/init")->record->changed);
+    assert_true(path_at(&c, "s1", "/init")->record->changed);
+    path_changes_fini(&c);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -331,13 +485,19 @@ int main(void)
         TEST(many_tasks_have_one_entry),
         TEST(data_of_an_ended_task_is_reported_beside_the_empty_volume_of_the_next),
         TEST(crash_loop_does_not_change_the_report),
-        TEST(long_report_is_truncated_and_leaves_room_for_the_images),
+        TEST(report_fills_the_description_and_is_then_truncated),
         TEST(volumes_that_were_used_longest_are_kept_with_the_newest),
+        TEST(volume_whose_search_has_failed_is_named_and_kept_like_data),
         TEST(kept_volume_survives_a_restart_until_the_leader_releases_it),
         TEST(volume_is_kept_although_a_container_is_about_to_use_its_name),
         TEST(volume_whose_name_is_taken_is_kept_under_another),
         TEST(failure_to_keep_is_an_error),
         TEST(path_that_hangs_delays_no_other_and_gets_no_second_thread),
+        TEST(place_without_a_thread_is_incomplete),
+        TEST(change_counts_only_while_a_task_may_run),
+        TEST(path_in_use_is_compared_after_a_restart_and_a_change_is_remembered),
+        TEST(task_whose_start_was_not_seen_counts_as_a_change),
+        TEST(only_the_last_changed_paths_without_a_task_are_remembered),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -142,11 +142,77 @@ static void innermost_mount_decides_whether_a_path_is_remote(void **state)
     assert_false(is_remote("/mnt"));
 }
 
+/* Return: 0 if there is none. The directory is at /app, and has another mount at /app/conf/new/secret. */
+static uint64_t checksum(size_t max_entries)
+{
+    char target[] = "/app";
+    struct mount_probe p = { .path = root, .max_entries = max_entries, .target = target };
+
+    sw_strs_add(&p.mount_points, "/app/conf/new/secret");
+    mount_probe_host_path(&p);
+    sw_strs_fini(&p.mount_points);
+    return p.has_checksum ? p.checksum : 0;
+}
+
+static void expect_change(uint64_t *last)
+{
+    assert_int_not_equal(checksum(10), 0);
+    assert_int_not_equal(checksum(10), *last);
+    *last = checksum(10);
+}
+
+static void checksum_shows_each_kind_of_change(void **state)
+{
+    struct stat before;
+    struct stat after;
+    uint64_t last = 0;
+
+    (void)state;
+    write_file("a", "one", -HOUR_S);
+    expect_change(&last);
+    assert_int_equal(fstatat(dir, "a", &before, 0), 0);
+    do { /* as "cp -p" does, until the clock of the file system has advanced */
+        write_file("a", "two", 0);
+        assert_int_equal(
+            utimensat(dir, "a", (struct timespec[]){ before.st_atim, before.st_mtim }, 0), 0);
+        assert_int_equal(fstatat(dir, "a", &after, 0), 0);
+    } while (memcmp(&before.st_ctim, &after.st_ctim, sizeof(after.st_ctim)) == 0);
+    expect_change(&last);
+    assert_int_equal(mkdirat(dir, "d", 0700), 0);
+    expect_change(&last);
+    write_file("d/empty", "", 0);
+    expect_change(&last);
+    assert_int_equal(renameat(dir, "d", dir, "e"), 0);
+    expect_change(&last);
+    assert_int_equal(unlinkat(dir, "e/empty", 0), 0);
+    expect_change(&last);
+    assert_int_equal(checksum(1), 0);
+}
+
+static void checksum_leaves_out_empty_mount_points_and_fifos(void **state)
+{
+    uint64_t last = 0;
+
+    (void)state;
+    assert_int_equal(mkdirat(dir, "conf", 0700), 0);
+    write_file("conf/app.ini", "one", 0);
+    expect_change(&last);
+    assert_int_equal(mkdirat(dir, "conf/new", 0700), 0);
+    assert_int_equal(checksum(10), last);
+    write_file("conf/new/secret", "", 0);
+    assert_int_equal(mkfifoat(dir, "fifo", 0600), 0);
+    assert_int_equal(checksum(10), last);
+    write_file("conf/new/secret", "written by a task without that mount", 0);
+    expect_change(&last);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(checksum_shows_each_kind_of_change),
+        TEST(checksum_leaves_out_empty_mount_points_and_fifos),
         TEST(files_of_the_image_are_not_data_until_they_are_written),
         TEST(file_that_a_task_has_unpacked_with_an_old_mtime_is_data),
         TEST(path_of_the_host_is_empty_special_or_has_data),
