@@ -183,7 +183,8 @@ static void describe_path(const Swarm__V1__ServiceSpec *spec, const struct path 
         sw_buf_printf(out, "%.200s has another mount now, but its earlier data is in", p->target);
     } else {
         mount_advice_describe(spec, p->target, out);
-        sw_buf_puts(out, "; the data is in");
+        sw_buf_puts(out, "; a new volume starts empty unless you import the data first, and the "
+                         "label gives the data up; the data is in");
     }
     for (size_t i = 0; i < p->volumes.n; i++)
         sw_buf_printf(out, " %s", p->volumes.v[i]);

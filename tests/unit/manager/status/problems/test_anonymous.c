@@ -60,9 +60,11 @@ static void problem_lasts_while_the_data_of_an_earlier_task_exists(void **state)
     Swarm__V1__Service *s;
 
     (void)state;
-    assert_string_equal(outlets_detail(KIND),
-                        "add the mount \"source=db-db,target=/data/db\", or the service label "
-                        "\"swarm.mount./data/db=disposable\"; the data is in first/abc");
+    assert_string_equal(
+        outlets_detail(KIND),
+        "add the mount \"source=db-db,target=/data/db\", or the service label "
+        "\"swarm.mount./data/db=disposable\"; a new volume starts empty unless you import the data "
+        "first, and the label gives the data up; the data is in first/abc");
     d = report(0);
     add_entry(d, "abc", MOUNT_CONTENT(HAS_DATA))->ended = true;
     (void)add_entry(d, "", MOUNT_CONTENT(EMPTY));
