@@ -49,7 +49,7 @@ const Swarm__V1__NodeMount *node_mount_anonymous_data(const Swarm__V1__Node *n,
     const Swarm__V1__NodeMount *m;
 
     for (size_t i = 0; (m = node_mount_at(n, i)) != NULL; i++) {
-        if (node_mount_is_anonymous_data(m) && !m->ended &&
+        if (m->host_path[0] == '\0' && node_mount_may_have_data(m) && !m->ended &&
             strcmp(m->service, service->annotations->name) == 0 &&
             sw_mount_use(&labels, m->target) != SW_MOUNT_DISPOSABLE)
             return m;

@@ -23,8 +23,8 @@ const Swarm__V1__NodeMount *node_mount_at(const Swarm__V1__Node *n, size_t i);
 bool node_mount_may_have_data(const Swarm__V1__NodeMount *m);
 /** node_mount_is_anonymous_data() - true if @m is an anonymous volume to which a task has written. */
 bool node_mount_is_anonymous_data(const Swarm__V1__NodeMount *m);
-/** node_mount_anonymous_data() - such a volume on @n, which may be NULL, of a task of @service that
- * has not ended. Volumes that are declared disposable do not count.
+/** node_mount_anonymous_data() - an anonymous volume that may have data on @n, which may be NULL, of a task of
+ * @service that has not ended. Volumes that are declared disposable do not count.
  * Return: the first one, borrowed from @n; NULL if there is none. */
 const Swarm__V1__NodeMount *node_mount_anonymous_data(const Swarm__V1__Node *n,
                                                       const Swarm__V1__ServiceSpec *service);

@@ -5,53 +5,45 @@
 #include <strings.h>
 
 #include "common/rules/service/volume.h"
-#include "manager/view/level.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/status.h"
 #include "manager/volume/folder.h"
+#include "manager/volume/node_mounts.h"
 #include "proto/data_mount.h"
 
-static const Swarm__V1__NodeMount *mount_at(const struct view_node *node, size_t i)
+/* @found: NULL if the node has not reported the mount. @path: NULL for an anonymous volume. */
+static int refuse(const char *service, const char *target, const char *path,
+                  const Swarm__V1__NodeMount *found, struct sw_err *err)
 {
-    const Swarm__V1__NodeDescription *d = node->n->description;
-
-    return d != NULL && i < d->n_mounts ? d->mounts[i] : NULL;
+    return sw_err_set(
+        err, SW_E_PRECONDITION,
+        "service %s %s data in %s%s; to give that data up, add the label " SW_LABEL_MOUNT
+        "%s=disposable",
+        service, found != NULL && found->content == MOUNT_CONTENT(HAS_DATA) ? "has" : "may have",
+        path != NULL ? "the host's " : "an anonymous volume", path != NULL ? path : "", target);
 }
 
-/* Return: the node's report about @m, or NULL. The node has expanded its templates. */
-static const Swarm__V1__NodeMount *find_path(const struct view_node *node, const char *service,
-                                             const Swarm__V1__Mount *m)
-{
-    const Swarm__V1__NodeMount *found;
-
-    for (size_t i = 0; (found = mount_at(node, i)) != NULL; i++) {
-        if (found->host_path[0] == '\0' || strcasecmp(found->service, service) != 0)
-            continue;
-        if (strcmp(found->host_path, data_mount_host_path(m)) == 0 ||
-            (!found->ended && strcmp(found->target, m->target) == 0))
-            break;
-    }
-    return found;
-}
-
+/* The node has expanded the templates of @m, so it may report one path for each task. */
 static int check_path(const struct view_node *node, const char *service, const Swarm__V1__Mount *m,
                       bool runs, struct sw_err *err)
 {
-    const Swarm__V1__NodeMount *found = find_path(node, service, m);
-    Swarm__V1__MountContent content =
-        found != NULL ? found->content : SWARM__V1__MOUNT_CONTENT__MOUNT_UNKNOWN;
+    const char *path = data_mount_host_path(m);
+    const Swarm__V1__NodeMount *found;
+    bool reported = false;
 
-    if (found == NULL ? !runs && level_of_node(node->n) >= SW_LEVEL_MOUNTS : found->remote)
+    for (size_t i = 0; (found = node_mount_at(node->n, i)) != NULL; i++) {
+        if (found->host_path[0] == '\0' || strcasecmp(found->service, service) != 0 ||
+            (strcmp(found->host_path, path) != 0 &&
+             (found->ended || strcmp(found->target, m->target) != 0)))
+            continue;
+        if (node_mount_may_have_data(found))
+            return refuse(service, m->target, path, found, err);
+        reported = true;
+    }
+    if (reported ||
+        (!runs && node_mounts_are_reported(node->n) && !node_mounts_are_truncated(node->n)))
         return 0;
-    if (content == SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY ||
-        content == SWARM__V1__MOUNT_CONTENT__MOUNT_SPECIAL)
-        return 0;
-    return sw_err_set(err, SW_E_PRECONDITION,
-                      "service %s %s data in the host's %s; to leave that behind, add the "
-                      "label " SW_LABEL_MOUNT "%s=disposable (or =shared)",
-                      service,
-                      content == SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA ? "has" : "may have",
-                      data_mount_host_path(m), m->target);
+    return refuse(service, m->target, path, NULL, err);
 }
 
 static int check_anonymous(const struct view_node *node, const Swarm__V1__ServiceSpec *spec,
@@ -60,15 +52,11 @@ static int check_anonymous(const struct view_node *node, const Swarm__V1__Servic
     const struct sw_labels labels = service_labels(spec);
     const Swarm__V1__NodeMount *m;
 
-    for (size_t i = 0; (m = mount_at(node, i)) != NULL; i++) {
-        if (m->host_path[0] == '\0' && !m->ended &&
-            m->content == SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA &&
+    for (size_t i = 0; (m = node_mount_at(node->n, i)) != NULL; i++) {
+        if (m->host_path[0] == '\0' && !m->ended && node_mount_may_have_data(m) &&
             strcasecmp(m->service, spec->annotations->name) == 0 &&
             sw_mount_use(&labels, m->target) != SW_MOUNT_DISPOSABLE)
-            return sw_err_set(err, SW_E_PRECONDITION,
-                              "service %s has data in an anonymous volume; to leave that behind, "
-                              "add the label " SW_LABEL_MOUNT "%s=disposable",
-                              spec->annotations->name, m->target);
+            return refuse(spec->annotations->name, m->target, NULL, m, err);
     }
     return 0;
 }

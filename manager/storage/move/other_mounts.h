@@ -11,7 +11,7 @@
  * other_mounts_check() - check that @s leaves no such data behind on @node
  * @t: its task there, or NULL
  *
- * A path of the host counts unless it is read-only, declared disposable or shared, or known to be empty
+ * A path of the host counts unless it is read-only, declared disposable or shared, or known to be empty, unchanged
  * or on a network file system. Folders (manager/volume/folder.h) are left to plan_check_users().
  * Return: 0; SW_E_PRECONDITION, naming the mount and the label that gives it up.
  */

@@ -811,21 +811,30 @@ static void drain_of_a_down_node_does_not_start_the_task_empty(void **state)
     assert_only_copy_on(0, 1);
 }
 
-static void report_mount(const char *host_path, Swarm__V1__MountContent content)
+/* @service: "" for the entry that marks a truncated list */
+static void report_entry(const char *service, const char *host_path,
+                         Swarm__V1__MountContent content, bool unchanged)
 {
     struct txn *x = model_begin(&w.m);
     Swarm__V1__NodeDescription *d =
         txn_edit_node(x, view_node(w.m.view, w.nodes[0].key))->description;
     Swarm__V1__NodeMount *m = pb_new(&swarm__v1__node_mount__descriptor);
 
-    pb_set_string(&m->service, "db");
+    pb_set_string(&m->service, service);
     pb_set_string(&m->target, "/files");
     pb_set_string(&m->host_path, host_path);
+    m->unchanged = unchanged;
+    m->incomplete = content == SWARM__V1__MOUNT_CONTENT__MOUNT_UNKNOWN;
     m->content = content;
     while (d->n_mounts > 0)
         pb_free(d->mounts[--d->n_mounts]);
     pb_add(&d->n_mounts, &d->mounts, m);
     model_commit(&w.m, x);
+}
+
+static void report_mount(const char *host_path, Swarm__V1__MountContent content)
+{
+    report_entry("db", host_path, content, false);
 }
 
 static Swarm__V1__Service *with_host_path(Swarm__V1__Service *s)
@@ -841,8 +850,8 @@ static Swarm__V1__Service *with_host_path(Swarm__V1__Service *s)
 }
 
 #define IN_HOST_PATH(verb)                                                                         \
-    "db/a stays: service db " verb " data in the host's /srv/files; to leave that behind, add "    \
-    "the label swarm.mount./files=disposable (or =shared);"
+    "db/a stays: service db " verb " data in the host's /srv/files; to give that data up, add "    \
+    "the label swarm.mount./files=disposable;"
 
 static void task_stays_with_a_path_of_the_host_until_that_is_given_up(void **state)
 {
@@ -857,6 +866,10 @@ static void task_stays_with_a_path_of_the_host_until_that_is_given_up(void **sta
     assert_forecast(AVAILABILITY(DRAIN), IN_HOST_PATH("may have"));
     report_mount("/srv/files", SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY);
     assert_forecast(AVAILABILITY(DRAIN), "db/a moves;");
+    report_entry("db", "/srv/files", SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA, true);
+    assert_forecast(AVAILABILITY(DRAIN), "db/a moves;");
+    report_entry("", "", SWARM__V1__MOUNT_CONTENT__MOUNT_UNKNOWN, false);
+    assert_forecast(AVAILABILITY(DRAIN), IN_HOST_PATH("may have"));
     report_mount("/srv/files", SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA);
     assert_forecast(AVAILABILITY(DRAIN), IN_HOST_PATH("has"));
     set_availability(0, AVAILABILITY(DRAIN));
@@ -896,9 +909,14 @@ static void task_stays_with_data_in_an_anonymous_volume(void **state)
     (void)state;
     make_cluster_new();
     (void)database(NULL);
+    report_mount("", SWARM__V1__MOUNT_CONTENT__MOUNT_UNKNOWN);
+    assert_forecast(
+        AVAILABILITY(DRAIN),
+        "db/a stays: service db may have data in an anonymous volume; to give that data "
+        "up, add the label swarm.mount./files=disposable;");
     report_mount("", SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA);
     assert_forecast(AVAILABILITY(DRAIN),
-                    "db/a stays: service db has data in an anonymous volume; to leave that behind, "
+                    "db/a stays: service db has data in an anonymous volume; to give that data up, "
                     "add the label swarm.mount./files=disposable;");
 }
 
