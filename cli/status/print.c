@@ -340,6 +340,7 @@ enum protection {
     ONLY_BACKED_UP,
     BOTH,
     EXTERNAL,
+    UNCHANGED,
     NO_DATA,
     PROTECTIONS
 };
@@ -360,6 +361,8 @@ static enum protection protection_of(const json_t *item)
         return NO_DATA;
     if (js_array_has(js_get(item, "Protection"), "backup"))
         return replicated ? BOTH : ONLY_BACKED_UP;
+    if (js_bool(item, "Unchanged"))
+        return UNCHANGED;
     return replicated ? ONLY_REPLICATED : UNPROTECTED;
 }
 
@@ -425,6 +428,8 @@ static void describe_data(const struct page *p, const json_t *item, struct sw_bu
     }
     if (protection_of(item) == UNPROTECTED)
         sw_buf_puts(state, "not protected: ");
+    else if (protection_of(item) == UNCHANGED)
+        sw_buf_puts(state, "unchanged by its tasks: ");
     else if (protection_of(item) == NO_DATA)
         sw_buf_puts(state, is_equal(item, "Declared", "disposable") ? "disposable: " : "empty: ");
     if (is_equal(item, "Type", "volume"))
@@ -480,9 +485,10 @@ static void print_unreported(const struct page *p, const json_t *nodes)
 
 static struct unprotected print_data(const struct page *p, const json_t *items)
 {
-    static const char *const names[PROTECTIONS] = { "not protected",    "replicated",
-                                                    "backed up",        "replicated and backed up",
-                                                    "on other storage", "empty or disposable" };
+    static const char *const names[PROTECTIONS] = {
+        "not protected",    "replicated", "backed up",          "replicated and backed up",
+        "on other storage", "unchanged",  "empty or disposable"
+    };
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     json_auto_t *sorted = json_array();
     struct unprotected unprotected = { 0 };

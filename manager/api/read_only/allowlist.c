@@ -194,7 +194,7 @@ static const struct json_field summary[] = {
                   VALUE("NodeDown"), VALUE("External"), VALUE("Protection"), VALUE("Replication"),
                   VALUE("SavedAt"), VALUE("BackupFailed"), VALUE("BackupExcluded"),
                   VALUE("Services"), VALUE("Content"), VALUE("Declared"), VALUE("Ended"),
-                  VALUE("Volume"))),
+                  VALUE("Unchanged"), VALUE("Volume"))),
     END,
 };
 

@@ -73,6 +73,7 @@ static void on_place(void *arg, const struct data_place *p)
                     p->content == MOUNT_CONTENT(HAS_DATA) ? "data"
                     : p->content == MOUNT_CONTENT(EMPTY)  ? "empty"
                                                           : "unknown");
+    set_flag(item, "Unchanged", p->unchanged);
     set_flag(item, "Ended", p->ended);
     set_protection(item, p);
     api_list_add(((struct writing *)arg)->list, item);

@@ -200,6 +200,8 @@ static void add_report(struct node_search *s, const Swarm__V1__NodeMount *m)
         return;
     p = place_of_report(s, m);
     p->ended = m->ended && (p->services.n == 0 || p->ended);
+    p->unchanged = m->unchanged && (p->services.n == 0 || p->unchanged);
+    p->incomplete |= m->incomplete;
     p->remote = m->remote;
     if (p->content != MOUNT_CONTENT(HAS_DATA))
         p->content = known_content(m->content);
@@ -246,6 +248,8 @@ static void add_volume_mount(struct node_search *s, const struct view_task *t,
         p->host_path = data_mount_host_path(m);
         p->remote = false;
     }
+    if (!sw_strs_has(&p->services, t->service->s->spec->annotations->name))
+        p->unchanged = false;
     add_writer(p, t->service, m->target);
 }
 
@@ -261,6 +265,7 @@ static void add_unreported_mount(struct node_search *s, const struct view_task *
         return;
     p = place_of(s, anonymous ? key : m->source, kind);
     p->ended = false;
+    p->unchanged = false;
     if (!anonymous)
         p->host_path = m->source;
     add_writer(p, t->service, m->target);

@@ -18,7 +18,9 @@ struct data_place {            /* borrowed for the call; a string is NULL where 
     const char *target;              /* the path in the container of a service that writes to it */
     struct sw_strs services;         /* that write to it and have a task on its node; sorted */
     Swarm__V1__MountContent content; /* never MOUNT_SPECIAL */
-    bool ended; /* only tasks that have ended mount this path or anonymous volume */
+    bool ended;     /* only tasks that have ended mount this path or anonymous volume */
+    bool unchanged; /* a path of the host in which no task of these services has changed anything */
+    bool incomplete; /* the node's search has failed or reached a limit */
 
     /* What protects it: */
     enum sw_mount_use use;

@@ -372,6 +372,7 @@ static void reported_mounts_are_listed_with_their_content(void **state)
     pb_set_string(&report_mount(n, "/folder", "/srv/f", MOUNT_CONTENT(HAS_DATA))->volume, "folder");
     (void)report_mount(n, "/socket", "/srv/agent", MOUNT_CONTENT(SPECIAL));
     report_mount(n, "/nas", "/mnt/nas", MOUNT_CONTENT(UNKNOWN))->remote = true;
+    report_mount(n, "/init", "/srv/init", MOUNT_CONTENT(HAS_DATA))->unchanged = true;
     m = report_mount(n, "/data", "", MOUNT_CONTENT(HAS_DATA));
     pb_set_string(&m->volume, "abc");
     m->ended = true;
@@ -384,6 +385,8 @@ static void reported_mounts_are_listed_with_their_content(void **state)
                    "'Protection':[],'Services':['db'],'Type':'volume'},"
                    "{'Content':'unknown','External':true,'Hostname':'node1','Name':'/mnt/nas',"
                    "'Protection':[],'Services':['db'],'Type':'bind'},"
+                   "{'Content':'data','Hostname':'node1','Name':'/srv/init','Protection':[],"
+                   "'Services':['db'],'Type':'bind','Unchanged':true},"
                    "{'Content':'data','Ended':true,'Hostname':'node1','Name':'/data',"
                    "'Protection':[],'Services':['db'],'Type':'anonymous','Volume':'abc'}],"
                    "'UnreportedNodes':[]}");
