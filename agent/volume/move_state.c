@@ -16,6 +16,7 @@
 #include "agent/volume/staging.h"
 #include "agent/volume/volume_priv.h"
 #include "common/base/alloc.h"
+#include "common/base/macro.h"
 #include "common/io/file.h"
 #include "common/io/work.h"
 #include "common/log/log.h"
@@ -156,7 +157,41 @@ static bool exists(const char *dir, const char *name)
     return faccessat(AT_FDCWD, path, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
-static int check_names(const struct volumes *all, const Swarm__V1__VolumeMoveState *next,
+static bool has_only_own_files(int dir)
+{
+    static const char *const own[] = { VOLUME_DATA, VOLUME_RECORD, VOLUME_IDENTITY,
+                                       VOLUME_STANDALONE, VOLUME_NEED };
+    SW_CLEANUP(sw_strs_fini) struct sw_strs entries = { 0 };
+    size_t found = 0;
+
+    if (sw_dir_names(dir, &entries) < 0)
+        return false;
+    for (size_t i = 0; i < SW_ARRAY_LEN(own); i++)
+        found += sw_strs_has(&entries, own[i]);
+    return found == entries.n;
+}
+
+/* rmdir(2) is both the test and the removal, so no file can appear in between. It also fails for a mount point
+ * and a symbolic link. A volume without an identity is anonymous or has driver options. */
+static bool remove_if_empty(struct volumes *all, const char *name)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s", all->dir, name);
+    SW_CLEANUP(sw_free_ptr) char *own_disk = NULL;
+    SW_CLEANUP(sw_close_ptr) int dir = -1;
+    const struct local_volume *v = volume_refresh(all, name);
+    struct sw_err ignored;
+
+    if (v == NULL || v->identity == NULL || volume_check_not_moving(all, name, &ignored) < 0 ||
+        volume_check_unused(all, name, "", &ignored) < 0)
+        return false;
+    own_disk = volume_own_disk(all, name);
+    if (own_disk == NULL)
+        dir = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    return dir >= 0 && has_only_own_files(dir) && unlinkat(dir, VOLUME_DATA, AT_REMOVEDIR) == 0 &&
+           local_volume_remove(all, name, false, &ignored) == 0;
+}
+
+static int check_names(struct volumes *all, const Swarm__V1__VolumeMoveState *next,
                        struct sw_err *err)
 {
     for (size_t i = 0; i < next->n_volumes; i++) {
@@ -172,7 +207,8 @@ static int check_names(const struct volumes *all, const Swarm__V1__VolumeMoveSta
             return err->code;
         if (next->stage == VOLUME_MOVE_RECEIVING && volume_check_not_of_plugin(all, name, err) < 0)
             return err->code;
-        if (next->stage == VOLUME_MOVE_RECEIVING && exists(all->dir, name))
+        if (next->stage == VOLUME_MOVE_RECEIVING && exists(all->dir, name) &&
+            !remove_if_empty(all, name))
             return sw_err_set(err, SW_E_CONFLICT, "the target node already has a volume named %s",
                               name);
     }

@@ -37,11 +37,11 @@ typedef void volume_move_done(void *arg, const struct sw_err *err);
  * volume_move_enter() - put a move into the stage that @next gives; one change at a time
  * @next: copied
  *
- * FROZEN and RECEIVING reserve the names at once. INSTALLED renames the hidden copies into place.
- * NONE deletes the hidden copies, and never a volume.
+ * FROZEN and RECEIVING reserve the names at once. RECEIVING first removes volumes of these names that are
+ * empty and unused. INSTALLED renames the hidden copies into place. NONE deletes the hidden copies, and never a volume.
  *
  * Return: 0, and @done will be called; SW_E_INVALID for a bad name; SW_E_UNAVAILABLE if another move
- * still reserves a name; SW_E_CONFLICT if RECEIVING finds a volume of that name; -errno.
+ * still reserves a name; SW_E_CONFLICT if RECEIVING finds any other volume of that name; -errno.
  */
 int volume_move_enter(struct volumes *all, const Swarm__V1__VolumeMoveState *next,
                       volume_move_done *done, void *arg, struct sw_err *err);

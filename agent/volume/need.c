@@ -14,7 +14,6 @@
 #include "proto/pb.h"
 #include "proto/volume_need_limits.h"
 
-#define NEED_FILE     "need.pb"
 #define NEED_FILE_MAX 4096
 
 struct volume_answer { /* the leader's last one */
@@ -96,7 +95,7 @@ static void store(struct volumes *all, struct local_volume *v, const char *servi
     need->noted_ns = (uint64_t)sw_now_ns();
     if (pb_pack(need, &bytes) < 0)
         sw_out_of_memory();
-    path = path_of(all, v, NEED_FILE);
+    path = path_of(all, v, VOLUME_NEED);
     if (volume_write_file(path, &bytes, &err) < 0)
         log_warn("cannot record that a service needs a volume volume=%s: %s", v->base.name,
                  err.msg);
@@ -125,7 +124,7 @@ static void apply_answer(struct volumes *all, struct local_volume *v)
         unmark_standalone(all, v);
     } else if (v->need != NULL && said_released(all, v) &&
                !predates_restore(v->need, all->swarm.answer->needs)) {
-        remove_file(all, v, NEED_FILE);
+        remove_file(all, v, VOLUME_NEED);
         pb_free(sw_steal(v->need));
     }
 }
@@ -133,7 +132,7 @@ static void apply_answer(struct volumes *all, struct local_volume *v)
 void volume_need_load(struct volumes *all, struct local_volume *v)
 {
     SW_CLEANUP(sw_free_ptr) char *marker = path_of(all, v, VOLUME_STANDALONE);
-    SW_CLEANUP(sw_free_ptr) char *path = path_of(all, v, NEED_FILE);
+    SW_CLEANUP(sw_free_ptr) char *path = path_of(all, v, VOLUME_NEED);
     SW_CLEANUP(sw_buf_fini) struct sw_buf bytes = SW_BUF_INIT;
     struct sw_err ignored;
     const int r = sw_file_read(path, NEED_FILE_MAX, &bytes, &ignored);

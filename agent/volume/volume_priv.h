@@ -21,6 +21,7 @@
 
 #define VOLUME_IDENTITY   "identity.pb" /* of a volume without a record */
 #define VOLUME_STANDALONE "standalone"  /* the marker of a volume that no service has needed */
+#define VOLUME_NEED       "need.pb"
 #define VOLUME_RECORD_MAX ((size_t)4 << 20)
 
 struct volumes {

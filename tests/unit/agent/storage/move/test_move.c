@@ -54,10 +54,14 @@ struct fixture {
 
 /* ---- the rest of a node ---------------------------------------------------------------------- */
 
-static bool no_users(void *arg, const char *name, void (*seen)(void *, const char *),
-                     void *seen_arg)
+static bool list_containers(void *arg, const char *name, void (*seen)(void *, const char *),
+                            void *seen_arg)
 {
-    (void)arg, (void)name, (void)seen, (void)seen_arg;
+    const struct node *n = arg;
+
+    (void)name;
+    if (n->users.standalone != NULL)
+        seen(seen_arg, n->users.standalone);
     return true;
 }
 
@@ -124,7 +128,9 @@ static void report(void *arg, Swarm__V1__VolumeMoveReport *r)
 
 static void start(struct node *n)
 {
-    const struct volumes_options v = { .loop = &n->f->loop, .dir = n->dir, .users = no_users };
+    const struct volumes_options v = {
+        .loop = &n->f->loop, .dir = n->dir, .users = list_containers, .arg = n
+    };
     struct moves_options m = { &n->f->loop, NULL, check_policy, users, dial, get_image, report, n };
 
     assert_int_equal(volumes_new(&n->volumes, &v, &n->f->err), 0);
@@ -488,6 +494,46 @@ static void remove_deletes_nothing_that_is_not_frozen(void **state)
     assert_has(&f->source, 'a');
 }
 
+static void assert_target_keeps(struct fixture *f, const char *entry)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s", f->target.dir, entry);
+
+    assert_int_equal(sw_file_write(path, "", 0, 0600, &f->err), 0);
+    fails(&f->target, STEP(COPY), "the target node already has a volume named data");
+    assert_int_equal(unlink(path), 0);
+}
+
+static void target_replaces_only_a_volume_that_is_empty_and_unused(void **state)
+{
+    struct fixture *f = *state;
+
+    assert_int_equal(use(&f->target), 0);
+    assert_target_keeps(f, "data/_data/.hidden");
+    assert_target_keeps(f, "data/notes");
+    f->target.users.standalone = "0123456789abcdef";
+    fails(&f->target, STEP(COPY), "the target node already has a volume named data");
+    f->target.users.standalone = NULL;
+    reach(&f->source, STEP(FREEZE));
+    reach(&f->target, STEP(INSTALL));
+    assert_has(&f->target, 'a');
+}
+
+static void target_keeps_a_volume_with_driver_options(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__Label type = SWARM__V1__LABEL__INIT, device = SWARM__V1__LABEL__INIT;
+    Swarm__V1__Label *options[] = { &type, &device };
+    const struct volume_wish wish = { .name = "data", .options = options, .n_options = 2 };
+    const struct local_volume *v;
+
+    type.key = TEXT("type");
+    device.key = TEXT("device");
+    type.value = device.value = TEXT("tmpfs");
+    assert_int_equal(local_volume_create(f->target.volumes, &wish, &v, &f->err), 0);
+    fails(&f->target, STEP(COPY), "the target node already has a volume named data");
+    assert_non_null(local_volume_find(f->target.volumes, "data"));
+}
+
 static void impossible_moves_are_reported(void **state)
 {
     struct fixture *f = *state;
@@ -498,9 +544,6 @@ static void impossible_moves_are_reported(void **state)
     f->source.users.standalone = NULL;
     assert_int_equal(local_volume_remove(f->source.volumes, "wal", false, &f->err), 0);
     fails(&f->source, STEP(SERVE), "the source node has no volume named wal");
-    assert_int_equal(create(&f->target, "wal"), 0);
-    fails(&f->target, STEP(COPY), "the target node already has a volume named wal");
-    assert_non_null(local_volume_find(f->target.volumes, "wal"));
     f->source.forbidden = f->target.forbidden = true;
     fails(&f->source, STEP(SERVE), "forbidden");
     fails(&f->target, STEP(COPY), "forbidden");
@@ -573,6 +616,8 @@ int main(void)
         T(freeze_and_final_pass_wait_for_running_containers),
         T(only_the_named_target_is_served),
         T(remove_deletes_nothing_that_is_not_frozen),
+        T(target_replaces_only_a_volume_that_is_empty_and_unused),
+        T(target_keeps_a_volume_with_driver_options),
         T(impossible_moves_are_reported),
         T(identity_arrives_with_a_stamp_that_was_stored_during_the_copy),
         T(final_pass_is_repeated_after_the_leader_has_gone_back_to_copying),
