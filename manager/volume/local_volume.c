@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -57,7 +58,8 @@ static bool depends_on_slot(const char *source, const struct sw_template *values
     struct sw_template any_slot = *values;
 
     any_slot.task_slot = NULL;
-    return strstr(source, "{{") != NULL && !expand(source, &any_slot, &name);
+    return strstr(source, "{{.Task.Slot}}") != NULL || /* the usual form, without a second parse */
+           (strstr(source, "{{") != NULL && !expand(source, &any_slot, &name));
 }
 
 /* A name that depends on the task or its node is left out. */
@@ -260,11 +262,23 @@ void local_volumes_fini(struct local_volumes *l)
     *l = (struct local_volumes){ 0 };
 }
 
+static int compare_with_name(const void *name, const void *volume)
+{
+    return strcmp(name, (*(Swarm__V1__NodeVolume *const *)volume)->name);
+}
+
+/* Nodes sort their local volumes, but not those of plugins. A miss of the binary search thus proves nothing. */
 const Swarm__V1__NodeVolume *local_volume_on(const struct view_node *node, const char *name)
 {
     const Swarm__V1__NodeDescription *d = node != NULL ? node->n->description : NULL;
+    Swarm__V1__NodeVolume *const *found;
 
-    for (size_t i = 0; d != NULL && i < d->n_volumes; i++) {
+    if (d == NULL || d->n_volumes == 0)
+        return NULL;
+    found = bsearch(name, d->volumes, d->n_volumes, sizeof(void *), compare_with_name);
+    if (found != NULL)
+        return *found;
+    for (size_t i = 0; i < d->n_volumes; i++) {
         if (strcmp(d->volumes[i]->name, name) == 0)
             return d->volumes[i];
     }

@@ -5,9 +5,7 @@
 #include "manager/storage/move/forecast.h"
 #include "manager/volume/folder.h"
 
-#define SEARCHES_MAX 8
-
-#define REMEDY "\"swarm volume move\", or set the service label " SW_LABEL_DRAIN_VOLUME "=move"
+#define LABEL "set the service label " SW_LABEL_DRAIN_VOLUME "=move"
 
 struct visit {
     const struct data_change *change;
@@ -24,13 +22,19 @@ static char *describe(const struct drain_forecast *f, const struct view_node *no
     case DRAIN_STAYS:
         return sw_asprintf("its tasks stay there, because it cannot be moved: %s", f->reason);
     case DRAIN_WAITS:
-        return sw_strdup("it stays there, and its tasks stay pending. Run " REMEDY);
+        return sw_strdup("it stays there, and its tasks stay pending. To move it, " LABEL
+                         ", or run \"swarm volume move\", " DRAIN_MOVE_LEAVES);
+    case DRAIN_UNKNOWN:
+        return sw_strdup(
+            "it is unknown whether it can be moved, because the node has too many volumes to "
+            "examine. If it cannot, its tasks stay there");
     case DRAIN_LEAVES:
         break;
     }
     return sw_strdup("it stays there, and its tasks start elsewhere without the data. To return to "
-                     "it, undo this change and run \"swarm volume use\"; to take it along next "
-                     "time, set the service label " SW_LABEL_DRAIN_VOLUME "=move");
+                     "it and give up what they write meanwhile, undo this change and run \"swarm "
+                     "volume use\"; to take it along next "
+                     "time, " LABEL);
 }
 
 static void warn(void *arg, const struct drain_forecast *f)
@@ -50,7 +54,6 @@ void check_node_update(const struct data_change *c, struct data_answer *a)
     drain_forecast(&(struct drain_query){ .view = c->view,
                                           .node = c->node,
                                           .next = c->next_node,
-                                          .searches_max = SEARCHES_MAX,
                                           .visit = warn,
                                           .arg = &(struct visit){ c, a } });
     check_node_mounts(c, a);

@@ -4,7 +4,7 @@
  *
  * A node gives away one group of volumes at a time. If target.h finds no node for it, the reason is
  * stored as an aborted move, so that users can see it. An attempt that failed is repeated with
- * exponential backoff, and one that was canceled only when the node is updated again. */
+ * exponential backoff, and one that was canceled only when the node or the service is updated. */
 
 #include <string.h>
 
@@ -22,6 +22,7 @@
 #define SEARCH_INTERVAL_NS SW_NS_PER_S
 #define RETRY_NS           (60 * SW_NS_PER_S)
 #define RECORDS_QUEUED_MAX 1000
+#define SEARCH_WORK_MAX    1000 /* see move_source.work */
 #define DOUBLINGS_MAX      6
 #define REFUSALS_MAX       (VOLUME_MOVES_KEPT / 2)
 #define REASON_INTERVAL_NS                                                                         \
@@ -29,6 +30,9 @@
 
 struct node_search { /* one pass over the volumes of a drained node */
     struct move_step *step;
+    struct move_source from;
+    size_t position;        /* counts the tasks and slots, also those of earlier nodes */
+    struct sw_map planned;  /* names of the volumes that have been part of a plan */
     bool is_blocked;        /* a volume has been refused in this pass */
     struct sw_map compared; /* ids of the stored refusals whose reason has been checked */
 };
@@ -36,6 +40,8 @@ struct node_search { /* one pass over the volumes of a drained node */
 static void node_search_fini(struct node_search *n)
 {
     sw_map_fini(&n->compared);
+    sw_map_fini(&n->planned);
+    move_source_fini(&n->from);
 }
 
 /* ---- the nodes to search --------------------------------------------------------------------- */
@@ -76,14 +82,18 @@ static bool may_cause_drain(const struct view_change *c)
     if (c->kind == VIEW_SERVICE && may_exclude(c->after)) {
         const Swarm__V1__Service *was = c->before, *is = c->after;
 
-        return was != NULL && was->spec_version != is->spec_version;
+        return was == NULL || was->spec_version != is->spec_version;
     }
     return c->kind == VIEW_CLUSTER && volume_policy_defaults_changed(c->before, c->after);
 }
 
 void drain_note(struct drain_state *d, const struct view_change *c)
 {
+    const Swarm__V1__Service *was = c->before, *is = c->after;
+
     d->changed = true;
+    if (c->kind == VIEW_SERVICE && was != NULL)
+        d->services_changed |= is == NULL || was->spec_version != is->spec_version;
     if (!d->is_complete)
         return;
     if (may_cause_drain(c) || d->records.n >= RECORDS_QUEUED_MAX)
@@ -147,31 +157,15 @@ void drain_reset(struct drain_state *d)
 
 /* ---- earlier attempts ------------------------------------------------------------------------ */
 
-struct attempts {
-    int64_t next_ns;                      /* no new one before this time; INT64_MAX: never */
-    const Swarm__V1__VolumeMove *refusal; /* the last one if it found no target, or NULL */
-    uint32_t failures;                    /* without the refusals */
-};
-
-static struct attempts find_attempts(const struct move_plan *p)
+/* Return: no new attempt is made before this time; INT64_MAX: never. @failure may be NULL. */
+static int64_t next_attempt_ns(const Swarm__V1__VolumeMove *failure)
 {
-    const Swarm__V1__VolumeMove *move;
-    struct attempts a = { 0 };
-
-    for (size_t i = 0; (move = moving_volume_at(p->view, i)) != NULL; i++) {
-        if (!target_is_failed_attempt(p, move))
-            continue;
-        a.refusal = move->target == 0 ? move : NULL;
-        if (a.refusal != NULL)
-            continue;
-        a.failures = move->earlier_failures + 1;
-        if (move->canceled)
-            a.next_ns = INT64_MAX;
-        else
-            a.next_ns = (int64_t)move->stage_ns +
-                        (RETRY_NS << SW_MIN(move->earlier_failures, DOUBLINGS_MAX));
-    }
-    return a;
+    if (failure == NULL)
+        return 0;
+    if (failure->canceled)
+        return INT64_MAX;
+    return (int64_t)failure->stage_ns +
+           (RETRY_NS << SW_MIN(failure->earlier_failures, DOUBLINGS_MAX));
 }
 
 /* Only the last moves are kept. Without a limit, the refusals of many volumes would displace each
@@ -183,9 +177,9 @@ static bool may_record_refusal(const struct view *v)
     size_t n = 0;
 
     for (size_t i = 0; (move = moving_volume_at(v, i)) != NULL; i++) {
-        const struct view_node *source = view_node(v, move->source);
+        const struct view_node *source = move->target == 0 ? view_node(v, move->source) : NULL;
 
-        n += move->target == 0 && source != NULL && move->drain_version == source->n->spec_base;
+        n += source != NULL && move->drain_version == source->n->spec_base;
     }
     return n < REFUSALS_MAX;
 }
@@ -199,62 +193,69 @@ static void retry_at(struct drain_state *d, int64_t at_ns)
 }
 
 /* Each volume of a group may give another reason. Only the first counts, or they would alternate. */
-static void update_reason(struct node_search *n, const Swarm__V1__VolumeMove *refusal,
+static void update_reason(struct node_search *n, const struct target_attempts *earlier,
                           const char *why)
 {
+    const Swarm__V1__VolumeMove *refusal = earlier->refusal;
     struct move_step *s = n->step;
     struct drain_state *d = &s->m->drain;
 
     if (sw_map_get(&n->compared, refusal->id) != NULL)
         return;
     sw_map_set(&n->compared, refusal->id, n);
-    if (strcmp(refusal->error, why) == 0)
+    if (strcmp(refusal->error, why) == 0 && !earlier->is_refusal_outdated)
         return;
     if (d->reasons_ns == s->now_ns || s->now_ns - d->reasons_ns >= REASON_INTERVAL_NS) {
-        record_set_error(s->view, refusal, why, s->txn);
+        record_set_error(s->view, refusal, why, s->now_ns, s->txn);
         d->reasons_ns = s->now_ns;
     }
     retry_at(d, d->reasons_ns + REASON_INTERVAL_NS);
 }
 
-/* Return: true if the refusal needs a new record. @stored may be NULL. */
-static bool note_refusal(struct node_search *n, const Swarm__V1__VolumeMove *stored,
+/* Return: true if the refusal needs a new record. */
+static bool note_refusal(struct node_search *n, const struct target_attempts *earlier,
                          const char *why)
 {
     bool is_first = !n->is_blocked;
 
     n->is_blocked = true;
-    if (stored == NULL)
+    if (earlier->refusal == NULL)
         return is_first || may_record_refusal(n->step->view);
-    update_reason(n, stored, why);
+    update_reason(n, earlier, why);
     return false;
 }
 
 /* Return: true if a record was added. */
-static bool try_volume(struct node_search *n, const struct view_node *source, char *name)
+static bool try_group(struct node_search *n, char *name)
 {
     struct move_step *s = n->step;
     SW_CLEANUP(plan_fini) struct move_plan plan = { 0 };
     const struct view_node *target = NULL;
     Swarm__V1__VolumeMove *move;
     struct sw_err err;
-    int r = plan_make(&plan, s->view, source, &name, 1, 0, &err);
-    struct attempts earlier = find_attempts(&plan);
+    int r = plan_make(&plan, &n->from, &name, 1, &err);
+    const struct target_attempts earlier = target_find_attempts(&plan);
 
-    if (earlier.next_ns > s->now_ns) {
-        retry_at(&s->m->drain, earlier.next_ns);
+    for (size_t i = 0; i < plan.n_volumes; i++) {
+        const Swarm__V1__Volume *record = volume_record(s->view, plan.volumes[i]);
+
+        if (record != NULL)
+            sw_strmap_set(&n->planned, record->name, n);
+    }
+    if (next_attempt_ns(earlier.failure) > s->now_ns) {
+        retry_at(&s->m->drain, next_attempt_ns(earlier.failure));
         return false;
     }
     if (r == 0)
         r = target_choose(&plan, s->m->scheduler, &target, &err);
     if (r == 0)
         r = level_use(s->view, &plan_feature, s->txn, &err);
-    if (r < 0 && !note_refusal(n, earlier.refusal, err.msg))
+    if (r < 0 && !note_refusal(n, &earlier, err.msg))
         return false;
     move = record_add(&plan, r == 0 ? target : NULL, s->now_ns, s->txn);
     move->for_drain = true;
-    move->drain_version = source->n->spec_base;
-    move->earlier_failures = earlier.failures;
+    move->drain_version = plan.source->n->spec_base;
+    move->earlier_failures = earlier.failure != NULL ? earlier.failure->earlier_failures + 1 : 0;
     if (r < 0) {
         move->stage = MOVE_STAGE(ABORTED);
         pb_set_string(&move->error, err.msg);
@@ -264,18 +265,36 @@ static bool try_volume(struct node_search *n, const struct view_node *source, ch
 
 /* ---- the search ------------------------------------------------------------------------------ */
 
+/* Return: false if an earlier search of this pass has tried the next task or slot. */
+static bool is_due(struct node_search *n)
+{
+    if (n->position++ >= n->step->m->drain.resume_at)
+        return true;
+    n->is_blocked = true;
+    return false;
+}
+
+/* Return: true if this search ends, because a record was added or the work is at its limit. */
+static bool try_volume(struct node_search *n, char *name)
+{
+    if (n->from.work < SEARCH_WORK_MAX)
+        return sw_strmap_get(&n->planned, name) == NULL && try_group(n, name);
+    n->step->m->drain.resume_at = n->position - 1;
+    return true;
+}
+
 /* The slot of a task that has only just started may not be recorded yet. A folder gets only a refusal. */
 static bool try_task(struct node_search *n, const struct view_task *t)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
 
-    if (t->service == NULL || !status_wanted(t->t) || status_ended(t->t))
+    if (!is_due(n) || t->service == NULL || !status_wanted(t->t) || status_ended(t->t))
         return false;
     local_data_of(t, &volumes);
     for (size_t i = 0; i < volumes.n; i++) {
         if (volume_drain_wants(n->step->view, t->node, NULL, t->service, volumes.names[i]) &&
-            (local_volume_on(t->node, volumes.names[i]) != NULL || local_volume_task_has_run(t->t)))
-            return try_volume(n, t->node, volumes.names[i]);
+            (local_volume_task_has_run(t->t) || local_volume_on(t->node, volumes.names[i]) != NULL))
+            return try_volume(n, volumes.names[i]);
     }
     return false;
 }
@@ -301,20 +320,28 @@ static bool try_slot(void *arg, const struct volume_visit *at)
     const struct move_step *s = n->step;
     const struct view_node *node = view_node(s->view, at->copy->node);
 
-    return at->service != NULL &&
+    return is_due(n) && at->service != NULL &&
+           sw_strmap_get(&n->planned, at->record->name) == NULL &&
            volume_drain_wants(s->view, node, NULL, at->service, at->record->name) &&
-           local_volume_on(node, at->record->name) != NULL && try_volume(n, node, at->record->name);
+           plan_node_stores(s->view, node, at->record->name) && try_volume(n, at->record->name);
 }
 
-/* Adds at most one record, since the checks do not see the others of the same step. */
+/* Adds at most one record, since the checks do not see the others of the same step. A pass that takes too much
+ * work continues in the next search. Return: false if the pass is complete. */
 static bool search(struct move_step *s)
 {
+    struct drain_state *d = &s->m->drain;
+    size_t position = 0, work = 0;
+
     sw_list_each(l, view_list(s->view, VIEW_NODE))
     {
         const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
-        SW_CLEANUP(node_search_fini) struct node_search n = { .step = s };
+        SW_CLEANUP(node_search_fini)
+        struct node_search n = { .step = s,
+                                 .from = { .view = s->view, .node = node, .work = work },
+                                 .position = position };
 
-        if (sw_map_get(&s->m->drain.nodes, node->o->key) == NULL || !plan_node_is_ready(node) ||
+        if (sw_map_get(&d->nodes, node->o->key) == NULL || !plan_node_is_ready(node) ||
             !may_start(s->view, node))
             continue;
         sw_list_each(k, &node->tasks)
@@ -324,7 +351,10 @@ static bool search(struct move_step *s)
         }
         if (volume_visit_users(s->view, node->o->key, try_slot, &n))
             return true;
+        position = n.position;
+        work = n.from.work;
     }
+    d->resume_at = 0;
     return false;
 }
 
@@ -335,13 +365,19 @@ void drain_step(struct move_step *s)
     if (!drain_is_possible(d, s->view))
         return;
     d->changed |= !d->is_complete || (d->retry_ns != 0 && d->retry_ns <= s->now_ns);
-    if (d->changed && s->now_ns - d->searched_ns >= SEARCH_INTERVAL_NS) {
+    if ((d->changed || d->resume_at > 0) && s->now_ns - d->searched_ns >= SEARCH_INTERVAL_NS) {
+        const size_t start = d->resume_at;
+
         d->searched_ns = s->now_ns;
-        d->retry_ns = 0;
+        if (start == 0) { /* a later change needs another pass */
+            d->retry_ns = 0;
+            d->changed = false;
+        }
         update_nodes(d, s->view);
-        d->changed = d->nodes.len > 0 && search(s); /* the record may be refused */
+        if (search(s) && d->resume_at == start)
+            d->changed = true; /* the record may be refused */
     }
-    if (d->changed)
+    if (d->changed || d->resume_at > 0)
         move_step_wake(s, d->searched_ns + SEARCH_INTERVAL_NS);
     else if (d->retry_ns != 0)
         move_step_wake(s, d->retry_ns);

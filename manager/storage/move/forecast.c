@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/storage/move/forecast.h"
 
+#include <string.h>
+
 #include "common/base/alloc.h"
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/storage/move/target.h"
@@ -9,11 +11,14 @@
 #include "manager/volume/policy.h"
 #include "manager/volume/replicated/tasks.h"
 
+#define WORK_MAX 4000 /* see move_source.work */
+
 struct forecast {
     const struct drain_query *q;
     Swarm__V1__Node next; /* a shallow copy */
     bool of_followers;
-    unsigned searches;
+    struct move_source from;
+    struct sw_map results; /* Volume.name -> the struct sw_err for the move of its group */
 };
 
 /* The replicated volumes of such a service keep its task on the node until the local one is moved. */
@@ -26,17 +31,62 @@ static bool blocks_role_swap(const struct drain_query *q, const struct volume_vi
            volume_policy_wait_ns(q->view, spec, at->record, at->copy) != 0;
 }
 
-static int check_move(struct forecast *f, const struct volume_visit *at, struct sw_err *err)
+static bool is_giving_volumes(const struct view *v, const struct view_node *node)
+{
+    const Swarm__V1__VolumeMove *move;
+
+    for (size_t i = 0; (move = moving_volume_at(v, i)) != NULL; i++) {
+        if (move->source == node->o->key && moving_volume_is_active(move))
+            return true;
+    }
+    return false;
+}
+
+/* An update of the node ends the effect of earlier attempts. A refusal is not renewed during another move. */
+static int check_attempts(const struct drain_query *q, const struct move_plan *p,
+                          struct sw_err *err)
+{
+    const struct target_attempts a =
+        q->next == NULL ? target_find_attempts(p) : (struct target_attempts){ 0 };
+
+    if (a.failure != NULL)
+        return sw_err_set(err, SW_E_PRECONDITION, "the last attempt failed: %s", a.failure->error);
+    if (q->scheduler == NULL && a.refusal != NULL && !a.is_refusal_outdated &&
+        !is_giving_volumes(q->view, q->node))
+        return sw_err_set(err, SW_E_PRECONDITION, "%s", a.refusal->error);
+    return 0;
+}
+
+static void examine_group(struct forecast *f, char *name)
 {
     SW_CLEANUP(plan_fini) struct move_plan plan = { 0 };
-    const struct drain_query *q = f->q;
-    const struct view_node *target;
+    struct sw_err why;
 
-    if (!folder_is_name(at->record->name) && f->searches++ >= q->searches_max)
-        return 0;
-    if (plan_make_ahead(&plan, q->view, q->node, f->next.spec, at->record->name, err) < 0)
-        return err->code;
-    return target_choose(&plan, q->scheduler, &target, err);
+    if (plan_make(&plan, &f->from, &name, 1, &why) == 0 &&
+        target_choose(&plan, f->q->scheduler, NULL, &why) == 0 &&
+        check_attempts(f->q, &plan, &why) == 0)
+        why.code = 0;
+    for (size_t i = 0; i < plan.n_volumes; i++) {
+        const Swarm__V1__Volume *record = volume_record(f->q->view, plan.volumes[i]);
+
+        if (record != NULL && sw_strmap_get(&f->results, record->name) == NULL)
+            sw_strmap_set(&f->results, record->name,
+                          memcpy(sw_malloc(sizeof(why)), &why, sizeof(why)));
+    }
+}
+
+static enum drain_outcome outcome_of_move(struct forecast *f, char *name, struct sw_err *why)
+{
+    const struct sw_err *result;
+
+    if (sw_strmap_get(&f->results, name) == NULL && !f->q->without_targets &&
+        f->from.work < WORK_MAX)
+        examine_group(f, name);
+    result = sw_strmap_get(&f->results, name);
+    if (result == NULL)
+        return DRAIN_UNKNOWN;
+    *why = *result;
+    return why->code < 0 ? DRAIN_STAYS : DRAIN_MOVES;
 }
 
 static enum drain_outcome outcome_of(struct forecast *f, const struct volume_visit *at,
@@ -50,11 +100,11 @@ static enum drain_outcome outcome_of(struct forecast *f, const struct volume_vis
         return DRAIN_MOVES;
     local_data_of_slot(spec, at->service->o->id, at->user->slots[0], &volumes);
     if (volume_drain_awaits(q->view, q->node, &f->next, at->service, &volumes))
-        return check_move(f, at, why) < 0 ? DRAIN_STAYS : DRAIN_MOVES;
+        return outcome_of_move(f, at->record->name, why);
     if (blocks_role_swap(q, at)) {
-        (void)sw_err_set(
-            why, SW_E_PRECONDITION,
-            "its replicated volume cannot leave without it: run \"swarm volume move\"");
+        (void)sw_err_set(why, SW_E_PRECONDITION,
+                         "its replicated volume cannot leave without it: run \"swarm volume "
+                         "move\", " DRAIN_MOVE_LEAVES);
         return DRAIN_STAYS;
     }
     return volume_policy_wait_ns(q->view, spec, at->record, at->copy) == SW_LOST_VOLUME_WAIT
@@ -67,16 +117,14 @@ static bool visit_user(void *arg, const struct volume_visit *at)
     struct forecast *f = arg;
     const struct drain_query *q = f->q;
     struct drain_forecast result = { .service = at->service, .volume = at->record->name };
-    const Swarm__V1__NodeVolume *there;
     struct sw_err why;
 
-    if (at->service == NULL ||
+    if (at->service == NULL || (q->service != NULL && at->service != q->service) ||
         local_volume_is_follower(at->service->s->spec, result.volume) != f->of_followers ||
         !volume_drain_applies(q->view, q->node, &f->next, at->service, at->copy))
         return false;
-    there = local_volume_on(q->node, result.volume);
-    if (!folder_is_name(result.volume) &&
-        (there == NULL || there->mounted || volume_copy_was_only_read(q->view, at->copy)))
+    if (!folder_is_name(result.volume) && (!plan_node_stores(q->view, q->node, result.volume) ||
+                                           volume_copy_was_only_read(q->view, at->copy)))
         return false;
     if (at->service->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB &&
         volume_copy_has_replicas(q->view, at->record, at->copy, ""))
@@ -111,7 +159,10 @@ static void visit_folders(struct forecast *f, const struct view_task *t)
 
 void drain_forecast(const struct drain_query *q)
 {
-    struct forecast f = { .q = q, .next = *q->node->n };
+    struct forecast f = { .q = q,
+                          .next = *q->node->n,
+                          .from = { .view = q->view, .node = q->node, .next = q->next } };
+    struct sw_err *result;
     Swarm__V1__NodeSpec spec;
 
     if (q->next != NULL) {
@@ -123,4 +174,31 @@ void drain_forecast(const struct drain_query *q)
     sw_list_each(l, &q->node->tasks) visit_folders(&f, sw_list_entry(l, struct view_task, of_node));
     f.of_followers = true;
     (void)volume_visit_users(q->view, q->node->o->key, visit_user, &f);
+    for (size_t it = 0; (result = sw_map_next(&f.results, &it)) != NULL;)
+        sw_free(result);
+    sw_map_fini(&f.results);
+    move_source_fini(&f.from);
+}
+
+static void keep_first_refusal(void *arg, const struct drain_forecast *f)
+{
+    struct sw_err *err = arg;
+
+    if (f->outcome == DRAIN_STAYS && err->code == 0)
+        (void)sw_err_set(err, SW_E_PRECONDITION, "%s %s cannot be moved: %s",
+                         folder_noun(f->volume), f->volume, f->reason);
+}
+
+int drain_check_service(const struct view *v, struct scheduler *scheduler,
+                        const struct view_node *node, const struct view_service *s,
+                        struct sw_err *err)
+{
+    err->code = 0;
+    drain_forecast(&(struct drain_query){ .view = v,
+                                          .node = node,
+                                          .scheduler = scheduler,
+                                          .service = s,
+                                          .visit = keep_first_refusal,
+                                          .arg = err });
+    return err->code;
 }

@@ -1,18 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0
- * forecast.h - what a drain, or a label or role that excludes a node, does with the local volumes
+ * forecast.h - what a drain, or the exclusion of a node, does with the local volumes
  * of services on that node. Pure. */
 #ifndef SWARM_MANAGER_STORAGE_MOVE_FORECAST_H
 #define SWARM_MANAGER_STORAGE_MOVE_FORECAST_H
 
 #include "manager/view/view.h"
 
+/* Follows each advice to run "swarm volume move", which unlike a drain does not check for such data. */
+#define DRAIN_MOVE_LEAVES "which leaves data in bind mounts and anonymous volumes behind"
+
 struct scheduler;
 
 enum drain_outcome {
-    DRAIN_MOVES,  /* the volume is moved, and the task runs on the node until then */
-    DRAIN_STAYS,  /* it cannot be moved now, so the task stays with it; that is a problem */
-    DRAIN_WAITS,  /* it is left behind, and the task stays pending (swarm.lost-volume=wait) */
-    DRAIN_LEAVES, /* it is left behind, and the task starts elsewhere without its data */
+    DRAIN_MOVES,   /* the volume is moved, and the task runs on the node until then */
+    DRAIN_STAYS,   /* it cannot be moved now, so the task stays with it; that is a problem */
+    DRAIN_WAITS,   /* it is left behind, and the task stays pending (swarm.lost-volume=wait) */
+    DRAIN_LEAVES,  /* it is left behind, and the task starts elsewhere without its data */
+    DRAIN_UNKNOWN, /* DRAIN_MOVES or DRAIN_STAYS: no target was searched */
 };
 
 struct drain_forecast { /* everything is borrowed until visit() returns */
@@ -29,9 +33,9 @@ struct drain_query {
     const Swarm__V1__NodeSpec *next; /* NULL: the present one */
     /* Loaded (inspect_load()). If it is NULL, targets are checked for constraints, but not for room. */
     struct scheduler *scheduler;
-    /* For how many volumes a target is searched. Each search reads all nodes and all Volume objects.
-     * Further volumes that should move are reported as DRAIN_MOVES. */
-    unsigned searches_max;
+    const struct view_service *service; /* NULL: all */
+    /* Gives DRAIN_UNKNOWN instead of searching. So do all volumes after about 4,000 checks of targets. */
+    bool without_targets;
     void (*visit)(void *arg, const struct drain_forecast *f);
     void *arg;
 };
@@ -41,8 +45,19 @@ struct drain_query {
  * copies there
  *
  * Services that write to a volume come before its jobs and read-only users. Free disk space and the
- * nodes' policies are not known in advance. It reads all Volume objects twice.
+ * nodes' policies are not known in advance. It reads all Volume objects three times.
  */
 void drain_forecast(const struct drain_query *q);
+
+/**
+ * drain_check_service() - check that the volumes which @s has to take from @node can be moved now
+ * @scheduler: as in drain_query. Without it, a lack of room is known only from a stored refusal.
+ *
+ * Return: 0, also if there are none or they are being moved; SW_E_PRECONDITION, naming a volume and the reason.
+ * That may be a move that has failed or was canceled since the node and the service were last updated.
+ */
+int drain_check_service(const struct view *v, struct scheduler *scheduler,
+                        const struct view_node *node, const struct view_service *s,
+                        struct sw_err *err);
 
 #endif

@@ -4,10 +4,11 @@
 #include "common/base/alloc.h"
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/storage/move/forecast.h"
-#include "manager/volume/moving_volume.h"
+#include "manager/storage/move/plan.h"
 
 #define NAMED_MAX 5
-#define REMEDY    "run \"swarm volume move\" or set the service label swarm.drain-volume=move"
+#define LABEL     "set the service label swarm.drain-volume=move"
+#define REMEDY    LABEL ", or run \"swarm volume move\", " DRAIN_MOVE_LEAVES
 
 struct names {
     struct sw_buf text;
@@ -17,7 +18,7 @@ struct names {
 struct survey {
     const struct view *view;
     const struct view_node *node;
-    struct sw_map seen;   /* names of volumes, borrowed from the node's description */
+    struct sw_map seen;   /* names of volumes, borrowed from the view */
     struct names left;    /* their tasks start elsewhere */
     struct names awaited; /* they stay too, and their tasks wait for them */
     struct names moving;
@@ -34,13 +35,14 @@ static void survey_fini(struct survey *s)
 static void add_volume(struct survey *s, struct names *list, const char *name,
                        const struct view_service *service)
 {
-    const Swarm__V1__NodeVolume *there = local_volume_on(s->node, name);
+    const Swarm__V1__Volume *record = volume_record(s->view, name);
 
-    if (there == NULL || there->mounted || sw_strmap_get(&s->seen, there->name) != NULL)
+    if (sw_strmap_get(&s->seen, name) != NULL || !plan_node_stores(s->view, s->node, name))
         return;
-    sw_strmap_set(&s->seen, there->name, s);
+    sw_strmap_set(&s->seen, record != NULL ? record->name : local_volume_on(s->node, name)->name,
+                  s);
     if (list->n++ < NAMED_MAX)
-        sw_buf_printf(&list->text, "%s%s (service %s)", list->n > 1 ? ", " : "", there->name,
+        sw_buf_printf(&list->text, "%s%s (service %s)", list->n > 1 ? ", " : "", name,
                       service->s->spec->annotations->name);
 }
 
@@ -65,6 +67,8 @@ static void add_former(struct survey *s, const struct view_task *t)
         const Swarm__V1__VolumeCopy *copy =
             volume_copy_on(volume_record(s->view, volumes.names[i]), t->t->node);
 
+        if (sw_strmap_get(&s->seen, volumes.names[i]) != NULL)
+            continue;
         if (moving_volume_of_task(s->view, t) != NULL || volume_drain_keeps_task(s->view, t))
             add_volume(s, &s->moving, volumes.names[i], t->service);
         else if (copy == NULL || !(copy->outdated || volume_copy_was_only_read(s->view, copy)))
@@ -104,14 +108,14 @@ void left_behind_describe(const struct view *v, const struct view_node *node, st
     const char *error;
 
     if (!moving_volume_is_drained(node) || node->n->description == NULL ||
-        node->n->description->n_volumes == 0)
+        (node->n->description->n_volumes == 0 && local_volume_list_is_complete(node)))
         return;
     /* A volume is listed once, preferably with a service that writes to it. */
-    drain_forecast(
-        &(struct drain_query){ .view = v, .node = node, .visit = add_current, .arg = &s });
+    drain_forecast(&(struct drain_query){
+        .view = v, .node = node, .without_targets = true, .visit = add_current, .arg = &s });
     sw_list_each(l, &node->tasks) add_former(&s, sw_list_entry(l, struct view_task, of_node));
     append(out, "the drain leaves volumes behind, and their tasks start elsewhere without the data",
-           &s.left, "; to avoid that, " REMEDY " before a drain");
+           &s.left, "; to avoid that, " LABEL " before a drain");
     append(out, "the drain leaves volumes behind, and their tasks stay pending", &s.awaited,
            is_down ? "; to move them, bring the node back, then " REMEDY
                    : "; to move them, " REMEDY);

@@ -23,9 +23,11 @@ struct move_reports {
 struct drain_state {
     struct sw_map
         nodes; /* keys of those that are drained, or may exclude a user of their volumes */
-    struct keys records; /* that have changed, and may add to @nodes */
-    bool is_complete;    /* otherwise all nodes and records must be read for @nodes */
-    bool changed;        /* since the last search */
+    struct keys records;   /* that have changed, and may add to @nodes */
+    bool is_complete;      /* otherwise all nodes and records must be read for @nodes */
+    bool changed;          /* since the last search */
+    bool services_changed; /* a specification, since the last step */
+    size_t resume_at;      /* the tasks and slots that an unfinished pass has tried; see search() */
     int64_t searched_ns;
     int64_t retry_ns;   /* of the earliest failed move; 0: none */
     int64_t reasons_ns; /* when the reason of a stored refusal was last updated */

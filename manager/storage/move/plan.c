@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/storage/move/plan.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -9,6 +10,7 @@
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/view/description.h"
 #include "manager/view/level.h"
+#include "manager/view/rollout.h"
 #include "manager/view/status.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
@@ -43,70 +45,111 @@ static bool is_replicated(const struct view_service *s)
 
 /* ---- the users ------------------------------------------------------------------------------- */
 
+struct user_list {
+    struct move_user **v;
+    size_t n;
+};
+
+void move_source_fini(struct move_source *from)
+{
+    struct user_list *list;
+
+    for (size_t it = 0; (list = sw_map_next(&from->by_volume, &it)) != NULL; sw_free(list))
+        sw_free(list->v);
+    sw_map_fini(&from->by_volume);
+    sw_map_fini(&from->by_former);
+    for (size_t i = 0; i < from->n_users; i++) {
+        local_volumes_fini(&from->users[i]->volumes);
+        sw_free(from->users[i]->former);
+        sw_free(from->users[i]);
+    }
+    sw_free(from->users);
+}
+
 void plan_fini(struct move_plan *p)
 {
-    for (size_t i = 0; i < p->n_all; i++)
-        local_volumes_fini(&p->users[i].volumes);
     sw_free(p->users);
-    *p = (struct move_plan){ 0 };
 }
 
 /* A drain stops the global tasks anyway. The task of a job counts although it has ended, because the
  * next run needs the same volumes. */
-static bool is_user(const struct move_plan *p, const struct view_task *t, uint64_t id)
+static bool is_user(const struct move_source *from, const struct view_task *t)
 {
+    const Swarm__V1__NodeSpec *spec = from->next != NULL ? from->next : from->node->n->spec;
+
     if (!local_volume_any(view_task_spec(t, NULL)))
         return false;
     if (is_global(t->service))
-        return !p->is_drained && status_wanted(t->t);
+        return status_wanted(t->t) &&
+               (spec == NULL ||
+                spec->availability != SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN);
     if (t->service != NULL && !is_replicated(t->service) && local_volume_task_has_run(t->t))
         return true;
-    if (id != 0 && t->t->volume != NULL && t->t->volume->stopped_by_move == id)
+    if (from->move != 0 && t->t->volume != NULL && t->t->volume->stopped_by_move == from->move)
         return true;
     return status_wanted(t->t) && !status_ended(t->t);
 }
 
-static struct move_user *add_user(struct move_plan *p, const struct view_service *s,
+static struct move_user *add_user(struct move_source *from, const struct view_service *s,
                                   const struct view_task *t)
 {
-    p->users = sw_realloc(p->users, (p->n_all + 1) * sizeof(*p->users));
-    p->users[p->n_all] = (struct move_user){ .service = s, .task = t };
-    return &p->users[p->n_all++];
+    struct move_user *u = sw_calloc(1, sizeof(*u));
+
+    *u = (struct move_user){ .service = s, .task = t };
+    pb_add(&from->n_users, &from->users, u);
+    return u;
 }
 
 /* The volumes of a service that was removed stay together too, because it may be created again. */
 static bool add_slot(void *arg, const struct volume_visit *at)
 {
-    struct move_plan *p = arg;
-    struct move_user *u = NULL;
+    SW_CLEANUP(sw_free_ptr) char *former = NULL;
+    struct move_source *from = arg;
+    struct move_user *u;
 
     if (at->service != NULL) {
-        u = add_user(p, at->service, NULL);
+        u = add_user(from, at->service, NULL);
         u->slot = at->user->slots[0];
         local_volumes_of_slot(at->service->s->spec, at->service->o->id, u->slot, &u->volumes);
         return false;
     }
-    for (size_t i = 0; u == NULL && i < p->n_all; i++) {
-        if (p->users[i].former != NULL && pb_equal(p->users[i].former, at->user))
-            u = &p->users[i];
+    former = sw_asprintf("%s/%" PRIu64, at->user->service,
+                         at->user->n_slots > 0 ? at->user->slots[0] : 0);
+    u = sw_strmap_get(&from->by_former, former);
+    if (u == NULL) {
+        u = add_user(from, NULL, NULL);
+        u->former = sw_steal(former);
+        sw_strmap_set(&from->by_former, u->former, u);
     }
-    if (u == NULL)
-        u = add_user(p, NULL, NULL);
-    u->former = at->user;
     pb_add(&u->volumes.n, &u->volumes.names, sw_strdup(at->record->name));
     return false;
 }
 
-static void find_all_users(struct move_plan *p, uint64_t id)
+static void index_user(struct move_source *from, struct move_user *u)
 {
-    sw_list_each(l, &p->source->tasks)
+    for (size_t i = 0; i < u->volumes.n; i++) {
+        struct user_list *list = sw_strmap_get(&from->by_volume, u->volumes.names[i]);
+
+        if (list == NULL) {
+            list = sw_calloc(1, sizeof(*list));
+            sw_strmap_set(&from->by_volume, u->volumes.names[i], list);
+        }
+        pb_add(&list->n, &list->v, u);
+    }
+}
+
+static void find_users(struct move_source *from)
+{
+    sw_list_each(l, &from->node->tasks)
     {
         const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
 
-        if (is_user(p, t, id))
-            local_volumes_of(t, &add_user(p, t->service, t)->volumes);
+        if (is_user(from, t))
+            local_volumes_of(t, &add_user(from, t->service, t)->volumes);
     }
-    (void)volume_visit_users(p->view, p->source->o->key, add_slot, p);
+    (void)volume_visit_users(from->view, from->node->o->key, add_slot, from);
+    for (size_t i = 0; i < from->n_users; i++)
+        index_user(from, from->users[i]);
 }
 
 static bool includes(const struct move_plan *p, const char *name)
@@ -127,73 +170,66 @@ static int add_volume(struct move_plan *p, char *name, struct sw_err *err)
                           "more than %d volumes would have to move together with %s",
                           VOLUME_MOVE_VOLUMES_MAX, p->volumes[0]);
     p->volumes[p->n_volumes++] = name;
+    ++*p->work;
     return 0;
 }
 
-/* A running task has its volumes, even if its node cannot list them all. */
+bool plan_node_stores(const struct view *v, const struct view_node *node, const char *name)
+{
+    const Swarm__V1__NodeVolume *there;
+
+    if (!local_volume_list_is_complete(node) && !folder_is_name(name)) {
+        const Swarm__V1__VolumeCopy *copy = volume_copy_on(volume_record(v, name), node->o->key);
+
+        if (copy != NULL && copy->has_data && !copy->outdated)
+            return true; /* a volume that is reported with driver options has no entry */
+    }
+    there = local_volume_on(node, name);
+    return there != NULL && !there->mounted;
+}
+
+/* A running task has its volumes, even if neither the node's list nor a record shows them yet. */
 static bool is_stored(const struct move_plan *p, const struct move_user *u, const char *name)
 {
-    const Swarm__V1__NodeVolume *there = local_volume_on(p->source, name);
-
-    if (there != NULL)
-        return !there->mounted;
-    return u->task != NULL && local_volume_task_has_run(u->task->t) && !status_ended(u->task->t);
+    return plan_node_stores(p->view, p->source, name) ||
+           (u->task != NULL && local_volume_task_has_run(u->task->t) && !status_ended(u->task->t) &&
+            local_volume_on(p->source, name) == NULL);
 }
 
-static bool is_affected(const struct move_plan *p, const struct move_user *u)
+static int select_user(struct move_plan *p, struct move_user *u, unsigned plan, struct sw_err *err)
 {
+    if (u->plan == plan)
+        return 0;
+    u->plan = plan;
+    pb_add(&p->n_users, &p->users, u);
     for (size_t i = 0; i < u->volumes.n; i++) {
-        if (includes(p, u->volumes.names[i]))
-            return true;
-    }
-    return false;
-}
+        char *name = u->volumes.names[i];
 
-static int select_users(struct move_plan *p, struct sw_err *err)
-{
-    size_t i = 0;
-
-    while (i < p->n_all) {
-        struct move_user u = p->users[i];
-        size_t known = p->n_volumes;
-
-        if (!is_affected(p, &u)) {
-            i++;
-            continue;
-        }
-        p->users[i] = p->users[p->n_users];
-        p->users[p->n_users++] = u;
-        for (size_t k = 0; k < u.volumes.n; k++) {
-            if (is_stored(p, &u, u.volumes.names[k]) && add_volume(p, u.volumes.names[k], err) < 0)
-                return err->code;
-        }
-        i = p->n_volumes > known ? p->n_users : i + 1;
+        if (!includes(p, name) && is_stored(p, u, name) && add_volume(p, name, err) < 0)
+            return err->code;
     }
     return 0;
 }
 
-int plan_make(struct move_plan *p, const struct view *v, const struct view_node *source,
-              char *const *names, size_t n, uint64_t id, struct sw_err *err)
+int plan_make(struct move_plan *p, struct move_source *from, char *const *names, size_t n,
+              struct sw_err *err)
 {
-    *p = (struct move_plan){ .view = v,
-                             .source = source,
-                             .is_drained = moving_volume_is_drained(source) };
+    *p = (struct move_plan){ .view = from->view, .source = from->node, .work = &from->work };
     for (size_t i = 0; i < n; i++) {
         if (add_volume(p, names[i], err) < 0)
             return err->code;
     }
-    find_all_users(p, id);
-    return select_users(p, err);
-}
+    if (from->n_plans++ == 0)
+        find_users(from);
+    for (size_t i = 0; i < p->n_volumes; i++) {
+        const struct user_list *list = sw_strmap_get(&from->by_volume, p->volumes[i]);
 
-int plan_make_ahead(struct move_plan *p, const struct view *v, const struct view_node *source,
-                    const Swarm__V1__NodeSpec *next, char *name, struct sw_err *err)
-{
-    *p = (struct move_plan){ .view = v, .source = source, .volumes = { name }, .n_volumes = 1 };
-    p->is_drained =
-        next != NULL && next->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN;
-    find_all_users(p, 0);
-    return select_users(p, err);
+        for (size_t k = 0; list != NULL && k < list->n; k++) {
+            if (select_user(p, list->v[k], from->n_plans, err) < 0)
+                return err->code;
+        }
+    }
+    return 0;
 }
 
 int64_t plan_stop_grace_ns(const struct move_plan *p)
@@ -201,7 +237,7 @@ int64_t plan_stop_grace_ns(const struct move_plan *p)
     int64_t longest = 0;
 
     for (size_t i = 0; i < p->n_users; i++) {
-        const struct view_task *t = p->users[i].task;
+        const struct view_task *t = p->users[i]->task;
         const Swarm__V1__ContainerSpec *c = t != NULL ? view_task_spec(t, NULL)->container : NULL;
 
         if (c != NULL && c->stop_grace_ns != NULL)
@@ -234,7 +270,8 @@ static int check_node(const struct move_plan *p, const struct view_node *node, s
     return 0;
 }
 
-static int check_user(const struct move_plan *p, const struct move_user *u, struct sw_err *err)
+static int check_user(const struct move_plan *p, const struct move_user *u,
+                      const struct view_node *target, struct sw_err *err)
 {
     const Swarm__V1__Annotations *service = u->service->s->spec->annotations;
 
@@ -247,6 +284,13 @@ static int check_user(const struct move_plan *p, const struct move_user *u, stru
                           "service %s would not follow the volume, because it has the "
                           "label " SW_LABEL_FOLLOW_VOLUME "=false",
                           service->name);
+    /* Until then, a stopped task is replaced with its own version. */
+    if (u->task != NULL && rollout_is_unpromoted(u->service->s) &&
+        !volume_drain_allows(view_task_spec(u->task, NULL), target->n))
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "the earlier constraints of service %s exclude %s: promote or roll back "
+                          "its update first",
+                          service->name, hostname(target));
     return 0;
 }
 
@@ -268,10 +312,10 @@ int plan_check_source(const struct move_plan *p, struct sw_err *err)
 /* During an update a slot has two tasks, but it will have one on the target. */
 static bool is_first_of_slot(const struct move_plan *p, size_t i)
 {
-    const Swarm__V1__Task *t = p->users[i].task->t;
+    const Swarm__V1__Task *t = p->users[i]->task->t;
 
     while (i-- > 0) {
-        const struct view_task *other = p->users[i].task;
+        const struct view_task *other = p->users[i]->task;
 
         if (other != NULL && other->t->service == t->service && other->t->slot == t->slot)
             return false;
@@ -287,11 +331,11 @@ int plan_check_users(const struct move_plan *p, struct scheduler *scheduler,
 
     members = sw_calloc(p->n_users + 1, sizeof(*members));
     for (size_t i = 0; i < p->n_users; i++) {
-        const struct move_user *u = &p->users[i];
+        const struct move_user *u = p->users[i];
 
         if (u->service == NULL)
             continue;
-        if (check_user(p, u, err) < 0 ||
+        if (check_user(p, u, target, err) < 0 ||
             folder_check_move(p->view, u->service, u->task != NULL ? u->task->t->slot : u->slot,
                               target->o->key, err) < 0)
             return err->code;
@@ -312,14 +356,17 @@ static int check_mounted_volumes(const struct move_plan *p, const struct move_us
 {
     for (size_t i = 0; u->service != NULL && i < u->volumes.n; i++) {
         const Swarm__V1__NodeVolume *from = local_volume_on(p->source, u->volumes.names[i]);
-        const Swarm__V1__NodeVolume *to = local_volume_on(target, u->volumes.names[i]);
+        const Swarm__V1__NodeVolume *to;
 
-        if (from != NULL && from->mounted && (to == NULL || !to->mounted))
-            return sw_err_set(err, SW_E_PRECONDITION,
-                              "service %s also uses volume %s, which has driver options: create it "
-                              "with the same options on %s first",
-                              u->service->s->spec->annotations->name, u->volumes.names[i],
-                              hostname(target));
+        if (from == NULL || !from->mounted)
+            continue;
+        to = local_volume_on(target, u->volumes.names[i]);
+        if (to == NULL || !to->mounted)
+            return sw_err_set(
+                err, SW_E_PRECONDITION,
+                "service %s also uses volume %s, whose driver options keep it from being moved: "
+                "if they name network storage, create it with the same options on %s first",
+                u->service->s->spec->annotations->name, u->volumes.names[i], hostname(target));
     }
     return 0;
 }
@@ -329,11 +376,24 @@ static const char *command_argument(const struct view_node *node)
     return description_hostname_is_plain(hostname(node)) ? hostname(node) : node->o->id;
 }
 
-static int refuse_existing(const struct view *v, const struct view_node *target, const char *name,
-                           struct sw_err *err)
+/* The target removes a volume that is empty and unused. The report may be out of date, so it checks that again. */
+static int check_existing(const struct move_plan *p, const struct view_node *target,
+                          const char *name, struct sw_err *err)
 {
-    const Swarm__V1__VolumeCopy *copy = volume_copy_on(volume_record(v, name), target->o->key);
+    const Swarm__V1__NodeVolume *there = local_volume_on(target, name);
+    const Swarm__V1__VolumeCopy *copy;
 
+    if (there == NULL)
+        return 0;
+    copy = volume_copy_on(volume_record(p->view, name), target->o->key);
+    if (copy != NULL && p->n_users > 0 && p->users[0]->service != NULL &&
+        volume_users_find(copy->users, copy->n_users, p->users[0]->service->o->name) != NULL)
+        return sw_err_set(
+            err, SW_E_CONFLICT,
+            "node %s already has a volume named %s, which is current for another replica. To give "
+            "up "
+            "this copy and let both write to that one, run \"swarm volume use --from %s %s/%s\"",
+            hostname(target), name, command_argument(p->source), command_argument(target), name);
     if (copy != NULL && copy->n_users > 0)
         return sw_err_set(err, SW_E_CONFLICT,
                           "node %s already has a volume named %s, which is current for service %s",
@@ -341,9 +401,14 @@ static int refuse_existing(const struct view *v, const struct view_node *target,
     if (copy != NULL && copy->n_departed > 0)
         return sw_err_set(
             err, SW_E_CONFLICT,
-            "node %s already has a volume named %s, with data that the current copy lacks: "
-            "\"swarm volume use %s/%s\" returns to it. Remove it only if you do not need that data",
+            "node %s already has a volume named %s, with data that the current copy lacks. "
+            "Remove it only if you do not need that data. To give up the current copy's changes "
+            "instead, "
+            "run \"swarm volume use %s/%s\"",
             hostname(target), name, command_argument(target), name);
+    if (there->content == SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY &&
+        !local_volume_is_in_use(target, name))
+        return 0;
     return sw_err_set(err, SW_E_CONFLICT,
                       "node %s already has a volume named %s: if you do not need its data, run "
                       "\"swarm volume rm %s/%s\"",
@@ -353,17 +418,18 @@ static int refuse_existing(const struct view *v, const struct view_node *target,
 int plan_check_target(const struct move_plan *p, struct scheduler *scheduler,
                       const struct view_node *target, struct sw_err *err)
 {
+    *p->work += p->n_volumes;
     if (target == p->source)
         return sw_err_set(err, SW_E_CONFLICT, "volume %s is already on %s", p->volumes[0],
                           hostname(target));
     if (check_node(p, target, err) < 0)
         return err->code;
     for (size_t i = 0; i < p->n_volumes; i++) {
-        if (local_volume_on(target, p->volumes[i]) != NULL)
-            return refuse_existing(p->view, target, p->volumes[i], err);
+        if (check_existing(p, target, p->volumes[i], err) < 0)
+            return err->code;
     }
     for (size_t i = 0; i < p->n_users; i++) {
-        if (check_mounted_volumes(p, &p->users[i], target, err) < 0)
+        if (check_mounted_volumes(p, p->users[i], target, err) < 0)
             return err->code;
     }
     return plan_check_users(p, scheduler, target, err);

@@ -3,8 +3,8 @@
  * Private to this folder.
  *
  * A task needs all of its local volumes on one node. A move therefore includes the other volumes of
- * each user of a volume, then those of their users, and so on. A plan borrows from the view. Making
- * one reads the tasks of the source and all Volume objects. */
+ * each user of a volume, then those of their users, and so on. A plan borrows from its move_source. The
+ * first plan for a source reads the node's tasks and all Volume objects; others read only their own users. */
 #ifndef SWARM_MANAGER_STORAGE_MOVE_PLAN_H
 #define SWARM_MANAGER_STORAGE_MOVE_PLAN_H
 
@@ -14,38 +14,51 @@
 
 extern const struct level_feature plan_feature; /* every move needs it */
 
-struct move_user {                       /* a task on the source, or a slot that last ran there */
-    const struct view_service *service;  /* NULL if it was removed */
-    const struct view_task *task;        /* NULL for a slot */
-    const Swarm__V1__VolumeUser *former; /* of a slot without @service */
+struct move_user {                      /* a task on the source, or a slot that last ran there */
+    const struct view_service *service; /* NULL if it was removed */
+    const struct view_task *task;       /* NULL for a slot */
     uint64_t slot; /* without @task: the first one that is bound to the source */
     struct local_volumes volumes;
+    char *former;  /* without @service: "SERVICE/SLOT" */
+    unsigned plan; /* the number of the last plan that includes it */
 };
+
+/* The users of a node's volumes, until the view changes. Set the first four members and zero the rest. */
+struct move_source {
+    const struct view *view;
+    const struct view_node *node;
+    const Swarm__V1__NodeSpec *next; /* NULL: the node's present specification */
+    uint64_t move; /* a move that has begun, whose stopped tasks still count as running; or 0 */
+    /* One unit is one volume in a plan or in the check of a target, and takes a few microseconds. */
+    size_t work;
+    unsigned n_plans;
+    struct move_user **users;
+    size_t n_users;
+    struct sw_map by_volume; /* name -> its users (plan.c) */
+    struct sw_map by_former; /* move_user.former -> struct move_user */
+};
+
+void move_source_fini(struct move_source *from);
 
 struct move_plan { /* initialize with {0} */
     const struct view *view;
     const struct view_node *source;
-    bool is_drained;
+    size_t *work;                           /* that of its move_source */
     char *volumes[VOLUME_MOVE_VOLUMES_MAX]; /* borrowed */
     size_t n_volumes;
-    struct move_user *users;
+    const struct move_user **users;
     size_t n_users;
-    size_t n_all; /* @users continues with those that use other volumes */
 };
 
-/**
- * plan_make() - plan to move the @n volumes @names (borrowed) from @source
- * @id: the move, if it has begun; the tasks that it has stopped still count as running
- *
- * Release @p with plan_fini(), even on failure.
- * Return: 0; SW_E_PRECONDITION if there are too many volumes.
- */
-int plan_make(struct move_plan *p, const struct view *v, const struct view_node *source,
-              char *const *names, size_t n, uint64_t id, struct sw_err *err);
-/** plan_make_ahead() - plan_make() for one volume, as if @source had the specification @next. */
-int plan_make_ahead(struct move_plan *p, const struct view *v, const struct view_node *source,
-                    const Swarm__V1__NodeSpec *next, char *name, struct sw_err *err);
+/** plan_make() - plan to move the @n volumes @names (borrowed). Release @p with plan_fini(), even on failure.
+ * Return: 0; SW_E_PRECONDITION if there are too many volumes. */
+int plan_make(struct move_plan *p, struct move_source *from, char *const *names, size_t n,
+              struct sw_err *err);
 void plan_fini(struct move_plan *p);
+
+/** plan_node_stores() - true if the files of the volume @name are on @node. If the node cannot list all of
+ * its volumes, the record decides. */
+bool plan_node_stores(const struct view *v, const struct view_node *node, const char *name);
 
 /** plan_check_source() - check that the source and the users allow a new move.
  * Return: 0; SW_E_PRECONDITION; SW_E_CONFLICT if another move is in the way. */

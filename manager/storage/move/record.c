@@ -126,9 +126,9 @@ static void fill(Swarm__V1__VolumeMove *move, const struct move_plan *p,
     for (size_t i = 0; i < p->n_volumes; i++)
         add_name(&move->n_volumes, &move->volumes, p->volumes[i]);
     for (size_t i = 0; i < p->n_users && move->n_services < SERVICES_MAX; i++) {
-        if (p->users[i].service != NULL)
+        if (p->users[i]->service != NULL)
             add_name(&move->n_services, &move->services,
-                     p->users[i].service->s->spec->annotations->name);
+                     p->users[i]->service->s->spec->annotations->name);
     }
 }
 
@@ -171,13 +171,15 @@ Swarm__V1__VolumeMove *record_set_stage(const struct view *v, const Swarm__V1__V
 }
 
 void record_set_error(const struct view *v, const Swarm__V1__VolumeMove *move, const char *why,
-                      struct txn *x)
+                      int64_t now_ns, struct txn *x)
 {
     Swarm__V1__Cluster *c = edit_cluster(v, x);
 
     for (size_t i = 0; i < c->n_volume_moves; i++) {
-        if (c->volume_moves[i]->id == move->id)
-            pb_set_string(&c->volume_moves[i]->error, why);
+        if (c->volume_moves[i]->id != move->id)
+            continue;
+        pb_set_string(&c->volume_moves[i]->error, why);
+        c->volume_moves[i]->stage_ns = (uint64_t)now_ns;
     }
 }
 

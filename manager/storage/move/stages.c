@@ -8,6 +8,7 @@
 #include <assert.h>
 
 #include "common/base/alloc.h"
+#include "manager/service/scheduler/volume_drain.h"
 #include "manager/storage/move/loop.h"
 #include "manager/storage/move/orders.h"
 #include "manager/storage/move/record.h"
@@ -112,15 +113,33 @@ static int check_missed_moves(const struct move *m, struct sw_err *err)
     return 0;
 }
 
+/* A drain that a user has ended by updating the node finishes the move that it has begun. */
+static bool has_lost_its_cause(const struct move *m, const struct move_plan *p)
+{
+    for (size_t i = 0; i < p->n_users; i++) {
+        const struct view_service *s = p->users[i]->service;
+
+        if (s != NULL && !volume_drain_allows(s->s->spec->task, m->source->n))
+            return false;
+    }
+    return m->record->for_drain && m->record->drain_version == m->source->n->spec_base &&
+           !moving_volume_is_drained(m->source);
+}
+
 /* The services and the target may have changed since the start. Return: false if the move cannot go
  * on; it has then been aborted. */
 static bool is_still_possible(const struct move *m)
 {
     SW_CLEANUP(plan_fini) struct move_plan plan = { 0 };
     const Swarm__V1__VolumeMove *move = m->record;
+    SW_CLEANUP(move_source_fini)
+    struct move_source from = { .view = m->s->view, .node = m->source, .move = move->id };
     struct sw_err err;
-    int r = plan_make(&plan, m->s->view, m->source, move->volumes, move->n_volumes, move->id, &err);
+    int r = plan_make(&plan, &from, move->volumes, move->n_volumes, &err);
 
+    if (r == 0 && has_lost_its_cause(m, &plan))
+        r = sw_err_set(&err, SW_E_PRECONDITION, "no service has to leave %s any more",
+                       move->source_hostname);
     if (r == 0 && plan.n_volumes > move->n_volumes)
         r = sw_err_set(&err, SW_E_PRECONDITION, "a service now uses volume %s too",
                        plan.volumes[move->n_volumes]);
@@ -189,6 +208,9 @@ static bool abort_on_failure(const struct move *m)
 
 static void on_copying(const struct move *m)
 {
+    /* The copy may take hours, and the node's other moves wait for it. */
+    if (m->record->for_drain && m->s->m->drain.services_changed && !is_still_possible(m))
+        return;
     if (m->reports->source.reached != MOVE_STEP(SERVE) ||
         m->reports->target.reached != MOVE_STEP(COPY) ||
         stages_blocking_task(m->s->view, m->record) != NULL || !is_still_possible(m))
@@ -326,7 +348,8 @@ static bool is_settled(const struct move *m, const struct view_node *home)
 {
     const Swarm__V1__VolumeMove *move = m->record;
 
-    if (move->stage == MOVE_STAGE(CLEANING) && !only_target_has_volumes(m))
+    if (move->stage == MOVE_STAGE(CLEANING) && local_volume_list_is_complete(home) &&
+        !only_target_has_volumes(m))
         return false;
     for (size_t i = 0; i < move->n_services; i++) {
         const struct view_object *o = view_by_name(m->s->view, VIEW_SERVICE, move->services[i]);

@@ -1,16 +1,54 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/storage/move/target.h"
 
+#include "common/base/macro.h"
+#include "manager/service/scheduler/constraint.h"
 #include "manager/storage/move/other_mounts.h"
 #include "manager/view/level.h"
 #include "manager/view/node/reboot.h"
 #include "manager/volume/folder.h"
 
-bool target_is_failed_attempt(const struct move_plan *p, const Swarm__V1__VolumeMove *move)
+#define MATCHES_PER_WORK 64 /* of constraints with a node; see move_source.work */
+
+static bool is_failed_attempt(const struct move_plan *p, const Swarm__V1__VolumeMove *move)
 {
     return move->for_drain && move->stage == MOVE_STAGE(ABORTED) &&
            move->source == p->source->o->key && move->drain_version == p->source->n->spec_base &&
            moving_volume_among(move, p->volumes, p->n_volumes) != NULL;
+}
+
+static uint64_t last_update_ns(const struct move_plan *p)
+{
+    uint64_t last_ns = 0;
+
+    for (size_t i = 0; i < p->n_users; i++) {
+        const Swarm__V1__Service *s = p->users[i]->service != NULL ? p->users[i]->service->s : NULL;
+
+        if (s != NULL)
+            last_ns = SW_MAX(last_ns, s->meta->created_ns);
+        if (s != NULL && s->n_spec_history > 0 &&
+            s->spec_history[s->n_spec_history - 1]->change != NULL)
+            last_ns = SW_MAX(last_ns, s->spec_history[s->n_spec_history - 1]->change->time_ns);
+    }
+    return last_ns;
+}
+
+struct target_attempts target_find_attempts(const struct move_plan *p)
+{
+    const uint64_t updated_ns = last_update_ns(p);
+    const Swarm__V1__VolumeMove *move;
+    struct target_attempts a = { 0 };
+
+    for (size_t i = 0; (move = moving_volume_at(p->view, i)) != NULL; i++) {
+        if (!is_failed_attempt(p, move))
+            continue;
+        a.refusal = move->target == 0 ? move : NULL;
+        a.is_refusal_outdated = move->stage_ns < updated_ns;
+        /* The update itself may have aborted a move that began before it. */
+        if (move->target != 0 && (move->canceled ? move->stage_ns : move->started_ns) >= updated_ns)
+            a.failure = move;
+    }
+    return a;
 }
 
 static bool has_failed_on(const struct move_plan *p, const struct view_node *target)
@@ -18,7 +56,7 @@ static bool has_failed_on(const struct move_plan *p, const struct view_node *tar
     const Swarm__V1__VolumeMove *move;
 
     for (size_t i = 0; (move = moving_volume_at(p->view, i)) != NULL; i++) {
-        if (move->target == target->o->key && target_is_failed_attempt(p, move))
+        if (move->target == target->o->key && is_failed_attempt(p, move))
             return true;
     }
     return false;
@@ -29,14 +67,31 @@ static uint64_t rank_of(const struct move_plan *p, const struct view_node *node)
     return (uint64_t)has_failed_on(p, node) << 32 | node->n_tasks;
 }
 
+/* Parses the constraints of the first user that has any. @out stays empty otherwise. */
+static void parse_constraints(const struct move_plan *p, struct constraint_set *out)
+{
+    struct sw_err ignored;
+
+    for (size_t i = 0; out->n == 0 && i < p->n_users; i++) {
+        const struct view_service *s = p->users[i]->service;
+        const Swarm__V1__Placement *placement = s != NULL ? s->s->spec->task->placement : NULL;
+
+        if (placement != NULL)
+            (void)constraint_parse(placement->constraints, placement->n_constraints, out, &ignored);
+    }
+}
+
 /* Return: 0; otherwise the refusal of the first node that could run the services but has a
  * conflicting copy or move, or else that of the first node that is active. */
 static int choose_node(const struct move_plan *p, struct scheduler *scheduler,
                        const struct view_node **out, struct sw_err *err)
 {
+    SW_CLEANUP(constraint_fini) struct constraint_set constraints = { NULL, 0 };
+    const struct view_node *best = NULL;
     bool explained = false;
 
-    *out = NULL;
+    parse_constraints(p, &constraints); /* to skip most nodes of a large cluster cheaply */
+    *p->work += view_count(p->view, VIEW_NODE) / MATCHES_PER_WORK;
     (void)sw_err_set(err, SW_E_PRECONDITION, "no other node is active");
     sw_list_each(l, view_list(p->view, VIEW_NODE))
     {
@@ -45,10 +100,13 @@ static int choose_node(const struct move_plan *p, struct scheduler *scheduler,
 
         if (node == p->source || !plan_node_is_ready(node) || node_reboot_is_planned(node->n) ||
             node->n->spec->availability != SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE ||
-            (*out != NULL && rank_of(p, node) >= rank_of(p, *out)))
+            (explained && !constraint_match(&constraints, node->n)) ||
+            (best != NULL && rank_of(p, node) >= rank_of(p, best)))
             continue;
         if (plan_check_target(p, scheduler, node, &why) == 0) {
-            *out = node;
+            if (out == NULL)
+                return 0;
+            *out = best = node;
             continue;
         }
         /* Removing a copy is bad advice if the services cannot run there anyway. */
@@ -59,7 +117,7 @@ static int choose_node(const struct move_plan *p, struct scheduler *scheduler,
             explained = true;
         }
     }
-    return *out != NULL ? 0 : err->code;
+    return best != NULL ? 0 : err->code;
 }
 
 int target_choose(const struct move_plan *p, struct scheduler *scheduler,
@@ -67,13 +125,14 @@ int target_choose(const struct move_plan *p, struct scheduler *scheduler,
 {
     if (folder_is_name(p->volumes[0]))
         return sw_err_set(err, SW_E_PRECONDITION,
-                          "it is a path of the host: copy it to another node and run \"swarm "
-                          "volume use NODE/%s\"",
+                          "it is a path of the host: stop the service, copy the path to another "
+                          "node, run \"swarm "
+                          "volume use NODE/%s\", and start the service",
                           p->volumes[0]);
     if (plan_check_source(p, err) < 0 || level_check(p->view, &plan_feature, err) < 0)
         return err->code;
     for (size_t i = 0; i < p->n_users; i++) {
-        const struct move_user *u = &p->users[i];
+        const struct move_user *u = p->users[i];
 
         if (u->service != NULL && other_mounts_check(p->source, u->service, u->task, err) < 0)
             return err->code;

@@ -8,7 +8,7 @@
 /**
  * target_choose() - find the node to which a drain moves the volumes of @p
  * @scheduler: as for plan_check_users()
- * @out:       set on success, borrowed from the view
+ * @out:       set on success, borrowed from the view; NULL to check only that there is one
  *
  * It is the suitable node with the fewest tasks, preferably one to which no move has failed in this
  * drain. Unlike a user's move, a drain does not separate a task from data in its other mounts.
@@ -17,7 +17,14 @@
 int target_choose(const struct move_plan *p, struct scheduler *scheduler,
                   const struct view_node **out, struct sw_err *err);
 
-/** target_is_failed_attempt() - true if the present drain has tried @move for volumes of @p in vain. */
-bool target_is_failed_attempt(const struct move_plan *p, const Swarm__V1__VolumeMove *move);
+/* A failure, also a cancel, lasts until the source or one of the plan's services is updated. */
+struct target_attempts {
+    const Swarm__V1__VolumeMove *failure; /* the last move that had a target; or NULL */
+    const Swarm__V1__VolumeMove *refusal; /* a later one that found none; or NULL */
+    bool is_refusal_outdated;             /* a service has been updated since */
+};
+
+/** target_find_attempts() - what the present drain has tried in vain for volumes of @p; borrowed from the view. */
+struct target_attempts target_find_attempts(const struct move_plan *p);
 
 #endif

@@ -173,6 +173,7 @@ int64_t volume_moves_step(struct volume_moves *m, const struct view *v, int64_t 
         if (moving_volume_is_active(move))
             stages_advance(&s, move, reports_of(m, move->id));
     }
+    m->drain.services_changed = false;
     drain_step(&s);
     txn_mark(x);
     return s.wake_ns;
@@ -188,6 +189,7 @@ int volume_moves_start(struct volume_moves *m, const struct view *v,
     SW_CLEANUP(sw_free_ptr) char *name = sw_strdup(request->volume);
     const struct view_node *source = view_node(v, request->source);
     const struct view_node *target = view_node(v, request->target);
+    SW_CLEANUP(move_source_fini) struct move_source from = { .view = v, .node = source };
     Swarm__V1__VolumeMove *move;
 
     if (source == NULL || target == NULL)
@@ -197,7 +199,7 @@ int volume_moves_start(struct volume_moves *m, const struct view *v,
                           VOLUME_MOVES_ACTIVE_MAX);
     if (!inspect_load(m->scheduler, v))
         return sw_err_set(err, SW_E_UNAVAILABLE, "the leader has just started: try again");
-    if (plan_make(&plan, v, source, &name, 1, 0, err) < 0 || plan_check_source(&plan, err) < 0 ||
+    if (plan_make(&plan, &from, &name, 1, err) < 0 || plan_check_source(&plan, err) < 0 ||
         plan_check_target(&plan, m->scheduler, target, err) < 0 ||
         level_use(v, &plan_feature, x, err) < 0)
         return err->code;

@@ -12,11 +12,11 @@
 #include "common/base/alloc.h"
 #include "common/base/level.h"
 #include "common/base/parse.h"
-#include "manager/service/scheduler/volume_drain.h"
 #include "manager/storage/move/forecast.h"
 #include "manager/storage/move/left_behind.h"
 #include "manager/view/cluster/initial_defaults.h"
 #include "manager/view/level.h"
+#include "manager/view/spec_history.h"
 #include "manager/volume/record.h"
 #include "proto/pb.h"
 #include "tests/unit/manager/storage/move/world.h"
@@ -29,7 +29,7 @@
     "the drain has yet to move volumes, and their tasks stay on the node until then: "
 #define LEFT_BEHIND(volumes)                                                                       \
     "the drain leaves volumes behind, and their tasks start elsewhere without the data: " volumes  \
-    "; to avoid that, run \"swarm volume move\" or set the service label swarm.drain-volume=move " \
+    "; to avoid that, set the service label swarm.drain-volume=move "                              \
     "before a drain"
 
 static struct world w;
@@ -278,7 +278,7 @@ static void target_must_have_the_volumes_with_driver_options(void **state)
     source->volumes[1]->mounted = true;
     assert_int_equal(pb_add(&target->n_volumes, &target->volumes, pb_clone(source->volumes[1])), 0);
     model_commit(&w.m, x);
-    assert_refused(1, "service db also uses volume b, which has driver options");
+    assert_refused(1, "service db also uses volume b, whose driver options");
     assert_int_equal(world_move(&w, "a", 0, 2, &err), 0);
     assert_int_equal(world_last_move(&w)->n_volumes, 1);
 }
@@ -687,9 +687,11 @@ static void task_that_waits_for_a_drained_node_follows_a_later_move(void **state
     set_availability(0, AVAILABILITY(DRAIN));
     wait_s(30);
     assert_int_equal(task_of(db)->node, 0);
-    assert_drain_warning("the drain leaves volumes behind, and their tasks stay pending: "
-                         "a (service db), b (service queue); to move them, run "
-                         "\"swarm volume move\" or set the service label swarm.drain-volume=move");
+    assert_drain_warning(
+        "the drain leaves volumes behind, and their tasks stay pending: "
+        "a (service db), b (service queue); to move them, set the service label "
+        "swarm.drain-volume=move, or run "
+        "\"swarm volume move\", which leaves data in bind mounts and anonymous volumes behind");
     move_until(0, 2, MOVE_STAGE(COMPLETE));
     assert_runs_on(db, 2);
     s[1] = model_edit(&w.m, queue);
@@ -740,7 +742,7 @@ static uint64_t labeled(const char *name, const char *volume, const char *key, c
 
 static void append_forecast(void *arg, const struct drain_forecast *f)
 {
-    static const char *const outcomes[] = { "moves", "stays", "waits", "leaves" };
+    static const char *const outcomes[] = { "moves", "stays", "waits", "leaves", "unknown" };
 
     sw_buf_printf(arg, "%s/%s %s%s%s;", f->service->o->name, f->volume, outcomes[f->outcome],
                   f->reason[0] != '\0' ? ": " : "", f->reason);
@@ -756,7 +758,6 @@ static void assert_forecast(Swarm__V1__NodeAvailability availability, const char
     drain_forecast(&(struct drain_query){ .view = w.m.view,
                                           .node = view_node(w.m.view, w.nodes[0].key),
                                           .next = &next,
-                                          .searches_max = 8,
                                           .visit = append_forecast,
                                           .arg = &out });
     assert_string_equal(sw_buf_str(&out), text);
@@ -896,8 +897,9 @@ static void task_with_a_folder_keeps_running_on_its_drained_node(void **state)
     db = create_on_n0(s, "");
     first = task_of(db)->meta->key;
     assert_forecast(AVAILABILITY(DRAIN),
-                    "db//srv/files stays: it is a path of the host: copy it to another node and "
-                    "run \"swarm volume use NODE//srv/files\";");
+                    "db//srv/files stays: it is a path of the host: stop the service, copy the "
+                    "path to another node, "
+                    "run \"swarm volume use NODE//srv/files\", and start the service;");
     set_availability(0, AVAILABILITY(DRAIN));
     wait_s(3600);
     assert_int_equal(task_of(db)->meta->key, first);
@@ -1009,132 +1011,320 @@ static void volume_of_a_service_without_tasks_leaves_an_excluded_node(void **sta
     assert_only_copy_on(0, 2);
 }
 
-/* The failed task is newer and has no constraint, but the kept one has used the volume last. */
-static void task_that_a_rollback_has_kept_shows_that_its_node_has_changed(void **state)
-{
-    const uint64_t db = constrained_database();
-    const uint64_t kept = task_of(db)->meta->key;
-    Swarm__V1__Service *s = model_edit(&w.m, db);
-    uint64_t failed;
+/* ---- what blocks a move ---------------------------------------------------------------------- */
 
-    (void)state;
-    build_image(s, "db:2");
-    pb_free(sw_steal(s->spec->task->placement));
-    build_update(s, 1, 0, MODEL_S(5))->order = SWARM__V1__UPDATE_CONFIG__ORDER__START_FIRST;
-    s->spec->update->failure_action = SWARM__V1__UPDATE_CONFIG__FAILURE_ACTION__ROLLBACK;
+static void update(Swarm__V1__Service *s)
+{
+    Swarm__V1__SpecChange change = SWARM__V1__SPEC_CHANGE__INIT;
+
+    w.m.now_ns++;
+    change.time_ns = (uint64_t)w.m.now_ns;
+    spec_history_record(s, view_service(w.m.view, s->meta->key)->s, &change);
     model_update(&w.m, s);
-    model_settle(&w.m);
-    failed = task_of(db)->meta->key;
-    assert_true(failed > kept);
-    assert_int_equal(task_of(db)->node, w.nodes[0].key);
-    model_report(&w.m, failed, TASK_STATE(FAILED));
-    model_advance(&w.m, MODEL_S(30));
-    assert_int_equal(task_of(db)->meta->key, kept);
-    model_report(&w.m, kept, TASK_STATE(FAILED));
-    set_label(0, false);
-    assert_non_null(model_task(&w.m, failed));
-    assert_true(volume_drain_applies(w.m.view, view_node(w.m.view, w.nodes[0].key), NULL,
-                                     view_service(w.m.view, db), NULL));
 }
 
-/* The replica on n0 is kept, so the version of both replicas adopts the constraint. */
-static void replica_that_a_new_constraint_replaces_does_not_drain_its_node(void **state)
-{
-    Swarm__V1__Service *s = build_service("db", 2);
-    uint64_t db;
-
-    (void)state;
-    make_cluster_new();
-    build_label(s, "swarm.lost-volume", "10m");
-    db = model_create(&w.m, VIEW_SERVICE, world_service(s, "a"));
-    model_run(&w.m); /* ticks() allows only one copy of a volume */
-    s = model_edit(&w.m, db);
-    build_constraint(s, "node.hostname==n0");
-    model_update(&w.m, s);
-    for (unsigned step = 0; step < 5; step++) {
-        model_obey(&w.m);
-        model_settle(&w.m);
-        for (unsigned i = 1; i < NODES; i++)
-            assert_false(volume_drain_applies(w.m.view, view_node(w.m.view, w.nodes[i].key), NULL,
-                                              view_service(w.m.view, db), NULL));
-    }
-}
-
-static bool has_to_leave(uint64_t service, unsigned node)
-{
-    return volume_drain_applies(w.m.view, view_node(w.m.view, w.nodes[node].key), NULL,
-                                view_service(w.m.view, service), NULL);
-}
-
-static void add_constraint(uint64_t service, const char *constraint)
+static void touch(uint64_t service)
 {
     Swarm__V1__Service *s = model_edit(&w.m, service);
 
-    build_constraint(s, constraint);
-    model_update(&w.m, s);
-    model_settle(&w.m);
+    build_label(s, "touched", "yes");
+    update(s);
 }
 
-/* Return: a service whose first task n0 has rejected, and whose second task runs on n1. */
-static uint64_t database_rejected_on_n0(void)
+/* @text: "" if the volumes of @service can leave n0. */
+static void assert_blocked(uint64_t service, const char *text)
+{
+    const int r = drain_check_service(w.m.view, NULL, view_node(w.m.view, w.nodes[0].key),
+                                      view_service(w.m.view, service), &err);
+
+    assert_string_equal(r < 0 ? err.msg : "", text);
+}
+
+static void empty_copy_on_the_target_does_not_block_a_drain(void **state)
+{
+    const uint64_t db = database("move");
+
+    (void)state;
+    w.nodes[1].copies[0].exists = w.nodes[2].copies[0].exists = true;
+    ticks(2);
+    set_availability(0, AVAILABILITY(DRAIN));
+    wait_s(30);
+    assert_runs_on(db, 0);
+    w.nodes[2].finds_empty = true;
+    until_stage(MOVE_STAGE(COMPLETE));
+    assert_runs_on(db, 2);
+}
+
+static void empty_copy_that_a_task_uses_blocks_a_move(void **state)
+{
+    Swarm__V1__Service *s = world_service(build_global("agent"), "a");
+
+    (void)state;
+    (void)database(NULL);
+    w.nodes[1].copies[0].exists = w.nodes[1].finds_empty = true;
+    ticks(2);
+    build_constraint(s, "node.hostname==n1");
+    (void)model_create(&w.m, VIEW_SERVICE, s);
+    model_settle(&w.m);
+    assert_refused(1, "node n1 already has a volume named a");
+}
+
+static void drain_moves_volumes_that_the_node_cannot_list(void **state)
 {
     Swarm__V1__Service *s = build_service("db", 1);
-    uint64_t db;
-
-    make_cluster_new();
-    set_label(0, true);
-    build_constraint(s, "node.labels.db==yes");
-    db = model_create(&w.m, VIEW_SERVICE, world_service(s, "a"));
-    model_settle(&w.m);
-    assert_int_equal(task_of(db)->node, w.nodes[0].key);
-    set_label(0, false);
-    model_report(&w.m, task_of(db)->meta->key, TASK_STATE(REJECTED));
-    model_settle(&w.m);
-    set_label(1, true);
-    wait_s(30);
-    wait_s(30);
-    assert_runs_on(db, 1);
-    return db;
-}
-
-static void rejected_task_does_not_turn_a_new_constraint_into_a_drain(void **state)
-{
-    const uint64_t db = database_rejected_on_n0();
 
     (void)state;
-    set_label(0, true);
-    add_constraint(db, "node.hostname!=n0");
-    assert_false(has_to_leave(db, 0));
-    add_constraint(db, "node.hostname!=n2"); /* the version adopts a second placement */
-    assert_false(has_to_leave(db, 0));
-    set_label(1, false);
-    assert_true(has_to_leave(db, 1));
+    build_label(s, "swarm.drain-volume", "move");
+    w.nodes[0].lists_nothing = true;
+    model_scale(&w.m, create_on_n0(s, "ab"), 0);
+    ticks(5);
+    assert_forecast(AVAILABILITY(DRAIN), "db/a moves;db/b moves;");
+    set_availability(0, AVAILABILITY(DRAIN));
+    assert_drain_warning(YET_TO_MOVE "a (service db), b (service db)");
+    until_stage(MOVE_STAGE(COMPLETE));
+    assert_int_equal(world_last_move(&w)->n_volumes, 2);
+    assert_only_copy_on(0, 1);
+    assert_only_copy_on(1, 1);
+    assert_drain_warning("");
 }
 
-static void new_constraint_does_not_hide_that_a_node_has_lost_its_label(void **state)
+static void canceled_move_is_repeated_after_an_update_of_the_service(void **state)
 {
-    const uint64_t db = database_rejected_on_n0();
+    const uint64_t db = database("move");
 
     (void)state;
-    add_constraint(db, "node.hostname!=n2");
-    assert_true(has_to_leave(db, 0));
+    set_availability(0, AVAILABILITY(DRAIN));
+    assert_blocked(db, "");
+    until_stage(MOVE_STAGE(STOPPING));
+    assert_blocked(db, "");
+    assert_int_equal(world_cancel(&w), 0);
+    until_stage(MOVE_STAGE(ABORTED));
+    assert_blocked(db, "volume a cannot be moved: the last attempt failed: canceled");
+    touch(db);
+    assert_blocked(db, "");
+    until_stage(MOVE_STAGE(COMPLETE));
+    assert_runs_on(db, 2);
 }
 
-static void new_constraint_is_not_a_drain(void **state)
+static void lack_of_room_is_reported_again_after_an_update_of_the_service(void **state)
 {
-    Swarm__V1__Service *s;
+    Swarm__V1__Service *s = build_service("db", 1);
+    Swarm__V1__Service *large = build_global("large");
     uint64_t db;
 
     (void)state;
-    make_cluster_new();
-    db = labeled("db", "a", "swarm.lost-volume", "wait");
-    s = model_edit(&w.m, db);
+    build_label(s, "swarm.drain-volume", "move");
+    build_reserve(s, 3 * CPU, 0);
+    db = create_on_n0(s, "a");
+    build_reserve(large, 3 * CPU, 0);
+    (void)model_create(&w.m, VIEW_SERVICE, large);
+    ticks(5);
+    set_availability(0, AVAILABILITY(DRAIN));
+    wait_s(30);
+    touch(db);
+    assert_blocked(db, "");
+    wait_s(10);
+    assert_int_equal(drain_check_service(w.m.view, NULL, view_node(w.m.view, w.nodes[0].key),
+                                         view_service(w.m.view, db), &err),
+                     SW_E_PRECONDITION);
+    assert_non_null(strstr(err.msg, "service db cannot run on n1"));
+    assert_int_equal(view_cluster(w.m.view)->n_volume_moves, 1);
+}
+
+/* The model nodes do not know these volumes, so a test that uses them must not call ticks(). */
+static uint64_t create_with_unlisted_volumes(const char *name, uint64_t slots,
+                                             const char *constraint)
+{
+    Swarm__V1__Service *s = world_service(build_service(name, slots), "abc");
+    uint64_t key;
+
+    w.nodes[0].lists_nothing = true;
+    world_describe(&w, &w.nodes[0]);
+    set_availability(1, AVAILABILITY(PAUSE));
+    set_availability(2, AVAILABILITY(PAUSE));
+    for (unsigned i = 0; i < VOLUMES; i++) {
+        Swarm__V1__Mount *m = s->spec->task->container->mounts[i];
+
+        sw_free(m->source);
+        m->source = sw_asprintf("%s{{.Task.Slot}}%c", name, 'a' + i);
+    }
+    build_label(s, "swarm.drain-volume", "move");
+    build_constraint(s, constraint);
+    key = model_create(&w.m, VIEW_SERVICE, s);
+    model_run(&w.m);
+    set_availability(1, AVAILABILITY(ACTIVE));
+    set_availability(2, AVAILABILITY(ACTIVE));
+    return key;
+}
+
+static void count_outcome(void *arg, const struct drain_forecast *f)
+{
+    ((unsigned *)arg)[f->outcome]++;
+}
+
+static void forecast_of_too_many_volumes_is_unknown(void **state)
+{
+    unsigned counts[DRAIN_UNKNOWN + 1] = { 0 };
+
+    (void)state;
+    (void)create_with_unlisted_volumes("pinned", 700, "node.hostname==n0");
+    set_availability(0, AVAILABILITY(DRAIN));
+    drain_forecast(&(struct drain_query){ .view = w.m.view,
+                                          .node = view_node(w.m.view, w.nodes[0].key),
+                                          .visit = count_outcome,
+                                          .arg = counts });
+    assert_int_equal(counts[DRAIN_STAYS], 2001);
+    assert_int_equal(counts[DRAIN_UNKNOWN], 99);
+}
+
+static void drain_reaches_a_service_after_many_blocked_volumes(void **state)
+{
+    uint64_t blocked;
+
+    (void)state;
+    (void)create_with_unlisted_volumes("pinned", 700, "node.hostname==n0");
+    blocked = create_with_unlisted_volumes("late", 1, "node.hostname==n0");
+    (void)create_with_unlisted_volumes("free", 1, "node.hostname!=n1");
+    set_availability(0, AVAILABILITY(DRAIN));
+    for (unsigned i = 0; i < 20; i++)
+        model_advance(&w.m, MODEL_S(1));
+    assert_string_equal(world_last_move(&w)->volumes[0], "free1a");
+    assert_int_equal(world_last_move(&w)->target, w.nodes[2].key);
+    assert_blocked(blocked, "volume late1a cannot be moved: no suitable node: the constraints of "
+                            "service late exclude n1");
+}
+
+/* ---- constraints that exclude the node ------------------------------------------------------- */
+
+static void constrain(uint64_t service, const char *constraint)
+{
+    Swarm__V1__Service *s = model_edit(&w.m, service);
+
+    pb_free(sw_steal(s->spec->task->placement));
+    if (constraint != NULL)
+        build_constraint(s, constraint);
+    update(s);
+}
+
+static void assert_moves_to(uint64_t service, unsigned node)
+{
+    wait_s(1);
+    until_stage(MOVE_STAGE(COMPLETE));
+    assert_runs_on(service, node);
+    assert_only_copy_on(0, node);
+}
+
+static void new_constraint_and_its_rollback_move_the_volume(void **state)
+{
+    const uint64_t db = constrained_database();
+    const uint64_t first = task_of(db)->meta->key;
+
+    (void)state;
+    w.nodes[2].slow = true;
+    constrain(db, "node.hostname==n2");
+    wait_s(60);
+    assert_int_equal(task_of(db)->meta->key, first);
+    assert_runs_on(db, 0);
+    w.nodes[2].slow = false;
+    assert_moves_to(db, 2);
+    assert_int_equal(view_service(w.m.view, db)->n_tasks, 2);
+    model_rollback(&w.m, db);
+    assert_moves_to(db, 0);
+}
+
+static void update_of_image_and_constraint_moves_the_volume(void **state)
+{
+    const uint64_t db = database("move");
+    Swarm__V1__Service *s = model_edit(&w.m, db);
+
+    (void)state;
+    build_image(s, "db:2");
     build_constraint(s, "node.hostname==n2");
-    model_update(&w.m, s);
-    wait_s(60);
-    wait_s(60);
+    update(s);
+    assert_moves_to(db, 2);
+    assert_int_equal(task_of(db)->spec_version, 2);
+}
+
+static void task_keeps_running_if_its_new_constraint_allows_no_target(void **state)
+{
+    const uint64_t db = database("move");
+    const uint64_t first = task_of(db)->meta->key;
+
+    (void)state;
+    constrain(db, "node.hostname==n9");
+    assert_blocked(
+        db, "volume a cannot be moved: no suitable node: the constraints of service db exclude n1");
+    wait_s(3600);
+    assert_int_equal(task_of(db)->meta->key, first);
+    assert_runs_on(db, 0);
+}
+
+static void new_constraint_leaves_the_volumes_of_services_that_ask_for_it(void **state)
+{
+    uint64_t services[2];
+
+    (void)state;
+    make_cluster_new();
+    services[0] = database("leave");
+    services[1] = labeled("cache", "b", "swarm.lost-volume", "new");
+    for (unsigned i = 0; i < 2; i++) {
+        constrain(services[i], "node.hostname==n2");
+        model_run(&w.m); /* ticks() allows only one copy of a volume */
+        assert_runs_on(services[i], 2);
+    }
     assert_null(world_last_move(&w));
-    assert_int_equal(task_of(db)->node, 0);
+}
+
+static void service_that_is_created_again_with_a_constraint_gets_its_volume(void **state)
+{
+    Swarm__V1__Service *s = world_service(build_service("db", 1), "a");
+
+    (void)state;
+    make_cluster_new();
+    model_delete(&w.m, database(NULL));
+    wait_s(30);
+    build_constraint(s, "node.hostname==n2");
+    assert_moves_to(model_create(&w.m, VIEW_SERVICE, s), 2);
+}
+
+static void move_follows_a_change_of_the_constraint_that_caused_it(void **state)
+{
+    const uint64_t db = database("move");
+    const uint64_t first = task_of(db)->meta->key;
+
+    (void)state;
+    w.nodes[1].slow = w.nodes[2].slow = true;
+    constrain(db, "node.hostname==n1");
+    until_stage(MOVE_STAGE(COPYING));
+    constrain(db, "node.hostname==n2");
+    until_stage(MOVE_STAGE(DISCARDING));
+    w.nodes[1].slow = false;
+    until_stage(MOVE_STAGE(COPYING));
+    assert_int_equal(world_last_move(&w)->target, w.nodes[2].key);
+    constrain(db, NULL);
+    until_stage(MOVE_STAGE(DISCARDING));
+    assert_string_equal(world_last_move(&w)->error, "no service has to leave n0 any more");
+    assert_int_equal(task_of(db)->meta->key, first);
+}
+
+static void copy_of_another_replica_blocks_a_move(void **state)
+{
+    Swarm__V1__Service *s = world_service(build_service("db", 3), "a");
+    uint64_t db;
+
+    (void)state;
+    make_cluster_new();
+    db = model_create(&w.m, VIEW_SERVICE, s);
+    model_run(&w.m);
+    for (unsigned i = 0; i < NODES; i++) {
+        w.nodes[i].copies[0].exists = w.nodes[i].finds_empty = true;
+        world_describe(&w, &w.nodes[i]);
+    }
+    constrain(db, "node.hostname==n1");
+    assert_blocked(db, "volume a cannot be moved: no suitable node: node n1 already has a volume "
+                       "named a, which is current for another replica. "
+                       "To give up this copy and let both write to that one, run \"swarm volume "
+                       "use --from n0 n1/a\"");
 }
 
 /* ---- random schedules ------------------------------------------------------------------------ */
@@ -1306,11 +1496,20 @@ int main(void)
         TEST(task_stays_on_an_excluded_node_until_its_volume_can_move),
         TEST(volume_follows_a_constraint_that_is_newer_than_its_task),
         TEST(volume_of_a_service_without_tasks_leaves_an_excluded_node),
-        TEST(task_that_a_rollback_has_kept_shows_that_its_node_has_changed),
-        TEST(replica_that_a_new_constraint_replaces_does_not_drain_its_node),
-        TEST(rejected_task_does_not_turn_a_new_constraint_into_a_drain),
-        TEST(new_constraint_does_not_hide_that_a_node_has_lost_its_label),
-        TEST(new_constraint_is_not_a_drain),
+        TEST(empty_copy_on_the_target_does_not_block_a_drain),
+        TEST(empty_copy_that_a_task_uses_blocks_a_move),
+        TEST(drain_moves_volumes_that_the_node_cannot_list),
+        TEST(canceled_move_is_repeated_after_an_update_of_the_service),
+        TEST(lack_of_room_is_reported_again_after_an_update_of_the_service),
+        TEST(forecast_of_too_many_volumes_is_unknown),
+        TEST(drain_reaches_a_service_after_many_blocked_volumes),
+        TEST(new_constraint_and_its_rollback_move_the_volume),
+        TEST(update_of_image_and_constraint_moves_the_volume),
+        TEST(task_keeps_running_if_its_new_constraint_allows_no_target),
+        TEST(new_constraint_leaves_the_volumes_of_services_that_ask_for_it),
+        TEST(service_that_is_created_again_with_a_constraint_gets_its_volume),
+        TEST(move_follows_a_change_of_the_constraint_that_caused_it),
+        TEST(copy_of_another_replica_blocks_a_move),
         TEST(kills_at_every_stage_lose_no_write),
     };
     int failed = cmocka_run_group_tests(tests, NULL, NULL);

@@ -160,8 +160,14 @@ void world_describe(struct world *w, struct node *n)
         char name[] = { (char)('a' + v), '\0' };
 
         entry.name = name;
-        if (n->copies[v].exists)
+        if (n->finds_empty && n->copies[v].writes == 0)
+            entry.content = SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY;
+        if (n->copies[v].exists && !n->lists_nothing)
             assert_int_equal(pb_add(&d->n_volumes, &d->volumes, pb_clone(&entry)), 0);
+    }
+    if (n->lists_nothing && d->n_problems == 0) {
+        pb_add(&d->n_problems, &d->problems, pb_new(&swarm__v1__node_problem__descriptor));
+        pb_set_string(&d->problems[0]->kind, "volume-list");
     }
     if (pb_equal(d, node->n->description))
         txn_free(x);
@@ -219,6 +225,7 @@ static bool carry_out(struct world *w, struct node *n, const Swarm__V1__VolumeMo
     } else if (o->step == MOVE_STEP(COPY) || o->step == MOVE_STEP(FINISH)) {
         if (peer->dead || (o->step == MOVE_STEP(FINISH) && peer->copies[v].frozen_by != o->id))
             return false;
+        c->exists &= c->writes > 0; /* an empty volume is removed */
         c->hidden_for = o->id;
         c->hidden_writes = peer->copies[v].writes;
     } else if (o->step == MOVE_STEP(INSTALL) && c->installed_by != o->id) {

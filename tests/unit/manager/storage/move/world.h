@@ -29,8 +29,10 @@ struct node {
     uint64_t key;
     bool dead;
     int64_t killed_ns;
-    bool slow;         /* it carries out no orders */
-    const char *error; /* with which its orders before the commit fail; or NULL */
+    bool slow;          /* it carries out no orders */
+    bool lists_nothing; /* it reports the problem "volume-list" instead of its volumes */
+    bool finds_empty;   /* it reports which of its volumes are empty */
+    const char *error;  /* with which its orders before the commit fail; or NULL */
     struct copy copies[VOLUMES];
     Swarm__V1__VolumeMoveOrders *orders; /* as last received */
 };
