@@ -196,8 +196,12 @@ void volume_answer_apply(const struct volume_answer *a, struct volume_tracker *t
                          const struct view_task *task, Swarm__V1__Task *edit)
 {
     Swarm__V1__TaskVolume *placed;
+    const struct view_node *home = view_node(t->batch.view, a->folder_node);
+    /* After an outage or a drain, only the problem tells of the folder. */
+    const bool leaves_folder = home != NULL && home->o->key != edit->node && edit->by_update &&
+                               !volume_node_is_down(home) && folder_user_is_single(task->service);
 
-    if (a->volumes.n == 0 || !volume_policy_follows(task->service->s->spec))
+    if ((a->volumes.n == 0 && !leaves_folder) || !volume_policy_follows(task->service->s->spec))
         return;
     pb_free(edit->volume);
     edit->volume = placed = pb_new(&swarm__v1__task_volume__descriptor);
@@ -216,6 +220,12 @@ void volume_answer_apply(const struct volume_answer *a, struct volume_tracker *t
             placed->note = describe_departure(n, task, view_node(t->batch.view, edit->node));
         }
         pb_add(&placed->n_claims, &placed->claims, claim);
+    }
+    if (!placed->left && leaves_folder) {
+        placed->left = true;
+        placed->note =
+            sw_asprintf("started with another folder %s: its data is on %s, where it cannot run",
+                        a->folder, volume_node_name(home));
     }
     if (!placed->left && a->cause != NULL && a->cause->node == edit->node)
         placed->note = sw_asprintf("placed on %s, which has %s %s", a->cause->hostname,

@@ -2,9 +2,11 @@
 #include "manager/volume/folder.h"
 
 #include <string.h>
+#include <strings.h>
 
 #include "common/base/alloc.h"
 #include "common/rules/service/backup_mount.h"
+#include "manager/volume/node_mounts.h"
 #include "manager/volume/policy.h"
 #include "proto/data_mount.h"
 
@@ -42,7 +44,7 @@ enum sw_mount_use folder_mount_use(const Swarm__V1__Annotations *service, const 
 }
 
 /* A task that left a path which is backed up would start without its data, also after a restore. */
-static bool is_followed(const Swarm__V1__Annotations *service, const Swarm__V1__Mount *m)
+static bool is_awaited(const Swarm__V1__Annotations *service, const Swarm__V1__Mount *m)
 {
     const struct sw_labels labels = { .n = service->n_labels, .at = label_at, .source = service };
     const char *label = view_label(service, SW_LABEL_LOST_VOLUME);
@@ -51,15 +53,18 @@ static bool is_followed(const Swarm__V1__Annotations *service, const Swarm__V1__
                          : sw_mount_asks_for_backup(&labels, m->target);
 }
 
-const char *folder_of_mount(const Swarm__V1__Annotations *service, const Swarm__V1__Mount *m)
+const char *folder_path(const Swarm__V1__Annotations *service, const Swarm__V1__Mount *m)
 {
-    const char *path = service != NULL && !m->read_only && is_followed(service, m)
-                           ? data_mount_host_path(m)
-                           : NULL;
+    const char *path = !m->read_only ? data_mount_host_path(m) : NULL;
 
     return path != NULL && folder_is_name(path) && folder_mount_use(service, m) == SW_MOUNT_DATA
                ? path
                : NULL;
+}
+
+const char *folder_of_mount(const Swarm__V1__Annotations *service, const Swarm__V1__Mount *m)
+{
+    return service != NULL && is_awaited(service, m) ? folder_path(service, m) : NULL;
 }
 
 bool folder_any(const Swarm__V1__ServiceSpec *service, const Swarm__V1__TaskSpec *task)
@@ -89,6 +94,45 @@ bool folder_is_exempt(const struct view_node *node, const char *name)
     return false;
 }
 
+static bool names_service(Swarm__V1__VolumeUser *const *users, size_t n, const char *service)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (strcasecmp(users[i]->service, service) == 0)
+            return true;
+    }
+    return false;
+}
+
+void folder_update_content(const struct view *v, const Swarm__V1__Volume *record,
+                           Swarm__V1__VolumeCopy *copy)
+{
+    const Swarm__V1__Node *node = view_node(v, copy->node)->n;
+    const Swarm__V1__NodeMount *m;
+    char name[FOLDER_NAME_BYTES];
+
+    for (size_t i = 0; (m = node_mount_at(node, i)) != NULL; i++) {
+        const struct view_service *s;
+
+        if ((m->content == MOUNT_CONTENT(UNKNOWN) && !m->incomplete) ||
+            !(names_service(copy->users, copy->n_users, m->service) ||
+              names_service(copy->departed, copy->n_departed, m->service)) ||
+            strcmp(folder_name(m->host_path, name), record->name) != 0)
+            continue;
+        /* The user of an awaited folder expects data there, which the next report may show. */
+        s = view_as_service(view_by_name(v, VIEW_SERVICE, m->service));
+        copy->no_data = s != NULL && folder_any(s->s->spec, s->s->spec->task)
+                            ? m->unchanged
+                            : !node_mount_may_have_data(m);
+        if (!copy->no_data)
+            return;
+    }
+}
+
+bool folder_may_be_left(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__VolumeCopy *copy)
+{
+    return copy != NULL && copy->no_data && local_volume_any(spec->task);
+}
+
 const Swarm__V1__VolumeCopy *folder_copy_of(const struct view *v, const char *path,
                                             struct volume_slot slot)
 {
@@ -105,11 +149,9 @@ const Swarm__V1__Mount *folder_data_mount(const Swarm__V1__Annotations *service,
     char name[FOLDER_NAME_BYTES];
 
     for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
-        const char *path = data_mount_host_path(c->mounts[i]);
+        const char *path = folder_path(service, c->mounts[i]);
 
-        if (path != NULL && !c->mounts[i]->read_only &&
-            folder_mount_use(service, c->mounts[i]) == SW_MOUNT_DATA &&
-            !folder_is_exempt(node, folder_name(path, name)))
+        if (path != NULL && !folder_is_exempt(node, folder_name(path, name)))
             return c->mounts[i];
     }
     return NULL;
@@ -130,7 +172,8 @@ bool folder_holds_task(const struct view *v, const struct view_task *t)
             continue;
         bound = folder_copy_of(v, data.names[i],
                                (struct volume_slot){ t->service->o->name, t->t->slot });
-        if (bound == NULL || bound->node == t->t->node)
+        if (bound == NULL ||
+            (bound->node == t->t->node && !folder_may_be_left(t->service->s->spec, bound)))
             return true;
     }
     return false;
@@ -149,9 +192,10 @@ int folder_check_move(const struct view *v, const struct view_service *s, uint64
                 ? folder_copy_of(v, data.names[i], (struct volume_slot){ s->o->name, slot })
                 : NULL;
 
-        if (bound != NULL && bound->node != target)
+        if (bound != NULL && bound->node != target && !bound->no_data)
             return sw_err_set(err, SW_E_PRECONDITION,
-                              "service %s also has data in folder %s on %s: copy it to the target "
+                              "service %s also has data in folder %s on %s: stop the service, copy "
+                              "it to the target "
                               "and run \"swarm volume use NODE/%s\" first",
                               s->s->spec->annotations->name, data.names[i], bound->hostname,
                               data.names[i]);

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  * folder.h - the paths of the host that tie a slot to its node.
  *
- * A service's own swarm.lost-volume, unless it is "new", covers its writable bind mounts and its volumes that
- * are bound to a path, except for those that swarm.mount.PATH declares disposable or shared. Such a *folder* has
- * a record like a volume's, whose name is the path. README.md lists the differences. Pure. */
+ * A *folder* is a writable bind mount, or a volume that is bound to a path, unless swarm.mount.PATH declares it
+ * disposable or shared. It has a record like a volume's, whose name is the path. It is *awaited* like a volume if the
+ * service's own swarm.lost-volume or its backup asks for that, and otherwise only *preferred*. README.md lists the
+ * differences. Pure. */
 #ifndef SWARM_MANAGER_VOLUME_FOLDER_H
 #define SWARM_MANAGER_VOLUME_FOLDER_H
 
@@ -31,17 +32,33 @@ const char *folder_name(const char *path, char out[FOLDER_NAME_BYTES]);
 /** folder_mount_use() - sw_mount_use() for @m, a mount of any kind. @service may be NULL. */
 enum sw_mount_use folder_mount_use(const Swarm__V1__Annotations *service,
                                    const Swarm__V1__Mount *m);
-/** folder_of_mount() - the path of @m if the labels of @service (may be NULL) make it a folder, borrowed and with its
- * templates; otherwise NULL. The caller checks volume_policy_follows(). */
+/** folder_path() - the path of @m if it is a folder, borrowed and with its templates; otherwise NULL. @service may be
+ * NULL. The caller checks volume_policy_follows(). */
+const char *folder_path(const Swarm__V1__Annotations *service, const Swarm__V1__Mount *m);
+/** folder_of_mount() - likewise, if the folder is awaited. */
 const char *folder_of_mount(const Swarm__V1__Annotations *service, const Swarm__V1__Mount *m);
-/** folder_any() - true if a task with @task, of a service that now has @service, has a folder. Either may be NULL. */
+/** folder_any() - true if a task with @task, of a service that now has @service, has an awaited folder. Either may be NULL. */
 bool folder_any(const Swarm__V1__ServiceSpec *service, const Swarm__V1__TaskSpec *task);
+
+/** folder_user_is_single() - true if @s has one replica. Only then is it a problem to leave a preferred folder. */
+static inline bool folder_user_is_single(const struct view_service *s)
+{
+    return s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED &&
+           s->s->spec->replicated->replicas == 1;
+}
 
 /** folder_is_exempt() - true if @node (may be NULL) reports that the folder @name is a socket or a device, or is on a
  * network file system. It then ties no task to that node. */
 bool folder_is_exempt(const struct view_node *node, const char *name);
 
-/** folder_data_mount() - a mount of @task that may write data to a path of @node, whether or not that is a folder.
+/** folder_update_content() - set @copy->no_data from what its node, which must exist, reports for the services that
+ * have used it. It stays as it is while the node has no answer. */
+void folder_update_content(const struct view *v, const Swarm__V1__Volume *record,
+                           Swarm__V1__VolumeCopy *copy);
+/** folder_may_be_left() - true if @copy (may be NULL) has no data, and the tasks of @spec have a volume to follow. */
+bool folder_may_be_left(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__VolumeCopy *copy);
+
+/** folder_data_mount() - a mount of @task that is a folder on @node.
  * Each argument may be NULL. Return: the mount, borrowed; NULL if there is none. */
 const Swarm__V1__Mount *folder_data_mount(const Swarm__V1__Annotations *service,
                                           const Swarm__V1__TaskSpec *task,

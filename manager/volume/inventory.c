@@ -96,6 +96,8 @@ static void compare_with_node(const struct volume_batch *b, Swarm__V1__Volume *r
     }
     if (strcmp(copy->hostname, volume_node_name(node)) != 0)
         pb_set_string(&copy->hostname, volume_node_name(node));
+    if (folder_is_name(record->name))
+        folder_update_content(b->view, record, copy);
     /* When a node goes down or returns, only the volumes that it lists are compared. */
     copy->down_ns = reported != NULL && volume_node_is_down(node) ? node->n->status->since_ns : 0;
     /* Its tasks go when the node is removed. Just after a restore, they are those of the backup. */
@@ -179,7 +181,8 @@ static bool tidy(const struct view *v, int64_t now_ns, const Swarm__V1__Volume *
         while (copy->n_users > 0) /* their tasks have ended without running */
             volume_edit_remove_user(copy->users, &copy->n_users, 0);
     }
-    if (reported != NULL || (copy->has_data && folder_is_name(record->name)))
+    if (reported != NULL || (copy->has_data && folder_is_name(record->name) &&
+                             (!copy->no_data || now_ns < (int64_t)copy->used_ns + MISSING_KEPT_NS)))
         return true;
     if (copy->has_data &&
         (has_service || (was_left && !copy->listed) || !local_volume_list_is_complete(node)))

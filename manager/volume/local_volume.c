@@ -10,6 +10,7 @@
 #include "common/template/service.h"
 #include "manager/view/status.h"
 #include "manager/volume/folder.h"
+#include "manager/volume/policy.h"
 #include "proto/pb.h"
 
 #define NAME_CHARS_MAX 200 /* a node refuses longer names */
@@ -80,7 +81,7 @@ static void add_volume(struct local_volumes *l, const char *source, bool is_disp
 }
 
 /* A path that depends on the node is the same for all tasks there, so it is recorded with its template. */
-static void add_folder(struct local_volumes *l, const char *source,
+static void add_folder(struct local_volumes *l, const char *source, bool is_awaited,
                        const struct sw_template *values)
 {
     SW_CLEANUP(sw_free_ptr) char *path = NULL;
@@ -92,7 +93,13 @@ static void add_folder(struct local_volumes *l, const char *source,
         return;
     if (local_volumes_has(l, folder_name(path != NULL ? path : source, name)))
         return;
-    pb_add(&l->n, &l->names, sw_strdup(name));
+    l->names = sw_realloc(l->names, (l->n + l->n_preferred + 1) * sizeof(*l->names));
+    l->names[l->n + l->n_preferred] = sw_strdup(name);
+    if (!is_awaited) {
+        l->n_preferred++;
+        return;
+    }
+    l->n++;
     l->folders_of_slot =
         (is_first || l->folders_of_slot) && path != NULL && depends_on_slot(source, values);
 }
@@ -122,11 +129,13 @@ static void collect(const Swarm__V1__TaskSpec *spec, const Swarm__V1__Annotation
             add_volume(out, m->source, folder_mount_use(service, m) == SW_MOUNT_DISPOSABLE,
                        &values);
     }
-    for (size_t i = 0; with_folders && i < c->n_mounts; i++) {
-        const char *path = folder_of_mount(service, c->mounts[i]);
+    for (int awaited = 1; with_folders && awaited >= 0; awaited--) {
+        for (size_t i = 0; i < c->n_mounts; i++) {
+            const char *path = (awaited ? folder_of_mount : folder_path)(service, c->mounts[i]);
 
-        if (path != NULL)
-            add_folder(out, path, &values);
+            if (path != NULL)
+                add_folder(out, path, awaited, &values);
+        }
     }
 }
 
@@ -162,7 +171,9 @@ void local_data_of_slot(const Swarm__V1__ServiceSpec *spec, const char *service_
 
 bool local_data_any(const Swarm__V1__Service *service, const Swarm__V1__TaskSpec *task)
 {
-    return local_volume_any(task) || (service != NULL && folder_any(service->spec, task));
+    return local_volume_any(task) ||
+           (service != NULL && folder_data_mount(service->spec->annotations, task, NULL) != NULL &&
+            volume_policy_follows(service->spec));
 }
 
 bool local_data_is_of_slot(const struct local_volumes *l, const char *name)
@@ -172,7 +183,7 @@ bool local_data_is_of_slot(const struct local_volumes *l, const char *name)
 
 bool local_volumes_has(const struct local_volumes *l, const char *name)
 {
-    return lists(l->names, l->n, name);
+    return lists(l->names, l->n + l->n_preferred, name);
 }
 
 bool local_volume_is_follower(const Swarm__V1__ServiceSpec *spec, const char *name)
@@ -253,7 +264,7 @@ bool local_volume_list_is_complete(const struct view_node *node)
 
 void local_volumes_fini(struct local_volumes *l)
 {
-    for (size_t i = 0; i < l->n; i++)
+    for (size_t i = 0; i < l->n + l->n_preferred; i++)
         sw_free(l->names[i]);
     sw_free(l->names);
     for (size_t i = 0; i < l->n_disposable; i++)

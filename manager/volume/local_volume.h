@@ -12,6 +12,7 @@ bool local_volume_any(const Swarm__V1__TaskSpec *spec);
 struct local_volumes { /* {0} is the empty list */
     char **names;
     size_t n;
+    size_t n_preferred;   /* folders that are not awaited; they follow in @names */
     bool of_slot;         /* one of the volumes' names contains the slot number */
     bool folders_of_slot; /* all of the folders' paths do */
     char **disposable;    /* volumes that are mounted, but are not among @names */
@@ -29,12 +30,12 @@ void local_volumes_of_slot(const Swarm__V1__ServiceSpec *spec, const char *servi
 void local_data_of(const struct view_task *t, struct local_volumes *out);
 void local_data_of_slot(const Swarm__V1__ServiceSpec *spec, const char *service_id, uint64_t slot,
                         struct local_volumes *out);
-/** local_data_any() - local_volume_any() or folder_any(). @service may be NULL. */
+/** local_data_any() - true if @task has a local volume or any folder. @service may be NULL. */
 bool local_data_any(const Swarm__V1__Service *service, const Swarm__V1__TaskSpec *task);
 /** local_data_is_of_slot() - true if @name, which is in @l, is to be treated as one slot's own. */
 bool local_data_is_of_slot(const struct local_volumes *l, const char *name);
 void local_volumes_fini(struct local_volumes *l);
-/** local_volumes_has() - true if @name is in @l. */
+/** local_volumes_has() - true if @name is in @l, also as a preferred folder. */
 bool local_volumes_has(const struct local_volumes *l, const char *name);
 
 /** local_volume_is_read_only() - true unless @spec may mount the volume @name for writing. False for a folder. */

@@ -8,6 +8,7 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "manager/view/status.h"
+#include "manager/volume/folder.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/recognize.h"
@@ -580,6 +581,8 @@ static void add_need(const struct placement *p, struct volume_need *n)
     bool is_apart = a->node != 0 && a->node != n->node;
     bool is_current = n->copy != NULL && n->copy->n_users > 0;
 
+    if (folder_may_be_left(p->service->spec, n->copy))
+        return;
     if (is_apart && (may_have_own_copy(p, n) || !(is_current || n->must_exist) ||
                      !(n->is_bound || insists(p, n, n->copy))))
         return;
@@ -808,6 +811,27 @@ static void add_needs(const struct placement *p)
     }
 }
 
+/* A report that a folder has no data may be out of date, so the only replica returns to it in any case. */
+static void find_preferred_folder(const struct placement *p)
+{
+    struct volume_answer *a = p->answer;
+    struct volume_batch records = p->tracker->batch;
+
+    records.view = p->q->view;
+    for (size_t i = a->volumes.n; i < a->volumes.n + a->volumes.n_preferred; i++) {
+        const Swarm__V1__VolumeCopy *copy =
+            volume_copy_of(volume_batch_get(&records, a->volumes.names[i]), p->slot);
+
+        if (copy == NULL ||
+            (copy->no_data && (a->folder != NULL || !folder_user_is_single(p->q->task->service))))
+            continue;
+        a->folder = a->volumes.names[i];
+        a->folder_node = copy->node;
+        if (!copy->no_data)
+            return;
+    }
+}
+
 void volume_place(const struct volume_tracker *t, const struct volume_question *q,
                   struct volume_answer *out)
 {
@@ -826,8 +850,10 @@ void volume_place(const struct volume_tracker *t, const struct volume_question *
         out->needs[i].name = out->volumes.names[i];
     for (size_t i = 0; i < out->volumes.n_disposable; i++)
         out->needs[out->volumes.n + i].name = out->volumes.disposable[i];
-    if (volume_policy_follows(s->s->spec))
+    if (volume_policy_follows(s->s->spec)) {
         add_needs(&p);
+        find_preferred_folder(&p);
+    }
     for (size_t i = 0; i < out->volumes.n + out->volumes.n_disposable; i++)
         wait_for_move(q->view, out, &out->needs[i]);
     if (out->verdict == VOLUME_LEAVE)

@@ -72,6 +72,8 @@ struct volume_answer {
     const struct volume_need *cause;   /* NULL with VOLUME_ANYWHERE */
     const Swarm__V1__VolumeMove *move; /* for whose sake it waits, or NULL */
     size_t n_copies;                   /* that were examined */
+    const char *folder;                /* a preferred folder that the slot has used, or NULL */
+    uint64_t folder_node; /* has it; the task goes there if it can, unless @node is set. 0: none */
     struct local_volumes volumes;
     struct volume_need *needs; /* one for each of @volumes */
 };

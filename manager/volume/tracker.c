@@ -63,19 +63,21 @@ static bool is_down(const Swarm__V1__Node *n)
     return n != NULL && n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN;
 }
 
-static bool has_same_mounts(const Swarm__V1__NodeDescription *a,
-                            const Swarm__V1__NodeDescription *b)
+/* True if entry @i of @d is also in @other, at the same distance from the start or from the end. */
+static bool is_in_both(const Swarm__V1__NodeDescription *d, size_t i,
+                       const Swarm__V1__NodeDescription *other)
 {
-    for (size_t i = 0; a->n_mounts == b->n_mounts && i < a->n_mounts; i++) {
-        if (!pb_equal(a->mounts[i], b->mounts[i]))
-            return false;
-    }
-    return a->n_mounts == b->n_mounts;
+    const size_t rest = d->n_mounts - i;
+
+    return (i < other->n_mounts && pb_equal(d->mounts[i], other->mounts[i])) ||
+           (rest <= other->n_mounts &&
+            pb_equal(d->mounts[i], other->mounts[other->n_mounts - rest]));
 }
 
-/* Several services may report one path. @is_present: false for the node's former description. */
+/* Several services may report one path. @is_present: false if @d is the node's former description. */
 static void note_folders(struct volume_tracker *t, uint64_t node,
-                         const Swarm__V1__NodeDescription *d, bool is_present)
+                         const Swarm__V1__NodeDescription *d,
+                         const Swarm__V1__NodeDescription *other, bool is_present)
 {
     char name[FOLDER_NAME_BYTES];
 
@@ -84,7 +86,9 @@ static void note_folders(struct volume_tracker *t, uint64_t node,
 
         if (!folder_is_name(m->host_path))
             continue;
-        work_add_name(&t->todo, folder_name(m->host_path, name));
+        (void)folder_name(m->host_path, name);
+        if (!is_in_both(d, i, other))
+            work_add_name(&t->todo, name);
         if (m->remote || m->content != SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA)
             continue;
         volume_holders_remove(&t->holders, name, node);
@@ -146,10 +150,8 @@ static void note_node(struct volume_tracker *t, const struct view_change *c)
         work_add_name(&t->todo, is->volumes[i]->name);
         note_requested(t, c, is->volumes[i]->identity);
     }
-    if (!has_same_mounts(was, is)) {
-        note_folders(t, c->key, was, false);
-        note_folders(t, c->key, is, true);
-    }
+    note_folders(t, c->key, was, is, false);
+    note_folders(t, c->key, is, was, true);
     /* These also concern copies that the node does not list, and the slot records. */
     t->wants_sweep |=
         c->after == NULL || t->slot_records.len > 0 || (t->has_folders && !same_state) ||

@@ -27,6 +27,7 @@ struct usage { /* of one volume by one task */
     const Swarm__V1__Task *task;
     struct volume_slot slot;
     bool read_only;
+    bool is_preferred;            /* a folder that is not awaited */
     Swarm__V1__VolumeClaim claim; /* borrows from the task */
     Swarm__V1__Volume *record;
     Swarm__V1__VolumeCopy *bound; /* the slot's current copy, or NULL */
@@ -77,13 +78,16 @@ bool volume_usage_is_overruled(const struct view *v, const struct view_task *t,
         !volume_policy_follows(t->service->s->spec))
         return false;
     local_data_of(t, &volumes);
-    for (size_t i = 0; i < volumes.n; i++) {
+    for (size_t i = 0; i < volumes.n + volumes.n_preferred; i++) {
         const Swarm__V1__VolumeCopy *bound;
 
         *record = volume_record(v, volumes.names[i]);
         bound = volume_copy_of(*record, (struct volume_slot){ t->service->o->name, t->t->slot });
         /* If the volume has vanished under a running task, that task may have the last open files. */
         if (bound != NULL && bound->former_node == t->t->node)
+            continue;
+        /* Only a user's choice stops a task for the sake of a preferred folder. */
+        if (i >= volumes.n && (bound == NULL || bound->epoch != (*record)->chosen_epoch))
             continue;
         if (is_overruled(claim_of(t->t, volumes.names[i]).epoch, bound,
                          volume_copy_on(*record, t->t->node)))
@@ -276,6 +280,9 @@ static bool is_evidence(const struct usage *u)
 {
     bool has_claim = u->claim.name[0] != '\0';
 
+    /* In a start-first update, the task at the folder continues if this one does not become healthy. */
+    if (u->is_preferred && u->bound != NULL && u->task->status->running_ns == 0)
+        return false;
     if (is_live(u->task))
         return has_claim || u->bound == NULL || !volume_node_is_down(u->node);
     if (!has_claim && folder_is_name(u->record->name)) /* the label was added after the run */
@@ -314,7 +321,7 @@ static void on_run(struct usage *u)
         volume_edit_set_stamp(u->here, u->claim.stamp);
     volume_edit_bind(u->bound, u->here, u->slot);
     u->here->epoch = SW_MAX(u->here->epoch, u->claim.epoch);
-    if (left != NULL) {
+    if (left != NULL && (!u->is_preferred || folder_user_is_single(u->service))) {
         left->has_data |= left->listed;
         volume_edit_depart(left, u->slot, u->now_ns);
     }
@@ -405,7 +412,7 @@ static void assert_binding_follows_task(const struct usage *u, const Swarm__V1__
     }
     assert(u->claim.epoch > was->epoch);
     assert(has_run || !was->has_data);
-    if (has_run && u->claim.left)
+    if (has_run && u->claim.left && !u->is_preferred)
         assert(u->bound->n_departed > 0 ||
                !volume_record_is_consistent(volume_record(u->view, u->record->name)));
 }
@@ -453,7 +460,7 @@ size_t volume_usage_apply(struct volume_batch *b, const struct volume_holders *h
         (u.service != NULL && !volume_policy_follows(u.service->s->spec)))
         return 0;
     local_data_of(vt, &volumes);
-    for (size_t i = 0; i < volumes.n; i++) {
+    for (size_t i = 0; i < volumes.n + volumes.n_preferred; i++) {
         const Swarm__V1__Volume *known = volume_batch_get(b, volumes.names[i]);
 
         if (u.service == NULL && known == NULL)
@@ -466,6 +473,7 @@ size_t volume_usage_apply(struct volume_batch *b, const struct volume_holders *h
                 continue;
         }
         u.claim = claim_of(t, volumes.names[i]);
+        u.is_preferred = i >= volumes.n;
         u.read_only =
             u.service != NULL && local_volume_is_read_only(u.service->s->spec, volumes.names[i]);
         u.record = volume_inventory_open(b, h, volumes.names[i]);

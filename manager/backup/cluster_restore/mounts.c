@@ -115,7 +115,7 @@ void restore_add_folder(const struct view *v, const Swarm__V1__Volume *record,
         const struct former f = { v, view_node(v, copy->node), r, index };
         Swarm__V1__RestoreVolume *mount;
 
-        if (f.node == NULL || copy->n_users == 0)
+        if (f.node == NULL || copy->n_users == 0 || copy->no_data)
             continue;
         mount = open_mount(&f, name);
         if (mount->mount->host_path[0] == '\0') { /* the node has no task with it any more */

@@ -297,6 +297,32 @@ static void try_primary(struct attempt *a, const struct view_task *vt, uint64_t 
     keep_waiting(a, vt, 0);
 }
 
+/* A task that fails stays with its folder, because it might succeed with an empty one. One that is rejected does not.
+ * Return: false if the task cannot run there. */
+static bool try_folder_node(struct attempt *a, const struct view_task *vt,
+                            const struct volume_answer *answer)
+{
+    const struct view_task *old = predecessor(a, vt);
+    uint32_t node = nodes_find(&a->s->nodes, answer->folder_node);
+
+    if (node == NODES_NONE ||
+        rejections_include(a->spec, a->now_ns - SCHED_FAILURE_WINDOW_NS, vt->t->slot, node))
+        return false;
+    if (filter_node(&a->f, node)) {
+        assign_with(a, vt, node, false, answer);
+        return true;
+    }
+    if (old == NULL || old->t->node != answer->folder_node)
+        return false;
+    if (try_in_place(a, vt))
+        return true;
+    if (!current(a, vt)->in_place || !fits_in_place(a, vt, &node))
+        return false;
+    explain(a, vt, "waiting for the previous task to release its resources", SIZE_MAX);
+    keep_waiting(a, vt, 0);
+    return true;
+}
+
 /* Return: false if no volume ties the task to a node, so that it is placed normally. */
 static bool try_volume_node(struct attempt *a, const struct view_task *vt, uint64_t primary,
                             size_t *cost)
@@ -319,7 +345,7 @@ static bool try_volume_node(struct attempt *a, const struct view_task *vt, uint6
     if (answer.verdict <= VOLUME_GO) {
         if (answer.node != 0)
             assign_with(a, vt, nodes_find(&a->s->nodes, answer.node), false, &answer);
-        return answer.node != 0;
+        return answer.node != 0 || try_folder_node(a, vt, &answer);
     }
     old = predecessor(a, vt);
     if (answer.verdict == VOLUME_CROWDED && old != NULL && old->t->node == answer.node &&

@@ -44,8 +44,9 @@ bool volume_drain_wants(const struct view *v, const struct view_node *node,
         return false;
     /* A folder cannot be moved, so its tasks stay. So do those of a service that has been renamed. */
     if (folder_is_name(name))
-        return copy != NULL && (volume_users_find(copy->users, copy->n_users, s->o->name) != NULL ||
-                                (s->s->n_renamed_from > 0 && copy->has_data));
+        return copy != NULL && !folder_may_be_left(s->s->spec, copy) &&
+               (volume_users_find(copy->users, copy->n_users, s->o->name) != NULL ||
+                (s->s->n_renamed_from > 0 && copy->has_data));
     there = local_volume_on(node, name);
     return there == NULL || !there->mounted; /* NFS and the like are not moved */
 }

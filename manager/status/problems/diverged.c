@@ -151,7 +151,7 @@ struct diverged diverged_find(const struct diverged_index *x, const struct view 
             const Swarm__V1__VolumeUser *user =
                 volume_users_find(copy->departed, copy->n_departed, e->service);
 
-            if (user == NULL || volume_user_service(v, record, user) == NULL)
+            if (user == NULL || copy->no_data || volume_user_service(v, record, user) == NULL)
                 continue;
             add_slots(&seen, user, slots, max);
             if (d.n_copies++ == 0 || is_earlier(record, copy, &d)) {
@@ -229,6 +229,25 @@ static void describe_current(const struct view *v, const struct view_service *s,
                       record->name);
 }
 
+static void describe_disposable(const struct view_service *s, const char *folder,
+                                struct sw_buf *out)
+{
+    const Swarm__V1__ContainerSpec *c = s->s->spec->task->container;
+    const char *target = "PATH";
+    char name[FOLDER_NAME_BYTES];
+
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        const char *path = folder_path(s->s->spec->annotations, c->mounts[i]);
+
+        if (path != NULL && strcmp(folder_name(path, name), folder) == 0)
+            target = c->mounts[i]->target;
+    }
+    sw_buf_printf(out,
+                  "; if the service does not need these files, set its label " SW_LABEL_MOUNT
+                  "%s=disposable",
+                  target);
+}
+
 void diverged_describe(const struct view *v, const struct view_service *s, const struct diverged *d,
                        struct sw_buf *out)
 {
@@ -241,6 +260,8 @@ void diverged_describe(const struct view *v, const struct view_service *s, const
     describe_former(v, s, d, out);
     if (current != NULL && current->node != 0)
         describe_current(v, s, d->record, current, out);
+    if (folder_is_name(d->record->name))
+        describe_disposable(s, d->record->name, out);
     if (d->n_copies > 1)
         sw_buf_printf(out, "; %zu copies have diverged: see \"swarm volume ls --all-nodes\"",
                       d->n_copies);
@@ -248,18 +269,22 @@ void diverged_describe(const struct view *v, const struct view_service *s, const
 
 /* ---- tasks ----------------------------------------------------------------------------------- */
 
-static bool is_undecided(const Swarm__V1__Volume *record, const struct view_task *t)
+static bool is_undecided(const Swarm__V1__Volume *record, const struct view_task *t,
+                         bool is_preferred)
 {
     const struct volume_slot slot = { t->service->o->name, t->t->slot };
     const Swarm__V1__VolumeCopy *current = volume_copy_of(record, slot);
     const Swarm__V1__TaskVolume *placed = t->t->volume;
 
     if (current == NULL)
-        return true;
+        return !is_preferred;
     for (size_t i = 0; i < record->n_copies; i++) {
-        if (volume_users_have(record->copies[i]->departed, record->copies[i]->n_departed, slot))
+        if (!record->copies[i]->no_data &&
+            volume_users_have(record->copies[i]->departed, record->copies[i]->n_departed, slot))
             return true;
     }
+    if (is_preferred)
+        return current->node != t->t->node && !current->no_data;
     /* The record shows a departure only after the task has run. */
     for (size_t i = 0; i < placed->n_claims; i++) {
         if (strcmp(placed->claims[i]->name, record->name) == 0)
@@ -273,6 +298,7 @@ static const char *stored_note(const struct view *v, const struct view_task *t)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
     bool recorded = false;
+    size_t n;
 
     if (t->t->volume == NULL || !t->t->volume->left)
         return NULL;
@@ -281,10 +307,15 @@ static const char *stored_note(const struct view *v, const struct view_task *t)
     if (!volume_policy_follows(t->service->s->spec))
         return NULL;
     local_data_of(t, &volumes);
-    for (size_t i = 0; i < volumes.n; i++) {
+    /* A preferred folder concerns only the update that has left it. */
+    n = volumes.n;
+    if (t->t->spec_version == t->service->s->spec_version &&
+        t->t->spec_version != t->service->s->repeated_version)
+        n += volumes.n_preferred;
+    for (size_t i = 0; i < n; i++) {
         const Swarm__V1__Volume *record = volume_record(v, volumes.names[i]);
 
-        if (record != NULL && is_undecided(record, t))
+        if (record != NULL && is_undecided(record, t, i >= volumes.n))
             return t->t->volume->note;
         recorded |= record != NULL;
     }

@@ -158,7 +158,8 @@ static int check_folder(const struct view *v, const Swarm__V1__Volume *record, s
         const struct view_object *o = sw_list_entry(l, struct view_object, link);
         const Swarm__V1__ServiceSpec *spec = view_as_service(o)->s->spec;
 
-        for (uint64_t slot = 0; slot <= CONSTRAINED_SLOTS_MAX && folder_any(spec, spec->task);
+        for (uint64_t slot = 0;
+             slot <= CONSTRAINED_SLOTS_MAX && local_data_any(view_as_service(o)->s, spec->task);
              slot++) {
             local_volumes_fini(&data);
             local_data_of_slot(spec, o->id, slot, &data);
@@ -166,9 +167,7 @@ static int check_folder(const struct view *v, const Swarm__V1__Volume *record, s
                 return 0;
         }
     }
-    return sw_err_set(err, SW_E_NOT_FOUND,
-                      "no service with the label " SW_LABEL_LOST_VOLUME " writes to folder %s",
-                      record->name);
+    return sw_err_set(err, SW_E_NOT_FOUND, "no service keeps data in folder %s", record->name);
 }
 
 static int check_target(const struct use *u, const Swarm__V1__Volume *record, struct sw_err *err)
@@ -296,11 +295,12 @@ static void add_companions(struct use *u, const struct choice *c)
             const struct volume_slot slot = { user->service, user->slots[k] };
 
             local_data_of_slot(spec_of(u, s), s->o->id, slot.number, &volumes);
-            for (size_t n = 0; n < volumes.n; n++) {
+            for (size_t n = 0; n < volumes.n + volumes.n_preferred; n++) {
                 const Swarm__V1__VolumeCopy *copy =
                     volume_copy_of(volume_batch_get(&u->batch, volumes.names[n]), slot);
 
-                if (copy == NULL || !copy->has_data)
+                if (copy == NULL || !copy->has_data ||
+                    (copy->no_data && stays_behind(u, c, volumes.names[n], slot)))
                     continue;
                 if (!stays_behind(u, c, volumes.names[n], slot))
                     (void)volume_batch_edit(&u->batch, volumes.names[n]);

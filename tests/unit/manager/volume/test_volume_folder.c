@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Paths of the host that a service's own swarm.lost-volume covers. */
+ * Paths of the host, which a task awaits with swarm.lost-volume and otherwise prefers. */
+#include "manager/status/problems/diverged.h"
 #include "manager/storage/use/use.h"
 #include "manager/volume/folder.h"
 #include "tests/unit/manager/volume/fixture.h"
@@ -134,8 +135,7 @@ static void task_waits_for_its_node_until_a_user_chooses_another(void **state)
     (void)join("n0"); /* a hostname proves nothing */
     pass(86400);
     assert_int_equal(task(db, 1)->node, 0);
-    assert_string_equal(use_folder(n[2], "/srv/typo"),
-                        "no service with the label swarm.lost-volume writes to folder /srv/typo");
+    assert_string_equal(use_folder(n[2], "/srv/typo"), "no service keeps data in folder /srv/typo");
     assert_string_equal(use_folder(n[2], PATH), "");
     assert_int_equal(task(db, 1)->node, n[2]);
     assert_false(task(db, 1)->volume->left);
@@ -166,7 +166,6 @@ static void label_that_comes_with_an_update_keeps_the_slot_where_it_runs(void **
     uint64_t db = folder_db(NULL);
 
     (void)state;
-    assert_null(volume_record(m.view, PATH));
     fill_n0();
     update(db, "next", "wait");
     assert_int_equal(task(db, 1)->node, n[0]);
@@ -197,7 +196,7 @@ static void run_elsewhere_without_the_label_is_kept_and_reported(void **state)
     uint64_t key;
 
     (void)state;
-    fill_n0();
+    model_node_availability(&m, n[0], SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE);
     update(db, "next", NULL);
     key = model_in_slot(&m, db, 1);
     assert_int_not_equal(task(db, 1)->node, n[0]);
@@ -210,7 +209,6 @@ static void run_elsewhere_without_the_label_is_kept_and_reported(void **state)
 static void other_mounts_and_labels_do_not_hold_a_task(void **state)
 {
     Swarm__V1__Service *s[] = {
-        binding(build_service("a", 1), PATH, "new"),
         binding(build_service("b", 1), "/var/run/docker.sock", "wait"),
         binding(build_service("c", 1), PATH, "wait"),
         binding(build_service("d", 1), PATH, "wait"),
@@ -220,10 +218,10 @@ static void other_mounts_and_labels_do_not_hold_a_task(void **state)
     };
 
     (void)state;
-    last_mount(s[2])->read_only = true;
-    build_label(s[3], "swarm.mount./folder", "shared");
-    build_label(s[4], "swarm.mount./folder", "disposable");
-    build_label(s[5], "swarm.follow-volume", "false");
+    last_mount(s[1])->read_only = true;
+    build_label(s[2], "swarm.mount./folder", "shared");
+    build_label(s[3], "swarm.mount./folder", "disposable");
+    build_label(s[4], "swarm.follow-volume", "false");
     for (size_t i = 0; i < sizeof(s) / sizeof(s[0]); i++)
         assert_false(is_held(start(s[i])));
     (void)start(binding(build_global("h"), PATH, "wait"));
@@ -377,6 +375,218 @@ static void slot_that_is_scaled_away_while_it_starts_returns_to_its_folder(void 
     assert_int_equal(task(db, 1)->node, n[0]);
 }
 
+/* ---- preferred folders ----------------------------------------------------------------------- */
+
+#define CONTENT(x) SWARM__V1__MOUNT_CONTENT__MOUNT_##x
+
+/* Replaces what @node reports about the folder of the service "db". */
+static void report_content(uint64_t node, Swarm__V1__MountContent content, bool unchanged)
+{
+    struct txn *x = model_begin(&m);
+    Swarm__V1__NodeDescription *d = describe(x, node);
+
+    if (d->n_mounts == 0)
+        pb_add(&d->n_mounts, &d->mounts, pb_new(&swarm__v1__node_mount__descriptor));
+    pb_set_string(&d->mounts[0]->service, "db");
+    pb_set_string(&d->mounts[0]->host_path, PATH);
+    d->mounts[0]->content = content;
+    d->mounts[0]->unchanged = unchanged;
+    model_commit(&m, x);
+    run();
+}
+
+/* Return: the text of the problem volume-diverged, or "". */
+static const char *problem_of(uint64_t service)
+{
+    static char text[DIVERGED_TEXT_MAX];
+    SW_CLEANUP(sw_buf_fini) struct sw_buf out = SW_BUF_INIT;
+    const struct view_service *s = view_service(m.view, service);
+    struct diverged_index index = { 0 };
+    struct diverged d;
+
+    while (!diverged_index_load(&index, m.view))
+        continue;
+    d = diverged_find(&index, m.view, s, NULL, 0);
+    if (d.n_copies > 0)
+        diverged_describe(m.view, s, &d, &out);
+    diverged_index_fini(&index);
+    (void)snprintf(text, sizeof(text), "%s", sw_buf_str(&out));
+    return text;
+}
+
+static bool fails_wait(uint64_t service)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+
+    return diverged_task_note(m.view, view_task(m.view, model_in_slot(&m, service, 1)), &text) !=
+           NULL;
+}
+
+static void update_keeps_a_task_with_a_folder_that_it_does_not_await(void **state)
+{
+    uint64_t db = folder_db(NULL);
+
+    (void)state;
+    assert_false(is_held(db));
+    report_content(n[0], CONTENT(EMPTY), false); /* the task may have written since */
+    fill_n0();
+    update(db, "next", NULL);
+    assert_int_equal(task(db, 1)->node, n[0]);
+    for (unsigned i = 0; i < 8; i++) {
+        model_report(&m, model_in_slot(&m, db, 1), TASK_STATE(FAILED));
+        run();
+        assert_int_equal(task(db, 1)->node, n[0]);
+    }
+    model_delete(&m, db);
+    pass(60);
+    assert_int_equal(task(folder_db("new"), 1)->node, n[0]);
+}
+
+static void task_with_a_host_port_is_updated_in_place_at_its_folder(void **state)
+{
+    Swarm__V1__Service *s = binding(build_service("db", 1), PATH, NULL);
+    uint64_t db;
+
+    (void)state;
+    build_publish(s, 5432, 5432, true);
+    db = start(s);
+    update(db, "next", NULL);
+    assert_int_equal(task(db, 1)->node, n[0]);
+    assert_int_equal(status_state(task(db, 1)), TASK_STATE(RUNNING));
+    assert_true(task(db, 1)->by_update);
+}
+
+static void outage_moves_the_only_replica_and_is_a_problem_if_the_folder_has_data(void **state)
+{
+    uint64_t db = folder_db(NULL);
+
+    (void)state;
+    report_content(n[0], CONTENT(HAS_DATA), true);
+    set_state(n[0], NODE_STATE(DOWN));
+    assert_int_equal(task(db, 1)->node, n[1]);
+    set_state(n[0], NODE_STATE(READY));
+    assert_string_equal(problem_of(db), "");
+    report_content(n[0], CONTENT(HAS_DATA), false);
+    assert_string_equal(
+        problem_of(db),
+        "it uses folder /srv/db on n1, without the data on n0; to switch to that copy, run "
+        "\"swarm volume use n0//srv/db\"; to keep the present copy, run \"swarm volume use "
+        "n1//srv/db\"; if the service does not need these files, set its label "
+        "swarm.mount./folder=disposable");
+    assert_false(fails_wait(db));
+    update(db, "next", NULL);
+    assert_int_equal(task(db, 1)->node, n[1]);
+    assert_false(fails_wait(db));
+    assert_string_equal(use_folder(n[0], PATH), "");
+    assert_int_equal(task(db, 1)->node, n[0]);
+    assert_string_equal(problem_of(db), "");
+}
+
+static void only_the_update_that_leaves_a_folder_fails_the_wait(void **state)
+{
+    uint64_t db = folder_db(NULL);
+    Swarm__V1__Service *s;
+
+    (void)state;
+    constrain(db, "node.hostname==n2", false);
+    assert_int_equal(task(db, 1)->node, n[2]);
+    assert_true(fails_wait(db));
+    model_scale(&m, db, 1);
+    assert_false(fails_wait(db));
+    assert_string_not_equal(problem_of(db), "");
+    s = model_edit(&m, db);
+    build_label(s, "swarm.mount./folder", "disposable");
+    model_update(&m, s);
+    assert_string_equal(problem_of(db), "");
+}
+
+static void replicas_with_a_folder_fail_over_without_a_problem(void **state)
+{
+    uint64_t web = start(binding(build_service("db", 2), PATH, NULL));
+    uint64_t second = task(web, 2)->node;
+
+    (void)state;
+    set_state(task(web, 1)->node, NODE_STATE(DOWN));
+    assert_int_equal(status_state(task(web, 1)), TASK_STATE(RUNNING));
+    assert_int_not_equal(task(web, 1)->node, n[0]);
+    assert_int_equal(task(web, 2)->node, second);
+    assert_string_equal(problem_of(web), "");
+}
+
+static void replicas_spread_again_if_their_folder_is_unchanged(void **state)
+{
+    uint64_t web;
+
+    (void)state;
+    for (size_t i = 1; i < 3; i++)
+        model_node_state(&m, n[i], NODE_STATE(DOWN));
+    web = start(binding(build_service("db", 2), PATH, NULL));
+    report_content(n[0], CONTENT(HAS_DATA), true);
+    set_state(n[1], NODE_STATE(READY));
+    update(web, "next", NULL);
+    assert_int_not_equal(task(web, 1)->node, task(web, 2)->node);
+}
+
+static void services_that_prefer_one_path_do_not_gather_on_one_node(void **state)
+{
+    uint64_t first = folder_db(NULL);
+
+    (void)state;
+    assert_int_not_equal(task(start(binding(build_service("other", 1), PATH, NULL)), 1)->node,
+                         task(first, 1)->node);
+}
+
+static void rejected_task_leaves_a_preferred_folder(void **state)
+{
+    uint64_t db = folder_db(NULL);
+
+    (void)state;
+    model_report(&m, model_in_slot(&m, db, 1), TASK_STATE(FAILED));
+    model_settle(&m);
+    assert_int_equal(task(db, 1)->node, n[0]);
+    model_report(&m, model_in_slot(&m, db, 1), TASK_STATE(REJECTED));
+    pass(30);
+    assert_int_not_equal(task(db, 1)->node, n[0]);
+}
+
+static void unhealthy_start_elsewhere_does_not_stop_the_task_at_the_folder(void **state)
+{
+    uint64_t db = folder_db(NULL);
+    uint64_t old = model_in_slot(&m, db, 1);
+    Swarm__V1__Service *s = on_n2(model_edit(&m, db));
+    struct txn *x;
+
+    (void)state;
+    build_update(s, 1, 0, MODEL_S(5))->order = SWARM__V1__UPDATE_CONFIG__ORDER__START_FIRST;
+    model_update(&m, s);
+    model_settle(&m);
+    model_report(&m, model_in_slot(&m, db, 1), TASK_STATE(STARTING));
+    x = model_begin(&m);
+    txn_edit_task(x, view_task(m.view, model_in_slot(&m, db, 1)))->status->pid = 100;
+    model_commit(&m, x);
+    model_settle(&m);
+    assert_true(status_wanted(model_task(&m, old)));
+    assert_string_equal(folder_on(n[0]), "current");
+}
+
+static void unchanged_script_does_not_keep_a_task_from_following_its_volume(void **state)
+{
+    uint64_t db = start(mounting(binding(build_service("db", 1), PATH, "wait"), "data"));
+    struct sw_err err;
+
+    (void)state;
+    report_content(n[0], CONTENT(EMPTY), false);
+    assert_int_equal(folder_check_move(m.view, view_service(m.view, db), 1, n[1], &err),
+                     SW_E_PRECONDITION);
+    report_content(n[0], CONTENT(HAS_DATA), true);
+    assert_int_equal(folder_check_move(m.view, view_service(m.view, db), 1, n[1], &err), 0);
+    assert_false(is_held(db));
+    report(n[1], "data", IDENTITY(.id = 7));
+    assert_string_equal(use(n[1], NULL), "");
+    assert_int_equal(task(db, 1)->node, n[1]);
+    assert_string_equal(problem_of(db), "");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -397,6 +607,16 @@ int main(void)
         T(renamed_service_stays_with_its_folder_on_a_drained_node),
         T(long_path_is_cut_between_characters),
         T(slot_that_is_scaled_away_while_it_starts_returns_to_its_folder),
+        T(update_keeps_a_task_with_a_folder_that_it_does_not_await),
+        T(task_with_a_host_port_is_updated_in_place_at_its_folder),
+        T(outage_moves_the_only_replica_and_is_a_problem_if_the_folder_has_data),
+        T(only_the_update_that_leaves_a_folder_fails_the_wait),
+        T(replicas_with_a_folder_fail_over_without_a_problem),
+        T(replicas_spread_again_if_their_folder_is_unchanged),
+        T(services_that_prefer_one_path_do_not_gather_on_one_node),
+        T(rejected_task_leaves_a_preferred_folder),
+        T(unhealthy_start_elsewhere_does_not_stop_the_task_at_the_folder),
+        T(unchanged_script_does_not_keep_a_task_from_following_its_volume),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
