@@ -149,9 +149,13 @@ def test_a_repeated_command_completes_the_swarm_after_a_failed_join(lab, machine
 
 
 @step(test_a_repeated_command_completes_the_swarm_after_a_failed_join)
-def test_one_host_that_is_a_manager_is_not_called_initialized(lab, machines):
-    output = init(machines, 1)
-    assert "is already a manager" in output and "Swarm initialized" not in output
+def test_one_host_that_is_a_manager_keeps_the_settings_of_its_swarm(lab, machines):
+    machines.client("swarm update --lost-volume ''")
+    output = init(machines, 1, options="--without drbd")
+    assert "No swarm was created" in output and "Swarm initialized" not in output
+    assert not lab.api("GET", "/swarm")["Spec"]["Labels"]
+    assert "swarm update --lost-volume wait" in output.partition("Not protected yet:")[2]
+    machines.client("swarm update --lost-volume 1h")
 
 
 @step(test_a_repeated_command_completes_the_swarm_after_a_failed_join)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * init_hosts.c - "init HOST HOST...": form a swarm from several machines.
+ * init_hosts.c - "init HOST...": form a swarm from one or more machines.
  *
  * How it works
  *
@@ -18,6 +18,7 @@
 #include "cli/provision/destination.h"
 #include "cli/provision/parallel.h"
 #include "cli/provision/rollout.h"
+#include "cli/render/escape.h"
 #include "common/base/fd.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
@@ -27,6 +28,19 @@
 
 #define MANAGERS     3
 #define FDS_PER_HOST 3 /* the pipes of its ssh process */
+
+const char init_hosts_more[] =
+    "With hosts, it logs in by SSH and checks all of them before it changes any. It\n"
+    "installs swarmd, HAProxy, restic and DRBD on all at once, and creates the swarm\n"
+    "with lost-volume=wait. The first three become managers (one, if there are fewer)\n"
+    "and the others workers. It then creates a context for the swarm and selects it.\n"
+    "The user must be root or be allowed to use sudo, and is added to the group\n"
+    "swarm-users. After a failure, the command can be repeated.\n"
+    "\n"
+    "A machine downloads and verifies its package from the release directory that\n"
+    "this client came from. Without one, the package of this client's version is taken\n"
+    "from the current directory, the build directory, or this computer's installation.\n"
+    "A machine with several addresses advertises the one that SSH connected to.";
 
 struct host {
     struct machine *machine; /* NULL if the login has failed */
@@ -106,7 +120,9 @@ static int read_arguments(struct init *in, struct sw_err *err)
     }
     in->hosts = cli_alloc(in->destinations.n * sizeof(*in->hosts));
     in->results = cli_alloc(in->destinations.n * sizeof(*in->results));
-    return read_join_options(in, err) < 0 ? err->code : setup_init(&in->setup, in->args, err);
+    if (in->destinations.n > 1 && read_join_options(in, err) < 0)
+        return err->code;
+    return setup_init(&in->setup, in->args, err);
 }
 
 /* ---- checks ---- */
@@ -233,26 +249,38 @@ static int install(void *arg, size_t index, struct sw_err *err)
 
 /* ---- the swarm ---- */
 
-/* A value that the user has chosen since an earlier run is kept. */
-static int keep_tasks_with_their_volumes(struct cli *cli, struct sw_err *err)
+static int create_swarm(struct machine *m, const struct strv *forwarded, struct sw_err *err)
+{
+    SW_CLEANUP(strv_fini) struct strv words = { 0 };
+
+    machine_say(m, "creating the swarm");
+    strv_add(&words, "init");
+    strv_add(&words, machine_address(m));
+    for (size_t i = 0; i < forwarded->n; i++)
+        strv_add(&words, forwarded->v[i]);
+    return machine_step(m, (const char *const *)words.v, NULL, NULL, err);
+}
+
+/* A failure is only a warning, because the machine may have had a swarmd that lacks this setting. */
+static void keep_tasks_with_their_volumes(struct cli *cli)
 {
     unsigned tries = 0;
+    struct sw_err err;
     int r;
 
     do {
         json_auto_t *cluster = NULL;
 
-        if (swarm_inspect(cli, &cluster, err) < 0)
-            return err->code;
-        if (json_object_get(js_get(cluster, "Spec.Labels"), SW_LABEL_LOST_VOLUME) != NULL)
-            return 0;
-        r = swarm_set_volume_default(cli, cluster, SW_LABEL_LOST_VOLUME, "wait", err);
+        r = swarm_inspect(cli, &cluster, &err);
         if (r == 0)
-            r = swarm_update(cli, cluster, "", err);
-    } while (cmd_lost_race(r, err, &tries));
+            r = swarm_set_volume_default(cli, cluster, SW_LABEL_LOST_VOLUME, "wait", &err);
+        if (r == 0)
+            r = swarm_update(cli, cluster, "", &err);
+    } while (cmd_lost_race(r, &err, &tries));
     if (r == 0)
         printf("Set lost-volume=wait: a task waits for the node that has its volume.\n");
-    return r;
+    else
+        escape_print_line(stderr, "WARNING: could not set lost-volume=wait: %s", err.msg);
 }
 
 static bool is_manager(const json_t *node)
@@ -289,12 +317,15 @@ static int form_swarm(struct init *in, const struct strv *forwarded, char **cont
 {
     const struct host *first = &in->hosts[0];
 
-    if ((!first->member && init_remote_create(first->machine, forwarded, err) < 0) ||
+    if ((!first->member && create_swarm(first->machine, forwarded, err) < 0) ||
         init_remote_adopt(in->cli, &in->setup, in->destinations.v[0], first->machine, err) < 0)
         return sw_err_wrap(err, "%s", in->destinations.v[0]);
     /* The key is shown at once, because a failure below must not leave a locked swarm without it. */
-    if ((args_bool(in->args, "autolock") && swarm_say_unlock_key(in->cli, err) < 0) ||
-        keep_tasks_with_their_volumes(in->cli, err) < 0 || choose_managers(in, err) < 0)
+    if (args_bool(in->args, "autolock") && swarm_say_unlock_key(in->cli, err) < 0)
+        return err->code;
+    if (!first->member)
+        keep_tasks_with_their_volumes(in->cli);
+    if (choose_managers(in, err) < 0)
         return err->code;
     for (size_t i = 1; i < in->destinations.n; i++) {
         const struct node_join how = { in->destinations.v[i], in->hosts[i].machine,
@@ -306,35 +337,59 @@ static int form_swarm(struct init *in, const struct strv *forwarded, char **cont
     return init_remote_select(in->cli, in->destinations.v[0], context, err);
 }
 
-static int report(struct init *in, const char *context, int64_t installed_ns, struct sw_err *err)
+static void print_result(const struct init *in, const json_t *nodes, const char *context)
 {
-    SW_CLEANUP(strv_fini) struct strv earlier = { 0 };
-    json_auto_t *nodes = NULL;
+    const struct host *first = &in->hosts[0];
     size_t managers = 0, workers;
 
-    /* Only a swarmd that ran before the installation can have an outdated record. */
-    for (size_t i = 0; i < in->destinations.n; i++) {
-        struct host *h = &in->hosts[i];
-
-        if (*h->facts.version == '\0')
-            continue;
-        if (!h->member && machine_facts(h->machine, &h->facts, err) < 0)
-            return sw_err_wrap(err, "%s", in->destinations.v[i]);
-        strv_add(&earlier, h->facts.node);
+    if (in->destinations.n == 1) {
+        init_remote_print_manager(in->cli, in->destinations.v[0], first->facts.node, context,
+                                  !first->member);
+        return;
     }
-    if (node_programs_list(in->cli, &earlier, node_programs_wanted(in->args), installed_ns, &nodes,
-                           err) < 0)
-        return err->code;
     for (size_t i = 0; i < json_array_size(nodes); i++)
         managers += is_manager(json_array_get(nodes, i));
     workers = json_array_size(nodes) - managers;
     printf("%s %zu manager%s and %zu worker%s.\nThe current context is now \"%s\".\n",
-           in->hosts[0].member ? "The swarm existed already, and has" : "Swarm initialized with",
+           first->member ? "The swarm existed already, and has" : "Swarm initialized with",
            managers, managers == 1 ? "" : "s", workers, workers == 1 ? "" : "s", context);
+}
+
+static int report(struct init *in, const char *context, int64_t installed_ns, struct sw_err *err)
+{
+    SW_CLEANUP(strv_fini) struct strv earlier = { 0 };
+    json_auto_t *nodes = NULL;
+
+    for (size_t i = 0; i < in->destinations.n; i++) {
+        struct host *h = &in->hosts[i];
+        /* Only a swarmd that ran before the installation can have an outdated record. */
+        const bool ran_before = *h->facts.version != '\0';
+
+        if (!h->member && (ran_before || i == 0) && machine_facts(h->machine, &h->facts, err) < 0)
+            return sw_err_wrap(err, "%s", in->destinations.v[i]);
+        if (ran_before)
+            strv_add(&earlier, h->facts.node);
+    }
+    if (node_programs_list(in->cli, &earlier, node_programs_wanted(in->args), installed_ns, &nodes,
+                           err) < 0)
+        return err->code;
+    print_result(in, nodes, context);
     init_summary_print(in->cli, nodes);
     (void)fflush(stdout);
     init_remote_warn_of_override();
     return 0;
+}
+
+/* Runs @step for all machines that have not failed. The error of a single machine is that of the command.
+ * Return: the number of failures, which have been printed; or that error. */
+static int run_on_all(struct init *in, int (*step)(void *arg, size_t index, struct sw_err *err),
+                      struct sw_err *err)
+{
+    parallel_run(in->destinations.n, step, in, in->results);
+    if (in->destinations.n > 1 || in->results[0].code == 0)
+        return (int)setup_print_failures(&in->destinations, in->results);
+    *err = in->results[0];
+    return sw_err_wrap(err, "%s", in->destinations.v[0]);
 }
 
 int init_hosts_run(struct cli *cli, const struct args *args, const struct strv *forwarded,
@@ -343,23 +398,25 @@ int init_hosts_run(struct cli *cli, const struct args *args, const struct strv *
     SW_CLEANUP(init_fini) struct init in = { .cli = cli, .args = args };
     SW_CLEANUP(sw_free_ptr) char *context = NULL;
     int64_t installed_ns;
-    size_t failed;
+    int failed;
 
     if (read_arguments(&in, err) < 0)
         return err->code;
     connect_all(&in);
-    parallel_run(in.destinations.n, check_system, &in, in.results);
-    failed = setup_print_failures(&in.destinations, in.results);
+    failed = run_on_all(&in, check_system, err);
+    if (failed < 0)
+        return failed;
     if (failed > 0)
         return sw_err_set(err, SW_E_PRECONDITION,
-                          "%zu of %zu machines cannot be used, so none was changed", failed,
+                          "%d of %zu machines cannot be used, so none was changed", failed,
                           in.destinations.n);
-    parallel_run(in.destinations.n, install, &in, in.results);
+    failed = run_on_all(&in, install, err);
     installed_ns = sw_mono_ns();
-    failed = setup_print_failures(&in.destinations, in.results);
+    if (failed < 0)
+        return failed;
     if (failed > 0)
         return sw_err_set(err, SW_E_PRECONDITION,
-                          "the installation failed on %zu of %zu machines: repeat the command to "
+                          "the installation failed on %d of %zu machines: repeat the command to "
                           "continue",
                           failed, in.destinations.n);
     if (form_swarm(&in, forwarded, &context, err) < 0) {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * init_remote.c - "init HOST": install swarmd over SSH, create the swarm, and select a context. */
+ * init_remote.c - the first manager of "init HOST..." and "snapshot restore": prepare the machine, and select a
+ * context for it. */
 #include <string.h>
 
 #include "cli/client/config.h"
@@ -8,7 +9,6 @@
 #include "cli/client/ssh.h"
 #include "cli/cmd/endpoint.h"
 #include "cli/cmd/swarm/setup.h"
-#include "cli/cmd/swarm/swarm.h"
 #include "cli/cmd/system/context_managers.h"
 #include "cli/provision/destination.h"
 #include "common/base/time.h"
@@ -16,21 +16,6 @@
 
 #define CONTEXT_NAME_TRIES 100
 #define RECORD_TIMEOUT_NS  (30 * SW_NS_PER_S)
-
-const char init_remote_more[] =
-    "With a host, it logs in by SSH, checks the machine, installs swarmd and creates\n"
-    "the swarm there. It then creates a context for that machine and selects it. The\n"
-    "user must be root or be allowed to use sudo, and is added to the group\n"
-    "swarm-users. After a failure, the command can be repeated.\n"
-    "\n"
-    "With several hosts, it checks all of them before it changes any. It installs\n"
-    "swarmd, HAProxy, restic and DRBD on all at once, makes the first three managers\n"
-    "(one, if there are only two) and the others workers, and sets lost-volume=wait.\n"
-    "\n"
-    "The machine downloads and verifies its package from the release directory that\n"
-    "this client came from. Without one, the package of this client's version is taken\n"
-    "from the current directory, the build directory, or this computer's installation.\n"
-    "A machine with several addresses advertises the one that SSH connected to.";
 
 void init_remote_ports(const struct args *args, bool manager, struct strv *ports)
 {
@@ -57,18 +42,6 @@ static int install(struct setup *s, struct machine *m, const struct facts *facts
     if (setup_check(m, facts, &ports, err) < 0 || setup_install_replication(m, args, err) < 0)
         return err->code;
     return setup_install(s, m, facts, &plan, err);
-}
-
-int init_remote_create(struct machine *m, const struct strv *forwarded, struct sw_err *err)
-{
-    SW_CLEANUP(strv_fini) struct strv words = { 0 };
-
-    machine_say(m, "creating the swarm");
-    strv_add(&words, "init");
-    strv_add(&words, machine_address(m));
-    for (size_t i = 0; i < forwarded->n; i++)
-        strv_add(&words, forwarded->v[i]);
-    return machine_step(m, (const char *const *)words.v, NULL, NULL, err);
 }
 
 /* A context of the same name that points elsewhere is kept. @out: the name, returned. */
@@ -107,9 +80,8 @@ static int use_endpoint(struct cli *cli, const char *destination, struct sw_err 
     return setup_limit_requests(cli, err);
 }
 
-/* @forwarded: the options for creating a swarm; NULL to leave the machine outside of any. */
 static int prepare(const struct args *args, struct setup *s, struct machine *m,
-                   const struct facts *facts, const struct strv *forwarded, struct sw_err *err)
+                   const struct facts *facts, struct sw_err *err)
 {
     int membership = facts_may_init(facts, err);
 
@@ -120,8 +92,7 @@ static int prepare(const struct args *args, struct setup *s, struct machine *m,
                     "the machine is already a manager; its version and settings are not changed");
         if (setup_install_replication(m, args, err) < 0)
             return err->code;
-    } else if (install(s, m, facts, args, err) < 0 ||
-               (forwarded != NULL && init_remote_create(m, forwarded, err) < 0)) {
+    } else if (install(s, m, facts, args, err) < 0) {
         return err->code;
     }
     return setup_allow_user(m, err);
@@ -134,7 +105,7 @@ int init_remote_prepare(struct cli *cli, const struct args *args, struct setup *
 
     if (setup_connect(s, destination, out, &facts, err) < 0 ||
         machine_step(*out, MACHINE_WORDS("check-restic"), NULL, NULL, err) < 0 ||
-        prepare(args, s, *out, &facts, NULL, err) < 0)
+        prepare(args, s, *out, &facts, err) < 0)
         return err->code;
     return use_endpoint(cli, destination, err);
 }
@@ -204,8 +175,19 @@ void init_remote_warn_of_override(void)
         fprintf(stderr, "WARNING: %s is set and overrides the context\n", variable);
 }
 
-static int finish(struct cli *cli, const struct setup *s, const char *destination,
-                  struct machine *m, bool created, struct sw_err *err)
+void init_remote_print_manager(const struct cli *cli, const char *destination, const char *node,
+                               const char *context, bool created)
+{
+    if (created)
+        printf("Swarm initialized: %s (%s) is a manager.\n", destination, node);
+    else
+        printf("No swarm was created: %s (%s) is already a manager.\n", destination, node);
+    printf("The current context is now \"%s\". Add machines with '%s node add USER@HOST'.\n",
+           context, cli->program);
+}
+
+int init_remote_finish(struct cli *cli, const struct setup *s, const char *destination,
+                       struct machine *m, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *context = NULL;
     struct facts facts;
@@ -214,46 +196,7 @@ static int finish(struct cli *cli, const struct setup *s, const char *destinatio
     if (machine_facts(m, &facts, err) < 0 ||
         wait_and_select(cli, destination, &wait, &context, err) < 0)
         return err->code;
-    if (created)
-        printf("Swarm initialized: %s (%s) is a manager.\n", destination, facts.node);
-    else
-        printf("No swarm was created: %s (%s) is already a manager.\n", destination, facts.node);
-    printf("The current context is now \"%s\". Add machines with '%s node add USER@HOST'.\n",
-           context, cli->program);
+    init_remote_print_manager(cli, destination, facts.node, context, true);
     init_remote_warn_of_override();
-    return 0;
-}
-
-int init_remote_finish(struct cli *cli, const struct setup *s, const char *destination,
-                       struct machine *m, struct sw_err *err)
-{
-    return finish(cli, s, destination, m, true, err);
-}
-
-static int set_up(struct cli *cli, const struct args *args, const struct strv *forwarded,
-                  struct setup *s, const char *destination, struct sw_err *err)
-{
-    SW_CLEANUP(machine_free_ptr) struct machine *m = NULL;
-    struct facts facts;
-
-    if (setup_connect(s, destination, &m, &facts, err) < 0 ||
-        prepare(args, s, m, &facts, forwarded, err) < 0 ||
-        use_endpoint(cli, destination, err) < 0 ||
-        finish(cli, s, destination, m, !facts.manager, err) < 0)
-        return err->code;
-    /* The request may use the login of @m. */
-    return args_bool(args, "autolock") ? swarm_say_unlock_key(cli, err) : 0;
-}
-
-int init_remote_run(struct cli *cli, const struct args *args, const struct strv *forwarded,
-                    struct sw_err *err)
-{
-    SW_CLEANUP(sw_free_ptr) char *destination = NULL;
-    SW_CLEANUP(setup_fini) struct setup s = { 0 };
-
-    if (destination_parse(args->pos.v[0], &destination, err) < 0 || setup_init(&s, args, err) < 0)
-        return err->code;
-    if (set_up(cli, args, forwarded, &s, destination, err) < 0)
-        return sw_err_wrap(err, "%s", destination);
     return 0;
 }

@@ -141,15 +141,16 @@ int init_remote_select(struct cli *cli, const char *destination, char **context,
 int node_add_machines(struct cli *cli, const struct args *args, struct setup *s,
                       const struct strv *destinations, struct machine **logins, struct sw_err *err);
 
-/* Parts of the commands, for "init" with several hosts. Return: as above. */
+/* Parts of the commands, for "init HOST...". Return: as above. */
 
 /** init_remote_ports() - append the ports that must be free, for setup_check(). */
 void init_remote_ports(const struct args *args, bool manager, struct strv *ports);
-/** init_remote_create() - create the swarm on @m. @forwarded: the options for "swarm init" there. */
-int init_remote_create(struct machine *m, const struct strv *forwarded, struct sw_err *err);
 /** init_remote_adopt() - point @cli at the manager @m, wait for it, and select a context for it. */
 int init_remote_adopt(struct cli *cli, const struct setup *s, const char *destination,
                       struct machine *m, struct sw_err *err);
+/** init_remote_print_manager() - print the result for the manager @destination, whose ID is @node. */
+void init_remote_print_manager(const struct cli *cli, const char *destination, const char *node,
+                               const char *context, bool created);
 /** init_remote_warn_of_override() - warn if a variable takes precedence over the selected context. */
 void init_remote_warn_of_override(void);
 
@@ -169,17 +170,14 @@ void init_summary_print(struct cli *cli, const json_t *nodes);
 
 /* The commands; see struct command. */
 
-/** init_hosts_run() - "init HOST HOST...". @forwarded: as for init_remote_run(). */
+/** init_hosts_run() - "init HOST...". @forwarded: the options for "swarm init" on the first machine. */
 int init_hosts_run(struct cli *cli, const struct args *args, const struct strv *forwarded,
                    struct sw_err *err);
-/** init_remote_run() - "init HOST". @forwarded: the options for "swarm init" on the machine. */
-int init_remote_run(struct cli *cli, const struct args *args, const struct strv *forwarded,
-                    struct sw_err *err);
 int node_add_run(struct cli *cli, const struct args *args, struct sw_err *err);
 int node_upgrade_run(struct cli *cli, const struct args *args, struct sw_err *err);
 extern const struct option node_add_options[];
 extern const struct option node_upgrade_options[];
-extern const char init_remote_more[];
+extern const char init_hosts_more[];
 extern const char node_add_more[];
 extern const char node_upgrade_more[];
 

@@ -192,8 +192,7 @@ static int run_init(struct cli *cli, const struct args *args, struct sw_err *err
                           "--force-new-cluster cannot be used with a host: run it on the manager");
     if (args_bool(args, "replication") && (node_programs_wanted(args) & 1u << SOFTWARE_DRBD) == 0)
         return sw_err_set(err, SW_E_INVALID, "--replication cannot be used with --without drbd");
-    return args->pos.n == 1 ? init_remote_run(cli, args, &forwarded, err)
-                            : init_hosts_run(cli, args, &forwarded, err);
+    return init_hosts_run(cli, args, &forwarded, err);
 }
 
 /* --token-file exists because a command line is visible to every user of the machine. */
@@ -471,7 +470,7 @@ const struct command cmd_swarm[] = {
     { .name = "init",
       .usage = "[OPTIONS] [USER@HOST...]",
       .summary = "Initialize a swarm",
-      .more = init_remote_more,
+      .more = init_hosts_more,
       .options = init_options,
       .max = CMD_ANY,
       .run = run_init },

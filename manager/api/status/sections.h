@@ -31,7 +31,7 @@ struct status_services {
     struct task_counts counts;
     struct sw_map completed; /* a set of its slots that have exited with 0 for good */
     struct sw_map active;    /* a set of its slots with a task that runs or is about to */
-    int total, converged, stopped, jobs;
+    int total, converged, stopped, jobs, lost_volume_unset;
     json_t *stacks; /* a set of names; NULL before the first step */
 };
 
