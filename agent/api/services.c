@@ -23,7 +23,7 @@ struct posting {
     char here[IMAGE_DIGEST_LEN + 1]; /* the digest of the local image with that name; "" if none */
 };
 
-/* @image may be NULL. Return: NULL if this node lacks it, or it has no VOLUME; release with sw_free(). */
+/* @image may be NULL. Return: NULL if this node lacks it, or the list is too long; release with sw_free(). */
 static char *volumes_header(const struct agent_api *a, const char *image)
 {
     json_auto_t *paths = json_array();
@@ -39,7 +39,7 @@ static char *volumes_header(const struct agent_api *a, const char *image)
         (void)json_array_append_new(paths, json_string(config->volumes[i]));
     image_config_free(config);
     len = json_dumpb(paths, json, sizeof(json), JSON_COMPACT | JSON_ENSURE_ASCII);
-    return json_array_size(paths) > 0 && len <= sizeof(json) ? sw_strndup(json, len) : NULL;
+    return len > 0 && len <= sizeof(json) ? sw_strndup(json, len) : NULL;
 }
 
 /* @digest and @image, which is a reference to the same image, may be NULL. */

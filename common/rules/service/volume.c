@@ -110,16 +110,21 @@ static size_t path_len(const char *path)
     return len;
 }
 
-static int64_t mount_choice(const struct sw_labels *l, const char *target)
+bool sw_mount_label_is_for(const char *key, const char *target)
 {
     const size_t prefix = strlen(SW_LABEL_MOUNT);
     const size_t len = path_len(target);
 
+    return strncmp(key, SW_LABEL_MOUNT, prefix) == 0 && path_len(key + prefix) == len &&
+           memcmp(key + prefix, target, len) == 0;
+}
+
+static int64_t mount_choice(const struct sw_labels *l, const char *target)
+{
     for (size_t i = 0; i < l->n; i++) {
         struct sw_label label = l->at(l->source, i);
 
-        if (strncmp(label.key, SW_LABEL_MOUNT, prefix) == 0 &&
-            path_len(label.key + prefix) == len && memcmp(label.key + prefix, target, len) == 0)
+        if (sw_mount_label_is_for(label.key, target))
             return sw_setting_value(label.key, label.value);
     }
     return SW_MOUNT_DATA;

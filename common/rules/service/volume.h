@@ -36,6 +36,8 @@ enum sw_mount_use {                      /* in the order of the label's choices 
 /** sw_mount_use() - what @l declares for the mount at @target. Trailing slashes do not count. The
  * time is proportional to the labels. */
 enum sw_mount_use sw_mount_use(const struct sw_labels *l, const char *target);
+/** sw_mount_label_is_for() - true if @key is that of the label for the mount at @target. */
+bool sw_mount_label_is_for(const char *key, const char *target);
 /** sw_mount_label_check() - the check of the label's row; @l is unused. Return: 0; SW_E_INVALID. */
 int sw_mount_label_check(const struct sw_labels *l, struct sw_label label, struct sw_label_err *e);
 

@@ -15,6 +15,7 @@
 #include "manager/api/object_name.h"
 #include "manager/api/service/image_volumes.h"
 #include "manager/api/service/job_mode.h"
+#include "manager/api/service/mount_labels.h"
 #include "manager/api/service/runtime_filter.h"
 #include "manager/api/service/task_counts.h"
 #include "manager/api/service/warnings.h"
@@ -291,11 +292,12 @@ static int read_spec(struct http_request *req, const Swarm__V1__ServiceSpec *was
         r = take_digest(req, spec->task->container, err);
     if (r == 0)
         r = take_auth(req, spec, err);
-    if (r == 0)
-        image_volumes_warn(http_header(req, DOCKER_IMAGE_VOLUMES_HEADER), spec, was, warnings);
-    if (r == 0)
-        *out = sw_steal(spec);
-    return r;
+    if (r != 0)
+        return r;
+    image_volumes_warn(http_header(req, DOCKER_IMAGE_VOLUMES_HEADER), spec, was, warnings);
+    mount_labels_warn(http_header(req, DOCKER_IMAGE_VOLUMES_HEADER), spec, was, warnings);
+    *out = sw_steal(spec);
+    return 0;
 }
 
 static void one_replica(Swarm__V1__ServiceSpec *s)

@@ -8,6 +8,7 @@
 
 #include "common/rules/label.h"
 #include "manager/api/service/image_volumes.h"
+#include "manager/api/service/mount_labels.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
 
@@ -113,6 +114,42 @@ static void unknown_or_malformed_lists_are_ignored(void **state)
     assert_non_null(strstr(found.v[0], "target=PATH"));
 }
 
+static size_t label_warnings(const char *volumes, const char *key, const char *value)
+{
+    begin("web");
+    (void)mount("/srv/shop", "/var/www/uploads");
+    build_label(service, key, value);
+    sw_strs_fini(&found);
+    mount_labels_warn(volumes, service->spec, NULL, &found);
+    return found.n;
+}
+
+static void label_that_matches_no_mount_and_no_volume_gets_a_warning(void **state)
+{
+    (void)state;
+    assert_int_equal(label_warnings("[]", "swarm.mount./srv/shop/", "backup"), 1);
+    assert_string_equal(
+        found.v[0],
+        "The label swarm.mount./srv/shop/ matches no mount, so it has no effect. It "
+        "must end with the path in the container, which is /var/www/uploads for that folder.");
+    assert_int_equal(label_warnings(POSTGRES, "swarm.mount./var/www/upload", "disposable"), 1);
+    assert_int_equal(label_warnings("[]", "swarm.mount./var/www", "shared"), 1);
+    assert_int_equal(label_warnings("[]", "swarm.mount./var/www/uploads/", "backup"), 0);
+    assert_int_equal(label_warnings(POSTGRES, "swarm.mount./var/lib/postgresql/data", "backup"), 0);
+    assert_int_equal(label_warnings("[]", "swarm.mount.uploads", "backup"), 0);
+}
+
+static void label_may_be_for_a_volume_of_an_unknown_image(void **state)
+{
+    (void)state;
+    assert_int_equal(label_warnings(NULL, "swarm.mount./data", "disposable"), 0);
+    assert_int_equal(label_warnings(NULL, "swarm.mount./srv/shop", "disposable"), 1);
+    assert_int_equal(label_warnings(NULL, "swarm.mount./data", "backup"), 1);
+    assert_non_null(strstr(found.v[0], "no effect unless the image has a VOLUME at that path."));
+    mount_labels_warn(NULL, service->spec, service->spec, &found);
+    assert_int_equal(found.n, 1);
+}
+
 #define TEST(name) cmocka_unit_test_teardown(name, teardown)
 
 int main(void)
@@ -122,6 +159,8 @@ int main(void)
         TEST(stateless_and_correct_services_get_none),
         TEST(label_ends_the_warning_and_scaling_does_not_repeat_it),
         TEST(unknown_or_malformed_lists_are_ignored),
+        TEST(label_that_matches_no_mount_and_no_volume_gets_a_warning),
+        TEST(label_may_be_for_a_volume_of_an_unknown_image),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
