@@ -3,15 +3,12 @@
  *
  * A container cannot publish a port that the mesh has. The other order cannot be refused, because
  * the managers do not know the ports of standalone containers. The container then keeps the port on
- * its node, and so does a listener of the host (listeners/listeners.h). The visualizer loses its port to
- * the mesh. All three are reported as a node problem.
+ * its node, and so does a listener of the host (listeners/listeners.h). Both are reported as a node
+ * problem.
  *
  * Only the services in a change are checked, and only those in conflict are remembered. */
-#include <errno.h>
-#include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/socket.h>
 
 #include "agent/base/problem/problem.h"
 #include "agent/net/net_priv.h"
@@ -89,40 +86,6 @@ void net_ports_explain(const struct net *net, const struct net_attach *a, struct
 
 /* ---- a service that publishes a port of this node -------------------------------------------- */
 
-static bool has_listener(struct sw_ip ip, uint16_t port)
-{
-    SW_CLEANUP(sw_close_ptr)
-    int fd = socket(ip.len == 16 ? AF_INET6 : AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    struct sockaddr_in6 sa6 = { .sin6_family = AF_INET6, .sin6_port = htons(port) };
-    struct sockaddr_in sa = { .sin_family = AF_INET, .sin_port = htons(port) };
-    int one = 1;
-
-    if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one)) < 0)
-        return false;
-    memcpy(&sa.sin_addr, ip.b, sizeof(sa.sin_addr));
-    if (ip.len != 16)
-        return bind(fd, (const struct sockaddr *)&sa, sizeof(sa)) < 0 && errno == EADDRINUSE;
-    memcpy(&sa6.sin6_addr, ip.b, sizeof(sa6.sin6_addr));
-    (void)setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &one, sizeof(one));
-    return bind(fd, (const struct sockaddr *)&sa6, sizeof(sa6)) < 0 && errno == EADDRINUSE;
-}
-
-static bool is_visualizer_port(const struct net *net, const Swarm__V1__PortConfig *p)
-{
-    return p->protocol == SWARM__V1__PORT_CONFIG__PROTOCOL__TCP &&
-           p->published == net->kern->defaults.page_port;
-}
-
-/* Only managers listen on that port, and only some time after they have started. Such a service is
- * therefore remembered even without a conflict. */
-static bool has_visualizer_port(const struct net *net, const Swarm__V1__NetworkService *s)
-{
-    for (size_t i = 0; i < s->n_ports; i++)
-        if (is_visualizer_port(net, s->ports[i]))
-            return true;
-    return false;
-}
-
 static bool find_host_listener(const struct net *net, const Swarm__V1__NetworkService *s,
                                const Swarm__V1__PortConfig *p, struct sw_buf *text)
 {
@@ -170,15 +133,6 @@ static bool find_conflict(const struct net *net, const struct sw_buf *publishers
         }
         if (find_host_listener(net, s, p, text))
             return true;
-        if (is_visualizer_port(net, p) &&
-            has_listener(sw_host_ip_of(p->host_ip), (uint16_t)p->published)) {
-            sw_buf_printf(
-                text,
-                "port %u/tcp of service %s hides the visualizer; publish another port, or "
-                "set \"visualizer-addr\" in swarmd.conf",
-                p->published, s->name);
-            return true;
-        }
     }
     return false;
 }
@@ -208,7 +162,7 @@ static void check_service(void *arg, const void *entry)
     struct check *c = arg;
 
     pb_free(sw_map_del(&c->net->port_conflicts, s->key));
-    if (find_conflict(c->net, &c->publishers, s, &text) || has_visualizer_port(c->net, s))
+    if (find_conflict(c->net, &c->publishers, s, &text))
         sw_map_set(&c->net->port_conflicts, s->key, pb_clone(s));
 }
 
@@ -224,7 +178,7 @@ static void check_end(struct check *c)
     for (size_t it = 0; (s = sw_map_next(all, &it)) != NULL;) {
         if (find_conflict(c->net, &c->publishers, s, &text)) {
             newest = n++ == 0 || s->key > newest->key ? s : newest;
-        } else if (!has_visualizer_port(c->net, s)) {
+        } else {
             pb_free(sw_map_del(all, s->key));
         }
     }

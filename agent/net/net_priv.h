@@ -310,10 +310,9 @@ void net_ports_fire(void *arg);            /* the callback of net_listeners.time
 void net_ports_explain(const struct net *net, const struct net_attach *a, struct sw_err *err);
 /** net_ports_check_diff() - update the problem after the difference @d was applied to the ingress network. */
 void net_ports_check_diff(struct net *net, const Swarm__V1__NetworkTableDiff *d);
-void net_ports_check_all(struct net *net); /* the same for all services */
-void net_ports_check_again(
-    struct net *net);                   /* a container or the visualizer may have come or gone */
-void net_ports_forget(struct net *net); /* the ingress network is gone */
+void net_ports_check_all(struct net *net);   /* the same for all services */
+void net_ports_check_again(struct net *net); /* a container may have come or gone */
+void net_ports_forget(struct net *net);      /* the ingress network is gone */
 
 /* net_cont.c */
 /** net_cont_add() - net_attach() or one of net_readopt() */

@@ -99,16 +99,16 @@ def test_conflicts_with_containers_and_the_visualizer_are_named(lab):
     assert "port of the visualizer" in created.stderr
     assert wait_for("the problem", lambda: problems(lab, 2)) == [
         "port 8084/tcp of service mesh does not work on this node, because container early already publishes it"]
-    assert "port 8080/tcp of service page hides the visualizer" in wait_for("the problem", lambda: problems(lab, 1))[0]
+    wait_for("the page", lambda: lab.get(1, 8080))
     wait_for("the mesh", lambda: lab.get(1, 8084))
     late = lab.docker("run", "--rm", "-p", "8084:80", "web:1", "true", check=False)
     assert "port is already allocated. Service mesh publishes port 8084" in late.stderr
 
     lab.docker("rm", "-f", "early", node=2)
-    lab.docker("service", "rm", "page")
     wait_for("the service gets the port", lambda: lab.get(2, 8084))
-    wait_for("the problems end", lambda: not problems(lab, 1) and not problems(lab, 2))
-    lab.docker("service", "rm", "mesh")
+    wait_for("the problem ends", lambda: not problems(lab, 2))
+    assert not problems(lab, 1)
+    lab.docker("service", "rm", "mesh", "page")
 
 
 def test_listeners_of_the_host_keep_their_addresses(lab):
