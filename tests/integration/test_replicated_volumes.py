@@ -129,6 +129,18 @@ def test_volume_commands(lab):
         assert text in refusal(lab, "volume", *command.split())
 
 
+def test_no_local_volume_gets_the_name_of_a_replicated_one(lab):
+    swarm(lab, "volume", "create", "-d", "replicated", "mail")
+    for node in (1, 2):
+        for options in ((), ("-d", "local", "-o", "type=tmpfs", "-o", "device=tmpfs")):
+            said = lab.docker("volume", "create", *options, "mail", node=node, check=False).stderr
+            assert "mail is a replicated volume" in said
+        assert "mail" not in lab.docker("volume", "ls", "-q", "-f", "driver=local", node=node).stdout
+    swarm(lab, "volume", "rm", "mail")
+    lab.docker("volume", "create", "mail", node=2)
+    lab.docker("volume", "rm", "mail", node=2)
+
+
 def test_unsupported_mounts_get_a_warning(lab):
     assert "global service" in create(lab, "each", "source=each,volume-driver=replicated", "--mode", "global")
     assert "valid name" in create(lab, "bytask", "source=v{{.Task.ID}},volume-driver=replicated")

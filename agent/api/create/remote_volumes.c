@@ -82,14 +82,14 @@ static void on_reply(const uint8_t *bytes, size_t len, const struct sw_err *fail
             r->done(r->arg, &err);
             return;
         }
-        warn(r, reply->volumes[i]);
+        if (r->warnings != NULL)
+            warn(r, reply->volumes[i]);
     }
     r->done(r->arg, NULL);
 }
 
-bool remote_volumes_start(struct remote_volumes *r, const Swarm__V1__ContainerSpec *c)
+static bool ask_leader(struct remote_volumes *r, const struct sw_strs *names)
 {
-    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
     Swarm__V1__FindVolumesRequest request = SWARM__V1__FIND_VOLUMES_REQUEST__INIT;
     const struct sw_rpc_call call = { .method = SWARM__V1__VOLUME_NEED_METHOD__METHOD_FIND_VOLUMES,
                                       .deadline_ms = DEADLINE_MS,
@@ -97,21 +97,42 @@ bool remote_volumes_start(struct remote_volumes *r, const Swarm__V1__ContainerSp
                                       .done = on_reply,
                                       .arg = r,
                                       .handle = &r->call };
-    const struct volumes *all = r->api->volumes;
     struct sw_err ignored;
 
-    if (all == NULL || volumes_swarm_state(all) != VOLUME_SWARM_CONNECTED)
-        return false;
-    for (size_t i = 0; i < c->n_mounts && names.n < FIND_VOLUMES_MAX; i++) {
-        if (would_be_empty(all, c->mounts[i]))
-            sw_strs_insert(&names, c->mounts[i]->source);
-    }
-    request.names = names.v;
-    request.n_names = names.n;
-    if (names.n > 0 && member_call(r->api->member, &call, &ignored) == 0)
+    request.names = names->v;
+    request.n_names = names->n;
+    if (names->n > 0 && member_call(r->api->member, &call, &ignored) == 0)
         return true;
     r->call = NULL;
     return false;
+}
+
+static bool has_session(const struct volumes *all)
+{
+    return all != NULL && volumes_swarm_state(all) == VOLUME_SWARM_CONNECTED;
+}
+
+bool remote_volumes_start(struct remote_volumes *r, const Swarm__V1__ContainerSpec *c)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
+
+    if (!has_session(r->api->volumes))
+        return false;
+    for (size_t i = 0; i < c->n_mounts && names.n < FIND_VOLUMES_MAX; i++) {
+        if (would_be_empty(r->api->volumes, c->mounts[i]))
+            sw_strs_insert(&names, c->mounts[i]->source);
+    }
+    return ask_leader(r, &names);
+}
+
+bool remote_volumes_start_name(struct remote_volumes *r, const char *name)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
+
+    if (has_session(r->api->volumes) &&
+        volume_find(r->api->volumes, name, VOLUME_FOR_COMMAND) == NULL)
+        sw_strs_add(&names, name);
+    return ask_leader(r, &names);
 }
 
 void remote_volumes_cancel(struct remote_volumes *r)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * remote_volumes.h - before a standalone container gets an empty volume, ask the leader whether the cluster
- * has data under that name.
+ * remote_volumes.h - before a volume is created, or a standalone container gets an empty one, ask the leader
+ * whether the cluster has data under that name.
  *
  * Compose creates a volume before its container, so one that exists but is empty is checked too. Without a
  * session, with an earlier leader, or after two seconds without an answer, nothing is found. */
@@ -13,7 +13,8 @@ struct sw_rpc_stream;
 
 struct remote_volumes { /* the caller fills in the first four members */
     const struct agent_api *api;
-    json_t *warnings; /* a borrowed array, which gets one for each volume of another node */
+    json_t
+        *warnings; /* a borrowed array, which gets one for each volume of another node; or NULL */
     /** done() - @err is NULL, or SW_E_CONFLICT for a replicated volume. It may free this struct. */
     void (*done)(void *arg, const struct sw_err *err);
     void *arg;
@@ -23,6 +24,8 @@ struct remote_volumes { /* the caller fills in the first four members */
 /** remote_volumes_start() - check the mounts of @c, which is borrowed for the call. Return: true if done()
  * will be called; false if there is nothing to wait for. */
 bool remote_volumes_start(struct remote_volumes *r, const Swarm__V1__ContainerSpec *c);
+/** remote_volumes_start_name() - the same for a volume @name, unless this node has it. */
+bool remote_volumes_start_name(struct remote_volumes *r, const char *name);
 /** remote_volumes_cancel() - end a check that is running; done() is not called. */
 void remote_volumes_cancel(struct remote_volumes *r);
 

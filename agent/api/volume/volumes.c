@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/api/create/remote_volumes.h"
 #include "agent/api/volume/anonymous.h"
 #include "agent/api/volume/list.h"
 #include "agent/api/volume/replicated.h"
@@ -30,6 +31,7 @@ struct waiting {
     char *name;
     const struct volume_driver *driver; /* for reply_volume() */
     char *warning;                      /* for reply_removed(); or NULL */
+    struct remote_volumes remote;       /* for check_name() */
     continuation *next;
 };
 
@@ -402,9 +404,26 @@ static void read_and_create(const struct waiting *w)
     json_decref(body);
 }
 
+/* A node without a copy of a replicated volume does not know its name. */
+static void check_name(const struct waiting *listed)
+{
+    struct waiting *w = waiting_new(listed->req, listed->a, "", read_and_create);
+    json_auto_t *body = NULL;
+    struct sw_err ignored; /* read_and_create() reports it */
+    const char *name, *driver;
+
+    (void)http_body_json(w->req, false, &body, &ignored);
+    name = docker_json_text(body, "Name");
+    driver = docker_json_text(body, "Driver");
+    w->remote = (struct remote_volumes){ .api = w->a, .done = on_waited, .arg = w };
+    if (name[0] == '\0' || (driver[0] != '\0' && strcmp(driver, volume_driver_local.name) != 0) ||
+        !remote_volumes_start_name(&w->remote, name))
+        on_waited(w, NULL);
+}
+
 static void on_create(struct http_request *req, void *arg)
 {
-    after_listing(req, arg, "", read_and_create);
+    after_listing(req, arg, "", check_name);
 }
 
 /* ---- delete, prune --------------------------------------------------------------------------- */
