@@ -206,19 +206,6 @@ const struct sw_problem_kind sw_problem_kinds[] = {
           "Check the data, and then delete the kept blocks with \"swarm volume verify --discard\".",
       .command = "swarm volume inspect NAME",
       .page = "replicated-volumes.md#comparing-the-copies" },
-    { .name = "volume-anonymous",
-      .severity = SW_PROBLEM_ERROR,
-      .object = SW_PROBLEM_OF_SERVICE,
-      .check = "volumes",
-      .subject = "Service",
-      .predicate = "has data in an anonymous volume",
-      .meaning = "A task has written files to an anonymous volume, such as one for the image's "
-                 "VOLUME. The next task starts without them.",
-      .remedy = "Stop the service, copy the data with \"swarm volume export NODE/NAME | swarm "
-                "volume import NODE/NEW\", mount that volume, and remove the anonymous ones with "
-                "\"swarm volume rm NODE/NAME\".",
-      .command = "swarm status --all",
-      .page = "volumes.md#anonymous-volumes" },
     { .name = "proxy-missing",
       .severity = SW_PROBLEM_ERROR,
       .object = SW_PROBLEM_OF_CLUSTER,
@@ -230,6 +217,19 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .remedy = "Make a manager, or a worker with the label swarm.https=true, active.",
       .command = "swarm https status",
       .page = "../https.md" },
+    { .name = "volume-anonymous",
+      .severity = SW_PROBLEM_WARNING,
+      .object = SW_PROBLEM_OF_SERVICE,
+      .check = "volumes",
+      .subject = "Service",
+      .predicate = "has data in an anonymous volume",
+      .meaning = "A task has written files to an anonymous volume, such as one for the image's "
+                 "VOLUME. The next task starts without them.",
+      .remedy = "Stop the service, copy the data with \"swarm volume export NODE/NAME | swarm "
+                "volume import NODE/NEW\", mount that volume, and remove the anonymous ones with "
+                "\"swarm volume rm NODE/NAME\".",
+      .command = "swarm status --all",
+      .page = "volumes.md#anonymous-volumes" },
     { .name = "update-rolled-back",
       .severity = SW_PROBLEM_WARNING,
       .object = SW_PROBLEM_OF_SERVICE,

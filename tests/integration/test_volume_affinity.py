@@ -122,6 +122,7 @@ def test_data_in_the_volume_of_an_image_is_reported_and_outlasts_its_task(lab):
         lab.wait_running("pg", 1)
         swarm(lab, "service", "exec", "-T", "pg", "sh", "-c", "echo first >/data/db/rows")
         first = wait_for("the problem", problems, every=0.3)["pg"].rpartition(" node2/")[2]
+        assert {p["Severity"] for p in status()["Problems"] if p["Kind"] == "volume-anonymous"} == {"warning"}
 
         swarm(lab, "update", "--task-history-limit", "1")
         replace_task("--force")
