@@ -147,7 +147,7 @@ static void judge_down(struct judge *j, const json_t *node, bool *suspected)
         SEVERITY_ERROR, "nodes", "A node is down, and a replicated volume waits for it",
         .advice = "Start the machine and check its network. Removing the node does not make the "
                   "volume available: if it is gone for good, use \"swarm volume promote\" or "
-                  "\"swarm volume restore\".",
+                  "\"swarm volume restore\". Both can lose the latest writes.",
         .fix = "systemctl start swarmd"
     };
     bool autolock = js_bool(j->facts, "Info.Swarm.Cluster.Spec.EncryptionConfig.AutoLockManagers");

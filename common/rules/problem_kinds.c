@@ -225,9 +225,11 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .predicate = "has data in an anonymous volume",
       .meaning = "A task has written files to an anonymous volume, such as one for the image's "
                  "VOLUME. The next task starts without them.",
-      .remedy = "Stop the service, copy the data with \"swarm volume export NODE/NAME | swarm "
-                "volume import NODE/NEW\", mount that volume, and remove the anonymous ones with "
-                "\"swarm volume rm NODE/NAME\".",
+      .remedy =
+          "To keep the data, stop the service, copy each replica's volume with \"swarm volume "
+          "export NODE/NAME | swarm volume import NODE/NEW\", mount NEW, and start the service. "
+          "Check the data, and then delete the anonymous volumes with \"swarm volume rm "
+          "NODE/NAME\". For a cache, the label swarm.mount.PATH=disposable lets them be deleted.",
       .command = "swarm status --all",
       .page = "volumes.md#anonymous-volumes" },
     { .name = "update-rolled-back",
@@ -249,7 +251,7 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .predicate = "has a port that is not restricted",
       .meaning = "A port is published on all addresses, and a swarm.host-ip label is misspelt, is "
                  "on the container or names no published port.",
-      .remedy = "Correct or remove the label.",
+      .remedy = "Correct the label. If you remove it, the port stays open on all addresses.",
       .command = "swarm service inspect --pretty NAME",
       .page = "../networking.md#publishing-on-one-address" },
     { .name = "disk-filling",
@@ -295,7 +297,8 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .predicate = "has a diverged copy",
       .meaning =
           "A former primary of a replicated volume may have writes that the present one lacks.",
-      .remedy = "Choose a copy with \"swarm volume promote\".",
+      .remedy = "Back up the volume, and choose a copy with \"swarm volume promote\". The data of "
+                "the other one is lost.",
       .command = "swarm volume inspect NAME",
       .page = "replicated-volumes.md#diverged-copies" },
     { .name = "volume-not-converted",
@@ -351,7 +354,8 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .predicate = "may be unable to fail over",
       .meaning = "A replicated volume is `pinned` or `unverified`. Pending for 30 minutes, or for "
                  "a day while it is unverified.",
-      .remedy = "Let its services run on its standby, or let the comparison of its copies finish.",
+      .remedy = "Let its services run on its standby, or let the comparison of its copies finish. "
+                "A failover leaves their local volumes and folders behind.",
       .command = "swarm volume inspect NAME",
       .page = "replicated-volumes.md" },
     { .name = "volume-full",
@@ -375,8 +379,9 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .predicate = "cannot be drained",
       .meaning = "A task has to leave a node that is drained or no longer meets its constraints, "
                  "but its data cannot be moved. The task stays there, and the move is retried.",
-      .remedy = "Remove the cause, undo the change of the node, or give the service the label "
-                "swarm.drain-volume=leave.",
+      .remedy = "Remove the cause, or undo the change that excludes the node. With the service "
+                "label swarm.drain-volume=leave, the task stops, and starts elsewhere without its "
+                "data unless lost-volume is wait.",
       .command = "swarm volume moves",
       .page = "../data.md" },
     { .name = "update-paused",
@@ -502,7 +507,7 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .subject = "The cluster",
       .predicate = "has not finished a rotation of its root CA",
       .meaning = "A rotation ends when every node has a new certificate. Pending for an hour.",
-      .remedy = "Start or remove the nodes that are down.",
+      .remedy = "Start the nodes that are down. Remove only those that are gone for good.",
       .command = "swarm node ls",
       .page = "../security.md" },
     { .name = "versions-mixed",

@@ -36,10 +36,10 @@ void why_volume_advice(const struct view *v, const struct inspect_volume *awaite
     if (awaited->name[0] == '\0' || moving_volume_find(v, awaited->name, 0) != NULL)
         return;
     if (folder_is_name(awaited->name)) {
-        sw_buf_printf(
-            out,
-            "to run the task elsewhere, copy folder %s there and run \"swarm volume use NODE/%s\"",
-            awaited->name, awaited->name);
+        sw_buf_printf(out,
+                      "to run the task elsewhere, stop the service, copy folder %s there, run "
+                      "\"swarm volume use NODE/%s\", and start the service",
+                      awaited->name, awaited->name);
         return;
     }
     advise_on_node(node, awaited->name, out);
@@ -60,12 +60,15 @@ void why_volume_advice(const struct view *v, const struct inspect_volume *awaite
     if (n > COPIES_NAMED_MAX)
         sw_buf_printf(out, " and %zu more", n - COPIES_NAMED_MAX);
     if (choice != NULL)
-        sw_buf_printf(out, "; to continue with another copy, run \"swarm volume use %s/%s\"",
+        sw_buf_printf(out,
+                      "; to continue with another copy, run \"swarm volume use %s/%s\", which "
+                      "leaves the current data behind",
                       choice, awaited->name);
     else if (volume_node_is_down(node))
         sw_buf_printf(out,
                       "; to continue from a scheduled backup, run \"swarm volume restore %s\", or "
-                      "from an export, \"swarm volume import --use -i FILE NODE/%s\"",
+                      "from an export, \"swarm volume import --use -i FILE NODE/%s\"; both lack "
+                      "the later writes",
                       awaited->name, awaited->name);
 }
 

@@ -17,7 +17,9 @@ static void add_last_resort(const struct review *w, uint64_t node, struct sw_buf
     const Swarm__V1__ReplicaReport *copy = replicator_copy(w->r, node, record->id);
 
     if (node == 0 || (copy != NULL && (copy->inconsistent || copy->image_bytes == 0)))
-        sw_buf_printf(out, "run \"swarm volume restore %s\"", w->volume->name);
+        sw_buf_printf(out,
+                      "run \"swarm volume restore %s\", which loses the writes since the backup",
+                      w->volume->name);
     else
         sw_buf_printf(out, "run \"swarm volume promote --accept-data-loss %s/%s\"",
                       node == record->config->primary ? record->primary_hostname
@@ -60,7 +62,7 @@ static void advise_on_unavailable(const struct review *w, const struct replica_i
     } else if (record->damaged) {
         sw_buf_printf(out,
                       "run \"swarm volume repair %s\", which can lose the damaged files, or "
-                      "\"swarm volume restore %s\"",
+                      "\"swarm volume restore %s\", which loses the writes since the backup",
                       w->volume->name, w->volume->name);
     } else if (status == REPLICA_STATUS(SET_BACK) || status == REPLICA_STATUS(UNUSABLE)) {
         sw_buf_printf(out, "give %s its latest disk back, or ", record->primary_hostname);

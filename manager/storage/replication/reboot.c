@@ -35,14 +35,15 @@ static char *obstacle_of(const Swarm__V1__ReplicatedVolume *record, const struct
     if (s->job_status != NULL)
         return NULL;
     if (m != NULL && record->config->standby != 0 && !record->pinned)
-        return sw_asprintf("service %s would leave %s behind: constrain it to this node, or label "
-                           "it swarm.mount.%s=shared or disposable",
+        return sw_asprintf("service %s would leave %s behind: constrain it to this node, or if "
+                           "that data is not needed, label it swarm.mount.%s=disposable",
                            a->name, data_mount_host_path(m), m->target);
     /* A new task gets a new anonymous volume, even on the same node. */
     if (anonymous != NULL)
-        return sw_asprintf("service %s would leave an anonymous volume behind: name that, or label "
-                           "the service swarm.mount.%s=disposable",
-                           a->name, anonymous);
+        return sw_asprintf(
+            "service %s would leave an anonymous volume behind: copy it to a named "
+            "one, or to have it deleted, label the service swarm.mount.%s=disposable",
+            a->name, anonymous);
     return NULL;
 }
 

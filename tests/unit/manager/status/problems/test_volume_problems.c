@@ -225,12 +225,14 @@ static void waiting_task_names_the_node_and_the_other_copies(void **state)
     assert_string_equal(problem("volume"), "");
     expect_why(db, "the task's data is on n0");
     expect_why(db, "swarm volume import");
+    expect_why(db, "both lack the later writes");
     report_volume(n[1]);
     model_node_remove(&m, n[0]);
     run();
     expect_why(db, "no node has the task's data; this node has another copy of volume data");
     expect_why(db, "other copies: n1 (unused)");
     expect_why(db, "swarm volume use n1/data");
+    expect_why(db, "which leaves the current data behind");
 }
 
 static void advice_on_starting_without_the_data_ends_the_wait(void **state)

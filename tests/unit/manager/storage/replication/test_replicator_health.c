@@ -373,6 +373,7 @@ static void damaged_file_system_waits_for_a_repair(void **state)
     world_run(&w, 120);
     assert_state("damaged n0 n1");
     assert_contains(record("data")->next_step, "swarm volume repair data");
+    assert_contains(record("data")->next_step, "which loses the writes since the backup");
     assert_int_equal(request(REPLICATOR_REPAIR, "data", -1, 0), 0);
     world_run(&w, 5);
     assert_state("damaged n0 n1");

@@ -124,6 +124,7 @@ static void drain_leaves_a_local_volume_only_if_the_label_allows_it(void **state
     assert_int_equal(runs_on(db), 0);
     assert_int_not_equal(record("data")->drain_blocked_ns, 0);
     assert_contains(record("data")->move_error, "the local volume files would stay behind");
+    assert_contains(record("data")->move_error, "to start without it, set");
     s = model_edit(&w.m, db);
     build_label(s, "swarm.lost-volume", "new");
     model_update(&w.m, s);
@@ -317,7 +318,8 @@ static void planned_reboot_leaves_a_bind_mount_only_if_it_is_declared(void **sta
     Swarm__V1__Service *s;
 
     (void)state;
-    assert_reboot_obstacle("service db would leave /srv/uploads behind");
+    assert_reboot_obstacle("service db would leave /srv/uploads behind: constrain it to this node, "
+                           "or if that data is not needed, label it");
     model_reboot_plan(&w.m, w.nodes[0].key, MODEL_S(900));
     world_run(&w, 30);
     assert_volume("data", "protected n0 n1");
