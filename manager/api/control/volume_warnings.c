@@ -73,7 +73,8 @@ static void check_mount(const struct view *v, const Swarm__V1__Mount *m, struct 
     }
     if (first != NULL)
         sw_strs_take(out, sw_asprintf("volume %s exists on %s%s with other driver options, and "
-                                      "keeps them: use another name, or remove the volume first",
+                                      "keeps them: use another name, which does not bring its data "
+                                      "along, or export the data and remove the volume",
                                       m->source, first, n > 1 ? " and other nodes" : ""));
 }
 
