@@ -72,7 +72,7 @@ def test_renamed_volume_is_named_by_every_client_and_fails_the_wait(lab, tmp_pat
 
 def test_wait_fails_if_a_task_has_started_without_its_data(lab):
     swarm(lab, "service", "create", *QUICK, "--name", "files", "--constraint", "node.hostname==node1",
-          "--mount", "source=files,target=/data", "busybox:1", "sleep", "9999")
+          "--label", "swarm.drain-volume=leave", "--mount", "source=files,target=/data", "busybox:1", "sleep", "9999")
     lab.wait_running("files", 1)
     said = swarm(lab, "service", "update", "--wait", "--constraint-rm", "node.hostname==node1", "--constraint-add",
                  "node.hostname==node2", "files", fails=True).stderr
@@ -87,7 +87,8 @@ def test_volume_that_was_bound_to_a_folder_beforehand_is_listed_and_warned_of(la
         swarm(lab, "volume", "create", "-o", "type=none", "-o", "o=bind", "-o", f"device={tmp_path}", "bound",
               node=node)
     said = swarm(lab, "service", "create", *QUICK, "--name", "bound", "--label", "swarm.lost-volume=wait",
-                 "--mount", "source=bound,target=/data", "busybox:1", "sleep", "9999").stderr
+                 "--mount", "source=bound,target=/data", "busybox:1", "sh", "-c",
+                 "echo row >>/data/table; exec sleep 9999").stderr
     assert "swarm.lost-volume does not cover it" in said
     wait_for("the folder", lambda: str(tmp_path) in swarm(lab, "status", "--format", "json", check=False).stdout)
     assert "does not cover it" in swarm(lab, "service", "update", "--detach", "--env-add", "A=1", "bound").stderr

@@ -5,8 +5,12 @@
 
 #include <jansson.h>
 
+#include "common/base/macro.h"
+#include "common/rules/limit.h"
+#include "common/rules/service/backup_mount.h"
 #include "common/rules/service/volume.h"
 #include "common/rules/shown_text.h"
+#include "manager/view/service_labels.h"
 #include "manager/view/view.h"
 #include "proto/data_mount.h"
 #include "proto/pb.h"
@@ -55,6 +59,27 @@ static void warn(const char *key, const Swarm__V1__Mount *of_host, bool image_is
     sw_strs_take(out, sw_shown_copy(sw_buf_str(&text)));
 }
 
+static bool asks_for_impossible_backup(const Swarm__V1__ServiceSpec *spec,
+                                       const Swarm__V1__Mount *m)
+{
+    const struct sw_labels labels = service_labels(spec);
+
+    return m->type == SWARM__V1__MOUNT__TYPE__BIND &&
+           (m->read_only || data_mount_kind(m) == DATA_MOUNT_NONE) &&
+           sw_mount_asks_for_backup(&labels, m->target);
+}
+
+static void warn_of_backup(const Swarm__V1__Mount *m, struct sw_strs *out)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *text = sw_asprintf(
+        "The label " SW_LABEL_MOUNT "%.256s=backup has no effect: %.256s is %s.", m->target,
+        m->source,
+        m->read_only ? "mounted read-only" : "a path of the system; mount a directory below it");
+
+    sw_strs_take(out, sw_shown_copy(text));
+}
+
 void mount_labels_warn(const char *volumes, const Swarm__V1__ServiceSpec *spec,
                        const Swarm__V1__ServiceSpec *was, struct sw_strs *out)
 {
@@ -79,5 +104,13 @@ void mount_labels_warn(const char *volumes, const Swarm__V1__ServiceSpec *spec,
         if (image_is_known || of_host != NULL ||
             sw_setting_value(key, a->labels[i]->value) != SW_MOUNT_DISPOSABLE)
             warn(key, of_host, image_is_known, out);
+    }
+    for (size_t i = 0; i < SW_MIN(spec->task->container->n_mounts, SW_MOUNTS_MAX) && out->n < limit;
+         i++) {
+        const Swarm__V1__Mount *m = spec->task->container->mounts[i];
+
+        if (asks_for_impossible_backup(spec, m) &&
+            !(tasks_stay && asks_for_impossible_backup(was, m)))
+            warn_of_backup(m, out);
     }
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * mount_labels.h - warn of a label swarm.mount.PATH that matches no mount. Pure. */
+ * mount_labels.h - warn of a label swarm.mount.PATH that matches no mount, or asks for an impossible backup. Pure. */
 #ifndef SWARM_MANAGER_API_SERVICE_MOUNT_LABELS_H
 #define SWARM_MANAGER_API_SERVICE_MOUNT_LABELS_H
 

@@ -283,11 +283,6 @@ static bool restores_constraints(struct preview *p, bool rollback)
     return next.constraints_restored;
 }
 
-bool check_allows(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Node *node)
-{
-    return volume_drain_allows(spec->task, node);
-}
-
 static bool evicts(const struct data_change *c)
 {
     if (c->service == NULL ||

@@ -16,8 +16,6 @@
 const char *check_warn(struct data_answer *a, char *line);
 /** check_is_declared() - true if the labels of @spec say that its tasks may leave the mount at @target. */
 bool check_is_declared(const Swarm__V1__ServiceSpec *spec, const char *target, bool is_host_path);
-/** check_allows() - true if the constraints of @spec allow @node, or are invalid. */
-bool check_allows(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Node *node);
 
 void check_constraints(const struct data_change *c, struct data_answer *a);
 void check_former_volumes(const struct data_change *c, struct data_answer *a);

@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/rules/label.h"
+#include "manager/service/scheduler/volume_drain.h"
 #include "manager/storage/check/parts.h"
 #include "manager/volume/node_mounts.h"
 #include "manager/volume/rename.h"
@@ -21,7 +22,7 @@ static bool can_meet(const struct data_change *c, const Swarm__V1__ServiceSpec *
     {
         const Swarm__V1__Node *node = sw_list_entry(l, struct view_object, link)->msg;
 
-        if (check_allows(c->next, node) && check_allows(other, node))
+        if (volume_drain_allows(c->next->task, node) && volume_drain_allows(other->task, node))
             return true;
     }
     return false;

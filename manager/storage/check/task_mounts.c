@@ -5,11 +5,9 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
-#include "common/rules/limit.h"
-#include "common/rules/service/backup_mount.h"
+#include "manager/service/scheduler/volume_drain.h"
 #include "manager/storage/check/parts.h"
 #include "manager/view/description.h"
-#include "manager/view/service_labels.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/status.h"
 #include "manager/volume/folder.h"
@@ -41,7 +39,7 @@ static bool allows_other_node(const struct data_change *c, const struct view_nod
     {
         const struct view_object *o = sw_list_entry(l, struct view_object, link);
 
-        if (o != node->o && check_allows(c->next, o->msg))
+        if (o != node->o && volume_drain_allows(c->next->task, o->msg))
             return true;
     }
     return false;
@@ -69,33 +67,25 @@ static bool scales_down(const struct data_change *c)
            c->next->replicated->replicas < was->replicated->replicas;
 }
 
-static bool admits(const Swarm__V1__Node *node, const Swarm__V1__ServiceSpec *spec)
-{
-    return node->spec->availability != SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN &&
-           check_allows(spec, node);
-}
-
 /* True if the update of a service or a node takes the tasks of @s off @node. They stay with a volume
  * that should move, because the other data blocks that (manager/storage/move/other_mounts.h). */
 static bool is_evicted(const struct data_change *c, const struct view_service *s,
                        const struct view_node *node)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
-    const Swarm__V1__ServiceSpec *spec = c->next != NULL ? c->next : s->s->spec;
-    Swarm__V1__NodeSpec next_spec = *(c->next_node != NULL ? c->next_node : node->n->spec);
+    Swarm__V1__ServiceSpec spec = *(c->next != NULL ? c->next : s->s->spec);
+    Swarm__V1__NodeSpec node_spec = *(c->next_node != NULL ? c->next_node : node->n->spec);
+    Swarm__V1__Service stored = *s->s;
     Swarm__V1__Node next = *node->n;
+    const struct view_service then = { .o = s->o, .s = &stored };
 
-    next.spec = &next_spec;
-    if (c->next_node != NULL)
-        next.role = next_spec.desired_role;
-    if (!admits(node->n, s->s->spec) || admits(&next, spec) || !volume_policy_follows(spec))
-        return false;
-    local_volumes_of_slot(spec, s->o->id, 1, &volumes);
-    for (size_t i = 0; i < volumes.n && volume_policy_drain_moves(c->view, spec); i++) {
-        if (!local_volume_is_follower(spec, volumes.names[i]))
-            return false;
-    }
-    return true;
+    stored.spec = &spec;
+    next.spec = &node_spec;
+    next.role = c->next_node != NULL ? node_spec.desired_role : next.role;
+    local_volumes_of_slot(&spec, s->o->id, 1, &volumes);
+    return volume_policy_follows(&spec) && !volume_drain_applies(c->view, node, NULL, s, NULL) &&
+           volume_drain_applies(c->view, node, &next, &then, NULL) &&
+           !volume_drain_awaits(c->view, node, &next, &then, &volumes);
 }
 
 static bool only_names(const Swarm__V1__ServiceSpec *spec, const char *volume)
@@ -157,34 +147,6 @@ static void check_label_covers_volumes(const struct data_change *c, struct data_
     }
 }
 
-static bool asks_for_impossible_backup(const Swarm__V1__ServiceSpec *spec,
-                                       const Swarm__V1__Mount *m)
-{
-    const struct sw_labels labels = service_labels(spec);
-
-    return m->type == SWARM__V1__MOUNT__TYPE__BIND &&
-           (m->read_only || data_mount_kind(m) == DATA_MOUNT_NONE) &&
-           sw_mount_asks_for_backup(&labels, m->target);
-}
-
-static void check_backup_labels(const struct data_change *c, struct data_answer *a)
-{
-    const Swarm__V1__ContainerSpec *spec = c->next->task->container;
-
-    for (size_t i = 0; i < SW_MIN(spec->n_mounts, SW_MOUNTS_MAX); i++) {
-        const Swarm__V1__Mount *m = spec->mounts[i];
-
-        if (asks_for_impossible_backup(c->next, m) &&
-            (replaces_tasks(c) || !asks_for_impossible_backup(c->service->s->spec, m)))
-            (void)check_warn(
-                a, sw_asprintf("the label " SW_LABEL_MOUNT
-                               "%s=backup of service %s has no effect: %s is %s",
-                               m->target, c->next->annotations->name, m->source,
-                               m->read_only ? "mounted read-only"
-                                            : "a path of the system; mount a directory below it"));
-    }
-}
-
 /* ---- one mount on one node ------------------------------------------------------------------- */
 
 /* @data is a clause that names the service, the mount and the node. */
@@ -228,7 +190,8 @@ static void check_path(const struct data_change *c, const struct view_service *s
     } else if (was_mounted && !folder_any(spec, spec->task) && is_evicted(c, s, node)) {
         (void)check_warn(
             a, sw_asprintf("%s, and its task may start elsewhere without it. To return to it, undo "
-                           "this change and run \"swarm volume use %s/%s\"" OR_DISPOSABLE,
+                           "this change and run \"swarm volume use %s/%s\", which gives up what "
+                           "the task has written since" OR_DISPOSABLE,
                            data, volume_node_name(node), m->host_path, m->target));
     }
 }
@@ -302,40 +265,58 @@ static void check_report(const struct data_change *c, const struct view_service 
     }
 }
 
-/* Anonymous volumes with data come first in a report, so they are missing only if it ends among them. */
-static bool may_omit_anonymous(const Swarm__V1__Node *n, const Swarm__V1__ContainerSpec *c)
+static bool is_reported(const Swarm__V1__Node *n, const char *service,
+                        const Swarm__V1__Mount *mount)
 {
-    const Swarm__V1__NodeMount *last;
+    const Swarm__V1__NodeMount *m;
+    const char *path = data_mount_host_path(mount);
 
-    for (size_t i = 0; !node_mounts_are_reported(n) && i < c->n_mounts; i++) {
-        if (data_mount_kind(c->mounts[i]) == DATA_MOUNT_ANONYMOUS)
+    for (size_t i = 0; (m = node_mount_at(n, i)) != NULL; i++) {
+        if (strcmp(m->service, service) == 0 && strcmp(m->target, mount->target) == 0 &&
+            (path == NULL || strstr(path, "{{") != NULL || strcmp(m->host_path, path) == 0))
             return true;
     }
-    if (!node_mounts_are_truncated(n))
-        return false;
-    last = node_mount_at(n, n->description->n_mounts - 2);
-    return last == NULL || (last->host_path[0] == '\0' && node_mount_may_have_data(last));
+    return false;
 }
 
+/* A report lacks a mount of @t if it is truncated, if it is older than the task, or if the node runs an earlier
+ * version. Only the node knows of an image's VOLUME. Those with data come first in a report, so they are missing
+ * only if it is truncated among them. */
 static void check_unreported(const struct data_change *c, const struct view_task *t,
                              struct data_answer *a)
 {
-    const Swarm__V1__ServiceSpec *was = t->service->s->spec;
+    const Swarm__V1__ServiceSpec *spec = t->service->s->spec;
     const Swarm__V1__Node *n = t->node->n;
-    bool anonymous, path, leaves;
+    const Swarm__V1__NodeMount *last;
 
-    if ((node_mounts_are_reported(n) && !node_mounts_are_truncated(n)) || status_ended(t->t))
+    if (status_ended(t->t) || !local_volume_task_has_run(t->t))
         return;
-    anonymous = may_omit_anonymous(n, was->task->container);
-    path = folder_data_mount(was->annotations, was->task, t->node) != NULL;
-    leaves = (c->node != NULL && c->next_node == NULL) || is_evicted(c, t->service, t->node);
-    if (leaves ? anonymous || path
-               : anonymous && c->node == NULL &&
-                     (c->next == NULL || replaces_tasks(c) || scales_down(c)))
+    for (size_t i = 0; i < spec->task->container->n_mounts; i++) {
+        const Swarm__V1__Mount *mount = spec->task->container->mounts[i];
+        const char *host_path = data_mount_host_path(mount);
+        SW_CLEANUP(sw_free_ptr) char *path = sw_strdup(host_path != NULL ? host_path : "");
+        Swarm__V1__NodeMount unknown = SWARM__V1__NODE_MOUNT__INIT;
+
+        unknown.service = spec->annotations->name;
+        unknown.target = mount->target;
+        unknown.host_path = path;
+        unknown.incomplete =
+            data_mount_kind(mount) == DATA_MOUNT_ANONYMOUS && !node_mounts_are_reported(n);
+        if (!mount->read_only && node_mount_may_have_data(&unknown) &&
+            !is_reported(n, unknown.service, mount))
+            check_mount(c, t->service, t->node, &unknown, a);
+    }
+    if (!node_mounts_are_truncated(n))
+        return;
+    last = node_mount_at(n, n->description->n_mounts - 2);
+    if ((last == NULL || (last->host_path[0] == '\0' && node_mount_may_have_data(last))) &&
+        ((c->next != NULL ? replaces_tasks(c) || scales_down(c) : c->next_node == NULL) ||
+         is_evicted(c, t->service, t->node)))
         (void)check_warn(
-            a, sw_asprintf("the report of node %s about its mounts is incomplete, so this "
-                           "change may leave or delete data that is not listed here",
-                           volume_node_name(t->node)));
+            a,
+            sw_asprintf("the report of node %s about its anonymous volumes is incomplete, so this "
+                        "change may leave or delete data that is not listed here",
+                        volume_node_name(t->node)));
 }
 
 /* @s is the service that changes, or a dropped one. */
@@ -362,7 +343,6 @@ void check_task_mounts(const struct data_change *c, struct data_answer *a)
     const struct view_service *s;
 
     check_label_covers_volumes(c, a);
-    check_backup_labels(c, a);
     if (c->service != NULL) {
         check_tasks(c, c->service, a);
         return;

@@ -150,6 +150,18 @@ static void label_may_be_for_a_volume_of_an_unknown_image(void **state)
     assert_int_equal(found.n, 1);
 }
 
+static void backup_label_on_a_system_path_gets_a_warning_once(void **state)
+{
+    (void)state;
+    begin("db");
+    (void)mount("/var/log", "/data");
+    build_label(service, "swarm.mount./data", "backup");
+    mount_labels_warn("[]", service->spec, NULL, &found);
+    mount_labels_warn("[]", service->spec, service->spec, &found);
+    assert_int_equal(found.n, 1);
+    assert_non_null(strstr(found.v[0], "has no effect: /var/log is a path of the system"));
+}
+
 #define TEST(name) cmocka_unit_test_teardown(name, teardown)
 
 int main(void)
@@ -161,6 +173,7 @@ int main(void)
         TEST(unknown_or_malformed_lists_are_ignored),
         TEST(label_that_matches_no_mount_and_no_volume_gets_a_warning),
         TEST(label_may_be_for_a_volume_of_an_unknown_image),
+        TEST(backup_label_on_a_system_path_gets_a_warning_once),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

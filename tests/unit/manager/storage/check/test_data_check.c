@@ -220,7 +220,8 @@ static void folder_is_named_only_if_its_task_is_taken_off_the_node(void **state)
 {
     static const char left[] =
         "service s_db has data in /srv/db on n0, and its task may start elsewhere without it. To "
-        "return to it, undo this change and run \"swarm volume use n0//srv/db\"; if that data may "
+        "return to it, undo this change and run \"swarm volume use n0//srv/db\", which gives up "
+        "what the task has written since; if that data may "
         "be lost, set the service label swarm.mount./data=disposable\n";
     uint64_t db = deploy(with("s_db", "/srv/db"), "");
 
@@ -242,7 +243,7 @@ static void folder_counts_unless_it_is_known_to_have_no_data(void **state)
     uint64_t db = deploy(with("s_db", "/srv/db"), "");
 
     (void)state;
-    expect(ask_about_drain(), "about its mounts is incomplete"); /* an earlier node */
+    expect(ask_about_drain(), "service s_db may have data in /srv/db on n0"); /* no report yet */
     report_mount(db, "/srv/db", (Swarm__V1__NodeMount){ .content = MOUNT_CONTENT(UNKNOWN) });
     expect(ask_about_drain(), "service s_db may have data in /srv/db on n0");
     report_mount(db, "/srv/db", (Swarm__V1__NodeMount){ .content = MOUNT_CONTENT(EMPTY) });
@@ -274,21 +275,14 @@ static void constraint_for_a_renamed_service_is_advised_only_to_one_replica(void
     expect(ask_about(two, "s_db"), "but service s_pg may start on another node\n");
 }
 
-static void backup_label_on_a_system_path_is_warned_of(void **state)
-{
-    (void)state;
-    assert_string_equal(
-        ask_about(labelled(with("s_db", "/srv/db"), "swarm.mount./data", "backup"), ""), "");
-    expect(ask_about(labelled(with("s_db", "/var/log"), "swarm.mount./data", "backup"), ""),
-           "has no effect: /var/log is a path of the system");
-}
-
 static void anonymous_volume_is_named_before_an_update_and_a_removal(void **state)
 {
     uint64_t db = deploy(with("s_db", ""), "");
     Swarm__V1__Service *none;
 
     (void)state;
+    /* The node runs a version that reports no mounts. */
+    expect(ask((struct data_change){ .service = view_service(m.view, db) }), "may have data");
     report_mount(db, "", (Swarm__V1__NodeMount){ .content = MOUNT_CONTENT(UNKNOWN) });
     assert_string_equal(ask((struct data_change){ .service = view_service(m.view, db) }), "");
     report_mount(db, "", (Swarm__V1__NodeMount){ .incomplete = true });
@@ -349,14 +343,13 @@ static void mount_that_a_truncated_report_lacks_may_have_data(void **state)
     (void)state;
     report_mount(app, "/srv/app", (Swarm__V1__NodeMount){ .content = MOUNT_CONTENT(EMPTY) });
     truncate_report(n[0]);
-    assert_string_equal(ask_about_drain(),
-                        "the report of node n0 about its mounts is incomplete, so this change may "
-                        "leave or delete data that is not listed here\n");
+    expect(ask_about_drain(), "service s_db may have data in /srv/db on n0");
+    assert_null(strstr(answered, "s_app"));
     assert_string_equal(ask((struct data_change){ .service = view_service(m.view, db) }), "");
     report_mount(app, "", (Swarm__V1__NodeMount){ .content = DATA });
     truncate_report(n[0]);
     expect(ask((struct data_change){ .service = view_service(m.view, db) }),
-           "about its mounts is incomplete");
+           "about its anonymous volumes is incomplete");
     assert_string_equal(ask_about(on_n0(with("s_db", "/srv/db")), ""), "");
 }
 
@@ -618,7 +611,6 @@ int main(void)
         T(folder_counts_unless_it_is_known_to_have_no_data),
         T(folder_that_blocks_a_move_is_not_left),
         T(constraint_for_a_renamed_service_is_advised_only_to_one_replica),
-        T(backup_label_on_a_system_path_is_warned_of),
         T(anonymous_volume_is_named_before_an_update_and_a_removal),
         T(change_of_a_node_names_the_volumes_of_the_tasks_that_must_leave),
         T(mount_that_a_truncated_report_lacks_may_have_data),
