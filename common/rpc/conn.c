@@ -4,7 +4,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <string.h>
-#include <unistd.h>
 
 #include <uv.h>
 
@@ -247,20 +246,6 @@ static void on_transport_open(void *arg, int status)
     rpc_dial_opened(arg, status);
 }
 
-static void on_transport_fd(void *arg, int fd)
-{
-    struct sw_rpc_conn *c = arg;
-    struct sw_err why;
-
-    if (c->n_fds < CONN_FDS_MAX && c->fds_allowed) {
-        c->fds[c->n_fds++] = fd;
-        return;
-    }
-    (void)close(fd);
-    (void)sw_err_set(&why, SW_E_PROTOCOL, "more descriptors than messages");
-    rpc_conn_die(c, &why, true, true);
-}
-
 void rpc_conn_input(struct sw_rpc_conn *c, uint8_t *bytes, size_t n)
 {
     struct sw_err why;
@@ -306,9 +291,8 @@ static void on_transport_closed(void *arg, int status)
         rpc_conn_closed(arg, status);
 }
 
-const struct transport_cb rpc_conn_transport_cb = { on_transport_open, on_transport_fd,
-                                                    on_transport_bytes, on_transport_drained,
-                                                    on_transport_closed };
+const struct transport_cb rpc_conn_transport_cb = { on_transport_open, on_transport_bytes,
+                                                    on_transport_drained, on_transport_closed };
 
 /* ------------------------------------------------------------------ birth and death */
 
@@ -387,13 +371,6 @@ void rpc_conn_welcome(struct sw_rpc_conn *c)
     rpc_conn_up(c);
 }
 
-static void close_fds(struct sw_rpc_conn *c)
-{
-    for (size_t i = 0; i < c->n_fds; i++)
-        (void)close(c->fds[i]);
-    c->n_fds = 0;
-}
-
 void rpc_conn_die(struct sw_rpc_conn *c, const struct sw_err *why, bool tell_peer, bool notify)
 {
     struct sw_err copy = *why;
@@ -414,7 +391,6 @@ void rpc_conn_die(struct sw_rpc_conn *c, const struct sw_err *why, bool tell_pee
     rpc_dial_free(c);
     rpc_handshake_free(c->hs);
     c->hs = NULL;
-    close_fds(c);
     while (!sw_list_empty(&c->all))
         rpc_stream_finish(sw_list_entry(c->all.next, struct sw_rpc_stream, link), &copy);
     if (c->server != NULL)

@@ -31,7 +31,6 @@
 #include "common/rpc/rpc.h"
 #include "common/rpc/transport.h"
 
-#define CONN_FDS_MAX      16
 #define CONN_SEND_HIGH    (128u * 1024u) /* bytes handed to the transport at a time */
 #define STREAM_DRAIN_MS   30000          /* how long a finished stream may wait for credit */
 #define ANONYMOUS_STREAMS 4u             /* of a peer without a certificate */
@@ -56,7 +55,6 @@ struct sw_rpc_conn {
     enum conn_state state;
     unsigned hold;
     bool dialer;
-    bool fds_allowed;
     struct uv_loop_s *loop;
     struct transport *transport; /* NULL before CONNECT and after death */
     struct sw_rpc_limits limits;
@@ -74,8 +72,6 @@ struct sw_rpc_conn {
     struct channel channel;
     struct sw_buf rx; /* an incomplete record */
     struct deferred_input deferred;
-    int fds[CONN_FDS_MAX]; /* arrived, not yet claimed by a frame */
-    size_t n_fds;
 
     struct sw_buf control;            /* frames of stream 0 and of no credit, ready to go */
     struct sw_list ready[PRIORITIES]; /* streams that can send something now */
@@ -113,7 +109,6 @@ enum item_kind { ITEM_OPEN, ITEM_MESSAGE, ITEM_END, ITEM_STATUS };
 struct item { /* waiting to be sent on a stream */
     struct sw_list link;
     enum item_kind kind;
-    int fd; /* ITEM_MESSAGE, owned; -1 */
     size_t len;
     size_t at;
     uint8_t bytes[]; /* message; or the whole frame for OPEN and STATUS */
@@ -121,7 +116,6 @@ struct item { /* waiting to be sent on a stream */
 
 struct rx_message { /* arrived while paused */
     struct sw_list link;
-    int fd;
     size_t len;
     uint8_t bytes[];
 };
@@ -154,7 +148,6 @@ struct sw_rpc_stream {
 
     struct sw_buf partial; /* message still being put together */
     struct sw_list inbox;  /* struct rx_message, while paused */
-    int inbox_fd;          /* during on_message */
     uint32_t rx_left;      /* credit the peer has */
     uint32_t rx_held;      /* charged, not to be given back yet */
     uint32_t rx_owed;      /* to be given back */
@@ -222,7 +215,7 @@ void rpc_stream_due(struct sw_rpc_stream *s);
 int rpc_stream_credit(struct sw_rpc_stream *s, uint32_t n, struct sw_err *err);
 
 /* streamrx.c */
-int rpc_stream_data(struct sw_rpc_stream *s, const struct frame *f, int fd, struct sw_err *err);
+int rpc_stream_data(struct sw_rpc_stream *s, const struct frame *f, struct sw_err *err);
 void rpc_stream_peer_end(struct sw_rpc_stream *s);
 void rpc_stream_peer_status(struct sw_rpc_stream *s, const struct sw_err *status);
 void rpc_stream_deliver(struct sw_rpc_stream *s);

@@ -3,7 +3,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "common/base/alloc.h"
 #include "common/crypto/secret.h"
@@ -142,36 +141,19 @@ static struct sw_rpc_stream *find_stream(struct sw_rpc_conn *c, const struct fra
     return s;
 }
 
-static int take_fd(struct sw_rpc_conn *c, const struct frame *f, int *fd, struct sw_err *err)
-{
-    *fd = -1;
-    if ((f->flags & FRAME_FD) == 0)
-        return 0;
-    if (c->n_fds == 0)
-        return sw_err_set(err, SW_E_PROTOCOL, "a message announced a descriptor, none came");
-    *fd = c->fds[0];
-    memmove(c->fds, c->fds + 1, --c->n_fds * sizeof(c->fds[0]));
-    return 0;
-}
-
 static int take_stream_frame(struct sw_rpc_conn *c, const struct frame *f, struct sw_err *err)
 {
     struct sw_rpc_stream *s;
     struct sw_err status;
-    int fd = -1;
     int r = 0;
 
-    if (f->type == FRAME_DATA && take_fd(c, f, &fd, err) < 0)
-        return err->code;
     s = find_stream(c, f, err);
-    if (s == NULL) {
-        sw_close_ptr(&fd);
+    if (s == NULL)
         return err->code;
-    }
     rpc_stream_hold(s);
     switch (f->type) {
     case FRAME_DATA:
-        r = rpc_stream_data(s, f, fd, err);
+        r = rpc_stream_data(s, f, err);
         break;
     case FRAME_END:
         rpc_stream_peer_end(s);
@@ -294,7 +276,7 @@ static int take_handshake(struct sw_rpc_conn *c, const uint8_t *body, size_t n, 
     }
     if (out.len > 0) {
         size_t len = out.len;
-        int w = c->transport->ops->write(c->transport, (uint8_t *)sw_buf_steal(&out), len, NULL, 0);
+        int w = c->transport->ops->write(c->transport, (uint8_t *)sw_buf_steal(&out), len);
 
         if (w < 0)
             return sw_err_set(err, w, "%s: cannot send the handshake", c->peer.address);

@@ -112,7 +112,7 @@ static int shake_hands(struct sw_rpc_conn *c, struct sw_err *err)
     if (r < 0)
         return r;
     len = out.len;
-    r = c->transport->ops->write(c->transport, (uint8_t *)sw_buf_steal(&out), len, NULL, 0);
+    r = c->transport->ops->write(c->transport, (uint8_t *)sw_buf_steal(&out), len);
     if (r == 0)
         r = rpc_transport_tcp_read(c->transport);
     if (r < 0)
@@ -217,7 +217,6 @@ static int start_unix(struct sw_rpc_conn *c, struct sw_err *err)
     c->peer.pid = cred.pid;
     c->peer.uid = cred.uid;
     c->peer.gid = cred.gid;
-    c->fds_allowed = true;
     rpc_conn_attach(c, t);
     rpc_conn_go(c, CONN_WELCOME);
     rpc_dial_free(c);

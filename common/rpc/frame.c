@@ -18,7 +18,7 @@ static const struct rule {
     uint32_t max;
 } rules[] = {
     [FRAME_OPEN] = { true, 0, 0, CONTROL_MAX },
-    [FRAME_DATA] = { true, FRAME_MORE | FRAME_LAST | FRAME_FD, 0, FRAME_FRAGMENT },
+    [FRAME_DATA] = { true, FRAME_MORE | FRAME_LAST, 0, FRAME_FRAGMENT },
     [FRAME_END] = { true, 0, 0, 0 },
     [FRAME_STATUS] = { true, 0, 0, CONTROL_MAX },
     [FRAME_RESET] = { true, 0, 0, CONTROL_MAX },

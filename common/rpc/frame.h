@@ -33,7 +33,6 @@ enum frame_type {
 
 #define FRAME_MORE 1u /* DATA: the message goes on in the next DATA of this stream */
 #define FRAME_LAST 2u /* DATA: as if END followed */
-#define FRAME_FD   4u /* DATA: a descriptor came along with this message; on its last piece */
 
 struct frame {
     uint32_t stream;

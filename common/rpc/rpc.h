@@ -144,16 +144,6 @@ int sw_rpc_stream_send(struct sw_rpc_stream *s, const void *bytes, size_t len, s
 /** sw_rpc_stream_send_msg() - the same for a protobuf message, packed in place. */
 int sw_rpc_stream_send_msg(struct sw_rpc_stream *s, const struct ProtobufCMessage *msg,
                            struct sw_err *err);
-/**
- * sw_rpc_stream_send_fd() - a message with a file descriptor, over Unix sockets only
- * @fd: copied (duplicated); the caller keeps its own
- * Return: as sw_rpc_stream_send(); SW_E_UNSUPPORTED elsewhere.
- */
-int sw_rpc_stream_send_fd(struct sw_rpc_stream *s, const void *bytes, size_t len, int fd,
-                          struct sw_err *err);
-/** sw_rpc_stream_take_fd() - inside on_message: the descriptor that came along (the caller closes
- * it), or -1. One that is not taken is closed after the callback. */
-int sw_rpc_stream_take_fd(struct sw_rpc_stream *s);
 
 /** sw_rpc_stream_end() - we send no more; what was sent still goes out. Twice is harmless. */
 void sw_rpc_stream_end(struct sw_rpc_stream *s);

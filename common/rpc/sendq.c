@@ -8,7 +8,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "common/base/alloc.h"
 #include "common/rpc/conn.h"
@@ -17,12 +16,6 @@
 #define ROOM_MIN     512u          /* smaller rests of a record are not worth a fragment */
 #define CONTROL_MAX  (1024u * 1024u)
 #define WRITABLE_LOW (16u * 1024u)
-
-struct write { /* being put together */
-    struct sw_buf out;
-    int fds[SW_UNIX_FDS_MAX];
-    size_t n_fds;
-};
 
 static struct item *first_item(const struct sw_rpc_stream *s)
 {
@@ -83,8 +76,7 @@ static void tx_ended(struct sw_rpc_stream *s)
 }
 
 /* The next piece of a message. Return: bytes put, 0 when it does not fit. */
-static size_t put_message(struct sw_rpc_stream *s, struct item *i, struct write *w, uint8_t *at,
-                          size_t room)
+static size_t put_message(struct sw_rpc_stream *s, struct item *i, uint8_t *at, size_t room)
 {
     size_t left = i->len - i->at;
     size_t n = SW_MIN(left, SW_MIN(FRAME_FRAGMENT, s->credit - FRAME_HEADER));
@@ -96,12 +88,6 @@ static size_t put_message(struct sw_rpc_stream *s, struct item *i, struct write 
         if (room < FRAME_HEADER + ROOM_MIN)
             return 0;
         n = room - FRAME_HEADER;
-    }
-    if (n == left && i->fd >= 0) {
-        if (w->n_fds == SW_UNIX_FDS_MAX)
-            return 0;
-        w->fds[w->n_fds++] = sw_steal_fd(&i->fd);
-        f.flags |= FRAME_FD;
     }
     if (n < left)
         f.flags = FRAME_MORE;
@@ -124,7 +110,7 @@ static size_t put_message(struct sw_rpc_stream *s, struct item *i, struct write 
 }
 
 /* A frame of this stream into the record. Return: bytes put, 0 when nothing fits. */
-static size_t put_one(struct sw_rpc_stream *s, struct write *w, uint8_t *at, size_t room)
+static size_t put_one(struct sw_rpc_stream *s, uint8_t *at, size_t room)
 {
     struct item *i = first_item(s);
     const struct frame end = { .stream = s->id, .type = FRAME_END };
@@ -135,7 +121,7 @@ static size_t put_one(struct sw_rpc_stream *s, struct write *w, uint8_t *at, siz
         return 0;
     switch (i->kind) {
     case ITEM_MESSAGE:
-        return put_message(s, i, w, at, room);
+        return put_message(s, i, at, room);
     case ITEM_END:
         rpc_frame_header(at, &end);
         pop_item(s, i);
@@ -186,7 +172,7 @@ static size_t put_control(struct sw_rpc_conn *c, uint8_t *at, size_t room)
     return put;
 }
 
-static size_t put_streams(struct sw_rpc_conn *c, struct write *w, uint8_t *at, size_t room)
+static size_t put_streams(struct sw_rpc_conn *c, uint8_t *at, size_t room)
 {
     size_t put = 0;
     struct sw_rpc_stream *s;
@@ -195,7 +181,7 @@ static size_t put_streams(struct sw_rpc_conn *c, struct write *w, uint8_t *at, s
         size_t n;
 
         rpc_stream_hold(s);
-        n = put_one(s, w, at + put, room - put);
+        n = put_one(s, at + put, room - put);
         put += n;
         if (n > 0) { /* behind the others when it has more; what did not fit keeps its turn */
             sw_list_del(&s->ready_link);
@@ -212,7 +198,7 @@ static size_t put_streams(struct sw_rpc_conn *c, struct write *w, uint8_t *at, s
 }
 
 /* Return: bytes of plain text in the record, 0: nothing to send; < 0. */
-static ssize_t add_record(struct sw_rpc_conn *c, struct write *w)
+static ssize_t add_record(struct sw_rpc_conn *c, struct sw_buf *out)
 {
     static uint8_t plain[RECORD_PLAIN];
     const struct frame rekey = { .type = FRAME_REKEY };
@@ -222,15 +208,15 @@ static ssize_t add_record(struct sw_rpc_conn *c, struct write *w)
 
     if (rpc_channel_wants_rekey(&c->channel, now)) {
         rpc_frame_header(plain, &rekey);
-        r = rpc_channel_seal(&c->channel, plain, FRAME_HEADER, &w->out);
+        r = rpc_channel_seal(&c->channel, plain, FRAME_HEADER, out);
         rpc_channel_rekey_send(&c->channel, now);
         return r < 0 ? r : (ssize_t)FRAME_HEADER;
     }
     n = put_control(c, plain, sizeof(plain));
-    n += put_streams(c, w, plain + n, sizeof(plain) - n);
+    n += put_streams(c, plain + n, sizeof(plain) - n);
     if (n == 0)
         return 0;
-    r = rpc_channel_seal(&c->channel, plain, n, &w->out);
+    r = rpc_channel_seal(&c->channel, plain, n, out);
     return r < 0 ? r : (ssize_t)n;
 }
 
@@ -244,13 +230,11 @@ static bool has_work(const struct sw_rpc_conn *c)
     return false;
 }
 
-static void give_up(struct sw_rpc_conn *c, struct write *w, int code)
+static void give_up(struct sw_rpc_conn *c, struct sw_buf *out, int code)
 {
     struct sw_err why;
 
-    for (size_t i = 0; i < w->n_fds; i++)
-        (void)close(w->fds[i]);
-    sw_buf_fini(&w->out);
+    sw_buf_fini(out);
     (void)sw_err_set(&why, code, "cannot send to %s", c->peer.address);
     rpc_conn_die(c, &why, false, true);
 }
@@ -266,26 +250,24 @@ void rpc_conn_send(struct sw_rpc_conn *c)
         return;
     }
     while (c->state == CONN_UP && has_work(c) && c->transport->queued < CONN_SEND_HIGH) {
-        struct write w = { .out = SW_BUF_INIT };
+        struct sw_buf out = SW_BUF_INIT;
         size_t len;
         ssize_t n;
         int r;
 
         do {
-            n = add_record(c, &w);
+            n = add_record(c, &out);
             if (n < 0) {
-                give_up(c, &w, (int)n);
+                give_up(c, &out, (int)n);
                 return;
             }
-        } while (n > 0 && w.out.len < WRITE_BYTES && w.n_fds < SW_UNIX_FDS_MAX);
-        if (w.out.len == 0)
+        } while (n > 0 && out.len < WRITE_BYTES);
+        if (out.len == 0)
             return;
-        len = w.out.len;
-        r = c->transport->ops->write(c->transport, (uint8_t *)sw_buf_steal(&w.out), len, w.fds,
-                                     w.n_fds);
+        len = out.len;
+        r = c->transport->ops->write(c->transport, (uint8_t *)sw_buf_steal(&out), len);
         if (r < 0) {
-            w.n_fds = 0; /* owned by the transport */
-            give_up(c, &w, r);
+            give_up(c, &out, r);
             return;
         }
     }
@@ -305,7 +287,7 @@ void rpc_conn_flush_goaway(struct sw_rpc_conn *c, enum conn_state was, const str
         return;
     }
     len = out.len;
-    (void)c->transport->ops->write(c->transport, (uint8_t *)sw_buf_steal(&out), len, NULL, 0);
+    (void)c->transport->ops->write(c->transport, (uint8_t *)sw_buf_steal(&out), len);
 }
 
 void rpc_stream_writable(struct sw_rpc_stream *s)

@@ -423,7 +423,6 @@ static int accept_unix(struct sw_rpc_server *s, int fd, struct sw_err *err)
     c->peer.pid = cred.pid;
     c->peer.uid = cred.uid;
     c->peer.gid = cred.gid;
-    c->fds_allowed = true;
     r = rpc_transport_unix_new(&t, s->loop, fd, err);
     if (r < 0) {
         rpc_conn_die(c, err, false, false);

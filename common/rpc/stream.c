@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <assert.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <string.h>
-#include <unistd.h>
 
 #include <protobuf-c/protobuf-c.h>
 #include <uv.h>
@@ -30,7 +28,6 @@ struct sw_rpc_stream *rpc_stream_new(struct sw_rpc_conn *c, uint32_t id, struct 
     s->hold = 1; /* of being in the connection */
     s->credit = SW_RPC_CREDIT;
     s->rx_left = SW_RPC_CREDIT;
-    s->inbox_fd = -1;
     s->priority = PRIORITY_NORMAL;
     sw_list_init(&s->items);
     sw_list_init(&s->inbox);
@@ -61,12 +58,8 @@ static void drop_items(struct sw_rpc_stream *s)
 {
     struct sw_list *l;
 
-    while ((l = sw_list_pop_front(&s->items)) != NULL) {
-        struct item *i = sw_list_entry(l, struct item, link);
-
-        sw_close_ptr(&i->fd);
-        sw_free(i);
-    }
+    while ((l = sw_list_pop_front(&s->items)) != NULL)
+        sw_free(sw_list_entry(l, struct item, link));
     s->queued = 0;
 }
 
@@ -162,7 +155,7 @@ static struct item *item_new(enum item_kind kind, size_t len)
 
     if (i == NULL)
         return NULL;
-    *i = (struct item){ .kind = kind, .fd = -1, .len = len };
+    *i = (struct item){ .kind = kind, .len = len };
     sw_list_init(&i->link);
     return i;
 }
@@ -294,34 +287,6 @@ int sw_rpc_stream_send_msg(struct sw_rpc_stream *s, const struct ProtobufCMessag
         return sw_err_set(err, -ENOMEM, "no memory for a message of %zu bytes", len);
     (void)protobuf_c_message_pack(msg, i->bytes);
     return sent(s, i);
-}
-
-int sw_rpc_stream_send_fd(struct sw_rpc_stream *s, const void *bytes, size_t len, int fd,
-                          struct sw_err *err)
-{
-    SW_CLEANUP(sw_close_ptr) int copy = -1;
-    struct item *i;
-    int r = may_send(s, len, err);
-
-    if (r < 0)
-        return r;
-    if (!s->conn->fds_allowed)
-        return sw_err_set(err, SW_E_UNSUPPORTED, "descriptors travel over Unix sockets only");
-    copy = fcntl(fd, F_DUPFD_CLOEXEC, 0);
-    if (copy < 0)
-        return sw_err_errno(err, errno, "duplicate a descriptor");
-    i = item_new(ITEM_MESSAGE, len);
-    if (i == NULL)
-        return sw_err_set(err, -ENOMEM, "no memory for a message of %zu bytes", len);
-    if (len > 0)
-        memcpy(i->bytes, bytes, len);
-    i->fd = sw_steal_fd(&copy);
-    return sent(s, i);
-}
-
-int sw_rpc_stream_take_fd(struct sw_rpc_stream *s)
-{
-    return sw_steal_fd(&s->inbox_fd);
 }
 
 void sw_rpc_stream_end(struct sw_rpc_stream *s)

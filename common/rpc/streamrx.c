@@ -8,7 +8,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "common/base/alloc.h"
 #include "common/crypto/secret.h"
@@ -18,12 +17,8 @@ void rpc_stream_drop_inbox(struct sw_rpc_stream *s)
 {
     struct sw_list *l;
 
-    while ((l = sw_list_pop_front(&s->inbox)) != NULL) {
-        struct rx_message *m = sw_list_entry(l, struct rx_message, link);
-
-        sw_close_ptr(&m->fd);
-        sw_free(m);
-    }
+    while ((l = sw_list_pop_front(&s->inbox)) != NULL)
+        sw_free(sw_list_entry(l, struct rx_message, link));
 }
 
 void rpc_stream_drop_partial(struct sw_rpc_stream *s)
@@ -48,26 +43,20 @@ static void settle(struct sw_rpc_stream *s)
 }
 
 /* One whole message to the user, who may end anything. The caller holds the stream. */
-static void hand_over(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, int fd)
+static void hand_over(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len)
 {
-    if (s->gone || s->detached || s->cb == NULL || s->cb->on_message == NULL) {
-        sw_close_ptr(&fd);
+    if (s->gone || s->detached || s->cb == NULL || s->cb->on_message == NULL)
         return;
-    }
-    s->inbox_fd = fd;
     s->cb->on_message(s, bytes, len, s->arg);
-    sw_close_ptr(&s->inbox_fd);
 }
 
-static int keep(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, int fd)
+static int keep(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len)
 {
     struct rx_message *m = sw_try_malloc(sizeof(*m) + len);
 
-    if (m == NULL) {
-        sw_close_ptr(&fd);
+    if (m == NULL)
         return -ENOMEM;
-    }
-    *m = (struct rx_message){ .fd = fd, .len = len };
+    *m = (struct rx_message){ .len = len };
     if (len > 0)
         memcpy(m->bytes, bytes, len);
     sw_list_push_back(&s->inbox, &m->link);
@@ -96,17 +85,17 @@ void rpc_stream_deliver(struct sw_rpc_stream *s)
         struct sw_list *l = sw_list_pop_front(&s->inbox);
         struct rx_message *m = sw_list_entry(l, struct rx_message, link);
 
-        hand_over(s, m->bytes, m->len, m->fd);
+        hand_over(s, m->bytes, m->len);
         sw_free(m);
     }
     behind_inbox(s);
 }
 
-static int take_whole(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, int fd)
+static int take_whole(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len)
 {
     if (s->paused || !sw_list_empty(&s->inbox))
-        return keep(s, bytes, len, fd);
-    hand_over(s, bytes, len, fd);
+        return keep(s, bytes, len);
+    hand_over(s, bytes, len);
     return 0;
 }
 
@@ -138,59 +127,52 @@ static void grow_and_wipe(struct sw_buf *b, size_t more)
     *b = larger;
 }
 
-static int take_piece(struct sw_rpc_stream *s, const struct frame *f, int fd, struct sw_err *err)
+static int take_piece(struct sw_rpc_stream *s, const struct frame *f, struct sw_err *err)
 {
     bool answer = s->call != NULL; /* a reply may hold a secret, which must not linger in memory */
     struct sw_buf whole;
     int r = check_room(s, f, err);
 
-    if (r < 0) {
-        sw_close_ptr(&fd);
+    if (r < 0)
         return r;
-    }
     if (s->partial.len == 0 && (f->flags & FRAME_MORE) == 0)
-        return take_whole(s, f->payload, f->len, fd);
+        return take_whole(s, f->payload, f->len);
     if (answer)
         grow_and_wipe(&s->partial, f->len);
     sw_buf_add(&s->partial, f->payload, f->len);
-    if (sw_buf_failed(&s->partial)) {
-        sw_close_ptr(&fd);
+    if (sw_buf_failed(&s->partial))
         return -ENOMEM;
-    }
     s->conn->rx_partial += f->len;
     if ((f->flags & FRAME_MORE) != 0)
         return 0;
     whole = s->partial;
     s->conn->rx_partial -= whole.len;
     sw_buf_init(&s->partial);
-    r = take_whole(s, whole.data, whole.len, fd);
+    r = take_whole(s, whole.data, whole.len);
     if (answer)
         sw_wipe(whole.data, whole.len);
     sw_buf_fini(&whole);
     return r;
 }
 
-int rpc_stream_data(struct sw_rpc_stream *s, const struct frame *f, int fd, struct sw_err *err)
+int rpc_stream_data(struct sw_rpc_stream *s, const struct frame *f, struct sw_err *err)
 {
     uint32_t charge = FRAME_HEADER + f->len;
     int r;
 
-    if (s->rx_end || s->rx_status || charge > s->rx_left) {
-        sw_close_ptr(&fd);
+    if (s->rx_end || s->rx_status || charge > s->rx_left)
         return sw_err_set(err, SW_E_PROTOCOL, "data on stream %u %s", s->id,
                           charge > s->rx_left ? "beyond its credit" : "behind its end");
-    }
     s->rx_left -= charge;
     s->rx_held += charge;
     if ((f->flags & FRAME_LAST) != 0)
         s->rx_end = true; /* known before the message is handed over */
     if (s->detached) {
-        sw_close_ptr(&fd);
         settle(s);
         rpc_stream_maybe_done(s);
         return 0;
     }
-    r = take_piece(s, f, fd, err);
+    r = take_piece(s, f, err);
     if (r < 0) { /* this stream is lost, not the connection */
         if (r == -ENOMEM)
             (void)sw_err_set(err, r, "no memory for a message");

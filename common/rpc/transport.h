@@ -21,15 +21,14 @@ struct transport;
 
 struct transport_cb {
     void (*on_open)(void *arg, int status); /* dialed TCP only: 0 or negative errno */
-    void (*on_fd)(void *arg, int fd);       /* owned; before the bytes it came with */
     void (*on_bytes)(void *arg, uint8_t *bytes, size_t n); /* may be changed in place */
     void (*on_drained)(void *arg);                         /* `queued` has become smaller */
     void (*on_closed)(void *arg, int status);              /* UV_EOF or an error, once */
 };
 
 struct transport_ops {
-    /** write() - @bytes: owned. @fds: owned, for Unix sockets. Return: 0 or negative errno. */
-    int (*write)(struct transport *t, uint8_t *bytes, size_t n, const int *fds, size_t n_fds);
+    /** write() - @bytes: owned. Return: 0 or negative errno. */
+    int (*write)(struct transport *t, uint8_t *bytes, size_t n);
     /** close() - @linger: deliver what was written first, for at most two seconds. */
     void (*close)(struct transport *t, bool linger);
     /** tcp_info() - as sw_rpc_conn_tcp_info(). May be NULL. */

@@ -64,13 +64,11 @@ static void on_pump(void *arg)
     maybe_free(e);
 }
 
-static int mem_write(struct transport *base, uint8_t *bytes, size_t n, const int *fds, size_t n_fds)
+static int mem_write(struct transport *base, uint8_t *bytes, size_t n)
 {
     struct mem_end *e = end_of(base);
     struct mem_end *o = e->other;
 
-    (void)fds;
-    (void)n_fds;
     if (!o->closed)
         sw_buf_add(&o->inbox, bytes, n);
     sw_free(bytes);

@@ -152,7 +152,7 @@ static size_t write_at_once(struct tcp *t, uint8_t *bytes, size_t n)
     return r > 0 ? (size_t)r : 0;
 }
 
-static int tcp_write(struct transport *base, uint8_t *bytes, size_t n, const int *fds, size_t n_fds)
+static int tcp_write(struct transport *base, uint8_t *bytes, size_t n)
 {
     struct tcp *t = tcp_of(base);
     size_t written = write_at_once(t, bytes, n);
@@ -160,8 +160,6 @@ static int tcp_write(struct transport *base, uint8_t *bytes, size_t n, const int
     uv_buf_t buf;
     int r;
 
-    (void)fds;
-    (void)n_fds;
     if (written == n) {
         sw_free(bytes);
         return 0;

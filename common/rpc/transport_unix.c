@@ -1,9 +1,8 @@
-/* SPDX-License-Identifier: Apache-2.0
- * Own reads and writes instead of uv_pipe_t: that one passes only sockets of its own kinds. */
+/* SPDX-License-Identifier: Apache-2.0 */
 #include "common/rpc/transport.h"
 
 #include <errno.h>
-#include <string.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include <uv.h>
@@ -30,8 +29,6 @@ struct unix_write {
     uint8_t *bytes;
     size_t n;
     size_t at;
-    int fds[SW_UNIX_FDS_MAX];
-    size_t n_fds; /* still to send; they go with the first byte */
 };
 
 static struct unix_conn *unix_of(struct transport *t)
@@ -41,8 +38,6 @@ static struct unix_conn *unix_of(struct transport *t)
 
 static void free_write(struct unix_write *w)
 {
-    for (size_t i = 0; i < w->n_fds; i++)
-        (void)close(w->fds[i]);
     sw_list_del(&w->link);
     sw_free(w->bytes);
     sw_free(w);
@@ -94,7 +89,7 @@ static int flush(struct unix_conn *t)
     while (!sw_list_empty(&t->writes)) {
         struct unix_write *w = sw_list_entry(t->writes.next, struct unix_write, link);
         struct iovec iov = { w->bytes + w->at, w->n - w->at };
-        ssize_t r = sw_unix_send(t->fd, &iov, 1, w->fds, w->n_fds);
+        ssize_t r = sw_unix_send(t->fd, &iov, 1, NULL, 0);
 
         if (r == -EAGAIN)
             return 0;
@@ -104,9 +99,6 @@ static int flush(struct unix_conn *t)
         }
         if (r < 0)
             return (int)r;
-        for (size_t i = 0; i < w->n_fds; i++)
-            (void)close(w->fds[i]);
-        w->n_fds = 0;
         w->at += (size_t)r;
         t->base.queued -= (size_t)r;
         if (w->at == w->n)
@@ -130,21 +122,13 @@ static int watch(struct unix_conn *t)
 static void read_some(struct unix_conn *t)
 {
     uint8_t *buf = rpc_transport_read_buffer();
-    int fds[SW_UNIX_FDS_MAX];
-    size_t n_fds;
-    ssize_t r = sw_unix_recv(t->fd, buf, TRANSPORT_READ, fds, &n_fds);
+    ssize_t r = recv(t->fd, buf, TRANSPORT_READ, 0);
 
-    if (r == -EAGAIN)
+    if (r < 0 && (errno == EAGAIN || errno == EINTR))
         return;
     if (r <= 0) {
-        tell_closed(t, r == 0 ? UV_EOF : (int)r);
+        tell_closed(t, r == 0 ? UV_EOF : -errno);
         return;
-    }
-    for (size_t i = 0; i < n_fds; i++) {
-        if (t->closing)
-            (void)close(fds[i]);
-        else
-            t->base.cb->on_fd(t->base.arg, fds[i]);
     }
     if (!t->closing)
         t->base.cb->on_bytes(t->base.arg, buf, (size_t)r);
@@ -177,24 +161,18 @@ static void on_drained_later(void *arg)
     t->base.cb->on_drained(t->base.arg);
 }
 
-static int unix_write(struct transport *base, uint8_t *bytes, size_t n, const int *fds,
-                      size_t n_fds)
+static int unix_write(struct transport *base, uint8_t *bytes, size_t n)
 {
     struct unix_conn *t = unix_of(base);
     struct unix_write *w = sw_calloc(1, sizeof(*w));
     int r;
 
     if (w == NULL) {
-        for (size_t i = 0; i < n_fds; i++)
-            (void)close(fds[i]);
         sw_free(bytes);
         return -ENOMEM;
     }
     w->bytes = bytes;
     w->n = n;
-    w->n_fds = n_fds;
-    if (n_fds > 0)
-        memcpy(w->fds, fds, n_fds * sizeof(*fds));
     sw_list_push_back(&t->writes, &w->link);
     base->queued += n;
     r = flush(t);
