@@ -346,21 +346,4 @@ void sw_rpc_server_each(struct sw_rpc_server *server,
  * for a while. */
 void sw_rpc_token_failed(struct sw_rpc_conn *conn, const struct sw_err *error);
 
-/* ------------------------------------------------------------------------------------- tests */
-
-struct sw_rpc_end {                      /* one end of a pair */
-    struct sw_rpc_peer sees;             /* who the other end is said to be */
-    const struct sw_rpc_method *methods; /* borrowed */
-    size_t n_methods;
-    void (*on_up)(struct sw_rpc_conn *conn, void *arg);
-    void (*on_down)(struct sw_rpc_conn *conn, const struct sw_err *err, void *arg);
-    void *arg;
-    const struct sw_rpc_limits *limits;
-};
-
-/** sw_rpc_pair() - two connected ends on one loop, without sockets, keys or handshake; up from the
- * next turn. Return: 0, -ENOMEM. */
-int sw_rpc_pair(struct uv_loop_s *loop, const struct sw_rpc_end *a, const struct sw_rpc_end *b,
-                struct sw_rpc_conn *out[2], struct sw_err *err);
-
 #endif

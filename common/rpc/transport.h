@@ -70,7 +70,4 @@ int rpc_transport_unix_new(struct transport **out, struct uv_loop_s *loop, int f
 /** rpc_transport_unix_fd() - the socket, borrowed. Return: -1 if @t is not a Unix transport. */
 int rpc_transport_unix_fd(struct transport *t);
 
-/** rpc_transport_pair() - two ends in memory. */
-int rpc_transport_pair(struct transport *out[2], struct uv_loop_s *loop, struct sw_err *err);
-
 #endif

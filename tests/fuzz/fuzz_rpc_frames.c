@@ -10,6 +10,7 @@
 
 #include "common/crypto/secret.h"
 #include "common/rpc/conn.h"
+#include "tests/lib/test_rpc_pair.h"
 
 static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
 {
@@ -70,12 +71,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct sw_rpc_conn *conn[2];
     struct sw_rpc_conn *victim;
     struct sw_rpc_conn *other;
-    const struct sw_rpc_end a = { .on_down = on_down, .arg = &other };
-    const struct sw_rpc_end b = { .sees = { .purpose = SW_RPC_NODE, .kind = SW_RPC_WORKER },
-                                  .methods = methods,
-                                  .n_methods = 2,
-                                  .on_down = on_down,
-                                  .arg = &victim };
+    const struct test_rpc_end a = { .on_down = on_down, .arg = &other };
+    const struct test_rpc_end b = { .sees = { .purpose = SW_RPC_NODE, .kind = SW_RPC_WORKER },
+                                    .methods = methods,
+                                    .n_methods = 2,
+                                    .on_down = on_down,
+                                    .arg = &victim };
     struct sw_err err;
     uv_loop_t loop;
     size_t cut;
@@ -83,8 +84,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (size < 1 || sw_crypto_init(&err) < 0 || uv_loop_init(&loop) < 0)
         return 0;
     cut = data[0] % size;
-    if (sw_rpc_pair(&loop, &a, &b, conn, &err) < 0)
-        abort();
+    test_rpc_pair(&loop, &a, &b, conn);
     other = conn[0];
     victim = conn[1];
     for (int i = 0; i < 4; i++)

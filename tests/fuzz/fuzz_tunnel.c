@@ -11,6 +11,7 @@
 #include "common/base/alloc.h"
 #include "common/http/exchange.h"
 #include "common/tunnel/tunnel.h"
+#include "tests/lib/test_rpc_pair.h"
 
 #define METHOD 7
 
@@ -149,10 +150,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     static const struct sw_rpc_method method = {
         .method = METHOD, .name = "tunnel", .allow = SW_RPC_MANAGER, .on_open = on_open
     };
-    const struct sw_rpc_end end = { .sees = { .purpose = SW_RPC_NODE, .kind = SW_RPC_MANAGER },
-                                    .methods = &method,
-                                    .n_methods = 1,
-                                    .on_down = on_down };
+    const struct test_rpc_end end = { .sees = { .purpose = SW_RPC_NODE, .kind = SW_RPC_MANAGER },
+                                      .methods = &method,
+                                      .n_methods = 1,
+                                      .on_down = on_down };
     struct sw_err err;
 
     if (size == 0)
@@ -160,7 +161,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     assert(uv_loop_init(&loop) == 0);
     assert(http_router_new(&router, &(struct http_router_options){ .engine = true }, &err) == 0);
     assert(http_router_add(router, routes, SW_ARRAY_LEN(routes), NULL, &err) == 0);
-    assert(sw_rpc_pair(&loop, &end, &end, conn, &err) == 0);
+    test_rpc_pair(&loop, &end, &end, conn);
     turns();
     begin(data[0] % 3);
     for (size_t at = 1; ours != NULL && at < size && data[at] < size - at; at += 1u + data[at]) {

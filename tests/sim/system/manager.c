@@ -9,6 +9,7 @@
 #include "common/base/time.h"
 #include "manager/daemon/manager_priv.h"
 #include "proto/pb.h"
+#include "tests/lib/test_rpc_pair.h"
 #include "tests/sim/system/acme.h"
 #include "tests/sim/system/cluster.h"
 #include "tests/sim/system/disk.h"
@@ -243,12 +244,12 @@ static void manager_main(void *arg)
     struct node *n = arg;
     char *dir = sw_asprintf("%s.%u", n->host.name, n->promotions);
     const struct manager_options options = { .state_dir = dir, .run_dir = dir };
-    struct sw_rpc_end swarmd = { .sees = { .purpose = SW_RPC_UNIX, .kind = SW_RPC_LOCAL },
-                                 .methods = &acme_method,
-                                 .n_methods = 1,
-                                 .on_up = on_control_up,
-                                 .arg = n };
-    struct sw_rpc_end manager = { .sees = swarmd.sees };
+    struct test_rpc_end swarmd = { .sees = { .purpose = SW_RPC_UNIX, .kind = SW_RPC_LOCAL },
+                                   .methods = &acme_method,
+                                   .n_methods = 1,
+                                   .on_up = on_control_up,
+                                   .arg = n };
+    struct test_rpc_end manager = { .sees = swarmd.sees };
     struct sw_rpc_conn *ends[2];
     struct sw_err err;
 
@@ -256,8 +257,7 @@ static void manager_main(void *arg)
         sim_fail("start a manager: %s", err.msg);
     manager.methods = control_socket.methods;
     manager.n_methods = control_socket.n_methods;
-    if (sw_rpc_pair(&sim.current->loop, &swarmd, &manager, ends, &err) < 0)
-        sim_fail("start a manager: %s", err.msg);
+    test_rpc_pair(&sim.current->loop, &swarmd, &manager, ends);
 }
 
 void manager_process_run(struct node *n)

@@ -9,6 +9,8 @@
 
 #include <cmocka.h>
 
+#include "tests/lib/test_rpc_pair.h"
+
 static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
 {
     struct end *e = arg;
@@ -124,14 +126,14 @@ static struct sw_rpc_method methods[] = {
 int pair_setup(void **state)
 {
     struct pair *p = calloc(1, sizeof(*p));
-    struct sw_rpc_end a = { .sees = { .purpose = SW_RPC_NODE,
-                                      .kind = SW_RPC_MANAGER,
-                                      .role = SW_ROLE_MANAGER,
-                                      .address = "manager" },
-                            .on_up = on_up,
-                            .on_down = on_down,
-                            .arg = p };
-    struct sw_rpc_end b = a;
+    struct test_rpc_end a = { .sees = { .purpose = SW_RPC_NODE,
+                                        .kind = SW_RPC_MANAGER,
+                                        .role = SW_ROLE_MANAGER,
+                                        .address = "manager" },
+                              .on_up = on_up,
+                              .on_down = on_down,
+                              .arg = p };
+    struct test_rpc_end b = a;
 
     b.sees.kind = SW_RPC_WORKER;
     b.sees.role = SW_ROLE_WORKER;
@@ -141,7 +143,7 @@ int pair_setup(void **state)
     methods[0].arg = p;
     methods[1].arg = p;
     world_init(&p->w);
-    assert_int_equal(sw_rpc_pair(&p->w.loop, &a, &b, p->conn, &p->w.err), 0);
+    test_rpc_pair(&p->w.loop, &a, &b, p->conn);
     assert_int_equal(p->ups, 0);
     run_until(&p->w, &p->ups, 2);
     *state = p;

@@ -13,6 +13,7 @@
 #include "common/http/exchange.h"
 #include "common/tunnel/tunnel.h"
 #include "swarm/v1/tunnel.pb-c.h"
+#include "tests/lib/test_rpc_pair.h"
 
 #define METHOD       7
 #define BUFFERED_MAX ((size_t)1 << 20)
@@ -175,9 +176,9 @@ static int setup(void **state)
     static const struct http_route far[] = { { "PUT", "/x", on_far, HTTP_BODY_STREAM, 0 },
                                              { "*", "/x", on_far, HTTP_BODY_WHOLE, 0 } };
     const struct http_router_options options = { 0 };
-    struct sw_rpc_end client = { .sees = { .purpose = SW_RPC_NODE, .kind = SW_RPC_MANAGER },
-                                 .on_down = on_down };
-    struct sw_rpc_end server = client;
+    struct test_rpc_end client = { .sees = { .purpose = SW_RPC_NODE, .kind = SW_RPC_MANAGER },
+                                   .on_down = on_down };
+    struct test_rpc_end server = client;
     struct sw_err err;
 
     (void)state;
@@ -192,7 +193,7 @@ static int setup(void **state)
     assert_int_equal(http_router_new(&t.far, &options, &err), 0);
     assert_int_equal(http_router_add(t.near, near, SW_ARRAY_LEN(near), NULL, &err), 0);
     assert_int_equal(http_router_add(t.far, far, SW_ARRAY_LEN(far), NULL, &err), 0);
-    assert_int_equal(sw_rpc_pair(&t.loop, &client, &server, t.conn, &err), 0);
+    test_rpc_pair(&t.loop, &client, &server, t.conn);
     turns();
     return 0;
 }

@@ -12,6 +12,7 @@
 #include "common/base/macro.h"
 #include "manager/api/forward.h"
 #include "swarm/v1/dispatcher.pb-c.h"
+#include "tests/lib/test_rpc_pair.h"
 #include "tests/unit/manager/api/answer.h"
 
 struct fixture {
@@ -93,8 +94,8 @@ static int setup(void **state)
 {
     struct fixture *f = sw_calloc(1, sizeof(*f));
     struct http_router_options o = { 0 };
-    struct sw_rpc_end follower = { .on_down = on_down, .arg = f };
-    struct sw_rpc_end leader;
+    struct test_rpc_end follower = { .on_down = on_down, .arg = f };
+    struct test_rpc_end leader;
 
     *state = f;
     sw_list_init(&f->reads);
@@ -109,7 +110,7 @@ static int setup(void **state)
     assert_int_equal(uv_loop_init(&f->loop), 0);
     assert_int_equal(http_router_new(&f->router, &o, &f->err), 0);
     assert_int_equal(http_router_add(f->router, routes, SW_ARRAY_LEN(routes), f, &f->err), 0);
-    assert_int_equal(sw_rpc_pair(&f->loop, &follower, &leader, f->conn, &f->err), 0);
+    test_rpc_pair(&f->loop, &follower, &leader, f->conn);
     turn(f);
     return 0;
 }

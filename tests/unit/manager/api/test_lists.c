@@ -16,6 +16,7 @@
 #include "manager/api/list.h"
 #include "proto/pb.h"
 #include "swarm/v1/dispatcher.pb-c.h"
+#include "tests/lib/test_rpc_pair.h"
 #include "tests/unit/manager/api/control/fake.h"
 
 #define MANY      10000 /* tasks: more than two slices can examine */
@@ -218,8 +219,8 @@ static void on_down(struct sw_rpc_conn *conn, const struct sw_err *err, void *ar
 
 static int setup_with(void **state, unsigned stall_ms)
 {
-    struct sw_rpc_end follower = { .on_down = on_down };
-    struct sw_rpc_end leader;
+    struct test_rpc_end follower = { .on_down = on_down };
+    struct test_rpc_end leader;
     struct sw_err err;
 
     memset(&t, 0, sizeof(t));
@@ -246,7 +247,7 @@ static int setup_with(void **state, unsigned stall_ms)
     leader = follower;
     leader.methods = &t.method;
     leader.n_methods = 1;
-    assert_int_equal(sw_rpc_pair(&t.loop, &leader, &follower, t.conn, &err), 0);
+    test_rpc_pair(&t.loop, &leader, &follower, t.conn);
     turns(10);
     return 0;
 }

@@ -13,6 +13,7 @@
 #include "manager/api/api.h"
 #include "proto/pb.h"
 #include "swarm/v1/dispatcher.pb-c.h"
+#include "tests/lib/test_rpc_pair.h"
 #include "tests/unit/manager/api/control/fake.h"
 
 #define LINES     150000u
@@ -168,8 +169,8 @@ static int setup(void **state)
     struct api_options o = {
         .loop = &t.loop, .control = &f.c, .is_leader = yes, .has_leader = yes, .conns = &conns
     };
-    struct sw_rpc_end manager = { .on_down = on_down };
-    struct sw_rpc_end node;
+    struct test_rpc_end manager = { .on_down = on_down };
+    struct test_rpc_end node;
     struct sw_err err;
 
     memset(&t, 0, sizeof(t));
@@ -183,7 +184,7 @@ static int setup(void **state)
     node.methods = &t.method;
     node.n_methods = 1;
     assert_int_equal(uv_loop_init(&t.loop), 0);
-    assert_int_equal(sw_rpc_pair(&t.loop, &manager, &node, t.conn, &err), 0);
+    test_rpc_pair(&t.loop, &manager, &node, t.conn);
     assert_int_equal(http_router_new(&t.router, &ro, &err), 0);
     assert_int_equal(api_new(&t.api, &o, &err), 0);
     assert_int_equal(api_add_routes(t.api, t.router, &err), 0);

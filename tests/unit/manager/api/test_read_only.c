@@ -16,6 +16,7 @@
 #include "manager/api/read_only/read_only.h"
 #include "proto/pb.h"
 #include "swarm/v1/dispatcher.pb-c.h"
+#include "tests/lib/test_rpc_pair.h"
 #include "tests/unit/manager/api/answer.h"
 #include "tests/unit/manager/api/control/fake.h"
 
@@ -87,12 +88,12 @@ static int setup(void **state)
     const struct api_options o = {
         .loop = &t.loop, .control = &f.c, .is_leader = yes, .has_leader = yes
     };
-    struct sw_rpc_end leader = { .sees = { .purpose = SW_RPC_NODE, .kind = SW_RPC_WORKER },
-                                 .methods = &method,
-                                 .n_methods = 1,
-                                 .on_down = on_down };
-    const struct sw_rpc_end worker = { .sees = { .purpose = SW_RPC_NODE, .kind = SW_RPC_MANAGER },
-                                       .on_down = on_down };
+    struct test_rpc_end leader = { .sees = { .purpose = SW_RPC_NODE, .kind = SW_RPC_WORKER },
+                                   .methods = &method,
+                                   .n_methods = 1,
+                                   .on_down = on_down };
+    const struct test_rpc_end worker = { .sees = { .purpose = SW_RPC_NODE, .kind = SW_RPC_MANAGER },
+                                         .on_down = on_down };
     Swarm__V1__Service *web = build_service("web", 2);
     Swarm__V1__ContainerSpec *c = web->spec->task->container;
     struct sw_err err;
@@ -107,7 +108,7 @@ static int setup(void **state)
     t.service = model_create(&f.m, VIEW_SERVICE, web);
     model_run(&f.m);
     assert_true(sw_id_parse(id_of(t.node), &leader.sees.node_id));
-    assert_int_equal(sw_rpc_pair(&t.loop, &leader, &worker, t.conn, &err), 0);
+    test_rpc_pair(&t.loop, &leader, &worker, t.conn);
     assert_int_equal(http_router_new(&t.worker, &(struct http_router_options){ 0 }, &err), 0);
     assert_int_equal(http_router_add(t.worker, &any, 1, NULL, &err), 0);
     turns();

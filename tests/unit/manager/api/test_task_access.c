@@ -12,6 +12,7 @@
 #include "common/base/alloc.h"
 #include "manager/api/api_priv.h"
 #include "proto/pb.h"
+#include "tests/lib/test_rpc_pair.h"
 #include "tests/unit/manager/api/answer.h"
 #include "tests/unit/manager/api/control/fake.h"
 
@@ -81,8 +82,8 @@ static int setup(void **state)
                                    .is_loaded = is_loaded,
                                    .self = self,
                                    .conns = &conns };
-    const struct sw_rpc_end end = { .sees = { .purpose = SW_RPC_NODE, .kind = SW_RPC_MANAGER },
-                                    .on_down = on_down };
+    const struct test_rpc_end end = { .sees = { .purpose = SW_RPC_NODE, .kind = SW_RPC_MANAGER },
+                                      .on_down = on_down };
     struct sw_err err;
 
     memset(&t, 0, sizeof(t));
@@ -95,7 +96,7 @@ static int setup(void **state)
     set_container_id(t.task[0], "0123456789ab0000");
     set_container_id(t.task[1], "0123456789ab1111");
     assert_int_equal(uv_loop_init(&t.loop), 0);
-    assert_int_equal(sw_rpc_pair(&t.loop, &end, &end, t.conn, &err), 0);
+    test_rpc_pair(&t.loop, &end, &end, t.conn);
     assert_int_equal(http_router_new(&t.router, &ro, &err), 0);
     assert_int_equal(api_new(&t.api, &o, &err), 0);
     assert_int_equal(api_add_routes(t.api, t.router, &err), 0);

@@ -12,6 +12,7 @@
 #include "common/base/alloc.h"
 #include "proto/pb.h"
 #include "tests/lib/test_clock.h"
+#include "tests/lib/test_rpc_pair.h"
 #include "tests/unit/manager/dispatcher/proposals.h"
 
 /* ---- the node's end -------------------------------------------------------------------------- */
@@ -180,8 +181,8 @@ void cluster_connect(struct cluster *c, struct node *n)
 {
     Swarm__V1__SessionRequest *request = pb_new(&swarm__v1__session_request__descriptor);
     struct sw_rpc_open open = { .method = c->method.method, .cb = &node_cb, .arg = n };
-    struct sw_rpc_end leader = { .methods = &c->method, .n_methods = 1 };
-    struct sw_rpc_end node = { .methods = n->method, .n_methods = n->method != NULL };
+    struct test_rpc_end leader = { .methods = &c->method, .n_methods = 1 };
+    struct test_rpc_end node = { .methods = n->method, .n_methods = n->method != NULL };
     struct sw_err err;
 
     cluster_disconnect(n);
@@ -189,7 +190,7 @@ void cluster_connect(struct cluster *c, struct node *n)
     leader.sees.kind = SW_RPC_WORKER;
     node.sees.kind = SW_RPC_MANAGER;
     memcpy(leader.sees.node_id.b, view_node(c->m.view, n->key)->n->meta->id.data, SW_ID_BYTES);
-    assert_int_equal(sw_rpc_pair(&c->loop, &leader, &node, n->ends, &err), 0);
+    test_rpc_pair(&c->loop, &leader, &node, n->ends);
     for (unsigned i = 0; i < 100 && !sw_rpc_conn_is_up(n->ends[1]); i++)
         run_loop(c);
     if (n->whole)

@@ -13,6 +13,7 @@
 #include "proto/machine.h"
 #include "proto/pb.h"
 #include "tests/lib/test_clock.h"
+#include "tests/lib/test_rpc_pair.h"
 #include "tests/unit/manager/dispatcher/proposals.h"
 
 #define OLD "10.0.0.1:7946"
@@ -109,8 +110,8 @@ static void open_session(struct agent *a, const char *boot_id, const char *addr)
     Swarm__V1__SessionRequest request = SWARM__V1__SESSION_REQUEST__INIT;
     Swarm__V1__NodeDescription description = SWARM__V1__NODE_DESCRIPTION__INIT;
     const struct sw_rpc_open open = { .method = f.method.method, .cb = &cb, .arg = a };
-    struct sw_rpc_end leader = { .methods = &f.method, .n_methods = 1 };
-    struct sw_rpc_end node = { .methods = &a->method, .n_methods = boot_id[0] != '\0' };
+    struct test_rpc_end leader = { .methods = &f.method, .n_methods = 1 };
+    struct test_rpc_end node = { .methods = &a->method, .n_methods = boot_id[0] != '\0' };
     struct sw_rpc_stream *stream;
     struct sw_err err;
 
@@ -125,7 +126,7 @@ static void open_session(struct agent *a, const char *boot_id, const char *addr)
     leader.sees.kind = SW_RPC_WORKER;
     node.sees.kind = SW_RPC_MANAGER;
     memcpy(leader.sees.node_id.b, view_node(f.m.view, f.node)->n->meta->id.data, SW_ID_BYTES);
-    assert_int_equal(sw_rpc_pair(&f.loop, &leader, &node, a->ends, &err), 0);
+    test_rpc_pair(&f.loop, &leader, &node, a->ends);
     run_loop();
     description.peer_addr = a->machine->peer_addr;
     request.description = &description;

@@ -14,6 +14,7 @@
 #include "manager/view/level.h"
 #include "proto/pb.h"
 #include "tests/lib/test_clock.h"
+#include "tests/lib/test_rpc_pair.h"
 #include "tests/sim/model.h"
 #include "tests/unit/manager/dispatcher/proposals.h"
 
@@ -155,14 +156,15 @@ static void start_with_node(void)
     };
     static const struct sw_rpc_stream_cb cb = { 0 };
     const struct sw_rpc_open open = { .method = 1, .cb = &cb };
-    const struct sw_rpc_end leader = { .sees = { .purpose = SW_RPC_NODE, .kind = SW_RPC_WORKER } };
-    const struct sw_rpc_end node = { .sees = { .purpose = SW_RPC_NODE, .kind = SW_RPC_MANAGER },
-                                     .methods = &method,
-                                     .n_methods = 1 };
+    const struct test_rpc_end leader = { .sees = { .purpose = SW_RPC_NODE,
+                                                   .kind = SW_RPC_WORKER } };
+    const struct test_rpc_end node = { .sees = { .purpose = SW_RPC_NODE, .kind = SW_RPC_MANAGER },
+                                       .methods = &method,
+                                       .n_methods = 1 };
     struct sw_err err;
 
     dispatcher_start(f.d);
-    assert_int_equal(sw_rpc_pair(&f.loop, &leader, &node, f.ends, &err), 0);
+    test_rpc_pair(&f.loop, &leader, &node, f.ends);
     turn();
     assert_int_equal(sw_rpc_stream_open(&session()->stream, f.ends[0], &open, &err), 0);
     turn();

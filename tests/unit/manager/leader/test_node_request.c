@@ -12,6 +12,7 @@
 #include "proto/pb.h"
 #include "swarm/v1/objects.pb-c.h"
 #include "tests/lib/test_clock.h"
+#include "tests/lib/test_rpc_pair.h"
 
 enum { NODE = 7, METHOD = 50, DEADLINE_MS = 3000, RETRY_MS = 10000, LEADER_END = 0, NODE_END };
 
@@ -117,15 +118,14 @@ static void node_connects(void)
     static const struct sw_rpc_method method = {
         .method = METHOD, .name = "test", .allow = SW_RPC_MANAGER, .on_open = node_on_open
     };
-    const struct sw_rpc_end leader = { .sees = { .purpose = SW_RPC_NODE, .kind = SW_RPC_WORKER },
+    const struct test_rpc_end leader = { .sees = { .purpose = SW_RPC_NODE, .kind = SW_RPC_WORKER },
+                                         .on_down = on_down };
+    const struct test_rpc_end node = { .sees = { .purpose = SW_RPC_NODE, .kind = SW_RPC_MANAGER },
+                                       .methods = &method,
+                                       .n_methods = 1,
                                        .on_down = on_down };
-    const struct sw_rpc_end node = { .sees = { .purpose = SW_RPC_NODE, .kind = SW_RPC_MANAGER },
-                                     .methods = &method,
-                                     .n_methods = 1,
-                                     .on_down = on_down };
-    struct sw_err err;
 
-    assert_int_equal(sw_rpc_pair(&f.loop, &leader, &node, f.ends, &err), 0);
+    test_rpc_pair(&f.loop, &leader, &node, f.ends);
     settle();
 }
 

@@ -22,6 +22,7 @@
 #include "common/rpc/rpc.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 #include "tests/lib/test_arbitrary.h"
+#include "tests/lib/test_rpc_pair.h"
 
 #define MOVE_ID   7
 #define BIG_BYTES (6u << 20) /* more than the socket and the stream hold */
@@ -89,10 +90,11 @@ static int dial(void *arg, struct sw_rpc_conn **out, struct sw_rpc_dial *d, stru
     const struct sw_rpc_peer peer = {
         .purpose = SW_RPC_NODE, .kind = SW_RPC_WORKER, .role = SW_ROLE_WORKER, .node_id = f->dialer
     };
-    const struct sw_rpc_end near = { peer, NULL, 0, d->on_up, d->on_down, d->arg, NULL };
-    const struct sw_rpc_end far = { peer, &f->method, 1, NULL, on_served_down, f, NULL };
+    const struct test_rpc_end near = { peer, NULL, 0, d->on_up, d->on_down, d->arg, NULL };
+    const struct test_rpc_end far = { peer, &f->method, 1, NULL, on_served_down, f, NULL };
     struct sw_rpc_conn *ends[2];
 
+    (void)err;
     assert_true(sw_id_equal(d->expect_node, &f->source.id));
     sw_rpc_conn_close(sw_steal(f->served));
     f->method = (struct sw_rpc_method){ .method = SWARM__V1__METHOD__METHOD_VOLUME_COPY,
@@ -100,7 +102,7 @@ static int dial(void *arg, struct sw_rpc_conn **out, struct sw_rpc_dial *d, stru
                                         .allow = SW_RPC_MEMBER,
                                         .on_open = moves_on_copy_stream,
                                         .arg = f->source.moves };
-    assert_int_equal(sw_rpc_pair(&f->loop, &near, &far, ends, err), 0);
+    test_rpc_pair(&f->loop, &near, &far, ends);
     *out = ends[0];
     f->served = ends[1];
     return 0;

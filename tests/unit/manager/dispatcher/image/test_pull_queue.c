@@ -13,6 +13,7 @@
 #include "proto/pb.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 #include "tests/lib/test_clock.h"
+#include "tests/lib/test_rpc_pair.h"
 #include "tests/sim/model.h"
 
 #define METHOD 7
@@ -79,15 +80,14 @@ static void want(struct node *n)
 static void connect_node(struct fixture *f, struct node *n)
 {
     const struct view_node *seen = view_node(f->m.view, n->key);
-    struct sw_rpc_end a = { 0 };
-    struct sw_rpc_end b = { .methods = &f->method, .n_methods = 1 };
-    struct sw_err err;
+    struct test_rpc_end a = { 0 };
+    struct test_rpc_end b = { .methods = &f->method, .n_methods = 1 };
 
     a.sees.purpose = b.sees.purpose = SW_RPC_NODE;
     a.sees.kind = SW_RPC_MANAGER;
     b.sees.kind = SW_RPC_WORKER;
     memcpy(b.sees.node_id.b, seen->n->meta->id.data, SW_ID_BYTES);
-    assert_int_equal(sw_rpc_pair(&f->loop, &a, &b, n->ends, &err), 0);
+    test_rpc_pair(&f->loop, &a, &b, n->ends);
 }
 
 static int setup(void **state)

@@ -11,6 +11,7 @@
 #include "manager/dispatcher/image/relay.h"
 #include "swarm/v1/node.pb-c.h"
 #include "tests/lib/test_clock.h"
+#include "tests/lib/test_rpc_pair.h"
 
 #define METHOD SWARM__V1__METHOD__METHOD_BLOB_GET
 
@@ -105,9 +106,8 @@ static int setup(void **state)
     static const struct sw_rpc_method holder = {
         .method = METHOD, .name = "serve", .allow = SW_RPC_MANAGER, .on_open = holder_on_open
     };
-    struct sw_rpc_end a = { .methods = &holder, .n_methods = 1, .sees.kind = SW_RPC_MANAGER };
-    struct sw_rpc_end b = { .methods = &leader, .n_methods = 1, .sees.kind = SW_RPC_WORKER };
-    struct sw_err err;
+    struct test_rpc_end a = { .methods = &holder, .n_methods = 1, .sees.kind = SW_RPC_MANAGER };
+    struct test_rpc_end b = { .methods = &leader, .n_methods = 1, .sees.kind = SW_RPC_WORKER };
 
     (void)state;
     test_clock_reset();
@@ -116,7 +116,7 @@ static int setup(void **state)
     a.sees.purpose = b.sees.purpose = SW_RPC_NODE;
     for (unsigned i = 0; i < NODES; i++) {
         b.sees.node_id.b[0] = (uint8_t)(i + 1);
-        assert_int_equal(sw_rpc_pair(&f.loop, &a, &b, f.conns[i], &err), 0);
+        test_rpc_pair(&f.loop, &a, &b, f.conns[i]);
     }
     settle();
     return 0;

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/unit/manager/trust/ca/caller.h"
 
+#include "tests/lib/test_rpc_pair.h"
+
 /* ---- a proposer that does as it is told, in place of manager/leader/proposer.c --------------- */
 
 struct fake_proposer fake;
@@ -177,8 +179,8 @@ void dial(struct fixture *f, const struct sw_id *node, enum sw_role role)
         { SWARM__V1__METHOD__METHOD_RENEW, "renew", SW_RPC_MEMBER, 0, NULL, ca_on_renew, f->ca },
         { SWARM__V1__METHOD__METHOD_LEAVE, "leave", SW_RPC_MEMBER, 0, NULL, ca_on_leave, f->ca },
     };
-    struct sw_rpc_end client = { .on_down = on_down, .arg = f };
-    struct sw_rpc_end server = { .methods = table, .n_methods = 4, .on_down = on_down, .arg = f };
+    struct test_rpc_end client = { .on_down = on_down, .arg = f };
+    struct test_rpc_end server = { .methods = table, .n_methods = 4, .on_down = on_down, .arg = f };
 
     memcpy(table, rows, sizeof(table));
     client.sees.purpose = server.sees.purpose = node == NULL ? SW_RPC_JOIN : SW_RPC_NODE;
@@ -193,7 +195,7 @@ void dial(struct fixture *f, const struct sw_id *node, enum sw_role role)
     memcpy(server.sees.issuer, f->cert.issuer, SW_SHA256_BYTES);
     hang_up(f);
     turn(f);
-    assert_int_equal(sw_rpc_pair(&f->loop, &client, &server, f->conn, &f->err), 0);
+    test_rpc_pair(&f->loop, &client, &server, f->conn);
     turn(f);
 }
 
