@@ -252,18 +252,15 @@ struct image_op_cb {
 /**
  * image_load() - read an archive: docker save of any version, or an OCI layout; plain, gzip, bzip2,
  *                xz or zstd
- * @out: borrowed until on_done or image_op_cancel()
- * @cb:  borrowed, static
+ * @out:      borrowed until on_done or image_op_cancel()
+ * @platform: copied; only its images are loaded. NULL means all images, and this machine's platform
+ *            from an index.
+ * @cb:       borrowed, static
  *
  * Return: 0; -ENOMEM, -EMFILE, SW_E_UNAVAILABLE while closing.
  */
-int image_load(struct image_store *s, struct image_op **out, const struct image_op_cb *cb,
-               void *arg, struct sw_err *err);
-/** image_load_platform() - like image_load(), but only the images for @platform (copied) are
- * loaded. NULL means all images, and this machine's platform from an index. */
-int image_load_platform(struct image_store *s, struct image_op **out,
-                        const struct platform *platform, const struct image_op_cb *cb, void *arg,
-                        struct sw_err *err);
+int image_load(struct image_store *s, struct image_op **out, const struct platform *platform,
+               const struct image_op_cb *cb, void *arg, struct sw_err *err);
 
 struct image_import {
     const struct image_ref *ref; /* NULL: no name; copied */

@@ -503,9 +503,8 @@ int load_run(struct image_op *op, struct stage *stage, struct sw_err *err)
     return r;
 }
 
-int image_load_platform(struct image_store *s, struct image_op **out,
-                        const struct platform *platform, const struct image_op_cb *cb, void *arg,
-                        struct sw_err *err)
+int image_load(struct image_store *s, struct image_op **out, const struct platform *platform,
+               const struct image_op_cb *cb, void *arg, struct sw_err *err)
 {
     struct op_options opt = {
         .run = load_run, .free_params = sw_free, .cb = cb, .arg = arg, .kind = OP_CLIENT
@@ -514,10 +513,4 @@ int image_load_platform(struct image_store *s, struct image_op **out,
     if (platform != NULL)
         opt.params = sw_memdup(platform, sizeof(*platform));
     return op_new(s, out, &opt, err);
-}
-
-int image_load(struct image_store *s, struct image_op **out, const struct image_op_cb *cb,
-               void *arg, struct sw_err *err)
-{
-    return image_load_platform(s, out, NULL, cb, arg, err);
 }

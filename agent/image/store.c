@@ -82,14 +82,6 @@ struct image *store_by_id(const struct image_store *s, const char *id)
     return NULL;
 }
 
-struct image *store_by_manifest(const struct image_store *s, const char *digest)
-{
-    for (size_t i = 0; i < s->n_images; i++)
-        if (strcmp(s->images[i]->manifest, digest) == 0)
-            return s->images[i];
-    return NULL;
-}
-
 struct image *store_add(struct image_store *s, struct image *img)
 {
     struct image *have = store_by_id(s, img->id);

@@ -66,7 +66,6 @@ void store_abandon(struct image_store *s);
 /** store_settle() - after anything ended: sweep, start what waits, finish closing. */
 void store_settle(struct image_store *s);
 struct image *store_by_id(const struct image_store *s, const char *id);
-struct image *store_by_manifest(const struct image_store *s, const char *digest);
 /** store_find() - as image_find(), for changing. @by_name: the name it was found by, else NULL. */
 int store_find(const struct image_store *s, const char *what, struct image **out,
                const char **by_name, struct sw_err *err);

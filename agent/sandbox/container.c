@@ -52,11 +52,6 @@ enum container_state container_state(const struct container *c)
     return c->state;
 }
 
-const char *container_id(const struct container *c)
-{
-    return c->id;
-}
-
 pid_t container_pid(const struct container *c)
 {
     return c->state == CONTAINER_DEAD ? 0 : c->pid;

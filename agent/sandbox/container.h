@@ -404,7 +404,6 @@ int container_adopt(struct container **out, struct container_host *host, const c
 void container_free(struct container *c);
 
 enum container_state container_state(const struct container *c);
-const char *container_id(const struct container *c);
 pid_t container_pid(const struct container *c); /* in the host's pid namespace; 0 when dead */
 /** container_shim_pid() - the shim, an ancestor of all processes of @c; 0 if there is none. */
 pid_t container_shim_pid(const struct container *c);
@@ -602,7 +601,6 @@ int container_exec_resize(struct container_exec *x, unsigned rows, unsigned cols
 /** container_exec_signal() - send @signo to the process and to the rest of its process group.
  * Return: 0; SW_E_CONFLICT if it has not started yet or has exited. */
 int container_exec_signal(struct container_exec *x, int signo, struct sw_err *err);
-pid_t container_exec_pid(const struct container_exec *x); /* host pid; 0 before started */
 /** container_exec_free() - forget it; no event follows. The process goes on without stdio; end it
  * with container_exec_signal() before, if it should not. */
 void container_exec_free(struct container_exec *x);

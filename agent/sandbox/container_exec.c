@@ -23,7 +23,6 @@ struct container_exec {
     struct sw_list link; /* in container.execs */
     struct container *c; /* NULL: freed before us */
     uint64_t id;
-    pid_t pid;
     struct container_exec_events events;
     struct fdio *in, *out[2]; /* in == out[0] with a terminal */
     uv_poll_t *wait;          /* for the terminal */
@@ -375,9 +374,8 @@ void container_exec_event(struct container *c, const Swarm__V1__ShimEvent *ev)
     enter(x);
     if (started && !x->started) {
         x->started = true;
-        x->pid = ev->exec_started->pid;
         if (x->events.started != NULL)
-            x->events.started(x, x->pid, x->events.data);
+            x->events.started(x, ev->exec_started->pid, x->events.data);
     } else if (failed) {
         x->failed = true;
         x->exit_code = ev->exec_failed->exit_code;
@@ -482,9 +480,4 @@ int container_exec_signal(struct container_exec *x, int signo, struct sw_err *er
     req.kind_case = SWARM__V1__SHIM_REQUEST__KIND_SIGNAL;
     req.signal = &sig;
     return container_send(x->c, &req, NULL, 0, err);
-}
-
-pid_t container_exec_pid(const struct container_exec *x)
-{
-    return x->pid;
 }

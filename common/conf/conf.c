@@ -207,13 +207,6 @@ static int parse_words(const struct sw_conf *conf, int argc, char **argv, void *
     return 0;
 }
 
-int sw_conf_parse(const struct sw_conf *conf, int argc, char **argv, void *out, int *rest,
-                  struct sw_err *err)
-{
-    set_defaults(conf, out);
-    return parse_words(conf, argc, argv, out, rest, err);
-}
-
 int sw_conf_load(const struct sw_conf *conf, const struct sw_conf_sources *from, int argc,
                  char **argv, void *out, int *rest, struct sw_err *err)
 {

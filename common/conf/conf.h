@@ -89,24 +89,17 @@ struct sw_conf_sources {
 #define SW_CONF_MAN_FILE 4 /* --help=conf: print the configuration file's manual page */
 
 /**
- * sw_conf_parse() - defaults, then the command line
+ * sw_conf_load() - defaults, file, environment, then the command line
  * @argv: reordered so that words that are no options come last; strings are borrowed
  * @out:  the program's struct, filled; on failure its content is undefined
  * @rest: returned, index of the first word that is no option; may be NULL
  *
- * Return: 0; SW_CONF_HELP and the like; SW_E_INVALID in words that name the option, e.g.
- * "--port: 70000 is not between 1 and 65535".
- */
-int sw_conf_parse(const struct sw_conf *conf, int argc, char **argv, void *out, int *rest,
-                  struct sw_err *err);
-/**
- * sw_conf_load() - defaults, file, environment, then the command line
- *
  * The file has lines of the form "name = value", with the names of the options. A "#" at the start
  * of a line or after a blank starts a comment. A value may be in single or double quotes. Case
- * matters only in free text. Lists accumulate over all sources. Otherwise like sw_conf_parse();
- * errors name the line or the variable: "/etc/swarm/swarmd.conf:3: port: 70000 is not between 1
- * and 65535", "SWARMD_PORT: ...".
+ * matters only in free text. Lists accumulate over all sources.
+ *
+ * Return: 0; SW_CONF_HELP and the like; SW_E_INVALID with a message that names the option, and the
+ * line or the variable: "/etc/swarm/swarmd.conf:3: port: 70000 is not between 1 and 65535".
  */
 int sw_conf_load(const struct sw_conf *conf, const struct sw_conf_sources *from, int argc,
                  char **argv, void *out, int *rest, struct sw_err *err);

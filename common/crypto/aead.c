@@ -222,11 +222,6 @@ const struct sw_aead *sw_aead_provider(size_t i)
     return i < chosen.n ? chosen.all[i] : NULL;
 }
 
-const struct sw_aead *sw_aead_get(enum sw_aead_suite suite)
-{
-    return suite == SW_AEAD_AES256_GCM ? chosen.gcm : chosen.chacha;
-}
-
 uint32_t sw_aead_suites(void)
 {
     return (chosen.gcm != NULL ? (uint32_t)SW_AEAD_AES256_GCM : 0u) |

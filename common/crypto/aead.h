@@ -57,8 +57,6 @@ struct sw_aead {
  * Return: 0, also when called again; SW_E_CRYPTO when no suite passes its test.
  */
 int sw_aead_init(struct sw_err *err);
-/** sw_aead_get() - Return: the provider in use, static; NULL when this machine lacks the suite. */
-const struct sw_aead *sw_aead_get(enum sw_aead_suite suite);
 /** sw_aead_suites() - the suites this machine can do, as bits. */
 uint32_t sw_aead_suites(void);
 /** sw_aead_best() - of the suites both ends can do. Return: NULL when there is none. */

@@ -224,14 +224,6 @@ int sw_cert_verify_issuer(const struct sw_cert *cert, const struct sw_root *root
     return 0;
 }
 
-int sw_cert_verify(const struct sw_cert *cert, const struct sw_root *roots, size_t n,
-                   int64_t now_ns, struct sw_err *err)
-{
-    int r = sw_cert_verify_issuer(cert, roots, n, err);
-
-    return r < 0 ? r : sw_cert_check_time(cert, now_ns, err);
-}
-
 int64_t sw_cert_renew_at(const struct sw_cert *cert, double random)
 {
     double life = (double)(cert->not_after_ns - cert->not_before_ns);

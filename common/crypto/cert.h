@@ -105,24 +105,21 @@ int sw_cert_issue(struct sw_cert *out, const struct sw_root_key *root,
 int sw_cert_decode(struct sw_cert *out, const void *bytes, size_t len, struct sw_err *err);
 
 /**
- * sw_cert_verify() - is @cert good now, for this cluster, under one of these roots?
+ * sw_cert_verify_issuer() - check that one of @roots issued @cert for this cluster. The validity
+ * period is left to sw_cert_check_time().
  * @roots: all that are trusted, @n of them, at least one, all of one cluster
  *
  * Return: 0, -ENOMEM, or SW_E_PERMISSION / SW_E_CRYPTO with one of these texts, in this order:
  *   "is of cluster A, this is cluster B"
  *   "was issued by an unknown root ..."
  *   "bad signature"                           SW_E_CRYPTO
- *   "is not yet valid: is the clock of this machine right? certificate valid from A to B, now C"
- *   "has expired: ..."                        likewise
  * each preceded by "certificate of node <id>".
  */
-int sw_cert_verify(const struct sw_cert *cert, const struct sw_root *roots, size_t n,
-                   int64_t now_ns, struct sw_err *err);
-
-/** sw_cert_verify_issuer() - like sw_cert_verify(), but ignore the validity period. */
 int sw_cert_verify_issuer(const struct sw_cert *cert, const struct sw_root *roots, size_t n,
                           struct sw_err *err);
-/** sw_cert_check_time() - check only the validity period, with the errors of sw_cert_verify(). */
+/** sw_cert_check_time() - check the validity period.
+ * Return: 0; SW_E_PERMISSION "certificate of node <id> is not yet valid: ..." or "... has
+ * expired: ...", with the period and the current time. */
 int sw_cert_check_time(const struct sw_cert *cert, int64_t now_ns, struct sw_err *err);
 /** sw_cert_is_current() - true if @now_ns is within the validity period. */
 bool sw_cert_is_current(const struct sw_cert *cert, int64_t now_ns);

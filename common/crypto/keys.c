@@ -89,34 +89,3 @@ int sw_dh(const struct sw_dh_key *k, const uint8_t public_key[SW_KEY_BYTES],
 {
     return crypto_scalarmult(out, k->secret, public_key) == 0 ? 0 : SW_E_CRYPTO;
 }
-
-void sw_hkdf(const struct sw_hkdf_input *in, uint8_t *out, size_t out_len)
-{
-    static const uint8_t zero_salt[32];
-    crypto_auth_hmacsha256_state st;
-    uint8_t prk[32];
-    uint8_t t[32];
-    size_t t_len = 0;
-
-    assert(out_len <= sizeof(t) * 255);
-    (void)crypto_auth_hmacsha256_init(&st, in->salt_len != 0 ? in->salt : zero_salt,
-                                      in->salt_len != 0 ? in->salt_len : sizeof(zero_salt));
-    (void)crypto_auth_hmacsha256_update(&st, in->ikm, in->ikm_len);
-    (void)crypto_auth_hmacsha256_final(&st, prk);
-    for (uint8_t counter = 1; out_len > 0; counter++) {
-        size_t take = SW_MIN(out_len, sizeof(t));
-
-        (void)crypto_auth_hmacsha256_init(&st, prk, sizeof(prk));
-        (void)crypto_auth_hmacsha256_update(&st, t, t_len);
-        (void)crypto_auth_hmacsha256_update(&st, in->info, in->info_len);
-        (void)crypto_auth_hmacsha256_update(&st, &counter, 1);
-        (void)crypto_auth_hmacsha256_final(&st, t);
-        t_len = sizeof(t);
-        memcpy(out, t, take);
-        out += take;
-        out_len -= take;
-    }
-    sw_wipe(&st, sizeof(st));
-    sw_wipe(prk, sizeof(prk));
-    sw_wipe(t, sizeof(t));
-}

@@ -49,15 +49,4 @@ void sw_dh_key_from_secret(struct sw_dh_key *out, const uint8_t secret[SW_KEY_BY
 int sw_dh(const struct sw_dh_key *k, const uint8_t public_key[SW_KEY_BYTES],
           uint8_t out[SW_KEY_BYTES]);
 
-struct sw_hkdf_input {
-    const void *salt; /* may be NULL when salt_len is 0 */
-    size_t salt_len;
-    const void *ikm; /* the secret */
-    size_t ikm_len;
-    const void *info; /* domain string and whatever the key is bound to */
-    size_t info_len;
-};
-/** sw_hkdf() - HKDF-SHA256 (RFC 5869), @out_len <= 255 * 32. */
-void sw_hkdf(const struct sw_hkdf_input *in, uint8_t *out, size_t out_len);
-
 #endif

@@ -450,9 +450,3 @@ void sw_noise_split(const struct sw_noise *n, struct sw_noise_cipher *send,
     memcpy(second->key, out[1], SW_KEY_BYTES);
     sw_wipe(out, sizeof(out));
 }
-
-size_t sw_noise_hash(const struct sw_noise *n, uint8_t out[SW_NOISE_HASH_MAX])
-{
-    memcpy(out, n->h, n->hash_len);
-    return n->hash_len;
-}

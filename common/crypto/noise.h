@@ -101,8 +101,5 @@ const uint8_t *sw_noise_peer(const struct sw_noise *n);
 /** sw_noise_split() - once done: the ciphers of both directions. */
 void sw_noise_split(const struct sw_noise *n, struct sw_noise_cipher *send,
                     struct sw_noise_cipher *recv);
-/** sw_noise_hash() - handshake hash, to bind something to this very connection.
- * Return: its length, 32 or 64. */
-size_t sw_noise_hash(const struct sw_noise *n, uint8_t out[SW_NOISE_HASH_MAX]);
 
 #endif

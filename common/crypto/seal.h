@@ -39,10 +39,6 @@ void sw_seal_ring_init(struct sw_seal_ring *ring, const struct sw_id *cluster_id
 /** sw_seal_ring_add() - @key becomes the sealing key; one with the same id is replaced, the oldest
  * is dropped when there are SW_SEAL_KEYS_MAX. */
 void sw_seal_ring_add(struct sw_seal_ring *ring, const struct sw_seal_key *key);
-/** sw_seal_ring_rotate() - add a fresh key with the next id. */
-void sw_seal_ring_rotate(struct sw_seal_ring *ring);
-/** sw_seal_ring_retire() - forget every key but the sealing one (nothing older is left to open). */
-void sw_seal_ring_retire(struct sw_seal_ring *ring);
 
 /** sw_seal_size() - bytes sw_seal() writes for @n plain ones; a multiple of 8. */
 size_t sw_seal_size(size_t n);
@@ -97,9 +93,5 @@ int sw_key_wrap(const uint8_t kek[SW_KEY_BYTES], const char *purpose, const void
  * when @kek is not the one; SW_E_CORRUPT when malformed; -ENOMEM. */
 int sw_key_unwrap(const uint8_t kek[SW_KEY_BYTES], const char *purpose, const void *wrapped,
                   size_t n, struct sw_buf *out, struct sw_err *err);
-
-/** sw_seal_ring_encode() - keys as bytes (secret) for sw_key_wrap(). Return: 0, -ENOMEM. */
-int sw_seal_ring_encode(const struct sw_seal_ring *ring, struct sw_buf *out, struct sw_err *err);
-int sw_seal_ring_decode(struct sw_seal_ring *ring, const void *bytes, size_t n, struct sw_err *err);
 
 #endif

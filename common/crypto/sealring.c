@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <assert.h>
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/id.h"
 #include "common/crypto/seal.h"
 #include "common/crypto/sealfmt.h"
 #include "common/crypto/secret.h"
-
-#define KEY_RECORD (4 + SW_KEY_BYTES)
 
 void sw_seal_ring_init(struct sw_seal_ring *ring, const struct sw_id *cluster_id)
 {
@@ -45,61 +42,4 @@ void sw_seal_ring_add(struct sw_seal_ring *ring, const struct sw_seal_key *key)
         remove_at(ring, 0);
     ring->keys[ring->n++] = copy;
     sw_wipe(&copy, sizeof(copy));
-}
-
-void sw_seal_ring_rotate(struct sw_seal_ring *ring)
-{
-    struct sw_seal_key key = { .id = ring->n > 0 ? ring->keys[ring->n - 1].id + 1 : 1 };
-
-    if (key.id == 0)
-        key.id = 1;
-    sw_random(key.key, sizeof(key.key));
-    sw_seal_ring_add(ring, &key);
-    sw_wipe(&key, sizeof(key));
-}
-
-void sw_seal_ring_retire(struct sw_seal_ring *ring)
-{
-    while (ring->n > 1)
-        remove_at(ring, 0);
-}
-
-int sw_seal_ring_encode(const struct sw_seal_ring *ring, struct sw_buf *out, struct sw_err *err)
-{
-    uint8_t *at = sw_buf_reserve(out, SW_ID_BYTES + ring->n * KEY_RECORD);
-
-    if (at == NULL)
-        return sw_err_set(err, -ENOMEM, "encode the data keys");
-    memcpy(at, ring->cluster_id.b, SW_ID_BYTES);
-    for (size_t i = 0; i < ring->n; i++) {
-        uint8_t *record = at + SW_ID_BYTES + i * KEY_RECORD;
-
-        seal_put_u32(record, ring->keys[i].id);
-        memcpy(record + 4, ring->keys[i].key, SW_KEY_BYTES);
-    }
-    sw_buf_commit(out, SW_ID_BYTES + ring->n * KEY_RECORD);
-    return 0;
-}
-
-int sw_seal_ring_decode(struct sw_seal_ring *ring, const void *bytes, size_t n, struct sw_err *err)
-{
-    const uint8_t *in = bytes;
-    size_t keys;
-
-    if (n < SW_ID_BYTES || (n - SW_ID_BYTES) % KEY_RECORD != 0 ||
-        (n - SW_ID_BYTES) / KEY_RECORD > SW_SEAL_KEYS_MAX)
-        return sw_err_set(err, SW_E_CORRUPT, "no data keys (%zu bytes)", n);
-    keys = (n - SW_ID_BYTES) / KEY_RECORD;
-    for (size_t i = 0; i < keys; i++)
-        if (seal_get_u32(in + SW_ID_BYTES + i * KEY_RECORD) == 0)
-            return sw_err_set(err, SW_E_CORRUPT, "a data key has no number");
-    memset(ring, 0, sizeof(*ring));
-    memcpy(ring->cluster_id.b, in, SW_ID_BYTES);
-    for (size_t i = 0; i < keys; i++) {
-        const uint8_t *record = in + SW_ID_BYTES + i * KEY_RECORD;
-
-        ring->keys[ring->n].id = seal_get_u32(record);
-        memcpy(ring->keys[ring->n++].key, record + 4, SW_KEY_BYTES);
-    }
-    return 0;
 }

@@ -55,7 +55,6 @@ struct http_call {
     uint64_t head_timeout_ms;
     bool chunked;
     bool write_ended;
-    bool head_seen;
     bool hijacked;
     bool read_on;
     bool done; /* on_end was called, or the call was canceled */
@@ -118,7 +117,6 @@ static void parser_head(const struct http_call_head *head, void *arg)
     struct http_call *c = arg;
 
     uv_timer_stop(&c->timer);
-    c->head_seen = true;
     c->hijacked = head->hijacked;
     c->ops->on_head(c, head, c->arg);
 }

@@ -27,6 +27,7 @@
 #include "common/log/log.h"
 #include "manager/state/consensus/consensus.h"
 #include "manager/state/consensus/peer.h"
+#include "tests/lib/test_crypto.h"
 
 #define MEMBERS     3
 #define SAMPLES_MAX 2000000
@@ -408,7 +409,7 @@ int main(int argc, char **argv)
     if (sw_root_key_make(&root, &cluster, sw_now_ns(), &err) < 0)
         die("root", &err);
     sw_seal_ring_init(&b.ring, &cluster);
-    sw_seal_ring_rotate(&b.ring);
+    test_seal_ring_rotate(&b.ring);
     for (unsigned i = 0; i < MEMBERS; i++)
         b.id[i] = make_identity(&root);
     for (unsigned i = 1; i < MEMBERS; i++)

@@ -9,6 +9,7 @@
 #include "common/crypto/seal.h"
 #include "common/crypto/secret.h"
 #include "common/crypto/token.h"
+#include "tests/lib/test_crypto.h"
 
 static void text_forms(const uint8_t *data, size_t size)
 {
@@ -39,7 +40,7 @@ static void certificates(const uint8_t *data, size_t size)
 
     if (sw_root_decode(&root, data, size, &err) == 0 &&
         sw_cert_decode(&cert, data, size, &err) == 0)
-        (void)sw_cert_verify(&cert, &root, 1, 1700000000000000000ll, &err);
+        (void)test_cert_verify(&cert, &root, 1, 1700000000000000000ll, &err);
     (void)sw_cert_request_decode(&req, data, size, &err);
     if (sw_identity_decode(&id, data, size, &err) == 0)
         sw_identity_unref(id);
@@ -95,7 +96,6 @@ static void sealed(const uint8_t *data, size_t size)
     (void)sw_seal_reader_finish(r, &err);
     sw_seal_reader_free(r);
     (void)sw_key_unwrap(key.key, "fuzz", data, size, &out, &err);
-    (void)sw_seal_ring_decode(&ring, data, size, &err);
     sw_buf_fini(&out);
     free(plain);
 }

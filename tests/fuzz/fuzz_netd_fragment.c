@@ -66,8 +66,8 @@ static void setup(struct vtep_tx_sa *sender, struct vtep_rx *rx)
 
     if (sw_aead_init(&err) < 0)
         abort();
-    vtep_tx_sa_init(sender, sw_aead_get(SW_AEAD_CHACHA20_POLY1305), &secret);
-    vtep_rx_sa_init(&sa, sw_aead_get(SW_AEAD_CHACHA20_POLY1305), &secret);
+    vtep_tx_sa_init(sender, sw_aead_best(SW_AEAD_CHACHA20_POLY1305, sw_aead_suites()), &secret);
+    vtep_rx_sa_init(&sa, sw_aead_best(SW_AEAD_CHACHA20_POLY1305, sw_aead_suites()), &secret);
     sa.node = 1;
     sa.count = &count;
     sa.control = true;

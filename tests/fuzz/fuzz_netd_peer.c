@@ -63,8 +63,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (t == NULL) {
         if (sw_aead_init(&err) < 0)
             abort();
-        vtep_tx_sa_init(&tx, sw_aead_get(SW_AEAD_CHACHA20_POLY1305), &secret);
-        vtep_rx_sa_init(&rx_sa, sw_aead_get(SW_AEAD_CHACHA20_POLY1305), &secret);
+        vtep_tx_sa_init(&tx, sw_aead_best(SW_AEAD_CHACHA20_POLY1305, sw_aead_suites()), &secret);
+        vtep_rx_sa_init(&rx_sa, sw_aead_best(SW_AEAD_CHACHA20_POLY1305, sw_aead_suites()), &secret);
         rx_sa.node = 1;
         rx_sa.count = &peer;
         t = table(&rx_sa);

@@ -31,7 +31,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         if (sw_aead_init(&err) < 0)
             abort();
         t = vtep_table_new(0);
-        vtep_rx_sa_init(&sa, sw_aead_get(SW_AEAD_CHACHA20_POLY1305), &secret);
+        vtep_rx_sa_init(&sa, sw_aead_best(SW_AEAD_CHACHA20_POLY1305, sw_aead_suites()), &secret);
         sa.count = &count;
         vtep_map_add(&t->rx, sa.secret.index, (uintptr_t)&sa);
         vtep_merge_init(&rx.merge, buf);

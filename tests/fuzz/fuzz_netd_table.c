@@ -7,6 +7,7 @@
 #include "agent/net/netd/keyring.h"
 #include "agent/net/netd/owners.h"
 #include "swarm/v1/netd.pb-c.h"
+#include "tests/unit/agent/net/netd/networks.h"
 
 static void on_retire(void *ctx, struct netd_garbage *g)
 {

@@ -90,8 +90,10 @@ static struct vtep_table *make_table(void)
     t->self = SELF;
     for (uint32_t i = 0; i < PEERS; i++) {
         secret.index = i;
-        vtep_tx_sa_init(&peers[i].tx, sw_aead_get(SW_AEAD_CHACHA20_POLY1305), &secret);
-        vtep_rx_sa_init(&peers[i].rx, sw_aead_get(SW_AEAD_CHACHA20_POLY1305), &secret);
+        vtep_tx_sa_init(&peers[i].tx, sw_aead_best(SW_AEAD_CHACHA20_POLY1305, sw_aead_suites()),
+                        &secret);
+        vtep_rx_sa_init(&peers[i].rx, sw_aead_best(SW_AEAD_CHACHA20_POLY1305, sw_aead_suites()),
+                        &secret);
         vtep_net_add(net, 0x0a5a0001 + i, i + 1);
         targets[i].node = i + 1;
         targets[i].tx = &peers[i].tx;

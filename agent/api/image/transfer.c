@@ -130,8 +130,7 @@ static void on_load(struct http_request *req, void *arg)
     t->loads = a;
     r = platform_query_read(req, "platform", 148, &want, &err);
     if (r == 0)
-        r = image_load_platform(a->images, &t->op, want.os[0] != '\0' ? &want : NULL, &op_cb, t,
-                                &err);
+        r = image_load(a->images, &t->op, want.os[0] != '\0' ? &want : NULL, &op_cb, t, &err);
     transfer_start(t, r, &err);
 }
 

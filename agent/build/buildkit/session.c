@@ -6,13 +6,11 @@
 
 #include <errno.h>
 #include <string.h>
-#include <strings.h>
 
 #include "agent/build/buildkit/tunnel.h"
 #include "agent/build/buildkit/upgrade.h"
 #include "common/base/alloc.h"
 #include "common/base/list.h"
-#include "common/base/strs.h"
 #include "common/grpc/grpc.h"
 #include "common/http/http.h"
 #include "common/io/timer.h"
@@ -23,7 +21,6 @@
 /* HTTP headers of POST /session, and metadata keys of Control.Session. */
 #define KEY_ID     "x-docker-expose-session-uuid"
 #define KEY_SHARED "x-docker-expose-session-sharedkey"
-#define KEY_METHOD "x-docker-expose-session-grpc-method"
 
 struct sessions {
     struct uv_loop_s *loop;
@@ -38,7 +35,6 @@ struct session {
     bool serving;  /* see sessions_wait() */
     char *id;
     char *shared_key;
-    struct sw_strs methods;
     struct upgrade *upgrade; /* at most one of the two is set; neither after a disconnect */
     struct tunnel *tunnel;
 };
@@ -60,16 +56,7 @@ void session_unref(struct session *s)
         return;
     sw_free(s->id);
     sw_free(s->shared_key);
-    sw_strs_fini(&s->methods);
     sw_free(s);
-}
-
-bool session_offers(const struct session *s, const char *method)
-{
-    for (size_t i = 0; i < s->methods.n; i++)
-        if (strcasecmp(s->methods.v[i], method) == 0)
-            return true;
-    return false;
 }
 
 const char *session_shared_key(const struct session *s)
@@ -204,8 +191,6 @@ void sessions_http(struct sessions *all, struct http_request *req)
 {
     static const struct upgrade_events events = { .closed = on_closed, .started = on_serving };
     const char *id = http_header(req, KEY_ID);
-    size_t n = 0;
-    const struct http_header *headers = http_headers(req, &n);
     struct session *s;
 
     if (id == NULL) /* dockerd accepts such a session, although no build can refer to it */
@@ -215,9 +200,6 @@ void sessions_http(struct sessions *all, struct http_request *req)
         return;
     }
     s = session_new(id, http_header(req, KEY_SHARED));
-    for (size_t i = 0; i < n; i++)
-        if (strcasecmp(headers[i].name, KEY_METHOD) == 0)
-            sw_strs_add(&s->methods, headers[i].value);
     s->upgrade = upgrade_start(all->loop, req, &events, s);
     if (s->upgrade != NULL)
         register_session(all, s);
@@ -238,8 +220,6 @@ void sessions_tunnel(struct sessions *all, struct grpc_call *call)
         return;
     }
     s = session_new(id, grpc_meta(call, KEY_SHARED, 0, NULL));
-    for (size_t i = 0; grpc_meta(call, KEY_METHOD, i, NULL) != NULL; i++)
-        sw_strs_add(&s->methods, grpc_meta(call, KEY_METHOD, i, NULL));
     if (tunnel_new(&s->tunnel, all->loop, call, on_closed, s, &err) < 0) {
         session_unref(s);
         grpc_end(call, GRPC_RESOURCE_EXHAUSTED, "out of memory", NULL, 0);

@@ -43,9 +43,6 @@ sessions_wait(struct sessions *all, const char *id,
               void (*done)(void *arg, struct session *s, const struct sw_err *err), void *arg);
 void sessions_unwait(struct session_wait *w);
 void session_unref(struct session *s);
-/** session_offers() - whether the client serves @method, for example
- * "/moby.filesync.v1.FileSync/DiffCopy". The comparison ignores case. */
-bool session_offers(const struct session *s, const char *method);
 /** session_shared_key() - the client's stable identifier for its context directory, or "". */
 const char *session_shared_key(const struct session *s);
 /** session_grpc() - the connection for calls to the client.

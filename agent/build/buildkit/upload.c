@@ -27,11 +27,6 @@ struct upload {
     uint64_t bytes;
 };
 
-bool upload_is(const char *url)
-{
-    return strncmp(url, "http://" HOST "/", strlen("http://" HOST "/")) == 0;
-}
-
 static void stop(struct upload *u)
 {
     if (u->call != NULL)

@@ -13,9 +13,6 @@ struct upload; /* opaque */
 struct files_kept;
 struct session;
 
-/** upload_is() - whether the context @url refers to an upload through the session. */
-bool upload_is(const char *url);
-
 struct upload_options {
     struct files_kept *kept;     /* provides the temporary directory; borrowed */
     struct unpackers *unpackers; /* image_unpackers() */

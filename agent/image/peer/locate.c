@@ -183,7 +183,7 @@ static void on_located_fetch(const uint8_t *bytes, size_t len, const struct sw_e
         if (pin(f->reference, r, f->pinned))
             o.reference = f->pinned;
         no_such_image(f, r);
-        if (fetcher != NULL && r->n_peer_addrs > 0 && image_fetch(fetcher, NULL, &o, &f->err) == 0)
+        if (fetcher != NULL && r->n_peer_addrs > 0 && image_fetch(fetcher, &o, &f->err) == 0)
             return;
     }
     fetch_end(f, &f->err);

@@ -34,25 +34,22 @@ void image_fetcher_set_leader(struct image_fetcher *f, const char *(*leader)(voi
  * store is closed. */
 void image_fetcher_free(struct image_fetcher *f);
 
-struct image_fetch; /* one who waits, opaque */
 struct image_fetch_options {
     const char *reference;
     const char *const *addresses; /* "10.0.0.2:7946"; copied; tried in this order */
     size_t n_addresses;
     const uint64_t *nodes; /* keys for trying them through the leader, or 0; copied; may be NULL */
     uint64_t stall_ms;     /* without a byte from a peer, 0: 10 000 */
-    image_done *done;      /* once, unless canceled; SW_E_NOT_FOUND when no peer has it */
+    image_done *done;      /* once; SW_E_NOT_FOUND when no peer has it */
     void *arg;
 };
 /**
  * image_fetch() - get the image from the first peer that has it
- * @out: borrowed until done; may be NULL
  *
  * An image that is there already is done at once (in a later turn of the loop).
  * Return: 0; SW_E_INVALID for a bad reference; SW_E_NOT_FOUND without addresses; -ENOMEM.
  */
-int image_fetch(struct image_fetcher *f, struct image_fetch **out,
-                const struct image_fetch_options *opt, struct sw_err *err);
+int image_fetch(struct image_fetcher *f, const struct image_fetch_options *opt, struct sw_err *err);
 /* What a peer says of an image that it has; borrowed for the call. */
 struct image_facts {
     const char *manifest; /* digest */
@@ -75,7 +72,5 @@ struct image_facts {
 int image_ask(struct image_fetcher *f, const struct image_fetch_options *opt,
               void (*done)(const struct image_facts *facts, const struct sw_err *err, void *arg),
               void *arg, struct sw_err *err);
-/** image_fetch_cancel() - the last one to leave stops the transfer. */
-void image_fetch_cancel(struct image_fetch *w);
 
 #endif

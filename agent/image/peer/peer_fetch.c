@@ -29,7 +29,6 @@ enum transfer_state { TRANSFER_DIAL, TRANSFER_ASK, TRANSFER_INGEST, TRANSFER_END
 
 struct image_fetch {
     struct sw_list link; /* in transfer.waiters */
-    struct transfer *transfer;
     image_done *done;
     void *arg;
 };
@@ -529,8 +528,7 @@ static struct transfer *transfer_new(struct image_fetcher *f, const struct image
     return t;
 }
 
-int image_fetch(struct image_fetcher *f, struct image_fetch **out,
-                const struct image_fetch_options *opt, struct sw_err *err)
+int image_fetch(struct image_fetcher *f, const struct image_fetch_options *opt, struct sw_err *err)
 {
     struct image_fetch *w;
     struct image_ref ref;
@@ -550,24 +548,8 @@ int image_fetch(struct image_fetcher *f, struct image_fetch **out,
         sw_free(w);
         return sw_err_set(err, -ENOMEM, "fetch image");
     }
-    w->transfer = t;
     w->done = opt->done;
     w->arg = opt->arg;
     sw_list_push_back(&t->waiters, &w->link);
-    if (out != NULL)
-        *out = w;
     return 0;
-}
-
-void image_fetch_cancel(struct image_fetch *w)
-{
-    struct transfer *t;
-
-    if (w == NULL)
-        return;
-    t = w->transfer;
-    sw_list_del(&w->link);
-    sw_free(w);
-    if (sw_list_empty(&t->waiters) && t->state != TRANSFER_ENDED)
-        transfer_end(t, NULL);
 }

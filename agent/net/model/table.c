@@ -177,21 +177,3 @@ const struct table_resident *table_resident_find(const struct table *t, uint32_t
         return NULL;
     return bsearch(&addr, t->residents, t->n_residents, sizeof(*t->residents), compare_resident);
 }
-
-const struct table_service *table_service_find(const struct table *t, uint64_t key)
-{
-    size_t lo = 0;
-    size_t hi = t != NULL ? t->n_services : 0;
-
-    while (lo < hi) {
-        size_t mid = (lo + hi) / 2;
-
-        if (t->services[mid].key == key)
-            return &t->services[mid];
-        if (t->services[mid].key < key)
-            lo = mid + 1;
-        else
-            hi = mid;
-    }
-    return NULL;
-}

@@ -167,8 +167,6 @@ uint32_t table_addr_of(const struct table *t, struct sw_ip ip);
 
 /** table_resident_find() - Return: the resident of @t with @addr; NULL if it is not listed. */
 const struct table_resident *table_resident_find(const struct table *t, uint32_t addr);
-/** table_service_find() - Return: the service with @key; NULL if it is not listed or @t is NULL. */
-const struct table_service *table_service_find(const struct table *t, uint64_t key);
 uint32_t table_mask(uint8_t prefix_len);
 
 #endif

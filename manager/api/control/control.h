@@ -35,17 +35,14 @@ typedef void control_done(void *arg, const char *id, const struct sw_err *err);
 
 /* ---- services -------------------------------------------------------------------------------- */
 
-int control_service_create(struct control *c, Swarm__V1__ServiceSpec *spec, control_done *done,
-                           void *arg, struct sw_err *err);
-
 struct control_origin {
     const char *author;  /* for the history; copied. NULL: unknown */
     const char *dropped; /* see manager/volume/rename.h; borrowed during the call */
 };
-/** control_service_create_by() - the same, for a request from @by. */
-int control_service_create_by(struct control *c, Swarm__V1__ServiceSpec *spec,
-                              const struct control_origin *by, control_done *done, void *arg,
-                              struct sw_err *err);
+/** control_service_create() - create a service, for a request from @by. */
+int control_service_create(struct control *c, Swarm__V1__ServiceSpec *spec,
+                           const struct control_origin *by, control_done *done, void *arg,
+                           struct sw_err *err);
 
 struct control_service_update {
     const char *what;             /* id, name or prefix */

@@ -293,15 +293,9 @@ static bool is_job(const Swarm__V1__ServiceSpec *s)
            s->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB;
 }
 
-int control_service_create(struct control *c, Swarm__V1__ServiceSpec *spec, control_done *done,
-                           void *arg, struct sw_err *err)
-{
-    return control_service_create_by(c, spec, &(struct control_origin){ 0 }, done, arg, err);
-}
-
-int control_service_create_by(struct control *c, Swarm__V1__ServiceSpec *spec,
-                              const struct control_origin *by, control_done *done, void *arg,
-                              struct sw_err *err)
+int control_service_create(struct control *c, Swarm__V1__ServiceSpec *spec,
+                           const struct control_origin *by, control_done *done, void *arg,
+                           struct sw_err *err)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *s = pb_new(&swarm__v1__service__descriptor);
     struct sw_err ignored;

@@ -376,7 +376,7 @@ static void create(struct http_request *req, void *arg)
     }
     w = api_write_new(a, req, api_ok_created);
     api_service_warn(a, w, &(struct api_service_request){ NULL, spec, &warnings, by.dropped });
-    if (control_service_create_by(a->control, spec, &by, api_create_done, w, &err) < 0)
+    if (control_service_create(a->control, spec, &by, api_create_done, w, &err) < 0)
         api_refuse(w, &err);
 }
 

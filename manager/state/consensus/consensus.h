@@ -272,9 +272,6 @@ int consensus_recover(const char *dir, uint64_t member, const char *address, str
  */
 int consensus_seed(const struct consensus_options *o, uint64_t index, struct sw_err *err);
 
-/** consensus_exists() - does @dir hold a member (bootstrapped, or opened before)? */
-bool consensus_exists(const char *dir);
-
 /**
  * consensus_open() - start this member. Blocking: loads snapshot and log; fsm.restore() is called
  * inside, apply() from the loop later. An empty directory is a joining member: it waits until a

@@ -121,8 +121,3 @@ int consensus_recover(const char *dir, uint64_t member, const char *address, str
         return sw_err_set(err, SW_E_NOT_FOUND, "%s holds no raft member", dir);
     return offline(&o, recover, 0, err);
 }
-
-bool consensus_exists(const char *dir)
-{
-    return cons_dir_is_used(dir);
-}

@@ -306,20 +306,3 @@ void store_snapshot_free(struct store_snapshot *snap)
     (void)sqlite3_close(snap->db);
     sw_free(snap);
 }
-
-int store_snapshot(struct store *s, struct sw_buf *out, struct sw_err *err)
-{
-    struct store_snapshot *snap = NULL;
-    int r = store_snapshot_begin(&snap, s, err);
-
-    if (snap == NULL)
-        return r;
-    while (r == 0 && (r = store_snapshot_step(snap, err)) > 0)
-        r = store_snapshot_work(snap, err);
-    if (r == 0)
-        sw_buf_add(out, snap->data, snap->len);
-    if (r == 0 && sw_buf_failed(out))
-        r = sw_err_set(err, -ENOMEM, "take a snapshot");
-    store_snapshot_free(snap);
-    return r;
-}

@@ -51,10 +51,6 @@ int store_apply_step(struct store *s, uint64_t index, const void *data, size_t l
 /** store_is_applying() - true between STORE_AGAIN and the end of that entry. */
 bool store_is_applying(const struct store *s);
 
-/** store_snapshot() - append the whole state to @out. It blocks for a time proportional to the
- * state; a running manager uses snapshot.h. Return: 0; the errors listed there. */
-int store_snapshot(struct store *s, struct sw_buf *out, struct sw_err *err);
-
 /**
  * store_load() - decode a snapshot into a new store that has a view of its own. Any thread.
  * @out:  returned; release it with store_free(), also on any thread

@@ -14,11 +14,10 @@
 
 #include "agent/net/netd/dns/names.h"
 
-#define DNS_HDR          12u
-#define DNS_UDP_MIN      512u  /* what a client without EDNS takes */
-#define DNS_UDP_MAX      4096u /* more is truncated whatever the client says */
-#define DNS_TCP_MAX      65535u
-#define DNS_QUESTION_MAX (255u + 4u)
+#define DNS_HDR     12u
+#define DNS_UDP_MIN 512u  /* what a client without EDNS takes */
+#define DNS_UDP_MAX 4096u /* more is truncated whatever the client says */
+#define DNS_TCP_MAX 65535u
 
 enum dns_rcode {
     DNS_NOERROR = 0,

@@ -374,19 +374,6 @@ struct dns_names *dns_names_empty(const Swarm__V1__NetworkTable *t)
     return d;
 }
 
-int dns_names_new(struct dns_names **out, const Swarm__V1__NetworkTable *t, struct sw_err *err)
-{
-    Swarm__V1__NetworkTableDiff diff = table_as_diff(t);
-    struct dns_names *d = dns_names_empty(t);
-
-    if (d == NULL || dns_names_change(d, &diff) < 0) {
-        dns_names_free(d);
-        return sw_err_set(err, -ENOMEM, "names of network '%s'", t->name);
-    }
-    *out = d;
-    return 0;
-}
-
 void dns_names_free(struct dns_names *d)
 {
     struct service *s;

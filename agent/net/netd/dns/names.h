@@ -31,14 +31,12 @@ struct dns_record {
     const uint32_t *addrs; /* borrowed from the names */
 };
 
-/** dns_names_new() - from the network's table (borrowed for the call). Names too long for DNS are
- * left out. @out: returned. Return: 0, -ENOMEM. */
-int dns_names_new(struct dns_names **out, const Swarm__V1__NetworkTable *t, struct sw_err *err);
 /** dns_names_empty() - no names yet, for the network with @settings. Return: NULL if out of
  * memory. */
 struct dns_names *dns_names_empty(const Swarm__V1__NetworkTable *settings);
 /** dns_names_change() - apply the services and endpoints of @diff. An endpoint without a task_id
- * cannot be replaced or removed. Results of earlier lookups become invalid.
+ * cannot be replaced or removed. Names too long for DNS are left out. Results of earlier lookups
+ * become invalid.
  * Return: 0; -ENOMEM, after which lookups still work but every further change fails. */
 int dns_names_change(struct dns_names *d, const Swarm__V1__NetworkTableDiff *diff);
 void dns_names_free(struct dns_names *d); /* NULL is legal */

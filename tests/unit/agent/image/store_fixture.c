@@ -99,7 +99,7 @@ void feed(struct fixture *f, struct bytes b)
 int load(struct fixture *f, struct bytes archive)
 {
     f->lines[0] = '\0';
-    assert_int_equal(image_load(f->store, &f->op, &fixture_cb, f, &f->err), 0);
+    assert_int_equal(image_load(f->store, &f->op, NULL, &fixture_cb, f, &f->err), 0);
     feed(f, archive);
     return f->err.code;
 }

@@ -318,7 +318,7 @@ static void canceled_loads_leave_nothing(void **state)
     struct fixture *f = *state;
     struct bytes b = web_archive(PLAIN);
 
-    assert_int_equal(image_load(f->store, &f->op, &fixture_cb, f, &f->err), 0);
+    assert_int_equal(image_load(f->store, &f->op, NULL, &fixture_cb, f, &f->err), 0);
     image_input(f->op, b.p, b.n / 2);
     uv_run(&f->loop, UV_RUN_NOWAIT);
     image_op_cancel(f->op);
@@ -326,7 +326,7 @@ static void canceled_loads_leave_nothing(void **state)
     assert_false(f->done);
     assert_int_equal(image_count(f->store), 0);
     /* Closing cancels too, and says so. */
-    assert_int_equal(image_load(f->store, &f->op, &fixture_cb, f, &f->err), 0);
+    assert_int_equal(image_load(f->store, &f->op, NULL, &fixture_cb, f, &f->err), 0);
     image_input(f->op, b.p, b.n / 2);
     close_store(f);
     assert_true(f->done);
@@ -437,7 +437,7 @@ static void many_loads_at_once_share_what_they_bring(void **state)
 
     b = web_archive(PLAIN);
     for (size_t i = 0; i < 6; i++) {
-        assert_int_equal(image_load(f->store, &op, &counting, &done, &f->err), 0);
+        assert_int_equal(image_load(f->store, &op, NULL, &counting, &done, &f->err), 0);
         image_input(op, b.p, b.n);
         image_input_end(op);
     }

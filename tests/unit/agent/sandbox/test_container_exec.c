@@ -230,7 +230,7 @@ static void a_slow_client_gets_everything(void **state)
 
 static void x_started(struct container_exec *x, pid_t pid, void *data)
 {
-    assert_int_equal(container_exec_pid(x), pid);
+    (void)x;
     assert_true(pid > 1);
     ((struct client *)data)->started = true;
 }

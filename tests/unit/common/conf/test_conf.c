@@ -100,7 +100,7 @@ static int run(const struct sw_conf *c, const char *line)
         p += n + (p[n] == ' ');
     }
     argv[argc] = NULL;
-    return sw_conf_parse(c, argc, argv, &o, &rest, &err);
+    return sw_conf_load(c, &(struct sw_conf_sources){ 0 }, argc, argv, &o, &rest, &err);
 }
 
 static void defaults_hold_when_nothing_is_said(void **state)

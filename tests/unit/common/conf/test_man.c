@@ -83,8 +83,10 @@ static void help_option_selects_the_man_page(void **state)
     struct sw_err err;
 
     (void)state;
-    assert_int_equal(sw_conf_parse(&conf, 2, man, &o, NULL, &err), SW_CONF_MAN);
-    assert_int_equal(sw_conf_parse(&conf, 2, file, &o, NULL, &err), SW_CONF_MAN_FILE);
+    assert_int_equal(sw_conf_load(&conf, &(struct sw_conf_sources){ 0 }, 2, man, &o, NULL, &err),
+                     SW_CONF_MAN);
+    assert_int_equal(sw_conf_load(&conf, &(struct sw_conf_sources){ 0 }, 2, file, &o, NULL, &err),
+                     SW_CONF_MAN_FILE);
 }
 
 int main(void)

@@ -126,8 +126,9 @@ static void a_packet_with_any_bit_turned_over_is_refused(void **state)
 static void the_suite_is_one_that_both_ends_can_do(void **state)
 {
     (void)state;
-    assert_ptr_equal(sw_aead_best(3, 2), sw_aead_get(SW_AEAD_CHACHA20_POLY1305));
-    assert_ptr_equal(sw_aead_best(3, 3), sw_aead_get(SW_AEAD_AES256_GCM));
+    assert_int_equal(sw_aead_best(3, 2)->suite, SW_AEAD_CHACHA20_POLY1305);
+    if ((sw_aead_suites() & SW_AEAD_AES256_GCM) != 0)
+        assert_int_equal(sw_aead_best(3, 3)->suite, SW_AEAD_AES256_GCM);
     assert_null(sw_aead_best(1, 2));
     assert_null(sw_aead_best(3, 0));
 }

@@ -11,6 +11,7 @@
 #include "common/base/macro.h"
 #include "common/crypto/cert.h"
 #include "common/crypto/secret.h"
+#include "tests/lib/test_crypto.h"
 #include "tests/lib/test_heap.h"
 
 #define HOUR (3600ll * SW_NS_PER_S)
@@ -57,7 +58,7 @@ static int teardown(void **state)
 
 static int verify(struct fixture *f, int64_t now)
 {
-    return sw_cert_verify(&f->cert, &f->root.root, 1, now, &f->err);
+    return test_cert_verify(&f->cert, &f->root.root, 1, now, &f->err);
 }
 
 static void an_issued_certificate_says_what_was_granted(void **state)
@@ -75,7 +76,7 @@ static void an_issued_certificate_says_what_was_granted(void **state)
     assert_true(sw_id_equal(&f->cert.cluster_id, &f->root.root.cluster_id));
     assert_int_equal(verify(f, NOW), 0);
     assert_int_equal(sw_cert_decode(&again, f->cert.bytes, f->cert.len, &f->err), 0);
-    assert_int_equal(sw_cert_verify(&again, &f->root.root, 1, NOW, &f->err), 0);
+    assert_int_equal(test_cert_verify(&again, &f->root.root, 1, NOW, &f->err), 0);
     assert_in_range(f->cert.len, 200, 300);
 }
 
@@ -107,7 +108,7 @@ static void another_cluster_is_named(void **state)
 
     cluster.b[15] = 2;
     assert_int_equal(sw_root_key_make(&other, &cluster, NOW, &f->err), 0);
-    assert_int_equal(sw_cert_verify(&f->cert, &other.root, 1, NOW, &f->err), SW_E_PERMISSION);
+    assert_int_equal(test_cert_verify(&f->cert, &other.root, 1, NOW, &f->err), SW_E_PERMISSION);
     assert_string_equal(f->err.msg, "certificate of node 0000000000000000000000001 is of cluster "
                                     "000000000000000000000000z, this is cluster "
                                     "0000000000000000000000002");
@@ -122,8 +123,8 @@ static void any_trusted_root_will_do_and_no_other(void **state)
     assert_int_equal(sw_root_key_make(&next, &f->root.root.cluster_id, NOW + DAY, &f->err), 0);
     roots[0] = next.root;
     roots[1] = f->root.root;
-    assert_int_equal(sw_cert_verify(&f->cert, roots, 2, NOW, &f->err), 0);
-    assert_int_equal(sw_cert_verify(&f->cert, roots, 1, NOW, &f->err), SW_E_PERMISSION);
+    assert_int_equal(test_cert_verify(&f->cert, roots, 2, NOW, &f->err), 0);
+    assert_int_equal(test_cert_verify(&f->cert, roots, 1, NOW, &f->err), SW_E_PERMISSION);
     assert_non_null(strstr(f->err.msg, "was issued by an unknown root"));
 }
 
@@ -144,7 +145,7 @@ static void any_changed_bit_is_noticed(void **state)
             continue;
         }
         decoded++;
-        if (sw_cert_verify(&cert, &f->root.root, 1, NOW, &f->err) == 0)
+        if (test_cert_verify(&cert, &f->root.root, 1, NOW, &f->err) == 0)
             fail_msg("bit %zu may be changed", bit);
     }
     assert_true(decoded > 1000);
@@ -261,7 +262,7 @@ static int all_codecs(struct fixture *f, struct sw_err *err)
     if (r == 0)
         r = sw_cert_issue(&cert, &f->root, &req, &f->grant, err);
     if (r == 0)
-        r = sw_cert_verify(&cert, &root, 1, NOW, err);
+        r = test_cert_verify(&cert, &root, 1, NOW, err);
     return r;
 }
 
@@ -283,35 +284,6 @@ static void any_allocation_may_fail(void **state)
     assert_true(nth > 20);
 }
 
-/* RFC 5869, appendix A.1 and A.3. */
-static void hkdf_matches_its_specification(void **state)
-{
-    uint8_t ikm[22];
-    uint8_t salt[13];
-    uint8_t info[10];
-    uint8_t expected[42];
-    uint8_t out[42];
-    struct sw_hkdf_input in = { salt, sizeof(salt), ikm, sizeof(ikm), info, sizeof(info) };
-
-    (void)state;
-    memset(ikm, 0x0b, sizeof(ikm));
-    for (size_t i = 0; i < sizeof(salt); i++)
-        salt[i] = (uint8_t)i;
-    for (size_t i = 0; i < sizeof(info); i++)
-        info[i] = (uint8_t)(0xf0 + i);
-    assert_true(sw_hex_parse("3cb25f25faacd57a90434f64d0362f2a2d2d0a90cf1a5a4c5db02d56ecc4c5bf"
-                             "34007208d5b887185865",
-                             expected, sizeof(expected)));
-    sw_hkdf(&in, out, sizeof(out));
-    assert_memory_equal(out, expected, sizeof(out));
-    in.salt_len = in.info_len = 0;
-    assert_true(sw_hex_parse("8da4e775a563c18f715f802a063c5a31b8a11f5c5ee1879ec3454e5f3c738d2d"
-                             "9d201395faa4b61a96c8",
-                             expected, sizeof(expected)));
-    sw_hkdf(&in, out, sizeof(out));
-    assert_memory_equal(out, expected, sizeof(out));
-}
-
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -329,7 +301,6 @@ int main(void)
         T(renewal_lies_between_half_and_four_fifths),
         T(a_root_key_must_belong_to_its_record),
         T(any_allocation_may_fail),
-        T(hkdf_matches_its_specification),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

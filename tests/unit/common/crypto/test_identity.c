@@ -14,6 +14,7 @@
 
 #include "common/crypto/identity.h"
 #include "common/crypto/secret.h"
+#include "tests/lib/test_crypto.h"
 #include "tests/lib/test_heap.h"
 
 #define NOW 1700000000000000000ll
@@ -81,7 +82,7 @@ static void a_saved_identity_is_the_same_when_loaded(void **state)
     assert_memory_equal(&back->dh, &f->node->dh, sizeof(back->dh));
     assert_true(back->has_cert);
     assert_int_equal(back->n_roots, 1);
-    assert_int_equal(sw_cert_verify(&back->cert, back->roots, 1, NOW, &f->err), 0);
+    assert_int_equal(test_cert_verify(&back->cert, back->roots, 1, NOW, &f->err), 0);
     sw_identity_unref(back);
 }
 

@@ -110,7 +110,6 @@ static void run_vector(const struct noise_vector *v)
     struct sw_noise side[2];
     struct sw_noise_cipher send[2];
     struct sw_noise_cipher recv[2];
-    uint8_t hash[SW_NOISE_HASH_MAX];
     uint8_t expected[MAX];
     size_t i = 0;
 
@@ -122,8 +121,8 @@ static void run_vector(const struct noise_vector *v)
                           v->messages[i].ciphertext);
     assert_true(sw_noise_is_done(&side[1]));
     for (int k = 0; k < 2; k++) {
-        assert_int_equal(sw_noise_hash(&side[k], hash), unhex(v->hash, expected));
-        assert_memory_equal(hash, expected, strlen(v->hash) / 2);
+        assert_int_equal(side[k].hash_len, unhex(v->hash, expected));
+        assert_memory_equal(side[k].h, expected, strlen(v->hash) / 2);
         sw_noise_split(&side[k], &send[k], &recv[k]);
         sw_noise_fini(&side[k]);
     }

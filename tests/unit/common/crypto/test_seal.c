@@ -12,6 +12,7 @@
 #include "common/base/macro.h"
 #include "common/crypto/seal.h"
 #include "common/crypto/secret.h"
+#include "tests/lib/test_crypto.h"
 #include "tests/lib/test_heap.h"
 
 static struct sw_err err;
@@ -24,7 +25,7 @@ static int setup(void **state)
     (void)state;
     assert_int_equal(sw_crypto_init(&err), 0);
     sw_seal_ring_init(&ring, &cluster);
-    sw_seal_ring_rotate(&ring);
+    test_seal_ring_rotate(&ring);
     return 0;
 }
 
@@ -97,7 +98,7 @@ static void an_entry_of_another_cluster_does_not_open(void **state)
     assert_int_equal(sw_unseal(&other, sealed, sw_seal_size(5), out, &n, &err), SW_E_CORRUPT);
 }
 
-static void old_keys_open_until_they_are_retired(void **state)
+static void old_keys_open_until_they_are_dropped(void **state)
 {
     uint8_t sealed[64];
     uint8_t out[64];
@@ -105,11 +106,12 @@ static void old_keys_open_until_they_are_retired(void **state)
 
     (void)state;
     sw_seal(&ring, "hello", 5, sealed);
-    sw_seal_ring_rotate(&ring);
+    test_seal_ring_rotate(&ring);
     assert_int_equal(ring.n, 2);
     assert_int_equal(ring.keys[1].id, ring.keys[0].id + 1);
     assert_int_equal(sw_unseal(&ring, sealed, sw_seal_size(5), out, &n, &err), 0);
-    sw_seal_ring_retire(&ring);
+    while (ring.keys[0].id == 1)
+        test_seal_ring_rotate(&ring);
     assert_int_equal(sw_unseal(&ring, sealed, sw_seal_size(5), out, &n, &err), SW_E_NOT_FOUND);
     assert_string_equal(err.msg, "sealed with data key 1, which is not known here");
 }
@@ -118,32 +120,13 @@ static void a_ring_keeps_the_newest_eight(void **state)
 {
     (void)state;
     for (int i = 0; i < 20; i++)
-        sw_seal_ring_rotate(&ring);
+        test_seal_ring_rotate(&ring);
     assert_int_equal(ring.n, 8);
     assert_int_equal(ring.keys[0].id, 14);
     assert_int_equal(ring.keys[7].id, 21);
     sw_seal_ring_add(&ring, &ring.keys[0]); /* again: becomes the sealing one */
     assert_int_equal(ring.n, 8);
     assert_int_equal(ring.keys[7].id, 14);
-}
-
-static void a_ring_survives_encoding(void **state)
-{
-    struct sw_buf b = SW_BUF_INIT;
-    struct sw_seal_ring back;
-
-    (void)state;
-    sw_seal_ring_rotate(&ring);
-    assert_int_equal(sw_seal_ring_encode(&ring, &b, &err), 0);
-    assert_int_equal(b.len, 16 + 2 * 36);
-    assert_int_equal(sw_seal_ring_decode(&back, b.data, b.len, &err), 0);
-    assert_memory_equal(&back, &ring, sizeof(ring));
-    for (size_t n = 0; n < b.len; n++)
-        if (n != 16 && n != 16 + 36)
-            assert_int_equal(sw_seal_ring_decode(&back, b.data, n, &err), SW_E_CORRUPT);
-    memset(b.data + 16, 0, 4); /* no key has the number 0 */
-    assert_int_equal(sw_seal_ring_decode(&back, b.data, b.len, &err), SW_E_CORRUPT);
-    sw_secret_buf_fini(&b);
 }
 
 static void wrapped_keys_open_with_their_key_and_purpose(void **state)
@@ -291,9 +274,8 @@ int main(void)
         T(equal_entries_look_different),
         T(any_changed_bit_of_an_entry_is_noticed),
         T(an_entry_of_another_cluster_does_not_open),
-        T(old_keys_open_until_they_are_retired),
+        T(old_keys_open_until_they_are_dropped),
         T(a_ring_keeps_the_newest_eight),
-        T(a_ring_survives_encoding),
         T(wrapped_keys_open_with_their_key_and_purpose),
         T(snapshots_come_back_however_they_are_cut),
         T(a_cut_or_altered_snapshot_is_noticed),

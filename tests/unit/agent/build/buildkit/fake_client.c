@@ -24,12 +24,6 @@ const char *session_shared_key(const struct session *s)
     return the_client->shared_key;
 }
 
-bool session_offers(const struct session *s, const char *method)
-{
-    assert_ptr_equal(s, FAKE_SESSION);
-    return method != NULL;
-}
-
 /* ---- the two ends of the connection ---------------------------------------------------------- */
 
 static size_t write_to_client(void *arg, const void *p, size_t len)

@@ -107,7 +107,6 @@ static void run(struct fixture *f)
                                       .unpackers = f->unpackers,
                                       .url = "http://buildkit-session/abc" };
 
-    assert_true(upload_is(o.url));
     assert_int_equal(upload_start(&f->upload, FAKE_SESSION, &o, &events, f, &f->err), 0);
     fake_client_run(&f->client, &f->done);
 }

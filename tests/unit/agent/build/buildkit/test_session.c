@@ -390,8 +390,6 @@ static void http_session_serves_calls(void **state)
     assert_int_equal(early.done, 1);
     assert_null(sessions_wait(f->all, "abc", on_done, &late));
     assert_ptr_equal(late.s, early.s);
-    assert_true(session_offers(late.s, "/moby.FILESYNC.v1.auth/credentials"));
-    assert_false(session_offers(late.s, "/moby.filesync.v1.Auth"));
     assert_string_equal(session_shared_key(late.s), "src:1234");
     call(late.s, &a);
     run(f);
@@ -500,7 +498,6 @@ static void tunneled_session_serves_calls(void **state)
     run(f);
     (void)sessions_wait(f->all, "abc", on_done, &w);
     assert_non_null(w.s);
-    assert_true(session_offers(w.s, METHOD));
     assert_string_equal(session_shared_key(w.s), "");
     call(w.s, &a);
     run(f);

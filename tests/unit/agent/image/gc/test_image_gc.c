@@ -134,7 +134,7 @@ static void store(struct fixture *f, char name, bool automatic)
     char tags[16];
 
     (void)snprintf(tags, sizeof(tags), "[\"%c:1\"]", name);
-    assert_int_equal(image_load(f->store, &f->op, &fixture_cb, f, &f->err), 0);
+    assert_int_equal(image_load(f->store, &f->op, NULL, &fixture_cb, f, &f->err), 0);
     f->op->automatic = automatic;
     feed(f, docker_archive(&layer, 1, config.p, tags, PLAIN));
     assert_int_equal(f->err.code, 0);

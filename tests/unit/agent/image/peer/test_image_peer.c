@@ -120,7 +120,7 @@ static void load_into_a(struct fixture *f, size_t bytes)
     layer = make_tar(&e, 1, PLAIN);
     config = image_json(&layer, 1, "{}");
     archive = docker_archive(&layer, 1, config.p, "[\"web:1\"]", PLAIN);
-    assert_int_equal(image_load(f->a, &f->op, &cb, f, &f->err), 0);
+    assert_int_equal(image_load(f->a, &f->op, NULL, &cb, f, &f->err), 0);
     image_input(f->op, archive.p, archive.n);
     image_input_end(f->op);
     wait_done(f, 1);
@@ -148,7 +148,7 @@ static void an_image_is_taken_over_from_the_first_that_has_it(void **state)
 
     load_into_a(f, 5 * 1000 * 1000);
     for (int i = 0; i < 3; i++) /* three want it: one transfer */
-        assert_int_equal(image_fetch(f->fetcher, NULL, &opt, &f->err), 0);
+        assert_int_equal(image_fetch(f->fetcher, &opt, &f->err), 0);
     wait_done(f, 3);
     assert_int_equal(f->err.code, 0);
     assert_int_equal(image_find(f->a, "web:1", &in_a, &f->err), 0);
@@ -158,7 +158,7 @@ static void an_image_is_taken_over_from_the_first_that_has_it(void **state)
     assert_int_equal(image_resolve(f->b, "web:1", &c, &f->err), 0);
     assert_int_equal(access(c->lower[0], F_OK), 0);
     image_config_free(c);
-    assert_int_equal(image_fetch(f->fetcher, NULL, &opt, &f->err), 0); /* it is there now */
+    assert_int_equal(image_fetch(f->fetcher, &opt, &f->err), 0); /* it is there now */
     wait_done(f, 1);
     assert_int_equal(f->err.code, 0);
 }
@@ -169,17 +169,17 @@ static void an_image_that_nobody_has_is_not_found(void **state)
     const char *addresses[] = { f->address };
     struct image_fetch_options opt = options(f, addresses, 1);
 
-    assert_int_equal(image_fetch(f->fetcher, NULL, &opt, &f->err), 0);
+    assert_int_equal(image_fetch(f->fetcher, &opt, &f->err), 0);
     wait_done(f, 1);
     assert_int_equal(f->err.code, SW_E_NOT_FOUND);
     assert_string_equal(f->err.msg, "No such image: web:1");
     opt.addresses = (const char *const[]){ f->nobody };
-    assert_int_equal(image_fetch(f->fetcher, NULL, &opt, &f->err), 0);
+    assert_int_equal(image_fetch(f->fetcher, &opt, &f->err), 0);
     wait_done(f, 1);
     assert_int_not_equal(f->err.code, 0);
     assert_int_not_equal(f->err.code, SW_E_NOT_FOUND);
     opt.n_addresses = 0;
-    assert_int_equal(image_fetch(f->fetcher, NULL, &opt, &f->err), SW_E_NOT_FOUND);
+    assert_int_equal(image_fetch(f->fetcher, &opt, &f->err), SW_E_NOT_FOUND);
 }
 
 /* Uploads over a slow line, say; their input has not come. */
@@ -193,8 +193,8 @@ static void clients_that_are_slow_hold_up_no_fetch(void **state)
 
     load_into_a(f, 1000);
     for (size_t i = 0; i < SW_ARRAY_LEN(slow); i++)
-        assert_int_equal(image_load(f->b, &slow[i], &cb, f, &f->err), 0);
-    assert_int_equal(image_fetch(f->fetcher, NULL, &opt, &f->err), 0);
+        assert_int_equal(image_load(f->b, &slow[i], NULL, &cb, f, &f->err), 0);
+    assert_int_equal(image_fetch(f->fetcher, &opt, &f->err), 0);
     wait_done(f, 1);
     assert_int_equal(f->err.code, 0);
     for (size_t i = 0; i < SW_ARRAY_LEN(slow); i++)
@@ -213,7 +213,7 @@ static void a_peer_out_of_reach_is_no_verdict(void **state)
     strcpy(sa.sun_path, f->nobody + strlen("unix:"));
     assert_int_equal(bind(fd, (struct sockaddr *)&sa, sizeof(sa)), 0);
     close(fd); /* the name stays, nobody listens */
-    assert_int_equal(image_fetch(f->fetcher, NULL, &opt, &f->err), 0);
+    assert_int_equal(image_fetch(f->fetcher, &opt, &f->err), 0);
     wait_done(f, 1);
     assert_int_equal(f->err.code, SW_E_UNAVAILABLE);
 }
@@ -239,13 +239,13 @@ static void a_peer_that_falls_silent_is_left_for_the_next(void **state)
     methods[1].on_open = on_silent_open;
     serve(f, &silent, f->nobody, methods);
     opt.stall_ms = 100;
-    assert_int_equal(image_fetch(f->fetcher, NULL, &opt, &f->err), 0);
+    assert_int_equal(image_fetch(f->fetcher, &opt, &f->err), 0);
     wait_done(f, 1);
     assert_int_equal(f->err.code, SW_E_DEADLINE);
     assert_non_null(strstr(f->err.msg, f->nobody)); /* whose fault it is */
     opt.n_addresses = 2;
     opt.stall_ms = 1000; /* the good one may be slow on a busy machine */
-    assert_int_equal(image_fetch(f->fetcher, NULL, &opt, &f->err), 0);
+    assert_int_equal(image_fetch(f->fetcher, &opt, &f->err), 0);
     wait_done(f, 1);
     assert_int_equal(f->err.code, 0);
     sw_rpc_server_free(silent);
@@ -311,19 +311,19 @@ static void a_damaged_blob_is_not_taken(void **state)
     fseek(blob, 200000, SEEK_SET);
     fputs("damage", blob);
     fclose(blob);
-    assert_int_equal(image_fetch(f->fetcher, NULL, &opt, &f->err), 0);
+    assert_int_equal(image_fetch(f->fetcher, &opt, &f->err), 0);
     wait_done(f, 1);
     assert_int_equal(f->err.code, SW_E_INVALID);
     assert_non_null(strstr(f->err.msg, "layer 1: digest mismatch: expected sha256:"));
     assert_int_equal(image_count(f->b), 0);
     assert_int_equal(truncate(path, 1000), 0); /* shorter than the manifest says */
-    assert_int_equal(image_fetch(f->fetcher, NULL, &opt, &f->err), 0);
+    assert_int_equal(image_fetch(f->fetcher, &opt, &f->err), 0);
     wait_done(f, 1);
     assert_int_not_equal(f->err.code, 0);
     assert_int_equal(image_count(f->b), 0);
 }
 
-static void fetches_can_be_canceled_at_any_time(void **state)
+static void a_fetcher_can_be_freed_at_any_time(void **state)
 {
     struct fixture *f = *state;
     const char *addresses[] = { f->address };
@@ -331,17 +331,18 @@ static void fetches_can_be_canceled_at_any_time(void **state)
 
     load_into_a(f, 2000000);
     for (int turns = 0; turns < 30; turns++) {
-        struct image_fetch *w;
-
-        assert_int_equal(image_fetch(f->fetcher, &w, &opt, &f->err), 0);
+        assert_int_equal(image_fetch(f->fetcher, &opt, &f->err), 0);
         for (int i = 0; i < turns && f->done == 0; i++)
             uv_run(&f->loop, UV_RUN_ONCE);
         if (f->done > 0)
             break; /* it was quicker */
-        image_fetch_cancel(w);
+        image_fetcher_free(f->fetcher);
+        assert_int_equal(f->done, 1);
+        f->done = 0;
+        assert_int_equal(image_fetcher_new(&f->fetcher, &f->loop, f->b, NULL, &f->err), 0);
     }
     f->done = 0;
-    assert_int_equal(image_fetch(f->fetcher, NULL, &opt, &f->err), 0); /* teardown ends this one */
+    assert_int_equal(image_fetch(f->fetcher, &opt, &f->err), 0); /* teardown ends this one */
 }
 
 static void on_any_facts(const struct image_facts *facts, const struct sw_err *err, void *arg)
@@ -360,7 +361,7 @@ static void unix_socket_is_rejected_as_a_peer_address(void **state)
     assert_int_equal(sw_identity_new(&node, &f->err), 0);
     image_fetcher_set_identity(f->fetcher, node);
     sw_identity_unref(node);
-    assert_int_equal(image_fetch(f->fetcher, NULL, &opt, &f->err), 0);
+    assert_int_equal(image_fetch(f->fetcher, &opt, &f->err), 0);
     wait_done(f, 1);
     assert_non_null(strstr(f->err.msg, "is no address for this purpose"));
     assert_int_equal(image_count(f->b), 0);
@@ -380,7 +381,7 @@ int main(void)
         T(clients_that_are_slow_hold_up_no_fetch),
         T(a_question_names_the_digest_and_fetches_nothing),
         T(a_damaged_blob_is_not_taken),
-        T(fetches_can_be_canceled_at_any_time),
+        T(a_fetcher_can_be_freed_at_any_time),
         T(unix_socket_is_rejected_as_a_peer_address),
     };
 

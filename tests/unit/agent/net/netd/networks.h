@@ -8,8 +8,11 @@
 #ifndef SWARM_TESTS_NETD_NETWORKS_H
 #define SWARM_TESTS_NETD_NETWORKS_H
 
+#include <errno.h>
 #include <string.h>
 
+#include "agent/net/netd/dns/names.h"
+#include "proto/network_diff.h"
 #include "swarm/v1/network.pb-c.h"
 
 #define NET_MAX 8
@@ -85,6 +88,21 @@ static inline void net_front(struct test_net *n)
     net_begin(n, "front", 0x0a5b0000);
     net_service(n, 7, "web", 0x0a5b0009, NULL);
     net_endpoint(n, 0, "tool", 0x0a5b001f, 1, NULL);
+}
+
+/* The names of the whole table @t. @out: returned. Return: 0; -ENOMEM. */
+static inline int dns_names_new(struct dns_names **out, const Swarm__V1__NetworkTable *t,
+                                struct sw_err *err)
+{
+    Swarm__V1__NetworkTableDiff diff = table_as_diff(t);
+    struct dns_names *d = dns_names_empty(t);
+
+    if (d == NULL || dns_names_change(d, &diff) < 0) {
+        dns_names_free(d);
+        return sw_err_set(err, -ENOMEM, "names of network '%s'", t->name);
+    }
+    *out = d;
+    return 0;
 }
 
 #endif

@@ -29,8 +29,8 @@ static int setup_suite(void **state, enum sw_aead_suite suite)
 
     memset(secret.key, 7, sizeof(secret.key));
     memset(secret.salt, 9, sizeof(secret.salt));
-    vtep_tx_sa_init(&f->tx, sw_aead_get(suite), &secret);
-    vtep_rx_sa_init(&f->rx, sw_aead_get(suite), &secret);
+    vtep_tx_sa_init(&f->tx, sw_aead_best(suite, sw_aead_suites()), &secret);
+    vtep_rx_sa_init(&f->rx, sw_aead_best(suite, sw_aead_suites()), &secret);
     for (unsigned i = 0; i < PLAIN; i++)
         f->plain[i] = (uint8_t)i;
     *state = f;

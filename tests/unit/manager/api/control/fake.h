@@ -43,4 +43,10 @@ Swarm__V1__ServiceSpec *spec_of(Swarm__V1__Service *s); /* frees the rest */
 /** touch() - a change by the system: a new version, the same specification. */
 void touch(uint64_t key);
 
+static inline int create_anonymously(struct control *c, Swarm__V1__ServiceSpec *spec,
+                                     control_done *done, void *arg, struct sw_err *err)
+{
+    return control_service_create(c, spec, &(struct control_origin){ 0 }, done, arg, err);
+}
+
 #endif

@@ -184,8 +184,7 @@ static void a_service_without_a_name_gets_one(void **state)
     struct sw_err err;
 
     (void)state;
-    assert_int_equal(control_service_create(&f.c, spec_of(build_service("", 1)), on_done, &o, &err),
-                     0);
+    assert_int_equal(create_anonymously(&f.c, spec_of(build_service("", 1)), on_done, &o, &err), 0);
     decide();
     assert_int_equal(o.err.code, 0);
     assert_int_equal(view_find(f.m.view, VIEW_SERVICE, o.id, &made, &err), 0);
@@ -199,10 +198,10 @@ static void names_of_services_are_unique(void **state)
     struct sw_err err;
 
     (void)state;
-    assert_int_equal(
-        control_service_create(&f.c, spec_of(build_service("web", 1)), on_done, &a, &err), 0);
-    assert_int_equal(
-        control_service_create(&f.c, spec_of(build_service("WEB", 1)), on_done, &b, &err), 0);
+    assert_int_equal(create_anonymously(&f.c, spec_of(build_service("web", 1)), on_done, &a, &err),
+                     0);
+    assert_int_equal(create_anonymously(&f.c, spec_of(build_service("WEB", 1)), on_done, &b, &err),
+                     0);
     decide();
     decide();
     assert_int_equal(a.err.code, 0);
@@ -498,8 +497,7 @@ static void a_secret_cannot_go_while_a_service_that_uses_it_comes(void **state)
     (void)state;
     assert_int_equal(control_secret_create(&f.c, secret_spec("s", 1), on_done, &secret, &err), 0);
     decide();
-    assert_int_equal(control_service_create(&f.c, with_secret(secret.id, "s"), on_done, &a, &err),
-                     0);
+    assert_int_equal(create_anonymously(&f.c, with_secret(secret.id, "s"), on_done, &a, &err), 0);
     assert_int_equal(control_data_remove(&f.c, VIEW_SECRET, "s", on_done, &b, &err), 0);
     decide();
     decide();
@@ -522,14 +520,13 @@ static void a_service_cannot_come_when_its_secret_goes_first(void **state)
     assert_int_equal(control_secret_create(&f.c, secret_spec("s", 1), on_done, &secret, &err), 0);
     decide();
     assert_int_equal(control_data_remove(&f.c, VIEW_SECRET, "s", on_done, &b, &err), 0);
-    assert_int_equal(control_service_create(&f.c, with_secret(secret.id, "s"), on_done, &a, &err),
-                     0);
+    assert_int_equal(create_anonymously(&f.c, with_secret(secret.id, "s"), on_done, &a, &err), 0);
     decide();
     decide();
     assert_int_equal(b.err.code, 0);
     assert_int_equal(a.err.code, SW_E_NOT_FOUND);
     assert_string_equal(a.err.msg, "secret s not found");
-    is_refused(control_service_create(&f.c, with_secret(secret.id, "s"), on_done, &a, &err), &err,
+    is_refused(create_anonymously(&f.c, with_secret(secret.id, "s"), on_done, &a, &err), &err,
                SW_E_INVALID, ARG "secret not found: s");
 }
 

@@ -36,9 +36,9 @@ static int setup(void **state)
 {
     fake_setup(state);
     (void)model_node(&f.m, "n1", 1, 1);
-    accepted(control_service_create_by(&f.c, spec_of(build_service("web", 3)),
-                                       &(struct control_origin){ .author = "alice" }, on_done,
-                                       &outcome, &err));
+    accepted(control_service_create(&f.c, spec_of(build_service("web", 3)),
+                                    &(struct control_origin){ .author = "alice" }, on_done,
+                                    &outcome, &err));
     web = view_by_name(f.m.view, VIEW_SERVICE, "web")->key;
     model_run(&f.m);
     return 0;

@@ -86,7 +86,7 @@ static void address_comes_from_label_then_field_then_current_port(void **state)
 static int create(const char *name, const char *ports, struct sw_err *err)
 {
     struct outcome o = { 0 };
-    int r = control_service_create(&f.c, spec_with(name, ports, NULL, NULL), on_done, &o, err);
+    int r = create_anonymously(&f.c, spec_with(name, ports, NULL, NULL), on_done, &o, err);
 
     if (r == 0)
         decide();

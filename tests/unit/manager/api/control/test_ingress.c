@@ -73,7 +73,7 @@ static void ingress_can_be_replaced_when_no_service_needs_it(void **state)
     assert_null(ingress_name());
     web = build_service("web", 1);
     build_publish(web, 8080, 80, false);
-    is_refused(control_service_create(&f.c, spec_of(web), on_done, &o[0], &err), &err,
+    is_refused(create_anonymously(&f.c, spec_of(web), on_done, &o[0], &err), &err,
                SW_E_PRECONDITION,
                "rpc error: code = FailedPrecondition desc = service needs ingress network, but no "
                "ingress network is present");
@@ -84,7 +84,7 @@ static void ingress_can_be_replaced_when_no_service_needs_it(void **state)
     assert_string_equal(ingress_name(), "mesh");
     web = build_service("web", 1);
     build_publish(web, 8080, 80, false);
-    assert_int_equal(control_service_create(&f.c, spec_of(web), on_done, &o[3], &err), 0);
+    assert_int_equal(create_anonymously(&f.c, spec_of(web), on_done, &o[3], &err), 0);
     decide();
     assert_int_equal(o[3].err.code, 0);
 }

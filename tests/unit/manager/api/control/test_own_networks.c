@@ -66,7 +66,7 @@ static void service_finds_them_by_name_or_node_local_id(void **state)
 
         on(s, names[i] != NULL ? names[i] : sw_predefined_find("host")->id);
         build_publish(s, 9100, 9100, true); /* host mode, so conflicts are left to the scheduler */
-        assert_int_equal(control_service_create(&f.c, spec_of(s), on_done, &o, &err), 0);
+        assert_int_equal(create_anonymously(&f.c, spec_of(s), on_done, &o, &err), 0);
         decide();
         assert_int_equal(o.err.code, 0);
         model_delete(&f.m, view_by_name(f.m.view, VIEW_SERVICE, "agent")->key);
@@ -102,7 +102,7 @@ static void host_and_none_exclude_other_networks(void **state)
             on(s, rows[i].second);
         else
             build_publish(s, 8080, 80, false);
-        r = control_service_create(&f.c, spec_of(s), on_done, &o, &err);
+        r = create_anonymously(&f.c, spec_of(s), on_done, &o, &err);
         if (rows[i].text != NULL) {
             is_refused(r, &err, SW_E_INVALID, rows[i].text);
             continue;

@@ -31,8 +31,7 @@ static void a_published_port_is_one_services(void **state)
     (void)snprintf(text, sizeof(text),
                    ARG "port '8080' is already in use by service 'a' (%s) as an ingress port",
                    id_of(key));
-    is_refused(control_service_create(&f.c, spec_of(b), on_done, &o, &err), &err, SW_E_INVALID,
-               text);
+    is_refused(create_anonymously(&f.c, spec_of(b), on_done, &o, &err), &err, SW_E_INVALID, text);
 }
 
 /* The mesh would take it away from the nodes, which then find no manager any more. */
@@ -74,7 +73,7 @@ static void no_service_gets_a_port_that_the_nodes_need(void **state)
 
         build_publish(s, rows[i].port, 80, false);
         s->spec->endpoint->ports[0]->protocol = rows[i].protocol;
-        r = control_service_create(&f.c, spec_of(s), on_done, &o, &err);
+        r = create_anonymously(&f.c, spec_of(s), on_done, &o, &err);
         if (rows[i].why == NULL) {
             assert_int_equal(r, 0);
             f.fail = -ECANCELED; /* not written: the name stays free */
@@ -97,7 +96,7 @@ static int create_on_port(const char *name, uint32_t port)
     int r;
 
     build_publish(s, port, 80, false);
-    r = control_service_create(&f.c, spec_of(s), on_done, &o, &err);
+    r = create_anonymously(&f.c, spec_of(s), on_done, &o, &err);
     if (r == 0)
         decide();
     return r;

@@ -106,7 +106,7 @@ static void create(Swarm__V1__Service *s, Swarm__V1__UpdateConfig__FailureAction
     build_image(s, "good");
     if (s->job_status == NULL)
         build_update(s, 1, MODEL_S(4), MODEL_S(5))->failure_action = action;
-    accepted(control_service_create(&f.c, pb_clone(s->spec), on_done, &outcome, &err));
+    accepted(create_anonymously(&f.c, pb_clone(s->spec), on_done, &outcome, &err));
     web = view_by_name(f.m.view, VIEW_SERVICE, "web")->key;
     run_for(10);
     fewest_good = running("good");

@@ -51,7 +51,7 @@ static void post_user(Swarm__V1__Service *s)
     ref->id = sw_strdup(id_of(secret));
     ref->name = sw_strdup("key");
     assert_int_equal(pb_add(&c->n_secrets, &c->secrets, ref), 0);
-    assert_int_equal(control_service_create(&f.c, spec_of(s), on_done, &outcome, &err), 0);
+    assert_int_equal(create_anonymously(&f.c, spec_of(s), on_done, &outcome, &err), 0);
 }
 
 static const Swarm__V1__Service *user(void)

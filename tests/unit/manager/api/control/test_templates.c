@@ -44,7 +44,7 @@ static int create_service(const char *name, const char *config, const char *env)
     ref->name = sw_strdup(config);
     assert_int_equal(pb_add(&c->n_configs, &c->configs, ref), 0);
     assert_int_equal(pb_add(&c->n_env, &c->env, sw_strdup(env)), 0);
-    return decided(control_service_create(&f.c, spec_of(s), on_done, &outcome, &err));
+    return decided(create_anonymously(&f.c, spec_of(s), on_done, &outcome, &err));
 }
 
 /* Creates a service with the config "a". @expected is its warning, or NULL for none. */

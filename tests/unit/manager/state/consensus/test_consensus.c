@@ -19,6 +19,7 @@
 #include "common/base/fd.h"
 #include "common/log/log.h"
 #include "fixture.h"
+#include "manager/state/consensus/dir.h"
 
 static void a_single_member_applies_what_was_proposed(void **state)
 {
@@ -131,10 +132,10 @@ static void a_directory_belongs_to_one_member(void **state)
     struct fixture *f = *state;
     const char *dir = f->cl.n[0].dir;
 
-    assert_false(consensus_exists(dir));
+    assert_false(cons_dir_is_used(dir));
     assert_int_equal(consensus_recover(dir, 1, "a:1", &f->err), SW_E_NOT_FOUND);
     assert_int_equal(consensus_bootstrap(dir, 1, "a:1", &f->err), 0);
-    assert_true(consensus_exists(dir));
+    assert_true(cons_dir_is_used(dir));
     assert_int_equal(consensus_bootstrap(dir, 1, "a:1", &f->err), SW_E_CONFLICT);
     assert_int_equal(consensus_recover(dir, 2, "a:1", &f->err), SW_E_CONFLICT);
     assert_non_null(strstr(f->err.msg, "belongs to raft member 1"));

@@ -21,6 +21,7 @@
 #include "common/crypto/seal.h"
 #include "common/log/log.h"
 #include "manager/state/consensus/peer.h"
+#include "tests/lib/test_crypto.h"
 
 #define MEMBERS 4
 #define SECRET  "attack at dawn, attack at dawn"
@@ -179,7 +180,7 @@ static int setup(void **state)
     sw_id_random(&cluster);
     assert_int_equal(sw_root_key_make(&f->root, &cluster, sw_now_ns(), &f->err), 0);
     sw_seal_ring_init(&f->ring, &cluster);
-    sw_seal_ring_rotate(&f->ring);
+    test_seal_ring_rotate(&f->ring);
     for (unsigned i = 0; i < MEMBERS; i++) {
         f->id[i] = make_identity(f);
         listen_on(f, i, "127.0.0.1");
@@ -333,7 +334,7 @@ static void a_lost_key_is_said_at_start(void **state)
     assert_int_equal(cluster_propose(&f->cl, 0, "x", 1, NULL), 0);
     close_member(f, 0);
     sw_seal_ring_init(&f->ring, &f->ring.cluster_id);
-    sw_seal_ring_rotate(&f->ring);
+    test_seal_ring_rotate(&f->ring);
     assert_true(cluster_open(&f->cl, 0, false, &f->err) < 0);
     assert_non_null(strstr(f->err.msg, "raft entry"));
 }

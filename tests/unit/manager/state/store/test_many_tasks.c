@@ -17,6 +17,7 @@
 #include "manager/view/txn.h"
 #include "proto/pb.h"
 #include "tests/lib/test_heap.h"
+#include "tests/unit/manager/state/store/take_snapshot.h"
 
 #define STATE(name) SWARM__V1__TASK_STATE__TASK_##name
 #define NETWORK     77
@@ -231,7 +232,7 @@ static void origins_stay_shared_after_updates_and_a_restore(void **state)
         assert_ptr_equal(view_task(f.view, f.first)->t->origin,
                          view_task(f.view, f.first + 1)->t->origin);
         sw_buf_clear(&snap);
-        assert_int_equal(store_snapshot(f.store, &snap, &f.err), 0);
+        assert_int_equal(take_snapshot(f.store, &snap, &f.err), 0);
         assert_int_equal(store_restore(f.store, snap.data, snap.len, &f.err), 0);
     }
 }
@@ -244,7 +245,7 @@ static void a_restore_replaces_a_partly_applied_entry(void **state)
     (void)state;
     populate(1500);
     before = digest(f.view);
-    assert_int_equal(store_snapshot(f.store, &snap, &f.err), 0);
+    assert_int_equal(take_snapshot(f.store, &snap, &f.err), 0);
     encode(deletion_of(f.service));
     assert_int_equal(apply_step(), STORE_AGAIN);
     assert_int_equal(store_restore(f.store, snap.data, snap.len, &f.err), 0);
@@ -355,7 +356,7 @@ static void the_list_of_managers_is_valid_after_a_restore(void **state)
     x = begin();
     txn_edit_node(x, view_node(f.view, f.node))->role = SWARM__V1__NODE_ROLE__MANAGER;
     assert_int_equal(commit(x), 0);
-    assert_int_equal(store_snapshot(f.store, &snap, &f.err), 0);
+    assert_int_equal(take_snapshot(f.store, &snap, &f.err), 0);
     assert_int_equal(store_restore(f.store, snap.data, snap.len, &f.err), 0);
     assert_ptr_equal(head->next, &view_node(f.view, f.node)->of_managers);
     assert_ptr_equal(head->next->next, head);
@@ -368,7 +369,7 @@ static void a_restore_ends_a_snapshot_in_progress(void **state)
 
     (void)state;
     populate(2);
-    assert_int_equal(store_snapshot(f.store, &other, &f.err), 0);
+    assert_int_equal(take_snapshot(f.store, &other, &f.err), 0);
     assert_int_equal(store_snapshot_begin(&snap, f.store, &f.err), 0);
     assert_int_equal(store_restore(f.store, other.data, other.len, &f.err), 0);
     assert_int_equal(store_snapshot_step(snap, &f.err), SW_E_UNAVAILABLE);
@@ -396,7 +397,7 @@ static void a_snapshot_is_a_complete_database_of_format_1(void **state)
     (void)state;
     populate(300);
     assert_int_equal(commit(deletion_of(f.service)), 0);
-    assert_int_equal(store_snapshot(f.store, &snap, &f.err), 0);
+    assert_int_equal(take_snapshot(f.store, &snap, &f.err), 0);
     assert_int_equal(sqlite3_open(":memory:", &db), SQLITE_OK);
     assert_int_equal(sqlite3_deserialize(db, "main", snap.data, snap.len, snap.len, 0), SQLITE_OK);
     assert_int_equal(query(db, "SELECT integrity_check = 'ok' FROM pragma_integrity_check"), 1);
@@ -431,7 +432,7 @@ static void a_failed_snapshot_or_restore_leaves_the_store_unchanged(void **state
 
         failures = f.heap.failures;
         test_heap_fail_nth(&f.heap, ++nth);
-        r = store_snapshot(f.store, &snap, &f.err);
+        r = take_snapshot(f.store, &snap, &f.err);
         if (r == 0)
             r = store_restore(f.store, snap.data, snap.len, &f.err);
         /* Only sw_try_*() counts down. Any other allocation could end the process. */

@@ -12,6 +12,7 @@
 #include "manager/view/resource/resource.h"
 #include "manager/view/txn.h"
 #include "proto/pb.h"
+#include "tests/unit/manager/state/store/take_snapshot.h"
 
 struct fixture {
     struct view *view;
@@ -185,7 +186,7 @@ static void a_snapshot_restores_objects_links_and_position(void **state)
     struct store *copy = NULL;
 
     assert_int_equal(commit(f), 0);
-    assert_int_equal(store_snapshot(f->store, &snap, &f->err), 0);
+    assert_int_equal(take_snapshot(f->store, &snap, &f->err), 0);
     assert_int_equal(store_new(&copy, other, &f->err), 0);
     assert_int_equal(store_restore(copy, snap.data, snap.len, &f->err), 0);
     assert_int_equal(view_index(other), 1);
@@ -205,7 +206,7 @@ static void image_names_are_restored_and_old_snapshots_get_the_table(void **stat
 
     (void)txn_create(begin(f), VIEW_IMAGE_NAME, pb_new(&swarm__v1__image_name__descriptor));
     assert_int_equal(commit(f), 0);
-    assert_int_equal(store_snapshot(f->store, &snap, &f->err), 0);
+    assert_int_equal(take_snapshot(f->store, &snap, &f->err), 0);
     assert_int_equal(store_restore(f->store, snap.data, snap.len, &f->err), 0);
     assert_int_equal(view_count(f->view, VIEW_IMAGE_NAME), 1);
     while ((at = memmem(snap.data, snap.len, "image_names", 11)) != NULL)
@@ -245,7 +246,7 @@ static void resources_are_indexed_by_type_and_name_after_a_restore(void **state)
     assert_int_equal(resource_value(f, 1, "b"), 10);
     assert_int_equal(put_resource(f, 1, "b", 11), 0);
     assert_int_equal(resource_value(f, 1, "b"), 11);
-    assert_int_equal(store_snapshot(f->store, &snap, &f->err), 0);
+    assert_int_equal(take_snapshot(f->store, &snap, &f->err), 0);
     assert_int_equal(store_restore(f->store, snap.data, snap.len, &f->err), 0);
     assert_int_equal(resource_value(f, 1, "b"), 11);
     assert_int_equal(resource_value(f, 1, "B"), 0);

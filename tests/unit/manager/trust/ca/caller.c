@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/unit/manager/trust/ca/caller.h"
 
+#include "tests/lib/test_crypto.h"
 #include "tests/lib/test_rpc_pair.h"
 
 /* ---- a proposer that does as it is told, in place of manager/leader/proposer.c --------------- */
@@ -296,5 +297,5 @@ const Swarm__V1__Node *stored(struct fixture *f)
 
 int verify_at(struct fixture *f, int64_t now_ns)
 {
-    return sw_cert_verify(&f->cert, &f->root.root, 1, now_ns, &f->err);
+    return test_cert_verify(&f->cert, &f->root.root, 1, now_ns, &f->err);
 }

@@ -2,6 +2,8 @@
  * Who gets a certificate, of which role and for how long: join, renewal, withdrawal, tokens. */
 #include "tests/unit/manager/trust/ca/caller.h"
 
+#include "tests/lib/test_crypto.h"
+
 #define HOUR_NS (3600ll * SW_NS_PER_S)
 
 /* ---- join ------------------------------------------------------------------------------------ */
@@ -146,7 +148,7 @@ static void another_root_did_not_issue_it(void **state)
     joined(f, SW_ROLE_WORKER);
     assert_int_equal(
         sw_root_key_make(&other, &f->root.root.cluster_id, sw_now_ns() + HOUR_NS, &f->err), 0);
-    assert_int_not_equal(sw_cert_verify(&f->cert, &other.root, 1, sw_now_ns(), &f->err), 0);
+    assert_int_not_equal(test_cert_verify(&f->cert, &other.root, 1, sw_now_ns(), &f->err), 0);
 }
 
 /* ---- renewal --------------------------------------------------------------------------------- */
