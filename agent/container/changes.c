@@ -24,6 +24,7 @@
 #include "common/base/buf.h"
 #include "common/base/fd.h"
 #include "common/base/user_ns.h"
+#include "common/io/file.h"
 
 #define LAYERS_MAX 128
 #define DEPTH_MAX  400
@@ -153,21 +154,11 @@ static int compare_one(struct changes *c, int upper, const struct merged *image,
 static int compare(struct changes *c, int upper, const struct merged *image, const char *path,
                    bool listed, unsigned depth)
 {
-    int fd = fcntl(upper, F_DUPFD_CLOEXEC, 3);
-    DIR *list = fd >= 0 ? fdopendir(fd) : NULL;
-    const struct dirent *d;
-    int r = 0;
+    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
+    int r = sw_dir_names(upper, &names);
 
-    if (list == NULL) {
-        r = -errno;
-        if (fd >= 0)
-            (void)close(fd);
-        return r;
-    }
-    while (r == 0 && (d = readdir(list)) != NULL)
-        if (strcmp(d->d_name, ".") != 0 && strcmp(d->d_name, "..") != 0)
-            r = compare_one(c, upper, image, path, d->d_name, &listed, depth);
-    (void)closedir(list);
+    for (size_t i = 0; r == 0 && i < names.n; i++)
+        r = compare_one(c, upper, image, path, names.v[i], &listed, depth);
     return r;
 }
 

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * copy_pick.c - COPY --exclude and --parents: list the entries of a source directory that must be
  * skipped. Runs on a worker thread. */
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -12,6 +11,7 @@
 #include "agent/build/copy/copy_priv.h"
 #include "common/base/alloc.h"
 #include "common/base/parse.h"
+#include "common/io/file.h"
 #include "common/rules/ignore.h"
 
 #define DEPTH_MAX 1000
@@ -64,6 +64,7 @@ static int look_at(struct pick *k, int dir, const char *name, const char *path, 
     if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
         return errno == ENOENT ? 0 : -errno;
     if (S_ISDIR(st.st_mode) && (!out || sw_ignore_enters(k->rules, path))) {
+        SW_CLEANUP(sw_close_ptr)
         int fd = openat(dir, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 
         r = fd < 0 ? -errno : walk(k, fd, path, depth + 1, &inside);
@@ -75,27 +76,17 @@ static int look_at(struct pick *k, int dir, const char *name, const char *path, 
     return r;
 }
 
-/* @dir: owned */
 static int walk(struct pick *k, int dir, const char *path, unsigned depth, bool *any)
 {
-    DIR *list = fdopendir(dir);
-    const struct dirent *d;
-    int r = depth > DEPTH_MAX ? -ELOOP : 0;
+    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
+    int r = depth > DEPTH_MAX ? -ELOOP : sw_dir_names(dir, &names);
 
-    if (list == NULL) {
-        r = -errno;
-        (void)close(dir);
-        return r;
-    }
-    while (r == 0 && (d = readdir(list)) != NULL) {
+    for (size_t i = 0; r == 0 && i < names.n; i++) {
         SW_CLEANUP(sw_free_ptr)
-        char *inner = sw_asprintf("%s%s%s", path, *path != '\0' ? "/" : "", d->d_name);
+        char *inner = sw_asprintf("%s%s%s", path, *path != '\0' ? "/" : "", names.v[i]);
 
-        if (strcmp(d->d_name, ".") == 0 || strcmp(d->d_name, "..") == 0)
-            continue;
-        r = look_at(k, dirfd(list), d->d_name, inner, depth, any);
+        r = look_at(k, dir, names.v[i], inner, depth, any);
     }
-    (void)closedir(list);
     return r;
 }
 
@@ -105,15 +96,13 @@ int copy_step_pick(const struct copy_step *p, struct copy_step_item *item,
     struct pick k = { NULL, SW_BUF_INIT };
     bool any = false;
     int r = read_rules(p, only, &k.rules, err);
-    int fd;
 
     if (r < 0 || k.rules == NULL)
         return r;
     if (!from->folder) {
         r = sw_ignore_has(k.rules, item->name) ? COPY_STEP_LEFT_OUT : 0;
     } else {
-        fd = fcntl(from->dir, F_DUPFD_CLOEXEC, 3);
-        r = fd < 0 ? -errno : walk(&k, fd, "", 0, &any);
+        r = walk(&k, from->dir, "", 0, &any);
         if (r == 0 && sw_buf_failed(&k.out))
             r = -ENOMEM;
         if (r < 0)

@@ -5,5 +5,5 @@ target_include_directories(agent_unpack_frame PUBLIC ${CMAKE_SOURCE_DIR})
 target_link_libraries(agent_unpack_frame PUBLIC swarm_base)
 
 swarm_library(agent_unpack EXCLUDE main.c chmod.c frame.c room.c xattr.c
-              USES agent_unpack_frame agent_sandbox_core swarm_crypto swarm_base PkgConfig::ARCHIVE PkgConfig::ZLIB PkgConfig::ZSTD swarm_confine)
-swarm_program(swarm-unpack SOURCES main.c USES agent_unpack swarm_io)
+              USES agent_unpack_frame agent_sandbox_core swarm_crypto swarm_io swarm_base PkgConfig::ARCHIVE PkgConfig::ZLIB PkgConfig::ZSTD swarm_confine)
+swarm_program(swarm-unpack SOURCES main.c USES agent_unpack)

@@ -4,7 +4,6 @@
  * The process is chrooted into the directory and never follows symbolic links, so a container that
  * changes its files concurrently cannot redirect it elsewhere. The size of a file is written before
  * its data, so a file that grows is truncated and one that shrinks is padded with zeros. */
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/magic.h>
@@ -23,6 +22,7 @@
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
 #include "common/base/macro.h"
+#include "common/io/file.h"
 
 #define DEPTH_MAX 1000
 #define TAR_BLOCK 10240
@@ -245,64 +245,21 @@ static int read_list(struct packing *p)
 
 /* ---- directories ----------------------------------------------------------------------------- */
 
-static void names_free(char **names, size_t n)
-{
-    for (size_t i = 0; i < n; i++)
-        sw_free(names[i]);
-    sw_free(names);
-}
-
-/* Reads the names in @dir (owned), sorted as Docker sorts them. Returns their number, or -1. */
-static ssize_t read_names(int dir, char ***out)
-{
-    DIR *list = fdopendir(dir);
-    const struct dirent *d;
-    char **names = NULL;
-    size_t n = 0;
-    size_t cap = 0;
-
-    if (list == NULL) {
-        (void)close(dir);
-        return -1;
-    }
-    while ((d = readdir(list)) != NULL) {
-        if (strcmp(d->d_name, ".") == 0 || strcmp(d->d_name, "..") == 0)
-            continue;
-        if (n == cap) {
-            char **more = sw_try_realloc(names, (cap = cap * 2 + 16) * sizeof(*names));
-
-            if (more == NULL)
-                break;
-            names = more;
-        }
-        names[n++] = sw_strdup(d->d_name);
-    }
-    (void)closedir(list);
-    if (d != NULL) {
-        names_free(names, n);
-        return -1;
-    }
-    if (n > 0)
-        qsort(names, n, sizeof(*names), by_name);
-    *out = names;
-    return (ssize_t)n;
-}
-
 static int pack_any(struct packing *p, int dir, const char *name, const char *path, unsigned depth);
 
 static int pack_inside(struct packing *p, int fd, const char *path, unsigned depth)
 {
     const char *slash = path[0] != '\0' && path[strlen(path) - 1] != '/' ? "/" : "";
-    char **names = NULL;
-    ssize_t n = read_names(fcntl(fd, F_DUPFD_CLOEXEC, 3), &names);
-    int r = n < 0 ? job_fail("%.300s: read the directory: %s", path, strerror(errno)) : 0;
+    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
+    int r = sw_dir_names(fd, &names); /* sorted as Docker sorts them */
 
-    for (ssize_t i = 0; i < n && r == 0; i++) {
-        SW_CLEANUP(sw_free_ptr) char *inner = sw_asprintf("%s%s%s", path, slash, names[i]);
+    if (r < 0)
+        return job_fail("%.300s: read the directory: %s", path, strerror(-r));
+    for (size_t i = 0; i < names.n && r == 0; i++) {
+        SW_CLEANUP(sw_free_ptr) char *inner = sw_asprintf("%s%s%s", path, slash, names.v[i]);
 
-        r = pack_any(p, fd, names[i], inner, depth + 1);
+        r = pack_any(p, fd, names.v[i], inner, depth + 1);
     }
-    names_free(names, n > 0 ? (size_t)n : 0);
     return r;
 }
 
