@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/compare.h"
+
 void *cli_alloc(size_t n)
 {
     return sw_calloc(1, n > 0 ? n : 1);
@@ -70,13 +72,8 @@ char *strv_join(const struct strv *l, const char *between)
     return cli_take(&b);
 }
 
-static int by_bytes(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 void strv_sort(struct strv *l)
 {
     if (l->n > 1)
-        qsort(l->v, l->n, sizeof(*l->v), by_bytes);
+        qsort(l->v, l->n, sizeof(*l->v), sw_compare_strings);
 }

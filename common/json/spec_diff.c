@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/compare.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/json/member.h"
@@ -127,11 +128,6 @@ static void compare_whole(struct diff *d, const char *path, const json_t *a, con
                                                         unconst(a), "New", unconst(b))) < 0;
 }
 
-static int by_text(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 /* Return: the sorted keys of both objects, ending with NULL, for sw_free(). */
 static const char **keys_of(const json_t *a, const json_t *b)
 {
@@ -146,7 +142,7 @@ static const char **keys_of(const json_t *a, const json_t *b)
         if (json_object_get(a, key) == NULL)
             keys[n++] = key;
     }
-    qsort(keys, n, sizeof(*keys), by_text);
+    qsort(keys, n, sizeof(*keys), sw_compare_strings);
     return keys;
 }
 

@@ -20,6 +20,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/compare.h"
 #include "common/log/log.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/read_only/read_only.h"
@@ -262,14 +263,6 @@ void api_list_start(struct api_list *l, size_t n_objects)
 
 /* ---- objects --------------------------------------------------------------------------------- */
 
-static int compare_keys(const void *a, const void *b)
-{
-    uint64_t x = *(const uint64_t *)a;
-    uint64_t y = *(const uint64_t *)b;
-
-    return (x > y) - (x < y);
-}
-
 /* Sets @l->keys from the "id" filter. If that selects BY_ID_MAX objects or more, all objects are
  * examined instead. */
 static void use_id_index(struct api_list *l, enum view_kind kind)
@@ -287,7 +280,7 @@ static void use_id_index(struct api_list *l, enum view_kind kind)
     l->keys = sw_calloc(n_found + 1, sizeof(*l->keys));
     for (size_t i = 0; i < n_found; i++)
         l->keys[l->n_keys++] = found[i]->key;
-    qsort(l->keys, l->n_keys, sizeof(*l->keys), compare_keys);
+    qsort(l->keys, l->n_keys, sizeof(*l->keys), sw_compare_u64);
 }
 
 struct view_object *api_list_advance(struct api_list *l, struct view_cursor *c)

@@ -20,6 +20,7 @@
 #include "agent/image/unpack/frame.h"
 #include "agent/image/unpack/jobs.h"
 #include "common/base/alloc.h"
+#include "common/base/compare.h"
 #include "common/base/fd.h"
 #include "common/base/macro.h"
 #include "common/io/file.h"
@@ -193,15 +194,10 @@ static int write_whiteout(struct packing *p, const char *name, const char *path)
     return write_mark(p, folder, ".wh.", name);
 }
 
-static int by_name(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 static bool is_listed(const struct packing *p, const char *path)
 {
     return p->n_listed > 0 &&
-           bsearch(&path, p->listed, p->n_listed, sizeof(*p->listed), by_name) != NULL;
+           bsearch(&path, p->listed, p->n_listed, sizeof(*p->listed), sw_compare_strings) != NULL;
 }
 
 static int read_text(struct packing *p, size_t size)
@@ -239,7 +235,7 @@ static int read_list(struct packing *p)
     for (size_t at = 0; at < size; at += strlen(p->text + at) + 1)
         p->listed[p->n_listed++] = p->text + at;
     if (p->n_listed > 0)
-        qsort(p->listed, p->n_listed, sizeof(*p->listed), by_name);
+        qsort(p->listed, p->n_listed, sizeof(*p->listed), sw_compare_strings);
     return 0;
 }
 

@@ -24,6 +24,7 @@
 #include "agent/net/kernel/kern_priv.h"
 #include "agent/net/netlink/ns.h"
 #include "common/base/alloc.h"
+#include "common/base/compare.h"
 #include "common/log/log.h"
 
 /* Every dump walks the kernel's whole hash table, which takes as long as receiving this many entries.
@@ -52,14 +53,6 @@ struct flush {
     /* the CTA_TUPLE_ORIG attributes of the entries to delete, for IPv4 and for IPv6 */
     struct sw_buf found[2];
 };
-
-static int by_number(const void *a, const void *b)
-{
-    uint32_t x = *(const uint32_t *)a;
-    uint32_t y = *(const uint32_t *)b;
-
-    return (x > y) - (x < y);
-}
 
 /* ---- one entry ------------------------------------------------------------------------------- */
 
@@ -141,7 +134,7 @@ static struct gone *backend_of(const struct flush *f, const struct entry *e)
 
     if ((e->status & IPS_DST_NAT) == 0 || f->n_gone == 0)
         return NULL;
-    return bsearch(&addr, f->gone, f->n_gone, sizeof(*f->gone), by_number);
+    return bsearch(&addr, f->gone, f->n_gone, sizeof(*f->gone), sw_compare_u32);
 }
 
 /* Return: true if the probe was sent. */
@@ -188,7 +181,7 @@ static bool port_is_stale(const struct flush *f, const struct entry *e)
 
     if (e->orig.proto != IPPROTO_UDP || f->n_ports == 0 || !is_local(f, e->orig.dst))
         return false;
-    p = bsearch(&key, f->ports, f->n_ports, sizeof(key), by_number);
+    p = bsearch(&key, f->ports, f->n_ports, sizeof(key), sw_compare_u32);
     return p != NULL && (p->all || (e->status & IPS_DST_NAT) == 0);
 }
 
@@ -394,7 +387,7 @@ static void flush_clients(struct flush *f)
 static void flush_network(struct flush *f)
 {
     if (f->n_gone > 1)
-        qsort(f->gone, f->n_gone, sizeof(*f->gone), by_number);
+        qsort(f->gone, f->n_gone, sizeof(*f->gone), sw_compare_u32);
     if (f->net->t->ingress)
         flush_mesh(f);
     else

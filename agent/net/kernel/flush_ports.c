@@ -4,6 +4,7 @@
 
 #include "agent/net/kernel/flush.h"
 #include "common/base/alloc.h"
+#include "common/base/compare.h"
 
 struct published { /* by_id() requires @id to be first, as in struct flush_port */
     uint32_t id;
@@ -11,18 +12,10 @@ struct published { /* by_id() requires @id to be first, as in struct flush_port 
     bool serves;
 };
 
-static int by_id(const void *a, const void *b)
-{
-    uint32_t x = *(const uint32_t *)a;
-    uint32_t y = *(const uint32_t *)b;
-
-    return (x > y) - (x < y);
-}
-
 void flush_ports_sort(struct flush_port *p, size_t n)
 {
     if (n > 1)
-        qsort(p, n, sizeof(*p), by_id);
+        qsort(p, n, sizeof(*p), sw_compare_u32);
 }
 
 static size_t count_ports(const struct table *t)
@@ -48,7 +41,7 @@ static size_t list_ports(const struct table *t, struct published *out)
                                                s->key, s->n_backends > 0 };
     }
     if (n > 1)
-        qsort(out, n, sizeof(*out), by_id);
+        qsort(out, n, sizeof(*out), sw_compare_u32);
     return n;
 }
 

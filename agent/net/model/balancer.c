@@ -27,6 +27,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/compare.h"
 
 /* The ID of a picker is PICKER_BASE plus the number in its chain's name. */
 #define PICKER_BASE   0x10000000u
@@ -203,14 +204,6 @@ static void slot_add(const struct balancer *b, const struct frontend *f, size_t 
     sw_buf_puts(out, " }\n");
 }
 
-static int compare_addrs(const void *a, const void *b)
-{
-    uint32_t x = *(const uint32_t *)a;
-    uint32_t y = *(const uint32_t *)b;
-
-    return (x > y) - (x < y);
-}
-
 /* Assign the backends @to to slots. One that has a slot below to->n keeps it. Return: the array of
  * to->n slots. */
 static uint32_t *slots_assign(const struct frontend *f, const struct balancer_backends *to,
@@ -222,7 +215,7 @@ static uint32_t *slots_assign(const struct frontend *f, const struct balancer_ba
 
     for (size_t i = 0; i < SW_MIN(f->n, to->n); i++) {
         const uint32_t *kept =
-            bsearch(&f->slots[i], to->addrs, to->n, sizeof(*kept), compare_addrs);
+            bsearch(&f->slots[i], to->addrs, to->n, sizeof(*kept), sw_compare_u32);
 
         if (kept != NULL && !placed[kept - to->addrs]) {
             placed[kept - to->addrs] = true;

@@ -6,6 +6,7 @@
 
 #include "agent/net/local.h"
 #include "agent/net/model/table.h"
+#include "common/base/compare.h"
 #include "common/base/macro.h"
 
 static void fill_links(struct table_local *l, const Swarm__V1__NetworkTable *t)
@@ -154,20 +155,12 @@ bool table_local_is_assignable6(const struct table *t, struct sw_ip ip)
            !sw_ip_equal(ip, t->local->gateway6) && !is_reserved(t->local, ip);
 }
 
-static int by_number(const void *a, const void *b)
-{
-    uint32_t x = *(const uint32_t *)a;
-    uint32_t y = *(const uint32_t *)b;
-
-    return (x > y) - (x < y);
-}
-
 uint32_t table_local_pick(const struct table *t, uint32_t *used, size_t n)
 {
     size_t i = 0;
 
     if (n > 1)
-        qsort(used, n, sizeof(*used), by_number);
+        qsort(used, n, sizeof(*used), sw_compare_u32);
     /* a wraps to 0 after 255.255.255.255 */
     for (uint32_t a = t->local->first; a != 0 && a <= t->local->last; a++) {
         while (i < n && used[i] < a)

@@ -3,33 +3,19 @@
 #include <stdlib.h>
 
 #include "agent/net/model/table_index_priv.h"
+#include "common/base/compare.h"
 
 /* The arrays of a struct table while they grow. */
 struct lists {
     struct sw_buf remotes, owners, residents, nodes, addrs, services, backends, ports, silent;
 };
 
-static int compare_u64(const void *a, const void *b)
-{
-    uint64_t x = *(const uint64_t *)a;
-    uint64_t y = *(const uint64_t *)b;
-
-    return (x > y) - (x < y);
-}
-
-static int compare_u32(const void *a, const void *b)
-{
-    uint32_t x = *(const uint32_t *)a;
-    uint32_t y = *(const uint32_t *)b;
-
-    return (x > y) - (x < y);
-}
-
 /* Sort the addresses in @b from byte @start on. */
 static void sort_addrs(struct sw_buf *b, size_t start)
 {
     if (b->len > start)
-        qsort(b->data + start, (b->len - start) / sizeof(uint32_t), sizeof(uint32_t), compare_u32);
+        qsort(b->data + start, (b->len - start) / sizeof(uint32_t), sizeof(uint32_t),
+              sw_compare_u32);
 }
 
 /* Sort the keys in @b and remove duplicates. Return: their number. */
@@ -40,7 +26,7 @@ static size_t sort_keys(struct sw_buf *b)
     size_t kept = 0;
 
     if (n > 1)
-        qsort(keys, n, sizeof(*keys), compare_u64);
+        qsort(keys, n, sizeof(*keys), sw_compare_u64);
     for (size_t i = 0; i < n; i++)
         if (kept == 0 || keys[kept - 1] != keys[i])
             keys[kept++] = keys[i];

@@ -18,6 +18,7 @@
 #include <strings.h>
 
 #include "common/base/alloc.h"
+#include "common/base/compare.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/service/runtime_filter.h"
 #include "manager/service/scheduler/volume_drain.h"
@@ -104,18 +105,9 @@ static int parse_states(struct task_list *l, struct sw_err *err)
     return 0;
 }
 
-/* The first member of both element types that are sorted here is a key. */
-static int compare_keys(const void *a, const void *b)
-{
-    uint64_t x = *(const uint64_t *)a;
-    uint64_t y = *(const uint64_t *)b;
-
-    return (x > y) - (x < y);
-}
-
 static bool owners_have(const struct owners *o, uint64_t key)
 {
-    return o->keys == NULL || bsearch(&key, o->keys, o->n, sizeof(key), compare_keys) != NULL;
+    return o->keys == NULL || bsearch(&key, o->keys, o->n, sizeof(key), sw_compare_u64) != NULL;
 }
 
 /* Resolves one more value of the filter for @kind. Return: 1 if there was one; 0; < 0. */
@@ -142,7 +134,7 @@ static int resolve_next(struct task_list *l, enum view_kind kind, struct owners 
         kind == VIEW_NODE ? view_as_node(found)->n_tasks : view_as_service(found)->n_tasks;
     o->keys[o->n++] = found->key;
     if (o->n == n)
-        qsort(o->keys, n, sizeof(*o->keys), compare_keys);
+        qsort(o->keys, n, sizeof(*o->keys), sw_compare_u64);
     return 1;
 }
 
@@ -365,7 +357,7 @@ static int step_removed(struct task_list *l)
         return API_LIST_MORE;
     if (l->progress.len > 0)
         p = bsearch(&t->t->service, l->progress.data, l->progress.len / sizeof(*p), sizeof(*p),
-                    compare_keys);
+                    sw_compare_u64);
     if (p == NULL || t->o->key > p->task)
         consider(l, t->o);
     return API_LIST_MORE;
