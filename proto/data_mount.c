@@ -65,7 +65,7 @@ bool data_mount_is_system_path(const char *path)
     return ends_with(path, len, ".sock") || ends_with(path, len, ".socket");
 }
 
-static const char *option(const Swarm__V1__Mount *m, const char *key)
+const char *data_mount_option(const Swarm__V1__Mount *m, const char *key)
 {
     for (size_t i = 0; i < m->n_volume_driver_opts; i++) {
         if (strcmp(m->volume_driver_opts[i]->key, key) == 0)
@@ -95,9 +95,11 @@ static enum data_mount_kind volume_kind(const Swarm__V1__Mount *m)
         return DATA_MOUNT_EXTERNAL;
     if (m->n_volume_driver_opts == 0)
         return m->source[0] != '\0' ? DATA_MOUNT_NAMED : DATA_MOUNT_ANONYMOUS;
-    if (has_flag(option(m, "o"), "bind") || has_flag(option(m, "o"), "rbind"))
-        return data_mount_is_system_path(option(m, "device")) ? DATA_MOUNT_NONE : DATA_MOUNT_FOLDER;
-    return strcmp(option(m, "type"), "tmpfs") == 0 ? DATA_MOUNT_NONE : DATA_MOUNT_EXTERNAL;
+    if (has_flag(data_mount_option(m, "o"), "bind") || has_flag(data_mount_option(m, "o"), "rbind"))
+        return data_mount_is_system_path(data_mount_option(m, "device")) ? DATA_MOUNT_NONE
+                                                                         : DATA_MOUNT_FOLDER;
+    return strcmp(data_mount_option(m, "type"), "tmpfs") == 0 ? DATA_MOUNT_NONE
+                                                              : DATA_MOUNT_EXTERNAL;
 }
 
 enum data_mount_kind data_mount_kind(const Swarm__V1__Mount *m)
@@ -114,6 +116,6 @@ const char *data_mount_host_path(const Swarm__V1__Mount *m)
     enum data_mount_kind kind = data_mount_kind(m);
 
     if (kind == DATA_MOUNT_FOLDER)
-        return option(m, "device");
+        return data_mount_option(m, "device");
     return kind == DATA_MOUNT_BIND ? m->source : NULL;
 }

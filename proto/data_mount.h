@@ -21,6 +21,9 @@ enum data_mount_kind {
     DATA_MOUNT_EXTERNAL,   /* a plugin's volume, or one with other options, such as NFS */
 };
 
+/** data_mount_option() - the value of the driver option @key, borrowed from @m; "" if it is absent. */
+const char *data_mount_option(const Swarm__V1__Mount *m, const char *key);
+
 /** data_mount_kind() - what @m mounts, whether or not it is read-only. */
 enum data_mount_kind data_mount_kind(const Swarm__V1__Mount *m);
 

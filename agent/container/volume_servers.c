@@ -12,6 +12,7 @@
 #include "common/base/macro.h"
 #include "common/io/timer.h"
 #include "common/rules/plugin_name.h"
+#include "proto/data_mount.h"
 
 /* For all lookups of one container. The resolver tries each name server twice, for 5 s each
  * time. */
@@ -19,15 +20,6 @@
 #define RETRY_MS    500
 
 /* ---- volume options -------------------------------------------------------------------------- */
-
-static const char *option(const Swarm__V1__Mount *m, const char *key)
-{
-    for (size_t i = 0; i < m->n_volume_driver_opts; i++) {
-        if (strcmp(m->volume_driver_opts[i]->key, key) == 0)
-            return m->volume_driver_opts[i]->value;
-    }
-    return "";
-}
 
 /* The value of "addr=" or "ip=" among options of mount(8); NULL: neither is there. */
 static const char *address_of(const char *o)
@@ -48,10 +40,10 @@ static bool is_address(const char *s)
 
 bool volume_servers_name(const Swarm__V1__Mount *m, char name[VOLUME_SERVERS_NAME_MAX])
 {
-    const char *type = option(m, "type");
-    const char *device = option(m, "device");
+    const char *type = data_mount_option(m, "type");
+    const char *device = data_mount_option(m, "device");
     bool cifs = strcmp(type, "cifs") == 0 || strcmp(type, "smb3") == 0;
-    const char *at = address_of(option(m, "o"));
+    const char *at = address_of(data_mount_option(m, "o"));
     size_t n;
 
     if (sw_driver_is_plugin(m->volume_driver))
@@ -70,7 +62,7 @@ bool volume_servers_name(const Swarm__V1__Mount *m, char name[VOLUME_SERVERS_NAM
 
 char *volume_servers_options(const Swarm__V1__Mount *m, const char *address)
 {
-    const char *o = option(m, "o");
+    const char *o = data_mount_option(m, "o");
     const char *at = address_of(o);
 
     if (at == NULL) /* a cifs device, //server/share */

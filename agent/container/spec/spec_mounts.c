@@ -11,6 +11,7 @@
 #include "common/crypto/secret.h"
 #include "common/rules/name.h"
 #include "common/rules/service/container_path.h"
+#include "proto/data_mount.h"
 
 void spec_anonymous_name(const char *container_id, const char *target,
                          char out[SPEC_ANONYMOUS_BYTES])
@@ -33,14 +34,6 @@ static const char *anonymous_name(struct spec *s, const struct spec_input *in, c
     return spec_keep(s, sw_strdup(hex));
 }
 
-static const char *option(const Swarm__V1__Mount *m, const char *key)
-{
-    for (size_t i = 0; i < m->n_volume_driver_opts; i++)
-        if (strcmp(m->volume_driver_opts[i]->key, key) == 0)
-            return m->volume_driver_opts[i]->value;
-    return "";
-}
-
 static bool has_option(const char *list, const char *word)
 {
     size_t n = strlen(word);
@@ -56,13 +49,13 @@ static bool has_option(const char *list, const char *word)
 static int mount_device(struct spec *s, const struct spec_input *in, const Swarm__V1__Mount *m,
                         struct container_mount *out, struct sw_err *err)
 {
-    const char *type = option(m, "type");
-    const char *o = option(m, "o");
+    const char *type = data_mount_option(m, "type");
+    const char *o = data_mount_option(m, "o");
     char server[VOLUME_SERVERS_NAME_MAX];
     const char *address =
         volume_servers_name(m, server) ? volume_servers_address(in->servers, server) : NULL;
 
-    out->source = option(m, "device");
+    out->source = data_mount_option(m, "device");
     if (has_option(o, "bind") || has_option(o, "rbind")) {
         out->type = CONTAINER_MOUNT_BIND;
         out->non_recursive = !has_option(o, "rbind");
@@ -113,11 +106,11 @@ static int mount_local_volume(struct spec *s, const struct spec_input *in,
         name = anonymous_name(s, in, out->target);
     if (sw_name_volume(name, err) < 0)
         return sw_err_wrap(err, "create %s", name);
-    if (volumes != own && is_in_memory(option(m, "type"))) {
+    if (volumes != own && is_in_memory(data_mount_option(m, "type"))) {
         sw_strs_take(&s->volumes, sw_asprintf("%s/%s/_data", volumes, name));
         out->share_lock = spec_keep(s, sw_asprintf("%s/%s/mount.lock", volumes, name));
     }
-    if (option(m, "device")[0] != '\0')
+    if (data_mount_option(m, "device")[0] != '\0')
         return mount_device(s, in, m, out, err);
     dir = spec_keep(s, sw_asprintf("%s/%s/_data", volumes, name));
     sw_strs_add(&s->volumes, dir);
@@ -170,7 +163,7 @@ static int mount_image(struct spec *s, const struct spec_input *in, const Swarm_
                        struct container_mount *out, struct sw_err *err)
 {
     const char *reference = m->image_id[0] != '\0' ? m->image_id : m->source;
-    const char *upper = option(m, "upper");
+    const char *upper = data_mount_option(m, "upper");
     struct image_config *image = NULL;
 
     if (is_build_step(in) && m->source[0] == '/') /* a directory as the only layer */

@@ -15,6 +15,7 @@
 #include "manager/api/control/control.h"
 #include "manager/api/control/templates.h"
 #include "manager/service/scheduler/constraint.h"
+#include "proto/data_mount.h"
 
 #define INVALID "rpc error: code = InvalidArgument desc = "
 
@@ -77,19 +78,11 @@ static int check_placement(const Swarm__V1__Placement *p, struct sw_err *err)
     return 0;
 }
 
-static const char *volume_option(const Swarm__V1__Mount *m, const char *key)
-{
-    for (size_t i = 0; i < m->n_volume_driver_opts; i++)
-        if (strcmp(m->volume_driver_opts[i]->key, key) == 0)
-            return m->volume_driver_opts[i]->value;
-    return "";
-}
-
 static int check_volume(const Swarm__V1__Mount *m, struct sw_err *err)
 {
-    const char *o = volume_option(m, "o");
-    bool type = volume_option(m, "type")[0] != '\0';
-    bool device = volume_option(m, "device")[0] != '\0';
+    const char *o = data_mount_option(m, "o");
+    bool type = data_mount_option(m, "type")[0] != '\0';
+    bool device = data_mount_option(m, "device")[0] != '\0';
 
     if (device ? !type && strstr(o, "bind") == NULL : type || o[0] != '\0')
         return sw_err_set(err, SW_E_INVALID,
