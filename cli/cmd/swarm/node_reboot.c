@@ -19,7 +19,7 @@
 #include "cli/cmd/names.h"
 #include "cli/cmd/resource/volume_replicated.h"
 #include "cli/cmd/swarm/node_login.h"
-#include "cli/cmd/verdict/snapshot.h"
+#include "cli/cmd/verdict/requests.h"
 #include "cli/provision/destination.h"
 #include "cli/provision/reboot.h"
 #include "cli/render/progress.h"
@@ -155,11 +155,11 @@ static int read_cluster(struct run *run, struct sw_err *err)
     /* The nodes come first. The leader updates the tasks of a rebooted node before its boot ID. */
     if (cli_get(cli, "/nodes?software=1", &c.nodes, err) < 0 ||
         volume_replicated_list(cli, &c.volumes, err) < 0 ||
-        snapshot_extension(cli, "/nodes/volumes/moves", NULL, &c.moves, err) < 0 ||
-        snapshot_extension(cli, "/nodes/volumes/restores", NULL, &c.restores, err) < 0 ||
-        snapshot_extension(cli, "/snapshots/schedule", NULL, &c.backups, err) < 0 ||
-        snapshot_extension(cli, "/addresses", NULL, &c.addresses, err) < 0 ||
-        snapshot_extension(cli, "/https", NULL, &c.https, err) < 0) {
+        verdict_get_extension(cli, "/nodes/volumes/moves", NULL, &c.moves, err) < 0 ||
+        verdict_get_extension(cli, "/nodes/volumes/restores", NULL, &c.restores, err) < 0 ||
+        verdict_get_extension(cli, "/snapshots/schedule", NULL, &c.backups, err) < 0 ||
+        verdict_get_extension(cli, "/addresses", NULL, &c.addresses, err) < 0 ||
+        verdict_get_extension(cli, "/https", NULL, &c.https, err) < 0) {
         cluster_fini(&c);
         return err->code;
     }
@@ -174,13 +174,13 @@ static int read_tasks(struct reboot *r, struct sw_err *err)
     const char *service;
     json_t *slots;
 
-    if (snapshot_tasks(r->run->cli, "node", r->id, NULL, &c->tasks, err) < 0)
+    if (verdict_get_tasks(r->run->cli, "node", r->id, NULL, &c->tasks, err) < 0)
         return err->code;
     json_object_foreach(r->before.slots, service, slots)
     {
         json_auto_t *tasks = NULL;
 
-        if (snapshot_tasks(r->run->cli, "service", service, NULL, &tasks, err) < 0 &&
+        if (verdict_get_tasks(r->run->cli, "service", service, NULL, &tasks, err) < 0 &&
             err->code != SW_E_NOT_FOUND)
             return err->code;
         (void)json_array_extend(c->tasks, tasks);

@@ -6,7 +6,7 @@
 #include "cli/client/poll.h"
 #include "cli/cmd/service/service.h"
 #include "cli/cmd/verdict/replicas.h"
-#include "cli/cmd/verdict/snapshot.h"
+#include "cli/cmd/verdict/requests.h"
 #include "cli/cmd/verdict/verdict.h"
 #include "cli/render/progress.h"
 #include "common/base/macro.h"
@@ -63,7 +63,7 @@ int drain_record(struct cli *cli, const char *name, json_t **out, struct sw_err 
     json_auto_t *tasks = NULL;
 
     if (cmd_get(cli, "/nodes/", name, &node, err) < 0 ||
-        snapshot_tasks(cli, "node", js_str(node, "ID"), NULL, &tasks, err) < 0)
+        verdict_get_tasks(cli, "node", js_str(node, "ID"), NULL, &tasks, err) < 0)
         return err->code;
     *out = json_object();
     note_slots(*out, tasks, has(node, "Spec.Availability", "drain"));
@@ -100,8 +100,8 @@ static int examine_volumes(struct drain *d, const json_t *node, struct sw_err *e
     struct finding f;
     size_t i;
 
-    if (snapshot_extension(d->cli, "/nodes/volumes/moves", NULL, &moves, err) < 0 ||
-        snapshot_extension(d->cli, "/replicated-volumes", NULL, &replicated, err) < 0)
+    if (verdict_get_extension(d->cli, "/nodes/volumes/moves", NULL, &moves, err) < 0 ||
+        verdict_get_extension(d->cli, "/replicated-volumes", NULL, &replicated, err) < 0)
         return err->code;
     json_array_foreach(moves, i, each)
     {
@@ -169,7 +169,7 @@ static int examine_replacements(struct drain *d, const char *id, const json_t *n
     struct finding found, named;
 
     if (cmd_get(d->cli, "/services/", id, &service, err) < 0 ||
-        snapshot_tasks(d->cli, "service", id, NULL, &all, err) < 0)
+        verdict_get_tasks(d->cli, "service", id, NULL, &all, err) < 0)
         return err->code == SW_E_NOT_FOUND ? 0 : err->code;
     if (js_get(service, "StoppedAt") != NULL)
         return 0;
@@ -191,7 +191,7 @@ static int count_tasks(struct drain *d, struct sw_err *err)
     json_auto_t *tasks = NULL;
     int n = 0;
 
-    if (snapshot_tasks(d->cli, "node", d->id, NULL, &tasks, err) < 0)
+    if (verdict_get_tasks(d->cli, "node", d->id, NULL, &tasks, err) < 0)
         return err->code;
     note_slots(d->slots, tasks, false);
     for (size_t i = 0; i < json_array_size(tasks); i++)
@@ -240,7 +240,7 @@ static int check(void *arg, struct sw_err *err)
     struct drain *d = arg;
     json_auto_t *nodes = NULL;
 
-    if (snapshot_nodes(d->cli, &nodes, err) < 0 || examine(d, nodes, err) < 0) {
+    if (verdict_get_nodes(d->cli, &nodes, err) < 0 || examine(d, nodes, err) < 0) {
         d->ready_ns = 0;
         return poll_request_failed(err);
     }

@@ -6,8 +6,8 @@
 #include "cli/client/poll.h"
 #include "cli/cmd/verdict/change.h"
 #include "cli/cmd/verdict/replicas.h"
+#include "cli/cmd/verdict/requests.h"
 #include "cli/cmd/verdict/routes.h"
-#include "cli/cmd/verdict/snapshot.h"
 #include "cli/cmd/verdict/task_report.h"
 #include "cli/render/escape.h"
 #include "common/base/macro.h"
@@ -101,7 +101,7 @@ static int read_history(struct cli *cli, struct awaited *a, struct sw_err *err)
     json_auto_t *history = NULL;
 
     url_path(&url, "/services/", a->id, "/history");
-    if (snapshot_extension(cli, sw_buf_str(&url), NULL, &history, err) < 0)
+    if (verdict_get_extension(cli, sw_buf_str(&url), NULL, &history, err) < 0)
         return err->code;
     json_decref(a->last_change);
     a->last_change = json_incref(json_array_get(history, json_array_size(history) - 1));
@@ -134,8 +134,8 @@ static int examine_tasks(struct cli *cli, struct awaited *a, const json_t *servi
     json_auto_t *outdated = NULL;
     struct replicas_input in = { .service = service, .nodes = nodes };
 
-    if (snapshot_tasks(cli, "service", a->id, "true", &current, err) < 0 ||
-        snapshot_tasks(cli, "service", a->id, "false", &outdated, err) < 0)
+    if (verdict_get_tasks(cli, "service", a->id, "true", &current, err) < 0 ||
+        verdict_get_tasks(cli, "service", a->id, "false", &outdated, err) < 0)
         return err->code;
     in.current = current;
     in.outdated = outdated;
@@ -157,8 +157,8 @@ static int examine_routes(struct cli *cli, struct awaited *a, const json_t *serv
     struct finding found;
 
     filters_set(filters, "service", js_str(service, "Spec.Name"));
-    if (snapshot_extension(cli, "/routes", filters, &routes, err) < 0 ||
-        snapshot_extension(cli, "/https", NULL, &https, err) < 0)
+    if (verdict_get_extension(cli, "/routes", filters, &routes, err) < 0 ||
+        verdict_get_extension(cli, "/https", NULL, &https, err) < 0)
         return err->code;
     if (routes == NULL) {
         (void)finding_set(&a->finding, FINDING_FAILED,
@@ -242,7 +242,7 @@ static int check(void *arg, struct sw_err *err)
     json_auto_t *nodes = NULL;
     bool failed = false;
     bool ready = true;
-    int r = snapshot_nodes(w->cli, &nodes, err);
+    int r = verdict_get_nodes(w->cli, &nodes, err);
 
     for (size_t i = 0; r == 0 && i < w->verdict->n; i++) {
         struct awaited *a = &w->verdict->services[i];

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/cmd/verdict/snapshot.h"
+#include "cli/cmd/verdict/requests.h"
 
 #include "cli/cmd/common.h"
 
-int snapshot_nodes(struct cli *cli, json_t **out, struct sw_err *err)
+int verdict_get_nodes(struct cli *cli, json_t **out, struct sw_err *err)
 {
     json_auto_t *list = NULL;
     json_t *node;
@@ -16,8 +16,8 @@ int snapshot_nodes(struct cli *cli, json_t **out, struct sw_err *err)
     return 0;
 }
 
-int snapshot_tasks(struct cli *cli, const char *key, const char *id, const char *up_to_date,
-                   json_t **out, struct sw_err *err)
+int verdict_get_tasks(struct cli *cli, const char *key, const char *id, const char *up_to_date,
+                      json_t **out, struct sw_err *err)
 {
     json_auto_t *filters = json_object();
 
@@ -27,8 +27,8 @@ int snapshot_tasks(struct cli *cli, const char *key, const char *id, const char 
     return cmd_list(cli, "/tasks", filters, out, err);
 }
 
-int snapshot_extension(struct cli *cli, const char *path, const json_t *filters, json_t **out,
-                       struct sw_err *err)
+int verdict_get_extension(struct cli *cli, const char *path, const json_t *filters, json_t **out,
+                          struct sw_err *err)
 {
     int r = cmd_list(cli, path, filters, out, err);
 

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * requests.h - the requests that one poll of --wait makes. All results are returned for json_decref(). */
+#ifndef SWARM_CLI_CMD_VERDICT_REQUESTS_H
+#define SWARM_CLI_CMD_VERDICT_REQUESTS_H
+
+#include "cli/cmd/command.h"
+
+/** verdict_get_nodes() - @out: an object, node ID -> node. */
+int verdict_get_nodes(struct cli *cli, json_t **out, struct sw_err *err);
+/** verdict_get_tasks() - the tasks whose "service" or "node", as @key says, is @id. @up_to_date is "true"
+ * or "false" to select them by their specification, or NULL. */
+int verdict_get_tasks(struct cli *cli, const char *key, const char *id, const char *up_to_date,
+                      json_t **out, struct sw_err *err);
+/** verdict_get_extension() - GET @path, which dockerd and earlier leaders lack. @out is then NULL. */
+int verdict_get_extension(struct cli *cli, const char *path, const json_t *filters, json_t **out,
+                          struct sw_err *err);
+
+#endif
