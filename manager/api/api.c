@@ -16,7 +16,6 @@
 #include "manager/api/forward.h"
 #include "manager/api/object_name.h"
 #include "manager/api/read_only/read_only.h"
-#include "manager/api/recovery/routes.h"
 #include "manager/api/service/zones.h"
 #include "manager/api/volume/backup_routes.h"
 #include "manager/api/volume/move_routes.h"

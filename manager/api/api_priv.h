@@ -168,6 +168,10 @@ extern const struct http_route api_alert_routes[];
 extern const size_t api_alert_routes_n;
 extern const struct http_route api_certificate_routes[];
 extern const size_t api_certificate_routes_n;
+extern const struct http_route api_address_routes[];
+extern const size_t api_address_routes_n;
+extern const struct http_route api_restore_routes[];
+extern const size_t api_restore_routes_n;
 
 extern const struct http_route api_service_routes[], api_task_routes[], api_node_routes[],
     api_network_routes[], api_swarm_routes[], api_secret_routes[];

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/api/recovery/routes.h"
+#include "manager/api/commit.h"
 
 #include <strings.h>
 

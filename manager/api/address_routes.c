@@ -3,7 +3,7 @@
 #include "common/base/time.h"
 #include "common/http/object_name.h"
 #include "common/json/member.h"
-#include "manager/api/recovery/routes.h"
+#include "manager/api/commit.h"
 #include "manager/service/address/request.h"
 #include "manager/view/resource/holds.h"
 #include "proto/pb.h"

@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * routes.h - the routes for floating addresses and for the restore of a cluster. */
-#ifndef SWARM_MANAGER_API_RECOVERY_ROUTES_H
-#define SWARM_MANAGER_API_RECOVERY_ROUTES_H
+ * commit.h - handle a request that is one transaction. */
+#ifndef SWARM_MANAGER_API_COMMIT_H
+#define SWARM_MANAGER_API_COMMIT_H
 
 #include "manager/api/api_priv.h"
-
-extern const struct http_route api_address_routes[], api_restore_routes[];
-extern const size_t api_address_routes_n, api_restore_routes_n;
 
 struct api_change {
     const struct view *view;

@@ -5,7 +5,7 @@
 #include "common/base/text.h"
 #include "common/base/time.h"
 #include "common/json/member.h"
-#include "manager/api/recovery/routes.h"
+#include "manager/api/commit.h"
 #include "manager/backup/cluster_restore/restore.h"
 #include "manager/service/scheduler/policy/restore_hold.h"
 #include "manager/view/https/settings.h"
