@@ -17,11 +17,11 @@ static char *reason_of(const struct data_place *p)
     if (anonymous ? p->content != MOUNT_CONTENT(HAS_DATA) && !p->incomplete
                   : p->content == MOUNT_CONTENT(EMPTY))
         return NULL;
+    /* An unchanged path is named too, because a restore holds the service until it is there. */
     if (!anonymous && p->choice == BACKUP_CHOICE_NONE)
-        return p->unchanged ? NULL
-                            : sw_asprintf("set the service label " SW_LABEL_MOUNT
-                                          "%s=backup to save it, or =disposable to leave it out",
-                                          p->target);
+        return sw_asprintf("set the service label " SW_LABEL_MOUNT
+                           "%s=backup to save it, or =disposable to leave it out",
+                           p->target);
     if (level_of_node(p->node->n) < SW_LEVEL_BACKUPS)
         return sw_strdup("the node must be upgraded first");
     if (anonymous && p->ended)
