@@ -3,6 +3,7 @@
 #include "manager/api/backup/status_json.h"
 #include "manager/api/status/sections.h"
 #include "manager/status/why/text.h"
+#include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/record.h"
 
@@ -90,7 +91,16 @@ static void on_gap(void *arg, const struct view_node *node, enum data_places_gap
 /* A user who has chosen "leave" gets no advice. */
 static bool drain_leaves_volumes(const struct view *v)
 {
-    return view_count(v, VIEW_VOLUME) > 0 && !volume_policy_has_drain_default(v);
+    if (volume_policy_has_drain_default(v))
+        return false;
+    sw_list_each(l, view_list(v, VIEW_VOLUME))
+    {
+        const Swarm__V1__Volume *record = sw_list_entry(l, struct view_object, link)->msg;
+
+        if (!folder_is_name(record->name))
+            return true;
+    }
+    return false;
 }
 
 bool status_data_step(struct status_data *s, struct api_list *l)
