@@ -13,25 +13,27 @@
 enum place_kind { PLACE_HOST_PATH, PLACE_ANONYMOUS, PLACE_NAMED };
 
 struct place {
-    enum place_kind kind;
     char *key;
     char *path;                   /* on the host */
     char *volume;                 /* its name; NULL for a bind mount */
     Swarm__V1__KeptVolume *mount; /* the service and times, for any kind; ended_ns is 0 in use */
-    bool kept;                    /* an anonymous volume whose container is gone */
     char *backup_name;            /* NULL for a named volume, and for one that was loaded as kept */
     char *container_id;           /* of an anonymous volume with a @backup_name */
-    bool listed;                  /* found by the current update of the table */
+    enum place_kind kind;
+    bool kept;   /* an anonymous volume whose container is gone */
+    bool listed; /* found by the current update of the table */
 
     /* For a path of the host: */
-    struct path_record *changes;  /* borrowed */
-    uint64_t tasks, listed_tasks; /* a hash of those that have not ended; while they are listed */
-    bool starting;                /* a task waits for the checksum */
-    uint64_t keep_until_ms;       /* loop time; reported until then, even without a task.
- UINT64_MAX: it has new data, which the leader was not told yet */
+    bool starting;               /* a task waits for the checksum */
+    struct path_record *changes; /* borrowed */
+    uint64_t tasks;              /* a hash of those that have not ended */
+    uint64_t listed_tasks;       /* the same, as far as the current update has found them */
+    /* The loop time until which it is reported even without a task. UINT64_MAX: it has new data, and
+     * the leader does not know that yet. */
+    uint64_t keep_until_ms;
 
-    bool examined; /* in its present state: the end of its task resets this */
     Swarm__V1__MountContent content;
+    bool examined; /* in its present state: the end of its task resets this */
     bool remote;
     bool is_file;
     bool incomplete;           /* the last search has failed, has reached a limit, or is overdue */
