@@ -213,29 +213,43 @@ static void check_unbound(struct preview *p, const char *volume, const Swarm__V1
                           : LEAVES);
 }
 
-/* Only the first replica is placed with the data of another service. */
-static void check_further_replicas(struct preview *p, const Swarm__V1__Volume *record)
+/* Only the first replica is placed with the data. A service that has several copies already is not told again. */
+static void check_further_replicas(struct preview *p, const char *volume,
+                                   const Swarm__V1__Volume *record)
 {
+    const Swarm__V1__ServiceSpec *was = p->service != NULL ? p->service->s->spec : NULL;
     const char *other = NULL;
+    size_t allowed = 0, without = 0;
 
     for (size_t i = 0; record != NULL && other == NULL && i < record->n_copies; i++)
         other = other_user(p, record, record->copies[i]);
-    if (other == NULL)
+    if (other == NULL &&
+        (local_volume_is_read_only(&p->spec, volume) ||
+         (was != NULL && was->mode_case == p->spec.mode_case && was->replicated->replicas > 1 &&
+          !local_volume_is_read_only(was, volume))))
         return;
     sw_list_each(l, view_list(p->view, VIEW_NODE))
     {
-        const struct view_object *o = sw_list_entry(l, struct view_object, link);
-        const Swarm__V1__VolumeCopy *copy = volume_copy_on(record, o->key);
+        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
+        const Swarm__V1__VolumeCopy *copy = volume_copy_on(record, node->o->key);
+        const Swarm__V1__NodeVolume *there = local_volume_on(node, volume);
 
-        if ((copy == NULL || copy->n_users == 0) && allows(p, view_as_node(o))) {
-            (void)check_warn(
-                p->answer,
-                sw_asprintf("replicas of service %s get their own copies of volume %s on "
-                            "nodes where service %s does not run",
-                            p->spec.annotations->name, record->name, other));
-            return;
-        }
+        if (!allows(p, node) || (there != NULL && there->mounted))
+            continue;
+        allowed++;
+        without += copy == NULL || copy->n_users == 0;
     }
+    if (other != NULL && without > 0)
+        (void)check_warn(p->answer,
+                         sw_asprintf("replicas of service %s get their own copies of volume %s on "
+                                     "nodes where service %s does not run",
+                                     p->spec.annotations->name, volume, other));
+    else if (other == NULL && allowed > 1)
+        (void)check_warn(p->answer,
+                         sw_asprintf("replicas of service %s on different nodes get their own "
+                                     "copies of volume %s. If they need the "
+                                     "same files, run one replica or use network storage",
+                                     p->spec.annotations->name, volume));
 }
 
 /* ---- the service ----------------------------------------------------------------------------- */
@@ -267,7 +281,7 @@ static void check_slots(struct preview *p)
             else if (needs_data && p->is_constrained)
                 check_unbound(p, p->volumes.names[i], record);
             else if (!needs_data && number == last)
-                check_further_replicas(p, record);
+                check_further_replicas(p, p->volumes.names[i], record);
         }
     }
 }
