@@ -16,6 +16,7 @@
 #include "manager/api/service/image_volumes.h"
 #include "manager/api/service/job_mode.h"
 #include "manager/api/service/mount_labels.h"
+#include "manager/api/service/move_status.h"
 #include "manager/api/service/runtime_filter.h"
 #include "manager/api/service/task_counts.h"
 #include "manager/api/service/warnings.h"
@@ -203,14 +204,16 @@ static void inspect(struct http_request *req, void *arg)
 {
     struct api *a = arg;
     struct view_object *o;
+    json_t *j;
 
     if (!api_enter(a, req))
         return;
     o = api_find(a, req, VIEW_SERVICE);
-    if (o != NULL)
-        http_reply_json(
-            req, 200,
-            api_service_json(a, view_as_service(o), http_query_bool(req, "insertDefaults", false)));
+    if (o == NULL)
+        return;
+    j = api_service_json(a, view_as_service(o), http_query_bool(req, "insertDefaults", false));
+    move_status_add(j, a->view, view_as_service(o));
+    http_reply_json(req, 200, j);
 }
 
 /* What the API itself fills in when a specification is posted. */

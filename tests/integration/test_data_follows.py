@@ -1,0 +1,106 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What a waiting client is told when a constraint or an update takes a task off the node with its data."""
+import json
+import pathlib
+from collections.abc import Iterator
+
+import pytest
+
+from helpers.cli import swarm
+from helpers.lab import Lab, make_lab, wait_for
+from helpers.task_files import QUICK, wait_content
+
+ON_1, ON_2 = "node.hostname==node1", "node.hostname==node2"
+WAIT = ("--quiet", "--wait", "--wait-timeout", "60s")
+
+
+@pytest.fixture(scope="module")
+def lab() -> Iterator[Lab]:
+    lab = make_lab("follows", 2, managers=1)
+    try:
+        yield lab
+    finally:
+        lab.down()
+
+
+def start_on_node2(lab: Lab, name: str, mount: str, *options: str) -> None:
+    """Each task appends its node's name to /data/log. The client of Docker must return although no task changes."""
+    swarm(lab, "service", "create", *QUICK, "--name", name, "--mount", f"{mount},target=/data", "--constraint", ON_2,
+          "--restart-delay", "10ms", "--update-monitor", "100ms", "--rollback-monitor", "100ms",
+          "-e", "NODE={{.Node.Hostname}}", *options, "busybox:1", "sh", "-c", "echo $NODE >> /data/log; exec sleep 100000")
+    wait_log(lab, name, 2)
+    lab.docker("service", "update", "--quiet", "--constraint-rm", ON_2, name)
+
+
+def wait_log(lab: Lab, name: str, *nodes: int) -> None:
+    wait_content(lab, name, "/data/log", "".join(f"node{n}\n" for n in nodes))
+
+
+def log_now(lab: Lab, name: str) -> list[str]:
+    return swarm(lab, "service", "exec", "-T", name, "cat", "/data/log").stdout.split()
+
+
+def problems(lab: Lab, name: str) -> str:
+    found = json.loads(swarm(lab, "status", "--format", "{{json .Problems}}", check=False).stdout) or []
+    return "\n".join(text for text in map(json.dumps, found) if name in text)
+
+
+@pytest.mark.parametrize("name, options", [("only", ()), ("more", ("--env-add", "A=1"))])
+def test_new_constraint_moves_the_volume_with_one_restart(lab: Lab, name: str, options: tuple[str, ...]) -> None:
+    start_on_node2(lab, name, f"source={name}")
+    said = swarm(lab, "service", "update", *WAIT, "--constraint-add", ON_1, *options, name).stderr
+    assert "its task stays until the volume has been moved" in said
+    assert log_now(lab, name) == ["node2", "node1"]
+    swarm(lab, "service", "update", *WAIT, "--constraint-rm", ON_1, "--constraint-add", ON_2, name)
+    swarm(lab, "service", "rollback", *WAIT, name)
+    assert log_now(lab, name) == ["node2", "node1", "node2", "node1"]
+
+
+def test_blocked_move_ends_the_wait_and_keeps_the_task(lab: Lab) -> None:
+    start_on_node2(lab, "held", "source=held", "--label", "swarm.lost-volume=wait")
+    ours = swarm(lab, "service", "update", *WAIT, "--constraint-add", "node.labels.disk==ssd", "held", check=False)
+    dockers = lab.docker("service", "update", "--label-add", "a=b", "held", check=False)
+    for r in ours, dockers:
+        assert r.returncode == 1 and "volume held cannot be moved" in r.stderr and "change the constraints" in r.stderr
+    wait_for("the problem", lambda: "volume held of service held cannot be moved" in problems(lab, "held"))
+    assert log_now(lab, "held") == ["node2"]
+
+    lab.docker("kill", lab.docker("ps", "-q", "-f", "name=^held", node=2).stdout.strip(), node=2)
+    wait_log(lab, "held", 2, 2)
+    swarm(lab, "node", "update", "--label-add", "disk=ssd", "node1")
+    wait_log(lab, "held", 2, 2, 1)
+    wait_for("the end of the problem", lambda: problems(lab, "held") == "")
+    assert "paused" not in swarm(lab, "service", "inspect", "held").stdout
+
+
+def test_service_that_is_created_again_with_a_constraint_gets_its_volume(lab: Lab) -> None:
+    start_on_node2(lab, "again", "source=again")
+    swarm(lab, "service", "rm", "again")
+    create = ("service", "create", *WAIT, "--no-resolve-image", "--name", "again", "--stop-signal", "SIGKILL",
+              "--update-monitor", "100ms", "--mount", "source=again,target=/data")
+    r = swarm(lab, *create, "--constraint", "node.labels.zone==a", "busybox:1", "sleep", "100000", check=False)
+    assert r.returncode == 1 and "volume again cannot be moved" in r.stderr
+    swarm(lab, "service", "update", *WAIT, "--constraint-rm", "node.labels.zone==a", "--constraint-add", ON_1, "again")
+    assert log_now(lab, "again") == ["node2"]
+
+
+def test_update_stays_with_a_folder_and_only_one_that_leaves_it_fails(lab: Lab, tmp_path: pathlib.Path) -> None:
+    for node in "node1", "node2":
+        (tmp_path / node).mkdir()
+    start_on_node2(lab, "files", f"type=bind,source={tmp_path}/{{{{.Node.Hostname}}}}")
+    swarm(lab, "service", "create", *QUICK, "--name", "load", "--replicas", "8", "--constraint", ON_2, "busybox:1", "sleep", "100000")
+    assert swarm(lab, "service", "update", *WAIT, "--env-add", "A=1", "files").stderr.count("folder") == 0
+    assert log_now(lab, "files") == ["node2", "node2"]
+
+    r = swarm(lab, "service", "update", *WAIT, "--constraint-add", ON_1, "files", check=False)
+    assert r.returncode == 1 and "its data is on node2" in r.stderr
+    wait_for("the problem", lambda: "swarm.mount./data=disposable" in problems(lab, "files"))
+    swarm(lab, "service", "update", *WAIT, "--constraint-add", ON_1, "files")
+    swarm(lab, "service", "update", *WAIT, "--label-add", "swarm.mount./data=disposable", "files")
+    wait_for("the end of the problem", lambda: problems(lab, "files") == "")
+
+
+def test_second_replica_is_warned_of_once(lab: Lab) -> None:
+    start_on_node2(lab, "site", "source=site")
+    assert "get their own copies of volume site" in swarm(lab, "service", "scale", "--detach", "site=2").stderr
+    assert swarm(lab, "service", "scale", "--detach", "site=3").stderr == ""
