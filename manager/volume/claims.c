@@ -63,7 +63,8 @@ static void advise(const struct volume_answer *a, struct sw_buf *out)
 
     if (folder_is_name(n->name))
         sw_buf_printf(out,
-                      "; %scopy the folder to another node and run \"swarm volume use NODE/%s\"",
+                      "; %sstop the service, copy the folder to another node and run \"swarm "
+                      "volume use NODE/%s\"",
                       is_apart(a) ? "run \"swarm volume move\" for the task's volumes, or "
                                   : "to run elsewhere, ",
                       n->name);

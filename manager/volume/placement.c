@@ -18,8 +18,6 @@
 /* A new leader does not know for how long the cluster was off, so it waits up to this long itself. */
 #define NEW_LEADER_WAIT_NS (600 * SW_NS_PER_S)
 
-#define ADVICE_MOVE "change the constraints, or run \"swarm volume move\" or \"swarm volume use\""
-
 struct placement {
     const struct volume_tracker *tracker;
     const struct volume_question *q;
@@ -346,7 +344,8 @@ static enum volume_verdict judge_lost(const struct placement *p, struct volume_n
 {
     if (n->copy->loss == VOLUME_LOSS(NONE) || n->copy->loss == VOLUME_LOSS(NODE_REMOVED))
         return judge_removed(p, n);
-    n->advice = "import or create the volume there, or run \"swarm volume use\"";
+    n->advice = "import the volume there, create it to start empty, or run \"swarm volume use\" to "
+                "continue with another copy";
     return judge_unavailable(p, n, "no longer has it",
                              n->copy->loss == VOLUME_LOSS(MISSING) ? (int64_t)n->copy->since_ns
                                                                    : -1);
@@ -424,7 +423,8 @@ static enum volume_verdict judge_excluded(const struct placement *p, struct volu
     if (fit->has_failed_over && n->must_exist)
         return judge_failed_over(p, n, fit);
     n->why = fit->excluded;
-    n->advice = fit->is_apart ? "run \"swarm volume move\"" : ADVICE_MOVE;
+    n->advice =
+        fit->is_apart ? VOLUME_ADVICE_MOVE : "change the constraints, or " VOLUME_ADVICE_MOVE;
     if (wait_ns == SW_LOST_VOLUME_WAIT) {
         n->wait_ns = wait_ns;
         return VOLUME_WAIT;
@@ -567,7 +567,7 @@ static enum volume_verdict judge_apart(const struct placement *p, struct volume_
     const struct volume_need *other = p->answer->cause;
     enum volume_verdict verdict = judge_unavailable(p, n, "lacks the task's other volumes", -1);
 
-    n->advice = "run \"swarm volume move\"";
+    n->advice = VOLUME_ADVICE_MOVE;
     if (verdict == VOLUME_WAIT || n->wait_ns == 0 || !(n->is_bound || n->was_written) ||
         p->is_job || is_shared(p, n, n->copy) || is_shared(p, other, other->copy))
         return verdict;

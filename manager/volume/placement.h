@@ -8,6 +8,8 @@
 #include "manager/volume/record.h"
 #include "manager/volume/tracker.h"
 
+#define VOLUME_ADVICE_MOVE "run \"swarm volume move\", which takes only named volumes along"
+
 /* What the scheduler knows about one node and the task. The texts are static and continue "node1, which". */
 struct volume_fit {
     const char *excluded; /* by the task's constraints or platforms; NULL: it is not */

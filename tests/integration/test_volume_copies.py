@@ -11,6 +11,7 @@ from helpers.lab import Lab, make_lab, wait_for
 from helpers.task_files import QUICK, wait_content
 
 ON_1, ON_2 = "node.hostname==node1", "node.hostname==node2"
+LEAVE = ("--label", "swarm.drain-volume=leave")
 SCRIPT = "echo $NODE >> /data/log; exec sleep 100000"
 STACK = """
 services:
@@ -19,7 +20,7 @@ services:
     command: sleep 100000
     stop_signal: SIGKILL
     volumes: [data:/data]
-    deploy: {placement: {constraints: [node.hostname==node1]}}
+    deploy: {placement: {constraints: [node.hostname==node1]}, labels: {swarm.drain-volume: leave}}
 volumes:
   data:
 """
@@ -78,7 +79,7 @@ def refusal(lab: Lab, *args: str) -> str:
 
 
 def test_use_returns_a_service_to_the_copy_that_it_left(lab: Lab, tmp_path: pathlib.Path) -> None:
-    start_on_node2(lab, "db")
+    start_on_node2(lab, "db", *LEAVE)
     assert ("volume db is on node2, which the constraints of service db exclude: its task starts elsewhere"
             in update(lab, "db", "--constraint-add", ON_1))
     wait_log(lab, "db", 1)
@@ -179,7 +180,7 @@ def test_unknown_or_malformed_copy_is_refused(lab: Lab, command: str) -> None:
 
 
 def test_new_constraint_selects_another_copy_and_a_rollback_does_not(lab: Lab) -> None:
-    start_on_node2(lab, "pinned", "--label", "swarm.lost-volume=wait")
+    start_on_node2(lab, "pinned", *LEAVE, "--label", "swarm.lost-volume=wait")
     lab.docker("volume", "create", "pinned")
     wait_states(lab, "pinned", node1="unused", node2="current")
     said = update(lab, "pinned", "--constraint-add", ON_1)
@@ -191,7 +192,7 @@ def test_new_constraint_selects_another_copy_and_a_rollback_does_not(lab: Lab) -
 
 
 def test_rollback_to_the_node_of_a_diverged_copy_waits_for_a_choice(lab: Lab) -> None:
-    start_on_node2(lab, "split")
+    start_on_node2(lab, "split", *LEAVE)
     update(lab, "split", "--constraint-add", ON_1)
     wait_states(lab, "split", node1="current", node2="diverged")
     assert "its task waits" in swarm(lab, "service", "rollback", "--detach", "--to", "1", "split").stderr
@@ -260,11 +261,11 @@ def test_task_stays_with_its_folder_until_another_node_is_chosen(lab: Lab, tmp_p
           "--constraint", ON_2, "-e", "NODE={{.Node.Hostname}}", "busybox:1", "sh", "-c", SCRIPT)
     wait_log(lab, "folder", 2)
     update(lab, "folder", "--label-add", "swarm.lost-volume=wait", "--constraint-rm", ON_2, "--constraint-add", ON_1)
-    wait_for("the wait", lambda: any(f"waiting for folder {tmp_path}: it is on node2" in t["Status"].get("Err", "")
-                                     for t in lab.tasks("folder")))
+    wait_for("the problem", lambda: f"volume use NODE/{tmp_path}" in json.dumps(lab.api("GET", "/problems")))
     assert f"volume use NODE/{tmp_path}" in swarm(lab, "service", "why", "folder", check=False).stdout
+    wait_log(lab, "folder", 2)
     assert str(tmp_path) not in swarm(lab, "volume", "ls", "--all-nodes").stdout
-    assert "writes to folder /srv/typo" in refusal(lab, "volume", "use", "node1//srv/typo")
+    assert "keeps data in folder /srv/typo" in refusal(lab, "volume", "use", "node1//srv/typo")
     assert f"now uses folder {tmp_path} on node1" in swarm(lab, "volume", "use", f"node1/{tmp_path}/").stdout
     wait_log(lab, "folder", 2, 1)
     swarm(lab, "service", "rm", "folder")

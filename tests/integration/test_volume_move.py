@@ -104,6 +104,6 @@ def test_task_follows_its_data_after_a_restore_of_a_backup_from_before_its_move(
     swarm(lab, "restore", "--advertise-addr", lab.ip(1), str(tmp_path / "backup"), stdin=key)
     wait_for("the task on the target", runs_with_its_data, 90)
     assert "files" not in [v["Name"] for v in lab.api("GET", "/volumes", node=2)["Volumes"]]
-    constrain("node.hostname==node2")  # the user asks for it, so it starts with an empty volume
-    wait_for("the task on the source", lambda: lab.running("files") and not runs_with_its_data()
+    constrain("node.hostname==node2")
+    wait_for("the task on the source", lambda: runs_with_its_data()
              and "files" in [v["Name"] for v in lab.api("GET", "/volumes", node=2)["Volumes"]])

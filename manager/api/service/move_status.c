@@ -5,93 +5,34 @@
 
 #include "common/base/alloc.h"
 #include "common/rules/shown_text.h"
-#include "manager/service/scheduler/inspect.h"
-#include "manager/service/scheduler/volume_drain.h"
-#include "manager/storage/move/forecast.h"
-#include "manager/view/status.h"
-#include "manager/volume/policy.h"
-
-#define PENDING_MAX 64 /* a client waits for further pending tasks in any case */
-
-/* Return: the excluded node from which the data of the pending task @t has yet to be moved, or NULL. */
-static const struct view_node *source_of_pending(const struct view *v, const struct view_task *t)
-{
-    SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
-    const struct volume_slot slot = { t->service->o->name, t->t->slot };
-
-    local_data_of(t, &data);
-    for (size_t i = 0; i < data.n; i++) {
-        const Swarm__V1__VolumeCopy *copy = volume_copy_of(volume_record(v, data.names[i]), slot);
-        const struct view_node *node = copy != NULL ? view_node(v, copy->node) : NULL;
-
-        if (node != NULL && !volume_drain_allows(t->service->s->spec->task, node->n) &&
-            volume_drain_wants(v, node, NULL, t->service, data.names[i]))
-            return node;
-    }
-    return NULL;
-}
-
-static const struct view_node *find_source(const struct view *v, const struct view_service *s)
-{
-    SW_CLEANUP(sw_map_fini) struct sw_map allowed = { 0 }; /* keys of nodes */
-    const struct view_node *source = NULL;
-    size_t pending = 0;
-
-    for (struct sw_list *l = s->tasks.next; source == NULL && l != &s->tasks; l = l->next) {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
-
-        if (inspect_waits_for_volume(t->t) && pending++ < PENDING_MAX)
-            source = source_of_pending(v, t);
-        if (t->node == NULL || !status_wanted(t->t) || status_ended(t->t) ||
-            sw_map_get(&allowed, t->t->node) != NULL)
-            continue;
-        if (volume_drain_allows(s->s->spec->task, t->node->n))
-            sw_map_set(&allowed, t->t->node, &allowed);
-        else if (volume_drain_keeps_task(v, t))
-            source = t->node;
-    }
-    return source;
-}
-
-static void set_status(json_t *service, const char *state, const char *message)
-{
-    SW_CLEANUP(sw_free_ptr) char *text = sw_shown_copy(message);
-    json_t *status = json_object_get(service, "UpdateStatus");
-
-    if (status == NULL)
-        (void)json_object_set_new(service, "UpdateStatus", status = json_object());
-    (void)json_object_set_new(status, "State", json_string(state));
-    (void)json_object_set_new(status, "Message", json_string(text));
-    (void)json_object_del(status, "CompletedAt");
-}
+#include "manager/status/why/awaited_move.h"
 
 void move_status_add(json_t *service, const struct view *v, const struct view_service *s)
 {
+    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
     SW_CLEANUP(sw_free_ptr) char *message = NULL;
-    const char *state =
-        json_string_value(json_object_get(json_object_get(service, "UpdateStatus"), "State"));
-    const bool is_rollback = state != NULL && strncmp(state, "rollback", strlen("rollback")) == 0;
-    const struct view_node *source;
-    struct sw_err err;
+    json_t *status = json_object_get(service, "UpdateStatus");
+    const char *state = status != NULL ? json_string_value(json_object_get(status, "State")) : "";
+    const bool is_rollback = strncmp(state, "rollback", strlen("rollback")) == 0;
 
-    if (s->s->spec->task->placement == NULL || !local_data_any(s->s, s->s->spec->task) ||
-        (state != NULL && strstr(state, "paused") != NULL))
+    if (strstr(state, "paused") != NULL)
         return;
-    source = find_source(v, s);
-    if (source == NULL)
+    switch (awaited_move_explain(v, s, &why)) {
+    case AWAITED_MOVE_NONE:
         return;
-    if (drain_check_service(v, NULL, source, s, &err) == 0) {
-        message = sw_asprintf("moving its volumes from %s, which its constraints exclude",
-                              volume_node_name(source));
-        set_status(service, is_rollback ? "rollback_started" : "updating", message);
-        return;
+    case AWAITED_MOVE_UNDER_WAY:
+        state = is_rollback ? "rollback_started" : "updating";
+        break;
+    case AWAITED_MOVE_BLOCKED:
+        state = is_rollback ? "rollback_paused" : "paused";
+        break;
     }
-    message = sw_asprintf("its constraints exclude %s, but its tasks stay with their data there, "
-                          "because %s. Remove that "
-                          "cause, or change the constraints. To start elsewhere without the data, "
-                          "and no longer wait for it "
-                          "in an outage, set the service labels " SW_LABEL_DRAIN_VOLUME
-                          "=leave and " SW_LABEL_LOST_VOLUME "=new",
-                          volume_node_name(source), err.msg);
-    set_status(service, is_rollback ? "rollback_paused" : "paused", message);
+    if (status == NULL) {
+        status = json_object();
+        (void)json_object_set_new(service, "UpdateStatus", status);
+    }
+    message = sw_shown_copy(sw_buf_str(&why));
+    (void)json_object_set_new(status, "State", json_string(state));
+    (void)json_object_set_new(status, "Message", json_string(message));
+    (void)json_object_del(status, "CompletedAt");
 }

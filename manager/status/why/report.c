@@ -14,6 +14,7 @@
 #include "manager/service/scheduler/inspect.h"
 #include "manager/status/problems/diverged.h"
 #include "manager/status/problems/redact.h"
+#include "manager/status/why/awaited_move.h"
 #include "manager/status/why/node_failure.h"
 #include "manager/status/why/notes.h"
 #include "manager/status/why/tasks.h"
@@ -114,6 +115,10 @@ static void add_volume_notes(const struct why_report *r, const struct view_servi
 
     if (d.n_copies > 0) {
         diverged_describe(r->view, s, &d, &text);
+        (void)json_array_append_new(notes, why_text(sw_buf_str(&text)));
+        sw_buf_clear(&text);
+    }
+    if (awaited_move_explain(r->view, s, &text) != AWAITED_MOVE_NONE) {
         (void)json_array_append_new(notes, why_text(sw_buf_str(&text)));
         sw_buf_clear(&text);
     }

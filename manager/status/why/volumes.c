@@ -4,6 +4,7 @@
 #include "manager/status/problems/diverged.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/moving_volume.h"
+#include "manager/volume/placement.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/record.h"
 
@@ -19,10 +20,10 @@ static void advise_on_node(const struct view_node *node, const char *volume, str
     if (volume_node_is_down(node))
         sw_buf_puts(out, "bring that node back");
     else if (moving_volume_is_drained(node))
-        sw_buf_puts(out, "make that node active, or run \"swarm volume move\"");
+        sw_buf_puts(out, "make that node active, or " VOLUME_ADVICE_MOVE);
     else
-        sw_buf_puts(out,
-                    "the task starts when that node accepts it, or after \"swarm volume move\"");
+        sw_buf_puts(out, "the task starts when that node accepts it; to start it "
+                         "elsewhere, " VOLUME_ADVICE_MOVE);
 }
 
 void why_volume_advice(const struct view *v, const struct inspect_volume *awaited,

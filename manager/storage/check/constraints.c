@@ -11,13 +11,14 @@
 #include "manager/view/constraint_history.h"
 #include "manager/view/status.h"
 #include "manager/volume/folder.h"
+#include "manager/volume/placement.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/record.h"
 #include "manager/volume/rename.h"
 #include "proto/pb.h"
 
 #define MOVES "its task stays until the volume has been moved, which restarts it"
-#define WAITS "its task waits until you change the constraints, or run \"swarm volume move\""
+#define WAITS "its task waits until you change the constraints, or " VOLUME_ADVICE_MOVE
 #define WAITS_FOR_FOLDER                                                                           \
     "its task does not leave it. Change the constraints, or stop the service, copy the folder "    \
     "and "                                                                                         \
@@ -97,8 +98,6 @@ static void check_bound(struct preview *p, const Swarm__V1__Volume *record,
         return;
     wait_ns = volume_policy_wait_ns(p->view, &p->spec, record, copy);
     if (volume_policy_drain_moves_copy(p->view, &p->spec, record, copy)) {
-        if (p->service != NULL && !volume_drain_allows(p->service->s->spec->task, node->n))
-            return; /* an earlier change has had the warning */
         result = folder_is_name(record->name) ? WAITS_FOR_FOLDER : MOVES;
     } else if (wait_ns == SW_LOST_VOLUME_WAIT || (wait_ns != 0 && p->restored)) {
         result = folder_is_name(record->name) ? WAITS_FOR_FOLDER : WAITS;

@@ -127,10 +127,11 @@ static void task_waits_for_its_node_until_a_user_chooses_another(void **state)
     (void)state;
     set_state(n[0], NODE_STATE(DOWN));
     pass(86400);
-    assert_string_equal(task(db, 1)->status->err,
-                        "waiting for folder " PATH ": it is on n0, which is down "
-                        "(swarm.lost-volume=wait); to run elsewhere, copy the folder to another "
-                        "node and run \"swarm volume use NODE/" PATH "\"");
+    assert_string_equal(
+        task(db, 1)->status->err,
+        "waiting for folder " PATH ": it is on n0, which is down "
+        "(swarm.lost-volume=wait); to run elsewhere, stop the service, copy the folder to another "
+        "node and run \"swarm volume use NODE/" PATH "\"");
     model_node_remove(&m, n[0]);
     (void)join("n0"); /* a hostname proves nothing */
     pass(86400);
