@@ -76,7 +76,7 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .subject = "Service",
       .predicate = "has left data behind",
       .meaning =
-          "A task has started without the data of its volume, so there are two different copies.",
+          "A task has started without the data of its volume or folder, so there are two copies.",
       .remedy = "Decide which copy counts. \"swarm volume use\" neither merges nor deletes data.",
       .command = "swarm service why NAME",
       .page = "../monitoring.md#data-left-behind" },
