@@ -231,7 +231,8 @@ bool sw_password_contains_hash(const char *text)
 
         if (rest != NULL && *c == '$')
             return has_digest(rest); /* which covers all later "$" */
-        if (rest != NULL && strspn(rest, BASE64 "._-=") >= DIGEST_CHARS_MIN)
+        if (rest != NULL && strspn(rest, BASE64 "._-=") >= DIGEST_CHARS_MIN &&
+            !starts_with(c, "{PLAIN}"))
             return true;
     }
     return false;

@@ -92,6 +92,7 @@ static void passwords_with_such_characters_remain_passwords(void **state)
                                              "$y$tem1",
                                              "$uper$ecret$",
                                              "{me}2024!",
+                                             "{PLAIN}CorrectHorseBatteryStaple1",
                                              "scrypt:hello",
                                              "x7$5$Kq{SHA}2w",
                                              "k{Zr}9!mQ4-xT7&pL2#vB8",
