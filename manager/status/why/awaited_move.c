@@ -6,12 +6,15 @@
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/storage/move/forecast.h"
 #include "manager/view/status.h"
+#include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
 
 #define PENDING_MAX 64 /* a client waits for further pending tasks in any case */
 
-/* Return: the excluded node from which the data of the pending task @t has yet to be moved, or NULL. */
-static const struct view_node *source_of_pending(const struct view *v, const struct view_task *t)
+/* Return: the excluded node from which the data of the pending task @t has yet to be moved, or NULL. @why is set for a folder,
+ * which a forecast finds only through a running task. */
+static const struct view_node *source_of_pending(const struct view *v, const struct view_task *t,
+                                                 struct sw_err *why)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
     const struct volume_slot slot = { t->service->o->name, t->t->slot };
@@ -21,14 +24,21 @@ static const struct view_node *source_of_pending(const struct view *v, const str
         const Swarm__V1__VolumeCopy *copy = volume_copy_of(volume_record(v, data.names[i]), slot);
         const struct view_node *node = copy != NULL ? view_node(v, copy->node) : NULL;
 
-        if (node != NULL && !volume_drain_allows(t->service->s->spec->task, node->n) &&
-            volume_drain_wants(v, node, NULL, t->service, data.names[i]))
-            return node;
+        if (node == NULL || volume_drain_allows(t->service->s->spec->task, node->n) ||
+            !volume_drain_wants(v, node, NULL, t->service, data.names[i]))
+            continue;
+        if (folder_is_name(data.names[i]))
+            (void)sw_err_set(why, SW_E_PRECONDITION,
+                             "folder %s cannot be moved: stop the service, copy it to another node "
+                             "and run \"swarm volume use NODE/%s\"",
+                             data.names[i], data.names[i]);
+        return node;
     }
     return NULL;
 }
 
-static const struct view_node *find_source(const struct view *v, const struct view_service *s)
+static const struct view_node *find_source(const struct view *v, const struct view_service *s,
+                                           struct sw_err *why)
 {
     SW_CLEANUP(sw_map_fini) struct sw_map allowed = { 0 }; /* keys of nodes */
     const struct view_node *source = NULL;
@@ -38,7 +48,7 @@ static const struct view_node *find_source(const struct view *v, const struct vi
         const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
 
         if (inspect_waits_for_volume(t->t) && pending++ < PENDING_MAX)
-            source = source_of_pending(v, t);
+            source = source_of_pending(v, t, why);
         if (t->node == NULL || !status_wanted(t->t) || status_ended(t->t) ||
             sw_map_get(&allowed, t->t->node) != NULL)
             continue;
@@ -54,24 +64,22 @@ enum awaited_move awaited_move_explain(const struct view *v, const struct view_s
                                        struct sw_buf *out)
 {
     const struct view_node *source = NULL;
-    struct sw_err err;
+    struct sw_err err = { 0 };
 
     if (s->s->spec->task->placement != NULL && local_data_any(s->s, s->s->spec->task))
-        source = find_source(v, s);
+        source = find_source(v, s, &err);
     if (source == NULL)
         return AWAITED_MOVE_NONE;
-    if (drain_check_service(v, NULL, source, s, &err) == 0) {
+    if (err.code == 0 && drain_check_service(v, NULL, source, s, &err) == 0) {
         sw_buf_printf(out, "moving its volumes from %s, which its constraints exclude",
                       volume_node_name(source));
         return AWAITED_MOVE_UNDER_WAY;
     }
     sw_buf_printf(out,
                   "its constraints exclude %s, but its tasks stay with their data there, because "
-                  "%s. Remove that "
-                  "cause, or change the constraints. To start elsewhere without the data, and no "
-                  "longer wait for it "
-                  "in an outage, set the service labels " SW_LABEL_DRAIN_VOLUME
-                  "=leave and " SW_LABEL_LOST_VOLUME "=new",
+                  "%s. Remove that cause, or change the constraints. To start elsewhere without "
+                  "the data, and no longer wait for it in an outage, set the service "
+                  "labels " SW_LABEL_DRAIN_VOLUME "=leave and " SW_LABEL_LOST_VOLUME "=new",
                   volume_node_name(source), err.msg);
     return AWAITED_MOVE_BLOCKED;
 }
