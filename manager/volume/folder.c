@@ -6,6 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/rules/service/backup_mount.h"
+#include "manager/view/service_labels.h"
 #include "manager/volume/node_mounts.h"
 #include "manager/volume/policy.h"
 #include "proto/data_mount.h"
@@ -94,6 +95,20 @@ bool folder_is_exempt(const struct view_node *node, const char *name)
     return false;
 }
 
+bool folder_may_have_data(const struct view *v, const Swarm__V1__NodeMount *m)
+{
+    const struct view_service *s = view_as_service(view_by_name(v, VIEW_SERVICE, m->service));
+    const struct sw_labels labels = service_labels(s != NULL ? s->s->spec : NULL);
+    const Swarm__V1__Volume *record;
+    char name[FOLDER_NAME_BYTES];
+
+    if (!m->unchanged || m->remote)
+        return node_mount_may_have_data(m);
+    record = volume_record(v, folder_name(m->host_path, name));
+    return (record != NULL && record->chosen_epoch != 0) ||
+           sw_mount_asks_for_backup(&labels, m->target);
+}
+
 static bool names_service(Swarm__V1__VolumeUser *const *users, size_t n, const char *service)
 {
     for (size_t i = 0; i < n; i++) {
@@ -120,9 +135,8 @@ void folder_update_content(const struct view *v, const Swarm__V1__Volume *record
             continue;
         /* The user of an awaited folder expects data there, which the next report may show. */
         s = view_as_service(view_by_name(v, VIEW_SERVICE, m->service));
-        copy->no_data = s != NULL && folder_any(s->s->spec, s->s->spec->task)
-                            ? m->unchanged
-                            : !node_mount_may_have_data(m);
+        copy->no_data = !folder_may_have_data(v, m) &&
+                        (m->unchanged || s == NULL || !folder_any(s->s->spec, s->s->spec->task));
         if (!copy->no_data)
             return;
     }
@@ -161,11 +175,11 @@ bool folder_holds_task(const struct view *v, const struct view_task *t)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
 
-    if (t->node == NULL || t->service == NULL ||
-        !folder_any(t->service->s->spec, view_task_spec(t, NULL)))
+    if (t->node == NULL || t->service == NULL || !volume_policy_follows(t->service->s->spec))
         return false;
     local_data_of(t, &data);
-    for (size_t i = 0; i < data.n; i++) {
+    for (size_t i = 0; i < data.n + (folder_user_is_single(t->service) ? data.n_preferred : 0);
+         i++) {
         const Swarm__V1__VolumeCopy *bound;
 
         if (!folder_is_name(data.names[i]) || folder_is_exempt(t->node, data.names[i]))
@@ -173,7 +187,8 @@ bool folder_holds_task(const struct view *v, const struct view_task *t)
         bound = folder_copy_of(v, data.names[i],
                                (struct volume_slot){ t->service->o->name, t->t->slot });
         if (bound == NULL ||
-            (bound->node == t->t->node && !folder_may_be_left(t->service->s->spec, bound)))
+            (bound->node == t->t->node &&
+             (i < data.n ? !folder_may_be_left(t->service->s->spec, bound) : !bound->no_data)))
             return true;
     }
     return false;

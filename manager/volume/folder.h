@@ -51,6 +51,9 @@ static inline bool folder_user_is_single(const struct view_service *s)
  * network file system. It then ties no task to that node. */
 bool folder_is_exempt(const struct view_node *node, const char *name);
 
+/** folder_may_have_data() - as node_mount_may_have_data(). But files that a user has chosen or wants backed up may have
+ * been copied or restored there, so they are data even if no task has changed them on that node. */
+bool folder_may_have_data(const struct view *v, const Swarm__V1__NodeMount *m);
 /** folder_update_content() - set @copy->no_data from what its node, which must exist, reports for the services that
  * have used it. It stays as it is while the node has no answer. */
 void folder_update_content(const struct view *v, const Swarm__V1__Volume *record,
@@ -64,7 +67,7 @@ const Swarm__V1__Mount *folder_data_mount(const Swarm__V1__Annotations *service,
                                           const Swarm__V1__TaskSpec *task,
                                           const struct view_node *node);
 
-/** folder_holds_task() - true if a path of the host ties @t to its node. That ends when a user chooses the folder of
+/** folder_holds_task() - true if an awaited folder, or one with the only replica's data, ties @t to its node. That ends when a user chooses the folder of
  * another node. @t may have ended. */
 bool folder_holds_task(const struct view *v, const struct view_task *t);
 /** folder_copy_of() - the entry of the node on which @slot has the folder at @path, borrowed; NULL if none is recorded.

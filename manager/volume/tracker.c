@@ -208,7 +208,13 @@ static void note_service(struct volume_tracker *t, const struct view_change *c)
 {
     const Swarm__V1__Service *was = c->before;
     const Swarm__V1__Service *is = c->after;
+    SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
 
+    /* A follower that is created again may be bound to a copy that the writer has left since. */
+    if (was == NULL && is != NULL)
+        local_volumes_of_slot(is->spec, NULL, 1, &volumes);
+    for (size_t i = 0; i < volumes.n; i++)
+        work_add_name(&t->todo, volumes.names[i]);
     t->wants_sweep |= changes_interest(was, is);
     if (may_follow_more(was, is))
         keys_push(&t->todo.tasks, c->key);

@@ -159,16 +159,19 @@ static void rebind_from(const struct view *v, const Swarm__V1__Volume *record,
 
     for (size_t i = from->n_users; i-- > 0;) {
         const struct view_service *s = volume_user_service(v, record, from->users[i]);
-        const char *label =
-            s != NULL ? view_label(s->s->spec->annotations, SW_LABEL_LOST_VOLUME) : NULL;
         bool follows = from->n_departed > 0;
 
+        if (s == NULL || !local_volume_is_follower(s->s->spec, record->name))
+            continue;
         if (is_unwritten) /* further replicas keep such a copy, so that they stay spread */
-            follows = from->users[i]->slots[0] <= 1 || is_job(s);
-        else if (sw_lost_volume_ns(label) == SW_LOST_VOLUME_WAIT)
+            follows = is_job(s) || (from->users[i]->slots[0] == 1 &&
+                                    volume_users_find(to->users, to->n_users, s->o->name) == NULL);
+        else if (sw_lost_volume_ns(view_label(s->s->spec->annotations, SW_LABEL_LOST_VOLUME)) ==
+                 SW_LOST_VOLUME_WAIT)
             follows = false;
-        else if (s != NULL && is_job(s)) /* a restore may have lost the writer's departure */
-            follows |= to_writer && record->chosen_epoch < from->epoch;
+        else if (is_job(s) && view_cluster(v)->restored_ns != 0 && !folder_is_name(record->name))
+            follows |= to_writer &&
+                       record->chosen_epoch < from->epoch; /* the departure may have been lost */
         if (follows)
             volume_edit_bind_user(from, i, to);
     }

@@ -105,6 +105,18 @@ static void add_bind(const struct former *f, const struct view_task *t, const Sw
     volume_restored_add_user(mount->copy, slot_of(t));
 }
 
+static bool is_awaited(const struct view *v, const Swarm__V1__Volume *record,
+                       const Swarm__V1__VolumeCopy *copy)
+{
+    for (size_t i = 0; i < copy->n_users; i++) {
+        const struct view_service *s = volume_user_service(v, record, copy->users[i]);
+
+        if (s != NULL && folder_any(s->s->spec, s->s->spec->task))
+            return true;
+    }
+    return false;
+}
+
 void restore_add_folder(const struct view *v, const Swarm__V1__Volume *record,
                         Swarm__V1__Restore *r, struct restore_index *index)
 {
@@ -115,7 +127,7 @@ void restore_add_folder(const struct view *v, const Swarm__V1__Volume *record,
         const struct former f = { v, view_node(v, copy->node), r, index };
         Swarm__V1__RestoreVolume *mount;
 
-        if (f.node == NULL || copy->n_users == 0 || copy->no_data)
+        if (f.node == NULL || !is_awaited(v, record, copy))
             continue;
         mount = open_mount(&f, name);
         if (mount->mount->host_path[0] == '\0') { /* the node has no task with it any more */

@@ -189,7 +189,8 @@ static bool has_other_service_elsewhere(const Swarm__V1__Volume *record,
 }
 
 static void describe_former(const struct view *v, const struct view_service *s,
-                            const struct diverged *d, struct sw_buf *out)
+                            const struct diverged *d, const Swarm__V1__VolumeCopy *current,
+                            struct sw_buf *out)
 {
     const struct view_node *node = view_node(v, d->copy->node);
     const char *name = diverged_node_name(v, d->copy);
@@ -207,9 +208,11 @@ static void describe_former(const struct view *v, const struct view_service *s,
         first = "make the node active and ";
     else if (!volume_use_allows(s->s->spec, node))
         first = "change the service's constraints and ";
-    sw_buf_printf(
-        out, "without the data on %s; to switch to that copy, %srun \"swarm volume use %s/%s\"",
-        name, first, name, d->record->name);
+    sw_buf_printf(out, "without the data on %s; to switch to that copy, %srun \"swarm volume use ",
+                  name, first);
+    if (current != NULL && has_other_service_elsewhere(d->record, current, s->o->name))
+        sw_buf_printf(out, "--from %s ", diverged_node_name(v, current));
+    sw_buf_printf(out, "%s/%s\"", name, d->record->name);
 }
 
 static void describe_current(const struct view *v, const struct view_service *s,
@@ -257,7 +260,7 @@ void diverged_describe(const struct view *v, const struct view_service *s, const
     sw_buf_printf(out, "it uses %s %s ", folder_noun(d->record->name), d->record->name);
     if (current != NULL)
         sw_buf_printf(out, "on %s, ", diverged_node_name(v, current));
-    describe_former(v, s, d, out);
+    describe_former(v, s, d, current, out);
     if (current != NULL && current->node != 0)
         describe_current(v, s, d->record, current, out);
     if (folder_is_name(d->record->name))

@@ -46,6 +46,11 @@ static void preview_fini(struct preview *p)
     local_volumes_fini(&p->volumes);
 }
 
+static bool has_constraints(const Swarm__V1__ServiceSpec *spec)
+{
+    return spec->task->placement != NULL && spec->task->placement->n_constraints > 0;
+}
+
 static bool allows(const struct preview *p, const struct view_node *node)
 {
     return node != NULL && volume_drain_allows(p->spec.task, node->n);
@@ -155,7 +160,7 @@ static bool is_awaited(const struct preview *p, const struct view_node *holder, 
 static void check_unused(struct preview *p, const char *volume)
 {
     const struct view_service *other = find_other_service(p, volume);
-    bool disjoint = other != NULL && other->s->spec->task->placement != NULL;
+    bool disjoint = other != NULL && has_constraints(other->s->spec);
     const struct view_node *holder = NULL;
 
     sw_list_each(l, view_list(p->view, VIEW_NODE))
@@ -339,7 +344,7 @@ void check_constraints(const struct data_change *c, struct data_answer *a)
     for (char *at = p.name; *at != '\0'; at++)
         *at = (char)tolower((unsigned char)*at);
     p.is_job = p.spec.mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB;
-    p.is_constrained = p.spec.task->placement != NULL && p.spec.task->placement->n_constraints > 0;
+    p.is_constrained = has_constraints(&p.spec);
     p.is_renamed = p.is_constrained && is_renamed(c, &p.spec);
     if (p.service != NULL && p.is_constrained) {
         p.restored = restores_constraints(&p, c->rollback);

@@ -225,7 +225,7 @@ static void check_mount(const struct data_change *c, const struct view_service *
     const bool is_known = m->content == MOUNT_CONTENT(HAS_DATA);
     SW_CLEANUP(sw_free_ptr) char *data = NULL;
 
-    if (!node_mount_may_have_data(m) ||
+    if (!folder_may_have_data(c->view, m) ||
         check_is_declared(c->next != NULL ? c->next : s->s->spec, m->target, is_path))
         return;
     data =

@@ -24,8 +24,8 @@ static int refuse(const char *service, const char *target, const char *path,
 }
 
 /* The node has expanded the templates of @m, so it may report one path for each task. */
-static int check_path(const struct view_node *node, const char *service, const Swarm__V1__Mount *m,
-                      bool runs, struct sw_err *err)
+static int check_path(const struct view *v, const struct view_node *node, const char *service,
+                      const Swarm__V1__Mount *m, bool runs, struct sw_err *err)
 {
     const char *path = data_mount_host_path(m);
     const Swarm__V1__NodeMount *found;
@@ -36,7 +36,7 @@ static int check_path(const struct view_node *node, const char *service, const S
             (strcmp(found->host_path, path) != 0 &&
              (found->ended || strcmp(found->target, m->target) != 0)))
             continue;
-        if (node_mount_may_have_data(found))
+        if (folder_may_have_data(v, found))
             return refuse(service, m->target, path, found, err);
         reported = true;
     }
@@ -61,8 +61,8 @@ static int check_anonymous(const struct view_node *node, const Swarm__V1__Servic
     return 0;
 }
 
-int other_mounts_check(const struct view_node *node, const struct view_service *s,
-                       const struct view_task *t, struct sw_err *err)
+int other_mounts_check(const struct view *v, const struct view_node *node,
+                       const struct view_service *s, const struct view_task *t, struct sw_err *err)
 {
     const Swarm__V1__ServiceSpec *spec = s->s->spec;
     const Swarm__V1__ContainerSpec *c = spec->task->container;
@@ -71,10 +71,9 @@ int other_mounts_check(const struct view_node *node, const struct view_service *
     for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
         const Swarm__V1__Mount *m = c->mounts[i];
 
-        if (data_mount_host_path(m) != NULL && !m->read_only &&
-            folder_mount_use(spec->annotations, m) == SW_MOUNT_DATA &&
+        if (folder_path(spec->annotations, m) != NULL &&
             folder_of_mount(spec->annotations, m) == NULL &&
-            check_path(node, spec->annotations->name, m, runs, err) < 0)
+            check_path(v, node, spec->annotations->name, m, runs, err) < 0)
             return err->code;
     }
     return check_anonymous(node, spec, err);

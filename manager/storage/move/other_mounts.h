@@ -15,7 +15,7 @@
  * or on a network file system. Folders (manager/volume/folder.h) are left to plan_check_users().
  * Return: 0; SW_E_PRECONDITION, naming the mount and the label that gives it up.
  */
-int other_mounts_check(const struct view_node *node, const struct view_service *s,
-                       const struct view_task *t, struct sw_err *err);
+int other_mounts_check(const struct view *v, const struct view_node *node,
+                       const struct view_service *s, const struct view_task *t, struct sw_err *err);
 
 #endif

@@ -134,7 +134,8 @@ int target_choose(const struct move_plan *p, struct scheduler *scheduler,
     for (size_t i = 0; i < p->n_users; i++) {
         const struct move_user *u = p->users[i];
 
-        if (u->service != NULL && other_mounts_check(p->source, u->service, u->task, err) < 0)
+        if (u->service != NULL &&
+            other_mounts_check(p->view, p->source, u->service, u->task, err) < 0)
             return err->code;
     }
     return choose_node(p, scheduler, out, err);

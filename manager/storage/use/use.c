@@ -74,7 +74,10 @@ static int switch_user(struct use *u, struct choice *c, Swarm__V1__VolumeCopy *f
     SW_CLEANUP(pb_free_ptr) Swarm__V1__VolumeUser *user = pb_clone(from->users[i]);
     const struct view_service *s = volume_user_service(u->batch.view, c->record, user);
     bool allowed = s == NULL || volume_use_allows(spec_of(u, s), u->node);
-    bool all = u->from != NULL || !has_several_copies(c, user->service, s) ||
+    /* Unrelated services may prefer the same path on other nodes. */
+    bool is_apart = s != NULL && c->n_current > 1 && folder_is_name(c->record->name) &&
+                    !folder_any(s->s->spec, s->s->spec->task);
+    bool all = u->from != NULL || !(is_apart || has_several_copies(c, user->service, s)) ||
                (!c->was_current && c->n_unavailable == 1 &&
                 volume_copy_is_unavailable(u->batch.view, from));
     bool any = false;
@@ -299,8 +302,7 @@ static void add_companions(struct use *u, const struct choice *c)
                 const Swarm__V1__VolumeCopy *copy =
                     volume_copy_of(volume_batch_get(&u->batch, volumes.names[n]), slot);
 
-                if (copy == NULL || !copy->has_data ||
-                    (copy->no_data && stays_behind(u, c, volumes.names[n], slot)))
+                if (copy == NULL || !copy->has_data || copy->no_data)
                     continue;
                 if (!stays_behind(u, c, volumes.names[n], slot))
                     (void)volume_batch_edit(&u->batch, volumes.names[n]);

@@ -428,8 +428,9 @@ static void update_keeps_a_task_with_a_folder_that_it_does_not_await(void **stat
     uint64_t db = folder_db(NULL);
 
     (void)state;
-    assert_false(is_held(db));
+    assert_true(is_held(db));
     report_content(n[0], CONTENT(EMPTY), false); /* the task may have written since */
+    assert_false(is_held(db));
     fill_n0();
     update(db, "next", NULL);
     assert_int_equal(task(db, 1)->node, n[0]);
@@ -588,6 +589,37 @@ static void unchanged_script_does_not_keep_a_task_from_following_its_volume(void
     assert_string_equal(problem_of(db), "");
 }
 
+static void folder_that_was_copied_and_chosen_is_data_although_unchanged(void **state)
+{
+    uint64_t db = start(mounting(binding(build_service("db", 1), PATH, "wait"), "data"));
+    struct sw_err err;
+
+    (void)state;
+    report(n[1], "data", IDENTITY(.id = 7));
+    assert_string_equal(use_folder(n[1], PATH), "");
+    assert_string_equal(use(n[1], NULL), "");
+    report_content(n[1], CONTENT(HAS_DATA), true);
+    assert_int_equal(folder_check_move(m.view, view_service(m.view, db), 1, n[2], &err),
+                     SW_E_PRECONDITION);
+}
+
+static void unrelated_users_of_a_path_keep_their_own_folders(void **state)
+{
+    uint64_t job = start(binding(build_job("report", 1, 1), PATH, NULL));
+    uint64_t other = start(binding(build_service("other", 1), PATH, NULL));
+    uint64_t db = folder_db("wait");
+
+    (void)state;
+    assert_int_equal(task(other, 1)->node, n[1]);
+    model_report(&m, model_in_slot(&m, job, 0), TASK_STATE(COMPLETE));
+    assert_string_equal(use_folder(n[2], PATH), "");
+    assert_int_equal(task(db, 1)->node, n[2]);
+    assert_int_equal(task(other, 1)->node, n[1]);
+    model_update(&m, model_edit(&m, job));
+    run();
+    assert_int_equal(task(job, 0)->node, n[0]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -618,6 +650,8 @@ int main(void)
         T(rejected_task_leaves_a_preferred_folder),
         T(unhealthy_start_elsewhere_does_not_stop_the_task_at_the_folder),
         T(unchanged_script_does_not_keep_a_task_from_following_its_volume),
+        T(folder_that_was_copied_and_chosen_is_data_although_unchanged),
+        T(unrelated_users_of_a_path_keep_their_own_folders),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

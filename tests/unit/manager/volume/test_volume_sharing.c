@@ -318,6 +318,31 @@ static void service_that_has_never_run_stays_with_the_other_after_its_node_was_r
     assert_int_equal(task(app, 1)->node, task(db, 1)->node);
 }
 
+static void removed_writer_keeps_the_copy_that_another_service_has_left(void **state)
+{
+    uint64_t first = database("new");
+    uint64_t second = create(build_service("second", 1), "wait");
+
+    (void)state;
+    set_state(n[0], NODE_STATE(DOWN));
+    assert_int_equal(task(first, 1)->node, n[1]);
+    model_delete(&m, second);
+    set_state(n[0], NODE_STATE(READY));
+    assert_int_equal(task(create(build_service("second", 1), "wait"), 1)->node, n[0]);
+}
+
+static void job_that_is_created_again_after_a_failover_follows_the_database(void **state)
+{
+    uint64_t db = database("new");
+
+    (void)state;
+    model_delete(&m, create(build_job("backup", 1, 1), NULL));
+    run();
+    set_state(n[0], NODE_STATE(DOWN));
+    set_state(n[0], NODE_STATE(READY));
+    assert_int_equal(task(create(build_job("backup", 1, 1), NULL), 0)->node, task(db, 1)->node);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -345,6 +370,8 @@ int main(void)
         T(copy_on_which_only_the_read_only_job_has_run_is_not_diverged),
         T(new_user_with_the_policy_new_also_waits_for_a_disconnected_node),
         T(service_that_has_never_run_stays_with_the_other_after_its_node_was_removed),
+        T(removed_writer_keeps_the_copy_that_another_service_has_left),
+        T(job_that_is_created_again_after_a_failover_follows_the_database),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
