@@ -10,6 +10,7 @@
 
 /* The kernel's limit for one environment variable (MAX_ARG_STRLEN; see execve(2)). */
 #define FIELD_BYTES_MAX ((size_t)128 * 1024)
+#define SHORT_BYTES     256
 
 /* A template without loops stays within the limits that grow with its length. The rest is for loops:
  * about 16,000 steps for a field and 128,000 for the contents of a file. */
@@ -206,12 +207,43 @@ static int name_template(const char *text, struct sw_err *err)
     return sw_err_wrap(err, "template \"%.200s\"", text);
 }
 
+/* The leader expands the names of volumes very often, so this avoids the parser.
+ * Return: false unless @text has only known fields such as {{.Task.Slot}}, and the result is short. */
+static bool expand_fields(const char *text, struct sw_template t, char out[SHORT_BYTES])
+{
+    size_t len = 0;
+
+    while (*text != '\0') {
+        const char *open = strstr(text, "{{");
+        const char *next = open != NULL ? open : text + strlen(text);
+        struct sw_tmpl_value part = sw_tmpl_bytes(text, (size_t)(next - text));
+
+        if (open == text) {
+            next = strstr(open, "}}");
+            if (next == NULL || open[2] != '.' || strncmp(open + 2, LABELS, strlen(LABELS)) == 0 ||
+                !placeholder(&t, sw_tmpl_bytes(open + 2, (size_t)(next - open - 2)), &part))
+                return false;
+            next += 2;
+        }
+        if (part.unknown || len + part.len >= SHORT_BYTES)
+            return false;
+        memcpy(out + len, part.bytes, part.len);
+        len += part.len;
+        text = next;
+    }
+    out[len] = '\0';
+    return true;
+}
+
 int sw_template_expand(const char *text, const struct sw_template *t, char **out,
                        struct sw_err *err)
 {
     SW_CLEANUP(sw_template_result_fini) struct sw_template_result result = { 0 };
+    char expanded[SHORT_BYTES];
 
-    if (strstr(text, "{{") != NULL) {
+    if (expand_fields(text, *t, expanded)) {
+        text = expanded;
+    } else if (strstr(text, "{{") != NULL) {
         if (fill_field(text, t, &result, err) < 0)
             return name_template(text, err);
         if (result.text.unknown)

@@ -219,9 +219,34 @@ static void failed_allocation_is_reported(void **state)
     test_heap_fini(&heap);
 }
 
+static void fields_are_expanded_alike_with_and_without_the_parser(void **state)
+{
+    static const char *const cases[][2] = {
+        { "", "" },
+        { "{{.Service.Name}}-{{.Task.Slot}}{{.Node.ID}}}", "web-3nid}" },
+        { "a{b}} {{.Task.Slot}}", "a{b}} 3" },
+        { "{{.Task.Slot}} {{- .Service.Name}}", "3web" },
+        { "{{.Service.Labels.zone}}{{.Task.Slot}}", "east3" },
+    };
+    struct sw_err err;
+    char *out = NULL;
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        expect(&task, cases[i][0], cases[i][1]);
+        assert_int_equal(sw_template_expand(cases[i][0], &task, &out, &err), 0);
+        assert_string_equal(out, cases[i][1]);
+        sw_free(out);
+    }
+    assert_int_equal(sw_template_expand("{{.Task.Slot}}", &service, &out, &err),
+                     SW_TEMPLATE_UNKNOWN);
+    assert_int_equal(sw_template_expand("{{.Task.Slot", &task, &out, &err), SW_E_INVALID);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(fields_are_expanded_alike_with_and_without_the_parser),
         cmocka_unit_test(placeholders_of_earlier_versions_keep_their_results),
         cmocka_unit_test(actions_of_go_are_evaluated),
         cmocka_unit_test(errors_name_the_action_and_its_line),
