@@ -2,7 +2,7 @@
  * drain_bench.c - the cost of draining a node with 1,000 volumes, in a model cluster.
  *
  * For each cluster, it prints the processor time of the slowest round of all control loops, and that of the
- * forecast for "node update" and of the status for "node ls". An argument replaces the number of volumes.
+ * complete forecast and of the status for "node ls". An argument replaces the number of volumes.
  *
  * uses: sim_model manager_volume_move */
 #include <assert.h>
@@ -28,7 +28,7 @@
 enum obstacle { NONE, CONSTRAINT, MEMORY, OBSTACLES };
 
 struct shape {
-    unsigned nodes, services, slots;
+    unsigned nodes, services, slots, mounts;
     enum obstacle obstacle;
 };
 
@@ -54,11 +54,14 @@ static void create_service(struct model *m, unsigned number, const struct shape 
     SW_CLEANUP(sw_free_ptr) char *name = sw_asprintf("db%u", number);
     Swarm__V1__Service *s = build_service(name, shape->slots);
     Swarm__V1__ContainerSpec *c = s->spec->task->container;
-    Swarm__V1__Mount *mount = pb_new(&swarm__v1__mount__descriptor);
 
-    mount->type = SWARM__V1__MOUNT__TYPE__VOLUME;
-    mount->source = shape->slots > 1 ? sw_asprintf("%s-{{.Task.Slot}}", name) : sw_strdup(name);
-    pb_add(&c->n_mounts, &c->mounts, mount);
+    for (unsigned i = 0; i < shape->mounts; i++) {
+        Swarm__V1__Mount *mount = pb_new(&swarm__v1__mount__descriptor);
+
+        mount->type = SWARM__V1__MOUNT__TYPE__VOLUME;
+        mount->source = sw_asprintf("%s-%u%s", name, i, shape->slots > 1 ? "-{{.Task.Slot}}" : "");
+        pb_add(&c->n_mounts, &c->mounts, mount);
+    }
     build_label(s, "swarm.drain-volume", "move");
     if (shape->obstacle == CONSTRAINT)
         build_constraint(s, "node.hostname==source");
@@ -73,13 +76,14 @@ static int compare_names(const void *a, const void *b)
                   (*(Swarm__V1__NodeVolume *const *)b)->name);
 }
 
-static void list_volumes(const struct view_node *node, Swarm__V1__NodeDescription *d)
+static void list_volumes(const struct view *v, Swarm__V1__NodeDescription *d)
 {
     size_t bytes = 0;
 
-    sw_list_each(l, &node->tasks)
+    sw_list_each(l, view_list(v, VIEW_VOLUME))
     {
-        const char *name = sw_list_entry(l, struct view_task, of_node)->t->volume->claims[0]->name;
+        const char *name =
+            ((Swarm__V1__Volume *)sw_list_entry(l, struct view_object, link)->msg)->name;
 
         bytes += strlen(name) + 10;
         if (bytes > LIST_BYTES) {
@@ -106,7 +110,8 @@ static void describe_nodes(struct model *m)
         Swarm__V1__NodeDescription *d = txn_edit_node(x, node)->description;
 
         d->feature_level = SW_LEVEL_OWN;
-        list_volumes(node, d);
+        if (node->n_tasks > 0)
+            list_volumes(m->view, d);
     }
     model_commit(m, x);
 }
@@ -129,7 +134,8 @@ static void cluster_init(struct cluster *c, const struct shape *shape)
     }
     describe_nodes(&c->m);
     model_advance(&c->m, MODEL_S(10));
-    assert(view_count(c->m.view, VIEW_VOLUME) == (size_t)shape->services * shape->slots);
+    assert(view_count(c->m.view, VIEW_VOLUME) ==
+           (size_t)shape->services * shape->slots * shape->mounts);
 }
 
 static double cpu_ms(void)
@@ -172,9 +178,10 @@ static double slowest_round_ms(struct cluster *c)
     return slowest;
 }
 
-static void ignore(void *arg, const struct drain_forecast *f)
+static bool ignore(void *arg, const struct drain_forecast *f)
 {
     (void)arg, (void)f;
+    return false;
 }
 
 static void print(const struct shape *shape, const char *what, double ms)
@@ -214,10 +221,11 @@ int main(int argc, char **argv)
     const unsigned volumes = argc > 1 ? (unsigned)sw_uint_or(argv[1], 1000) : 1000;
 
     for (enum obstacle o = NONE; o < OBSTACLES; o++) {
-        measure(&(struct shape){ 3, volumes, 1, o });
-        measure(&(struct shape){ 3, 4, volumes / 4, o });
-        measure(&(struct shape){ 100, volumes, 1, o });
-        measure(&(struct shape){ 100, 4, volumes / 4, o });
+        measure(&(struct shape){ 3, volumes, 1, 1, o });
+        measure(&(struct shape){ 3, 4, volumes / 4, 1, o });
+        measure(&(struct shape){ 100, volumes, 1, 1, o });
+        measure(&(struct shape){ 100, 4, volumes / 4, 1, o });
+        measure(&(struct shape){ 3, 1, volumes / 8, 8, o });
     }
     return 0;
 }

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """PostgreSQL under pgbench moves between nodes with its volume. slow_volume_move.py adds kills."""
+import contextlib
 import os
 import pathlib
 
@@ -8,7 +9,7 @@ import pytest
 from helpers.cli import swarm
 from helpers.lab import ApiError, make_lab, wait_for
 from helpers.moving_database import Database
-from helpers.task_files import inside
+from helpers.task_files import QUICK, inside, wait_content
 
 
 @pytest.fixture(scope="module")
@@ -71,6 +72,71 @@ def test_default_settings_keep_every_commit_through_maintenance_of_each_node(lab
         for node in 1, 2:
             swarm(lab, "volume", "prune", "--all", "--force", node=node)
         assert_arrived(db, 3 - source)
+
+
+def create_writer(lab, name, mount, *options):
+    """Starts a service on node2 whose tasks append their node's name to /data/log."""
+    swarm(lab, "service", "create", *QUICK, "--name", name, "--mount", f"{mount},target=/data", *options,
+          "--constraint", "node.hostname==node2", "-e", "NODE={{.Node.Hostname}}",
+          "busybox:1", "sh", "-c", "echo $NODE >> /data/log; exec sleep 100000")
+    wait_content(lab, name, "/data/log", "node2\n")
+
+
+@contextlib.contextmanager
+def node2_drained(lab, name):
+    swarm(lab, "service", "update", "--detach", "--constraint-rm", "node.hostname==node2", name)
+    swarm(lab, "node", "update", "--availability", "drain", "node2")
+    try:
+        yield
+    finally:
+        swarm(lab, "service", "rm", name)
+        swarm(lab, "node", "update", "--availability", "active", "node2")
+
+
+def wait_refusal(lab, text):
+    wait_for(text, lambda: any(text in m["Error"] for m in moves(lab)))
+
+
+def test_empty_copy_on_the_target_is_replaced(lab):
+    create_writer(lab, "empty", "source=empty")
+    swarm(lab, "volume", "create", "empty")
+    with node2_drained(lab, "empty"):
+        wait_content(lab, "empty", "/data/log", "node2\nnode1\n")
+
+
+def test_copy_with_a_file_blocks_a_move_until_it_is_removed(lab):
+    create_writer(lab, "taken", "source=taken")
+    swarm(lab, "run", "--rm", "--pull", "never", "--network", "none", "-v", "taken:/data", "busybox:1",
+          "touch", "/data/mine")
+    with node2_drained(lab, "taken"):
+        wait_refusal(lab, 'if you do not need its data, run "swarm volume rm node1/taken"')
+        swarm(lab, "volume", "rm", "node1/taken")
+        wait_content(lab, "taken", "/data/log", "node2\nnode1\n")
+
+
+def test_folder_is_moved_by_the_steps_that_the_refusal_names(lab, tmp_path):
+    """The nodes of a lab share the folder, so it needs no copy."""
+    create_writer(lab, "folder", f"type=bind,source={tmp_path}", "--label", "swarm.lost-volume=wait")
+    with node2_drained(lab, "folder"):
+        wait_refusal(lab, "stop the service, copy the path to another node")
+        swarm(lab, "service", "stop", "folder")
+        swarm(lab, "volume", "use", f"node1/{tmp_path}")
+        assert not lab.running("folder")
+        swarm(lab, "service", "start", "folder")
+        wait_content(lab, "folder", "/data/log", "node2\nnode1\n")
+
+
+def test_replicas_share_a_copy_by_the_command_that_the_refusal_names(lab):
+    create_writer(lab, "pair", "source=pair")
+    swarm(lab, "service", "update", "--detach", "--constraint-rm", "node.hostname==node2", "--replicas", "2",
+          "--replicas-max-per-node", "1", "pair")
+    wait_for("a replica on each node", lambda: len(lab.running("pair")) == 2)
+    swarm(lab, "service", "update", "--detach", "--constraint-add", "node.hostname==node1",
+          "--replicas-max-per-node", "0", "pair")
+    wait_refusal(lab, 'run "swarm volume use --from node2 node1/pair"')
+    swarm(lab, "volume", "use", "--from", "node2", "node1/pair")
+    wait_content(lab, "pair", "/data/log", "node1\nnode1\n", "node1\nnode1\n")
+    swarm(lab, "service", "rm", "pair")
 
 
 @pytest.mark.parametrize("body, status, text", (

@@ -17,13 +17,11 @@ bool volume_drain_allows(const Swarm__V1__TaskSpec *spec, const Swarm__V1__Node 
            constraint_match(&set, node);
 }
 
-bool volume_drain_applies(const struct view *v, const struct view_node *node,
-                          const Swarm__V1__Node *next, const struct view_service *s,
-                          const Swarm__V1__VolumeCopy *copy)
+bool volume_drain_applies(const struct view_node *node, const Swarm__V1__Node *next,
+                          const struct view_service *s, const Swarm__V1__VolumeCopy *copy)
 {
     const Swarm__V1__Node *n = next != NULL ? next : node->n;
 
-    (void)v;
     if (n->spec != NULL &&
         n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN)
         return true;
@@ -40,7 +38,7 @@ bool volume_drain_wants(const struct view *v, const struct view_node *node,
     const Swarm__V1__NodeVolume *there;
 
     if (!volume_policy_drain_moves_copy(v, s->s->spec, record, copy) ||
-        !volume_drain_applies(v, node, next, s, copy))
+        !volume_drain_applies(node, next, s, copy))
         return false;
     /* A folder cannot be moved, so its tasks stay. So do those of a service that has been renamed. */
     if (folder_is_name(name))
@@ -59,7 +57,7 @@ bool volume_drain_awaits(const struct view *v, const struct view_node *node,
         const Swarm__V1__Volume *record = volume_record(v, volumes->names[i]);
         const Swarm__V1__VolumeCopy *copy = volume_copy_on(record, node->o->key);
 
-        if (!volume_drain_applies(v, node, next, s, copy))
+        if (!volume_drain_applies(node, next, s, copy))
             continue;
         if (volume_drain_wants(v, node, next, s, volumes->names[i]))
             return true;

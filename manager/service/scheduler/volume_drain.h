@@ -15,9 +15,8 @@
 bool volume_drain_allows(const Swarm__V1__TaskSpec *spec, const Swarm__V1__Node *node);
 
 /** volume_drain_applies() - true if @s has to leave @node, where its volume has @copy (may be NULL). */
-bool volume_drain_applies(const struct view *v, const struct view_node *node,
-                          const Swarm__V1__Node *next, const struct view_service *s,
-                          const Swarm__V1__VolumeCopy *copy);
+bool volume_drain_applies(const struct view_node *node, const Swarm__V1__Node *next,
+                          const struct view_service *s, const Swarm__V1__VolumeCopy *copy);
 
 /** volume_drain_wants() - true if @s has to leave @node, but not without the volume or folder @name. */
 bool volume_drain_wants(const struct view *v, const struct view_node *node,

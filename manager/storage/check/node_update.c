@@ -37,7 +37,7 @@ static char *describe(const struct drain_forecast *f, const struct view_node *no
                      "time, " LABEL);
 }
 
-static void warn(void *arg, const struct drain_forecast *f)
+static bool warn(void *arg, const struct drain_forecast *f)
 {
     const struct visit *v = arg;
     SW_CLEANUP(sw_free_ptr) char *result = describe(f, v->change->node);
@@ -47,6 +47,7 @@ static void warn(void *arg, const struct drain_forecast *f)
                          sw_asprintf("%s %s of service %s is on %s: %s", folder_noun(f->volume),
                                      f->volume, f->service->s->spec->annotations->name,
                                      volume_node_name(v->change->node), result));
+    return v->answer->warnings.n > CHECK_LINES_MAX;
 }
 
 void check_node_update(const struct data_change *c, struct data_answer *a)

@@ -83,8 +83,8 @@ static bool is_evicted(const struct data_change *c, const struct view_service *s
     next.spec = &node_spec;
     next.role = c->next_node != NULL ? node_spec.desired_role : next.role;
     local_volumes_of_slot(&spec, s->o->id, 1, &volumes);
-    return volume_policy_follows(&spec) && !volume_drain_applies(c->view, node, NULL, s, NULL) &&
-           volume_drain_applies(c->view, node, &next, &then, NULL) &&
+    return volume_policy_follows(&spec) && !volume_drain_applies(node, NULL, s, NULL) &&
+           volume_drain_applies(node, &next, &then, NULL) &&
            !volume_drain_awaits(c->view, node, &next, &then, &volumes);
 }
 

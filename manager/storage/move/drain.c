@@ -299,20 +299,6 @@ static bool try_task(struct node_search *n, const struct view_task *t)
     return false;
 }
 
-static bool may_start(const struct view *v, const struct view_node *source)
-{
-    const Swarm__V1__VolumeMove *move;
-    size_t active = 0;
-
-    for (size_t i = 0; (move = moving_volume_at(v, i)) != NULL; i++) {
-        if (moving_volume_is_active(move) &&
-            (move->source == source->o->key || move->target == source->o->key))
-            return false;
-        active += moving_volume_is_active(move);
-    }
-    return active < VOLUME_MOVES_ACTIVE_MAX;
-}
-
 /* A service that is scaled to zero has no tasks, but its slots are still recorded. */
 static bool try_slot(void *arg, const struct volume_visit *at)
 {
@@ -342,7 +328,7 @@ static bool search(struct move_step *s)
                                  .position = position };
 
         if (sw_map_get(&d->nodes, node->o->key) == NULL || !plan_node_is_ready(node) ||
-            !may_start(s->view, node))
+            plan_node_is_busy(s->view, node))
             continue;
         sw_list_each(k, &node->tasks)
         {

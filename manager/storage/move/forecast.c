@@ -31,17 +31,6 @@ static bool blocks_role_swap(const struct drain_query *q, const struct volume_vi
            volume_policy_wait_ns(q->view, spec, at->record, at->copy) != 0;
 }
 
-static bool is_giving_volumes(const struct view *v, const struct view_node *node)
-{
-    const Swarm__V1__VolumeMove *move;
-
-    for (size_t i = 0; (move = moving_volume_at(v, i)) != NULL; i++) {
-        if (move->source == node->o->key && moving_volume_is_active(move))
-            return true;
-    }
-    return false;
-}
-
 /* An update of the node ends the effect of earlier attempts. A refusal is not renewed during another move. */
 static int check_attempts(const struct drain_query *q, const struct move_plan *p,
                           struct sw_err *err)
@@ -52,7 +41,7 @@ static int check_attempts(const struct drain_query *q, const struct move_plan *p
     if (a.failure != NULL)
         return sw_err_set(err, SW_E_PRECONDITION, "the last attempt failed: %s", a.failure->error);
     if (q->scheduler == NULL && a.refusal != NULL && !a.is_refusal_outdated &&
-        !is_giving_volumes(q->view, q->node))
+        !plan_node_is_busy(q->view, q->node))
         return sw_err_set(err, SW_E_PRECONDITION, "%s", a.refusal->error);
     return 0;
 }
@@ -121,7 +110,7 @@ static bool visit_user(void *arg, const struct volume_visit *at)
 
     if (at->service == NULL || (q->service != NULL && at->service != q->service) ||
         local_volume_is_follower(at->service->s->spec, result.volume) != f->of_followers ||
-        !volume_drain_applies(q->view, q->node, &f->next, at->service, at->copy))
+        !volume_drain_applies(q->node, &f->next, at->service, at->copy))
         return false;
     if (!folder_is_name(result.volume) && (!plan_node_stores(q->view, q->node, result.volume) ||
                                            volume_copy_was_only_read(q->view, at->copy)))
@@ -131,19 +120,18 @@ static bool visit_user(void *arg, const struct volume_visit *at)
         return false; /* it follows that service */
     result.outcome = outcome_of(f, at, &why);
     result.reason = result.outcome == DRAIN_STAYS ? why.msg : "";
-    result.is_new = !volume_drain_applies(q->view, q->node, NULL, at->service, at->copy);
-    q->visit(q->arg, &result);
-    return false;
+    result.is_new = !volume_drain_applies(q->node, NULL, at->service, at->copy);
+    return q->visit(q->arg, &result);
 }
 
 /* volume_visit_users() leaves out the folders. */
-static void visit_folders(struct forecast *f, const struct view_task *t)
+static bool visit_folders(struct forecast *f, const struct view_task *t)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
     const struct drain_query *q = f->q;
 
     if (!status_wanted(t->t) || status_ended(t->t) || !folder_holds_task(q->view, t))
-        return;
+        return false;
     local_data_of(t, &data);
     for (size_t i = 0; i < data.n; i++) {
         struct volume_visit at = { .record = volume_record(q->view, data.names[i]),
@@ -152,9 +140,10 @@ static void visit_folders(struct forecast *f, const struct view_task *t)
         at.copy = volume_copy_on(at.record, q->node->o->key);
         if (at.copy != NULL && folder_is_name(data.names[i]))
             at.user = volume_users_find(at.copy->users, at.copy->n_users, t->service->o->name);
-        if (at.user != NULL && at.user->slots[0] == t->t->slot)
-            (void)visit_user(f, &at);
+        if (at.user != NULL && at.user->slots[0] == t->t->slot && visit_user(f, &at))
+            return true;
     }
+    return false;
 }
 
 void drain_forecast(const struct drain_query *q)
@@ -163,6 +152,7 @@ void drain_forecast(const struct drain_query *q)
                           .next = *q->node->n,
                           .from = { .view = q->view, .node = q->node, .next = q->next } };
     struct sw_err *result;
+    bool done;
     Swarm__V1__NodeSpec spec;
 
     if (q->next != NULL) {
@@ -170,23 +160,23 @@ void drain_forecast(const struct drain_query *q)
         f.next.spec = &spec;
         f.next.role = spec.desired_role;
     }
-    (void)volume_visit_users(q->view, q->node->o->key, visit_user, &f);
-    sw_list_each(l, &q->node->tasks) visit_folders(&f, sw_list_entry(l, struct view_task, of_node));
+    done = volume_visit_users(q->view, q->node->o->key, visit_user, &f);
+    sw_list_each(l, &q->node->tasks) done =
+        done || visit_folders(&f, sw_list_entry(l, struct view_task, of_node));
     f.of_followers = true;
-    (void)volume_visit_users(q->view, q->node->o->key, visit_user, &f);
+    if (!done)
+        (void)volume_visit_users(q->view, q->node->o->key, visit_user, &f);
     for (size_t it = 0; (result = sw_map_next(&f.results, &it)) != NULL;)
         sw_free(result);
     sw_map_fini(&f.results);
     move_source_fini(&f.from);
 }
 
-static void keep_first_refusal(void *arg, const struct drain_forecast *f)
+static bool keep_first_refusal(void *err, const struct drain_forecast *f)
 {
-    struct sw_err *err = arg;
-
-    if (f->outcome == DRAIN_STAYS && err->code == 0)
-        (void)sw_err_set(err, SW_E_PRECONDITION, "%s %s cannot be moved: %s",
-                         folder_noun(f->volume), f->volume, f->reason);
+    return f->outcome == DRAIN_STAYS &&
+           sw_err_set(err, SW_E_PRECONDITION, "%s %s cannot be moved: %s", folder_noun(f->volume),
+                      f->volume, f->reason) < 0;
 }
 
 int drain_check_service(const struct view *v, struct scheduler *scheduler,

@@ -36,7 +36,7 @@ struct drain_query {
     const struct view_service *service; /* NULL: all */
     /* Gives DRAIN_UNKNOWN instead of searching. So do all volumes after about 4,000 checks of targets. */
     bool without_targets;
-    void (*visit)(void *arg, const struct drain_forecast *f);
+    bool (*visit)(void *arg, const struct drain_forecast *f); /* true ends the forecast */
     void *arg;
 };
 

@@ -46,12 +46,13 @@ static void add_volume(struct survey *s, struct names *list, const char *name,
                       service->s->spec->annotations->name);
 }
 
-static void add_current(void *arg, const struct drain_forecast *f)
+static bool add_current(void *arg, const struct drain_forecast *f)
 {
     struct survey *s = arg;
     struct names *list = f->outcome == DRAIN_LEAVES ? &s->left : &s->moving;
 
     add_volume(s, f->outcome == DRAIN_WAITS ? &s->awaited : list, f->volume, f->service);
+    return false;
 }
 
 /* Adds the volumes that are not current: those of tasks that have already left, or do not follow them. */

@@ -27,6 +27,20 @@ bool plan_node_is_ready(const struct view_node *node)
            node->n->status->state == SWARM__V1__NODE_STATE__NODE_READY;
 }
 
+bool plan_node_is_busy(const struct view *v, const struct view_node *node)
+{
+    const Swarm__V1__VolumeMove *move;
+    size_t active = 0;
+
+    for (size_t i = 0; (move = moving_volume_at(v, i)) != NULL; i++) {
+        if (moving_volume_is_active(move) &&
+            (move->source == node->o->key || move->target == node->o->key))
+            return true;
+        active += moving_volume_is_active(move);
+    }
+    return active >= VOLUME_MOVES_ACTIVE_MAX;
+}
+
 static const char *hostname(const struct view_node *node)
 {
     return description_hostname(node->n->description);
@@ -57,10 +71,10 @@ void move_source_fini(struct move_source *from)
     for (size_t it = 0; (list = sw_map_next(&from->by_volume, &it)) != NULL; sw_free(list))
         sw_free(list->v);
     sw_map_fini(&from->by_volume);
-    sw_map_fini(&from->by_former);
+    sw_map_fini(&from->by_slot);
     for (size_t i = 0; i < from->n_users; i++) {
         local_volumes_fini(&from->users[i]->volumes);
-        sw_free(from->users[i]->former);
+        sw_free(from->users[i]->key);
         sw_free(from->users[i]);
     }
     sw_free(from->users);
@@ -103,25 +117,23 @@ static struct move_user *add_user(struct move_source *from, const struct view_se
 /* The volumes of a service that was removed stay together too, because it may be created again. */
 static bool add_slot(void *arg, const struct volume_visit *at)
 {
-    SW_CLEANUP(sw_free_ptr) char *former = NULL;
+    const struct view_service *s = at->service;
+    const uint64_t slot = at->user->n_slots > 0 ? at->user->slots[0] : 0;
+    SW_CLEANUP(sw_free_ptr)
+    char *key = sw_asprintf("%s/%" PRIu64 "/%d", at->user->service, slot, s != NULL);
     struct move_source *from = arg;
-    struct move_user *u;
+    struct move_user *u = sw_strmap_get(&from->by_slot, key);
 
-    if (at->service != NULL) {
-        u = add_user(from, at->service, NULL);
-        u->slot = at->user->slots[0];
-        local_volumes_of_slot(at->service->s->spec, at->service->o->id, u->slot, &u->volumes);
-        return false;
-    }
-    former = sw_asprintf("%s/%" PRIu64, at->user->service,
-                         at->user->n_slots > 0 ? at->user->slots[0] : 0);
-    u = sw_strmap_get(&from->by_former, former);
     if (u == NULL) {
-        u = add_user(from, NULL, NULL);
-        u->former = sw_steal(former);
-        sw_strmap_set(&from->by_former, u->former, u);
+        u = add_user(from, s, NULL);
+        u->slot = slot;
+        u->key = sw_steal(key);
+        sw_strmap_set(&from->by_slot, u->key, u);
+        if (s != NULL)
+            local_volumes_of_slot(s->s->spec, s->o->id, slot, &u->volumes);
     }
-    pb_add(&u->volumes.n, &u->volumes.names, sw_strdup(at->record->name));
+    if (s == NULL)
+        pb_add(&u->volumes.n, &u->volumes.names, sw_strdup(at->record->name));
     return false;
 }
 

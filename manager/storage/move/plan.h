@@ -19,7 +19,7 @@ struct move_user {                      /* a task on the source, or a slot that 
     const struct view_task *task;       /* NULL for a slot */
     uint64_t slot; /* without @task: the first one that is bound to the source */
     struct local_volumes volumes;
-    char *former;  /* without @service: "SERVICE/SLOT" */
+    char *key;     /* without @task: of its service and slot */
     unsigned plan; /* the number of the last plan that includes it */
 };
 
@@ -35,7 +35,7 @@ struct move_source {
     struct move_user **users;
     size_t n_users;
     struct sw_map by_volume; /* name -> its users (plan.c) */
-    struct sw_map by_former; /* move_user.former -> struct move_user */
+    struct sw_map by_slot;   /* move_user.key -> struct move_user */
 };
 
 void move_source_fini(struct move_source *from);
@@ -78,5 +78,7 @@ int64_t plan_stop_grace_ns(const struct move_plan *p);
 
 /** plan_node_is_ready() - true if @node, which may be NULL, is ready. */
 bool plan_node_is_ready(const struct view_node *node);
+/** plan_node_is_busy() - true if the drain of @node has to wait for other moves. */
+bool plan_node_is_busy(const struct view *v, const struct view_node *node);
 
 #endif

@@ -740,12 +740,13 @@ static uint64_t labeled(const char *name, const char *volume, const char *key, c
     return create_on_n0(s, volume);
 }
 
-static void append_forecast(void *arg, const struct drain_forecast *f)
+static bool append_forecast(void *arg, const struct drain_forecast *f)
 {
     static const char *const outcomes[] = { "moves", "stays", "waits", "leaves", "unknown" };
 
     sw_buf_printf(arg, "%s/%s %s%s%s;", f->service->o->name, f->volume, outcomes[f->outcome],
                   f->reason[0] != '\0' ? ": " : "", f->reason);
+    return false;
 }
 
 /* For n0 without labels, and with @availability. */
@@ -1157,9 +1158,10 @@ static uint64_t create_with_unlisted_volumes(const char *name, uint64_t slots,
     return key;
 }
 
-static void count_outcome(void *arg, const struct drain_forecast *f)
+static bool count_outcome(void *arg, const struct drain_forecast *f)
 {
     ((unsigned *)arg)[f->outcome]++;
+    return false;
 }
 
 static void forecast_of_too_many_volumes_is_unknown(void **state)
