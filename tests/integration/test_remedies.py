@@ -1,0 +1,426 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Each test provokes a message about data, takes a command or a label from its text, obeys it and checks the data.
+
+Every task appends the name of its node to /data/log, so that file shows which copy a task has. The last test kills
+node2."""
+import json
+import pathlib
+import re
+import shlex
+import shutil
+import subprocess
+from collections.abc import Iterator
+
+import pytest
+
+from helpers.cli import swarm
+from helpers.lab import Lab, wait_for
+from helpers.node_folders import lab_with_folders
+from helpers.task_files import QUICK, wait_content
+
+ON_1, ON_2 = "node.hostname==node1", "node.hostname==node2"
+SCRIPT = "echo $NODE >>/data/log; exec sleep 100000"
+WAIT, LEAVE = "--label=swarm.lost-volume=wait", "--label=swarm.drain-volume=leave"
+
+
+@pytest.fixture(scope="module")
+def top(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
+    return tmp_path_factory.mktemp("remedies")
+
+
+@pytest.fixture(scope="module")
+def cluster(top: pathlib.Path) -> Iterator[Lab]:
+    with lab_with_folders("remedies", 2, top) as lab:
+        yield lab
+
+
+@pytest.fixture
+def lab(cluster: Lab) -> Iterator[Lab]:
+    yield cluster
+    for service in cluster.api("GET", "/services"):
+        cluster.api("DELETE", f"/services/{service['ID']}")
+    for node in 1, 2:
+        set_availability(cluster, node, "active")
+
+
+@pytest.fixture
+def folder(top: pathlib.Path) -> pathlib.Path:
+    """A new path at which each node has its own empty directory."""
+    name = f"folder{len(list((top / '1').iterdir()))}"
+    for node in "1", "2":
+        (top / node / name).mkdir()
+    return top / "own" / name
+
+
+# ---- taking remedies from a text ----
+
+def find(pattern: str, text: str) -> str:
+    found = re.search(pattern, text)
+    assert found, f"{pattern!r} is not in {text!r}"
+    return found[1]
+
+
+def command(text: str, start: str, **placeholders: object) -> list[str]:
+    """The arguments of the first quoted command that matches "swarm START..."."""
+    line = find(f'"swarm ({start}[^"]*)"', text)
+    return shlex.split(re.sub(r"\b[A-Z]{3,}\b", lambda word: str(placeholders[word[0]]), line))
+
+
+def label(text: str, value: str) -> str:
+    return "--label-add=" + find(rf"(swarm\.[\w./-]+={value})\b", text)
+
+
+def problem(lab: Lab, kind: str) -> str:
+    """Waits for it. Returns its details and its remedy."""
+    def text() -> str:
+        return "\n".join(f"{p['Detail']}\n{p['Remedy']}" for p in problems(lab) if p["Kind"] == kind)
+    return wait_for(f"the problem {kind}", text, every=0.2)
+
+
+def problems(lab: Lab) -> list[dict]:
+    found = lab.api("GET", "/problems")
+    return found["Problems"] + found["Pending"]
+
+
+def wait_resolved(lab: Lab, kind: str) -> None:
+    wait_for(f"the end of {kind}", lambda: kind not in [p["Kind"] for p in problems(lab)])
+
+
+def why(lab: Lab, name: str, part: str) -> str:
+    def text() -> str | None:
+        said = " ".join(swarm(lab, "service", "why", name, check=False).stdout.split())
+        return said if part in said else None
+    return wait_for(f"{part!r} in the explanation", text, every=0.2)
+
+
+# ---- services ----
+
+def set_availability(lab: Lab, node: int, availability: str) -> str:
+    return swarm(lab, "node", "update", "--availability", availability, f"node{node}").stderr
+
+
+def update(lab: Lab, name: str, *options: str) -> str:
+    return swarm(lab, "service", "update", "--detach", *options, name).stderr
+
+
+def wait_log(lab: Lab, name: str, *nodes: int) -> None:
+    wait_content(lab, name, "/data/log", "".join(f"node{n}\n" for n in nodes))
+
+
+def wait_reported(lab: Lab, name: str, mounts: int = 1) -> None:
+    def count() -> int:
+        items = json.loads(swarm(lab, "status", "--format", "json", check=False).stdout)["Data"]["Items"]
+        return sum(name in item["Services"] and item["Content"] == "data" for item in items)
+    wait_for(f"the report of the data of {name}", lambda: count() >= mounts, every=0.2)
+
+
+def wait_listed(lab: Lab, copy: str) -> None:
+    wait_for(f"the report of {copy}", lambda: lab.api("GET", f"/nodes/volumes/locate?name={copy}")["Reported"])
+
+
+def exclude_node2(lab: Lab, name: str, cause: str) -> str:
+    return update(lab, name, "--constraint-add", ON_1) if cause == "constraint" else set_availability(lab, 2, "drain")
+
+
+def start_on_node2(lab: Lab, name: str, mount: str, *options: str, script: str = SCRIPT) -> str:
+    """Afterwards, the service has no constraint. An empty mount is an anonymous volume. Returns the warnings."""
+    said = swarm(lab, "service", "create", *QUICK, "--name", name, "--mount", f"{mount}target=/data", "--restart-delay",
+                 "10ms", "--constraint", ON_2, "-e", "NODE={{.Node.Hostname}}", *options, "busybox:1", "sh", "-c",
+                 script).stderr
+    wait_log(lab, name, 2)
+    if mount.startswith("source="):
+        wait_listed(lab, f"node2/{name}")
+    elif WAIT not in options:
+        wait_reported(lab, name)
+    assert update(lab, name, "--constraint-rm", ON_2) == ""
+    return said
+
+
+def bind(folder: pathlib.Path) -> str:
+    return f"type=bind,source={folder},"
+
+
+def deploy(lab: Lab, stack: str, services: dict[str, str], *options: str, name: str | None = None,
+           constraint: str | None = None) -> str:
+    """The values of services are the sources of /data, and name is the "name" of each volume."""
+    file = {"services": {}, "volumes": {}}
+    for service, source in services.items():
+        file["services"][service] = {
+            "image": "busybox:1", "command": ["sh", "-c", SCRIPT.replace("$", "$$")], "stop_grace_period": "0s",
+            "environment": ["NODE={{.Node.Hostname}}"], "volumes": [f"{source}:/data"],
+            "deploy": {"update_config": {"monitor": "1ms"},
+                       "placement": {"constraints": [constraint] * bool(constraint)}}}
+        if not source.startswith("/"):
+            file["volumes"][source] = {"name": name} if name else {}
+    return swarm(lab, "stack", "deploy", "--detach", "--resolve-image", "never", *options, "-c", "-", stack,
+                 stdin=json.dumps(file)).stderr
+
+
+def archive_log(lab: Lab, export: list[str]) -> bytes:
+    return subprocess.run(["tar", "-xO", "--wildcards", "*log"], input=swarm(lab, *export, stdin=b"").stdout,
+                          capture_output=True, check=True, timeout=30).stdout
+
+
+# ---- new names ----
+
+def test_name_of_a_renamed_volume_or_stack_continues_with_the_data(lab: Lab) -> None:
+    deploy(lab, "shop", {"db": "old"}, constraint=ON_2)
+    wait_log(lab, "shop_db", 2)
+    wait_reported(lab, "shop_db")
+    said = deploy(lab, "shop", {"db": "new"})
+    wait_for("the new volume", lambda: any("shop_new" in str(t["Spec"]) for t in lab.running("shop_db")))
+    deploy(lab, "shop", {"db": "new"}, name=find(r'"name: (\S+)"', said))
+    wait_log(lab, "shop_db", 2, 2)
+
+    swarm(lab, "stack", "rm", "shop")
+    said = deploy(lab, "store", {"db": "old"})
+    deploy(lab, "store", {"db": "old"}, name=find(r'"name: (\S+)"', said))
+    wait_log(lab, "store_db", 2, 2, 2)
+    assert deploy(lab, "staging", {"db": "old"}) == ""
+
+
+def test_renamed_service_starts_with_the_data_after_either_remedy(lab: Lab) -> None:
+    deploy(lab, "mail", {"a": "data"}, constraint=ON_2)
+    wait_log(lab, "mail_a", 2)
+    said = deploy(lab, "mail", {"b": "data"})
+    deploy(lab, "mail", {"b": "data"}, find(r"deploy with (--\w+)", said))
+    wait_log(lab, "mail_b", 2, 2)
+    assert [s["Spec"]["Name"] for s in lab.api("GET", "/services")] == ["mail_b"]
+
+    said = deploy(lab, "mail", {"c": "data"})
+    assert command(said, "stack") == ["stack", "deploy"] and "To let both write there" in said
+    assert deploy(lab, "mail", {"b": "data", "c": "data"}) == ""
+    wait_log(lab, "mail_c", 2, 2, 2)
+
+
+def test_constraint_brings_a_renamed_service_to_its_folder(lab: Lab, folder: pathlib.Path) -> None:
+    deploy(lab, "wiki", {"a": str(folder)}, constraint=ON_2)
+    wait_log(lab, "wiki_a", 2)
+    wait_reported(lab, "wiki_a")
+    said = deploy(lab, "wiki", {"b": str(folder)})
+    deploy(lab, "wiki", {"b": str(folder)}, find(r"deploy with (--\w+)", said),
+           constraint=find(r"the constraint (\S+)", said))
+    wait_log(lab, "wiki_b", 2, 2)
+
+
+# ---- anonymous volumes ----
+
+def test_data_of_an_anonymous_volume_is_exported_or_given_up(lab: Lab) -> None:
+    start_on_node2(lab, "cache", "")
+    said = update(lab, "cache", "--constraint-add", ON_1)
+    wait_log(lab, "cache", 1)
+    assert archive_log(lab, command(said, "volume export")) == b"node2\n"
+
+    wait_reported(lab, "cache", 2)
+    scaled = swarm(lab, "service", "scale", "--detach", "cache=0").stderr
+    assert command(said, "volume export")[-1].partition("/")[2][:12] in swarm(
+        lab, *command(scaled, "status"), check=False).stdout
+    assert label(scaled, "disposable") == label(said, "disposable") and "may be lost" in said
+    update(lab, "cache", label(said, "disposable"))
+    wait_resolved(lab, "volume-anonymous")
+    assert swarm(lab, "service", "rm", "cache").stderr == ""
+
+
+def test_data_of_an_anonymous_volume_is_copied_to_a_named_one(lab: Lab) -> None:
+    start_on_node2(lab, "keys", "")
+    said = problem(lab, "volume-anonymous")
+    mount = find(r'mount "(source=[^"]+)"', said)
+    names = {"NODE": "node2", "NAME": find(r"node2/(\w{64})", said), "NEW": find(r"source=([^,]+)", mount)}
+    pipeline = command(said, "volume export NODE", **names)
+    bar = pipeline.index("|")
+    swarm(lab, "service", "stop", "keys")
+    swarm(lab, *pipeline[bar + 2:], stdin=swarm(lab, *pipeline[:bar], stdin=b"").stdout)
+    update(lab, "keys", "--mount-add", mount)
+    swarm(lab, "service", "start", "--detach", "keys")
+    wait_log(lab, "keys", 2, 2)
+    swarm(lab, *command(said, "volume rm", **names))
+    wait_resolved(lab, "volume-anonymous")
+
+
+# ---- folders ----
+
+@pytest.mark.parametrize("cause", ["constraint", "drain"])
+def test_task_returns_to_the_folder_that_it_has_left(lab: Lab, folder: pathlib.Path, cause: str) -> None:
+    start_on_node2(lab, cause, bind(folder))
+    said = exclude_node2(lab, cause, cause)
+    wait_log(lab, cause, 1)
+    assert command(problem(lab, "volume-diverged"), "volume use") == command(said, "volume use")
+    assert "undo this change" in said
+    update(lab, cause, "--constraint-rm", ON_1)
+    set_availability(lab, 2, "active")
+    swarm(lab, *command(said, "volume use"))
+    wait_log(lab, cause, 2, 2)
+    wait_resolved(lab, "volume-diverged")
+
+
+def test_folder_that_is_declared_disposable_is_left_but_not_deleted(lab: Lab, top: pathlib.Path,
+                                                                    folder: pathlib.Path) -> None:
+    start_on_node2(lab, "logs", bind(folder))
+    said = set_availability(lab, 2, "drain")
+    assert label(problem(lab, "volume-diverged"), "disposable") == label(said, "disposable")
+    update(lab, "logs", label(said, "disposable"))
+    wait_resolved(lab, "volume-diverged")
+    wait_log(lab, "logs", 1)
+    assert (top / "2" / folder.name / "log").read_text() == "node2\n"
+
+
+@pytest.mark.parametrize("cause", ["constraint", "drain", "move"])
+def test_awaited_folder_is_copied_to_another_node(lab: Lab, top: pathlib.Path, folder: pathlib.Path,
+                                                  cause: str) -> None:
+    name = f"db-{cause}"
+    start_on_node2(lab, name, bind(folder), WAIT, *["--mount", f"source={name},target=/other"] * (cause == "move"))
+    if cause == "move":
+        wait_listed(lab, f"node2/{name}")
+        said = swarm(lab, "volume", "move", name, "node1", fails=True).stderr
+    else:
+        said = exclude_node2(lab, name, cause)
+    swarm(lab, "service", "stop", name)
+    shutil.copytree(top / "2" / folder.name, top / "1" / folder.name, dirs_exist_ok=True)
+    swarm(lab, *command(said, "volume use", NODE="node1", PATH=str(folder)[1:]))
+    if cause == "move":
+        swarm(lab, "volume", "move", name, "node1")
+    swarm(lab, "service", "start", "--detach", name)
+    wait_log(lab, name, 2, 1)
+
+
+def test_volume_with_options_gets_them_in_its_mount_or_is_declared_shared(lab: Lab, folder: pathlib.Path,
+                                                                          tmp_path: pathlib.Path) -> None:
+    """Both nodes see the same files in tmp_path, as on network storage."""
+    said = {}
+    for name, device in ("own", folder), ("common", tmp_path):
+        for node in 1, 2:
+            swarm(lab, "volume", "create", "-o", "type=none", "-o", "o=bind", "-o", f"device={device}", name, node=node)
+        said[name] = start_on_node2(lab, name, f"source={name},", WAIT)
+    wait_reported(lab, "own")
+    assert "give the mount the same options" in said["own"]
+    update(lab, "own", "--mount-add",
+           f"source=own,target=/data,volume-opt=type=none,volume-opt=o=bind,volume-opt=device={folder}")
+    wait_log(lab, "own", 2, 2)
+    update(lab, "common", label(said["common"].partition("if it is network storage")[2], "shared"))
+    assert "common" not in set_availability(lab, 2, "drain")
+    wait_log(lab, "common", 2, 1)
+    wait_log(lab, "own", 2, 2)
+
+
+# ---- drains and constraints ----
+
+def test_task_that_has_left_its_volume_returns_or_keeps_the_new_copy(lab: Lab) -> None:
+    for name in "back", "ahead":
+        start_on_node2(lab, name, f"source={name},", LEAVE)
+    said = set_availability(lab, 2, "drain")
+    for name in "back", "ahead":
+        wait_log(lab, name, 1)
+    set_availability(lab, 2, "active")
+    swarm(lab, *command(said, "volume use")[:2], "node2/back")
+    wait_log(lab, "back", 2, 2)
+    swarm(lab, *command(why(lab, "ahead", "to keep the present copy").partition("to keep")[2], "volume use"))
+    wait_resolved(lab, "volume-diverged")
+    wait_log(lab, "ahead", 1)
+
+    # Now node1 has an outdated copy, which is in the way.
+    update(lab, "back", label(said, "move"))
+    said = set_availability(lab, 2, "drain")
+    assert "if you do not need its data" in said
+    swarm(lab, *command(said, "volume rm"))
+    wait_log(lab, "back", 2, 2, 1)
+
+
+def test_waiting_task_gets_its_volume_by_a_move_or_a_label(lab: Lab) -> None:
+    for name in "excluded", "moved", "labelled":
+        start_on_node2(lab, name, f"source={name},", WAIT, LEAVE)
+    swarm(lab, *command(update(lab, "excluded", "--constraint-add", ON_1), "volume move"), "excluded", "node1")
+    said = set_availability(lab, 2, "drain")
+    assert command(why(lab, "moved", "waiting for volume"), "volume move") == command(said, "volume move")
+    swarm(lab, *command(said, "volume move"), "moved", "node1")
+    update(lab, "labelled", label(said, "move"))
+    for name in "excluded", "moved", "labelled":  # each may have run on node2 once more until its move
+        wait_for(f"{name} on node1", lambda: [t for t in lab.running(name) if lab.number_of(t["NodeID"]) == 1])
+        assert archive_log(lab, ["volume", "export", f"node1/{name}"]).startswith(b"node2\n")
+
+
+def test_blocked_move_goes_on_without_the_folder_or_is_given_up(lab: Lab, top: pathlib.Path,
+                                                                folder: pathlib.Path) -> None:
+    for name in "whole", "empty":
+        start_on_node2(lab, name, f"source={name},", "--mount", f"{bind(folder)}target=/files",
+                       script=f"echo {name} >/files/{name}; {SCRIPT}")
+        wait_reported(lab, name, 2)
+    said = set_availability(lab, 2, "drain")
+    assert "to give that data up" in said and "elsewhere" not in said and "=shared" not in said
+    update(lab, "whole", label(said, "disposable"))
+    wait_log(lab, "whole", 2, 1)
+    wait_log(lab, "empty", 2)
+    said = problem(lab, "drain-blocked")
+    assert "without" in said
+    update(lab, "empty", label(said, "leave"))
+    wait_log(lab, "empty", 1)
+    assert archive_log(lab, ["volume", "export", "node2/empty"]) == b"node2\n"
+    assert (top / "2" / folder.name / "whole").exists()
+
+
+# ---- several copies ----
+
+def diverge(lab: Lab, name: str) -> str:
+    """The service runs on node1, and has left its data on node2. Returns the warning."""
+    start_on_node2(lab, name, f"source={name},", LEAVE)
+    said = update(lab, name, "--constraint-add", ON_1)
+    wait_log(lab, name, 1)
+    wait_listed(lab, f"node1/{name}")
+    update(lab, name, "--constraint-rm", ON_1)
+    return said
+
+
+def test_move_onto_a_diverged_copy_returns_to_that_instead(lab: Lab) -> None:
+    warning = diverge(lab, "both")
+    use = command(swarm(lab, "volume", "move", "both", "node2", fails=True).stderr, "volume use")
+    assert use[:2] == command(warning, "volume use")
+    swarm(lab, *use)
+    wait_log(lab, "both", 2, 2)
+    assert archive_log(lab, ["volume", "export", "node1/both"]) == b"node1\n"
+
+
+def test_task_whose_copy_was_removed_starts_with_the_outdated_one_or_empty(lab: Lab) -> None:
+    for name, remedy, nodes in ("older", "volume use", (2, 2)), ("afresh", "volume rm", (2,)):
+        diverge(lab, name)
+        swarm(lab, "volume", "use", f"node1/{name}")
+        swarm(lab, "service", "stop", name)
+        wait_for("the removal",
+                 lambda: swarm(lab, "volume", "rm", "--force", f"node1/{name}", check=False).returncode == 0)
+        set_availability(lab, 1, "pause")
+        swarm(lab, "service", "start", "--detach", name)
+        swarm(lab, *command(why(lab, name, "has only an outdated copy"), remedy)[:2], f"node2/{name}")
+        wait_log(lab, name, *nodes)
+        set_availability(lab, 1, "active")
+
+
+def test_drained_replica_joins_the_copy_of_another(lab: Lab) -> None:
+    start_on_node2(lab, "pair", "source=pair,")
+    swarm(lab, "service", "scale", "--detach", "pair=2")
+    wait_for("a replica on each node", lambda: len({t["NodeID"] for t in lab.running("pair")}) == 2)
+    wait_listed(lab, "node1/pair")
+    said = set_availability(lab, 2, "drain")
+    assert "let both write to that one" in said
+    swarm(lab, *command(said, "volume use"))
+    wait_content(lab, "pair", "/data/log", "node1\nnode1\n", "node1\nnode1\n")
+    assert archive_log(lab, ["volume", "export", "node2/pair"]) == b"node2\n"
+
+
+# ---- a node that is down ----
+
+def test_task_of_a_lost_node_continues_with_an_export_or_without_data(lab: Lab, tmp_path: pathlib.Path) -> None:
+    for name in "saved", "unsaved":
+        start_on_node2(lab, name, f"source={name},")
+    swarm(lab, *command(" ".join(swarm(lab, "status", check=False).stdout.split()), "update --lost-volume"))
+    swarm(lab, "volume", "export", "-o", tmp_path / "saved.tar", "saved")
+    lab.run("kill", 2, "all")
+    said = why(lab, "saved", "from an export")
+    assert "(swarm.lost-volume=wait)" in said
+    swarm(lab, *command(said, "volume import", FILE=tmp_path / "saved.tar", NODE="node1"))
+    wait_log(lab, "saved", 2, 1)
+
+    said = why(lab, "unsaved", "without its data, run")
+    swarm(lab, *command(said, "service update"), "--detach")
+    wait_log(lab, "unsaved", 1)
+    lab.run("start", 2)
+    wait_for("node2", lambda: lab.api("GET", "/nodes/node2")["Status"]["State"] == "ready")
+    swarm(lab, *command(why(lab, "unsaved", "to switch to that copy, run"), "volume use"))
+    wait_log(lab, "unsaved", 2, 2)
