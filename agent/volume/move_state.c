@@ -209,7 +209,9 @@ static int check_names(struct volumes *all, const Swarm__V1__VolumeMoveState *ne
             return err->code;
         if (next->stage == VOLUME_MOVE_RECEIVING && exists(all->dir, name) &&
             !remove_if_empty(all, name))
-            return sw_err_set(err, SW_E_CONFLICT, "the target node already has a volume named %s",
+            return sw_err_set(err, SW_E_CONFLICT,
+                              "the target node already has a volume named %s: remove it if you do "
+                              "not need its data, and update the node or the service to try again",
                               name);
     }
     return 0;

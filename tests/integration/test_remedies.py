@@ -398,7 +398,7 @@ def test_drained_replica_joins_the_copy_of_another(lab: Lab) -> None:
     wait_for("a replica on each node", lambda: len({t["NodeID"] for t in lab.running("pair")}) == 2)
     wait_listed(lab, "node1/pair")
     said = set_availability(lab, 2, "drain")
-    assert "let both write to that one" in said
+    assert "let both write to that" in said
     swarm(lab, *command(said, "volume use"))
     wait_content(lab, "pair", "/data/log", "node1\nnode1\n", "node1\nnode1\n")
     assert archive_log(lab, ["volume", "export", "node2/pair"]) == b"node2\n"

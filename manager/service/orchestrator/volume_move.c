@@ -70,7 +70,7 @@ bool volume_move_evaluate(struct slot_eval *v)
     struct task_plan plan = { .slot = v->slot->id,
                               .desired = SWARM__V1__TASK_STATE__TASK_READY,
                               .moved = true };
-    const struct entry *stopped = NULL;
+    struct entry *stopped = NULL;
     bool replaced = false;
 
     if (moving_volume_at(v->x->view, 0) == NULL && view_count(v->x->view, VIEW_VOLUME) == 0 &&
@@ -88,6 +88,7 @@ bool volume_move_evaluate(struct slot_eval *v)
     }
     if (stopped == NULL || replaced)
         return false;
+    stopped->leaves = true; /* so it keeps its version while a failed update is paused */
     plan.replaces = stopped->vt->o->key;
     plan.spec_version = replicated_task_is_converted(v->x->view, stopped->vt)
                             ? v->msg->spec_version

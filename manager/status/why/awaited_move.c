@@ -14,7 +14,7 @@
 /* Return: the excluded node from which the data of the pending task @t has yet to be moved, or NULL. @why is set for a folder,
  * which a forecast finds only through a running task. */
 static const struct view_node *source_of_pending(const struct view *v, const struct view_task *t,
-                                                 struct sw_err *why)
+                                                 struct sw_buf *why)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
     const struct volume_slot slot = { t->service->o->name, t->t->slot };
@@ -28,17 +28,17 @@ static const struct view_node *source_of_pending(const struct view *v, const str
             !volume_drain_wants(v, node, NULL, t->service, data.names[i]))
             continue;
         if (folder_is_name(data.names[i]))
-            (void)sw_err_set(why, SW_E_PRECONDITION,
-                             "folder %s cannot be moved: stop the service, copy it to another node "
-                             "and run \"swarm volume use NODE/%s\"",
-                             data.names[i], data.names[i]);
+            sw_buf_printf(why,
+                          "folder %s cannot be moved: stop the service, copy it to another node "
+                          "and run \"swarm volume use NODE/%s\"",
+                          data.names[i], data.names[i]);
         return node;
     }
     return NULL;
 }
 
 static const struct view_node *find_source(const struct view *v, const struct view_service *s,
-                                           struct sw_err *why)
+                                           struct sw_buf *why)
 {
     SW_CLEANUP(sw_map_fini) struct sw_map allowed = { 0 }; /* keys of nodes */
     const struct view_node *source = NULL;
@@ -64,13 +64,13 @@ enum awaited_move awaited_move_explain(const struct view *v, const struct view_s
                                        struct sw_buf *out)
 {
     const struct view_node *source = NULL;
-    struct sw_err err = { 0 };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
 
     if (s->s->spec->task->placement != NULL && local_data_any(s->s, s->s->spec->task))
-        source = find_source(v, s, &err);
+        source = find_source(v, s, &why);
     if (source == NULL)
         return AWAITED_MOVE_NONE;
-    if (err.code == 0 && drain_check_service(v, NULL, source, s, &err) == 0) {
+    if (why.len == 0 && !drain_is_blocked(v, source, s, &why)) {
         sw_buf_printf(out, "moving its volumes from %s, which its constraints exclude",
                       volume_node_name(source));
         return AWAITED_MOVE_UNDER_WAY;
@@ -80,6 +80,6 @@ enum awaited_move awaited_move_explain(const struct view *v, const struct view_s
                   "%s. Remove that cause, or change the constraints. To start elsewhere without "
                   "the data, and no longer wait for it in an outage, set the service "
                   "labels " SW_LABEL_DRAIN_VOLUME "=leave and " SW_LABEL_LOST_VOLUME "=new",
-                  volume_node_name(source), err.msg);
+                  volume_node_name(source), sw_buf_str(&why));
     return AWAITED_MOVE_BLOCKED;
 }

@@ -40,8 +40,7 @@ static int check_attempts(const struct drain_query *q, const struct move_plan *p
 
     if (a.failure != NULL)
         return sw_err_set(err, SW_E_PRECONDITION, "the last attempt failed: %s", a.failure->error);
-    if (q->scheduler == NULL && a.refusal != NULL && !a.is_refusal_outdated &&
-        !plan_node_is_busy(q->view, q->node))
+    if (a.refusal != NULL && !a.is_refusal_outdated && !plan_node_is_busy(q->view, q->node))
         return sw_err_set(err, SW_E_PRECONDITION, "%s", a.refusal->error);
     return 0;
 }
@@ -52,8 +51,7 @@ static void examine_group(struct forecast *f, char *name)
     struct sw_err why;
 
     if (plan_make(&plan, &f->from, &name, 1, &why) == 0 &&
-        target_choose(&plan, f->q->scheduler, NULL, &why) == 0 &&
-        check_attempts(f->q, &plan, &why) == 0)
+        target_choose(&plan, NULL, NULL, &why) == 0 && check_attempts(f->q, &plan, &why) == 0)
         why.code = 0;
     for (size_t i = 0; i < plan.n_volumes; i++) {
         const Swarm__V1__Volume *record = volume_record(f->q->view, plan.volumes[i]);
@@ -172,23 +170,20 @@ void drain_forecast(const struct drain_query *q)
     move_source_fini(&f.from);
 }
 
-static bool keep_first_refusal(void *err, const struct drain_forecast *f)
+static bool keep_first_refusal(void *why, const struct drain_forecast *f)
 {
-    return f->outcome == DRAIN_STAYS &&
-           sw_err_set(err, SW_E_PRECONDITION, "%s %s cannot be moved: %s", folder_noun(f->volume),
-                      f->volume, f->reason) < 0;
+    if (f->outcome == DRAIN_STAYS)
+        sw_buf_printf(why, "%s %s cannot be moved: %s", folder_noun(f->volume), f->volume,
+                      f->reason);
+    return f->outcome == DRAIN_STAYS;
 }
 
-int drain_check_service(const struct view *v, struct scheduler *scheduler,
-                        const struct view_node *node, const struct view_service *s,
-                        struct sw_err *err)
+bool drain_is_blocked(const struct view *v, const struct view_node *node,
+                      const struct view_service *s, struct sw_buf *why)
 {
-    err->code = 0;
-    drain_forecast(&(struct drain_query){ .view = v,
-                                          .node = node,
-                                          .scheduler = scheduler,
-                                          .service = s,
-                                          .visit = keep_first_refusal,
-                                          .arg = err });
-    return err->code;
+    const size_t before = why->len;
+
+    drain_forecast(&(struct drain_query){
+        .view = v, .node = node, .service = s, .visit = keep_first_refusal, .arg = why });
+    return why->len > before;
 }

@@ -4,12 +4,11 @@
 #ifndef SWARM_MANAGER_STORAGE_MOVE_FORECAST_H
 #define SWARM_MANAGER_STORAGE_MOVE_FORECAST_H
 
+#include "common/base/buf.h"
 #include "manager/view/view.h"
 
 /* Follows each advice to run "swarm volume move", which unlike a drain does not check for such data. */
 #define DRAIN_MOVE_LEAVES "which leaves data in bind mounts and anonymous volumes behind"
-
-struct scheduler;
 
 enum drain_outcome {
     DRAIN_MOVES,   /* the volume is moved, and the task runs on the node until then */
@@ -30,9 +29,7 @@ struct drain_forecast { /* everything is borrowed until visit() returns */
 struct drain_query {
     const struct view *view;
     const struct view_node *node;
-    const Swarm__V1__NodeSpec *next; /* NULL: the present one */
-    /* Loaded (inspect_load()). If it is NULL, targets are checked for constraints, but not for room. */
-    struct scheduler *scheduler;
+    const Swarm__V1__NodeSpec *next;    /* NULL: the present one */
     const struct view_service *service; /* NULL: all */
     /* Gives DRAIN_UNKNOWN instead of searching. So do all volumes after about 4,000 checks of targets. */
     bool without_targets;
@@ -44,20 +41,15 @@ struct drain_query {
  * drain_forecast() - call q->visit for each service that has to leave the node, and each of its current
  * copies there
  *
- * Services that write to a volume come before its jobs and read-only users. Free disk space and the
+ * Services that write to a volume come before its jobs and read-only users. Free resources and the
  * nodes' policies are not known in advance. It reads all Volume objects three times.
  */
 void drain_forecast(const struct drain_query *q);
 
-/**
- * drain_check_service() - check that the volumes which @s has to take from @node can be moved now
- * @scheduler: as in drain_query. Without it, a lack of room is known only from a stored refusal.
- *
- * Return: 0, also if there are none or they are being moved; SW_E_PRECONDITION, naming a volume and the reason.
- * That may be a move that has failed or was canceled since the node and the service were last updated.
- */
-int drain_check_service(const struct view *v, struct scheduler *scheduler,
-                        const struct view_node *node, const struct view_service *s,
-                        struct sw_err *err);
+/** drain_is_blocked() - true if a volume that @s has to take from @node cannot be moved now. That volume and the reason
+ * are then appended to @why. It may be a move that has failed or was canceled since the node and the service were last
+ * updated. A lack of room is known only from a stored refusal. */
+bool drain_is_blocked(const struct view *v, const struct view_node *node,
+                      const struct view_service *s, struct sw_buf *why);
 
 #endif

@@ -286,6 +286,7 @@ static int check_user(const struct move_plan *p, const struct move_user *u,
                       const struct view_node *target, struct sw_err *err)
 {
     const Swarm__V1__Annotations *service = u->service->s->spec->annotations;
+    const Swarm__V1__UpdateStatus *update = u->service->s->update_status;
 
     if (is_global(u->service))
         return sw_err_set(err, SW_E_PRECONDITION,
@@ -296,11 +297,13 @@ static int check_user(const struct move_plan *p, const struct move_user *u,
                           "service %s would not follow the volume, because it has the "
                           "label " SW_LABEL_FOLLOW_VOLUME "=false",
                           service->name);
-    /* Until then, a stopped task is replaced with its own version. */
-    if (u->task != NULL && rollout_is_unpromoted(u->service->s) &&
+    /* Until the update goes on, a stopped task is replaced with its own version. */
+    if (u->task != NULL &&
+        (rollout_is_unpromoted(u->service->s) ||
+         (update != NULL && update->state == SWARM__V1__UPDATE_STATUS__STATE__PAUSED)) &&
         !volume_drain_allows(view_task_spec(u->task, NULL), target->n))
         return sw_err_set(err, SW_E_PRECONDITION,
-                          "the earlier constraints of service %s exclude %s: promote or roll back "
+                          "the earlier constraints of service %s exclude %s: continue or roll back "
                           "its update first",
                           service->name, hostname(target));
     return 0;
@@ -402,25 +405,22 @@ static int check_existing(const struct move_plan *p, const struct view_node *tar
         volume_users_find(copy->users, copy->n_users, p->users[0]->service->o->name) != NULL)
         return sw_err_set(
             err, SW_E_CONFLICT,
-            "node %s already has a volume named %s, which is current for another replica. To give "
-            "up "
-            "this copy and let both write to that one, run \"swarm volume use --from %s %s/%s\"",
-            hostname(target), name, command_argument(p->source), command_argument(target), name);
+            "node %s already has another replica's volume; to give up this one and let both write "
+            "to that, run \"swarm volume use --from %s %s/%s\"",
+            hostname(target), command_argument(p->source), command_argument(target), name);
     if (copy != NULL && copy->n_users > 0)
         return sw_err_set(err, SW_E_CONFLICT,
                           "node %s already has a volume named %s, which is current for service %s",
                           hostname(target), name, copy->users[0]->service);
-    if (copy != NULL && copy->n_departed > 0)
-        return sw_err_set(
-            err, SW_E_CONFLICT,
-            "node %s already has a volume named %s, with data that the current copy lacks. "
-            "Remove it only if you do not need that data. To give up the current copy's changes "
-            "instead, "
-            "run \"swarm volume use %s/%s\"",
-            hostname(target), name, command_argument(target), name);
     if (there->content == SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY &&
         !local_volume_is_in_use(target, name))
         return 0;
+    if (copy != NULL && copy->n_departed > 0)
+        return sw_err_set(
+            err, SW_E_CONFLICT,
+            "node %s already has a diverged copy: remove it if you do not need its data, or "
+            "give up the current one with \"swarm volume use %s/%s\"",
+            hostname(target), command_argument(target), name);
     return sw_err_set(err, SW_E_CONFLICT,
                       "node %s already has a volume named %s: if you do not need its data, run "
                       "\"swarm volume rm %s/%s\"",

@@ -12,6 +12,7 @@
 #include "manager/storage/move/loop.h"
 #include "manager/storage/move/orders.h"
 #include "manager/storage/move/record.h"
+#include "manager/storage/move/target.h"
 #include "manager/storage/move/transfer.h"
 #include "manager/view/status.h"
 #include "manager/volume/recognize.h"
@@ -147,6 +148,8 @@ static bool is_still_possible(const struct move *m)
         r = sw_err_set(&err, SW_E_CORRUPT, "its record has the same node as source and target");
     if (r == 0)
         r = plan_check_users(&plan, m->s->m->scheduler, m->target, &err);
+    if (r == 0 && move->for_drain) /* a task may have begun to write to a folder */
+        r = target_check_mounts(&plan, &err);
     if (r == 0)
         r = check_missed_moves(m, &err);
     if (r < 0)

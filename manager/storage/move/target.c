@@ -120,6 +120,18 @@ static int choose_node(const struct move_plan *p, struct scheduler *scheduler,
     return best != NULL ? 0 : err->code;
 }
 
+int target_check_mounts(const struct move_plan *p, struct sw_err *err)
+{
+    for (size_t i = 0; i < p->n_users; i++) {
+        const struct move_user *u = p->users[i];
+
+        if (u->service != NULL &&
+            other_mounts_check(p->view, p->source, u->service, u->task, err) < 0)
+            return err->code;
+    }
+    return 0;
+}
+
 int target_choose(const struct move_plan *p, struct scheduler *scheduler,
                   const struct view_node **out, struct sw_err *err)
 {
@@ -129,14 +141,8 @@ int target_choose(const struct move_plan *p, struct scheduler *scheduler,
                           "node, run \"swarm "
                           "volume use NODE/%s\", and start the service",
                           p->volumes[0]);
-    if (plan_check_source(p, err) < 0 || level_check(p->view, &plan_feature, err) < 0)
+    if (plan_check_source(p, err) < 0 || level_check(p->view, &plan_feature, err) < 0 ||
+        target_check_mounts(p, err) < 0)
         return err->code;
-    for (size_t i = 0; i < p->n_users; i++) {
-        const struct move_user *u = p->users[i];
-
-        if (u->service != NULL &&
-            other_mounts_check(p->view, p->source, u->service, u->task, err) < 0)
-            return err->code;
-    }
     return choose_node(p, scheduler, out, err);
 }

@@ -17,6 +17,9 @@
 int target_choose(const struct move_plan *p, struct scheduler *scheduler,
                   const struct view_node **out, struct sw_err *err);
 
+/** target_check_mounts() - other_mounts_check() for all users of @p, which is a part of target_choose(). */
+int target_check_mounts(const struct move_plan *p, struct sw_err *err);
+
 /* A failure, also a cancel, lasts until the source or one of the plan's services is updated. */
 struct target_attempts {
     const Swarm__V1__VolumeMove *failure; /* the last move that had a target; or NULL */

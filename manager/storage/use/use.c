@@ -475,6 +475,17 @@ static bool is_intended(const struct use *u, const Swarm__V1__VolumeCopy *bound,
     return true;
 }
 
+/* True if @copy is empty, and no user has created it. A rejected task leaves such a volume. */
+static bool is_empty_leftover(const struct view *v, const Swarm__V1__Volume *record,
+                              const Swarm__V1__VolumeCopy *copy)
+{
+    const Swarm__V1__NodeVolume *there = local_volume_on(view_node(v, copy->node), record->name);
+
+    return there != NULL && there->content == SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY &&
+           there->identity != NULL && !there->identity->requested &&
+           there->identity->imported_ns == 0;
+}
+
 /* Return: the copy that the new constraints select instead of @bound, or NULL. */
 static const Swarm__V1__VolumeCopy *
 constrained_copy(const struct use *u, const Swarm__V1__Volume *record, struct volume_slot slot)
@@ -491,6 +502,8 @@ constrained_copy(const struct use *u, const Swarm__V1__Volume *record, struct vo
         /* A copy of another replica is not a copy of this one's data. */
         if (!volume_use_allows(u->next, view_node(v, copy->node)) ||
             volume_users_find(copy->users, copy->n_users, slot.service) != NULL)
+            continue;
+        if (is_empty_leftover(v, record, copy))
             continue;
         if (found != NULL)
             return NULL;

@@ -166,6 +166,22 @@ static void automatic_rollback_does_not_go_to_a_copy_that_may_be_empty(void **st
     assert_int_equal(node_after_automatic_rollback("node.hostname==n2"), 0);
 }
 
+static void new_constraint_does_not_select_an_empty_leftover(void **state)
+{
+    uint64_t db = database("wait");
+    struct txn *x;
+
+    (void)state;
+    report(n[2], "data", IDENTITY(.id = 7));
+    x = model_begin(&m);
+    describe(x, n[2])->volumes[0]->content = SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY;
+    model_commit(&m, x);
+    run();
+    constrain(db, "node.hostname==n2", false);
+    assert_string_equal(state_on(n[0]), "current");
+    assert_string_equal(state_on(n[2]), "unused");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -180,6 +196,7 @@ int main(void)
         T(outdated_copy_is_not_used_after_the_current_one_was_removed),
         T(automatic_rollback_returns_to_the_copy_that_the_update_has_left),
         T(automatic_rollback_does_not_go_to_a_copy_that_may_be_empty),
+        T(new_constraint_does_not_select_an_empty_leftover),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -201,6 +201,10 @@ static void reach(struct node *n, Swarm__V1__VolumeMoveOrder__Step step)
     assert_string_equal(n->error, "");
 }
 
+#define NAME_TAKEN                                                                                 \
+    "the target node already has a volume named data: remove it if you do not need its data, "     \
+    "and update the node or the service to try again"
+
 static void fails(struct node *n, Swarm__V1__VolumeMoveOrder__Step step, const char *error)
 {
     order(n, step);
@@ -501,7 +505,7 @@ static void assert_target_keeps(struct fixture *f, const char *entry)
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s", f->target.dir, entry);
 
     assert_int_equal(sw_file_write(path, "", 0, 0600, &f->err), 0);
-    fails(&f->target, STEP(COPY), "the target node already has a volume named data");
+    fails(&f->target, STEP(COPY), NAME_TAKEN);
     assert_int_equal(unlink(path), 0);
 }
 
@@ -513,7 +517,7 @@ static void target_replaces_only_a_volume_that_is_empty_and_unused(void **state)
     assert_target_keeps(f, "data/_data/.hidden");
     assert_target_keeps(f, "data/notes");
     f->target.users.standalone = "0123456789abcdef";
-    fails(&f->target, STEP(COPY), "the target node already has a volume named data");
+    fails(&f->target, STEP(COPY), NAME_TAKEN);
     f->target.users.standalone = NULL;
     reach(&f->source, STEP(FREEZE));
     reach(&f->target, STEP(INSTALL));
@@ -532,7 +536,7 @@ static void target_keeps_a_volume_with_driver_options(void **state)
     device.key = TEXT("device");
     type.value = device.value = TEXT("tmpfs");
     assert_int_equal(local_volume_create(f->target.volumes, &wish, &v, &f->err), 0);
-    fails(&f->target, STEP(COPY), "the target node already has a volume named data");
+    fails(&f->target, STEP(COPY), NAME_TAKEN);
     assert_non_null(local_volume_find(f->target.volumes, "data"));
 }
 

@@ -1032,13 +1032,22 @@ static void touch(uint64_t service)
     update(s);
 }
 
+static const char *blocked_by(uint64_t service)
+{
+    static char text[512];
+    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
+    bool is_blocked = drain_is_blocked(w.m.view, view_node(w.m.view, w.nodes[0].key),
+                                       view_service(w.m.view, service), &why);
+
+    assert_int_equal(is_blocked, why.len > 0);
+    (void)snprintf(text, sizeof(text), "%s", sw_buf_str(&why));
+    return text;
+}
+
 /* @text: "" if the volumes of @service can leave n0. */
 static void assert_blocked(uint64_t service, const char *text)
 {
-    const int r = drain_check_service(w.m.view, NULL, view_node(w.m.view, w.nodes[0].key),
-                                      view_service(w.m.view, service), &err);
-
-    assert_string_equal(r < 0 ? err.msg : "", text);
+    assert_string_equal(blocked_by(service), text);
 }
 
 static void empty_copy_on_the_target_does_not_block_a_drain(void **state)
@@ -1125,10 +1134,7 @@ static void lack_of_room_is_reported_again_after_an_update_of_the_service(void *
     touch(db);
     assert_blocked(db, "");
     wait_s(10);
-    assert_int_equal(drain_check_service(w.m.view, NULL, view_node(w.m.view, w.nodes[0].key),
-                                         view_service(w.m.view, db), &err),
-                     SW_E_PRECONDITION);
-    assert_non_null(strstr(err.msg, "service db cannot run on n1"));
+    assert_non_null(strstr(blocked_by(db), "service db cannot run on n1"));
     assert_int_equal(view_cluster(w.m.view)->n_volume_moves, 1);
 }
 
@@ -1323,10 +1329,9 @@ static void copy_of_another_replica_blocks_a_move(void **state)
         world_describe(&w, &w.nodes[i]);
     }
     constrain(db, "node.hostname==n1");
-    assert_blocked(db, "volume a cannot be moved: no suitable node: node n1 already has a volume "
-                       "named a, which is current for another replica. "
-                       "To give up this copy and let both write to that one, run \"swarm volume "
-                       "use --from n0 n1/a\"");
+    assert_blocked(db, "volume a cannot be moved: no suitable node: node n1 already has another "
+                       "replica's volume; to give up this one and let both write to that, run "
+                       "\"swarm volume use --from n0 n1/a\"");
 }
 
 /* ---- random schedules ------------------------------------------------------------------------ */
@@ -1459,6 +1464,46 @@ static void kills_at_every_stage_lose_no_write(void **state)
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
 
+static void drain_is_aborted_if_a_task_begins_to_write_to_a_folder(void **state)
+{
+    Swarm__V1__Service *s = with_host_path(build_service("db", 1));
+    uint64_t db;
+
+    (void)state;
+    build_label(s, "swarm.drain-volume", "move");
+    db = create_on_n0(s, "a");
+    report_entry("db", "/srv/files", SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA, true);
+    w.nodes[1].slow = w.nodes[2].slow = true;
+    set_availability(0, AVAILABILITY(DRAIN));
+    until_stage(MOVE_STAGE(COPYING));
+    report_entry("db", "/srv/files", SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA, false);
+    w.nodes[1].slow = w.nodes[2].slow = false;
+    until_stage(MOVE_STAGE(ABORTED));
+    assert_non_null(strstr(world_last_move(&w)->error, "has data in the host's /srv/files"));
+    assert_runs_on(db, 0);
+}
+
+static void move_does_not_spread_an_update_that_has_failed(void **state)
+{
+    const uint64_t db = database("move");
+    const uint64_t version = task_of(db)->spec_version;
+    Swarm__V1__Service *s = model_edit(&w.m, db);
+    struct txn *x;
+
+    (void)state;
+    build_image(s, "db:2");
+    model_update(&w.m, s);
+    x = model_begin(&w.m); /* as if the first of several replicas had failed */
+    s = txn_edit_service(x, view_service(w.m.view, db));
+    s->update_status = pb_new(&swarm__v1__update_status__descriptor);
+    s->update_status->state = SWARM__V1__UPDATE_STATUS__STATE__PAUSED;
+    model_commit(&w.m, x);
+    set_availability(0, AVAILABILITY(DRAIN));
+    until_stage(MOVE_STAGE(COMPLETE));
+    assert_runs_on(db, 1);
+    assert_int_equal(task_of(db)->spec_version, version);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1513,6 +1558,8 @@ int main(void)
         TEST(move_follows_a_change_of_the_constraint_that_caused_it),
         TEST(copy_of_another_replica_blocks_a_move),
         TEST(kills_at_every_stage_lose_no_write),
+        TEST(drain_is_aborted_if_a_task_begins_to_write_to_a_folder),
+        TEST(move_does_not_spread_an_update_that_has_failed),
     };
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
 
