@@ -5,6 +5,7 @@
 #include "common/json/member.h"
 #include "manager/api/commit.h"
 #include "manager/service/address/request.h"
+#include "manager/view/predicates.h"
 #include "manager/view/resource/holds.h"
 #include "proto/pb.h"
 
@@ -13,8 +14,8 @@ static json_t *node_json(const struct view *v, uint64_t key, const char *error)
 {
     const struct view_node *n = view_node(v, key);
 
-    return n != NULL ? json_pack("{s:s,s:s,s:s*}", "NodeID", n->o->id, "Hostname", api_node_host(n),
-                                 "Error", error)
+    return n != NULL ? json_pack("{s:s,s:s,s:s*}", "NodeID", n->o->id, "Hostname",
+                                 node_hostname(n->n), "Error", error)
                      : NULL;
 }
 

@@ -124,9 +124,6 @@ json_t *api_node_add_software(json_t *object, const struct view_node *n,
                               const struct http_request *req);
 /** api_node_name() - what people call a node by: its given name, else its hostname; borrowed. */
 const char *api_node_name(const struct view_node *n);
-/** api_node_host() - the node's hostname, which also identifies it in requests; "" if unknown.
- * Borrowed. */
-const char *api_node_host(const struct view_node *n);
 /** api_tls_json() - the "TLSInfo" of node @n, or of the swarm if @n is NULL. */
 json_t *api_tls_json(const struct view *v, const Swarm__V1__Node *n);
 json_t *api_network_json(const struct view *v, const struct view_object *o);

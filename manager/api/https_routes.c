@@ -14,6 +14,7 @@
 #include "manager/https/policy/trust.h"
 #include "manager/status/problems/text.h"
 #include "manager/view/https/settings.h"
+#include "manager/view/predicates.h"
 #include "proto/pb.h"
 
 #define ADDRESSES_MAX 128
@@ -39,13 +40,13 @@ static int decode_acme(const Swarm__V1__HttpsSettings *s, Swarm__V1__AcmeSetting
 static const char *state_of(const struct api *a, const Swarm__V1__Node *n,
                             const struct proxy_condition *proxy)
 {
-    if (n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN)
+    if (node_is_down(n))
         return "down";
     if (proxy->serving > 0 && https_node_health(n) == HTTPS_HEALTH(FAILING))
         return "unreachable";
     if (proxy->serving > 0)
         return a->o.proxy_is_current(a->o.arg, n->meta->key) ? "serving" : "updating";
-    if (n->spec->availability != SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE)
+    if (!node_is_active(n))
         return "inactive";
     return proxy->error[0] != '\0' ? "failed" : "starting";
 }
@@ -65,7 +66,7 @@ static json_t *proxies_json(const struct api *a)
             continue;
         proxy = proxy_service_condition(a->view, n->o->key);
         j = json_pack("{s:s,s:s}", "NodeID", n->o->id, "State", state_of(a, n->n, &proxy));
-        text_put(j, "Hostname", api_node_host(n), TEXT_MAX);
+        text_put(j, "Hostname", node_hostname(n->n), TEXT_MAX);
         if (proxy.serving == 0)
             error = proxy_service_error(a->view, n->o->key);
         else if (https_node_health(n->n) == HTTPS_HEALTH(FAILING))
@@ -90,7 +91,7 @@ static json_t *nodes_json(const struct api *a)
         json_t *j = json_pack("{s:s,s:s,s:b,s:b}", "NodeID", n->o->id, "Ports", ports.state,
                               "Checked", ports.checked, "Pending", ports.pending);
 
-        text_put(j, "Hostname", api_node_host(n), TEXT_MAX);
+        text_put(j, "Hostname", node_hostname(n->n), TEXT_MAX);
         text_put(j, "Error", ports.error, TEXT_MAX);
         (void)json_array_append_new(all, j);
     }

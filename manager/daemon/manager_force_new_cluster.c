@@ -23,6 +23,7 @@
 #include "manager/api/control/control.h"
 #include "manager/daemon/manager_members.h"
 #include "manager/daemon/manager_priv.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/batch.h"
 #include "manager/volume/restored.h"
 #include "proto/pb.h"
@@ -106,8 +107,7 @@ static void drop_next(struct manager *m)
     struct sw_err err;
 
     if (n != NULL) {
-        log_warn("lost manager removed node=%s hostname=%s", n->o->id,
-                 n->n->description != NULL ? n->n->description->hostname : "");
+        log_warn("lost manager removed node=%s hostname=%s", n->o->id, node_hostname(n->n));
         m->dropping = control_node_drop(&m->control, n->o->id, on_dropped, m, &err) == 0;
         if (!m->dropping)
             postpone_removal(m, &err);

@@ -9,6 +9,7 @@
 #include "common/log/log.h"
 #include "manager/dispatcher/liveness.h"
 #include "manager/dispatcher/session.h"
+#include "manager/view/predicates.h"
 #include "proto/machine.h"
 #include "proto/pb.h"
 
@@ -168,11 +169,6 @@ static bool has_moved(const struct candidate *c, const Swarm__V1__Node *n)
            strcmp(before.host, now.host) != 0;
 }
 
-static bool is_down(const Swarm__V1__Node *n)
-{
-    return n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN;
-}
-
 /* Return: true if another machine seems to run as this node, although its swarmd does not answer. */
 static bool other_seems_alive(const struct candidate *c, const Swarm__V1__Node *n)
 {
@@ -208,7 +204,7 @@ static bool must_wait(const struct candidate *c, const Swarm__V1__Node *n)
 
     if (s->stream != NULL)
         return s->admission.machine != NULL && !machine_equal(s->admission.machine, c->machine);
-    return !has_same_boot(c) && has_moved(c, n) && (!is_down(n) || other_seems_alive(c, n));
+    return !has_same_boot(c) && has_moved(c, n) && (!node_is_down(n) || other_seems_alive(c, n));
 }
 
 static void check(void *arg)
@@ -238,7 +234,7 @@ static void check(void *arg)
     }
     if (c->s->stream != NULL && !node_request_in_flight(&c->probe))
         probe(c);
-    if (!is_down(n) && !has_conflict(c->s))
+    if (!node_is_down(n) && !has_conflict(c->s))
         session_touch(c->s);
     c->waited_ms += CHECK_MS;
     sw_timer_start(&c->timer, CHECK_MS);

@@ -6,7 +6,7 @@
 #include "common/log/log.h"
 #include "manager/dispatcher/session.h"
 #include "manager/dispatcher/tables.h"
-#include "manager/view/description.h"
+#include "manager/view/predicates.h"
 #include "swarm/v1/proxy.pb-c.h"
 
 #define ANNOUNCING_MAX         4096 /* of one node */
@@ -152,7 +152,7 @@ void drains_on_change(struct dispatcher *d, const struct view_change *change)
         return;
     if (change->kind == VIEW_TASK)
         on_task_change(d, change->before, change->after);
-    else if (change->kind == VIEW_NODE && tables_node_is_down(change->after) &&
+    else if (change->kind == VIEW_NODE && node_is_down(change->after) &&
              (s = sw_map_get(&d->by_node, change->key)) != NULL)
         drain_forget(s);
 }
@@ -309,7 +309,7 @@ static bool is_awaited(const struct session *s)
 {
     const struct view_node *n = view_node(s->d->view, s->node);
 
-    return !s->drain.unsupported && !s->drain.late && n != NULL && !tables_node_is_down(n->n);
+    return !s->drain.unsupported && !s->drain.late && n != NULL && !node_is_down(n->n);
 }
 
 static bool has_announcement(const struct drain_network *n)
@@ -376,7 +376,7 @@ static void mark_late_nodes(struct dispatcher *d, const struct drain_network *n,
         log_warn(
             "starting or stopping tasks although nodes have not acknowledged it nodes=%zu node=%s "
             "hostname=%s",
-            count, example->o->id, description_hostname(example->n->description));
+            count, example->o->id, node_hostname(example->n));
 }
 
 static void end_round(struct dispatcher *d, struct drain_network *n)

@@ -9,6 +9,7 @@
 #include "manager/dispatcher/liveness.h"
 #include "manager/dispatcher/session.h"
 #include "manager/view/level.h"
+#include "manager/view/predicates.h"
 
 #define CHECK_MS  200
 #define CHECK_NS  (CHECK_MS * SW_NS_PER_MS)
@@ -301,11 +302,6 @@ static void expire(struct session *s)
     end_session(s);
 }
 
-static bool is_disconnected(const struct view_node *n)
-{
-    return n->n->status != NULL && n->n->status->state == SWARM__V1__NODE_STATE__NODE_DISCONNECTED;
-}
-
 static void keep_disconnected(struct session *s, int64_t ns)
 {
     struct lease *l = &s->lease;
@@ -316,7 +312,7 @@ static void keep_disconnected(struct session *s, int64_t ns)
         l->limit_ns = clock + DISCONNECTED_MAX_NS;
     l->report_wait_ns = 0;
     schedule(s, LEASE_DISCONNECTED, SW_MIN(clock + ns, l->limit_ns));
-    if (first || !is_disconnected(view_node(s->d->view, s->node)))
+    if (first || !node_is_disconnected(view_node(s->d->view, s->node)->n))
         end_session(s);
 }
 
@@ -504,10 +500,10 @@ void leases_start(struct dispatcher *d)
         struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
         struct session *s;
 
-        if (n->n->status != NULL && n->n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN)
+        if (node_is_down(n->n))
             continue;
         s = session_get(d, n->o->key);
-        if (s != NULL && is_disconnected(n))
+        if (s != NULL && node_is_disconnected(n->n))
             schedule(s, LEASE_GRACE, now_ns + answer_valid_ns(d));
         else if (s != NULL) /* twice the full lease, because it has to find the new leader first */
             schedule(s, LEASE_GRACE, now_ns + 2 * full_ns(d));

@@ -5,6 +5,7 @@
 #include "common/base/time.h"
 #include "manager/dispatcher/session.h"
 #include "manager/dispatcher/tables.h"
+#include "manager/view/predicates.h"
 #include "swarm/v1/paths.pb-c.h"
 
 #define PINGS       2 /* so that one slow or failed peer does not delay the result */
@@ -199,7 +200,7 @@ struct liveness *liveness_new(struct session *s, enum liveness_peers peers)
     const struct view_node *n = view_node(s->d->view, s->node);
     struct liveness *c;
 
-    if (!supports_ping(n) || tables_node_is_down(n->n))
+    if (!supports_ping(n) || node_is_down(n->n))
         return NULL;
     c = sw_calloc(1, sizeof(*c));
     c->d = s->d;

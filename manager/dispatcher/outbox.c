@@ -7,7 +7,7 @@
 #include "common/log/log.h"
 #include "manager/dispatcher/session.h"
 #include "manager/trust/ca/cert_status.h"
-#include "manager/view/description.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
 
@@ -136,7 +136,7 @@ static int fill_info(struct message *m)
     m->head->info = i;
     i->node_key = m->s->node;
     i->role = n->role;
-    i->availability = n->spec != NULL ? n->spec->availability : 0;
+    i->availability = node_availability(n);
     i->announces = true;
     lease_fill_info(d, i);
     i->min_serial = n->certificate != NULL ? n->certificate->min_serial : 0;
@@ -297,7 +297,7 @@ size_t outbox_send(struct session *s)
     sw_buf_clear(m.body);
     if (fill_and_send(&m, &err) < 0) {
         log_warn("session push failed node=%s hostname=%s: %s", m.node->o->id,
-                 description_hostname(m.node->n->description), err.msg);
+                 node_hostname(m.node->n), err.msg);
         session_close(s, &err);
     } else if (m.more) {
         outbox_wake(s);

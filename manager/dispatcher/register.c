@@ -18,6 +18,7 @@
 #include "manager/trust/ca/cert_status.h"
 #include "manager/view/description.h"
 #include "manager/view/patch.h"
+#include "manager/view/predicates.h"
 #include "proto/pb.h"
 
 #define BOOT_ID_CHARS  36
@@ -171,8 +172,8 @@ static void warn_once(struct session *s, const struct sw_err *err)
     const struct view_node *n = view_node(s->d->view, s->node);
 
     if (!s->warned && n != NULL)
-        log_warn("node update ignored node=%s hostname=%s: %s", n->o->id,
-                 description_hostname(n->n->description), err->msg);
+        log_warn("node update ignored node=%s hostname=%s: %s", n->o->id, node_hostname(n->n),
+                 err->msg);
     s->warned = true;
 }
 
@@ -385,7 +386,7 @@ void register_down(struct session *s)
     pb_free(sw_steal(s->said));
     image_index_update(s->d, s->node);
     log_info("node %s node=%s hostname=%s: %s", down ? "down" : "disconnected", n->o->id,
-             description_hostname(n->n->description), message);
+             node_hostname(n->n), message);
     x = txn_new(proposer_keys(s->d->proposer), sw_now_ns(), proposer_random());
     copy = x != NULL ? txn_edit_node(x, n) : NULL;
     if (copy == NULL || set_status(copy, state, message) < 0) {

@@ -13,6 +13,7 @@
 #include "manager/dispatcher/assign.h"
 #include "manager/dispatcher/hostname.h"
 #include "manager/view/node/reboot.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/view/subnets.h"
 #include "proto/pb.h"
@@ -88,8 +89,7 @@ static bool is_about_to_stop(const struct view_task *t)
     const Swarm__V1__ServiceSpec *spec = t->service != NULL ? t->service->s->spec : NULL;
 
     return t->node != NULL && node_reboot_is_stopping(t->node->n) && spec != NULL &&
-           (spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED ||
-            spec->replicated->replicas > 1);
+           (!mode_is_replicated(spec) || spec->replicated->replicas > 1);
 }
 
 Swarm__V1__NetworkEndpoint *tables_endpoint(const struct view_task *t,
@@ -202,11 +202,6 @@ standalone_of(const Swarm__V1__Node *n, const Swarm__V1__StandaloneEndpointAddr 
     return NULL;
 }
 
-bool tables_node_is_down(const Swarm__V1__Node *n)
-{
-    return n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN;
-}
-
 Swarm__V1__NetworkEndpoint *tables_standalone_endpoint(const struct view_node *n,
                                                        const Swarm__V1__StandaloneEndpointAddr *a)
 {
@@ -222,7 +217,7 @@ Swarm__V1__NetworkEndpoint *tables_standalone_endpoint(const struct view_node *n
     copy_strings(g->n_aliases, g->aliases, &e->n_aliases, &e->aliases);
     e->node = n->o->key;
     e->addr = a->addr;
-    e->serving = !tables_node_is_down(n->n);
+    e->serving = !node_is_down(n->n);
     return e;
 }
 
@@ -246,7 +241,7 @@ Swarm__V1__NetworkNode *tables_node(const struct view_node *n, uint64_t network)
     pb_set_string(&out->data_addr, n->n->description->data_addr);
     out->key = n->o->key;
     out->data_port = n->n->description->data_port;
-    out->down = tables_node_is_down(n->n);
+    out->down = node_is_down(n->n);
     out->ipv6 = n->n->description->ipv6;
     for (size_t i = 0; i < n->n->n_network_addrs; i++) {
         if (n->n->network_addrs[i]->network == network)
@@ -339,7 +334,7 @@ Swarm__V1__DataPeer *tables_peer(const struct view_node *n)
     pb_set_string(&p->data_addr, node->description->data_addr);
     p->node = n->o->key;
     p->data_port = node->description->data_port;
-    p->ready = !tables_node_is_down(node);
+    p->ready = !node_is_down(node);
     p->workers = node->description->data_workers;
     for (size_t i = 0; i < node->n_data_keys; i++)
         pb_add(&p->n_keys, &p->keys, pb_clone(node->data_keys[i]));

@@ -21,7 +21,6 @@ bool tables_differ(const Swarm__V1__Task *before, const Swarm__V1__Task *after);
  * in the ingress network. */
 bool tables_node_takes_part(const struct view_node *n, const Swarm__V1__Network *net);
 
-bool tables_node_is_down(const Swarm__V1__Node *n);
 /** tables_node_has_keys() - true if the node is a peer of the data plane. */
 bool tables_node_has_keys(const Swarm__V1__Node *n);
 /** tables_service_attaches() - true if the service names the network or has a VIP on it. */

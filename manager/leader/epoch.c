@@ -7,6 +7,7 @@
 #include "common/base/macro.h"
 #include "common/crypto/keys.h"
 #include "common/crypto/secret.h"
+#include "manager/view/predicates.h"
 #include "proto/pb.h"
 
 #define LIVE_MAX 2u
@@ -28,8 +29,7 @@ static bool has_installed(const Swarm__V1__Node *n, uint64_t epoch)
 /* The tasks of a disconnected node still exchange packets with the keys that it has. */
 static bool carries_traffic(const Swarm__V1__Node *n)
 {
-    return n->status != NULL && (n->status->state == SWARM__V1__NODE_STATE__NODE_READY ||
-                                 n->status->state == SWARM__V1__NODE_STATE__NODE_DISCONNECTED);
+    return node_is_ready(n) || node_is_disconnected(n);
 }
 
 static bool every_node(const struct view *v, bool (*is)(const Swarm__V1__Node *, uint64_t),

@@ -7,9 +7,9 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
-#include "manager/view/description.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/node_index.h"
+#include "manager/view/predicates.h"
 #include "proto/pb.h"
 
 #define LOOK_MS     1000
@@ -53,8 +53,7 @@ static void write_role(struct view_node *n, Swarm__V1__NodeRole role, struct txn
         if (copy->certificate != NULL)
             copy->certificate->min_serial = copy->certificate->serial + 1;
     }
-    log_info("role changed node=%s hostname=%s role=%s", n->o->id,
-             description_hostname(n->n->description),
+    log_info("role changed node=%s hostname=%s role=%s", n->o->id, node_hostname(n->n),
              role == SWARM__V1__NODE_ROLE__MANAGER ? "manager" : "worker");
 }
 
@@ -76,7 +75,7 @@ static void leave_raft(struct roles *r, const struct view_node *n, uint64_t memb
         rc = consensus_member_remove(r->consensus, member, membership_changed, r, &err);
     if (rc == 0) {
         log_info("manager leaves raft node=%s hostname=%s", n != NULL ? n->o->id : "removed",
-                 description_hostname(n != NULL ? n->n->description : NULL));
+                 node_hostname(view_node_msg(n)));
         r->busy = true;
     } else if (rc != SW_E_CONFLICT) {
         log_warn("manager can't leave raft now: %s", err.msg);
@@ -131,8 +130,7 @@ static const char *address_of(const struct roles *r, const struct view_node *n)
 static void write_address(struct view_node *n, const char *address, struct txn *x)
 {
     pb_set_string(&txn_edit_node(x, n)->manager->addr, address);
-    log_info("manager moved node=%s hostname=%s addr=%s", n->o->id,
-             description_hostname(n->n->description), address);
+    log_info("manager moved node=%s hostname=%s addr=%s", n->o->id, node_hostname(n->n), address);
 }
 
 static void look_at_node(struct roles *r, struct view_node *n, struct txn *x)

@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/crypto/succession.h"
+#include "manager/view/predicates.h"
 #include "proto/pb.h"
 
 static const ProtobufCBinaryData *issuing(const Swarm__V1__RootCa *ca)
@@ -85,11 +86,6 @@ static void finish(Swarm__V1__RootCa *ca, const struct txn_random *rnd)
     rnd->fill(rnd->arg, ca->manager_token_secret.data, ca->manager_token_secret.len);
 }
 
-static bool is_up(const Swarm__V1__Node *n)
-{
-    return n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_READY;
-}
-
 struct batch {
     unsigned nodes; /* nodes that are up and have been asked to renew */
     bool manager;   /* one of them is a manager */
@@ -114,8 +110,8 @@ static bool request_renewals(const struct view *v, const Swarm__V1__RootCa *ca, 
 
         if (!rotation_is_behind(ca, n->certificate))
             continue;
-        waits |= is_up(n) || n->manager != NULL;
-        if (is_up(n) && n->certificate->rotate)
+        waits |= node_is_ready(n) || n->manager != NULL;
+        if (node_is_ready(n) && n->certificate->rotate)
             batch_add(&b, n);
     }
     sw_list_each(l, view_list(v, VIEW_NODE))
@@ -123,8 +119,9 @@ static bool request_renewals(const struct view *v, const Swarm__V1__RootCa *ca, 
         const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
         Swarm__V1__Node *copy;
 
-        if (b.nodes >= ROTATION_BATCH || !is_up(n->n) || (b.manager && n->n->manager != NULL) ||
-            !rotation_is_behind(ca, n->n->certificate) || n->n->certificate->rotate)
+        if (b.nodes >= ROTATION_BATCH || !node_is_ready(n->n) ||
+            (b.manager && n->n->manager != NULL) || !rotation_is_behind(ca, n->n->certificate) ||
+            n->n->certificate->rotate)
             continue;
         copy = txn_edit_node(x, n);
         copy->certificate->rotate = true;

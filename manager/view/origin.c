@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "manager/view/predicates.h"
 #include "manager/view/revision.h"
 #include "manager/view/status.h"
 #include "manager/view/view_private.h"
@@ -221,6 +222,5 @@ int view_detach_tasks(struct view *v, const Swarm__V1__Transaction *txn, uint64_
 
 bool view_task_is_away(const struct view_task *t)
 {
-    return t->node != NULL && t->node->n->status != NULL &&
-           t->node->n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN;
+    return t->node != NULL && node_is_down(t->node->n);
 }

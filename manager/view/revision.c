@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/view/revision.h"
 
-#include "manager/view/status.h"
+#include "manager/view/predicates.h"
 #include "manager/view/view_private.h"
 #include "proto/pb.h"
 
@@ -100,7 +100,7 @@ static bool has_wanted_task(const struct view_service *s, uint64_t spec_version)
     {
         const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
 
-        if (t->spec_version == spec_version && status_wanted(t) && !status_ended(t))
+        if (t->spec_version == spec_version && task_is_live(t))
             return true;
     }
     return false;

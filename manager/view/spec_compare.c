@@ -8,6 +8,7 @@
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/macro.h"
+#include "manager/view/predicates.h"
 #include "proto/pb.h"
 
 /* ---- sorting --------------------------------------------------------------------------------- */
@@ -174,7 +175,7 @@ static void normalize_service(void *msg)
     drop_if_empty(&s->endpoint);
     normalize_update(s->update);
     normalize_update(s->rollback);
-    if (s->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED)
+    if (mode_is_replicated(s))
         s->replicated->replicas = 0;
     (void)pb_set_string(&s->registry_auth, "");
     pb_free(sw_steal(s->time_zone));

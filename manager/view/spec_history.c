@@ -8,6 +8,7 @@
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/macro.h"
+#include "manager/view/predicates.h"
 #include "manager/view/spec_compare.h"
 #include "proto/pb.h"
 
@@ -108,19 +109,13 @@ void spec_history_complete(Swarm__V1__Service *s)
     complete_from(s, s);
 }
 
-static uint64_t replicas_of(const Swarm__V1__ServiceSpec *spec)
-{
-    return spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED ? spec->replicated->replicas
-                                                                       : 0;
-}
-
 /* Return: the number of the newest entry that has @spec, or 0. */
 static uint64_t number_of(const Swarm__V1__Service *s, const Swarm__V1__ServiceSpec *spec)
 {
     for (size_t i = s->n_spec_history; i-- > 0;) {
         SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *has = decode(s->spec_history[i]);
 
-        if (has != NULL && replicas_of(has) == replicas_of(spec) &&
+        if (has != NULL && mode_replicas(has) == mode_replicas(spec) &&
             spec_same_but_replicas(has, spec))
             return s->spec_history[i]->number;
     }
@@ -136,7 +131,7 @@ void spec_history_record(Swarm__V1__Service *edit, const Swarm__V1__Service *was
 
     complete_from(edit, was);
     if (change->action == SPEC_ACTION(UPDATE) && spec_same_but_replicas(was->spec, edit->spec)) {
-        if (replicas_of(was->spec) == replicas_of(edit->spec))
+        if (mode_replicas(was->spec) == mode_replicas(edit->spec))
             return;
         recorded.action = SPEC_ACTION(SCALE);
     }

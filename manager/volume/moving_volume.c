@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/time.h"
+#include "manager/view/predicates.h"
 
 /* Longer than it takes to declare a node down, also across a change of leader. */
 #define DETECTION_NS (60 * SW_NS_PER_S)
@@ -48,11 +49,8 @@ bool moving_volume_holds_tasks(const Swarm__V1__VolumeMove *move)
 
 bool moving_volume_lost_node(const Swarm__V1__VolumeMove *move, const struct view_node *node)
 {
-    const Swarm__V1__NodeStatus *status = node != NULL ? node->n->status : NULL;
-
-    return !moving_volume_is_active(move) && status != NULL &&
-           status->state == SWARM__V1__NODE_STATE__NODE_DOWN &&
-           (int64_t)status->since_ns - (int64_t)move->stage_ns < DETECTION_NS;
+    return !moving_volume_is_active(move) && node != NULL && node_is_down(node->n) &&
+           (int64_t)node->n->status->since_ns - (int64_t)move->stage_ns < DETECTION_NS;
 }
 
 static bool lists(char *const *names, size_t n, const char *name)
@@ -115,6 +113,5 @@ const Swarm__V1__VolumeMove *moving_volume_find(const struct view *v, const char
 
 bool moving_volume_is_drained(const struct view_node *node)
 {
-    return node != NULL && node->n->spec != NULL &&
-           node->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN;
+    return node != NULL && node_is_drained(node->n);
 }

@@ -6,6 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/rules/service/volume.h"
 #include "common/template/service.h"
+#include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
 #include "proto/volume_need_limits.h"
 
@@ -13,8 +14,7 @@ static struct sw_template values_of(const Swarm__V1__ServiceSpec *spec, const ch
                                     const struct view_node *node)
 {
     const Swarm__V1__NodeDescription *d = node != NULL ? node->n->description : NULL;
-    const bool global = spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL ||
-                        spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB;
+    const bool global = mode_is_global(spec);
 
     return (struct sw_template){
         .service_id = service_id,

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/macro.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/holders.h"
 #include "manager/volume/name_patterns.h"
 #include "manager/volume/policy.h"
@@ -406,7 +407,7 @@ static void note_record(const struct volume_needs *x, const Swarm__V1__Volume *b
 
 static bool is_down(const Swarm__V1__Node *n)
 {
-    return n == NULL || (n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN);
+    return n == NULL || node_is_down(n);
 }
 
 /* While a current copy is unavailable, the other copies of its volume are needed. */

@@ -5,6 +5,7 @@
 #include "manager/view/cluster/initial_defaults.h"
 #include "manager/view/level.h"
 #include "manager/view/node/reboot.h"
+#include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
 #include "manager/volume/record.h"
 #include "manager/volume/restored.h"
@@ -29,8 +30,7 @@ bool volume_policy_follows(const Swarm__V1__ServiceSpec *spec)
 {
     const char *label = view_label(spec->annotations, SW_LABEL_FOLLOW_VOLUME);
 
-    return spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_GLOBAL &&
-           spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB &&
+    return !mode_is_global(spec) &&
            (label == NULL || sw_setting_value(SW_LABEL_FOLLOW_VOLUME, label));
 }
 

@@ -6,6 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
@@ -95,8 +96,7 @@ bool volume_record_is_consistent(const Swarm__V1__Volume *record)
 
 bool volume_node_is_down(const struct view_node *node)
 {
-    return node == NULL ||
-           (node->n->status != NULL && node->n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN);
+    return node == NULL || node_is_down(node->n);
 }
 
 bool volume_node_has_slot(const struct view_node *node, const Swarm__V1__Task *t)
@@ -113,7 +113,7 @@ bool volume_node_has_slot(const struct view_node *node, const Swarm__V1__Task *t
 
 const char *volume_node_name(const struct view_node *node)
 {
-    return node->n->description != NULL ? node->n->description->hostname : node->o->id;
+    return view_node_name(node);
 }
 
 /* ---- users ----------------------------------------------------------------------------------- */
@@ -237,8 +237,7 @@ bool volume_user_is_scaled_away(const struct view_service *s, const Swarm__V1__V
 {
     bool has_others = false;
 
-    if (s->n_tasks > TASKS_SEARCHED_MAX ||
-        s->s->spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED)
+    if (s->n_tasks > TASKS_SEARCHED_MAX || !mode_is_replicated(s->s->spec))
         return false;
     sw_list_each(l, &s->tasks)
     {
@@ -285,7 +284,7 @@ bool volume_copy_is_unwritten(const struct view *v, const Swarm__V1__Volume *rec
         if (s == NULL || !local_volume_is_follower(s->s->spec, record->name))
             return false;
         /* Later on, it probably serves files that a user has put there. */
-        if (s->s->spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB &&
+        if (!mode_is_replicated_job(s->s->spec) &&
             s->s->meta->created_ns + FIRST_DEPLOY_NS < (uint64_t)view_time(v))
             return false;
     }
@@ -331,7 +330,7 @@ bool volume_copy_has_replicas(const struct view *v, const Swarm__V1__Volume *rec
         if (strcmp(copy->users[i]->service, except) == 0)
             continue;
         s = volume_user_service(v, record, copy->users[i]);
-        if (s != NULL && s->s->spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB &&
+        if (s != NULL && !mode_is_replicated_job(s->s->spec) &&
             !volume_user_is_scaled_away(s, copy->users[i]) && !waits_for_former_name(v, s))
             return true;
     }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/macro.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/migrate.h"
@@ -56,11 +57,6 @@ static const Swarm__V1__NodeDescription *description_of(const Swarm__V1__Node *n
     static const Swarm__V1__NodeDescription none = SWARM__V1__NODE_DESCRIPTION__INIT;
 
     return n != NULL && n->description != NULL ? n->description : &none;
-}
-
-static bool is_down(const Swarm__V1__Node *n)
-{
-    return n != NULL && n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN;
 }
 
 /* True if entry @i of @d is also in @other, at the same distance from the start or from the end. */
@@ -128,8 +124,8 @@ static void note_node(struct volume_tracker *t, const struct view_change *c)
 {
     const Swarm__V1__NodeDescription *was = description_of(c->before);
     const Swarm__V1__NodeDescription *is = description_of(c->after);
-    bool same_state =
-        is_down(c->before) == is_down(c->after) && strcmp(was->hostname, is->hostname) == 0;
+    bool same_state = node_is_down(c->before) == node_is_down(c->after) &&
+                      strcmp(was->hostname, is->hostname) == 0;
     size_t common = same_state ? SW_MIN(was->n_volumes, is->n_volumes) : 0;
     size_t head = 0;
     size_t tail = 0;

@@ -9,6 +9,7 @@
 #include "manager/backup/cluster_restore/restore.h"
 #include "manager/service/scheduler/policy/restore_hold.h"
 #include "manager/view/https/settings.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
 
@@ -23,7 +24,7 @@ static json_t *node_json(const struct view *v, uint64_t key)
 {
     const struct view_node *n = view_node(v, key);
 
-    return n != NULL ? json_pack("{s:s,s:s}", "NodeID", n->o->id, "Hostname", api_node_host(n))
+    return n != NULL ? json_pack("{s:s,s:s}", "NodeID", n->o->id, "Hostname", node_hostname(n->n))
                      : json_null();
 }
 

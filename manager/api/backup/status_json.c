@@ -11,6 +11,7 @@
 #include "manager/backup/scheduled/policy/status.h"
 #include "manager/backup/scheduled/scheduled.h"
 #include "manager/status/why/text.h"
+#include "manager/view/predicates.h"
 #include "manager/view/resource/holds.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/record.h"
@@ -37,7 +38,7 @@ static void add_volumes(json_t *list, const struct view *v, const struct view_no
         const Swarm__V1__SnapshotVolume *volume = all->volumes[i];
         json_t *j = json_pack("{s:s}", "NodeID", node->o->id);
 
-        set_text(j, "Hostname", api_node_host(node));
+        set_text(j, "Hostname", node_hostname(node->n));
         set_text(j, "Name", volume->name);
         set_time(j, "SavedAt", volume->saved_ns);
         set_text(j, "Error", volume->error);
@@ -140,7 +141,7 @@ json_t *api_backup_status_json(const struct api *a)
                   (json_int_t)s->keep, "Timeout", (json_int_t)s->timeout_ns, "State",
                   state_of(a, s), "Volumes");
     set_text(j, "NodeID", s->node_id);
-    set_text(j, "Hostname", node != NULL ? api_node_host(node) : "");
+    set_text(j, "Hostname", node_hostname(view_node_msg(node)));
     add_runs(j, a->view);
     add_retention(j, s, backup_status(a->view)->retention);
     add_checks(j, backup_status(a->view));

@@ -7,6 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/id.h"
+#include "manager/view/predicates.h"
 #include "manager/view/problems.h"
 #include "manager/view/revision.h"
 #include "proto/pb.h"
@@ -59,16 +60,6 @@ static void set_enum(json_t *attributes, const char *what, const ProtobufCEnumDe
 
 /* ---- updates: each function returns false if the change is invisible to users ---------------- */
 
-static int state_of(const Swarm__V1__Node *n)
-{
-    return n->status != NULL ? (int)n->status->state : 0;
-}
-
-static int availability_of(const Swarm__V1__Node *n)
-{
-    return n->spec != NULL ? (int)n->spec->availability : 0;
-}
-
 static void set_problems(json_t *a, const Swarm__V1__Node *was, const Swarm__V1__Node *is)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf old = SW_BUF_INIT;
@@ -86,11 +77,11 @@ static bool node_update(json_t *a, const Swarm__V1__Node *was, const Swarm__V1__
     size_t before = json_object_size(a);
 
     set_enum(a, "availability", &swarm__v1__node_availability__descriptor, "AVAILABILITY_",
-             (int[]){ availability_of(was), availability_of(is) });
+             (int[]){ (int)node_availability(was), (int)node_availability(is) });
     set_enum(a, "role", &swarm__v1__node_role__descriptor, "ROLE_",
              (int[]){ (int)was->role, (int)is->role });
     set_enum(a, "state", &swarm__v1__node_state__descriptor, "NODE_",
-             (int[]){ state_of(was), state_of(is) });
+             (int[]){ (int)node_state(was), (int)node_state(is) });
     set_problems(a, was, is);
     return json_object_size(a) > before || !pb_equal(was->spec, is->spec) ||
            !pb_equal(was->manager, is->manager);
@@ -122,8 +113,7 @@ static void set_replicas(json_t *a, const Swarm__V1__ServiceSpec *was,
     char old[24];
     char new[24];
 
-    if (was->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED ||
-        is->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED)
+    if (!mode_is_replicated(was) || !mode_is_replicated(is))
         return;
     (void)snprintf(old, sizeof(old), "%llu", (unsigned long long)was->replicated->replicas);
     (void)snprintf(new, sizeof(new), "%llu", (unsigned long long)is->replicated->replicas);
@@ -190,7 +180,7 @@ static const char *name_of(enum view_kind kind, const void *msg)
 
     if (a != NULL && a->name[0] != '\0')
         return a->name;
-    return n != NULL && n->description != NULL ? n->description->hostname : "";
+    return node_hostname(n);
 }
 
 json_t *event_of(const struct view *v, const struct view_change *c)

@@ -8,6 +8,7 @@
 #include "common/rules/shown_text.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/codec/cron_json.h"
+#include "manager/view/predicates.h"
 #include "manager/view/subnets.h"
 #include "manager/volume/rename.h"
 #include "proto/pb.h"
@@ -84,8 +85,7 @@ static void insert_defaults(json_t *spec, const Swarm__V1__Service *service)
     set_default(restart, "Delay", json_integer(5 * SW_NS_PER_S));
     set_default(restart, "MaxAttempts", json_integer(0));
     set_default(task, "Placement", json_object());
-    if (s->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED ||
-        s->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL) {
+    if (mode_is_replicated(s) || s->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL) {
         default_update(spec, "UpdateConfig");
         default_update(spec, "RollbackConfig");
     }

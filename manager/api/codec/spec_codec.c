@@ -11,6 +11,7 @@
 #include "common/json/table.h"
 #include "common/rules/log_driver.h"
 #include "manager/api/codec/part_codec.h"
+#include "manager/view/predicates.h"
 #include "proto/pb.h"
 #include "swarm/v1/objects.pb-c.h"
 
@@ -305,10 +306,9 @@ static const struct codec codec_global_job = { "GlobalJob", &swarm__v1__global_j
 
 static void fill_mode(Swarm__V1__ServiceSpec *s, const json_t *v)
 {
-    if (s->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED &&
-        docker_json_get(v, "Replicas") == NULL)
+    if (mode_is_replicated(s) && docker_json_get(v, "Replicas") == NULL)
         s->replicated->replicas = 1;
-    if (s->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB) {
+    if (mode_is_replicated_job(s)) {
         Swarm__V1__ReplicatedJobMode *job = s->replicated_job;
 
         if (job->max_concurrent == 0)

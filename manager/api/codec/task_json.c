@@ -9,6 +9,7 @@
 #include "common/rules/task_status.h"
 #include "manager/api/api_priv.h"
 #include "manager/status/problems/diverged.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/view/subnets.h"
 #include "manager/volume/policy.h"
@@ -377,7 +378,7 @@ static void put_placement(struct sw_buf *out, const struct view_task *t)
 
 Swarm__V1__TaskState api_task_desired(const struct view_task *t)
 {
-    if (status_wanted(t->t) && !status_ended(t->t) && view_task_is_away(t))
+    if (task_is_live(t->t) && view_task_is_away(t))
         return SWARM__V1__TASK_STATE__TASK_SHUTDOWN;
     return t->t->desired;
 }

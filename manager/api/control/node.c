@@ -9,9 +9,9 @@
 #include "manager/api/control/submit.h"
 #include "manager/https/certs/exposure.h"
 #include "manager/trust/ca/cert_status.h"
-#include "manager/view/description.h"
 #include "manager/view/level.h"
 #include "manager/view/node/reboot.h"
+#include "manager/view/predicates.h"
 #include "proto/pb.h"
 
 static size_t count_managers(const struct view *v)
@@ -130,7 +130,7 @@ static int check_new_reboot(const struct view *v, const Swarm__V1__Node *n,
 
         if (other != n && other->reboot != NULL)
             return sw_err_set(err, SW_E_CONFLICT, "node %s is being rebooted",
-                              description_hostname(other->description));
+                              node_hostname(other));
     }
     return 0;
 }
@@ -264,7 +264,7 @@ static int remove_down(struct control *c, void *op, const struct view_object *o,
 
     if (r < 0)
         return r;
-    if (n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_READY)
+    if (node_is_ready(n))
         return sw_err_set(
             err, SW_E_PRECONDITION,
             "rpc error: code = FailedPrecondition desc = node %s is not down and can't "

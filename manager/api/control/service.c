@@ -28,6 +28,7 @@
 #include "manager/storage/use/use.h"
 #include "manager/view/cron_job.h"
 #include "manager/view/level.h"
+#include "manager/view/predicates.h"
 #include "manager/view/rollout.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/spec_history.h"
@@ -287,12 +288,6 @@ static int give_name(struct control *c, Swarm__V1__ServiceSpec *spec, struct sw_
     return 0;
 }
 
-static bool is_job(const Swarm__V1__ServiceSpec *s)
-{
-    return s->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB ||
-           s->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB;
-}
-
 int control_service_create(struct control *c, Swarm__V1__ServiceSpec *spec,
                            const struct control_origin *by, control_done *done, void *arg,
                            struct sw_err *err)
@@ -322,7 +317,7 @@ int control_service_create(struct control *c, Swarm__V1__ServiceSpec *spec,
                           "object: service %s already exists",
                           spec->annotations->name);
     autoscale_keep_count(spec, spec);
-    if (is_job(spec)) {
+    if (mode_is_job(spec)) {
         s->job_status = pb_new(&swarm__v1__job_status__descriptor);
         cron_job_respecify(s, NULL, sw_now_ns());
         if (s->cron == NULL)
@@ -364,7 +359,7 @@ static bool is_repeated(const Swarm__V1__ServiceSpec *current, const Swarm__V1__
         spec.task = &task;
     }
     return spec_same_but_replicas(&spec, next) &&
-           (next->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED ||
+           (!mode_is_replicated(next) ||
             next->replicated->replicas == current->replicated->replicas);
 }
 
@@ -378,7 +373,7 @@ static bool keeps_status(const struct view_service *s, const Swarm__V1__ServiceS
     if (u == NULL)
         return false;
     if (creation_is_pending(s->s))
-        return !is_job(next) && (repeated || spec_same_tasks(s->s->spec, next));
+        return !mode_is_job(next) && (repeated || spec_same_tasks(s->s->spec, next));
     if (u->state == SWARM__V1__UPDATE_STATUS__STATE__UPDATING ||
         u->state == SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_STARTED)
         return repeated || spec_same_tasks(s->s->spec, next);
@@ -404,7 +399,7 @@ static void replace_spec(Swarm__V1__Service *s, const Swarm__V1__Service *was,
     s->repeated_version = repeated ? s->spec_version : 0;
     if (s->job_status != NULL)
         cron_job_respecify(s, was->spec, sw_now_ns());
-    if (s->job_status != NULL && is_job(next) && s->cron == NULL) {
+    if (s->job_status != NULL && mode_is_job(next) && s->cron == NULL) {
         s->job_status->iteration++;
         s->job_status->last_execution_ns = (uint64_t)sw_now_ns();
     }
@@ -436,7 +431,7 @@ Swarm__V1__Service *control_respecify(struct txn *x, const struct view_service *
     Swarm__V1__SpecChange dated = *change;
     bool rollback = change->action == SPEC_ACTION(ROLLBACK);
     bool repeated = change->action == SPEC_ACTION(UPDATE) && is_repeated(s->s->spec, next);
-    bool runs_again = (is_job(next) && s->s->cron == NULL) || update_attempt_has_failed(s->s);
+    bool runs_again = (mode_is_job(next) && s->s->cron == NULL) || update_attempt_has_failed(s->s);
 
     copy->spec_base = s->s->meta->version;
     if (rollback || !keeps_status(s, next, repeated))

@@ -15,6 +15,7 @@
 #include "manager/api/control/control.h"
 #include "manager/api/control/templates.h"
 #include "manager/service/scheduler/constraint.h"
+#include "manager/view/predicates.h"
 #include "proto/data_mount.h"
 
 #define INVALID "rpc error: code = InvalidArgument desc = "
@@ -285,14 +286,13 @@ static int check_endpoint(const Swarm__V1__ServiceSpec *s, struct sw_err *err)
 
 static int check_mode(const Swarm__V1__ServiceSpec *s, struct sw_err *err)
 {
-    bool job = s->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB ||
-               s->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB;
+    bool job = mode_is_job(s);
 
     if (job && s->update != NULL)
         return sw_err_set(err, SW_E_INVALID, INVALID "Jobs may not have an update config");
-    if (s->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED)
+    if (mode_is_replicated(s))
         return with_grpc_prefix(sw_limit_replicas(s->replicated->replicas, err), err);
-    if (s->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB)
+    if (mode_is_replicated_job(s))
         return with_grpc_prefix(sw_limit_concurrent(s->replicated_job->max_concurrent, err), err);
     return 0;
 }

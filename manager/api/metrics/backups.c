@@ -2,7 +2,7 @@
 #include "manager/api/metrics/backups.h"
 
 #include "manager/backup/scheduled/policy/status.h"
-#include "manager/view/description.h"
+#include "manager/view/predicates.h"
 #include "proto/pb.h"
 
 void backup_metrics_write(const struct view *v, int64_t now_ns, struct sw_buf *out)
@@ -38,10 +38,10 @@ void backup_metrics_write_volumes(const struct view *v, const struct view_node *
 
     for (size_t i = 0; i < all->n_volumes; i++) {
         if (all->volumes[i]->excluded[0] == '\0')
-            sw_metric_sample_nano(
-                out, m,
-                SW_METRIC_LABELS({ "node", description_hostname(node->n->description) },
-                                 { "node_id", node->o->id }, { "volume", all->volumes[i]->name }),
-                all->volumes[i]->saved_ns);
+            sw_metric_sample_nano(out, m,
+                                  SW_METRIC_LABELS({ "node", node_hostname(node->n) },
+                                                   { "node_id", node->o->id },
+                                                   { "volume", all->volumes[i]->name }),
+                                  all->volumes[i]->saved_ns);
     }
 }

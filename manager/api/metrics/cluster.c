@@ -13,11 +13,10 @@
 #include "manager/api/metrics/replicated.h"
 #include "manager/https/certs/summary.h"
 #include "manager/status/problems/failed_drain.h"
-#include "manager/view/description.h"
 #include "manager/view/job/cron_history.h"
+#include "manager/view/predicates.h"
 #include "manager/view/problems.h"
 #include "manager/view/resource/resource.h"
-#include "manager/volume/moving_volume.h"
 
 #define LABELS_MAX 5
 
@@ -66,7 +65,7 @@ static void service_desired(struct sample *s)
 
     if (service->stopped_ns != 0)
         put(s, 0);
-    else if (service->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED)
+    else if (mode_is_replicated(service->spec))
         put(s, service->spec->replicated->replicas);
     else
         put(s, counts(s).wanted);
@@ -231,7 +230,7 @@ static const char *const node_states[CLUSTER_NODE_STATES] = {
     [SWARM__V1__NODE_STATE__NODE_DISCONNECTED] = "disconnected",
 };
 
-static size_t node_state(const Swarm__V1__Node *n)
+static size_t state_index(const Swarm__V1__Node *n)
 {
     return n->status != NULL && (size_t)n->status->state < CLUSTER_NODE_STATES ? n->status->state
                                                                                : 0;
@@ -244,26 +243,25 @@ const char *cluster_node_role(const Swarm__V1__Node *n)
 
 const char *cluster_node_availability(const Swarm__V1__Node *n)
 {
-    if (n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN)
+    if (node_is_drained(n))
         return "drain";
-    return n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE ? "pause"
-                                                                                     : "active";
+    return node_is_paused(n) ? "pause" : "active";
 }
 
 static void node_info(struct sample *s)
 {
     const Swarm__V1__Node *n = s->o->msg;
 
-    s->report->nodes[node_state(n)]++;
+    s->report->nodes[state_index(n)]++;
     s->labels[2] = (struct sw_metric_label){ "role", cluster_node_role(n) };
     s->labels[3] = (struct sw_metric_label){ "availability", cluster_node_availability(n) };
-    s->labels[4] = (struct sw_metric_label){ "state", node_states[node_state(n)] };
+    s->labels[4] = (struct sw_metric_label){ "state", node_states[state_index(n)] };
     put(s, 1);
 }
 
 static void node_ready(struct sample *s)
 {
-    put(s, node_state(s->o->msg) == SWARM__V1__NODE_STATE__NODE_READY);
+    put(s, node_is_ready(s->o->msg));
 }
 
 /* A node can have problems of one kind for several networks, but a series may appear only once. */
@@ -284,7 +282,7 @@ static void node_problems(struct sample *s)
 
 static void node_drain_blocked(struct sample *s)
 {
-    if (moving_volume_is_drained(view_as_node(s->o)))
+    if (node_is_drained(s->o->msg))
         put(s, failed_drain_find(s->report->view, view_as_node(s->o), NULL) != NULL);
 }
 
@@ -412,7 +410,7 @@ static void write_object(struct cluster_report *r, const struct family *f,
     } else if (o->kind == VIEW_NODE) {
         const Swarm__V1__Node *n = o->msg;
 
-        s.labels[0] = (struct sw_metric_label){ "node", description_hostname(n->description) };
+        s.labels[0] = (struct sw_metric_label){ "node", node_hostname(n) };
         s.labels[1] = (struct sw_metric_label){ "node_id", o->id };
     }
     f->write(&s);

@@ -4,8 +4,8 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/metrics/text.h"
-#include "manager/view/description.h"
 #include "manager/view/node_index.h"
+#include "manager/view/predicates.h"
 
 static const struct sw_metric has_leader = { "swarm_raft_has_leader", SW_METRIC_GAUGE,
                                              "1 if this manager knows a leader." };
@@ -38,10 +38,9 @@ static void write_member(struct sw_buf *out, const struct sw_metric *metric, con
         const struct view_node *n = sw_list_entry(l, struct view_node, of_managers);
 
         if (n->n->manager != NULL && n->n->manager->raft_id == raft_id)
-            sw_metric_sample(out, metric,
-                             SW_METRIC_LABELS({ "node", description_hostname(n->n->description) },
-                                              { "node_id", n->o->id }),
-                             value);
+            sw_metric_sample(
+                out, metric,
+                SW_METRIC_LABELS({ "node", node_hostname(n->n) }, { "node_id", n->o->id }), value);
     }
 }
 

@@ -9,6 +9,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "manager/view/cursor.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 
 #define TASK(state)   SWARM__V1__TASK_STATE__TASK_##state
@@ -73,17 +74,12 @@ static void forget_tasks(struct tally *t)
         s->wanted = s->running = 0;
 }
 
-static bool is_down(const Swarm__V1__Node *n)
-{
-    return n != NULL && n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN;
-}
-
 /* @sign: 1 or -1. */
 static void add_to_service(struct tally *t, const Swarm__V1__Task *task, int sign)
 {
     struct tally_service *s;
 
-    if (!status_wanted(task) || status_ended(task) || view_service(t->view, task->service) == NULL)
+    if (!task_is_live(task) || view_service(t->view, task->service) == NULL)
         return;
     s = service_entry(t, task->service);
     s->wanted += (uint64_t)sign;
@@ -105,7 +101,7 @@ static void add_task(struct tally *t, const Swarm__V1__Task *task, int sign)
             t->tasks[i] += (uint64_t)sign;
     }
     node = view_node(t->view, task->node);
-    if (node == NULL || !is_down(node->n))
+    if (node == NULL || !node_is_down(node->n))
         add_to_service(t, task, sign);
 }
 
@@ -116,14 +112,14 @@ static void on_node_change(struct tally *t, const struct view_change *c)
         forget_tasks(t);
         return;
     }
-    if (is_down(c->before) == is_down(c->after))
+    if (node_is_down(c->before) == node_is_down(c->after))
         return;
     sw_list_each(l, &view_node(t->view, c->key)->tasks)
     {
         const struct view_task *task = sw_list_entry(l, struct view_task, of_node);
 
         if (task->o->key <= t->counted)
-            add_to_service(t, task->t, is_down(c->after) ? -1 : 1);
+            add_to_service(t, task->t, node_is_down(c->after) ? -1 : 1);
     }
 }
 

@@ -8,7 +8,7 @@
 #include "common/base/text.h"
 #include "common/io/hostport.h"
 #include "manager/api/metrics/cluster.h"
-#include "manager/view/description.h"
+#include "manager/view/predicates.h"
 
 static bool is_wildcard(struct sw_ip ip)
 {
@@ -50,7 +50,7 @@ json_t *metrics_target_json(const struct view_node *n, const char *address)
 {
     char hostname[256];
 
-    (void)snprintf(hostname, sizeof(hostname), "%s", description_hostname(n->n->description));
+    (void)snprintf(hostname, sizeof(hostname), "%s", node_hostname(n->n));
     sw_text_repair(hostname);
     return json_pack("{s:[s],s:{s:s,s:s,s:s,s:s}}", "targets", address, "labels", "hostname",
                      hostname, "__meta_swarm_node_id", n->o->id, "__meta_swarm_node_role",

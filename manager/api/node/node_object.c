@@ -8,6 +8,7 @@
 #include "manager/status/problems/failed_drain.h"
 #include "manager/status/why/text.h"
 #include "manager/storage/move/left_behind.h"
+#include "manager/view/predicates.h"
 #include "manager/view/problems.h"
 
 static json_t *engine_json(const Swarm__V1__NodeDescription *d)
@@ -123,8 +124,7 @@ static json_t *problem_json(const struct view *v, const Swarm__V1__NodeProblem *
 /* What a node last reported says nothing about it once it is down. */
 static bool shows_problems(const Swarm__V1__Node *n)
 {
-    return node_problem_at(n, 0) != NULL &&
-           (n->status == NULL || n->status->state != SWARM__V1__NODE_STATE__NODE_DOWN);
+    return node_problem_at(n, 0) != NULL && !node_is_down(n);
 }
 
 /* "Problems" is an extension. Other clients show "Message". */

@@ -4,6 +4,7 @@
 #include "common/base/alloc.h"
 #include "common/io/hostport.h"
 #include "manager/api/api_priv.h"
+#include "manager/view/predicates.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 #include "swarm/v1/paths.pb-c.h"
 
@@ -30,7 +31,7 @@ static void set_node(json_t *o, const char *id_name, const char *host_name, cons
     const struct view_node *n = view_node(v, key);
 
     (void)json_object_set_new(o, id_name, json_string(n != NULL ? n->o->id : ""));
-    (void)json_object_set_new(o, host_name, json_string(n != NULL ? api_node_host(n) : ""));
+    (void)json_object_set_new(o, host_name, json_string(node_hostname(view_node_msg(n))));
 }
 
 static json_t *path_json(const struct view *v, const Swarm__V1__PeerPath *p)

@@ -10,12 +10,8 @@
 #include "manager/api/node/node_reboot.h"
 #include "manager/https/policy/proxy_service.h"
 #include "manager/status/why/why.h"
+#include "manager/view/predicates.h"
 #include "proto/pb.h"
-
-const char *api_node_host(const struct view_node *n)
-{
-    return n->n->description != NULL ? n->n->description->hostname : "";
-}
 
 const char *api_node_name(const struct view_node *n)
 {
@@ -23,7 +19,7 @@ const char *api_node_name(const struct view_node *n)
 
     if (a != NULL && a->name[0] != '\0')
         return a->name;
-    return api_node_host(n);
+    return node_hostname(n->n);
 }
 
 struct engine_labels {
@@ -76,7 +72,7 @@ static bool matches(const struct docker_filters *f, const struct view_node *n)
 
     return docker_filters_prefix(f, "id", n->o->id) &&
            (docker_filters_prefix(f, "name", api_node_name(n)) ||
-            docker_filters_prefix(f, "name", api_node_host(n))) &&
+            docker_filters_prefix(f, "name", node_hostname(n->n))) &&
            docker_filters_labels(f, "label", engine_label, &labels) &&
            docker_filters_labels(f, "node.label", api_label, n->n->spec->annotations) &&
            state_matches(f, "role",
@@ -116,11 +112,6 @@ static void list(struct http_request *req, void *arg)
         api_list_start(l, view_count(a->view, VIEW_NODE));
 }
 
-static bool is_down(const struct view_node *n)
-{
-    return n->n->status != NULL && n->n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN;
-}
-
 enum find_flag {
     FIND_LOOSELY = 1, /* see api_find_node() */
     /* A node that leaves and joins again leaves a node with the same hostname behind. With this
@@ -146,13 +137,14 @@ static int find_node(const struct view *v, const char *what, unsigned flags,
         struct view_object *o = sw_list_entry(l, struct view_object, link);
         const struct view_node *n = view_as_node(o);
 
-        if ((flags & FIND_LOOSELY) != 0 ? strcasecmp(api_node_host(n), what) != 0
+        if ((flags & FIND_LOOSELY) != 0 ? strcasecmp(node_hostname(n->n), what) != 0
                                         : strcmp(api_node_name(n), what) != 0)
             continue;
         any = o;
         n_any++;
-        ambiguous |= is_down(n) && n->n->spec->desired_role == SWARM__V1__NODE_ROLE__MANAGER;
-        if (!is_down(n)) {
+        ambiguous |=
+            node_is_down(n->n) && n->n->spec->desired_role == SWARM__V1__NODE_ROLE__MANAGER;
+        if (!node_is_down(n->n)) {
             up = o;
             n_up++;
         }

@@ -14,7 +14,7 @@
 #include "manager/https/policy/proxy_service.h"
 #include "manager/status/problems/text.h"
 #include "manager/view/https/settings.h"
-#include "manager/view/status.h"
+#include "manager/view/predicates.h"
 
 #define TEXT_MAX 2048 /* bytes */
 
@@ -42,13 +42,13 @@ static struct service count_tasks(const struct view *v, const struct view_servic
         const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
         const Swarm__V1__EndpointSpec *e = NULL;
 
-        c.wanted += status_wanted(t->t) && !status_ended(t->t);
+        c.wanted += task_is_live(t->t);
         if (!proxy_task_serves(t))
             continue;
         c.serving++;
         c.reachable += view_task_spec(t, &e) != NULL && e != NULL && e->routed;
     }
-    if (s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED)
+    if (mode_is_replicated(s->s->spec))
         c.wanted = s->s->stopped_ns == 0 ? s->s->spec->replicated->replicas : 0;
     return c;
 }

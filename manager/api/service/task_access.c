@@ -12,6 +12,7 @@
 
 #include "common/tunnel/tunnel.h"
 #include "manager/api/api_priv.h"
+#include "manager/view/predicates.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 
 #define ACCEPT_MS 10000
@@ -211,10 +212,9 @@ static void send_to_node(struct api *a, struct http_request *req, const struct v
 
     if (conn != NULL) {
         send_on(a, req, conn, false);
-    } else if (n->n->status != NULL && n->n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN) {
+    } else if (node_is_down(n->n)) {
         http_reply_error(req, 503, "cannot reach node %s: it is down", api_node_name(n));
-    } else if (n->n->status != NULL &&
-               n->n->status->state == SWARM__V1__NODE_STATE__NODE_DISCONNECTED) {
+    } else if (node_is_disconnected(n->n)) {
         http_reply_error(req, 503, "cannot reach node %s: it is disconnected", api_node_name(n));
     } else { /* after an election, the nodes need a moment to reconnect */
         (void)sw_err_set(&err, SW_E_UNAVAILABLE,

@@ -3,6 +3,7 @@
 
 #include "manager/api/codec/task_json.h"
 #include "manager/view/job/cron_history.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 
 void task_counts_add(struct task_counts *c, const struct view_task *t)
@@ -23,9 +24,9 @@ uint64_t task_counts_desired(const struct task_counts *c, const Swarm__V1__Servi
 {
     if (s->stopped_ns != 0 || (s->cron != NULL && cron_history_running(s->cron) == 0))
         return 0;
-    if (s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED)
+    if (mode_is_replicated(s->spec))
         return s->spec->replicated->replicas;
-    if (s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB)
+    if (mode_is_replicated_job(s->spec))
         return s->spec->replicated_job->max_concurrent; /* also when all is done */
     return c->desired;
 }

@@ -6,13 +6,13 @@
 #include "common/rules/name.h"
 #include "common/rules/plugin_name.h"
 #include "common/template/service.h"
+#include "manager/view/predicates.h"
 
 void volume_names_warn(const Swarm__V1__ServiceSpec *spec, struct sw_strs *out)
 {
     const Swarm__V1__ContainerSpec *c = spec->task->container;
     const Swarm__V1__Annotations *a = spec->annotations;
-    const bool global = spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL ||
-                        spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB;
+    const bool global = mode_is_global(spec);
     const struct sw_template values = { .service_name = a != NULL ? a->name : NULL,
                                         .task_slot = global ? NULL : "1",
                                         .labels = a != NULL ? a->labels : NULL,

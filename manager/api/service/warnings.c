@@ -25,6 +25,7 @@
 #include "manager/service/scheduler/preference.h"
 #include "manager/storage/check/check.h"
 #include "manager/view/cron_job.h"
+#include "manager/view/predicates.h"
 #include "manager/view/problems.h"
 #include "manager/view/rollout.h"
 #include "manager/view/service_labels.h"
@@ -93,8 +94,7 @@ static void warn_of_port_conflict(const struct view *v, const char *service, str
         const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
         const Swarm__V1__NodeProblem *p;
 
-        if (n->description == NULL ||
-            (n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN))
+        if (n->description == NULL || node_is_down(n))
             continue;
         for (size_t i = 0; (p = node_problem_at(n, i)) != NULL; i++) {
             if (sw_port_conflict_is_of(p->kind, p->message, service)) {

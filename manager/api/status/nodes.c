@@ -3,10 +3,10 @@
 #include <string.h>
 
 #include "manager/api/status/sections.h"
+#include "manager/view/predicates.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 
-#define STATE(x)        SWARM__V1__NODE_STATE__NODE_##x
-#define AVAILABILITY(x) SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_##x
+#define STATE(x) SWARM__V1__NODE_STATE__NODE_##x
 
 static void count_manager(struct status_nodes *s, const struct api *a, const struct view_node *n)
 {
@@ -47,7 +47,7 @@ static void compare_disk(struct status_nodes *s, const struct view_node *n,
         json_pack("{s:s,s:I,s:I,s:i,s:i}", "NodeID", n->o->id, "Size", (json_int_t)fs->size_bytes,
                   "Available", (json_int_t)fs->available_bytes, "UsedPercent", percent(blocks),
                   "InodesUsedPercent", percent(inodes));
-    status_set_text(s->fullest_disk, "Hostname", api_node_host(n));
+    status_set_text(s->fullest_disk, "Hostname", node_hostname(n->n));
     status_set_text(s->fullest_disk, "MountPoint", fs->mount_point);
 }
 
@@ -63,8 +63,8 @@ static void count_node(struct status_nodes *s, const struct api *a, const struct
     s->ready += state == STATE(READY);
     s->disconnected += state == STATE(DISCONNECTED);
     s->down += state == STATE(DOWN);
-    s->drained += n->n->spec->availability == AVAILABILITY(DRAIN);
-    s->paused += n->n->spec->availability == AVAILABILITY(PAUSE);
+    s->drained += node_is_drained(n->n);
+    s->paused += node_is_paused(n->n);
     if (n->n->manager != NULL)
         count_manager(s, a, n);
 }

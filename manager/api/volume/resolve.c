@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "manager/api/api_priv.h"
+#include "manager/view/predicates.h"
 #include "manager/view/problems.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/record.h"
@@ -52,8 +53,7 @@ static bool has_complete_list(const struct view_node *n)
 {
     const Swarm__V1__NodeProblem *p;
 
-    if (n->n->description == NULL || n->n->status == NULL ||
-        n->n->status->state != SWARM__V1__NODE_STATE__NODE_READY)
+    if (n->n->description == NULL || !node_is_ready(n->n))
         return false;
     for (size_t i = 0; (p = node_problem_at(n->n, i)) != NULL; i++)
         if (strcmp(p->kind, "volume-list") == 0)

@@ -7,6 +7,7 @@
 #include "manager/backup/cluster_restore/mounts.h"
 #include "manager/service/address/address.h"
 #include "manager/service/scheduler/policy/restore_hold.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/record.h"
@@ -26,17 +27,6 @@ struct conversion {
 };
 
 /* ---- tasks ---- */
-
-static bool is_live(const Swarm__V1__Task *t)
-{
-    return status_wanted(t) && !status_ended(t);
-}
-
-static bool is_global(const struct view_service *s)
-{
-    return s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL ||
-           s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB;
-}
 
 /* The orchestrator would renumber the slots, and so separate them from their volumes. It would also use
  * the newest specification, even if the update to it has failed. */
@@ -67,14 +57,14 @@ static void convert_service(struct conversion *c, const struct view_object *o)
     if (restore_hold_uses_storage(s->s->spec->task) ||
         (s->s->previous_spec != NULL && restore_hold_uses_storage(s->s->previous_spec->task)))
         c->held |= SW_BIT(HOLD_STORAGE);
-    if (is_global(s))
+    if (mode_is_global(s->s->spec))
         return;
     sw_list_each(l, &s->tasks)
     {
         struct view_task *t = sw_list_entry(l, struct view_task, of_service);
         const struct view_task *other = sw_map_get(&best, t->t->slot + 1);
 
-        if (is_live(t->t) && (other == NULL || status_state(t->t) >= status_state(other->t)))
+        if (task_is_live(t->t) && (other == NULL || status_state(t->t) >= status_state(other->t)))
             sw_map_set(&best, t->t->slot + 1, t);
     }
     sw_list_each(l, &s->tasks)
@@ -92,7 +82,7 @@ static void convert_task(struct conversion *c, const struct view_object *o)
     const struct view_task *t = view_as_task(o);
     Swarm__V1__Task *edit;
 
-    if (t->service == NULL || is_global(t->service) || is_live(t->t) ||
+    if (t->service == NULL || mode_is_global(t->service->s->spec) || task_is_live(t->t) ||
         t->t->desired >= STATE(REMOVE)) {
         txn_delete(c->txn, VIEW_TASK, t->t);
         return;

@@ -6,19 +6,14 @@
 #include "manager/backup/cluster_restore/labels.h"
 #include "manager/backup/cluster_restore/mounts.h"
 #include "manager/service/scheduler/policy/restore_hold.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/record.h"
 #include "manager/volume/restored.h"
 #include "proto/pb.h"
 
-static bool is_global(const struct view_service *s)
-{
-    return s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL ||
-           s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB;
-}
-
 static bool service_lacks(const struct view_service *s, const Swarm__V1__MissingVolume *m)
 {
-    if (is_global(s))
+    if (mode_is_global(s->s->spec))
         return restore_hold_lacks(m, s, 0, m->node);
     if (!m->external && volume_users_find(m->users, m->n_users, s->o->name) == NULL)
         return m->mount != NULL && restore_hold_lacks(m, s, 1, 0); /* it may read the path */
@@ -72,7 +67,7 @@ static void add_global_users(const struct view *v, const Swarm__V1__FormerNode *
         const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
         Swarm__V1__VolumeUser *user;
 
-        if (!is_global(s) || !restore_mounts_template(s, former, m->name))
+        if (!mode_is_global(s->s->spec) || !restore_mounts_template(s, former, m->name))
             continue;
         user = pb_new(&swarm__v1__volume_user__descriptor);
         pb_set_string(&user->service, s->o->name);

@@ -7,6 +7,7 @@
 #include "common/rules/service/backup_mount.h"
 #include "common/rules/service/container_path.h"
 #include "manager/backup/data_places/data_places.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
@@ -40,7 +41,7 @@ static struct volume_slot slot_of(const struct view_task *t)
 /* True unless a later task of the slot has been assigned to a node. A global service has one slot on each. */
 static bool is_last_of_slot(const struct view_task *t)
 {
-    if (!status_ended(t->t) && status_wanted(t->t))
+    if (task_is_live(t->t))
         return true;
     sw_list_each(l, &t->service->tasks)
     {
@@ -302,8 +303,7 @@ static bool has_several_slots(const struct view *v, const char *service)
     const struct view_object *o = view_by_name(v, VIEW_SERVICE, service);
     const Swarm__V1__ServiceSpec *spec = o != NULL ? view_as_service(o)->s->spec : NULL;
 
-    return spec != NULL && spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED &&
-           spec->replicated->replicas > 1;
+    return mode_replicas(spec) > 1;
 }
 
 /* A mount applies to all replicas, so its source must name the volume of each. */

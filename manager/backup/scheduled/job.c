@@ -9,6 +9,7 @@
 #include "common/json/member.h"
 #include "manager/backup/scheduled/policy/status.h"
 #include "manager/view/node_index.h"
+#include "manager/view/predicates.h"
 #include "manager/view/resource/resource.h"
 #include "swarm/v1/restore.pb-c.h"
 
@@ -181,11 +182,10 @@ int backup_job_start(struct backup_job **out, const struct backup_sessions *s,
                                 .on_report = o->on_report,
                                 .done = o->done,
                                 .arg = o->arg };
-    job->where = sw_asprintf(
-        "%s%s", node->n->description != NULL ? node->n->description->hostname : node->o->id,
-        schedule->node_id[0] != '\0' && node != preferred
-            ? ", because the manager with the directory is unavailable"
-            : "");
+    job->where = sw_asprintf("%s%s", view_node_name(node),
+                             schedule->node_id[0] != '\0' && node != preferred
+                                 ? ", because the manager with the directory is unavailable"
+                                 : "");
     send_request(job, s->conns, node->o->key, build_request(s->view, o, schedule, node));
     *out = job;
     return 0;

@@ -9,6 +9,7 @@
 #include "manager/backup/volume_restore/restore.h"
 #include "manager/storage/use/use.h"
 #include "manager/view/level.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/record.h"
@@ -260,7 +261,7 @@ static int check_node(const struct plan *p, const struct view_node *node, struct
                               p->r->volumes[i]->name, volume_node_name(primary));
         if (copy == NULL || copy->node == node->o->key)
             continue;
-        if (moving_volume_is_drained(node))
+        if (node_is_drained(node->n))
             return sw_err_set(err, SW_E_PRECONDITION, "node %s is drained", volume_node_name(node));
         for (size_t k = 0; k < copy->n_users; k++) {
             const struct view_service *s = volume_user_service(p->v, record, copy->users[k]);
@@ -310,8 +311,7 @@ static int choose_substitute(struct plan *p, struct sw_err *err)
         const size_t cost =
             same(p->items[0].entry->hostname, volume_node_name(node)) ? 0 : 1 + count_tasks(node);
 
-        if (cost < lowest && !volume_node_is_down(node) &&
-            node->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE &&
+        if (cost < lowest && !volume_node_is_down(node) && node_is_active(node->n) &&
             check_substitute(p, node, &why) == 0) {
             p->target = node;
             lowest = cost;

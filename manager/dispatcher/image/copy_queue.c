@@ -9,7 +9,7 @@
 #include "common/log/log.h"
 #include "manager/dispatcher/image/failover.h"
 #include "manager/dispatcher/session.h"
-#include "manager/view/description.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 
 #define DELAYS             7u
@@ -188,7 +188,7 @@ static struct inventory_node *next_target(const struct job *j, const struct inve
 static void log_attempt(const struct job *j, const struct sw_err *err)
 {
     const struct view_node *n = view_node(j->q->d->view, j->node);
-    const char *hostname = description_hostname(n != NULL ? n->n->description : NULL);
+    const char *hostname = node_hostname(view_node_msg(n));
 
     if (err == NULL)
         log_info("image copied image=%s hostname=%s", j->key, hostname);

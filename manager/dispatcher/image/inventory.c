@@ -10,6 +10,7 @@
 #include "common/rules/route.h"
 #include "manager/view/description.h"
 #include "manager/view/https/settings.h"
+#include "manager/view/predicates.h"
 #include "manager/view/problems.h"
 #include "manager/view/update/attempt.h"
 #include "proto/pb.h"
@@ -123,8 +124,7 @@ static void use_add(const struct need *need, struct inventory_image *image, bool
     use->service = need->service;
     use->resolved = resolved;
     use->idle = need->current->stopped_ns != 0 || need->current->cron != NULL ||
-                (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED &&
-                 spec->replicated->replicas == 0);
+                (mode_is_replicated(spec) && spec->replicated->replicas == 0);
     if (p != NULL) {
         use->placement = pb_clone(p);
         use->unsatisfiable =
@@ -519,10 +519,8 @@ static void set_facts(struct inventory *inv, struct inventory_node *node, bool s
 static void update_node(struct inventory *inv, struct inventory_node *node,
                         const Swarm__V1__Node *n, const Swarm__V1__NodeDescription *description)
 {
-    Swarm__V1__NodeAvailability availability =
-        n->spec != NULL ? n->spec->availability : SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE;
-    bool ready = n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_READY;
-    bool counted = ready && availability != SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN;
+    bool ready = node_is_ready(n);
+    bool counted = ready && !node_is_drained(n);
     bool supported = description->feature_level >= SW_LEVEL_DATA;
 
     if (ready != node->ready || counted != node->counted || supported != node->supported ||
@@ -538,9 +536,7 @@ static void update_node(struct inventory *inv, struct inventory_node *node,
         inventory_mark_outdated(inv, node); /* it may have a session now */
     }
     node->arch_hash = hash_of(description->arch);
-    set_facts(inv, node,
-              ready && availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE &&
-                  !has_problem_for_all_tasks(n),
+    set_facts(inv, node, ready && node_is_active(n) && !has_problem_for_all_tasks(n),
               hash_of_facts(n));
     /* A node with a full description might not list the copy. */
     if (!node->schedulable || !supported || description_is_full(description)) {

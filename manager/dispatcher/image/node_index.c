@@ -7,6 +7,7 @@
 #include "manager/dispatcher/image/copies.h"
 #include "manager/dispatcher/session.h"
 #include "manager/view/description.h"
+#include "manager/view/predicates.h"
 
 struct image_index *image_index_new(void)
 {
@@ -72,7 +73,7 @@ static void update(const struct dispatcher *d, struct image_nodes *e, uint64_t k
         e->cap = 2 * e->cap + 4;
         e->nodes = sw_realloc(e->nodes, e->cap * sizeof(*e->nodes));
     }
-    ready = n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_READY;
+    ready = node_is_ready(n);
     memmove(e->nodes + at + 1, e->nodes + at, (e->n++ - at) * sizeof(*e->nodes));
     e->nodes[at] = (struct image_node){ key, ready };
     e->n_ready += ready;

@@ -8,6 +8,7 @@
 #include "manager/dispatcher/tables.h"
 #include "manager/trust/ca/cert_status.h"
 #include "manager/view/node/reboot.h"
+#include "manager/view/predicates.h"
 #include "proto/pb.h"
 
 #define MEMBER_WORK     6 /* units for one record with keys */
@@ -218,7 +219,7 @@ static bool changes_endpoints(const Swarm__V1__Node *before, const Swarm__V1__No
     const Swarm__V1__NodeDescription *a = before->description;
     const Swarm__V1__NodeDescription *b = after->description;
 
-    if (tables_node_is_down(before) != tables_node_is_down(after) ||
+    if (node_is_down(before) != node_is_down(after) ||
         node_reboot_is_stopping(before) != node_reboot_is_stopping(after))
         return true;
     if (a == NULL || b == NULL)

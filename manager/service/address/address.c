@@ -11,6 +11,7 @@
 #include "manager/view/https/settings.h"
 #include "manager/view/level.h"
 #include "manager/view/node/reboot.h"
+#include "manager/view/predicates.h"
 #include "manager/view/resource/holds.h"
 #include "manager/volume/record.h"
 #include "proto/pb.h"
@@ -75,25 +76,15 @@ static bool is_foreign(const Swarm__V1__FloatingAddress *a)
 
 /* ---- eligible nodes ---- */
 
-static Swarm__V1__NodeState state_of(const Swarm__V1__Node *n)
-{
-    return n->status != NULL ? n->status->state : SWARM__V1__NODE_STATE__NODE_UNKNOWN;
-}
-
-static bool is_paused(const struct view_node *node)
-{
-    return node->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE;
-}
-
 /* Why a node loses its part. One that is only disconnected keeps it, because its swarmd may be restarting. */
 static const char *exclusion(const Swarm__V1__FloatingAddress *a, const struct view_node *node)
 {
     SW_CLEANUP(constraint_fini) struct constraint_set set = { 0 };
     struct sw_err err;
 
-    if (node == NULL || state_of(node->n) == SWARM__V1__NODE_STATE__NODE_DOWN)
+    if (node == NULL || node_is_down(node->n))
         return "is down";
-    if (node->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN)
+    if (node_is_drained(node->n))
         return "is drained";
     if (node_reboot_is_planned(node->n))
         return "is being rebooted";
@@ -111,9 +102,9 @@ const char *address_unfit(const Swarm__V1__FloatingAddress *a, const struct view
 
     if (why != NULL)
         return why;
-    if (state_of(node->n) != SWARM__V1__NODE_STATE__NODE_READY)
+    if (!node_is_ready(node->n))
         return "is not ready";
-    if (is_paused(node))
+    if (node_is_paused(node->n))
         return "is paused";
     return has_failed(a, node->o->key) ? "has reported a failure" : NULL;
 }
@@ -292,7 +283,7 @@ static void choose_standbys(const struct view *v, Swarm__V1__FloatingAddress *a)
         const uint64_t key = a->standbys[i];
         const struct view_node *node = view_node(v, key);
 
-        if (key != a->holder && exclusion(a, node) == NULL && !is_paused(node) &&
+        if (key != a->holder && exclusion(a, node) == NULL && !node_is_paused(node->n) &&
             !has_failed(a, key))
             a->standbys[n++] = key;
     }

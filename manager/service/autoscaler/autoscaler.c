@@ -10,6 +10,7 @@
 #include "manager/service/autoscaler/decision.h"
 #include "manager/service/autoscaler/policy.h"
 #include "manager/view/loader.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
 
@@ -235,7 +236,7 @@ static struct sample *sample_of(struct service *s, uint64_t task)
 
 static bool is_placed(const struct view_task *t)
 {
-    return status_wanted(t->t) && !status_ended(t->t) && t->node != NULL && !view_task_is_away(t);
+    return task_is_live(t->t) && t->node != NULL && !view_task_is_away(t);
 }
 
 /* A sample was requested in the previous round, and covers the interval before that. A start time

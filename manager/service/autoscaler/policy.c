@@ -2,19 +2,15 @@
 #include "manager/service/autoscaler/policy.h"
 
 #include "common/base/macro.h"
+#include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
-
-static bool is_replicated(const Swarm__V1__ServiceSpec *spec)
-{
-    return spec != NULL && spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED;
-}
 
 bool autoscale_policy(const Swarm__V1__ServiceSpec *spec, struct sw_autoscale *out)
 {
     const struct sw_labels labels = service_labels(spec);
     struct sw_label_err ignored;
 
-    return is_replicated(spec) && sw_autoscale_parse(&labels, out, &ignored) == 0;
+    return mode_is_replicated(spec) && sw_autoscale_parse(&labels, out, &ignored) == 0;
 }
 
 /* Return: false if @next is not autoscaled. */
@@ -23,7 +19,7 @@ static bool kept_count(const Swarm__V1__ServiceSpec *current, const Swarm__V1__S
 {
     struct sw_autoscale policy;
 
-    if (!is_replicated(current) || !autoscale_policy(next, &policy))
+    if (!mode_is_replicated(current) || !autoscale_policy(next, &policy))
         return false;
     *out = SW_MAX(current->replicated->replicas, policy.min);
     *out = SW_MIN(*out, policy.max);

@@ -13,6 +13,7 @@
 #include "manager/view/exclusive.h"
 #include "manager/view/key_queue.h"
 #include "manager/view/loader.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
 
@@ -188,7 +189,7 @@ static char *reason_to_wait(const struct exclusive *e, const struct view_task *t
 static bool wants_to_start(const struct view_task *t)
 {
     return t != NULL && t->service != NULL && t->t->desired >= STATE(RUNNING) &&
-           status_wanted(t->t) && !status_ended(t->t) && exclusive_task(t);
+           task_is_live(t->t) && exclusive_task(t);
 }
 
 /* An expired lease is not renewed, because its removal may already have been proposed. */

@@ -8,6 +8,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "manager/view/exclusive.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 
 struct occupied_slot {
@@ -18,9 +19,7 @@ struct occupied_slot {
 /* The mode of a removed service is not known, but global tasks have no slot number. */
 static bool is_global(const struct view_task *t)
 {
-    return t->t->slot == 0 &&
-           (t->service == NULL ||
-            t->service->s->spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB);
+    return t->t->slot == 0 && (t->service == NULL || !mode_is_replicated_job(t->service->s->spec));
 }
 
 char *occupants_slot_name(const struct view_task *t)

@@ -10,6 +10,7 @@
 #include "manager/service/orchestrator/dependency.h"
 #include "manager/service/orchestrator/removal_order.h"
 #include "manager/view/node/reboot.h"
+#include "manager/view/predicates.h"
 #include "manager/view/resource/holds.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/status.h"
@@ -473,8 +474,7 @@ static void note_node(struct orchestrator *o, uint64_t key, const Swarm__V1__Nod
                    !same_problems(a, b) || node_reboot_differs(before, after);
         mark.health = (a != NULL ? a->state : 0) != (b != NULL ? b->state : 0) ||
                       node_reboot_differs(before, after) ||
-                      (before->spec != NULL ? before->spec->availability : 0) !=
-                          (after->spec != NULL ? after->spec->availability : 0);
+                      node_availability(before) != node_availability(after);
         if (!mark.fit && !mark.health)
             return;
     }

@@ -13,8 +13,8 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "manager/service/orchestrator/cron.h"
-#include "manager/view/description.h"
 #include "manager/view/level.h"
+#include "manager/view/predicates.h"
 #include "proto/pb.h"
 
 static bool is_complete(const Swarm__V1__Task *t)
@@ -146,15 +146,14 @@ static void tally_slot(struct orch_step *x, const struct slot *slot, uint64_t it
         if (e[i].t->job_iteration != iteration)
             continue;
         last = &e[i];
-        if (is_complete(last->t) ||
-            (status_wanted(last->t) && !status_ended(last->t) && !slot_node_dead(x, last->t)))
+        if (is_complete(last->t) || (task_is_live(last->t) && !slot_node_dead(x, last->t)))
             break;
     }
     if (last == NULL) {
         sum->blocker = blocker;
     } else if (is_complete(last->t)) {
         sum->complete++;
-    } else if (!status_wanted(last->t) || status_ended(last->t) || slot_node_dead(x, last->t)) {
+    } else if (!task_is_live(last->t) || slot_node_dead(x, last->t)) {
         sum->failed++;
         sum->failure = last->t;
     } else if (is_stuck(last)) {
@@ -209,8 +208,7 @@ static struct cron_outcome not_started(const struct orch_step *x, const Swarm__V
     const struct view_node *n = view_node(x->view, t->node);
 
     return cron_outcome(CRON_RUN(FAILED), CRON_CAUSE(NOT_STARTED), "not started%s%s before %s: %s",
-                        n != NULL ? " on " : "",
-                        n != NULL ? description_hostname(n->n->description) : "", limit,
+                        n != NULL ? " on " : "", node_hostname(view_node_msg(n)), limit,
                         t->status->err);
 }
 
@@ -220,8 +218,7 @@ static struct cron_outcome node_skipped(const struct orch_step *x, const Swarm__
 
     return cron_outcome(CRON_RUN(FAILED), CRON_CAUSE(NOT_STARTED),
                         "skipped on %s, where run %" PRIu64 " had not ended",
-                        n != NULL ? description_hostname(n->n->description) : "a node",
-                        blocker->job_iteration);
+                        n != NULL ? node_hostname(n->n) : "a node", blocker->job_iteration);
 }
 
 static struct cron_outcome failure(const struct svc *s, const struct tally *sum)

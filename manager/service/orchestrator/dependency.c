@@ -9,6 +9,7 @@
 #include "common/base/time.h"
 #include "common/rules/service/depends_on.h"
 #include "common/rules/task_status.h"
+#include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
 #include "proto/pb.h"
 
@@ -88,9 +89,9 @@ static uint64_t replicas_of(const struct svc *s)
 {
     const Swarm__V1__ServiceSpec *spec = s->msg->spec;
 
-    if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED)
+    if (mode_is_replicated(spec))
         return spec->replicated->replicas;
-    if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB)
+    if (mode_is_replicated_job(spec))
         return SW_MAX(spec->replicated_job->total_completions, 1);
     return 1;
 }

@@ -12,6 +12,7 @@
 #include "manager/service/orchestrator/step.h"
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/view/exclusive.h"
+#include "manager/view/predicates.h"
 
 struct room { /* what the node has left for the tasks not looked at yet */
     int64_t cpu, mem;
@@ -56,23 +57,16 @@ static bool own_constraints_hold(struct orch_step *x, const struct view_node *vn
     return ok;
 }
 
-static bool is_active(const struct view_node *vn)
-{
-    return vn->n->spec == NULL ||
-           vn->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE;
-}
-
 static bool is_judged(const Swarm__V1__Task *t)
 {
-    return status_wanted(t) && !status_ended(t) &&
-           status_state(t) >= SWARM__V1__TASK_STATE__TASK_ASSIGNED;
+    return task_is_live(t) && status_state(t) >= SWARM__V1__TASK_STATE__TASK_ASSIGNED;
 }
 
 bool enforce_constraints(struct orch_step *x, struct svc *s, const struct entry *e)
 {
     const struct view_node *vn = e->vt->node;
 
-    if (vn == NULL || !is_judged(e->t) || !is_active(vn))
+    if (vn == NULL || !is_judged(e->t) || !node_is_active(vn->n))
         return true;
     if (s->mode == SVC_GLOBAL || s->mode == SVC_GLOBAL_JOB)
         return true; /* follow their constraints by themselves: global.c */
@@ -153,7 +147,7 @@ void enforce(struct orch_step *x, const struct view_node *vn)
 {
     struct room room;
 
-    if (!is_active(vn))
+    if (!node_is_active(vn->n))
         return;
     if (!room_init(&room, vn)) {
         x->o->stale = true;

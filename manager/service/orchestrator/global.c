@@ -2,6 +2,7 @@
  * global.c - which nodes a global service runs on (SwarmKit, orchestrator/global). */
 #include "manager/service/orchestrator/step.h"
 #include "manager/view/node/reboot.h"
+#include "manager/view/predicates.h"
 #include "manager/view/problems.h"
 
 enum fitness global_fitness(const struct orch_step *x, const struct svc *s, uint64_t node)
@@ -10,16 +11,13 @@ enum fitness global_fitness(const struct orch_step *x, const struct svc *s, uint
 
     if (vn == NULL)
         return FIT_NODE_GONE;
-    if (vn->n->spec != NULL &&
-        vn->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN)
+    if (node_is_drained(vn->n))
         return FIT_NO;
     if (s->constraints_bad || !constraint_match(&s->constraints, vn->n))
         return FIT_NO;
-    if (vn->n->status != NULL && (vn->n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN ||
-                                  vn->n->status->state == SWARM__V1__NODE_STATE__NODE_DISCONNECTED))
+    if (node_is_down(vn->n) || node_is_disconnected(vn->n))
         return FIT_AWAY;
-    if (vn->n->spec != NULL &&
-        vn->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE)
+    if (node_is_paused(vn->n))
         return FIT_PAUSED;
     /* A global job gets its task, which waits for the node. */
     if (s->mode == SVC_GLOBAL && node_reboot_is_planned(vn->n))

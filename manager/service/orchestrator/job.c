@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "manager/service/orchestrator/step.h"
+#include "manager/view/predicates.h"
 
 static uint64_t iteration_of(const struct svc *s)
 {
@@ -115,8 +116,7 @@ void job_step(struct orch_step *x, struct svc *s)
     uint64_t used = running + s->n_class[SLOT_DONE] + s->n_class[SLOT_ENDED];
     uint64_t n;
 
-    if (s->mode != SVC_JOB || spec == NULL ||
-        spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB)
+    if (s->mode != SVC_JOB || !mode_is_replicated_job(spec))
         return;
     if (spec->replicated_job->total_completions != 0)
         total = spec->replicated_job->total_completions;

@@ -5,6 +5,7 @@
 #include "common/base/macro.h"
 #include "manager/service/orchestrator/removal_order.h"
 #include "manager/service/orchestrator/step.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/local_volume.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/replicated/tasks.h"
@@ -157,9 +158,7 @@ void scale_step(struct orch_step *x, struct svc *s)
 {
     const Swarm__V1__ServiceSpec *spec = s->msg->spec;
     uint64_t have = s->n_class[SLOT_LIVE] + s->n_class[SLOT_ENDED];
-    uint64_t want = spec != NULL && spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED
-                        ? spec->replicated->replicas
-                        : 0;
+    uint64_t want = mode_replicas(spec);
 
     if (have <= want)
         end_scale_down(s);

@@ -28,7 +28,7 @@
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/view/exclusive.h"
 #include "manager/view/node/reboot.h"
-#include "manager/volume/moving_volume.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/replicated/tasks.h"
 
 Swarm__V1__TaskState slot_running(const struct svc *s)
@@ -59,11 +59,9 @@ bool slot_node_dead(const struct orch_step *x, const Swarm__V1__Task *t)
     if (t->node == 0)
         return false;
     vn = view_node(x->view, t->node);
-    if (vn != NULL && vn->n->status != NULL &&
-        vn->n->status->state == SWARM__V1__NODE_STATE__NODE_DISCONNECTED)
+    if (vn != NULL && node_is_disconnected(vn->n))
         return !is_kept_while_disconnected(x, t);
-    return vn == NULL ||
-           (vn->n->status != NULL && vn->n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN);
+    return vn == NULL || node_is_down(vn->n);
 }
 
 bool slot_is_over(const struct orch_step *x, const Swarm__V1__Task *t)
@@ -94,7 +92,7 @@ bool slot_node_lost(const struct orch_step *x, const Swarm__V1__Task *t)
 
     if (slot_node_dead(x, t))
         return !returns_with_node(x, t);
-    if (t->node == 0 || !moving_volume_is_drained(view_node(x->view, t->node)))
+    if (t->node == 0 || !node_is_drained(view_node_msg(view_node(x->view, t->node))))
         return false;
     vt = view_task(x->view, t->meta->key);
     return vt == NULL || !volume_drain_keeps_task(x->view, vt);

@@ -33,6 +33,7 @@
 #include "manager/service/autoscaler/policy.h"
 #include "manager/service/orchestrator/step.h"
 #include "manager/view/exclusive.h"
+#include "manager/view/predicates.h"
 #include "manager/view/rollout.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/spec_history.h"
@@ -159,7 +160,7 @@ static int64_t done_at(const struct orch_step *x, const Swarm__V1__Task *t)
 {
     uint64_t at = t->meta->created_ns;
 
-    if (status_wanted(t) && !status_ended(t) && !slot_task_serves(x, t) && !slot_node_dead(x, t))
+    if (task_is_live(t) && !slot_task_serves(x, t) && !slot_node_dead(x, t))
         return 0;
     if (t->status != NULL)
         at = t->status->running_ns != 0 ? t->status->running_ns : SW_MAX(t->status->applied_ns, at);

@@ -8,6 +8,7 @@
 #include "common/base/time.h"
 #include "manager/service/orchestrator/step.h"
 #include "manager/service/scheduler/volume_drain.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/replicated/tasks.h"
@@ -17,18 +18,13 @@
 /* Whether a task may stay on a drained or excluded node also depends on the labels of other services. */
 #define RECHECK_NS (5 * SW_NS_PER_S)
 
-static bool is_live(const struct entry *e)
-{
-    return status_wanted(e->t) && !status_ended(e->t);
-}
-
 void volume_move_watch_drain(struct slot_eval *v)
 {
     for (uint32_t i = 0; i < v->n; i++) {
         const struct view_node *node = v->e[i].vt->node;
 
-        if (is_live(&v->e[i]) && node != NULL &&
-            (moving_volume_is_drained(node) || !constraint_match(&v->svc->constraints, node->n)) &&
+        if (task_is_live(v->e[i].t) && node != NULL &&
+            (node_is_drained(node->n) || !constraint_match(&v->svc->constraints, node->n)) &&
             volume_drain_keeps_task(v->x->view, v->e[i].vt))
             cache_wake_slot(v->x->o, v->slot, step_later(v->x->now_ns, RECHECK_NS));
     }
@@ -79,7 +75,7 @@ bool volume_move_evaluate(struct slot_eval *v)
     for (uint32_t i = 0; i < v->n; i++) {
         struct entry *e = &v->e[i];
 
-        if (!is_live(e))
+        if (!task_is_live(e->t))
             continue;
         if (!stop_if_needed(v, e))
             replaced = true;

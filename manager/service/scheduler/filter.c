@@ -13,6 +13,7 @@
 #include "manager/view/exclusive.h"
 #include "manager/view/level.h"
 #include "manager/view/node/reboot.h"
+#include "manager/view/predicates.h"
 #include "manager/view/problems.h"
 #include "manager/view/status.h"
 #include "manager/view/subnets.h"
@@ -35,11 +36,11 @@ static void describe_ready(const struct filter_run *f, uint32_t i, struct sw_buf
 
     if (node_reboot_is_planned(n))
         sw_buf_puts(out, "the node is being rebooted");
-    else if (n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN)
+    else if (node_is_down(n))
         sw_buf_puts(out, "the node is down");
-    else if (n->status == NULL || n->status->state != SWARM__V1__NODE_STATE__NODE_READY)
+    else if (!node_is_ready(n))
         sw_buf_puts(out, "the node is not connected to the leader");
-    else if (n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN)
+    else if (node_is_drained(n))
         sw_buf_puts(out, "the node is drained");
     else
         sw_buf_puts(out, "the node is paused");

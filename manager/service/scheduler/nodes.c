@@ -9,6 +9,7 @@
 #include "common/rules/device.h"
 #include "common/rules/host_ip.h"
 #include "manager/view/node/reboot.h"
+#include "manager/view/predicates.h"
 #include "manager/view/problems.h"
 #include "proto/pb.h"
 
@@ -90,10 +91,7 @@ static void note_change(struct nodes *t, uint32_t i)
 
 bool nodes_is_ready(const Swarm__V1__Node *n)
 {
-    return n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_READY &&
-           !node_reboot_is_planned(n) &&
-           (n->spec == NULL ||
-            n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE);
+    return node_is_ready(n) && !node_reboot_is_planned(n) && node_is_active(n);
 }
 
 /* A new or vanished name may change what the filters say about any node, so nobody can catch up. */

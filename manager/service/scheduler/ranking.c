@@ -8,6 +8,7 @@
 #include "manager/service/scheduler/preference.h"
 #include "manager/service/scheduler/scheduler.h"
 #include "manager/view/node/reboot.h"
+#include "manager/view/predicates.h"
 #include "manager/view/problems.h"
 
 struct branch {
@@ -80,10 +81,7 @@ static uint32_t staying(const struct filter_run *f, uint32_t node)
 {
     const Swarm__V1__Node *n = f->nodes->rare[node].msg;
 
-    if ((n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN) ||
-        node_reboot_is_planned(n) ||
-        (n->spec != NULL &&
-         n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN))
+    if (node_is_down(n) || node_reboot_is_planned(n) || node_is_drained(n))
         return 0;
     return less(specs_count(f->svc, node), filter_leaving(f, node));
 }

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "manager/service/scheduler/scheduler_priv.h"
-#include "manager/view/status.h"
+#include "manager/view/predicates.h"
 #include "proto/pb.h"
 
 struct replacement {
@@ -29,9 +29,7 @@ static void add_task(struct trial *t, const struct view_task *task)
     struct service_specs *svc = specs_service(&t->s->specs, task->t->service);
     struct spec *spec = s != NULL && svc != NULL ? specs_find(svc, s->spec_version) : NULL;
 
-    if (spec == NULL || !status_wanted(task->t) || status_ended(task->t) ||
-        s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL ||
-        s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB)
+    if (spec == NULL || !task_is_live(task->t) || mode_is_global(s->spec))
         return;
     t->all[t->n++] = (struct replacement){ .task = task,
                                            .at = { .svc = svc, .spec = spec, .node = NODES_NONE },

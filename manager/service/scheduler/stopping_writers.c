@@ -8,6 +8,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/rules/task_status.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/rename.h"
 #include "proto/data_mount.h"
@@ -242,10 +243,8 @@ static const struct view_task *find_writer(struct stopping_writers *w, const str
 
 static void explain(const Swarm__V1__Mount *m, const struct view_task *writer, struct sw_buf *why)
 {
-    const Swarm__V1__NodeDescription *node = writer->node->n->description;
-
     sw_buf_printf(why, "waiting for volume %s: task %s" SW_TASK_WAIT_STOPPING " on %s", m->source,
-                  writer->o->id, node != NULL ? node->hostname : writer->node->o->id);
+                  writer->o->id, view_node_name(writer->node));
 }
 
 int stopping_writers_check(struct stopping_writers *w, const struct filter_run *f,

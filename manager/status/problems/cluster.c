@@ -12,8 +12,8 @@
 #include "manager/status/problems/nodes.h"
 #include "manager/status/problems/problems.h"
 #include "manager/status/problems/text.h"
-#include "manager/view/description.h"
 #include "manager/view/https/settings.h"
+#include "manager/view/predicates.h"
 #include "manager/view/resource/resource.h"
 
 #define MINUTE_MS ((int64_t)60000)
@@ -62,8 +62,7 @@ static bool has_mixed_versions(struct finding *f)
         const Swarm__V1__Node *n = node_of(l);
 
         if (version_of(n)[0] != '\0' && strcmp(version_of(n), newest) != 0 && n_older++ < NAMED_MAX)
-            sw_buf_printf(&f->text, "%s has %s, ", description_hostname(n->description),
-                          version_of(n));
+            sw_buf_printf(&f->text, "%s has %s, ", node_hostname(n), version_of(n));
     }
     if (n_older > NAMED_MAX)
         sw_buf_printf(&f->text, "%zu more are behind, ", n_older - NAMED_MAX);

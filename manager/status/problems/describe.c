@@ -11,7 +11,7 @@
 #include "manager/status/problems/entry.h"
 #include "manager/status/problems/object_state.h"
 #include "manager/status/problems/text.h"
-#include "manager/view/description.h"
+#include "manager/view/predicates.h"
 
 void problem_put_inline(struct sw_buf *out, const char *text)
 {
@@ -54,7 +54,7 @@ static json_t *describe(const struct view *v, const json_t *problem, const struc
 
     if (k->source == SW_PROBLEM_LOCAL) {
         o = self != NULL ? self->o : NULL;
-        name = self != NULL ? description_hostname(self->n->description) : "on this node";
+        name = self != NULL ? node_hostname(self->n) : "on this node";
     }
     problem_summarize(&(struct problem_summary){ k, name, (uint32_t)sw_json_int(problem, "count"),
                                                  sw_json_int(problem, "run") != 0 },

@@ -11,9 +11,8 @@
 #include "manager/status/problems/object_state.h"
 #include "manager/status/problems/problems.h"
 #include "manager/status/problems/text.h"
-#include "manager/view/description.h"
+#include "manager/view/predicates.h"
 #include "manager/view/problems.h"
-#include "manager/view/status.h"
 #include "proto/pb.h"
 
 /* The leader marks a disconnected node as down after 90 s, but a new leader begins that time again. */
@@ -21,33 +20,20 @@
 /* A node is marked as down within this time. One that has joined earlier ran beside it. */
 #define NOTICED_NS ((uint64_t)DISCONNECTED_MS * SW_NS_PER_MS)
 
-static bool has_state(const Swarm__V1__Node *n, Swarm__V1__NodeState state)
-{
-    return n->status != NULL && n->status->state == state;
-}
-
-bool nodes_is_down(const Swarm__V1__Node *n)
-{
-    return has_state(n, SWARM__V1__NODE_STATE__NODE_DOWN);
-}
-
 static bool has_left(const Swarm__V1__Node *n)
 {
-    return n->status != NULL && !has_state(n, SWARM__V1__NODE_STATE__NODE_READY) &&
-           strcmp(n->status->message, SW_NODE_LEFT) == 0;
+    return n->status != NULL && !node_is_ready(n) && strcmp(n->status->message, SW_NODE_LEFT) == 0;
 }
 
 bool nodes_has_problem(const Swarm__V1__Node *n)
 {
-    return n != NULL &&
-           (nodes_is_down(n) || has_state(n, SWARM__V1__NODE_STATE__NODE_DISCONNECTED) ||
-            has_left(n) || node_problem_at(n, 0) != NULL);
+    return n != NULL && (node_is_down(n) || node_is_disconnected(n) || has_left(n) ||
+                         node_problem_at(n, 0) != NULL);
 }
 
 bool nodes_is_in_maintenance(const struct view_node *n)
 {
-    return n != NULL && n->n->spec != NULL &&
-           n->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN;
+    return n != NULL && node_is_drained(n->n);
 }
 
 bool nodes_spec_differs(const Swarm__V1__Node *a, const Swarm__V1__Node *b)
@@ -58,7 +44,7 @@ bool nodes_spec_differs(const Swarm__V1__Node *a, const Swarm__V1__Node *b)
 static json_t *add(json_t *list, const char *code, const struct view_node *n, uint64_t since_ns,
                    const char *error)
 {
-    const char *name = n->n->description != NULL ? n->n->description->hostname : n->o->id;
+    const char *name = view_node_name(n);
     json_t *j = problem_add(list, code, n->o->key, name, state_ms(since_ns));
 
     text_put(j, "error", error, PROBLEMS_ERROR_MAX);
@@ -141,13 +127,13 @@ static void add_reported(json_t *list, const struct view_node *n)
  * be that of a NAT gateway. */
 static const struct view_node *successor_of(const struct view *v, const struct view_node *old)
 {
-    const char *hostname = description_hostname(old->n->description);
+    const char *hostname = node_hostname(old->n);
 
     for (const struct sw_list *l = old->o->link.next; l != view_list(v, VIEW_NODE); l = l->next) {
         const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
 
         if (n->n->status != NULL && hostname[0] != '\0' &&
-            strcmp(description_hostname(n->n->description), hostname) == 0 &&
+            strcmp(node_hostname(n->n), hostname) == 0 &&
             strcmp(n->n->status->addr, old->n->status->addr) == 0 &&
             (has_left(old->n) || n->n->meta->created_ns + NOTICED_NS >= old->n->status->since_ns))
             return n;
@@ -198,7 +184,7 @@ static bool has_wanted_task(const struct view_node *n)
     {
         const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_node)->t;
 
-        if (status_wanted(t) && !status_ended(t))
+        if (task_is_live(t))
             return true;
     }
     return false;
@@ -208,7 +194,7 @@ json_t *nodes_examine(const struct view *v, const struct view_node *n, json_t *l
                       int64_t *due_ms)
 {
     const Swarm__V1__NodeStatus *status = n->n->status;
-    bool is_down = nodes_is_down(n->n);
+    bool is_down = node_is_down(n->n);
     const struct view_node *successor = is_down || has_left(n->n) ? successor_of(v, n) : NULL;
     bool is_expected;
     json_t *j;
@@ -217,9 +203,9 @@ json_t *nodes_examine(const struct view *v, const struct view_node *n, json_t *l
         j = add_left(list, n, successor, &is_expected);
     } else if (is_down) {
         j = add(list, "down", n, status->since_ns, status->message);
-        is_expected = nodes_is_in_maintenance(n) && !has_wanted_task(n);
+        is_expected = node_is_drained(n->n) && !has_wanted_task(n);
     } else {
-        if (has_state(n->n, SWARM__V1__NODE_STATE__NODE_DISCONNECTED))
+        if (node_is_disconnected(n->n))
             problem_defer(add(list, "node-disconnected", n, status->since_ns, status->message),
                           state_ms(status->since_ns) + DISCONNECTED_MS, now_ms, due_ms);
         add_reported(list, n);

@@ -7,8 +7,6 @@
 
 #include "manager/view/view.h"
 
-/** nodes_is_down() - true if the leader has marked @n as down. */
-bool nodes_is_down(const Swarm__V1__Node *n);
 /** nodes_has_problem() - true if nodes_examine() finds something. @n may be NULL. */
 bool nodes_has_problem(const Swarm__V1__Node *n);
 /** nodes_is_in_maintenance() - true if @n, which may be NULL, is drained. */

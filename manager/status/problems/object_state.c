@@ -2,6 +2,7 @@
 #include "manager/status/problems/object_state.h"
 
 #include "common/base/time.h"
+#include "manager/view/predicates.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/status.h"
 
@@ -42,8 +43,7 @@ bool state_has_slot(const struct view *v, const Swarm__V1__Task *t)
 {
     const struct view_service *s = t->slot == 0 ? view_service(v, t->service) : NULL;
 
-    return t->slot != 0 || (s != NULL && s->s->spec != NULL &&
-                            s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB);
+    return t->slot != 0 || (s != NULL && mode_is_replicated_job(s->s->spec));
 }
 
 bool state_restarts_after_exit_0(const struct view *v, const Swarm__V1__Task *t)
@@ -54,9 +54,7 @@ bool state_restarts_after_exit_0(const struct view *v, const Swarm__V1__Task *t)
     if (status_state(t) != SWARM__V1__TASK_STATE__TASK_COMPLETE)
         return false;
     s = view_service(v, t->service);
-    if (s == NULL || s->s->spec == NULL ||
-        s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB ||
-        s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB)
+    if (s == NULL || s->s->spec == NULL || mode_is_job(s->s->spec))
         return false;
     policy = state_restart_policy(v, t);
     return policy == NULL || policy->condition == SWARM__V1__RESTART_POLICY__CONDITION__ANY;

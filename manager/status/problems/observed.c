@@ -8,6 +8,7 @@
 #include "common/base/macro.h"
 #include "common/base/map.h"
 #include "common/base/time.h"
+#include "manager/view/predicates.h"
 #include "proto/pb.h"
 
 #define ROUNDS(seconds) ((seconds)*1000 / OBSERVED_ROUND_MS)
@@ -69,11 +70,6 @@ struct reference {
     bool tied; /* half of the nodes disagree with it */
     int64_t offset_ns;
 };
-
-static bool is_ready(const Swarm__V1__Node *n)
-{
-    return n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_READY;
-}
 
 static Swarm__V1__NodeProblem *find_entry(const Swarm__V1__Node *n, enum kind kind)
 {
@@ -306,7 +302,7 @@ void observed_round(struct observed *o, const struct view *v, const struct obser
         const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
 
         nodes++;
-        if (is_ready(n))
+        if (node_is_ready(n))
             take_sample(o, n, source);
     }
     forget_others(o);

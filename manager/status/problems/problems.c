@@ -35,6 +35,7 @@
 #include "manager/status/problems/text.h"
 #include "manager/status/problems/waits.h"
 #include "manager/view/cursor.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/moving_volume.h"
 #include "proto/pb.h"
@@ -528,7 +529,7 @@ static void task_changed(struct problems *p, const Swarm__V1__Task *before,
     if (p->n_down > 0 && !p->nodes_dirty) {
         const struct view_node *n = view_node(p->view, t->node);
 
-        if ((n != NULL && nodes_is_down(n->n)) ||
+        if ((n != NULL && node_is_down(n->n)) ||
             sw_map_get(&p->stranded, failures_replica(p->view, t)) != NULL)
             mark_nodes(p);
     }
@@ -566,7 +567,7 @@ static void node_changed(struct problems *p, const Swarm__V1__Node *before,
         (p->n_down > 0 && is_new_to_others))
         mark_nodes(p);
     if (before == NULL || after == NULL ||
-        (nodes_is_down(before) == nodes_is_down(after) && before->spec_base == after->spec_base))
+        (node_is_down(before) == node_is_down(after) && before->spec_base == after->spec_base))
         return;
     /* The advice for a diverged copy depends on the state of its node. */
     for (size_t it = 0; (service = diverged_index_next(&p->diverged, &it)) != NULL;)

@@ -10,6 +10,7 @@
 #include "common/rules/task_status.h"
 #include "manager/status/problems/nodes.h"
 #include "manager/status/problems/object_state.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 
 #define MINUTE_MS 60000
@@ -81,7 +82,7 @@ bool waits_has_no_reason(const struct view *v, const Swarm__V1__Task *t)
     return status_wanted(t) && t->desired >= SWARM__V1__TASK_STATE__TASK_RUNNING &&
            status_current_state(t) < SWARM__V1__TASK_STATE__TASK_RUNNING &&
            state_task_error(t)[0] == '\0' && view_service(v, t->service) != NULL &&
-           (n == NULL || !nodes_is_down(n->n));
+           (n == NULL || !node_is_down(n->n));
 }
 
 int64_t waits_start_ms(const Swarm__V1__Task *t)

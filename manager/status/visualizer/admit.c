@@ -7,6 +7,7 @@
 #include "common/base/base64.h"
 #include "common/base/ip.h"
 #include "common/crypto/secret.h"
+#include "manager/view/predicates.h"
 
 /* Extracts the host from "name", "name:80" or "[::1]:80". Return: false if it is malformed. */
 static bool host_name(const char *host, char *out, size_t size)
@@ -46,7 +47,7 @@ static bool is_node(const char *name, const struct view *v)
     sw_list_each(l, view_list(v, VIEW_NODE))
     {
         const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
-        const char *own = n->description != NULL ? n->description->hostname : "";
+        const char *own = node_hostname(n);
 
         if (strcasecmp(own, name) == 0 ||
             (strcspn(own, ".") == len && strncasecmp(own, name, len) == 0))

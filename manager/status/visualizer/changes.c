@@ -12,6 +12,7 @@
 #include "manager/status/problems/text.h"
 #include "manager/status/visualizer/past.h"
 #include "manager/status/visualizer/state.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 
 #define RUNNING  SWARM__V1__TASK_STATE__TASK_RUNNING
@@ -298,11 +299,6 @@ static const char *shown(const Swarm__V1__Task *t)
                                                                  : state_task_word(observed(t));
 }
 
-static const char *node_name(const struct view_node *n)
-{
-    return n != NULL && n->n->description != NULL ? n->n->description->hostname : "";
-}
-
 /* Borrowed. */
 static const char *name_of(const struct changes *c, const struct view *v, uint64_t service)
 {
@@ -357,13 +353,6 @@ static void task_change(struct changes *c, const struct view *v, const Swarm__V1
 
 /* ---- services and nodes ---------------------------------------------------------------------- */
 
-static uint64_t replicas(const Swarm__V1__Service *s)
-{
-    return s->spec != NULL && s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED
-               ? s->spec->replicated->replicas
-               : 0;
-}
-
 static const char *update_word(const Swarm__V1__Service *s)
 {
     return state_update_word(s->update_status != NULL ? (int)s->update_status->state : 0);
@@ -392,9 +381,9 @@ static void service_change(struct changes *c, const Swarm__V1__Service *before,
             keep_name(c, before);
         return;
     }
-    if (replicas(before) != replicas(after)) {
-        (void)snprintf(from, sizeof(from), "%" PRIu64, replicas(before));
-        (void)snprintf(to, sizeof(to), "%" PRIu64 " replicas", replicas(after));
+    if (mode_replicas(before->spec) != mode_replicas(after->spec)) {
+        (void)snprintf(from, sizeof(from), "%" PRIu64, mode_replicas(before->spec));
+        (void)snprintf(to, sizeof(to), "%" PRIu64 " replicas", mode_replicas(after->spec));
         note(c, &w, false);
     } else if (before->spec_version != after->spec_version) {
         w.to = "specification changed";
@@ -416,14 +405,14 @@ static void service_change(struct changes *c, const Swarm__V1__Service *before,
     }
 }
 
-static const char *node_state(const Swarm__V1__Node *n)
+static const char *state_name(const Swarm__V1__Node *n)
 {
     return state_node_word(n->status != NULL ? (int)n->status->state : 0);
 }
 
 static const char *availability(const Swarm__V1__Node *n)
 {
-    return state_availability_word(n->spec != NULL ? (int)n->spec->availability : 0);
+    return state_availability_word((int)node_availability(n));
 }
 
 static void node_change(struct changes *c, const Swarm__V1__Node *before,
@@ -434,7 +423,7 @@ static void node_change(struct changes *c, const Swarm__V1__Node *before,
         .kind = "node",
         .key = n->meta->key,
         .node = n->meta->key,
-        .name = n->description != NULL ? n->description->hostname : "",
+        .name = node_hostname(n),
         .at_ms = after == NULL ? now_ms : (int64_t)(n->meta->updated_ns / (uint64_t)SW_NS_PER_MS),
     };
 
@@ -443,9 +432,9 @@ static void node_change(struct changes *c, const Swarm__V1__Node *before,
         note(c, &w, false);
         return;
     }
-    if (strcmp(node_state(before), node_state(after)) != 0) {
-        w.from = node_state(before);
-        w.to = node_state(after);
+    if (strcmp(state_name(before), state_name(after)) != 0) {
+        w.from = state_name(before);
+        w.to = state_name(after);
         w.error = strcmp(w.to, "ready") != 0 && after->status != NULL ? after->status->message : "";
         note(c, &w, false);
     }
@@ -482,7 +471,7 @@ void changes_leader(struct changes *c, const struct view *v, uint64_t raft_id, i
         struct news w = { .kind = "node",
                           .key = n->o->key,
                           .node = n->o->key,
-                          .name = node_name(n),
+                          .name = node_hostname(view_node_msg(n)),
                           .to = "leads",
                           .at_ms = now_ms };
 

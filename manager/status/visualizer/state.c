@@ -9,6 +9,7 @@
 #include "manager/status/problems/text.h"
 #include "manager/status/visualizer/routes.h"
 #include "manager/view/cron_job.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
 
@@ -123,9 +124,7 @@ json_t *state_node(const Swarm__V1__Node *n, const Swarm__V1__NodeUsage *used)
     text_put(j, "role", manager ? "manager" : "worker", STATE_NAME_MAX);
     state_raft(n->manager != NULL ? n->manager->raft_id : 0, raft);
     text_put(j, "raft", raft, STATE_RAFT_MAX);
-    text_put(j, "availability",
-             state_availability_word(n->spec != NULL ? (int)n->spec->availability : 0),
-             STATE_NAME_MAX);
+    text_put(j, "availability", state_availability_word((int)node_availability(n)), STATE_NAME_MAX);
     text_put(j, "state", state_node_word(s != NULL ? (int)s->state : 0), STATE_NAME_MAX);
     text_put(j, "message", s != NULL ? s->message : NULL, STATE_ERROR_MAX);
     text_put(j, "addr", s != NULL ? s->addr : NULL, STATE_NAME_MAX);
@@ -181,10 +180,10 @@ json_t *state_service(const Swarm__V1__Service *s)
 
     if (spec == NULL)
         return j;
-    if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED) {
+    if (mode_is_replicated(spec)) {
         mode = "replicated";
         replicas = spec->replicated->replicas;
-    } else if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB) {
+    } else if (mode_is_replicated_job(spec)) {
         mode = "replicated-job";
         replicas = spec->replicated_job->total_completions;
     } else if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB) {

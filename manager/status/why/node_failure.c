@@ -10,6 +10,7 @@
 #include "manager/service/scheduler/spare_capacity.h"
 #include "manager/status/why/text.h"
 #include "manager/view/cursor.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/replicated/record.h"
 
@@ -189,8 +190,7 @@ static int write_node(struct node_failure *r, struct scheduler *s, const struct 
     };
 
     r->cost += NODE_COST;
-    if ((r->o->node != 0 && r->o->node != n->o->key) || n->n->status == NULL ||
-        n->n->status->state != SWARM__V1__NODE_STATE__NODE_READY)
+    if ((r->o->node != 0 && r->o->node != n->o->key) || !node_is_ready(n->n))
         return 0;
     if (r->o->images_only_on != NULL && !r->o->images_only_on(r->o->arg, n->o->key, &images))
         return sw_err_set(err, SW_E_UNAVAILABLE, "the leader has just changed; try again");

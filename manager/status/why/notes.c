@@ -10,6 +10,7 @@
 #include "manager/service/orchestrator/dependency.h"
 #include "manager/service/scheduler/policy/move_plan.h"
 #include "manager/view/cron_job.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 
 #define LONG_DELAY_NS (10 * SW_NS_PER_S) /* a shorter restart delay needs no advice */
@@ -55,15 +56,14 @@ static void explain_restart_policy(const struct view *v, const struct view_servi
 
     (void)v;
     (void)now_ns;
-    if (spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED || s->s->stopped_ns != 0 ||
-        p == NULL ||
+    if (!mode_is_replicated(spec) || s->s->stopped_ns != 0 || p == NULL ||
         (p->condition == SWARM__V1__RESTART_POLICY__CONDITION__ANY && p->max_attempts == 0))
         return;
     sw_list_each(l, &s->tasks)
     {
         const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
 
-        n_live += status_wanted(t) && !status_ended(t);
+        n_live += task_is_live(t);
         completed |= status_state(t) == SWARM__V1__TASK_STATE__TASK_COMPLETE;
     }
     if (n_live >= spec->replicated->replicas || n_live == s->n_tasks)
@@ -106,8 +106,7 @@ static void advise_on_delay(const struct view *v, const struct view_service *s, 
     const Swarm__V1__ServiceSpec *spec = s->s->spec;
 
     (void)v;
-    if (spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED &&
-        spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_GLOBAL)
+    if (!mode_is_replicated(spec) && spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_GLOBAL)
         return;
     sw_list_each(l, &s->tasks)
     {

@@ -21,6 +21,7 @@
 #include "manager/status/why/text.h"
 #include "manager/status/why/volumes.h"
 #include "manager/view/cursor.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 
 #define TASKS_PER_STEP 4096
@@ -204,8 +205,7 @@ static void begin_nodes(struct why_report *r)
 static bool has_its_global_task(const struct view_service *s, const struct view_node *n,
                                 uint32_t n_tasks)
 {
-    if (n_tasks == 0 || (s->s->spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_GLOBAL &&
-                         s->s->spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB))
+    if (n_tasks == 0 || !mode_is_global(s->s->spec))
         return false;
     sw_list_each(l, &n->tasks)
     {

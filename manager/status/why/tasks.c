@@ -10,6 +10,7 @@
 #include "manager/status/problems/diverged.h"
 #include "manager/status/problems/redact.h"
 #include "manager/status/why/text.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 
 #define STATE(x) SWARM__V1__TASK_STATE__TASK_##x
@@ -74,7 +75,7 @@ static const char *reason_of(const struct view *v, const struct view_task *t, in
 
     if (has_failed(t->t))
         return s->err;
-    if (status_ended(t->t) || !status_wanted(t->t))
+    if (!task_is_live(t->t))
         return NULL;
     if (s->state >= STATE(ASSIGNED) && view_task_is_away(t))
         return "its node is down";

@@ -8,6 +8,7 @@
 #include "manager/storage/replication/loop.h"
 #include "manager/view/level.h"
 #include "manager/view/node/reboot.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/record.h"
 
@@ -29,8 +30,7 @@ bool choose_is_ready(const struct view *v, uint64_t node)
 {
     const struct view_node *n = view_node(v, node);
 
-    return n != NULL && n->n->status != NULL &&
-           n->n->status->state == SWARM__V1__NODE_STATE__NODE_READY;
+    return n != NULL && node_is_ready(n->n);
 }
 
 static bool all_allow(const struct review *w, const struct key_set *services, uint64_t node)
@@ -76,7 +76,7 @@ static const char *refusal(const struct review *w, const struct view_node *n)
 {
     if (!choose_is_ready(w->r->view, n->o->key))
         return "is down";
-    if (n->n->spec->availability != SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE)
+    if (!node_is_active(n->n))
         return "is drained or paused";
     if (node_reboot_is_planned(n->n))
         return "is being rebooted";

@@ -4,7 +4,7 @@
 #include "common/rules/task_status.h"
 #include "manager/storage/replication/loop.h"
 #include "manager/view/node/reboot.h"
-#include "manager/volume/moving_volume.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/record.h"
 #include "proto/pb.h"
 #include "proto/replica_config.h"
@@ -197,7 +197,7 @@ void describe_volume(struct review *w)
     pb_set_string(&record->degraded, sw_buf_str(&text));
     record->frozen = copy != NULL && copy->frozen && !volume_node_is_down(primary.node);
     set_since(w, &record->drain_blocked_ns,
-              moving_volume_is_drained(primary.node) && !volume_node_is_down(primary.node) &&
+              node_is_drained(view_node_msg(primary.node)) && !volume_node_is_down(primary.node) &&
                   record->move_to == 0);
     record->stays_for_reboot = stays_for_reboot(w, primary.node);
     record->diverged_node = divergence_find(w);

@@ -6,6 +6,7 @@
 #include "manager/storage/replication/loop.h"
 #include "manager/view/level.h"
 #include "manager/view/node/reboot.h"
+#include "manager/view/predicates.h"
 #include "manager/view/resource/holds.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/record.h"
@@ -230,7 +231,7 @@ static uint64_t automatic_target(struct review *w)
     if (group_move_to(w) == c->primary)
         return 0;
     if (node == c->primary) {
-        const bool must_leave = moving_volume_is_drained(primary) || !choose_allows(w, node);
+        const bool must_leave = node_is_drained(view_node_msg(primary)) || !choose_allows(w, node);
 
         if (!must_leave && (primary == NULL || !node_reboot_is_planned(primary->n)))
             return node_with_room(w);
@@ -492,10 +493,9 @@ static bool primary_is_down(const struct review *w, const struct replica_input *
         w->volume->detached_pairing = c->pairing;
     if (c->disconnect && w->volume->detached_pairing == c->pairing)
         return true;
-    return volume_node_is_down(n) ||
-           (n->n->status->state == SWARM__V1__NODE_STATE__NODE_DISCONNECTED &&
-            (w->group.has_pending_task ||
-             replica_status(c, in->standby) == REPLICA_STATUS(CURRENT)));
+    return volume_node_is_down(n) || (node_is_disconnected(n->n) &&
+                                      (w->group.has_pending_task ||
+                                       replica_status(c, in->standby) == REPLICA_STATUS(CURRENT)));
 }
 
 void plan_fill(struct review *w, struct replica_input *in)

@@ -6,6 +6,7 @@
 
 #include "manager/service/scheduler/inspect.h"
 #include "manager/storage/replication/loop.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/conversion.h"
@@ -329,7 +330,7 @@ static int from_local(struct operation *op, struct sw_err *err)
 static int check_tasks_stay(const struct operation *op, struct sw_err *err)
 {
     const Swarm__V1__ReplicatedVolume *record = op->w.record;
-    bool is_drained = moving_volume_is_drained(view_node(op->view, record->config->primary));
+    bool is_drained = node_is_drained(view_node_msg(view_node(op->view, record->config->primary)));
 
     if (!is_drained && choose_allows(&op->w, record->config->primary))
         return 0;

@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "manager/storage/replication/loop.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/replicated/tasks.h"
 
@@ -82,11 +83,6 @@ void users_refresh(struct replicator *r, struct tracked_volume *volume)
     }
 }
 
-static bool is_job(const struct view_service *s)
-{
-    return s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB;
-}
-
 bool users_has_service(struct replicator *r, const char *name)
 {
     struct tracked_volume *volume = sw_strmap_get(&r->volumes, name);
@@ -95,13 +91,13 @@ bool users_has_service(struct replicator *r, const char *name)
         return false;
     users_refresh(r, volume);
     for (size_t i = 0; i < volume->services.n; i++) {
-        if (!is_job(view_service(r->view, volume->services.v[i])))
+        if (!mode_is_job(view_service(r->view, volume->services.v[i])->s->spec))
             return true;
     }
     for (size_t i = 0; i < volume->tasks.n; i++) {
         const struct view_task *t = view_task(r->view, volume->tasks.v[i]);
 
-        if (t->service != NULL && !is_job(t->service))
+        if (t->service != NULL && !mode_is_job(t->service->s->spec))
             return true;
     }
     return false;
@@ -117,10 +113,10 @@ struct group_search {
 /* Return: true if the other volumes of @s belong to the group. */
 static bool add_service(struct group_search *q, const struct view_service *s)
 {
-    struct key_set *set = is_job(s) ? &q->g->jobs : &q->g->services;
+    struct key_set *set = mode_is_job(s->s->spec) ? &q->g->jobs : &q->g->services;
 
     key_set_add(&set->v, &set->n, s->o->key);
-    return !is_job(s) || q->follows_jobs;
+    return !mode_is_job(s->s->spec) || q->follows_jobs;
 }
 
 static void add_users(struct replicator *r, struct tracked_volume *volume, struct group_search *q)
@@ -138,9 +134,9 @@ static void add_users(struct replicator *r, struct tracked_volume *volume, struc
         q->g->has_placed_task |= t->node != NULL;
         if (t->service == NULL || !status_wanted(t->t))
             continue;
-        q->g->has_pending_task |= t->t->node == 0 && !is_job(t->service);
-        q->has_pending_job |= t->t->node == 0 && is_job(t->service);
-        q->g->has_running_job |= t->node != NULL && is_job(t->service);
+        q->g->has_pending_task |= t->t->node == 0 && !mode_is_job(t->service->s->spec);
+        q->has_pending_job |= t->t->node == 0 && mode_is_job(t->service->s->spec);
+        q->g->has_running_job |= t->node != NULL && mode_is_job(t->service->s->spec);
         if (add_service(q, t->service))
             replicated_task_volumes(t, &q->found);
     }

@@ -7,6 +7,7 @@
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/view/constraint_history.h"
 #include "manager/view/level.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/batch.h"
 #include "manager/volume/edit.h"
 #include "manager/volume/folder.h"
@@ -59,8 +60,7 @@ static bool has_several_copies(const struct choice *c, const char *service,
 {
     size_t n = 0;
 
-    if (s != NULL && s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED &&
-        s->s->spec->replicated->replicas == 1)
+    if (s != NULL && mode_replicas(s->s->spec) == 1)
         return false;
     for (size_t i = 0; i < c->before->n_copies; i++)
         n += volume_users_find(c->before->copies[i]->users, c->before->copies[i]->n_users,
@@ -435,7 +435,7 @@ int volume_use(const struct view *v, const struct volume_use_request *request, s
     if (u.node == NULL)
         return sw_err_set(err, SW_E_NOT_FOUND, "the node was removed");
     /* With most policies, the tasks would leave the chosen copy again at once. */
-    if (moving_volume_is_drained(u.node))
+    if (node_is_drained(view_node_msg(u.node)))
         return sw_err_set(err, SW_E_PRECONDITION, "node %s is drained: make it active first",
                           volume_node_name(u.node));
     if (volume_node_is_down(u.node))

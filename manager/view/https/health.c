@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/view/https/health.h"
 
+#include "manager/view/predicates.h"
+
 #define INTERVAL_MS 10000
 
 Swarm__V1__HttpsHealth__State https_node_health(const Swarm__V1__Node *n)
 {
-    if (n->status == NULL || n->status->state != SWARM__V1__NODE_STATE__NODE_READY ||
-        n->description == NULL || n->description->https_health == NULL ||
+    if (!node_is_ready(n) || n->description == NULL || n->description->https_health == NULL ||
         (unsigned)n->description->https_health->state > HTTPS_HEALTH(UNUSED))
         return HTTPS_HEALTH(UNKNOWN);
     return n->description->https_health->state;

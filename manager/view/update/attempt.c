@@ -4,6 +4,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
+#include "manager/view/predicates.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/spec_history.h"
 #include "manager/view/status.h"
@@ -90,7 +91,7 @@ bool update_attempt_is_stable(const struct view_service *s, uint64_t now_ns)
             return false;
         running++;
     }
-    if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED)
+    if (mode_is_replicated(spec))
         return running >= spec->replicated->replicas;
     return running > 0;
 }
@@ -241,7 +242,7 @@ static Swarm__V1__ServiceSpec *inherit_target(const Swarm__V1__Service *edit,
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *target = pb_clone(update_attempt_target(was));
 
     /* Scaling is not a part of the update, so it is not undone with it. */
-    if (target->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED &&
+    if (mode_is_replicated(target) &&
         was->spec->replicated->replicas != edit->spec->replicated->replicas &&
         spec_same_but_replicas(was->spec, edit->spec))
         target->replicated->replicas = edit->spec->replicated->replicas;

@@ -7,6 +7,7 @@
 #include "common/rules/plugin_name.h"
 #include "common/rules/task_status.h"
 #include "manager/view/description.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/replicated/tasks.h"
 
 bool replicated_mount_names_driver(const Swarm__V1__Mount *m)
@@ -30,12 +31,6 @@ bool replicated_mount_plugin_exists(const struct view *v)
     return false;
 }
 
-static bool is_global(const Swarm__V1__ServiceSpec *spec)
-{
-    return spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL ||
-           spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB;
-}
-
 /* The name must be valid for every slot, and a new service has no id yet. */
 static bool has_lasting_name(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Mount *m)
 {
@@ -51,7 +46,7 @@ int replicated_mount_check(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__
 {
     uint64_t size;
 
-    if (is_global(spec))
+    if (mode_is_global(spec))
         return sw_err_set(err, SW_E_INVALID, "a global service can't use a replicated volume");
     if (!has_lasting_name(spec, m))
         return sw_err_set(

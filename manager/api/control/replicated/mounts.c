@@ -9,16 +9,12 @@
 #include "manager/service/scheduler/constraint.h"
 #include "manager/storage/replication/request.h"
 #include "manager/view/node_index.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/mount.h"
 #include "manager/volume/replicated/tasks.h"
 
 #define WARNINGS_MAX 16
-
-static bool is_job(const Swarm__V1__ServiceSpec *spec)
-{
-    return spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB;
-}
 
 /* Return: the mount of @was with the source of @m and the driver "replicated", or NULL. */
 static const Swarm__V1__Mount *earlier_mount(const Swarm__V1__ServiceSpec *was,
@@ -108,7 +104,7 @@ static bool is_mounted_by_service(const struct view *v, const char *name)
     {
         const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
 
-        if (is_job(s->s->spec) || !replicated_mounts_any(s->s->spec->task))
+        if (mode_is_job(s->s->spec) || !replicated_mounts_any(s->s->spec->task))
             continue;
         for (size_t i = 0; i < s->s->spec->task->container->n_mounts; i++) {
             const Swarm__V1__Mount *m = s->s->spec->task->container->mounts[i];
@@ -194,7 +190,7 @@ void replicated_mounts_resolve(const struct view *v, Swarm__V1__ServiceSpec *spe
     }
     if (warnings == NULL || !replicated_mounts_any(spec->task))
         return;
-    if (is_job(spec))
+    if (mode_is_job(spec))
         warn_of_job(v, spec, warnings);
     replicated_mounts_warn_managers(v, warnings);
     if (replicated_volume_check_network(v, &err) < 0)

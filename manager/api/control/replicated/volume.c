@@ -5,6 +5,7 @@
 
 #include "common/rules/plugin_name.h"
 #include "manager/api/control/submit.h"
+#include "manager/view/predicates.h"
 #include "manager/view/spec_history.h"
 #include "manager/view/status.h"
 #include "manager/volume/local_volume.h"
@@ -28,12 +29,6 @@ static bool needs_change(const Swarm__V1__Mount *m, bool replicated)
            (!sw_driver_is_plugin(m->volume_driver) && m->n_volume_driver_opts == 0);
 }
 
-static bool is_global(const Swarm__V1__ServiceSpec *spec)
-{
-    return spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL ||
-           spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB;
-}
-
 /* @spec may be NULL. */
 static bool can_convert(const Swarm__V1__ServiceSpec *spec, const char *name, bool replicated)
 {
@@ -41,7 +36,7 @@ static bool can_convert(const Swarm__V1__ServiceSpec *spec, const char *name, bo
         const Swarm__V1__Mount *m = spec->task->container->mounts[i];
 
         if (needs_change(m, replicated) && strcmp(m->source, name) == 0)
-            return !is_global(spec);
+            return !mode_is_global(spec);
     }
     return false;
 }
@@ -104,7 +99,7 @@ static int check_service(const struct view_service *s, const char *name, bool re
         if (strstr(m->source, "{{") != NULL && template_yields(s, m, name))
             why = "names it with a template; change the driver of that mount first";
     }
-    if (found && is_global(spec))
+    if (found && mode_is_global(spec))
         why = "is global, and a replicated volume is mounted on one node";
     else if (found && s->s->job_status != NULL && has_live_task(s))
         why = "is a job that has not ended";

@@ -3,6 +3,7 @@
 
 #include "manager/service/scheduler/policy/policy.h"
 #include "manager/service/scheduler/scheduler.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 
 static const char *name_of(const struct policy *p)
@@ -58,10 +59,7 @@ static const struct policy *avoided_on(const struct filter_run *f, uint32_t node
 
 bool anti_affinity_is_exempt(const struct service_specs *svc)
 {
-    Swarm__V1__ServiceSpec__ModeCase mode = svc->msg->spec->mode_case;
-
-    return mode == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL ||
-           mode == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB;
+    return mode_is_global(svc->msg->spec);
 }
 
 /* Return: a service on @node that has an anti-affinity to f->svc, or NULL. */
@@ -111,7 +109,7 @@ uint32_t affinity_previous_node(const struct filter_run *f, const struct view_ta
         followers += specs_count(p->followers.v[i]->svc, node);
     if (followers == 0 || filter_refusal(f, node) != FILTERS)
         return NODES_NONE;
-    if (specs_count(f->svc, node) > (status_wanted(old->t) && !status_ended(old->t) ? 1 : 0))
+    if (specs_count(f->svc, node) > (task_is_live(old->t) ? 1 : 0))
         return NODES_NONE; /* another task of the service stays with them */
     return specs_failures(f->svc, f->spec->version, node, now_ns - SCHED_FAILURE_WINDOW_NS) <
                    SCHED_MAX_FAILURES

@@ -5,6 +5,7 @@
 #include "common/base/time.h"
 #include "manager/service/scheduler/policy/move_plan.h"
 #include "manager/service/scheduler/scheduler_priv.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
 
@@ -42,7 +43,7 @@ static bool may_move(const struct policy *p)
     const struct sw_placement *l = &p->labels;
 
     return (l->rebalance || l->affinity.n > 0 || l->anti_affinity.n > 0) &&
-           p->svc->msg->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED;
+           mode_is_replicated(p->svc->msg->spec);
 }
 
 /* A running timer is not restarted, or constant changes would postpone the check forever. */

@@ -8,6 +8,7 @@
 #include "manager/service/scheduler/policy/move_plan.h"
 #include "manager/service/scheduler/scheduler_priv.h"
 #include "manager/view/node/reboot.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/node_mounts.h"
@@ -96,8 +97,7 @@ static bool is_held_by_update(const struct view_task *t)
 /* A task with a replicated volume counts as one with local data. It follows the volume's primary. */
 static bool may_move(const struct view *v, const struct view_task *t)
 {
-    return status_wanted(t->t) && !status_ended(t->t) && t->service != NULL &&
-           t->service->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED &&
+    return task_is_live(t->t) && t->service != NULL && mode_is_replicated(t->service->s->spec) &&
            view_task_spec(t, NULL) != NULL && !move_plan_has_local_data(v, t) &&
            !has_undeclared_data(t) && !is_held_by_update(t);
 }
@@ -109,7 +109,7 @@ static bool is_move_in_progress(const struct view *v, const Swarm__V1__Task *t)
 {
     const struct view_task *old = t->moved ? view_task(v, t->replaces) : NULL;
 
-    if (!status_wanted(t) || status_ended(t))
+    if (!task_is_live(t))
         return false;
     return t->move_to != 0 || (t->moved && (old == NULL || !status_wanted(old->t)) &&
                                status_state(t) >= SWARM__V1__TASK_STATE__TASK_ASSIGNED &&
@@ -217,17 +217,12 @@ static void prepare(struct pass *p, const struct view_node *n)
 
 /* ---- a step ---------------------------------------------------------------------------------- */
 
-static bool is_ready(const Swarm__V1__Node *n)
-{
-    return n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_READY;
-}
-
 /* While the cluster has no leader, nobody records that a node is down. */
 static int64_t end_ns(const struct reboots *r, const Swarm__V1__Node *n)
 {
     const int64_t until_ns = (int64_t)n->reboot->until_ns;
 
-    if (!node_reboot_is_stopping(n) || !is_ready(n))
+    if (!node_reboot_is_stopping(n) || !node_is_ready(n))
         return until_ns;
     return SW_MIN(until_ns,
                   SW_MAX((int64_t)n->reboot->stopping_ns, r->awake_ns) + REBOOTS_SHUTDOWN_NS);
@@ -251,7 +246,7 @@ int64_t reboots_step(struct scheduler *s, const struct view *v, int64_t now_ns, 
         if (due_ns <= now_ns) {
             pb_free(sw_steal(txn_edit_node(txn, n)->reboot));
             due_ns = now_ns + INTERVAL_NS; /* the change may be refused */
-        } else if (node_reboot_is_planned(n->n) && is_ready(n->n) &&
+        } else if (node_reboot_is_planned(n->n) && node_is_ready(n->n) &&
                    n->n->reboot->stage == REBOOT_STAGE(PREPARING) &&
                    n->n->reboot->error[0] == '\0') {
             if (is_due)

@@ -8,6 +8,7 @@
 #include "common/rules/service/volume.h"
 #include "common/rules/task_status.h"
 #include "manager/service/scheduler/constraint.h"
+#include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
 #include "manager/volume/record.h"
 #include "proto/data_mount.h"
@@ -79,8 +80,7 @@ static bool lacks_bind(const Swarm__V1__RestoreMount *mount, const Swarm__V1__Se
 static bool lacks_mount(const Swarm__V1__MissingVolume *m, const struct view_service *s,
                         uint64_t slot, uint64_t node)
 {
-    const bool global = s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL ||
-                        s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB;
+    const bool global = mode_is_global(s->s->spec);
     const bool is_user =
         volume_users_have(m->users, m->n_users, (struct volume_slot){ s->o->name, slot });
 

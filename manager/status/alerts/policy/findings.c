@@ -13,6 +13,7 @@
 #include "manager/status/problems/object_state.h"
 #include "manager/status/problems/problems.h"
 #include "manager/status/problems/runs.h"
+#include "manager/view/predicates.h"
 #include "manager/view/problems.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
@@ -84,7 +85,7 @@ static int64_t hold_node(const struct alert_findings *f, const struct view_node 
 {
     const Swarm__V1__NodeProblem *worst = nodes_worst_general(n->n);
 
-    if (nodes_is_down(n->n))
+    if (node_is_down(n->n))
         return ALERT_NEVER;
     if (strcmp(kind, "warning") == 0)
         return worst != NULL ? ALERT_NEVER : 0;
@@ -120,7 +121,7 @@ static bool is_recovering(const struct alert_findings *f, const struct view_task
     bool has_failed = r != NULL && f->now_ms - r->at_ms[0] < FAILURES_WINDOW_MS;
     int64_t running_ms;
 
-    if (!status_wanted(t->t) || status_ended(t->t) || view_task_is_away(t))
+    if (!task_is_live(t->t) || view_task_is_away(t))
         return false;
     if (t->service->s->job_status != NULL)
         return true;
@@ -293,9 +294,7 @@ int alert_findings_update(struct alert_findings *f, int64_t now_ms, struct alert
 
 static bool is_away(const Swarm__V1__Node *n)
 {
-    return n != NULL && n->status != NULL &&
-           (n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN ||
-            n->status->state == SWARM__V1__NODE_STATE__NODE_DISCONNECTED);
+    return node_is_down(n) || node_is_disconnected(n);
 }
 
 static void on_change(void *arg, const struct view *v, const struct view_change *c)

@@ -5,14 +5,14 @@
 #include "common/base/text.h"
 #include "manager/status/alerts/policy/outbox.h"
 #include "manager/status/problems/object_state.h"
+#include "manager/view/predicates.h"
 #include "proto/pb.h"
 
 static Swarm__V1__AlertProblem *identity_of(const struct view_node *self)
 {
     Swarm__V1__AlertProblem *p = pb_new(&swarm__v1__alert_problem__descriptor);
     SW_CLEANUP(sw_free_ptr)
-    char *name = sw_asprintf("%.*s", STATE_NAME_MAX,
-                             self->n->description != NULL ? self->n->description->hostname : "");
+    char *name = sw_asprintf("%.*s", STATE_NAME_MAX, node_hostname(self->n));
 
     sw_text_repair(name);
     pb_set_string(&p->id, self->o->id);
