@@ -45,7 +45,7 @@ static const struct {
 static const char node_prefix[] = "node.labels.";
 static const char engine_prefix[] = "engine.labels.";
 
-static int set_key(struct constraint *c, const char *key, size_t len)
+static void set_key(struct constraint *c, const char *key, size_t len)
 {
     const char *label = NULL;
 
@@ -64,40 +64,25 @@ static int set_key(struct constraint *c, const char *key, size_t len)
         label = key + sizeof(engine_prefix) - 1;
     }
     if (label == NULL)
-        return 0;
+        return;
     c->label = sw_strndup(label, len - (size_t)(label - key));
     c->name = sw_asprintf("%s%s", c->key == KEY_NODE_LABEL ? node_prefix : engine_prefix, c->label);
-    return c->label != NULL ? 0 : -ENOMEM;
-}
-
-static int parse_one(const char *expr, struct constraint *c, struct sw_err *err)
-{
-    struct sw_constraint parts;
-
-    if (sw_constraint_split(expr, &parts, err) < 0)
-        return err->code;
-    c->equal = parts.equal;
-    c->value = sw_strndup(parts.value, parts.value_len);
-    if (set_key(c, parts.key, parts.key_len) < 0)
-        return sw_err_set(err, -ENOMEM, "constraint");
-    return 0;
 }
 
 int constraint_parse(char *const *exprs, size_t n, struct constraint_set *out, struct sw_err *err)
 {
-    struct constraint_set s = { NULL, 0 };
+    struct constraint_set s = { n > 0 ? sw_calloc(n, sizeof(*s.v)) : NULL, 0 };
 
-    if (n > 0) {
-        s.v = sw_calloc(n, sizeof(*s.v));
-        if (s.v == NULL)
-            return sw_err_set(err, -ENOMEM, "constraints");
-    }
-    for (size_t i = 0; i < n; i++) {
-        s.n++;
-        if (parse_one(exprs[i], &s.v[i], err) < 0) {
+    for (; s.n < n; s.n++) {
+        struct sw_constraint parts;
+
+        if (sw_constraint_split(exprs[s.n], &parts, err) < 0) {
             constraint_fini(&s);
             return err->code;
         }
+        s.v[s.n].equal = parts.equal;
+        s.v[s.n].value = sw_strndup(parts.value, parts.value_len);
+        set_key(&s.v[s.n], parts.key, parts.key_len);
     }
     *out = s;
     return 0;

@@ -32,7 +32,7 @@ struct constraint_set {
  * @out: returned, constraint_fini()
  *
  * Return: 0; SW_E_INVALID "constraint expected one operator from ==, !=", "key 'x' is invalid",
- * "value 'x' is invalid"; -ENOMEM.
+ * "value 'x' is invalid".
  */
 int constraint_parse(char *const *exprs, size_t n, struct constraint_set *out, struct sw_err *err);
 void constraint_fini(struct constraint_set *s); /* may be called twice */

@@ -304,7 +304,11 @@ static void describe_leases(const struct filter_run *f, uint32_t i, struct sw_bu
 
 static bool ports_free(const struct filter_run *f, uint32_t i)
 {
-    return nodes_ports_free(f->nodes, i, f->spec);
+    for (size_t k = 0; k < f->spec->n_host_ports; k++) {
+        if (!nodes_port_free(f->nodes, i, &f->spec->host_ports[k]))
+            return false;
+    }
+    return true;
 }
 
 static bool has_port(const struct view_task *t, const struct host_port *port)

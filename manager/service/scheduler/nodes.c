@@ -13,12 +13,6 @@
 #include "manager/view/problems.h"
 #include "proto/pb.h"
 
-void nodes_init(struct nodes *t)
-{
-    memset(t, 0, sizeof(*t));
-    sw_map_init(&t->index);
-}
-
 static void rare_clear(struct node_rare *r)
 {
     for (size_t i = 0; i < r->n_claims; i++) {
@@ -44,7 +38,7 @@ void nodes_fini(struct nodes *t)
     sw_free(t->changed);
     sw_map_fini(&t->index);
     plugin_volume_index_fini(&t->plugin_volumes);
-    nodes_init(t);
+    memset(t, 0, sizeof(*t));
 }
 
 uint32_t nodes_find(const struct nodes *t, uint64_t key)
@@ -54,34 +48,17 @@ uint32_t nodes_find(const struct nodes *t, uint64_t key)
     return i != 0 ? (uint32_t)(i - 1) : NODES_NONE;
 }
 
-static int grow_one(void *array, size_t cap, size_t size)
+static void grow(struct nodes *t)
 {
-    void *old;
-    void *grown;
-
-    memcpy(&old, array, sizeof(old));
-    grown = sw_realloc(old, cap * size);
-    if (grown == NULL)
-        return -ENOMEM;
-    memcpy(array, &grown, sizeof(grown));
-    return 0;
-}
-
-static int grow(struct nodes *t)
-{
-    size_t cap = t->cap != 0 ? t->cap * 2 : 16;
-
-    if (grow_one(&t->total_cpu, cap, sizeof(*t->total_cpu)) < 0 ||
-        grow_one(&t->total_mem, cap, sizeof(*t->total_mem)) < 0 ||
-        grow_one(&t->used_cpu, cap, sizeof(*t->used_cpu)) < 0 ||
-        grow_one(&t->used_mem, cap, sizeof(*t->used_mem)) < 0 ||
-        grow_one(&t->active, cap, sizeof(*t->active)) < 0 ||
-        grow_one(&t->ready, cap, sizeof(*t->ready)) < 0 ||
-        grow_one(&t->rare, cap, sizeof(*t->rare)) < 0 ||
-        grow_one(&t->changed, NODES_CHANGES_KEPT, sizeof(*t->changed)) < 0)
-        return -ENOMEM;
-    t->cap = cap;
-    return 0;
+    t->cap = t->cap != 0 ? t->cap * 2 : 16;
+    t->total_cpu = sw_realloc(t->total_cpu, t->cap * sizeof(*t->total_cpu));
+    t->total_mem = sw_realloc(t->total_mem, t->cap * sizeof(*t->total_mem));
+    t->used_cpu = sw_realloc(t->used_cpu, t->cap * sizeof(*t->used_cpu));
+    t->used_mem = sw_realloc(t->used_mem, t->cap * sizeof(*t->used_mem));
+    t->active = sw_realloc(t->active, t->cap * sizeof(*t->active));
+    t->ready = sw_realloc(t->ready, t->cap * sizeof(*t->ready));
+    t->rare = sw_realloc(t->rare, t->cap * sizeof(*t->rare));
+    t->changed = sw_realloc(t->changed, NODES_CHANGES_KEPT * sizeof(*t->changed));
 }
 
 static void note_change(struct nodes *t, uint32_t i)
@@ -110,22 +87,20 @@ static int64_t reservable_memory(const Swarm__V1__NodeDescription *d)
     return total > system ? total - system : 0;
 }
 
-int nodes_put(struct nodes *t, const Swarm__V1__Node *n)
+void nodes_put(struct nodes *t, const Swarm__V1__Node *n)
 {
     uint32_t i = nodes_find(t, n->meta->key);
     const Swarm__V1__Resources *r = n->description != NULL ? n->description->resources : NULL;
 
     if (i == NODES_NONE) {
-        if (t->n == t->cap && grow(t) < 0)
-            return -ENOMEM;
+        if (t->n == t->cap)
+            grow(t);
         i = (uint32_t)t->n;
-        if (sw_map_put(&t->index, n->meta->key, (void *)(uintptr_t)(i + 1)) < 0)
-            return -ENOMEM;
+        sw_map_set(&t->index, n->meta->key, (void *)(uintptr_t)(i + 1));
         t->used_cpu[i] = 0;
         t->used_mem[i] = 0;
         t->active[i] = 0;
-        memset(&t->rare[i], 0, sizeof(t->rare[i]));
-        t->rare[i].key = n->meta->key;
+        t->rare[i] = (struct node_rare){ .key = n->meta->key };
         t->n++;
     }
     note_change(t, i);
@@ -137,7 +112,6 @@ int nodes_put(struct nodes *t, const Swarm__V1__Node *n)
     t->ready[i] = nodes_is_ready(n);
     t->total_cpu[i] = r != NULL ? r->nano_cpus : 0;
     t->total_mem[i] = r != NULL ? reservable_memory(n->description) : 0;
-    return 0;
 }
 
 void nodes_del(struct nodes *t, uint64_t key)
@@ -164,27 +138,16 @@ static struct node_claim *find_claim(const struct node_rare *r, const char *kind
     return NULL;
 }
 
-static int claim(struct node_rare *r, const Swarm__V1__GenericResource *g)
+static void claim(struct node_rare *r, const Swarm__V1__GenericResource *g)
 {
     struct node_claim *c = find_claim(r, g->kind, g->value);
-    int64_t count = g->value[0] != '\0' ? 1 : g->count;
 
     if (c == NULL) {
-        c = sw_realloc(r->claims, (r->n_claims + 1) * sizeof(*c));
-        if (c == NULL)
-            return -ENOMEM;
-        r->claims = c;
-        c = &r->claims[r->n_claims];
+        r->claims = sw_realloc(r->claims, (r->n_claims + 1) * sizeof(*c));
+        c = &r->claims[r->n_claims++];
         *c = (struct node_claim){ sw_strdup(g->kind), sw_strdup(g->value), 0 };
-        if (c->kind == NULL || c->value == NULL) {
-            sw_free(c->kind);
-            sw_free(c->value);
-            return -ENOMEM;
-        }
-        r->n_claims++;
     }
-    c->count += count;
-    return 0;
+    c->count += g->value[0] != '\0' ? 1 : g->count;
 }
 
 static void unclaim(struct node_rare *r, const Swarm__V1__GenericResource *g)
@@ -201,30 +164,21 @@ static void unclaim(struct node_rare *r, const Swarm__V1__GenericResource *g)
     *c = r->claims[--r->n_claims];
 }
 
-int nodes_charge(struct nodes *t, uint32_t i, const struct node_load *load)
+void nodes_charge(struct nodes *t, uint32_t i, const struct node_load *load)
 {
     struct node_rare *r = &t->rare[i];
     const struct spec *p = load->spec;
 
     note_change(t, i);
-    if (p->n_host_ports > 0) {
-        struct host_port *grown =
-            sw_realloc(r->ports, (r->n_ports + p->n_host_ports) * sizeof(*grown));
-
-        if (grown == NULL)
-            return -ENOMEM;
-        r->ports = grown;
-        for (size_t k = 0; k < p->n_host_ports; k++)
-            r->ports[r->n_ports++] = p->host_ports[k];
-    }
-    for (size_t k = 0; k < load->n_generic; k++) {
-        if (claim(r, load->generic[k]) < 0)
-            return -ENOMEM;
-    }
+    if (p->n_host_ports > 0)
+        r->ports = sw_realloc(r->ports, (r->n_ports + p->n_host_ports) * sizeof(*r->ports));
+    for (size_t k = 0; k < p->n_host_ports; k++)
+        r->ports[r->n_ports++] = p->host_ports[k];
+    for (size_t k = 0; k < load->n_generic; k++)
+        claim(r, load->generic[k]);
     t->used_cpu[i] += p->cpu;
     t->used_mem[i] += p->mem;
     t->active[i] += load->active;
-    return 0;
 }
 
 void nodes_release(struct nodes *t, uint32_t i, const struct node_load *load)
@@ -295,18 +249,25 @@ int64_t nodes_generic_free(const struct nodes *t, uint32_t i,
     return room;
 }
 
+static int64_t count_matching(size_t n, Swarm__V1__GenericResource *const *all,
+                              const Swarm__V1__GenericResource *want)
+{
+    int64_t count = 0;
+
+    for (size_t k = 0; k < n; k++) {
+        if (satisfies(all[k], want))
+            count += is_named(all[k]) ? 1 : all[k]->count;
+    }
+    return count;
+}
+
 int64_t nodes_generic_total(const struct nodes *t, uint32_t i,
                             const Swarm__V1__GenericResource *want)
 {
     Swarm__V1__GenericResource **g;
     size_t n = offered(t, i, &g);
-    int64_t total = 0;
 
-    for (size_t k = 0; k < n; k++) {
-        if (satisfies(g[k], want))
-            total += is_named(g[k]) ? 1 : g[k]->count;
-    }
-    return total;
+    return count_matching(n, g, want);
 }
 
 /* Return: how many resources of the kind of @any, which has no name, a task takes on node @i. A
@@ -351,30 +312,15 @@ bool nodes_generic_fits(const struct nodes *t, uint32_t i, const struct spec *sp
     return true;
 }
 
-static int add_generic(size_t *n_out, Swarm__V1__GenericResource ***out, const char *kind,
-                       const char *value, int64_t count)
+static void add_generic(size_t *n_out, Swarm__V1__GenericResource ***out,
+                        const Swarm__V1__GenericResource *offer, int64_t count)
 {
     Swarm__V1__GenericResource *g = pb_new(&swarm__v1__generic_resource__descriptor);
 
-    if (g == NULL || pb_set_string(&g->kind, kind) < 0 ||
-        (value[0] != '\0' && pb_set_string(&g->value, value) < 0) || pb_add(n_out, out, g) < 0) {
-        pb_free(g);
-        return -ENOMEM;
-    }
-    g->count = value[0] != '\0' ? 0 : count;
-    return 0;
-}
-
-static int64_t count_picked(size_t n, Swarm__V1__GenericResource *const *picked,
-                            const Swarm__V1__GenericResource *want)
-{
-    int64_t count = 0;
-
-    for (size_t k = 0; k < n; k++) {
-        if (satisfies(picked[k], want))
-            count += is_named(picked[k]) ? 1 : picked[k]->count;
-    }
-    return count;
+    pb_set_string(&g->kind, offer->kind);
+    pb_set_string(&g->value, offer->value);
+    g->count = is_named(offer) ? 0 : count;
+    pb_add(n_out, out, g);
 }
 
 /* Picks free resources until @count of those in @out satisfy @want. */
@@ -384,13 +330,13 @@ static void pick(const struct nodes *t, uint32_t i, const Swarm__V1__GenericReso
     Swarm__V1__GenericResource **g;
     size_t n = offered(t, i, &g);
 
-    count -= count_picked(*n_out, *out, want);
+    count -= count_matching(*n_out, *out, want);
     for (size_t j = 0; j < n && count > 0; j++) {
         if (!satisfies(g[j], want) ||
             (is_named(g[j]) && (find_claim(&t->rare[i], g[j]->kind, g[j]->value) != NULL ||
-                                count_picked(*n_out, *out, g[j]) > 0)))
+                                count_matching(*n_out, *out, g[j]) > 0)))
             continue;
-        (void)add_generic(n_out, out, g[j]->kind, g[j]->value, count);
+        add_generic(n_out, out, g[j], count);
         count = is_named(g[j]) ? count - 1 : 0;
     }
 }
@@ -416,15 +362,6 @@ bool nodes_port_free(const struct nodes *t, uint32_t i, const struct host_port *
 
     for (size_t j = 0; j < r->n_ports; j++) {
         if (r->ports[j].id == port->id && sw_host_ip_overlap(r->ports[j].ip, port->ip))
-            return false;
-    }
-    return true;
-}
-
-bool nodes_ports_free(const struct nodes *t, uint32_t i, const struct spec *spec)
-{
-    for (size_t k = 0; k < spec->n_host_ports; k++) {
-        if (!nodes_port_free(t, i, &spec->host_ports[k]))
             return false;
     }
     return true;

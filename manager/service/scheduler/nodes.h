@@ -33,7 +33,7 @@ struct node_rare {
     size_t n_ports;
 };
 
-struct nodes {
+struct nodes { /* all zero: empty */
     size_t n, cap;
     int64_t *total_cpu, *total_mem;
     int64_t *used_cpu, *used_mem; /* reservations of tasks assigned and not ended */
@@ -62,11 +62,9 @@ static inline bool nodes_can_catch_up(const struct nodes *t, uint64_t seen)
 /** nodes_is_ready() - true if @n is ready and neither paused nor drained. */
 bool nodes_is_ready(const Swarm__V1__Node *n);
 
-void nodes_init(struct nodes *t);
 void nodes_fini(struct nodes *t);
-/** nodes_put() - a node is new or changed. @n: borrowed until the next call for it.
- * Return: 0 or -ENOMEM. */
-int nodes_put(struct nodes *t, const Swarm__V1__Node *n);
+/** nodes_put() - a node is new or changed. @n: borrowed until the next call for it. */
+void nodes_put(struct nodes *t, const Swarm__V1__Node *n);
 void nodes_del(struct nodes *t, uint64_t key);
 uint32_t nodes_find(const struct nodes *t, uint64_t key); /* NODES_NONE when absent */
 
@@ -78,8 +76,8 @@ struct node_load {
     bool active; /* desired at most COMPLETE */
 };
 
-/** nodes_charge() - @load is there now. Return: 0 or -ENOMEM. */
-int nodes_charge(struct nodes *t, uint32_t i, const struct node_load *load);
+/** nodes_charge() - @load is there now. */
+void nodes_charge(struct nodes *t, uint32_t i, const struct node_load *load);
 void nodes_release(struct nodes *t, uint32_t i, const struct node_load *load);
 
 /** nodes_generic_total(), nodes_generic_free() - how many generic resources node @i offers that
@@ -96,7 +94,6 @@ void nodes_generic_pick(const struct nodes *t, uint32_t i, const struct spec *sp
                         Swarm__V1__GenericResource ***out);
 /** nodes_port_free() - true if no task on node @i has a host-mode port that conflicts with @port. */
 bool nodes_port_free(const struct nodes *t, uint32_t i, const struct host_port *port);
-bool nodes_ports_free(const struct nodes *t, uint32_t i, const struct spec *spec);
 /** nodes_load_permille() - the larger of reserved CPU and memory shares. */
 uint32_t nodes_load_permille(const struct nodes *t, uint32_t i);
 

@@ -24,13 +24,8 @@ struct scheduler *scheduler_new(void)
 {
     struct scheduler *s = sw_calloc(1, sizeof(*s));
 
-    if (s == NULL)
-        return NULL;
-    nodes_init(&s->nodes);
-    specs_init(&s->specs);
     policies_init(&s->policies);
     mover_init(&s->mover);
-    sw_map_init(&s->tentative);
     sw_list_init(&s->dirty);
     sw_list_init(&s->blocked);
     s->stale = true;
@@ -112,10 +107,11 @@ int sched_charge(struct scheduler *s, struct service_specs *svc, struct spec *sp
 {
     struct node_load load = { spec, generic, n_generic, active };
 
-    if (nodes_charge(&s->nodes, node, &load) < 0)
-        return -ENOMEM;
+    nodes_charge(&s->nodes, node, &load);
     spec->refs++;
-    return active ? specs_count_add(svc, node, 1) : 0;
+    if (active)
+        specs_count_add(svc, node, 1);
+    return 0;
 }
 
 void sched_release(struct scheduler *s, struct service_specs *svc, struct spec *spec, uint32_t node,
@@ -124,8 +120,8 @@ void sched_release(struct scheduler *s, struct service_specs *svc, struct spec *
     struct node_load load = { spec, generic, n_generic, active };
 
     nodes_release(&s->nodes, node, &load);
-    if (active && specs_count_add(svc, node, -1) < 0)
-        s->stale = true;
+    if (active)
+        specs_count_add(svc, node, -1);
     specs_unref(&s->specs, svc, spec);
 }
 
@@ -135,17 +131,13 @@ static void charge_task(struct scheduler *s, const Swarm__V1__Task *t)
     struct spec *spec = spec_of_charge(svc, t->spec_version);
     uint32_t node = nodes_find(&s->nodes, t->node);
 
-    if (spec == NULL && specs_put_unknown(&s->specs, t) == 0) {
-        svc = specs_service(&s->specs, t->service);
-        spec = spec_of_charge(svc, t->spec_version);
-    }
     if (spec == NULL)
-        s->stale = true;
-    else if (node == NODES_NONE)
+        spec = specs_put_unknown(&s->specs, t);
+    if (node == NODES_NONE)
         spec->refs++; /* its node is gone; release_task() does not know that it was so early */
-    else if (sched_charge(s, svc, spec, node, t->assigned_generic, t->n_assigned_generic,
-                          status_wanted(t)) < 0)
-        s->stale = true;
+    else
+        sched_charge(s, spec->svc, spec, node, t->assigned_generic, t->n_assigned_generic,
+                     status_wanted(t));
 }
 
 static void release_task(struct scheduler *s, const Swarm__V1__Task *t)
@@ -204,9 +196,8 @@ static void note_failure(struct scheduler *s, const Swarm__V1__Task *t)
          state != SWARM__V1__TASK_STATE__TASK_REJECTED))
         return;
     at = (int64_t)(t->status->applied_ns != 0 ? t->status->applied_ns : t->status->timestamp_ns);
-    (void)specs_failed(svc,
-                       (struct spec_failure){ t->spec_version, t->slot, node,
-                                              state == SWARM__V1__TASK_STATE__TASK_REJECTED, at });
+    specs_failed(svc, (struct spec_failure){ t->spec_version, t->slot, node,
+                                             state == SWARM__V1__TASK_STATE__TASK_REJECTED, at });
 }
 
 /* The specification of a task that has ended may be unknown here. */
@@ -258,9 +249,8 @@ static void note_service(struct scheduler *s, const struct view_change *c)
     if (c->after == NULL) {
         policies_del(&s->policies, specs_service(&s->specs, c->key));
         specs_del(&s->specs, c->key);
-    } else if (specs_put(&s->specs, c->after) < 0) {
-        s->stale = true;
     } else {
+        specs_put(&s->specs, c->after);
         policies_put(&s->policies, specs_service(&s->specs, c->key), c->before == NULL);
     }
 }
@@ -278,8 +268,8 @@ static void note(void *arg, const struct view_change *c)
         s->event = true;
         if (c->after == NULL)
             nodes_del(&s->nodes, c->key);
-        else if (nodes_put(&s->nodes, c->after) < 0)
-            s->stale = true;
+        else
+            nodes_put(&s->nodes, c->after);
         break;
     case VIEW_SERVICE:
         s->event |= c->before != NULL; /* a label that made its tasks wait may have changed */
@@ -305,8 +295,7 @@ static void note(void *arg, const struct view_change *c)
     case VIEW_KINDS:
         break;
     }
-    if (!s->stale)
-        mover_note(s, c);
+    mover_note(s, c);
 }
 
 void scheduler_note(struct scheduler *s, const struct view_change *c)
@@ -337,9 +326,9 @@ bool sched_load(struct scheduler *s, const struct view *v)
     }
     if (!view_loader_run(&s->loader, v, note, s))
         return false;
-    if (s->policies.unlinked && !s->stale)
+    if (s->policies.unlinked)
         link_policies(s, v);
-    return !s->stale;
+    return true;
 }
 
 void scheduler_retry(struct scheduler *s, const struct view *v,

@@ -75,7 +75,7 @@ size_t attempt_run(struct attempt *a, size_t budget);
  * @generic: borrowed for the call
  * @active:  it counts as one of the service's tasks there
  *
- * Return: 0; -ENOMEM, counts may then be wrong: the caller sets s->stale.
+ * Return: always 0.
  */
 int sched_charge(struct scheduler *s, struct service_specs *svc, struct spec *spec, uint32_t node,
                  Swarm__V1__GenericResource *const *generic, size_t n_generic, bool active);

@@ -15,8 +15,6 @@
 
 static void spec_free(struct spec *p)
 {
-    if (p == NULL)
-        return;
     sw_list_del(&p->dirty);
     sw_list_del(&p->blocked);
     constraint_fini(&p->constraints);
@@ -27,14 +25,12 @@ static void spec_free(struct spec *p)
     sw_free(p);
 }
 
-static int take_host_ports(struct spec *p, const Swarm__V1__EndpointSpec *e)
+static void take_host_ports(struct spec *p, const Swarm__V1__EndpointSpec *e)
 {
     p->ingress = e != NULL && e->routed;
     if (e == NULL || e->n_ports == 0)
-        return 0;
+        return;
     p->host_ports = sw_calloc(e->n_ports, sizeof(*p->host_ports));
-    if (p->host_ports == NULL)
-        return -ENOMEM;
     for (size_t i = 0; i < e->n_ports; i++) {
         const Swarm__V1__PortConfig *c = e->ports[i];
 
@@ -44,22 +40,18 @@ static int take_host_ports(struct spec *p, const Swarm__V1__EndpointSpec *e)
                 (struct host_port){ (uint32_t)c->protocol << 16 | c->published,
                                     sw_host_ip_of(c->host_ip) };
     }
-    return 0;
 }
 
-static int take_placement(struct spec *p)
+static void take_placement(struct spec *p)
 {
     const Swarm__V1__Placement *pl = p->task->placement;
     struct sw_err err;
-    int r;
 
     if (pl == NULL)
-        return 0;
+        return;
     p->max_replicas = pl->max_replicas;
-    r = constraint_parse(pl->constraints, pl->n_constraints, &p->constraints, &err);
-    if (r == SW_E_INVALID)
-        p->unsatisfiable = true;
-    return r == -ENOMEM ? r : 0;
+    p->unsatisfiable =
+        constraint_parse(pl->constraints, pl->n_constraints, &p->constraints, &err) < 0;
 }
 
 static struct spec *spec_new(uint64_t version, const Swarm__V1__TaskSpec *task,
@@ -68,16 +60,12 @@ static struct spec *spec_new(uint64_t version, const Swarm__V1__TaskSpec *task,
     static const Swarm__V1__TaskSpec empty = SWARM__V1__TASK_SPEC__INIT;
     struct spec *p = sw_calloc(1, sizeof(*p));
 
-    if (p == NULL)
-        return NULL;
     p->version = version;
     sw_list_init(&p->dirty);
     sw_list_init(&p->blocked);
     p->task = pb_clone(task != NULL ? task : &empty);
-    if (p->task == NULL || take_placement(p) < 0 || take_host_ports(p, endpoint) < 0) {
-        spec_free(p);
-        return NULL;
-    }
+    take_placement(p);
+    take_host_ports(p, endpoint);
     if (p->task->resources != NULL && p->task->resources->reservations != NULL) {
         const Swarm__V1__Resources *r = p->task->resources->reservations;
 
@@ -98,11 +86,6 @@ static void service_free(struct service_specs *svc)
     sw_free(svc->counts);
     sw_free(svc->failures);
     sw_free(svc);
-}
-
-void specs_init(struct specs *s)
-{
-    sw_map_init(&s->services);
 }
 
 void specs_fini(struct specs *s)
@@ -150,71 +133,54 @@ struct spec *specs_find(const struct service_specs *svc, uint64_t version)
     return exact(svc, svc->msg->spec_version);
 }
 
-static int add_version(struct service_specs *svc, uint64_t version, const Swarm__V1__TaskSpec *task,
-                       const Swarm__V1__EndpointSpec *endpoint)
+static struct spec *add_version(struct service_specs *svc, uint64_t version,
+                                const Swarm__V1__TaskSpec *task,
+                                const Swarm__V1__EndpointSpec *endpoint)
 {
-    struct spec **grown;
-    struct spec *p;
+    struct spec *p = exact(svc, version);
 
-    if (exact(svc, version) != NULL)
-        return 0;
-    grown = sw_realloc(svc->specs, (svc->n_specs + 1) * sizeof(struct spec *));
-    if (grown == NULL)
-        return -ENOMEM;
-    svc->specs = grown;
-    p = spec_new(version, task, endpoint);
-    if (p == NULL)
-        return -ENOMEM;
-    p->svc = svc;
-    svc->specs[svc->n_specs++] = p;
-    return 0;
+    if (p == NULL) {
+        p = spec_new(version, task, endpoint);
+        p->svc = svc;
+        svc->specs = sw_realloc(svc->specs, (svc->n_specs + 1) * sizeof(struct spec *));
+        svc->specs[svc->n_specs++] = p;
+    }
+    return p;
 }
 
 static struct service_specs *service_made(struct specs *s, uint64_t key)
 {
     struct service_specs *svc = specs_service(s, key);
 
-    if (svc != NULL)
-        return svc;
-    svc = sw_calloc(1, sizeof(*svc));
-    if (svc == NULL)
-        return NULL;
-    svc->key = key;
-    if (sw_map_put(&s->services, key, svc) < 0) {
-        sw_free(svc);
-        return NULL;
+    if (svc == NULL) {
+        svc = sw_calloc(1, sizeof(*svc));
+        svc->key = key;
+        sw_map_set(&s->services, key, svc);
     }
     return svc;
 }
 
-int specs_put_unknown(struct specs *s, const Swarm__V1__Task *t)
+struct spec *specs_put_unknown(struct specs *s, const Swarm__V1__Task *t)
 {
     Swarm__V1__EndpointSpec e = SWARM__V1__ENDPOINT_SPEC__INIT;
-    struct service_specs *svc = service_made(s, t->service);
 
     e.n_ports = t->n_ports;
     e.ports = t->ports;
-    return svc != NULL
-               ? add_version(svc, t->spec_version, t->origin != NULL ? t->origin->spec : NULL, &e)
-               : -ENOMEM;
+    return add_version(service_made(s, t->service), t->spec_version,
+                       t->origin != NULL ? t->origin->spec : NULL, &e);
 }
 
-int specs_put(struct specs *s, const Swarm__V1__Service *msg)
+void specs_put(struct specs *s, const Swarm__V1__Service *msg)
 {
     struct service_specs *svc = service_made(s, msg->meta->key);
-    int r = 0;
 
-    if (svc == NULL)
-        return -ENOMEM;
     svc->msg = msg;
-    for (size_t i = 0; r == 0 && i < msg->n_history; i++)
-        r = add_version(svc, msg->history[i]->spec_version, msg->history[i]->task,
-                        msg->history[i]->endpoint);
-    if (r == 0 && msg->spec != NULL)
-        r = add_version(svc, msg->spec_version, msg->spec->task, msg->spec->endpoint);
-    if (r == 0)
-        specs_tidy(s, svc);
-    return r;
+    for (size_t i = 0; i < msg->n_history; i++)
+        (void)add_version(svc, msg->history[i]->spec_version, msg->history[i]->task,
+                          msg->history[i]->endpoint);
+    if (msg->spec != NULL)
+        (void)add_version(svc, msg->spec_version, msg->spec->task, msg->spec->endpoint);
+    specs_tidy(s, svc);
 }
 
 static bool in_history(const struct service_specs *svc, uint64_t version)
@@ -282,7 +248,7 @@ uint32_t specs_count(const struct service_specs *svc, uint32_t node)
     return svc->cap_counts != 0 ? svc->counts[probe(svc, node)].n : 0;
 }
 
-static int grow_counts(struct service_specs *svc)
+static void grow_counts(struct service_specs *svc)
 {
     struct service_specs next = *svc;
 
@@ -290,8 +256,6 @@ static int grow_counts(struct service_specs *svc)
     while (next.cap_counts < svc->n_counts * 2 + 2)
         next.cap_counts *= 2;
     next.counts = sw_calloc(next.cap_counts, sizeof(*next.counts));
-    if (next.counts == NULL)
-        return -ENOMEM;
     next.n_counts = 0;
     for (size_t i = 0; i < svc->cap_counts; i++) {
         if (svc->counts[i].n != 0) { /* entries that fell to zero are dropped */
@@ -301,15 +265,14 @@ static int grow_counts(struct service_specs *svc)
     }
     sw_free(svc->counts);
     *svc = next;
-    return 0;
 }
 
-int specs_count_add(struct service_specs *svc, uint32_t node, int delta)
+void specs_count_add(struct service_specs *svc, uint32_t node, int delta)
 {
     struct spec_count *c;
 
-    if ((svc->n_counts + 1) * 4 > svc->cap_counts * 3 && grow_counts(svc) < 0)
-        return -ENOMEM;
+    if ((svc->n_counts + 1) * 4 > svc->cap_counts * 3)
+        grow_counts(svc);
     c = &svc->counts[probe(svc, node)];
     if (c->node == 0) {
         c->node = node + 1;
@@ -319,25 +282,16 @@ int specs_count_add(struct service_specs *svc, uint32_t node, int delta)
         c->n++;
     else if (c->n > 0)
         c->n--;
-    return 0;
 }
 
 /* ---- recent failures ------------------------------------------------------------------------ */
 
-int specs_failed(struct service_specs *svc, struct spec_failure failure)
+void specs_failed(struct service_specs *svc, struct spec_failure failure)
 {
-    struct spec_failure *f;
-
-    if (svc->n_failures == MAX_FAILURES_KEPT) {
-        memmove(svc->failures, svc->failures + 1, (svc->n_failures - 1) * sizeof(*f));
-        svc->n_failures--;
-    }
-    f = sw_realloc(svc->failures, (svc->n_failures + 1) * sizeof(*f));
-    if (f == NULL)
-        return -ENOMEM;
-    svc->failures = f;
-    f[svc->n_failures++] = failure;
-    return 0;
+    if (svc->n_failures == MAX_FAILURES_KEPT)
+        memmove(svc->failures, svc->failures + 1, --svc->n_failures * sizeof(failure));
+    svc->failures = sw_realloc(svc->failures, (svc->n_failures + 1) * sizeof(failure));
+    svc->failures[svc->n_failures++] = failure;
 }
 
 unsigned specs_failures(const struct service_specs *svc, uint64_t version, uint32_t node,

@@ -78,21 +78,20 @@ struct service_specs {
     struct policy *policy; /* owned; NULL for most services, and once @msg is NULL */
 };
 
-struct specs {
+struct specs {              /* all zero: empty */
     struct sw_map services; /* key -> struct service_specs */
 };
 
-void specs_init(struct specs *s);
 void specs_fini(struct specs *s);
 /** specs_clear_some() - forget some hundred services. Return: true when none is left. */
 bool specs_clear_some(struct specs *s);
-/** specs_put() - a service is new or changed. Return: 0 or -ENOMEM. */
-int specs_put(struct specs *s, const Swarm__V1__Service *msg);
+/** specs_put() - a service is new or changed. */
+void specs_put(struct specs *s, const Swarm__V1__Service *msg);
 /** specs_del() - it is gone; what its tasks use stays until they end. */
 void specs_del(struct specs *s, uint64_t key);
 /** specs_put_unknown() - a task runs on whose service was removed under an earlier leader: what it
- * reserves is in the specification that was left to it, its ports are in the task. */
-int specs_put_unknown(struct specs *s, const Swarm__V1__Task *t);
+ * reserves is in the specification that was left to it, its ports are in the task. Return: its version. */
+struct spec *specs_put_unknown(struct specs *s, const Swarm__V1__Task *t);
 struct service_specs *specs_service(const struct specs *s, uint64_t key);
 /** specs_find() - the specification of a task; that of the current version when its own is unknown,
  * as view_task_spec() has it. NULL: unknown. */
@@ -103,9 +102,9 @@ void specs_unref(struct specs *s, struct service_specs *svc, struct spec *spec);
 void specs_tidy(struct specs *s, struct service_specs *svc);
 
 uint32_t specs_count(const struct service_specs *svc, uint32_t node);
-int specs_count_add(struct service_specs *svc, uint32_t node, int delta); /* 0 or -ENOMEM */
-/** specs_failed() - record a task that failed or was rejected. Return: 0; -ENOMEM. */
-int specs_failed(struct service_specs *svc, struct spec_failure failure);
+void specs_count_add(struct service_specs *svc, uint32_t node, int delta);
+/** specs_failed() - record a task that failed or was rejected. */
+void specs_failed(struct service_specs *svc, struct spec_failure failure);
 /** specs_failures() - how often tasks of @version failed on @node since @since_ns. */
 unsigned specs_failures(const struct service_specs *svc, uint64_t version, uint32_t node,
                         int64_t since_ns);

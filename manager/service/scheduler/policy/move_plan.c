@@ -101,8 +101,8 @@ static void add_move(struct planner *p, const struct movable *m, uint32_t to)
     if (leaving == 0)
         p->sources[p->f.leaving.len] = m->node;
     sw_map_set(&p->f.leaving, (uint64_t)m->node + 1, (void *)(leaving + 1));
-    (void)nodes_charge(&p->plan->s->nodes, to, &load);
-    (void)specs_count_add(p->plan->policy->svc, to, 1);
+    nodes_charge(&p->plan->s->nodes, to, &load);
+    specs_count_add(p->plan->policy->svc, to, 1);
     if (p->f.spec->n_generic > 0) /* the charge does not include them */
         p->avoided[p->f.n_avoided++] = to;
     p->plan->moves[p->plan->n_moves++] = (struct move){ m->task, to };
@@ -114,7 +114,7 @@ static void release_destinations(struct planner *p)
 
     for (size_t i = 0; i < p->plan->n_moves; i++) {
         nodes_release(&p->plan->s->nodes, p->plan->moves[i].to, &load);
-        (void)specs_count_add(p->plan->policy->svc, p->plan->moves[i].to, -1);
+        specs_count_add(p->plan->policy->svc, p->plan->moves[i].to, -1);
     }
 }
 

@@ -128,8 +128,8 @@ static void compare_choices(uint64_t service)
     for (; n < SW_ARRAY_LEN(chosen) && place_choose(p, &c) == 0; n++) {
         assert_int_equal(c.node, best_of_all(&f));
         chosen[n] = c.node;
-        assert_int_equal(nodes_charge(&s->nodes, c.node, &load), 0);
-        assert_int_equal(specs_count_add(svc, c.node, 1), 0);
+        nodes_charge(&s->nodes, c.node, &load);
+        specs_count_add(svc, c.node, 1);
         place_charged(p, c.node);
     }
     if (n < SW_ARRAY_LEN(chosen))
@@ -138,7 +138,7 @@ static void compare_choices(uint64_t service)
     sw_map_fini(&f.leaving);
     while (n-- > 0) {
         nodes_release(&s->nodes, chosen[n], &load);
-        assert_int_equal(specs_count_add(svc, chosen[n], -1), 0);
+        specs_count_add(svc, chosen[n], -1);
     }
 }
 
@@ -161,10 +161,9 @@ static void change_something(uint64_t service)
         model_scale(&m, service, model_below(&m, 2 * n_nodes));
     } else if (what < 12) {
         for (unsigned i = 0; i < SCHED_MAX_FAILURES; i++)
-            (void)specs_failed(svc,
-                               (struct spec_failure){ .version = svc->msg->spec_version,
-                                                      .node = nodes_find(&m.sched->nodes, node),
-                                                      .at_ns = m.now_ns });
+            specs_failed(svc, (struct spec_failure){ .version = svc->msg->spec_version,
+                                                     .node = nodes_find(&m.sched->nodes, node),
+                                                     .at_ns = m.now_ns });
     } else if (what == 12) {
         model_advance(&m, SCHED_FAILURE_WINDOW_NS / 3);
     } else {
