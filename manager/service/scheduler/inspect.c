@@ -158,17 +158,6 @@ static int check_filter(const struct group *g, const struct filter_run *f, enum 
                       filter_types[filter].name, sw_buf_str(&reason));
 }
 
-static void charge_member(struct group *g, const struct filter_run *f)
-{
-    struct tentative *t = &g->charged[g->n_charged];
-
-    t->svc = specs_service(&g->s->specs, f->svc->key);
-    t->spec = specs_find(t->svc, f->spec->version);
-    nodes_generic_pick(&g->s->nodes, g->node, t->spec, &t->n_generic, &t->generic);
-    (void)sched_charge(g->s, t->svc, t->spec, g->node, t->generic, t->n_generic, true);
-    g->n_charged++;
-}
-
 /* An affinity may refer to another member, so it is checked when all have been added. */
 static int add_member(struct group *g, const struct inspect_member *m, struct sw_err *err)
 {
@@ -178,23 +167,14 @@ static int add_member(struct group *g, const struct inspect_member *m, struct sw
         if (filter != FILTER_AFFINITY && check_filter(g, &f, filter, err) < 0)
             return err->code;
     }
-    if (m->runs && f.spec != NULL)
-        charge_member(g, &f);
-    return 0;
-}
+    if (m->runs && f.spec != NULL) {
+        struct spec *spec = specs_find(f.svc, f.spec->version);
 
-static void release_members(struct group *g, size_t n)
-{
-    for (size_t i = 0; i < n; i++) {
-        struct tentative *t = &g->charged[i];
-
-        if (i < g->n_charged)
-            sched_release(g->s, t->svc, t->spec, g->node, t->generic, t->n_generic, true);
-        while (t->n_generic > 0)
-            pb_free(t->generic[--t->n_generic]);
-        sw_free(t->generic);
+        g->charged[g->n_charged] =
+            (struct tentative){ .svc = spec->svc, .spec = spec, .node = g->node };
+        sched_reserve(g->s, &g->charged[g->n_charged++]);
     }
-    sw_free(g->charged);
+    return 0;
 }
 
 int inspect_group(struct scheduler *s, const struct view *v, const struct inspect_member *members,
@@ -215,6 +195,8 @@ int inspect_group(struct scheduler *s, const struct view *v, const struct inspec
 
         r = members[i].runs ? check_filter(&g, &f, FILTER_AFFINITY, err) : 0;
     }
-    release_members(&g, n);
+    for (size_t i = 0; i < g.n_charged; i++)
+        sched_unreserve(s, &g.charged[i]);
+    sw_free(g.charged);
     return r;
 }

@@ -233,3 +233,13 @@ void place_charged(struct place *p, uint32_t node)
     candidates_remove(&p->search, 0);
     check_node(p, node);
 }
+
+uint32_t place_best(struct place_cache *c, const struct filter_run *f, int64_t now_ns)
+{
+    struct place *p = place_new(c, f, now_ns);
+    struct candidate best;
+    int r = place_choose(p, &best);
+
+    place_free(p);
+    return r == 0 ? best.node : NODES_NONE;
+}

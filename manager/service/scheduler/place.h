@@ -52,5 +52,7 @@ void place_free(struct place *p);
 int place_choose(struct place *p, struct candidate *out);
 /** place_charged() - @node, which was just chosen, has one task more. */
 void place_charged(struct place *p, uint32_t node);
+/** place_best() - Return: the index of the best node for one task of f->spec; NODES_NONE if none fits. */
+uint32_t place_best(struct place_cache *c, const struct filter_run *f, int64_t now_ns);
 
 #endif

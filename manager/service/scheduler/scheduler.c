@@ -12,6 +12,7 @@
 #include "common/base/alloc.h"
 #include "manager/service/scheduler/policy/affinity.h"
 #include "manager/service/scheduler/scheduler_priv.h"
+#include "manager/view/predicates.h"
 #include "manager/view/resource/holds.h"
 #include "manager/view/status.h"
 #include "manager/volume/local_volume.h"
@@ -32,11 +33,16 @@ struct scheduler *scheduler_new(void)
     return s;
 }
 
+static void free_generic(struct tentative *t)
+{
+    while (t->n_generic > 0)
+        pb_free(t->generic[--t->n_generic]);
+    sw_free(sw_steal(t->generic));
+}
+
 void sched_tentative_free(struct tentative *t)
 {
-    for (size_t i = 0; i < t->n_generic; i++)
-        pb_free(t->generic[i]);
-    sw_free(t->generic);
+    free_generic(t);
     sw_free(t);
 }
 
@@ -95,11 +101,11 @@ static bool is_unplaced(const Swarm__V1__Task *t)
 }
 
 /* The version a task was charged with, never another one: charge and release must agree. */
-static struct spec *spec_of_charge(const struct service_specs *svc, uint64_t version)
+static struct spec *spec_of_charge(const struct scheduler *s, const Swarm__V1__Task *t)
 {
-    struct spec *p = svc != NULL ? specs_find(svc, version) : NULL;
+    struct spec *p = specs_lookup(&s->specs, t->service, t->spec_version);
 
-    return p != NULL && p->version == version ? p : NULL;
+    return p != NULL && p->version == t->spec_version ? p : NULL;
 }
 
 int sched_charge(struct scheduler *s, struct service_specs *svc, struct spec *spec, uint32_t node,
@@ -125,10 +131,21 @@ void sched_release(struct scheduler *s, struct service_specs *svc, struct spec *
     specs_unref(&s->specs, svc, spec);
 }
 
+void sched_reserve(struct scheduler *s, struct tentative *t)
+{
+    nodes_generic_pick(&s->nodes, t->node, t->spec, &t->n_generic, &t->generic);
+    sched_charge(s, t->svc, t->spec, t->node, t->generic, t->n_generic, true);
+}
+
+void sched_unreserve(struct scheduler *s, struct tentative *t)
+{
+    sched_release(s, t->svc, t->spec, t->node, t->generic, t->n_generic, true);
+    free_generic(t);
+}
+
 static void charge_task(struct scheduler *s, const Swarm__V1__Task *t)
 {
-    struct service_specs *svc = specs_service(&s->specs, t->service);
-    struct spec *spec = spec_of_charge(svc, t->spec_version);
+    struct spec *spec = spec_of_charge(s, t);
     uint32_t node = nodes_find(&s->nodes, t->node);
 
     if (spec == NULL)
@@ -142,17 +159,16 @@ static void charge_task(struct scheduler *s, const Swarm__V1__Task *t)
 
 static void release_task(struct scheduler *s, const Swarm__V1__Task *t)
 {
-    struct service_specs *svc = specs_service(&s->specs, t->service);
-    struct spec *spec = spec_of_charge(svc, t->spec_version);
+    struct spec *spec = spec_of_charge(s, t);
     uint32_t node = nodes_find(&s->nodes, t->node);
 
     if (spec == NULL || spec->refs == 0)
         return;
     if (node != NODES_NONE)
-        sched_release(s, svc, spec, node, t->assigned_generic, t->n_assigned_generic,
+        sched_release(s, spec->svc, spec, node, t->assigned_generic, t->n_assigned_generic,
                       status_wanted(t));
     else
-        specs_unref(&s->specs, svc, spec);
+        specs_unref(&s->specs, spec->svc, spec);
 }
 
 static void drop_tentative(struct scheduler *s, uint64_t task)
@@ -161,8 +177,8 @@ static void drop_tentative(struct scheduler *s, uint64_t task)
 
     if (t == NULL)
         return;
-    sched_release(s, t->svc, t->spec, t->node, t->generic, t->n_generic, true);
-    sched_tentative_free(t);
+    sched_unreserve(s, t);
+    sw_free(t);
 }
 
 /* ---- what is pending ------------------------------------------------------------------------ */
@@ -175,8 +191,7 @@ static void make_dirty(struct scheduler *s, struct spec *p)
 
 static void enqueue(struct scheduler *s, const Swarm__V1__Task *t)
 {
-    struct service_specs *svc = specs_service(&s->specs, t->service);
-    struct spec *p = svc != NULL ? specs_find(svc, t->spec_version) : NULL;
+    struct spec *p = specs_lookup(&s->specs, t->service, t->spec_version);
 
     if (p == NULL)
         return; /* its service is gone: the orchestrator removes it */
@@ -203,10 +218,9 @@ static void note_failure(struct scheduler *s, const Swarm__V1__Task *t)
 /* The specification of a task that has ended may be unknown here. */
 static bool may_have_volumes(const struct scheduler *s, const Swarm__V1__Task *t)
 {
-    const struct service_specs *svc = specs_service(&s->specs, t->service);
-    const struct spec *p = svc != NULL ? specs_find(svc, t->spec_version) : NULL;
+    const struct spec *p = specs_lookup(&s->specs, t->service, t->spec_version);
 
-    return t->volume != NULL || (p != NULL && local_data_any(svc->msg, p->task));
+    return t->volume != NULL || (p != NULL && local_data_any(p->svc->msg, p->task));
 }
 
 /* True for most new statuses of a running task. */
@@ -391,7 +405,7 @@ static int64_t unblock(struct scheduler *s, int64_t now_ns)
             retry(s, p);
         } else {
             s->event = true;
-            wake = wake == 0 ? p->not_before_ns : SW_MIN(wake, p->not_before_ns);
+            wake = sched_earlier(wake, p->not_before_ns);
         }
     }
     return wake;
@@ -490,7 +504,7 @@ static void order_by_affinity(struct scheduler *s)
         if (p != NULL && p->labels.affinity.n > 0) {
             sw_list_del(l);
             sw_list_push_back(&s->dirty, l);
-        } else if (p != NULL && p->avoiders.n > 0 && anti_affinity_is_exempt(p->svc)) {
+        } else if (p != NULL && p->avoiders.n > 0 && mode_is_global(p->svc->msg->spec)) {
             sw_list_del(l);
             sw_list_push_front(&s->dirty, l);
         }
@@ -531,7 +545,6 @@ static void place_all(struct scheduler *s, struct attempt *a)
 int64_t scheduler_step(struct scheduler *s, const struct view *v, int64_t now_ns, struct txn *txn)
 {
     struct attempt a = { .now_ns = now_ns, .txn = txn, .f = { .view = v } };
-    int64_t check;
     int64_t wake;
 
     if (!sched_load(s, v))
@@ -548,17 +561,9 @@ int64_t scheduler_step(struct scheduler *s, const struct view *v, int64_t now_ns
     order_by_affinity(s);
     order_by_version(s);
     place_all(s, &a);
-    check = s->stale ? 0 : mover_step(s, v, now_ns, txn);
-    if (check != 0 && (wake == 0 || check < wake))
-        wake = check;
-    check = s->stale ? 0 : reboots_step(s, v, now_ns, txn);
-    if (check != 0 && (wake == 0 || check < wake))
-        wake = check;
+    wake = sched_earlier(wake, s->stale ? 0 : mover_step(s, v, now_ns, txn));
+    wake = sched_earlier(wake, s->stale ? 0 : reboots_step(s, v, now_ns, txn));
     if (volume_tracker_end(&s->volumes, txn) || s->stale || !sw_list_empty(&s->dirty))
         return now_ns;
-    if (s->volume_retry_ns != 0 && (wake == 0 || s->volume_retry_ns < wake))
-        wake = s->volume_retry_ns;
-    if (s->writers.deadline_ns != 0 && (wake == 0 || s->writers.deadline_ns < wake))
-        wake = s->writers.deadline_ns;
-    return wake;
+    return sched_earlier(wake, sched_earlier(s->volume_retry_ns, s->writers.deadline_ns));
 }

@@ -62,6 +62,12 @@ struct attempt {
     bool full; /* output: no node could take another ordinary task */
 };
 
+/** sched_earlier() - the earlier of two times, where 0 means never. */
+static inline int64_t sched_earlier(int64_t a_ns, int64_t b_ns)
+{
+    return a_ns == 0 || (b_ns != 0 && b_ns < a_ns) ? b_ns : a_ns;
+}
+
 /** sched_load() - do a bounded part of filling the tables from @v, if they are stale. Return: true
  * when they are complete. */
 bool sched_load(struct scheduler *s, const struct view *v);
@@ -82,6 +88,10 @@ int sched_charge(struct scheduler *s, struct service_specs *svc, struct spec *sp
 /** sched_release() - undo sched_charge() with the same arguments. */
 void sched_release(struct scheduler *s, struct service_specs *svc, struct spec *spec, uint32_t node,
                    Swarm__V1__GenericResource *const *generic, size_t n_generic, bool active);
+/** sched_reserve() - pick the generic resources for a task of @t->spec on @t->node, and charge it. */
+void sched_reserve(struct scheduler *s, struct tentative *t);
+/** sched_unreserve() - release the charge of @t and free its generic resources. */
+void sched_unreserve(struct scheduler *s, struct tentative *t);
 void sched_tentative_free(struct tentative *t); /* charges are not touched */
 
 #endif

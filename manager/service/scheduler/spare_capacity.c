@@ -26,14 +26,14 @@ struct trial {
 static void add_task(struct trial *t, const struct view_task *task)
 {
     const Swarm__V1__Service *s = task->service != NULL ? task->service->s : NULL;
-    struct service_specs *svc = specs_service(&t->s->specs, task->t->service);
-    struct spec *spec = s != NULL && svc != NULL ? specs_find(svc, s->spec_version) : NULL;
+    struct spec *spec =
+        s != NULL ? specs_lookup(&t->s->specs, task->t->service, s->spec_version) : NULL;
 
     if (spec == NULL || !task_is_live(task->t) || mode_is_global(s->spec))
         return;
-    t->all[t->n++] = (struct replacement){ .task = task,
-                                           .at = { .svc = svc, .spec = spec, .node = NODES_NONE },
-                                           .retry = true };
+    t->all[t->n++] = (struct replacement){
+        .task = task, .at = { .svc = spec->svc, .spec = spec, .node = NODES_NONE }, .retry = true
+    };
 }
 
 /* Tasks with constraints come first, so that others do not use up their nodes. */
@@ -49,21 +49,6 @@ static int by_demand(const void *left, const void *right)
     if (a->cpu != b->cpu)
         return a->cpu > b->cpu ? -1 : 1;
     return a->svc->key < b->svc->key ? -1 : a->svc->key > b->svc->key;
-}
-
-static void charge(struct scheduler *s, struct tentative *at, uint32_t node)
-{
-    at->node = node;
-    nodes_generic_pick(&s->nodes, node, at->spec, &at->n_generic, &at->generic);
-    (void)sched_charge(s, at->svc, at->spec, node, at->generic, at->n_generic, true);
-}
-
-static void release(struct scheduler *s, struct tentative *at)
-{
-    sched_release(s, at->svc, at->spec, at->node, at->generic, at->n_generic, true);
-    while (at->n_generic > 0)
-        pb_free(at->generic[--at->n_generic]);
-    sw_free(at->generic);
 }
 
 /* Return: true if a node took the task. */
@@ -82,7 +67,8 @@ static bool try_nodes(struct trial *t, struct replacement *r)
             return false;
         t->q->looks++;
         if (filter_node(&f, t->next)) {
-            charge(t->s, &r->at, t->next);
+            r->at.node = t->next;
+            sched_reserve(t->s, &r->at);
             return true;
         }
     }
@@ -126,7 +112,7 @@ void spare_capacity_check(struct scheduler *s, struct spare_query *q)
         continue;
     for (struct replacement *r = t.all; r < t.all + t.n; r++) {
         if (r->at.node != NODES_NONE)
-            release(s, &r->at);
+            sched_unreserve(s, &r->at);
         else if (r->reason != NULL)
             q->unplaced(q->arg, r->task, r->reason);
         else

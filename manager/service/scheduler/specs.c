@@ -133,6 +133,13 @@ struct spec *specs_find(const struct service_specs *svc, uint64_t version)
     return exact(svc, svc->msg->spec_version);
 }
 
+struct spec *specs_lookup(const struct specs *s, uint64_t service, uint64_t version)
+{
+    const struct service_specs *svc = specs_service(s, service);
+
+    return svc != NULL ? specs_find(svc, version) : NULL;
+}
+
 static struct spec *add_version(struct service_specs *svc, uint64_t version,
                                 const Swarm__V1__TaskSpec *task,
                                 const Swarm__V1__EndpointSpec *endpoint)

@@ -96,6 +96,8 @@ struct service_specs *specs_service(const struct specs *s, uint64_t key);
 /** specs_find() - the specification of a task; that of the current version when its own is unknown,
  * as view_task_spec() has it. NULL: unknown. */
 struct spec *specs_find(const struct service_specs *svc, uint64_t version);
+/** specs_lookup() - likewise, by the key of the service. */
+struct spec *specs_lookup(const struct specs *s, uint64_t service, uint64_t version);
 /** specs_unref() - one charged task less; forgets versions and services nobody needs. */
 void specs_unref(struct specs *s, struct service_specs *svc, struct spec *spec);
 /** specs_tidy() - forget what is no longer needed; called when pending lists are empty. */

@@ -71,12 +71,6 @@ static char *program_key(const Swarm__V1__Mount *m, const Swarm__V1__ContainerSp
 
 /* ---- the index ------------------------------------------------------------------------------- */
 
-static void source_free(struct source *s)
-{
-    sw_free(s->key);
-    sw_free(s);
-}
-
 /* @key: owned. */
 static struct source *source_get(struct stopping_writers *w, char *key)
 {
@@ -102,7 +96,8 @@ static void writer_remove(struct stopping_writers *w, struct writer *writer)
         sw_list_del(&writer->mounts[i].link);
         if (sw_list_empty(&s->mounts)) {
             (void)sw_strmap_del(&w->by_source, s->key);
-            source_free(s);
+            sw_free(s->key);
+            sw_free(s);
         }
     }
     sw_free(writer);
@@ -181,7 +176,6 @@ void stopping_writers_note(struct stopping_writers *w, const struct specs *specs
 {
     struct writer *known = w->by_task.len > 0 ? sw_map_get(&w->by_task, task) : NULL;
     const Swarm__V1__Annotations *service;
-    const struct service_specs *svc;
     const struct spec *spec;
     uint32_t node;
 
@@ -190,12 +184,12 @@ void stopping_writers_note(struct stopping_writers *w, const struct specs *specs
             writer_remove(w, known);
         return;
     }
-    svc = known == NULL ? specs_service(specs, after->service) : NULL;
-    spec = svc != NULL ? specs_find(svc, after->spec_version) : NULL;
+    spec = known == NULL ? specs_lookup(specs, after->service, after->spec_version) : NULL;
     if (spec == NULL || spec->task->container == NULL || spec->task->container->n_mounts == 0)
         return;
-    service = after->origin != NULL ? after->origin->annotations
-                                    : (svc->msg != NULL ? svc->msg->spec->annotations : NULL);
+    service = after->origin != NULL
+                  ? after->origin->annotations
+                  : (spec->svc->msg != NULL ? spec->svc->msg->spec->annotations : NULL);
     node = nodes_find(nodes, after->node);
     if (service == NULL || node == NODES_NONE)
         return;

@@ -57,17 +57,12 @@ static const struct policy *avoided_on(const struct filter_run *f, uint32_t node
     return NULL;
 }
 
-bool anti_affinity_is_exempt(const struct service_specs *svc)
-{
-    return mode_is_global(svc->msg->spec);
-}
-
 /* Return: a service on @node that has an anti-affinity to f->svc, or NULL. */
 static const struct policy *avoider_on(const struct filter_run *f, uint32_t node)
 {
     const struct policy *p = f->svc->policy;
 
-    if (anti_affinity_is_exempt(f->svc))
+    if (mode_is_global(f->svc->msg->spec))
         return NULL; /* it has no other node, so the other service is moved */
     for (size_t i = 0; i < p->avoiders.n; i++) {
         if (specs_count(p->avoiders.v[i]->svc, node) > 0)

@@ -17,9 +17,6 @@ void affinity_describe(const struct filter_run *f, uint32_t node, struct sw_buf 
 /** anti_affinity_passes() - true if no service is on @node to which f->svc has an anti-affinity, or
  * which has one to f->svc. The latter does not keep a global service from its node. */
 bool anti_affinity_passes(const struct filter_run *f, uint32_t node);
-/** anti_affinity_is_exempt() - true if @svc is global, so that the anti-affinities of other services
- * do not restrict it. The service must exist. */
-bool anti_affinity_is_exempt(const struct service_specs *svc);
 /** anti_affinity_describe() - append the first such service. */
 void anti_affinity_describe(const struct filter_run *f, uint32_t node, struct sw_buf *out);
 

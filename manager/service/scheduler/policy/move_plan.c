@@ -205,21 +205,18 @@ static bool must_leave(const struct planner *p, uint32_t node)
 
 static void restore_affinity(struct planner *p)
 {
-    int r = 0;
-
-    for (size_t i = 0; r == 0 && i < p->n_tasks && !is_full(p); i++) {
-        struct candidate best;
-        struct place *place;
+    for (size_t i = 0; i < p->n_tasks && !is_full(p); i++) {
+        uint32_t to;
 
         if (!must_leave(p, p->tasks[i].node))
             continue;
-        place = place_new(&p->plan->s->places, &p->f, p->plan->now_ns);
-        r = place_choose(place, &best);
-        place_free(place);
-        if (r == 0)
-            add_move(p, &p->tasks[i], best.node);
+        to = place_best(&p->plan->s->places, &p->f, p->plan->now_ns);
+        if (to == NODES_NONE) {
+            p->plan->lacks_room = true;
+            return;
+        }
+        add_move(p, &p->tasks[i], to);
     }
-    p->plan->lacks_room |= r == PLACE_NONE;
 }
 
 /* ---- balance --------------------------------------------------------------------------------- */

@@ -245,11 +245,6 @@ static size_t check(struct scheduler *s, struct policy *p, const struct view *v,
 
 /* ---- a step ---------------------------------------------------------------------------------- */
 
-static void wake_at(struct mover *m, int64_t at_ns)
-{
-    m->due_ns = m->due_ns == 0 ? at_ns : SW_MIN(m->due_ns, at_ns);
-}
-
 static void mark_all(struct scheduler *s)
 {
     sw_list_each(l, &s->policies.all)
@@ -275,7 +270,7 @@ static void run_timers(struct scheduler *s, const struct view *v, int64_t now_ns
         if (p->mover.due_ns <= now_ns && looks < LOOKS_PER_STEP)
             looks += check(s, p, v, now_ns, txn);
         else
-            wake_at(&s->mover, SW_MAX(p->mover.due_ns, now_ns));
+            s->mover.due_ns = sched_earlier(s->mover.due_ns, SW_MAX(p->mover.due_ns, now_ns));
     }
 }
 
@@ -292,7 +287,7 @@ int64_t mover_step(struct scheduler *s, const struct view *v, int64_t now_ns, st
 
         p->mover.due_ns = now_ns + p->labels.delay_ns;
         set_state(m, p, MOVER_TIMER);
-        wake_at(m, p->mover.due_ns);
+        m->due_ns = sched_earlier(m->due_ns, p->mover.due_ns);
     }
     return m->due_ns;
 }

@@ -31,11 +31,8 @@ struct pass {
     int64_t now_ns;
     struct txn *txn;
     struct sw_map moving; /* service key -> 1 + the number of its moves in progress */
-    struct {
-        struct service_specs *svc;
-        struct spec *spec;
-        uint32_t node;
-    } charged[MOVES_PER_PASS]; /* the destinations, so that the next choice sees them */
+    struct tentative
+        charged[MOVES_PER_PASS]; /* the destinations, so that the next choice sees them */
     size_t n_charged;
     bool unfinished;
     const struct view_task *failed;
@@ -48,13 +45,11 @@ static void forget_attempts(struct reboots *r)
     for (size_t it = 0; (a = sw_map_next(&r->attempts, &it)) != NULL;)
         sw_free(a);
     sw_map_fini(&r->attempts);
-    sw_map_init(&r->attempts);
 }
 
 void reboots_fini(struct reboots *r)
 {
     forget_attempts(r);
-    sw_map_fini(&r->attempts);
     sw_map_fini(&r->nodes);
     *r = (struct reboots){ 0 };
 }
@@ -141,24 +136,13 @@ static bool must_wait(struct pass *p, const struct view_task *t)
            (parallelism != 0 && count_moves(p, t->service) >= parallelism);
 }
 
-/* Return: the index of the best node for a new task of f->spec; NODES_NONE if none fits. */
-static uint32_t choose(struct pass *p, const struct filter_run *f)
-{
-    struct place *place = place_new(&p->s->places, f, p->now_ns);
-    struct candidate best;
-    int r = place_choose(place, &best);
-
-    place_free(place);
-    return r == 0 ? best.node : NODES_NONE;
-}
-
 static void move_task(struct pass *p, const struct view_task *t)
 {
     struct service_specs *svc = specs_service(&p->s->specs, t->t->service);
     struct spec *spec = svc != NULL ? specs_find(svc, t->service->s->spec_version) : NULL;
     struct filter_run f = { .view = p->view, .nodes = &p->s->nodes, .svc = svc, .spec = spec };
     struct attempts *tried = sw_map_get(&p->s->reboots.attempts, t->o->key);
-    uint32_t node = spec != NULL ? choose(p, &f) : NODES_NONE;
+    uint32_t node = spec != NULL ? place_best(&p->s->places, &f, p->now_ns) : NODES_NONE;
 
     if (node == NODES_NONE)
         return;
@@ -174,17 +158,15 @@ static void move_task(struct pass *p, const struct view_task *t)
 
         f.avoided = tried->nodes;
         f.n_avoided = tried->n;
-        other = choose(p, &f);
+        other = place_best(&p->s->places, &f, p->now_ns);
         node = other != NODES_NONE ? other : node;
     }
     tried->nodes[tried->n++] = node;
     txn_edit_task(p->txn, t)->move_to = p->s->nodes.rare[node].key;
     txn_mark(p->txn);
     sw_map_set(&p->moving, t->t->service, (void *)(count_moves(p, t->service) + 2));
-    p->s->stale |= sched_charge(p->s, svc, spec, node, NULL, 0, true) < 0;
-    p->charged[p->n_charged].svc = svc;
-    p->charged[p->n_charged].spec = spec;
-    p->charged[p->n_charged++].node = node;
+    sched_charge(p->s, svc, spec, node, NULL, 0, true);
+    p->charged[p->n_charged++] = (struct tentative){ .svc = svc, .spec = spec, .node = node };
 }
 
 static void prepare(struct pass *p, const struct view_node *n)
@@ -201,8 +183,7 @@ static void prepare(struct pass *p, const struct view_node *n)
             move_task(p, t);
     }
     for (size_t i = 0; i < p->n_charged && !p->s->stale; i++)
-        sched_release(p->s, p->charged[i].svc, p->charged[i].spec, p->charged[i].node, NULL, 0,
-                      true);
+        sched_unreserve(p->s, &p->charged[i]);
     sw_map_fini(&p->moving);
     if (p->failed != NULL) {
         SW_CLEANUP(sw_free_ptr)
