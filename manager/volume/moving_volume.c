@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/strs.h"
 #include "common/base/time.h"
 #include "manager/view/predicates.h"
 
@@ -53,19 +54,10 @@ bool moving_volume_lost_node(const Swarm__V1__VolumeMove *move, const struct vie
            (int64_t)node->n->status->since_ns - (int64_t)move->stage_ns < DETECTION_NS;
 }
 
-static bool lists(char *const *names, size_t n, const char *name)
-{
-    for (size_t i = 0; i < n; i++) {
-        if (strcmp(names[i], name) == 0)
-            return true;
-    }
-    return false;
-}
-
 const char *moving_volume_among(const Swarm__V1__VolumeMove *move, char *const *names, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
-        if (lists(move->volumes, move->n_volumes, names[i]))
+        if (moving_volume_includes(move, names[i]))
             return names[i];
     }
     return NULL;
@@ -94,7 +86,7 @@ const Swarm__V1__VolumeMove *moving_volume_of_task(const struct view *v, const s
 
 bool moving_volume_includes(const Swarm__V1__VolumeMove *move, const char *name)
 {
-    return lists(move->volumes, move->n_volumes, name);
+    return sw_strs_has(&(struct sw_strs){ .v = move->volumes, .n = move->n_volumes }, name);
 }
 
 const Swarm__V1__VolumeMove *moving_volume_find(const struct view *v, const char *name,

@@ -162,7 +162,6 @@ void volume_restored_bind(const struct view *v, const Swarm__V1__Restore *r, int
             bind(&b, volume);
     }
     volume_batch_write(&b, x, false);
-    volume_batch_fini(&b);
 }
 
 static bool waits(const struct view *v, const struct view_task *t)

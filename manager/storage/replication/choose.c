@@ -28,9 +28,7 @@ enum preference {
 
 bool choose_is_ready(const struct view *v, uint64_t node)
 {
-    const struct view_node *n = view_node(v, node);
-
-    return n != NULL && node_is_ready(n->n);
+    return node_is_ready(view_node_msg(view_node(v, node)));
 }
 
 static bool all_allow(const struct review *w, const struct key_set *services, uint64_t node)
@@ -74,7 +72,7 @@ uint64_t choose_needed_bytes(const struct review *w, uint64_t node)
 /* Return: a text that follows the hostname, or NULL. */
 static const char *refusal(const struct review *w, const struct view_node *n)
 {
-    if (!choose_is_ready(w->r->view, n->o->key))
+    if (!node_is_ready(n->n))
         return "is down";
     if (!node_is_active(n->n))
         return "is drained or paused";

@@ -88,8 +88,6 @@ struct tracked_volume *replicator_track(struct replicator *r, const char *name);
 
 /* ---- users.c ---- */
 
-/** key_set_add() - add @key to the array @v of @n keys, unless it is there already. */
-void key_set_add(uint64_t **v, size_t *n, uint64_t key);
 /** users_add_task(), users_add_service() - enter a user under each replicated volume that it mounts. */
 void users_add_task(struct replicator *r, const struct view_task *t);
 void users_add_service(struct replicator *r, const struct view_service *s);

@@ -89,15 +89,6 @@ static bool may_delete_former(const Swarm__V1__ReplicatedVolume *record, bool ho
             record->differing_blocks == 0 && !replica_in_effect(record->config).doubted);
 }
 
-static bool is_former(const Swarm__V1__ReplicatedVolume *record, uint64_t node)
-{
-    for (size_t i = 0; i < record->n_former; i++) {
-        if (record->former[i] == node)
-            return true;
-    }
-    return false;
-}
-
 /* Rules 9 and 10 of the protocol. */
 static void assert_order_is_safe(const struct view *v, const Swarm__V1__ReplicatedVolume *record,
                                  const Swarm__V1__ReplicaOrder *o)
@@ -129,8 +120,8 @@ Swarm__V1__ReplicaOrders *replicator_orders(const struct replicator *r, uint64_t
             o->hold = hold;
             fill_member(r->view, o, record);
             add_images(r, orders, stored->name, node);
-        } else if (is_former(record, node) && may_delete_former(record, hold) &&
-                   !replicated_volume_is_marker(stored)) {
+        } else if (key_set_has(record->former, record->n_former, node) &&
+                   may_delete_former(record, hold) && !replicated_volume_is_marker(stored)) {
             o = add_order(orders, record, node);
             o->config->state = REPLICA_STATE(REMOVING);
         } else {

@@ -98,7 +98,7 @@ static const struct view_node *silent_node(const struct replicator *r)
     {
         const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
 
-        if (choose_is_ready(r->view, n->o->key) && level_of_node(n->n) >= SW_LEVEL_AVAILABILITY &&
+        if (node_is_ready(n->n) && level_of_node(n->n) >= SW_LEVEL_AVAILABILITY &&
             replicator_reports(r, n->o->key) == NULL)
             return n;
     }

@@ -151,25 +151,21 @@ static void note_node(struct replicator *r, const struct view_change *c)
     }
 }
 
-static void note_task(struct replicator *r, const struct view_change *c)
-{
-    users_add_task(r, view_task(r->view, c->key));
-    eviction_note_task(r, c);
-}
-
 void replicator_note(struct replicator *r, const struct view_change *c)
 {
     const Swarm__V1__Resource *changed = resource_changed(c, RESOURCE_REPLICATED_VOLUME);
 
     volume_unreported_note(&r->unreported, c);
-    if (changed != NULL)
+    if (changed != NULL) {
         note_record(r, changed->name, c);
-    else if (c->kind == VIEW_NODE)
+    } else if (c->kind == VIEW_NODE) {
         note_node(r, c);
-    else if (c->kind == VIEW_SERVICE && c->after != NULL)
+    } else if (c->kind == VIEW_SERVICE && c->after != NULL) {
         users_add_service(r, view_service(r->view, c->key));
-    else if (c->kind == VIEW_TASK && c->after != NULL && r->volumes.len > 0)
-        note_task(r, c);
+    } else if (c->kind == VIEW_TASK && c->after != NULL && r->volumes.len > 0) {
+        users_add_task(r, view_task(r->view, c->key));
+        eviction_note_task(r, c);
+    }
 }
 
 /* ---- a step ---------------------------------------------------------------------------------- */

@@ -320,8 +320,7 @@ static int from_local(struct operation *op, struct sw_err *err)
     assert(op->w.record != NULL);
     op->w.record->from_local = op->w.record->conversion_requested = true;
     /* Nodes report only once there is a volume. The tasks are not stopped before this one has. */
-    if (replicator_reports(op->w.r, holder->o->key) == NULL &&
-        choose_is_ready(op->view, holder->o->key))
+    if (replicator_reports(op->w.r, holder->o->key) == NULL && node_is_ready(holder->n))
         return 0;
     return choose_check(&op->w, holder->o->key, err);
 }

@@ -9,16 +9,6 @@
 #include "manager/view/status.h"
 #include "manager/volume/replicated/tasks.h"
 
-void key_set_add(uint64_t **v, size_t *n, uint64_t key)
-{
-    for (size_t i = 0; i < *n; i++) {
-        if ((*v)[i] == key)
-            return;
-    }
-    *v = sw_realloc(*v, (*n + 1) * sizeof(key));
-    (*v)[(*n)++] = key;
-}
-
 /* A service without tasks counts as a user of its first slot's volumes. */
 static void volumes_of_service(const struct view_service *s, struct sw_strs *out)
 {

@@ -93,27 +93,32 @@ bool replicated_volume_is_paired(const Swarm__V1__ReplicatedVolume *record)
            !c->disconnect;
 }
 
-bool replicated_volume_has_failed_on(const Swarm__V1__ReplicatedVolume *record, uint64_t node)
+bool key_set_has(const uint64_t *v, size_t n, uint64_t key)
 {
-    for (size_t i = 0; i < record->n_failed_primaries; i++) {
-        if (record->failed_primaries[i] == node)
+    for (size_t i = 0; i < n; i++) {
+        if (v[i] == key)
             return true;
     }
     return false;
 }
 
-void replicated_volume_note_failover(Swarm__V1__ReplicatedVolume *record, uint64_t node)
+void key_set_add(uint64_t **v, size_t *n, uint64_t key)
 {
-    if (node == 0 || replicated_volume_has_failed_on(record, node))
+    if (key_set_has(*v, *n, key))
         return;
-    record->failed_primaries =
-        sw_realloc(record->failed_primaries, (record->n_failed_primaries + 1) * sizeof(node));
-    record->failed_primaries[record->n_failed_primaries++] = node;
+    *v = sw_realloc(*v, (*n + 1) * sizeof(key));
+    (*v)[(*n)++] = key;
 }
 
-static bool is_down(const struct view *v, uint64_t node)
+bool replicated_volume_has_failed_on(const Swarm__V1__ReplicatedVolume *record, uint64_t node)
 {
-    return volume_node_is_down(view_node(v, node));
+    return key_set_has(record->failed_primaries, record->n_failed_primaries, node);
+}
+
+void replicated_volume_note_failover(Swarm__V1__ReplicatedVolume *record, uint64_t node)
+{
+    if (node != 0)
+        key_set_add(&record->failed_primaries, &record->n_failed_primaries, node);
 }
 
 static const char *state_of_pair(const Swarm__V1__ReplicatedVolume *record)
@@ -140,8 +145,8 @@ const char *replicated_volume_state(const struct view *v, const Swarm__V1__Repli
     if (c->state != REPLICA_STATE(REMOVING) && !replicated_volume_is_confirmed(v, record))
         return "verifying";
     if (c->state <= REPLICA_STATE(CREATING) || c->state == REPLICA_STATE(REMOVING) ||
-        (c->state == REPLICA_STATE(RECOVERING) && !is_down(v, c->primary) &&
-         !is_down(v, c->standby)))
+        (c->state == REPLICA_STATE(RECOVERING) && !volume_node_is_down(view_node(v, c->primary)) &&
+         !volume_node_is_down(view_node(v, c->standby))))
         return names[c->state];
     if (record->damaged)
         return "damaged";

@@ -93,4 +93,8 @@ void replicated_volume_rebuild(const struct view *v, const char *name, struct tx
  * volume then waits for a local volume of its name, and is converted from that. */
 void replicated_volumes_reset(const struct view *v, struct txn *x);
 
+/** key_set_has(), key_set_add() - find @key in the array @v of @n keys, or add it unless it is there. */
+bool key_set_has(const uint64_t *v, size_t n, uint64_t key);
+void key_set_add(uint64_t **v, size_t *n, uint64_t key);
+
 #endif
