@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/volume/moving_volume.h"
 
-#include <string.h>
-
 #include "common/base/alloc.h"
 #include "common/base/strs.h"
 #include "common/base/time.h"

@@ -8,7 +8,6 @@
 #include "manager/volume/edit.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/writers.h"
-#include "proto/pb.h"
 
 /* A machine can join again this long before its former node is declared down. */
 #define REJOIN_NS     (120 * SW_NS_PER_S)

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/service/scheduler/constraint.h"
 
-#include <errno.h>
 #include <string.h>
 #include <strings.h>
 

@@ -10,7 +10,6 @@
 #include "manager/view/status.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/replicated/tasks.h"
-#include "proto/pb.h"
 
 bool inspect_load(struct scheduler *s, const struct view *v)
 {

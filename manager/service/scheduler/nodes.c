@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/service/scheduler/nodes.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"

@@ -6,11 +6,7 @@
  * its transaction failed, the tentative charge goes and the view's truth counts. */
 #include "manager/service/scheduler/scheduler.h"
 
-#include <errno.h>
-#include <string.h>
-
 #include "common/base/alloc.h"
-#include "manager/service/scheduler/policy/affinity.h"
 #include "manager/service/scheduler/scheduler_priv.h"
 #include "manager/view/predicates.h"
 #include "manager/view/resource/holds.h"

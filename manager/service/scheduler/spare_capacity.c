@@ -5,7 +5,6 @@
 
 #include "manager/service/scheduler/scheduler_priv.h"
 #include "manager/view/predicates.h"
-#include "proto/pb.h"
 
 struct replacement {
     const struct view_task *task;

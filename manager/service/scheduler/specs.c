@@ -1,11 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/service/scheduler/specs.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/base/macro.h"
 #include "common/rules/host_ip.h"
 #include "manager/service/scheduler/policy/policy.h"
 #include "proto/pb.h"

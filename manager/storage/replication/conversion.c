@@ -6,7 +6,6 @@
 #include "manager/volume/replicated/conversion.h"
 #include "common/base/alloc.h"
 #include "manager/storage/replication/loop.h"
-#include "manager/volume/record.h"
 
 #define FAILING_NS      (30 * SW_NS_PER_S) /* a node repeats a failed step several times meanwhile */
 #define FAILURE_KEPT_NS (3600 * SW_NS_PER_S) /* how long the failure is a problem */

@@ -10,7 +10,6 @@
 #include "common/base/alloc.h"
 #include "manager/storage/replication/loop.h"
 #include "manager/view/status.h"
-#include "manager/volume/record.h"
 #include "manager/volume/replicated/tasks.h"
 #include "proto/pb.h"
 #include "proto/replica_config.h"

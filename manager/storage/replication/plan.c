@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  * plan.c - the policy: timeouts, where a volume is created, when its standby is replaced, and when the
  * roles are swapped. Nothing here affects which copy counts. */
-#include <string.h>
 
 #include "manager/storage/replication/loop.h"
 #include "manager/view/level.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
 #include "manager/view/resource/holds.h"
-#include "manager/volume/moving_volume.h"
 #include "manager/volume/record.h"
 #include "proto/pb.h"
 #include "proto/replica_config.h"

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * users.c - the tasks and services of each volume. Entries are added as objects change, and dropped
  * when they are next read. */
-#include <string.h>
 
 #include "common/base/alloc.h"
 #include "manager/storage/replication/loop.h"
