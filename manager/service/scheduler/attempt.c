@@ -37,32 +37,15 @@ static bool is_ready_to_place(const Swarm__V1__Task *t)
     return status_state(t) == SWARM__V1__TASK_STATE__TASK_PENDING && status_wanted(t);
 }
 
-static int remember(struct attempt *a, uint64_t key, uint32_t node, const Swarm__V1__Task *t)
+static void remember(struct attempt *a, uint64_t key, uint32_t node, const Swarm__V1__Task *t)
 {
     struct tentative *x = sw_calloc(1, sizeof(*x));
 
-    if (x == NULL)
-        return -ENOMEM;
-    x->task = key;
-    x->svc = a->svc;
-    x->spec = a->spec;
-    x->node = node;
-    for (size_t i = 0; i < t->n_assigned_generic; i++) {
-        void *copy = pb_clone(t->assigned_generic[i]);
-
-        if (copy == NULL || pb_add(&x->n_generic, &x->generic, copy) < 0) {
-            pb_free(copy);
-            sched_tentative_free(x);
-            return -ENOMEM;
-        }
-    }
-    if (sw_map_put(&a->s->tentative, key, x) < 0 ||
-        sched_charge(a->s, a->svc, a->spec, node, x->generic, x->n_generic, true) < 0) {
-        (void)sw_map_del(&a->s->tentative, key);
-        sched_tentative_free(x);
-        return -ENOMEM;
-    }
-    return 0;
+    *x = (struct tentative){ .task = key, .spec = a->spec, .node = node };
+    for (size_t i = 0; i < t->n_assigned_generic; i++)
+        pb_add(&x->n_generic, &x->generic, pb_clone(t->assigned_generic[i]));
+    sw_map_set(&a->s->tentative, key, x);
+    sched_charge(a->s, a->spec, node, x->generic, x->n_generic, true);
 }
 
 /* @answer is that of volume_affinity_find(); NULL: ask again. */
@@ -71,25 +54,19 @@ static void assign_with(struct attempt *a, const struct view_task *vt, uint32_t 
 {
     SW_CLEANUP(volume_answer_fini) struct volume_answer asked = { 0 };
     Swarm__V1__Task *t = txn_edit_task(a->txn, vt);
-    bool preassigned;
+    const bool preassigned = t->node != 0;
 
-    if (t == NULL)
-        return;
-    preassigned = t->node != 0;
     t->node = a->s->nodes.rare[node].key;
     t->in_place |= in_place;
     if (answer == NULL)
         volume_affinity_find(&a->s->volumes, &a->f, vt, a->now_ns, &asked);
     volume_answer_apply(answer != NULL ? answer : &asked, &a->s->volumes, vt, t);
     nodes_generic_pick(&a->s->nodes, node, a->spec, &t->n_assigned_generic, &t->assigned_generic);
-    if (status_write(t, SWARM__V1__TASK_STATE__TASK_ASSIGNED, a->now_ns,
-                     preassigned ? "scheduler confirmed task can run on preassigned node"
-                                 : "scheduler assigned task to node",
-                     "") < 0 ||
-        remember(a, vt->o->key, node, t) < 0) {
-        a->s->stale = true;
-        return;
-    }
+    (void)status_write(t, SWARM__V1__TASK_STATE__TASK_ASSIGNED, a->now_ns,
+                       preassigned ? "scheduler confirmed task can run on preassigned node"
+                                   : "scheduler assigned task to node",
+                       "");
+    remember(a, vt->o->key, node, t);
     txn_mark(a->txn);
 }
 
@@ -102,14 +79,11 @@ static void assign(struct attempt *a, const struct view_task *vt, uint32_t node,
 static void explain(struct attempt *a, const struct view_task *vt, const char *why, size_t compared)
 {
     const Swarm__V1__Task *t = current(a, vt);
-    Swarm__V1__Task *edit;
 
     if (t->status != NULL && strncmp(t->status->err, why, compared) == 0)
         return;
-    edit = txn_edit_task(a->txn, vt);
-    if (edit == NULL || status_write(edit, SWARM__V1__TASK_STATE__TASK_PENDING, a->now_ns,
-                                     "pending task scheduling", why) < 0)
-        a->s->stale = true;
+    (void)status_write(txn_edit_task(a->txn, vt), SWARM__V1__TASK_STATE__TASK_PENDING, a->now_ns,
+                       "pending task scheduling", why);
     txn_mark(a->txn);
 }
 
@@ -149,7 +123,7 @@ static bool fits_in_place(struct attempt *a, const struct view_task *vt, uint32_
     f = a->f;
     f.gone = load.active;
     fits = filter_node(&f, *node);
-    (void)nodes_charge(&a->s->nodes, *node, &load);
+    nodes_charge(&a->s->nodes, *node, &load);
     return fits;
 }
 
@@ -171,7 +145,7 @@ static bool try_in_place(struct attempt *a, const struct view_task *vt)
     uint32_t node;
 
     if (current(a, vt)->desired != SWARM__V1__TASK_STATE__TASK_READY ||
-        !fits_in_place(a, vt, &node) || a->s->stale)
+        !fits_in_place(a, vt, &node))
         return false;
     if (can_be_prepared(a, node)) {
         assign(a, vt, node, true);
@@ -247,12 +221,6 @@ static bool is_held(struct attempt *a, const struct view_task *vt)
     explain(a, vt, sw_buf_str(&why), SIZE_MAX);
     keep_waiting(a, vt, 0);
     return true;
-}
-
-static void retry_volumes_at(struct scheduler *s, int64_t at_ns)
-{
-    if (at_ns != 0 && (s->volume_retry_ns == 0 || at_ns < s->volume_retry_ns))
-        s->volume_retry_ns = at_ns;
 }
 
 /* Return: true if the task has to wait. Otherwise @primary is the node of its replicated volumes, or 0. */
@@ -332,7 +300,7 @@ static bool try_volume_node(struct attempt *a, const struct view_task *vt, uint6
     const struct view_task *old;
 
     if (local_data_any(a->svc->msg, a->spec->task) && volume_tracker_is_behind(&a->s->volumes)) {
-        retry_volumes_at(a->s, a->now_ns);
+        a->s->volume_retry_ns = sched_earlier(a->s->volume_retry_ns, a->now_ns);
         keep_waiting(a, vt, 0);
         return true;
     }
@@ -351,7 +319,7 @@ static bool try_volume_node(struct attempt *a, const struct view_task *vt, uint6
     if (answer.verdict == VOLUME_CROWDED && old != NULL && old->t->node == answer.node &&
         try_in_place(a, vt))
         return true;
-    retry_volumes_at(a->s, answer.retry_ns);
+    a->s->volume_retry_ns = sched_earlier(a->s->volume_retry_ns, answer.retry_ns);
     volume_answer_explain(&answer, &why);
     volume_answer_defer(&answer, &a->s->volumes, vt);
     if (answer.verdict == VOLUME_CROWDED) {
@@ -410,7 +378,7 @@ static size_t place_beside(struct attempt *a, const struct view_task **todo, siz
 
     note_leaving(a, todo, n);
     p = place_new(&a->s->places, &a->f, a->now_ns);
-    while (done < n && !a->s->stale && place_choose(p, &best) == 0) {
+    while (done < n && place_choose(p, &best) == 0) {
         if (best.of_service > a->most) {
             a->put_off = best.of_service;
             break;
@@ -486,9 +454,9 @@ static void place_group(struct attempt *a, const struct view_task **todo, size_t
     size_t done = place_elsewhere(a, todo, n);
     size_t left = 0;
 
-    if (done < n && !a->s->stale)
+    if (done < n)
         done += place_beside(a, todo + done, n - done);
-    for (size_t i = done; i < n && !a->s->stale; i++) {
+    for (size_t i = done; i < n; i++) {
         if (a->put_off != 0) /* only deferred for fairness, so it does not wait for a change */
             keys_push(&a->spec->pending, todo[i]->o->key);
         else if (!try_in_place(a, todo[i]))

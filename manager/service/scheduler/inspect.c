@@ -167,10 +167,8 @@ static int add_member(struct group *g, const struct inspect_member *m, struct sw
             return err->code;
     }
     if (m->runs && f.spec != NULL) {
-        struct spec *spec = specs_find(f.svc, f.spec->version);
-
         g->charged[g->n_charged] =
-            (struct tentative){ .svc = spec->svc, .spec = spec, .node = g->node };
+            (struct tentative){ .spec = specs_find(f.svc, f.spec->version), .node = g->node };
         sched_reserve(g->s, &g->charged[g->n_charged++]);
     }
     return 0;

@@ -36,19 +36,15 @@ static void free_generic(struct tentative *t)
     sw_free(sw_steal(t->generic));
 }
 
-void sched_tentative_free(struct tentative *t)
-{
-    free_generic(t);
-    sw_free(t);
-}
-
 static void clear(struct scheduler *s)
 {
     struct tentative *t;
     size_t it = 0;
 
-    while ((t = sw_map_next(&s->tentative, &it)) != NULL)
-        sched_tentative_free(t);
+    while ((t = sw_map_next(&s->tentative, &it)) != NULL) {
+        free_generic(t);
+        sw_free(t);
+    }
     sw_map_fini(&s->tentative);
     volume_tracker_fini(&s->volumes);
     stopping_writers_fini(&s->writers);
@@ -104,38 +100,37 @@ static struct spec *spec_of_charge(const struct scheduler *s, const Swarm__V1__T
     return p != NULL && p->version == t->spec_version ? p : NULL;
 }
 
-int sched_charge(struct scheduler *s, struct service_specs *svc, struct spec *spec, uint32_t node,
-                 Swarm__V1__GenericResource *const *generic, size_t n_generic, bool active)
+void sched_charge(struct scheduler *s, struct spec *spec, uint32_t node,
+                  Swarm__V1__GenericResource *const *generic, size_t n_generic, bool active)
 {
     struct node_load load = { spec, generic, n_generic, active };
 
     nodes_charge(&s->nodes, node, &load);
     spec->refs++;
     if (active)
-        specs_count_add(svc, node, 1);
-    return 0;
+        specs_count_add(spec->svc, node, 1);
 }
 
-void sched_release(struct scheduler *s, struct service_specs *svc, struct spec *spec, uint32_t node,
+void sched_release(struct scheduler *s, struct spec *spec, uint32_t node,
                    Swarm__V1__GenericResource *const *generic, size_t n_generic, bool active)
 {
     struct node_load load = { spec, generic, n_generic, active };
 
     nodes_release(&s->nodes, node, &load);
     if (active)
-        specs_count_add(svc, node, -1);
-    specs_unref(&s->specs, svc, spec);
+        specs_count_add(spec->svc, node, -1);
+    specs_unref(&s->specs, spec);
 }
 
 void sched_reserve(struct scheduler *s, struct tentative *t)
 {
     nodes_generic_pick(&s->nodes, t->node, t->spec, &t->n_generic, &t->generic);
-    sched_charge(s, t->svc, t->spec, t->node, t->generic, t->n_generic, true);
+    sched_charge(s, t->spec, t->node, t->generic, t->n_generic, true);
 }
 
 void sched_unreserve(struct scheduler *s, struct tentative *t)
 {
-    sched_release(s, t->svc, t->spec, t->node, t->generic, t->n_generic, true);
+    sched_release(s, t->spec, t->node, t->generic, t->n_generic, true);
     free_generic(t);
 }
 
@@ -149,8 +144,7 @@ static void charge_task(struct scheduler *s, const Swarm__V1__Task *t)
     if (node == NODES_NONE)
         spec->refs++; /* its node is gone; release_task() does not know that it was so early */
     else
-        sched_charge(s, spec->svc, spec, node, t->assigned_generic, t->n_assigned_generic,
-                     status_wanted(t));
+        sched_charge(s, spec, node, t->assigned_generic, t->n_assigned_generic, status_wanted(t));
 }
 
 static void release_task(struct scheduler *s, const Swarm__V1__Task *t)
@@ -161,10 +155,9 @@ static void release_task(struct scheduler *s, const Swarm__V1__Task *t)
     if (spec == NULL || spec->refs == 0)
         return;
     if (node != NODES_NONE)
-        sched_release(s, spec->svc, spec, node, t->assigned_generic, t->n_assigned_generic,
-                      status_wanted(t));
+        sched_release(s, spec, node, t->assigned_generic, t->n_assigned_generic, status_wanted(t));
     else
-        specs_unref(&s->specs, spec->svc, spec);
+        specs_unref(&s->specs, spec);
 }
 
 static void drop_tentative(struct scheduler *s, uint64_t task)
@@ -515,14 +508,14 @@ static void place_all(struct scheduler *s, struct attempt *a)
     size_t budget = SCHED_TASKS_PER_STEP;
     uint32_t most = s->hurry ? UINT32_MAX : 0;
 
-    while (budget > 0 && !sw_list_empty(&s->dirty) && !s->stale) {
+    while (budget > 0 && !sw_list_empty(&s->dirty)) {
         uint32_t least = UINT32_MAX;
         size_t turns = 0;
 
         sw_list_each(l, &s->dirty) turns++;
         if (turns == 1)
             most = UINT32_MAX;
-        for (; turns > 0 && budget > 0 && !s->stale && !sw_list_empty(&s->dirty); turns--) {
+        for (; turns > 0 && budget > 0 && !sw_list_empty(&s->dirty); turns--) {
             struct spec *p = sw_list_entry(sw_list_pop_front(&s->dirty), struct spec, dirty);
             size_t cost;
 
@@ -557,9 +550,9 @@ int64_t scheduler_step(struct scheduler *s, const struct view *v, int64_t now_ns
     order_by_affinity(s);
     order_by_version(s);
     place_all(s, &a);
-    wake = sched_earlier(wake, s->stale ? 0 : mover_step(s, v, now_ns, txn));
-    wake = sched_earlier(wake, s->stale ? 0 : reboots_step(s, v, now_ns, txn));
-    if (volume_tracker_end(&s->volumes, txn) || s->stale || !sw_list_empty(&s->dirty))
+    wake = sched_earlier(wake, mover_step(s, v, now_ns, txn));
+    wake = sched_earlier(wake, reboots_step(s, v, now_ns, txn));
+    if (volume_tracker_end(&s->volumes, txn) || !sw_list_empty(&s->dirty))
         return now_ns;
     return sched_earlier(wake, sched_earlier(s->volume_retry_ns, s->writers.deadline_ns));
 }

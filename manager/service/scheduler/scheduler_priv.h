@@ -23,7 +23,6 @@
 
 struct tentative {
     uint64_t task;
-    struct service_specs *svc;
     struct spec *spec;
     uint32_t node;
     Swarm__V1__GenericResource **generic;
@@ -80,18 +79,15 @@ size_t attempt_run(struct attempt *a, size_t budget);
  * sched_charge() - count a task against @node; index into s->nodes
  * @generic: borrowed for the call
  * @active:  it counts as one of the service's tasks there
- *
- * Return: always 0.
  */
-int sched_charge(struct scheduler *s, struct service_specs *svc, struct spec *spec, uint32_t node,
-                 Swarm__V1__GenericResource *const *generic, size_t n_generic, bool active);
+void sched_charge(struct scheduler *s, struct spec *spec, uint32_t node,
+                  Swarm__V1__GenericResource *const *generic, size_t n_generic, bool active);
 /** sched_release() - undo sched_charge() with the same arguments. */
-void sched_release(struct scheduler *s, struct service_specs *svc, struct spec *spec, uint32_t node,
+void sched_release(struct scheduler *s, struct spec *spec, uint32_t node,
                    Swarm__V1__GenericResource *const *generic, size_t n_generic, bool active);
 /** sched_reserve() - pick the generic resources for a task of @t->spec on @t->node, and charge it. */
 void sched_reserve(struct scheduler *s, struct tentative *t);
 /** sched_unreserve() - release the charge of @t and free its generic resources. */
 void sched_unreserve(struct scheduler *s, struct tentative *t);
-void sched_tentative_free(struct tentative *t); /* charges are not touched */
 
 #endif

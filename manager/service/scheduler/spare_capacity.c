@@ -30,9 +30,9 @@ static void add_task(struct trial *t, const struct view_task *task)
 
     if (spec == NULL || !task_is_live(task->t) || mode_is_global(s->spec))
         return;
-    t->all[t->n++] = (struct replacement){
-        .task = task, .at = { .svc = spec->svc, .spec = spec, .node = NODES_NONE }, .retry = true
-    };
+    t->all[t->n++] = (struct replacement){ .task = task,
+                                           .at = { .spec = spec, .node = NODES_NONE },
+                                           .retry = true };
 }
 
 /* Tasks with constraints come first, so that others do not use up their nodes. */
@@ -56,7 +56,7 @@ static bool try_nodes(struct trial *t, struct replacement *r)
     SW_CLEANUP(sw_buf_fini) struct sw_buf reason = SW_BUF_INIT;
     const struct nodes *nodes = &t->s->nodes;
     struct filter_run f = {
-        .view = t->q->view, .nodes = nodes, .svc = r->at.svc, .spec = r->at.spec
+        .view = t->q->view, .nodes = nodes, .svc = r->at.spec->svc, .spec = r->at.spec
     };
 
     for (size_t i = 0; i < nodes->n; i++, t->next = (uint32_t)((t->next + 1) % nodes->n)) {

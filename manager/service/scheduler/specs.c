@@ -230,10 +230,10 @@ void specs_del(struct specs *s, uint64_t key)
     specs_tidy(s, svc);
 }
 
-void specs_unref(struct specs *s, struct service_specs *svc, struct spec *spec)
+void specs_unref(struct specs *s, struct spec *spec)
 {
     if (--spec->refs == 0)
-        specs_tidy(s, svc);
+        specs_tidy(s, spec->svc);
 }
 
 /* ---- tasks per node ------------------------------------------------------------------------- */

@@ -99,7 +99,7 @@ struct spec *specs_find(const struct service_specs *svc, uint64_t version);
 /** specs_lookup() - likewise, by the key of the service. */
 struct spec *specs_lookup(const struct specs *s, uint64_t service, uint64_t version);
 /** specs_unref() - one charged task less; forgets versions and services nobody needs. */
-void specs_unref(struct specs *s, struct service_specs *svc, struct spec *spec);
+void specs_unref(struct specs *s, struct spec *spec);
 /** specs_tidy() - forget what is no longer needed; called when pending lists are empty. */
 void specs_tidy(struct specs *s, struct service_specs *svc);
 

@@ -165,8 +165,8 @@ static void move_task(struct pass *p, const struct view_task *t)
     txn_edit_task(p->txn, t)->move_to = p->s->nodes.rare[node].key;
     txn_mark(p->txn);
     sw_map_set(&p->moving, t->t->service, (void *)(count_moves(p, t->service) + 2));
-    sched_charge(p->s, svc, spec, node, NULL, 0, true);
-    p->charged[p->n_charged++] = (struct tentative){ .svc = svc, .spec = spec, .node = node };
+    sched_charge(p->s, spec, node, NULL, 0, true);
+    p->charged[p->n_charged++] = (struct tentative){ .spec = spec, .node = node };
 }
 
 static void prepare(struct pass *p, const struct view_node *n)
@@ -175,14 +175,14 @@ static void prepare(struct pass *p, const struct view_node *n)
     {
         const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
 
-        if (p->failed != NULL || p->s->stale || !may_move(p->view, t))
+        if (p->failed != NULL || !may_move(p->view, t))
             continue;
         if (must_wait(p, t))
             p->unfinished = true;
         else
             move_task(p, t);
     }
-    for (size_t i = 0; i < p->n_charged && !p->s->stale; i++)
+    for (size_t i = 0; i < p->n_charged; i++)
         sched_unreserve(p->s, &p->charged[i]);
     sw_map_fini(&p->moving);
     if (p->failed != NULL) {
@@ -191,7 +191,7 @@ static void prepare(struct pass *p, const struct view_node *n)
                                  p->failed->service->o->name, p->failed->t->slot);
 
         pb_set_string(&txn_edit_node(p->txn, n)->reboot->error, text);
-    } else if (!p->unfinished && !p->s->stale) {
+    } else if (!p->unfinished) {
         txn_edit_node(p->txn, n)->reboot->stage = REBOOT_STAGE(PREPARED);
     }
 }
