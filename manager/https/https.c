@@ -13,7 +13,7 @@
 #include "manager/view/https/settings.h"
 #include "manager/view/key_queue.h"
 #include "manager/view/level.h"
-#include "manager/view/status.h"
+#include "manager/view/predicates.h"
 
 #define WRITE_DELAY_MS 100
 #define POLL_MS        500
@@ -186,13 +186,7 @@ static bool qualifies(const Swarm__V1__Node *n)
 /* A node that is down does not count. */
 static bool is_earlier_node(const Swarm__V1__Node *n)
 {
-    return n != NULL && level_of_node(n) < SW_LEVEL_PROXY &&
-           (n->status == NULL || n->status->state != SWARM__V1__NODE_STATE__NODE_DOWN);
-}
-
-static bool is_live(const Swarm__V1__Task *t)
-{
-    return t != NULL && status_wanted(t) && !status_ended(t);
+    return n != NULL && level_of_node(n) < SW_LEVEL_PROXY && !node_is_down(n);
 }
 
 /* Return: true if @c may have removed the last proxy from the nodes that are not upgraded. */
@@ -202,7 +196,7 @@ static bool may_outdate_proxy(const struct view *v, const struct view_change *c)
 
     if (c->kind == VIEW_NODE)
         return is_earlier_node(c->before) && !is_earlier_node(c->after);
-    if (c->kind != VIEW_TASK || !is_live(c->before) || is_live(c->after))
+    if (c->kind != VIEW_TASK || !task_is_live(c->before) || task_is_live(c->after))
         return false;
     n = view_node(v, ((const Swarm__V1__Task *)c->before)->node);
     return n != NULL && is_earlier_node(n->n);

@@ -7,7 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
-#include "manager/view/status.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/policy.h"
@@ -450,7 +450,7 @@ static enum volume_verdict judge_excluded(const struct placement *p, struct volu
 static enum volume_verdict judge_awaiting_move(const struct placement *p, struct volume_need *n,
                                                const struct view_node *node)
 {
-    if (node->n->status == NULL || node->n->status->state != SWARM__V1__NODE_STATE__NODE_READY)
+    if (!node_is_ready(node->n))
         n->why = volume_node_is_down(node) ? "is down" : "is disconnected";
     if (volume_node_is_down(node) &&
         volume_policy_wait_ns(p->q->view, p->service->spec, n->record, n->copy) == 0)
@@ -506,7 +506,7 @@ static enum volume_verdict judge(const struct placement *p, struct volume_need *
         return judge_awaiting_move(p, n, node);
     if (fit.excluded != NULL)
         return judge_excluded(p, n, &fit);
-    if (moving_volume_is_drained(node))
+    if (node_is_drained(view_node_msg(node)))
         return judge_unavailable(p, n, volume_node_is_down(node) ? "is down" : "is drained", -1);
     if (volume_node_is_down(node))
         return judge_down(p, n, node);
@@ -843,7 +843,7 @@ void volume_place(const struct volume_tracker *t, const struct volume_question *
         return;
     p.service = s->s;
     p.slot = (struct volume_slot){ s->o->name, q->task->t->slot };
-    p.is_job = s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB;
+    p.is_job = mode_is_replicated_job(s->s->spec);
     local_data_of(q->task, &out->volumes);
     out->needs = sw_calloc(out->volumes.n + out->volumes.n_disposable + 1, sizeof(*out->needs));
     for (size_t i = 0; i < out->volumes.n; i++)

@@ -7,6 +7,7 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/rules/task_status.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/edit.h"
 #include "manager/volume/folder.h"
@@ -48,16 +49,6 @@ static Swarm__V1__VolumeClaim claim_of(const Swarm__V1__Task *t, const char *nam
     implied.left =
         t->volume != NULL && t->volume->left && t->volume->n_claims == 0 && !folder_is_name(name);
     return implied;
-}
-
-static bool is_live(const Swarm__V1__Task *t)
-{
-    return status_wanted(t) && !status_ended(t);
-}
-
-static bool is_job(const struct view_service *s)
-{
-    return s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB;
 }
 
 static bool is_overruled(uint64_t epoch, const Swarm__V1__VolumeCopy *bound,
@@ -164,12 +155,14 @@ static void rebind_from(const struct view *v, const Swarm__V1__Volume *record,
         if (s == NULL || !local_volume_is_follower(s->s->spec, record->name))
             continue;
         if (is_unwritten) /* further replicas keep such a copy, so that they stay spread */
-            follows = is_job(s) || (from->users[i]->slots[0] == 1 &&
-                                    volume_users_find(to->users, to->n_users, s->o->name) == NULL);
+            follows = mode_is_replicated_job(s->s->spec) ||
+                      (from->users[i]->slots[0] == 1 &&
+                       volume_users_find(to->users, to->n_users, s->o->name) == NULL);
         else if (sw_lost_volume_ns(view_label(s->s->spec->annotations, SW_LABEL_LOST_VOLUME)) ==
                  SW_LOST_VOLUME_WAIT)
             follows = false;
-        else if (is_job(s) && view_cluster(v)->restored_ns != 0 && !folder_is_name(record->name))
+        else if (mode_is_replicated_job(s->s->spec) && view_cluster(v)->restored_ns != 0 &&
+                 !folder_is_name(record->name))
             follows |= to_writer &&
                        record->chosen_epoch < from->epoch; /* the departure may have been lost */
         if (follows)
@@ -247,7 +240,7 @@ static bool stays_in_use(const struct usage *u)
     {
         const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_node)->t;
 
-        if (t->service == u->task->service && t->slot == u->task->slot && is_live(t))
+        if (t->service == u->task->service && t->slot == u->task->slot && task_is_live(t))
             return true;
     }
     return false;
@@ -286,7 +279,7 @@ static bool is_evidence(const struct usage *u)
     /* In a start-first update, the task at the folder continues if this one does not become healthy. */
     if (u->is_preferred && u->bound != NULL && u->task->status->running_ns == 0)
         return false;
-    if (is_live(u->task))
+    if (task_is_live(u->task))
         return has_claim || u->bound == NULL || !volume_node_is_down(u->node);
     if (!has_claim && folder_is_name(u->record->name)) /* the label was added after the run */
         return u->bound == NULL && is_last_run(u);
@@ -387,8 +380,9 @@ static void note_writer(const struct usage *u, bool has_run)
  * not give up what the task wrote. */
 static void note_overruled_run(const struct usage *u)
 {
-    if (u->claim.left && u->claim.name[0] != '\0' && !u->read_only && !is_job(u->service) &&
-        !u->here->outdated && u->task->status->applied_ns >= u->here->since_ns &&
+    if (u->claim.left && u->claim.name[0] != '\0' && !u->read_only &&
+        !mode_is_replicated_job(u->service->s->spec) && !u->here->outdated &&
+        u->task->status->applied_ns >= u->here->since_ns &&
         !volume_writers_is_superseded(u->record, u->bound, u->claim.epoch))
         volume_edit_depart(u->here, u->slot, u->now_ns);
 }
@@ -429,7 +423,7 @@ static void apply(struct usage *u)
 
     if (may_bind && has_run && is_evidence(u))
         on_run(u);
-    else if (may_bind && !has_run && is_live(u->task))
+    else if (may_bind && !has_run && task_is_live(u->task))
         on_assigned(u);
     if (u->here == NULL)
         return;
@@ -439,7 +433,7 @@ static void apply(struct usage *u)
         note_overruled_run(u);
     if (!u->read_only)
         note_writer(u, has_run);
-    if (u->claim.left && u->claim.name[0] == '\0' && u->here == u->bound && is_live(u->task))
+    if (u->claim.left && u->claim.name[0] == '\0' && u->here == u->bound && task_is_live(u->task))
         import_departure(u);
     /* The volume may have vanished before its node first reported it. From now on, the list decides. */
     if (was_rejected_as_missing(u->task) && u->claim.must_exist && u->claim.epoch == u->here->epoch)

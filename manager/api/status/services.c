@@ -3,6 +3,7 @@
 #include "common/rules/label.h"
 #include "manager/api/status/sections.h"
 #include "manager/status/problems/object_state.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/local_volume.h"
 #include "manager/volume/policy.h"
@@ -21,12 +22,6 @@ static const char *unfinished_update(const Swarm__V1__UpdateStatus *u)
     if (u->state == UPDATE(ROLLBACK_STARTED))
         return "rollback_started";
     return u->state == UPDATE(ROLLBACK_PAUSED) ? "rollback_paused" : NULL;
-}
-
-static bool is_job(const Swarm__V1__ServiceSpec *spec)
-{
-    return spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB ||
-           spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB;
 }
 
 static const char *stack_of(const struct view_service *v)
@@ -68,7 +63,7 @@ static void note_completion(struct status_services *s, const struct view *v,
 {
     if (t->t->slot == 0 || t->t->desired >= SWARM__V1__TASK_STATE__TASK_REMOVE)
         return;
-    if (status_wanted(t->t) && !status_ended(t->t))
+    if (task_is_live(t->t))
         sw_map_set(&s->active, t->t->slot, s);
     if (status_state(t->t) == SWARM__V1__TASK_STATE__TASK_COMPLETE &&
         sw_map_get(&s->active, t->t->slot) == NULL && !state_restarts_after_exit_0(v, t->t))
@@ -118,7 +113,7 @@ static void step_tasks(struct status_services *s, struct api_list *l)
 static void begin_service(struct status_services *s, const struct view *view,
                           const struct view_service *v)
 {
-    if (v->s->stopped_ns != 0 || is_job(v->s->spec)) {
+    if (v->s->stopped_ns != 0 || mode_is_job(v->s->spec)) {
         count_service(s, v);
         s->stopped += v->s->stopped_ns != 0;
         s->jobs += v->s->stopped_ns == 0;

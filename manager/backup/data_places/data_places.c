@@ -12,7 +12,7 @@
 #include "common/rules/service/backup_mount.h"
 #include "common/template/service.h"
 #include "manager/backup/scheduled/policy/status.h"
-#include "manager/view/description.h"
+#include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/status.h"
 #include "manager/volume/record.h"
@@ -218,7 +218,7 @@ char *data_places_expand(const struct view_task *t, const char *source)
         .service_id = t->service->o->id,
         .service_name = service->name,
         .node_id = t->node->o->id,
-        .node_hostname = description_hostname(t->node->n->description),
+        .node_hostname = node_hostname(t->node->n),
         .task_id = t->o->id,
         .task_slot = t->t->slot != 0 ? slot : t->node->o->id,
         .labels = service->labels,

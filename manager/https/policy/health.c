@@ -4,10 +4,10 @@
 #include "common/base/time.h"
 #include "common/rules/https/health.h"
 #include "manager/https/policy/proxy_service.h"
-#include "manager/view/description.h"
 #include "manager/view/https/settings.h"
 #include "manager/view/level.h"
 #include "manager/view/node/reboot.h"
+#include "manager/view/predicates.h"
 #include "manager/view/resource/resource.h"
 #include "proto/pb.h"
 
@@ -22,9 +22,7 @@ int64_t https_shutdown_delay_ns(const Swarm__V1__HttpsSettings *s)
 
 static bool must_drain(const Swarm__V1__Node *n)
 {
-    return n != NULL && n->spec != NULL &&
-           (n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN ||
-            node_reboot_is_planned(n));
+    return n != NULL && n->spec != NULL && (node_is_drained(n) || node_reboot_is_planned(n));
 }
 
 Swarm__V1__HttpsHealthOrder *https_health_order(const struct view *v, uint64_t node)
@@ -71,7 +69,7 @@ static struct https_ports unknown_ports(const Swarm__V1__Node *n)
     const Swarm__V1__HttpsHealth *h = n->description != NULL ? n->description->https_health : NULL;
     struct https_ports p = { .state = "unknown", .checked = level_of_node(n) >= SW_LEVEL_PROXY };
 
-    if (n->status == NULL || n->status->state != SWARM__V1__NODE_STATE__NODE_READY)
+    if (!node_is_ready(n))
         p.error = "the node is not ready";
     else if (!p.checked)
         p.error = "the node's version does not check its ports";
@@ -144,7 +142,6 @@ char *https_health_problem(const struct view *v)
     }
     if (failing == NULL)
         return https_address_is_missing(v) ? sw_strdup(HTTPS_ADDRESS_MISSING) : NULL;
-    return sw_asprintf("no node is known to serve ports 80 and 443; %s: %s",
-                       description_hostname(failing->description),
+    return sw_asprintf("no node is known to serve ports 80 and 443; %s: %s", node_hostname(failing),
                        https_ports_of(failing, true).error);
 }

@@ -12,6 +12,7 @@
 #include "manager/https/policy/redirects.h"
 #include "manager/https/policy/traefik.h"
 #include "manager/view/https/settings.h"
+#include "manager/view/predicates.h"
 #include "manager/view/rollout.h"
 #include "manager/view/spec_compare.h"
 #include "proto/pb.h"
@@ -40,8 +41,7 @@ static const Swarm__V1__Label *next_label(const Swarm__V1__ServiceSpec *spec, si
 /* Return: why no task of @spec can join the ingress network, or NULL. */
 static const char *why_unreachable(const struct view *v, const Swarm__V1__ServiceSpec *spec)
 {
-    if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB ||
-        spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB)
+    if (mode_is_job(spec))
         return "a job cannot have a route: use a replicated or global service";
     for (size_t i = 0; i < spec->task->n_networks; i++) {
         const char *target = spec->task->networks[i]->target;
@@ -264,8 +264,8 @@ static void warn_of_owners(const struct view *v, const char *service, const stru
 /* With a mount, start-first may be harmful, so it is not suggested. */
 static bool has_avoidable_downtime(const Swarm__V1__ServiceSpec *spec)
 {
-    return spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED &&
-           spec->replicated->replicas == 1 && spec->task->container->n_mounts == 0 &&
+    return mode_is_replicated(spec) && spec->replicated->replicas == 1 &&
+           spec->task->container->n_mounts == 0 &&
            (spec->update == NULL ||
             spec->update->order == SWARM__V1__UPDATE_CONFIG__ORDER__STOP_FIRST);
 }

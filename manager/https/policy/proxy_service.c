@@ -8,9 +8,9 @@
 #include "common/rules/label.h"
 #include "common/rules/node/software.h"
 #include "common/rules/route.h"
-#include "manager/view/description.h"
 #include "manager/view/https/settings.h"
 #include "manager/view/level.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
 
@@ -74,8 +74,7 @@ static struct earlier_proxies find_earlier_proxies(const struct view *v)
         const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
         const struct view_node *n = view_node(v, t->t->node);
 
-        if (n == NULL || n->n->description == NULL || !status_wanted(t->t) || status_ended(t->t) ||
-            view_task_is_away(t))
+        if (n == NULL || n->n->description == NULL || !task_is_live(t->t) || view_task_is_away(t))
             continue;
         if (level_of_node(n->n) < SW_LEVEL_PROXY)
             found.not_upgraded = n->n->description->hostname;
@@ -243,7 +242,7 @@ static char *describe_old_haproxy(const Swarm__V1__Node *n)
         return NULL;
     return sw_asprintf("HAProxy %.20s on %.64s is too old: install version " SW_HAPROXY_MIN
                        " or later",
-                       s->haproxy->version, description_hostname(n->description));
+                       s->haproxy->version, node_hostname(n));
 }
 
 char *proxy_service_error(const struct view *v, uint64_t node)
@@ -277,9 +276,7 @@ size_t proxy_service_count_nodes(const struct view *v)
     {
         const Swarm__V1__Node *node = sw_list_entry(l, struct view_object, link)->msg;
 
-        n += https_node_qualifies(node) &&
-             node->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE &&
-             !is_down(node);
+        n += https_node_qualifies(node) && node_is_active(node) && !is_down(node);
     }
     return n;
 }
@@ -290,8 +287,7 @@ bool proxy_service_has_no_node(const struct view *v)
     {
         const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
 
-        if (https_node_qualifies(n) && !is_down(n) &&
-            n->spec->availability != SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN)
+        if (https_node_qualifies(n) && !is_down(n) && !node_is_drained(n))
             return false;
     }
     return true;
@@ -312,16 +308,15 @@ static void add_remedies(const struct view *v, struct sw_buf *text)
             has_others = true;
         else if (is_down(n))
             down = n;
-        else if (n->spec->availability != SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE)
+        else if (!node_is_active(n))
             inactive = n;
     }
     if (inactive != NULL)
         sw_buf_printf(text,
                       " Make a node active with \"swarm node update --availability active %.64s\".",
-                      description_hostname(inactive->description));
+                      node_hostname(inactive));
     else if (down != NULL)
-        sw_buf_printf(text, " Start %.64s, which is down.",
-                      description_hostname(down->description));
+        sw_buf_printf(text, " Start %.64s, which is down.", node_hostname(down));
     if (has_others)
         sw_buf_puts(text, " " ADD_A_PROXY);
 }
@@ -386,7 +381,7 @@ void proxy_service_warn_last(const struct view *v, const struct view_node *n,
                              const Swarm__V1__NodeSpec *next, struct sw_strs *out)
 {
     const struct view_service *s = https_proxy_service(v);
-    const char *name = description_hostname(n->n->description);
+    const char *name = node_hostname(n->n);
     struct other_proxies others;
 
     if (s == NULL || !keeps_proxy(n->n, n->n->spec) ||

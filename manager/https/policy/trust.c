@@ -4,8 +4,8 @@
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/ip.h"
-#include "manager/view/description.h"
 #include "manager/view/https/settings.h"
+#include "manager/view/predicates.h"
 
 struct address_list {
     const char *name;
@@ -75,7 +75,7 @@ static char *warning_for(const struct view *v, const struct address_list *o, con
             return sw_asprintf(
                 "%s %s may cover an address of %.64s, whose containers could then claim any "
                 "client address. List only the addresses of the load balancer.",
-                o->name, entry, description_hostname(n->description));
+                o->name, entry, node_hostname(n));
     }
     return NULL;
 }

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * attempt.c - one specification's pending tasks: find nodes, or say why there are none. */
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -11,9 +10,9 @@
 #include "manager/service/scheduler/shortage.h"
 #include "manager/service/scheduler/volume_affinity.h"
 #include "manager/view/node/reboot.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/local_volume.h"
-#include "manager/volume/moving_volume.h"
 #include "manager/volume/rename.h"
 #include "manager/volume/replicated/mount.h"
 #include "manager/volume/replicated/tasks.h"
@@ -248,8 +247,8 @@ static void try_primary(struct attempt *a, const struct view_task *vt, uint64_t 
     uint32_t node = nodes_find(&a->s->nodes, primary);
     enum filter k = FILTER_READY;
 
-    if ((moving_volume_is_drained(n) || (n != NULL && node_reboot_is_planned(n->n))) &&
-        n->n->status->state == SWARM__V1__NODE_STATE__NODE_READY)
+    if ((node_is_drained(view_node_msg(n)) || (n != NULL && node_reboot_is_planned(n->n))) &&
+        node_is_ready(n->n))
         k++;
     while (k < FILTERS && filter_types[k].passes(&a->f, node))
         k++;

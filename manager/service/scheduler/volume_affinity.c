@@ -3,7 +3,7 @@
 
 #include "manager/service/scheduler/scheduler.h"
 #include "manager/service/scheduler/volume_drain.h"
-#include "manager/view/status.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/replicated/tasks.h"
 #include "proto/pb.h"
 
@@ -15,8 +15,8 @@
 static bool is_displaced(const struct filter_run *f, const struct view_task *t, uint32_t i)
 {
     const struct view_task *before = view_task(f->view, t->t->replaces);
-    uint32_t own = before != NULL && before->t->node == f->nodes->rare[i].key &&
-                   status_wanted(before->t) && !status_ended(before->t);
+    uint32_t own =
+        before != NULL && before->t->node == f->nodes->rare[i].key && task_is_live(before->t);
     uint64_t most = f->spec->n_host_ports > 0 ? 1 : f->spec->max_replicas;
     uint32_t all = specs_count(f->svc, i);
 
@@ -91,8 +91,8 @@ static bool is_restart_on(const struct view_node *node, const struct view_task *
         const Swarm__V1__TaskSpec *own =
             t->service == task->service ? view_task_spec(t, NULL) : NULL;
 
-        if (own != NULL && t->t->slot == task->t->slot && status_wanted(t->t) &&
-            !status_ended(t->t) && !pb_equal(own->placement, spec->placement))
+        if (own != NULL && t->t->slot == task->t->slot && task_is_live(t->t) &&
+            !pb_equal(own->placement, spec->placement))
             return false;
         found |= t->service == task->service;
     }
@@ -110,7 +110,7 @@ static bool awaits_move(const void *arg, const struct volume_question *q,
         return false;
     if (!volume_drain_awaits(q->view, node, NULL, s, volumes))
         return false;
-    *refusal = node->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE
+    *refusal = node_is_paused(node->n)
                    ? filter_types[FILTER_READY].phrase
                    : first_refusal(f, nodes_find(f->nodes, node->o->key),
                                    is_restart_on(node, q->task, f->spec->task) ? FILTER_CONSTRAINTS

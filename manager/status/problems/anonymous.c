@@ -7,6 +7,7 @@
 #include "common/rules/service/container_path.h"
 #include "common/rules/service/volume.h"
 #include "manager/view/description.h"
+#include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
 #include "manager/volume/mount_advice.h"
 #include "manager/volume/node_mounts.h"
@@ -152,7 +153,7 @@ struct path {
 /* The node chooses both names, and users paste them into a shell. */
 static void add_volume(struct path *p, const struct view_node *node, const Swarm__V1__NodeMount *m)
 {
-    const char *hostname = description_hostname(node->n->description);
+    const char *hostname = node_hostname(node->n);
 
     if (p->volumes.n == VOLUMES_SHOWN)
         p->has_more = true;

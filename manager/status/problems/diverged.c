@@ -7,6 +7,7 @@
 #include "common/base/time.h"
 #include "manager/storage/use/use.h"
 #include "manager/view/description.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/policy.h"
@@ -204,7 +205,7 @@ static void describe_former(const struct view *v, const struct view_service *s,
     }
     if (volume_node_is_down(node))
         first = "bring the node back and ";
-    else if (moving_volume_is_drained(node))
+    else if (node_is_drained(view_node_msg(node)))
         first = "make the node active and ";
     else if (!volume_use_allows(s->s->spec, node))
         first = "change the service's constraints and ";

@@ -31,11 +31,6 @@ bool nodes_has_problem(const Swarm__V1__Node *n)
                          node_problem_at(n, 0) != NULL);
 }
 
-bool nodes_is_in_maintenance(const struct view_node *n)
-{
-    return n != NULL && node_is_drained(n->n);
-}
-
 bool nodes_spec_differs(const Swarm__V1__Node *a, const Swarm__V1__Node *b)
 {
     return a->spec != NULL && b->spec != NULL ? !pb_equal(a->spec, b->spec) : a->spec != b->spec;

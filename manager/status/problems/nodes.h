@@ -9,8 +9,6 @@
 
 /** nodes_has_problem() - true if nodes_examine() finds something. @n may be NULL. */
 bool nodes_has_problem(const Swarm__V1__Node *n);
-/** nodes_is_in_maintenance() - true if @n, which may be NULL, is drained. */
-bool nodes_is_in_maintenance(const struct view_node *n);
 /** nodes_spec_differs() - true if two versions of a node differ in labels, role or availability. */
 bool nodes_spec_differs(const Swarm__V1__Node *a, const Swarm__V1__Node *b);
 /** nodes_worst_general() - the problem of @n that decides between "impaired" and "warning": the first

@@ -9,6 +9,7 @@
 #include "manager/status/problems/nodes.h"
 #include "manager/status/problems/object_state.h"
 #include "manager/status/problems/waits.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/conversion.h"
 #include "manager/volume/replicated/record.h"
@@ -94,7 +95,7 @@ static void add_degraded(struct resource_search *s, const Swarm__V1__Resource *r
     json_t *problem = resource_problem_add(s, "degraded", r->name, since_ms, record->degraded);
 
     if (record->config != NULL &&
-        nodes_is_in_maintenance(view_node(s->view, record->config->standby)))
+        node_is_drained(view_node_msg(view_node(s->view, record->config->standby))))
         resource_problem_defer(s, problem, since_ms + PROBLEM_MAINTENANCE_MS);
 }
 

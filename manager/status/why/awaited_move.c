@@ -5,7 +5,7 @@
 #include "manager/service/scheduler/inspect.h"
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/storage/move/forecast.h"
-#include "manager/view/status.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
 
@@ -49,8 +49,7 @@ static const struct view_node *find_source(const struct view *v, const struct vi
 
         if (inspect_waits_for_volume(t->t) && pending++ < PENDING_MAX)
             source = source_of_pending(v, t, why);
-        if (t->node == NULL || !status_wanted(t->t) || status_ended(t->t) ||
-            sw_map_get(&allowed, t->t->node) != NULL)
+        if (t->node == NULL || !task_is_live(t->t) || sw_map_get(&allowed, t->t->node) != NULL)
             continue;
         if (volume_drain_allows(s->s->spec->task, t->node->n))
             sw_map_set(&allowed, t->t->node, &allowed);

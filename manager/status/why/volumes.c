@@ -2,6 +2,7 @@
 #include "manager/status/why/volumes.h"
 
 #include "manager/status/problems/diverged.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/placement.h"
@@ -19,7 +20,7 @@ static void advise_on_node(const struct view_node *node, const char *volume, str
     sw_buf_printf(out, "the current copy of volume %s is on %s: ", volume, volume_node_name(node));
     if (volume_node_is_down(node))
         sw_buf_puts(out, "bring that node back");
-    else if (moving_volume_is_drained(node))
+    else if (node_is_drained(view_node_msg(node)))
         sw_buf_puts(out, "make that node active, or " VOLUME_ADVICE_MOVE);
     else
         sw_buf_puts(out, "the task starts when that node accepts it; to start it "
@@ -81,7 +82,7 @@ void why_volume_start_now(const struct view *v, const struct view_service *s,
     const struct view_node *node = view_node(v, awaited->node);
 
     if (awaited->name[0] == '\0' || moving_volume_find(v, awaited->name, 0) != NULL ||
-        (node != NULL && !volume_node_is_down(node) && !moving_volume_is_drained(node)) ||
+        (node != NULL && !volume_node_is_down(node) && !node_is_drained(view_node_msg(node))) ||
         volume_policy_wait_ns(v, s->s->spec, NULL, NULL) == 0)
         return;
     sw_buf_printf(out,
