@@ -174,7 +174,8 @@ static void task_waits_for_its_local_volume_after_a_move(void **state)
     assert_volume("data", "protected n1 n0");
     assert_string_equal(task(db)->status->err,
                         "waiting for volume files: it is on n0, which is not the primary of its "
-                        "replicated volume; run \"swarm volume move\"");
+                        "replicated volume; run \"swarm volume move\", which takes only named "
+                        "volumes along");
     move_local_volume(1);
     world_run(&w, 5);
     assert_int_equal(runs_on(db), 1);
