@@ -89,6 +89,14 @@ void mount_labels_warn(const char *volumes, const Swarm__V1__ServiceSpec *spec,
     const Swarm__V1__Annotations *a = spec->annotations;
     const size_t limit = out->n + WARNINGS_MAX;
 
+    for (size_t i = 0; i < SW_MIN(spec->task->container->n_mounts, SW_MOUNTS_MAX) && out->n < limit;
+         i++) {
+        const Swarm__V1__Mount *m = spec->task->container->mounts[i];
+
+        if (asks_for_impossible_backup(spec, m) &&
+            !(tasks_stay && asks_for_impossible_backup(was, m)))
+            warn_of_backup(m, out);
+    }
     for (size_t i = 0; a != NULL && i < a->n_labels && out->n < limit; i++) {
         const char *key = a->labels[i]->key;
         const Swarm__V1__Mount *of_host;
@@ -104,13 +112,5 @@ void mount_labels_warn(const char *volumes, const Swarm__V1__ServiceSpec *spec,
         if (image_is_known || of_host != NULL ||
             sw_setting_value(key, a->labels[i]->value) != SW_MOUNT_DISPOSABLE)
             warn(key, of_host, image_is_known, out);
-    }
-    for (size_t i = 0; i < SW_MIN(spec->task->container->n_mounts, SW_MOUNTS_MAX) && out->n < limit;
-         i++) {
-        const Swarm__V1__Mount *m = spec->task->container->mounts[i];
-
-        if (asks_for_impossible_backup(spec, m) &&
-            !(tasks_stay && asks_for_impossible_backup(was, m)))
-            warn_of_backup(m, out);
     }
 }
