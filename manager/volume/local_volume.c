@@ -8,6 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "common/template/service.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
@@ -44,7 +45,7 @@ static bool expand(const char *source, const struct sw_template *values, char **
     return r == 0;
 }
 
-static bool lists(char *const *names, size_t n, const char *name)
+bool volume_names_include(char *const *names, size_t n, const char *name)
 {
     for (size_t i = 0; i < n; i++) {
         if (strcmp(names[i], name) == 0)
@@ -183,13 +184,12 @@ bool local_data_is_of_slot(const struct local_volumes *l, const char *name)
 
 bool local_volumes_has(const struct local_volumes *l, const char *name)
 {
-    return lists(l->names, l->n + l->n_preferred, name);
+    return volume_names_include(l->names, l->n + l->n_preferred, name);
 }
 
 bool local_volume_is_follower(const Swarm__V1__ServiceSpec *spec, const char *name)
 {
-    return spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB ||
-           local_volume_is_read_only(spec, name);
+    return mode_is_replicated_job(spec) || local_volume_is_read_only(spec, name);
 }
 
 bool local_volume_is_read_only(const Swarm__V1__ServiceSpec *spec, const char *name)
@@ -234,7 +234,7 @@ bool local_volume_is_mounted_by(const struct view_task *t, const char *name)
         spec->container->n_mounts > (placed != NULL ? placed->n_claims : 0))
         collect_of_task(t, folder_is_name(name), &volumes);
     return local_volumes_has(&volumes, name) ||
-           lists(volumes.disposable, volumes.n_disposable, name);
+           volume_names_include(volumes.disposable, volumes.n_disposable, name);
 }
 
 bool local_volume_is_in_use(const struct view_node *node, const char *name)

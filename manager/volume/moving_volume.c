@@ -2,7 +2,6 @@
 #include "manager/volume/moving_volume.h"
 
 #include "common/base/alloc.h"
-#include "common/base/strs.h"
 #include "common/base/time.h"
 #include "manager/view/predicates.h"
 
@@ -84,7 +83,7 @@ const Swarm__V1__VolumeMove *moving_volume_of_task(const struct view *v, const s
 
 bool moving_volume_includes(const Swarm__V1__VolumeMove *move, const char *name)
 {
-    return sw_strs_has(&(struct sw_strs){ .v = move->volumes, .n = move->n_volumes }, name);
+    return volume_names_include(move->volumes, move->n_volumes, name);
 }
 
 const Swarm__V1__VolumeMove *moving_volume_find(const struct view *v, const char *name,
@@ -103,5 +102,5 @@ const Swarm__V1__VolumeMove *moving_volume_find(const struct view *v, const char
 
 bool moving_volume_is_drained(const struct view_node *node)
 {
-    return node != NULL && node_is_drained(node->n);
+    return node_is_drained(view_node_msg(node));
 }

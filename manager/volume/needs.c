@@ -81,8 +81,7 @@ static bool declares_disposable(const struct view_service *s, uint64_t slot, con
     SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
 
     local_volumes_of_slot(s->s->spec, s->o->id, slot, &volumes);
-    return sw_strs_has(&(struct sw_strs){ .v = volumes.disposable, .n = volumes.n_disposable },
-                       name);
+    return volume_names_include(volumes.disposable, volumes.n_disposable, name);
 }
 
 /* A volume that was renamed in a stack file by mistake has the data, however many deploys follow.

@@ -2,6 +2,7 @@
 #include "manager/service/scheduler/volume_drain.h"
 
 #include "manager/service/scheduler/constraint.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/policy.h"
@@ -22,8 +23,7 @@ bool volume_drain_applies(const struct view_node *node, const Swarm__V1__Node *n
 {
     const Swarm__V1__Node *n = next != NULL ? next : node->n;
 
-    if (n->spec != NULL &&
-        n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN)
+    if (node_is_drained(n))
         return true;
     /* The constraints may have selected another copy, to which the service is then bound. */
     return !volume_drain_allows(s->s->spec->task, n) &&
@@ -76,7 +76,7 @@ bool volume_drain_keeps_task(const struct view *v, const struct view_task *t)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
 
-    if (moving_volume_is_drained(t->node)) {
+    if (node_is_drained(view_node_msg(t->node))) {
         const Swarm__V1__VolumeMove *move = moving_volume_of_task(v, t);
 
         if (replicated_task_is_at_primary(v, t) || (move != NULL && move->committed_key == 0))

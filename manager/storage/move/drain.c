@@ -14,7 +14,7 @@
 #include "manager/storage/move/loop.h"
 #include "manager/storage/move/record.h"
 #include "manager/storage/move/target.h"
-#include "manager/view/status.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/record.h"
 #include "proto/pb.h"
@@ -65,11 +65,6 @@ static bool same_labels(const Swarm__V1__NodeDescription *a, const Swarm__V1__No
     return true;
 }
 
-static Swarm__V1__NodeState state_of(const Swarm__V1__Node *n)
-{
-    return n->status != NULL ? n->status->state : SWARM__V1__NODE_STATE__NODE_UNKNOWN;
-}
-
 /* Return: true if a service may have to leave a node because of @c. */
 static bool may_cause_drain(const struct view_change *c)
 {
@@ -77,7 +72,7 @@ static bool may_cause_drain(const struct view_change *c)
         const Swarm__V1__Node *was = c->before, *is = c->after;
 
         return was == NULL || was->role != is->role || !pb_equal(was->spec, is->spec) ||
-               state_of(was) != state_of(is) || !same_labels(was->description, is->description);
+               node_state(was) != node_state(is) || !same_labels(was->description, is->description);
     }
     if (c->kind == VIEW_SERVICE && may_exclude(c->after)) {
         const Swarm__V1__Service *was = c->before, *is = c->after;
@@ -135,7 +130,7 @@ static void update_nodes(struct drain_state *d, const struct view *v)
     {
         const struct view_object *o = sw_list_entry(l, struct view_object, link);
 
-        if (moving_volume_is_drained(view_as_node(o)))
+        if (node_is_drained(view_node_msg(view_as_node(o))))
             sw_map_set(&d->nodes, o->key, d);
     }
     sw_list_each(l, view_list(v, VIEW_VOLUME))
@@ -288,7 +283,7 @@ static bool try_task(struct node_search *n, const struct view_task *t)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
 
-    if (!is_due(n) || t->service == NULL || !status_wanted(t->t) || status_ended(t->t))
+    if (!is_due(n) || t->service == NULL || !task_is_live(t->t))
         return false;
     local_data_of(t, &volumes);
     for (size_t i = 0; i < volumes.n; i++) {
@@ -327,7 +322,7 @@ static bool search(struct move_step *s)
                                  .from = { .view = s->view, .node = node, .work = work },
                                  .position = position };
 
-        if (sw_map_get(&d->nodes, node->o->key) == NULL || !plan_node_is_ready(node) ||
+        if (sw_map_get(&d->nodes, node->o->key) == NULL || !node_is_ready(view_node_msg(node)) ||
             plan_node_is_busy(s->view, node))
             continue;
         sw_list_each(k, &node->tasks)

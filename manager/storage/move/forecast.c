@@ -6,7 +6,7 @@
 #include "common/base/alloc.h"
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/storage/move/target.h"
-#include "manager/view/status.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/replicated/tasks.h"
@@ -113,7 +113,7 @@ static bool visit_user(void *arg, const struct volume_visit *at)
     if (!folder_is_name(result.volume) && (!plan_node_stores(q->view, q->node, result.volume) ||
                                            volume_copy_was_only_read(q->view, at->copy)))
         return false;
-    if (at->service->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB &&
+    if (mode_is_replicated_job(at->service->s->spec) &&
         volume_copy_has_replicas(q->view, at->record, at->copy, ""))
         return false; /* it follows that service */
     result.outcome = outcome_of(f, at, &why);
@@ -128,7 +128,7 @@ static bool visit_folders(struct forecast *f, const struct view_task *t)
     SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
     const struct drain_query *q = f->q;
 
-    if (!status_wanted(t->t) || status_ended(t->t) || !folder_holds_task(q->view, t))
+    if (!task_is_live(t->t) || !folder_holds_task(q->view, t))
         return false;
     local_data_of(t, &data);
     for (size_t i = 0; i < data.n; i++) {

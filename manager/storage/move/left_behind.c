@@ -5,6 +5,7 @@
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/storage/move/forecast.h"
 #include "manager/storage/move/plan.h"
+#include "manager/view/predicates.h"
 
 #define NAMED_MAX 5
 #define LABEL     "set the service label swarm.drain-volume=move"
@@ -61,7 +62,7 @@ static void add_former(struct survey *s, const struct view_task *t)
     SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
 
     if (t->service == NULL || !local_volume_task_has_run(t->t) ||
-        t->service->s->spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED)
+        !mode_is_replicated(t->service->s->spec))
         return;
     local_volumes_of(t, &volumes);
     for (size_t i = 0; i < volumes.n; i++) {
@@ -108,7 +109,7 @@ void left_behind_describe(const struct view *v, const struct view_node *node, st
     bool is_down = volume_node_is_down(node);
     const char *error;
 
-    if (!moving_volume_is_drained(node) || node->n->description == NULL ||
+    if (!node_is_drained(view_node_msg(node)) || node->n->description == NULL ||
         (node->n->description->n_volumes == 0 && local_volume_list_is_complete(node)))
         return;
     /* A volume is listed once, preferably with a service that writes to it. */

@@ -3,8 +3,7 @@
 
 #include <string.h>
 
-#include "common/base/alloc.h"
-#include "manager/view/status.h"
+#include "manager/view/predicates.h"
 #include "proto/pb.h"
 
 #define IMAGES_MAX 32
@@ -24,7 +23,7 @@ static const struct {
 static bool will_follow(const Swarm__V1__VolumeMove *move, const struct view_task *t)
 {
     return move->stage == MOVE_STAGE(COPYING) && t->t->node == move->source && t->service != NULL &&
-           status_wanted(t->t) && !status_ended(t->t) && moving_volume_is_used_by(move, t);
+           task_is_live(t->t) && moving_volume_is_used_by(move, t);
 }
 
 bool volume_move_needs_image(const struct view *v, uint64_t node, const struct view_task *t)

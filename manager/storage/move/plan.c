@@ -10,6 +10,7 @@
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/view/description.h"
 #include "manager/view/level.h"
+#include "manager/view/predicates.h"
 #include "manager/view/rollout.h"
 #include "manager/view/status.h"
 #include "manager/volume/folder.h"
@@ -20,12 +21,6 @@
 #define GRACE_MAX_NS (SW_NS_PER_S * 3600 * 24)
 
 const struct level_feature plan_feature = { "moving a volume", SW_LEVEL_OPERATIONS, false };
-
-bool plan_node_is_ready(const struct view_node *node)
-{
-    return node != NULL && node->n->status != NULL &&
-           node->n->status->state == SWARM__V1__NODE_STATE__NODE_READY;
-}
 
 bool plan_node_is_busy(const struct view *v, const struct view_node *node)
 {
@@ -39,22 +34,6 @@ bool plan_node_is_busy(const struct view *v, const struct view_node *node)
         active += moving_volume_is_active(move);
     }
     return active >= VOLUME_MOVES_ACTIVE_MAX;
-}
-
-static const char *hostname(const struct view_node *node)
-{
-    return description_hostname(node->n->description);
-}
-
-static bool is_global(const struct view_service *s)
-{
-    return s != NULL && (s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL ||
-                         s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB);
-}
-
-static bool is_replicated(const struct view_service *s)
-{
-    return s != NULL && s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED;
 }
 
 /* ---- the users ------------------------------------------------------------------------------- */
@@ -93,15 +72,16 @@ static bool is_user(const struct move_source *from, const struct view_task *t)
 
     if (!local_volume_any(view_task_spec(t, NULL)))
         return false;
-    if (is_global(t->service))
+    if (t->service != NULL && mode_is_global(t->service->s->spec))
         return status_wanted(t->t) &&
                (spec == NULL ||
                 spec->availability != SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN);
-    if (t->service != NULL && !is_replicated(t->service) && local_volume_task_has_run(t->t))
+    if (t->service != NULL && !mode_is_replicated(t->service->s->spec) &&
+        local_volume_task_has_run(t->t))
         return true;
     if (from->move != 0 && t->t->volume != NULL && t->t->volume->stopped_by_move == from->move)
         return true;
-    return status_wanted(t->t) && !status_ended(t->t);
+    return task_is_live(t->t);
 }
 
 static struct move_user *add_user(struct move_source *from, const struct view_service *s,
@@ -164,18 +144,9 @@ static void find_users(struct move_source *from)
         index_user(from, from->users[i]);
 }
 
-static bool includes(const struct move_plan *p, const char *name)
-{
-    for (size_t i = 0; i < p->n_volumes; i++) {
-        if (strcmp(p->volumes[i], name) == 0)
-            return true;
-    }
-    return false;
-}
-
 static int add_volume(struct move_plan *p, char *name, struct sw_err *err)
 {
-    if (includes(p, name))
+    if (volume_names_include(p->volumes, p->n_volumes, name))
         return 0;
     if (p->n_volumes == VOLUME_MOVE_VOLUMES_MAX)
         return sw_err_set(err, SW_E_PRECONDITION,
@@ -217,7 +188,8 @@ static int select_user(struct move_plan *p, struct move_user *u, unsigned plan, 
     for (size_t i = 0; i < u->volumes.n; i++) {
         char *name = u->volumes.names[i];
 
-        if (!includes(p, name) && is_stored(p, u, name) && add_volume(p, name, err) < 0)
+        if (!volume_names_include(p->volumes, p->n_volumes, name) && is_stored(p, u, name) &&
+            add_volume(p, name, err) < 0)
             return err->code;
     }
     return 0;
@@ -265,11 +237,11 @@ static int check_node(const struct move_plan *p, const struct view_node *node, s
 {
     const Swarm__V1__VolumeMove *other;
 
-    if (!plan_node_is_ready(node))
-        return sw_err_set(err, SW_E_PRECONDITION, "node %s is not ready", hostname(node));
+    if (!node_is_ready(view_node_msg(node)))
+        return sw_err_set(err, SW_E_PRECONDITION, "node %s is not ready", node_hostname(node->n));
     if (level_of_node(node->n) < SW_LEVEL_OPERATIONS)
         return sw_err_set(err, SW_E_PRECONDITION, "node %s must be upgraded to move volumes",
-                          hostname(node));
+                          node_hostname(node->n));
     for (size_t i = 0; (other = moving_volume_at(p->view, i)) != NULL; i++) {
         const char *name = moving_volume_among(other, p->volumes, p->n_volumes);
 
@@ -288,10 +260,10 @@ static int check_user(const struct move_plan *p, const struct move_user *u,
     const Swarm__V1__Annotations *service = u->service->s->spec->annotations;
     const Swarm__V1__UpdateStatus *update = u->service->s->update_status;
 
-    if (is_global(u->service))
+    if (mode_is_global(u->service->s->spec))
         return sw_err_set(err, SW_E_PRECONDITION,
                           "the global service %s uses the volume, and its task cannot leave %s",
-                          service->name, hostname(p->source));
+                          service->name, node_hostname(p->source->n));
     if (!volume_policy_follows(u->service->s->spec))
         return sw_err_set(err, SW_E_PRECONDITION,
                           "service %s would not follow the volume, because it has the "
@@ -305,7 +277,7 @@ static int check_user(const struct move_plan *p, const struct move_user *u,
         return sw_err_set(err, SW_E_PRECONDITION,
                           "the earlier constraints of service %s exclude %s: continue or roll back "
                           "its update first",
-                          service->name, hostname(target));
+                          service->name, node_hostname(target->n));
     return 0;
 }
 
@@ -316,11 +288,11 @@ int plan_check_source(const struct move_plan *p, struct sw_err *err)
     if (there != NULL && there->driver[0] != '\0')
         return sw_err_set(err, SW_E_PRECONDITION,
                           "volume %s belongs to a plugin, so its data is not stored on %s",
-                          p->volumes[0], hostname(p->source));
+                          p->volumes[0], node_hostname(p->source->n));
     if (there != NULL && there->mounted)
         return sw_err_set(err, SW_E_PRECONDITION,
                           "volume %s has driver options, so its data is not stored on %s",
-                          p->volumes[0], hostname(p->source));
+                          p->volumes[0], node_hostname(p->source->n));
     return check_node(p, p->source, err);
 }
 
@@ -356,9 +328,10 @@ int plan_check_users(const struct move_plan *p, struct scheduler *scheduler,
             return err->code;
         if (scheduler == NULL && !volume_drain_allows(u->service->s->spec->task, target->n))
             return sw_err_set(err, SW_E_PRECONDITION, "the constraints of service %s exclude %s",
-                              u->service->s->spec->annotations->name, hostname(target));
+                              u->service->s->spec->annotations->name, node_hostname(target->n));
         members[n].service = u->service->o->key;
-        members[n++].runs = u->task != NULL && is_replicated(u->service) && is_first_of_slot(p, i);
+        members[n++].runs =
+            u->task != NULL && mode_is_replicated(u->service->s->spec) && is_first_of_slot(p, i);
     }
     return scheduler == NULL ? 0
                              : inspect_group(scheduler, p->view, members, n, target->o->key, err);
@@ -381,14 +354,16 @@ static int check_mounted_volumes(const struct move_plan *p, const struct move_us
                 err, SW_E_PRECONDITION,
                 "service %s also uses volume %s, whose driver options keep it from being moved: "
                 "if they name network storage, create it with the same options on %s first",
-                u->service->s->spec->annotations->name, u->volumes.names[i], hostname(target));
+                u->service->s->spec->annotations->name, u->volumes.names[i],
+                node_hostname(target->n));
     }
     return 0;
 }
 
 static const char *command_argument(const struct view_node *node)
 {
-    return description_hostname_is_plain(hostname(node)) ? hostname(node) : node->o->id;
+    return description_hostname_is_plain(node_hostname(node->n)) ? node_hostname(node->n)
+                                                                 : node->o->id;
 }
 
 /* The target removes a volume that is empty and unused. The report may be out of date, so it checks that again. */
@@ -407,11 +382,11 @@ static int check_existing(const struct move_plan *p, const struct view_node *tar
             err, SW_E_CONFLICT,
             "node %s already has another replica's volume; to give up this one and let both write "
             "to that, run \"swarm volume use --from %s %s/%s\"",
-            hostname(target), command_argument(p->source), command_argument(target), name);
+            node_hostname(target->n), command_argument(p->source), command_argument(target), name);
     if (copy != NULL && copy->n_users > 0)
         return sw_err_set(err, SW_E_CONFLICT,
                           "node %s already has a volume named %s, which is current for service %s",
-                          hostname(target), name, copy->users[0]->service);
+                          node_hostname(target->n), name, copy->users[0]->service);
     if (there->content == SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY &&
         !local_volume_is_in_use(target, name))
         return 0;
@@ -420,11 +395,11 @@ static int check_existing(const struct move_plan *p, const struct view_node *tar
             err, SW_E_CONFLICT,
             "node %s already has a diverged copy: remove it if you do not need its data, or "
             "give up the current one with \"swarm volume use %s/%s\"",
-            hostname(target), command_argument(target), name);
+            node_hostname(target->n), command_argument(target), name);
     return sw_err_set(err, SW_E_CONFLICT,
                       "node %s already has a volume named %s: if you do not need its data, run "
                       "\"swarm volume rm %s/%s\"",
-                      hostname(target), name, command_argument(target), name);
+                      node_hostname(target->n), name, command_argument(target), name);
 }
 
 int plan_check_target(const struct move_plan *p, struct scheduler *scheduler,
@@ -433,7 +408,7 @@ int plan_check_target(const struct move_plan *p, struct scheduler *scheduler,
     *p->work += p->n_volumes;
     if (target == p->source)
         return sw_err_set(err, SW_E_CONFLICT, "volume %s is already on %s", p->volumes[0],
-                          hostname(target));
+                          node_hostname(target->n));
     if (check_node(p, target, err) < 0)
         return err->code;
     for (size_t i = 0; i < p->n_volumes; i++) {

@@ -76,8 +76,6 @@ int plan_check_users(const struct move_plan *p, struct scheduler *scheduler,
 /** plan_stop_grace_ns() - the longest stop grace period that a user has set, up to a day. */
 int64_t plan_stop_grace_ns(const struct move_plan *p);
 
-/** plan_node_is_ready() - true if @node, which may be NULL, is ready. */
-bool plan_node_is_ready(const struct view_node *node);
 /** plan_node_is_busy() - true if the drain of @node has to wait for other moves. */
 bool plan_node_is_busy(const struct view *v, const struct view_node *node);
 

@@ -2,11 +2,10 @@
 #include "manager/storage/move/record.h"
 
 #include <assert.h>
-#include <string.h>
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
-#include "manager/view/description.h"
+#include "manager/view/predicates.h"
 #include "proto/pb.h"
 
 #define SERVICES_MAX 64
@@ -106,22 +105,19 @@ static void drop_old(const struct view *v, Swarm__V1__Cluster *c)
 
 static void add_name(size_t *n, char ***names, const char *name)
 {
-    for (size_t i = 0; i < *n; i++) {
-        if (strcmp((*names)[i], name) == 0)
-            return;
-    }
-    pb_add(n, names, sw_strdup(name));
+    if (!volume_names_include(*names, *n, name))
+        pb_add(n, names, sw_strdup(name));
 }
 
 static void fill(Swarm__V1__VolumeMove *move, const struct move_plan *p,
                  const struct view_node *target)
 {
-    pb_set_string(&move->source_hostname, description_hostname(p->source->n->description));
+    pb_set_string(&move->source_hostname, node_hostname(p->source->n));
     move->source = p->source->o->key;
     move->pause_limit_ns = VOLUME_MOVE_PAUSE_NS + plan_stop_grace_ns(p);
     if (target != NULL) {
         move->target = target->o->key;
-        pb_set_string(&move->target_hostname, description_hostname(target->n->description));
+        pb_set_string(&move->target_hostname, node_hostname(target->n));
     }
     for (size_t i = 0; i < p->n_volumes; i++)
         add_name(&move->n_volumes, &move->volumes, p->volumes[i]);

@@ -14,6 +14,7 @@
 #include "manager/storage/move/record.h"
 #include "manager/storage/move/target.h"
 #include "manager/storage/move/transfer.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/recognize.h"
 
@@ -69,11 +70,6 @@ static bool has_passed(const struct move *m, int64_t since_ns, int64_t span_ns)
     return false;
 }
 
-static bool is_live(const Swarm__V1__Task *t)
-{
-    return status_wanted(t) && !status_ended(t);
-}
-
 /* The run of a job is not interrupted. The move waits for it before it stops the other tasks. */
 const struct view_task *stages_blocking_task(const struct view *v,
                                              const Swarm__V1__VolumeMove *move)
@@ -86,9 +82,8 @@ const struct view_task *stages_blocking_task(const struct view *v,
     {
         const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
 
-        if (!is_live(t->t) || t->service == NULL ||
-            (move->stage == MOVE_STAGE(COPYING) &&
-             t->service->s->spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB))
+        if (!task_is_live(t->t) || t->service == NULL ||
+            (move->stage == MOVE_STAGE(COPYING) && !mode_is_replicated_job(t->service->s->spec)))
             continue;
         if (moving_volume_is_used_by(move, t))
             return t;
@@ -124,7 +119,7 @@ static bool has_lost_its_cause(const struct move *m, const struct move_plan *p)
             return false;
     }
     return m->record->for_drain && m->record->drain_version == m->source->n->spec_base &&
-           !moving_volume_is_drained(m->source);
+           !node_is_drained(view_node_msg(m->source));
 }
 
 /* The services and the target may have changed since the start. Return: false if the move cannot go
@@ -172,7 +167,7 @@ static int check_node(const struct view_node *node, const char *hostname,
  * target, because they can run on the source. */
 static int check_target_connected(const struct move *m, struct sw_err *err)
 {
-    if (m->record->stage == MOVE_STAGE(COPYING) || plan_node_is_ready(m->target))
+    if (m->record->stage == MOVE_STAGE(COPYING) || node_is_ready(view_node_msg(m->target)))
         return 0;
     return sw_err_set(err, SW_E_UNAVAILABLE, "node %s is disconnected", m->record->target_hostname);
 }
@@ -368,7 +363,7 @@ static bool may_end(const struct move *m, const struct view_node *home)
 {
     if (home == NULL)
         return true;
-    return plan_node_is_ready(home) &&
+    return node_is_ready(view_node_msg(home)) &&
            (is_settled(m, home) || has_passed(m, (int64_t)m->record->stage_ns, RESUME_NS));
 }
 

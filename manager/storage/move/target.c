@@ -6,6 +6,7 @@
 #include "manager/storage/move/other_mounts.h"
 #include "manager/view/level.h"
 #include "manager/view/node/reboot.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
 
 #define MATCHES_PER_WORK 64 /* of constraints with a node; see move_source.work */
@@ -98,8 +99,8 @@ static int choose_node(const struct move_plan *p, struct scheduler *scheduler,
         const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
         struct sw_err why;
 
-        if (node == p->source || !plan_node_is_ready(node) || node_reboot_is_planned(node->n) ||
-            node->n->spec->availability != SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE ||
+        if (node == p->source || !node_is_ready(view_node_msg(node)) ||
+            node_reboot_is_planned(node->n) || !node_is_active(node->n) ||
             (explained && !constraint_match(&constraints, node->n)) ||
             (best != NULL && rank_of(p, node) >= rank_of(p, best)))
             continue;

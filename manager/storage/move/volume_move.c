@@ -2,7 +2,6 @@
 #include "manager/storage/move/volume_move.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
@@ -74,14 +73,6 @@ static struct move_reports *reports_of(struct volume_moves *m, uint64_t id)
     return reports;
 }
 
-static void copy_text(char out[VOLUME_MOVE_TEXT_MAX], const char *text)
-{
-    size_t n = strnlen(text, VOLUME_MOVE_TEXT_MAX - 1);
-
-    memcpy(out, text, n);
-    out[n] = '\0';
-}
-
 bool volume_moves_report(struct volume_moves *m, const struct view *v, uint64_t node,
                          const Swarm__V1__VolumeMoveReport *report)
 {
@@ -104,8 +95,8 @@ bool volume_moves_report(struct volume_moves *m, const struct view *v, uint64_t 
     last->pass = report->pass;
     last->copied_bytes = report->copied_bytes;
     last->total_bytes = report->total_bytes;
-    copy_text(last->error, report->error);
-    copy_text(last->waiting, report->waiting);
+    (void)snprintf(last->error, sizeof(last->error), "%s", report->error);
+    (void)snprintf(last->waiting, sizeof(last->waiting), "%s", report->waiting);
     return decisive;
 }
 
