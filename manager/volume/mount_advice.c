@@ -8,6 +8,7 @@
 #include "common/base/macro.h"
 #include "common/rules/label.h"
 #include "common/rules/service/volume.h"
+#include "manager/view/predicates.h"
 #include "manager/view/view.h"
 
 #define PATH_CHARS_MAX 120
@@ -64,8 +65,7 @@ void mount_advice_describe(const Swarm__V1__ServiceSpec *spec, const char *targe
     else
         sw_buf_printf(out, "add the mount \"source=%s,target=%s\"", volume, path);
     /* Replicas on one node would share the directory. */
-    if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED && spec->replicated != NULL &&
-        spec->replicated->replicas > 1)
+    if (mode_is_replicated(spec) && spec->replicated != NULL && spec->replicated->replicas > 1)
         sw_buf_puts(out, " with {{.Task.Slot}} in the volume's name");
     sw_buf_printf(out, ", or the service label \"" SW_LABEL_MOUNT "%s=disposable\"", path);
 }

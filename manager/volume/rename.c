@@ -6,6 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/rules/image_ref.h"
 #include "common/rules/label.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/shared_mount.h"
 #include "proto/pb.h"
 
@@ -134,9 +135,8 @@ size_t rename_position(const Swarm__V1__Service *s, uint64_t key)
 
 static bool scales_to_zero(const Swarm__V1__ServiceSpec *was, const Swarm__V1__ServiceSpec *next)
 {
-    return was->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED &&
-           next->mode_case == was->mode_case && next->replicated->replicas == 0 &&
-           was->replicated->replicas != 0;
+    return mode_is_replicated(was) && next->mode_case == was->mode_case &&
+           next->replicated->replicas == 0 && was->replicated->replicas != 0;
 }
 
 const struct view_service *rename_next_released(const struct view *v, const struct view_service *s,

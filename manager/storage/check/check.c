@@ -3,6 +3,7 @@
 
 #include "common/base/alloc.h"
 #include "manager/storage/check/parts.h"
+#include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/shared_mount.h"
@@ -60,7 +61,7 @@ static void check_bounds(const struct data_change *c, struct data_answer *a)
 {
     const Swarm__V1__ServiceSpec *next = c->next;
     const Swarm__V1__ServiceSpec *was = c->service != NULL ? c->service->s->spec : next;
-    const bool has_too_many_slots = was->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED &&
+    const bool has_too_many_slots = mode_is_replicated(was) &&
                                     was->replicated->replicas > CHECK_SLOTS_MAX &&
                                     (local_volume_any(next->task) || folder_any(next, next->task));
     const bool moves = !pb_equal(was->task->placement, next->task->placement);

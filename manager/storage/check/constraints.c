@@ -9,7 +9,7 @@
 #include "manager/storage/check/parts.h"
 #include "manager/storage/use/use.h"
 #include "manager/view/constraint_history.h"
-#include "manager/view/status.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/placement.h"
 #include "manager/volume/policy.h"
@@ -126,8 +126,7 @@ static const char *other_user(const struct preview *p, const Swarm__V1__Volume *
     for (size_t i = 0; i < copy->n_users; i++) {
         const struct view_service *s = volume_user_service(p->view, record, copy->users[i]);
 
-        if (s != NULL && s != p->service &&
-            s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED)
+        if (s != NULL && s != p->service && mode_is_replicated(s->s->spec))
             return s->s->spec->annotations->name;
     }
     return NULL;
@@ -263,7 +262,7 @@ static void check_slots(struct preview *p)
     uint64_t first = p->is_job ? 0 : 1;
     uint64_t last = first;
 
-    if (p->spec.mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED)
+    if (mode_is_replicated(&p->spec))
         last = SW_MAX(first, SW_MIN(p->spec.replicated->replicas, (uint64_t)CHECK_SLOTS_MAX));
     for (uint64_t number = first; number <= last; number++) {
         bool needs_data = number == first || p->volumes.of_slot || p->volumes.folders_of_slot;
@@ -310,7 +309,7 @@ static bool evicts(const struct data_change *c)
     {
         const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
 
-        if (t->node != NULL && status_wanted(t->t) && !status_ended(t->t) &&
+        if (t->node != NULL && task_is_live(t->t) &&
             !volume_drain_allows(c->next->task, t->node->n))
             return true;
     }
@@ -343,7 +342,7 @@ void check_constraints(const struct data_change *c, struct data_answer *a)
     p.name = sw_strdup(p.spec.annotations->name);
     for (char *at = p.name; *at != '\0'; at++)
         *at = (char)tolower((unsigned char)*at);
-    p.is_job = p.spec.mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB;
+    p.is_job = mode_is_replicated_job(&p.spec);
     p.is_constrained = has_constraints(&p.spec);
     p.is_renamed = p.is_constrained && is_renamed(c, &p.spec);
     if (p.service != NULL && p.is_constrained) {

@@ -8,6 +8,7 @@
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/storage/check/parts.h"
 #include "manager/view/description.h"
+#include "manager/view/predicates.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/status.h"
 #include "manager/volume/folder.h"
@@ -62,8 +63,7 @@ static bool scales_down(const struct data_change *c)
 {
     const Swarm__V1__ServiceSpec *was = c->service->s->spec;
 
-    return was->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED &&
-           c->next->mode_case == was->mode_case &&
+    return mode_is_replicated(was) && c->next->mode_case == was->mode_case &&
            c->next->replicated->replicas < was->replicated->replicas;
 }
 
@@ -202,8 +202,7 @@ static void check_path_of_dropped(const struct data_change *c, const struct view
                                   struct data_answer *a)
 {
     /* With a constraint, several replicas would all write to that folder. */
-    const bool is_single = c->next->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED ||
-                           c->next->replicated->replicas <= 1;
+    const bool is_single = !mode_is_replicated(c->next) || c->next->replicated->replicas <= 1;
     char name[FOLDER_NAME_BYTES];
 
     if (!mounts_path(c->next, m->host_path) || !volume_policy_follows(c->next) ||
