@@ -6,6 +6,7 @@
 
 #include "common/base/time.h"
 #include "common/rules/task_status.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/edit.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/moving_volume.h"
@@ -226,7 +227,7 @@ void volume_answer_apply(const struct volume_answer *a, struct volume_tracker *t
         placed->left = true;
         placed->note =
             sw_asprintf("started with another folder %s: its data is on %s, where it cannot run",
-                        a->folder, volume_node_name(home));
+                        a->folder, view_node_name(home));
     }
     if (!placed->left && a->cause != NULL && a->cause->node == edit->node)
         placed->note = sw_asprintf("placed on %s, which has %s %s", a->cause->hostname,

@@ -6,6 +6,7 @@
 
 #include "common/base/macro.h"
 #include "common/base/time.h"
+#include "manager/view/predicates.h"
 #include "proto/pb.h"
 
 #define EPOCH_AHEAD_MAX_MS 86400000
@@ -68,7 +69,7 @@ Swarm__V1__VolumeCopy *volume_edit_add_copy(Swarm__V1__Volume *record, const str
     copy = pb_new(&swarm__v1__volume_copy__descriptor);
     copy->node = node->o->key;
     copy->since_ns = (uint64_t)now_ns;
-    pb_set_string(&copy->hostname, volume_node_name(node));
+    pb_set_string(&copy->hostname, view_node_name(node));
     reported = local_volume_on(node, record->name);
     if (reported != NULL)
         volume_edit_learn(record, copy, reported, now_ns);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "manager/view/level.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/edit.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/moving_volume.h"
@@ -94,8 +95,8 @@ static void compare_with_node(const struct volume_batch *b, Swarm__V1__Volume *r
         lose(b, copy, VOLUME_LOSS(NODE_REMOVED));
         return;
     }
-    if (strcmp(copy->hostname, volume_node_name(node)) != 0)
-        pb_set_string(&copy->hostname, volume_node_name(node));
+    if (strcmp(copy->hostname, view_node_name(node)) != 0)
+        pb_set_string(&copy->hostname, view_node_name(node));
     if (folder_is_name(record->name))
         folder_update_content(b->view, record, copy);
     /* When a node goes down or returns, only the volumes that it lists are compared. */

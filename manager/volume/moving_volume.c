@@ -99,8 +99,3 @@ const Swarm__V1__VolumeMove *moving_volume_find(const struct view *v, const char
     }
     return NULL;
 }
-
-bool moving_volume_is_drained(const struct view_node *node)
-{
-    return node_is_drained(view_node_msg(node));
-}

@@ -40,7 +40,4 @@ bool moving_volume_includes(const Swarm__V1__VolumeMove *move, const char *name)
 const Swarm__V1__VolumeMove *moving_volume_find(const struct view *v, const char *name,
                                                 uint64_t node);
 
-/** moving_volume_is_drained() - true if @node, which may be NULL, has the availability "drain". */
-bool moving_volume_is_drained(const struct view_node *node);
-
 #endif

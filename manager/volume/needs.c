@@ -274,7 +274,7 @@ static void find_elsewhere(const struct volume_needs *x, uint64_t asker, Swarm__
         const struct view_node *node = view_node(x->view, nodes[i]);
 
         if (nodes[i] != asker && node != NULL) {
-            pb_set_string(&f->hostname, volume_node_name(node));
+            pb_set_string(&f->hostname, view_node_name(node));
             return;
         }
     }

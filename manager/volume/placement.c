@@ -68,7 +68,7 @@ static void want(const struct placement *p, struct volume_need *n,
 {
     n->copy = copy;
     n->node = node;
-    n->hostname = copy != NULL ? copy->hostname : volume_node_name(view_node(p->q->view, node));
+    n->hostname = copy != NULL ? copy->hostname : view_node_name(view_node(p->q->view, node));
     n->must_exist = copy != NULL && copy->has_data;
 }
 
@@ -754,7 +754,7 @@ static bool wait_for_reports(const struct placement *p, struct volume_need *n)
     *n = (struct volume_need){
         .name = n->name,
         .record = n->record,
-        .hostname = node != NULL ? volume_node_name(node)
+        .hostname = node != NULL ? view_node_name(node)
                                  : volume_unreported_manager(&p->tracker->unreported, v),
         .is_unreported = true,
         .verdict = VOLUME_WAIT,

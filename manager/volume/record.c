@@ -111,11 +111,6 @@ bool volume_node_has_slot(const struct view_node *node, const Swarm__V1__Task *t
     return false;
 }
 
-const char *volume_node_name(const struct view_node *node)
-{
-    return view_node_name(node);
-}
-
 /* ---- users ----------------------------------------------------------------------------------- */
 
 Swarm__V1__VolumeUser *volume_users_find(Swarm__V1__VolumeUser *const *users, size_t n,

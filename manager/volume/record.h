@@ -96,7 +96,5 @@ bool volume_node_is_down(const struct view_node *node);
 /** volume_node_has_slot() - true if a task in the slot of @t is on @node and has not ended. The time is
  * proportional to the tasks of @node. */
 bool volume_node_has_slot(const struct view_node *node, const Swarm__V1__Task *t);
-/** volume_node_name() - the hostname of @node, or else its ID. */
-const char *volume_node_name(const struct view_node *node);
 
 #endif

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "manager/view/predicates.h"
 #include "manager/volume/record.h"
 
 static uint64_t reported_ns(const Swarm__V1__Node *n)
@@ -30,7 +31,7 @@ static bool has_rejoined(const struct view *v, const char *hostname, uint64_t fo
         const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
 
         if (node->o->key > former && reported_ns(node->n) == view_cluster(v)->restored_ns &&
-            strcmp(volume_node_name(node), hostname) == 0)
+            strcmp(view_node_name(node), hostname) == 0)
             return true;
     }
     return false;

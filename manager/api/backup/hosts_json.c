@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/rules/route.h"
+#include "manager/view/predicates.h"
 #include "manager/view/resource/resource.h"
 #include "manager/volume/record.h"
 
@@ -48,7 +49,7 @@ json_t *api_backup_hosts_json(const struct view *v)
     {
         const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
 
-        add(hosts, volume_node_name(node), strlen(volume_node_name(node)));
+        add(hosts, view_node_name(node), strlen(view_node_name(node)));
         if (node->n->status != NULL)
             add(hosts, node->n->status->addr, strlen(node->n->status->addr));
     }

@@ -8,6 +8,7 @@
 #include "common/rules/plugin_name.h"
 #include "manager/view/description.h"
 #include "manager/view/level.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/record.h"
 
 #define MOUNTS_MAX 32
@@ -69,7 +70,7 @@ static void check_mount(const struct view *v, const Swarm__V1__Mount *m, struct 
 
         if (reported != NULL && (reported->mounted ? differs : m->n_volume_driver_opts > 0) &&
             n++ == 0)
-            first = volume_node_name(node);
+            first = view_node_name(node);
     }
     if (first != NULL)
         sw_strs_take(out, sw_asprintf("volume %s exists on %s%s with other driver options, and "

@@ -3,6 +3,7 @@
 #include "manager/api/backup/status_json.h"
 #include "manager/api/status/sections.h"
 #include "manager/status/why/text.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/record.h"
@@ -64,7 +65,7 @@ static void on_place(void *arg, const struct data_place *p)
     set_name(item, p);
     if (p->node != NULL) {
         status_set_text(item, "NodeID", p->node->o->id);
-        status_set_text(item, "Hostname", volume_node_name(p->node));
+        status_set_text(item, "Hostname", view_node_name(p->node));
         set_flag(item, "NodeDown", volume_node_is_down(p->node));
     }
     for (size_t i = 0; i < p->services.n; i++)

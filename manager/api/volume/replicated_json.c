@@ -4,6 +4,7 @@
 #include "common/base/time.h"
 #include "manager/api/api_priv.h"
 #include "manager/status/why/text.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/conversion.h"
 #include "proto/replica_config.h"
@@ -11,7 +12,7 @@
 static json_t *node_json(const struct view_node *node, const char *hostname)
 {
     return json_pack("{s:s,s:o}", "NodeID", node != NULL ? node->o->id : "", "Hostname",
-                     why_text(node != NULL ? volume_node_name(node) : hostname));
+                     why_text(node != NULL ? view_node_name(node) : hostname));
 }
 
 static void set_text(json_t *o, const char *key, const char *text)

@@ -9,6 +9,7 @@
 #include "manager/api/api_priv.h"
 #include "manager/api/control/volume_use.h"
 #include "manager/api/volume/resolve.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/record.h"
 
@@ -23,7 +24,7 @@ static const char *hostname_of(const struct view *v, const char *volume, const c
         if (strcmp(record->copies[i]->hostname, node) == 0)
             return node;
     }
-    return api_find_node(v, node, false, &o, &ignored) == 0 ? volume_node_name(view_as_node(o))
+    return api_find_node(v, node, false, &o, &ignored) == 0 ? view_node_name(view_as_node(o))
                                                             : node;
 }
 

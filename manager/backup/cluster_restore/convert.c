@@ -106,7 +106,7 @@ static void convert_node(struct conversion *c, const struct view_object *o)
 
     pb_add(&c->restore->n_nodes, &c->restore->nodes, former);
     pb_set_string(&former->id, o->id);
-    pb_set_string(&former->hostname, volume_node_name(view_as_node(o)));
+    pb_set_string(&former->hostname, view_node_name(view_as_node(o)));
     pb_set_string(&former->addr, n->status != NULL ? n->status->addr : "");
     pb_set_string(&former->arch, d->arch);
     former->spec = pb_clone(n->spec);

@@ -39,7 +39,7 @@ static char *reason_of(const struct view *v, const Swarm__V1__RestoreVolume *vol
 {
     if (volume->displaced)
         return sw_asprintf("was restored as %s, because %s has another copy", volume->target_name,
-                           volume_node_name(view_node(v, volume->target)));
+                           view_node_name(view_node(v, volume->target)));
     if (volume->state == RESTORE_VOLUME(EXTERNAL))
         return sw_strdup("had a driver or options, and must be created again");
     if (volume->reason[0] != '\0')

@@ -24,7 +24,7 @@ struct former {
 static Swarm__V1__RestoreVolume *open_mount(const struct former *f, const char *name)
 {
     Swarm__V1__RestoreVolume *mount =
-        restore_index_open(f->index, f->restore, f->node->o->id, volume_node_name(f->node), name);
+        restore_index_open(f->index, f->restore, f->node->o->id, view_node_name(f->node), name);
 
     if (mount->mount == NULL) {
         mount->mount = pb_new(&swarm__v1__restore_mount__descriptor);
@@ -331,7 +331,7 @@ char *restore_mount_reason(const struct view *v, const Swarm__V1__Restore *r,
                            const Swarm__V1__RestoreVolume *mount)
 {
     const Swarm__V1__RestoreMount *m = mount->mount;
-    const char *node = volume_node_name(view_node(v, mount->target));
+    const char *node = view_node_name(view_node(v, mount->target));
 
     if (mount->copy->n_users == 0 || mount->state == RESTORE_VOLUME(DISPOSABLE) || m->installed)
         return NULL;

@@ -13,6 +13,7 @@
 #include "manager/backup/cluster_restore/mounts.h"
 #include "manager/service/scheduler/constraint.h"
 #include "manager/view/level.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
@@ -122,7 +123,7 @@ static int list_machines(struct plan *p, struct sw_err *err)
 
         if (volume_node_is_down(node) || node->n->description == NULL)
             return sw_err_set(err, SW_E_PRECONDITION, "node %s is down: start it or remove it",
-                              volume_node_name(node));
+                              view_node_name(node));
         p->machines[p->n_machines++].node = node;
     }
     if (p->n_machines == 0)
@@ -244,7 +245,7 @@ static int assign_nodes(struct plan *p, const Swarm__V1__Restore *given, struct 
         }
     }
     for (struct machine *m = p->machines; m < p->machines + p->n_machines; m++)
-        (void)assign_named(p, volume_node_name(m->node), m);
+        (void)assign_named(p, view_node_name(m->node), m);
     for (size_t i = 0; i < p->n_formers; i++) {
         if (p->formers[i].node->replacement == 0)
             assign_cheapest(p, &p->formers[i]);
@@ -302,7 +303,7 @@ static void rename_by_template(struct plan *p, const struct view_service *s, con
         const struct view_node *node = view_node(p->view, f->node->replacement);
         SW_CLEANUP(sw_free_ptr) char *before = expand_on(source, s, f->node->id, f->node->hostname);
         SW_CLEANUP(sw_free_ptr)
-        char *after = expand_on(source, s, node->o->id, volume_node_name(node));
+        char *after = expand_on(source, s, node->o->id, view_node_name(node));
 
         for (size_t i = 0; before != NULL && after != NULL && i < f->n_volumes; i++) {
             if (strcmp(f->volumes[i]->name, before) == 0 && f->volumes[i]->copy->n_users == 0)
@@ -357,7 +358,7 @@ static enum precedence precedence_of(const struct plan *p, const Swarm__V1__Rest
         return OTHER_SLOT;
     if (copy->outdated || copy->n_departed > 0)
         return OUTDATED;
-    return strcasecmp(volume->hostname, volume_node_name(view_node(p->view, volume->target))) == 0
+    return strcasecmp(volume->hostname, view_node_name(view_node(p->view, volume->target))) == 0
                ? SAME_HOSTNAME
                : UNBOUND;
 }

@@ -228,7 +228,7 @@ static int check_new_primary(const struct plan *p, const char *name, const struc
         return sw_err_set(
             err, SW_E_PRECONDITION,
             "node %s has a copy of volume %s; promote that, or remove the volume first",
-            volume_node_name(node), name);
+            view_node_name(node), name);
     sw_list_each(l, view_list(p->v, VIEW_SERVICE))
     {
         const Swarm__V1__Service *s = sw_list_entry(l, struct view_object, link)->msg;
@@ -236,7 +236,7 @@ static int check_new_primary(const struct plan *p, const char *name, const struc
         if (mounts_replicated(s->spec->task->container, name) && !volume_use_allows(s->spec, node))
             return sw_err_set(err, SW_E_PRECONDITION,
                               "the constraints of service %s exclude node %s",
-                              s->spec->annotations->name, volume_node_name(node));
+                              s->spec->annotations->name, view_node_name(node));
     }
     return 0;
 }
@@ -244,10 +244,10 @@ static int check_new_primary(const struct plan *p, const char *name, const struc
 static int check_node(const struct plan *p, const struct view_node *node, struct sw_err *err)
 {
     if (volume_node_is_down(node))
-        return sw_err_set(err, SW_E_PRECONDITION, "node %s is down", volume_node_name(node));
+        return sw_err_set(err, SW_E_PRECONDITION, "node %s is down", view_node_name(node));
     if (level_of_node(node->n) < (p->r->path[0] != '\0' ? SW_LEVEL_BACKUPS : SW_LEVEL_AVAILABILITY))
         return sw_err_set(err, SW_E_PRECONDITION, "node %s must be upgraded first",
-                          volume_node_name(node));
+                          view_node_name(node));
     for (size_t i = 0; i < p->r->n_volumes; i++) {
         const Swarm__V1__VolumeCopy *copy = p->items[i].replaced;
         const Swarm__V1__Volume *record = volume_record(p->v, p->r->volumes[i]->name);
@@ -258,18 +258,18 @@ static int check_node(const struct plan *p, const struct view_node *node, struct
         if (primary != NULL && primary != node)
             return sw_err_set(err, SW_E_PRECONDITION,
                               "volume %s is replicated, and can only be restored on its primary %s",
-                              p->r->volumes[i]->name, volume_node_name(primary));
+                              p->r->volumes[i]->name, view_node_name(primary));
         if (copy == NULL || copy->node == node->o->key)
             continue;
         if (node_is_drained(node->n))
-            return sw_err_set(err, SW_E_PRECONDITION, "node %s is drained", volume_node_name(node));
+            return sw_err_set(err, SW_E_PRECONDITION, "node %s is drained", view_node_name(node));
         for (size_t k = 0; k < copy->n_users; k++) {
             const struct view_service *s = volume_user_service(p->v, record, copy->users[k]);
 
             if (s != NULL && !volume_use_allows(s->s->spec, node))
                 return sw_err_set(err, SW_E_PRECONDITION,
                                   "the constraints of service %s exclude node %s",
-                                  s->s->spec->annotations->name, volume_node_name(node));
+                                  s->s->spec->annotations->name, view_node_name(node));
         }
     }
     return 0;
@@ -281,7 +281,7 @@ static int check_substitute(const struct plan *p, const struct view_node *node, 
     for (size_t i = 0; i < p->r->n_volumes; i++) {
         if (local_volume_on(node, p->r->volumes[i]->name) != NULL)
             return sw_err_set(err, SW_E_CONFLICT, "node %s has another volume named %s",
-                              volume_node_name(node), p->r->volumes[i]->name);
+                              view_node_name(node), p->r->volumes[i]->name);
     }
     return check_node(p, node, err);
 }
@@ -309,7 +309,7 @@ static int choose_substitute(struct plan *p, struct sw_err *err)
     {
         const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
         const size_t cost =
-            same(p->items[0].entry->hostname, volume_node_name(node)) ? 0 : 1 + count_tasks(node);
+            same(p->items[0].entry->hostname, view_node_name(node)) ? 0 : 1 + count_tasks(node);
 
         if (cost < lowest && !volume_node_is_down(node) && node_is_active(node->n) &&
             check_substitute(p, node, &why) == 0) {
@@ -506,7 +506,7 @@ static int add_reference(struct plan *p, const char *reference, struct sw_err *e
         return sw_err_set(err, SW_E_CONFLICT, "a replicated volume is already named %s", item.name);
     } else if ((holder = find_holder(p, item.name)) != NULL) {
         return sw_err_set(err, SW_E_CONFLICT, "node %s already has a volume named %s",
-                          volume_node_name(holder), item.name);
+                          view_node_name(holder), item.name);
     }
     return add_item(p, item, err);
 }
@@ -527,7 +527,7 @@ static int check_path(const struct plan *p, struct sw_err *err)
         return sw_err_set(err, SW_E_PRECONDITION,
                           "a path is restored into the current copy of volume %s, which node %s "
                           "does not have: use --name, or restore the whole volume",
-                          item->name, volume_node_name(p->target));
+                          item->name, view_node_name(p->target));
     return 0;
 }
 
@@ -590,7 +590,7 @@ int volume_restore_plan(const struct view *v, const Swarm__V1__Manifest *manifes
     assert_only_named_data_is_replaced(&p, r->n_references);
     add_warnings(&p);
     r->node = p.target->o->key;
-    pb_set_string(&r->hostname, volume_node_name(p.target));
+    pb_set_string(&r->hostname, view_node_name(p.target));
     r->stage = RESTORE_STAGE(RESTORING);
     return 0;
 }

@@ -359,7 +359,7 @@ Swarm__V1__AddressOrders *address_orders(const struct view *v, uint64_t node)
 
 static const char *name_of(const struct view *v, uint64_t node)
 {
-    return view_node(v, node) != NULL ? volume_node_name(view_node(v, node)) : "a removed node";
+    return view_node(v, node) != NULL ? view_node_name(view_node(v, node)) : "a removed node";
 }
 
 /* Return: 0 if there is none. */

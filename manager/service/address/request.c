@@ -7,6 +7,7 @@
 #include "common/rules/name.h"
 #include "manager/service/scheduler/constraint.h"
 #include "manager/view/level.h"
+#include "manager/view/predicates.h"
 #include "manager/view/resource/holds.h"
 #include "manager/volume/record.h"
 #include "proto/pb.h"
@@ -60,7 +61,7 @@ static int check_unused(const struct view *v, const char *name, struct sw_err *e
         if ((n->status != NULL && strcmp(n->status->addr, name) == 0) ||
             (n->description != NULL && strcmp(n->description->data_addr, name) == 0))
             return sw_err_set(err, SW_E_CONFLICT, "%s is the address of node %s", name,
-                              volume_node_name(view_as_node(o)));
+                              view_node_name(view_as_node(o)));
     }
     return 0;
 }
@@ -96,14 +97,14 @@ int address_move(const struct view *v, const char *address, const struct view_no
                           r->name);
     a = pb_clone(address_record(v, r));
     if (address_unfit(a, node) != NULL)
-        return sw_err_set(err, SW_E_PRECONDITION, "node %s %s", volume_node_name(node),
+        return sw_err_set(err, SW_E_PRECONDITION, "node %s %s", view_node_name(node),
                           address_unfit(a, node));
     if (address_better_node(v, r->name, a, node) != 0)
         return sw_err_set(
             err, SW_E_PRECONDITION,
             "node %s does not serve ports 80 and 443, so it would not keep the address: "
             "see \"swarm https status\"",
-            volume_node_name(node));
+            view_node_name(node));
     address_set_holder(a, node->o->key, now_ns);
     address_plan(v, r->meta->key, r->name, a, now_ns);
     resource_update(x, r, a);

@@ -258,7 +258,7 @@ static void try_primary(struct attempt *a, const struct view_task *vt, uint64_t 
     }
     if (old != NULL && old->t->node == primary && try_in_place(a, vt))
         return;
-    sw_buf_printf(&why, "its replicated volume is on %s, which %s", volume_node_name(n),
+    sw_buf_printf(&why, "its replicated volume is on %s, which %s", view_node_name(n),
                   filter_types[k].phrase);
     explain(a, vt, sw_buf_str(&why), SIZE_MAX);
     keep_waiting(a, vt, 0);

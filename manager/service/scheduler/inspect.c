@@ -7,6 +7,7 @@
 #include "manager/service/scheduler/scheduler_priv.h"
 #include "manager/service/scheduler/volume_affinity.h"
 #include "manager/view/description.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/replicated/tasks.h"
@@ -76,7 +77,7 @@ static void refuse_for_volume(const struct inspect_query *q, uint64_t node)
     const struct view_node *holder = view_node(q->view, q->volume.node);
 
     if (holder != NULL)
-        sw_buf_printf(&reason, "the task's data is on %s", volume_node_name(holder));
+        sw_buf_printf(&reason, "the task's data is on %s", view_node_name(holder));
     else if (q->volume.node == INSPECT_VOLUME_UNAVAILABLE)
         sw_buf_puts(&reason, "a replicated volume of the task is not available");
     else

@@ -328,7 +328,7 @@ static const char *stored_note(const struct view *v, const struct view_task *t)
 
 /* True if @holds for an existing node with a copy that the slot of @t has left, or is about to leave. */
 static bool holds_for_former_node(const struct view *v, const struct view_task *t,
-                                  bool (*holds)(const struct view_node *node))
+                                  bool (*holds)(const Swarm__V1__Node *n))
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
     const struct volume_slot slot = { t->service->o->name, t->t->slot };
@@ -341,7 +341,7 @@ static bool holds_for_former_node(const struct view *v, const struct view_task *
             const Swarm__V1__VolumeCopy *copy = record->copies[k];
             const struct view_node *node = view_node(v, copy->node);
 
-            if (node != NULL && node != t->node && holds(node) &&
+            if (node != NULL && node != t->node && holds(node->n) &&
                 (volume_users_have(copy->departed, copy->n_departed, slot) ||
                  volume_users_have(copy->users, copy->n_users, slot)))
                 return true;
@@ -357,8 +357,8 @@ const char *diverged_task_note(const struct view *v, const struct view_task *t, 
     const char *at = note != NULL && t->service != NULL ? strstr(note, clause) : NULL;
     const char *state = at != NULL ? at + strlen(clause) : "";
 
-    if ((strcmp(state, "down") == 0 && !holds_for_former_node(v, t, volume_node_is_down)) ||
-        (strcmp(state, "drained") == 0 && !holds_for_former_node(v, t, moving_volume_is_drained))) {
+    if ((strcmp(state, "down") == 0 && !holds_for_former_node(v, t, node_is_down)) ||
+        (strcmp(state, "drained") == 0 && !holds_for_former_node(v, t, node_is_drained))) {
         sw_buf_clear(text);
         sw_buf_printf(text, "%.*s, which was %s", (int)(at - note), note, state);
         return sw_buf_str(text);

@@ -36,7 +36,7 @@ static void add_conflict(struct resource_search *s, const char *name,
         return;
     text = sw_asprintf("the copy on %s may have writes that %s lacks: choose one with \"swarm "
                        "volume promote\", which overwrites the other",
-                       volume_node_name(n), record->primary_hostname);
+                       view_node_name(n), record->primary_hostname);
     resource_problem_add(s, "conflict", name, state_ms(record->diverged_ns), text);
 }
 

@@ -71,7 +71,7 @@ enum awaited_move awaited_move_explain(const struct view *v, const struct view_s
         return AWAITED_MOVE_NONE;
     if (why.len == 0 && !drain_is_blocked(v, source, s, &why)) {
         sw_buf_printf(out, "moving its volumes from %s, which its constraints exclude",
-                      volume_node_name(source));
+                      view_node_name(source));
         return AWAITED_MOVE_UNDER_WAY;
     }
     sw_buf_printf(out,
@@ -79,6 +79,6 @@ enum awaited_move awaited_move_explain(const struct view *v, const struct view_s
                   "%s. Remove that cause, or change the constraints. To start elsewhere without "
                   "the data, and no longer wait for it in an outage, set the service "
                   "labels " SW_LABEL_DRAIN_VOLUME "=leave and " SW_LABEL_LOST_VOLUME "=new",
-                  volume_node_name(source), sw_buf_str(&why));
+                  view_node_name(source), sw_buf_str(&why));
     return AWAITED_MOVE_BLOCKED;
 }

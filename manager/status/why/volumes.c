@@ -17,7 +17,7 @@ static void advise_on_node(const struct view_node *node, const char *volume, str
         sw_buf_printf(out, "no node has the current copy of volume %s", volume);
         return;
     }
-    sw_buf_printf(out, "the current copy of volume %s is on %s: ", volume, volume_node_name(node));
+    sw_buf_printf(out, "the current copy of volume %s is on %s: ", volume, view_node_name(node));
     if (volume_node_is_down(node))
         sw_buf_puts(out, "bring that node back");
     else if (node_is_drained(view_node_msg(node)))

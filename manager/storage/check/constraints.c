@@ -177,7 +177,7 @@ static void check_unused(struct preview *p, const char *volume)
     if (disjoint)
         warn_separate(p, volume, other->s->spec->annotations->name);
     else if (holder != NULL)
-        warn_excluded(p, volume, volume_node_name(holder),
+        warn_excluded(p, volume, view_node_name(holder),
                       is_awaited(p, holder, volume) ? WAITS : LEAVES);
 }
 

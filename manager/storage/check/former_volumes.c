@@ -7,6 +7,7 @@
 #include "common/base/macro.h"
 #include "common/rules/label.h"
 #include "manager/storage/check/parts.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/record.h"
 #include "manager/volume/rename.h"
@@ -81,7 +82,7 @@ static const char *node_that_lists(const struct view *v, const char *volume, boo
 
         if (local_volume_on(node, volume) != NULL ||
             (or_may && node->n_tasks > 0 && !local_volume_list_is_complete(node)))
-            return volume_node_name(node);
+            return view_node_name(node);
     }
     return NULL;
 }

@@ -2,6 +2,7 @@
  * node_removal.c - the current, diverged and only copies on a node that is removed. */
 #include "common/base/alloc.h"
 #include "manager/storage/check/parts.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/record.h"
@@ -25,7 +26,7 @@ static void name_copy(struct removal *r, const char *volume, const char *kind, c
 {
     sw_strmap_set(&r->named, volume, r);
     (void)check_warn(r->answer,
-                     sw_asprintf("node %s has %s copy of %s %s%s", volume_node_name(r->node),
+                     sw_asprintf("node %s has %s copy of %s %s%s", view_node_name(r->node),
                                  sw_strmap_get(&r->elsewhere, volume) == NULL ? "the only" : kind,
                                  folder_noun(volume), volume, result));
 }
@@ -98,5 +99,5 @@ void check_node_removal(const struct data_change *c, struct data_answer *a)
     if (!local_volume_list_is_complete(node))
         (void)check_warn(a, sw_asprintf("node %s has not listed all of its volumes, so it may have "
                                         "the only copy of others",
-                                        volume_node_name(node)));
+                                        view_node_name(node)));
 }

@@ -3,6 +3,7 @@
 #include "common/base/alloc.h"
 #include "manager/storage/check/parts.h"
 #include "manager/storage/move/forecast.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
 
 #define LABEL "set the service label " SW_LABEL_DRAIN_VOLUME "=move"
@@ -46,7 +47,7 @@ static bool warn(void *arg, const struct drain_forecast *f)
         (void)check_warn(v->answer,
                          sw_asprintf("%s %s of service %s is on %s: %s", folder_noun(f->volume),
                                      f->volume, f->service->s->spec->annotations->name,
-                                     volume_node_name(v->change->node), result));
+                                     view_node_name(v->change->node), result));
     return v->answer->warnings.n > CHECK_LINES_MAX;
 }
 

@@ -119,7 +119,7 @@ static void warn_of_own_options(const struct data_change *c, const struct view_n
                 " does not cover it, and tasks may start without its data on other nodes. "
                 "If it is bound to a folder, give the mount the same options; if it is "
                 "network storage, set the service label " SW_LABEL_MOUNT "%s=shared",
-                volume, volume_node_name(node), c->next->annotations->name, target));
+                volume, view_node_name(node), c->next->annotations->name, target));
 }
 
 /* The leader learns that a node's volume has options, but not which. The first node is enough. */
@@ -159,7 +159,7 @@ static void check_anonymous(const struct data_change *c, const struct view_servi
             a,
             sw_asprintf("%s, and its new tasks start without the data. Save it with \"swarm "
                         "volume export %s/%s\"" OR_DISPOSABLE,
-                        data, volume_node_name(node),
+                        data, view_node_name(node),
                         description_hostname_is_plain(m->volume) ? m->volume : "NAME", m->target));
     else if (c->next != NULL && scales_down(c))
         (void)check_warn(
@@ -192,7 +192,7 @@ static void check_path(const struct data_change *c, const struct view_service *s
             a, sw_asprintf("%s, and its task may start elsewhere without it. To return to it, undo "
                            "this change and run \"swarm volume use %s/%s\", which gives up what "
                            "the task has written since" OR_DISPOSABLE,
-                           data, volume_node_name(node), m->host_path, m->target));
+                           data, view_node_name(node), m->host_path, m->target));
     }
 }
 
@@ -213,7 +213,7 @@ static void check_path_of_dropped(const struct data_change *c, const struct view
     (void)check_warn(a, sw_asprintf("%s, but service %s may start on another node%s%s", data,
                                     c->next->annotations->name,
                                     is_single ? ". Give it the constraint node.hostname==" : "",
-                                    is_single ? volume_node_name(node) : ""));
+                                    is_single ? view_node_name(node) : ""));
 }
 
 static void check_mount(const struct data_change *c, const struct view_service *s,
@@ -230,7 +230,7 @@ static void check_mount(const struct data_change *c, const struct view_service *
     data =
         sw_asprintf("service %s %s data in %s%s on %s", m->service, is_known ? "has" : "may have",
                     is_path ? m->host_path : "its anonymous volume at ", is_path ? "" : m->target,
-                    volume_node_name(node));
+                    view_node_name(node));
     if (c->node == NULL && c->next == NULL) {
         if (!is_path)
             (void)check_warn(
@@ -315,7 +315,7 @@ static void check_unreported(const struct data_change *c, const struct view_task
             a,
             sw_asprintf("the report of node %s about its anonymous volumes is incomplete, so this "
                         "change may leave or delete data that is not listed here",
-                        volume_node_name(t->node)));
+                        view_node_name(t->node)));
 }
 
 /* @s is the service that changes, or a dropped one. */

@@ -96,19 +96,19 @@ int choose_check(const struct review *w, uint64_t node, struct sw_err *err)
     if (n == NULL)
         return sw_err_set(err, SW_E_PRECONDITION, "the node was removed");
     if (why != NULL)
-        return sw_err_set(err, SW_E_PRECONDITION, "%s %s", volume_node_name(n), why);
+        return sw_err_set(err, SW_E_PRECONDITION, "%s %s", view_node_name(n), why);
     if (replica_is_diverged(w->record->config, replicator_copy(w->r, node, w->record->id)))
-        return sw_err_set(err, SW_E_PRECONDITION, "%s has a diverged copy", volume_node_name(n));
+        return sw_err_set(err, SW_E_PRECONDITION, "%s has a diverged copy", view_node_name(n));
     if (replicated_volume_is_member(w->record, node))
         return 0;
     if (reports == NULL)
-        return sw_err_set(err, SW_E_PRECONDITION, "%s has not reported yet", volume_node_name(n));
+        return sw_err_set(err, SW_E_PRECONDITION, "%s has not reported yet", view_node_name(n));
     if (reports->unsupported[0] != '\0')
-        return sw_err_set(err, SW_E_PRECONDITION, "%s: %s", volume_node_name(n),
+        return sw_err_set(err, SW_E_PRECONDITION, "%s: %s", view_node_name(n),
                           reports->unsupported);
     if (reports->free_bytes < choose_needed_bytes(w, node))
         return sw_err_set(err, SW_E_PRECONDITION, "%s has less than %llu MiB of free disk space",
-                          volume_node_name(n),
+                          view_node_name(n),
                           (unsigned long long)(choose_needed_bytes(w, node) >> 20));
     return 0;
 }

@@ -27,7 +27,7 @@ static const char *hostname_of(const struct view *v, const Swarm__V1__Replicated
     if (node == 0)
         return "";
     if (view_node(v, node) != NULL)
-        return volume_node_name(view_node(v, node));
+        return view_node_name(view_node(v, node));
     if (node == before->config->primary)
         return before->primary_hostname;
     return node == before->config->standby ? before->standby_hostname : "an unknown node";

@@ -5,6 +5,7 @@
  * are detached, so their reports have no disk state, and only their stored configurations show
  * whether one of them is stale or partly synchronized. */
 #include "manager/storage/replication/loop.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/record.h"
 
 enum rank { NOT_DIVERGED, STALE, CURRENT_STANDBY, PRIMARY };
@@ -74,7 +75,7 @@ uint64_t divergence_find(const struct review *w)
 int divergence_check_current(const struct review *w, uint64_t node, struct sw_err *err)
 {
     const enum rank rank = rank_of(w, replicator_copy(w->r, node, w->record->id));
-    const char *hostname = volume_node_name(view_node(w->r->view, node));
+    const char *hostname = view_node_name(view_node(w->r->view, node));
     const uint64_t best = divergence_find(w);
     const struct view_node *other = view_node(w->r->view, best);
 
@@ -85,7 +86,7 @@ int divergence_check_current(const struct review *w, uint64_t node, struct sw_er
         return sw_err_set(err, SW_E_CONFLICT,
                           "the diverged copy on %s may be stale or partly synchronized: promote "
                           "%s/%s, or the primary on %s",
-                          hostname, volume_node_name(other), w->volume->name,
+                          hostname, view_node_name(other), w->volume->name,
                           w->record->primary_hostname);
     return sw_err_set(err, SW_E_CONFLICT,
                       "the diverged copy on %s may be stale or partly synchronized: start the node "

@@ -115,7 +115,7 @@ bool plan_all_reported(struct review *w)
     volume_unreported_update(&r->unreported, r->view);
     n = r->unreported.node != 0 ? view_node(r->view, r->unreported.node) : silent_node(r);
     if (n != NULL)
-        hostname = volume_node_name(n);
+        hostname = view_node_name(n);
     else if (r->now_ns < restored_ns + LOST_MANAGER_NS)
         hostname = volume_unreported_manager(&r->unreported, r->view);
     if (hostname != NULL)
@@ -135,7 +135,7 @@ static uint64_t first_primary(struct review *w)
 
     if (!w->record->from_local && holder != NULL) {
         sw_buf_printf(&w->why, "%s has a volume of that name that is not replicated",
-                      volume_node_name(holder));
+                      view_node_name(holder));
         return 0;
     }
     if (w->record->from_local) {

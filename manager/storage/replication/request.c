@@ -39,7 +39,7 @@ static int check_unique(const struct operation *op, uint64_t except, struct sw_e
         return 0;
     return sw_err_set(err, SW_E_CONFLICT,
                       "%s has another volume named %s, which is not replicated: remove %s/%s first",
-                      volume_node_name(n), op->name, volume_node_name(n), op->name);
+                      view_node_name(n), op->name, view_node_name(n), op->name);
 }
 
 static int check_space(const struct operation *op, uint64_t node, uint64_t bytes,
@@ -51,7 +51,7 @@ static int check_space(const struct operation *op, uint64_t node, uint64_t bytes
         return 0;
     return sw_err_set(
         err, SW_E_PRECONDITION, "%s has %llu MiB of free disk space, and needs %llu MiB",
-        volume_node_name(view_node(op->view, node)), mib(reports->free_bytes), mib(bytes));
+        view_node_name(view_node(op->view, node)), mib(reports->free_bytes), mib(bytes));
 }
 
 static int check_available(const struct operation *op, struct sw_err *err)
@@ -244,7 +244,7 @@ static int promote(struct operation *op, struct sw_err *err)
 
     if (!choose_is_ready(op->view, op->q->node))
         return sw_err_set(err, SW_E_PRECONDITION, "the node of the copy to promote is down");
-    hostname = volume_node_name(view_node(op->view, op->q->node));
+    hostname = view_node_name(view_node(op->view, op->q->node));
     if (primary_works(op) && !resolves_divergence(op, copy))
         return sw_err_set(err, SW_E_CONFLICT,
                           "the current copy of volume %s is available on %s: use \"volume move\"",

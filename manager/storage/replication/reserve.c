@@ -8,6 +8,7 @@
 #include "common/base/alloc.h"
 #include "manager/service/scheduler/constraint.h"
 #include "manager/storage/replication/loop.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/record.h"
 #include "proto/pb.h"
 
@@ -43,7 +44,7 @@ static void warn_of_node(const struct review *w, uint64_t node, struct sw_strs *
     sw_strs_take(out, sw_asprintf("volume %s leaves only %llu MiB of free disk space on %s, and "
                                   "a node whose disk is full cannot start tasks",
                                   w->volume->name, (unsigned long long)(bytes_left(w, node) >> 20),
-                                  volume_node_name(view_node(w->r->view, node))));
+                                  view_node_name(view_node(w->r->view, node))));
 }
 
 /* Warns of as many nodes as have to take a copy although they lack the reserve. */

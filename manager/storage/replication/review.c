@@ -7,6 +7,7 @@
 #include "common/rules/task_status.h"
 #include "manager/storage/replication/loop.h"
 #include "manager/storage/replication/request.h"
+#include "manager/view/predicates.h"
 #include "manager/view/resource/holds.h"
 #include "manager/view/status.h"
 #include "manager/volume/record.h"
@@ -233,7 +234,7 @@ static bool follow_rejoin(const struct review *w, uint64_t *member)
         if (copy != NULL && copy->node == *member && !volume_node_is_down(n) &&
             copy->accepted->pairing == w->record->config->pairing &&
             !replicated_volume_is_member(w->record, n->o->key) &&
-            (old == NULL || strcmp(volume_node_name(old), volume_node_name(n)) == 0)) {
+            (old == NULL || strcmp(view_node_name(old), view_node_name(n)) == 0)) {
             *member = n->o->key;
             return true;
         }

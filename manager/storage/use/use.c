@@ -186,18 +186,18 @@ static int check_target(const struct use *u, const Swarm__V1__Volume *record, st
     if (reported != NULL && reported->mounted)
         return sw_err_set(err, SW_E_PRECONDITION,
                           "volume %s has driver options, so its data is not stored on %s",
-                          record->name, volume_node_name(u->node));
+                          record->name, view_node_name(u->node));
     if (reported != NULL || (copy != NULL && copy->has_data) ||
         (!local_volume_list_is_complete(u->node) &&
          volume_record(u->batch.view, record->name) != NULL))
         return 0;
     if (record == u->batch.records[0])
         return sw_err_set(err, SW_E_NOT_FOUND, "node %s has no volume named %s",
-                          volume_node_name(u->node), record->name);
+                          view_node_name(u->node), record->name);
     return sw_err_set(err, SW_E_PRECONDITION,
                       "the same tasks also use volume %s, which %s does not have: import or create "
                       "it there first",
-                      record->name, volume_node_name(u->node));
+                      record->name, view_node_name(u->node));
 }
 
 /* True if a user of @target has left its data in @copy. */
@@ -415,7 +415,7 @@ static void note_outdated(struct use *u, const Swarm__V1__Volume *record)
 
         if (view_node(u->batch.view, copy->node) != NULL && !folder_is_name(record->name) &&
             strcmp(volume_copy_state(copy), "outdated") == 0 &&
-            strcmp(copy->hostname, volume_node_name(u->node)) != 0)
+            strcmp(copy->hostname, view_node_name(u->node)) != 0)
             sw_strs_take(&u->notes, sw_asprintf("%s/%s is outdated, and is kept until you remove "
                                                 "it with \"swarm volume rm\"",
                                                 copy->hostname, record->name));
@@ -437,9 +437,9 @@ int volume_use(const struct view *v, const struct volume_use_request *request, s
     /* With most policies, the tasks would leave the chosen copy again at once. */
     if (node_is_drained(view_node_msg(u.node)))
         return sw_err_set(err, SW_E_PRECONDITION, "node %s is drained: make it active first",
-                          volume_node_name(u.node));
+                          view_node_name(u.node));
     if (volume_node_is_down(u.node))
-        return sw_err_set(err, SW_E_PRECONDITION, "node %s is down", volume_node_name(u.node));
+        return sw_err_set(err, SW_E_PRECONDITION, "node %s is down", view_node_name(u.node));
     if (switch_all(&u, request->volume, err) < 0 ||
         (x != NULL ? level_use(v, &feature, x, err) : level_check(v, &feature, err)) < 0)
         return err->code;

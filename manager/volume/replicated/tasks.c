@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/rules/task_status.h"
 #include "common/template/service.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/record.h"
 
@@ -99,7 +100,7 @@ static void explain_missing(const struct view *v, const char *name, struct sw_bu
         sw_buf_printf(why,
                       "%s has a volume of that name that is not replicated; run \"swarm volume "
                       "convert %s replicated\", or keep its current driver",
-                      volume_node_name(holder), name);
+                      view_node_name(holder), name);
     else if (unlisted != NULL)
         sw_buf_printf(why,
                       "its data was in a local volume on %s; restore and convert that, or start "

@@ -76,7 +76,7 @@ static void warn_of_volume(const struct view *v, const Swarm__V1__Mount *m, stru
         sw_strs_take(out,
                      sw_asprintf("volume %s exists on %s and is not replicated, so new tasks wait "
                                  "until you run \"swarm volume convert %s replicated\"",
-                                 m->source, volume_node_name(holder), m->source));
+                                 m->source, view_node_name(holder), m->source));
     if (record != NULL && size != 0 &&
         (record->config->primary != 0 ? size > record->size_bytes : size != record->size_bytes))
         sw_strs_take(
@@ -146,7 +146,7 @@ static void warn_of_job(const struct view *v, const Swarm__V1__ServiceSpec *spec
             sw_strs_take(out,
                          sw_asprintf("volume %s stays with its service on %s, which %s, so the "
                                      "job waits until you run \"swarm volume move\"",
-                                     name, volume_node_name(n),
+                                     name, view_node_name(n),
                                      n != first ? "lacks the job's other volumes"
                                                 : "the job's constraints exclude"));
     }

@@ -7,6 +7,7 @@
 #include "manager/storage/move/orders.h"
 #include "manager/storage/move/volume_move.h"
 #include "manager/storage/use/use.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/edit.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/writers.h"
@@ -284,7 +285,7 @@ static void restore_any_volume(void)
 
         json_array_append_new(json_object_get(manifest, "Volumes"),
                               json_pack("{s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:i}", "Name", PICK(volumes),
-                                        "NodeID", node->o->id, "Hostname", volume_node_name(node),
+                                        "NodeID", node->o->id, "Hostname", view_node_name(node),
                                         "CopyState", PICK(states), "Snapshot", HEX, "SHA256", HEX,
                                         "File", "/data.tar", "Size", 1024));
     }

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "manager/backup/volume_restore/restore.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/replicated/record.h"
 #include "tests/unit/manager/volume/fixture.h"
 
@@ -45,7 +46,7 @@ static void saved(uint64_t key, const char *name, const char *copy_state)
 
     json_array_append_new(json_object_get(manifest, "Volumes"),
                           json_pack("{s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:i}", "Name", name, "NodeID",
-                                    node->o->id, "Hostname", volume_node_name(node), "CopyState",
+                                    node->o->id, "Hostname", view_node_name(node), "CopyState",
                                     copy_state, "Group", "g", "Snapshot", HEX, "SHA256", HEX,
                                     "File", "/data.tar", "Size", 1024));
 }

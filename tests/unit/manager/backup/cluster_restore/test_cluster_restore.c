@@ -3,6 +3,7 @@
 #include "manager/backup/cluster_restore/restore.h"
 #include "manager/backup/scheduled/policy/status.h"
 #include "manager/service/scheduler/constraint.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/replicated/record.h"
 #include "swarm/v1/volume_restore.pb-c.h"
 #include "tests/unit/manager/volume/fixture.h"
@@ -18,7 +19,7 @@ static Swarm__V1__RestoreVolume *add_saved(Swarm__V1__Restore *manifest, uint64_
     pb_add(&manifest->n_volumes, &manifest->volumes, entry);
     pb_set_string(&entry->name, name);
     pb_set_string(&entry->node_id, view_object(m.view, node)->id);
-    pb_set_string(&entry->hostname, volume_node_name(view_node(m.view, node)));
+    pb_set_string(&entry->hostname, view_node_name(view_node(m.view, node)));
     entry->state = RESTORE_VOLUME(SAVED);
     return entry;
 }

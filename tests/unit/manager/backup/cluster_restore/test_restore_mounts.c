@@ -2,6 +2,7 @@
  * Bind mounts, anonymous volumes and the copies of replicas in the restore of a cluster. */
 #include "common/rules/service/backup_mount.h"
 #include "manager/backup/cluster_restore/restore.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
 #include "tests/unit/manager/volume/fixture.h"
 
@@ -48,7 +49,7 @@ static void save(uint64_t node, const char *name)
     pb_add(&manifest->n_volumes, &manifest->volumes, entry);
     pb_set_string(&entry->name, name);
     pb_set_string(&entry->node_id, view_object(m.view, node)->id);
-    pb_set_string(&entry->hostname, volume_node_name(view_node(m.view, node)));
+    pb_set_string(&entry->hostname, view_node_name(view_node(m.view, node)));
     entry->state = RESTORE_VOLUME(SAVED);
 }
 
