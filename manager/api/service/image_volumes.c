@@ -7,8 +7,8 @@
 
 #include "common/rules/service/container_path.h"
 #include "common/rules/service/volume.h"
+#include "manager/status/problems/mount_advice.h"
 #include "manager/view/service_labels.h"
-#include "manager/volume/mount_advice.h"
 #include "proto/data_mount.h"
 #include "proto/pb.h"
 

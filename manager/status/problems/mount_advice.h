@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * mount_advice.h - what a service should add for a path that is an anonymous volume. Pure. */
-#ifndef SWARM_MANAGER_VOLUME_MOUNT_ADVICE_H
-#define SWARM_MANAGER_VOLUME_MOUNT_ADVICE_H
+#ifndef SWARM_MANAGER_STATUS_PROBLEMS_MOUNT_ADVICE_H
+#define SWARM_MANAGER_STATUS_PROBLEMS_MOUNT_ADVICE_H
 
 #include "common/base/buf.h"
 #include "swarm/v1/objects.pb-c.h"

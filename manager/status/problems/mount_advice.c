@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/volume/mount_advice.h"
+#include "manager/status/problems/mount_advice.h"
 
 #include <ctype.h>
 #include <string.h>
