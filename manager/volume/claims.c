@@ -3,6 +3,7 @@
  *
  * Clients show only the first 30 characters of a message by default. */
 #include <assert.h>
+#include <string.h>
 
 #include "common/base/time.h"
 #include "common/rules/task_status.h"
@@ -40,15 +41,6 @@ static void explain_move(const Swarm__V1__VolumeMove *move, const struct volume_
                       moving_volume_is_active(move) ? "has not ended" : "had only just ended");
 }
 
-static bool is_apart(const struct volume_answer *a)
-{
-    for (size_t i = 0; i < a->volumes.n; i++) {
-        if (a->needs[i].verdict >= VOLUME_GO && a->needs[i].node != a->cause->node)
-            return true;
-    }
-    return false;
-}
-
 static bool has_candidate(const struct volume_need *n)
 {
     for (size_t i = 0; n->record != NULL && i < n->record->n_copies; i++) {
@@ -58,20 +50,18 @@ static bool has_candidate(const struct volume_need *n)
     return false;
 }
 
-static void advise(const struct volume_answer *a, struct sw_buf *out)
+static void advise(const struct volume_need *n, struct sw_buf *out)
 {
-    const struct volume_need *n = a->cause;
-
-    if (folder_is_name(n->name))
+    /* A folder cannot be moved, but the volumes that are apart from it can. */
+    if (folder_is_name(n->name) &&
+        (n->advice == NULL || strcmp(n->advice, VOLUME_ADVICE_MOVE) != 0))
         sw_buf_printf(out,
-                      "; %sstop the service, copy the folder to another node and run \"swarm "
-                      "volume use NODE/%s\"",
-                      is_apart(a) ? "run \"swarm volume move\" for the task's volumes, or "
-                                  : "to run elsewhere, ",
+                      "; to run elsewhere, stop the service, copy the folder to another node and "
+                      "run \"swarm volume use NODE/%s\"",
                       n->name);
     else if (n->advice != NULL)
         sw_buf_printf(out, "; %s", n->advice);
-    else if (n->node == 0 && has_candidate(n))
+    else if (has_candidate(n))
         sw_buf_puts(
             out, "; another node now has a copy: run \"swarm volume use\" to continue with that");
 }
@@ -103,7 +93,7 @@ void volume_answer_explain(const struct volume_answer *a, struct sw_buf *out)
             "; after %s the task may start elsewhere without its data (" SW_LABEL_LOST_VOLUME ")",
             limit);
     }
-    advise(a, out);
+    advise(n, out);
 }
 
 static Swarm__V1__VolumeClaim *claim_new(const struct volume_need *n, uint64_t node, int64_t now_ns)
@@ -201,7 +191,8 @@ void volume_answer_apply(const struct volume_answer *a, struct volume_tracker *t
     const struct view_node *home = view_node(t->batch.view, a->folder_node);
     /* After an outage or a drain, only the problem tells of the folder. */
     const bool leaves_folder = home != NULL && home->o->key != edit->node && edit->by_update &&
-                               !volume_node_is_down(home) && folder_user_is_single(task->service);
+                               !volume_node_is_down(home) &&
+                               mode_replicas(task->service->s->spec) == 1;
 
     if ((a->volumes.n == 0 && !leaves_folder) || !volume_policy_follows(task->service->s->spec))
         return;

@@ -2,10 +2,10 @@
 #include "manager/volume/folder.h"
 
 #include <string.h>
-#include <strings.h>
 
 #include "common/base/alloc.h"
 #include "common/rules/service/backup_mount.h"
+#include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
 #include "manager/volume/node_mounts.h"
 #include "manager/volume/policy.h"
@@ -109,15 +109,6 @@ bool folder_may_have_data(const struct view *v, const Swarm__V1__NodeMount *m)
            sw_mount_asks_for_backup(&labels, m->target);
 }
 
-static bool names_service(Swarm__V1__VolumeUser *const *users, size_t n, const char *service)
-{
-    for (size_t i = 0; i < n; i++) {
-        if (strcasecmp(users[i]->service, service) == 0)
-            return true;
-    }
-    return false;
-}
-
 void folder_update_content(const struct view *v, const Swarm__V1__Volume *record,
                            Swarm__V1__VolumeCopy *copy)
 {
@@ -129,8 +120,8 @@ void folder_update_content(const struct view *v, const Swarm__V1__Volume *record
         const struct view_service *s;
 
         if ((m->content == MOUNT_CONTENT(UNKNOWN) && !m->incomplete) ||
-            !(names_service(copy->users, copy->n_users, m->service) ||
-              names_service(copy->departed, copy->n_departed, m->service)) ||
+            (volume_users_find(copy->users, copy->n_users, m->service) == NULL &&
+             volume_users_find(copy->departed, copy->n_departed, m->service) == NULL) ||
             strcmp(folder_name(m->host_path, name), record->name) != 0)
             continue;
         /* The user of an awaited folder expects data there, which the next report may show. */
@@ -178,8 +169,8 @@ bool folder_holds_task(const struct view *v, const struct view_task *t)
     if (t->node == NULL || t->service == NULL || !volume_policy_follows(t->service->s->spec))
         return false;
     local_data_of(t, &data);
-    for (size_t i = 0; i < data.n + (folder_user_is_single(t->service) ? data.n_preferred : 0);
-         i++) {
+    for (size_t i = 0;
+         i < data.n + (mode_replicas(t->service->s->spec) == 1 ? data.n_preferred : 0); i++) {
         const Swarm__V1__VolumeCopy *bound;
 
         if (!folder_is_name(data.names[i]) || folder_is_exempt(t->node, data.names[i]))

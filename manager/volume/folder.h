@@ -40,13 +40,6 @@ const char *folder_of_mount(const Swarm__V1__Annotations *service, const Swarm__
 /** folder_any() - true if a task with @task, of a service that now has @service, has an awaited folder. Either may be NULL. */
 bool folder_any(const Swarm__V1__ServiceSpec *service, const Swarm__V1__TaskSpec *task);
 
-/** folder_user_is_single() - true if @s has one replica. Only then is it a problem to leave a preferred folder. */
-static inline bool folder_user_is_single(const struct view_service *s)
-{
-    return s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED &&
-           s->s->spec->replicated->replicas == 1;
-}
-
 /** folder_is_exempt() - true if @node (may be NULL) reports that the folder @name is a socket or a device, or is on a
  * network file system. It then ties no task to that node. */
 bool folder_is_exempt(const struct view_node *node, const char *name);

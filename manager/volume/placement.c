@@ -318,11 +318,6 @@ static enum volume_verdict judge_unavailable(const struct placement *p, struct v
 static enum volume_verdict judge_down(const struct placement *p, struct volume_need *n,
                                       const struct view_node *node)
 {
-    for (size_t i = 0; n->record != NULL && i < n->record->n_copies; i++) {
-        if (n->record->copies[i]->candidate)
-            n->advice =
-                "another node now has a copy: run \"swarm volume use\" to continue with that";
-    }
     return judge_unavailable(p, n, "is down", (int64_t)node->n->status->since_ns);
 }
 
@@ -458,8 +453,7 @@ static enum volume_verdict judge_awaiting_move(const struct placement *p, struct
     if (volume_node_is_down(node) && volume_copy_is_blank(p->q->view, n->record, n->copy))
         return judge_down(p, n, node);
     if (volume_node_is_down(node))
-        n->advice =
-            "to start without the data, remove that node or set " SW_LABEL_LOST_VOLUME "=new";
+        n->advice = "to start without the data, set " SW_LABEL_LOST_VOLUME "=new";
     return n->why != NULL ? VOLUME_CROWDED : VOLUME_GO;
 }
 
@@ -676,7 +670,8 @@ static void wait_if_only_outdated(const struct placement *p, struct volume_need 
         return;
     want(p, n, found, found->node);
     n->why = "has only an outdated copy";
-    n->advice = "run \"swarm volume use\" to start with it, or \"swarm volume rm\" to start empty";
+    n->advice = "run \"swarm volume use\" to start with it, or \"swarm volume rm\" to delete it "
+                "and start empty";
     p->answer->verdict = n->verdict = VOLUME_WAIT;
     p->answer->node = n->node;
     p->answer->cause = n;
@@ -823,7 +818,7 @@ static void find_preferred_folder(const struct placement *p)
             volume_copy_of(volume_batch_get(&records, a->volumes.names[i]), p->slot);
 
         if (copy == NULL ||
-            (copy->no_data && (a->folder != NULL || !folder_user_is_single(p->q->task->service))))
+            (copy->no_data && (a->folder != NULL || mode_replicas(p->service->spec) != 1)))
             continue;
         a->folder = a->volumes.names[i];
         a->folder_node = copy->node;

@@ -75,18 +75,6 @@ bool volume_policy_drain_moves(const struct view *v, const Swarm__V1__ServiceSpe
     return initial_defaults_drain_moves(v) && volume_policy_wait_ns(v, spec, NULL, NULL) != 0;
 }
 
-static bool has_replicated_writer(const struct view *v, const Swarm__V1__Volume *record,
-                                  const Swarm__V1__VolumeCopy *copy)
-{
-    for (size_t i = 0; i < copy->n_users; i++) {
-        const struct view_service *s = volume_user_service(v, record, copy->users[i]);
-
-        if (s != NULL && !local_volume_is_follower(s->s->spec, record->name))
-            return true;
-    }
-    return false;
-}
-
 bool volume_policy_drain_moves_copy(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                                     const Swarm__V1__Volume *record,
                                     const Swarm__V1__VolumeCopy *copy)
@@ -96,5 +84,5 @@ bool volume_policy_drain_moves_copy(const struct view *v, const Swarm__V1__Servi
     if (copy == NULL || view_label(spec->annotations, SW_LABEL_DRAIN_VOLUME) != NULL ||
         !local_volume_is_follower(spec, record->name))
         return true;
-    return !volume_copy_was_only_read(v, copy) && !has_replicated_writer(v, record, copy);
+    return !volume_copy_was_only_read(v, copy) && !volume_copy_has_writer(v, record, copy);
 }

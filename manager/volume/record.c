@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 #include <string.h>
+#include <strings.h>
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
@@ -117,7 +118,7 @@ Swarm__V1__VolumeUser *volume_users_find(Swarm__V1__VolumeUser *const *users, si
                                          const char *service)
 {
     for (size_t i = 0; i < n; i++) {
-        if (strcmp(users[i]->service, service) == 0)
+        if (strcasecmp(users[i]->service, service) == 0)
             return users[i];
     }
     return NULL;
@@ -311,6 +312,19 @@ static bool waits_for_former_name(const struct view *v, const struct view_servic
 {
     for (size_t i = 0; i < s->s->n_renamed_from; i++) {
         if (view_service(v, s->s->renamed_from[i]) != NULL)
+            return true;
+    }
+    return false;
+}
+
+bool volume_copy_has_writer(const struct view *v, const Swarm__V1__Volume *record,
+                            const Swarm__V1__VolumeCopy *copy)
+{
+    for (size_t i = 0; i < copy->n_users; i++) {
+        const struct view_service *s = volume_user_service(v, record, copy->users[i]);
+
+        if (s != NULL && !local_volume_is_follower(s->s->spec, record->name) &&
+            !volume_user_is_scaled_away(s, copy->users[i]))
             return true;
     }
     return false;

@@ -41,6 +41,9 @@ uint64_t volume_copy_lineage(const Swarm__V1__VolumeCopy *copy);
 bool volume_copy_is_chosen(const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy);
 /** volume_copy_is_unavailable() - true if it is lost, or its node is down or was removed. */
 bool volume_copy_is_unavailable(const struct view *v, const Swarm__V1__VolumeCopy *copy);
+/** volume_copy_has_writer() - true if it is current for a replica that writes to it. */
+bool volume_copy_has_writer(const struct view *v, const Swarm__V1__Volume *record,
+                            const Swarm__V1__VolumeCopy *copy);
 /** volume_copy_has_replicas() - true if it is current for a replicated service that exists and is not
  * named @except. */
 bool volume_copy_has_replicas(const struct view *v, const Swarm__V1__Volume *record,
@@ -64,7 +67,7 @@ bool volume_copy_is_blank(const struct view *v, const Swarm__V1__Volume *record,
 int64_t volume_copy_last_used_ns(const struct view *v, const Swarm__V1__Volume *record,
                                  const Swarm__V1__VolumeCopy *copy, int64_t now_ns);
 
-/** volume_users_find() - the entry for @service among the @n @users, or NULL. */
+/** volume_users_find() - the entry for @service, in any case, among the @n @users, or NULL. */
 Swarm__V1__VolumeUser *volume_users_find(Swarm__V1__VolumeUser *const *users, size_t n,
                                          const char *service);
 /** volume_users_have() - true if @slot is among the @n @users. */

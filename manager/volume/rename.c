@@ -135,8 +135,7 @@ size_t rename_position(const Swarm__V1__Service *s, uint64_t key)
 
 static bool scales_to_zero(const Swarm__V1__ServiceSpec *was, const Swarm__V1__ServiceSpec *next)
 {
-    return mode_is_replicated(was) && next->mode_case == was->mode_case &&
-           next->replicated->replicas == 0 && was->replicated->replicas != 0;
+    return mode_is_replicated(next) && mode_replicas(next) == 0 && mode_replicas(was) != 0;
 }
 
 const struct view_service *rename_next_released(const struct view *v, const struct view_service *s,

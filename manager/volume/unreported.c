@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "manager/view/predicates.h"
-#include "manager/volume/record.h"
 
 static uint64_t reported_ns(const Swarm__V1__Node *n)
 {

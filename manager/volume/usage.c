@@ -133,13 +133,8 @@ enum user_rank { RANK_JOB, RANK_READER, RANK_WRITER };
 static enum user_rank rank_of(const struct view *v, const Swarm__V1__Volume *record,
                               const Swarm__V1__VolumeCopy *copy)
 {
-    for (size_t i = 0; i < copy->n_users; i++) {
-        const struct view_service *s = volume_user_service(v, record, copy->users[i]);
-
-        if (s != NULL && !local_volume_is_follower(s->s->spec, record->name) &&
-            !volume_user_is_scaled_away(s, copy->users[i]))
-            return RANK_WRITER;
-    }
+    if (volume_copy_has_writer(v, record, copy))
+        return RANK_WRITER;
     return volume_copy_has_replicas(v, record, copy, "") ? RANK_READER : RANK_JOB;
 }
 
@@ -317,7 +312,7 @@ static void on_run(struct usage *u)
         volume_edit_set_stamp(u->here, u->claim.stamp);
     volume_edit_bind(u->bound, u->here, u->slot);
     u->here->epoch = SW_MAX(u->here->epoch, u->claim.epoch);
-    if (left != NULL && (!u->is_preferred || folder_user_is_single(u->service))) {
+    if (left != NULL && (!u->is_preferred || mode_replicas(u->service->s->spec) == 1)) {
         left->has_data |= left->listed;
         volume_edit_depart(left, u->slot, u->now_ns);
     }

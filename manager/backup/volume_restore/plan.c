@@ -7,7 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/rules/service/backup_mount.h"
 #include "manager/backup/volume_restore/restore.h"
-#include "manager/storage/use/use.h"
+#include "manager/service/scheduler/volume_drain.h"
 #include "manager/view/level.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/moving_volume.h"
@@ -233,7 +233,8 @@ static int check_new_primary(const struct plan *p, const char *name, const struc
     {
         const Swarm__V1__Service *s = sw_list_entry(l, struct view_object, link)->msg;
 
-        if (mounts_replicated(s->spec->task->container, name) && !volume_use_allows(s->spec, node))
+        if (mounts_replicated(s->spec->task->container, name) &&
+            !volume_drain_allows(s->spec->task, view_node_msg(node)))
             return sw_err_set(err, SW_E_PRECONDITION,
                               "the constraints of service %s exclude node %s",
                               s->spec->annotations->name, view_node_name(node));
@@ -266,7 +267,7 @@ static int check_node(const struct plan *p, const struct view_node *node, struct
         for (size_t k = 0; k < copy->n_users; k++) {
             const struct view_service *s = volume_user_service(p->v, record, copy->users[k]);
 
-            if (s != NULL && !volume_use_allows(s->s->spec, node))
+            if (s != NULL && !volume_drain_allows(s->s->spec->task, view_node_msg(node)))
                 return sw_err_set(err, SW_E_PRECONDITION,
                                   "the constraints of service %s exclude node %s",
                                   s->s->spec->annotations->name, view_node_name(node));

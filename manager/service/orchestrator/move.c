@@ -68,7 +68,7 @@ static bool is_start_first(const struct slot_eval *v, const struct entry *old)
     return sw_setting_value(SW_LABEL_REBALANCE, rebalance) || update_start_first(v->svc);
 }
 
-static bool is_live(const struct slot_eval *v, const struct entry *e)
+static bool can_go_on(const struct slot_eval *v, const struct entry *e)
 {
     return !status_ended(e->t) && !e->unfit && !slot_node_lost(v->x, e->t);
 }
@@ -102,22 +102,22 @@ static bool can_take_over(const struct slot_eval *v, const struct move *m)
 {
     Swarm__V1__TaskState state = status_state(m->next->t);
 
-    if (!is_live(v, m->next))
+    if (!can_go_on(v, m->next))
         return false;
     if (state == SWARM__V1__TASK_STATE__TASK_RUNNING)
-        return m->next->clean || !is_live(v, m->old);
-    return state == SWARM__V1__TASK_STATE__TASK_READY && m->next->clean && is_live(v, m->old) &&
+        return m->next->clean || !can_go_on(v, m->old);
+    return state == SWARM__V1__TASK_STATE__TASK_READY && m->next->clean && can_go_on(v, m->old) &&
            m->next->t->desired == SWARM__V1__TASK_STATE__TASK_READY && !is_start_first(v, m->old) &&
            !dependency_is_unmet(v, m->next);
 }
 
 static bool can_continue(const struct slot_eval *v, const struct move *m)
 {
-    if (!m->alone || !m->old->clean || !is_live(v, m->old))
+    if (!m->alone || !m->old->clean || !can_go_on(v, m->old))
         return false;
     if (m->next == NULL)
         return view_node(v->x->view, m->old->t->move_to) != NULL;
-    return m->next->clean && is_live(v, m->next) && !succeed_is_stuck(m->next);
+    return m->next->clean && can_go_on(v, m->next) && !succeed_is_stuck(m->next);
 }
 
 bool move_evaluate(struct slot_eval *v)

@@ -14,6 +14,8 @@ bool volume_drain_allows(const Swarm__V1__TaskSpec *spec, const Swarm__V1__Node 
     const Swarm__V1__Placement *p = spec != NULL ? spec->placement : NULL;
     struct sw_err err;
 
+    if (node == NULL)
+        return false;
     return p == NULL || constraint_parse(p->constraints, p->n_constraints, &set, &err) < 0 ||
            constraint_match(&set, node);
 }

@@ -11,7 +11,7 @@
 
 #include "manager/volume/record.h"
 
-/** volume_drain_allows() - true if @node meets the constraints of @spec, or if they are invalid. */
+/** volume_drain_allows() - true if @node meets the constraints of @spec, or if they are invalid. False for NULL. */
 bool volume_drain_allows(const Swarm__V1__TaskSpec *spec, const Swarm__V1__Node *node);
 
 /** volume_drain_applies() - true if @s has to leave @node, where its volume has @copy (may be NULL). */

@@ -5,7 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/time.h"
-#include "manager/storage/use/use.h"
+#include "manager/service/scheduler/volume_drain.h"
 #include "manager/view/description.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
@@ -207,7 +207,7 @@ static void describe_former(const struct view *v, const struct view_service *s,
         first = "bring the node back and ";
     else if (node_is_drained(view_node_msg(node)))
         first = "make the node active and ";
-    else if (!volume_use_allows(s->s->spec, node))
+    else if (!volume_drain_allows(s->s->spec->task, view_node_msg(node)))
         first = "change the service's constraints and ";
     sw_buf_printf(out, "without the data on %s; to switch to that copy, %srun \"swarm volume use ",
                   name, first);

@@ -6,6 +6,7 @@
 #include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
 #include "manager/volume/folder.h"
+#include "manager/volume/rename.h"
 #include "manager/volume/shared_mount.h"
 #include "proto/pb.h"
 
@@ -61,8 +62,7 @@ static void check_bounds(const struct data_change *c, struct data_answer *a)
 {
     const Swarm__V1__ServiceSpec *next = c->next;
     const Swarm__V1__ServiceSpec *was = c->service != NULL ? c->service->s->spec : next;
-    const bool has_too_many_slots = mode_is_replicated(was) &&
-                                    was->replicated->replicas > CHECK_SLOTS_MAX &&
+    const bool has_too_many_slots = mode_replicas(was) > CHECK_SLOTS_MAX &&
                                     (local_volume_any(next->task) || folder_any(next, next->task));
     const bool moves = !pb_equal(was->task->placement, next->task->placement);
 
@@ -80,6 +80,7 @@ static void check_service(const struct data_change *request, struct data_answer 
 {
     Swarm__V1__Annotations named = SWARM__V1__ANNOTATIONS__INIT;
     Swarm__V1__ServiceSpec spec = *request->next;
+    Swarm__V1__Service stored = SWARM__V1__SERVICE__INIT;
     struct data_change c = *request;
     char unnamed[] = "(unnamed)";
 
@@ -93,11 +94,17 @@ static void check_service(const struct data_change *request, struct data_answer 
         spec.replicated = c.service->s->spec->replicated; /* or another member of the union */
     }
     c.next = &spec;
+    stored.spec = &spec;
+    if (c.service == NULL)
+        rename_begin(c.view, &stored, c.dropped, c.now_ns);
+    else
+        rename_continue(c.view, &stored, c.service->s, c.dropped);
     check_former_volumes(&c, a);
-    check_constraints(&c, a);
-    check_sharing(&c, a);
+    check_constraints(&c, &stored, a);
+    check_sharing(&c, &stored, a);
     check_task_mounts(&c, a);
     check_bounds(&c, a);
+    sw_free(stored.renamed_from);
 }
 
 void data_check(const struct data_change *c, struct data_answer *out)

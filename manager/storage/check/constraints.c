@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * constraints.c - the copies that a service would switch to, wait for or leave because of its constraints. */
-#include <ctype.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -14,7 +13,6 @@
 #include "manager/volume/placement.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/record.h"
-#include "manager/volume/rename.h"
 #include "proto/pb.h"
 
 #define MOVES "its task stays until the volume has been moved, which restarts it"
@@ -31,7 +29,6 @@ struct preview {
     const struct view *view;
     const struct view_service *service;
     Swarm__V1__ServiceSpec spec; /* a shallow copy */
-    char *name;                  /* in lower case */
     bool is_job, is_constrained, is_renamed;
     bool restored;                         /* the next Service.constraints_restored */
     const Swarm__V1__VolumeCopy *switched; /* a new constraint selects another copy instead */
@@ -40,12 +37,6 @@ struct preview {
     struct data_answer *answer;
 };
 
-static void preview_fini(struct preview *p)
-{
-    sw_free(p->name);
-    local_volumes_fini(&p->volumes);
-}
-
 static bool has_constraints(const Swarm__V1__ServiceSpec *spec)
 {
     return spec->task->placement != NULL && spec->task->placement->n_constraints > 0;
@@ -53,7 +44,7 @@ static bool has_constraints(const Swarm__V1__ServiceSpec *spec)
 
 static bool allows(const struct preview *p, const struct view_node *node)
 {
-    return node != NULL && volume_drain_allows(p->spec.task, node->n);
+    return volume_drain_allows(p->spec.task, view_node_msg(node));
 }
 
 static void warn_excluded(struct preview *p, const char *volume, const char *hostname,
@@ -75,46 +66,22 @@ static void warn_separate(struct preview *p, const char *volume, const char *oth
 
 /* ---- a slot that has a copy ------------------------------------------------------------------ */
 
-/* Return: the copy that the slot has left and that its constraints allow, or NULL. */
-static const Swarm__V1__VolumeCopy *earlier_copy(const struct preview *p,
-                                                 const Swarm__V1__Volume *record)
-{
-    for (size_t i = 0; i < record->n_copies; i++) {
-        const Swarm__V1__VolumeCopy *copy = record->copies[i];
-
-        if (volume_users_have(copy->departed, copy->n_departed, p->slot) &&
-            !volume_copy_is_unavailable(p->view, copy) && allows(p, view_node(p->view, copy->node)))
-            return copy;
-    }
-    return NULL;
-}
-
 /* This and check_unbound() predict judge_excluded() of manager/volume/placement.c, which needs a stored task. */
 static void check_bound(struct preview *p, const Swarm__V1__Volume *record,
                         const Swarm__V1__VolumeCopy *copy)
 {
     const struct view_node *node = view_node(p->view, copy->node);
-    const Swarm__V1__VolumeCopy *earlier = earlier_copy(p, record);
-    SW_CLEANUP(sw_free_ptr) char *choice = NULL;
-    const char *result = LEAVES;
-    int64_t wait_ns;
+    const bool moves = volume_policy_drain_moves_copy(p->view, &p->spec, record, copy);
+    const int64_t wait_ns = volume_policy_wait_ns(p->view, &p->spec, record, copy);
 
     if (node == NULL || allows(p, node) || (p->switched != NULL && p->switched->node == copy->node))
         return;
-    wait_ns = volume_policy_wait_ns(p->view, &p->spec, record, copy);
-    if (volume_policy_drain_moves_copy(p->view, &p->spec, record, copy)) {
-        result = folder_is_name(record->name) ? WAITS_FOR_FOLDER : MOVES;
-    } else if (wait_ns == SW_LOST_VOLUME_WAIT || (wait_ns != 0 && p->restored)) {
-        result = folder_is_name(record->name) ? WAITS_FOR_FOLDER : WAITS;
-        if (earlier != NULL)
-            choice = sw_asprintf(
-                "its task waits until you choose a copy. The data that it had before is on %s: "
-                "\"swarm volume use %s/%s\" returns to that, without what it has written since",
-                earlier->hostname, earlier->hostname, record->name);
-    } else if (earlier != NULL) {
-        result = "its task returns to its earlier copy, without what it has written since";
-    }
-    warn_excluded(p, record->name, copy->hostname, choice != NULL ? choice : result);
+    if (!moves && wait_ns != SW_LOST_VOLUME_WAIT && (wait_ns == 0 || !p->restored))
+        warn_excluded(p, record->name, copy->hostname, LEAVES);
+    else if (folder_is_name(record->name))
+        warn_excluded(p, record->name, copy->hostname, WAITS_FOR_FOLDER);
+    else
+        warn_excluded(p, record->name, copy->hostname, moves ? MOVES : WAITS);
 }
 
 /* ---- a slot that is new to the volume -------------------------------------------------------- */
@@ -226,10 +193,8 @@ static void check_further_replicas(struct preview *p, const char *volume,
 
     for (size_t i = 0; record != NULL && other == NULL && i < record->n_copies; i++)
         other = other_user(p, record, record->copies[i]);
-    if (other == NULL &&
-        (local_volume_is_read_only(&p->spec, volume) ||
-         (was != NULL && was->mode_case == p->spec.mode_case && was->replicated->replicas > 1 &&
-          !local_volume_is_read_only(was, volume))))
+    if (other == NULL && (local_volume_is_read_only(&p->spec, volume) ||
+                          (mode_replicas(was) > 1 && !local_volume_is_read_only(was, volume))))
         return;
     sw_list_each(l, view_list(p->view, VIEW_NODE))
     {
@@ -260,14 +225,12 @@ static void check_further_replicas(struct preview *p, const char *volume,
 static void check_slots(struct preview *p)
 {
     uint64_t first = p->is_job ? 0 : 1;
-    uint64_t last = first;
+    uint64_t last = SW_MAX(first, SW_MIN(mode_replicas(&p->spec), (uint64_t)CHECK_SLOTS_MAX));
 
-    if (mode_is_replicated(&p->spec))
-        last = SW_MAX(first, SW_MIN(p->spec.replicated->replicas, (uint64_t)CHECK_SLOTS_MAX));
     for (uint64_t number = first; number <= last; number++) {
         bool needs_data = number == first || p->volumes.of_slot || p->volumes.folders_of_slot;
 
-        p->slot = (struct volume_slot){ p->name, number };
+        p->slot = (struct volume_slot){ p->spec.annotations->name, number };
         if (needs_data) {
             local_volumes_fini(&p->volumes);
             local_data_of_slot(&p->spec, p->service != NULL ? p->service->o->id : NULL, number,
@@ -316,35 +279,19 @@ static bool evicts(const struct data_change *c)
     return false;
 }
 
-static bool is_renamed(const struct data_change *c, Swarm__V1__ServiceSpec *spec)
-{
-    Swarm__V1__Service next = SWARM__V1__SERVICE__INIT;
-
-    next.spec = spec;
-    if (c->service != NULL)
-        rename_continue(c->view, &next, c->service->s, c->dropped);
-    else if (!c->prunes)
-        rename_begin(c->view, &next, c->dropped, c->now_ns);
-    sw_free(next.renamed_from);
-    return next.n_renamed_from > 0;
-}
-
-void check_constraints(const struct data_change *c, struct data_answer *a)
+void check_constraints(const struct data_change *c, const Swarm__V1__Service *stored,
+                       struct data_answer *a)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs notes = { 0 };
-    SW_CLEANUP(preview_fini)
     struct preview p = { .view = c->view, .service = c->service, .spec = *c->next, .answer = a };
 
     a->evicts = evicts(c);
     if ((!local_volume_any(p.spec.task) && !folder_any(&p.spec, p.spec.task)) ||
         !volume_policy_follows(&p.spec))
         return;
-    p.name = sw_strdup(p.spec.annotations->name);
-    for (char *at = p.name; *at != '\0'; at++)
-        *at = (char)tolower((unsigned char)*at);
     p.is_job = mode_is_replicated_job(&p.spec);
     p.is_constrained = has_constraints(&p.spec);
-    p.is_renamed = p.is_constrained && is_renamed(c, &p.spec);
+    p.is_renamed = stored->n_renamed_from > 0 && (c->service != NULL || !c->prunes);
     if (p.service != NULL && p.is_constrained) {
         p.restored = restores_constraints(&p, c->rollback);
         if (!c->rollback)
@@ -355,4 +302,5 @@ void check_constraints(const struct data_change *c, struct data_answer *a)
         (void)check_warn(
             a, sw_asprintf("the new constraint acts as \"swarm volume use\": %s", notes.v[i]));
     check_slots(&p);
+    local_volumes_fini(&p.volumes);
 }

@@ -4,7 +4,6 @@
 #include <strings.h>
 
 #include "common/base/alloc.h"
-#include "common/base/macro.h"
 #include "common/rules/label.h"
 #include "manager/storage/check/parts.h"
 #include "manager/view/predicates.h"

@@ -98,29 +98,22 @@ static void check_mount(const struct data_change *c, const Swarm__V1__Service *n
     }
 }
 
-void check_sharing(const struct data_change *c, struct data_answer *a)
+void check_sharing(const struct data_change *c, const Swarm__V1__Service *stored,
+                   struct data_answer *a)
 {
     const Swarm__V1__ContainerSpec *container = c->next->task->container;
     SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
-    Swarm__V1__Service next = SWARM__V1__SERVICE__INIT;
-    Swarm__V1__ServiceSpec spec = *c->next;
 
-    next.spec = &spec;
-    if (c->service == NULL)
-        rename_begin(c->view, &next, c->dropped, c->now_ns);
-    else
-        rename_continue(c->view, &next, c->service->s, c->dropped);
-    if (!c->prunes && rename_holds(c->view, &next, &why))
-        (void)check_warn(a,
-                         sw_asprintf("service %s is %s", spec.annotations->name, sw_buf_str(&why)));
+    if (!c->prunes && rename_holds(c->view, stored, &why))
+        (void)check_warn(
+            a, sw_asprintf("service %s is %s", c->next->annotations->name, sw_buf_str(&why)));
     for (size_t i = 0; i < container->n_mounts && i < CHECK_MOUNTS_MAX; i++) {
         const Swarm__V1__Mount *m = container->mounts[i];
 
         if (shared_mount_needs_one_writer(c->next, m) &&
             (c->service == NULL || !shared_mount_is_written_by(c->service->s->spec, m)))
-            check_mount(c, &next, m, a);
+            check_mount(c, stored, m, a);
     }
     if (c->service != NULL && !c->rollback)
         check_released(c, a);
-    sw_free(next.renamed_from);
 }

@@ -49,22 +49,15 @@ static bool allows_other_node(const struct data_change *c, const struct view_nod
 /* A new placement alone replaces only the tasks on the nodes that it excludes. */
 static bool replaces_tasks(const struct data_change *c)
 {
-    Swarm__V1__TaskSpec task = *c->next->task;
-    Swarm__V1__ServiceSpec next = *c->next;
+    const Swarm__V1__ServiceSpec *was = c->service != NULL ? c->service->s->spec : NULL;
 
-    if (c->service == NULL || c->ends_tasks)
-        return true;
-    task.placement = c->service->s->spec->task->placement;
-    next.task = &task;
-    return !spec_same_tasks(c->service->s->spec, &next);
+    return was == NULL || c->ends_tasks || !spec_same_but_placement(was->task, c->next->task) ||
+           !spec_same_endpoint(was->endpoint, c->next->endpoint);
 }
 
 static bool scales_down(const struct data_change *c)
 {
-    const Swarm__V1__ServiceSpec *was = c->service->s->spec;
-
-    return mode_is_replicated(was) && c->next->mode_case == was->mode_case &&
-           c->next->replicated->replicas < was->replicated->replicas;
+    return mode_replicas(c->next) < mode_replicas(c->service->s->spec);
 }
 
 /* True if the update of a service or a node takes the tasks of @s off @node. They stay with a volume
@@ -202,7 +195,7 @@ static void check_path_of_dropped(const struct data_change *c, const struct view
                                   struct data_answer *a)
 {
     /* With a constraint, several replicas would all write to that folder. */
-    const bool is_single = !mode_is_replicated(c->next) || c->next->replicated->replicas <= 1;
+    const bool is_single = mode_replicas(c->next) <= 1;
     char name[FOLDER_NAME_BYTES];
 
     if (!mounts_path(c->next, m->host_path) || !volume_policy_follows(c->next) ||

@@ -5,7 +5,6 @@
 #include <strings.h>
 
 #include "common/rules/service/volume.h"
-#include "manager/view/service_labels.h"
 #include "manager/view/status.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/node_mounts.h"
@@ -46,26 +45,12 @@ static int check_path(const struct view *v, const struct view_node *node, const 
     return refuse(service, m->target, path, NULL, err);
 }
 
-static int check_anonymous(const struct view_node *node, const Swarm__V1__ServiceSpec *spec,
-                           struct sw_err *err)
-{
-    const struct sw_labels labels = service_labels(spec);
-    const Swarm__V1__NodeMount *m;
-
-    for (size_t i = 0; (m = node_mount_at(node->n, i)) != NULL; i++) {
-        if (m->host_path[0] == '\0' && !m->ended && node_mount_may_have_data(m) &&
-            strcasecmp(m->service, spec->annotations->name) == 0 &&
-            sw_mount_use(&labels, m->target) != SW_MOUNT_DISPOSABLE)
-            return refuse(spec->annotations->name, m->target, NULL, m, err);
-    }
-    return 0;
-}
-
 int other_mounts_check(const struct view *v, const struct view_node *node,
                        const struct view_service *s, const struct view_task *t, struct sw_err *err)
 {
     const Swarm__V1__ServiceSpec *spec = s->s->spec;
     const Swarm__V1__ContainerSpec *c = spec->task->container;
+    const Swarm__V1__NodeMount *anonymous = node_mount_anonymous_data(node->n, spec);
     const bool runs = t != NULL && !status_ended(t->t);
 
     for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
@@ -76,5 +61,7 @@ int other_mounts_check(const struct view *v, const struct view_node *node,
             check_path(v, node, spec->annotations->name, m, runs, err) < 0)
             return err->code;
     }
-    return check_anonymous(node, spec, err);
+    return anonymous != NULL
+               ? refuse(spec->annotations->name, anonymous->target, NULL, anonymous, err)
+               : 0;
 }

@@ -6,7 +6,6 @@
  * whether one of them is stale or partly synchronized. */
 #include "manager/storage/replication/loop.h"
 #include "manager/view/predicates.h"
-#include "manager/volume/record.h"
 
 enum rank { NOT_DIVERGED, STALE, CURRENT_STANDBY, PRIMARY };
 

@@ -8,7 +8,6 @@
 #include "manager/storage/replication/loop.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/moving_volume.h"
-#include "manager/volume/record.h"
 #include "manager/volume/replicated/conversion.h"
 #include "manager/volume/replicated/tasks.h"
 #include "proto/pb.h"

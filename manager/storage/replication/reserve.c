@@ -9,7 +9,6 @@
 #include "manager/service/scheduler/constraint.h"
 #include "manager/storage/replication/loop.h"
 #include "manager/view/predicates.h"
-#include "manager/volume/record.h"
 #include "proto/pb.h"
 
 #define RESERVE_BYTES ((uint64_t)1 << 30)

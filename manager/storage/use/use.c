@@ -42,11 +42,6 @@ static void use_fini(struct use *u)
     sw_strs_fini(&u->notes);
 }
 
-bool volume_use_allows(const Swarm__V1__ServiceSpec *spec, const struct view_node *node)
-{
-    return node != NULL && volume_drain_allows(spec->task, node->n);
-}
-
 static const Swarm__V1__ServiceSpec *spec_of(const struct use *u, const struct view_service *s)
 {
     return s == u->updated ? u->next : s->s->spec;
@@ -73,7 +68,7 @@ static int switch_user(struct use *u, struct choice *c, Swarm__V1__VolumeCopy *f
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__VolumeUser *user = pb_clone(from->users[i]);
     const struct view_service *s = volume_user_service(u->batch.view, c->record, user);
-    bool allowed = s == NULL || volume_use_allows(spec_of(u, s), u->node);
+    bool allowed = s == NULL || volume_drain_allows(spec_of(u, s)->task, view_node_msg(u->node));
     /* Unrelated services may prefer the same path on other nodes. */
     bool is_apart = s != NULL && c->n_current > 1 && folder_is_name(c->record->name) &&
                     !folder_any(s->s->spec, s->s->spec->task);
@@ -459,8 +454,9 @@ static bool is_intended(const struct use *u, const Swarm__V1__VolumeCopy *bound,
     const struct view *v = u->batch.view;
     const Swarm__V1__ServiceSpec *was = u->updated->s->spec;
 
-    if (bound->node != 0 && !volume_use_allows(was, view_node(v, bound->node)) &&
-        volume_use_allows(was, view_node(v, found->node)))
+    if (bound->node != 0 &&
+        !volume_drain_allows(was->task, view_node_msg(view_node(v, bound->node))) &&
+        volume_drain_allows(was->task, view_node_msg(view_node(v, found->node))))
         return false;
     if (found->n_departed > 0 || found->candidate)
         return true;
@@ -469,7 +465,7 @@ static bool is_intended(const struct use *u, const Swarm__V1__VolumeCopy *bound,
         const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
 
         if (node->o->key != found->node && !volume_node_is_down(node) &&
-            volume_use_allows(u->next, node))
+            volume_drain_allows(u->next->task, view_node_msg(node)))
             return false;
     }
     return true;
@@ -494,13 +490,14 @@ constrained_copy(const struct use *u, const Swarm__V1__Volume *record, struct vo
     const Swarm__V1__VolumeCopy *bound = volume_copy_of(record, slot);
     const Swarm__V1__VolumeCopy *found = NULL;
 
-    if (bound == NULL || volume_use_allows(u->next, view_node(v, bound->node)))
+    if (bound == NULL ||
+        volume_drain_allows(u->next->task, view_node_msg(view_node(v, bound->node))))
         return NULL;
     for (size_t i = 0; i < record->n_copies; i++) {
         const Swarm__V1__VolumeCopy *copy = record->copies[i];
 
         /* A copy of another replica is not a copy of this one's data. */
-        if (!volume_use_allows(u->next, view_node(v, copy->node)) ||
+        if (!volume_drain_allows(u->next->task, view_node_msg(view_node(v, copy->node))) ||
             volume_users_find(copy->users, copy->n_users, slot.service) != NULL)
             continue;
         if (is_empty_leftover(v, record, copy))

@@ -38,7 +38,4 @@ const Swarm__V1__VolumeCopy *volume_use_by_constraint(const struct view *v,
                                                       int64_t now_ns, struct txn *x,
                                                       struct sw_strs *notes);
 
-/** volume_use_allows() - true if the constraints of @spec allow @node; false if that is NULL. */
-bool volume_use_allows(const Swarm__V1__ServiceSpec *spec, const struct view_node *node);
-
 #endif
