@@ -161,11 +161,6 @@ char *sw_try_strdup(const char *s)
     return s != NULL ? copy_text(allocator.try_realloc, s, strlen(s)) : NULL;
 }
 
-char *sw_try_strndup(const char *s, size_t n)
-{
-    return copy_text(allocator.try_realloc, s, strnlen(s, n));
-}
-
 void *sw_try_memdup(const void *p, size_t n)
 {
     return copy_bytes(allocator.try_realloc, p, n);

@@ -35,7 +35,6 @@ void *sw_try_malloc(size_t size);
 void *sw_try_calloc(size_t n, size_t size);
 void *sw_try_realloc(void *p, size_t size);
 char *sw_try_strdup(const char *s);
-char *sw_try_strndup(const char *s, size_t n);
 void *sw_try_memdup(const void *p, size_t n);
 char *sw_try_asprintf(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 

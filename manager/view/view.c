@@ -209,11 +209,6 @@ const Swarm__V1__Network *view_network(const struct view *v, uint64_t key)
     return msg_of_kind(v, key, VIEW_NETWORK);
 }
 
-const Swarm__V1__Secret *view_secret(const struct view *v, uint64_t key)
-{
-    return msg_of_kind(v, key, VIEW_SECRET);
-}
-
 struct sw_list *view_list(const struct view *v, enum view_kind kind)
 {
     return (struct sw_list *)(uintptr_t)&v->objects[kind];

@@ -92,7 +92,6 @@ struct view_service *view_service(const struct view *v, uint64_t key);
 struct view_node *view_node(const struct view *v, uint64_t key);
 struct view_task *view_task(const struct view *v, uint64_t key);
 const Swarm__V1__Network *view_network(const struct view *v, uint64_t key);
-const Swarm__V1__Secret *view_secret(const struct view *v, uint64_t key);
 struct view_object *view_object(const struct view *v, uint64_t key);
 
 /** view_list() - head of all objects of a kind, links are view_object.link. */

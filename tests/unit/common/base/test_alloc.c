@@ -86,7 +86,6 @@ static void try_functions_return_null(void **state)
     assert_null(sw_try_calloc(1, 1));
     assert_null(sw_try_realloc(NULL, 1));
     assert_null(sw_try_strdup("a"));
-    assert_null(sw_try_strndup("a", 1));
     assert_null(sw_try_memdup("a", 1));
     assert_null(sw_try_asprintf("%300d", 1));
     sw_allocator_set(NULL);

@@ -49,4 +49,9 @@ static inline int create_anonymously(struct control *c, Swarm__V1__ServiceSpec *
     return control_service_create(c, spec, &(struct control_origin){ 0 }, done, arg, err);
 }
 
+static inline const Swarm__V1__Secret *view_secret(const struct view *v, uint64_t key)
+{
+    return (const Swarm__V1__Secret *)view_object(v, key)->msg;
+}
+
 #endif
