@@ -3,6 +3,8 @@
 """What is in the built programs, and what must not be.
 
   test_programs.py BIN-DIR BUILD-TYPE PROGRAM..."""
+import collections
+import pathlib
 import platform
 import re
 import subprocess
@@ -87,6 +89,33 @@ class FailedAllocations(unittest.TestCase):
         for program, exits in (("swarm-shim", False), ("swarm-netd", False), ("swarmd", True)):
             with self.subTest(program=program):
                 self.assertEqual(exits, "sw_out_of_memory" in readelf(program, "--syms"))
+
+
+class UnusedFunctions(unittest.TestCase):
+    """The compiler reports only static functions that nobody calls. This reads the sources, because the symbols of a
+    program also lack every function that was inlined."""
+
+    # Only tests call these. They use the private state of their module.
+    FOR_TESTS = {"api_wait_count", "consensus_is_ready", "consensus_member_promote", "consensus_open", "deflater_free",
+                 "keymem_used", "problem_reset", "sw_aead_provider", "sw_allocator_set", "sw_rpc_server_port",
+                 "visualizer_port"}
+
+    COMMENT_OR_LITERAL = re.compile(r"""/\*.*?\*/|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'""", re.S)
+    SIGNATURE = re.compile(r"^(?!static|typedef|_Static)(?:\w[\w *]*[ *])?(\w+)\([^;{}]*\)(?:;|\n\{)", re.M)
+
+    def test_the_product_uses_every_public_function(self):
+        top = pathlib.Path(__file__).parents[2]
+        declared, uses = set(), collections.Counter()
+        for folder in ("agent", "cli", "common", "manager", "proto"):
+            for path in (top / folder).rglob("*.[ch]"):
+                code = self.COMMENT_OR_LITERAL.sub("", path.read_text(encoding="utf-8"))
+                signatures = self.SIGNATURE.findall(code)
+                if path.suffix == ".h":
+                    declared.update(signatures)
+                uses.update(re.findall(r"\w+", code))
+                uses.subtract(signatures)
+        unused = {name for name in declared if uses[name] == 0}
+        self.assertEqual(self.FOR_TESTS, unused, "delete an unused function, or move it to the tests that need it")
 
 
 if __name__ == "__main__":
