@@ -66,7 +66,8 @@ ONLY = {"nghttp2/nghttp2.h": "common/grpc", "raft.h": "manager/state/consensus",
         "sqlite3.h": ("manager/state/store", "agent/container", "agent/cluster/worker")}
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]', re.M)
-WORDS = re.compile(r"\b(" + "|".join(["TO" + "DO", "FIX" + "ME", "X" * 3, "HA" + "CK"]) + r")\b")
+MARKERS = ["TO" + "DO", "FIX" + "ME", "X" * 3, "HA" + "CK"]
+WORDS = re.compile(r"\b(" + "|".join(MARKERS) + r")\b")
 
 
 def is_generated(parent, name):
@@ -74,25 +75,31 @@ def is_generated(parent, name):
     return name.startswith((".", "__pycache__")) or name.startswith("build") and os.path.samefile(parent, TOP)
 
 
+@functools.cache
+def all_files(root):
+    found = []
+    for folder, dirs, names in os.walk(os.path.join(TOP, root)):
+        dirs[:] = sorted(d for d in dirs if not is_generated(folder, d))
+        relative = os.path.relpath(folder, TOP)
+        found += [os.path.normpath(os.path.join(relative, name)) for name in sorted(names)]
+    return found
+
+
 def files(*roots, ends=(".c", ".h")):
-    for root in roots or (".",):
-        for folder, dirs, names in os.walk(os.path.join(TOP, root)):
-            dirs[:] = sorted(d for d in dirs if not is_generated(folder, d))
-            for name in sorted(names):
-                if name.endswith(ends):
-                    yield os.path.relpath(os.path.join(folder, name), TOP)
+    return [path for root in roots or (".",) for path in all_files(root) if path.endswith(ends)]
 
 
+@functools.cache
 def text(path):
     with open(os.path.join(TOP, path), encoding="utf-8") as f:
         return f.read()
 
 
+@functools.cache
 def includes(path):
     """(line, quoted, name) of each."""
     content = text(path)
-    for m in INCLUDE.finditer(content):
-        yield content.count("\n", 0, m.start()) + 1, m.group(1) == '"', m.group(2)
+    return [(content.count("\n", 0, m.start()) + 1, m[1] == '"', m[2]) for m in INCLUDE.finditer(content)]
 
 
 def within(folder, parent):
@@ -235,16 +242,16 @@ class Tree(unittest.TestCase):
                             r'return \1 [!=]= NULL \? (\1 : ""|"" : \1);')
         older = ("agent/api/container/containers.c", "agent/api/container/list_filter.c", "agent/image/manifest.c")
         self.none([f"{path}: use common/json/member.h" for path in files(*CODE)
-                   if path not in older and reader.search(text(path))])
+                   if path not in older and "json_" in text(path) and reader.search(text(path))])
 
     def test_each_included_folder_is_used_by_the_target(self):
         made, uses = cmake_targets()
+        known = {folder: reachable(targets, uses) for folder, targets in made.items()}
         bad = []
         for path in files(*CODE):
             folder = module_of(path)
             if folder not in made:
                 continue
-            known = reachable(made[folder], uses)
             for line, quoted, name in includes(path):
                 target = "proto" if name.startswith("swarm/v1/") else module_of(name)
                 if target == folder or (not quoted and target != "proto") or target not in made:
@@ -253,7 +260,7 @@ class Tree(unittest.TestCase):
                     continue  # links single files, see its CMakeLists.txt
                 if target not in CODE and within(folder, target):
                     continue  # a nested target may use the types and constants of its parent
-                if not made[target] & known and not within(target, folder):
+                if not made[target] & known[folder] and not within(target, folder):
                     bad.append(f"{path}:{line}: includes {name}, but {folder}/CMakeLists.txt uses none of "
                                f"{', '.join(sorted(made[target]))}")
         self.none(bad)
@@ -282,9 +289,9 @@ class Tree(unittest.TestCase):
     def test_nothing_is_left_for_later(self):
         bad = []
         for path in files(ends=(".c", ".h", ".py", ".proto", ".cmake", ".md", ".txt", ".js", ".css", ".html")):
-            for i, line in enumerate(text(path).splitlines(), 1):
-                if WORDS.search(line):
-                    bad.append(f"{path}:{i}: {line.strip()}")
+            if any(marker in text(path) for marker in MARKERS):  # much faster than the regular expression
+                bad += [f"{path}:{i}: {line.strip()}" for i, line in enumerate(text(path).splitlines(), 1)
+                        if WORDS.search(line)]
         self.none(bad)
 
     def test_every_folder_has_a_page(self):
