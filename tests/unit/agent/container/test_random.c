@@ -35,9 +35,10 @@
 #include "common/base/time.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
+#include "tests/lib/test_rounds.h"
 #include "tests/unit/agent/cluster/worker/world.h"
 
-#define RUNS        300
+#define RUNS        TEST_ROUNDS(300)
 #define STEPS       500
 #define SLOTS       2 /* containers of each kind of owner at a time */
 #define LOOKUPS_MAX 64
@@ -837,7 +838,7 @@ static void random_sequences_keep_the_state_machine_consistent(void **state)
     print_message("%lu runs, starting with seed %llu\n", runs, seed);
     for (unsigned long i = 0; i < runs; i++, seed++)
         run();
-    if (first == NULL && count == NULL)
+    if (TEST_ALL_ROUNDS && first == NULL && count == NULL)
         check_every_transition_was_reached();
 }
 

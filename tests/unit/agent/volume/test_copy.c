@@ -28,6 +28,7 @@
 #include "common/io/file.h"
 #include "common/io/remove.h"
 #include "proto/pb.h"
+#include "tests/lib/test_rounds.h"
 
 #define MIB   (1u << 20)
 #define BLOCK COPY_BLOCK_MIN
@@ -368,7 +369,7 @@ static void pass_during_changes(struct fixture *f)
 static void random_trees_are_equal_after_each_quiet_pass(void **state)
 {
     const char *wanted = getenv("COPY_SEEDS");
-    const unsigned long seeds = wanted != NULL ? strtoul(wanted, NULL, 10) : 6;
+    const unsigned long seeds = wanted != NULL ? strtoul(wanted, NULL, 10) : TEST_ROUNDS(6);
     struct fixture *f = *state;
 
     for (uint64_t seed = 1; seed <= seeds; seed++) {

@@ -16,9 +16,10 @@
 #include "common/base/macro.h"
 #include "common/base/map.h"
 #include "common/base/time.h"
+#include "tests/lib/test_rounds.h"
 
 #define ID          "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
-#define SEEDS       2
+#define SEEDS       TEST_ROUNDS(2)
 #define DAYS        400
 #define NAMES       12
 #define NODES       3

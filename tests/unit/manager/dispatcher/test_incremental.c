@@ -14,6 +14,7 @@
 #include "common/base/alloc.h"
 #include "common/base/parse.h"
 #include "proto/pb.h"
+#include "tests/lib/test_rounds.h"
 #include "tests/unit/manager/dispatcher/cluster.h"
 
 enum { SEEDS = 12, STEPS = 120, SERVICES = 5, NETWORKS = 3, SMALL_CLUSTER = 5 };
@@ -282,7 +283,7 @@ static void run_seed(uint64_t seed)
 static void applied_differences_equal_tables_built_from_the_view(void **state)
 {
     const char *more = getenv("SWARM_TEST_SEEDS");
-    uint64_t seeds = sw_uint_or(more, SEEDS);
+    uint64_t seeds = sw_uint_or(more, TEST_ROUNDS(SEEDS));
 
     (void)state;
     for (uint64_t seed = 1; seed <= seeds; seed++)

@@ -21,6 +21,7 @@
 #include "manager/view/update/attempt.h"
 #include "proto/pb.h"
 #include "tests/lib/test_arbitrary.h"
+#include "tests/lib/test_rounds.h"
 #include "tests/sim/model.h"
 
 static struct model m;
@@ -819,7 +820,7 @@ static void change_any_routes(uint64_t seed)
 static void no_labels_or_stored_owners_make_an_assertion_fail(void **state)
 {
     (void)state;
-    arbitrary_seeds(100, change_any_routes);
+    arbitrary_seeds(TEST_ROUNDS(100), change_any_routes);
     assert_true(n_blocked > 100);
 }
 

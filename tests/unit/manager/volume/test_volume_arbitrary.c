@@ -12,6 +12,7 @@
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/writers.h"
 #include "tests/lib/test_arbitrary.h"
+#include "tests/lib/test_rounds.h"
 #include "tests/unit/manager/volume/fixture.h"
 
 #define HEX "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
@@ -410,9 +411,10 @@ static void run_seed(uint64_t seed)
 static void volumes_accept_any_record_and_report(void **state)
 {
     (void)state;
-    arbitrary_seeds(150, run_seed);
-    assert_true(reached.bindings > 500 && reached.choices > 50 && reached.commits > 3 &&
-                reached.volume_restores > 20 && reached.cluster_restores > 50);
+    arbitrary_seeds(TEST_ROUNDS(150), run_seed);
+    if (TEST_ALL_ROUNDS)
+        assert_true(reached.bindings > 500 && reached.choices > 50 && reached.commits > 3 &&
+                    reached.volume_restores > 20 && reached.cluster_restores > 50);
 }
 
 int main(void)

@@ -8,10 +8,11 @@
 
 #include "agent/net/model/replica.h"
 #include "proto/pb.h"
+#include "tests/lib/test_rounds.h"
 #include "tests/unit/agent/net/build.h"
 #include "tests/unit/agent/net/random_table.h"
 
-#define SEEDS 12
+#define SEEDS TEST_ROUNDS(12)
 #define STEPS 300
 
 static struct sw_err err;

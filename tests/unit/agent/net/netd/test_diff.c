@@ -14,6 +14,7 @@
 #include "proto/network_diff.h"
 #include "proto/pb.h"
 #include "tests/lib/test_heap.h"
+#include "tests/lib/test_rounds.h"
 #include "tests/unit/agent/net/netd/networks.h"
 #include "tests/unit/agent/net/random_table.h"
 
@@ -94,7 +95,7 @@ static void differences_give_the_same_names_and_owners_as_whole_tables(void **st
 
     (void)state;
     test_heap_init(&heap);
-    for (unsigned seed = 1; seed <= 8; seed++) {
+    for (unsigned seed = 1; seed <= TEST_ROUNDS(8); seed++) {
         struct random_table t;
         struct dns_names *names;
         struct netd_owners *owners;

@@ -16,6 +16,7 @@
 #include "manager/https/certs/summary.h"
 #include "manager/status/problems/resources.h"
 #include "proto/pb.h"
+#include "tests/lib/test_rounds.h"
 #include "tests/unit/manager/https/certs/world.h"
 
 #define MINUTE CERT_MINUTE_MS
@@ -983,7 +984,8 @@ static uint64_t current_seed;
 
 static void random_faults_lose_no_certificate_and_exceed_no_limit(void **state)
 {
-    for (current_seed = sw_uint_or(getenv("CERT_SEEDS"), 30); current_seed > 0; current_seed--) {
+    for (current_seed = sw_uint_or(getenv("CERT_SEEDS"), TEST_ROUNDS(30)); current_seed > 0;
+         current_seed--) {
         world_free(*state);
         *state = world_new(current_seed);
         random_run(*state, current_seed);

@@ -20,6 +20,7 @@
 #include "manager/view/resource/resource.h"
 #include "proto/pb.h"
 #include "tests/lib/test_arbitrary.h"
+#include "tests/lib/test_rounds.h"
 #include "tests/sim/model.h"
 
 #define CA       "https://ca.test"
@@ -233,7 +234,7 @@ static void run_seed(uint64_t seed)
 static void planner_accepts_any_record_and_reply(void **state)
 {
     (void)state;
-    arbitrary_seeds(150, run_seed);
+    arbitrary_seeds(TEST_ROUNDS(150), run_seed);
     assert_int_equal(steps | SW_BIT(CERT_STEP(NONE)) | SW_BIT(CERT_STEP(IMPORT)),
                      SW_BIT(CERT_STEP(REVOKE) + 1) - 1);
     assert_true(temporary > 0 && shared > 0 && removed > 0);

@@ -21,6 +21,7 @@
 #include "common/base/parse.h"
 #include "common/log/log.h"
 #include "sim.h"
+#include "tests/lib/test_rounds.h"
 
 #define STEPS     8000
 #define INDEX_MAX 20000
@@ -378,7 +379,7 @@ static void run(uint64_t seed, unsigned disable)
 static void random_schedules_lose_nothing_and_agree(void **state)
 {
     uint64_t first = sw_uint_or(getenv("SWARM_SEED"), 1);
-    uint64_t n = sw_uint_or(getenv("SWARM_SEEDS"), 60);
+    uint64_t n = sw_uint_or(getenv("SWARM_SEEDS"), TEST_ROUNDS(60));
     unsigned off = (unsigned)sw_uint_or(getenv("SWARM_OFF"), 0);
     uint64_t acked = 0, crashes = 0, transfers = 0, changes = 0, partitions = 0, reads = 0;
 

@@ -19,6 +19,7 @@
 #include "manager/view/spec_history.h"
 #include "manager/volume/record.h"
 #include "proto/pb.h"
+#include "tests/lib/test_rounds.h"
 #include "tests/unit/manager/storage/move/world.h"
 
 #define AVAILABILITY(x) SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_##x
@@ -1450,7 +1451,7 @@ static uint64_t current_seed;
 static void kills_at_every_stage_lose_no_write(void **state)
 {
     const char *text = getenv("VOLUME_MOVE_SEEDS");
-    uint64_t seeds = sw_uint_or(text, SEEDS);
+    uint64_t seeds = sw_uint_or(text, TEST_ROUNDS(SEEDS));
 
     (void)state;
     for (current_seed = 1; current_seed <= seeds; current_seed++)

@@ -11,6 +11,7 @@
 #include "common/base/macro.h"
 #include "proto/pb.h"
 #include "tests/lib/test_arbitrary.h"
+#include "tests/lib/test_rounds.h"
 #include "tests/unit/manager/storage/replication/fixture.h"
 
 #define ID "0123456789abcdef"
@@ -272,8 +273,9 @@ static void run_loop(uint64_t seed)
 static void loop_accepts_any_record_and_reports(void **state)
 {
     (void)state;
-    arbitrary_seeds(300, run_loop);
-    assert_true(n_changed_configs > 1000);
+    arbitrary_seeds(TEST_ROUNDS(300), run_loop);
+    if (TEST_ALL_ROUNDS)
+        assert_true(n_changed_configs > 1000);
 }
 
 int main(void)

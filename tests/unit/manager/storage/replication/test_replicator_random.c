@@ -10,6 +10,7 @@
 
 #include "common/base/parse.h"
 #include "proto/pb.h"
+#include "tests/lib/test_rounds.h"
 #include "tests/unit/manager/storage/replication/fixture.h"
 
 static void random_event(Swarm__V1__ReplicatedVolume **backup)
@@ -126,7 +127,7 @@ static void random_faults_lose_no_write_and_heal(void **state)
     uint64_t first = sw_uint_or(getenv("REPLICATOR_FIRST_SEED"), 1);
 
     (void)state;
-    for (uint64_t i = 0; i < sw_uint_or(getenv("REPLICATOR_SEEDS"), 30); i++)
+    for (uint64_t i = 0; i < sw_uint_or(getenv("REPLICATOR_SEEDS"), TEST_ROUNDS(30)); i++)
         run_seed(first + i);
 }
 
