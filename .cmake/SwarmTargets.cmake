@@ -11,8 +11,19 @@
 # What tests/run needs from the optimized build. It runs most unit tests from the build with sanitizers.
 add_custom_target(programs_and_simulators)
 add_custom_target(programs)
-add_dependencies(programs_and_simulators programs)
+add_custom_target(tests_in_release)
+add_dependencies(programs_and_simulators programs tests_in_release)
 find_program(SWARM_MOLD mold)
+
+# Clang links the sanitizers' runtime statically by default, which takes half of the time for linking a unit test.
+if(SWARM_FUZZ)
+    execute_process(COMMAND ${CMAKE_C_COMPILER} -print-file-name=libclang_rt.asan-${CMAKE_SYSTEM_PROCESSOR}.so
+                    OUTPUT_VARIABLE runtime OUTPUT_STRIP_TRAILING_WHITESPACE)
+    if(IS_ABSOLUTE "${runtime}")
+        get_filename_component(runtime_dir ${runtime} DIRECTORY)
+        set(SWARM_TEST_LINK_OPTIONS -shared-libasan -Wl,-rpath,${runtime_dir})
+    endif()
+endif()
 
 function(swarm_library name)
     cmake_parse_arguments(A "" "" "USES;EXCLUDE;SUBDIRS" ${ARGN})
@@ -76,6 +87,7 @@ function(swarm_test name)
     target_compile_definitions(${name} PRIVATE SWARM_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
     target_link_libraries(${name} PRIVATE ${A_USES} test_skip PkgConfig::CMOCKA)
     set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+    target_link_options(${name} PRIVATE ${SWARM_TEST_LINK_OPTIONS})
     if(SWARM_MOLD AND NOT CMAKE_CROSSCOMPILING)
         target_link_options(${name} PRIVATE -fuse-ld=mold)
     endif()
@@ -86,7 +98,7 @@ endfunction()
 # For tests of what a build with sanitizers lacks, such as seccomp filters: always run them in the optimized build too.
 function(swarm_test_in_release)
     set_tests_properties(${ARGN} PROPERTIES LABELS release)
-    add_dependencies(programs_and_simulators ${ARGN})
+    add_dependencies(tests_in_release ${ARGN})
 endfunction()
 
 # Link a test with the fake clock of tests/lib/test_clock.h instead of the system's.

@@ -1,5 +1,9 @@
 # Each *_bench.c is a program; it links the targets named in its line "uses: target..." and prints
 # JSON lines {"bench","metric","value","unit"}. Not run by ctest.
+add_custom_target(benchmarks)
+if(SWARM_FUZZ) # the unit tests should not wait for them
+    set(later EXCLUDE_FROM_ALL)
+endif()
 file(GLOB benches CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_bench.c)
 foreach(b ${benches})
     get_filename_component(name ${b} NAME_WE)
@@ -14,7 +18,8 @@ foreach(b ${benches})
         endif()
     endforeach()
     if(ready)
-        add_executable(${name} ${b})
+        add_executable(${name} ${later} ${b})
+        add_dependencies(benchmarks ${name})
         target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR})
         target_link_libraries(${name} PRIVATE ${uses})
         set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bench)
@@ -26,7 +31,8 @@ if(TARGET container_bench AND TARGET swarm-shim)
 endif()
 
 # The load generator of scale.py.
-add_executable(simulated_agents simulated_agents.c)
+add_executable(simulated_agents ${later} simulated_agents.c)
+add_dependencies(benchmarks simulated_agents)
 target_include_directories(simulated_agents PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(simulated_agents PRIVATE agent_member agent_session agent_netd_client)
 target_link_options(simulated_agents PRIVATE LINKER:--wrap=uv_tcp_connect LINKER:--wrap=usage_sample)

@@ -1,18 +1,21 @@
 # One libFuzzer entry per decoder of outside bytes: fuzz_<x>.c becomes the program fuzz_<x>, linked
 # with the targets that its line "// uses: target..." names. Only with -DSWARM_FUZZ=ON and clang:
 #   cmake -S . -B build-asan -C .cmake/Instrumented.cmake
+#   ninja -C build-asan fuzzers
 #   build-asan/fuzz/fuzz_http_parse -max_total_time=60
 option(SWARM_FUZZ "build the fuzz entries (clang)" OFF)
 if(NOT SWARM_FUZZ)
     return()
 endif()
+add_custom_target(fuzzers)
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_*.c)
 foreach(source ${sources})
     get_filename_component(name ${source} NAME_WE)
     file(STRINGS ${source} line REGEX "^// uses: " LIMIT_COUNT 1)
     string(REGEX REPLACE "^// uses: " "" line "${line}")
     separate_arguments(uses UNIX_COMMAND "${line}")
-    add_executable(${name} ${source})
+    add_executable(${name} EXCLUDE_FROM_ALL ${source})
+    add_dependencies(fuzzers ${name})
     target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR})
     target_compile_options(${name} PRIVATE -Wno-missing-prototypes)
     target_link_libraries(${name} PRIVATE ${uses} -fsanitize=fuzzer)

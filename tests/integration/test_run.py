@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """tests/run itself, in a folder where all it starts is a script of this test."""
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -19,6 +20,10 @@ class Folder:
         for name in ("tests/run", "tests/layers", "tests/summary"):
             shutil.copy(os.path.join(TOP, name), path / name)
         self.script("deploy/packages", "exit 0")
+        self.free_space(100000)
+
+    def free_space(self, mb):
+        self.script("df", f"echo; echo disk 0 0 {mb * 1024}")
 
     def script(self, name, text):
         (self.path / name).write_text("#!/bin/bash\n" + text + "\n")
@@ -26,6 +31,7 @@ class Folder:
 
     def start(self, *args, before=()):
         return subprocess.Popen([*before, self.path / "tests/run", *args], stdin=subprocess.DEVNULL,
+                                env=dict(os.environ, LABS="1", PATH=f"{self.path}:{os.environ['PATH']}"),
                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
 
     def run(self, *args, before=()):
@@ -54,8 +60,45 @@ def test_summary_names_the_ten_slowest_modules(folder):
     cases = "".join(f'<testcase classname="tests.m{i}" time="{i}"/>' * 2 for i in range(12))
     folder.script("tests/threads", f"echo '<testsuite>{cases}</testsuite>' >$1")
     lines = folder.run("threads")[0].splitlines()
-    assert lines[-12].startswith("==== summary")
+    assert "tests.m" not in lines[-12]
     assert lines[-11:-1] == [f"{2 * i:5} s  threads: tests.m{i}" for i in range(11, 1, -1)]
+
+
+def test_summary_shows_each_share_of_the_time_and_does_not_fail_for_it(folder):
+    (folder.path / "times").write_text("build 10\nlab 150\nbuild 20\nthreads 20\ntotal 200\n")
+    (folder.path / "lab.xml").write_text("<testsuite><testcase/></testsuite>")
+    out = subprocess.check_output([folder.path / "tests/summary", folder.path], text=True, timeout=60)
+    assert re.sub(r"caches: \d+", "caches: N", out).splitlines() == [
+        "   30 s   15 %  build (aim in a default run with empty caches: N %)",
+        "  150 s   75 %  lab (aim in a default run with empty caches: N %)",
+        "   20 s   10 %  threads",
+        "1 passed, 0 failed, 0 skipped"]
+
+
+@pytest.mark.parametrize("failing, steps", [
+    ("build-asan", ["all", "build-asan"]),
+    ("build", ["all", "build-asan", "tests_in_release", "build"])])
+def test_unit_tests_fail_before_the_programs_are_built(folder, failing, steps):
+    folder.script("cmake", "exit 0")
+    folder.script("ninja", 'last=${*: -1}; echo "${last/build-asan/all}" >>steps')
+    folder.script("ctest", f'echo "$2" >>steps; [ "$2" != {failing} ]')
+    out, code = folder.run()
+    assert "the other layers do not run" in out and code == 1
+    assert (folder.path / "steps").read_text().split() == steps
+
+
+def test_machines_and_churn_start_after_the_labs_and_fuzzers_after_their_build(folder):
+    for name in ("machine", "churn", "fuzz"):
+        (folder.path / "tests" / name).mkdir()
+        folder.script(f"tests/{name}/run", f"[ -e build-tests/{'fuzzers' if name == 'fuzz' else 'lab'}.xml ]")
+    for name in ("cmake", "ninja", "ctest", "tests/lint"):
+        folder.script(name, "echo done")
+    folder.script("docker", "echo version 28")
+    for name in ("integration", "compat", "security"):
+        (folder.path / "tests" / name).mkdir()
+    (folder.path / "tests/integration/test_it.py").write_text("def test_it(): pass")
+    out, code = folder.run()
+    assert out.endswith("\n9 passed, 0 failed, 0 skipped\n") and code == 0, out
 
 
 UNIT_PROJECT = f"""cmake_minimum_required(VERSION 3.18)
@@ -128,9 +171,16 @@ def test_a_report_cut_short_is_a_failure(folder):
     assert out.endswith("\n0 passed, 1 failed, 0 skipped\n") and code == 1
 
 
+def test_needed_disk_space_depends_on_the_layers(folder):
+    folder.free_space(6000)
+    folder.script("tests/threads", "exit 0")
+    assert folder.run()[0].startswith("tests/run: only 6000 MB are free here, builds and labs need about 9000\n")
+    assert folder.run("threads")[1] == 0
+
+
 def test_what_is_missing_is_named(folder):
     out, code = folder.run("nonsense")
-    assert out.startswith("usage: tests/run [quick | all | LAYER...]\nlayers: sim lab ") and code == 2
+    assert out.startswith("usage: tests/run [quick | all | LAYER...]\nlayers: clang sanitize ") and code == 2
     folder.script("deploy/packages", "echo no network; exit 1")
     out, code = folder.run("threads")
     assert "no network\ntests/run: packages could not be installed" in out and code == 1

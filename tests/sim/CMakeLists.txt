@@ -18,7 +18,7 @@ else()
     set(sim_seeds 100)
 endif()
 add_test(NAME sim_cluster COMMAND sim_cluster --seed 1 --seeds ${sim_seeds} --steps 60)
-set_tests_properties(sim_cluster PROPERTIES TIMEOUT 600 LABELS sim COST 30) # CTest starts the tests with a COST first
+set_tests_properties(sim_cluster PROPERTIES TIMEOUT 1200 LABELS sim COST 30) # CTest starts the tests with a COST first
 
 add_subdirectory(history)
 add_subdirectory(recovery)

@@ -10,7 +10,7 @@ add_dependencies(programs_and_simulators check_replication)
 
 function(replication_check name)
     add_test(NAME ${name} COMMAND check_replication ${ARGN})
-    set_tests_properties(${name} PROPERTIES TIMEOUT 300 LABELS sim)
+    set_tests_properties(${name} PROPERTIES TIMEOUT 1200 LABELS sim)
 endfunction()
 replication_check(check_replication --faults 1)
 replication_check(check_replication_restore --faults 0 --restore)

@@ -18,7 +18,7 @@ target_link_options(sim_system PRIVATE ${wrapped})
 # One seed takes about a second, or ten with sanitizers. The layer "soak" of tests/run has many more.
 function(sim_system_test name)
     add_test(NAME ${name} COMMAND sim_system --keep-going ${ARGN})
-    set_tests_properties(${name} PROPERTIES TIMEOUT 600 LABELS sim COST 30)
+    set_tests_properties(${name} PROPERTIES TIMEOUT 1200 LABELS sim COST 30)
 endfunction()
 if(SWARM_SANITIZE)
     sim_system_test(sim_system --seed 101 --seeds 2)

@@ -26,7 +26,7 @@ static int find_cmocka(struct dl_phdr_info *lib, size_t size, void *out)
     /* The position of the text segment in the table depends on the architecture. */
     for (const ElfW(Phdr) *p = lib->dlpi_phdr; p < lib->dlpi_phdr + lib->dlpi_phnum; p++) {
         if (p->p_type == PT_LOAD && (p->p_flags & PF_X) != 0)
-            *(const char **)out = (const char *)lib->dlpi_addr + p->p_vaddr;
+            *(const char **)out = (const char *)(lib->dlpi_addr + p->p_vaddr);
     }
     return strstr(lib->dlpi_name, "libcmocka") != NULL;
 }
