@@ -25,6 +25,11 @@ static struct sw_task_resources resources_of(const Swarm__V1__Resources *r)
                                        r != NULL ? r->memory_bytes : 0 };
 }
 
+struct sw_labels service_labels_only(const Swarm__V1__Annotations *a)
+{
+    return (struct sw_labels){ .n = a != NULL ? a->n_labels : 0, .at = label_at, .source = a };
+}
+
 struct sw_labels service_labels(const Swarm__V1__ServiceSpec *spec)
 {
     const Swarm__V1__Annotations *a = spec != NULL ? spec->annotations : NULL;

@@ -9,5 +9,7 @@
 /** service_labels() - the labels and their context of @spec, which the result borrows. Allocates
  * nothing. If @spec is NULL, the result has no labels. */
 struct sw_labels service_labels(const Swarm__V1__ServiceSpec *spec);
+/** service_labels_only() - likewise for @a, which may be NULL, without the context. */
+struct sw_labels service_labels_only(const Swarm__V1__Annotations *a);
 
 #endif

@@ -28,30 +28,27 @@ const char *folder_name(const char *path, char out[FOLDER_NAME_BYTES])
     return out;
 }
 
-static struct sw_label label_at(const void *source, size_t i)
+const char *folder_name_of_report(const struct view_service *s, const Swarm__V1__NodeMount *m,
+                                  char out[FOLDER_NAME_BYTES])
 {
-    const Swarm__V1__Annotations *a = source;
+    const Swarm__V1__ContainerSpec *c = s != NULL ? s->s->spec->task->container : NULL;
 
-    return (struct sw_label){ a->labels[i]->key, a->labels[i]->value };
+    for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
+        const char *path = data_mount_host_path(c->mounts[i]);
+
+        if (path != NULL && strstr(path, ".Node.") != NULL &&
+            strcmp(c->mounts[i]->target, m->target) == 0 &&
+            strncmp(path, m->host_path, strcspn(path, "{")) == 0)
+            return folder_name(path, out);
+    }
+    return folder_name(m->host_path, out);
 }
 
 enum sw_mount_use folder_mount_use(const Swarm__V1__Annotations *service, const Swarm__V1__Mount *m)
 {
-    const struct sw_labels labels = { .n = service != NULL ? service->n_labels : 0,
-                                      .at = label_at,
-                                      .source = service };
+    const struct sw_labels labels = service_labels_only(service);
 
     return sw_mount_use(&labels, m->target);
-}
-
-/* A task that left a path which is backed up would start without its data, also after a restore. */
-static bool is_awaited(const Swarm__V1__Annotations *service, const Swarm__V1__Mount *m)
-{
-    const struct sw_labels labels = { .n = service->n_labels, .at = label_at, .source = service };
-    const char *label = view_label(service, SW_LABEL_LOST_VOLUME);
-
-    return label != NULL ? sw_lost_volume_ns(label) != 0
-                         : sw_mount_asks_for_backup(&labels, m->target);
 }
 
 const char *folder_path(const Swarm__V1__Annotations *service, const Swarm__V1__Mount *m)
@@ -63,9 +60,15 @@ const char *folder_path(const Swarm__V1__Annotations *service, const Swarm__V1__
                : NULL;
 }
 
+/* A task that left a path which is backed up would start without its data, also after a restore. */
 const char *folder_of_mount(const Swarm__V1__Annotations *service, const Swarm__V1__Mount *m)
 {
-    return service != NULL && is_awaited(service, m) ? folder_path(service, m) : NULL;
+    const struct sw_labels labels = service_labels_only(service);
+    const char *label = view_label(service, SW_LABEL_LOST_VOLUME);
+    const bool is_awaited = label != NULL ? sw_lost_volume_ns(label) != 0
+                                          : sw_mount_asks_for_backup(&labels, m->target);
+
+    return is_awaited ? folder_path(service, m) : NULL;
 }
 
 bool folder_any(const Swarm__V1__ServiceSpec *service, const Swarm__V1__TaskSpec *task)
@@ -104,7 +107,7 @@ bool folder_may_have_data(const struct view *v, const Swarm__V1__NodeMount *m)
 
     if (!m->unchanged || m->remote)
         return node_mount_may_have_data(m);
-    record = volume_record(v, folder_name(m->host_path, name));
+    record = volume_record(v, folder_name_of_report(s, m, name));
     return (record != NULL && record->chosen_epoch != 0) ||
            sw_mount_asks_for_backup(&labels, m->target);
 }
@@ -117,15 +120,14 @@ void folder_update_content(const struct view *v, const Swarm__V1__Volume *record
     char name[FOLDER_NAME_BYTES];
 
     for (size_t i = 0; (m = node_mount_at(node, i)) != NULL; i++) {
-        const struct view_service *s;
+        const struct view_service *s = view_as_service(view_by_name(v, VIEW_SERVICE, m->service));
 
         if ((m->content == MOUNT_CONTENT(UNKNOWN) && !m->incomplete) ||
             (volume_users_find(copy->users, copy->n_users, m->service) == NULL &&
              volume_users_find(copy->departed, copy->n_departed, m->service) == NULL) ||
-            strcmp(folder_name(m->host_path, name), record->name) != 0)
+            strcmp(folder_name_of_report(s, m, name), record->name) != 0)
             continue;
         /* The user of an awaited folder expects data there, which the next report may show. */
-        s = view_as_service(view_by_name(v, VIEW_SERVICE, m->service));
         copy->no_data = !folder_may_have_data(v, m) &&
                         (m->unchanged || s == NULL || !folder_any(s->s->spec, s->s->spec->task));
         if (!copy->no_data)
@@ -201,8 +203,7 @@ int folder_check_move(const struct view *v, const struct view_service *s, uint64
         if (bound != NULL && bound->node != target && !bound->no_data)
             return sw_err_set(err, SW_E_PRECONDITION,
                               "service %s also has data in folder %s on %s: stop the service, copy "
-                              "it to the target "
-                              "and run \"swarm volume use NODE/%s\" first",
+                              "it to the target and run \"swarm volume use NODE/%s\" first",
                               s->s->spec->annotations->name, data.names[i], bound->hostname,
                               data.names[i]);
     }

@@ -148,11 +148,11 @@ static void note_node(struct volume_tracker *t, const struct view_change *c)
     }
     note_folders(t, c->key, was, is, false);
     note_folders(t, c->key, is, was, true);
-    /* These also concern copies that the node does not list, and the slot records. */
-    t->wants_sweep |=
-        c->after == NULL || t->slot_records.len > 0 || (t->has_folders && !same_state) ||
-        (c->before != NULL &&
-         (was->feature_level != is->feature_level || was->n_problems > is->n_problems));
+    /* These also concern copies that the node does not list, the slot records and names with templates. */
+    t->wants_sweep |= c->after == NULL || t->slot_records.len > 0 || t->has_templates ||
+                      (t->has_folders && !same_state) ||
+                      (c->before != NULL && (was->feature_level != is->feature_level ||
+                                             was->n_problems > is->n_problems));
 }
 
 static void note_record(struct volume_tracker *t, const struct view_change *c)
@@ -164,6 +164,7 @@ static void note_record(struct volume_tracker *t, const struct view_change *c)
     } else if (record->name[0] != '\0') {
         work_add_name(&t->todo, record->name);
         t->has_folders |= folder_is_name(record->name);
+        t->has_templates |= strstr(record->name, "{{") != NULL;
     } else if (c->before == NULL) {
         sw_map_set(&t->slot_records, c->key, t);
         keys_push(&t->todo.slot_records, c->key);

@@ -2,6 +2,7 @@
 """What a waiting client is told when a constraint or an update takes a task off the node with its data."""
 import json
 import pathlib
+import re
 from collections.abc import Iterator
 
 import pytest
@@ -98,6 +99,26 @@ def test_update_stays_with_a_folder_and_only_one_that_leaves_it_fails(lab: Lab, 
     swarm(lab, "service", "update", *WAIT, "--constraint-add", ON_1, "files")
     swarm(lab, "service", "update", *WAIT, "--label-add", "swarm.mount./data=disposable", "files")
     wait_for("the end of the problem", lambda: problems(lab, "files") == "")
+
+
+def test_path_with_a_node_template_is_known_by_its_report(lab: Lab, tmp_path: pathlib.Path) -> None:
+    for node in "node1", "node2":
+        (tmp_path / node).mkdir()
+        (tmp_path / f"{node}.sql").write_text("one\n")
+    source = f"type=bind,source={tmp_path}/{{{{.Node.Hostname}}}}"
+    start_on_node2(lab, "script", "source=script", "--label", "swarm.lost-volume=wait", "--mount", f"{source}.sql,target=/init.sql")
+    start_on_node2(lab, "written", source)
+    wait_for("the reports", lambda: {"script": True, "written": False}.items() <= {
+        i["Services"][0]: i.get("Unchanged", False)
+        for i in json.loads(swarm(lab, "status", "--format", "json", check=False).stdout)["Data"]["Items"]
+        if i.get("Content") == "data" and str(tmp_path) in json.dumps(i)}.items(), 90, every=0.3)
+    said = swarm(lab, "node", "update", "--availability", "drain", "node2").stderr
+    wait_log(lab, "script", 2, 1)
+    wait_log(lab, "written", 1)
+    swarm(lab, "node", "update", "--availability", "active", "node2")
+    swarm(lab, "volume", "use", re.findall(r'"swarm volume use (node2/[^"]+)"', said)[0])
+    wait_log(lab, "written", 2, 2)
+    assert problems(lab, "script") == ""
 
 
 def test_second_replica_is_warned_of_once(lab: Lab) -> None:

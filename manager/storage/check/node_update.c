@@ -34,8 +34,7 @@ static char *describe(const struct drain_forecast *f, const struct view_node *no
     }
     return sw_strdup("it stays there, and its tasks start elsewhere without the data. To return to "
                      "it and give up what they write meanwhile, undo this change and run \"swarm "
-                     "volume use\"; to take it along next "
-                     "time, " LABEL);
+                     "volume use\"; to take it along next time, " LABEL);
 }
 
 static bool warn(void *arg, const struct drain_forecast *f)

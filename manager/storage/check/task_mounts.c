@@ -170,6 +170,7 @@ static void check_path(const struct data_change *c, const struct view_service *s
 {
     const Swarm__V1__ServiceSpec *spec = c->next != NULL ? c->next : s->s->spec;
     const bool was_mounted = mounts_path(s->s->spec, m->host_path);
+    char name[FOLDER_NAME_BYTES];
 
     if (only_names(spec, m->volume)) {
         if (is_evicted(c, s, node))
@@ -182,10 +183,11 @@ static void check_path(const struct data_change *c, const struct view_service *s
         (void)check_warn(a, sw_asprintf("%s, which it no longer mounts", data));
     } else if (was_mounted && !folder_any(spec, spec->task) && is_evicted(c, s, node)) {
         (void)check_warn(
-            a, sw_asprintf("%s, and its task may start elsewhere without it. To return to it, undo "
-                           "this change and run \"swarm volume use %s/%s\", which gives up what "
-                           "the task has written since" OR_DISPOSABLE,
-                           data, view_node_name(node), m->host_path, m->target));
+            a,
+            sw_asprintf("%s, and its task may start elsewhere without it. To return to it, undo "
+                        "this change and run \"swarm volume use %s/%s\", which gives up what "
+                        "the task has written since" OR_DISPOSABLE,
+                        data, view_node_name(node), folder_name_of_report(s, m, name), m->target));
     }
 }
 

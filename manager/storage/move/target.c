@@ -139,8 +139,7 @@ int target_choose(const struct move_plan *p, struct scheduler *scheduler,
     if (folder_is_name(p->volumes[0]))
         return sw_err_set(err, SW_E_PRECONDITION,
                           "it is a path of the host: stop the service, copy the path to another "
-                          "node, run \"swarm "
-                          "volume use NODE/%s\", and start the service",
+                          "node, run \"swarm volume use NODE/%s\", and start the service",
                           p->volumes[0]);
     if (plan_check_source(p, err) < 0 || level_check(p->view, &plan_feature, err) < 0 ||
         target_check_mounts(p, err) < 0)

@@ -390,6 +390,7 @@ static void report_content(uint64_t node, Swarm__V1__MountContent content, bool 
         pb_add(&d->n_mounts, &d->mounts, pb_new(&swarm__v1__node_mount__descriptor));
     pb_set_string(&d->mounts[0]->service, "db");
     pb_set_string(&d->mounts[0]->host_path, PATH);
+    pb_set_string(&d->mounts[0]->target, "/folder");
     d->mounts[0]->content = content;
     d->mounts[0]->unchanged = unchanged;
     model_commit(&m, x);
@@ -589,6 +590,20 @@ static void unchanged_script_does_not_keep_a_task_from_following_its_volume(void
     assert_string_equal(problem_of(db), "");
 }
 
+static void report_applies_to_a_path_with_a_node_template(void **state)
+{
+    uint64_t db =
+        start(mounting(binding(build_service("db", 1), "/srv/{{.Node.Hostname}}", "wait"), "data"));
+    struct sw_err err;
+
+    (void)state;
+    report_content(n[0], CONTENT(HAS_DATA), true);
+    assert_int_equal(folder_check_move(m.view, view_service(m.view, db), 1, n[1], &err), 0);
+    report_content(n[0], CONTENT(HAS_DATA), false);
+    assert_int_equal(folder_check_move(m.view, view_service(m.view, db), 1, n[1], &err),
+                     SW_E_PRECONDITION);
+}
+
 static void folder_that_was_copied_and_chosen_is_data_although_unchanged(void **state)
 {
     uint64_t db = start(mounting(binding(build_service("db", 1), PATH, "wait"), "data"));
@@ -650,6 +665,7 @@ int main(void)
         T(rejected_task_leaves_a_preferred_folder),
         T(unhealthy_start_elsewhere_does_not_stop_the_task_at_the_folder),
         T(unchanged_script_does_not_keep_a_task_from_following_its_volume),
+        T(report_applies_to_a_path_with_a_node_template),
         T(folder_that_was_copied_and_chosen_is_data_although_unchanged),
         T(unrelated_users_of_a_path_keep_their_own_folders),
     };
