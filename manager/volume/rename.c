@@ -71,11 +71,6 @@ static void add_if_same(Swarm__V1__Service *s, const struct view_service *old)
         add_key(s, old->o->key);
 }
 
-static bool has_mount_for_one_writer(const Swarm__V1__ServiceSpec *spec)
-{
-    return shared_mount_find(spec, spec) != NULL;
-}
-
 void rename_begin(const struct view *v, Swarm__V1__Service *s, const char *dropped, int64_t now_ns)
 {
     const char *stack = view_label(s->spec->annotations, SW_LABEL_STACK);
@@ -83,7 +78,7 @@ void rename_begin(const struct view *v, Swarm__V1__Service *s, const char *dropp
 
     for (const char *rest = dropped; (old = rename_next_dropped(v, &rest)) != NULL;)
         add_if_same(s, old);
-    if (dropped != NULL || stack == NULL || !has_mount_for_one_writer(s->spec))
+    if (dropped != NULL || stack == NULL || shared_mount_find(s->spec, s->spec) == NULL)
         return;
     sw_list_each(l, view_list(v, VIEW_SERVICE))
     {
@@ -133,11 +128,6 @@ size_t rename_position(const Swarm__V1__Service *s, uint64_t key)
     return i;
 }
 
-static bool scales_to_zero(const Swarm__V1__ServiceSpec *was, const Swarm__V1__ServiceSpec *next)
-{
-    return mode_is_replicated(next) && mode_replicas(next) == 0 && mode_replicas(was) != 0;
-}
-
 const struct view_service *rename_next_released(const struct view *v, const struct view_service *s,
                                                 const Swarm__V1__ServiceSpec *next, int64_t now_ns,
                                                 const struct view_service *previous)
@@ -145,7 +135,7 @@ const struct view_service *rename_next_released(const struct view *v, const stru
     const struct sw_list *from = previous != NULL ? &previous->o->link : view_list(v, VIEW_SERVICE);
 
     if (next->task->force_update != s->s->spec->task->force_update ||
-        scales_to_zero(s->s->spec, next))
+        (mode_is_replicated(next) && mode_replicas(next) == 0 && mode_replicas(s->s->spec) != 0))
         return NULL;
     for (struct sw_list *l = from->prev; l != &s->o->link; l = l->prev) {
         const struct view_service *later =

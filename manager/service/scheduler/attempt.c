@@ -31,11 +31,6 @@ static const Swarm__V1__Task *current(const struct attempt *a, const struct view
     return t != NULL ? t : vt->t;
 }
 
-static bool is_ready_to_place(const Swarm__V1__Task *t)
-{
-    return status_state(t) == SWARM__V1__TASK_STATE__TASK_PENDING && status_wanted(t);
-}
-
 static void remember(struct attempt *a, uint64_t key, uint32_t node, const Swarm__V1__Task *t)
 {
     struct tentative *x = sw_calloc(1, sizeof(*x));
@@ -475,11 +470,6 @@ static bool next_task(struct spec *p, uint64_t *key)
     return true;
 }
 
-static const struct view_task *find_task(const struct attempt *a, uint64_t key)
-{
-    return key < view_next_key(a->f.view) ? view_task(a->f.view, key) : txn_draft(a->txn, key);
-}
-
 /* Tasks with a node are only checked, one by one. The others are placed as a group. */
 size_t attempt_run(struct attempt *a, size_t budget)
 {
@@ -494,11 +484,13 @@ size_t attempt_run(struct attempt *a, size_t budget)
     budget = SW_MIN(p->due + p->pending.n, budget);
     todo = sw_calloc(budget + 1, sizeof(*todo));
     for (; looked < budget && next_task(p, &key); looked++) {
-        const struct view_task *vt = find_task(a, key);
+        const struct view_task *vt =
+            key < view_next_key(a->f.view) ? view_task(a->f.view, key) : txn_draft(a->txn, key);
         const Swarm__V1__Task *t = vt != NULL ? current(a, vt) : NULL;
         uint64_t primary;
 
-        if (t == NULL || txn_is_deleted(a->txn, key) || !is_ready_to_place(t))
+        if (t == NULL || txn_is_deleted(a->txn, key) ||
+            status_state(t) != SWARM__V1__TASK_STATE__TASK_PENDING || !status_wanted(t))
             continue; /* a note brings it back when it becomes PENDING */
         if (sw_map_get(&seen, key) != NULL)
             continue;
