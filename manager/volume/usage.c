@@ -289,6 +289,21 @@ static bool is_evidence(const struct usage *u)
     return u->bound == NULL && (u->here->n_users > 0 || !has_current_copy(u->record));
 }
 
+/* A rename may be undone. The former name must then neither return to @left nor forget it. */
+static void depart_former_names(const struct usage *u, Swarm__V1__VolumeCopy *left)
+{
+    for (size_t i = left->n_users; u->service->s->n_renamed_from > 0 && i-- > 0;) {
+        SW_CLEANUP(sw_free_ptr) char *name = sw_strdup(left->users[i]->service);
+        const struct volume_slot former = { name, u->slot.number };
+
+        if (left != u->here && view_by_name(u->view, VIEW_SERVICE, name) == NULL &&
+            volume_users_have(&left->users[i], 1, former)) {
+            volume_edit_bind(left, u->here, former);
+            volume_edit_depart(left, former, u->now_ns);
+        }
+    }
+}
+
 static void on_run(struct usage *u)
 {
     Swarm__V1__VolumeCopy *left = u->claim.left ? left_copy(u) : NULL;
@@ -315,6 +330,7 @@ static void on_run(struct usage *u)
     if (left != NULL && (!u->is_preferred || mode_replicas(u->service->s->spec) == 1)) {
         left->has_data |= left->listed;
         volume_edit_depart(left, u->slot, u->now_ns);
+        depart_former_names(u, left);
     }
 }
 

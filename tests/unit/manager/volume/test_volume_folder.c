@@ -590,6 +590,34 @@ static void unchanged_script_does_not_keep_a_task_from_following_its_volume(void
     assert_string_equal(problem_of(db), "");
 }
 
+static void rename_that_is_undone_after_a_failover_continues_with_the_newer_folder(void **state)
+{
+    uint64_t key = folder_db("5s");
+    uint64_t newer = 0;
+
+    (void)state;
+    for (int undone = 0; undone < 2; undone++) {
+        Swarm__V1__Service *next = binding(build_service(undone ? "db" : "renamed", 1), PATH, "5s");
+        const uint64_t old = key;
+
+        next->renamed_from = sw_malloc(sizeof(old));
+        next->renamed_from[next->n_renamed_from++] = old;
+        key = start(next);
+        model_delete(&m, old);
+        if (!undone)
+            set_state(n[0], NODE_STATE(DOWN));
+        run();
+        pass(120);
+        if (!undone) {
+            newer = task(key, 1)->node;
+            set_state(n[0], NODE_STATE(READY));
+        }
+    }
+    assert_true(newer != 0 && newer != n[0]);
+    assert_int_equal(task(key, 1)->node, newer);
+    assert_non_null(strstr(problem_of(key), "without the data on n0"));
+}
+
 static void report_applies_to_a_path_with_a_node_template(void **state)
 {
     uint64_t db =
@@ -665,6 +693,7 @@ int main(void)
         T(rejected_task_leaves_a_preferred_folder),
         T(unhealthy_start_elsewhere_does_not_stop_the_task_at_the_folder),
         T(unchanged_script_does_not_keep_a_task_from_following_its_volume),
+        T(rename_that_is_undone_after_a_failover_continues_with_the_newer_folder),
         T(report_applies_to_a_path_with_a_node_template),
         T(folder_that_was_copied_and_chosen_is_data_although_unchanged),
         T(unrelated_users_of_a_path_keep_their_own_folders),
