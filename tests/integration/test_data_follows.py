@@ -28,7 +28,8 @@ def start_on_node2(lab: Lab, name: str, mount: str, *options: str) -> None:
     """Each task appends its node's name to /data/log. The client of Docker must return although no task changes."""
     swarm(lab, "service", "create", *QUICK, "--name", name, "--mount", f"{mount},target=/data", "--constraint", ON_2,
           "--restart-delay", "10ms", "--update-monitor", "100ms", "--rollback-monitor", "100ms",
-          "-e", "NODE={{.Node.Hostname}}", *options, "busybox:1", "sh", "-c", "echo $NODE >> /data/log; exec sleep 100000")
+          "-e", "NODE={{.Node.Hostname}}", *options, "busybox:1", "sh", "-c",
+          "echo $NODE >> /data/log; exec sleep 100000")
     wait_log(lab, name, 2)
     lab.docker("service", "update", "--quiet", "--constraint-rm", ON_2, name)
 
@@ -89,7 +90,8 @@ def test_update_stays_with_a_folder_and_only_one_that_leaves_it_fails(lab: Lab, 
     for node in "node1", "node2":
         (tmp_path / node).mkdir()
     start_on_node2(lab, "files", f"type=bind,source={tmp_path}/{{{{.Node.Hostname}}}}")
-    swarm(lab, "service", "create", *QUICK, "--name", "load", "--replicas", "8", "--constraint", ON_2, "busybox:1", "sleep", "100000")
+    swarm(lab, "service", "create", *QUICK, "--name", "load", "--replicas", "8", "--constraint", ON_2,
+          "busybox:1", "sleep", "100000")
     assert swarm(lab, "service", "update", *WAIT, "--env-add", "A=1", "files").stderr.count("folder") == 0
     assert log_now(lab, "files") == ["node2", "node2"]
 
@@ -106,7 +108,8 @@ def test_path_with_a_node_template_is_known_by_its_report(lab: Lab, tmp_path: pa
         (tmp_path / node).mkdir()
         (tmp_path / f"{node}.sql").write_text("one\n")
     source = f"type=bind,source={tmp_path}/{{{{.Node.Hostname}}}}"
-    start_on_node2(lab, "script", "source=script", "--label", "swarm.lost-volume=wait", "--mount", f"{source}.sql,target=/init.sql")
+    start_on_node2(lab, "script", "source=script", "--label", "swarm.lost-volume=wait",
+                   "--mount", f"{source}.sql,target=/init.sql")
     start_on_node2(lab, "written", source)
     wait_for("the reports", lambda: {"script": True, "written": False}.items() <= {
         i["Services"][0]: i.get("Unchanged", False)
