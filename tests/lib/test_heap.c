@@ -31,7 +31,11 @@ static struct block *block_of(void *p)
 
 static int fails_now(void)
 {
-    if (current->fail_in == 0 || --current->fail_in > 0)
+    size_t left = current->fail_in;
+
+    while (left > 0 && !atomic_compare_exchange_weak(&current->fail_in, &left, left - 1))
+        continue;
+    if (left != 1)
         return 0;
     current->failures++;
     return 1;
@@ -39,11 +43,13 @@ static int fails_now(void)
 
 static void account(const struct block *b)
 {
+    size_t bytes = atomic_fetch_add(&current->bytes, b->size) + b->size;
+    size_t peak = current->peak;
+
     current->live++;
     current->total++;
-    current->bytes += b->size;
-    if (current->bytes > current->peak)
-        current->peak = current->bytes;
+    while (bytes > peak && !atomic_compare_exchange_weak(&current->peak, &peak, bytes))
+        continue;
 }
 
 static void heap_free(void *p)

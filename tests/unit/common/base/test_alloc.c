@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <errno.h>
+#include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -12,6 +13,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/map.h"
+#include "tests/lib/test_heap.h"
 
 static void *refuse(void *p, size_t size)
 {
@@ -91,11 +93,35 @@ static void try_functions_return_null(void **state)
     sw_allocator_set(NULL);
 }
 
+static void *allocate_and_free(void *arg)
+{
+    for (int i = 0; i < 100000; i++)
+        sw_free(sw_malloc(8));
+    return arg;
+}
+
+static void test_heap_counts_the_allocations_of_all_threads(void **state)
+{
+    struct test_heap heap;
+    pthread_t thread;
+
+    (void)state;
+    test_heap_init(&heap);
+    assert_int_equal(pthread_create(&thread, NULL, allocate_and_free, NULL), 0);
+    (void)allocate_and_free(NULL);
+    assert_int_equal(pthread_join(thread, NULL), 0);
+    test_heap_fini(&heap);
+    assert_int_equal(heap.total, 200000);
+    assert_int_equal(heap.live, 0);
+    assert_int_equal(heap.bytes, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(failed_small_allocation_ends_the_process_with_a_message),
         cmocka_unit_test(try_functions_return_null),
+        cmocka_unit_test(test_heap_counts_the_allocations_of_all_threads),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
