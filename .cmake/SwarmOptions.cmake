@@ -71,6 +71,9 @@ set(SWARM_SMALL $<$<CONFIG:RelWithDebInfo,Release>:-Os>)
 # assert() embeds file names in the programs. Make them relative to the source tree, wherever that is.
 add_compile_options(-fmacro-prefix-map=${CMAKE_BINARY_DIR}/= -fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
 
+# ar writes the index itself, so ranlib would only copy each library once more.
+set(CMAKE_C_ARCHIVE_FINISH "")
+
 # With CCACHE_BASEDIR, ccache can share results between clones. With -g that also needs CCACHE_NOHASHDIR, at the price
 # that debug information may name the directory of another clone. CCACHE_DEPEND saves a run of the preprocessor for each
 # miss.
