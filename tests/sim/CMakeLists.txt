@@ -15,7 +15,7 @@ set_target_properties(sim_cluster PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BI
 if(SWARM_SANITIZE)
     set(sim_seeds 5)
 else()
-    set(sim_seeds 100)
+    set(sim_seeds 50) # the layer "soak" of tests/run continues the series
 endif()
 add_test(NAME sim_cluster COMMAND sim_cluster --seed 1 --seeds ${sim_seeds} --steps 60)
 set_tests_properties(sim_cluster PROPERTIES TIMEOUT 1200 LABELS sim COST 30) # CTest starts the tests with a COST first
