@@ -4,6 +4,8 @@
 #   ninja -C build-asan fuzzers
 #   build-asan/fuzz/fuzz_http_parse -max_total_time=60
 option(SWARM_FUZZ "build the fuzz entries (clang)" OFF)
+# It helps a long search, but slows down the compiler and the unit tests of the same build.
+option(SWARM_FUZZ_TRACING "guide the fuzzers by comparisons, indirect calls and stack depth, not only by edges" OFF)
 if(NOT SWARM_FUZZ)
     return()
 endif()
