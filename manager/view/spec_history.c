@@ -145,6 +145,23 @@ Swarm__V1__ServiceSpec *spec_history_spec(const Swarm__V1__Service *s, size_t i)
     return s->spec_history[i]->spec.len > 0 ? decode(s->spec_history[i]) : pb_clone(s->spec);
 }
 
+const Swarm__V1__SpecHistoryEntry *spec_history_origin(const Swarm__V1__Service *s, uint64_t at_ns)
+{
+    uint64_t number = UINT64_MAX;
+
+    for (size_t i = s->n_spec_history; i-- > 0;) {
+        const Swarm__V1__SpecChange *c = s->spec_history[i]->change;
+
+        if (c == NULL || c->time_ns > at_ns || s->spec_history[i]->number > number)
+            continue;
+        if (c->action <= SPEC_ACTION(UPDATE))
+            return s->spec_history[i];
+        if (c->restored != 0)
+            number = c->restored;
+    }
+    return NULL;
+}
+
 int spec_history_find(const Swarm__V1__Service *s, uint64_t number, Swarm__V1__ServiceSpec **out,
                       struct sw_err *err)
 {

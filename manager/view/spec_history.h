@@ -38,6 +38,11 @@ void spec_history_record(Swarm__V1__Service *edit, const Swarm__V1__Service *was
  * Return: a copy for pb_free(); NULL if the entry is malformed. */
 Swarm__V1__ServiceSpec *spec_history_spec(const Swarm__V1__Service *s, size_t i);
 
+/** spec_history_origin() - the creation or update that introduced the specification which @s had at
+ * @at_ns. Rollbacks are followed to what they restored; scaling, restarts and new content are skipped.
+ * Return: borrowed; NULL if the entry is not stored. */
+const Swarm__V1__SpecHistoryEntry *spec_history_origin(const Swarm__V1__Service *s, uint64_t at_ns);
+
 /** spec_history_find() - the earlier specification of @s with @number. @out: returned, pb_free().
  * Return: 0; SW_E_NOT_FOUND; SW_E_CONFLICT if that is the current one; SW_E_CORRUPT. */
 int spec_history_find(const Swarm__V1__Service *s, uint64_t number, Swarm__V1__ServiceSpec **out,

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """depends_on, "stack diff", "stack logs", "stack deploy --build", and changes of networks and volumes that a deploy
 cannot apply."""
+import os
+import signal
 import subprocess
 
 import pytest
@@ -42,6 +44,22 @@ services:
     deploy:
       update_config: {monitor: 1ms}
       restart_policy: {condition: none}
+"""
+
+VERSIONED = """x-task: &task {image: "busybox:1", stop_grace_period: 0s, volumes: ["%s:/shared"], environment: [V=%d]}
+services:
+  app:
+    <<: *task
+    command: sh -c 'echo $$V >>/shared/starts; exec sleep 100000'
+    depends_on: {migrate: {condition: service_completed_successfully}}
+    deploy:
+      labels: {swarm.mount./shared: shared}
+      restart_policy: {delay: 100ms}
+      update_config: {monitor: 1ms, failure_action: rollback}
+  migrate:
+    <<: *task
+    command: sh -c 'test -e /shared/$$V'
+    deploy: {mode: replicated-job, restart_policy: {condition: none}}
 """
 
 TALK = """x-task: &task {image: "busybox:1", stop_grace_period: 0s}
@@ -134,6 +152,54 @@ def test_deploy_fails_if_a_changed_migration_fails(lab):
     assert r.returncode == 1 and "non-zero exit (3)" in r.stderr, r.stdout + r.stderr
     assert "once_app: service once_app depends on once_migrate, which failed" in r.stderr
     swarm(lab, "stack", "rm", "once")
+
+
+@pytest.mark.slow
+def test_old_version_runs_until_its_failed_migration_succeeds(lab, tmp_path):
+    def replacement(old):
+        return wait_for("another task", lambda: [t for t in lab.running("kept_app") if t["ID"] != old["ID"]], 60)[0]
+
+    def wait_held(event):
+        reason = f"waiting for service kept_migrate to {event}"
+        wait_for(reason, lambda: [t["Status"].get("Err") for t in lab.tasks("kept_app", desired_state="ready")]
+                 == [reason], 60)
+
+    def started():
+        return (tmp_path / "starts").read_text().split()
+
+    (tmp_path / "1").touch()
+    stack(lab, "deploy", "kept", VERSIONED % (tmp_path, 1), "--wait")
+    assert stack(lab, "deploy", "kept", VERSIONED % (tmp_path, 2), "--wait", check=False).returncode == 1
+    task, = lab.running("kept_app")
+    os.kill(lab.container_pid(task, lab.number_of(task["NodeID"])), signal.SIGKILL)
+    task = replacement(task)
+    swarm(lab, "node", "update", "--availability", "drain", task["NodeID"])
+    try:
+        replacement(task)
+    finally:
+        swarm(lab, "node", "update", "--availability", "active", task["NodeID"])
+    wait_held("complete")
+
+    for node in (1, 2):
+        lab.run("kill", node, "all")
+    before = started()
+    for node in (1, 2):
+        lab.run("start", node)
+    wait_for("a start after the power failure", lambda: started() != before and lab.running("kept_app"), 90)
+    swarm(lab, "service", "scale", "--detach", "kept_app=2")
+    lab.wait_running("kept_app", 2, 60)
+
+    swarm(lab, "service", "rollback", "--detach", "kept_migrate")
+    wait_for("the old migration", lambda: [t["Status"]["State"] for t in lab.tasks("kept_migrate")] == ["complete"])
+    wait_held("be updated after its rollback")
+    assert stack(lab, "deploy", "kept", VERSIONED % (tmp_path, 2), "--wait", check=False).returncode == 1
+    assert set(started()) == {"1"}
+
+    (tmp_path / "2").touch()
+    swarm(lab, "service", "run", "kept_migrate")
+    wait_for("the new version", lambda: started()[-1] == "2"
+             and lab.service("kept_app")["UpdateStatus"]["State"] == "completed", 60)
+    swarm(lab, "stack", "rm", "kept")
 
 
 def test_diff_predicts_the_deploy(lab):

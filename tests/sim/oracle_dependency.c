@@ -75,6 +75,22 @@ bool oracle_condition_is_met(const struct view *v, const struct sw_dependency *d
     return slots.len >= needed;
 }
 
+/* True if the dependency was rolled back while @dependent existed. The unit tests have the exact rule. */
+static bool was_rolled_back(const struct view *v, const struct sw_dependency *d,
+                            const Swarm__V1__Service *dependent)
+{
+    const struct view_object *o = view_by_name(v, VIEW_SERVICE, d->service);
+    const Swarm__V1__Service *s = o != NULL ? o->msg : NULL;
+
+    for (size_t i = 0; s != NULL && i < s->n_spec_history; i++) {
+        const Swarm__V1__SpecChange *c = s->spec_history[i]->change;
+
+        if (c->restored != 0 && c->time_ns > dependent->meta->created_ns)
+            return true;
+    }
+    return false;
+}
+
 bool oracle_may_wait(const struct view *v, const struct view_task *t)
 {
     struct sw_dependencies all;
@@ -83,6 +99,9 @@ bool oracle_may_wait(const struct view *v, const struct view_task *t)
         return false;
     oracle_dependencies(t->service, &all);
     for (size_t i = 0; i < all.n; i++) {
+        if (all.v[i].condition == SW_CONDITION_COMPLETED &&
+            was_rolled_back(v, &all.v[i], t->service->s))
+            return true;
         if (!oracle_condition_is_met(
                 v, &all.v[i], t->t->by_update || all.v[i].condition == SW_CONDITION_COMPLETED))
             return true;

@@ -10,7 +10,12 @@
 #include "common/rules/service/depends_on.h"
 #include "common/rules/task_status.h"
 #include "manager/view/predicates.h"
+#include "manager/view/rollout.h"
 #include "manager/view/service_labels.h"
+#include "manager/view/spec_compare.h"
+#include "manager/view/spec_history.h"
+#include "manager/view/update/attempt.h"
+#include "manager/volume/replicated/tasks.h"
 #include "proto/pb.h"
 
 #define TASK(x) SWARM__V1__TASK_STATE__TASK_##x
@@ -23,6 +28,8 @@ struct condition_state {
     uint64_t service;  /* the key of the dependency; 0 if it does not exist */
     bool met;          /* by any of its tasks */
     bool met_by_clean; /* by tasks of its current specification */
+    bool rolled_back;  /* see is_rolled_back() */
+    uint64_t running;  /* if it has failed to complete: the dependent's oldest running task, or 0 */
 };
 
 struct dependency {
@@ -96,7 +103,42 @@ static uint64_t replicas_of(const struct svc *s)
     return 1;
 }
 
-static bool has_completed(struct orch_step *x, struct svc *s)
+/* Return: when @s got its specification, or a job began its run; 0 if that is known to work. */
+static uint64_t deployed_ns(const Swarm__V1__Service *s)
+{
+    const Swarm__V1__SpecHistoryEntry *origin = spec_history_origin(s, UINT64_MAX);
+    const Swarm__V1__UpdateAttempt *a = s->update_attempt;
+
+    if (s->job_status != NULL)
+        return s->cron == NULL ? s->job_status->last_execution_ns : 0;
+    if (s->spec_version == 1)
+        return s->meta->created_ns;
+    if (origin == NULL || a == NULL || !a->unverified)
+        return 0;
+    if (a->working_spec == NULL && origin != s->spec_history[s->n_spec_history - 1])
+        return 0; /* a restart or rollback of a service that worked */
+    return origin->change->time_ns;
+}
+
+/* True if @s has returned to an earlier specification than it had when @dependent was deployed. */
+static bool is_rolled_back(const struct svc *s, const struct svc *dependent)
+{
+    uint64_t at_ns = deployed_ns(dependent->msg);
+    const Swarm__V1__SpecHistoryEntry *then = spec_history_origin(s->msg, at_ns);
+    const Swarm__V1__SpecHistoryEntry *now = spec_history_origin(s->msg, UINT64_MAX);
+
+    return at_ns != 0 && then != NULL && (now == NULL || now->number < then->number);
+}
+
+/* An exit with status 0 also fails an update, so the leader may roll back a successful run. */
+static bool precedes_automatic_rollback(const Swarm__V1__Service *s, const Swarm__V1__Task *t)
+{
+    return t->spec_version + 1 == s->spec_version &&
+           s->spec_history[s->n_spec_history - 1]->change->action ==
+               SPEC_ACTION(AUTOMATIC_ROLLBACK);
+}
+
+static bool has_completed(struct orch_step *x, struct svc *s, bool rolled_back)
 {
     bool global = s->mode == SVC_GLOBAL || s->mode == SVC_GLOBAL_JOB;
     uint64_t completed = 0;
@@ -106,11 +148,16 @@ static bool has_completed(struct orch_step *x, struct svc *s)
         const struct slot *slot = sw_list_entry(l, struct slot, order);
         bool done = false;
 
-        for (uint32_t i = 0; i < slot->n_tasks && !done; i++) {
+        for (uint32_t i = slot->n_tasks; !done && i-- > 0;) {
             const struct view_task *vt = view_task(x->view, slot->tasks[i]);
 
-            done = vt != NULL && status_state(vt->t) == TASK(COMPLETE) &&
-                   vt->t->desired < TASK(REMOVE) && is_clean(x, s, vt);
+            if (vt == NULL || vt->t->desired >= TASK(REMOVE))
+                continue;
+            done = status_state(vt->t) == TASK(COMPLETE) &&
+                   (rolled_back ? precedes_automatic_rollback(s->msg, vt->t) : is_clean(x, s, vt));
+            /* A specification that is deployed again runs again, and only that run counts. */
+            if (!rolled_back && (!is_clean(x, s, vt) || (vt->t->by_update && status_wanted(vt->t))))
+                break;
         }
         step_spend(x, 1);
         if (!done && global && global_fitness(x, s, slot->id) == FIT_YES)
@@ -120,18 +167,45 @@ static bool has_completed(struct orch_step *x, struct svc *s)
     return completed >= replicas_of(s);
 }
 
-static struct condition_state read_state(struct orch_step *x, const struct sw_dependency *on)
+static bool is_running(const Swarm__V1__Task *t)
 {
+    return status_wanted(t) && status_state(t) == TASK(RUNNING);
+}
+
+/* Return: the key of the oldest task of @s that matches, with @clean of a clean one; or 0. */
+static uint64_t find_task(const struct orch_step *x, struct svc *s,
+                          bool (*matches)(const Swarm__V1__Task *t), bool clean)
+{
+    sw_list_each(l, &view_service(x->view, s->key)->tasks)
+    {
+        const struct view_task *vt = sw_list_entry(l, struct view_task, of_service);
+
+        if (matches(vt->t) && (!clean || is_clean(x, s, vt)))
+            return vt->o->key;
+    }
+    return 0;
+}
+
+static struct condition_state read_state(struct orch_step *x, const struct dependency *d)
+{
+    const struct sw_dependency *on = &d->on;
+    bool must_complete = on->condition == SW_CONDITION_COMPLETED && !on->optional;
     const struct view_object *o = view_by_name(x->view, VIEW_SERVICE, on->service);
     struct svc *s = o != NULL ? cache_svc(x->o, o->key) : NULL;
-    struct condition_state state = { 0, on->optional, on->optional };
+    struct condition_state state = { .met = on->optional, .met_by_clean = on->optional };
 
     if (s == NULL || s->msg == NULL)
         return state;
     state.service = s->key;
+    state.rolled_back = must_complete && is_rolled_back(s, d->dependent);
     state.met = state.met_by_clean =
-        replicas_of(s) == 0 || (on->condition == SW_CONDITION_COMPLETED && has_completed(x, s));
-    if (on->condition == SW_CONDITION_COMPLETED && !on->optional)
+        replicas_of(s) == 0 ||
+        (on->condition == SW_CONDITION_COMPLETED && has_completed(x, s, state.rolled_back));
+    /* A global dependency may have to prepare the node of a new slot. */
+    if (must_complete && !state.met && (s->mode == SVC_REPLICATED || s->mode == SVC_JOB) &&
+        (state.rolled_back || find_task(x, s, has_failed, true) != 0))
+        state.running = find_task(x, d->dependent, is_running, false);
+    if (must_complete)
         return state;
     sw_list_each(l, &view_as_service(o)->tasks)
     {
@@ -167,10 +241,11 @@ static void refresh(struct orch_step *x, struct dependency *d)
     if (d->step == x->o->step)
         return;
     d->step = x->o->step;
-    d->state = read_state(x, &d->on);
+    d->state = read_state(x, d);
     if (!sw_list_empty(&d->waiting) &&
         (d->state.service != was.service || d->state.met != was.met ||
-         d->state.met_by_clean != was.met_by_clean))
+         d->state.met_by_clean != was.met_by_clean || d->state.rolled_back != was.rolled_back ||
+         d->state.running != was.running))
         wake(x->o, d);
 }
 
@@ -185,22 +260,47 @@ static void wait_for(struct orchestrator *o, struct dependency *d)
 void dependency_wake_dependents(struct orch_step *x, struct svc *s)
 {
     sw_list_each_safe(l, &s->dependents) refresh(x, sw_list_entry(l, struct dependency, waiting));
+    for (size_t i = 0; s->dependencies != NULL && i < s->dependencies->n; i++) {
+        if (!sw_list_empty(&s->dependencies->v[i].waiting))
+            refresh(x, &s->dependencies->v[i]); /* the state also follows from the dependent */
+    }
 }
 
 /* ---- the tasks of a dependent service -------------------------------------------------------- */
 
-static bool is_restart(const struct slot_eval *v)
+/* Here and below, NULL for @task means a new one with the current specification. */
+static bool has_same_spec(const struct slot_eval *v, const struct view_task *task,
+                          const struct view_task *other)
 {
-    for (uint32_t i = 0; i < v->n; i++) {
+    if (other == NULL)
+        return false;
+    if (task == NULL || is_clean(v->x, v->svc, task))
+        return is_clean(v->x, v->svc, other);
+    return other->t->spec_version == task->t->spec_version && !predates_stop(v->svc, other->t);
+}
+
+static bool is_restart(const struct slot_eval *v, const struct view_task *task)
+{
+    for (uint32_t i = v->n; i-- > 0;) {
         const struct entry *e = &v->e[i];
 
-        if (e->t->desired < TASK(REMOVE) && has_started(e->t) && is_clean(v->x, v->svc, e->vt))
+        if (e->t->desired < TASK(REMOVE) && has_started(e->t) && has_same_spec(v, task, e->vt))
             return true;
     }
     return false;
 }
 
-static const struct dependency *find_unmet(const struct slot_eval *v, const struct entry *e,
+static bool allows_first_start(const struct slot_eval *v, const struct dependency *d,
+                               const struct view_task *task)
+{
+    const struct view_task *running = view_task(v->x->view, d->state.running);
+
+    if (has_same_spec(v, task, running))
+        return true;
+    return task == NULL || task->t->by_update ? d->state.met_by_clean : d->state.met;
+}
+
+static const struct dependency *find_unmet(const struct slot_eval *v, const struct view_task *task,
                                            bool restart)
 {
     struct dependencies *all = v->svc->dependencies;
@@ -209,9 +309,7 @@ static const struct dependency *find_unmet(const struct slot_eval *v, const stru
         if (restart && d->on.condition != SW_CONDITION_HEALTHY)
             continue;
         refresh(v->x, d);
-        if (restart           ? d->state.met || d->state.service == 0
-            : e->t->by_update ? d->state.met_by_clean
-                              : d->state.met)
+        if (restart ? d->state.met || d->state.service == 0 : allows_first_start(v, d, task))
             continue;
         /* Also for those before it, which become the reason if they stop being met. */
         for (struct dependency *read = all->v; read <= d; read++) {
@@ -227,7 +325,7 @@ static const struct dependency *first_unmet(const struct slot_eval *v, const str
 {
     if (v->svc->dependencies == NULL || e->t->desired != TASK(READY))
         return NULL;
-    return find_unmet(v, e, is_restart(v));
+    return find_unmet(v, e->vt, is_restart(v, e->vt));
 }
 
 bool dependency_is_unmet(const struct slot_eval *v, const struct entry *e)
@@ -248,6 +346,8 @@ static const char *awaited_event(const struct dependency *d)
 
     if (d->state.service == 0)
         return SW_TASK_WAIT_CREATION;
+    if (d->state.rolled_back)
+        return "be updated after its rollback";
     return d->state.met ? "be updated" : events[d->on.condition];
 }
 
@@ -292,7 +392,7 @@ static void update_restart_wait(struct slot_eval *v, struct entry *e)
     /* It is RUNNING if its node has started it without managers. */
     if (v->svc->dependencies != NULL && status_wanted(e->t) &&
         status_current_state(e->t) < TASK(RUNNING))
-        d = find_unmet(v, e, true);
+        d = find_unmet(v, e->vt, true);
     if (d != NULL)
         format_reason(d, reason);
     if (strcmp(e->t->restart_wait, reason) == 0)
@@ -339,6 +439,107 @@ void dependency_explain(const struct view *v, const struct view_service *s, int6
         if ((t->desired == TASK(READY) || t->restart_wait[0] != '\0') && has_reason(t)) {
             sw_buf_puts(out, t->status->err);
             explain_stopped(v, s, out);
+            return;
+        }
+    }
+}
+
+/* ---- keeping the old version ----------------------------------------------------------------- */
+
+/* True if @task is outdated, and another one of its version could start in the slot now. */
+static bool can_start_again(const struct slot_eval *v, const struct view_task *task)
+{
+    const struct version *version = cache_version(v->svc, task->t->spec_version);
+    enum view_kind kind;
+
+    return !relation_is_clean(v->x, v->svc, task) && version != NULL &&
+           version->relation == RELATION_OUTDATED && !predates_stop(v->svc, task->t) &&
+           find_unmet(v, task, is_restart(v, task)) == NULL &&
+           rollout_missing(v->x->view, view_task_spec(task, NULL), &kind) == NULL &&
+           !replicated_task_is_converted(v->x->view, task);
+}
+
+/* Return: the newest task of the version that the slot had until now, or else of the last one that
+ * worked; or NULL. Other versions in its history have failed or were replaced long ago. */
+static struct entry *find_old_task(const struct slot_eval *v, const struct view_task *running)
+{
+    const Swarm__V1__ServiceSpec *target = update_attempt_target(v->msg);
+    struct entry *old = NULL;
+
+    for (struct entry *e = v->e; e < v->e + v->n; e++) {
+        if (e->t->desired >= TASK(REMOVE) ||
+            !(is_restart(v, e->vt) || has_same_spec(v, e->vt, running)))
+            continue;
+        if (status_wanted(e->vt->t) || (old != NULL && has_same_spec(v, e->vt, old->vt)) ||
+            (target != NULL && spec_same_task(view_task_spec(e->vt, NULL), target->task)))
+            old = e;
+    }
+    return old;
+}
+
+static bool stays(const struct slot_eval *v, const struct entry *e)
+{
+    return task_is_live(e->t) && !e->unfit && !slot_node_lost(v->x, e->t);
+}
+
+/* The first task of a new slot is replaced with one of the version of @running. */
+static void fill_new_slot(struct slot_eval *v, const struct view_task *running)
+{
+    struct entry *e = &v->e[v->n - 1];
+    struct task_plan plan = { .slot = e->t->slot,
+                              .node = v->svc->mode == SVC_GLOBAL ? v->slot->id : 0,
+                              .spec_version = running->t->spec_version };
+
+    if (e->t->desired != TASK(READY) || e->t->replaces != 0 || !can_start_again(v, running))
+        return;
+    slot_desire(v->x, e, TASK(REMOVE));
+    task_create(v->x, v->svc, &plan);
+    v->created = true;
+    v->slot->class = SLOT_LIVE;
+}
+
+void dependency_keep_version(struct slot_eval *v)
+{
+    const struct view_task *running;
+    const struct dependency *d;
+    struct entry *old;
+
+    if (v->svc->dependencies == NULL || v->n == 0 || is_restart(v, NULL))
+        return;
+    d = find_unmet(v, NULL, false);
+    if (d == NULL)
+        return;
+    /* The update creates a waiting task again that was lost in a power failure. */
+    for (struct entry *e = v->e; e < v->e + v->n; e++) {
+        if (e->t->by_update && e->t->desired == TASK(READY) && has_failed(e->t) &&
+            e->t->status->interrupted)
+            slot_desire(v->x, e, TASK(REMOVE));
+    }
+    running = view_task(v->x->view, d->state.running);
+    old = find_old_task(v, running);
+    for (const struct entry *e = v->e; e < v->e + v->n; e++) {
+        if (stays(v, e) && (is_running(e->t) || (e != old && e->t->desired > TASK(READY))))
+            return;
+    }
+    if (old == NULL && running != NULL)
+        fill_new_slot(v, running);
+    if (old == NULL || !can_start_again(v, old->vt) ||
+        !(stays(v, old) || restart_is_return(v, old) || restart_is_allowed(v, old)))
+        return;
+    /* A waiting task may hold the port or the memory that the old version needs. */
+    for (struct entry *e = v->e; e < v->e + v->n; e++) {
+        if (e->t->desired == TASK(READY) && e->t->spec_version != old->t->spec_version)
+            slot_desire(v->x, e, TASK(REMOVE));
+    }
+    v->kept = old;
+}
+
+void dependency_mark_evidence(struct slot_eval *v)
+{
+    for (uint32_t i = v->n; v->svc->dependencies != NULL && i-- > 0;) {
+        if (has_started(v->e[i].t) &&
+            (v->kept == NULL || has_same_spec(v, v->kept->vt, v->e[i].vt))) {
+            v->e[i].evidence |= v->created || status_wanted(v->e[v->n - 1].t);
             return;
         }
     }

@@ -23,6 +23,12 @@
  * The latter rule also applies to a task that starts again after a reboot of its node. Its desired
  * state cannot go back to READY, so the dispatcher sets Task.restart_wait, which is cleared here.
  *
+ * While an update waits, a slot that loses its task is restarted with the version that it had. The
+ * update's task is removed, and the slot counts as outdated again when the restarted one runs. If a
+ * dependency has failed to complete, a new slot gets the version that the service runs. The update
+ * itself does not fail, so that a later success lets it continue. A rollback of the dependency is no
+ * such success for a version that was deployed before it.
+ *
  * The state of a dependency is read from its tasks, at most once in a step. A service that waits is
  * linked to the dependency, and its slots are evaluated again when that state changes. */
 #ifndef SWARM_MANAGER_SERVICE_ORCHESTRATOR_DEPENDENCY_H
@@ -48,6 +54,14 @@ bool dependency_is_unmet(const struct slot_eval *v, const struct entry *e);
 /** dependency_holds() - like dependency_is_unmet(), and keep the reason in the task's status up to
  * date. */
 bool dependency_holds(struct slot_eval *v, struct entry *e);
+
+/** dependency_keep_version() - if the slot needs a task and the current specification must wait, remove
+ * the waiting tasks. Then set slot_eval.kept, or in a new slot create a task. Not for jobs. */
+void dependency_keep_version(struct slot_eval *v);
+
+/** dependency_mark_evidence() - keep the task from being reaped which shows that the slot's next
+ * start is a restart. */
+void dependency_mark_evidence(struct slot_eval *v);
 
 /** dependency_release_restarts() - clear Task.restart_wait of the slot's tasks that need not wait
  * any longer, and keep it up to date for the others. */

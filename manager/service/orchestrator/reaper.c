@@ -52,7 +52,7 @@ static void mark_evidence(struct slot_eval *v)
         const Swarm__V1__Task *t = v->e[i].t;
 
         if (v->e[i].clean && update_attempt_created(v->msg, t))
-            v->e[i].evidence = updating;
+            v->e[i].evidence |= updating;
         if (t->spec_version != v->msg->spec_version)
             continue;
         if (!t->by_update && t->replaces != 0 && !t->moved && restarts > 0 && restarts-- > 0)
@@ -82,7 +82,8 @@ void reap(struct slot_eval *v)
     int64_t n = v->created;
 
     mark_evidence(v);
-    if (v->msg != NULL && v->n > 0 && !v->e[v->n - 1].clean && update_is_held(v->svc))
+    if (v->msg != NULL && v->n > 0 && !v->e[v->n - 1].clean &&
+        (update_is_held(v->svc) || v->kept != NULL))
         mark_earlier_restarts(v);
     for (uint32_t i = 0; i < v->n; i++) {
         const Swarm__V1__Task *t = v->e[i].t;

@@ -122,14 +122,17 @@ static bool all_over(const struct slot_eval *v)
     return true;
 }
 
+bool restart_is_return(const struct slot_eval *v, const struct entry *newest)
+{
+    return (v->svc->mode == SVC_GLOBAL || v->svc->mode == SVC_GLOBAL_JOB) &&
+           !restart_ended_by_itself(newest->t);
+}
+
 void restart_or_end(struct slot_eval *v, const struct entry *newest, const struct entry *beside)
 {
     bool global = v->svc->mode == SVC_GLOBAL || v->svc->mode == SVC_GLOBAL_JOB;
     int64_t delay = delay_of(v, newest);
-    /* A global task that was stopped because its node became ineligible, or was orphaned, is
-     * recreated when the node returns and the old task has stopped. That is not a restart and
-     * counts towards no limit. */
-    bool returning = global && !restart_ended_by_itself(newest->t);
+    bool returning = restart_is_return(v, newest);
     uint64_t before = beside != NULL ? beside->vt->o->key : newest->vt->o->key;
     struct task_plan plan = {
         .slot = global ? 0 : v->slot->id,

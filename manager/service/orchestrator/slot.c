@@ -251,6 +251,8 @@ static struct live survey(struct slot_eval *v)
         if (slot_is_better(e, *best))
             *best = e;
     }
+    if (v->kept != NULL)
+        l.newest = v->kept;
     return l;
 }
 
@@ -309,10 +311,16 @@ static void stop_or_defer(struct slot_eval *v, struct entry *e, const struct ent
 
 static void evaluate_replicas(struct slot_eval *v, bool may_create)
 {
-    struct live l = survey(v);
-    const struct entry *next = l.clean != NULL ? l.clean : l.old;
     struct slot *slot = v->slot;
+    const struct entry *next;
+    struct live l;
 
+    if (may_create)
+        dependency_keep_version(v);
+    if (v->created)
+        return;
+    l = survey(v);
+    next = l.clean != NULL ? l.clean : l.old;
     if (l.newest == NULL)
         return;
     if (l.clean == NULL && (l.old == NULL || l.newest->clean) && may_create)
@@ -328,10 +336,10 @@ static void evaluate_replicas(struct slot_eval *v, bool may_create)
             promote(v, &v->e[i]);
     }
     slot->class = l.clean != NULL || l.old != NULL || v->created ? SLOT_LIVE : SLOT_ENDED;
-    if (l.clean == NULL && !v->created && !l.newest->clean && may_create)
+    if (l.clean == NULL && !v->created && !l.newest->clean && may_create && v->kept == NULL)
         update_enqueue(v, l.newest);
     if (v->svc->mode == SVC_REPLICATED)
-        drain_measure(v, next);
+        drain_measure(v, l.old != NULL && dependency_is_unmet(v, next) ? l.old : next);
 }
 
 static void evaluate_replicated(struct slot_eval *v)
@@ -459,6 +467,7 @@ void slot_evaluate(struct orch_step *x, struct slot *slot)
     dependency_release_restarts(&v);
     if (s->msg != NULL)
         update_measure(&v);
+    dependency_mark_evidence(&v);
     reap(&v);
     txn_mark(x->txn);
     add_measures(x, slot);

@@ -54,7 +54,8 @@ struct slot_eval {
     const Swarm__V1__Service *msg;
     struct entry *e; /* in order of keys */
     uint32_t n;
-    bool created; /* a new task goes into the slot */
+    bool created;       /* a new task goes into the slot */
+    struct entry *kept; /* its version is started again while the current one waits; or NULL */
 };
 
 /* step_later() - durations are whatever the user wrote: the sum stays below ORCH_BUSY. */
@@ -118,6 +119,10 @@ void relation_prune_history(struct orch_step *x, struct svc *s);
 void restart_or_end(struct slot_eval *v, const struct entry *newest, const struct entry *beside);
 /** restart_is_allowed() - condition, attempts and window, counted from the tasks in the slot. */
 bool restart_is_allowed(const struct slot_eval *v, const struct entry *newest);
+/** restart_is_return() - true for a global task that was stopped because its node became ineligible,
+ * or was orphaned. It is recreated when the node returns and the old task has stopped. That is not a
+ * restart and counts towards no limit. */
+bool restart_is_return(const struct slot_eval *v, const struct entry *newest);
 /** restart_ended_by_itself() - false if @t has not ended, was told to stop, or ended because its node
  * or machine stopped. */
 bool restart_ended_by_itself(const Swarm__V1__Task *t);
@@ -194,7 +199,7 @@ void update_disregard_earlier_attempts(struct slot_eval *v);
 bool update_waits_for(const struct slot_eval *v, const struct entry *e);
 /** update_restart_version() - the task_plan.spec_version for a restart of @newest, which the caller
  * is about to create. Until an update is promoted, a slot that it has not reached keeps its version.
- * So does a task that leaves its node while the update is paused by a failure. */
+ * So does a task that leaves its node while the update is paused by a failure, and slot_eval.kept. */
 uint64_t update_restart_version(struct slot_eval *v, const struct entry *newest);
 
 /* ---- first_start.c --------------------------------------------------------------------------- */

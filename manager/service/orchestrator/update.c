@@ -132,6 +132,8 @@ uint64_t update_restart_version(struct slot_eval *v, const struct entry *newest)
 {
     const struct version *version;
 
+    if (newest == v->kept)
+        return newest->t->spec_version;
     if (newest->clean || !(update_is_held(v->svc) || leaves_during_failed_update(v, newest)))
         return 0;
     version = cache_version(v->svc, newest->t->spec_version);
@@ -150,6 +152,8 @@ static bool ended_early(const Swarm__V1__Task *t, int64_t monitor_ns)
     if (s != SWARM__V1__TASK_STATE__TASK_COMPLETE && s != SWARM__V1__TASK_STATE__TASK_FAILED &&
         s != SWARM__V1__TASK_STATE__TASK_REJECTED)
         return false; /* running, or stopped because it was told to */
+    if (t->status->interrupted && t->desired == SWARM__V1__TASK_STATE__TASK_REMOVE)
+        return false; /* see dependency_keep_version() */
     return t->status->running_ns == 0 ||
            t->status->applied_ns <= t->status->running_ns + (uint64_t)monitor_ns;
 }
@@ -210,7 +214,7 @@ static bool has_tried_current(const struct slot_eval *v)
 
 static enum slot_progress progress_of(const struct slot_eval *v)
 {
-    if (v->created)
+    if (v->created || v->kept != NULL)
         return PROGRESS_STARTING;
     for (const struct entry *e = v->e; e < v->e + v->n; e++) {
         const Swarm__V1__Task *t = e->t;

@@ -30,8 +30,9 @@ struct dependent {
     char name[32];
     struct edge edges[DEPENDENCIES_MAX];
     unsigned n_edges;
-    bool unlabeled;              /* another action has replaced its labels */
-    struct sw_map started_slots; /* a set of slots, plus 1, in which a container was started */
+    bool unlabeled;               /* another action has replaced its labels */
+    struct sw_map started_slots;  /* a set of slots, plus 1, in which a container was started */
+    struct sw_map started_images; /* a set of image_hash() of those containers */
 };
 
 static struct dependent dependents[DEPENDENTS_MAX];
@@ -58,12 +59,24 @@ static void judge_edge(struct edge *e)
     record(&e->missing, view_by_name(cluster.committed, VIEW_SERVICE, e->on.service) == NULL);
 }
 
+static uint64_t image_hash(const struct view_task *t)
+{
+    const Swarm__V1__TaskSpec *spec = view_task_spec(t, NULL);
+    const char *image = spec != NULL ? spec->container->image : "";
+
+    return sw_hash_bytes(image, strlen(image)) | 1;
+}
+
 static void check_start(const struct dependent *d, const struct view_task *t)
 {
     uint64_t since = (uintptr_t)sw_map_get(&created, t->o->key);
-    bool restart = sw_map_get(&d->started_slots, oracle_slot_of(t->service, t->t) + 1) != NULL;
+    bool has_run = sw_map_get(&d->started_images, image_hash(t)) != NULL;
+    bool restart =
+        has_run && sw_map_get(&d->started_slots, oracle_slot_of(t->service, t->t) + 1) != NULL;
 
     for (const struct edge *e = d->edges; e < d->edges + d->n_edges; e++) {
+        if (has_run && e->on.condition == SW_CONDITION_COMPLETED)
+            continue; /* a new slot may get the version that runs */
         if (restart &&
             (e->on.condition != SW_CONDITION_HEALTHY || was_true_since(&e->missing, since)))
             continue;
@@ -88,8 +101,10 @@ static void note_dependent_task(struct dependent *d, const struct view_task *t,
     d->unlabeled |= view_label(t->service->s->spec->annotations, SW_LABEL_DEPENDS_ON) == NULL;
     if (is_released(t->t) && !is_released(before) && !d->unlabeled)
         check_start(d, t);
-    if (oracle_has_started(t->t))
+    if (oracle_has_started(t->t)) {
         (void)sw_map_put(&d->started_slots, oracle_slot_of(t->service, t->t) + 1, d);
+        (void)sw_map_put(&d->started_images, image_hash(t), d);
+    }
 }
 
 static void on_change(void *arg, const struct view *v, const struct view_change *c)

@@ -1,0 +1,478 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * An update of "web" that waits for "migrate", which fails. */
+#include "tests/unit/manager/service/orchestrator/updates.h"
+
+#include "manager/view/job/manual_run.h"
+#include "manager/view/predicates.h"
+#include "manager/view/rollout.h"
+#include "manager/view/spec_history.h"
+
+#define AVAILABILITY(x) SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_##x
+
+static uint64_t web, migrate;
+
+static void pass(struct fixture *f, int seconds)
+{
+    for (int i = 0; i < seconds; i++) {
+        model_run(&f->m);
+        model_advance(&f->m, MODEL_S(1));
+    }
+    model_run(&f->m);
+    assert_true(model_is_quiet(&f->m));
+}
+
+/* Stores @s, a result of model_edit(), with an entry in its history. */
+static void store(struct fixture *f, Swarm__V1__Service *s, Swarm__V1__SpecChange__Action action)
+{
+    const struct view_service *was = view_service(f->m.view, s->meta->key);
+    Swarm__V1__SpecChange change = SWARM__V1__SPEC_CHANGE__INIT;
+
+    change.action = action;
+    change.time_ns = ++f->m.now_ns;
+    pb_free(s->previous_spec);
+    s->previous_spec = pb_clone(was->s->spec);
+    s->spec_version++;
+    rollout_record(s, was, &change);
+    model_update(&f->m, s);
+    f->m.now_ns++;
+    pass(f, 0);
+}
+
+static void set_image(struct fixture *f, uint64_t key, const char *image,
+                      Swarm__V1__SpecChange__Action action)
+{
+    Swarm__V1__Service *s = model_edit(&f->m, key);
+
+    build_image(s, image);
+    store(f, s, action);
+}
+
+static void deploy(struct fixture *f, const char *image)
+{
+    set_image(f, migrate, image, SPEC_ACTION(UPDATE));
+    set_image(f, web, image, SPEC_ACTION(UPDATE));
+}
+
+static void scale(struct fixture *f, uint64_t replicas)
+{
+    Swarm__V1__Service *s = model_edit(&f->m, web);
+
+    s->spec->replicated->replicas = replicas;
+    store(f, s, SPEC_ACTION(UPDATE));
+}
+
+static const Swarm__V1__Task *task_in(struct fixture *f, uint64_t key, Swarm__V1__TaskState state)
+{
+    const Swarm__V1__Task *found = NULL;
+
+    sw_list_each(l, &view_service(f->m.view, key)->tasks)
+    {
+        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+
+        if (found == NULL && status_wanted(t) && status_state(t) == state)
+            found = t;
+    }
+    assert_non_null(found);
+    return found;
+}
+
+/* Ends the oldest running task of the service. */
+static void end(struct fixture *f, uint64_t key, Swarm__V1__TaskState state)
+{
+    model_report(&f->m, task_in(f, key, TASK_STATE(RUNNING))->meta->key, state);
+    pass(f, 3);
+}
+
+/* Exactly @n tasks of web are told to run and do, and all have @image. */
+static bool runs(struct fixture *f, unsigned n, const char *image)
+{
+    sw_list_each(l, &view_service(f->m.view, web)->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
+
+        if (t->t->desired == TASK_STATE(RUNNING) &&
+            strcmp(view_task_spec(t, NULL)->container->image, image) != 0)
+            return false;
+    }
+    return running(f, web) == n;
+}
+
+static Swarm__V1__Service *web_of(Swarm__V1__Service *s)
+{
+    build_image(s, "v:1");
+    build_label(s, "swarm.depends-on", "migrate:completed");
+    build_restart(s, CONDITION(ANY), MODEL_S(1), 0, 0);
+    build_update(s, 1, 0, MODEL_S(1))->failure_action = ACTION(ROLLBACK);
+    return s;
+}
+
+static Swarm__V1__Service *retried_migration(void)
+{
+    Swarm__V1__Service *s = build_service("migrate", 1);
+
+    build_restart(s, CONDITION(ON_FAILURE), MODEL_S(1), 0, 0);
+    build_update(s, 1, 0, MODEL_S(1))->failure_action = ACTION(CONTINUE);
+    return s;
+}
+
+static Swarm__V1__Service *migration_job(void)
+{
+    Swarm__V1__Service *s = build_job("migrate", 1, 1);
+
+    build_restart(s, CONDITION(NONE), 0, 0, 0);
+    return s;
+}
+
+static void start(struct fixture *f, Swarm__V1__Service *w, Swarm__V1__Service *m)
+{
+    build_image(m, "v:1");
+    migrate = model_create(&f->m, VIEW_SERVICE, m);
+    web = model_create(&f->m, VIEW_SERVICE, w);
+    pass(f, 0);
+    end(f, migrate, TASK_STATE(COMPLETE));
+}
+
+static void fail_deploy(struct fixture *f, Swarm__V1__Service *w, Swarm__V1__Service *m)
+{
+    start(f, w, m);
+    deploy(f, "v:2");
+    end(f, migrate, TASK_STATE(FAILED));
+}
+
+static void succeed(struct fixture *f, unsigned n, const char *image)
+{
+    end(f, migrate, TASK_STATE(COMPLETE));
+    assert_true(runs(f, n, image));
+    assert_int_equal(update_state(f, web), UPDATE(COMPLETED));
+}
+
+static void run_job(struct fixture *f)
+{
+    struct txn *x = model_begin(&f->m);
+    uint64_t iteration;
+    struct sw_err err;
+
+    assert_int_equal(
+        manual_run_start(x, view_service(f->m.view, migrate), f->m.now_ns, &iteration, &err), 0);
+    model_commit(&f->m, x);
+    pass(f, 0);
+}
+
+static void set_history_limit(struct fixture *f, int limit)
+{
+    Swarm__V1__Cluster *c = pb_clone(view_cluster(f->m.view));
+    struct txn *x = model_begin(&f->m);
+
+    c->spec->task_history_limit = limit;
+    txn_update(x, VIEW_CLUSTER, c);
+    model_commit(&f->m, x);
+}
+
+static void crashed_task_keeps_its_version_until_a_retry_succeeds(void **state)
+{
+    struct fixture *f = *state;
+
+    fail_deploy(f, web_of(build_service("web", 1)), retried_migration());
+    for (int i = 0; i < 12; i++) {
+        end(f, web, TASK_STATE(FAILED));
+        assert_true(runs(f, 1, "v:1"));
+        assert_int_equal(update_state(f, web), UPDATE(UPDATING));
+    }
+    assert_in_range(view_service(f->m.view, web)->n_tasks, 2, 5);
+    assert_string_equal(task_in(f, web, TASK_STATE(READY))->status->err,
+                        "waiting for service migrate to complete");
+    succeed(f, 1, "v:2");
+}
+
+static void restart_needs_no_task_history_and_no_free_port(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__Service *s = web_of(build_service("web", 4));
+
+    set_history_limit(f, 1);
+    build_publish(s, 80, 80, true);
+    fail_deploy(f, s, migration_job());
+    for (int i = 0; i < 8; i++) {
+        end(f, web, TASK_STATE(FAILED));
+        assert_true(runs(f, 4, "v:1"));
+    }
+    run_job(f);
+    succeed(f, 4, "v:2");
+}
+
+static void restart_policy_of_the_old_version_applies(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__Service *s = web_of(build_service("web", 1));
+
+    s->spec->task->restart->max_attempts = 7;
+    fail_deploy(f, s, retried_migration());
+    for (int i = 0; i < 8; i++)
+        end(f, web, TASK_STATE(FAILED));
+    assert_int_equal(running(f, web), 0);
+    succeed(f, 1, "v:2");
+}
+
+static void drained_task_runs_until_its_replacement_is_prepared(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t node;
+
+    fail_deploy(f, web_of(build_service("web", 2)), migration_job());
+    node = task_in(f, web, TASK_STATE(RUNNING))->node;
+    model_node_availability(&f->m, node, AVAILABILITY(DRAIN));
+    model_settle(&f->m);
+    assert_true(runs(f, 2, "v:1"));
+    pass(f, 0);
+    assert_true(runs(f, 2, "v:1"));
+    assert_int_equal(model_on_node(&f->m, web, node), 0);
+}
+
+static void power_failure_of_the_waiting_task_does_not_fail_the_update(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__Task *t;
+    struct txn *x;
+
+    fail_deploy(f, web_of(build_service("web", 1)), retried_migration());
+    x = model_begin(&f->m);
+    t = txn_edit_task(x, view_task(f->m.view, task_in(f, web, TASK_STATE(READY))->meta->key));
+    assert_int_equal(status_write(t, TASK_STATE(FAILED), f->m.now_ns, "started", "lost power"), 0);
+    t->status->has_exit_code = t->status->interrupted = true;
+    model_commit(&f->m, x);
+    pass(f, 5);
+    assert_true(runs(f, 1, "v:1"));
+    assert_int_equal(update_state(f, web), UPDATE(UPDATING));
+    succeed(f, 1, "v:2");
+}
+
+static void new_replicas_get_the_old_version_only_after_a_failure(void **state)
+{
+    struct fixture *f = *state;
+
+    start(f, web_of(build_service("web", 1)), migration_job());
+    deploy(f, "v:2");
+    scale(f, 3);
+    assert_true(runs(f, 1, "v:1"));
+    end(f, migrate, TASK_STATE(FAILED));
+    assert_true(runs(f, 3, "v:1"));
+    deploy(f, "v:3");
+    succeed(f, 3, "v:3");
+}
+
+static void new_node_gets_the_old_version_of_a_global_service(void **state)
+{
+    struct fixture *f = *state;
+
+    fail_deploy(f, web_of(build_global("web")), retried_migration());
+    (void)model_node(&f->m, "new", CPU, GIB);
+    pass(f, 0);
+    assert_true(runs(f, 5, "v:1"));
+    succeed(f, 5, "v:2");
+}
+
+static void node_that_missed_a_deploy_does_not_start_its_last_version(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t node;
+
+    start(f, web_of(build_global("web")), migration_job());
+    node = task_in(f, web, TASK_STATE(RUNNING))->node;
+    model_node_availability(&f->m, node, AVAILABILITY(DRAIN));
+    deploy(f, "v:2");
+    succeed(f, 3, "v:2");
+    deploy(f, "v:3");
+    end(f, migrate, TASK_STATE(FAILED));
+    model_node_availability(&f->m, node, AVAILABILITY(ACTIVE));
+    pass(f, 0);
+    assert_true(runs(f, 4, "v:2"));
+}
+
+static void indirect_dependent_keeps_its_version_too(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__Service *s = web_of(build_service("front", 2));
+
+    fail_deploy(f, web_of(build_service("api", 1)), retried_migration());
+    build_label(s, "swarm.depends-on", "api:healthy");
+    web = model_create(&f->m, VIEW_SERVICE, s);
+    pass(f, 3);
+    set_image(f, web, "v:2", SPEC_ACTION(UPDATE));
+    end(f, web, TASK_STATE(FAILED));
+    end(f, web, TASK_STATE(FAILED));
+    assert_true(runs(f, 2, "v:1"));
+    succeed(f, 2, "v:2");
+}
+
+static void deadline_applies_the_failure_action(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__Service *s = web_of(build_service("web", 1));
+
+    build_label(s, "swarm.update.deadline", "10s");
+    fail_deploy(f, s, migration_job());
+    end(f, web, TASK_STATE(FAILED));
+    pass(f, 20);
+    assert_int_equal(update_state(f, web), UPDATE(ROLLBACK_COMPLETED));
+    end(f, web, TASK_STATE(FAILED));
+    scale(f, 2);
+    assert_true(runs(f, 2, "v:1"));
+}
+
+static void rollback_of_the_migration_does_not_start_the_new_version(void **state)
+{
+    struct fixture *f = *state;
+
+    fail_deploy(f, web_of(build_service("web", 1)), retried_migration());
+    set_image(f, migrate, "v:1", SPEC_ACTION(ROLLBACK));
+    end(f, migrate, TASK_STATE(COMPLETE));
+    model_new_leader(&f->m);
+    scale(f, 2);
+    end(f, web, TASK_STATE(FAILED));
+    assert_true(runs(f, 2, "v:1"));
+    assert_string_equal(task_in(f, web, TASK_STATE(READY))->status->err,
+                        "waiting for service migrate to be updated after its rollback");
+    set_image(f, migrate, "v:2", SPEC_ACTION(ROLLBACK));
+    assert_true(runs(f, 2, "v:1"));
+    succeed(f, 2, "v:2");
+}
+
+static void rolled_back_job_counts_only_for_a_later_version(void **state)
+{
+    struct fixture *f = *state;
+
+    fail_deploy(f, web_of(build_service("web", 1)), migration_job());
+    set_image(f, migrate, "v:1", SPEC_ACTION(ROLLBACK));
+    end(f, migrate, TASK_STATE(COMPLETE));
+    run_job(f);
+    end(f, migrate, TASK_STATE(COMPLETE));
+    assert_true(runs(f, 1, "v:1"));
+    set_image(f, web, "v:3", SPEC_ACTION(UPDATE));
+    assert_true(runs(f, 1, "v:3"));
+}
+
+static void automatic_rollback_of_the_migration_counts_only_after_a_success(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__Service *s = retried_migration();
+
+    s->spec->update->failure_action = ACTION(ROLLBACK);
+    fail_deploy(f, web_of(build_service("web", 3)), s);
+    pass(f, 10);
+    end(f, migrate, TASK_STATE(COMPLETE));
+    assert_true(runs(f, 3, "v:1"));
+    deploy(f, "v:3");
+    succeed(f, 3, "v:3");
+}
+
+static void version_that_works_can_be_restarted_after_a_rollback_of_its_migration(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__Service *s;
+
+    fail_deploy(f, web_of(build_service("web", 1)), retried_migration());
+    succeed(f, 1, "v:2");
+    set_image(f, migrate, "v:1", SPEC_ACTION(ROLLBACK));
+    s = model_edit(&f->m, web);
+    s->spec->task->force_update++;
+    store(f, s, SPEC_ACTION(RESTART));
+    succeed(f, 1, "v:2");
+}
+
+static void deploy_of_the_old_file_does_not_start_the_new_version(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t task;
+
+    fail_deploy(f, web_of(build_service("web", 1)), retried_migration());
+    task = task_in(f, web, TASK_STATE(RUNNING))->meta->key;
+    deploy(f, "v:1");
+    end(f, migrate, TASK_STATE(COMPLETE));
+    assert_true(task_is_live(model_task(&f->m, task)));
+}
+
+/* Return: the number of tasks that web should have afterwards. */
+static unsigned disturb(struct fixture *f, unsigned n)
+{
+    uint64_t node = task_in(f, web, TASK_STATE(RUNNING))->node;
+    bool global = !mode_is_replicated(get(f, web)->spec);
+    uint64_t choice = model_below(&f->m, 6);
+
+    if (choice == 0) {
+        model_node_availability(&f->m, node, AVAILABILITY(DRAIN));
+    } else if (choice == 1) {
+        model_node_state(&f->m, node, NODE_STATE(DOWN));
+    } else if (choice == 2 && !global) {
+        n = 1 + model_below(&f->m, 3);
+        scale(f, n);
+    } else if (choice == 3) {
+        deploy(f, model_below(&f->m, 2) ? "v:2" : "v:3");
+        end(f, migrate, TASK_STATE(FAILED));
+    } else {
+        model_report(&f->m, task_in(f, web, TASK_STATE(RUNNING))->meta->key, TASK_STATE(FAILED));
+    }
+    for (uint64_t i = model_below(&f->m, 4); i > 0; i--)
+        (void)model_round(&f->m);
+    if (model_below(&f->m, 2))
+        model_new_leader(&f->m);
+    if (model_below(&f->m, 2)) {
+        pass(f, 2);
+        assert_true(global || runs(f, n, "v:1"));
+    }
+    model_node_availability(&f->m, node, AVAILABILITY(ACTIVE));
+    model_node_state(&f->m, node, NODE_STATE(READY));
+    pass(f, 2);
+    return n;
+}
+
+static void old_version_survives_random_faults_with_any_update_settings(void **state)
+{
+    struct fixture *f = *state;
+
+    for (unsigned i = 0; i < 24; i++) {
+        unsigned n = i & 1 ? 4 : 2;
+        Swarm__V1__Service *s = web_of(i & 1 ? build_global("web") : build_service("web", n));
+
+        s->spec->update->order = i & 2 ? ORDER(START_FIRST) : ORDER(STOP_FIRST);
+        s->spec->update->parallelism = i & 4 ? 0 : 1;
+        s->spec->update->failure_action = i < 8    ? ACTION(PAUSE)
+                                          : i < 16 ? ACTION(CONTINUE)
+                                                   : ACTION(ROLLBACK);
+        fail_deploy(f, s, migration_job());
+        for (int k = 0; k < 30; k++) {
+            n = disturb(f, n);
+            assert_true(runs(f, n, "v:1"));
+        }
+        deploy(f, "v:4");
+        succeed(f, n, "v:4");
+        model_delete(&f->m, web);
+        model_delete(&f->m, migrate);
+        pass(f, 0);
+    }
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(crashed_task_keeps_its_version_until_a_retry_succeeds),
+        TEST(restart_needs_no_task_history_and_no_free_port),
+        TEST(restart_policy_of_the_old_version_applies),
+        TEST(drained_task_runs_until_its_replacement_is_prepared),
+        TEST(power_failure_of_the_waiting_task_does_not_fail_the_update),
+        TEST(new_replicas_get_the_old_version_only_after_a_failure),
+        TEST(new_node_gets_the_old_version_of_a_global_service),
+        TEST(node_that_missed_a_deploy_does_not_start_its_last_version),
+        TEST(indirect_dependent_keeps_its_version_too),
+        TEST(deadline_applies_the_failure_action),
+        TEST(rollback_of_the_migration_does_not_start_the_new_version),
+        TEST(rolled_back_job_counts_only_for_a_later_version),
+        TEST(automatic_rollback_of_the_migration_counts_only_after_a_success),
+        TEST(version_that_works_can_be_restarted_after_a_rollback_of_its_migration),
+        TEST(deploy_of_the_old_file_does_not_start_the_new_version),
+        TEST(old_version_survives_random_faults_with_any_update_settings),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
