@@ -1,8 +1,8 @@
 # One libFuzzer entry per decoder of outside bytes: fuzz_<x>.c becomes the program fuzz_<x>, linked
 # with the targets that its line "// uses: target..." names. Only with -DSWARM_FUZZ=ON and clang:
-#   cmake -S . -B build-asan -C .cmake/Instrumented.cmake
-#   ninja -C build-asan fuzzers
-#   build-asan/fuzz/fuzz_http_parse -max_total_time=60
+#   cmake -S . -B build-fuzz -C .cmake/Instrumented.cmake -DSWARM_FUZZ_TRACING=ON
+#   ninja -C build-fuzz fuzzers
+#   build-fuzz/fuzz/fuzz_http_parse -max_total_time=60
 option(SWARM_FUZZ "build the fuzz entries (clang)" OFF)
 # It helps a long search, but slows down the compiler and the unit tests of the same build.
 option(SWARM_FUZZ_TRACING "guide the fuzzers by comparisons, indirect calls and stack depth, not only by edges" OFF)
