@@ -459,11 +459,20 @@ static bool can_start_again(const struct slot_eval *v, const struct view_task *t
            !replicated_task_is_converted(v->x->view, task);
 }
 
+/* Return: the last specification that worked, or NULL if that is the current one. */
+static const Swarm__V1__ServiceSpec *spec_being_replaced(const Swarm__V1__Service *s)
+{
+    if ((s->update_status != NULL && s->update_status->completed_ns != 0) ||
+        (s->update_attempt != NULL && !s->update_attempt->unverified))
+        return NULL;
+    return update_attempt_target(s);
+}
+
 /* Return: the newest task of the version that the slot had until now, or else of the last one that
  * worked; or NULL. Other versions in its history have failed or were replaced long ago. */
 static struct entry *find_old_task(const struct slot_eval *v, const struct view_task *running)
 {
-    const Swarm__V1__ServiceSpec *target = update_attempt_target(v->msg);
+    const Swarm__V1__ServiceSpec *target = spec_being_replaced(v->msg);
     struct entry *old = NULL;
 
     for (struct entry *e = v->e; e < v->e + v->n; e++) {

@@ -391,6 +391,23 @@ static void deploy_of_the_old_file_does_not_start_the_new_version(void **state)
     assert_true(task_is_live(model_task(&f->m, task)));
 }
 
+static void old_version_does_not_return_after_a_completed_update(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t node;
+
+    start(f, web_of(build_global("web")), migration_job());
+    node = task_in(f, web, TASK_STATE(RUNNING))->node;
+    model_node_availability(&f->m, node, AVAILABILITY(DRAIN));
+    deploy(f, "v:2");
+    succeed(f, 3, "v:2");
+    run_job(f);
+    model_node_availability(&f->m, node, AVAILABILITY(ACTIVE));
+    pass(f, 3);
+    assert_true(runs(f, 3, "v:2"));
+    succeed(f, 4, "v:2");
+}
+
 /* Return: the number of tasks that web should have afterwards. */
 static unsigned disturb(struct fixture *f, unsigned n)
 {
@@ -471,6 +488,7 @@ int main(void)
         TEST(automatic_rollback_of_the_migration_counts_only_after_a_success),
         TEST(version_that_works_can_be_restarted_after_a_rollback_of_its_migration),
         TEST(deploy_of_the_old_file_does_not_start_the_new_version),
+        TEST(old_version_does_not_return_after_a_completed_update),
         TEST(old_version_survives_random_faults_with_any_update_settings),
     };
 
