@@ -109,7 +109,8 @@ void first_start_step(struct orch_step *x, struct svc *s)
     int64_t at_ns;
 
     /* With outdated slots, an update takes over. */
-    if ((!creation_is_pending(s->msg) && !creation_has_failed(s->msg)) || s->n_outdated > 0)
+    if ((!creation_is_pending(s->msg) && !creation_has_failed(s->msg)) || s->n_outdated > 0 ||
+        s->n_progress[PROGRESS_KEPT] > 0)
         return;
     at_ns = success_ns(x, s);
     if (at_ns > x->now_ns)

@@ -214,7 +214,9 @@ static bool has_tried_current(const struct slot_eval *v)
 
 static enum slot_progress progress_of(const struct slot_eval *v)
 {
-    if (v->created || v->kept != NULL)
+    if (v->kept != NULL)
+        return PROGRESS_KEPT;
+    if (v->created)
         return PROGRESS_STARTING;
     for (const struct entry *e = v->e; e < v->e + v->n; e++) {
         const Swarm__V1__Task *t = e->t;
@@ -561,7 +563,7 @@ static void start_slot(struct orch_step *x, struct slot *slot)
  * are waited for only until another one has shown that the specification can run. */
 static bool is_unfinished(const struct svc *s)
 {
-    if (s->n_progress[PROGRESS_STARTING] > 0 ||
+    if (s->n_progress[PROGRESS_STARTING] > 0 || s->n_progress[PROGRESS_KEPT] > 0 ||
         (s->n_progress[PROGRESS_UNPLACED] > 0 && s->n_progress[PROGRESS_STARTED] == 0))
         return true;
     return !sw_list_empty(&s->busy) &&
@@ -736,7 +738,8 @@ static void move_pending_canary(struct orch_step *x, struct svc *s)
     struct slot *target;
 
     if (s->n_progress[PROGRESS_UNPLACED] == 0 || s->n_progress[PROGRESS_STARTING] > 0 ||
-        s->n_progress[PROGRESS_STARTED] > 0 || count_busy(x, s) > 0)
+        s->n_progress[PROGRESS_STARTED] > 0 || s->n_progress[PROGRESS_KEPT] > 0 ||
+        count_busy(x, s) > 0)
         return;
     target = find_serving_slot(x, s, &version);
     if (target == NULL)
@@ -769,7 +772,7 @@ void update_step(struct orch_step *x, struct svc *s)
         return;
     }
     if (state == STATE(PAUSED) || state == STATE(ROLLBACK_PAUSED) ||
-        (!active && !resumes && s->n_outdated == 0))
+        (!active && !resumes && s->n_outdated == 0 && s->n_progress[PROGRESS_KEPT] == 0))
         return;
     if (active && too_many_failures(s)) {
         act_on_failures(x, s);

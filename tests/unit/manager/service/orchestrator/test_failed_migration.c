@@ -408,6 +408,25 @@ static void old_version_does_not_return_after_a_completed_update(void **state)
     succeed(f, 4, "v:2");
 }
 
+static void deadline_applies_while_the_only_replica_waits_for_its_restart(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__Service *s = web_of(build_service("web", 1));
+
+    build_label(s, "swarm.update.deadline", "10s");
+    build_restart(s, CONDITION(ANY), MODEL_S(60), 0, 0);
+    start(f, s, migration_job());
+    end(f, web, TASK_STATE(FAILED));
+    deploy(f, "v:2");
+    end(f, migrate, TASK_STATE(FAILED));
+    assert_int_equal(update_state(f, web), UPDATE(UPDATING));
+    pass(f, 10);
+    assert_string_equal(get(f, web)->spec->task->container->image, "v:1");
+    pass(f, 60);
+    assert_int_equal(update_state(f, web), UPDATE(ROLLBACK_COMPLETED));
+    assert_true(runs(f, 1, "v:1"));
+}
+
 /* Return: the number of tasks that web should have afterwards. */
 static unsigned disturb(struct fixture *f, unsigned n)
 {
@@ -489,6 +508,7 @@ int main(void)
         TEST(version_that_works_can_be_restarted_after_a_rollback_of_its_migration),
         TEST(deploy_of_the_old_file_does_not_start_the_new_version),
         TEST(old_version_does_not_return_after_a_completed_update),
+        TEST(deadline_applies_while_the_only_replica_waits_for_its_restart),
         TEST(old_version_survives_random_faults_with_any_update_settings),
     };
 
