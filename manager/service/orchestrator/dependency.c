@@ -297,7 +297,10 @@ static bool allows_first_start(const struct slot_eval *v, const struct dependenc
 
     if (has_same_spec(v, task, running))
         return true;
-    return task == NULL || task->t->by_update ? d->state.met_by_clean : d->state.met;
+    /* For a task that has started, the question is whether a new replica of its version may. */
+    if (task == NULL || (task->t->by_update && !has_started(task->t)))
+        return d->state.met_by_clean;
+    return d->state.met;
 }
 
 static const struct dependency *find_unmet(const struct slot_eval *v, const struct view_task *task,
@@ -491,6 +494,22 @@ static bool stays(const struct slot_eval *v, const struct entry *e)
     return task_is_live(e->t) && !e->unfit && !slot_node_lost(v->x, e->t);
 }
 
+/* Return: the service's oldest running task if any dependency has failed to complete, or NULL. */
+static const struct view_task *running_after_failure(const struct slot_eval *v)
+{
+    struct dependencies *all = v->svc->dependencies;
+
+    for (struct dependency *d = all->v; d < all->v + all->n; d++) {
+        if (d->on.condition != SW_CONDITION_COMPLETED)
+            continue;
+        refresh(v->x, d);
+        wait_for(v->x->o, d);
+        if (d->state.running != 0)
+            return view_task(v->x->view, d->state.running);
+    }
+    return NULL;
+}
+
 /* The first task of a new slot is replaced with one of the version of @running. */
 static void fill_new_slot(struct slot_eval *v, const struct view_task *running)
 {
@@ -510,13 +529,11 @@ static void fill_new_slot(struct slot_eval *v, const struct view_task *running)
 void dependency_keep_version(struct slot_eval *v)
 {
     const struct view_task *running;
-    const struct dependency *d;
     struct entry *old;
 
     if (v->svc->dependencies == NULL || v->n == 0 || is_restart(v, NULL))
         return;
-    d = find_unmet(v, NULL, false);
-    if (d == NULL)
+    if (find_unmet(v, NULL, false) == NULL)
         return;
     /* The update creates a waiting task again that was lost in a power failure. */
     for (struct entry *e = v->e; e < v->e + v->n; e++) {
@@ -524,7 +541,7 @@ void dependency_keep_version(struct slot_eval *v)
             e->t->status->interrupted)
             slot_desire(v->x, e, TASK(REMOVE));
     }
-    running = view_task(v->x->view, d->state.running);
+    running = running_after_failure(v);
     old = find_old_task(v, running);
     for (const struct entry *e = v->e; e < v->e + v->n; e++) {
         if (stays(v, e) && (is_running(e->t) || (e != old && e->t->desired > TASK(READY))))

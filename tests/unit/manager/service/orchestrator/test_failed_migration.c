@@ -427,6 +427,28 @@ static void deadline_applies_while_the_only_replica_waits_for_its_restart(void *
     assert_true(runs(f, 1, "v:1"));
 }
 
+static void new_replicas_get_the_old_version_if_the_migration_is_listed_last(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__Service *s = web_of(build_service("web", 1));
+    uint64_t api = model_create(&f->m, VIEW_SERVICE, web_of(build_service("api", 1)));
+
+    build_label(s, "swarm.depends-on", "api:healthy,migrate:completed");
+    start(f, s, migration_job());
+    deploy(f, "v:2"); /* so that the running task is one that an update has created */
+    succeed(f, 1, "v:2");
+    deploy(f, "v:3");
+    set_image(f, api, "v:3", SPEC_ACTION(UPDATE));
+    scale(f, 2);
+    assert_true(runs(f, 1, "v:2"));
+    end(f, migrate, TASK_STATE(FAILED));
+    assert_true(runs(f, 2, "v:2"));
+    scale(f, 3);
+    assert_true(runs(f, 3, "v:2"));
+    run_job(f);
+    succeed(f, 3, "v:3");
+}
+
 /* Return: the number of tasks that web should have afterwards. */
 static unsigned disturb(struct fixture *f, unsigned n)
 {
@@ -509,6 +531,7 @@ int main(void)
         TEST(deploy_of_the_old_file_does_not_start_the_new_version),
         TEST(old_version_does_not_return_after_a_completed_update),
         TEST(deadline_applies_while_the_only_replica_waits_for_its_restart),
+        TEST(new_replicas_get_the_old_version_if_the_migration_is_listed_last),
         TEST(old_version_survives_random_faults_with_any_update_settings),
     };
 
