@@ -103,15 +103,31 @@ static uint64_t replicas_of(const struct svc *s)
     return 1;
 }
 
-/* Return: when @s got its specification, or a job began its run; 0 if that is known to work. */
-static uint64_t deployed_ns(const Swarm__V1__Service *s)
+/* Return: the key of the oldest task of @s that matches, with @clean of a clean one; or 0. */
+static uint64_t find_task(const struct orch_step *x, struct svc *s,
+                          bool (*matches)(const Swarm__V1__Task *t), bool clean)
 {
+    sw_list_each(l, &view_service(x->view, s->key)->tasks)
+    {
+        const struct view_task *vt = sw_list_entry(l, struct view_task, of_service);
+
+        if (matches(vt->t) && (!clean || is_clean(x, s, vt)))
+            return vt->o->key;
+    }
+    return 0;
+}
+
+/* Return: when @svc got its specification, or a job began its run; 0 if that is known to work. */
+static uint64_t deployed_ns(const struct orch_step *x, struct svc *svc)
+{
+    const Swarm__V1__Service *s = svc->msg;
     const Swarm__V1__SpecHistoryEntry *origin = spec_history_origin(s, UINT64_MAX);
     const Swarm__V1__UpdateAttempt *a = s->update_attempt;
+    bool updated = origin != NULL && origin->change->action != SPEC_ACTION(CREATE);
 
     if (s->job_status != NULL)
         return s->cron == NULL ? s->job_status->last_execution_ns : 0;
-    if (s->spec_version == 1)
+    if (s->spec_version == 1 || (!updated && find_task(x, svc, has_started, false) == 0))
         return s->meta->created_ns;
     if (origin == NULL || a == NULL || !a->unverified)
         return 0;
@@ -121,9 +137,9 @@ static uint64_t deployed_ns(const Swarm__V1__Service *s)
 }
 
 /* True if @s has returned to an earlier specification than it had when @dependent was deployed. */
-static bool is_rolled_back(const struct svc *s, const struct svc *dependent)
+static bool is_rolled_back(const struct orch_step *x, const struct svc *s, struct svc *dependent)
 {
-    uint64_t at_ns = deployed_ns(dependent->msg);
+    uint64_t at_ns = deployed_ns(x, dependent);
     const Swarm__V1__SpecHistoryEntry *then = spec_history_origin(s->msg, at_ns);
     const Swarm__V1__SpecHistoryEntry *now = spec_history_origin(s->msg, UINT64_MAX);
 
@@ -172,20 +188,6 @@ static bool is_running(const Swarm__V1__Task *t)
     return status_wanted(t) && status_state(t) == TASK(RUNNING);
 }
 
-/* Return: the key of the oldest task of @s that matches, with @clean of a clean one; or 0. */
-static uint64_t find_task(const struct orch_step *x, struct svc *s,
-                          bool (*matches)(const Swarm__V1__Task *t), bool clean)
-{
-    sw_list_each(l, &view_service(x->view, s->key)->tasks)
-    {
-        const struct view_task *vt = sw_list_entry(l, struct view_task, of_service);
-
-        if (matches(vt->t) && (!clean || is_clean(x, s, vt)))
-            return vt->o->key;
-    }
-    return 0;
-}
-
 static struct condition_state read_state(struct orch_step *x, const struct dependency *d)
 {
     const struct sw_dependency *on = &d->on;
@@ -197,7 +199,7 @@ static struct condition_state read_state(struct orch_step *x, const struct depen
     if (s == NULL || s->msg == NULL)
         return state;
     state.service = s->key;
-    state.rolled_back = must_complete && is_rolled_back(s, d->dependent);
+    state.rolled_back = must_complete && is_rolled_back(x, s, d->dependent);
     state.met = state.met_by_clean =
         replicas_of(s) == 0 ||
         (on->condition == SW_CONDITION_COMPLETED && has_completed(x, s, state.rolled_back));

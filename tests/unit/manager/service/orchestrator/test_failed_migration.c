@@ -61,6 +61,14 @@ static void scale(struct fixture *f, uint64_t replicas)
     store(f, s, SPEC_ACTION(UPDATE));
 }
 
+static void restart(struct fixture *f)
+{
+    Swarm__V1__Service *s = model_edit(&f->m, web);
+
+    s->spec->task->force_update++;
+    store(f, s, SPEC_ACTION(RESTART));
+}
+
 static const Swarm__V1__Task *task_in(struct fixture *f, uint64_t key, Swarm__V1__TaskState state)
 {
     const Swarm__V1__Task *found = NULL;
@@ -368,14 +376,11 @@ static void automatic_rollback_of_the_migration_counts_only_after_a_success(void
 static void version_that_works_can_be_restarted_after_a_rollback_of_its_migration(void **state)
 {
     struct fixture *f = *state;
-    Swarm__V1__Service *s;
 
     fail_deploy(f, web_of(build_service("web", 1)), retried_migration());
     succeed(f, 1, "v:2");
     set_image(f, migrate, "v:1", SPEC_ACTION(ROLLBACK));
-    s = model_edit(&f->m, web);
-    s->spec->task->force_update++;
-    store(f, s, SPEC_ACTION(RESTART));
+    restart(f);
     succeed(f, 1, "v:2");
 }
 
@@ -447,6 +452,55 @@ static void new_replicas_get_the_old_version_if_the_migration_is_listed_last(voi
     assert_true(runs(f, 3, "v:2"));
     run_job(f);
     succeed(f, 3, "v:3");
+}
+
+/* A deploy adds a service, which becomes @web. Its migration ends in @result and is rolled back. */
+static void add_worker_and_roll_back(struct fixture *f, Swarm__V1__TaskState result)
+{
+    start(f, web_of(build_service("web", 1)), migration_job());
+    set_image(f, migrate, "v:2", SPEC_ACTION(UPDATE));
+    web = model_create(&f->m, VIEW_SERVICE, web_of(build_service("worker", 1)));
+    end(f, migrate, result);
+    set_image(f, migrate, "v:1", SPEC_ACTION(ROLLBACK));
+    end(f, migrate, TASK_STATE(COMPLETE));
+    assert_int_equal(running(f, web), result == TASK_STATE(COMPLETE));
+}
+
+static void scaling_does_not_start_a_new_service_without_its_migration(void **state)
+{
+    struct fixture *f = *state;
+
+    add_worker_and_roll_back(f, TASK_STATE(FAILED));
+    scale(f, 2);
+    assert_int_equal(running(f, web), 0);
+    set_image(f, migrate, "v:3", SPEC_ACTION(UPDATE));
+    end(f, migrate, TASK_STATE(COMPLETE));
+    assert_true(runs(f, 2, "v:1"));
+}
+
+static void restart_does_not_start_a_new_service_without_its_migration(void **state)
+{
+    struct fixture *f = *state;
+
+    add_worker_and_roll_back(f, TASK_STATE(FAILED));
+    for (int i = 0; i <= SPEC_HISTORY_ENTRIES; i++) {
+        restart(f);
+        assert_int_equal(running(f, web), 0);
+    }
+    set_image(f, web, "v:3", SPEC_ACTION(UPDATE));
+    assert_true(runs(f, 1, "v:3"));
+}
+
+static void new_service_that_has_run_can_be_restarted_after_the_rollback(void **state)
+{
+    struct fixture *f = *state;
+
+    set_history_limit(f, 1);
+    add_worker_and_roll_back(f, TASK_STATE(COMPLETE));
+    restart(f);
+    pass(f, 3);
+    assert_int_equal(update_state(f, web), UPDATE(COMPLETED));
+    assert_true(runs(f, 1, "v:1"));
 }
 
 /* Return: the number of tasks that web should have afterwards. */
@@ -532,6 +586,9 @@ int main(void)
         TEST(old_version_does_not_return_after_a_completed_update),
         TEST(deadline_applies_while_the_only_replica_waits_for_its_restart),
         TEST(new_replicas_get_the_old_version_if_the_migration_is_listed_last),
+        TEST(scaling_does_not_start_a_new_service_without_its_migration),
+        TEST(restart_does_not_start_a_new_service_without_its_migration),
+        TEST(new_service_that_has_run_can_be_restarted_after_the_rollback),
         TEST(old_version_survives_random_faults_with_any_update_settings),
     };
 
