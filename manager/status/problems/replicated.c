@@ -35,8 +35,8 @@ static void add_conflict(struct resource_search *s, const char *name,
     if (n == NULL)
         return;
     text = sw_asprintf("the copy on %s may have writes that %s lacks: choose one with \"swarm "
-                       "volume promote\", which overwrites the other",
-                       view_node_name(n), record->primary_hostname);
+                       "volume promote --accept-data-loss NODE/%s\", which overwrites the other",
+                       view_node_name(n), record->primary_hostname, name);
     resource_problem_add(s, "conflict", name, state_ms(record->diverged_ns), text);
 }
 

@@ -5,6 +5,10 @@
 #include "proto/pb.h"
 #include "proto/replica_config.h"
 
+#define RESTORE                                                                                    \
+    "\"swarm volume restore --node NODE %s\", which loses the writes since the backup and needs "  \
+    "a further node with DRBD"
+
 static bool is_down(const struct review *w, uint64_t node)
 {
     return node != 0 && volume_node_is_down(view_node(w->r->view, node));
@@ -17,9 +21,7 @@ static void add_last_resort(const struct review *w, uint64_t node, struct sw_buf
     const Swarm__V1__ReplicaReport *copy = replicator_copy(w->r, node, record->id);
 
     if (node == 0 || (copy != NULL && (copy->inconsistent || copy->image_bytes == 0)))
-        sw_buf_printf(out,
-                      "run \"swarm volume restore %s\", which loses the writes since the backup",
-                      w->volume->name);
+        sw_buf_printf(out, "run " RESTORE, w->volume->name);
     else
         sw_buf_printf(out, "run \"swarm volume promote --accept-data-loss %s/%s\"",
                       node == record->config->primary ? record->primary_hostname
@@ -60,9 +62,7 @@ static void advise_on_unavailable(const struct review *w, const struct replica_i
          (status == REPLICA_STATUS(DETACHED) || c->state == REPLICA_STATE(RECOVERING)))) {
         advise_on_lost_node(w, in, out);
     } else if (record->damaged) {
-        sw_buf_printf(out,
-                      "run \"swarm volume repair %s\", which can lose the damaged files, or "
-                      "\"swarm volume restore %s\", which loses the writes since the backup",
+        sw_buf_printf(out, "run \"swarm volume repair %s\", which can lose files, or " RESTORE,
                       w->volume->name, w->volume->name);
     } else if (status == REPLICA_STATUS(SET_BACK) || status == REPLICA_STATUS(UNUSABLE)) {
         sw_buf_printf(out, "give %s its latest disk back, or ", record->primary_hostname);

@@ -124,7 +124,7 @@ static void drain_leaves_a_local_volume_only_if_the_label_allows_it(void **state
     assert_int_equal(runs_on(db), 0);
     assert_int_not_equal(record("data")->drain_blocked_ns, 0);
     assert_contains(record("data")->move_error, "the local volume files would stay behind");
-    assert_contains(record("data")->move_error, "to start without it, set");
+    assert_contains(record("data")->move_error, "to leave it, also in later outages, set");
     s = model_edit(&w.m, db);
     build_label(s, "swarm.lost-volume", "new");
     model_update(&w.m, s);
