@@ -12,6 +12,7 @@ from helpers import snapshots
 from helpers.cli import swarm
 from helpers.lab import ApiError, Lab, wait_for
 from helpers.registries import INDEX, Registry
+from helpers.remedies import command
 from helpers.steps import step
 from helpers.task_files import inside
 
@@ -187,7 +188,8 @@ def test_policy_applies_to_bind_mounts_and_hooks(lab):
 
 
 def wait_held(lab, service, reason):
-    wait_for(reason, lambda: any(reason in t["Status"].get("Err", "") for t in lab.tasks(service, NEW)))
+    return wait_for(reason, lambda: [t["Status"]["Err"] for t in lab.tasks(service, NEW)
+                                     if reason in t["Status"].get("Err", "")])[0]
 
 
 @step(test_pushed_image_keeps_the_digest_of_the_registry_in_an_archive)
@@ -213,9 +215,9 @@ def test_tasks_without_their_data_are_held(lab):
     wait_held(lab, "uploads", 'held until "swarm snapshot release missing-data"')
     wait_held(lab, "occupied", "was restored only as volume restored-bind.")
     mount = "source=restored-anonymous.db.1.var.lib.db,target=/var/lib/db"
-    wait_held(lab, "db", f"--mount-add {mount} db")
+    said = wait_held(lab, "db", f"--mount-add {mount} db")
     # The image is from a registry on node1, which node3 cannot reach under that name.
-    swarm(lab, "service", "update", "--detach", "--mount-add", mount, "db", node=NEW)
+    swarm(lab, *command(said, "service update"), "--detach", node=NEW)
     assert file_of(lab, "db", "/var/lib/db/rows", NEW).read_text() == "order 1"
 
 

@@ -1,22 +1,22 @@
 # SPDX-License-Identifier: Apache-2.0
 """Each test provokes a message about data, takes a command or a label from its text, obeys it and checks the data.
 
-Every task appends the name of its node to /data/log, so that file shows which copy a task has. The last test kills
-node2."""
+Every task appends the name of its node to /data/log, so that file shows which copy a task has.
+machine/cases/replicated_scenarios.py has the remedies that need DRBD."""
 import json
 import pathlib
-import re
-import shlex
 import shutil
 import subprocess
 from collections.abc import Iterator
 
 import pytest
 
+from helpers import snapshots
 from helpers.cli import swarm
-from helpers.lab import Lab, wait_for
+from helpers.lab import Lab, make_lab, wait_for
 from helpers.node_folders import lab_with_folders
-from helpers.task_files import QUICK, wait_content
+from helpers.remedies import command, find, label, problem_text
+from helpers.task_files import QUICK, inside, wait_content
 
 ON_1, ON_2 = "node.hostname==node1", "node.hostname==node2"
 SCRIPT = "echo $NODE >>/data/log; exec sleep 100000"
@@ -52,45 +52,21 @@ def folder(top: pathlib.Path) -> pathlib.Path:
     return top / "own" / name
 
 
-# ---- taking remedies from a text ----
-
-def find(pattern: str, text: str) -> str:
-    found = re.search(pattern, text)
-    assert found, f"{pattern!r} is not in {text!r}"
-    return found[1]
-
-
-def command(text: str, start: str, **placeholders: object) -> list[str]:
-    """The arguments of the first quoted command that matches "swarm START..."."""
-    line = find(f'"swarm ({start}[^"]*)"', text)
-    return shlex.split(re.sub(r"\b[A-Z]{3,}\b", lambda word: str(placeholders[word[0]]), line))
-
-
-def label(text: str, value: str) -> str:
-    return "--label-add=" + find(rf"(swarm\.[\w./-]+={value})\b", text)
-
+# ---- messages ----
 
 def problem(lab: Lab, kind: str) -> str:
-    """Waits for it. Returns its details and its remedy."""
-    def text() -> str:
-        return "\n".join(f"{p['Detail']}\n{p['Remedy']}" for p in problems(lab) if p["Kind"] == kind)
-    return wait_for(f"the problem {kind}", text, every=0.2)
-
-
-def problems(lab: Lab) -> list[dict]:
-    found = lab.api("GET", "/problems")
-    return found["Problems"] + found["Pending"]
+    return wait_for(f"the problem {kind}", lambda: problem_text(lab.api("GET", "/problems"), kind), every=0.2)
 
 
 def wait_resolved(lab: Lab, kind: str) -> None:
-    wait_for(f"the end of {kind}", lambda: kind not in [p["Kind"] for p in problems(lab)])
+    wait_for(f"the end of {kind}", lambda: not problem_text(lab.api("GET", "/problems"), kind))
 
 
 def why(lab: Lab, name: str, part: str) -> str:
     def text() -> str | None:
         said = " ".join(swarm(lab, "service", "why", name, check=False).stdout.split())
         return said if part in said else None
-    return wait_for(f"{part!r} in the explanation", text, every=0.2)
+    return wait_for(f"{part!r} in the explanation", text, 60, every=0.2)
 
 
 # ---- services ----
@@ -105,6 +81,12 @@ def update(lab: Lab, name: str, *options: str) -> str:
 
 def wait_log(lab: Lab, name: str, *nodes: int) -> None:
     wait_content(lab, name, "/data/log", "".join(f"node{n}\n" for n in nodes))
+
+
+def logs(lab: Lab, name: str, node: int = 1) -> list[str]:
+    """Those of the running replicas, by slot."""
+    tasks = sorted(lab.running(name, node), key=lambda t: t["Slot"])
+    return [pathlib.Path(inside(t, "/data/log")).read_text() for t in tasks]
 
 
 def wait_reported(lab: Lab, name: str, mounts: int = 1) -> None:
@@ -122,11 +104,15 @@ def exclude_node2(lab: Lab, name: str, cause: str) -> str:
     return update(lab, name, "--constraint-add", ON_1) if cause == "constraint" else set_availability(lab, 2, "drain")
 
 
+def create(lab: Lab, name: str, mount: str, *options: str, script: str = SCRIPT, node: int = 1) -> str:
+    """An empty mount is an anonymous volume. Returns the warnings."""
+    return swarm(lab, "service", "create", *QUICK, "--name", name, "--mount", f"{mount}target=/data", "--restart-delay",
+                 "10ms", "-e", "NODE={{.Node.Hostname}}", *options, "busybox:1", "sh", "-c", script, node=node).stderr
+
+
 def start_on_node2(lab: Lab, name: str, mount: str, *options: str, script: str = SCRIPT) -> str:
-    """Afterwards, the service has no constraint. An empty mount is an anonymous volume. Returns the warnings."""
-    said = swarm(lab, "service", "create", *QUICK, "--name", name, "--mount", f"{mount}target=/data", "--restart-delay",
-                 "10ms", "--constraint", ON_2, "-e", "NODE={{.Node.Hostname}}", *options, "busybox:1", "sh", "-c",
-                 script).stderr
+    """Like create(). Afterwards, the service has no constraint."""
+    said = create(lab, name, mount, "--constraint", ON_2, *options, script=script)
     wait_log(lab, name, 2)
     if mount.startswith("source="):
         wait_listed(lab, f"node2/{name}")
@@ -159,6 +145,17 @@ def deploy(lab: Lab, stack: str, services: dict[str, str], *options: str, name: 
 def archive_log(lab: Lab, export: list[str]) -> bytes:
     return subprocess.run(["tar", "-xO", "--wildcards", "*log"], input=swarm(lab, *export, stdin=b"").stdout,
                           capture_output=True, check=True, timeout=30).stdout
+
+
+def copy_volume(lab: Lab, source: str, target: str) -> None:
+    swarm(lab, "volume", "import", target, stdin=swarm(lab, "volume", "export", source, stdin=b"").stdout)
+    wait_listed(lab, target)
+
+
+def remove_copy(lab: Lab, service: str, copy: str, node: int = 1) -> None:
+    """Leaves the service stopped."""
+    swarm(lab, "service", "stop", service, node=node)
+    wait_for("the removal", lambda: swarm(lab, "volume", "rm", "--force", copy, node=node, check=False).returncode == 0)
 
 
 # ---- new names ----
@@ -332,6 +329,7 @@ def test_waiting_task_gets_its_volume_by_a_move_or_a_label(lab: Lab) -> None:
     said = set_availability(lab, 2, "drain")
     assert command(why(lab, "moved", "waiting for volume"), "volume move") == command(said, "volume move")
     swarm(lab, *command(said, "volume move"), "moved", "node1")
+    assert label(lab.api("GET", "/nodes/node2")["Status"]["DrainWarning"], "move") == label(said, "move")
     update(lab, "labelled", label(said, "move"))
     for name in "excluded", "moved", "labelled":  # each may have run on node2 once more until its move
         wait_for(f"{name} on node1", lambda: [t for t in lab.running(name) if lab.number_of(t["NodeID"]) == 1])
@@ -355,6 +353,32 @@ def test_blocked_move_goes_on_without_the_folder_or_is_given_up(lab: Lab, top: p
     wait_log(lab, "empty", 1)
     assert archive_log(lab, ["volume", "export", "node2/empty"]) == b"node2\n"
     assert (top / "2" / folder.name / "whole").exists()
+
+
+def test_task_whose_move_is_blocked_starts_empty_with_two_labels(lab: Lab) -> None:
+    start_on_node2(lab, "stuck", "source=stuck,", WAIT)
+    set_availability(lab, 1, "pause")
+    update(lab, "stuck", "--constraint-add", ON_1)
+    said = why(lab, "stuck", "without the data, and no longer wait for it in an outage")
+    update(lab, "stuck", label(said, "leave"), label(said, "new"))
+    set_availability(lab, 1, "active")
+    wait_log(lab, "stuck", 1)
+    assert archive_log(lab, ["volume", "export", "node2/stuck"]) == b"node2\n"
+
+
+@pytest.mark.slow
+def test_volumes_on_two_nodes_are_brought_together(lab: Lab) -> None:
+    start_on_node2(lab, "table", "source=table,", WAIT)
+    update(lab, "table", "--mount-add", "source=index,target=/data", "--constraint-add", ON_1)
+    wait_log(lab, "table", 1)
+    wait_listed(lab, "node1/index")
+    update(lab, "table", "--mount-add", "source=table,target=/table", "--constraint-rm", ON_1)
+    said = why(lab, "table", "lacks the task's other volumes")
+    volume = find(r"waiting for volume (\w+)", said)
+    target = 1 if volume == "table" else 2
+    swarm(lab, *command(said, "volume move"), volume, f"node{target}")
+    wait_log(lab, "table", 1, target)
+    wait_content(lab, "table", "/table/log", "node2\n")
 
 
 # ---- several copies ----
@@ -382,9 +406,7 @@ def test_task_whose_copy_was_removed_starts_with_the_outdated_one_or_empty(lab: 
     for name, remedy, nodes in ("older", "volume use", (2, 2)), ("afresh", "volume rm", (2,)):
         diverge(lab, name)
         swarm(lab, "volume", "use", f"node1/{name}")
-        swarm(lab, "service", "stop", name)
-        wait_for("the removal",
-                 lambda: swarm(lab, "volume", "rm", "--force", f"node1/{name}", check=False).returncode == 0)
+        remove_copy(lab, name, f"node1/{name}")
         set_availability(lab, 1, "pause")
         swarm(lab, "service", "start", "--detach", name)
         swarm(lab, *command(why(lab, name, "has only an outdated copy"), remedy)[:2], f"node2/{name}")
@@ -402,6 +424,69 @@ def test_drained_replica_joins_the_copy_of_another(lab: Lab) -> None:
     swarm(lab, *command(said, "volume use"))
     wait_content(lab, "pair", "/data/log", "node1\nnode1\n", "node1\nnode1\n")
     assert archive_log(lab, ["volume", "export", "node2/pair"]) == b"node2\n"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["returns", "separate", "leads"])
+def test_service_that_has_left_a_shared_volume_chooses_with_from(lab: Lab, name: str) -> None:
+    other = f"{name}-other"
+    start_on_node2(lab, name, f"source={name},", LEAVE)
+    create(lab, other, f"source={name},")
+    wait_log(lab, other, 2, 2)
+    update(lab, name, "--constraint-add", ON_1)
+    wait_log(lab, name, 1)
+    wait_listed(lab, f"node1/{name}")
+    update(lab, name, "--constraint-rm", ON_1)
+    switch, _, keep = why(lab, name, "to switch to that copy, run").partition("meant to have separate copies")
+    if name == "returns":
+        said = swarm(lab, *command(switch, "volume use --from")).output
+        wait_log(lab, name, 2, 2, 2)
+        outdated = find(r"(\S+) is outdated", said)
+        wait_for("the removal", lambda: swarm(lab, *command(said, "volume rm"), outdated, check=False).returncode == 0)
+        wait_log(lab, other, 2, 2, 2)
+    elif name == "separate":
+        swarm(lab, *command(keep, "volume use --from"))
+        update(lab, other, "--force")
+        wait_log(lab, other, 2, 2, 2)
+        wait_log(lab, name, 1)
+    else:
+        said = swarm(lab, "volume", "use", f"node1/{name}").output
+        swarm(lab, "volume", "use", *find(r"to switch them too, add (--from \w+)", said).split(), f"node1/{name}")
+        wait_log(lab, other, 1, 1)
+        assert archive_log(lab, ["volume", "export", f"node2/{name}"]) == b"node2\nnode2\n"
+    wait_resolved(lab, "volume-diverged")
+
+
+# ---- a copy that was deleted ----
+
+@pytest.fixture
+def backups(lab: Lab, tmp_path: pathlib.Path) -> Iterator[None]:
+    snapshots.schedule(lab, snapshots.quick_repository(tmp_path / "repository"))
+    yield
+    swarm(lab, "snapshot", "schedule", "--rm")
+
+
+@pytest.mark.slow
+def test_deleted_volume_is_imported_created_chosen_or_restored(lab: Lab, backups: None) -> None:
+    names, said = ("imported", "created", "chosen", "restored"), {}
+    for name in names:
+        start_on_node2(lab, name, f"source={name},", WAIT)
+    snapshots.create(lab)
+    copy_volume(lab, "node2/imported", "node1/export")
+    for name in names:
+        remove_copy(lab, name, f"node2/{name}")
+        swarm(lab, "service", "start", "--detach", name)
+        said[name] = why(lab, name, "import the volume there, create it to start empty")
+    there = int(find(r"on node(\d), which no longer has it", said["imported"]))
+    copy_volume(lab, "node1/export", f"node{there}/imported")
+    wait_log(lab, "imported", 2, 2)
+    swarm(lab, "volume", "create", "created", node=there)
+    wait_log(lab, "created", 2)
+    copy_volume(lab, "node1/export", "node1/chosen")
+    swarm(lab, *command(said["chosen"], "volume use"), "node1/chosen")
+    wait_log(lab, "chosen", 2, 1)
+    swarm(lab, *command(said["restored"], "volume restore"))
+    wait_log(lab, "restored", 2, 2)
 
 
 # ---- a node that is down ----
@@ -424,3 +509,144 @@ def test_task_of_a_lost_node_continues_with_an_export_or_without_data(lab: Lab, 
     wait_for("node2", lambda: lab.api("GET", "/nodes/node2")["Status"]["State"] == "ready")
     swarm(lab, *command(why(lab, "unsaved", "to switch to that copy, run"), "volume use"))
     wait_log(lab, "unsaved", 2, 2)
+
+
+@pytest.mark.slow
+def test_task_of_a_lost_node_continues_with_a_backup_or_another_copy(lab: Lab, backups: None, top: pathlib.Path,
+                                                                     folder: pathlib.Path) -> None:
+    for name in "backed", "copied", "drained":
+        start_on_node2(lab, name, f"source={name},", WAIT)
+    start_on_node2(lab, "files", bind(folder), WAIT)
+    snapshots.create(lab)
+    copy_volume(lab, "node2/copied", "node1/spare")
+    lab.run("kill", 2, "all")
+    try:
+        swarm(lab, *command(why(lab, "backed", "from a scheduled backup"), "volume restore"))
+        wait_log(lab, "backed", 2, 1)
+
+        copy_volume(lab, "node1/spare", "node1/copied")
+        swarm(lab, *command(why(lab, "copied", "another node now has a copy"), "volume use node"))
+        wait_log(lab, "copied", 2, 1)
+
+        said = why(lab, "files", "to run the task elsewhere, stop the service, copy folder")
+        swarm(lab, "service", "stop", "--detach", "files")
+        shutil.copytree(top / "2" / folder.name, top / "1" / folder.name, dirs_exist_ok=True)
+        swarm(lab, *command(said, "volume use", NODE="node1"))
+        swarm(lab, "service", "start", "--detach", "files")
+        wait_log(lab, "files", 2, 1)
+
+        swarm(lab, "snapshot", "create", check=False)
+        failing = problem(lab, "backup-failing")
+
+        set_availability(lab, 2, "drain")
+        update(lab, "drained", label(why(lab, "drained", "to start without the data, set"), "new"))
+        wait_log(lab, "drained", 1)
+    finally:
+        lab.run("start", 2)
+        wait_for("node2", lambda: lab.api("GET", "/nodes/node2")["Status"]["State"] == "ready")
+    swarm(lab, *command(failing, "snapshot create"))
+    wait_resolved(lab, "backup-failing")
+    swarm(lab, "volume", "restore", "--name", "former", "node2/drained")
+    assert archive_log(lab, ["volume", "export", "node2/former"]) == b"node2\n"
+    wait_log(lab, "backed", 2, 1)
+
+
+@pytest.mark.slow
+def test_restore_for_a_lost_replica_leaves_the_other_one_alone(tmp_path: pathlib.Path) -> None:
+    lab = make_lab("remshard", 3, managers=1)
+    try:
+        set_availability(lab, 3, "pause")
+        start_on_node2(lab, "shard", "source=shard,", WAIT)
+        swarm(lab, "service", "scale", "--detach", "shard=2")
+        wait_for("both replicas", lambda: logs(lab, "shard") == ["node2\n", "node1\n"])
+        wait_listed(lab, "node1/shard")
+        set_availability(lab, 3, "active")
+        snapshots.schedule(lab, snapshots.quick_repository(tmp_path / "repository"))
+        snapshots.create(lab)
+        lab.run("kill", 2, "all")
+        said = why(lab, "shard", "from a scheduled backup")
+        swarm(lab, "snapshot", "create", check=False)  # it is partial
+        log = pathlib.Path(lab.api("GET", "/volumes/shard")["Mountpoint"], "log")
+        log.write_text("later\n")
+        swarm(lab, *command(said, "volume restore"), timeout=60)
+        assert log.read_text() == "later\n"
+        wait_for("each replica with its data", lambda: logs(lab, "shard") == ["node2\nnode3\n", "later\n"])
+    finally:
+        lab.down()
+
+
+# ---- after a restore of the cluster ----
+
+@pytest.mark.slow
+def test_task_that_the_restored_state_lacks_starts_empty_or_with_another_copy(tmp_path: pathlib.Path) -> None:
+    lab, names = make_lab("remstate", 2, managers=1), ("empty", "other")
+    try:
+        (tmp_path / "key").write_text(swarm(lab, "backup", tmp_path / "state").stdout)
+        for name in names:
+            start_on_node2(lab, name, f"source={name},", WAIT)
+        copy_volume(lab, "node2/other", "node1/other")
+        lab.run("kill", 2, "all")
+        swarm(lab, "leave", "--force")
+        swarm(lab, "restore", "--key-file", tmp_path / "key", tmp_path / "state")
+        for name in names:
+            create(lab, name, f"source={name},", WAIT)
+        swarm(lab, *command(why(lab, "empty", "to start empty, run"), "volume create"), "empty")
+        wait_log(lab, "empty", 1)
+        swarm(lab, *command(why(lab, "other", "to start with another copy, run"), 'volume use(?=")'), "node1/other")
+        wait_log(lab, "other", 2, 1)
+
+        lab.run("start", 2)
+        swarm(lab, *command(why(lab, "empty", "to switch to that copy, run"), "volume use"))
+        wait_log(lab, "empty", 2, 2)
+        wait_log(lab, "other", 2, 1)
+    finally:
+        lab.down()
+
+
+@pytest.mark.slow
+def test_held_tasks_of_a_cluster_on_new_machines_get_their_data(tmp_path: pathlib.Path) -> None:
+    """The cluster of nodes 3 and 4 is restored on node1, which node2 joins later."""
+    def join(node: int, manager: int) -> None:
+        token = lab.api("GET", "/swarm", node=manager)["JoinTokens"]["Worker"]
+        swarm(lab, "join", "--token", token, lab.ip(manager), node=node)
+
+    lab = Lab("remdrill")
+    try:
+        lab.up(4, join=False)
+        swarm(lab, "init", "--advertise-addr", lab.ip(3), node=3)
+        join(4, 3)
+        lab.images("busybox", node=3)
+        (tmp_path / "nas").mkdir()
+        create(lab, "shard", "source=shard,", "--replicas", "2", node=3)
+        for name, options in (("gone", ""),
+                              ("nas", f"volume-opt=type=none,volume-opt=o=bind,volume-opt=device={tmp_path}/nas,")):
+            create(lab, name, f"source={name},{options}", "--constraint", "node.hostname==node3",
+                   "--label=swarm.backup=off" if options else WAIT, node=3)
+            wait_for(f"the log of {name}", lambda: logs(lab, name, 3) == ["node3\n"])
+        wait_for("both replicas", lambda: sorted(logs(lab, "shard", 3)) == ["node3\n", "node4\n"])
+        first, second = logs(lab, "shard", 3)
+        (tmp_path / "key").write_text(snapshots.schedule(lab, snapshots.quick_repository(tmp_path / "all"), node=3))
+        snapshots.create(lab, 3)
+        remove_copy(lab, "gone", "node3/gone", node=3)
+        swarm(lab, "service", "start", "--detach", "gone", node=3)
+        swarm(lab, "snapshot", "create", node=3, check=False)
+        for node in 3, 4:
+            lab.run("kill", node, "all")
+        swarm(lab, "snapshot", "restore", "--key-file", tmp_path / "key")
+
+        swarm(lab, *command(why(lab, "nas", "snapshot release"), "snapshot release"))
+        wait_log(lab, "nas", 3, 1)
+        swarm(lab, *command(problem(lab, "restore-held"), "snapshot release"))
+        swarm(lab, *command(why(lab, "gone", "may find it in an earlier one"), "volume restore"), "gone")
+        displaced = find(r"was restored as ([\w-]+)", why(lab, "shard", "was restored as"))
+        swarm(lab, *command(problem(lab, "restore-held"), "snapshot release missing-data"))
+        wait_log(lab, "gone", 3, 1)
+
+        said = why(lab, "shard", "import or create the volume on a further node")
+        assert "lost-volume=new" not in said  # it has no effect on a restored volume
+        join(2, 1)
+        copy_volume(lab, f"node1/{displaced}", "node2/shard")
+        swarm(lab, *command(said, "volume use"), "node2/shard")
+        wait_for("each replica with its data", lambda: logs(lab, "shard") == [first + "node1\n", second + "node2\n"])
+    finally:
+        lab.down()

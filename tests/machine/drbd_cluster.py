@@ -175,18 +175,21 @@ class Cluster:
 
     def volume(self, name: str) -> Any:
         self.volumes.add(name)
+        return self.get(f"/replicated-volumes/{name}")
+
+    def get(self, path: str) -> Any:
         try:
             with contextlib.closing(http.client.HTTPConnection("swarm")) as connection:
                 connection.sock = socket.socket(socket.AF_UNIX)
                 connection.sock.settimeout(10)
                 connection.sock.connect(self.socket)
-                connection.request("GET", f"/replicated-volumes/{name}")
+                connection.request("GET", path)
                 reply = connection.getresponse()
                 body = reply.read().decode()
         except (OSError, http.client.HTTPException) as e:
-            raise Failed(f"volume {name}: {e!r}") from None
+            raise Failed(f"{path}: {e!r}") from None
         if reply.status != 200:
-            raise Failed(f"volume {name}: {body}")
+            raise Failed(f"{path}: {body}")
         return json.loads(body)
 
     def roles(self, volume: Any) -> list[Node]:

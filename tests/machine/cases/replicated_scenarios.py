@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Copies that must not be trusted, the comparison of copies, primaries that cannot serve, and the states of a volume.
+"""Copies that must not be trusted, the comparison of copies, primaries that cannot serve, states and their remedies.
 
 Each scenario below has a cluster of its own, and ends with two equal copies that have every acknowledged commit. If one
 fails, the others still run. SWARM_SCENARIOS selects scenarios by their names, separated by spaces."""
@@ -15,6 +15,8 @@ from drbd_cluster import BLOCK
 from drbd_host import host, wait_for
 from drbd_ledger import APPEND, METHODS, OVERWRITE, SERVICE, VOLUME, ledger
 from drbd_node import IMAGES, STATE
+from helpers.remedies import command, label, problem_text
+from helpers.snapshots import NEVER, PASSWORD, quick_repository
 from machine import Failed, same
 
 SCENARIOS = {}
@@ -34,6 +36,16 @@ def findings(c, name=VOLUME):
     """Returns the findings of "doctor" that mention a name, as text."""
     found = json.loads(c.attempt("doctor", "--format", "json")[1])["Findings"]
     return [text for text in map(json.dumps, found) if name in text]
+
+
+def problem(c, kind, part=""):
+    """Waits for a problem whose text has that part, and returns the text."""
+    def text():
+        said = problem_text(c.get("/problems"), kind)
+        if part not in said:
+            raise Failed(said)
+        return said
+    return wait_for(f"the problem {kind}", text, 120)
 
 
 def stays(c, seconds, check):
@@ -346,7 +358,7 @@ def verify_repairs_a_corrupt_standby(c, db):
     assert set(blocks) <= set(map(int, standby.sh(f"cat {kept}/*.blocks").split()))
     assert all(is_corrupt(standby, image, block) for block in blocks)
     wait_for("the problem", lambda: findings(c), 60)
-    c.swarm("volume", "verify", "--discard", VOLUME)
+    c.swarm(*command(problem(c, "volume-differed"), "volume verify --discard"))
     standby.until(f"test ! -e {image}")
     wait_for("the end of the problem", lambda: not findings(c), 60)
     assert not c.volume(VOLUME).get("DifferingBlocks")
@@ -407,7 +419,7 @@ def damaged_file_system(c, db):
     damage_file_system(c, primary)
     assert "volume repair" in c.volume(VOLUME)["NextStep"]
     wait_for("the problem", lambda: findings(c), 60)
-    c.swarm("volume", "repair", VOLUME, seconds=300)
+    c.swarm(*command(problem(c, "volume-unavailable", "damaged"), "volume repair"), seconds=300)
     assert c.volume(VOLUME)["State"] != "damaged"
 
 
@@ -618,6 +630,103 @@ def pinned_to_the_primary(c, db):
     assert c.volume(VOLUME)["NextStep"]
     wait_for("the finding", lambda: any("it is pinned" in text for text in findings(c)), 30)
     c.swarm("service", "update", "--detach", "--constraint-rm", constraint, SERVICE)
+
+
+# Remedies, as in integration/test_remedies.py
+
+def start_logger(c, name, node, *mounts):
+    """Each task appends the name of its node to /data/log, which is in a local volume with the name of the service."""
+    constraint = f"node.hostname=={node.name}"
+    c.swarm("service", "create", "--detach", "--no-resolve-image", "--name", name, "--stop-grace-period", "0s",
+            "--restart-delay", "1s", "--constraint", constraint, "--label", "swarm.drain-volume=leave",
+            "-e", "NODE={{.Node.Hostname}}", "--mount", f"source={name},target=/data", *mounts,
+            "web:1", "sh", "-c", "echo $NODE >>/data/log; exec sleep 9999")
+    wait_log(name, node)
+    wait_for("its report", lambda: c.get(f"/nodes/volumes/locate?name={node.name}/{name}")["Reported"])
+    c.swarm("service", "update", "--detach", "--constraint-rm", constraint, name)
+
+
+def wait_log(name, *nodes):
+    nodes[-1].until(f"swarm exec $(swarm ps -q -f name=^{name}) cat /data/log | xargs | "
+                    f"grep -x '{' '.join(node.name for node in nodes)}'", 120)
+
+
+@scenario
+def remedies_convert_and_resize(c, db):
+    primary, _ = db.deploy("16M")
+    free = f"$(($(stat -f -c '%a * %S' .) - {512 << 10}))"
+    with db.paused():
+        primary.sh(f"cd {primary.mount_point(VOLUME)}/_data && fallocate -l {free} large")
+        start_logger(c, "files", primary)
+        c.swarm("service", "update", "--detach", "--mount-add",
+                "source=files,target=/data,volume-driver=replicated,volume-opt=size=16M", "files")
+        c.swarm(*command(problem(c, "replicas-waiting", "volume convert"), "volume convert"))
+        c.wait_state("files")
+        wait_log("files", primary, primary)
+        c.swarm(*command(problem(c, "volume-full"), "volume resize"), VOLUME, "32M")
+        c.wait_volume(VOLUME, "has room again", lambda v: not v["NearlyFull"])
+
+
+@scenario
+def remedies_for_a_drain_with_local_volumes(c, db):
+    primary, standby = db.deploy("16M")
+    with db.paused():
+        for name in "moved", "left":
+            start_logger(c, name, primary, "--mount", f"source={VOLUME},target=/ledger,readonly")
+        c.wait_state(VOLUME)
+        said = c.attempt("node", "update", "--availability", "drain", primary.name)[1]
+        assert "its replicated volume cannot leave without it" in said, said
+        c.swarm(*command(said, "volume move"), "--detach", "moved", standby.name)
+        said = problem(c, "volume-not-drained", "volume left would stay behind")
+        assert "also in later outages" in said, said
+        c.swarm("service", "update", "--detach", label(said, "new"), "left")
+        wait_log("moved", primary, standby)
+        wait_log("left", standby)
+        same(primary.sh(f"cat {STATE}/volumes/left/_data/log"), primary.name)
+        c.swarm("node", "update", "--availability", "active", primary.name)
+
+
+@scenario
+def remedy_restores_a_damaged_volume(c, db):
+    primary, _ = db.deploy("16M")
+    with db.paused():
+        repository = quick_repository(f"{primary.disk}.backups")
+        c.swarm("snapshot", "schedule", "--env-file", "-", "--cron", NEVER, str(repository),
+                text=f"RESTIC_PASSWORD='{PASSWORD}'")
+        said = c.attempt("snapshot", "create", seconds=300)[1]  # it is partial, because only workers have the image
+        assert f"{VOLUME}: saved" in said, said
+        damage_file_system(c, primary)
+        further, = c.add_nodes("ext4")
+        said = problem(c, "volume-unavailable", "needs a further node")
+        c.swarm(*command(said, "volume restore", NODE=further.name), seconds=300)
+    db.wait_commits(further)
+    db.volume_id = c.volume(VOLUME)["ID"]
+
+
+@scenario
+def remedies_promote_a_stale_and_a_diverged_copy(c, db):
+    """The copy diverges because the cluster state is restored from before its promotion."""
+    primary, standby = db.deploy("16M")
+    state = f"{primary.disk}.state"
+    with db.paused():
+        standby.shut_down()
+        c.wait_state(VOLUME, "single", primary)
+        key = c.swarm("backup", state)
+        primary.cut_power()
+        c.boot(standby)
+        c.wait_ready(standby)
+        promote = command(problem(c, "volume-unavailable", "volume promote"), "volume promote")
+        wait_for("the standby's report and the promotion", lambda: c.swarm(*promote) is not None, 60)
+    db.wait_commits(standby)
+    with db.paused():
+        standby.cut_power()
+        c.swarm("leave", "--force")
+        c.swarm("restore", state, text=key)
+        c.boot(primary)
+        c.wait_state(VOLUME, "single", primary)
+        c.boot(standby)
+        c.swarm(*command(problem(c, "volume-conflict"), "volume promote", NODE=standby.name))
+        c.wait_state(VOLUME, primary=standby)
 
 
 def play(machines, function):
