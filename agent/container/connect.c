@@ -118,13 +118,18 @@ static void finish(struct ctr_connect *j, const struct sw_err *err)
 
 static void begin(struct ctr_connect *j);
 
+static void reset(struct ctr_connect *j)
+{
+    j->in_progress = false;
+    sw_free(sw_steal(j->files.hosts));
+    sw_free(sw_steal(j->files.resolv_conf));
+}
+
 /* Turn @j into a refresh, so that the interfaces match the saved configuration again. */
 static void revert(struct ctr_connect *j, const struct sw_err *why)
 {
     j->failure = *why;
-    j->in_progress = false;
-    sw_free(sw_steal(j->files.hosts));
-    sw_free(sw_steal(j->files.resolv_conf));
+    reset(j);
     begin(j);
 }
 
@@ -154,18 +159,34 @@ static void save(struct ctr_connect *j, const struct net_result *r)
         finish(j, &err);
 }
 
+/* A refresh has nothing left to do in a container that was removed. */
+static struct sw_err result_after_removal(const struct ctr_connect *j)
+{
+    struct sw_err err = j->failure;
+
+    if (!is_refresh(j))
+        (void)sw_err_set(&err, SW_E_CANCELED, "the container is gone");
+    return err;
+}
+
 static void on_changed(void *arg, const struct net_result *r, const struct sw_err *err)
 {
     struct ctr_connect *j = arg;
     struct ctr *ctr = j->ctr;
-    struct sw_err local = *err;
 
-    if (ctr->stage == CTR_FREED && err->code == 0)
-        (void)sw_err_set(&local, SW_E_CANCELED, "the container is gone");
-    if (local.code != 0)
-        finish(j, &local);
-    else
+    if (ctr->stage == CTR_FREED) {
+        const struct sw_err result = result_after_removal(j);
+
+        finish(j, &result);
+    } else if (err->code == 0) {
         save(j, r);
+    } else if (net_result_of(ctr->table->o.net, ctr->id) == NULL) {
+        /* It has exited meanwhile, so proceed as if the request had come after that. */
+        reset(j);
+        ctr_connects_resume(ctr);
+    } else {
+        finish(j, err);
+    }
     ctr_unref(ctr);
 }
 
@@ -246,17 +267,15 @@ void ctr_refresh_networks(struct ctr *ctr, void (*done)(void *arg, const struct 
 
 void ctr_connects_cancel(struct ctr *ctr)
 {
-    struct sw_err err;
-
-    (void)sw_err_set(&err, SW_E_CANCELED, "the container is gone");
     sw_list_each_safe(l, &ctr->connects)
     {
         struct ctr_connect *j = sw_list_entry(l, struct ctr_connect, link);
+        const struct sw_err err = result_after_removal(j);
 
         if (j->in_progress)
             continue; /* on_changed() completes it */
         sw_list_del(&j->link);
-        j->done(j->arg, &err);
+        j->done(j->arg, err.code != 0 ? &err : NULL);
         connect_free(j);
     }
 }

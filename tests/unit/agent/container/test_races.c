@@ -182,6 +182,41 @@ static void rename_during_a_connect_is_kept(void **state)
     assert_true(ctr_is_connected(info().spec, &lan));
 }
 
+static void exit_during_a_refresh(struct world *w, bool auto_remove)
+{
+    start_container(false, auto_remove);
+    world_settle(w);
+    ctr_refresh_networks(the_ctr(), on_done, NULL);
+    world_exit(&w->sandbox[0], 0);
+    world_settle(w);
+    assert_int_equal(t.succeeded, 2);
+}
+
+static void link_removal_succeeds_if_the_container_exits(void **state)
+{
+    exit_during_a_refresh(*state, false);
+}
+
+static void link_removal_succeeds_if_the_container_exits_and_is_removed(void **state)
+{
+    exit_during_a_refresh(*state, true);
+}
+
+static void network_connected_during_an_exit_is_attached_at_the_next_start(void **state)
+{
+    struct world *w = *state;
+
+    start_container(false, false);
+    world_settle(w);
+    connect_to_lan();
+    world_exit(&w->sandbox[0], 0);
+    world_settle(w);
+    request(STANDALONE_START, 0);
+    world_settle(w);
+    assert_int_equal(t.succeeded, 3);
+    assert_int_equal(w->sandbox[0].n_networks, 1);
+}
+
 /* ---- restarts of the container --------------------------------------------------------------- */
 
 static void wait_ends_when_a_restarting_container_is_stopped(void **state)
@@ -356,6 +391,9 @@ int main(void)
         CASE(network_connected_during_the_start_is_attached),
         CASE(network_connected_during_adoption_is_attached),
         CASE(rename_during_a_connect_is_kept),
+        CASE(link_removal_succeeds_if_the_container_exits),
+        CASE(link_removal_succeeds_if_the_container_exits_and_is_removed),
+        CASE(network_connected_during_an_exit_is_attached_at_the_next_start),
         CASE(wait_ends_when_a_restarting_container_is_stopped),
         CASE(restart_with_a_signal_after_a_timed_out_stop_starts_once),
         CASE(auto_remove_applies_to_an_exit_right_after_a_restart),
