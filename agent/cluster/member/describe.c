@@ -55,6 +55,8 @@ static void add_images(const struct member *m, Swarm__V1__NodeDescription *d)
     for (size_t i = 0; i < image_count(m->with.images); i++) {
         const struct image *img = image_at(m->with.images, i);
 
+        if (image_is_step(img) && img->tagged_ns == 0 && img->digests.n == 0)
+            continue; /* it has never been more than build cache */
         add_image(d, img->manifest);
         for (size_t k = 0; k < img->names.n; k++)
             add_image(d, img->names.v[k]);
@@ -65,12 +67,26 @@ static void add_images(const struct member *m, Swarm__V1__NodeDescription *d)
                 add_image(d, at + 1);
         }
     }
-    if (size_of(d) > DESCRIPTION_BYTES_MAX) /* the leader drops the end of the list */
-        problem_set("image-list", 0, PROBLEM_WARNING,
-                    "it has more images and tags than it can report, so other nodes do not find "
-                    "its oldest ones: remove some, for example with \"swarm image prune --all\"");
-    else
+}
+
+/* The leader drops the end of a list that is too long, so such a list begins with the digests of the
+ * images that services need. They may be the oldest ones. */
+static void describe_images(const struct member *m, Swarm__V1__NodeDescription *d)
+{
+    add_images(m, d);
+    if (size_of(d) <= DESCRIPTION_BYTES_MAX) {
         problem_clear("image-list", 0);
+        return;
+    }
+    while (d->n_images > 0)
+        sw_free(d->images[--d->n_images]);
+    for (size_t i = 0; i < image_count(m->with.images); i++)
+        if (image_at(m->with.images, i)->needed)
+            add_image(d, image_at(m->with.images, i)->manifest);
+    add_images(m, d);
+    problem_set("image-list", 0, PROBLEM_WARNING,
+                "it has more images and tags than it can report, so other nodes do not find "
+                "its oldest ones: remove some, for example with \"swarm image prune --all\"");
 }
 
 struct task_volumes {
@@ -209,7 +225,7 @@ static void fill_description(struct member *m, Swarm__V1__NodeDescription *d)
     /* These get the room that is left. */
     add_volumes_and_problems(m, d);
     task_mounts_describe(m->with.mounts, d);
-    add_images(m, d);
+    describe_images(m, d);
 }
 
 Swarm__V1__NodeDescription *describe_node(void *arg)
