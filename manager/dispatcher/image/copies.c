@@ -162,7 +162,7 @@ json_t *image_copies_unpublished(struct dispatcher *d)
     image_copies_start(d);
     while (d->copies->queue == NULL && !load_some(d->copies))
         continue;
-    return unpublished_images(d->copies->inv);
+    return unpublished_images(d->copies->inv, image_index_get(d, NULL)->n > 0);
 }
 
 bool image_copies_is_missing(const struct dispatcher *d, const char *digest)

@@ -8,12 +8,14 @@
 #include "common/rules/image_ref.h"
 
 /* @name: a fully qualified reference to @image, of which only the repository is used. */
-static json_t *entry_for(json_t *by_digest, const struct inventory_image *image, const char *name)
+static json_t *entry_for(json_t *by_digest, const struct inventory_image *image, const char *name,
+                         bool truncated)
 {
     SW_CLEANUP(sw_free_ptr) char *repository = sw_strndup(name, strcspn(name, "@"));
     bool local = image->n_needs > 0 && image->origin == IMAGE_ORIGIN(LOCAL);
     bool pulled = image->n_needs > 0 && image->origin == IMAGE_ORIGIN(REGISTRY);
-    bool expected = image->n_ready > 0 || (image->n_needs > 0 && !sw_list_empty(&image->listings));
+    bool expected = image->n_ready > 0 || truncated ||
+                    (image->n_needs > 0 && (image->n_tags > 0 || !sw_list_empty(&image->listings)));
     char *tag = strrchr(repository, ':');
 
     if (tag != NULL && strchr(tag, '/') == NULL)
@@ -21,13 +23,14 @@ static json_t *entry_for(json_t *by_digest, const struct inventory_image *image,
     if (json_object_get(by_digest, image->key) == NULL)
         (void)json_object_set_new(
             by_digest, image->key,
-            json_pack("{s:s,s:s++,s:[],s:b,s:b,s:b}", "Digest", image->key, "Reference", repository,
-                      "@", image->key, "Names", "Local", local, "Expected",
-                      pulled ? image->n_ready > 0 : expected || local, "Pulled", pulled));
+            json_pack("{s:s,s:s++,s:[],s:b,s:b,s:b,s:b}", "Digest", image->key, "Reference",
+                      repository, "@", image->key, "Names", "Local", local, "Expected",
+                      pulled ? image->n_ready > 0 : expected || local, "Pulled", pulled, "Required",
+                      image->n_uses > 0 && !image->pulled));
     return json_object_get(by_digest, image->key);
 }
 
-json_t *unpublished_images(const struct inventory *inv)
+json_t *unpublished_images(const struct inventory *inv, bool truncated)
 {
     json_auto_t *by_digest = json_object();
     json_t *list = sw_allocated(json_array());
@@ -39,7 +42,7 @@ json_t *unpublished_images(const struct inventory *inv)
         if (image->n_needs == 0 || image->digest != NULL)
             continue;
         if (strncmp(image->key, "sha256:", strlen("sha256:")) == 0)
-            (void)entry_for(by_digest, image, image->reference);
+            (void)entry_for(by_digest, image, image->reference, truncated);
         else if (image->origin == IMAGE_ORIGIN(LOCAL))
             (void)json_array_append_new(list,
                                         json_pack("{s:s,s:[s],s:b}", "Reference", image->reference,
@@ -55,7 +58,7 @@ json_t *unpublished_images(const struct inventory *inv)
 
         if (target != NULL)
             (void)json_array_append_new(
-                json_object_get(entry_for(by_digest, target, image->key), "Names"),
+                json_object_get(entry_for(by_digest, target, image->key, truncated), "Names"),
                 json_string(sw_image_name_familiar(image->key)));
     }
     json_object_foreach(by_digest, digest, entry)

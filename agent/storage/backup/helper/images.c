@@ -62,6 +62,13 @@ static int save_image(struct backup *b, const json_t *candidate, Swarm__V1__Mani
     } else if (json_is_true(json_object_get(candidate, "Expected"))) {
         r = fetch_and_save(b, candidate, entry, err);
     } else {
+        /* This is no error, because a service that has never had a task looks the same. */
+        SW_CLEANUP(sw_free_ptr)
+        char *warning = sw_asprintf(
+            "%s was not saved, because no node has it: a restore needs it from a registry", name);
+
+        if (json_is_true(json_object_get(candidate, "Required")))
+            operation_warn(b->manifest, warning);
         return 0;
     }
     if (r == ITEM_SOURCE_FAILED)

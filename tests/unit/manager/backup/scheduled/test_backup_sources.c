@@ -26,7 +26,7 @@ static Swarm__V1__Service *service_with(const char *image)
 
 static bool is_required(const struct inventory *inv)
 {
-    json_auto_t *images = unpublished_images(inv);
+    json_auto_t *images = unpublished_images(inv, false);
 
     return json_is_true(json_object_get(json_array_get(images, 0), "Required"));
 }
@@ -100,8 +100,30 @@ static void image_of_a_registry_is_listed_as_pulled(void **state)
     (void)state;
     note_service(inv, NULL, s);
     inventory_set_origin(inv, SITE, IMAGE_ORIGIN(REGISTRY));
-    images = unpublished_images(inv);
+    images = unpublished_images(inv, false);
     assert_true(json_is_true(json_object_get(json_array_get(images, 0), "Pulled")));
+    inventory_free(inv);
+}
+
+static bool is_expected(const struct inventory *inv, bool truncated)
+{
+    json_auto_t *images = unpublished_images(inv, truncated);
+
+    return json_is_true(json_object_get(json_array_get(images, 0), "Expected"));
+}
+
+static void unlisted_image_is_expected_if_a_list_is_truncated(void **state)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__Service *s = service_with(
+        "site:1@sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef");
+    struct inventory *inv = inventory_new();
+
+    (void)state;
+    note_service(inv, NULL, s);
+    assert_true(is_required(inv));
+    assert_false(is_expected(inv, false));
+    assert_true(is_expected(inv, true));
     inventory_free(inv);
 }
 
@@ -128,6 +150,7 @@ int main(void)
         T(worker_tag_is_required_unless_a_node_has_pulled_it),
         T(worker_tag_of_the_previous_specification_is_not_required),
         T(image_of_a_registry_is_listed_as_pulled),
+        T(unlisted_image_is_expected_if_a_list_is_truncated),
         T(hosts_of_the_cluster_include_those_of_its_routes),
         T(replicated_volume_with_data_is_lost_when_its_primary_is_removed),
     };
