@@ -189,6 +189,8 @@ int main(int argc, char **argv)
 
     if (!sw_conf_program(&options_conf, sw_version, argc, argv, &o, &status))
         return status;
+    o.a.image_gc_min_age_set =
+        sw_conf_said(&options_conf, sw_conf_find(&options_conf, "image-gc-min-age"), &o);
     if (o.a.cgroup_parent == NULL)
         o.a.cgroup_parent = getenv("SWARM_CGROUP"); /* set by the systemd units */
     if (o.a.cgroup_parent == NULL)

@@ -496,9 +496,12 @@ static int build_images(struct agent *a, struct sw_err *err)
 
 static void build_image_gc(struct agent *a)
 {
+    const int64_t superseded_ns =
+        a->o.image_gc_min_age_set ? a->o.image_gc_min_age_ns : 15 * SW_NS_PER_S;
     const struct image_gc_options o = { .swarm = &a->swarm,
                                         .threshold_percent = (unsigned)a->o.image_gc_threshold,
                                         .min_age_ns = a->o.image_gc_min_age_ns,
+                                        .superseded_min_age_ns = superseded_ns,
                                         .on_removed = describe_again,
                                         .pull = pull_image,
                                         .arg = a };

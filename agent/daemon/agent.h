@@ -56,6 +56,7 @@ struct agent_options { /* all borrowed */
     int64_t disk_warning_threshold; /* percent */
     int64_t image_gc_threshold;     /* percent of the disk; see image/gc/gc.h */
     int64_t image_gc_min_age_ns;
+    bool image_gc_min_age_set;      /* by the user */
     const char *reported_version;   /* see api.h; NULL or "": none */
     int64_t system_memory_bytes;    /* that tasks cannot reserve */
     int64_t audit_log_bytes;        /* see audit/audit.h */

@@ -323,14 +323,15 @@ static const struct sw_opt rows[] = {
       .def = "85",
       .max = 100,
       .help = "Disk usage above which the node removes unused images that it fetched for tasks, "
-              "least recently used first; 100 turns this off" },
+              "least recently used first; 100 turns this off, and also keeps superseded builds" },
     { .name = "image-gc-min-age",
       .type = SW_OPT_DURATION,
       .at = offsetof(struct options, a.image_gc_min_age_ns),
       .arg = "DURATION",
       .def = "2m",
       .max = INT64_MAX,
-      .help = "How long an image must have been unused before it is removed automatically" },
+      .help = "How long an image must have been unused before it is removed automatically; unless "
+              "this is set, a superseded build waits only 15s" },
     { .name = "drop-link-local",
       .type = SW_OPT_FLAG,
       .at = offsetof(struct options, a.drop_link_local),

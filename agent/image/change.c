@@ -34,6 +34,13 @@ int store_name(struct image_store *s, struct image *img, const char *full, struc
         if (other != img && remove_name(&other->names, full))
             *loser = other;
     }
+    if (*loser != NULL && (*loser)->deployed_in != 0) {
+        image_touch(s, (*loser)->id); /* a deploy may just have resolved the tag */
+        if (img->result && !img->needed) {
+            img->deployed_in = (*loser)->deployed_in;
+            img->awaits_deploy = true;
+        }
+    }
     img->tagged_ns = sw_now_ns();
     return 0;
 }

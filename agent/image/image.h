@@ -109,6 +109,10 @@ struct image {
     bool peer_built;  /* it came from another node, which knew it as the result of a build */
     bool needed;      /* the leader last said that a service needs it */
     int64_t used_ns;  /* of an automatic or built image: when it was last added or used */
+    /* Of a build: the KeepImagesRequest.state_id under which a service last needed it, or needed the
+     * build whose tag it took. 0: none. */
+    uint64_t deployed_in;
+    bool awaits_deploy; /* no service has needed it since it was last built or took that tag */
 };
 
 size_t image_count(const struct image_store *s);

@@ -35,7 +35,7 @@ static json_t *encode_image(const struct image *img)
     }
     return json_pack(
         "{s:s*, s:o*, s:o*, s:o*, s:o*, s:s*, s:o*, s:o*, s:s, s:s, s:s, s:I, s:I, s:I, s:I, s:s, "
-        "s:s, s:o, s:o, s:o, s:o*}",
+        "s:s, s:o, s:o, s:o, s:o*, s:o*, s:o*}",
         "parent", img->parent[0] != '\0' ? img->parent : NULL, "automatic",
         img->automatic ? json_true() : NULL, "peerPulled", img->peer_pulled ? json_true() : NULL,
         "peerBuilt", img->peer_built ? json_true() : NULL, "used",
@@ -46,7 +46,9 @@ static json_t *encode_image(const struct image *img)
         "created", (json_int_t)img->created_ns, "tagged", (json_int_t)img->tagged_ns, "arch",
         img->architecture, "os", img->os, "layers", layers, "names",
         encode_strings(img->names.v, img->names.n), "digests",
-        encode_strings(img->digests.v, img->digests.n), "needed", img->needed ? json_true() : NULL);
+        encode_strings(img->digests.v, img->digests.n), "needed", img->needed ? json_true() : NULL,
+        "deployedIn", img->deployed_in != 0 ? json_integer((json_int_t)img->deployed_in) : NULL,
+        "awaitsDeploy", img->awaits_deploy ? json_true() : NULL);
 }
 
 char *index_encode(struct image *const *images, size_t n)
@@ -140,6 +142,8 @@ static struct image *decode_image(json_t *o)
         img->peer_pulled = json_is_true(json_object_get(o, "peerPulled"));
         img->peer_built = json_is_true(json_object_get(o, "peerBuilt"));
         img->needed = json_is_true(json_object_get(o, "needed"));
+        img->deployed_in = (uint64_t)json_integer_value(json_object_get(o, "deployedIn"));
+        img->awaits_deploy = json_is_true(json_object_get(o, "awaitsDeploy"));
         img->used_ns = json_integer_value(json_object_get(o, "used"));
         if (img->manifest_type != NULL && img->architecture != NULL && img->os != NULL &&
             decode_layers(img, layers) == 0 && decode_strings(&img->names, names) == 0 &&

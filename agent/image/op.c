@@ -339,6 +339,8 @@ static int merge(struct image_op *op)
         img->peer_pulled = img->peer_pulled || op->peer_pulled;
         img->peer_built = img->peer_built || op->peer_built;
         img->automatic = op->automatic && (is_new || img->automatic);
+        if (!op->automatic)
+            img->deployed_in = 0; /* a user has stored it again */
         image_touch(op->store, img->id);
         r = merge_names(op, img, f);
         if (r < 0)

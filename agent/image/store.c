@@ -337,8 +337,10 @@ void image_mark_result(struct image_store *s, const char *id)
 {
     struct image *img = store_by_id(s, id);
 
-    if (img != NULL)
+    if (img != NULL) {
         img->used_ns = sw_now_ns();
+        img->awaits_deploy = img->deployed_in != 0 && !img->needed;
+    }
     if (img == NULL || (!img->automatic && (img->step == NULL || img->result)))
         return;
     img->result = img->step != NULL;

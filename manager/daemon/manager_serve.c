@@ -127,6 +127,7 @@ static void on_release_images(struct sw_rpc_stream *s, const uint8_t *bytes, siz
         sw_rpc_stream_fail(s, &err);
         return;
     }
+    reply.state_id = release_state_id(m->view);
     reply.removable = removable;
     reply.n_removable = req->n_images;
     sw_rpc_reply_msg(s, &reply.base);

@@ -18,17 +18,20 @@
 #define TICK_MS         5000
 #define PAUSE_TICKS_MAX 60u /* between two requests about the same candidates */
 
+/* A node asks less and less often, until its candidates change. */
+struct backoff {
+    uint64_t candidates_hash;
+    unsigned pause_ticks;
+    unsigned ticks_left;
+};
+
 struct image_gc {
     struct image_gc_options o;
     struct sw_timer tick;
     struct sw_err stopped; /* has a code after image_gc_stop() */
     struct sw_list runs;
     struct image_gc_run *run; /* the automatic run in progress, or NULL */
-    /* A node that stays above the threshold asks less and less often, until its candidates
-     * change. */
-    uint64_t candidates_hash;
-    unsigned pause_ticks;
-    unsigned ticks_left;
+    struct backoff for_space, for_superseded;
 };
 
 const struct image_gc_options *gc_options(const struct image_gc *gc, struct sw_err *err)
@@ -74,31 +77,31 @@ static void touch_images_in_use(struct image_store *s)
 }
 
 /* Return: 0 if there are no candidates. */
-static uint64_t hash_candidates(const struct image_store *s, int64_t used_before_ns)
+static uint64_t hash_candidates(const struct image_store *s, const struct gc_goal *goal)
 {
     uint64_t hash = 0;
 
     for (size_t i = 0; i < s->n_images; i++)
-        if (gc_is_candidate(s, s->images[i], used_before_ns))
+        if (gc_is_candidate(s, s->images[i], goal))
             hash += sw_hash_bytes(s->images[i]->id, IMAGE_DIGEST_LEN);
     return hash;
 }
 
-static bool is_run_due(struct image_gc *gc, int64_t used_before_ns)
+static bool is_run_due(struct backoff *b, const struct image_store *s, const struct gc_goal *goal)
 {
-    uint64_t hash = hash_candidates(gc->o.swarm->images, used_before_ns);
+    uint64_t hash = hash_candidates(s, goal);
 
-    if (hash != gc->candidates_hash)
-        gc->pause_ticks = gc->ticks_left = 0;
-    gc->candidates_hash = hash;
+    if (hash != b->candidates_hash)
+        b->pause_ticks = b->ticks_left = 0;
+    b->candidates_hash = hash;
     if (hash == 0)
         return false;
-    if (gc->ticks_left > 0) {
-        gc->ticks_left--;
+    if (b->ticks_left > 0) {
+        b->ticks_left--;
         return false;
     }
-    gc->ticks_left = gc->pause_ticks;
-    gc->pause_ticks = SW_MIN(2 * gc->pause_ticks + 1, PAUSE_TICKS_MAX);
+    b->ticks_left = b->pause_ticks;
+    b->pause_ticks = SW_MIN(2 * b->pause_ticks + 1, PAUSE_TICKS_MAX);
     return true;
 }
 
@@ -112,6 +115,14 @@ static void on_run_done(void *arg, const struct image_gc_result *result, const s
         log_warn("the disk is above the threshold, but unused images are kept: %s", err->msg);
 }
 
+static void on_superseded_done(void *arg, const struct image_gc_result *result,
+                               const struct sw_err *err)
+{
+    if (err != NULL) /* normal on a node that has left its cluster */
+        log_debug("superseded builds are kept: %s", err->msg);
+    on_run_done(arg, result, NULL);
+}
+
 static void on_tick(void *arg)
 {
     struct image_gc *gc = arg;
@@ -119,6 +130,11 @@ static void on_tick(void *arg)
     struct gc_goal goal = { .used_before_ns = sw_now_ns() - gc->o.min_age_ns,
                             .done = on_run_done,
                             .arg = gc };
+    const struct gc_goal superseded = { .bytes = UINT64_MAX,
+                                        .used_before_ns = sw_now_ns() - gc->o.superseded_min_age_ns,
+                                        .done = on_superseded_done,
+                                        .arg = gc,
+                                        .only_superseded = true };
 
     sw_timer_start(&gc->tick, TICK_MS);
     touch_images_in_use(s);
@@ -126,8 +142,10 @@ static void on_tick(void *arg)
     if (gc->run != NULL || s->sweep_wanted || s->sweeping)
         return;
     goal.bytes = excess_bytes(gc);
-    if (goal.bytes > 0 && is_run_due(gc, goal.used_before_ns))
+    if (goal.bytes > 0 && is_run_due(&gc->for_space, s, &goal))
         gc->run = gc_run_start(&gc->o, &gc->runs, &goal);
+    else if (gc->o.threshold_percent < 100 && is_run_due(&gc->for_superseded, s, &superseded))
+        gc->run = gc_run_start(&gc->o, &gc->runs, &superseded);
 }
 
 struct image_gc *image_gc_new(const struct image_gc_options *o)
@@ -156,7 +174,7 @@ void image_gc_free(struct image_gc *gc)
 int image_gc_collect(struct image_gc *gc, bool only_fetched, struct image_gc_run **out,
                      image_gc_done *done, void *arg, struct sw_err *err)
 {
-    const struct gc_goal goal = { UINT64_MAX, INT64_MAX, done, arg, true, only_fetched };
+    const struct gc_goal goal = { UINT64_MAX, INT64_MAX, done, arg, true, only_fetched, false };
 
     if (gc->stopped.code != 0)
         return sw_err_set(err, gc->stopped.code, "%s", gc->stopped.msg);

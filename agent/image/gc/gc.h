@@ -8,6 +8,10 @@
  * (manager/dispatcher/image/release.h). The run removes those until enough space is free. Without a
  * reply it removes nothing.
  *
+ * Superseded builds go however empty the disk is: those that were deployed (image.deployed_in) and have
+ * no tag any more. Such a build may exist nowhere else, so only the cluster state that once needed it
+ * can release it. A restored state, another cluster and a leader of an earlier release cannot.
+ *
  * Loop thread only. */
 #ifndef SWARM_AGENT_IMAGE_GC_GC_H
 #define SWARM_AGENT_IMAGE_GC_GC_H
@@ -15,6 +19,9 @@
 #include "agent/image/peer/locate.h"
 
 #define IMAGE_GC_MARGIN_PERCENT 5 /* a run frees space down to this far below the threshold */
+/* A deploy builds all its images before it updates a service, and another deploy may take their tags
+ * meanwhile. A build that no service has needed yet is not superseded for this long. */
+#define IMAGE_GC_DEPLOY_WAIT_S 86400
 
 struct image_gc;     /* opaque */
 struct image_gc_run; /* opaque */
@@ -23,6 +30,7 @@ struct image_gc_options {
     const struct image_swarm *swarm; /* borrowed: the loop, the store and the way to the leader */
     unsigned threshold_percent;      /* of the file system; 100 turns automatic runs off */
     int64_t min_age_ns;              /* automatic runs keep images that were used more recently */
+    int64_t superseded_min_age_ns;   /* the same for superseded builds */
     /** on_removed() - images have left the store, possibly before its index is written. */
     void (*on_removed)(void *arg);
     /** pull() - get @reference from another node or else from its registry, with the credentials of

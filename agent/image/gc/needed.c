@@ -12,16 +12,31 @@
 
 /* ---- METHOD_KEEP_IMAGES ---- */
 
-static void set_needed(struct image_store *s, const struct sw_map *by_id)
+/* Return: whether @img has changed. */
+static bool mark_deployed(struct image *img, uint64_t state_id)
+{
+    if (!image_is_built(img) || state_id == 0 ||
+        (img->deployed_in == state_id && !img->awaits_deploy))
+        return false;
+    img->deployed_in = state_id;
+    img->awaits_deploy = false;
+    return true;
+}
+
+static void set_needed(struct image_store *s, const struct sw_map *by_id, uint64_t state_id)
 {
     struct sw_err ignored;
     bool changed = false;
 
     for (size_t i = 0; i < s->n_images; i++) {
-        bool needed = sw_strmap_get(by_id, s->images[i]->id) != NULL;
+        struct image *img = s->images[i];
+        bool needed = sw_strmap_get(by_id, img->id) != NULL;
 
-        changed = changed || needed != s->images[i]->needed;
-        s->images[i]->needed = needed;
+        if (img->needed && !needed && img->deployed_in != 0)
+            image_touch(s, img->id);
+        if ((needed && mark_deployed(img, state_id)) || needed != img->needed)
+            changed = true;
+        img->needed = needed;
     }
     /* If the write fails, the marks stay in memory and the next write includes them. */
     if (changed)
@@ -56,7 +71,7 @@ void image_on_keep_call(struct sw_rpc_stream *s, const uint8_t *bytes, size_t le
                 : SWARM__V1__KEEP_IMAGES_REPLY__ORIGIN__LOCAL;
         sw_strmap_set(&by_id, img->id, img);
     }
-    set_needed(o->swarm->images, &by_id);
+    set_needed(o->swarm->images, &by_id, req->state_id);
     sw_rpc_reply_msg(s, &reply.base);
     sw_free(reply.origins);
 }

@@ -13,6 +13,7 @@
 #include "agent/image/store.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/base/time.h"
 #include "common/io/timer.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
@@ -41,16 +42,21 @@ struct image_gc_run {
     struct candidate candidates[];
 };
 
-bool gc_is_candidate(const struct image_store *s, const struct image *img, int64_t used_before_ns)
+/* A build that never had a tag here is one that its user refers to by its ID. */
+static bool is_superseded(const struct image *img)
 {
-    return (img->automatic || (img->result && img->names.n == 0)) &&
-           img->used_ns <= used_before_ns && !image_is_used(s, img);
+    return img->deployed_in != 0 && !img->needed && img->names.n == 0 &&
+           (img->automatic || img->tagged_ns != 0) &&
+           (!img->awaits_deploy ||
+            img->used_ns <= sw_now_ns() - IMAGE_GC_DEPLOY_WAIT_S * SW_NS_PER_S);
 }
 
-static bool matches_goal(const struct image_store *s, const struct image *img,
-                         const struct gc_goal *goal)
+bool gc_is_candidate(const struct image_store *s, const struct image *img,
+                     const struct gc_goal *goal)
 {
-    return (img->automatic || !goal->only_fetched) && gc_is_candidate(s, img, goal->used_before_ns);
+    return (img->automatic || (img->result && img->names.n == 0 && !goal->only_fetched)) &&
+           (!goal->only_superseded || is_superseded(img)) && img->used_ns <= goal->used_before_ns &&
+           !image_is_used(s, img);
 }
 
 static struct image *find_candidate(const struct image_gc_run *run, const char *id)
@@ -58,7 +64,7 @@ static struct image *find_candidate(const struct image_gc_run *run, const char *
     const struct image_store *s = run->o->swarm->images;
     struct image *img = store_by_id(s, id);
 
-    return img != NULL && matches_goal(s, img, &run->goal) ? img : NULL;
+    return img != NULL && gc_is_candidate(s, img, &run->goal) ? img : NULL;
 }
 
 /* ---- ending ---- */
@@ -146,7 +152,8 @@ static uint64_t exclusive_bytes(const struct image_store *s, const struct image 
 
 /* An image that has gained a name or a digest since the request was fetched again for a task, and
  * the leader has not checked that reference. */
-static int remove_image(struct image_gc_run *run, const Swarm__V1__UnusedImage *asked)
+static int remove_image(struct image_gc_run *run, const Swarm__V1__UnusedImage *asked,
+                        uint64_t state_id)
 {
     struct image_store *s = run->o->swarm->images;
     const char *id = asked->digests[0];
@@ -155,6 +162,8 @@ static int remove_image(struct image_gc_run *run, const Swarm__V1__UnusedImage *
     uint64_t bytes;
 
     if (img == NULL || img->names.n > asked->n_names || img->digests.n >= asked->n_digests)
+        return 0;
+    if (run->goal.only_superseded && img->deployed_in != state_id)
         return 0;
     bytes = exclusive_bytes(s, img);
     if (image_remove(s, id, true, &removed, NULL, NULL, &run->err) < 0)
@@ -179,7 +188,7 @@ static int apply_reply(struct image_gc_run *run, const uint8_t *bytes, size_t le
         return sw_err_set(&run->err, SW_E_PROTOCOL, "the leader's reply does not fit the request");
     for (size_t i = 0; r == 0 && i < reply->n_removable && run->result.bytes < run->goal.bytes; i++)
         if (reply->removable[i])
-            r = remove_image(run, run->batch->images[i]);
+            r = remove_image(run, run->batch->images[i], reply->state_id);
     if (run->result.images > before)
         run->o->on_removed(run->o->arg);
     return r;
@@ -213,6 +222,7 @@ static void fill_batch(struct image_gc_run *run)
     pb_free(run->batch);
     run->batch = pb_new(&swarm__v1__release_images_request__descriptor);
     run->batch->by_user = run->goal.by_user;
+    run->batch->superseded = run->goal.only_superseded;
     while (run->next < run->n_candidates && run->batch->n_images < BATCH_IMAGES) {
         const struct image *img = find_candidate(run, run->candidates[run->next++].id);
 
@@ -284,7 +294,7 @@ struct image_gc_run *gc_run_start(const struct image_gc_options *o, struct sw_li
     for (size_t i = 0; i < s->n_images; i++) {
         struct candidate *c = &run->candidates[run->n_candidates];
 
-        if (!matches_goal(s, s->images[i], goal))
+        if (!gc_is_candidate(s, s->images[i], goal))
             continue;
         memcpy(c->id, s->images[i]->id, sizeof(c->id));
         c->used_ns = s->images[i]->used_ns;

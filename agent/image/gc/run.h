@@ -14,6 +14,7 @@ struct gc_goal {
     void *arg;
     bool by_user;
     bool only_fetched; /* the builds of this node stay */
+    bool only_superseded;
 };
 
 /** gc_options() - Return: those of @gc, borrowed; NULL with SW_E_CANCELED after image_gc_stop(). */
@@ -22,8 +23,9 @@ const struct image_gc_options *gc_options(const struct image_gc *gc, struct sw_e
  * @img->digests. */
 void gc_add_to_batch(Swarm__V1__ReleaseImagesRequest *batch, const struct image *img);
 
-/** gc_is_candidate() - whether @img is automatic or an untagged build, and unused since @used_before_ns. */
-bool gc_is_candidate(const struct image_store *s, const struct image *img, int64_t used_before_ns);
+/** gc_is_candidate() - whether @img is automatic or an untagged build, is unused, and matches @goal. */
+bool gc_is_candidate(const struct image_store *s, const struct image *img,
+                     const struct gc_goal *goal);
 
 /** gc_run_start() - like image_gc_collect(). @o is borrowed, and the run is in the list @runs, until
  * it ends. @goal is copied. */

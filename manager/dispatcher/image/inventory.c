@@ -286,6 +286,16 @@ static bool has_version(const Swarm__V1__Service *s, ProtobufCBinaryData spec, u
     return false;
 }
 
+/* @text and @digest are as for count_reference(). */
+static void count_version(struct inventory *inv, const char *text, const char *digest, bool add)
+{
+    const char *pinned = strstr(text, "sha256:");
+    struct inventory_image *image = entry_get(inv, pinned != NULL ? pinned : digest);
+
+    image->n_versions = add ? image->n_versions + 1 : image->n_versions - 1;
+    entry_changed(inv, image);
+}
+
 /* Counts the versions that @s has and @other lacks, so most changes of a service decode none. */
 static void count_versions(struct inventory *inv, const Swarm__V1__Service *s,
                            const Swarm__V1__Service *other, bool add)
@@ -294,9 +304,7 @@ static void count_versions(struct inventory *inv, const Swarm__V1__Service *s,
         SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = NULL;
         const Swarm__V1__SpecHistoryEntry *e = s->spec_history[i];
         const Swarm__V1__ContainerSpec *c;
-        struct inventory_image *image;
         struct sw_err ignored;
-        const char *digest;
 
         if (e->spec.len == 0 || has_version(other, e->spec, e->number) ||
             pb_unpack(&swarm__v1__service_spec__descriptor, e->spec.data, e->spec.len, &spec,
@@ -304,10 +312,10 @@ static void count_versions(struct inventory *inv, const Swarm__V1__Service *s,
             spec->task == NULL || spec->task->container == NULL)
             continue;
         c = spec->task->container;
-        digest = strstr(c->image, "sha256:");
-        image = entry_get(inv, digest != NULL ? digest : c->image_digest);
-        image->n_versions = add ? image->n_versions + 1 : image->n_versions - 1;
-        entry_changed(inv, image);
+        count_version(inv, c->image, c->image_digest, add);
+        for (size_t k = 0; k < c->n_mounts; k++)
+            if (c->mounts[k]->type == SWARM__V1__MOUNT__TYPE__IMAGE)
+                count_version(inv, c->mounts[k]->source, "", add);
     }
 }
 

@@ -3,6 +3,7 @@
 
 #include "common/base/alloc.h"
 #include "common/io/timer.h"
+#include "manager/dispatcher/image/release.h"
 #include "manager/dispatcher/session.h"
 #include "proto/pb.h"
 
@@ -98,6 +99,7 @@ static void call_start(struct keep_calls *all, const struct inventory_node *node
 
     *c = (struct call){ .all = all, .node = node->key, .message = request_for(node) };
     sw_map_set(&all->by_node, node->key, c);
+    c->message->state_id = release_state_id(all->d->view);
     o.message = c->message;
     node_request_start(&c->request, &o);
 }

@@ -55,13 +55,15 @@ static bool is_obsolete_build(struct dispatcher *d, const Swarm__V1__UnusedImage
     return !image_copies_is_reachable(d, image->manifest, !by_user);
 }
 
-static void add_image(struct review *r, const Swarm__V1__UnusedImage *image, bool by_user)
+static void add_image(struct review *r, const Swarm__V1__UnusedImage *image,
+                      const Swarm__V1__ReleaseImagesRequest *req)
 {
     struct verdict *v = &r->verdicts[r->n++];
+    const bool obsolete = is_obsolete_build(r->d, image, req->by_user);
 
     *v = (struct verdict){ .image = image,
-                           .has_copy =
-                               image->in_registry || is_obsolete_build(r->d, image, by_user) };
+                           .in_use = req->superseded && !obsolete,
+                           .has_copy = image->in_registry || obsolete };
     add_reference(r, v, image->manifest);
     for (size_t i = 0; i < image->n_digests; i++)
         add_reference(r, v, image->digests[i]);
@@ -154,6 +156,15 @@ static void mark_copies(struct review *r, const struct session *asker, bool for_
     }
 }
 
+uint64_t release_state_id(const struct view *v)
+{
+    const Swarm__V1__Cluster *c = view_cluster(v);
+
+    if (c == NULL)
+        return 0;
+    return c->restored_ns != 0 ? c->restored_ns : c->meta->created_ns;
+}
+
 int release_images(struct dispatcher *d, uint64_t node, const Swarm__V1__ReleaseImagesRequest *req,
                    protobuf_c_boolean *removable, struct sw_err *err)
 {
@@ -168,7 +179,7 @@ int release_images(struct dispatcher *d, uint64_t node, const Swarm__V1__Release
         return sw_err_set(err, SW_E_INVALID, "more than %u images", RELEASE_IMAGES_MAX);
     sw_map_init(&r.by_reference);
     for (size_t i = 0; i < req->n_images; i++)
-        add_image(&r, req->images[i], req->by_user);
+        add_image(&r, req->images[i], req);
     if (req->for_prune) {
         for (size_t i = 0; i < r.n; i++)
             removable[i] = !r.verdicts[i].in_use;

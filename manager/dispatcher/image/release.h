@@ -6,6 +6,7 @@
  * An image that no registry is known to have must
  * also stay unless another node keeps a copy, or the request is for a user's prune. The last copy of a
  * build may go once no tag refers to it and, in an automatic run, no version in a service's history.
+ * A request for superseded builds, which comes however empty the disk is, is granted only for those.
  *
  * How it works. Two nodes with the last two copies may ask at the same time, and a node's
  * description lists an image for a moment after its removal. The leader therefore remembers what it
@@ -37,5 +38,9 @@ struct released_images {
  */
 int release_images(struct dispatcher *d, uint64_t node, const Swarm__V1__ReleaseImagesRequest *req,
                    protobuf_c_boolean *removable, struct sw_err *err);
+
+/** release_state_id() - identifies the cluster and its last restore; 0 without a cluster. A state with
+ * another ID may lack the service that needs a build, so it cannot declare that build superseded. */
+uint64_t release_state_id(const struct view *v);
 
 #endif

@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "agent/image/gc/gc.h"
+#include "agent/image/gc/needed.h"
 #include "agent/image/op.h"
 #include "proto/pb.h"
 #include "swarm/v1/disk.pb-c.h"
@@ -21,11 +22,16 @@
 #define DISK_BYTES 4000000
 #define TICK_MS    5000
 #define MIN_AGE_MS 60000
+#define STATE_ID   7
+
+#define DEPLOY_WAIT_MS UINT64_C(86400000)
 
 static struct world {
     struct image_swarm swarm;
     struct image_gc *gc;
     unsigned used_percent;
+    unsigned threshold_percent;
+    uint64_t state_id;
     bool no_leader;
     unsigned requests;
     struct sw_rpc_call call; /* call.done is set while the leader owes a reply */
@@ -37,6 +43,13 @@ static struct world {
 
 int __wrap_statvfs(const char *path, struct statvfs *fs);
 void __wrap_sw_rpc_stream_cancel(struct sw_rpc_stream *s);
+void __wrap_sw_rpc_reply_msg(struct sw_rpc_stream *s, const ProtobufCMessage *m);
+
+void __wrap_sw_rpc_reply_msg(struct sw_rpc_stream *s, const ProtobufCMessage *m)
+{
+    (void)s;
+    (void)m;
+}
 
 int __wrap_statvfs(const char *path, struct statvfs *fs)
 {
@@ -81,7 +94,8 @@ static void on_collected(void *arg, const struct image_gc_result *result, const 
 static void start_gc(struct fixture *f)
 {
     const struct image_gc_options o = { .swarm = &w.swarm,
-                                        .threshold_percent = 85,
+                                        .threshold_percent = w.threshold_percent,
+                                        .superseded_min_age_ns = MIN_AGE_MS * SW_NS_PER_MS,
                                         .min_age_ns = MIN_AGE_MS * SW_NS_PER_MS,
                                         .on_removed = on_removed };
 
@@ -99,6 +113,8 @@ static void stop_gc(void)
 static int setup(void **state)
 {
     memset(&w, 0, sizeof(w));
+    w.threshold_percent = 85;
+    w.state_id = STATE_ID;
     test_clock_reset();
     assert_int_equal(fixture_setup(state), 0);
     start_gc(*state);
@@ -121,6 +137,8 @@ static void settle(struct fixture *f)
 static void pass(struct fixture *f, uint64_t ms)
 {
     settle(f);
+    for (; ms > MIN_AGE_MS; ms -= MIN_AGE_MS) /* one call fires a limited number of timers */
+        test_clock_pass(MIN_AGE_MS);
     test_clock_pass(ms);
 }
 
@@ -179,16 +197,26 @@ static void reply(struct fixture *f, const char *kept)
 
     assert_non_null(call.done);
     for (; m.n_removable < w.request->n_images; m.n_removable++) {
-        const char *name = w.request->images[m.n_removable]->names[0];
+        const Swarm__V1__UnusedImage *img = w.request->images[m.n_removable];
 
-        removable[m.n_removable] = strchr(kept, name[strlen("docker.io/library/")]) == NULL;
+        removable[m.n_removable] =
+            img->n_names == 0 || strchr(kept, img->names[0][strlen("docker.io/library/")]) == NULL;
     }
+    m.state_id = w.state_id;
     m.removable = removable;
     assert_int_equal(pb_pack(&m, &bytes), 0);
     w.call.done = NULL;
     call.done(bytes.data, bytes.len, NULL, call.arg);
     sw_buf_fini(&bytes);
     settle(f);
+}
+
+static void restart(struct fixture *f)
+{
+    stop_gc();
+    close_store(f);
+    open_store(f);
+    start_gc(f);
 }
 
 static void collect(struct fixture *f)
@@ -263,10 +291,7 @@ static void origin_and_last_use_survive_a_restart(void **state)
     store(f, 'u', false);
     fetch(f, "ab");
     image_touch(f->store, find(f, 'a')->id);
-    stop_gc();
-    close_store(f);
-    open_store(f);
-    start_gc(f);
+    restart(f);
     collect(f);
     assert_int_equal(w.request->n_images, 2);
     assert_string_equal(w.request->images[0]->names[0], "docker.io/library/b:1");
@@ -345,6 +370,147 @@ static void shutdown_ends_a_run(void **state)
     assert_null(w.call.done);
 }
 
+/* Stores the result of a build, with the tag "w:1" if @tagged. */
+static const struct image *build(struct fixture *f, char content, bool tagged)
+{
+    struct image_ref ref;
+    struct image *img = NULL;
+    const char *by_name;
+
+    store(f, content, false);
+    assert_int_equal(
+        store_find(f->store, (char[]){ content, ':', '1', '\0' }, &img, &by_name, &f->err), 0);
+    sw_strs_fini(&img->names);
+    img->tagged_ns = 0;
+    img->step = sw_strdup(img->id);
+    image_mark_result(f->store, img->id);
+    assert_int_equal(image_ref_parse(&ref, "w:1", &f->err), 0);
+    if (tagged)
+        assert_int_equal(image_tag(f->store, img->id, &ref, NULL, NULL, &f->err), 0);
+    settle(f);
+    return img;
+}
+
+/* The leader says that services need only @reference. */
+static void keep(struct fixture *f, const char *reference)
+{
+    Swarm__V1__KeepImagesRequest *m = pb_new(&swarm__v1__keep_images_request__descriptor);
+    struct sw_buf bytes = SW_BUF_INIT;
+
+    m->state_id = w.state_id;
+    pb_add(&m->n_images, &m->images, pb_new(&swarm__v1__needed_image__descriptor));
+    pb_set_string(&m->images[0]->reference, reference);
+    assert_int_equal(pb_pack(m, &bytes), 0);
+    image_on_keep_call(NULL, bytes.data, bytes.len, w.gc);
+    sw_buf_fini(&bytes);
+    pb_free(m);
+    settle(f);
+}
+
+/* Deploys two builds, and waits until the first is old enough. */
+static void supersede(struct fixture *f)
+{
+    keep(f, build(f, 'a', true)->id);
+    build(f, 'b', true);
+    pass(f, 2 * MIN_AGE_MS);
+    keep(f, "w:1");
+    pass(f, MIN_AGE_MS - TICK_MS);
+    assert_int_equal(w.requests, 0);
+    pass(f, 3 * TICK_MS);
+}
+
+static void superseded_build_is_removed_from_an_empty_disk(void **state)
+{
+    struct fixture *f = *state;
+
+    supersede(f);
+    assert_true(w.request->superseded);
+    assert_int_equal(w.request->n_images, 1);
+    reply(f, "");
+    assert_int_equal(image_count(f->store), 1);
+    assert_string_equal(present(f), "w");
+}
+
+static void superseded_build_is_kept_under_an_earlier_leader_and_after_a_restore(void **state)
+{
+    struct fixture *f = *state;
+
+    supersede(f);
+    w.state_id = 0;
+    reply(f, "");
+    w.state_id = STATE_ID + 1;
+    keep(f, "w:1");
+    pass(f, 2 * TICK_MS);
+    reply(f, "");
+    assert_int_equal(image_count(f->store), 2);
+}
+
+static void superseded_build_is_kept_with_a_threshold_of_100(void **state)
+{
+    struct fixture *f = *state;
+
+    w.threshold_percent = 100;
+    restart(f);
+    supersede(f);
+    assert_int_equal(w.requests, 0);
+}
+
+static void superseded_build_is_kept_while_a_container_uses_it(void **state)
+{
+    struct fixture *f = *state;
+
+    f->user = "container";
+    supersede(f);
+    assert_int_equal(w.requests, 0);
+}
+
+static void builds_that_no_service_used_are_kept(void **state)
+{
+    struct fixture *f = *state;
+
+    build(f, 'a', true);
+    build(f, 'b', true);
+    pass(f, 2 * DEPLOY_WAIT_MS);
+    assert_int_equal(w.requests, 0);
+}
+
+static void deployed_build_that_never_had_a_tag_is_kept(void **state)
+{
+    struct fixture *f = *state;
+
+    keep(f, build(f, 'a', false)->id);
+    keep(f, "other:1");
+    pass(f, 2 * MIN_AGE_MS);
+    assert_int_equal(w.requests, 0);
+}
+
+static void build_that_loses_its_tag_before_its_deploy_is_kept_for_a_day(void **state)
+{
+    struct fixture *f = *state;
+
+    keep(f, build(f, 'a', true)->id);
+    build(f, 'b', true);
+    build(f, 'c', true);
+    restart(f);
+    pass(f, DEPLOY_WAIT_MS - TICK_MS);
+    assert_int_equal(w.requests, 0);
+    pass(f, 3 * TICK_MS);
+    reply(f, "");
+    assert_int_equal(image_count(f->store), 2);
+}
+
+static void superseded_build_that_is_built_again_waits_for_its_deploy(void **state)
+{
+    struct fixture *f = *state;
+
+    supersede(f);
+    image_mark_result(f->store, w.request->images[0]->digests[0]);
+    reply(f, "");
+    pass(f, 2 * MIN_AGE_MS);
+    assert_int_equal(w.requests, 1);
+    assert_int_equal(image_count(f->store), 2);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -360,6 +526,14 @@ int main(void)
         TEST(a_reply_of_the_wrong_length_removes_nothing),
         TEST(failed_and_canceled_runs_remove_nothing),
         TEST(shutdown_ends_a_run),
+        TEST(superseded_build_is_removed_from_an_empty_disk),
+        TEST(superseded_build_is_kept_under_an_earlier_leader_and_after_a_restore),
+        TEST(superseded_build_is_kept_with_a_threshold_of_100),
+        TEST(superseded_build_is_kept_while_a_container_uses_it),
+        TEST(builds_that_no_service_used_are_kept),
+        TEST(deployed_build_that_never_had_a_tag_is_kept),
+        TEST(build_that_loses_its_tag_before_its_deploy_is_kept_for_a_day),
+        TEST(superseded_build_that_is_built_again_waits_for_its_deploy),
     };
 
     (void)signal(SIGPIPE, SIG_IGN);

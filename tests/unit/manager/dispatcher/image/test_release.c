@@ -28,6 +28,7 @@ static struct {
     struct model m;
     struct dispatcher *d;
     uint64_t node[NODES];
+    bool superseded; /* the request is for a superseded build */
 } f;
 
 static int setup(void **state)
@@ -92,7 +93,8 @@ static bool may_remove(unsigned node, bool in_registry)
     image.digests = (char *[]){ TEXT(ID), TEXT(MANIFEST), TEXT(INDEX) };
     image.n_digests = 3;
     image.names = (char *[]){ TEXT(NAME) };
-    image.n_names = 1;
+    image.n_names = f.superseded ? 0 : 1;
+    image.untagged_build = req.superseded = f.superseded;
     image.in_registry = in_registry;
     req.images = (Swarm__V1__UnusedImage *[]){ &image };
     req.n_images = 1;
@@ -227,6 +229,49 @@ static void a_node_without_a_session_is_refused(void **state)
     assert_int_equal(release_images(f.d, 0, &req, NULL, &err), SW_E_UNAVAILABLE);
 }
 
+/* @earlier: owned. */
+static Swarm__V1__Service *service_with_history(Swarm__V1__Service *earlier)
+{
+    Swarm__V1__Service *s = service_of("other");
+    Swarm__V1__SpecHistoryEntry *e = pb_new(&swarm__v1__spec_history_entry__descriptor);
+    struct sw_buf bytes = SW_BUF_INIT;
+
+    assert_int_equal(pb_pack(earlier->spec, &bytes), 0);
+    pb_set_bytes(&e->spec, bytes.data, bytes.len);
+    pb_add(&s->n_spec_history, &s->spec_history, e);
+    sw_buf_fini(&bytes);
+    pb_free(earlier);
+    return s;
+}
+
+static void a_superseded_build_goes_only_if_nothing_refers_to_it(void **state)
+{
+    Swarm__V1__Service *mounting = service_of("other");
+    Swarm__V1__ContainerSpec *c = mounting->spec->task->container;
+
+    (void)state;
+    pb_add(&c->n_mounts, &c->mounts, pb_new(&swarm__v1__mount__descriptor));
+    c->mounts[0]->type = SWARM__V1__MOUNT__TYPE__IMAGE;
+    pb_set_string(&c->mounts[0]->source, "web@" MANIFEST);
+    f.superseded = true;
+    assert_true(is_kept_for(service_of("staging@" MANIFEST)));
+    assert_true(is_kept_for(service_with_history(service_of("web@" MANIFEST))));
+    assert_true(is_kept_for(service_with_history(mounting)));
+    assert_true(may_remove(WORKER, false));
+}
+
+static void a_restore_changes_the_state_id(void **state)
+{
+    const uint64_t before = release_state_id(f.m.view);
+    struct txn *x = model_begin(&f.m);
+    Swarm__V1__Cluster *c = txn_edit(x, view_after(f.m.view, VIEW_CLUSTER, 0));
+
+    (void)state;
+    c->restored_ns = before + 1;
+    model_commit(&f.m, x);
+    assert_int_not_equal(release_state_id(f.m.view), before);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -241,6 +286,8 @@ int main(void)
         TEST(a_copy_on_a_node_without_a_session_does_not_count),
         TEST(a_manager_keeps_a_tag_that_no_other_manager_has),
         TEST(a_node_without_a_session_is_refused),
+        TEST(a_superseded_build_goes_only_if_nothing_refers_to_it),
+        TEST(a_restore_changes_the_state_id),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
