@@ -205,3 +205,26 @@ def test_untagged_builds_are_removed_unless_a_rollback_needs_them(lab, tmp_path)
 
     wait_for("the warning", lambda: rollback_warns(2))
     assert not rollback_warns(6)
+
+
+@pytest.mark.slow
+def test_many_images_do_not_hide_the_old_image_of_a_service(tmp_path):
+    def is_known_as_local():
+        return any("old:1" in i["Names"] and i["Local"] for i in lab.api("GET", "/snapshots/images"))
+
+    lab = make_lab("hide", 1, images=())
+    try:
+        swarm(lab, "snapshot", "schedule", "--cron", "0 0 29 2 *", "-o", tmp_path / "key", tmp_path / "repository")
+        import_image(lab, tmp_path, "old")
+        lab.create("old", "old:1", SLEEP, replicas=0)
+        wait_for("the node's report", is_known_as_local)
+        import_image(lab, tmp_path, "new")
+        for i in range(220):
+            lab.api("POST", f"/images/new:1/tag?repo={'r' * 200}&tag=t{i:0100}")
+        wait_for("the problem", lambda: "image-list" in json.dumps(lab.nodes()), 90)
+        pid = lab.manager_pid(1)
+        lab.run("kill", 1, "swarm-manager")
+        wait_for("a new manager", lambda: lab.manager_pid(1) not in (None, pid))
+        wait_for("the report to the new manager", is_known_as_local, 90)
+    finally:
+        lab.down()
