@@ -44,6 +44,7 @@ struct agent_options { /* all borrowed */
     bool metrics_from_daemon_json; /* not fatal if it is in use */
     const char *userns_remap;      /* user whose subordinate IDs containers get; NULL: none */
     bool drop_link_local;          /* see net.h */
+    bool image_gc_min_age_set;     /* the user has set @image_gc_min_age_ns */
     const char *log_level;
     const char *log_driver;      /* default for containers that specify no log driver */
     const char *const *log_opts; /* "max-size=10m" */
@@ -56,7 +57,6 @@ struct agent_options { /* all borrowed */
     int64_t disk_warning_threshold; /* percent */
     int64_t image_gc_threshold;     /* percent of the disk; see image/gc/gc.h */
     int64_t image_gc_min_age_ns;
-    bool image_gc_min_age_set;      /* by the user */
     const char *reported_version;   /* see api.h; NULL or "": none */
     int64_t system_memory_bytes;    /* that tasks cannot reserve */
     int64_t audit_log_bytes;        /* see audit/audit.h */
