@@ -173,6 +173,12 @@ static void keep_waiting(struct attempt *a, const struct view_task *vt, uint64_t
     }
 }
 
+static void wait_because(struct attempt *a, const struct view_task *vt, const char *why)
+{
+    explain(a, vt, why, SIZE_MAX);
+    keep_waiting(a, vt, 0);
+}
+
 static void try_preassigned(struct attempt *a, const struct view_task *vt)
 {
     uint32_t node = nodes_find(&a->s->nodes, current(a, vt)->node);
@@ -189,47 +195,26 @@ static void try_preassigned(struct attempt *a, const struct view_task *vt)
         return;
     filter_explain(&a->f, &why);
     (void)shortage_summarize(&a->f, node, node + 1, &why);
-    explain(a, vt, sw_buf_str(&why), why.len + 1);
-    keep_waiting(a, vt, 0);
+    wait_because(a, vt, sw_buf_str(&why));
 }
 
-/* Return: true if the task has to wait for another one that still writes to its data. */
-static bool waits_for_writer(struct attempt *a, const struct view_task *vt)
+/* Return: true if the task has to wait, whichever node has room. Otherwise @primary is the node of its replicated
+ * volumes, or 0. */
+static bool is_held(struct attempt *a, const struct view_task *vt, uint64_t *primary,
+                    struct sw_buf *why)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
-
-    if (stopping_writers_check(&a->s->writers, &a->f, vt, a->now_ns, &why) != STOPPING_WRITERS_WAIT)
-        return false;
-    explain(a, vt, sw_buf_str(&why), SIZE_MAX);
-    keep_waiting(a, vt, 0);
-    return true;
-}
-
-static bool is_held(struct attempt *a, const struct view_task *vt)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
-
-    if (!restore_hold_applies(a->f.view, vt, &why) &&
-        (vt->service == NULL || !rename_holds(a->f.view, vt->service->s, &why)))
-        return false;
-    explain(a, vt, sw_buf_str(&why), SIZE_MAX);
-    keep_waiting(a, vt, 0);
-    return true;
-}
-
-/* Return: true if the task has to wait. Otherwise @primary is the node of its replicated volumes, or 0. */
-static bool waits_for_replica(struct attempt *a, const struct view_task *vt, uint64_t *primary)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
+    const struct view *v = a->f.view;
 
     *primary = 0;
-    if (!replicated_mount_explain_invalid(a->f.view, vt, &why) &&
-        ((!replicated_mounts_any(a->spec->task) && !local_volume_any(a->spec->task)) ||
-         replicated_task_node(a->f.view, vt, primary, &why)))
-        return false;
-    explain(a, vt, sw_buf_str(&why), SIZE_MAX);
-    keep_waiting(a, vt, 0);
-    return true;
+    if (restore_hold_applies(v, vt, why) ||
+        (vt->service != NULL && rename_holds(v, vt->service->s, why)) ||
+        replicated_mount_explain_invalid(v, vt, why))
+        return true;
+    if ((replicated_mounts_any(a->spec->task) || local_volume_any(a->spec->task)) &&
+        !replicated_task_node(v, vt, primary, why))
+        return true;
+    return current(a, vt)->node == 0 && stopping_writers_check(&a->s->writers, &a->f, vt, a->now_ns,
+                                                               why) == STOPPING_WRITERS_WAIT;
 }
 
 /* No other node can run the task, so a primary takes it even while it is drained or about to reboot. */
@@ -255,8 +240,7 @@ static void try_primary(struct attempt *a, const struct view_task *vt, uint64_t 
         return;
     sw_buf_printf(&why, "its replicated volume is on %s, which %s", view_node_name(n),
                   filter_types[k].phrase);
-    explain(a, vt, sw_buf_str(&why), SIZE_MAX);
-    keep_waiting(a, vt, 0);
+    wait_because(a, vt, sw_buf_str(&why));
 }
 
 /* A task that fails stays with its folder, because it might succeed with an empty one. One that is rejected does not.
@@ -280,8 +264,7 @@ static bool try_folder_node(struct attempt *a, const struct view_task *vt,
         return true;
     if (!current(a, vt)->in_place || !fits_in_place(a, vt, &node))
         return false;
-    explain(a, vt, "waiting for the previous task to release its resources", SIZE_MAX);
-    keep_waiting(a, vt, 0);
+    wait_because(a, vt, "waiting for the previous task to release its resources");
     return true;
 }
 
@@ -321,8 +304,7 @@ static bool try_volume_node(struct attempt *a, const struct view_task *vt, uint6
 
         (void)shortage_summarize(&a->f, node, node + 1, &why);
     }
-    explain(a, vt, sw_buf_str(&why), why.len + 1);
-    keep_waiting(a, vt, 0);
+    wait_because(a, vt, sw_buf_str(&why));
     return true;
 }
 
@@ -487,6 +469,7 @@ size_t attempt_run(struct attempt *a, size_t budget)
         const struct view_task *vt =
             key < view_next_key(a->f.view) ? view_task(a->f.view, key) : txn_draft(a->txn, key);
         const Swarm__V1__Task *t = vt != NULL ? current(a, vt) : NULL;
+        SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
         uint64_t primary;
 
         if (t == NULL || txn_is_deleted(a->txn, key) ||
@@ -495,14 +478,11 @@ size_t attempt_run(struct attempt *a, size_t budget)
         if (sw_map_get(&seen, key) != NULL)
             continue;
         sw_map_set(&seen, key, p);
-        if (is_held(a, vt))
-            continue;
-        if (waits_for_replica(a, vt, &primary))
-            continue;
-        if (t->node != 0)
+        if (is_held(a, vt, &primary, &why))
+            wait_because(a, vt, sw_buf_str(&why));
+        else if (t->node != 0)
             try_preassigned(a, vt);
-        else if (!waits_for_writer(a, vt) && !try_volume_node(a, vt, primary, &looked) &&
-                 !try_followed_node(a, vt))
+        else if (!try_volume_node(a, vt, primary, &looked) && !try_followed_node(a, vt))
             todo[n++] = vt;
     }
     if (n == 0)

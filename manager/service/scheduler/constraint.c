@@ -26,46 +26,39 @@ enum constraint_key {
 struct constraint {
     enum constraint_key key;
     bool equal;
-    char *name;  /* the key as an alias spells it; NULL if it is unknown */
-    char *label; /* of the two label keys, else NULL */
+    char *name;        /* the key as an alias spells it; NULL if it is unknown */
+    const char *label; /* of the two label keys: the end of @name; else NULL */
     char *value;
 };
 
 static const struct {
-    const char *text;
+    const char *text; /* with a final dot, the name of a label follows */
     enum constraint_key key;
 } keys[] = {
-    { "node.id", KEY_ID },          { "node.hostname", KEY_HOSTNAME },
-    { "node.ip", KEY_IP },          { "node.role", KEY_ROLE },
-    { "node.platform.os", KEY_OS }, { "node.platform.arch", KEY_ARCH },
+    { "node.id", KEY_ID },
+    { "node.hostname", KEY_HOSTNAME },
+    { "node.ip", KEY_IP },
+    { "node.role", KEY_ROLE },
+    { "node.platform.os", KEY_OS },
+    { "node.platform.arch", KEY_ARCH },
     { "node.https", KEY_HTTPS },
+    { "node.labels.", KEY_NODE_LABEL },
+    { "engine.labels.", KEY_ENGINE_LABEL },
 };
-
-static const char node_prefix[] = "node.labels.";
-static const char engine_prefix[] = "engine.labels.";
 
 static void set_key(struct constraint *c, const char *key, size_t len)
 {
-    const char *label = NULL;
-
     for (size_t i = 0; i < SW_ARRAY_LEN(keys); i++) {
-        if (strlen(keys[i].text) == len && strncasecmp(key, keys[i].text, len) == 0) {
+        const size_t n = strlen(keys[i].text);
+        const bool has_label = keys[i].text[n - 1] == '.';
+
+        if ((has_label ? len > n : len == n) && strncasecmp(key, keys[i].text, n) == 0) {
             c->key = keys[i].key;
-            c->name = sw_strdup(keys[i].text);
+            c->name = sw_asprintf("%s%.*s", keys[i].text, (int)(len - n), key + n);
+            c->label = has_label ? c->name + n : NULL;
+            return;
         }
     }
-    if (len >= sizeof(node_prefix) && strncasecmp(key, node_prefix, sizeof(node_prefix) - 1) == 0) {
-        c->key = KEY_NODE_LABEL;
-        label = key + sizeof(node_prefix) - 1;
-    } else if (len >= sizeof(engine_prefix) &&
-               strncasecmp(key, engine_prefix, sizeof(engine_prefix) - 1) == 0) {
-        c->key = KEY_ENGINE_LABEL;
-        label = key + sizeof(engine_prefix) - 1;
-    }
-    if (label == NULL)
-        return;
-    c->label = sw_strndup(label, len - (size_t)(label - key));
-    c->name = sw_asprintf("%s%s", c->key == KEY_NODE_LABEL ? node_prefix : engine_prefix, c->label);
 }
 
 int constraint_parse(char *const *exprs, size_t n, struct constraint_set *out, struct sw_err *err)
@@ -91,7 +84,6 @@ void constraint_fini(struct constraint_set *s)
 {
     for (size_t i = 0; i < s->n; i++) {
         sw_free(s->v[i].name);
-        sw_free(s->v[i].label);
         sw_free(s->v[i].value);
     }
     sw_free(s->v);
