@@ -339,10 +339,9 @@ static void mark_written_copies(const struct volume_needs *x, const char *servic
         const Swarm__V1__Volume *record = sw_list_entry(l, struct view_object, link)->msg;
 
         for (size_t i = 0; i < record->n_copies; i++) {
-            for (size_t k = 0; k < record->copies[i]->n_users; k++) {
-                if (strcasecmp(record->copies[i]->users[k]->service, service) == 0)
-                    x->changed(x->arg, record->copies[i]->node);
-            }
+            if (volume_users_find(record->copies[i]->users, record->copies[i]->n_users, service) !=
+                NULL)
+                x->changed(x->arg, record->copies[i]->node);
         }
     }
 }

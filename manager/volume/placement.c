@@ -20,6 +20,7 @@
 
 struct placement {
     const struct volume_tracker *tracker;
+    struct volume_batch records; /* a shallow copy of the tracker's */
     const struct volume_question *q;
     const Swarm__V1__Service *service;
     struct volume_slot slot;
@@ -189,19 +190,22 @@ static uint64_t choose_last_written(const struct placement *p, struct volume_nee
     return best_epoch;
 }
 
-static bool is_of_other_replica(const struct placement *p, const Swarm__V1__VolumeCopy *copy)
+static bool was_written_by_service(const struct placement *p,
+                                   const Swarm__V1__VolumeIdentity *identity)
 {
-    bool found = volume_users_find(copy->users, copy->n_users, p->slot.service) != NULL;
-
     for (struct volume_slot s = { p->slot.service, 1 }; s.number <= VOLUME_WRITER_SLOT_MAX;
          s.number++) {
-        if (volume_writer_epoch(NULL, copy->identity, volume_writer_hash(s)) == 0)
-            continue;
-        if (s.number == p->slot.number)
-            return false;
-        found = true;
+        if (volume_writer_epoch(NULL, identity, volume_writer_hash(s)) != 0)
+            return true;
     }
-    return found;
+    return false;
+}
+
+static bool is_of_other_replica(const struct placement *p, const Swarm__V1__VolumeCopy *copy)
+{
+    return volume_writer_epoch(NULL, copy->identity, volume_writer_hash(p->slot)) == 0 &&
+           (volume_users_find(copy->users, copy->n_users, p->slot.service) != NULL ||
+            was_written_by_service(p, copy->identity));
 }
 
 /* A "volume use" cannot switch a slot that is not bound, so the choice of @chosen (may be NULL) is applied
@@ -677,17 +681,6 @@ static void wait_if_only_outdated(const struct placement *p, struct volume_need 
     p->answer->cause = n;
 }
 
-static bool was_written_by_service(const struct placement *p,
-                                   const Swarm__V1__VolumeIdentity *identity)
-{
-    for (struct volume_slot s = { p->slot.service, 1 }; s.number <= VOLUME_WRITER_SLOT_MAX;
-         s.number++) {
-        if (volume_writer_epoch(NULL, identity, volume_writer_hash(s)) != 0)
-            return true;
-    }
-    return false;
-}
-
 /* True if the copy that an unbound slot wants is right, whatever other nodes may report after a restore. */
 static bool is_confirmed(const struct placement *p, const struct volume_need *n)
 {
@@ -768,13 +761,11 @@ static bool wait_for_reports(const struct placement *p, struct volume_need *n)
 static void add_needs(const struct placement *p)
 {
     struct volume_need *needs = p->answer->needs;
-    struct volume_batch records = p->tracker->batch;
 
-    records.view = p->q->view; /* a tracker that is only asked has never begun a step */
     for (struct volume_need *n = needs; n < needs + p->answer->volumes.n; n++) {
         const Swarm__V1__VolumeCopy *bound;
 
-        n->record = volume_batch_get(&records, n->name);
+        n->record = volume_batch_get(&p->records, n->name);
         bound = volume_copy_of(n->record, p->slot);
         n->is_bound =
             bound != NULL && holds_slot(p, n, bound) && !has_lost_its_replica(p, n, bound);
@@ -810,12 +801,10 @@ static void add_needs(const struct placement *p)
 static void find_preferred_folder(const struct placement *p)
 {
     struct volume_answer *a = p->answer;
-    struct volume_batch records = p->tracker->batch;
 
-    records.view = p->q->view;
     for (size_t i = a->volumes.n; i < a->volumes.n + a->volumes.n_preferred; i++) {
         const Swarm__V1__VolumeCopy *copy =
-            volume_copy_of(volume_batch_get(&records, a->volumes.names[i]), p->slot);
+            volume_copy_of(volume_batch_get(&p->records, a->volumes.names[i]), p->slot);
 
         if (copy == NULL ||
             (copy->no_data && (a->folder != NULL || mode_replicas(p->service->spec) != 1)))
@@ -831,11 +820,12 @@ void volume_place(const struct volume_tracker *t, const struct volume_question *
                   struct volume_answer *out)
 {
     const struct view_service *s = q->task->service;
-    struct placement p = { .tracker = t, .q = q, .answer = out };
+    struct placement p = { .tracker = t, .records = t->batch, .q = q, .answer = out };
 
     *out = (struct volume_answer){ 0 };
     if (s == NULL)
         return;
+    p.records.view = q->view; /* a tracker that is only asked has never begun a step */
     p.service = s->s;
     p.slot = (struct volume_slot){ s->o->name, q->task->t->slot };
     p.is_job = mode_is_replicated_job(s->s->spec);

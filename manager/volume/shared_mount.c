@@ -5,8 +5,8 @@
 
 #include "common/base/alloc.h"
 #include "common/rules/limit.h"
-#include "common/rules/service/volume.h"
-#include "manager/view/service_labels.h"
+#include "common/rules/service/container_path.h"
+#include "manager/volume/folder.h"
 #include "proto/data_mount.h"
 
 #define SHARED_MOUNTS_MAX 64 /* each is compared with all mounts of the other service */
@@ -23,17 +23,8 @@ static bool is_own_to_service(const char *source)
 
 bool shared_mount_needs_one_writer(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Mount *m)
 {
-    const struct sw_labels labels = service_labels(spec);
-
     return !m->read_only && m->source[0] != '\0' && data_mount_kind(m) != DATA_MOUNT_NONE &&
-           !is_own_to_service(m->source) && sw_mount_use(&labels, m->target) == SW_MOUNT_DATA;
-}
-
-static bool is_same_path(const char *a, const char *b)
-{
-    while (*a != '\0' && *a == *b)
-        a++, b++;
-    return a[strspn(a, "/")] == '\0' && b[strspn(b, "/")] == '\0';
+           !is_own_to_service(m->source) && folder_mount_use(spec->annotations, m) == SW_MOUNT_DATA;
 }
 
 static bool is_same_directory(const Swarm__V1__Mount *a, const Swarm__V1__Mount *b)
@@ -41,12 +32,12 @@ static bool is_same_directory(const Swarm__V1__Mount *a, const Swarm__V1__Mount 
     const char *path = data_mount_host_path(a);
 
     if (a->volume_subpath[0] != '\0' && b->volume_subpath[0] != '\0' &&
-        !is_same_path(a->volume_subpath, b->volume_subpath))
+        !sw_container_path_equal(a->volume_subpath, b->volume_subpath))
         return false;
     if (a->type == b->type && strcmp(a->source, b->source) == 0)
         return true;
     return path != NULL && data_mount_host_path(b) != NULL &&
-           is_same_path(path, data_mount_host_path(b));
+           sw_container_path_equal(path, data_mount_host_path(b));
 }
 
 bool shared_mount_is_written_by(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Mount *m)

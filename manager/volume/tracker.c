@@ -22,21 +22,16 @@ static void work_fini(struct volume_work *w)
 {
     keys_fini(&w->slot_records);
     keys_fini(&w->tasks);
-    while (w->n_names > 0)
-        sw_free(w->names[--w->n_names]);
-    sw_free(sw_steal(w->names));
+    sw_strs_fini(&w->names);
     sw_map_fini(&w->queued);
 }
 
 static void work_add_name(struct volume_work *w, const char *name)
 {
-    char *copy;
-
     if (sw_strmap_get(&w->queued, name) != NULL)
         return;
-    copy = sw_strdup(name);
-    pb_add(&w->n_names, &w->names, copy);
-    sw_strmap_set(&w->queued, copy, copy);
+    sw_strs_add(&w->names, name);
+    sw_strmap_set(&w->queued, w->names.v[w->names.n - 1], w);
 }
 
 void volume_tracker_fini(struct volume_tracker *t)
@@ -258,8 +253,8 @@ void volume_tracker_retry(struct volume_tracker *t)
         keys_push(&t->todo.slot_records, key);
     while (keys_pop(&t->proposed.tasks, &key))
         keys_push(&t->todo.tasks, key);
-    for (size_t i = 0; i < t->proposed.n_names; i++)
-        work_add_name(&t->todo, t->proposed.names[i]);
+    for (size_t i = 0; i < t->proposed.names.n; i++)
+        work_add_name(&t->todo, t->proposed.names.v[i]);
     work_fini(&t->proposed);
     t->wants_sweep |= t->slot_records.len > 0;
 }
@@ -308,8 +303,8 @@ static void apply_tasks(struct volume_tracker *t, const struct txn *x)
 
 static void check_names(struct volume_tracker *t)
 {
-    for (size_t n = 0; n < ITEMS_PER_STEP && t->todo.n_names > 0; n++) {
-        SW_CLEANUP(sw_free_ptr) char *name = t->todo.names[--t->todo.n_names];
+    for (size_t n = 0; n < ITEMS_PER_STEP && t->todo.names.n > 0; n++) {
+        SW_CLEANUP(sw_free_ptr) char *name = t->todo.names.v[--t->todo.names.n];
 
         (void)sw_strmap_del(&t->todo.queued, name);
         volume_inventory_update(&t->batch, &t->holders, name);
@@ -363,7 +358,7 @@ void volume_tracker_begin(struct volume_tracker *t, const struct view *v, int64_
 
 bool volume_tracker_is_behind(const struct volume_tracker *t)
 {
-    return t->todo.slot_records.n > 0 || t->todo.tasks.n > 0 || t->todo.n_names > 0;
+    return t->todo.slot_records.n > 0 || t->todo.tasks.n > 0 || t->todo.names.n > 0;
 }
 
 bool volume_tracker_end(struct volume_tracker *t, struct txn *x)

@@ -9,14 +9,14 @@
 #ifndef SWARM_MANAGER_VOLUME_TRACKER_H
 #define SWARM_MANAGER_VOLUME_TRACKER_H
 
+#include "common/base/strs.h"
 #include "manager/view/key_queue.h"
 #include "manager/volume/inventory.h"
 #include "manager/volume/unreported.h"
 
 struct volume_work {
     struct keys slot_records, tasks;
-    char **names; /* of volumes to compare with the nodes */
-    size_t n_names;
+    struct sw_strs names; /* of volumes to compare with the nodes */
     struct sw_map queued; /* the same names */
 };
 
