@@ -7,6 +7,7 @@
 #include "common/rules/service/backup_mount.h"
 #include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
+#include "manager/volume/name_patterns.h"
 #include "manager/volume/node_mounts.h"
 #include "manager/volume/policy.h"
 #include "proto/data_mount.h"
@@ -28,18 +29,28 @@ const char *folder_name(const char *path, char out[FOLDER_NAME_BYTES])
     return out;
 }
 
-const char *folder_name_of_report(const struct view_service *s, const Swarm__V1__NodeMount *m,
-                                  char out[FOLDER_NAME_BYTES])
+/* True if @source depends on the node, and expands to @path on @node. */
+static bool is_node_template_of(const char *source, const char *path, const struct view_service *s,
+                                const struct view_node *node)
+{
+    SW_CLEANUP(sw_free_ptr) char *here = volume_pattern_expand(source, s->s->spec, s->o->id, node);
+    SW_CLEANUP(sw_free_ptr) char *any = volume_pattern_expand(source, s->s->spec, s->o->id, NULL);
+
+    return here != NULL && (any == NULL || strcmp(here, any) != 0) &&
+           volume_pattern_matches(here, path);
+}
+
+const char *folder_name_of_report(const struct view_service *s, const struct view_node *node,
+                                  const Swarm__V1__NodeMount *m, char out[FOLDER_NAME_BYTES])
 {
     const Swarm__V1__ContainerSpec *c = s != NULL ? s->s->spec->task->container : NULL;
 
     for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
-        const char *path = data_mount_host_path(c->mounts[i]);
+        const char *source = data_mount_host_path(c->mounts[i]);
 
-        if (path != NULL && strstr(path, ".Node.") != NULL &&
-            strcmp(c->mounts[i]->target, m->target) == 0 &&
-            strncmp(path, m->host_path, strcspn(path, "{")) == 0)
-            return folder_name(path, out);
+        if (source != NULL && strstr(source, "{{") != NULL &&
+            is_node_template_of(source, m->host_path, s, node))
+            return folder_name(source, out);
     }
     return folder_name(m->host_path, out);
 }
@@ -98,7 +109,8 @@ bool folder_is_exempt(const struct view_node *node, const char *name)
     return false;
 }
 
-bool folder_may_have_data(const struct view *v, const Swarm__V1__NodeMount *m)
+bool folder_may_have_data(const struct view *v, const struct view_node *node,
+                          const Swarm__V1__NodeMount *m)
 {
     const struct view_service *s = view_as_service(view_by_name(v, VIEW_SERVICE, m->service));
     const struct sw_labels labels = service_labels(s != NULL ? s->s->spec : NULL);
@@ -107,7 +119,7 @@ bool folder_may_have_data(const struct view *v, const Swarm__V1__NodeMount *m)
 
     if (!m->unchanged || m->remote)
         return node_mount_may_have_data(m);
-    record = volume_record(v, folder_name_of_report(s, m, name));
+    record = volume_record(v, folder_name_of_report(s, node, m, name));
     return (record != NULL && record->chosen_epoch != 0) ||
            sw_mount_asks_for_backup(&labels, m->target);
 }
@@ -115,20 +127,20 @@ bool folder_may_have_data(const struct view *v, const Swarm__V1__NodeMount *m)
 void folder_update_content(const struct view *v, const Swarm__V1__Volume *record,
                            Swarm__V1__VolumeCopy *copy)
 {
-    const Swarm__V1__Node *node = view_node(v, copy->node)->n;
+    const struct view_node *node = view_node(v, copy->node);
     const Swarm__V1__NodeMount *m;
     char name[FOLDER_NAME_BYTES];
 
-    for (size_t i = 0; (m = node_mount_at(node, i)) != NULL; i++) {
+    for (size_t i = 0; (m = node_mount_at(node->n, i)) != NULL; i++) {
         const struct view_service *s = view_as_service(view_by_name(v, VIEW_SERVICE, m->service));
 
         if ((m->content == MOUNT_CONTENT(UNKNOWN) && !m->incomplete) ||
             (volume_users_find(copy->users, copy->n_users, m->service) == NULL &&
              volume_users_find(copy->departed, copy->n_departed, m->service) == NULL) ||
-            strcmp(folder_name_of_report(s, m, name), record->name) != 0)
+            strcmp(folder_name_of_report(s, node, m, name), record->name) != 0)
             continue;
         /* The user of an awaited folder expects data there, which the next report may show. */
-        copy->no_data = !folder_may_have_data(v, m) &&
+        copy->no_data = !folder_may_have_data(v, node, m) &&
                         (m->unchanged || s == NULL || !folder_any(s->s->spec, s->s->spec->task));
         if (!copy->no_data)
             return;

@@ -28,9 +28,10 @@ static inline const char *folder_noun(const char *name)
 /** folder_name() - the name of the record for the absolute @path. It has no repeated or trailing slashes. Paths that
  * differ only after 200 bytes count as one folder. Return: @out. */
 const char *folder_name(const char *path, char out[FOLDER_NAME_BYTES]);
-/** folder_name_of_report() - likewise for the path in @m, of @s or NULL. One that depends on the node gets its template back. */
-const char *folder_name_of_report(const struct view_service *s, const Swarm__V1__NodeMount *m,
-                                  char out[FOLDER_NAME_BYTES]);
+/** folder_name_of_report() - likewise for the path that @node reports in @m for @s, which may be NULL. If the path is the
+ * expansion of a source that depends on the node, the record is named after that source. */
+const char *folder_name_of_report(const struct view_service *s, const struct view_node *node,
+                                  const Swarm__V1__NodeMount *m, char out[FOLDER_NAME_BYTES]);
 
 /** folder_mount_use() - sw_mount_use() for @m, a mount of any kind. @service may be NULL. */
 enum sw_mount_use folder_mount_use(const Swarm__V1__Annotations *service,
@@ -49,7 +50,8 @@ bool folder_is_exempt(const struct view_node *node, const char *name);
 
 /** folder_may_have_data() - as node_mount_may_have_data(). But files that a user has chosen or wants backed up may have
  * been copied or restored there, so they are data even if no task has changed them on that node. */
-bool folder_may_have_data(const struct view *v, const Swarm__V1__NodeMount *m);
+bool folder_may_have_data(const struct view *v, const struct view_node *node,
+                          const Swarm__V1__NodeMount *m);
 /** folder_update_content() - set @copy->no_data from what its node, which must exist, reports for the services that
  * have used it. It stays as it is while the node has no answer. */
 void folder_update_content(const struct view *v, const Swarm__V1__Volume *record,

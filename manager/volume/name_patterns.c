@@ -10,13 +10,12 @@
 #include "manager/view/service_labels.h"
 #include "proto/volume_need_limits.h"
 
-static struct sw_template values_of(const Swarm__V1__ServiceSpec *spec, const char *service_id,
-                                    const struct view_node *node)
+char *volume_pattern_expand(const char *source, const Swarm__V1__ServiceSpec *spec,
+                            const char *service_id, const struct view_node *node)
 {
     const Swarm__V1__NodeDescription *d = node != NULL ? node->n->description : NULL;
     const bool global = mode_is_global(spec);
-
-    return (struct sw_template){
+    const struct sw_template values = {
         .service_id = service_id,
         .service_name = spec->annotations->name,
         .node_id = node != NULL ? node->o->id : VOLUME_PATTERN_ANY,
@@ -27,6 +26,10 @@ static struct sw_template values_of(const Swarm__V1__ServiceSpec *spec, const ch
         .labels = spec->annotations->labels,
         .n_labels = spec->annotations->n_labels,
     };
+    struct sw_err ignored;
+    char *pattern = NULL;
+
+    return sw_template_expand(source, &values, &pattern, &ignored) == 0 ? pattern : NULL;
 }
 
 /* Return: NULL if @m has none. */
@@ -34,9 +37,6 @@ static char *pattern_of(const Swarm__V1__Service *s, const Swarm__V1__ServiceSpe
                         const Swarm__V1__Mount *m, const struct view_node *node)
 {
     char id[SW_ID_CHARS + 1] = "";
-    struct sw_template values;
-    struct sw_err ignored;
-    char *pattern = NULL;
 
     if (m->type != SWARM__V1__MOUNT__TYPE__VOLUME || m->source[0] == '\0')
         return NULL;
@@ -44,8 +44,7 @@ static char *pattern_of(const Swarm__V1__Service *s, const Swarm__V1__ServiceSpe
         return sw_strdup(m->source);
     if (s->meta->id.len == SW_ID_BYTES)
         sw_id_format((const struct sw_id *)s->meta->id.data, id);
-    values = values_of(spec, id, node);
-    return sw_template_expand(m->source, &values, &pattern, &ignored) == 0 ? pattern : NULL;
+    return volume_pattern_expand(m->source, spec, id, node);
 }
 
 /* A declaration in the current specification also holds for the previous one. */

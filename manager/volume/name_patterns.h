@@ -12,6 +12,9 @@
 
 #define VOLUME_PATTERN_ANY "\x01"
 
+/** volume_pattern_expand() - the pattern of @source, for sw_free(); NULL if it has none. @node may be NULL. */
+char *volume_pattern_expand(const char *source, const Swarm__V1__ServiceSpec *spec,
+                            const char *service_id, const struct view_node *node);
 /** volume_patterns_of() - add the patterns of @s, which may be NULL, to the sorted list @out. With a
  * @node, only the slot number is unknown. */
 void volume_patterns_of(const Swarm__V1__Service *s, const struct view_node *node,

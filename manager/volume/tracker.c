@@ -78,8 +78,10 @@ static void note_folders(struct volume_tracker *t, uint64_t node,
         if (!folder_is_name(m->host_path))
             continue;
         (void)folder_name(m->host_path, name);
-        if (!is_in_both(d, i, other))
+        if (!is_in_both(d, i, other)) {
             work_add_name(&t->todo, name);
+            work_add_name(&t->todo, m->service);
+        }
         if (m->remote || m->content != SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA)
             continue;
         volume_holders_remove(&t->holders, name, node);
@@ -143,11 +145,11 @@ static void note_node(struct volume_tracker *t, const struct view_change *c)
     }
     note_folders(t, c->key, was, is, false);
     note_folders(t, c->key, is, was, true);
-    /* These also concern copies that the node does not list, the slot records and names with templates. */
-    t->wants_sweep |= c->after == NULL || t->slot_records.len > 0 || t->has_templates ||
-                      (t->has_folders && !same_state) ||
-                      (c->before != NULL && (was->feature_level != is->feature_level ||
-                                             was->n_problems > is->n_problems));
+    /* These also concern copies that the node does not list, and the slot records. */
+    t->wants_sweep |=
+        c->after == NULL || t->slot_records.len > 0 || (t->has_folders && !same_state) ||
+        (c->before != NULL &&
+         (was->feature_level != is->feature_level || was->n_problems > is->n_problems));
 }
 
 static void note_record(struct volume_tracker *t, const struct view_change *c)
@@ -159,7 +161,6 @@ static void note_record(struct volume_tracker *t, const struct view_change *c)
     } else if (record->name[0] != '\0') {
         work_add_name(&t->todo, record->name);
         t->has_folders |= folder_is_name(record->name);
-        t->has_templates |= strstr(record->name, "{{") != NULL;
     } else if (c->before == NULL) {
         sw_map_set(&t->slot_records, c->key, t);
         keys_push(&t->todo.slot_records, c->key);
@@ -301,12 +302,29 @@ static void apply_tasks(struct volume_tracker *t, const struct txn *x)
     }
 }
 
+/* A node reports a path as it has expanded it, but the record may be named after the template. */
+static void add_templates(struct volume_tracker *t, const char *service)
+{
+    const struct view_service *s =
+        view_as_service(view_by_name(t->batch.view, VIEW_SERVICE, service));
+    const Swarm__V1__ContainerSpec *c = s != NULL ? s->s->spec->task->container : NULL;
+    char name[FOLDER_NAME_BYTES];
+
+    for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
+        const char *source = folder_path(NULL, c->mounts[i]);
+
+        if (source != NULL && strstr(source, "{{") != NULL)
+            work_add_name(&t->todo, folder_name(source, name));
+    }
+}
+
 static void check_names(struct volume_tracker *t)
 {
     for (size_t n = 0; n < ITEMS_PER_STEP && t->todo.names.n > 0; n++) {
         SW_CLEANUP(sw_free_ptr) char *name = t->todo.names.v[--t->todo.names.n];
 
         (void)sw_strmap_del(&t->todo.queued, name);
+        add_templates(t, name);
         volume_inventory_update(&t->batch, &t->holders, name);
     }
 }

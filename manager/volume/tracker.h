@@ -16,7 +16,7 @@
 
 struct volume_work {
     struct keys slot_records, tasks;
-    struct sw_strs names; /* of volumes to compare with the nodes */
+    struct sw_strs names; /* of volumes to compare with the nodes, or of their services */
     struct sw_map queued; /* the same names */
 };
 
@@ -30,7 +30,6 @@ struct volume_tracker { /* {0} is a new one; the members are private to this fol
     struct volume_work proposed; /* of the last step, which is repeated if that is refused */
     struct sw_map slot_records;  /* keys of those that exist */
     bool has_folders;            /* or had; a node does not list all of its own */
-    bool has_templates;          /* in the name of a folder, which nodes report expanded */
     bool wants_sweep, sweeping;
     uint64_t swept; /* while sweeping: the key of the last record that was checked */
     int64_t

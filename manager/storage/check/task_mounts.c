@@ -183,18 +183,18 @@ static void check_path(const struct data_change *c, const struct view_service *s
         (void)check_warn(a, sw_asprintf("%s, which it no longer mounts", data));
     } else if (was_mounted && !folder_any(spec, spec->task) && is_evicted(c, s, node)) {
         (void)check_warn(
-            a,
-            sw_asprintf("%s, and its task may start elsewhere without it. To return to it, undo "
-                        "this change and run \"swarm volume use %s/%s\", which gives up what "
-                        "the task has written since" OR_DISPOSABLE,
-                        data, view_node_name(node), folder_name_of_report(s, m, name), m->target));
+            a, sw_asprintf("%s, and its task may start elsewhere without it. To return to it, undo "
+                           "this change and run \"swarm volume use %s/%s\", which gives up what "
+                           "the task has written since" OR_DISPOSABLE,
+                           data, view_node_name(node), folder_name_of_report(s, node, m, name),
+                           m->target));
     }
 }
 
 /* A new service inherits only the folders that it waits for. */
-static void check_path_of_dropped(const struct data_change *c, const struct view_node *node,
-                                  const Swarm__V1__NodeMount *m, const char *data,
-                                  struct data_answer *a)
+static void check_path_of_dropped(const struct data_change *c, const struct view_service *s,
+                                  const struct view_node *node, const Swarm__V1__NodeMount *m,
+                                  const char *data, struct data_answer *a)
 {
     /* With a constraint, several replicas would all write to that folder. */
     const bool is_single = mode_replicas(c->next) <= 1;
@@ -203,7 +203,7 @@ static void check_path_of_dropped(const struct data_change *c, const struct view
     if (!mounts_path(c->next, m->host_path) || !volume_policy_follows(c->next) ||
         local_volume_any(c->next->task) || !allows_other_node(c, node) ||
         (folder_any(c->next, c->next->task) &&
-         volume_record(c->view, folder_name(m->host_path, name)) != NULL))
+         volume_record(c->view, folder_name_of_report(s, node, m, name)) != NULL))
         return;
     (void)check_warn(a, sw_asprintf("%s, but service %s may start on another node%s%s", data,
                                     c->next->annotations->name,
@@ -219,7 +219,7 @@ static void check_mount(const struct data_change *c, const struct view_service *
     const bool is_known = m->content == MOUNT_CONTENT(HAS_DATA);
     SW_CLEANUP(sw_free_ptr) char *data = NULL;
 
-    if (!folder_may_have_data(c->view, m) ||
+    if (!folder_may_have_data(c->view, node, m) ||
         check_is_declared(c->next != NULL ? c->next : s->s->spec, m->target, is_path))
         return;
     data =
@@ -232,7 +232,7 @@ static void check_mount(const struct data_change *c, const struct view_service *
                 a, sw_asprintf("%s. Removing the service deletes that volume, unlike a named one",
                                data));
     } else if (c->node == NULL && s != c->service && is_path) {
-        check_path_of_dropped(c, node, m, data, a);
+        check_path_of_dropped(c, s, node, m, data, a);
     } else if (c->node != NULL && c->next_node == NULL) {
         /* The tasks of a global service have nowhere else to go, so they leave nothing. */
         if (!m->ended && volume_policy_follows(s->s->spec))

@@ -35,7 +35,7 @@ static int check_path(const struct view *v, const struct view_node *node, const 
             (strcmp(found->host_path, path) != 0 &&
              (found->ended || strcmp(found->target, m->target) != 0)))
             continue;
-        if (folder_may_have_data(v, found))
+        if (folder_may_have_data(v, node, found))
             return refuse(service, m->target, path, found, err);
         reported = true;
     }

@@ -3,6 +3,7 @@
 #include "manager/status/problems/diverged.h"
 #include "manager/storage/use/use.h"
 #include "manager/volume/folder.h"
+#include "manager/volume/tracker.h"
 #include "tests/unit/manager/volume/fixture.h"
 
 #define PATH "/srv/db"
@@ -381,7 +382,8 @@ static void slot_that_is_scaled_away_while_it_starts_returns_to_its_folder(void 
 #define CONTENT(x) SWARM__V1__MOUNT_CONTENT__MOUNT_##x
 
 /* Replaces what @node reports about the folder of the service "db". */
-static void report_content(uint64_t node, Swarm__V1__MountContent content, bool unchanged)
+static void report_path(uint64_t node, const char *path, Swarm__V1__MountContent content,
+                        bool unchanged)
 {
     struct txn *x = model_begin(&m);
     Swarm__V1__NodeDescription *d = describe(x, node);
@@ -389,12 +391,17 @@ static void report_content(uint64_t node, Swarm__V1__MountContent content, bool 
     if (d->n_mounts == 0)
         pb_add(&d->n_mounts, &d->mounts, pb_new(&swarm__v1__node_mount__descriptor));
     pb_set_string(&d->mounts[0]->service, "db");
-    pb_set_string(&d->mounts[0]->host_path, PATH);
+    pb_set_string(&d->mounts[0]->host_path, path);
     pb_set_string(&d->mounts[0]->target, "/folder");
     d->mounts[0]->content = content;
     d->mounts[0]->unchanged = unchanged;
     model_commit(&m, x);
     run();
+}
+
+static void report_content(uint64_t node, Swarm__V1__MountContent content, bool unchanged)
+{
+    report_path(node, PATH, content, unchanged);
 }
 
 /* Return: the text of the problem volume-diverged, or "". */
@@ -620,16 +627,32 @@ static void rename_that_is_undone_after_a_failover_continues_with_the_newer_fold
 
 static void report_applies_to_a_path_with_a_node_template(void **state)
 {
-    uint64_t db =
-        start(mounting(binding(build_service("db", 1), "/srv/{{.Node.Hostname}}", "wait"), "data"));
-    struct sw_err err;
+    uint64_t db = start(mounting(
+        binding(build_service("db", 1), "/srv/{{.Node.Hostname}}/{{.Task.Slot}}", "wait"), "data"));
 
     (void)state;
-    report_content(n[0], CONTENT(HAS_DATA), true);
-    assert_int_equal(folder_check_move(m.view, view_service(m.view, db), 1, n[1], &err), 0);
-    report_content(n[0], CONTENT(HAS_DATA), false);
-    assert_int_equal(folder_check_move(m.view, view_service(m.view, db), 1, n[1], &err),
-                     SW_E_PRECONDITION);
+    report_path(n[0], "/srv/former/1", CONTENT(HAS_DATA), true);
+    assert_true(is_held(db));
+    report_path(n[0], "/srv/n0/1", CONTENT(HAS_DATA), true);
+    assert_false(is_held(db));
+    report_path(n[0], "/srv/n0/1", CONTENT(HAS_DATA), false);
+    assert_true(is_held(db));
+}
+
+static void node_template_causes_no_check_of_all_records(void **state)
+{
+    SW_CLEANUP(volume_tracker_fini) struct volume_tracker t = { 0 };
+    struct view_change record = { .kind = VIEW_VOLUME };
+    struct view_change node = { .kind = VIEW_NODE, .key = n[0] };
+
+    (void)state;
+    (void)start(binding(build_service("db", 1), "/srv/{{.Node.ID}}", "wait"));
+    record.after = volume_record(m.view, "/srv/{{.Node.ID}}");
+    assert_non_null(record.after);
+    node.before = node.after = view_node(m.view, n[0])->n;
+    volume_tracker_note(&t, &record);
+    volume_tracker_note(&t, &node);
+    assert_false(t.wants_sweep);
 }
 
 static void folder_that_was_copied_and_chosen_is_data_although_unchanged(void **state)
@@ -695,6 +718,7 @@ int main(void)
         T(unchanged_script_does_not_keep_a_task_from_following_its_volume),
         T(rename_that_is_undone_after_a_failover_continues_with_the_newer_folder),
         T(report_applies_to_a_path_with_a_node_template),
+        T(node_template_causes_no_check_of_all_records),
         T(folder_that_was_copied_and_chosen_is_data_although_unchanged),
         T(unrelated_users_of_a_path_keep_their_own_folders),
     };
