@@ -12,6 +12,7 @@
 #include "manager/volume/edit.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
+#include "manager/volume/rename.h"
 #include "manager/volume/writers.h"
 #include "proto/pb.h"
 
@@ -289,14 +290,25 @@ static bool is_evidence(const struct usage *u)
     return u->bound == NULL && (u->here->n_users > 0 || !has_current_copy(u->record));
 }
 
+/* Former names are not stored, so after a rename that of any removed service counts. So does that of a service
+ * which waits to take the place of the task's. */
+static bool may_be_former_name(const struct usage *u, const char *name)
+{
+    const struct view_service *s = view_as_service(view_by_name(u->view, VIEW_SERVICE, name));
+
+    if (s == NULL)
+        return u->service->s->n_renamed_from > 0;
+    return rename_position(s->s, u->service->o->key) < s->s->n_renamed_from;
+}
+
 /* A rename may be undone. The former name must then neither return to @left nor forget it. */
 static void depart_former_names(const struct usage *u, Swarm__V1__VolumeCopy *left)
 {
-    for (size_t i = left->n_users; u->service->s->n_renamed_from > 0 && i-- > 0;) {
+    for (size_t i = left->n_users; i-- > 0;) {
         SW_CLEANUP(sw_free_ptr) char *name = sw_strdup(left->users[i]->service);
         const struct volume_slot former = { name, u->slot.number };
 
-        if (left != u->here && view_by_name(u->view, VIEW_SERVICE, name) == NULL &&
+        if (left != u->here && may_be_former_name(u, name) &&
             volume_users_have(&left->users[i], 1, former)) {
             volume_edit_bind(left, u->here, former);
             volume_edit_depart(left, former, u->now_ns);

@@ -625,6 +625,28 @@ static void rename_that_is_undone_after_a_failover_continues_with_the_newer_fold
     assert_non_null(strstr(problem_of(key), "without the data on n0"));
 }
 
+static void former_name_follows_a_failover_while_it_waits_to_undo_the_rename(void **state)
+{
+    Swarm__V1__Service *again = binding(build_service("db", 1), PATH, "5s");
+    uint64_t renamed, db;
+
+    (void)state;
+    model_delete(&m, folder_db("5s"));
+    renamed = start(binding(build_service("renamed", 1), PATH, "5s"));
+    again->renamed_from = sw_malloc(sizeof(renamed));
+    again->renamed_from[again->n_renamed_from++] = renamed;
+    db = start(again);
+    set_state(n[0], NODE_STATE(DOWN));
+    pass(120);
+    assert_int_equal(task(renamed, 1)->node, n[1]);
+    set_state(n[0], NODE_STATE(READY));
+    model_delete(&m, renamed);
+    run();
+    pass(120);
+    assert_int_equal(task(db, 1)->node, n[1]);
+    assert_non_null(strstr(problem_of(db), "without the data on n0"));
+}
+
 static void report_applies_to_a_path_with_a_node_template(void **state)
 {
     uint64_t db = start(mounting(
@@ -717,6 +739,7 @@ int main(void)
         T(unhealthy_start_elsewhere_does_not_stop_the_task_at_the_folder),
         T(unchanged_script_does_not_keep_a_task_from_following_its_volume),
         T(rename_that_is_undone_after_a_failover_continues_with_the_newer_folder),
+        T(former_name_follows_a_failover_while_it_waits_to_undo_the_rename),
         T(report_applies_to_a_path_with_a_node_template),
         T(node_template_causes_no_check_of_all_records),
         T(folder_that_was_copied_and_chosen_is_data_although_unchanged),
