@@ -228,11 +228,13 @@ void volume_tracker_note(struct volume_tracker *t, const struct view_change *c)
     }
 }
 
+/* A task is applied whenever this number changes. */
 static unsigned progress_of(const Swarm__V1__Task *task)
 {
     if (task == NULL || task->node == 0)
-        return 0;
-    return 1u + local_volume_task_has_run(task) + 2u * status_ended(task);
+        return task != NULL && task->replaces != 0;
+    return 2u + (local_volume_task_has_run(task) ? 2u : !status_wanted(task)) +
+           3u * status_ended(task);
 }
 
 void volume_tracker_note_task(struct volume_tracker *t, const Swarm__V1__Task *before,
@@ -280,7 +282,7 @@ static void import_slot_records(struct volume_tracker *t)
     }
 }
 
-/* The key of a service stands for all of its tasks. */
+/* The key of a service stands for all of its tasks, and a task without a node for the one that it replaces. */
 static void apply_tasks(struct volume_tracker *t, const struct txn *x)
 {
     uint64_t key;
@@ -288,14 +290,18 @@ static void apply_tasks(struct volume_tracker *t, const struct txn *x)
     for (size_t n = 0; n < ITEMS_PER_STEP && keys_pop(&t->todo.tasks, &key); n++) {
         const struct view_service *s = view_service(t->batch.view, key);
         const struct view_task *vt = view_task(t->batch.view, key);
+        const bool is_pending = vt != NULL && vt->t->node == 0;
 
+        if (is_pending)
+            vt = view_task(t->batch.view, vt->t->replaces);
         if (s != NULL) {
             sw_list_each(l, &s->tasks)
                 keys_push(&t->todo.tasks, sw_list_entry(l, struct view_task, of_service)->o->key);
-        } else if (vt != NULL) {
-            const Swarm__V1__Task *edited = txn_peek(x, key);
+        } else if (vt != NULL && !(is_pending && local_volume_task_has_run(vt->t))) {
+            const Swarm__V1__Task *edited = txn_peek(x, vt->o->key);
 
-            n += volume_usage_apply(&t->batch, &t->holders, vt, edited != NULL ? edited : vt->t) /
+            n += volume_usage_apply(&t->batch, &t->holders, vt, edited != NULL ? edited : vt->t,
+                                    is_pending) /
                  COPIES_PER_ITEM;
             keys_push(&t->proposed.tasks, key);
         }

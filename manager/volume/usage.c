@@ -29,6 +29,7 @@ struct usage { /* of one volume by one task */
     const Swarm__V1__Task *task;
     struct volume_slot slot;
     bool read_only;
+    bool is_replaced;             /* the next task of the slot is about to be placed */
     bool is_preferred;            /* a folder that is not awaited */
     Swarm__V1__VolumeClaim claim; /* borrows from the task */
     Swarm__V1__Volume *record;
@@ -223,6 +224,19 @@ static void on_assigned(struct usage *u)
     } else if (u->bound != NULL && u->bound->unwritten) {
         u->here->unwritten |= is_created_for_reader(u);
     }
+}
+
+/* A new slot that need not have the data on its node is left unbound, so that it can go elsewhere after a rejection.
+ * That ends if its task is replaced or stopped before the node has reported the outcome. */
+static bool may_have_run_unbound(const struct usage *u)
+{
+    if (u->bound != NULL || u->here == NULL || u->read_only || u->claim.name[0] == '\0' ||
+        u->claim.left)
+        return false;
+    /* After a restore, the nodes' lists of writers are newer than the task. */
+    return u->here->has_data && (u->is_replaced || !status_wanted(u->task)) &&
+           !status_ended(u->task) &&
+           u->task->meta->created_ns >= view_cluster(u->view)->restored_ns;
 }
 
 /* True if a task of the slot continues with its current copy. */
@@ -444,7 +458,7 @@ static void apply(struct usage *u)
     bool may_bind = u->service != NULL && (u->bound == NULL || u->bound != u->here) &&
                     !is_overruled(u->claim.epoch, u->bound, u->here);
 
-    if (may_bind && has_run && is_evidence(u))
+    if (may_bind && (has_run ? is_evidence(u) : may_have_run_unbound(u)))
         on_run(u);
     else if (may_bind && !has_run && task_is_live(u->task))
         on_assigned(u);
@@ -465,7 +479,7 @@ static void apply(struct usage *u)
 }
 
 size_t volume_usage_apply(struct volume_batch *b, const struct volume_holders *h,
-                          const struct view_task *vt, const Swarm__V1__Task *t)
+                          const struct view_task *vt, const Swarm__V1__Task *t, bool is_replaced)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
     struct usage u = { .view = b->view,
@@ -473,6 +487,7 @@ size_t volume_usage_apply(struct volume_batch *b, const struct volume_holders *h
                        .service = vt->service,
                        .node = view_node(b->view, t->node),
                        .task = t,
+                       .is_replaced = is_replaced,
                        .slot = { vt->service != NULL ? vt->service->o->name : "", t->slot } };
     size_t n_copies = 0;
 

@@ -360,6 +360,55 @@ static void long_path_is_cut_between_characters(void **state)
     assert_string_equal(folder_name("//srv//db/", name), PATH);
 }
 
+/* The second replica is assigned to n0, beside the first, and that node has reported nothing about it. */
+static uint64_t assign_second_replica(void)
+{
+    uint64_t db = start(binding(mounting(build_service("db", 1), "data"), PATH, "wait"));
+
+    for (size_t i = 1; i < 3; i++)
+        model_node_state(&m, n[i], NODE_STATE(DOWN));
+    model_scale(&m, db, 2);
+    model_settle(&m);
+    assert_int_equal(task(db, 2)->node, n[0]);
+    model_node_state(&m, n[1], NODE_STATE(READY));
+    return db;
+}
+
+static void new_replica_waits_for_a_node_that_fails_before_it_reports_the_start(void **state)
+{
+    uint64_t db = assign_second_replica();
+
+    (void)state;
+    set_state(n[0], NODE_STATE(DOWN));
+    assert_int_equal(task(db, 2)->node, 0);
+    model_node_remove(&m, n[0]);
+    model_new_leader(&m);
+    pass(86400);
+    assert_int_equal(task(db, 2)->node, 0);
+}
+
+static void new_replica_that_is_scaled_away_before_any_report_keeps_its_node(void **state)
+{
+    uint64_t db = assign_second_replica();
+
+    (void)state;
+    model_scale(&m, db, 1);
+    model_settle(&m);
+    set_state(n[0], NODE_STATE(DOWN));
+    scale(db, 2);
+    assert_int_equal(task(db, 2)->node, 0);
+}
+
+static void new_replica_that_is_rejected_goes_to_another_node(void **state)
+{
+    uint64_t db = assign_second_replica();
+
+    (void)state;
+    model_report(&m, model_in_slot(&m, db, 2), TASK_STATE(REJECTED));
+    pass(30);
+    assert_int_equal(task(db, 2)->node, n[1]);
+}
+
 static void slot_that_is_scaled_away_while_it_starts_returns_to_its_folder(void **state)
 {
     uint64_t db = model_create(&m, VIEW_SERVICE, binding(build_service("db", 1), PATH, "wait"));
@@ -727,6 +776,9 @@ int main(void)
         T(rename_that_is_undone_gives_no_service_a_folder_of_its_own),
         T(renamed_service_stays_with_its_folder_on_a_drained_node),
         T(long_path_is_cut_between_characters),
+        T(new_replica_waits_for_a_node_that_fails_before_it_reports_the_start),
+        T(new_replica_that_is_scaled_away_before_any_report_keeps_its_node),
+        T(new_replica_that_is_rejected_goes_to_another_node),
         T(slot_that_is_scaled_away_while_it_starts_returns_to_its_folder),
         T(update_keeps_a_task_with_a_folder_that_it_does_not_await),
         T(task_with_a_host_port_is_updated_in_place_at_its_folder),
