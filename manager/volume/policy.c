@@ -84,5 +84,14 @@ bool volume_policy_drain_moves_copy(const struct view *v, const Swarm__V1__Servi
     if (copy == NULL || view_label(spec->annotations, SW_LABEL_DRAIN_VOLUME) != NULL ||
         !local_volume_is_follower(spec, record->name))
         return true;
-    return !volume_copy_was_only_read(v, copy) && !volume_copy_has_writer(v, record, copy);
+    if (volume_copy_was_only_read(v, copy))
+        return false;
+    for (size_t i = 0; i < copy->n_users; i++) {
+        const struct view_service *s = volume_user_service(v, record, copy->users[i]);
+
+        if (s != NULL && !local_volume_is_follower(s->s->spec, record->name) &&
+            volume_policy_drain_moves(v, s->s->spec))
+            return true;
+    }
+    return !volume_copy_has_writer(v, record, copy);
 }

@@ -32,7 +32,7 @@ bool volume_policy_has_drain_default(const struct view *v);
  * was created does not apply with swarm.lost-volume=new. */
 bool volume_policy_drain_moves(const struct view *v, const Swarm__V1__ServiceSpec *spec);
 /** volume_policy_drain_moves_copy() - likewise for @copy of @record; both may be NULL. A follower without the
- * label leaves the decision to the service that writes, and needs no copy that nobody has written. */
+ * label has the setting of the service that writes, and needs no copy that nobody has written. */
 bool volume_policy_drain_moves_copy(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                                     const Swarm__V1__Volume *record,
                                     const Swarm__V1__VolumeCopy *copy);

@@ -75,6 +75,20 @@ def test_blocked_move_ends_the_wait_and_keeps_the_task(lab: Lab) -> None:
     assert "paused" not in swarm(lab, "service", "inspect", "held").stdout
 
 
+def test_reader_with_a_new_constraint_stays_until_the_writer_can_move_too(lab: Lab) -> None:
+    start_on_node2(lab, "author", "source=pages")
+    swarm(lab, "service", "update", *WAIT, "--constraint-add", ON_2, "author")
+    swarm(lab, "service", "create", *QUICK, "--name", "viewer", "--update-monitor", "100ms",
+          "--mount", "source=pages,target=/data,readonly", "busybox:1", "sleep", "100000")
+    wait_log(lab, "viewer", 2)
+    r = swarm(lab, "service", "update", *WAIT, "--constraint-add", ON_1, "viewer", check=False)
+    assert r.returncode == 1 and "volume pages cannot be moved" in r.stderr and "service author" in r.stderr
+    wait_for("the problem", lambda: "volume pages of service viewer cannot be moved" in problems(lab, "viewer"))
+    assert log_now(lab, "viewer") == ["node2"]
+    swarm(lab, "service", "update", "--detach", "--constraint-rm", ON_2, "author")
+    wait_log(lab, "viewer", 2, 1)
+
+
 def test_service_that_is_created_again_with_a_constraint_gets_its_volume(lab: Lab) -> None:
     start_on_node2(lab, "again", "source=again")
     swarm(lab, "service", "rm", "again")

@@ -113,9 +113,9 @@ static bool visit_user(void *arg, const struct volume_visit *at)
     if (!folder_is_name(result.volume) && (!plan_node_stores(q->view, q->node, result.volume) ||
                                            volume_copy_was_only_read(q->view, at->copy)))
         return false;
-    if (mode_is_replicated_job(at->service->s->spec) &&
+    if (node_is_drained(&f->next) && mode_is_replicated_job(at->service->s->spec) &&
         volume_copy_has_replicas(q->view, at->record, at->copy, ""))
-        return false; /* it follows that service */
+        return false; /* it follows that service, which has to leave too */
     result.outcome = outcome_of(f, at, &why);
     result.reason = result.outcome == DRAIN_STAYS ? why.msg : "";
     result.is_new = !volume_drain_applies(q->node, NULL, at->service, at->copy);

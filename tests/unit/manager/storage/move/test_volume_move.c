@@ -1268,6 +1268,63 @@ static void task_keeps_running_if_its_new_constraint_allows_no_target(void **sta
     assert_runs_on(db, 0);
 }
 
+static uint64_t reader_on_n0(void)
+{
+    Swarm__V1__Service *s = world_service(build_service("reader", 1), "a");
+
+    s->spec->task->container->mounts[0]->read_only = true;
+    return create_on_n0(s, "");
+}
+
+static void reader_with_a_new_constraint_stays_until_the_writer_can_move_too(void **state)
+{
+    const uint64_t db = constrained_database();
+    const uint64_t reader = reader_on_n0();
+
+    (void)state;
+    constrain(reader, "node.hostname==n2");
+    wait_s(3600);
+    assert_runs_on(reader, 0);
+    assert_non_null(strstr(blocked_by(reader), "volume a cannot be moved"));
+    set_label(2, true);
+    assert_moves_to(reader, 2);
+    assert_runs_on(db, 2);
+}
+
+static void reader_does_not_move_the_volume_of_a_writer_that_asks_to_leave_it(void **state)
+{
+    uint64_t db, reader;
+
+    (void)state;
+    make_cluster_new();
+    db = database("leave");
+    reader = reader_on_n0();
+    constrain(reader, "node.hostname==n2");
+    model_run(&w.m); /* ticks() allows only one copy of a volume */
+    assert_runs_on(reader, 2);
+    assert_runs_on(db, 0);
+    assert_null(world_last_move(&w));
+}
+
+static void label_that_excludes_only_a_job_moves_the_volume_that_it_shares(void **state)
+{
+    Swarm__V1__Service *s = build_job("dump", 1, 1);
+    uint64_t db, job;
+
+    (void)state;
+    make_cluster_new();
+    db = database(NULL);
+    set_label(0, true);
+    set_label(2, true);
+    build_constraint(s, "node.labels.db==yes");
+    job = create_on_n0(s, "a");
+    model_report(&w.m, model_on_node(&w.m, job, w.nodes[0].key), TASK_STATE(COMPLETE));
+    assert_forecast(AVAILABILITY(DRAIN), "db/a moves;");
+    assert_forecast(AVAILABILITY(ACTIVE), "dump/a moves;");
+    set_label(0, false);
+    assert_moves_to(db, 2);
+}
+
 static void new_constraint_leaves_the_volumes_of_services_that_ask_for_it(void **state)
 {
     uint64_t services[2];
@@ -1554,6 +1611,9 @@ int main(void)
         TEST(new_constraint_and_its_rollback_move_the_volume),
         TEST(update_of_image_and_constraint_moves_the_volume),
         TEST(task_keeps_running_if_its_new_constraint_allows_no_target),
+        TEST(reader_with_a_new_constraint_stays_until_the_writer_can_move_too),
+        TEST(reader_does_not_move_the_volume_of_a_writer_that_asks_to_leave_it),
+        TEST(label_that_excludes_only_a_job_moves_the_volume_that_it_shares),
         TEST(new_constraint_leaves_the_volumes_of_services_that_ask_for_it),
         TEST(service_that_is_created_again_with_a_constraint_gets_its_volume),
         TEST(move_follows_a_change_of_the_constraint_that_caused_it),
