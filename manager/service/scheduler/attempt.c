@@ -213,8 +213,8 @@ static bool is_held(struct attempt *a, const struct view_task *vt, uint64_t *pri
     if ((replicated_mounts_any(a->spec->task) || local_volume_any(a->spec->task)) &&
         !replicated_task_node(v, vt, primary, why))
         return true;
-    return current(a, vt)->node == 0 && stopping_writers_check(&a->s->writers, &a->f, vt, a->now_ns,
-                                                               why) == STOPPING_WRITERS_WAIT;
+    return current(a, vt)->node == 0 &&
+           stopping_writers_check(&a->s->writers, &a->f, vt, a->now_ns, why);
 }
 
 /* No other node can run the task, so a primary takes it even while it is drained or about to reboot. */

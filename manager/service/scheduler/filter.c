@@ -17,6 +17,7 @@
 #include "manager/view/problems.h"
 #include "manager/view/status.h"
 #include "manager/view/subnets.h"
+#include "manager/volume/local_volume.h"
 
 static const Swarm__V1__Node *node_of(const struct filter_run *f, uint32_t i)
 {
@@ -113,15 +114,6 @@ static bool implies_plugin(const struct filter_run *f, const Swarm__V1__Mount *m
            plugin_volume_index_has(&f->nodes->plugin_volumes, m->source);
 }
 
-static const Swarm__V1__NodeVolume *reported_volume(const Swarm__V1__Node *n, const char *name)
-{
-    for (size_t i = 0; n->description != NULL && i < n->description->n_volumes; i++) {
-        if (strcmp(n->description->volumes[i]->name, name) == 0)
-            return n->description->volumes[i];
-    }
-    return NULL;
-}
-
 static struct plugin missing_plugin(const struct filter_run *f, const Swarm__V1__Node *n)
 {
     const Swarm__V1__TaskSpec *t = f->spec->task;
@@ -129,7 +121,8 @@ static struct plugin missing_plugin(const struct filter_run *f, const Swarm__V1_
     for (size_t i = 0; t->container != NULL && i < t->container->n_mounts; i++) {
         const Swarm__V1__Mount *m = t->container->mounts[i];
         const Swarm__V1__NodeVolume *v =
-            implies_plugin(f, m) ? reported_volume(n, m->source) : NULL;
+            implies_plugin(f, m) ? local_volume_on(view_node(f->view, n->meta->key), m->source)
+                                 : NULL;
         const char *driver = v != NULL ? v->driver : m->volume_driver;
 
         if (m->type == SWARM__V1__MOUNT__TYPE__VOLUME && !m->replicated &&
@@ -170,7 +163,8 @@ static const char *missing_plugin_volume(const struct filter_run *f, uint32_t no
 
     for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
         if (implies_plugin(f, c->mounts[i]) &&
-            reported_volume(node_of(f, node), c->mounts[i]->source) == NULL)
+            local_volume_on(view_node(f->view, f->nodes->rare[node].key), c->mounts[i]->source) ==
+                NULL)
             return c->mounts[i]->source;
     }
     return NULL;

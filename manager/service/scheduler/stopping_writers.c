@@ -235,19 +235,13 @@ static const struct view_task *find_writer(struct stopping_writers *w, const str
     return NULL;
 }
 
-static void explain(const Swarm__V1__Mount *m, const struct view_task *writer, struct sw_buf *why)
-{
-    sw_buf_printf(why, "waiting for volume %s: task %s" SW_TASK_WAIT_STOPPING " on %s", m->source,
-                  writer->o->id, view_node_name(writer->node));
-}
-
-int stopping_writers_check(struct stopping_writers *w, const struct filter_run *f,
-                           const struct view_task *t, int64_t now_ns, struct sw_buf *why)
+bool stopping_writers_check(struct stopping_writers *w, const struct filter_run *f,
+                            const struct view_task *t, int64_t now_ns, struct sw_buf *why)
 {
     const Swarm__V1__ContainerSpec *c = f->spec->task->container;
 
     if (w->by_source.len == 0 || c == NULL || f->svc->msg == NULL)
-        return 0;
+        return false;
     for (size_t i = 0; i < c->n_mounts; i++) {
         const Swarm__V1__Mount *m = c->mounts[i];
         SW_CLEANUP(sw_free_ptr) char *key = NULL;
@@ -268,11 +262,12 @@ int stopping_writers_check(struct stopping_writers *w, const struct filter_run *
         if (writer == NULL && by_program != NULL)
             writer = find_writer(w, f->view, by_program, true, now_ns);
         if (writer != NULL) {
-            explain(m, writer, why);
-            return STOPPING_WRITERS_WAIT;
+            sw_buf_printf(why, "waiting for volume %s: task %s" SW_TASK_WAIT_STOPPING " on %s",
+                          m->source, writer->o->id, view_node_name(writer->node));
+            return true;
         }
     }
-    return 0;
+    return false;
 }
 
 bool stopping_writers_expire(struct stopping_writers *w, int64_t now_ns)

@@ -37,11 +37,9 @@ void stopping_writers_fini(struct stopping_writers *w);
 void stopping_writers_note(struct stopping_writers *w, const struct specs *specs,
                            const struct nodes *nodes, uint64_t task, const Swarm__V1__Task *after);
 
-#define STOPPING_WRITERS_WAIT 1
-/** stopping_writers_check() - decide whether @t, a pending task of f->spec, has to wait.
- * Return: 0; STOPPING_WRITERS_WAIT, with the reason appended to @why. */
-int stopping_writers_check(struct stopping_writers *w, const struct filter_run *f,
-                           const struct view_task *t, int64_t now_ns, struct sw_buf *why);
+/** stopping_writers_check() - true if @t, a pending task of f->spec, has to wait, with the reason appended to @why. */
+bool stopping_writers_check(struct stopping_writers *w, const struct filter_run *f,
+                            const struct view_task *t, int64_t now_ns, struct sw_buf *why);
 
 /** stopping_writers_expire() - true, once, if a wait has expired, so that the pending tasks must be
  * checked again. */
