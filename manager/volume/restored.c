@@ -188,7 +188,7 @@ void volume_restored_require_volumes(const struct view *v, struct txn *x)
             !waits(v, t))
             continue;
         for (size_t i = 0; i < placed->n_claims; i++) {
-            if (!placed->claims[i]->must_exist)
+            if (!placed->claims[i]->must_exist && !folder_is_name(placed->claims[i]->name))
                 txn_edit_task(x, t)->volume->claims[i]->must_exist = true;
         }
     }

@@ -3,6 +3,7 @@
 #include "manager/status/problems/diverged.h"
 #include "manager/storage/use/use.h"
 #include "manager/volume/folder.h"
+#include "manager/volume/restored.h"
 #include "manager/volume/tracker.h"
 #include "tests/unit/manager/volume/fixture.h"
 
@@ -346,6 +347,21 @@ static void renamed_service_stays_with_its_folder_on_a_drained_node(void **state
     run();
     pass(120);
     assert_int_equal(task(renamed, 1)->node, n[0]);
+}
+
+static void restore_does_not_make_a_node_look_for_a_folder_among_its_volumes(void **state)
+{
+    uint64_t db = model_create(&m, VIEW_SERVICE,
+                               binding(mounting(build_service("db", 1), "data"), PATH, "wait"));
+    struct txn *x;
+
+    (void)state;
+    model_settle(&m);
+    x = model_begin(&m);
+    volume_restored_require_volumes(m.view, x);
+    model_commit(&m, x);
+    assert_true(task(db, 1)->volume->claims[0]->must_exist);
+    assert_false(task(db, 1)->volume->claims[1]->must_exist);
 }
 
 static void long_path_is_cut_between_characters(void **state)
@@ -775,6 +791,7 @@ int main(void)
         T(choice_of_a_diverged_volume_includes_the_folder),
         T(rename_that_is_undone_gives_no_service_a_folder_of_its_own),
         T(renamed_service_stays_with_its_folder_on_a_drained_node),
+        T(restore_does_not_make_a_node_look_for_a_folder_among_its_volumes),
         T(long_path_is_cut_between_characters),
         T(new_replica_waits_for_a_node_that_fails_before_it_reports_the_start),
         T(new_replica_that_is_scaled_away_before_any_report_keeps_its_node),
