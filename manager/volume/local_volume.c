@@ -12,23 +12,17 @@
 #include "manager/view/status.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
+#include "proto/data_mount.h"
 #include "proto/pb.h"
 
 #define NAME_CHARS_MAX 200 /* a node refuses longer names */
-
-static bool is_local(const Swarm__V1__Mount *m)
-{
-    return m->type == SWARM__V1__MOUNT__TYPE__VOLUME && m->source[0] != '\0' && !m->replicated &&
-           m->n_volume_driver_opts == 0 &&
-           (m->volume_driver[0] == '\0' || strcmp(m->volume_driver, "local") == 0);
-}
 
 bool local_volume_any(const Swarm__V1__TaskSpec *spec)
 {
     const Swarm__V1__ContainerSpec *c = spec != NULL ? spec->container : NULL;
 
     for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
-        if (is_local(c->mounts[i]))
+        if (data_mount_kind(c->mounts[i]) == DATA_MOUNT_NAMED)
             return true;
     }
     return false;
@@ -126,7 +120,7 @@ static void collect(const Swarm__V1__TaskSpec *spec, const Swarm__V1__Annotation
     for (size_t i = 0; i < c->n_mounts; i++) {
         const Swarm__V1__Mount *m = c->mounts[i];
 
-        if (is_local(m))
+        if (data_mount_kind(m) == DATA_MOUNT_NAMED)
             add_volume(out, m->source, folder_mount_use(service, m) == SW_MOUNT_DISPOSABLE,
                        &values);
     }
@@ -201,7 +195,7 @@ bool local_volume_is_read_only(const Swarm__V1__ServiceSpec *spec, const char *n
         size_t literal =
             strcspn(source, "{"); /* a template may stand for any name with its prefix */
 
-        if (is_local(c->mounts[i]) && !c->mounts[i]->read_only &&
+        if (data_mount_kind(c->mounts[i]) == DATA_MOUNT_NAMED && !c->mounts[i]->read_only &&
             strncmp(source, name, literal + (source[literal] == '\0')) == 0)
             return false;
     }

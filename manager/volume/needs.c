@@ -142,14 +142,11 @@ static const struct view_service *find_service(const struct search *q)
 /* Return: true if the record has a current copy, and all of them can be used. */
 static bool has_current_copies(const struct view *v, const Swarm__V1__Volume *record)
 {
-    bool any = false;
-
     for (size_t i = 0; record != NULL && i < record->n_copies; i++) {
         if (record->copies[i]->n_users > 0 && volume_copy_is_unavailable(v, record->copies[i]))
             return false;
-        any |= record->copies[i]->n_users > 0;
     }
-    return any;
+    return volume_has_current_copy(record);
 }
 
 static bool is_replaceable(const Swarm__V1__VolumeCopy *copy)

@@ -229,7 +229,7 @@ static bool choose_own(const struct placement *p, struct volume_need *n,
 static bool choose_by_writers(const struct placement *p, struct volume_need *n)
 {
     const Swarm__V1__VolumeCopy *chosen = NULL;
-    bool has_current = false;
+    const bool has_current = volume_has_current_copy(n->record);
     bool has_diverged = false;
 
     if (p->slot.number > VOLUME_WRITER_SLOT_MAX && !p->answer->volumes.of_slot)
@@ -237,7 +237,6 @@ static bool choose_by_writers(const struct placement *p, struct volume_need *n)
     for (size_t i = 0; n->record != NULL && i < n->record->n_copies; i++) {
         const Swarm__V1__VolumeCopy *copy = n->record->copies[i];
 
-        has_current |= copy->n_users > 0;
         has_diverged |= copy->n_departed > 0;
         if (volume_copy_is_chosen(n->record, copy))
             chosen = copy;
@@ -659,14 +658,12 @@ static void wait_if_only_outdated(const struct placement *p, struct volume_need 
 {
     const Swarm__V1__VolumeCopy *found = NULL;
 
-    if (n->record == NULL || !insists(p, n, NULL) ||
+    if (n->record == NULL || volume_has_current_copy(n->record) || !insists(p, n, NULL) ||
         volume_policy_wait_ns(p->q->view, p->service->spec, NULL, NULL) == 0)
         return;
     for (size_t i = 0; i < n->record->n_copies; i++) {
         const Swarm__V1__VolumeCopy *copy = n->record->copies[i];
 
-        if (copy->n_users > 0)
-            return;
         if (copy->outdated && copy->has_data && fit_of(p, copy->node).refusal == NULL)
             found = copy;
     }

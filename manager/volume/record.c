@@ -200,6 +200,15 @@ Swarm__V1__VolumeCopy *volume_copy_of(const Swarm__V1__Volume *record, struct vo
     return NULL;
 }
 
+bool volume_has_current_copy(const Swarm__V1__Volume *record)
+{
+    for (size_t i = 0; record != NULL && i < record->n_copies; i++) {
+        if (record->copies[i]->n_users > 0)
+            return true;
+    }
+    return false;
+}
+
 const char *volume_copy_state(const Swarm__V1__VolumeCopy *copy)
 {
     if (copy->n_users > 0)

@@ -31,6 +31,8 @@ bool volume_record_is_consistent(const Swarm__V1__Volume *record);
 Swarm__V1__VolumeCopy *volume_copy_on(const Swarm__V1__Volume *record, uint64_t node);
 /** volume_copy_of() - the copy that is current for @slot, or NULL. @record may be NULL. */
 Swarm__V1__VolumeCopy *volume_copy_of(const Swarm__V1__Volume *record, struct volume_slot slot);
+/** volume_has_current_copy() - true if any slot is bound to a copy. @record may be NULL. */
+bool volume_has_current_copy(const Swarm__V1__Volume *record);
 /** volume_copy_state() - "current", "diverged", "outdated" or "unused". Static. */
 const char *volume_copy_state(const Swarm__V1__VolumeCopy *copy);
 /** volume_copy_id() - its VolumeIdentity.id; 0 if that is not known. */

@@ -256,15 +256,6 @@ static bool stays_in_use(const struct usage *u)
     return false;
 }
 
-static bool has_current_copy(const Swarm__V1__Volume *record)
-{
-    for (size_t i = 0; i < record->n_copies; i++) {
-        if (record->copies[i]->n_users > 0)
-            return true;
-    }
-    return false;
-}
-
 /* True if no later task of the slot has run. Always false for a service with hundreds of tasks. */
 static bool is_last_run(const struct usage *u)
 {
@@ -301,7 +292,7 @@ static bool is_evidence(const struct usage *u)
     if (has_claim)
         return u->task->status->applied_ns >= u->here->since_ns ||
                u->claim.epoch > u->record->epoch;
-    return u->bound == NULL && (u->here->n_users > 0 || !has_current_copy(u->record));
+    return u->bound == NULL && (u->here->n_users > 0 || !volume_has_current_copy(u->record));
 }
 
 /* Former names are not stored, so after a rename that of any removed service counts. So does that of a service

@@ -3,14 +3,14 @@
 
 #include <string.h>
 
+#include "common/base/alloc.h"
 #include "common/rules/plugin_name.h"
 #include "common/rules/service/container_path.h"
 #include "common/rules/service/volume.h"
 #include "common/rules/task_status.h"
-#include "manager/service/scheduler/constraint.h"
 #include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
-#include "manager/volume/record.h"
+#include "manager/volume/folder.h"
 #include "proto/data_mount.h"
 
 bool restore_hold_uses_storage(const Swarm__V1__TaskSpec *spec)
@@ -19,21 +19,13 @@ bool restore_hold_uses_storage(const Swarm__V1__TaskSpec *spec)
 
     for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
         const Swarm__V1__Mount *m = c->mounts[i];
-        const char *type = constraint_label(m->volume_driver_opts, m->n_volume_driver_opts, "type");
 
         if (m->type == SWARM__V1__MOUNT__TYPE__VOLUME && !m->replicated &&
             (sw_driver_is_plugin(m->volume_driver) ||
-             (m->n_volume_driver_opts > 0 && strcmp(type, "tmpfs") != 0)))
+             (m->n_volume_driver_opts > 0 && strcmp(data_mount_option(m, "type"), "tmpfs") != 0)))
             return true;
     }
     return false;
-}
-
-static bool is_disposable(const Swarm__V1__ServiceSpec *spec, const char *target)
-{
-    const struct sw_labels labels = service_labels(spec);
-
-    return sw_mount_use(&labels, target) == SW_MOUNT_DISPOSABLE;
 }
 
 /* Any other mount at the path would give the slot an empty volume, or that of another slot. */
@@ -41,6 +33,7 @@ static bool lacks_anonymous(const Swarm__V1__RestoreMount *mount, const struct v
                             uint64_t slot)
 {
     const Swarm__V1__ContainerSpec *c = s->s->spec->task->container;
+    const struct sw_labels labels = service_labels(s->s->spec);
     SW_CLEANUP(local_volumes_fini) struct local_volumes mounted = { 0 };
 
     for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
@@ -50,7 +43,8 @@ static bool lacks_anonymous(const Swarm__V1__RestoreMount *mount, const struct v
             break;
         }
     }
-    return !local_volumes_has(&mounted, mount->source) && !is_disposable(s->s->spec, mount->target);
+    return !local_volumes_has(&mounted, mount->source) &&
+           sw_mount_use(&labels, mount->target) != SW_MOUNT_DISPOSABLE;
 }
 
 /* A service that no longer mounts the path, or declares it disposable, does not wait. The users are the slots
@@ -64,7 +58,7 @@ static bool lacks_bind(const Swarm__V1__RestoreMount *mount, const Swarm__V1__Se
         const Swarm__V1__Mount *m = c->mounts[i];
         const char *path = data_mount_host_path(m);
 
-        if (path == NULL || is_disposable(spec, m->target))
+        if (path == NULL || folder_mount_use(spec->annotations, m) == SW_MOUNT_DISPOSABLE)
             continue;
         if (is_user &&
             (sw_container_path_equal(path, mount->host_path) || strcmp(path, mount->source) == 0))
