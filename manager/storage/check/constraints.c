@@ -74,7 +74,8 @@ static void check_bound(struct preview *p, const Swarm__V1__Volume *record,
     const bool moves = volume_policy_drain_moves_copy(p->view, &p->spec, record, copy);
     const int64_t wait_ns = volume_policy_wait_ns(p->view, &p->spec, record, copy);
 
-    if (node == NULL || allows(p, node) || (p->switched != NULL && p->switched->node == copy->node))
+    if (node == NULL || allows(p, node) || folder_may_be_left(&p->spec, copy) ||
+        (p->switched != NULL && p->switched->node == copy->node))
         return;
     if (!moves && wait_ns != SW_LOST_VOLUME_WAIT && (wait_ns == 0 || !p->restored))
         warn_excluded(p, record->name, copy->hostname, LEAVES);

@@ -28,7 +28,8 @@ static bool mounts_path(const Swarm__V1__ServiceSpec *spec, const char *path)
         const char *own = data_mount_host_path(c->mounts[i]);
 
         /* The node reports a template as it has expanded it. */
-        if (own != NULL && (strcmp(own, path) == 0 || strstr(own, "{{") != NULL))
+        if (own != NULL && (strcmp(own, path) == 0 || (strstr(own, "{{") != NULL &&
+                                                       strncmp(own, path, strcspn(own, "{")) == 0)))
             return true;
     }
     return false;

@@ -252,6 +252,26 @@ static void folder_counts_unless_it_is_known_to_have_no_data(void **state)
     assert_string_equal(ask_about_drain(), "");
 }
 
+static void constraint_is_not_warned_of_an_unchanged_script_beside_a_volume(void **state)
+{
+    uint64_t db = deploy(waiting(mounting(with("s_db", "/srv/init.sql"), "data")), "");
+
+    (void)state;
+    report_mount(db, "/srv/init.sql", (Swarm__V1__NodeMount){ .content = DATA, .unchanged = true });
+    run();
+    expect(ask_about(on_n2(model_edit(&m, db)), ""), "volume data is on n0");
+    assert_null(strstr(answered, "init.sql"));
+}
+
+static void template_in_another_directory_does_not_hide_a_folder_that_is_left(void **state)
+{
+    uint64_t db = deploy(with("s_db", "/srv/db"), "");
+
+    (void)state;
+    report_mount(db, "/srv/db", (Swarm__V1__NodeMount){ .content = DATA });
+    expect(ask_about(with("s_db", "/mnt/{{.Node.Hostname}}"), ""), "which it no longer mounts");
+}
+
 static void folder_that_blocks_a_move_is_not_left(void **state)
 {
     uint64_t db = deploy(
@@ -609,6 +629,8 @@ int main(void)
         T(service_and_volume_are_renamed_together),
         T(folder_is_named_only_if_its_task_is_taken_off_the_node),
         T(folder_counts_unless_it_is_known_to_have_no_data),
+        T(constraint_is_not_warned_of_an_unchanged_script_beside_a_volume),
+        T(template_in_another_directory_does_not_hide_a_folder_that_is_left),
         T(folder_that_blocks_a_move_is_not_left),
         T(constraint_for_a_renamed_service_is_advised_only_to_one_replica),
         T(anonymous_volume_is_named_before_an_update_and_a_removal),
