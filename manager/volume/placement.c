@@ -456,7 +456,7 @@ static enum volume_verdict judge_awaiting_move(const struct placement *p, struct
     if (volume_node_is_down(node) && volume_copy_is_blank(p->q->view, n->record, n->copy))
         return judge_down(p, n, node);
     if (volume_node_is_down(node))
-        n->advice = "to start without the data, set " SW_LABEL_LOST_VOLUME "=new";
+        n->advice = "to start without the data, set " SW_LABEL_LOST_VOLUME "=new until it runs";
     return n->why != NULL ? VOLUME_CROWDED : VOLUME_GO;
 }
 
