@@ -376,7 +376,7 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .object = SW_PROBLEM_OF_NODE,
       .check = "volumes",
       .subject = "Node",
-      .predicate = "has data that cannot be moved",
+      .predicate = "cannot be drained",
       .meaning = "A task has to leave a node that is drained or no longer meets its constraints, "
                  "but its data cannot be moved. The task stays there, and the move is retried.",
       .remedy = "Remove the cause, or undo the change that excludes the node. With the service "

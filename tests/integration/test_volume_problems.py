@@ -43,7 +43,7 @@ def test_volume_problems_are_reported_until_they_are_resolved(lab: Any) -> None:
         swarm(lab, *"node update --availability pause node1".split())
         swarm(lab, *"node update --availability drain node2".split())
         assert "volume queue-data of service queue" in wait_alert(server, "begin", "drain-blocked")
-        assert "A node has data that cannot be moved" in swarm(lab, *"doctor".split(), status=1).output
+        assert "A node cannot be drained" in swarm(lab, *"doctor".split(), status=1).output
         assert "WARNING: service db has left data behind" in swarm(lab, *"service ls".split()).output
         assert "started with an empty volume" in swarm(lab, *"service ps --no-trunc db".split()).output
         assert 'swarm_service_diverged_volume_copies{service="db"} 1' in metrics(lab)
