@@ -270,7 +270,7 @@ static uint64_t target_with_local_data(struct review *w, uint64_t target)
 
     if (node != w->record->config->primary)
         return node != 0 && choose_check(w, node, &err) == 0 ? node : target;
-    why = sw_asprintf("the local volume %s would stay behind; move or convert it, or to leave it, "
+    why = sw_asprintf("the local volume %s would stay behind; move it, or to leave it, "
                       "also in later outages, set the service label swarm.lost-volume=new",
                       name);
     pb_set_string(&w->record->move_error, why);

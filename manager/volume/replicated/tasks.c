@@ -104,7 +104,7 @@ static void explain_missing(const struct view *v, const char *name, struct sw_bu
     else if (unlisted != NULL)
         sw_buf_printf(why,
                       "its data was in a local volume on %s; restore and convert that, or start "
-                      "empty with \"swarm volume create -d replicated %s\"",
+                      "empty with \"swarm volume create -d replicated -o size=SIZE %s\"",
                       unlisted->hostname, name);
     else if (replicated_volumes_count(v) >= REPLICATED_VOLUMES_MAX)
         sw_buf_printf(why, "a swarm can have at most %d", REPLICATED_VOLUMES_MAX);
