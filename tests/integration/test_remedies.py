@@ -7,12 +7,13 @@ import json
 import pathlib
 import shutil
 import subprocess
+import threading
 from collections.abc import Iterator
 
 import pytest
 
 from helpers import snapshots
-from helpers.cli import swarm
+from helpers.cli import SWARM, swarm
 from helpers.lab import Lab, make_lab, wait_for
 from helpers.node_folders import lab_with_folders
 from helpers.remedies import command, find, label, problem_text
@@ -297,6 +298,23 @@ def test_volume_with_options_gets_them_in_its_mount_or_is_declared_shared(lab: L
     assert "common" not in set_availability(lab, 2, "drain")
     wait_log(lab, "common", 2, 1)
     wait_log(lab, "own", 2, 2)
+
+
+@pytest.mark.slow
+def test_disposable_volume_with_options_is_left_without_a_warning(lab: Lab, top: pathlib.Path,
+                                                                  folder: pathlib.Path) -> None:
+    for node in 1, 2:
+        swarm(lab, "volume", "create", "-o", "type=none", "-o", "o=bind", "-o", f"device={folder}", "spool", node=node)
+    start_on_node2(lab, "spool", "source=spool,")
+    wait_reported(lab, "spool")
+    said = set_availability(lab, 2, "drain")
+    assert "may start elsewhere without it; if that data may be lost" in said
+    wait_log(lab, "spool", 1)
+    update(lab, "spool", label(said, "disposable"))
+    set_availability(lab, 2, "active")
+    assert "spool" not in set_availability(lab, 1, "drain")
+    wait_log(lab, "spool", 2, 2)
+    assert (top / "1" / folder.name / "log").read_text() == "node1\n"
 
 
 # ---- drains and constraints ----
@@ -599,6 +617,43 @@ def test_task_that_the_restored_state_lacks_starts_empty_or_with_another_copy(tm
         swarm(lab, *command(why(lab, "empty", "to switch to that copy, run"), "volume use"))
         wait_log(lab, "empty", 2, 2)
         wait_log(lab, "other", 2, 1)
+    finally:
+        lab.down()
+
+
+@pytest.mark.slow
+def test_interrupted_restore_is_repeated_and_replicas_mount_their_anonymous_volumes(tmp_path: pathlib.Path) -> None:
+    """The cluster of node2 is restored on node1."""
+    def stall_after_first_volume(*_: object) -> None:
+        if not stalled.is_set() and lab.api("GET", "/volumes")["Volumes"]:
+            stalled.set()
+            killed.wait(60)
+
+    lab, key, stalled, killed = Lab("remagain"), tmp_path / "key", threading.Event(), threading.Event()
+    try:
+        lab.up(2, join=False)
+        swarm(lab, "init", "--advertise-addr", lab.ip(2), node=2)
+        lab.images("busybox", node=2)
+        create(lab, "named", "source=named,", node=2)
+        create(lab, "slots", "", "--replicas=2", "-e", "SLOT={{.Task.Slot}}", node=2,
+               script=SCRIPT.replace("$NODE", "$SLOT"))
+        wait_for("the logs", lambda: logs(lab, "named", 2) + logs(lab, "slots", 2) == ["node2\n", "1\n", "2\n"])
+        with snapshots.RestServer(lab, snapshots.quick_repository(tmp_path / "repository")) as server:
+            key.write_text(snapshots.schedule(lab, server.url, node=2))
+            snapshots.create(lab, 2)
+            lab.run("kill", 2, "all")
+            server.intercept = stall_after_first_volume
+            with subprocess.Popen([SWARM, "-H", f"unix://{lab.sock(1)}", "snapshot", "restore", "--key-file", key],
+                                  stdin=subprocess.DEVNULL) as client:
+                stalled.wait(60)
+                client.kill()
+            killed.set()
+            repeat = command(problem(lab, "restore-held"), "snapshot restore")
+            assert command(swarm(lab, "snapshot", "release", fails=True).stderr, "snapshot") == repeat
+            swarm(lab, *repeat, "--key-file", key)
+        wait_log(lab, "named", 2, 1)
+        swarm(lab, *command(why(lab, "slots", "{{.Task.Slot}}"), "service update --mount-add"), "--detach")
+        wait_for("each replica with its data", lambda: logs(lab, "slots") == ["1\n1\n", "2\n2\n"])
     finally:
         lab.down()
 
