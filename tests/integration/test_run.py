@@ -174,7 +174,7 @@ def test_a_report_cut_short_is_a_failure(folder):
 def test_needed_disk_space_depends_on_the_layers(folder):
     folder.free_space(6000)
     folder.script("tests/threads", "exit 0")
-    assert folder.run()[0].startswith("tests/run: only 6000 MB are free here, builds and labs need about 9000\n")
+    assert folder.run()[0].startswith("tests/run: only 6000 MB are free here, builds and labs need about 8000\n")
     assert folder.run("threads")[1] == 0
 
 
