@@ -74,6 +74,9 @@ static void on_limit(void *arg)
 
 void member_request_session_up(struct member *m)
 {
+    /* A request may still wait for the manager process, which accepts sessions as soon as it leads. */
+    if (!sw_timer_is_running(&m->member_request.limit))
+        return;
     if (m->member_request.on_session_up != NULL)
         m->member_request.on_session_up(m);
     else if (m->member_request.awaits_ingress)

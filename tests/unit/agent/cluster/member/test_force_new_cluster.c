@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Tests the error that --force-new-cluster returns after a timeout. */
+ * Tests when and how --force-new-cluster is answered. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include <cmocka.h>
+#include <uv.h>
 
 #include "agent/cluster/member/address.h"
 #include "agent/cluster/member/files.h"
@@ -124,10 +125,41 @@ static void timeout_error_says_that_the_operation_may_still_complete(void **stat
     free(m);
 }
 
+static void count_success(void *arg, const char *node_id, const struct sw_err *err)
+{
+    assert_non_null(node_id);
+    assert_null(err);
+    ++*(unsigned *)arg;
+}
+
+static void early_session_does_not_answer_before_the_lost_managers_are_removed(void **state)
+{
+    struct sw_identity identity = { 0 };
+    struct member m = { .state = MEMBER_IN, .worker_ready = true, .identity = &identity };
+    unsigned answers = 0;
+    uv_loop_t loop;
+
+    (void)state;
+    assert_int_equal(uv_loop_init(&loop), 0);
+    m.o.loop = &loop;
+    m.node = pb_new(&swarm__v1__node_file__descriptor);
+    m.node->manager = true;
+    force_new_cluster_start(&m, NULL, count_success, &answers);
+    member_request_session_up(&m);
+    manager.done(&m, NULL, &(struct sw_err){ 0 });
+    assert_int_equal(answers, 0);
+    member_request_session_up(&m);
+    assert_int_equal(answers, 1);
+    pb_free(m.node);
+    uv_run(&loop, UV_RUN_DEFAULT);
+    assert_int_equal(uv_loop_close(&loop), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(timeout_error_says_that_the_operation_may_still_complete),
+        cmocka_unit_test(early_session_does_not_answer_before_the_lost_managers_are_removed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
