@@ -130,7 +130,7 @@ static void on_done(void *arg, enum ctr_op op, const struct sw_err *err)
     }
 }
 
-static void on_exit(void *arg, const struct container_exit *exit)
+static void on_container_exit(void *arg, const struct container_exit *exit)
 {
     struct run *r = arg;
 
@@ -177,7 +177,7 @@ void run_start(struct run **out, const struct run_options *o, const struct run_e
                void *arg)
 {
     static const struct ctr_ops ops = { .done = on_done,
-                                        .ended = on_exit,
+                                        .ended = on_container_exit,
                                         .ask_files = ask_files,
                                         .files = files,
                                         .drop_files = drop_files };

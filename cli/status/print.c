@@ -341,7 +341,7 @@ enum protection {
     BOTH,
     EXTERNAL,
     UNCHANGED,
-    NO_DATA,
+    WITHOUT_DATA,
     PROTECTIONS
 };
 
@@ -358,7 +358,7 @@ static enum protection protection_of(const json_t *item)
     /* A named volume is meant for data, even while it has none. */
     if (is_equal(item, "Declared", "disposable") ||
         (is_equal(item, "Content", "empty") && !is_equal(item, "Type", "volume")))
-        return NO_DATA;
+        return WITHOUT_DATA;
     if (js_array_has(js_get(item, "Protection"), "backup"))
         return replicated ? BOTH : ONLY_BACKED_UP;
     if (js_bool(item, "Unchanged"))
@@ -430,7 +430,7 @@ static void describe_data(const struct page *p, const json_t *item, struct sw_bu
         sw_buf_puts(state, "not protected: ");
     else if (protection_of(item) == UNCHANGED)
         sw_buf_puts(state, "unchanged by its tasks: ");
-    else if (protection_of(item) == NO_DATA)
+    else if (protection_of(item) == WITHOUT_DATA)
         sw_buf_puts(state, is_equal(item, "Declared", "disposable") ? "disposable: " : "empty: ");
     if (is_equal(item, "Type", "volume"))
         describe_volume(p, item, state);

@@ -90,7 +90,7 @@ static void on_remove(void *arg, struct task *t)
     answer_in(s, EVENT_REMOVED, world_between(s->agent->w, MODEL_MS(1), MODEL_MS(50)), 0);
 }
 
-static void send(struct sim_task *s, const Swarm__V1__TaskStatus *status)
+static void send_status(struct sim_task *s, const Swarm__V1__TaskStatus *status)
 {
     struct agent *a = s->agent;
     struct world *w = a->w;
@@ -114,7 +114,7 @@ static void on_report(void *arg, struct task *t, const Swarm__V1__TaskStatus *st
     (void)t;
     pb_free(s->recorded);
     s->recorded = pb_clone(status);
-    send(s, status);
+    send_status(s, status);
 }
 
 static const struct task_exec_ops ops = { on_prepare, on_start, on_stop, on_remove, on_report };
@@ -268,7 +268,7 @@ void agent_free(struct agent *a)
 
 /* ---- faults ---------------------------------------------------------------------------------- */
 
-static void connect(struct agent *a)
+static void start_session(struct agent *a)
 {
     a->connected = true;
     a->session++;
@@ -281,7 +281,7 @@ static void connect(struct agent *a)
         struct sim_task *s = sw_list_entry(l, struct sim_task, link);
 
         if (s->recorded != NULL)
-            send(s, s->recorded);
+            send_status(s, s->recorded);
     }
     agent_told(a->w, a->node);
 }
@@ -341,7 +341,7 @@ void agent_restart(struct agent *a)
         step(s);
     }
     if (a->connected)
-        connect(a);
+        start_session(a);
 }
 
 void agent_power_loss(struct agent *a)
@@ -463,7 +463,7 @@ void agent_event(struct world *w, const struct event *e)
         return;
     case EVENT_HEAL:
         if (!a->connected && e->epoch == a->session)
-            connect(a);
+            start_session(a);
         return;
     default:
         break;

@@ -66,7 +66,7 @@ static unsigned depth(const char *path)
 }
 
 /* "/etc:/etc:ro", "data:/data" */
-static int bind(Swarm__V1__ContainerSpec *c, const char *text, struct sw_err *err)
+static int parse_bind(Swarm__V1__ContainerSpec *c, const char *text, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(text);
     Swarm__V1__Mount *m = NULL;
@@ -139,7 +139,7 @@ int create_mounts(Swarm__V1__ContainerSpec *c, const json_t *config, const json_
     json_array_foreach(docker_json_get(host, "Binds"), i, v)
     {
         r = json_is_string(v)
-                ? bind(c, json_string_value(v), err)
+                ? parse_bind(c, json_string_value(v), err)
                 : sw_err_set(err, SW_E_INVALID, "HostConfig.Binds must be an array of strings");
         if (r < 0)
             return r;

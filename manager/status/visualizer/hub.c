@@ -111,7 +111,7 @@ void hub_join(struct hub *h, struct http_request *req)
     h->wake(h->arg);
 }
 
-static void send(struct viewer *w, const char *text, size_t len, int64_t mono_ms)
+static void send_event(struct viewer *w, const char *text, size_t len, int64_t mono_ms)
 {
     w->state = VIEWER_LIVE;
     if (http_stream_write(w->req, text, len) <= w->limit)
@@ -139,7 +139,7 @@ static void send_all(struct hub *h, enum viewer_state to, const char *text, int6
         struct viewer *w = sw_list_entry(l, struct viewer, link);
 
         if (w->state == to)
-            send(w, text, len, mono_ms);
+            send_event(w, text, len, mono_ms);
     }
 }
 
@@ -178,7 +178,7 @@ static bool send_state_slice(struct hub *h, int64_t mono_ms)
         if (r < 0 || sw_buf_failed(&text))
             viewer_end(w);
         else if (r == 0)
-            send(w, sw_buf_str(&text), text.len, mono_ms);
+            send_event(w, sw_buf_str(&text), text.len, mono_ms);
         else
             (void)http_stream_write(w->req, text.data, text.len);
     }

@@ -257,7 +257,8 @@ static Swarm__V1__AcmeRequest *obtain(struct cert_context *c, Swarm__V1__TlsName
     return q;
 }
 
-static Swarm__V1__AcmeRequest *revoke(struct cert_context *c, const Swarm__V1__TlsName *r)
+static Swarm__V1__AcmeRequest *request_revocation(struct cert_context *c,
+                                                  const Swarm__V1__TlsName *r)
 {
     size_t i = first_exposed(c, r);
     Swarm__V1__AcmeRequest *q;
@@ -324,7 +325,7 @@ static Swarm__V1__AcmeRequest *decide(struct cert_context *c, Swarm__V1__TlsName
     }
     if (q != NULL || c->held)
         return q;
-    q = revoke(c, r);
+    q = request_revocation(c, r);
     if (q == NULL)
         q = clean_up(c, r);
     return q != NULL ? q : ask_renewal_info(c, r);

@@ -14,20 +14,20 @@
 #include "common/crypto/secret.h"
 #include "tests/unit/common/crypto/noise_vectors.h"
 
-#define MAX 1024
+#define BYTES_MAX 1024
 
 static size_t unhex(const char *hex, uint8_t *out)
 {
     size_t n = strlen(hex) / 2;
 
-    assert_true(n <= MAX);
+    assert_true(n <= BYTES_MAX);
     assert_true(sw_hex_parse(hex, out, n));
     return n;
 }
 
 static void key_from_hex(const char *hex, struct sw_dh_key *out)
 {
-    uint8_t secret[MAX];
+    uint8_t secret[BYTES_MAX];
 
     assert_int_equal(unhex(hex, secret), SW_KEY_BYTES);
     sw_dh_key_from_secret(out, secret);
@@ -37,8 +37,8 @@ static void start(struct sw_noise *n, const struct noise_vector *v, bool initiat
 {
     const char *s = initiator ? v->init_static : v->resp_static;
     const char *rs = initiator ? v->init_remote_static : v->resp_remote_static;
-    uint8_t prologue[MAX];
-    uint8_t remote[MAX];
+    uint8_t prologue[BYTES_MAX];
+    uint8_t remote[BYTES_MAX];
     uint8_t psk[1][SW_KEY_BYTES];
     struct sw_dh_key s_key;
     struct sw_dh_key e_key;
@@ -69,10 +69,10 @@ static void start(struct sw_noise *n, const struct noise_vector *v, bool initiat
 static void handshake_message(struct sw_noise *from, struct sw_noise *to, const char *payload_hex,
                               const char *expected_hex)
 {
-    uint8_t payload[MAX];
-    uint8_t expected[MAX];
-    uint8_t got[MAX + SW_NOISE_OVERHEAD];
-    uint8_t back[MAX + SW_NOISE_OVERHEAD];
+    uint8_t payload[BYTES_MAX];
+    uint8_t expected[BYTES_MAX];
+    uint8_t got[BYTES_MAX + SW_NOISE_OVERHEAD];
+    uint8_t back[BYTES_MAX + SW_NOISE_OVERHEAD];
     size_t n = unhex(payload_hex, payload);
     size_t expected_len = unhex(expected_hex, expected);
     size_t len;
@@ -92,9 +92,9 @@ static void handshake_message(struct sw_noise *from, struct sw_noise *to, const 
 static void transport_message(struct sw_noise_cipher *from, struct sw_noise_cipher *to,
                               const char *payload_hex, const char *expected_hex)
 {
-    uint8_t payload[MAX];
-    uint8_t expected[MAX];
-    uint8_t got[MAX];
+    uint8_t payload[BYTES_MAX];
+    uint8_t expected[BYTES_MAX];
+    uint8_t got[BYTES_MAX];
     size_t n = unhex(payload_hex, payload);
     size_t expected_len = unhex(expected_hex, expected);
 
@@ -110,7 +110,7 @@ static void run_vector(const struct noise_vector *v)
     struct sw_noise side[2];
     struct sw_noise_cipher send[2];
     struct sw_noise_cipher recv[2];
-    uint8_t expected[MAX];
+    uint8_t expected[BYTES_MAX];
     size_t i = 0;
 
     print_message("%s\n", v->protocol);

@@ -27,7 +27,7 @@ static const struct event secret = { "secret", "create", "sec1", named, 1, "swar
 static const struct event config = { "config", "create", "con1", named, 1, "swarm", 1, false };
 static const struct event network = { "network", "connect", "net1", named, 1, "local", 1, false };
 static const struct event volume = { "volume", "create", "data", NULL, 0, "local", 1, false };
-static const struct event daemon = { "daemon", "reload", "dae1", named, 1, "local", 1, false };
+static const struct event reload = { "daemon", "reload", "dae1", named, 1, "local", 1, false };
 static const struct event plugin = { "plugin", "enable", "plu1", named, 1, "local", 1, false };
 
 static const struct {
@@ -38,7 +38,7 @@ static const struct {
     { "{\"container\":[\"web.1\"]}", &start, &tag },
     { "{\"container\":[\"c0ffee\"]}", &start, &service },
     { "{\"container\":{\"c0ffee12\":true,\"x\":true}}", &health, &volume },
-    { "{\"daemon\":[\"dae\"]}", &daemon, &start },
+    { "{\"daemon\":[\"dae\"]}", &reload, &start },
     { "{\"event\":[\"start\",\"die\"]}", &start, &health },
     { "{\"event\":[\"health_status\"]}", &health, &start },
     { "{\"event\":[\"health_status: healthy\"]}", &health, &start },

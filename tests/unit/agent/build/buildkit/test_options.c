@@ -12,12 +12,12 @@
 #include "agent/build/buildkit/options.h"
 #include "agent/image/ref.h"
 
-#define MAX 16
+#define PAIRS_MAX 16
 
 static struct options o;
 static struct sw_err err;
-static Buildkit__Pair pairs[MAX];
-static Buildkit__Pair *attrs[MAX];
+static Buildkit__Pair pairs[PAIRS_MAX];
+static Buildkit__Pair *attrs[PAIRS_MAX];
 
 /* @text: "key=value;key=value" */
 static size_t pairs_of(const char *text)
@@ -28,7 +28,7 @@ static size_t pairs_of(const char *text)
 
     (void)snprintf(copy, sizeof(copy), "%s", text);
     for (char *s = strsep(&rest, ";"); s != NULL && *s != '\0'; s = strsep(&rest, ";"), n++) {
-        assert_true(n < MAX);
+        assert_true(n < PAIRS_MAX);
         buildkit__pair__init(&pairs[n]);
         attrs[n] = &pairs[n];
         pairs[n].key = strsep(&s, "=");

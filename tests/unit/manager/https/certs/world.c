@@ -150,7 +150,7 @@ static void complete_order(struct world *w, const Swarm__V1__AcmeRequest *q,
         pb_set_string(&r->pair->defect, w->defect);
 }
 
-static void revoke(struct world *w, const Swarm__V1__AcmeRequest *q)
+static void revoke_certificate(struct world *w, const Swarm__V1__AcmeRequest *q)
 {
     struct order *o = order_of(w, q->pair->fingerprint);
 
@@ -185,7 +185,7 @@ static Swarm__V1__AcmeReply *execute(struct world *w, const Swarm__V1__AcmeReque
     } else if (q->step == CERT_STEP(COMPLETE_ORDER)) {
         complete_order(w, q, r);
     } else if (q->step == CERT_STEP(REVOKE)) {
-        revoke(w, q);
+        revoke_certificate(w, q);
     } else if (q->step == CERT_STEP(RENEWAL_INFO) && w->window_ms[1] != 0) {
         r->renewal_info = pb_new(&swarm__v1__acme_renewal_info__descriptor);
         r->renewal_info->start_ms = order_of(w, q->pair->renewal_id)->issued_ms + w->window_ms[0];

@@ -57,7 +57,7 @@ static struct files_tree *open_tree(struct fixture *f, const char *dir, const ch
 }
 
 /* Sends the files in chunks, interleaving two at a time. */
-static void send(struct fixture *f, struct files_tree *t, const size_t *asked, size_t n)
+static void send_tree(struct fixture *f, struct files_tree *t, const size_t *asked, size_t n)
 {
     for (size_t i = 0; i < n; i += 2) {
         const size_t pair = SW_MIN(n - i, (size_t)2);
@@ -98,7 +98,7 @@ static void sync_to(struct fixture *f, const char *dir, const char *like)
             asked[f->asked++] = i;
     }
     assert_int_equal(files_tree_end(t, &f->err), 0);
-    send(f, t, asked, f->asked);
+    send_tree(f, t, asked, f->asked);
     assert_false(files_tree_waits(t));
     if (files_tree_finish(t, &f->err) < 0)
         fail_msg("%s", f->err.msg);
@@ -191,7 +191,7 @@ static void complete_files_are_kept_after_an_abort(void **state)
         assert_int_equal(files_tree_add(t, &s, &ask, &f->err), 0);
         assert_true(ask);
     }
-    send(f, t, (const size_t[]){ 0 }, 1);
+    send_tree(f, t, (const size_t[]){ 0 }, 1);
     assert_int_equal(files_tree_data(t, 1, "half", 4, &f->err), 0);
     assert_false(files_tree_size(f->a, &bytes));
     assert_int_equal(files_tree_give_up(t, &f->err), 0);
