@@ -76,9 +76,9 @@ set(CMAKE_C_ARCHIVE_FINISH "")
 
 # With CCACHE_BASEDIR, ccache can share results between clones. With -g that also needs CCACHE_NOHASHDIR, at the price
 # that debug information may name the directory of another clone. CCACHE_DEPEND saves a run of the preprocessor for each
-# miss.
+# miss. CCACHE_SLOPPINESS is required for precompiled headers.
 find_program(SWARM_CCACHE ccache)
 if(SWARM_CCACHE AND NOT swarm_quickstart)
     set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1
-                                  ${SWARM_CCACHE})
+                                  CCACHE_SLOPPINESS=pch_defines,time_macros ${SWARM_CCACHE})
 endif()

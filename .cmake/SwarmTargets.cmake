@@ -8,6 +8,8 @@
 #
 # Includes are written from the top of the source tree: #include "common/base/err.h".
 
+include(${CMAKE_CURRENT_LIST_DIR}/SwarmPrecompiled.cmake)
+
 # What tests/run needs from the optimized build. It runs most unit tests from the build with sanitizers.
 add_custom_target(programs_and_simulators)
 add_custom_target(programs)
@@ -39,6 +41,7 @@ function(swarm_library name)
     target_compile_options(${name} PRIVATE -Wconversion ${SWARM_MODULE_OPTIONS})
     target_include_directories(${name} PUBLIC ${CMAKE_SOURCE_DIR})
     target_link_libraries(${name} PUBLIC ${A_USES})
+    swarm_use_precompiled(${name})
 endfunction()
 
 # deploy/licenses/list finds a program's static libraries in its link map.
@@ -86,6 +89,7 @@ function(swarm_test name)
     target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR})
     target_compile_definitions(${name} PRIVATE SWARM_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
     target_link_libraries(${name} PRIVATE ${A_USES} test_skip PkgConfig::CMOCKA)
+    swarm_use_precompiled(${name})
     set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
     target_link_options(${name} PRIVATE ${SWARM_TEST_LINK_OPTIONS})
     if(SWARM_MOLD AND NOT CMAKE_CROSSCOMPILING)

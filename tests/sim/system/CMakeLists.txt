@@ -6,6 +6,7 @@ add_executable(sim_system ${sources} ${CMAKE_SOURCE_DIR}/tests/unit/manager/stat
 target_link_libraries(sim_system PRIVATE sim_oracle sim_history manager_daemon agent_worker agent_net agent_volume swarm_version)
 # The manager has a function of the same name, so agent/cluster/session is compiled again here.
 target_compile_definitions(sim_system PRIVATE session_free=agent_session_free)
+swarm_use_precompiled(sim_system)
 set_target_properties(sim_system PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS wrap.h)
