@@ -9,6 +9,7 @@ usage: run [OPTION...] [CASE...]
   --deb FILE          use this package; may be given once for each architecture
   --earlier-deb FILE  use this package of commit 7a342ee, 17b1dbc or 3719a29 instead of building it; may be repeated
   --junit FILE        write a report
+  --prepare           only build the base disk, which needs no package
   --shell             open a shell in a new VM with the package installed, instead of running cases"""
 import argparse
 import importlib.util
@@ -86,7 +87,7 @@ def shell(machines: Machines) -> None:
 def main() -> int:
     parser = argparse.ArgumentParser(prog="run", description=__doc__, usage=argparse.SUPPRESS,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
-    for flag in ("--quick", "--shell"):
+    for flag in ("--quick", "--prepare", "--shell"):
         parser.add_argument(flag, action="store_true", help=argparse.SUPPRESS)
     for value in ("--build", "--junit"):
         parser.add_argument(value, help=argparse.SUPPRESS)
@@ -111,6 +112,9 @@ def main() -> int:
         missing = [package for tool, package in TOOLS.items() if not shutil.which(tool)]
         if missing:
             raise Failed("not installed: " + " ".join(missing))
+        if options.prepare:
+            systems.base(SYSTEMS[options.system], None)
+            return 0
         cases = [(name, load(name)) for name in options.case or names()]
         packages = files.Packages(options.deb, options.build, options.earlier_deb, folder)
         machines = Machines(packages, SYSTEMS[options.system], folder)

@@ -7,6 +7,7 @@ import os
 import shutil
 import subprocess
 from dataclasses import dataclass
+from typing import Optional
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "swarm-machine")
@@ -28,6 +29,10 @@ class System:
 PC = ("qemu-system-x86_64", "-machine", "q35", "-cpu", "Westmere,+rdrand")
 # Debian 13 uses pointer authentication, which is very slow to emulate. This CPU does not have it, but has AES.
 ARM_CPU = "cortex-a72"
+# What the package is expected to need, so that the disk can be built before it. If that differs, the disk is rebuilt.
+DEPENDS = ("libarchive13", "libc6", "libcurl4", "liblz4-1", "libmicrohttpd12", "libnettle8", "libnghttp2-14",
+           "libnl-3-200", "libseccomp2", "libssl3", "libyaml-0-2", "libzstd1", "systemd", "zlib1g")
+RECOMMENDS = ("apparmor", "ca-certificates", "iproute2", "nftables", "tzdata")
 # Unit tests and earlier packages need these as shared libraries.
 STATIC_IN_PACKAGE = ("libdeflate0", "libjansson4", "libprotobuf-c1", "libsodium23", "libsqlite3-0")
 TOOLS = ("curl", "drbd-utils", "e2fsprogs", "openssh-server", "ufw")
@@ -61,18 +66,23 @@ def cache_key(arguments: list[str]) -> str:
     return digest.hexdigest()[:16]
 
 
-def base(system: System, deb: str) -> str:
+def base(system: System, deb: Optional[str]) -> str:
     """Returns the directory with the base disk, kernel and ramdisk. Builds them if they are not cached.
 
     What the package needs is installed on the base disk, because that would take minutes in an emulated VM. The arm64
     disk is itself built under emulation, so it does without the recommended packages."""
-    needed = needed_by(deb, "Depends") if system is ARM64 else needed_by(deb, "Depends", "Recommends")
+    if deb is None:
+        needed = [*DEPENDS, *RECOMMENDS]
+    else:
+        needed = needed_by(deb, "Depends") if system is ARM64 else needed_by(deb, "Depends", "Recommends")
     needed = sorted({*needed, *STATIC_IN_PACKAGE})
     arguments = [system.codename, system.arch, " ".join([*needed, *system.installed]), system.docker, *system.available]
     folder = f"{CACHE}/{system.name}-{cache_key(arguments)}"
     os.makedirs(CACHE, exist_ok=True)
     with open(f"{CACHE}/{system.name}.lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # another run may be building it
+        if deb is None and (cached := glob.glob(f"{CACHE}/{system.name}-{'?' * 16}")):
+            return cached[0]  # only the package can tell whether it is outdated
         if not os.path.exists(folder):
             for old in glob.glob(f"{CACHE}/{system.name}-*"):  # outdated disks and leftovers of interrupted runs
                 shutil.rmtree(old, ignore_errors=True)
