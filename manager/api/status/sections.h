@@ -7,8 +7,8 @@
 #ifndef SWARM_MANAGER_API_STATUS_SECTIONS_H
 #define SWARM_MANAGER_API_STATUS_SECTIONS_H
 
+#include "common/rules/service/verdict.h"
 #include "manager/api/api_priv.h"
-#include "manager/api/service/task_counts.h"
 #include "manager/backup/data_places/data_places.h"
 
 /* ---- nodes.c: "Nodes", "Managers" and "FullestDisk" ---- */
@@ -28,9 +28,7 @@ void status_nodes_fini(struct status_nodes *s);
 
 struct status_services {
     struct view_cursor tasks; /* open while the tasks of a service are being counted */
-    struct task_counts counts;
-    struct sw_map completed; /* a set of its slots that have exited with 0 for good */
-    struct sw_map active;    /* a set of its slots with a task that runs or is about to */
+    struct sw_verdict verdict;
     int total, converged, stopped, jobs, lost_volume_unset;
     json_t *stacks; /* a set of names; NULL before the first step */
 };

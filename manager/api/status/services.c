@@ -2,9 +2,8 @@
  * services.c - the services that do not run as specified, and the numbers of the others. */
 #include "common/rules/label.h"
 #include "manager/api/status/sections.h"
-#include "manager/status/problems/object_state.h"
+#include "manager/status/problems/verdict/input.h"
 #include "manager/view/predicates.h"
-#include "manager/view/status.h"
 #include "manager/volume/local_volume.h"
 #include "manager/volume/policy.h"
 
@@ -48,43 +47,19 @@ static bool lacks_lost_volume_setting(const struct view *v, const Swarm__V1__Ser
     return volumes.n > 0;
 }
 
-/* Tasks wait for a restart with the desired state "ready", which the count of a global service leaves
- * out. Without this, one whose tasks all crash would be at 0 of 0. */
-static bool awaits_restart(const struct view_task *t)
-{
-    return t->service->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL &&
-           api_task_desired(t) == SWARM__V1__TASK_STATE__TASK_READY && !status_ended(t->t);
-}
-
-/* Tasks arrive oldest first, so the newest one of a slot decides. After the rollback of a start-first update,
- * however, an older one may still run. */
-static void note_completion(struct status_services *s, const struct view *v,
-                            const struct view_task *t)
-{
-    if (t->t->slot == 0 || t->t->desired >= SWARM__V1__TASK_STATE__TASK_REMOVE)
-        return;
-    if (task_is_live(t->t))
-        sw_map_set(&s->active, t->t->slot, s);
-    if (status_state(t->t) == SWARM__V1__TASK_STATE__TASK_COMPLETE &&
-        sw_map_get(&s->active, t->t->slot) == NULL && !state_restarts_after_exit_0(v, t->t))
-        sw_map_set(&s->completed, t->t->slot, s);
-    else
-        (void)sw_map_del(&s->completed, t->t->slot);
-}
-
 static void end_service(struct status_services *s, struct api_list *l, const struct view_service *v)
 {
-    uint64_t desired = task_counts_desired(&s->counts, v->s);
     const char *update = unfinished_update(v->s->update_status);
     json_t *o;
 
     count_service(s, v);
-    if (s->counts.running + s->completed.len == desired && update == NULL) {
+    sw_verdict_finish(&s->verdict, 0);
+    if (s->verdict.available == s->verdict.desired && update == NULL) {
         s->converged++;
         return;
     }
-    o = json_pack("{s:s,s:I,s:I}", "ID", v->o->id, "RunningTasks", (json_int_t)s->counts.running,
-                  "DesiredTasks", (json_int_t)desired);
+    o = json_pack("{s:s,s:I,s:I}", "ID", v->o->id, "RunningTasks", (json_int_t)s->verdict.running,
+                  "DesiredTasks", (json_int_t)s->verdict.desired);
     status_set_text(o, "Name", v->s->spec->annotations->name);
     status_set_text(o, "Stack", stack_of(v));
     status_set_text(o, "UpdateState", update);
@@ -99,9 +74,9 @@ static void step_tasks(struct status_services *s, struct api_list *l)
     const struct view_service *v;
 
     if (t != NULL) {
-        task_counts_add(&s->counts, t);
-        s->counts.desired += awaits_restart(t);
-        note_completion(s, l->a->view, t);
+        const struct sw_verdict_task in = verdict_input_task(t);
+
+        sw_verdict_add(&s->verdict, &in);
         return;
     }
     v = view_service(l->a->view, s->tasks.owner);
@@ -120,11 +95,8 @@ static void begin_service(struct status_services *s, const struct view *view,
         return;
     }
     s->lost_volume_unset += lacks_lost_volume_setting(view, v->s->spec);
-    s->counts = (struct task_counts){ 0 };
-    sw_map_fini(&s->completed);
-    sw_map_init(&s->completed);
-    sw_map_fini(&s->active);
-    sw_map_init(&s->active);
+    sw_verdict_fini(&s->verdict);
+    s->verdict.service = verdict_input_service(v->s);
     view_cursor_open_tasks(&s->tasks, view, v->o->key);
 }
 
@@ -134,8 +106,6 @@ bool status_services_step(struct status_services *s, struct api_list *l)
 
     if (s->stacks == NULL) {
         s->stacks = json_object();
-        sw_map_init(&s->completed);
-        sw_map_init(&s->active);
         status_open_list(l, "Services", "Unconverged");
     }
     if (s->tasks.view != NULL) {
@@ -158,7 +128,6 @@ bool status_services_step(struct status_services *s, struct api_list *l)
 void status_services_fini(struct status_services *s)
 {
     view_cursor_close(&s->tasks);
-    sw_map_fini(&s->completed);
-    sw_map_fini(&s->active);
+    sw_verdict_fini(&s->verdict);
     json_decref(s->stacks);
 }

@@ -1,2 +1,2 @@
-swarm_library(manager_problems USES swarm_base swarm_rules swarm_proto manager_view manager_address manager_restore manager_certs manager_volume manager_volume_use manager_scheduler
+swarm_library(manager_problems SUBDIRS verdict USES swarm_base swarm_rules swarm_proto manager_view manager_address manager_restore manager_certs manager_volume manager_volume_use manager_scheduler
     manager_https_policy manager_snapshot_policy PkgConfig::JANSSON)

@@ -23,7 +23,8 @@ function dataText({ model }, s) {
 function countText(scene, s) {
   const cards = scene.byService.get(s.key) || [], running = count(cards, 'running');
   if (s.stopped) return 'stopped';
-  if (!isJob(s)) return `${scene.blind ? '?' : running}/${scene.wanted(s)}`;
+  const completed = cards.length > 0 && count(cards, 'complete') === cards.length;
+  if (!isJob(s) && !completed) return `${scene.blind ? '?' : running}/${scene.wanted(s)}`;
   return dotted(running && `${running} running`,
     s.schedule ? lastSuccess(scene.model, s.key) : `${count(cards, 'complete')}/${scene.wanted(s)} completed`);
 }

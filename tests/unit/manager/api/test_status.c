@@ -235,6 +235,23 @@ static void replica_that_has_completed_for_good_is_as_specified(void **state)
                        "{'DesiredTasks':1,'Name':'restarts','RunningTasks':0}]}");
 }
 
+static void completed_replica_without_further_attempts_is_as_specified(void **state)
+{
+    Swarm__V1__Service *s = build_service("schema", 1);
+    uint64_t key;
+
+    (void)state;
+    (void)add_node("node1", 1);
+    build_restart(s, SWARM__V1__RESTART_POLICY__CONDITION__ANY, 0, 1, 0);
+    key = model_create(&f.m, VIEW_SERVICE, s);
+    for (int i = 0; i < 2; i++) {
+        model_run(&f.m);
+        model_report(&f.m, model_in_slot(&f.m, key, 1), TASK_STATE(COMPLETE));
+    }
+    model_run(&f.m);
+    expect("Services", "{'Converged':1,'Jobs':0,'Stopped':0,'Total':1,'Unconverged':[]}");
+}
+
 static void services_with_a_local_volume_and_no_lost_volume_setting_are_counted(void **state)
 {
     static const char *const labels[][2] = { { "team", "shop" },
@@ -436,6 +453,7 @@ int main(void)
         TEST(fullest_disk_is_chosen_by_blocks_or_inodes),
         TEST(only_services_that_are_not_as_specified_are_listed),
         TEST(replica_that_has_completed_for_good_is_as_specified),
+        TEST(completed_replica_without_further_attempts_is_as_specified),
         TEST(services_with_a_local_volume_and_no_lost_volume_setting_are_counted),
         TEST(many_tasks_are_counted_over_several_turns),
         TEST(each_volume_is_listed_with_what_protects_it),
