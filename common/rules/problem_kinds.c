@@ -92,6 +92,18 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .remedy = "Take the next step that the volume names.",
       .command = "swarm volume inspect NAME",
       .page = "../replicated-volumes.md" },
+    { .name = "service-down",
+      .severity = SW_PROBLEM_ERROR,
+      .object = SW_PROBLEM_OF_SERVICE,
+      .check = "services",
+      .subject = "Service",
+      .predicate = "has no healthy task",
+      .meaning = "No task of the service is healthy, and a replica has had none for 10 minutes or "
+                 "waits for its data on a node that is down.",
+      .remedy = "Find out why its tasks wait or fail, and remove the cause. If it is not needed, "
+                "run \"swarm service stop\".",
+      .command = "swarm service why NAME",
+      .page = "problems.md#missing-tasks" },
     { .name = "crash-loop",
       .code = "loop",
       .severity = SW_PROBLEM_ERROR,
@@ -101,7 +113,8 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .predicate = "is in a crash loop",
       .meaning = "A replica has failed three times within 5 minutes; rapid restarts after exit "
                  "code 0 count as failures. It ends after 5 minutes without a failure, or with an "
-                 "update of the tasks.",
+                 "update of the tasks. Four failures up to 30 minutes apart count too, until there "
+                 "is none for twice the longest interval.",
       .remedy = "Read the output of the failed tasks. If an update caused it, run \"swarm service "
                 "rollback\".",
       .command = "swarm service why NAME" },
@@ -395,6 +408,16 @@ const struct sw_problem_kind sw_problem_kinds[] = {
                  "promotion does not count.",
       .remedy = "Deploy a corrected version, or run \"swarm service rollback\".",
       .command = "swarm service why NAME" },
+    { .name = "service-degraded",
+      .severity = SW_PROBLEM_WARNING,
+      .object = SW_PROBLEM_OF_SERVICE,
+      .check = "services",
+      .subject = "Service",
+      .predicate = "has too few healthy tasks",
+      .meaning = "A replica has had no healthy task for 10 minutes, while others work.",
+      .remedy = "Find out why its tasks wait or fail, and remove the cause.",
+      .command = "swarm service why NAME",
+      .page = "problems.md#missing-tasks" },
     { .name = "replicas-waiting",
       .code = "waiting",
       .severity = SW_PROBLEM_WARNING,
