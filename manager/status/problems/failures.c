@@ -4,8 +4,10 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/macro.h"
 #include "common/base/time.h"
 #include "manager/status/problems/object_state.h"
+#include "manager/status/problems/verdict/outages.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
@@ -71,18 +73,33 @@ static void replica_free(struct failed_replica *r)
     sw_free(r);
 }
 
-static void follow_loop(struct failed_replica *r, int64_t at_ms)
+static void follow_loop(struct failed_replica *r, int64_t at_ms, bool was_healthy)
 {
-    bool goes_on = r->in_loop > 0 && at_ms - r->at_ms[0] <= FAILURES_WINDOW_MS;
+    const bool goes_on = r->in_loop > 0 && at_ms <= r->loop_end_ms;
+    const int64_t interval_ms = at_ms - r->at_ms[0];
+    struct slow_failures *slow = &r->slow;
 
+    if (r->at_ms[0] == 0 || interval_ms > FAILURES_SLOW_MS) {
+        *slow = (struct slow_failures){ .first_ms = at_ms };
+    } else if (was_healthy && interval_ms > FAILURES_WINDOW_MS / (FAILURES_LOOP - 1)) {
+        slow->intervals++;
+        slow->longest_ms = SW_MAX(slow->longest_ms, interval_ms);
+    }
+    slow->failures++;
     memmove(r->at_ms + 1, r->at_ms, sizeof(r->at_ms) - sizeof(r->at_ms[0]));
     r->at_ms[0] = at_ms;
+    r->loop_end_ms =
+        at_ms + (slow->intervals >= FAILURES_LOOP ? 2 * slow->longest_ms : FAILURES_WINDOW_MS);
     if (goes_on) {
         r->in_loop++;
-        return;
+    } else if (slow->intervals >= FAILURES_LOOP) {
+        r->loop_ms = slow->first_ms;
+        r->in_loop = slow->failures;
+    } else {
+        r->loop_ms = r->at_ms[FAILURES_LOOP - 1];
+        r->in_loop =
+            r->loop_ms != 0 && at_ms - r->loop_ms <= FAILURES_WINDOW_MS ? FAILURES_LOOP : 0;
     }
-    r->loop_ms = r->at_ms[FAILURES_LOOP - 1];
-    r->in_loop = r->loop_ms != 0 && at_ms - r->loop_ms <= FAILURES_WINDOW_MS ? FAILURES_LOOP : 0;
 }
 
 static void count(struct failures *f, const Swarm__V1__Task *t, bool may_loop)
@@ -94,13 +111,15 @@ static void count(struct failures *f, const Swarm__V1__Task *t, bool may_loop)
     r->count++;
     r->counted = f->sweep;
     r->task = t->meta->key;
+    r->of_version = r->spec_version == t->spec_version ? r->of_version + 1 : 1;
+    r->spec_version = t->spec_version;
     r->exit_code = state_task_exit(t);
     r->completed = status_state(t) == SWARM__V1__TASK_STATE__TASK_COMPLETE;
     sw_free(r->error);
     r->error =
         sw_asprintf("%.*s", STATE_ERROR_MAX, r->completed ? EXIT_0_ERROR : state_task_error(t));
     if (may_loop && !t->status->interrupted)
-        follow_loop(r, state_task_ms(t));
+        follow_loop(r, state_task_ms(t), t->status->running_ns != 0);
 }
 
 static void service_changed(struct failures *f, const Swarm__V1__Service *before,
@@ -124,6 +143,7 @@ static void forget_service(struct failures *f, uint64_t service)
 {
     struct failed_replica *r;
 
+    outages_forget(f, service);
     for (size_t it = 0; (r = sw_map_next(&f->replicas, &it)) != NULL;) {
         if (r->service == service)
             replica_free(sw_map_del(&f->replicas, r->id));
@@ -156,14 +176,24 @@ static bool will_recount(const struct failures *f, uint64_t task)
     return f->recount.view != NULL && task > f->recount.key && task < f->recount_end;
 }
 
+static void task_changed(struct failures *f, const Swarm__V1__Task *before,
+                         const Swarm__V1__Task *after)
+{
+    const Swarm__V1__Task *t = after != NULL ? after : before;
+    const struct view_service *s = view_service(f->view, t->service);
+
+    if (will_recount(f, t->meta->key) || !counts_for(s, t))
+        return;
+    outages_note(f, s, before, after);
+    if (has_failed(f->view, after) && !has_failed(f->view, before))
+        count(f, t, true);
+}
+
 void failures_add(struct failures *f, const struct view *v, const struct view_change *c)
 {
-    const Swarm__V1__Task *t = c->kind == VIEW_TASK ? c->after : NULL;
-
     f->view = v;
-    if (has_failed(v, t) && !has_failed(v, c->before) && !will_recount(f, c->key) &&
-        counts_for(view_service(v, t->service), t))
-        count(f, t, true);
+    if (c->kind == VIEW_TASK)
+        task_changed(f, c->before, c->after);
     else if (c->kind == VIEW_SERVICE && c->before != NULL && resets_counts(c->before, c->after))
         forget_service(f, c->key);
     else if (c->kind == VIEW_SERVICE && c->before != NULL)
@@ -215,10 +245,13 @@ bool failures_recount(struct failures *f, size_t max)
     for (size_t i = 0; i < max && f->recount.view != NULL; i++) {
         const struct view_task *t = view_as_task(view_cursor_next(&f->recount));
 
-        if (t == NULL || t->o->key >= f->recount_end)
+        if (t == NULL || t->o->key >= f->recount_end) {
             view_cursor_close(&f->recount);
-        else if (counts_for(t->service, t->t) && has_failed(f->recount.view, t->t))
-            count(f, t->t, state_is_current(t->service->s, t->t->spec_version));
+        } else if (counts_for(t->service, t->t)) {
+            outages_note(f, t->service, NULL, t->t);
+            if (has_failed(f->view, t->t))
+                count(f, t->t, state_is_current(t->service->s, t->t->spec_version));
+        }
     }
     return f->recount.view != NULL;
 }
@@ -226,8 +259,13 @@ bool failures_recount(struct failures *f, size_t max)
 void failures_fini(struct failures *f)
 {
     struct failed_replica *r;
+    uint64_t service;
 
     view_cursor_close(&f->recount);
+    for (size_t it = 0; sw_map_next_key(&f->outages, &it, &service) != NULL;)
+        outages_forget(f, service);
+    sw_map_fini(&f->outages);
+    sw_map_init(&f->outages);
     for (size_t it = 0; (r = sw_map_next(&f->replicas, &it)) != NULL;)
         replica_free(r);
     sw_map_fini(&f->replicas);

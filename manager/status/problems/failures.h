@@ -12,14 +12,20 @@
  * FAILURES_LOOP failures within FAILURES_WINDOW_MS start a crash loop. It ends when there is no
  * failure for that long, or when the service's task specification changes.
  *
+ * A slower loop starts after FAILURES_LOOP intervals between failures that are too long for that, but
+ * at most FAILURES_SLOW_MS. It ends after twice the longest interval. Only tasks that were healthy count
+ * for it, because outages.h covers the others.
+ *
  * Only the failures in the current run of a job are counted, and a stop resets the counts. */
 #ifndef SWARM_MANAGER_STATUS_PROBLEMS_FAILURES_H
 #define SWARM_MANAGER_STATUS_PROBLEMS_FAILURES_H
 
+#include "common/rules/service/verdict.h"
 #include "manager/view/cursor.h"
 
-#define FAILURES_LOOP         3
-#define FAILURES_WINDOW_MS    300000
+#define FAILURES_LOOP         SW_LOOP_FAILURES
+#define FAILURES_WINDOW_MS    SW_LOOP_WINDOW_MS
+#define FAILURES_SLOW_MS      1800000
 #define FAILURES_RAPID_MS     30000
 #define FAILURES_REPLICAS_MAX 4000
 
@@ -30,11 +36,18 @@ struct failed_replica {
     int64_t at_ms[FAILURES_LOOP]; /* times of the last failures, newest first; 0 if none */
     /* failures in its latest crash loop; 0 if the last failure was not part of one */
     uint32_t in_loop;
-    int64_t loop_ms; /* time of the first failure in that loop */
-    uint64_t task;   /* key of the task that failed last */
-    int exit_code;   /* of that task */
-    char *error;     /* of that task; may be NULL */
-    bool completed;  /* that task exited with 0 */
+    int64_t loop_ms;     /* time of the first failure in that loop */
+    int64_t loop_end_ms; /* when that loop ends unless there is another failure */
+    struct slow_failures {
+        uint32_t intervals, failures;
+        int64_t first_ms, longest_ms;
+    } slow;
+    uint64_t task;         /* key of the task that failed last */
+    uint64_t spec_version; /* of that task */
+    uint32_t of_version;   /* consecutive failures with that version */
+    int exit_code;         /* of that task */
+    char *error;           /* of that task; may be NULL */
+    bool completed;        /* that task exited with 0 */
     /* its newest task, preferring those that should run; set by failures_sweep_task() */
     uint64_t newest;
     bool newest_wanted;
@@ -45,6 +58,7 @@ struct failed_replica {
 struct failures {               /* {0} is empty */
     const struct view *view;    /* of the counted tasks; borrowed */
     struct sw_map replicas;     /* id -> struct failed_replica, owned */
+    struct sw_map outages;      /* service key -> a map of its replicas, owned; see outages.h */
     uint64_t sweep;             /* the number of the current or last sweep */
     struct view_cursor recount; /* open from failures_reset() until all tasks are counted */
     uint64_t recount_end;       /* tasks from this key on are newer than the recount */

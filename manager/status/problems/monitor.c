@@ -75,11 +75,16 @@ void problem_monitor_set_unwritable(struct problem_monitor *m, int64_t since_ms,
     problems_set_unwritable(m->problems, since_ms, error);
 }
 
+bool problem_monitor_recount(struct problem_monitor *m)
+{
+    return failures_recount(&m->failures, PROBLEMS_SLICE_STEPS);
+}
+
 int problem_monitor_update(struct problem_monitor *m, int64_t now_ms)
 {
     json_t *list;
 
-    if (failures_recount(&m->failures, PROBLEMS_SLICE_STEPS))
+    if (problem_monitor_recount(m))
         return PROBLEMS_MORE;
     m->is_outdated |= m->slice_ms != 0 && now_ms - m->slice_ms > ABANDONED_MS;
     m->slice_ms = now_ms;

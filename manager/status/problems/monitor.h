@@ -21,6 +21,9 @@ void problem_monitor_set_leader(struct problem_monitor *m, bool has_leader, int6
 /** problem_monitor_set_unwritable() - problems_set_unwritable(). */
 void problem_monitor_set_unwritable(struct problem_monitor *m, int64_t since_ms, const char *error);
 
+/** problem_monitor_recount() - do one slice of counting the stored failures, for a reader that needs
+ * no list. Return: true if more remain. */
+bool problem_monitor_recount(struct problem_monitor *m);
 /** problem_monitor_update() - do one slice of bringing the list up to date. Several readers may take
  * turns. Return: 0 if it is up to date; PROBLEMS_MORE if another slice is needed. */
 int problem_monitor_update(struct problem_monitor *m, int64_t now_ms);

@@ -33,6 +33,7 @@
 #include "manager/status/problems/resources.h"
 #include "manager/status/problems/service_scan.h"
 #include "manager/status/problems/text.h"
+#include "manager/status/problems/verdict/outages.h"
 #include "manager/status/problems/waits.h"
 #include "manager/view/cursor.h"
 #include "manager/view/predicates.h"
@@ -66,6 +67,7 @@ struct finding {
     json_t *problems;
     int64_t due_ms;
     bool dirty;
+    bool has_outage; /* as in struct service_scan */
     bool
         is_unwell; /* it has a problem or is about to, other than by a task that is slow to start */
 };
@@ -104,9 +106,10 @@ struct problems {
     struct view_cursor owners; /* nodes or services */
     struct view_cursor tasks;  /* of the current owner; closed between two owners */
     struct service_scan scan;
-    json_t *found; /* the result so far */
-    bool grouping; /* the second pass over the tasks of a service */
-    bool was_full; /* the last result */
+    json_t *found;      /* the result so far */
+    bool grouping;      /* the second pass over the tasks of a service */
+    bool scan_is_stale; /* a task of that service has changed during the scan */
+    bool was_full;      /* the last result */
     size_t n_replicas;
     size_t steps;
 };
@@ -119,6 +122,24 @@ static void add_to_result(struct problems *p, const json_t *list)
         p->n_replicas += json_array_size(json_object_get(problem, "replicas"));
         (void)json_array_append(p->found, problem);
     }
+}
+
+static struct finding *finding_of(struct problems *p, uint64_t service)
+{
+    struct finding *f = sw_map_get(&p->findings, service);
+
+    if (f != NULL)
+        return f;
+    f = sw_calloc(1, sizeof(*f));
+    sw_map_set(&p->findings, service, f);
+    return f;
+}
+
+/* Return: when to search a service that may lack a task from @since_ms on. It is rounded down to a
+ * minute, so that many changes cause few rounds. The search then finds the exact time. */
+static int64_t outage_search_ms(int64_t since_ms)
+{
+    return (since_ms + OUTAGE_LIMIT_MS) / 60000 * 60000;
 }
 
 static bool is_due(const struct problems *p, int64_t due_ms)
@@ -222,6 +243,9 @@ static void step_nodes(struct problems *p)
             t->t->desired < STATE(REMOVE)) {
             sw_map_set(&p->stranded_services, t->t->service, p);
             count_replica(p, t->t, &p->down[p->n_down - 1].replicas[MOVE_NONE]);
+            if (t->service != NULL && status_wanted(t->t)) /* it may not get a replacement */
+                problem_note_due(&finding_of(p, t->t->service)->due_ms,
+                                 outage_search_ms(state_ms(t->node->n->status->since_ns)));
         }
         return;
     }
@@ -286,17 +310,6 @@ static void finding_free(struct finding *f)
     sw_free(f);
 }
 
-static struct finding *finding_of(struct problems *p, uint64_t service)
-{
-    struct finding *f = sw_map_get(&p->findings, service);
-
-    if (f != NULL)
-        return f;
-    f = sw_calloc(1, sizeof(*f));
-    sw_map_set(&p->findings, service, f);
-    return f;
-}
-
 static void use_finding(struct problems *p, const struct finding *f)
 {
     add_to_result(p, f->problems);
@@ -326,6 +339,9 @@ static void end_scan(struct problems *p, uint64_t key)
         json_decref(f->problems);
         f->problems = json_array();
         service_scan_finish(current_scan(p), f->problems, v);
+        f->has_outage = p->scan.has_outage;
+        if (f->has_outage && p->scan_is_stale)
+            p->dirty = f->dirty = true;
         f->due_ms = p->scan.due_ms;
         f->is_unwell = f->due_ms != 0 || json_array_size(f->problems) > 0;
         problem_note_due(&f->due_ms, p->scan.stalled_ms);
@@ -343,7 +359,7 @@ static void step_scan(struct problems *p)
     const struct view_task *t = next_task(p);
 
     if (t != NULL && p->grouping) {
-        service_scan_task(current_scan(p), t->t);
+        service_scan_task(current_scan(p), t);
     } else if (t != NULL) {
         failures_sweep_task(p->failures, t->t);
     } else if (p->grouping) {
@@ -386,6 +402,8 @@ static void step_services(struct problems *p)
     if (f != NULL)
         f->dirty = false;
     p->grouping = p->failures->replicas.len == 0;
+    p->scan_is_stale = false;
+    service_scan_begin(&p->scan, view_as_service(o));
     failures_sweep_begin(p->failures);
     view_cursor_open_tasks(&p->tasks, p->view, o->key);
 }
@@ -500,13 +518,11 @@ static void mark_nodes(struct problems *p)
 }
 
 /* Most tasks start in time, so this only makes sure that the service is searched once it is late. */
-static void expect_start(struct problems *p, const Swarm__V1__Task *t)
+static void search_at(struct problems *p, uint64_t service, int64_t at_ms)
 {
-    int64_t at_ms = waits_stalled_ms(p->view, t);
-
-    if (p->tasks.view != NULL && p->tasks.owner == t->service)
+    if (p->tasks.view != NULL && p->tasks.owner == service)
         problem_note_due(&p->scan.stalled_ms, at_ms);
-    problem_note_due(&finding_of(p, t->service)->due_ms, at_ms);
+    problem_note_due(&finding_of(p, service)->due_ms, at_ms);
     p->dirty |= p->due_ms == 0 || at_ms < p->due_ms;
 }
 
@@ -514,6 +530,7 @@ static void task_changed(struct problems *p, const Swarm__V1__Task *before,
                          const Swarm__V1__Task *after)
 {
     const Swarm__V1__Task *t = after != NULL ? after : before;
+    const struct view_service *s = view_service(p->view, t->service);
     /* Another task may have been waiting for this one to end. */
     const struct finding *f = sw_map_get(&p->findings, t->service);
     bool ends = status_ended(t) && f != NULL && (f->dirty || f->is_unwell);
@@ -521,10 +538,15 @@ static void task_changed(struct problems *p, const Swarm__V1__Task *before,
                        waits_has_no_reason(p->view, before);
 
     if (after != NULL && waits_has_no_reason(p->view, after))
-        expect_start(p, after);
-    if ((ends || was_stalled || waits_has_reason(before) || waits_has_reason(after) ||
-         failures_of(p->failures, t) != NULL) &&
-        view_service(p->view, t->service) != NULL)
+        search_at(p, t->service, waits_stalled_ms(p->view, after));
+    if (after != NULL && s != NULL && !mode_is_job(s->s->spec) &&
+        !(status_wanted(t) && status_current_state(t) == STATE(RUNNING)))
+        search_at(p, t->service,
+                  outage_search_ms(SW_MAX(state_task_ms(t), state_ms(t->meta->updated_ns))));
+    p->scan_is_stale |= p->tasks.view != NULL && p->tasks.owner == t->service;
+    if ((ends || (f != NULL && f->has_outage) || was_stalled || waits_has_reason(before) ||
+         waits_has_reason(after) || failures_of(p->failures, t) != NULL) &&
+        s != NULL)
         mark_service(p, t->service);
     if (p->n_down > 0 && !p->nodes_dirty) {
         const struct view_node *n = view_node(p->view, t->node);
@@ -560,6 +582,7 @@ static void node_changed(struct problems *p, const Swarm__V1__Node *before,
                                   (before->status != NULL ? before->status->since_ns : 0) !=
                                       (after->status != NULL ? after->status->since_ns : 0);
     const char *service;
+    struct finding *f;
 
     /* A node that is down may have joined again as this one. */
     if (nodes_has_problem(before) || nodes_has_problem(after) ||
@@ -569,6 +592,12 @@ static void node_changed(struct problems *p, const Swarm__V1__Node *before,
     if (before == NULL || after == NULL ||
         (node_is_down(before) == node_is_down(after) && before->spec_base == after->spec_base))
         return;
+    /* The tasks of a node that has returned count again without a change of their own. */
+    for (size_t it = 0; node_is_down(before) != node_is_down(after) &&
+                        (f = sw_map_next(&p->findings, &it)) != NULL;) {
+        if (f->has_outage)
+            p->dirty = f->dirty = true;
+    }
     /* The advice for a diverged copy depends on the state of its node. */
     for (size_t it = 0; (service = diverged_index_next(&p->diverged, &it)) != NULL;)
         mark_service_named(p, service);
@@ -632,6 +661,8 @@ void problems_note(struct problems *p, const struct view_change *c)
                 anonymous_index_has(&p->anonymous, c->after) ||
                 sw_map_get(&p->findings, c->key) != NULL)) {
         mark_service(p, c->key);
+    } else if (c->kind == VIEW_SERVICE) { /* in case it gets no tasks */
+        search_at(p, c->key, outage_search_ms(state_ms(view_meta(c->after)->updated_ns)));
     }
 }
 

@@ -11,8 +11,9 @@
 #include "manager/volume/replicated/record.h"
 
 /* These do not say which node has caused them. "warning" is another node's, about the data path. */
-static const char *const of_any_object[] = { "waiting",       "skipped",       "route",  "address",
-                                             "proxy-failing", "proxy-missing", "warning" };
+static const char *const of_any_object[] = { "waiting", "skipped",       "route",
+                                             "address", "proxy-failing", "proxy-missing",
+                                             "warning", "service-down",  "service-degraded" };
 static const char *const of_volumes[] = { "unavailable", "degraded", "volume-no-failover" };
 
 static bool is_one_of(const json_t *problem, const char *const *codes, size_t n)

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/status/problems/service_scan.h"
 
+#include <inttypes.h>
+
 #include "common/base/alloc.h"
 #include "manager/status/problems/entry.h"
 #include "manager/status/problems/object_state.h"
@@ -10,6 +12,8 @@
 #include "manager/status/problems/routes.h"
 #include "manager/status/problems/runs.h"
 #include "manager/status/problems/text.h"
+#include "manager/status/problems/verdict/input.h"
+#include "manager/status/problems/verdict/outages.h"
 #include "manager/status/problems/waits.h"
 #include "manager/view/status.h"
 
@@ -21,12 +25,18 @@ static void group_fini(struct replica_group *g)
     sw_buf_fini(&g->error);
 }
 
+void service_scan_begin(struct service_scan *s, const struct view_service *v)
+{
+    s->verdict.service = verdict_input_service(v->s);
+}
+
 void service_scan_clear(struct service_scan *s)
 {
     group_fini(&s->loop);
     group_fini(&s->failed);
     group_fini(&s->waiting);
     group_fini(&s->latest);
+    sw_verdict_fini(&s->verdict);
     *s = (struct service_scan){ 0 };
 }
 
@@ -87,15 +97,6 @@ static void add_group(json_t *list, const char *kind, const struct view_service 
     redact_put(j, "error", sw_buf_str(&g->error), PROBLEMS_ERROR_MAX);
 }
 
-static bool is_paused(const Swarm__V1__Service *s)
-{
-    const Swarm__V1__UpdateStatus *u = s != NULL ? s->update_status : NULL;
-
-    return u != NULL && !u->awaits_promotion &&
-           (u->state == SWARM__V1__UPDATE_STATUS__STATE__PAUSED ||
-            u->state == SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_PAUSED);
-}
-
 /* The update's own message only names a task, which is soon deleted, so the error is taken from
  * @latest. Its time is 0 if there was no failure since the update began. */
 static void add_paused(json_t *list, const struct view_service *v,
@@ -105,7 +106,7 @@ static void add_paused(json_t *list, const struct view_service *v,
     bool failed = latest->last_ms != 0;
     json_t *j;
 
-    if (!is_paused(v->s))
+    if (!verdict_input_service(v->s).is_paused)
         return;
     j = problem_add(list, "paused", v->o->key, state_service_name(v->s),
                     state_ms(v->s->meta->updated_ns));
@@ -213,12 +214,57 @@ static void add_open_ports(json_t *list, const struct view_service *v)
                  "error", sw_buf_str(&why), PROBLEMS_ERROR_MAX);
 }
 
+static void describe_outage(const struct service_scan *s, struct sw_buf *out)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf scratch = SW_BUF_INIT;
+    const struct sw_verdict *verdict = &s->verdict;
+    const struct view_task *t = view_task(s->view, verdict->cause);
+    const char *error = t != NULL ? state_task_error(t->t) : "";
+
+    if (error[0] == '\0' && s->latest.last_ms >= verdict->first_unavailable_ms - PROBLEMS_GRACE_MS)
+        error = sw_buf_str(&s->latest.error);
+    sw_buf_printf(out, "%" PRIu64 " of %" PRIu64 " tasks running%s%s", verdict->running,
+                  verdict->desired, error[0] != '\0' || t != NULL ? ": " : "",
+                  redact_error(error, &scratch));
+    if (error[0] == '\0' && t != NULL)
+        waits_describe_stalled(t->t, out);
+}
+
+static void add_outage(struct service_scan *s, json_t *list, const struct view_service *v)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    const struct sw_verdict *verdict = &s->verdict;
+    int64_t since_ms, deadline_ms;
+    bool is_down;
+
+    sw_verdict_finish(&s->verdict, s->now_ms);
+    if (verdict->service.is_job || verdict->available >= verdict->desired)
+        return;
+    is_down = verdict->available == 0;
+    since_ms = is_down ? verdict->last_unavailable_ms : verdict->first_unavailable_ms;
+    deadline_ms = verdict->deadline_ms;
+    if (deadline_ms == 0) { /* the missing replicas have no task at all */
+        since_ms = state_ms(v->s->meta->updated_ns);
+        deadline_ms = since_ms + OUTAGE_LIMIT_MS;
+    }
+    s->has_outage =
+        s->waits_for_down_node || problem_has_come(deadline_ms, s->now_ms, &s->stalled_ms);
+    /* Do not repeat what another problem says. */
+    if (!s->has_outage || s->failed.count > 0 || (!is_down && s->loop.count + s->waiting.count > 0))
+        return;
+    describe_outage(s, &text);
+    text_put(problem_add(list, is_down ? "service-down" : "service-degraded", v->o->key,
+                         state_service_name(v->s), since_ms),
+             "error", sw_buf_str(&text), PROBLEMS_ERROR_MAX);
+}
+
 void service_scan_finish(struct service_scan *s, json_t *list, const struct view_service *v)
 {
     add_diverged(s, list, v);
     add_anonymous(s, list, v);
     if (v->s->stopped_ns != 0)
         return;
+    add_outage(s, list, v);
     add_paused(list, v, &s->latest);
     add_rolled_back(list, v);
     add_group(list, "loop", v, &s->loop);
@@ -250,17 +296,23 @@ static bool has_failed(const struct failed_replica *r, const Swarm__V1__Task *t)
            status_state(t) == STATE(REJECTED);
 }
 
-void service_scan_task(struct service_scan *s, const Swarm__V1__Task *t)
+void service_scan_task(struct service_scan *s, const struct view_task *task)
 {
+    const Swarm__V1__Task *t = task->t;
     const struct failed_replica *r = failures_of(s->failures, t);
-    const struct view_service *v = view_service(s->view, t->service);
+    const struct view_service *v = task->service;
+    struct sw_verdict_task in = verdict_input_task(task);
 
+    outages_set_times(s->failures, task, &in);
+    sw_verdict_add(&s->verdict, &in);
     /* In a crash loop each new attempt may wait on its node. Do not report that as a second
      * problem. A global task has a node even before it is assigned. */
     if (waits_has_reason(t) &&
         (status_state(t) < STATE(ASSIGNED) || r == NULL || r->in_loop == 0) &&
-        problem_has_come(waits_since_ms(t) + waits_limit_ms(s->view, t), s->now_ms, &s->due_ms))
+        problem_has_come(waits_since_ms(t) + waits_limit_ms(s->view, t), s->now_ms, &s->due_ms)) {
         group_add(s, &s->waiting, t, NULL, waits_since_ms(t), waits_since_ms(t));
+        s->waits_for_down_node |= waits_for_down_node(t);
+    }
     if (waits_has_no_reason(s->view, t) &&
         problem_has_come(waits_stalled_ms(s->view, t), s->now_ms, &s->stalled_ms))
         group_add_stalled(s, &s->waiting, t);
@@ -270,15 +322,14 @@ void service_scan_task(struct service_scan *s, const Swarm__V1__Task *t)
         group_set_error(&s->latest, r->at_ms[0], r->error, r->exit_code);
     if (has_finished(s, t))
         return;
-    if ((v != NULL && v->s->cron != NULL && !runs_is_active(v->s, t->job_iteration)) ||
+    if ((v->s->cron != NULL && !runs_is_active(v->s, t->job_iteration)) ||
         (has_failed(r, t) &&
          problem_has_come(state_task_ms(t) + PROBLEMS_GRACE_MS, s->now_ms, &s->due_ms) &&
          !status_wanted(t))) {
         const int64_t failed_ms = SW_MAX(state_task_ms(t), r->at_ms[0]);
 
         group_add(s, &s->failed, t, r, failed_ms, failed_ms);
-    } else if (r->in_loop > 0 &&
-               !problem_has_come(r->at_ms[0] + FAILURES_WINDOW_MS, s->now_ms, &s->due_ms)) {
+    } else if (r->in_loop > 0 && !problem_has_come(r->loop_end_ms, s->now_ms, &s->due_ms)) {
         group_add(s, &s->loop, t, r, r->loop_ms, r->at_ms[0]);
         s->loop.failures += r->in_loop;
     }
@@ -286,5 +337,5 @@ void service_scan_task(struct service_scan *s, const Swarm__V1__Task *t)
 
 bool service_scan_update_has_problem(const Swarm__V1__Service *service)
 {
-    return is_paused(service) || was_rolled_back(service);
+    return verdict_input_service(service).is_paused || was_rolled_back(service);
 }

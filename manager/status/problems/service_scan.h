@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  * service_scan.h - find the problems of one service, from the service and its tasks. Pure.
  *
- * The caller sets the inputs, passes each task of the service to service_scan_task(), and then calls
- * service_scan_finish(). It may change the inputs between those calls. */
+ * The caller calls service_scan_begin(), sets the inputs, passes each task of the service to
+ * service_scan_task(), and then calls service_scan_finish().
+ * It may change the inputs between those calls. */
 #ifndef SWARM_MANAGER_STATUS_PROBLEMS_SERVICE_SCAN_H
 #define SWARM_MANAGER_STATUS_PROBLEMS_SERVICE_SCAN_H
 
@@ -36,15 +37,20 @@ struct service_scan {
     size_t max_replicas; /* how many replicas one problem lists */
 
     /* Results. A time of 0 means never. */
-    int64_t due_ms;     /* when the problems change by themselves */
-    int64_t stalled_ms; /* when the first task that waits without a reason becomes a problem */
-    size_t steps;       /* work done apart from the tasks, in objects */
+    int64_t due_ms; /* when the problems change by themselves */
+    int64_t
+        stalled_ms;  /* when a task or replica that is probably just starting becomes a problem */
+    size_t steps;    /* work done apart from the tasks, in objects */
+    bool has_outage; /* it has had too few healthy tasks for too long */
 
+    struct sw_verdict verdict;
+    bool waits_for_down_node;
     struct replica_group loop, failed, waiting;
     struct replica_group latest; /* only the error of the latest failure */
 };
 
-void service_scan_task(struct service_scan *s, const Swarm__V1__Task *t);
+void service_scan_begin(struct service_scan *s, const struct view_service *v);
+void service_scan_task(struct service_scan *s, const struct view_task *task);
 /** service_scan_finish() - append the problems of @v to @list (entry.h). */
 void service_scan_finish(struct service_scan *s, json_t *list, const struct view_service *v);
 /** service_scan_clear() - release what @s holds, and make it empty. */

@@ -75,6 +75,11 @@ int64_t waits_limit_ms(const struct view *v, const Swarm__V1__Task *t)
     return WAITS_DEFAULT_MS;
 }
 
+bool waits_for_down_node(const Swarm__V1__Task *t)
+{
+    return fnmatch("waiting for *, which is down*", state_task_error(t), 0) == 0;
+}
+
 bool waits_has_no_reason(const struct view *v, const Swarm__V1__Task *t)
 {
     const struct view_node *n = view_node(v, t->node);
@@ -91,7 +96,7 @@ int64_t waits_start_ms(const Swarm__V1__Task *t)
     return SW_MAX(state_task_ms(t), state_ms(t->start_after_ns));
 }
 
-static int64_t start_period_ms(const struct view *v, const Swarm__V1__Task *t)
+int64_t waits_start_period_ms(const struct view *v, const Swarm__V1__Task *t)
 {
     const struct view_task *vt = view_task(v, t->meta->key);
     const Swarm__V1__TaskSpec *spec = vt != NULL ? view_task_spec(vt, NULL) : NULL;
@@ -106,7 +111,7 @@ int64_t waits_stalled_ms(const struct view *v, const Swarm__V1__Task *t)
     int64_t at_ms = waits_start_ms(t) + WAITS_PLANNED_MS;
 
     if (status_current_state(t) == SWARM__V1__TASK_STATE__TASK_STARTING)
-        at_ms += start_period_ms(v, t);
+        at_ms += waits_start_period_ms(v, t);
     return (at_ms + MINUTE_MS - 1) / MINUTE_MS * MINUTE_MS;
 }
 

@@ -16,12 +16,16 @@ bool waits_has_reason(const Swarm__V1__Task *t);
 int64_t waits_since_ms(const Swarm__V1__Task *t);
 /** waits_limit_ms() - how long such a task may wait before it is a problem. */
 int64_t waits_limit_ms(const struct view *v, const Swarm__V1__Task *t);
+/** waits_for_down_node() - true if such a task waits for its data, which is on a node that is down. */
+bool waits_for_down_node(const Swarm__V1__Task *t);
 
 /** waits_has_no_reason() - true if @t, a task of a service, should run but does not, and has no error: its
  * image is being pulled, for example. Tasks of nodes that are down do not count. */
 bool waits_has_no_reason(const struct view *v, const Swarm__V1__Task *t);
 /** waits_start_ms() - since when such a task should have run, in ms since 1970. */
 int64_t waits_start_ms(const Swarm__V1__Task *t);
+/** waits_start_period_ms() - of the health check in the specification of @t; 0 if there is none. */
+int64_t waits_start_period_ms(const struct view *v, const Swarm__V1__Task *t);
 /** waits_stalled_ms() - when it becomes a problem: WAITS_PLANNED_MS after that and the start period of its
  * health check, rounded up to a whole minute so that many tasks cause few searches. */
 int64_t waits_stalled_ms(const struct view *v, const Swarm__V1__Task *t);

@@ -147,7 +147,8 @@ static bool has_recovered(const struct alert_findings *f, const struct view_serv
 /* The other problems of a service are independent of the state of its tasks, and may last for days. */
 static bool is_about_tasks(const char *kind)
 {
-    static const char *const kinds[] = { "paused", "loop", "failed", "skipped", "waiting" };
+    static const char *const kinds[] = { "paused",  "loop",         "failed",          "skipped",
+                                         "waiting", "service-down", "service-degraded" };
 
     for (size_t i = 0; i < SW_ARRAY_LEN(kinds); i++) {
         if (strcmp(kind, kinds[i]) == 0)

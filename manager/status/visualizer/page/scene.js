@@ -146,6 +146,7 @@ export class Scene {
    * @param {number} key */
   isUnavailable(key) {
     const s = this.model.services.get(key), cards = this.byService.get(key) || [];
+    if (!this.blind && this.model.problems.some(p => p.key === key && p.kind === 'service-down' && !p.until)) return true;
     if (!s || isJob(s) || this.blind || this.model.hidden) return false;
     // A replica in a crash loop does not count, or the answer would change with every attempt.
     return this.model.problems.some(p => p.key === key && ['loop', 'failed', 'waiting'].includes(p.kind)) &&

@@ -26,6 +26,8 @@ void check_progress(void);
 void check_problems_start(void);
 /** check_problems() - C8. */
 void check_problems(void);
+/** check_outages() - C10. Nothing may have been changed for more than ten minutes. */
+void check_outages(void);
 /** check_alerts() - the leader has announced exactly the open problems. Needs a webhook. */
 void check_alerts(void);
 

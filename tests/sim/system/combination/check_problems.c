@@ -14,6 +14,9 @@
 #define DELAY_NS        SIM_S(5)
 #define LOOP_NS         SIM_S(300)
 #define PLANNED_WAIT_NS SIM_S(600)
+#define OUTAGE_NS       SIM_S(600)
+#define SLOW_LOOP_NS    SIM_S(3600)
+#define CLOCK_JUMP_NS   SIM_S(70)
 #define DEPENDENCY_NS   SIM_S(60) /* if the dependency is stopped */
 
 enum expectation { FORBIDDEN, OPTIONAL, REQUIRED };
@@ -22,6 +25,8 @@ enum expectation { FORBIDDEN, OPTIONAL, REQUIRED };
 struct record {
     unsigned failures;
     uint64_t failure_ns;      /* of the last one, by the leader's clock */
+    int64_t complete_ns;      /* sim.now_ns when it last had all its tasks */
+    int64_t first_failure_ns; /* sim.now_ns */
     uint64_t ended_iteration; /* the newest run that has ended */
     bool run_failed;          /* that one */
 };
@@ -62,7 +67,8 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
     if (c->kind == VIEW_SERVICE && c->after != NULL)
         record_runs(c->after);
     if (t != NULL && c->before != NULL && has_failed(t) && !has_failed(c->before)) {
-        record_of(t->service)->failures++;
+        if (record_of(t->service)->failures++ == 0)
+            record_of(t->service)->first_failure_ns = sim.now_ns;
         record_of(t->service)->failure_ns = t->meta->updated_ns;
     }
 }
@@ -149,6 +155,10 @@ static enum expectation expect_loop(const struct view_service *s)
 
     if (count_tasks(s, is_in_loop) > 0)
         return REQUIRED;
+    /* A slow loop takes three intervals of more than half the window. */
+    if (r->failures >= 4 && age_ns(r->failure_ns) < SLOW_LOOP_NS &&
+        sim.now_ns - age_ns(r->failure_ns) - r->first_failure_ns > 3 * LOOP_NS / 2 - CLOCK_JUMP_NS)
+        return OPTIONAL;
     return r->failures >= 3 && age_ns(r->failure_ns) < LOOP_NS ? OPTIONAL : FORBIDDEN;
 }
 
@@ -184,6 +194,48 @@ static enum expectation expect_rolled_back(const struct view_service *s)
                : FORBIDDEN;
 }
 
+/* A slot has two tasks during a start-first update, and must be counted once. */
+static bool is_first(const struct view_task *t, bool (*test)(const struct view_task *t))
+{
+    if (!test(t))
+        return false;
+    each_task(other, t->service)
+    {
+        if (in_same_slot(other, t) && test(other))
+            return other == t;
+    }
+    return false;
+}
+
+static bool is_first_serving(const struct view_task *t)
+{
+    return is_first(t, is_serving);
+}
+
+static bool is_first_live(const struct view_task *t)
+{
+    return is_first(t, is_live);
+}
+
+static bool lacks_tasks(const struct view_service *s)
+{
+    if (s->s->job_status != NULL || s->s->stopped_ns != 0)
+        return false;
+    return count_tasks(s, is_first_serving) <
+           (is_replicated(s->s) ? s->s->spec->replicated->replicas : count_tasks(s, is_first_live));
+}
+
+static enum expectation expect_degraded(const struct view_service *s)
+{
+    return sim.now_ns - record_of(s->o->key)->complete_ns > OUTAGE_NS - CLOCK_JUMP_NS ? OPTIONAL
+                                                                                      : FORBIDDEN;
+}
+
+static enum expectation expect_service_down(const struct view_service *s)
+{
+    return count_tasks(s, is_serving) == 0 ? expect_degraded(s) : FORBIDDEN;
+}
+
 static enum expectation expect_down(const struct node *n)
 {
     if (n->host.powered)
@@ -197,9 +249,14 @@ static const struct {
     const char *kind;
     enum expectation (*expect)(const struct view_service *s);
 } service_kinds[] = {
-    { "paused", expect_paused },   { "waiting", expect_waiting },
-    { "failed", expect_failed },   { "loop", expect_loop },
-    { "skipped", expect_skipped }, { "update-rolled-back", expect_rolled_back },
+    { "paused", expect_paused },
+    { "waiting", expect_waiting },
+    { "failed", expect_failed },
+    { "loop", expect_loop },
+    { "skipped", expect_skipped },
+    { "update-rolled-back", expect_rolled_back },
+    { "service-down", expect_service_down },
+    { "service-degraded", expect_degraded },
 };
 
 /* ---- what the product reports ---------------------------------------------------------------- */
@@ -260,6 +317,17 @@ void check_problems(void)
         sim_fail("C8: %zu problems are of an unexpected kind or object", in.n_found - explained);
 }
 
+void check_outages(void)
+{
+    const struct alert_input in = search();
+
+    each_service(s)
+    {
+        if (lacks_tasks(s) && find(&in, s->o->key, NULL) == NULL)
+            sim_fail("C10: %s lacks healthy tasks and has no problem", s->o->name);
+    }
+}
+
 static bool is_healthy(const struct view_service *s)
 {
     return s == NULL ||
@@ -289,6 +357,11 @@ void check_alerts(void)
 static void search_every_second(void *arg)
 {
     (void)search();
+    each_service(s)
+    {
+        if (!lacks_tasks(s) || record_of(s->o->key)->complete_ns == 0)
+            record_of(s->o->key)->complete_ns = sim.now_ns;
+    }
     (void)sim_post(NULL, SIM_S(1), search_every_second, arg);
 }
 

@@ -152,6 +152,22 @@ static void repair(void)
     wait_for_progress();
 }
 
+/* Its failures are too rare for a crash loop, and none of its tasks waits for ten minutes. */
+static void leave_a_service_unhealthy(void)
+{
+    client_call(cluster.managers[0],
+                json_pack("{s:s,s:{s:{s:s,s:{s:[s,s]}},s:{s:I}}}", "Name", "unhealthy",
+                          "TaskTemplate", "ContainerSpec", "Image", "always-unhealthy:1",
+                          "Healthcheck", "Test", "CMD", "ok", "RestartPolicy", "Delay",
+                          (json_int_t)sim_between(SIM_S(160), SIM_S(400))),
+                NULL, NULL, "POST", "/services/create");
+    sim_run(SIM_S(645)); /* after a clock jump, the leader's loops stay up to 40 s ahead */
+    if (view_by_name(cluster.committed, VIEW_SERVICE, "unhealthy") == NULL)
+        sim_fail("the unhealthy service was not created");
+    note_state();
+    check_outages();
+}
+
 void scenario_combinations(void)
 {
     const bool has_webhook = sim.seed % 5 == 0;
@@ -181,4 +197,6 @@ void scenario_combinations(void)
     scenario_settle();
     if (has_webhook)
         wait_for_alerts();
+    if (sim.seed % 2 == 0)
+        leave_a_service_unhealthy();
 }

@@ -367,7 +367,7 @@ static void new_leader_does_not_end_a_crash_loop_that_it_has_not_seen(void **sta
     delete_failed_tasks();
     new_leader();
     pass(MINUTES(4));
-    crash(web, 5, MINUTES(4)); /* too rare to start a loop, but enough to continue one */
+    crash(web, 3, MINUTES(4)); /* too few and rare to start a loop, but enough to continue one */
     expect(1, 0);
     pass(MINUTES(2));
     expect(1, 1);

@@ -235,6 +235,20 @@ static void add_label(void)
     model_node_label(&world.m, world.nodes[0], "disk", "ssd");
 }
 
+static void start_slowly(void)
+{
+    create(build_service("web", 1));
+    world.nodes_obey = false;
+    model_scale(&world.m, object, 2);
+    outlets_pass(300);
+    model_report(&world.m, model_in_slot(&world.m, object, 2), TASK_STATE(FAILED));
+}
+
+static void let_tasks_start(void)
+{
+    world.nodes_obey = true;
+}
+
 static void let_run_hang(void)
 {
     Swarm__V1__Service *s = build_job("report", 1, 1);
@@ -564,6 +578,8 @@ static const struct scenario {
     { "crash-loop", crash_three_times, deploy_correction, 0 },
     { "replicas-failed", crash_without_restart, deploy_correction, 0 },
     { "replicas-waiting", ask_for_missing_label, add_label, 0 },
+    { "service-down", ask_for_missing_label, add_label, 600 },
+    { "service-degraded", start_slowly, let_tasks_start, 300 },
     { "update-paused", pause_update, deploy_correction, 0 },
     { "update-rolled-back", roll_back, deploy_correction, 0 },
     { "runs-skipped", let_run_hang, remove_object, 180 },

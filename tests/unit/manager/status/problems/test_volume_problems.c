@@ -222,6 +222,7 @@ static void waiting_task_names_the_node_and_the_other_copies(void **state)
     (void)state;
     model_node_state(&m, n[0], NODE_STATE(DOWN));
     expect_part(problem("waiting"), "waiting for volume data: it is on n0, which is down");
+    expect_part(problem("service-down"), "0 of 1 tasks running: waiting for volume data");
     assert_string_equal(problem("volume"), "");
     expect_why(db, "the task's data is on n0");
     expect_why(db, "swarm volume import");

@@ -154,7 +154,7 @@ static void global_task_that_no_longer_fits_is_reported_during_a_crash_loop(void
 static void rarer_failures_are_only_counted(void **state)
 {
     (void)state;
-    crash(start(build_service("web", 1)), 4, 151);
+    crash(start(build_service("web", 1)), 4, 1801);
     assert_int_equal(count("spans"), 0);
     assert_int_equal(number("tasks", "restarts"), 3);
 }
@@ -503,7 +503,8 @@ static void wait_for_a_dependency_is_a_problem_only_after_its_limit(void **state
     pass(539);
     assert_int_equal(count("problems"), 0);
     pass(1);
-    only_problem("waiting");
+    assert_int_equal(count("problems"), 2); /* it has also had no task for 10 minutes */
+    assert_string_equal(json_string_value(of_last("problems", "kind")), "waiting");
 }
 
 static void canary_that_awaits_promotion_is_no_problem(void **state)
