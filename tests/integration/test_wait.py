@@ -115,6 +115,17 @@ def test_timeout_names_what_is_missing(lab):
     assert lab.service("web")["Spec"]["Mode"]["Replicated"]["Replicas"] == 1
 
 
+def test_leader_serves_the_verdict(lab):
+    def verdict(query=""):
+        return lab.api("GET", "/services/web/verdict" + query)
+
+    create(lab, "web", "--detach", *CRASH)
+    wait_for("the crash loop", lambda: verdict().get("Cause") == "crash-loop")
+    assert verdict("?slots=1")["State"] == "failed"
+    assert verdict("?slots=2,3")["State"] == "ready"
+    assert verdict("?since=2100-01-01T00:00:00Z")["State"] != "failed"
+
+
 def test_later_change_and_removal_end_the_wait(lab):
     create(lab, "web", "--detach", "--constraint", "node.labels.gpu==1", *SLEEP)
     for action, reason in (("scale", "-d", "web=3"), "overtaken by a later"), (("rm", "web"), "has been removed"):

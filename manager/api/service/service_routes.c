@@ -21,6 +21,7 @@
 #include "manager/api/service/task_counts.h"
 #include "manager/api/service/warnings.h"
 #include "manager/api/service/zones.h"
+#include "manager/api/status/verdict.h"
 #include "manager/https/policy/proxy_service.h"
 #include "manager/service/scheduler/inspect.h"
 #include "manager/status/problems/diverged.h"
@@ -522,6 +523,7 @@ const struct http_route api_service_routes[] = {
     { "DELETE", "/services/{id}", remove_service, HTTP_BODY_WHOLE, 0 },
     { "GET", "/services/{id}/preview-removal", preview_removal, HTTP_BODY_WHOLE, 0 },
     { "GET", "/services/{id}/why", why, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/services/{id}/verdict", api_on_verdict, HTTP_BODY_WHOLE, 0 },
     { "GET", "/services/{id}/logs", service_logs, HTTP_BODY_WHOLE, 0 },
     { "GET", "/stacks/{name}/logs", api_on_stack_logs, HTTP_BODY_WHOLE, 0 },
     { "GET", "/tasks/{id}/logs", task_logs, HTTP_BODY_WHOLE, 0 },
