@@ -23,6 +23,7 @@ struct moved_service {
 struct drain {
     struct cli *cli;
     const char *id, *name;
+    char *since;   /* the last write of the node before the first poll */
     json_t *slots; /* borrowed; service ID -> slot -> true, for the tasks that have had to leave */
     struct moved_service *services;
     size_t n_services;
@@ -141,43 +142,20 @@ static struct replicas *replicas_of(struct drain *d, const char *id)
     return &d->services[d->n_services++].replicas;
 }
 
-/* Return: those of @tasks that are in @slots; for json_decref(). */
-static json_t *tasks_in(const json_t *tasks, const json_t *slots)
+static int examine_replacements(struct drain *d, const char *id, json_t *nodes, struct sw_err *err)
 {
-    json_t *selected = json_array();
-    json_t *task;
-    size_t i;
-
-    json_array_foreach(tasks, i, task)
-    {
-        SW_CLEANUP(sw_free_ptr) char *slot = cli_printf("%lld", (long long)js_int(task, "Slot"));
-
-        if (json_object_get(slots, slot) != NULL)
-            json_array_append(selected, task);
-    }
-    return selected;
-}
-
-static int examine_replacements(struct drain *d, const char *id, const json_t *nodes,
-                                struct sw_err *err)
-{
-    struct replicas_input in = { .nodes = nodes, .only_these = true };
+    struct replicas_input in = { .since = d->since, .slots = json_object_get(d->slots, id) };
     struct replicas *replicas = replicas_of(d, id);
     json_auto_t *service = NULL;
-    json_auto_t *all = NULL;
-    json_auto_t *tasks = NULL;
     struct finding found, named;
 
-    if (cmd_get(d->cli, "/services/", id, &service, err) < 0 ||
-        verdict_get_tasks(d->cli, "service", id, NULL, &all, err) < 0)
+    if (cmd_get(d->cli, "/services/", id, &service, err) < 0)
         return err->code == SW_E_NOT_FOUND ? 0 : err->code;
     if (js_get(service, "StoppedAt") != NULL)
         return 0;
     in.service = service;
-    tasks = tasks_in(all, json_object_get(d->slots, id));
-    in.current = tasks;
-    in.now_ns = sw_mono_ns();
-    (void)replicas_judge(replicas, &in, &found);
+    if (verdict_get_replicas(d->cli, replicas, in, &nodes, &found, err) < 0)
+        return err->code == SW_E_NOT_FOUND ? 0 : err->code;
     (void)finding_set(&named, found.state, "service %s: %s", js_str(service, "Spec.Name"),
                       found.text);
     if (note(d, &named))
@@ -200,7 +178,7 @@ static int count_tasks(struct drain *d, struct sw_err *err)
 }
 
 /* Sets d->finding. Return: 0; the error of a request. */
-static int examine(struct drain *d, const json_t *nodes, struct sw_err *err)
+static int examine(struct drain *d, json_t *nodes, struct sw_err *err)
 {
     const json_t *node = json_object_get(nodes, d->id);
     const bool down = has(node, "Status.State", "down");
@@ -216,6 +194,8 @@ static int examine(struct drain *d, const json_t *nodes, struct sw_err *err)
                                        : "overtaken by a later change: it is no longer drained");
         return 0;
     }
+    if (d->since == NULL)
+        d->since = cli_strdup(js_str(node, "UpdatedAt"));
     (void)finding_set(&d->finding, FINDING_READY, "drained");
     left = count_tasks(d, err);
     if (left < 0 || examine_volumes(d, node, err) < 0)
@@ -281,5 +261,6 @@ int drain_wait(struct cli *cli, const struct args *args, const char *id, json_t 
         replicas_fini(&d.services[i].replicas);
     }
     sw_free(d.services);
+    sw_free(d.since);
     return r < 0 || d.finding.state != FINDING_READY;
 }

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  * replicas.h - whether the tasks of a service are as its specification asks. Pure.
  *
- * A replica is a slot, or a node of a global service. A task with a health check is "running" only
- * once it is healthy. The limits of a crash loop are those of manager/status/problems/failures.h, but only
- * failures during the wait end it, because the command may have removed the cause of earlier ones. */
+ * common/rules/service/verdict.h decides. The leader runs it, and replicas_accept() takes the result. For
+ * a leader that cannot, replicas_judge() runs it on the lists of Docker's API. Only failures during the
+ * wait end it, because the command may have removed the cause of earlier ones. */
 #ifndef SWARM_CLI_CMD_VERDICT_REPLICAS_H
 #define SWARM_CLI_CMD_VERDICT_REPLICAS_H
 
@@ -19,19 +19,24 @@ struct replicas { /* initialize with zeros, and release with replicas_fini() */
     json_t *failures; /* replica -> the number of its failures since the first call */
     json_t *earlier;  /* replica -> the number of its failures shortly before that */
     bool suspect_has_failed;
-    int64_t unreplaced_ns;
+    int64_t failed_ns;
 };
 
 struct replicas_input { /* all borrowed */
     const json_t *service;
+    const char *since;   /* when the wait began, as a time of the API */
+    bool until_complete; /* a service that runs once must have completed */
+    json_t *slots;       /* for a drain: only these keys are examined, and no update; else NULL */
+    /* The rest is only for replicas_judge(). */
     const json_t *current;  /* its tasks with the current specification */
     const json_t *outdated; /* its other tasks */
     const json_t *nodes;    /* node ID -> node */
-    bool until_complete;    /* a service that runs once must have completed */
-    bool only_these;        /* only the replicas in @current are examined, and no update */
     int64_t now_ns;         /* monotonic */
 };
 
+/** replicas_accept() - @verdict is a borrowed response of GET /services/{id}/verdict. */
+enum finding_state replicas_accept(struct replicas *r, const json_t *verdict, int64_t now_ns,
+                                   struct finding *out);
 enum finding_state replicas_judge(struct replicas *r, const struct replicas_input *in,
                                   struct finding *out);
 void replicas_fini(struct replicas *r);

@@ -4,6 +4,7 @@
 #define SWARM_CLI_CMD_VERDICT_REQUESTS_H
 
 #include "cli/cmd/command.h"
+#include "cli/cmd/verdict/replicas.h"
 
 /** verdict_get_nodes() - @out: an object, node ID -> node. */
 int verdict_get_nodes(struct cli *cli, json_t **out, struct sw_err *err);
@@ -14,5 +15,9 @@ int verdict_get_tasks(struct cli *cli, const char *key, const char *id, const ch
 /** verdict_get_extension() - GET @path, which dockerd and earlier leaders lack. @out is then NULL. */
 int verdict_get_extension(struct cli *cli, const char *path, const json_t *filters, json_t **out,
                           struct sw_err *err);
+/** verdict_get_replicas() - set @out by the leader's verdict, or else by replicas_judge(). That needs
+ * @nodes, which is read if it is NULL, so that the services of one poll can share it. */
+int verdict_get_replicas(struct cli *cli, struct replicas *r, struct replicas_input in,
+                         json_t **nodes, struct finding *out, struct sw_err *err);
 
 #endif

@@ -14,7 +14,7 @@
 
 #define DEFAULT_TIMEOUT_NS (600 * SW_NS_PER_S)
 #define FULL_TEXT_NS       (10 * SW_NS_PER_S) /* longer than most steps of a normal start */
-/* The interval grows with the number of services, because each takes three requests. */
+/* The interval grows with the number of services, because each takes its own requests. */
 #define POLL_MS         200
 #define POLL_SERVICE_MS 20
 #define POLL_MAX_MS     900
@@ -127,22 +127,14 @@ static int examine_change(struct cli *cli, struct awaited *a, json_t **out, stru
     return 0;
 }
 
-static int examine_tasks(struct cli *cli, struct awaited *a, const json_t *service,
-                         const json_t *nodes, struct finding *out, struct sw_err *err)
+static int examine_tasks(struct cli *cli, struct awaited *a, const json_t *service, json_t **nodes,
+                         struct finding *out, struct sw_err *err)
 {
-    json_auto_t *current = NULL;
-    json_auto_t *outdated = NULL;
-    struct replicas_input in = { .service = service, .nodes = nodes };
+    const struct replicas_input in = { .service = service,
+                                       .since = js_str(a->change.after, "UpdatedAt"),
+                                       .until_complete = a->until_complete };
 
-    if (verdict_get_tasks(cli, "service", a->id, "true", &current, err) < 0 ||
-        verdict_get_tasks(cli, "service", a->id, "false", &outdated, err) < 0)
-        return err->code;
-    in.current = current;
-    in.outdated = outdated;
-    in.until_complete = a->until_complete;
-    in.now_ns = sw_mono_ns();
-    (void)replicas_judge(&a->replicas, &in, out);
-    return 0;
+    return verdict_get_replicas(cli, &a->replicas, in, nodes, out, err);
 }
 
 /* The tasks are ready, as a->finding says. */
@@ -176,7 +168,7 @@ static int examine_routes(struct cli *cli, struct awaited *a, const json_t *serv
 }
 
 /* Sets a->finding. Return: 0; the error of a request. */
-static int examine(struct cli *cli, struct awaited *a, const json_t *nodes, struct sw_err *err)
+static int examine(struct cli *cli, struct awaited *a, json_t **nodes, struct sw_err *err)
 {
     json_auto_t *service = NULL;
     struct finding tasks;
@@ -242,13 +234,13 @@ static int check(void *arg, struct sw_err *err)
     json_auto_t *nodes = NULL;
     bool failed = false;
     bool ready = true;
-    int r = verdict_get_nodes(w->cli, &nodes, err);
+    int r = 0;
 
     for (size_t i = 0; r == 0 && i < w->verdict->n; i++) {
         struct awaited *a = &w->verdict->services[i];
 
         if (a->finding.state != FINDING_FAILED)
-            r = examine(w->cli, a, nodes, err);
+            r = examine(w->cli, a, &nodes, err);
         if (r == SW_E_NOT_FOUND) {
             (void)finding_set(&a->finding, FINDING_FAILED, "the service has been removed");
             json_decref(sw_steal(a->replicas.suspect));
