@@ -9,12 +9,12 @@
 #include <unistd.h>
 
 #include "agent/container/ctr_priv.h"
-#include "agent/container/spec/anonymous.h"
 #include "agent/volume/local.h"
 #include "agent/volume/mounts.h"
 #include "agent/volume/volume.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
+#include "common/crypto/anonymous_volume.h"
 #include "common/io/file.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
@@ -328,9 +328,9 @@ static bool is_task(const struct ctr *ctr)
 
 static bool has_anonymous_name(const struct ctr *owner, const char *target, const char *volume)
 {
-    char name[SPEC_ANONYMOUS_BYTES];
+    char name[SW_ANONYMOUS_VOLUME_BYTES];
 
-    spec_anonymous_name(owner->id, target, name);
+    sw_anonymous_volume_name(owner->id, target, name);
     return strcmp(name, volume) == 0;
 }
 
@@ -405,7 +405,7 @@ int ctr_take_volumes(const struct ctr *ctr, const Swarm__V1__ContainerSpec *c, s
 
         if (m->type != SWARM__V1__MOUNT__TYPE__VOLUME ||
             strcmp(volume_mount_driver_name(m), volume_driver_local.name) != 0 ||
-            m->n_volume_driver_opts > 0 || strlen(m->source) != SPEC_ANONYMOUS_BYTES - 1 ||
+            m->n_volume_driver_opts > 0 || strlen(m->source) != SW_ANONYMOUS_VOLUME_BYTES - 1 ||
             local_volume_find(ctr->table->o.volumes, m->source) != NULL)
             continue;
         owner = task_with_volume(ctr, m->source);

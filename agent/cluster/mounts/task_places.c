@@ -8,10 +8,10 @@
 #include "agent/cluster/mounts/path_changes.h"
 #include "agent/cluster/mounts/scanner.h"
 #include "agent/cluster/worker/worker.h"
-#include "agent/container/spec/anonymous.h"
 #include "agent/image/image.h"
 #include "agent/volume/local.h"
 #include "common/base/time.h"
+#include "common/crypto/anonymous_volume.h"
 #include "common/rules/service/backup_mount.h"
 #include "common/rules/service/container_path.h"
 #include "common/rules/service/volume.h"
@@ -176,10 +176,10 @@ static bool is_disposable(const Swarm__V1__AssignedTask *t, const char *target)
 
 static void visit_anonymous(const struct visit *v, const char *target, bool from_image)
 {
-    char name[SPEC_ANONYMOUS_BYTES];
+    char name[SW_ANONYMOUS_VOLUME_BYTES];
     struct place *p;
 
-    spec_anonymous_name(v->t->container_id, target, name);
+    sw_anonymous_volume_name(v->t->container_id, target, name);
     p = sw_strmap_get(v->f->places, name);
     if (p == NULL)
         p = add_anonymous(v, name, target);

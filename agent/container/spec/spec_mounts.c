@@ -2,35 +2,20 @@
  * spec_mounts.c - the mounts of a container: binds, tmpfs, volumes and images. */
 #include <string.h>
 
-#include "agent/container/spec/anonymous.h"
 #include "agent/container/spec/spec_priv.h"
 #include "agent/volume/mounts.h"
 #include "common/base/alloc.h"
-#include "common/base/id.h"
 #include "common/base/macro.h"
-#include "common/crypto/secret.h"
+#include "common/crypto/anonymous_volume.h"
 #include "common/rules/name.h"
 #include "common/rules/service/container_path.h"
 #include "proto/data_mount.h"
 
-void spec_anonymous_name(const char *container_id, const char *target,
-                         char out[SPEC_ANONYMOUS_BYTES])
-{
-    struct sw_sha256 hash;
-    uint8_t digest[SW_SHA256_BYTES];
-
-    sw_sha256_init(&hash);
-    sw_sha256_add(&hash, container_id, strlen(container_id) + 1);
-    sw_sha256_add(&hash, target, strlen(target));
-    sw_sha256_final(&hash, digest);
-    sw_hex(digest, sizeof(digest), out);
-}
-
 static const char *anonymous_name(struct spec *s, const struct spec_input *in, const char *target)
 {
-    char hex[SPEC_ANONYMOUS_BYTES];
+    char hex[SW_ANONYMOUS_VOLUME_BYTES];
 
-    spec_anonymous_name(in->container_id, target, hex);
+    sw_anonymous_volume_name(in->container_id, target, hex);
     return spec_keep(s, sw_strdup(hex));
 }
 

@@ -8,9 +8,9 @@
 #include <uv.h>
 
 #include "agent/container/ctr.h"
-#include "agent/container/spec/anonymous.h"
 #include "agent/volume/local.h"
 #include "agent/volume/volume.h"
+#include "common/crypto/anonymous_volume.h"
 #include "common/io/file.h"
 #include "proto/pb.h"
 #include "tests/unit/agent/cluster/worker/world.h"
@@ -255,11 +255,11 @@ static void task_gets_the_anonymous_volume_that_it_names(void **state)
 {
     struct world *w = begin(state);
     struct ctr *old = run(w, "");
-    char name[SPEC_ANONYMOUS_BYTES];
+    char name[SW_ANONYMOUS_VOLUME_BYTES];
     char path[400];
     struct sw_err err;
 
-    spec_anonymous_name(w->sandbox[0].id, "/data", name);
+    sw_anonymous_volume_name(w->sandbox[0].id, "/data", name);
     (void)snprintf(path, sizeof(path), "%s/%s/_data/file", in_bundle(w, 0, "volumes"), name);
     assert_int_equal(sw_file_write(path, "kept", 4, 0600, &err), 0);
     ctr_remove(run(w, name));
