@@ -29,8 +29,8 @@ static const struct view_node *source_of_pending(const struct view *v, const str
             continue;
         if (folder_is_name(data.names[i]))
             sw_buf_printf(why,
-                          "folder %s cannot be moved: stop the service, copy it to another node "
-                          "and run \"swarm volume use NODE/%s\"",
+                          "folder %s cannot be moved: stop the service, copy it to another node, "
+                          "run \"swarm volume use NODE/%s\", and start the service",
                           data.names[i], data.names[i]);
         return node;
     }
