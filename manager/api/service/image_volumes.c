@@ -85,6 +85,7 @@ void image_volumes_warn(const char *volumes, const Swarm__V1__ServiceSpec *spec,
     json_auto_t *list = volumes != NULL ? json_loads(volumes, 0, NULL) : NULL;
     const size_t n = SW_MIN(json_array_size(list), (size_t)VOLUMES_MAX);
     const size_t limit = out->n + WARNINGS_MAX;
+    SW_CLEANUP(sw_strs_fini) struct sw_strs advised = { 0 };
     bool covers_one = false;
 
     if (n == 0 || (was != NULL && pb_equal(spec->task, was->task)))
@@ -108,7 +109,7 @@ void image_volumes_warn(const char *volumes, const Swarm__V1__ServiceSpec *spec,
                       "The image declares VOLUME %s, and the mount at %s does not hold what is "
                       "written there. Each new task starts with an empty anonymous volume: ",
                       path, m->target);
-        mount_advice_describe(spec, path, &text);
+        (void)mount_advice_describe(spec, path, &advised, &text);
         sw_buf_putc(&text, '.');
         sw_strs_add(out, sw_buf_str(&text));
     }

@@ -164,9 +164,9 @@ static void add_volume(struct path *p, const struct view_node *node, const Swarm
                                  description_hostname_is_plain(m->volume) ? m->volume : "NAME"));
 }
 
-static bool has_other_mount(const Swarm__V1__ServiceSpec *spec, const char *target)
+bool anonymous_has_other_mount(const Swarm__V1__TaskSpec *task, const char *target)
 {
-    const Swarm__V1__ContainerSpec *c = spec->task != NULL ? spec->task->container : NULL;
+    const Swarm__V1__ContainerSpec *c = task != NULL ? task->container : NULL;
 
     for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
         if (sw_container_path_equal(c->mounts[i]->target, target))
@@ -176,16 +176,27 @@ static bool has_other_mount(const Swarm__V1__ServiceSpec *spec, const char *targ
 }
 
 static void describe_path(const Swarm__V1__ServiceSpec *spec, const struct path *p,
-                          struct sw_buf *out)
+                          struct sw_strs *advised, struct sw_buf *out)
 {
     if (out->len > 0)
         sw_buf_puts(out, "; ");
-    if (has_other_mount(spec, p->target)) {
+    if (anonymous_has_other_mount(spec->task, p->target)) {
         sw_buf_printf(out, "%.200s has another mount now, but its earlier data is in", p->target);
     } else {
-        mount_advice_describe(spec, p->target, out);
-        sw_buf_puts(out, "; a new volume starts empty unless you import the data first, and the "
-                         "label gives the data up; the data is in");
+        const char *volume = mount_advice_describe(spec, p->target, advised, out);
+        const bool has_slots = mount_advice_has_slots(spec);
+
+        sw_buf_printf(
+            out,
+            "; the new volume %s%s starts empty unless you import the data first, and the "
+            "label gives the data up; ",
+            volume, has_slots ? "-SLOT" : "");
+        if (has_slots) {
+            sw_buf_printf(out, "\"swarm service why %s\" names the anonymous volume of each SLOT",
+                          spec->annotations->name);
+            return;
+        }
+        sw_buf_puts(out, "the data is in");
     }
     for (size_t i = 0; i < p->volumes.n; i++)
         sw_buf_printf(out, " %s", p->volumes.v[i]);
@@ -198,6 +209,7 @@ uint64_t anonymous_describe(const struct anonymous_index *x, const struct view *
 {
     const struct holders *h = holders_of(x, s->s);
     const struct sw_labels labels = service_labels(s->s->spec);
+    SW_CLEANUP(sw_strs_fini) struct sw_strs advised = { 0 };
     struct path paths[PATHS_SHOWN] = { 0 };
     bool has_more = false;
     size_t n = 0;
@@ -222,7 +234,7 @@ uint64_t anonymous_describe(const struct anonymous_index *x, const struct view *
         }
     }
     for (size_t i = 0; i < n; i++) {
-        describe_path(s->s->spec, &paths[i], out);
+        describe_path(s->s->spec, &paths[i], &advised, out);
         sw_strs_fini(&paths[i].volumes);
     }
     if (has_more)

@@ -30,4 +30,8 @@ void anonymous_index_fini(struct anonymous_index *x);
 uint64_t anonymous_describe(const struct anonymous_index *x, const struct view *v,
                             const struct view_service *s, struct sw_buf *out);
 
+/** anonymous_has_other_mount() - true if @task, which may be NULL, mounts something else than an anonymous
+ * volume at @target. */
+bool anonymous_has_other_mount(const Swarm__V1__TaskSpec *task, const char *target);
+
 #endif

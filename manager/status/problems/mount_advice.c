@@ -23,49 +23,67 @@ static bool is_plain(const char *path)
     return path[0] == '/' && strlen(path) <= PATH_CHARS_MAX;
 }
 
+bool mount_advice_has_slots(const Swarm__V1__ServiceSpec *spec)
+{
+    return mode_is_replicated(spec) && mode_replicas(spec) > 1;
+}
+
+/* True if @spec mounts the volume @name, or volumes that have a slot appended to it. */
 static bool mounts_volume(const Swarm__V1__ServiceSpec *spec, const char *name)
 {
     const Swarm__V1__ContainerSpec *c = spec->task != NULL ? spec->task->container : NULL;
+    const size_t len = strlen(name);
 
     for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
-        if (strcmp(c->mounts[i]->source, name) == 0)
+        const char *source = c->mounts[i]->source;
+
+        if (strncmp(source, name, len) == 0 && (source[len] == '\0' || source[len] == '-'))
             return true;
     }
     return false;
 }
 
-/* The name of the service and the last part of the path. */
-static void name_volume(const Swarm__V1__ServiceSpec *spec, const char *path, struct sw_buf *name)
+/* Return: the name of the service and the last part of the path, which is added to @advised. */
+static const char *name_volume(const Swarm__V1__ServiceSpec *spec, const char *path,
+                               struct sw_strs *advised)
 {
+    SW_CLEANUP(sw_free_ptr) char *base = NULL;
     size_t end = strlen(path);
     size_t start;
+    char *name;
 
     while (end > 0 && path[end - 1] == '/')
         end--;
     for (start = end; start > 0 && path[start - 1] != '/';)
         start--;
-    sw_buf_printf(name, "%s-%.*s", spec->annotations != NULL ? spec->annotations->name : "service",
-                  (int)SW_MIN(end - start, (size_t)NAME_CHARS_MAX), path + start);
-    if (mounts_volume(spec, sw_buf_str(name)))
-        sw_buf_puts(name, "-2");
+    base = sw_asprintf("%s-%.*s", spec->annotations != NULL ? spec->annotations->name : "service",
+                       (int)SW_MIN(end - start, (size_t)NAME_CHARS_MAX), path + start);
+    name = sw_strdup(base);
+    for (unsigned n = 2; mounts_volume(spec, name) || sw_strs_has(advised, name); n++) {
+        sw_free(name);
+        name = sw_asprintf("%s-%u", base, n);
+    }
+    sw_strs_take(advised, name);
+    return name;
 }
 
-void mount_advice_describe(const Swarm__V1__ServiceSpec *spec, const char *target,
-                           struct sw_buf *out)
+const char *mount_advice_describe(const Swarm__V1__ServiceSpec *spec, const char *target,
+                                  struct sw_strs *advised, struct sw_buf *out)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf name = SW_BUF_INIT;
     const char *path = is_plain(target) ? target : "PATH";
     const char *stack = view_label(spec->annotations, SW_LABEL_STACK);
-    const char *volume;
+    const char *volume = name_volume(spec, is_plain(target) ? target : "data", advised);
+    const bool has_slots = mount_advice_has_slots(spec);
 
-    name_volume(spec, is_plain(target) ? target : "data", &name);
-    volume = sw_buf_str(&name);
-    if (stack != NULL && strncmp(volume, stack, strlen(stack)) == 0 && volume[strlen(stack)] == '_')
-        sw_buf_printf(out, "add the volume \"%s:%s\"", volume + strlen(stack) + 1, path);
+    if (stack == NULL || strncmp(volume, stack, strlen(stack)) != 0 || volume[strlen(stack)] != '_')
+        sw_buf_printf(out, "add the mount \"source=%s%s,target=%s\"", volume,
+                      has_slots ? "-{{.Task.Slot}}" : "", path);
+    else if (has_slots) /* the key of a volume in a stack file cannot have a template */
+        sw_buf_printf(out,
+                      "run each replica as a separate service and add the volume \"%s-SLOT:%s\"",
+                      volume + strlen(stack) + 1, path);
     else
-        sw_buf_printf(out, "add the mount \"source=%s,target=%s\"", volume, path);
-    /* Replicas on one node would share the directory. */
-    if (mode_is_replicated(spec) && spec->replicated != NULL && spec->replicated->replicas > 1)
-        sw_buf_puts(out, " with {{.Task.Slot}} in the volume's name");
+        sw_buf_printf(out, "add the volume \"%s:%s\"", volume + strlen(stack) + 1, path);
     sw_buf_printf(out, ", or the service label \"" SW_LABEL_MOUNT "%s=disposable\"", path);
+    return volume;
 }

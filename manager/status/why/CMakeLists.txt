@@ -1,2 +1,2 @@
-swarm_library(manager_why USES swarm_base swarm_rules swarm_io swarm_http swarm_json swarm_proto manager_view manager_autoscaler
+swarm_library(manager_why USES swarm_base swarm_rules swarm_crypto swarm_io swarm_http swarm_json swarm_proto manager_view manager_autoscaler
     manager_orchestrator manager_problems manager_scheduler manager_volume_move PkgConfig::JANSSON)

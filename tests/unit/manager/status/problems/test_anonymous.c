@@ -60,11 +60,11 @@ static void problem_lasts_while_the_data_of_an_earlier_task_exists(void **state)
     Swarm__V1__Service *s;
 
     (void)state;
-    assert_string_equal(
-        outlets_detail(KIND),
-        "add the mount \"source=db-db,target=/data/db\", or the service label "
-        "\"swarm.mount./data/db=disposable\"; a new volume starts empty unless you import the data "
-        "first, and the label gives the data up; the data is in first/abc");
+    assert_string_equal(outlets_detail(KIND),
+                        "add the mount \"source=db-db,target=/data/db\", or the service label "
+                        "\"swarm.mount./data/db=disposable\"; the new volume db-db starts empty "
+                        "unless you import the data "
+                        "first, and the label gives the data up; the data is in first/abc");
     d = report(0);
     add_entry(d, "abc", MOUNT_CONTENT(HAS_DATA))->ended = true;
     (void)add_entry(d, "", MOUNT_CONTENT(EMPTY));
@@ -114,6 +114,36 @@ static void global_service_has_one_problem_for_all_nodes(void **state)
     assert_non_null(strstr(outlets_detail(KIND), "the data is in second/NAME"));
 }
 
+static void new_volume_is_named_with_the_prefix_of_its_stack(void **state)
+{
+    Swarm__V1__Service *s = build_service("shop_db", 1);
+
+    (void)state;
+    build_label(s, "com.docker.stack.namespace", "shop");
+    (void)model_create(&world.m, VIEW_SERVICE, s);
+    pb_set_string(&add_entry(report(0), "abc", MOUNT_CONTENT(HAS_DATA))->service, "shop_db");
+    commit();
+    expect(OUTLET_ALL);
+    assert_non_null(strstr(outlets_detail(KIND), "add the volume \"db-db:/data/db\""));
+    assert_non_null(strstr(outlets_detail(KIND), "the new volume shop_db-db starts"));
+}
+
+static void each_slot_and_path_gets_its_own_volume(void **state)
+{
+    Swarm__V1__NodeDescription *d;
+
+    (void)state;
+    (void)model_create(&world.m, VIEW_SERVICE, build_service("db", 2));
+    d = report(0);
+    (void)add_entry(d, "abc", MOUNT_CONTENT(HAS_DATA));
+    pb_set_string(&add_entry(d, "def", MOUNT_CONTENT(HAS_DATA))->target, "/log/db");
+    commit();
+    expect(OUTLET_ALL);
+    assert_non_null(strstr(outlets_detail(KIND), "source=db-db-{{.Task.Slot}},target=/data/db"));
+    assert_non_null(strstr(outlets_detail(KIND), "source=db-db-2-{{.Task.Slot}},target=/log/db"));
+    assert_non_null(strstr(outlets_detail(KIND), "the new volume db-db-2-SLOT starts"));
+}
+
 static void empty_or_unknown_volume_and_path_of_the_host_are_no_problem(void **state)
 {
     Swarm__V1__NodeDescription *d;
@@ -136,6 +166,8 @@ int main(void)
         TEST(problem_lasts_while_the_data_of_an_earlier_task_exists),
         TEST(label_ends_the_problem_until_it_is_removed),
         TEST(global_service_has_one_problem_for_all_nodes),
+        TEST(new_volume_is_named_with_the_prefix_of_its_stack),
+        TEST(each_slot_and_path_gets_its_own_volume),
         TEST(empty_or_unknown_volume_and_path_of_the_host_are_no_problem),
     };
 
