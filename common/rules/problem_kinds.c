@@ -240,7 +240,8 @@ const struct sw_problem_kind sw_problem_kinds[] = {
                  "VOLUME. The next task starts without them.",
       .remedy =
           "To keep the data, stop the service, copy each replica's volume with \"swarm volume "
-          "export NODE/NAME | swarm volume import NODE/NEW\", mount NEW, and start the service. "
+          "export NODE/NAME | swarm volume import NODE/NEW\", add the mount, and start the "
+          "service. "
           "Check the data, and then delete the anonymous volumes with \"swarm volume rm "
           "NODE/NAME\". For a cache, the label swarm.mount.PATH=disposable lets them be deleted.",
       .command = "swarm status --all",
