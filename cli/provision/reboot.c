@@ -235,6 +235,11 @@ static int check_standby(const struct reboot_cluster *c, const json_t *volume, s
                       js_str(volume, "Name"), hostname(standby));
 }
 
+const char *reboot_obstacle(const json_t *volume, const json_t *node)
+{
+    return names(volume, "Primary.NodeID", node) ? js_str(volume, "RebootObstacle") : "";
+}
+
 static int check_obstacles(const struct reboot_cluster *c, const json_t *node, struct sw_err *err)
 {
     const json_t *volume;
@@ -242,9 +247,10 @@ static int check_obstacles(const struct reboot_cluster *c, const json_t *node, s
 
     json_array_foreach(c->volumes, i, volume)
     {
-        if (names(volume, "Primary.NodeID", node) && !is(volume, "RebootObstacle", ""))
-            return sw_err_set(err, SW_E_PRECONDITION, "volume %s cannot be handed over: %s",
-                              js_str(volume, "Name"), js_str(volume, "RebootObstacle"));
+        if (*reboot_obstacle(volume, node) != '\0')
+            return sw_err_set(err, SW_E_PRECONDITION,
+                              "volume %s cannot be handed over without leaving other data behind",
+                              js_str(volume, "Name"));
     }
     return 0;
 }

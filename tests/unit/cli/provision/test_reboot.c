@@ -223,10 +223,11 @@ static void primary_whose_service_would_leave_data_behind_is_refused(void **stat
     (void)state;
     load(&c.volumes, VOLUME);
     js_set_str(json_array_get(c.volumes, 0), "RebootObstacle", "service app");
-    assert_says(allowed('b'), SW_E_PRECONDITION, "volume db cannot be handed over: service app");
+    assert_says(allowed('b'), SW_E_PRECONDITION, "volume db cannot be handed over");
+    assert_string_equal(reboot_obstacle(json_array_get(c.volumes, 0), node('b')), "service app");
     assert_int_equal(allowed('c'), 0);
     plan('b', "prepared");
-    assert_says(prepared('b'), SW_E_PRECONDITION, "service app");
+    assert_says(prepared('b'), SW_E_PRECONDITION, "volume db cannot be handed over");
 }
 
 static void both_nodes_of_an_unverified_volume_wait_for_the_comparison(void **state)
