@@ -10,9 +10,10 @@ int volume_claim_refuse_moved(const char *name, const char *hostname, struct sw_
     return sw_err_set(err, SW_E_PRECONDITION,
                       "volume %s" SW_TASK_VOLUME_MOVED
                       "%s, but the managers expect it here, as after a "
-                      "restore: constrain the service to the node with the data, or create the "
+                      "restore: when the node with the data is up, run \"swarm volume use "
+                      "NODE/%s\", or create the "
                       "volume here to start with an empty one",
-                      name, hostname);
+                      name, hostname, name);
 }
 
 int volume_claim_check(const Swarm__V1__VolumeClaim *claim, const struct volume_found *found,
