@@ -42,7 +42,8 @@
 #define TOO_LONG                                                                                   \
     "longer than " SW_LABEL_BACKUP_MAX_PAUSE                                                       \
     " allows; raise that, or set " SW_LABEL_BACKUP_ARCHIVE                                         \
-    ", which needs no pause. For PostgreSQL: pg_basebackup -U postgres -D - -Ft -X fetch -c fast"
+    ", which needs no pause (with several volumes, also " SW_LABEL_BACKUP_ARCHIVE_DIR              \
+    "). For PostgreSQL: pg_basebackup -U postgres -D - -Ft -X fetch -c fast"
 
 #define TO(state) SW_BIT(CAPTURE_##state)
 

@@ -344,5 +344,10 @@ char *restore_mount_reason(const struct view *v, const Swarm__V1__Restore *r,
         return sw_asprintf("was not restored (%s)", mount->reason);
     if (m->target[0] != '\0')
         return sibling_was_saved(r, mount) ? NULL : sw_strdup("is not in this backup");
+    /* A path that depends on the node is another one on the replacement. */
+    if (m->followed && strstr(m->source, ".Node.") == NULL)
+        return sw_asprintf(
+            "is not in this backup: copy its files to %s, and run \"swarm volume use %s/%s\"", node,
+            node, m->host_path);
     return sw_asprintf("is not in this backup: copy its files to %s", node);
 }
