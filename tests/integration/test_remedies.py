@@ -5,6 +5,7 @@ Every task appends the name of its node to /data/log, so that file shows which c
 machine/cases/replicated_scenarios.py has the remedies that need DRBD."""
 import json
 import pathlib
+import re
 import shutil
 import subprocess
 import threading
@@ -14,6 +15,8 @@ import pytest
 
 from helpers import snapshots
 from helpers.cli import SWARM, swarm
+from helpers.clocks import Clocks
+from helpers.fake_daemon import FakeDaemon
 from helpers.lab import Lab, make_lab, wait_for
 from helpers.node_folders import lab_with_folders
 from helpers.remedies import command, find, label, problem_text
@@ -21,6 +24,7 @@ from helpers.task_files import QUICK, inside, wait_content
 
 ON_1, ON_2 = "node.hostname==node1", "node.hostname==node2"
 SCRIPT = "echo $NODE >>/data/log; exec sleep 100000"
+SLOT_AS_NODE = "--env=NODE={{.Task.Slot}}"
 WAIT, LEAVE = "--label=swarm.lost-volume=wait", "--label=swarm.drain-volume=leave"
 
 
@@ -55,8 +59,11 @@ def folder(top: pathlib.Path) -> pathlib.Path:
 
 # ---- messages ----
 
-def problem(lab: Lab, kind: str) -> str:
-    return wait_for(f"the problem {kind}", lambda: problem_text(lab.api("GET", "/problems"), kind), every=0.2)
+def problem(lab: Lab, kind: str, part: str = "") -> str:
+    def text() -> str | None:
+        said = problem_text(lab.api("GET", "/problems"), kind)
+        return said if part in said else None
+    return wait_for(f"{part!r} in the problem {kind}", text, 60, every=0.2)
 
 
 def wait_resolved(lab: Lab, kind: str) -> None:
@@ -153,6 +160,25 @@ def copy_volume(lab: Lab, source: str, target: str) -> None:
     wait_listed(lab, target)
 
 
+def run_pipeline(lab: Lab, words: list[str]) -> None:
+    bar = words.index("|")
+    swarm(lab, *words[bar + 2:], stdin=swarm(lab, *words[:bar], stdin=b"").stdout)
+
+
+def wait_moved(lab: Lab, name: str) -> None:
+    """From node2, where the service may have run once more until its move."""
+    wait_for(f"{name} with its data", lambda: re.fullmatch("(node2\n)+node1\n", "".join(logs(lab, name))), 60)
+
+
+def start_node(lab: Lab, node: int) -> None:
+    lab.run("start", node)
+    wait_for(f"node{node}", lambda: lab.api("GET", f"/nodes/node{node}")["Status"]["State"] == "ready")
+
+
+def directory_of(lab: Lab, node: int, volume: str) -> pathlib.Path:
+    return pathlib.Path(lab.api("GET", f"/volumes/{volume}", node=node)["Mountpoint"])
+
+
 def remove_copy(lab: Lab, service: str, copy: str, node: int = 1) -> None:
     """Leaves the service stopped."""
     swarm(lab, "service", "stop", service, node=node)
@@ -201,6 +227,72 @@ def test_constraint_brings_a_renamed_service_to_its_folder(lab: Lab, folder: pat
     wait_log(lab, "wiki_b", 2, 2)
 
 
+@pytest.mark.slow
+def test_replicas_mount_their_former_volumes_again(lab: Lab) -> None:
+    create(lab, "parts", "source=part-{{.Task.Slot}},", "--replicas=2", SLOT_AS_NODE)
+    wait_for("the logs", lambda: logs(lab, "parts") == ["1\n", "2\n"])
+    wait_reported(lab, "parts", 2)
+    said = update(lab, "parts", "--mount-add", "source=piece-{{.Task.Slot}},target=/data")
+    wait_for("the new volumes", lambda: sum("piece-" in str(t["Spec"]) for t in lab.running("parts")) == 2)
+    update(lab, "parts", "--mount-add", "target=/data,source=" + find(r"mount (\S+) instead", said))
+    wait_for("each replica with its data", lambda: logs(lab, "parts") == ["1\n1\n", "2\n2\n"])
+
+
+@pytest.mark.slow
+def test_old_service_is_removed_after_its_update_has_released_the_renamed_one() -> None:
+    """Docker's client does not name the dropped services, so one counts as dropped after five minutes."""
+    lab, stack = make_lab("remrename", 1), "--label=com.docker.stack.namespace=app"
+    clocks = Clocks(lab)
+    try:
+        create(lab, "app_old", "source=app_data,", stack)
+        wait_log(lab, "app_old", 1)
+        lab.run("kill", 1, "all")
+        clocks.start(1, 600)
+        wait_log(lab, "app_old", 1, 1)
+        assert "waiting until service app_old is removed" in create(lab, "app_new", "source=app_data,", stack)
+        said = update(lab, "app_old", "--label-add=owner=me")
+        swarm(lab, "service", "rm", find(r"no longer waits for service (\w+).* remove the old one", said))
+        wait_log(lab, "app_new", 1, 1, 1)
+    finally:
+        lab.down()
+        shutil.rmtree(clocks.dir)
+
+
+# ---- several writers ----
+
+@pytest.mark.slow
+def test_second_writer_gets_a_read_only_mount_or_a_new_volume(lab: Lab) -> None:
+    start_on_node2(lab, "owner", "source=owner,")
+    for name, mount in ("reader", "source=owner,readonly"), ("writer", "source=writer"):
+        said = create(lab, name, "source=owner,", "--replicas=0", "--constraint", ON_2)
+        service = find(r"mount it read-only in (\w+), or give that service a new, empty one", said)
+        assert update(lab, service, "--mount-add", f"{mount},target=/data", "--replicas=1").count("both write") == 0
+        wait_log(lab, name, 2)
+    wait_log(lab, "owner", 2)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["ordered", "exclusive"])
+def test_tasks_of_an_update_no_longer_write_at_the_same_time(lab: Lab, name: str) -> None:
+    start_on_node2(lab, name, f"source={name},", "--stop-grace-period=60s",
+                   script="trap 'echo end >>/data/log; exit' TERM; echo $NODE >>/data/log; sleep 100000 & wait")
+    said = update(lab, name, "--update-order=start-first")
+    update(lab, name, "--force",
+           label(said, "true") if name == "exclusive" else "--update-order=" + find(r"Use (\S+) or", said))
+    wait_content(lab, name, "/data/log", "node2\nend\nnode2\n")
+
+
+@pytest.mark.slow
+def test_return_to_one_replica_keeps_the_one_with_the_data(lab: Lab) -> None:
+    """With three replicas, the node with the data may have the most."""
+    start_on_node2(lab, "site", "source=site,")
+    assert "run one replica" in update(lab, "site", "--replicas=3")
+    wait_for("three replicas", lambda: len(logs(lab, "site")) == 3 and "".join(set(logs(lab, "site"))).count("\n") == 3)
+    first = logs(lab, "site")[0]
+    update(lab, "site", "--replicas=1")
+    wait_content(lab, "site", "/data/log", first)
+
+
 # ---- anonymous volumes ----
 
 def test_data_of_an_anonymous_volume_is_exported_or_given_up(lab: Lab) -> None:
@@ -224,15 +316,121 @@ def test_data_of_an_anonymous_volume_is_copied_to_a_named_one(lab: Lab) -> None:
     said = problem(lab, "volume-anonymous")
     mount = find(r'mount "(source=[^"]+)"', said)
     names = {"NODE": "node2", "NAME": find(r"node2/(\w{64})", said), "NEW": find(r"source=([^,]+)", mount)}
-    pipeline = command(said, "volume export NODE", **names)
-    bar = pipeline.index("|")
     swarm(lab, "service", "stop", "keys")
-    swarm(lab, *pipeline[bar + 2:], stdin=swarm(lab, *pipeline[:bar], stdin=b"").stdout)
+    run_pipeline(lab, command(said, "volume export NODE", **names))
     update(lab, "keys", "--mount-add", mount)
     swarm(lab, "service", "start", "--detach", "keys")
     wait_log(lab, "keys", 2, 2)
     swarm(lab, *command(said, "volume rm", **names))
     wait_resolved(lab, "volume-anonymous")
+
+
+def deploy_queues(lab: Lab, stack: str, mounts: dict[str, str], replicas: int = 1) -> None:
+    """The tasks write their slots to the log."""
+    services = {name: {"image": "busybox:1", "command": ["sh", "-c", SCRIPT.replace("$", "$$")], "volumes": [mount],
+                       "stop_grace_period": "0s", "environment": ["NODE={{.Task.Slot}}"],
+                       "deploy": {"replicas": replicas, "update_config": {"monitor": "1ms"}}}
+                for name, mount in mounts.items()}
+    volumes = {mount.partition(":")[0]: None for mount in mounts.values() if ":" in mount}
+    swarm(lab, "stack", "deploy", "--detach", "--resolve-image", "never", "-c", "-", stack,
+          stdin=json.dumps({"services": services, "volumes": volumes}))
+
+
+def import_anonymous(lab: Lab, name: str, replicas: int) -> tuple[str, list[list[str]]]:
+    """Stops the service and fills the new volumes. Returns the problem, and the commands that delete the old ones."""
+    wait_for("the logs", lambda: logs(lab, name) == [f"{n + 1}\n" for n in range(replicas)])
+    wait_reported(lab, name, min(replicas, 2))
+    said, removals = problem(lab, "volume-anonymous", f"new volume {name}-"), []
+    swarm(lab, "service", "stop", name)
+    for slot in range(1, replicas + 1):
+        if replicas == 1:
+            old = find(r"the data is in (\S+)", said)
+        else:
+            part = f"slot {slot} has the anonymous volume "
+            old = find(part + r"(\S+) at /data", why(lab, command(said, "service why")[2], part))
+        node, volume = old.split("/")
+        new = find(r"the new volume (\S+)", said).replace("SLOT", str(slot))
+        run_pipeline(lab, command(said, "volume export NODE", NODE=node, NAME=volume, NEW=new))
+        removals.append(command(said, "volume rm", NODE=node, NAME=volume))
+    return said, removals
+
+
+def remove_anonymous(lab: Lab, removals: list[list[str]]) -> None:
+    for removal in removals:
+        swarm(lab, *removal)
+    wait_resolved(lab, "volume-anonymous")
+
+
+@pytest.mark.slow
+def test_anonymous_volume_of_each_replica_is_copied_to_that_of_its_slot(lab: Lab) -> None:
+    """Each node has more of them than its report names."""
+    create(lab, "queue", "", "--replicas=10", SLOT_AS_NODE)
+    said, removals = import_anonymous(lab, "queue", 10)
+    update(lab, "queue", "--mount-add", find(r'add the mount "([^"]+)"', said))
+    swarm(lab, "service", "start", "--detach", "queue")
+    wait_for("each replica with its data", lambda: logs(lab, "queue") == [f"{n}\n{n}\n" for n in range(1, 11)], 60)
+    remove_anonymous(lab, removals)
+
+
+@pytest.mark.slow
+def test_anonymous_volume_of_a_stack_is_copied_to_one_that_no_other_stack_has(lab: Lab) -> None:
+    deploy_queues(lab, "live", {"queue": "/data"})
+    said, removals = import_anonymous(lab, "live_queue", 1)
+    for stack in "live", "trial":
+        deploy_queues(lab, stack, {"queue": find(r'add the volume "([^"]+)"', said)})
+    swarm(lab, "service", "start", "--detach", "live_queue")
+    wait_content(lab, "trial_queue", "/data/log", "1\n")
+    wait_content(lab, "live_queue", "/data/log", "1\n1\n")
+    remove_anonymous(lab, removals)
+
+
+@pytest.mark.slow
+def test_replicas_of_a_stack_get_a_volume_each(lab: Lab) -> None:
+    deploy_queues(lab, "many", {"q1": "/data"}, 3)
+    said, removals = import_anonymous(lab, "many_q1", 3)
+    mount = find(r'each replica as a separate service and add the volume "([^"]+)"', said)
+    deploy_queues(lab, "many", {f"q{slot}": mount.replace("SLOT", slot) for slot in "123"})
+    swarm(lab, "service", "start", "--detach", "many_q1")
+    for slot in "123":
+        wait_content(lab, f"many_q{slot}", "/data/log", f"{slot}\n1\n")
+    remove_anonymous(lab, removals)
+
+
+@pytest.mark.slow
+def test_each_volume_of_an_image_gets_its_own_mount_or_is_given_up(lab: Lab) -> None:
+    swarm(lab, "build", "-q", "-t", "nested:1", "-", stdin="FROM busybox:1\nVOLUME /data/a/db /data/b/db /data/c\n")
+    said = swarm(lab, "service", "create", *QUICK, "--name=nested", "--replicas=0", "--constraint", ON_1,
+                 "--mount=source=nested,target=/data", "nested:1", "sh", "-c",
+                 "for d in a/db b/db c; do echo $d >>/data/$d/log; done; exec sleep 100000").stderr
+    update(lab, "nested", "--replicas=1", label(find(r"(VOLUME /data/c.*)", said), "disposable"),
+           *(f"--mount-add={mount}" for mount in re.findall(r'add the mount "([^"]+/db)"', said)))
+    wait_content(lab, "nested", "/data/c/log", "c\n")
+    assert update(lab, "nested", "--force") == ""
+    for path, runs in ("a/db", 2), ("b/db", 2), ("c", 1):
+        wait_content(lab, "nested", f"/data/{path}/log", f"{path}\n" * runs)
+
+
+@pytest.mark.slow
+def test_blocked_move_goes_on_without_the_anonymous_volume(lab: Lab) -> None:
+    start_on_node2(lab, "mixed", "source=mixed,", "--mount=target=/cache", script=f"echo $NODE >>/cache/log; {SCRIPT}")
+    wait_reported(lab, "mixed", 2)
+    set_availability(lab, 2, "drain")
+    update(lab, "mixed", label(problem(lab, "drain-blocked", "anonymous volume; to give that data up"), "disposable"))
+    wait_log(lab, "mixed", 2, 1)
+    wait_content(lab, "mixed", "/cache/log", "node1\n")
+
+
+def test_refused_reboot_prints_the_whole_label_for_a_long_path(tmp_path: pathlib.Path) -> None:
+    """Only a replicated volume has this obstacle, so the manager is a mock."""
+    path = "/directory" * 30
+    node = {"ID": "a", "Description": {"Hostname": "a.invalid"}, "Status": {"State": "ready", "BootID": "1"}}
+    obstacle = f"service db would leave {path} behind: label it swarm.mount.{path}=disposable"
+    volumes = [{"Name": name, "Primary": {"NodeID": "a"}, "RebootObstacle": obstacle} for name in ("db", "log")]
+    with FakeDaemon(str(tmp_path / "s"), [("GET /nodes", [node]), ("GET /replicated-volumes", volumes)]) as daemon:
+        result = subprocess.run([SWARM, "-H", daemon.host, "node", "reboot", "--all"], capture_output=True, text=True,
+                                timeout=60)
+        daemon.shutdown()
+    assert result.returncode == 1 and "no node was rebooted" in result.stderr and result.stderr.count(obstacle) == 1
 
 
 # ---- folders ----
@@ -279,6 +477,35 @@ def test_awaited_folder_is_copied_to_another_node(lab: Lab, top: pathlib.Path, f
         swarm(lab, "volume", "move", name, "node1")
     swarm(lab, "service", "start", "--detach", name)
     wait_log(lab, name, 2, 1)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["with-folder", "without-folder", "at-folder"])
+def test_pending_task_whose_folder_is_excluded_gets_a_copy_starts_empty_or_returns(
+        lab: Lab, top: pathlib.Path, folder: pathlib.Path, name: str) -> None:
+    """Unless node2 is paused, the task starts there in spite of the constraint."""
+    start_on_node2(lab, name, bind(folder), WAIT)
+    set_availability(lab, 2, "pause")
+    swarm(lab, "service", "stop", name)
+    update(lab, name, "--constraint-add", ON_1)
+    swarm(lab, "service", "start", "--detach", name)
+    steps = f"folder {folder} cannot be moved: stop the service, copy it to another node"
+    said = why(lab, name, steps).partition(steps)[2]
+    if name == "with-folder":
+        swarm(lab, "service", "stop", name)
+        shutil.copytree(top / "2" / folder.name, top / "1" / folder.name, dirs_exist_ok=True)
+        swarm(lab, *command(said, "volume use", NODE="node1"))
+        swarm(lab, "service", find(r"and (\w+) the service\. Remove", said), "--detach", name)
+        wait_log(lab, name, 2, 1)
+    elif name == "without-folder":
+        update(lab, name, label(said, "leave"), label(said, "new"))
+        wait_log(lab, name, 1)
+        assert (top / "2" / folder.name / "log").read_text() == "node2\n"
+    else:
+        assert "or change the constraints" in said
+        update(lab, name, "--constraint-rm", ON_1)
+        set_availability(lab, 2, "active")
+        wait_log(lab, name, 2, 2)
 
 
 def test_volume_with_options_gets_them_in_its_mount_or_is_declared_shared(lab: Lab, folder: pathlib.Path,
@@ -399,6 +626,97 @@ def test_volumes_on_two_nodes_are_brought_together(lab: Lab) -> None:
     wait_content(lab, "table", "/table/log", "node2\n")
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["new-job", "new-service"])
+def test_new_job_or_service_that_excludes_its_volume_gets_it_by_a_move(lab: Lab, name: str) -> None:
+    volume, is_job = f"for-{name}", name == "new-job"
+    start_on_node2(lab, volume, f"source={volume},", WAIT)
+    if not is_job:
+        swarm(lab, "service", "rm", volume)
+    said = swarm(lab, "service", "create", "--detach", "--no-resolve-image", "--name", name, WAIT, "--constraint", ON_1,
+                 f"--mount=source={volume},target=/data", "--mode", "replicated-job" if is_job else "replicated",
+                 "--restart-condition=none", "busybox:1", "sh", "-c", "head -n 1 /data/log >/data/seen").stderr
+    assert command(why(lab, name, "change the constraints, or"), "volume move") == command(said, "volume move")
+    swarm(lab, *command(said, "volume move"), volume, "node1")
+    wait_for("the data", lambda: (directory_of(lab, 1, volume) / "seen").read_text() == "node2\n")
+    if is_job:
+        wait_log(lab, volume, 2, 1)
+
+
+@pytest.mark.slow
+def test_new_service_that_has_started_without_an_imported_volume_returns_to_it(lab: Lab) -> None:
+    start_on_node2(lab, "origin", "source=origin,")
+    copy_volume(lab, "node2/origin", "node2/late")
+    said = create(lab, "late", "source=late,", "--label=swarm.lost-volume=10m", "--constraint", ON_1)
+    wait_log(lab, "late", 1)
+    update(lab, "late", "--constraint-rm", ON_1)
+    swarm(lab, *command(said, "volume use"), find(r"is on (\w+),.* undo this change", said) + "/late")
+    wait_log(lab, "late", 2, 2)
+
+
+@pytest.mark.slow
+def test_waiting_task_returns_when_the_change_is_undone_or_leaves_a_paused_node_by_a_move(lab: Lab) -> None:
+    start_on_node2(lab, "undone", "source=undone,", WAIT, LEAVE)
+    assert "until you change the constraints" in update(lab, "undone", "--constraint-add", ON_1)
+    why(lab, "undone", "change the constraints, or")
+    update(lab, "undone", "--constraint-rm", ON_1)
+    why(lab, "undone", "1 running, 0 waiting")
+    wait_log(lab, "undone", 2)
+
+    set_availability(lab, 2, "drain")
+    set_availability(lab, 2, find(r"make that node (\w+)", why(lab, "undone", "make that node")))
+    wait_log(lab, "undone", 2, 2)
+
+    set_availability(lab, 2, "pause")
+    update(lab, "undone", "--force")
+    swarm(lab, *command(why(lab, "undone", "to start it elsewhere"), "volume move"), "undone", "node1")
+    wait_moved(lab, "undone")
+
+
+@pytest.mark.slow
+def test_blocked_drain_is_undone_or_goes_on_when_the_target_has_the_network_volume(lab: Lab,
+                                                                                   tmp_path: pathlib.Path) -> None:
+    network_volume = ("volume", "create", "-o", "type=none", "-o", "o=bind", "-o", f"device={tmp_path}", "media")
+    (tmp_path / "film").write_text("film")
+    swarm(lab, *network_volume, node=2)
+    start_on_node2(lab, "player", "source=player,", "--mount=source=media,target=/media")
+    set_availability(lab, 2, "drain")
+    problem(lab, "drain-blocked", "undo the change that excludes the node")
+    set_availability(lab, 2, "active")
+    wait_resolved(lab, "drain-blocked")
+    wait_log(lab, "player", 2)
+
+    said = set_availability(lab, 2, "drain")
+    swarm(lab, *network_volume, node=int(find(r"create it with the same options on node(\d)", said)))
+    wait_log(lab, "player", 2, 1)
+    wait_content(lab, "player", "/media/film", "film")
+
+
+@pytest.mark.slow
+def test_task_that_asks_for_replication_keeps_its_local_volume(lab: Lab) -> None:
+    start_on_node2(lab, "plain", "source=plain,")
+    update(lab, "plain", "--mount-add", "source=plain,target=/data,volume-driver=replicated,volume-opt=size=16M")
+    why(lab, "plain", "or keep its current driver")
+    update(lab, "plain", "--mount-add", "source=plain,target=/data", "--force")
+    wait_log(lab, "plain", 2, 2)
+
+
+@pytest.mark.slow
+def test_paused_update_is_continued_before_a_move(lab: Lab) -> None:
+    create(lab, "paused", "source=paused,", "--constraint", ON_2, script=f'[ -z "$FAIL" ] || exit 1; {SCRIPT}')
+    wait_log(lab, "paused", 2)
+    wait_listed(lab, "node2/paused")
+    update(lab, "paused", "--constraint-rm", ON_2, "--env-add=FAIL=1", "--update-order=start-first",
+           "--update-monitor=1m", "--health-cmd=false", "--restart-delay=1h")
+    wait_for("the pause", lambda: lab.service("paused").get("UpdateStatus", {}).get("State") == "paused")
+    assert "continue or roll back its update" in swarm(lab, "volume", "move", "paused", "node1", fails=True).stderr
+    update(lab, "paused", "--env-rm=FAIL", "--update-order=stop-first", "--update-monitor=1ms", "--no-healthcheck",
+           "--restart-delay=10ms")
+    wait_log(lab, "paused", 2, 2)
+    swarm(lab, "volume", "move", "paused", "node1")
+    wait_log(lab, "paused", 2, 2, 1)
+
+
 # ---- several copies ----
 
 def diverge(lab: Lab, name: str) -> str:
@@ -475,6 +793,54 @@ def test_service_that_has_left_a_shared_volume_chooses_with_from(lab: Lab, name:
     wait_resolved(lab, "volume-diverged")
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("cause, step, refusal", [("constraint", "change the service's constraints", "change them"),
+                                                  ("drain", "make the node active", "make it active")])
+def test_task_returns_to_a_diverged_copy_on_an_excluded_node(lab: Lab, cause: str, step: str, refusal: str) -> None:
+    name = f"left-{cause}"
+    start_on_node2(lab, name, f"source={name},", LEAVE, "--label=swarm.lost-volume=10m")
+    exclude_node2(lab, name, cause)
+    wait_log(lab, name, 1)
+    use = command(problem(lab, "volume-diverged", f"{step} and run"), "volume use")
+    assert f"{refusal} first" in swarm(lab, *use, fails=True).stderr
+    if cause == "drain":
+        warning = lab.api("GET", "/nodes/node2")["Status"]["DrainWarning"]
+        later = label(find("to avoid that(.*) before a drain", warning), "move")
+        set_availability(lab, 2, "active")
+    else:
+        update(lab, name, "--constraint-rm", ON_1)
+    swarm(lab, *use)
+    wait_log(lab, name, 2, 2)
+    if cause == "drain":
+        update(lab, name, later)
+        swarm(lab, *command(set_availability(lab, 2, "drain"), "volume rm"))
+        wait_log(lab, name, 2, 2, 1)
+
+
+@pytest.mark.slow
+def test_diverged_copy_is_removed_for_a_move(lab: Lab) -> None:
+    diverge(lab, "newer")
+    said = swarm(lab, "volume", "move", "newer", "node2", fails=True).stderr
+    swarm(lab, "volume", "rm", find(r"node (\w+) already has a diverged copy: remove it", said) + "/newer")
+    wait_for("the move", lambda: swarm(lab, "volume", "move", "newer", "node2", check=False).returncode == 0)
+    wait_log(lab, "newer", 1, 2)
+
+
+@pytest.mark.slow
+def test_two_diverged_copies_are_listed_and_chosen_together(lab: Lab) -> None:
+    start_on_node2(lab, "rows", "source=rows,", LEAVE, "--mount=source=journal,target=/journal",
+                   script=f"echo $NODE >>/journal/log; {SCRIPT}")
+    update(lab, "rows", "--constraint-add", ON_1)
+    wait_log(lab, "rows", 1)
+    update(lab, "rows", "--constraint-rm", ON_1)
+    said = why(lab, "rows", "2 copies have diverged")
+    listed = [line for line in swarm(lab, *command(said, "volume ls")).stdout.splitlines() if "diverged" in line]
+    assert {"rows", "journal"} <= set(re.findall(r"\w+", " ".join(listed)))
+    swarm(lab, *command(said, "volume use"))
+    wait_log(lab, "rows", 2, 2)
+    wait_content(lab, "rows", "/journal/log", "node2\nnode2\n")
+
+
 # ---- a copy that was deleted ----
 
 @pytest.fixture
@@ -507,6 +873,83 @@ def test_deleted_volume_is_imported_created_chosen_or_restored(lab: Lab, backups
     wait_log(lab, "restored", 2, 2)
 
 
+def fill_volume_list(lab: Lab, node: int) -> list[str]:
+    """While a node's list is incomplete, only a rejected task tells the leader that a volume is missing."""
+    names = [f"{n:z>190}" for n in range(70)]
+    for name in names:
+        snapshots.make_volume(lab, node, name)
+    wait_for("the report", lambda: json.loads(
+        swarm(lab, "status", "--format", "json", check=False).stdout)["Data"]["IncompleteNodes"], every=0.2)
+    return names
+
+
+@pytest.mark.slow
+def test_rejected_task_gets_its_directory_back_or_another_copy(lab: Lab, tmp_path: pathlib.Path) -> None:
+    names = "put-back", "missing", "overwritten"
+    for name in names:
+        start_on_node2(lab, name, f"source={name},", WAIT)
+        copy_volume(lab, f"node2/{name}", f"node1/{name}")
+        swarm(lab, "service", "stop", name)
+    directories = {name: directory_of(lab, 2, name).parent for name in names}
+    others = fill_volume_list(lab, 2)
+    try:
+        for name in names:
+            if name == "overwritten":
+                shutil.copytree(directory_of(lab, 2, others[0]).parent, directories[name], dirs_exist_ok=True)
+            else:
+                shutil.move(directories[name], tmp_path / name)
+            swarm(lab, "service", "start", "--detach", name)
+        why(lab, "put-back", "restore its directory")
+        shutil.move(tmp_path / "put-back", directories["put-back"])
+        wait_log(lab, "put-back", 2, 2)
+        for name, part in ("missing", "choose another copy with"), ("overwritten", "choose a copy with"):
+            swarm(lab, *command(why(lab, name, part).partition(part)[2], "volume use", NODE="node1"))
+            wait_log(lab, name, 2, 1)
+    finally:
+        swarm(lab, "volume", "rm", *others, node=2)
+
+
+# ---- backups ----
+
+@pytest.mark.slow
+def test_folder_is_saved_or_left_out_by_a_label(lab: Lab, backups: None, folder: pathlib.Path) -> None:
+    def saved() -> list[str]:
+        assert "Not saved" not in swarm(lab, "snapshot", "create").stderr
+        return [v["Name"] for v in snapshots.manifest(lab)["Volumes"] if v["Name"].startswith("swarm-bind.")]
+
+    start_on_node2(lab, "uploads", bind(folder))
+    said = swarm(lab, "snapshot", "status").stdout
+    update(lab, "uploads", label(said, "backup").replace("=backup", find(r"or (=\w+) to leave it out", said)))
+    assert saved() == []
+    update(lab, "uploads", label(said, "backup"))
+    swarm(lab, "volume", "restore", "--name", "uploads", *saved())
+    assert archive_log(lab, ["volume", "export", "node2/uploads"]) == b"node2\n"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["longer", "archived"])
+def test_failing_backup_gets_a_longer_pause_or_an_archive_command(lab: Lab, backups: None, name: str) -> None:
+    def failure(part: str) -> str:
+        swarm(lab, "snapshot", "create", check=False)
+        return problem(lab, "backup-failing", part)
+
+    start_on_node2(lab, name, f"source={name},", "--label=swarm.backup.max-pause=1ms",
+                   *["--mount=source=longer-other,target=/other"] * (name == "longer"),
+                   script="head -c 30000000 /dev/urandom >/data/rows; echo $NODE >>/data/log; "
+                          "while sleep 0.01; do echo >>/data/rows; done")
+    said = failure("raise that")
+    update(lab, name, "--label-add", find(r"or set (\S+), which needs no pause", said) + "=tar c -C /data log")
+    if name == "longer":  # with two volumes, that label alone has no effect
+        update(lab, name, "--label-add", find(r"longer than (\S+) allows", said) + "=5m")
+        key = find(r"name the directory with ([\w.-]+)", failure("name the directory"))
+        assert f"with several volumes, also {key}" in said and "-c fast" in said
+        update(lab, name, f"--label-add={key}=/data")
+    swarm(lab, *command(said, "snapshot create"))
+    wait_resolved(lab, "backup-failing")
+    swarm(lab, "volume", "restore", "--name", f"{name}-copy", name)
+    assert archive_log(lab, ["volume", "export", f"node2/{name}-copy"]) == b"node2\n"
+
+
 # ---- a node that is down ----
 
 def test_task_of_a_lost_node_continues_with_an_export_or_without_data(lab: Lab, tmp_path: pathlib.Path) -> None:
@@ -523,6 +966,8 @@ def test_task_of_a_lost_node_continues_with_an_export_or_without_data(lab: Lab, 
     said = why(lab, "unsaved", "without its data, run")
     swarm(lab, *command(said, "service update"), "--detach")
     wait_log(lab, "unsaved", 1)
+    assert "restore the label afterwards" in said
+    update(lab, "unsaved", "--label-rm=swarm.lost-volume")
     lab.run("start", 2)
     wait_for("node2", lambda: lab.api("GET", "/nodes/node2")["Status"]["State"] == "ready")
     swarm(lab, *command(why(lab, "unsaved", "to switch to that copy, run"), "volume use"))
@@ -589,6 +1034,51 @@ def test_restore_for_a_lost_replica_leaves_the_other_one_alone(tmp_path: pathlib
         swarm(lab, *command(said, "volume restore"), timeout=60)
         assert log.read_text() == "later\n"
         wait_for("each replica with its data", lambda: logs(lab, "shard") == ["node2\nnode3\n", "later\n"])
+    finally:
+        lab.down()
+
+
+@pytest.mark.slow
+def test_node_is_brought_back_for_a_switch_a_move_or_its_task(lab: Lab) -> None:
+    start_on_node2(lab, "hasty", "source=hasty,", "--label=swarm.lost-volume=new")
+    for name in "patient", "by-label", "by-move":
+        start_on_node2(lab, name, f"source={name},", WAIT, LEAVE)
+    lab.run("kill", 2, "all")
+    try:
+        why(lab, "patient", "bring that node back")
+        wait_log(lab, "hasty", 1)
+        switch = why(lab, "hasty", "bring the node back and run")
+        set_availability(lab, 2, "drain")
+        said = find("bring the node back, then (.*)", lab.api("GET", "/nodes/node2")["Status"]["DrainWarning"])
+    finally:
+        start_node(lab, 2)
+    update(lab, "by-label", label(said, "move"))
+    swarm(lab, *command(said, "volume move"), "by-move", "node1")
+    for name in "by-label", "by-move":
+        wait_moved(lab, name)
+    set_availability(lab, 2, "active")
+    swarm(lab, *command(switch, "volume use"))
+    for name in "patient", "hasty":
+        wait_log(lab, name, 2, 2)
+
+
+@pytest.mark.slow
+def test_tasks_of_a_removed_node_continue_after_an_import_or_when_it_joins_again(tmp_path: pathlib.Path) -> None:
+    lab = make_lab("remgone", 2, managers=1)
+    try:
+        for name in "exported", "rejoined":
+            start_on_node2(lab, name, f"source={name},", WAIT)
+        swarm(lab, "volume", "export", "-o", tmp_path / "file", "exported")
+        lab.run("kill", 2, "all")
+        said = swarm(lab, *command(problem(lab, "node-down"), "node rm")[:2], "node2").stderr
+        assert said.count("waits until that data is imported or the machine joins again") == 2
+        swarm(lab, *command(why(lab, "exported", "an export"), "volume import", FILE=tmp_path / "file", NODE="node1"))
+        wait_log(lab, "exported", 2, 1)
+        lab.run("start", 2)
+        swarm(lab, "leave", "--force", node=2, check=False)
+        swarm(lab, "join", "--token", lab.api("GET", "/swarm")["JoinTokens"]["Worker"], lab.ip(1), node=2)
+        wait_log(lab, "rejoined", 2, 2)
+        wait_log(lab, "exported", 2, 1)
     finally:
         lab.down()
 
@@ -703,5 +1193,91 @@ def test_held_tasks_of_a_cluster_on_new_machines_get_their_data(tmp_path: pathli
         copy_volume(lab, f"node1/{displaced}", "node2/shard")
         swarm(lab, *command(said, "volume use"), "node2/shard")
         wait_for("each replica with its data", lambda: logs(lab, "shard") == [first + "node1\n", second + "node2\n"])
+    finally:
+        lab.down()
+
+
+@pytest.mark.slow
+def test_volume_that_was_moved_after_the_backup_of_the_state_is_followed_or_created(tmp_path: pathlib.Path) -> None:
+    lab, names = make_lab("remmoved", 3, managers=1), ("followed", "created")
+    try:
+        for name in names:
+            start_on_node2(lab, name, f"source={name},", WAIT)
+        fill_volume_list(lab, 2)
+        (tmp_path / "key").write_text(swarm(lab, "backup", tmp_path / "state").stdout)
+        for name in names:
+            swarm(lab, "volume", "move", name, "node3")
+            wait_log(lab, name, 2, 3)
+        lab.run("kill", 3, "all")
+        swarm(lab, "leave", "--force")
+        swarm(lab, "restore", "--key-file", tmp_path / "key", tmp_path / "state")
+        why(lab, "created", "create the volume here to start with an empty one")
+        swarm(lab, "volume", "create", "created", node=2)
+        wait_log(lab, "created", 2)
+        said = why(lab, "followed", "when the node with the data is up")
+        start_node(lab, 3)
+        wait_listed(lab, "node3/followed")
+        swarm(lab, *command(said, "volume use NODE", NODE=find(r"was moved to (\w+)", said)))
+        wait_log(lab, "followed", 2, 3, 3)
+    finally:
+        lab.down()
+
+
+@pytest.mark.slow
+def test_held_tasks_get_the_data_of_their_anonymous_volumes_folders_and_network_volumes(tmp_path: pathlib.Path) -> None:
+    """The cluster of node2 is restored on node1. Both nodes see the same files in tmp_path."""
+    folders = {"occupied": ["--label=swarm.mount./data=backup"], "unsaved": [], "awaited": [WAIT]}
+    network_volume = ("volume", "create", "-o", "type=none", "-o", "o=bind", "-o", f"device={tmp_path}/nas", "nas")
+    lab = Lab("remmounts")
+    try:
+        lab.up(2, join=False)
+        swarm(lab, "init", "--advertise-addr", lab.ip(2), node=2)
+        lab.images("busybox", node=2)
+        for name in *folders, "nas":
+            (tmp_path / name).mkdir()
+        for name, options in folders.items():
+            create(lab, name, bind(tmp_path / name), *options, node=2)
+        swarm(lab, *network_volume, node=2)
+        create(lab, "nas", "source=nas,", node=2)
+        create(lab, "single", "", node=2)
+        # Because of the dot, the names in the backup have a hash, for which there is no template.
+        create(lab, "slots", "type=tmpfs,", "--mount=target=/my.data", "--replicas=2", SLOT_AS_NODE, node=2,
+               script="echo $NODE >>/my.data/log; cp /my.data/log /data; exec sleep 100000")
+        wait_for("the logs", lambda: logs(lab, "slots", 2) == ["1\n", "2\n"] and
+                 all(logs(lab, name, 2) == ["node2\n"] for name in (*folders, "nas", "single")))
+        (tmp_path / "key").write_text(snapshots.schedule(lab, snapshots.quick_repository(tmp_path / "all"), node=2))
+        snapshots.create(lab, 2)
+        lab.run("kill", 2, "all")
+        for name in folders:
+            (tmp_path / name / "log").rename(tmp_path / f"{name}.log")
+        (tmp_path / "occupied" / "other").touch()
+        swarm(lab, "snapshot", "restore", "--key-file", tmp_path / "key")
+
+        swarm(lab, *command(why(lab, "single", "mount that with"), "service update"), "--detach")
+        wait_log(lab, "single", 2, 1)
+
+        for slot in 1, 2:
+            said = why(lab, "slots", f"copy it to a volume NAME-{slot}")
+            volume, _, node = find(rf"as volume (\S+ on \w+): copy it to a volume NAME-{slot}", said).split()
+            copy_volume(lab, f"{node}/{volume}", f"{node}/NAME-{slot}")
+        update(lab, "slots", "--mount-add", "target=/my.data,source=" + find(r"and mount (\S+) at the path", said))
+
+        volume = find(r"only as volume (\S+)", why(lab, "occupied", "copy its files to the path"))
+        shutil.copytree(directory_of(lab, 1, volume), tmp_path / "occupied", dirs_exist_ok=True)
+        for name in "unsaved", "awaited":
+            why(lab, name, "copy its files to node1")
+            shutil.copy(tmp_path / f"{name}.log", tmp_path / name / "log")
+        swarm(lab, *command(why(lab, "awaited", "to node1, and run"), "volume use node1"))
+        why(lab, "nas", "must be created again")
+        swarm(lab, *network_volume)
+        wait_listed(lab, "node1/nas")
+
+        swarm(lab, *command(said, "snapshot release"))
+        wait_for("each replica with its data", lambda: logs(lab, "slots") == ["1\n1\n", "2\n2\n"])
+        for name in "nas", "unsaved", "occupied", "awaited":
+            wait_log(lab, name, 2, 1)
+        swarm(lab, *command(why(lab, "unsaved", "to keep the present copy"), "volume use"))
+        wait_resolved(lab, "volume-diverged")
+        wait_log(lab, "unsaved", 2, 1)
     finally:
         lab.down()
