@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * advice.c - the next step for the administrator of a volume that is not well. */
 #include "manager/storage/replication/loop.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/record.h"
 #include "proto/pb.h"
 #include "proto/replica_config.h"
@@ -17,16 +18,14 @@ static bool is_down(const struct review *w, uint64_t node)
 /* What is left if the copy on the node other than @node is gone. */
 static void add_last_resort(const struct review *w, uint64_t node, struct sw_buf *out)
 {
-    const Swarm__V1__ReplicatedVolume *record = w->record;
-    const Swarm__V1__ReplicaReport *copy = replicator_copy(w->r, node, record->id);
+    const struct view_node *n = view_node(w->r->view, node);
+    const Swarm__V1__ReplicaReport *copy = replicator_copy(w->r, node, w->record->id);
 
-    if (node == 0 || (copy != NULL && (copy->inconsistent || copy->image_bytes == 0)))
+    if (n == NULL || (copy != NULL && (copy->inconsistent || copy->image_bytes == 0)))
         sw_buf_printf(out, "run " RESTORE, w->volume->name);
     else
         sw_buf_printf(out, "run \"swarm volume promote --accept-data-loss %s/%s\"",
-                      node == record->config->primary ? record->primary_hostname
-                                                      : record->standby_hostname,
-                      w->volume->name);
+                      view_node_name(n), w->volume->name);
 }
 
 static void advise_on_lost_node(const struct review *w, const struct replica_input *in,
@@ -38,6 +37,7 @@ static void advise_on_lost_node(const struct review *w, const struct replica_inp
     const bool primary_down = is_down(w, c.primary);
     const bool needs_both =
         was_paired && (is_down(w, c.standby) || c.state == REPLICA_STATE(RECOVERING) ||
+                       !replicated_volume_is_confirmed(w->r->view, record) ||
                        replica_status(&c, in->standby) == REPLICA_STATUS(DETACHED));
 
     if (was_paired && !needs_both && !c.doubted)
@@ -55,20 +55,24 @@ static void advise_on_unavailable(const struct review *w, const struct replica_i
 {
     const Swarm__V1__ReplicatedVolume *record = w->record;
     const Swarm__V1__ReplicaConfig *c = record->config;
-    const Swarm__V1__ReplicaReport__Status status = replica_status(c, in->primary);
+    const bool awaits_standby = replica_status(c, in->primary) == REPLICA_STATUS(EXAMINED);
+    const Swarm__V1__ReplicaReport *copy = awaits_standby ? in->standby : in->primary;
+    const char *hostname = awaits_standby ? record->standby_hostname : record->primary_hostname;
+    const Swarm__V1__ReplicaReport__Status status = replica_status(c, copy);
 
     if (is_down(w, c->primary) ||
         (is_down(w, c->standby) &&
-         (status == REPLICA_STATUS(DETACHED) || c->state == REPLICA_STATE(RECOVERING)))) {
+         (status == REPLICA_STATUS(DETACHED) || c->state == REPLICA_STATE(RECOVERING) ||
+          (c->state != REPLICA_STATE(SINGLE) &&
+           !replicated_volume_is_confirmed(w->r->view, record))))) {
         advise_on_lost_node(w, in, out);
     } else if (record->damaged) {
         sw_buf_printf(out, "run \"swarm volume repair %s\", which can lose files, or " RESTORE,
                       w->volume->name, w->volume->name);
     } else if (status == REPLICA_STATUS(SET_BACK) || status == REPLICA_STATUS(UNUSABLE)) {
-        sw_buf_printf(out, "give %s its latest disk back, or ", record->primary_hostname);
-        add_last_resort(w, c->standby, out);
-    } else if (status == REPLICA_STATUS(EXAMINED) &&
-               replica_status(c, in->standby) == REPLICA_STATUS(EXAMINED)) {
+        sw_buf_printf(out, "give %s its latest disk back, or ", hostname);
+        add_last_resort(w, awaits_standby ? c->primary : c->standby, out);
+    } else if (status == REPLICA_STATUS(EXAMINED)) {
         sw_buf_printf(out,
                       "neither copy is known to be the better one; if the disk of %s has neither "
                       "failed nor been set back, ",
@@ -76,11 +80,9 @@ static void advise_on_unavailable(const struct review *w, const struct replica_i
         add_last_resort(w, c->primary, out);
         sw_buf_puts(out, "; otherwise ");
         add_last_resort(w, c->standby, out);
-    } else if (in->primary != NULL && (in->primary->disk_hangs ||
-                                       (in->primary->error[0] != '\0' && !in->primary->in_use))) {
-        sw_buf_printf(out, "check the disk and the journal of %s; if its copy is lost, ",
-                      record->primary_hostname);
-        add_last_resort(w, c->standby, out);
+    } else if (copy != NULL && (copy->disk_hangs || (copy->error[0] != '\0' && !copy->in_use))) {
+        sw_buf_printf(out, "check the disk and the journal of %s; if its copy is lost, ", hostname);
+        add_last_resort(w, awaits_standby ? c->primary : c->standby, out);
     }
 }
 

@@ -38,6 +38,8 @@ static void edit_report(int n, const Swarm__V1__ReplicaOrder *order, Swarm__V1__
     r->disk_hangs = faults.hangs[n];
     if (r->fs_error)
         r->error = (char *)(uintptr_t) "its file system has had an error";
+    if (w.volumes[0].cannot_attach[n])
+        r->error = (char *)(uintptr_t) "attach: Input/output error";
     r->inodes_percent = faults.inodes_percent;
     r->verified = faults.is_slow ? 0 : r->verified;
     if (faults.obstacle[n] != NULL)
@@ -541,6 +543,71 @@ static void both_nodes_are_named_after_both_lost_power(void **state)
     assert_string_equal(record("data")->next_step, "");
 }
 
+static void copy_on_a_removed_node_is_not_proposed_for_a_promotion(void **state)
+{
+    (void)state;
+    world_power(&w, 0, false);
+    power(1, false, 10);
+    model_node_remove(&w.m, w.nodes[1].key);
+    world_run(&w, 5);
+    assert_contains(record("data")->next_step, "gone for good, run \"swarm volume restore");
+}
+
+static void primary_is_proposed_if_the_standby_has_lost_its_copy_while_both_were_off(void **state)
+{
+    (void)state;
+    world_power(&w, 0, false);
+    power(1, false, 10);
+    w.volumes[0].drbd.files[1] = w.volumes[0].drbd.files[2];
+    world_power(&w, 0, true);
+    power(1, true, 60);
+    assert_string_equal(
+        record("data")->next_step,
+        "give n1 its latest disk back, or run \"swarm volume promote --accept-data-loss n0/data\"");
+}
+
+static void primary_is_proposed_if_the_standby_cannot_attach_after_both_were_off(void **state)
+{
+    (void)state;
+    world_power(&w, 0, false);
+    power(1, false, 10);
+    world_power(&w, 0, true);
+    world_power(&w, 1, true);
+    w.volumes[0].cannot_attach[1] = true;
+    world_run(&w, 60);
+    assert_contains(record("data")->next_step, "journal of n1; if its copy is lost, run \"swarm "
+                                               "volume promote --accept-data-loss n0/data\"");
+    assert_int_equal(request(REPLICATOR_PROMOTE, "data", 0, 0), 0);
+    world_run(&w, 10);
+    assert_int_equal(runs_on(db), 0);
+}
+
+static void restore_state_without(int lost, const char *advice)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicatedVolume *backup = pb_clone(record("data"));
+
+    world_power(&w, lost, false);
+    world_restore(&w, "data", backup);
+    world_run(&w, 60);
+    assert_state("verifying n0 n1");
+    assert_contains(record("data")->next_step, advice);
+    assert_int_equal(request(REPLICATOR_PROMOTE, "data", 1 - lost, 0), 0);
+    world_run(&w, 10);
+    assert_int_equal(runs_on(db), 1 - lost);
+}
+
+static void standby_is_proposed_if_the_primary_is_down_after_a_restore(void **state)
+{
+    (void)state;
+    restore_state_without(0, "swarm volume promote --accept-data-loss n1/data");
+}
+
+static void primary_is_proposed_if_the_standby_is_down_after_a_restore(void **state)
+{
+    (void)state;
+    restore_state_without(1, "swarm volume promote --accept-data-loss n0/data");
+}
+
 static void service_that_is_pinned_to_the_primary_is_not_protected(void **state)
 {
     Swarm__V1__Service *s = model_edit(&w.m, db);
@@ -595,6 +662,11 @@ int main(void)
         DEPLOYED(volumes_of_a_group_do_not_evict_each_node_in_turn),
         DEPLOYED(primary_that_cannot_unmount_after_an_error_fails_over),
         DEPLOYED(both_nodes_are_named_after_both_lost_power),
+        DEPLOYED(copy_on_a_removed_node_is_not_proposed_for_a_promotion),
+        DEPLOYED(primary_is_proposed_if_the_standby_has_lost_its_copy_while_both_were_off),
+        DEPLOYED(primary_is_proposed_if_the_standby_cannot_attach_after_both_were_off),
+        DEPLOYED(standby_is_proposed_if_the_primary_is_down_after_a_restore),
+        DEPLOYED(primary_is_proposed_if_the_standby_is_down_after_a_restore),
         DEPLOYED(service_that_is_pinned_to_the_primary_is_not_protected),
         DEPLOYED(volume_without_free_inodes_is_nearly_full),
     };
