@@ -126,7 +126,7 @@ static const char *obstacle(const struct view *v, const struct view_task *t,
         return NULL;
     if (t->service != NULL && t->service->s->job_status != NULL)
         return "it is not on the same node as the job's other volumes, and those that services use "
-               "move only with \"swarm volume move\"";
+               "move only with \"swarm volume move\", which takes only replicated volumes along";
     return "it is not on the same node as the task's other volumes yet";
 }
 

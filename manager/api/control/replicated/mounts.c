@@ -145,7 +145,8 @@ static void warn_of_job(const struct view *v, const Swarm__V1__ServiceSpec *spec
         if (n != first || !constraint_match(&set, n->n))
             sw_strs_take(out,
                          sw_asprintf("volume %s stays with its service on %s, which %s, so the "
-                                     "job waits until you run \"swarm volume move\"",
+                                     "job waits until you run \"swarm volume move\", which takes "
+                                     "only replicated volumes along",
                                      name, view_node_name(n),
                                      n != first ? "lacks the job's other volumes"
                                                 : "the job's constraints exclude"));
