@@ -57,7 +57,7 @@ struct inspect_volume inspect_volume(const struct scheduler *s, const struct vie
 
     if (!replicated_task_node(v, t, &found.node, &why))
         return (struct inspect_volume){ .node = INSPECT_VOLUME_UNAVAILABLE };
-    if (f.spec == NULL || found.node != 0)
+    if (f.spec == NULL || (found.node != 0 && !inspect_waits_for_volume(t->t)))
         return found;
     volume_affinity_find(&s->volumes, &f, t, now_ns, &affinity);
     /* A new leader begins a limited wait again, which only the task's status shows here. */

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
+#include "manager/service/scheduler/inspect.h"
 #include "manager/volume/edit.h"
 #include "manager/volume/record.h"
 #include "proto/pb.h"
@@ -200,6 +201,20 @@ static void waiting_task_keeps_its_local_volume_when_that_node_goes_down(void **
     assert_int_equal(runs_on(db), 0);
 }
 
+static void explanation_after_a_failover_names_the_local_volume(void **state)
+{
+    uint64_t db = deploy_db_with_a_local_volume();
+    struct inspect_volume awaited;
+
+    (void)state;
+    power(0, false, 30);
+    assert_volume("data", "single n1 n0");
+    awaited =
+        inspect_volume(w.m.sched, w.m.view, view_task(w.m.view, task(db)->meta->key), w.m.now_ns);
+    assert_string_equal(awaited.name, "files");
+    assert_int_equal(awaited.node, w.nodes[0].key);
+}
+
 static void new_task_keeps_its_local_volume_after_a_move_and_a_node_failure(void **state)
 {
     uint64_t db = deploy_db_with_a_local_volume();
@@ -385,6 +400,7 @@ int main(void)
         TEST(drained_volume_follows_the_local_one),
         TEST(task_waits_for_its_local_volume_after_a_move),
         TEST(waiting_task_keeps_its_local_volume_when_that_node_goes_down),
+        TEST(explanation_after_a_failover_names_the_local_volume),
         TEST(new_task_keeps_its_local_volume_after_a_move_and_a_node_failure),
         TEST(local_volume_is_left_after_two_failovers_without_a_task),
         TEST(failover_no_longer_counts_once_the_node_has_returned),
