@@ -5,6 +5,7 @@ The nodes with copies are VMs, because DRBD needs a kernel of its own. A further
 deploy/lab on this machine, so that it and the client commands need no emulation. The VMs are on the lab's switch."""
 import contextlib
 import http.client
+import itertools
 import json
 import os
 import socket
@@ -15,13 +16,15 @@ from dataclasses import dataclass, field
 from typing import Any, Callable, Iterable, Iterator, Optional, TypeVar
 
 import files
-from drbd_host import LAB, SWITCH, THIRD, attempt, host, wait_for
+from drbd_host import CLIENT_NETNS, LAB, SWITCH, THIRD, attempt, host, wait_for
 from drbd_node import Node, RestoredNode, SavedVm
 from machine import Failed, Template, same
 from machines import Machines
 
 T = TypeVar("T")
 BLOCK = 4096
+SSH_OPTIONS = ("-F none -oUserKnownHostsFile=/dev/null -oStrictHostKeyChecking=accept-new -oIdentitiesOnly=yes "
+               "-oLogLevel=ERROR -oKexAlgorithms=curve25519-sha256")
 
 
 @dataclass(frozen=True)
@@ -43,13 +46,14 @@ class Cluster:
         self.nodes: list[Node] = []
         self.volumes: set[str] = set()  # for report()
         self.socket = ""
+        self._numbers = itertools.count(11)  # for the addresses of the VMs
         self._template: Optional[Template] = None
         self._saved: Optional[SavedVm] = None
 
     # Commands
 
-    def lab(self, *args: str) -> str:
-        return host("env", f"LAB={LAB}", f"SWARM_BIN={self.programs}", f"{files.TOP}/deploy/lab/lab", *args)
+    def lab(self, *args: str, env: Iterable[str] = ()) -> str:
+        return host("env", *env, f"LAB={LAB}", f"SWARM_BIN={self.programs}", f"{files.TOP}/deploy/lab/lab", *args)
 
     def command(self, *args: str) -> list[str]:
         return [f"{self.programs}/swarm", "-H", f"unix://{self.socket}", *args]
@@ -60,6 +64,23 @@ class Cluster:
     def attempt(self, *args: str, seconds: float = 120) -> tuple[int, str]:
         """Like swarm(), but returns the exit status and all output."""
         done = attempt(*self.command(*args), seconds=seconds)
+        return done.returncode, done.stdout + done.stderr
+
+    def allow_ssh(self, node: Node) -> None:
+        """Lets attempt_with_ssh() log in as root, until the VM is switched off."""
+        folder = f"{self.machines.folder}/ssh"
+        if not os.path.exists(folder):
+            os.mkdir(folder)
+            host("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", f"{folder}/key")
+            host("install", "/dev/stdin", f"{folder}/ssh",
+                 text=f'#!/bin/sh\nexec /usr/bin/ssh {SSH_OPTIONS} -i {folder}/key "$@"\n')
+        with open(f"{folder}/key.pub") as key:
+            node.sh(f"mkdir -p /root/.ssh && echo '{key.read()}' >/root/.ssh/authorized_keys && systemctl start ssh")
+
+    def attempt_with_ssh(self, *args: str) -> tuple[int, str]:
+        """Like attempt(), but on the lab's client, which can reach the VMs."""
+        done = attempt("nsenter", f"--net={CLIENT_NETNS}", "env", f"PATH={self.machines.folder}/ssh:/usr/bin",
+                       *self.command(*args), seconds=400)
         return done.returncode, done.stdout + done.stderr
 
     def each(self, action: Callable[[Node], T], nodes: Optional[Iterable[Node]] = None) -> list[T]:
@@ -109,20 +130,32 @@ class Cluster:
         node.saved = self._saved
         return node
 
+    def add_machines(self, *file_systems: str) -> list[Node]:
+        """Boots further VMs, which are in no swarm."""
+        new = [self._create_node() for _ in file_systems]
+        for node, file_system in zip(new, file_systems):
+            node.attach(next(self._numbers), file_system)
+            self.nodes.append(node)
+        self.boot(*new)
+        self.each(lambda node: node.configure(), new)
+        return new
+
     def add_nodes(self, *file_systems: str) -> list[Node]:
         def join(node: Node) -> None:
-            node.configure()
             node.sh(f"swarm join --advertise-addr {node.address} --token {token} {THIRD}:2377 && sync", 300)
 
         token = self.swarm("join-token", "-q", self.options.role)
-        new = [self._create_node() for _ in file_systems]
-        for node, file_system in zip(new, file_systems):
-            node.attach(11 + len(self.nodes), file_system)
-            self.nodes.append(node)
-        self.boot(*new)
+        new = self.add_machines(*file_systems)
         self.each(join, new)
         self.wait_ready(*new)
         return new
+
+    def remove_node(self, node: Node) -> None:
+        """Removes a node from the swarm, and deletes its VM."""
+        self.swarm("node", "rm", "--force", node.name)
+        self.nodes.remove(node)
+        self.machines.end(node)
+        node.data.remove()
 
     def boot(self, *nodes: Node) -> None:
         """Boots those of the nodes that are off; by default, of all."""
@@ -147,6 +180,13 @@ class Cluster:
         self._unpack(self.machines.packages.current("amd64"))
         self.lab("start", "1")
         self.wait_ready()
+
+    def skew_manager(self, seconds: int) -> None:
+        """Restarts the lab's manager with a wall clock that is ahead."""
+        library = f"{self.machines.folder}/skew.so"
+        host("gcc", "-shared", "-fPIC", "-O1", "-o", library, f"{files.TOP}/tests/helpers/skew.c")
+        self.lab("kill", "1", "all")
+        self.lab("start", "1", env=(f"LD_PRELOAD={library}", f"SWARM_TEST_SKEW_S={seconds}"))
 
     # The network
 

@@ -51,13 +51,17 @@ class Ledger:
         self._clients: dict[Node, threading.Thread] = {}
         self._paused, self._closed = threading.Event(), threading.Event()
 
-    def deploy(self, size: str, *options: str) -> tuple[Node, Node]:
-        """Returns the primary and the standby once there are commits."""
+    def start(self, size: str, *options: str) -> None:
+        """Creates the service, and waits for commits."""
         self.c.service(SERVICE, VOLUME, size, "exec /ledger", "--restart-delay", "1s", *options,
                        "--mount", "type=bind,source=/files/ledger,target=/ledger,readonly",
                        "--publish", f"mode=host,published={PORT},target={PORT}")
         self.wait_commits()
         self.volume_id = self.c.volume(VOLUME)["ID"]
+
+    def deploy(self, size: str, *options: str) -> tuple[Node, Node]:
+        """Like start(), and returns the primary and the standby once the volume is protected."""
+        self.start(size, *options)
         return self.c.wait_state(VOLUME)
 
     def close(self) -> None:
