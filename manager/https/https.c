@@ -24,12 +24,13 @@
 struct leader {
     struct https *https;
     int64_t write_ms;   /* monotonic: when the next batch is due; 0 if none is */
-    int64_t check_ms;   /* monotonic: when @refresh_ms is looked at */
+    int64_t check_ms;   /* monotonic: when @outcomes and @refresh_ms are looked at */
     int64_t refresh_ms; /* wall clock: when all statuses are derived again */
     bool awaits_reports;
     struct proxy_state state;
     struct route_table *table;
     struct backend_failures failures;
+    struct route_outcomes outcomes;
     struct https_nodes nodes;
     struct keys unwritten;          /* services whose status may be out of date */
     struct sw_map unwritten_set;    /* the same keys */
@@ -77,6 +78,7 @@ static void mark_status(void *arg, uint64_t service)
 static void refresh(struct leader *l)
 {
     l->check_ms = mono_ms() + REFRESH_MS;
+    route_outcomes_evaluate(&l->outcomes);
     if (sw_now_ns() / SW_NS_PER_MS < l->refresh_ms)
         return;
     l->refresh_ms = INT64_MAX;
@@ -93,10 +95,10 @@ static void refresh(struct leader *l)
 static void write_batch(struct leader *l, struct txn *x)
 {
     const struct https_options *o = &l->https->o;
-    const struct route_status_input in = {
-        o->view,       l->table, &l->failures, l->awaits_reports, sw_now_ns() / SW_NS_PER_MS,
-        &l->refresh_ms
-    };
+    const struct route_status_input in = { o->view,           l->table,
+                                           &l->failures,      &l->outcomes,
+                                           l->awaits_reports, sw_now_ns() / SW_NS_PER_MS,
+                                           &l->refresh_ms };
     uint64_t key;
 
     o->resize_proxy(o->view, route_table_backends(l->table), https_nodes_need_new_format(&l->nodes),
@@ -246,9 +248,14 @@ static void start(void *arg)
     l->table = route_table_new(
         &(struct route_table_options){ h->o.view, &l->state, want_certificate, mark_status, l });
     l->failures = (struct backend_failures){ .changed = mark_status, .arg = l };
+    l->outcomes = (struct route_outcomes){
+        .view = h->o.view, .table = l->table, .changed = mark_status, .arg = l
+    };
+    route_outcomes_load(&l->outcomes);
     l->nodes = (struct https_nodes){ .o = &h->o,
                                      .state = &l->state,
                                      .failures = &l->failures,
+                                     .outcomes = &l->outcomes,
                                      .wake = wake,
                                      .found_outdated = mark_proxy,
                                      .arg = l };
@@ -260,6 +267,7 @@ static void stop(void *arg)
     struct leader *l = sw_steal(((struct https *)arg)->leader);
 
     https_nodes_fini(&l->nodes);
+    route_outcomes_fini(&l->outcomes);
     route_table_free(l->table);
     proxy_state_fini(&l->state);
     keys_fini(&l->unwritten);

@@ -67,6 +67,7 @@ static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len
         n->all->wake(n->all->arg);
     if (report->outdated_task != 0)
         n->all->found_outdated(n->all->arg);
+    route_outcomes_add(n->all->outcomes, report);
     set_report(n, sw_steal(report));
 }
 

@@ -8,12 +8,14 @@
 
 #include "manager/https/https.h"
 #include "manager/https/policy/failures.h"
+#include "manager/https/policy/outcomes.h"
 #include "manager/https/policy/proxy_state.h"
 
 struct https_nodes { /* the owner sets all but @by_key; all are borrowed */
     const struct https_options *o;
     struct proxy_state *state;
     struct backend_failures *failures;
+    struct route_outcomes *outcomes;
     /** wake() - https_nodes_run() or backend_failures_confirm() has work. */
     void (*wake)(void *arg);
     /** found_outdated() - https_nodes_need_new_format() may have become true. */

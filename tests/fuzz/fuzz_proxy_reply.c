@@ -17,7 +17,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     c.replies = text;
     proxy_items_put(&c.desired.items, &group, PROXY_ROUTE, "a.test/", "0123456789abcdef:b::0::::a");
     stats = proxy_stats_new(&c.desired.items);
-    proxy_stats_write(stats, strsep(&c.replies, "|"), &metrics);
+    proxy_stats_read(stats, strsep(&c.replies, "|"));
+    proxy_stats_write(stats, &metrics);
     proxy_stats_free(stats);
     controller_run(&c);
     proxy_items_release(&c.desired.items, &group);

@@ -85,6 +85,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if path.startswith("/respond?"):  # with the headers of the query, and more than one buffer of data
             lines = "".join(f"{k}: {v}\r\n" for k, v in urllib.parse.parse_qsl(path[9:]))
             return self.wfile.write(f"HTTP/1.1 200 OK\r\n{lines}Content-Length: 99999\r\n\r\n{'x' * 99999}".encode())
+        if path.startswith("/status/"):
+            return self.wfile.write(b"HTTP/1.1 %d X\r\nContent-Length: 0\r\n\r\n" % int(path[8:]))
         if path == "/socket":
             return self.websocket()
         if path == "/events":

@@ -813,3 +813,38 @@ def test_requests_that_fail_are_logged_and_counted_once(rig):
     lines = rig.tell("metrics")
     for series in 'requests_total{%s,code="2xx"}', 'requests_total{%s,code="5xx"}', "response_seconds_count{%s}":
         assert "swarm_route_%s 2" % (series % 'route="a.test",service="s1"') in lines
+
+
+def test_results_of_requests_are_counted_for_the_leader(rig):
+    rig.update(routes=[route("a.test", expected_status=503), route("b.test"), route("idle.test"),
+                       route("a.test/auth", users=[])])
+    rig.get("/status/500", host="idle.test")
+    assert rig.tell("requests") == []
+    for method in "GET", "POST":
+        for target in "/", "/status/302", "/status/404", "/status/503", "/status/500", "/auth":
+            rig.get(target, method=method)
+    assert [rig.get(host="b.test", sni=None).status, rig.get("/crash", method="POST").status] == [308, 502]
+    rig.get("/status/503", host="b.test")
+    assert sorted(rig.tell("requests")) == ["a.test succeeded=2 other=4 failed=3 unanswered=0",
+                                            "a.test/auth succeeded=0 other=0 failed=0 unanswered=0",
+                                            "b.test succeeded=0 other=0 failed=1 unanswered=0"]
+
+
+@pytest.mark.slow
+def test_requests_that_clients_give_up_are_counted_unless_they_are_streams_or_long_polls(rig, apps):
+    rig.tell("requests")
+    clients = [subprocess.Popen([*CURL, version, "-X", method, "https://a.test" + path], stdout=subprocess.DEVNULL)
+               for version in ("--http1.1", "--http2") for method in ("GET", "POST")
+               for path in ("/poll", "/poll/stream")]
+    try:
+        wait_for("the requests", lambda: len(apps[11].waiting) == 8, 30)
+        rig.get("/sleep/1.1")
+        assert rig.tell("requests") == ["a.test succeeded=5 other=0 failed=0 unanswered=0"]
+    finally:
+        for client in clients:
+            client.kill()
+            client.wait(10)
+    wait_for("their end", lambda: not apps[11].waiting, 30)
+    assert rig.tell("requests") == ["a.test succeeded=5 other=0 failed=0 unanswered=4"]
+    assert statuses("https://a.test/sleep/10.1") == ["200"]
+    assert rig.tell("requests") == ["a.test succeeded=6 other=0 failed=0 unanswered=0"]

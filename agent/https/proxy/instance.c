@@ -183,6 +183,8 @@ void proxy_instance_free(struct proxy_instance *i)
     if (i == NULL)
         return;
     sw_work_abandon(i->job);
+    sw_work_abandon(i->stats_job);
+    proxy_stats_free(i->stats);
     proxy_remove(i->proxy, i);
     sw_timer_fini(&i->timer);
     proxy_plan_fini(&i->plan);

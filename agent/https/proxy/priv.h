@@ -4,6 +4,7 @@
 #define SWARM_AGENT_HTTPS_PROXY_PRIV_H
 
 #include "agent/https/proxy/model/plan.h"
+#include "agent/https/proxy/model/stats.h"
 #include "agent/https/proxy/proxy.h"
 #include "agent/net/net_https.h"
 #include "common/base/list.h"
@@ -27,6 +28,9 @@ struct proxy_instance {
     unsigned failures; /* batches in a row */
     int64_t failing_since_ns;
     int64_t since_ns; /* monotonic: when the process was started or adopted */
+
+    struct proxy_stats *stats; /* as last reported; or NULL */
+    struct sw_work *stats_job; /* or NULL */
 };
 
 struct proxy_stream {
@@ -44,6 +48,7 @@ struct proxy_probes {
     struct sw_timer timer;
     struct sw_work *job;
     unsigned rounds;
+    unsigned ticks; /* of @timer; unlike @rounds, also while a job runs */
 };
 
 struct proxy {
@@ -72,7 +77,7 @@ void proxy_progressed(struct proxy *p); /* call after a batch */
 void proxy_add(struct proxy *p, struct proxy_instance *i);
 void proxy_remove(struct proxy *p, struct proxy_instance *i);
 /** proxy_serving() - the newest instance that is ready, or NULL. */
-const struct proxy_instance *proxy_serving(const struct proxy *p);
+struct proxy_instance *proxy_serving(const struct proxy *p);
 
 /* instance.c */
 void proxy_instance_wake(struct proxy_instance *i);
@@ -81,6 +86,9 @@ bool proxy_instance_is_awaited(const struct proxy_instance *i);
 
 /* stream.c */
 void proxy_stream_report(struct proxy *p);
+/** proxy_stream_report_requests() - likewise with @n @requests, whose elements are owned. */
+void proxy_stream_report_requests(struct proxy *p, Swarm__V1__HttpsRequests *const *requests,
+                                  size_t n);
 void proxy_stream_close(struct proxy *p);
 
 /* probe.c */
@@ -89,6 +97,9 @@ void proxy_probes_stop(struct proxy *p);
 /** proxy_probes_mark() - the item of the kind PROXY_SERVER with the key @server has changed. */
 void proxy_probes_mark(struct proxy *p, const char *server);
 void proxy_probes_describe(const struct proxy *p, Swarm__V1__HttpsReport *report);
+
+/* scrape.c: tells the leader the results of the requests since the last call */
+void proxy_scrape_report(struct proxy *p);
 
 /* problems.c: sets and clears the node's problems */
 void proxy_problems_check(const struct proxy *p);

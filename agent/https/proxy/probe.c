@@ -22,6 +22,8 @@
 #define FAILURES     2                     /* in a row, before a target is reported */
 #define REPORTED_MAX 1024
 
+#define SCRAPE_TICKS 4 /* so that each of the leader's intervals of 10 s has a report */
+
 struct due {
     unsigned failures;
     int error;
@@ -202,6 +204,8 @@ static void on_round(void *arg)
 
     sw_timer_start(&p->probes.timer, ROUND_MS);
     proxy_problems_check(p);
+    if (p->probes.ticks++ % SCRAPE_TICKS == 0)
+        proxy_scrape_report(p);
     if (from == NULL || from->stopping || !p->has_routes || p->probes.job != NULL)
         return;
     if (p->probes.rounds % ALL_ROUNDS == 0)

@@ -162,7 +162,7 @@ void proxy_remove(struct proxy *p, struct proxy_instance *i)
     proxy_progressed(p);
 }
 
-const struct proxy_instance *proxy_serving(const struct proxy *p)
+struct proxy_instance *proxy_serving(const struct proxy *p)
 {
     sw_list_each(l, &p->instances)
     {

@@ -29,10 +29,18 @@ void proxy_stream_close(struct proxy *p)
 
 void proxy_stream_report(struct proxy *p)
 {
+    proxy_stream_report_requests(p, NULL, 0);
+}
+
+void proxy_stream_report_requests(struct proxy *p, Swarm__V1__HttpsRequests *const *requests,
+                                  size_t n)
+{
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__HttpsReport *report = pb_new(&swarm__v1__https_report__descriptor);
     struct sw_err err;
 
+    for (size_t i = 0; i < n; i++)
+        pb_add(&report->n_requests, &report->requests, requests[i]);
     report->applied = p->stream.applied;
     report->outdated_task = p->stream.outdated_task;
     proxy_probes_describe(p, report);

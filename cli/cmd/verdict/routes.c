@@ -78,6 +78,9 @@ enum finding_state routes_judge(int64_t *refused_ns, const struct routes_input *
         if (strcmp(js_str(route, "ServiceID"), js_str(in->service, "ID")) != 0 ||
             (is_scaled_to_zero(in->service) && js_get(route, "Redirect") == NULL))
             continue;
+        /* Only further requests can show that it works again, and none may come. */
+        if (has_cause(route, "requests"))
+            continue;
         n++;
         if (!works(in->service, route) && !is_refused(failing))
             failing = route;

@@ -154,6 +154,9 @@
     /* HTTPS */                                                                                    \
     LABEL("swarm.route", TEXT, NULL, "Serve the service at HOST[/PATH][,OPTION...]", ROUTE)        \
     LABEL("swarm.route.*", TEXT, NULL, "A further route; any name may end the key", ROUTE)         \
+    LABEL("swarm.expected-status", NUMBER, NULL,                                                   \
+          "HTTP status that does not count as a failure of the service's routes",                  \
+          SERVICE(FIRST), RANGE(499, 599))                                                         \
     LABEL("swarm.https", BOOL, NULL,                                                               \
           "Let this worker run the HTTPS proxy and hold its private keys", .places = SW_ON_NODE)   \
     /* containers and nodes */                                                                     \

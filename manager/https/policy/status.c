@@ -56,6 +56,7 @@ static const char *diagnose(const struct route_status_input *in, const struct ro
     const Swarm__V1__HttpsRoute *r = c->route;
     const Swarm__V1__HttpsBackendFailure *failure =
         backend_failures_get(in->failures, r->service, r->port);
+    const char *outcome = route_outcomes_problem(in->outcomes, status->name);
 
     if (c->error != NULL) {
         sw_buf_puts(out, c->error);
@@ -73,7 +74,12 @@ static const char *diagnose(const struct route_status_input *in, const struct ro
         describe_failure(failure, out);
     else if (in->awaits_reports && stored != NULL && strcmp(stored->cause, "port") == 0)
         sw_buf_puts(out, stored->problem);
-    return out->len > 0 ? "port" : "";
+    if (out->len > 0)
+        return "port";
+    if (outcome == NULL)
+        return "";
+    sw_buf_puts(out, outcome);
+    return ROUTE_OUTCOMES_CAUSE;
 }
 
 static Swarm__V1__RouteStatus *status_of(const struct route_status_input *in,

@@ -7,6 +7,7 @@
 #define SWARM_MANAGER_HTTPS_POLICY_STATUS_H
 
 #include "manager/https/policy/failures.h"
+#include "manager/https/policy/outcomes.h"
 #include "manager/https/policy/table.h"
 #include "manager/view/txn.h"
 
@@ -14,6 +15,7 @@ struct route_status_input { /* all borrowed */
     const struct view *view;
     const struct route_table *table; /* without pending work */
     const struct backend_failures *failures;
+    const struct route_outcomes *outcomes;
     bool awaits_reports; /* the leader is new, so stored failures of ports are kept */
     int64_t now_ms;      /* wall clock */
     int64_t *due_ms;     /* lowered to the time at which a status changes by itself */

@@ -13,6 +13,7 @@
 
 #include "common/base/level.h"
 #include "common/rules/label.h"
+#include "common/rules/settings/settings.h"
 #include "manager/https/certs/records.h"
 #include "manager/https/policy/auth.h"
 #include "manager/https/policy/certificates.h"
@@ -21,6 +22,8 @@
 #include "manager/view/https/settings.h"
 #include "manager/view/key_queue.h"
 #include "proto/pb.h"
+
+#define LABEL_EXPECTED_STATUS "swarm.expected-status"
 
 #define SLICE_STEPS 256 /* services, claims and hosts in one route_table_work() */
 
@@ -143,6 +146,8 @@ static struct route_claim *claim_new(const struct view *v, const struct view_ser
         c->error = sw_strdup(err.msg);
     } else {
         set_options(c->route, &l->route);
+        c->route->expected_status = (uint32_t)sw_setting_value(
+            LABEL_EXPECTED_STATUS, view_label(s->s->spec->annotations, LABEL_EXPECTED_STATUS));
         c->is_valid = true;
     }
     return c;
@@ -653,6 +658,13 @@ size_t route_table_claims(const struct route_table *t, uint64_t service,
 const struct route_claim *route_claim_owner(const struct route_claim *c)
 {
     return c->entry != NULL && !c->entry->owner->is_excluded ? c->entry->owner : NULL;
+}
+
+const struct route_claim *route_table_owner(const struct route_table *t, const char *name)
+{
+    const struct route_entry *e = sw_strmap_get(&t->entries, name);
+
+    return e != NULL && e->owner != NULL ? route_claim_owner(e->owner) : NULL;
 }
 
 size_t route_table_backends(const struct route_table *t)

@@ -57,6 +57,8 @@ size_t route_table_claims(const struct route_table *t, uint64_t service,
                           struct route_claim *const **out);
 /** route_claim_owner() - the claim that has the route of @c, which may be @c; NULL if none has. */
 const struct route_claim *route_claim_owner(const struct route_claim *c);
+/** route_table_owner() - likewise for the route whose host and path are @name, which may be any text. */
+const struct route_claim *route_table_owner(const struct route_table *t, const char *name);
 /** route_table_backends() - the number of distinct combinations of service, port and protocol. */
 size_t route_table_backends(const struct route_table *t);
 /** route_table_needs_level() - true if a route has ROUTE_AUTH_NEEDS_LEVEL. */

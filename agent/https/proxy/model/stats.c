@@ -8,6 +8,24 @@
 #include "common/base/parse.h"
 #include "common/base/time.h"
 #include "common/metrics/text.h"
+#include "proto/pb.h"
+
+/* The indexes of gpc. */
+enum {
+    UPGRADES,
+    SUCCESSES,
+    REDIRECTS,
+    CLIENT_ERRORS,
+    FASTEST = 5,
+    SLOWEST = 16,
+    TASK_ERRORS,
+    PROXY_ERRORS,
+    UNANSWERED,
+    COUNTERS
+};
+
+#define LONG_POLL_SHARE                                                                            \
+    10 /* a route has long polls if one of this many responses takes over 10 s */
 
 static const char *const classes[] = { "1xx", "2xx", "3xx", "4xx", "5xx" };
 static const char *const bounds[] = { "0.005", "0.01", "0.025", "0.05", "0.1", "0.25",
@@ -25,9 +43,10 @@ static const struct sw_metric duration = {
 
 struct route {
     char id[PROXY_ROUTE_ID_CHARS + 1];
-    char *name, *service;
+    char *full_name;
+    char *name, *service; /* the labels */
     bool used;
-    uint32_t counters[SW_ARRAY_LEN(classes) + SW_ARRAY_LEN(bounds)];
+    uint32_t counters[COUNTERS];
     uint32_t sum_ms;
 };
 
@@ -45,6 +64,7 @@ struct proxy_stats *proxy_stats_new(const struct proxy_items *items)
         const int len = (int)strlen(item->key) - 1;
 
         memcpy(r->id, item->value, PROXY_ROUTE_ID_CHARS);
+        r->full_name = sw_strndup(item->key, (size_t)len);
         /* Two long names must stay different when the label is cut. */
         r->name = len <= SW_METRIC_LABEL_MAX
                       ? sw_strndup(item->key, (size_t)len)
@@ -63,6 +83,7 @@ void proxy_stats_free(struct proxy_stats *s)
     if (s == NULL)
         return;
     for (size_t it = 0; (r = sw_map_next(&s->routes, &it)) != NULL;) {
+        sw_free(r->full_name);
         sw_free(r->name);
         sw_free(r->service);
         sw_free(r);
@@ -72,7 +93,7 @@ void proxy_stats_free(struct proxy_stats *s)
 }
 
 /* Each line is "REFERENCE: key=ID use=0 exp=0 gpt0=1 gpc0=2 ...". */
-static void read_table(struct proxy_stats *s, char *reply)
+void proxy_stats_read(struct proxy_stats *s, char *reply)
 {
     struct route *r = NULL;
     uint64_t index;
@@ -104,7 +125,7 @@ static void write_histogram(struct sw_buf *out, const struct route *r)
     uint64_t total = 0;
 
     for (size_t i = 0; i < SW_ARRAY_LEN(bounds); i++) {
-        total += r->counters[SW_ARRAY_LEN(classes) + i];
+        total += r->counters[FASTEST + i];
         sw_metric_sample(out, &bucket, SW_METRIC_LABELS(labels[0], labels[1], { "le", bounds[i] }),
                          total);
     }
@@ -112,11 +133,10 @@ static void write_histogram(struct sw_buf *out, const struct route *r)
     sw_metric_sample(out, &count, labels, total);
 }
 
-void proxy_stats_write(struct proxy_stats *s, char *reply, struct sw_buf *out)
+void proxy_stats_write(const struct proxy_stats *s, struct sw_buf *out)
 {
     const struct route *r;
 
-    read_table(s, reply);
     sw_metric_header(out, &requests);
     for (size_t it = 0; (r = sw_map_next(&s->routes, &it)) != NULL;)
         for (size_t i = 0; r->used && i < SW_ARRAY_LEN(classes); i++)
@@ -128,4 +148,44 @@ void proxy_stats_write(struct proxy_stats *s, char *reply, struct sw_buf *out)
     for (size_t it = 0; (r = sw_map_next(&s->routes, &it)) != NULL;)
         if (r->used)
             write_histogram(out, r);
+}
+
+/* Of tasks. Like the counters, it wraps around. */
+static uint32_t count_responses(const uint32_t counters[COUNTERS])
+{
+    uint32_t n = 0;
+
+    for (size_t i = FASTEST; i <= SLOWEST; i++)
+        n += counters[i];
+    return n;
+}
+
+Swarm__V1__HttpsRequests *proxy_stats_next_requests(const struct proxy_stats *s,
+                                                    const struct proxy_stats *before, size_t *it)
+{
+    const struct route *r;
+
+    while ((r = sw_map_next(&s->routes, it)) != NULL) {
+        const struct route *was = sw_strmap_get(&before->routes, r->id);
+        Swarm__V1__HttpsRequests *out;
+        uint32_t added[COUNTERS], responses;
+
+        /* The table still has the counters of a route that was removed and added again. */
+        if (was == NULL || !r->used || memcmp(r->counters, was->counters, sizeof(added)) == 0)
+            continue;
+        for (size_t i = 0; i < COUNTERS; i++)
+            added[i] = r->counters[i] - was->counters[i];
+        responses = count_responses(added);
+        responses -= SW_MIN(responses, added[TASK_ERRORS]);
+        out = pb_new(&swarm__v1__https_requests__descriptor);
+        pb_set_string(&out->route, r->full_name);
+        out->succeeded = SW_MIN(responses, added[UPGRADES] + added[SUCCESSES]);
+        out->other = SW_MIN(responses - out->succeeded, added[REDIRECTS] + added[CLIENT_ERRORS]);
+        out->failed = added[TASK_ERRORS] + added[PROXY_ERRORS];
+        /* Each visitor who leaves gives up a long poll. */
+        if (r->counters[SLOWEST] <= count_responses(r->counters) / LONG_POLL_SHARE)
+            out->unanswered = added[UNANSWERED];
+        return out;
+    }
+    return NULL;
 }

@@ -143,6 +143,16 @@ static void put_access(struct proxy_items *all, struct proxy_group *group, const
         put_hash(all, group, id, r->auth_hashes[i]);
 }
 
+static void put_expected_status(struct proxy_items *all, struct proxy_group *group, const char *id,
+                                uint32_t status)
+{
+    char key[PROXY_ROUTE_ID_CHARS + sizeof("4294967295:")];
+
+    (void)snprintf(key, sizeof(key), "%" PRIu32 ":%s", status, id);
+    if (status != 0)
+        proxy_items_put(all, group, PROXY_VALUE, key, "1");
+}
+
 /* The rank of a route is that of its host plus the length of its path. */
 static int host_rank(const char *host)
 {
@@ -242,6 +252,7 @@ bool proxy_translate_route(struct proxy_items *all, struct proxy_group *group,
     sw_buf_printf(&value, "%s:", id);
     if (usable) {
         put_access(all, group, id, r);
+        put_expected_status(all, group, id, r->expected_status);
         put_headers(all, group, id, "request", r->request_headers, r->n_request_headers);
         put_headers(all, group, id, "response", r->response_headers, r->n_response_headers);
         write_flags(&value, r);

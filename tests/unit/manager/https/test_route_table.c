@@ -29,6 +29,7 @@ static struct proxy_state proxies;
 static struct proxy_reader reader;
 static struct route_table *table;
 static struct backend_failures failures;
+static struct route_outcomes outcomes;
 static Swarm__V1__HttpsUpdate *update;
 static unsigned n_marked;
 static int n_wanted; /* hosts for which the leader wants a certificate */
@@ -59,12 +60,15 @@ static void start_leader(void)
     n_wanted = 0;
     proxy_state_init(&proxies);
     table = route_table_new(&(struct route_table_options){ m.view, &proxies, want, mark, NULL });
+    outcomes = (struct route_outcomes){ .view = m.view, .table = table, .changed = mark };
+    route_outcomes_load(&outcomes);
     proxy_reader_open(&reader, &proxies);
 }
 
 static void stop_leader(void)
 {
     proxy_reader_close(&reader);
+    route_outcomes_fini(&outcomes);
     route_table_free(table);
     proxy_state_fini(&proxies);
 }
@@ -123,9 +127,8 @@ static void set_label(uint64_t service, const char *key, const char *value)
 static const Swarm__V1__RouteStatus *store_status(uint64_t service, bool awaits_reports)
 {
     int64_t due_ms = INT64_MAX;
-    const struct route_status_input in = {
-        m.view, table, &failures, awaits_reports, 1000, &due_ms
-    };
+    const struct route_status_input in = { m.view,         table, &failures, &outcomes,
+                                           awaits_reports, 1000,  &due_ms };
     struct txn *x = model_begin(&m);
 
     route_status_update(&in, view_service(m.view, service), x);
@@ -595,6 +598,101 @@ static void a_new_leader_serves_the_pending_challenge(void **state)
     assert_string_equal(receive()->removed_challenges[0], "token");
 }
 
+#define REQUESTS(...) ((Swarm__V1__HttpsRequests){ __VA_ARGS__ })
+
+static uint64_t start_site(void)
+{
+    uint64_t s = create("s", "a.test,http=only");
+
+    (void)model_node(&m, "n", 0, 0);
+    model_run(&m);
+    receive();
+    return s;
+}
+
+static void report_requests(Swarm__V1__HttpsRequests r)
+{
+    Swarm__V1__HttpsRequests *list = &r;
+    char name[] = "a.test";
+
+    r.route = name;
+    route_outcomes_add(&outcomes, &(Swarm__V1__HttpsReport){ .n_requests = 1, .requests = &list });
+}
+
+static bool fails_after(uint64_t service, unsigned intervals, Swarm__V1__HttpsRequests each)
+{
+    receive();
+    while (intervals-- > 0) {
+        report_requests(each);
+        route_outcomes_evaluate(&outcomes);
+    }
+    return strcmp(store_status(service, false)->cause, "requests") == 0;
+}
+
+static void failing_requests_are_a_problem_until_they_succeed(void **state)
+{
+    uint64_t s = start_site();
+
+    (void)state;
+    n_marked = 0;
+    assert_false(fails_after(s, 4, REQUESTS(.failed = 95, .succeeded = 5)));
+    assert_true(fails_after(s, 1, REQUESTS(.failed = 95, .succeeded = 5)));
+    assert_true(fails_after(s, 1000, REQUESTS(.failed = UINT32_MAX)));
+    assert_false(fails_after(s, 1, REQUESTS(.failed = 5, .succeeded = 5)));
+    assert_int_equal(n_marked, 2);
+    assert_false(fails_after(s, 9, REQUESTS(.unanswered = 1)));
+    assert_true(fails_after(s, 1, REQUESTS(.unanswered = 1)));
+    assert_non_null(strstr(store_status(s, false)->problem, "no response"));
+    assert_false(fails_after(s, 1, REQUESTS(.succeeded = 1)));
+}
+
+static void bots_bursts_and_broken_pages_are_no_problem(void **state)
+{
+    uint64_t s = start_site();
+
+    (void)state;
+    assert_false(fails_after(s, 100, REQUESTS(.other = 20, .failed = 2)));
+    assert_false(fails_after(s, 100, REQUESTS(.failed = 80, .succeeded = 20)));
+    assert_false(fails_after(s, 1, REQUESTS(.failed = 1000)));
+    assert_false(fails_after(s, 30, REQUESTS(.failed = 0)));
+    for (int i = 0; i < 100; i++) {
+        report_requests(REQUESTS(.succeeded = 20)); /* of another proxy */
+        assert_false(fails_after(s, 1, REQUESTS(.failed = 20)));
+    }
+}
+
+static void failing_route_is_kept_by_a_new_leader_until_it_is_idle(void **state)
+{
+    uint64_t s = start_site();
+
+    (void)state;
+    assert_true(fails_after(s, 5, REQUESTS(.failed = 5)));
+    stop_leader();
+    start_leader();
+    assert_true(fails_after(s, 59, REQUESTS(.failed = 0)));
+    assert_false(fails_after(s, 1, REQUESTS(.failed = 0)));
+}
+
+static void failures_are_forgotten_after_an_update_and_without_tasks(void **state)
+{
+    uint64_t s = start_site();
+
+    (void)state;
+    assert_true(fails_after(s, 5, REQUESTS(.unanswered = 5)));
+    set_label(s, "swarm.expected-status", "499");
+    assert_false(fails_after(s, 10, REQUESTS(.unanswered = 5)));
+    assert_true(fails_after(s, 5, REQUESTS(.failed = 5)));
+    model_scale(&m, s, 0);
+    model_run(&m);
+    assert_false(fails_after(s, 10, REQUESTS(.failed = 5)));
+    report_requests(REQUESTS(.failed = 5));
+    model_delete(&m, s);
+    report_requests(REQUESTS(.failed = 5));
+    receive();
+    route_outcomes_evaluate(&outcomes);
+    assert_int_equal(outcomes.by_name.len, 0);
+}
+
 static void a_closed_port_is_a_problem_after_the_grace_period(void **state)
 {
     uint64_t s = create("s", "a.test,http=only");
@@ -802,9 +900,9 @@ static void change_any_routes(uint64_t seed)
         }
         for (size_t k = 0; receive() != NULL && k < update->n_routes; k++)
             n_blocked += update->routes[k]->blocked;
-        route_status_update(
-            &(struct route_status_input){ m.view, table, &failures, false, 1000, &due_ms },
-            view_service(m.view, key), x = model_begin(&m));
+        route_status_update(&(struct route_status_input){ m.view, table, &failures, &outcomes,
+                                                          false, 1000, &due_ms },
+                            view_service(m.view, key), x = model_begin(&m));
         s = txn_edit_service(x, view_service(m.view, key));
         for (size_t k = 0; k < s->n_routes; k++)
             s->routes[k]->owner = arbitrary_one_in(&a, 2);
@@ -845,6 +943,10 @@ int main(void)
         TEST(the_default_certificate_is_always_sent_and_added_ones_for_any_host),
         TEST(an_invalid_route_gets_renewals_but_no_first_certificate),
         TEST(a_new_leader_serves_the_pending_challenge),
+        TEST(failing_requests_are_a_problem_until_they_succeed),
+        TEST(bots_bursts_and_broken_pages_are_no_problem),
+        TEST(failing_route_is_kept_by_a_new_leader_until_it_is_idle),
+        TEST(failures_are_forgotten_after_an_update_and_without_tasks),
         TEST(a_closed_port_is_a_problem_after_the_grace_period),
         TEST(the_proxy_runs_only_on_upgraded_workers_with_the_label),
         TEST(no_rollback_undoes_the_attachment),

@@ -48,17 +48,40 @@ static void *decode(const ProtobufCMessageDescriptor *type, const char *base64)
     return message;
 }
 
-static void print_metrics(void)
+static struct proxy_stats *read_stats(void)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     SW_CLEANUP(sw_free_ptr) char *reply = NULL;
     struct proxy_stats *stats = proxy_stats_new(&desired.items);
     struct sw_err err;
 
     if (proxy_runtime_call(socket_fd, PROXY_STATS_COMMAND, &reply, &err) == 0)
-        proxy_stats_write(stats, reply, &text);
+        proxy_stats_read(stats, reply);
+    return stats;
+}
+
+static void print_metrics(void)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    struct proxy_stats *stats = read_stats();
+
+    proxy_stats_write(stats, &text);
     proxy_stats_free(stats);
     printf("%s", sw_buf_str(&text));
+}
+
+/* Those since the first call. */
+static void print_requests(void)
+{
+    static struct proxy_stats *first;
+    struct proxy_stats *stats = read_stats();
+    Swarm__V1__HttpsRequests *r;
+
+    if (first == NULL)
+        first = read_stats();
+    for (size_t it = 0; (r = proxy_stats_next_requests(stats, first, &it)) != NULL; pb_free(r))
+        printf("%s succeeded=%u other=%u failed=%u unanswered=%u\n", r->route, r->succeeded,
+               r->other, r->failed, r->unanswered);
+    proxy_stats_free(stats);
 }
 
 static void handle(const char *verb, const char *argument)
@@ -79,6 +102,8 @@ static void handle(const char *verb, const char *argument)
         now_ns += sw_int_or(argument, 0) * SW_NS_PER_MS;
     } else if (strcmp(verb, "metrics") == 0) {
         print_metrics();
+    } else if (strcmp(verb, "requests") == 0) {
+        print_requests();
     }
 }
 
