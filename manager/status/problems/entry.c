@@ -5,7 +5,6 @@
 
 #include "common/json/member.h"
 #include "manager/status/problems/object_state.h"
-#include "manager/status/problems/problems.h"
 #include "manager/status/problems/text.h"
 
 json_t *problem_add(json_t *list, const char *code, uint64_t key, const char *name,
@@ -14,8 +13,6 @@ json_t *problem_add(json_t *list, const char *code, uint64_t key, const char *na
     json_t *j;
 
     assert(sw_problem_kind_by_code(code) != NULL);
-    if (json_array_size(list) >= PROBLEMS_MAX)
-        return NULL;
     j = json_pack("{s:s,s:I,s:I}", "kind", code, "key", (json_int_t)key, "since",
                   (json_int_t)since_ms);
     text_put(j, "name", name, STATE_NAME_MAX);
@@ -55,4 +52,9 @@ const struct sw_problem_kind *problem_kind(const json_t *problem)
 bool problem_is_pending(const json_t *problem)
 {
     return sw_json_int(problem, "until") != 0;
+}
+
+bool problem_is_error(const json_t *problem)
+{
+    return !problem_is_pending(problem) && problem_kind(problem)->severity == SW_PROBLEM_ERROR;
 }

@@ -13,7 +13,7 @@
 #define PROBLEM_MAINTENANCE_MS 1800000
 
 /** problem_add() - append a problem of the kind with @code, which must be in the table. @name is copied.
- * Return: the problem, borrowed from @list; NULL if the list is full. jansson's setters accept NULL. */
+ * Return: the problem, borrowed from @list. */
 json_t *problem_add(json_t *list, const char *code, uint64_t key, const char *name,
                     int64_t since_ms);
 /** problem_defer() - make @problem pending if @until_ms is after @now_ms, and then lower @due_ms to it. */
@@ -25,5 +25,6 @@ bool problem_has_come(int64_t at_ms, int64_t now_ms, int64_t *due_ms);
 
 const struct sw_problem_kind *problem_kind(const json_t *problem); /* never NULL */
 bool problem_is_pending(const json_t *problem);
+bool problem_is_error(const json_t *problem); /* false while it is pending */
 
 #endif

@@ -112,13 +112,27 @@ struct problems {
     bool was_full;      /* the last result */
     size_t n_replicas;
     size_t steps;
+    size_t errors_from; /* from this index on, @found has only errors */
 };
+
+/* Removes the last entry of the result that is a warning or pending. Return: false if there is none. */
+static bool remove_warning(struct problems *p)
+{
+    while (p->errors_from > 0) {
+        if (!problem_is_error(json_array_get(p->found, --p->errors_from)))
+            return json_array_remove(p->found, p->errors_from) == 0;
+    }
+    return false;
+}
 
 static void add_to_result(struct problems *p, const json_t *list)
 {
-    for (size_t i = 0; i < json_array_size(list) && json_array_size(p->found) < PROBLEMS_MAX; i++) {
+    for (size_t i = 0; i < json_array_size(list); i++) {
         json_t *problem = json_array_get(list, i);
 
+        if (json_array_size(p->found) >= PROBLEMS_MAX &&
+            !(problem_is_error(problem) && remove_warning(p)))
+            continue;
         p->n_replicas += json_array_size(json_object_get(problem, "replicas"));
         (void)json_array_append(p->found, problem);
     }
@@ -250,7 +264,7 @@ static void step_nodes(struct problems *p)
         return;
     }
     n = view_as_node(view_cursor_next(&p->owners));
-    if (n != NULL && json_array_size(p->of_nodes) < PROBLEMS_MAX) {
+    if (n != NULL && p->n_down < PROBLEMS_MAX) {
         if (n->n->reboot != NULL)
             p->rebooting = n->o->key;
         if (nodes_has_problem(n->n))
@@ -372,7 +386,7 @@ static void step_scan(struct problems *p)
     }
 }
 
-/* Services that do not fit in the result any more stay dirty. */
+/* Once the result is full of errors, the other services stay dirty. */
 static void step_services(struct problems *p)
 {
     const struct view_object *o;
@@ -385,7 +399,7 @@ static void step_services(struct problems *p)
     o = view_cursor_next(&p->owners);
     if (o == NULL)
         p->unseen_key = UINT64_MAX;
-    if (o == NULL || json_array_size(p->found) >= PROBLEMS_MAX) {
+    if (o == NULL || p->errors_from == 0) {
         view_cursor_close(&p->owners);
         p->phase = PHASE_IDLE;
         return;
@@ -427,6 +441,7 @@ static void begin_round(struct problems *p)
     p->found = json_array();
     p->dirty = false;
     p->due_ms = 0;
+    p->errors_from = PROBLEMS_MAX;
     p->n_replicas = 0;
     if (p->cut_ms != 0 && problem_has_come(p->cut_ms + PROBLEMS_GRACE_MS, p->now_ms, &p->due_ms))
         (void)problem_add(p->found, "cut", 0, NULL, p->cut_ms);

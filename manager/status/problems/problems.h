@@ -19,7 +19,7 @@
 
 #include "manager/status/problems/failures.h"
 
-#define PROBLEMS_MAX          200  /* problems of nodes take precedence */
+#define PROBLEMS_MAX          200  /* errors take precedence, then problems of nodes */
 #define PROBLEMS_REPLICAS_MAX 500  /* replicas listed in one problem */
 #define PROBLEMS_GRACE_MS     3000 /* an election, or a wait for a replacement, may take this long */
 #define PROBLEMS_ERROR_MAX    1024 /* bytes */

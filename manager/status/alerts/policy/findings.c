@@ -42,6 +42,7 @@ struct alert_findings {
     json_t *result;            /* the monitor's list that @found was made from */
     Swarm__V1__AlertProblem *found[PROBLEMS_MAX];
     size_t n_found;
+    size_t n_errors;                                 /* in @result */
     Swarm__V1__AlertProblem *reported[PROBLEMS_MAX]; /* those of @found that are not delayed */
     int64_t now_ms;                                  /* of the last update */
     bool node_returned;                              /* since the last update */
@@ -63,8 +64,13 @@ static uint64_t task_spec_hash(const struct view_service *s)
 
 /* ---- problems that are held open ------------------------------------------------------------- */
 
-static bool is_full(const struct alert_findings *f)
+/* True if the result has no room for a problem with the code @kind. */
+static bool is_full(const struct alert_findings *f, const char *kind)
 {
+    const struct sw_problem_kind *k = sw_problem_kind_by_code(kind);
+
+    if (k != NULL && k->severity == SW_PROBLEM_ERROR)
+        return f->n_errors >= PROBLEMS_MAX;
     return json_array_size(f->result) >= PROBLEMS_MAX;
 }
 
@@ -91,7 +97,7 @@ static int64_t hold_node(const struct alert_findings *f, const struct view_node 
         return worst != NULL ? ALERT_NEVER : 0;
     if (strcmp(kind, "impaired") == 0)
         return worst != NULL && node_problem_prevents_tasks(worst) ? ALERT_NEVER : 0;
-    if (!is_full(f) || strcmp(kind, "down") == 0)
+    if (!is_full(f, kind) || strcmp(kind, "down") == 0)
         return 0;
     if (strcmp(kind, "drain") == 0)
         return failed_drain_find(f->view, n, NULL) != NULL ? ALERT_NEVER : 0;
@@ -190,7 +196,7 @@ static int64_t hold_until(const void *arg, const Swarm__V1__AlertProblem *p)
         return ALERT_NEVER;
     if (n != NULL)
         return hold_node(f, n, p->kind);
-    if (is_full(f) || (o->kind == VIEW_RESOURCE && problems_may_omit(f->problems, o->msg)))
+    if (is_full(f, p->kind) || (o->kind == VIEW_RESOURCE && problems_may_omit(f->problems, o->msg)))
         return ALERT_NEVER;
     if (s == NULL)
         return 0;
@@ -239,9 +245,11 @@ static void take_result(struct alert_findings *f, json_t *result)
     clear_found(f);
     json_decref(f->result);
     f->result = json_incref(result);
+    f->n_errors = 0;
     for (size_t i = 0; i < json_array_size(result) && i < PROBLEMS_MAX; i++) {
         const json_t *j = json_array_get(result, i);
 
+        f->n_errors += problem_is_error(j);
         if (!problem_is_pending(j) && problem_kind(j)->source != SW_PROBLEM_LOCAL)
             f->found[f->n_found++] = convert(f->view, j);
     }

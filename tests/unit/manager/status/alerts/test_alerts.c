@@ -428,6 +428,29 @@ static void problem_that_is_displaced_from_a_full_result_does_not_end(void **sta
     assert_int_equal(t.servers[0].requests, 2);
 }
 
+static void errors_begin_and_end_although_warnings_fill_the_result(void **state)
+{
+    uint64_t web = start_service();
+
+    (void)state;
+    for (int i = 0; i < NODES + 5; i++) {
+        uint64_t node = model_node(&t.m, "warns", 1, 1);
+        struct txn *x = model_begin(&t.m);
+        Swarm__V1__NodeDescription *d = txn_edit_node(x, view_node(t.m.view, node))->description;
+
+        pb_add(&d->n_problems, &d->problems, pb_new(&swarm__v1__node_problem__descriptor));
+        model_commit(&t.m, x);
+    }
+    pass(MINUTES(2));
+    expect(NODES, 0);
+    crash(web, 4, SECONDS(10));
+    pass(MINUTES(1));
+    expect(NODES + 1, 0);
+    model_node_state(&t.m, model_node(&t.m, "down", 1, 1), NODE_STATE(DOWN));
+    pass(MINUTES(15));
+    expect(NODES + 2, 1);
+}
+
 static void new_leader_delays_warnings_but_neither_ends_them_nor_delays_others(void **state)
 {
     uint64_t node = model_node(&t.m, "warns", 1, 1);
@@ -757,6 +780,7 @@ int main(void)
         TEST(rapid_restarts_after_exit_0_have_one_begin_and_one_end),
         TEST(new_specification_ends_an_inherited_crash_loop_early),
         TEST(problem_that_is_displaced_from_a_full_result_does_not_end),
+        TEST(errors_begin_and_end_although_warnings_fill_the_result),
         TEST(new_leader_delays_warnings_but_neither_ends_them_nor_delays_others),
         TEST(first_node_that_is_down_is_not_rate_limited),
         TEST(delayed_begin_of_a_problem_that_is_over_comes_with_its_end),
