@@ -511,6 +511,26 @@ static struct unprotected print_data(const struct page *p, const json_t *items)
 
 /* ---- problems ---- */
 
+static void print_alerts(const struct page *p, const json_t *alerts)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    int64_t webhooks = js_int(alerts, "Webhooks"), heartbeats = js_int(alerts, "Heartbeats");
+
+    if (webhooks == 0)
+        sw_buf_puts(&text, "no webhook");
+    add_count(&text, webhooks, webhooks == 1 ? "webhook" : "webhooks");
+    add_count(&text, heartbeats, heartbeats == 1 ? "heartbeat" : "heartbeats");
+    if (webhooks == 0)
+        sw_buf_puts(&text, "; see \"swarm alert add --help\"");
+    print_line(p, "Alerts", &text);
+}
+
+static bool is_warning(const json_t *problem)
+{
+    return is_equal(problem, "Severity", "warning");
+}
+
+/* Only a warning is cut after @lines: the end of a detail often says what to do. */
 static void print_cause(const struct page *p, const json_t *problem, size_t lines)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
@@ -521,14 +541,14 @@ static void print_cause(const struct page *p, const json_t *problem, size_t line
         add_span(&text, ", for ", p->now_ns - since_ns, "");
     if (!is_equal(problem, "Detail", ""))
         sw_buf_printf(&text, ": %s", js_str(problem, "Detail"));
-    print_text(p, is_equal(problem, "Severity", "warning") ? "WARNING" : "ERROR", sw_buf_str(&text),
-               lines);
+    print_text(p, is_warning(problem) ? "WARNING" : "ERROR", sw_buf_str(&text),
+               is_warning(problem) ? lines : SIZE_MAX);
 }
 
 static void print_problem(const struct page *p, const json_t *problem)
 {
     print_cause(p, problem, TEXT_LINES + 1);
-    print_text(p, "", js_str(problem, "Remedy"), TEXT_LINES + 1);
+    print_text(p, "", js_str(problem, "Remedy"), is_warning(problem) ? TEXT_LINES + 1 : SIZE_MAX);
     if (is_equal(problem, "Command", ""))
         return;
     sw_buf_printf(p->out, "%*s$ ", (int)LABEL_COLUMNS, "");
@@ -546,7 +566,7 @@ static size_t count_lines(const struct sw_buf *text)
 }
 
 /* Shows as many problems with their remedies as fit on @room lines, but at least the first. The others
- * take one line each. Return: true if one is shown without its remedy. */
+ * have only their cause. Return: true if one is shown without its remedy. */
 static bool print_problems(const struct page *p, size_t room)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
@@ -648,6 +668,8 @@ static struct unprotected print_summary(const struct page *p)
         print_stacks(p, js_get(r, "Stacks"));
     print_routes(p, js_get(r, "Routes"));
     print_backups(p, js_get(r, "Backups"));
+    if (js_get(r, "Alerts") != NULL) /* an earlier leader does not say */
+        print_alerts(p, js_get(r, "Alerts"));
     if (js_int(r, "Services.LostVolumeUnset") > 0 && js_int(r, "Nodes.Total") > 1)
         print_text(p, "Outages",
                    "of ten minutes start tasks without their volumes; to make the tasks wait for "

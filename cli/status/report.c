@@ -126,9 +126,9 @@ static json_t *stacks_of(const json_t *list)
 
 static void add_summary(json_t *report, const json_t *summary)
 {
-    static const char *const members[] = { "Time",        "Nodes",    "Managers",
-                                           "FullestDisk", "Services", "Stacks",
-                                           "Routes",      "Backups",  "Data" };
+    static const char *const members[] = { "Time",     "Nodes",  "Managers", "FullestDisk",
+                                           "Services", "Stacks", "Routes",   "Backups",
+                                           "Alerts",   "Data" };
     const json_t *node;
     size_t i;
 

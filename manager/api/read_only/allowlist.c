@@ -189,6 +189,7 @@ static const struct json_field summary[] = {
     OBJECT("Routes", VALUE("Total"), VALUE("Working"), VALUE("Stopped"),
            OBJECT("Failing", VALUE("Name"), VALUE("ServiceName"), VALUE("Cause"))),
     OBJECT("Backups", VALUE("State"), VALUE("NextRunAt"), VALUE("LastCompleteAt")),
+    OBJECT("Alerts", VALUE("Webhooks"), VALUE("Heartbeats")),
     OBJECT("Data", VALUE("IncompleteNodes"), VALUE("UnreportedNodes"),
            OBJECT("Items", VALUE("Type"), VALUE("Name"), VALUE("NodeID"), VALUE("Hostname"),
                   VALUE("NodeDown"), VALUE("External"), VALUE("Protection"), VALUE("Replication"),

@@ -79,6 +79,16 @@ static void fini(struct api_list *list)
     status_data_fini(&s->data);
 }
 
+static json_t *alerts_json(const Swarm__V1__Cluster *c)
+{
+    const size_t n = c != NULL && c->alerts != NULL ? c->alerts->n_webhooks : 0;
+    int heartbeats = 0;
+
+    for (size_t i = 0; i < n; i++)
+        heartbeats += c->alerts->webhooks[i]->type == SWARM__V1__ALERT_WEBHOOK__TYPE__HEARTBEAT;
+    return json_pack("{s:i,s:i}", "Webhooks", (int)n - heartbeats, "Heartbeats", heartbeats);
+}
+
 void api_on_status(struct http_request *req, void *arg)
 {
     static const struct api_list_ops ops = { sizeof(struct status), NULL, step, fini };
@@ -91,7 +101,8 @@ void api_on_status(struct http_request *req, void *arg)
     s = api_list_new(a, req, &ops);
     if (s == NULL)
         return;
-    head = json_pack("{s:b}", "Current", a->o.is_leader(a->o.arg));
+    head = json_pack("{s:b,s:o}", "Current", a->o.is_leader(a->o.arg), "Alerts",
+                     alerts_json(view_cluster(a->view)));
     api_set_time(head, "Time", (uint64_t)sw_now_ns());
     api_list_set_text(&s->list, "application/json");
     s->list.suffix = "}\n";

@@ -206,7 +206,8 @@ static void text_is_bounded_unless_all_is_asked_for(void **state)
     memset(word, 'x', sizeof(word) - 1);
     for (int i = 0; i < 300; i++) {
         add(r.problems.body, "Problems",
-            parse("{'Summary':'S','Stack':'s%d','Detail':'%s','Remedy':'R'}", i, word));
+            parse("{'Severity':'warning','Summary':'S','Stack':'s%d','Detail':'%s','Remedy':'R'}",
+                  i, word));
         add(r.problems.body, "Pending", parse("{'Summary':'S'}"));
         add(r.summary.body, "Services.Unconverged", parse("{'Name':'%s'}", word));
         add(r.summary.body, "Routes.Failing", parse("{'Name':'r','Problem':'%s'}", word));
@@ -239,6 +240,27 @@ static void remedies_are_left_out_until_all_problems_fit_the_screen(void **state
     screen_lines = 5;
     expect(STATUS_PROBLEMS, "R1\n          $ c\nERROR     S2: D\nERROR     S3: D\n");
     assert_non_null(strstr(run(STATUS_PROBLEMS, true), "R6\n"));
+}
+
+static void errors_are_not_cut_short(void **state)
+{
+    (void)state;
+    screen_lines = 5;
+    for (int i = 1; i <= 2; i++)
+        add(r.problems.body, "Problems",
+            parse("{'Severity':'error','Detail':'%0400d D%d','Remedy':'%0400d R'}", 0, i, 0));
+    expect(STATUS_PROBLEMS, " D1\n");
+    expect(STATUS_PROBLEMS, " R\n");
+    expect(STATUS_PROBLEMS, " D2\n");
+}
+
+static void receivers_of_alerts_are_counted(void **state)
+{
+    (void)state;
+    js_set(r.summary.body, "Alerts", parse("{'Webhooks':0,'Heartbeats':1}"));
+    expect(STATUS_HEALTHY, "Alerts    no webhook, 1 heartbeat; see \"swarm alert add --help\"\n");
+    js_set(r.summary.body, "Alerts", parse("{'Webhooks':2,'Heartbeats':0}"));
+    expect(STATUS_HEALTHY, "Alerts    2 webhooks\n");
 }
 
 static void older_cluster_is_advised_to_move_volumes_in_a_drain(void **state)
@@ -324,6 +346,8 @@ int main(void)
         TEST(mounts_are_listed_and_only_those_with_data_count_as_unprotected),
         TEST(text_is_bounded_unless_all_is_asked_for),
         TEST(remedies_are_left_out_until_all_problems_fit_the_screen),
+        TEST(errors_are_not_cut_short),
+        TEST(receivers_of_alerts_are_counted),
         TEST(older_cluster_is_advised_to_move_volumes_in_a_drain),
         TEST(cluster_of_several_nodes_is_advised_to_wait_for_volumes),
         TEST(outdated_or_partial_state_is_never_healthy),
