@@ -301,6 +301,7 @@ def test_a_known_user_does_not_wait_behind_wrong_passwords(https):
 def test_a_wrong_port_is_explained_and_alerted(https):
     with serve(https.lab, 9000) as server:
         https.swarm("alert", "add", "test", f"http://{HOST}:9000/")
+        assert https.lab.api("GET", "/status")["Alerts"] == {"Webhooks": 1, "Heartbeats": 0}
         https.create("wrong", "--route", "wrong.test,port=8000")
         assert "nothing listens on port 8000" in problem(https, "wrong", "port")
         alert, = wait_for("the alert", lambda: [r.body for r in server.requests if "route-failing" in r.body], 60)
@@ -312,6 +313,24 @@ def test_a_wrong_port_is_explained_and_alerted(https):
         assert problem(https, "wrong", "") == ""
         wait_for("its end", lambda: len([r for r in server.requests if "route-failing" in r.body]) == 2, 90)
         https.swarm("alert", "rm", "test")
+
+
+@pytest.mark.slow
+def test_a_route_whose_requests_fail_is_a_problem_unless_the_status_is_expected(https):
+    for name, status in ("planned", 503), ("broken", 500):
+        https.create(name, "--route", name + ".test", "--label", "swarm.expected-status=503")
+        https.expect(name + ".test", name)
+        https.swarm("service", "exec", "-T", name, "sh", "-c",
+                    "mkdir /w/cgi-bin; cd /w/cgi-bin; cat >app; busybox chmod +x app",
+                    stdin=f"#!/bin/sh\necho 'Status: {status} X'; echo; echo text\n")
+        https.expect(name + ".test/cgi-bin/app", status)
+    with https.requests("planned.test/cgi-bin/app", pause=0.3), https.requests("shop.test/missing", pause=0.3), \
+            https.requests("broken.test/cgi-bin/app", pause=0.5):
+        failing = wait_for("the problem", lambda: https.lab.api("GET", "/status")["Routes"]["Failing"], 150)
+    assert [(r["Name"], r["Cause"]) for r in failing] == [("broken.test", "requests")]
+    assert "broken.test: nearly all requests get a status 5xx" in " ".join(https.swarm("status", ok=False).split())
+    with https.requests("broken.test", pause=0.5):
+        wait_for("its end", lambda: not https.lab.api("GET", "/status")["Routes"]["Failing"], 60)
 
 
 @pytest.mark.slow
