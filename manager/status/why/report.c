@@ -24,6 +24,7 @@
 #include "manager/view/cursor.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
+#include "manager/volume/replicated/tasks.h"
 
 #define TASKS_PER_STEP 4096
 #define NODE_COST      16 /* in tasks; a filter may also go over the node's tasks */
@@ -177,6 +178,18 @@ static void on_refusal(void *arg, const char *filter, const char *reason)
     (void)json_array_append_new(r->refusals, refusal);
 }
 
+/* Return: the only node on which a new task has the data of @t (may be NULL); or 0. Of several
+ * replicas, each may have a local volume of its own. */
+static uint64_t node_with_data(const struct view *v, const struct view_service *s,
+                               const struct view_task *t)
+{
+    if (t == NULL || !mode_is_replicated(s->s->spec))
+        return 0;
+    if (s->s->spec->replicated->replicas == 1 && t->t->volume != NULL && t->t->volume->n_claims > 0)
+        return t->t->node;
+    return replicated_task_is_at_primary(v, t) ? t->t->node : 0;
+}
+
 static void make_query(struct why_report *r, const struct view_service *s, int64_t now_ns)
 {
     const struct view_task *t = view_task(r->view, r->tasks.unplaced);
@@ -191,6 +204,8 @@ static void make_query(struct why_report *r, const struct view_service *s, int64
     };
     if (t != NULL)
         r->query.volume = inspect_volume(r->scheduler, r->view, t, now_ns);
+    else
+        r->query.volume.node = node_with_data(r->view, s, view_task(r->view, r->tasks.placed));
 }
 
 static void begin_nodes(struct why_report *r)

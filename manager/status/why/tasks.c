@@ -129,6 +129,8 @@ void why_tasks_add(struct why_tasks *all, const struct view *v, const struct vie
     all->n_waiting += state < STATE(RUNNING) && status_wanted(t->t);
     if (all->unplaced == 0 && state == STATE(PENDING) && status_wanted(t->t))
         all->unplaced = t->o->key;
+    if (t->node != NULL && task_is_live(t->t))
+        all->placed = t->o->key;
     if (reason == NULL)
         return;
     one.hash = sw_hash_bytes(reason, strlen(reason)) ^ (uint64_t)state;

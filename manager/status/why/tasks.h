@@ -32,6 +32,7 @@ struct why_tasks { /* initialize with {0} */
     size_t n_running;  /* on nodes that are not down */
     size_t n_waiting;  /* wanted, and not running yet */
     uint64_t unplaced; /* key of the first task that waits for the scheduler; 0: none */
+    uint64_t placed;   /* key of the last live task that has a node; 0: none */
 };
 
 /** why_tasks_add() - take @t into account. No pointer is kept. @now_ns: wall clock. */

@@ -325,6 +325,20 @@ static void suggested_command_omits_a_hostname_with_shell_syntax(void **state)
     expect_part(problem("drain"), view_node(m.view, n[1])->o->id);
 }
 
+static void new_task_of_the_only_replica_fits_only_where_its_data_is(void **state)
+{
+    uint64_t db = create("db", "data", "wait");
+
+    (void)state;
+    run();
+    expect_why(db, "\"TotalNodes\":2,\"AcceptingNodes\":1");
+    expect_why(db, "the task's data is on n");
+    expect_why(db, "\"Notes\":[]");
+    model_scale(&m, db, 2);
+    run();
+    expect_why(db, "\"AcceptingNodes\":2");
+}
+
 static void each_of_many_blocked_drains_is_a_problem(void **state)
 {
     enum { BLOCKED = VOLUME_MOVES_KEPT + 4 };
@@ -360,6 +374,7 @@ int main(void)
         T(why_knows_that_a_new_leader_waits_again),
         T(blocked_drain_shows_the_present_reason),
         T(suggested_command_omits_a_hostname_with_shell_syntax),
+        T(new_task_of_the_only_replica_fits_only_where_its_data_is),
         T(each_of_many_blocked_drains_is_a_problem),
         T(drain_that_cannot_move_a_volume_is_a_problem),
     };
