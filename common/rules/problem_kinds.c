@@ -138,8 +138,9 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .subject = "Service",
       .predicate = "has a route that does not work",
       .meaning = "An HTTPS route is invalid, belongs to another service, or leads to a port on "
-                 "which nothing listens.",
-      .remedy = "Correct the route, or the port on which the service listens.",
+                 "which nothing listens, or nearly all of its requests fail.",
+      .remedy = "Correct the route, the port on which the service listens, or the fault in the "
+                "application.",
       .command = "swarm route ls",
       .page = "https.md#problems" },
     { .name = "address-failing",
