@@ -53,6 +53,17 @@ def test_right_with_any_number_of_tasks(chrome, page, tasks):
         assert len([t for t in chrome.texts(part) if t]) == tasks
 
 
+def test_no_problems_is_shown_only_while_that_is_known(chrome, page):
+    server = page(ps.many(1))
+    chrome.sees("#no-problems", "No problems")
+    server.send(problems=[ps.problem("waiting", 100, "web", 60)])
+    wait_for("the problem", lambda: not any(chrome.texts("#no-problems")), 10)
+    server.send(problems=[])
+    chrome.sees("#no-problems", "No problems")
+    server.cut(refuse=True)
+    wait_for("the lost connection", lambda: not any(chrome.texts("#no-problems")), 10)
+
+
 def test_an_empty_cluster_says_what_to_do(chrome, page):
     page(ps.cluster([ps.node(1)]))
     assert "swarm service create" in chrome.texts("#empty")[0]

@@ -1,6 +1,7 @@
 // Descriptions of problems, and the bar that lists them.
 import { cuttable, fill, glyph, h } from './dom.js';
 import { KINDS } from './kinds.js';
+import { isLost } from './link.js';
 import { withTimeLeft } from './volumes.js';
 import { cause, dotted, duration, plural, time } from './words.js';
 
@@ -110,6 +111,9 @@ export function draw(scene) {
   const { model } = scene, byKind = Object.keys(KINDS).flatMap(kind => model.problems.filter(p => p.kind === kind));
   const worst = byKind.filter(p => p.kind === 'cut' || p.kind === 'down' || scene.isUnavailable(p.key));
   const sorted = [...new Set([...worst, ...byKind])];
+  // A past state may be from a time whose problems were not recorded.
+  const isCurrent = !!model.leader && !model.moment && !isLost();
+  fill('no-problems', isCurrent && !model.problems.length && h('b', '', glyph('complete'), ' No problems'));
   fill('problems', ...sorted.map(p => h('li', { key: idOf(p) },
     // The label has no durations, because a screen reader repeats a focused label whenever it
     // changes.
