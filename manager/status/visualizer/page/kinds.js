@@ -6,6 +6,7 @@ export const KINDS = {
   "manager-unwritable": {"severity": "error", "object": "node", "subject": "Manager", "predicate": "cannot write", "remedy": "Free some space on the file system of its state directory, or repair the disk."},
   "down": {"severity": "error", "object": "node", "subject": "Node", "predicate": "is down", "remedy": "Start the machine and check its network. If it is gone for good, remove it with \"swarm node rm\", after \"swarm node demote\" if it is a manager."},
   "impaired": {"severity": "error", "object": "node", "subject": "Node", "predicate": "cannot run some tasks", "remedy": "Remove the cause. The node then takes tasks again by itself."},
+  "forwarding-blocked": {"severity": "error", "object": "node", "subject": "Node", "predicate": "blocks container traffic", "remedy": "Accept the interfaces of swarmd in that chain, or turn IP forwarding on again."},
   "manager-unreachable": {"severity": "error", "object": "node", "subject": "Manager", "predicate": "does not take part in Raft", "remedy": "Unlock it if it is locked. Otherwise read its log, and check that the managers reach its port."},
   "volume": {"severity": "error", "object": "service", "subject": "Service", "predicate": "has left data behind", "remedy": "Decide which copy counts. \"swarm volume use\" neither merges nor deletes data."},
   "unavailable": {"severity": "error", "object": "volume", "subject": "Volume", "predicate": "is not available", "remedy": "Take the next step that the volume names."},

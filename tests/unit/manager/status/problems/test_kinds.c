@@ -571,6 +571,7 @@ static const struct scenario {
     { "node-impaired", report_fault, clear_node, 0 },
     { "node-warning", report_warning, clear_node, 0 },
     { "disk-filling", report_kind, clear_node, 0 },
+    { "forwarding-blocked", report_kind, clear_node, 0 },
     { "https-failing", report_kind, clear_node, 0 },
     { "clock-wrong", observe_kind, clear_node, 0 },
     { "manager-unreachable", observe_kind, clear_node, 0 },
