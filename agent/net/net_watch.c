@@ -4,8 +4,9 @@
  * If swarmd's rules are removed, they are rebuilt immediately. A change to other software's tables
  * triggers a check of the host's firewall, rate-limited to one every few seconds because some hosts
  * change their rules constantly. iptables-legacy sends no notifications, so the check also runs
- * once a minute. */
+ * once a minute. A change of net.ipv4.ip_forward triggers the same check. */
 #include <errno.h>
+#include <linux/netconf.h>
 #include <linux/netfilter/nf_tables.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/rtnetlink.h>
@@ -25,6 +26,8 @@
 #define WATCH_PAUSE_MS 5000
 #define WATCH_READS    64 /* datagrams in one turn of the loop */
 #define WATCH_ATTRS    3  /* attributes 1 and 2 are the table and, for rules, the chain */
+
+#define GROUP_BIT(group) (1u << ((group)-1)) /* for nl_groups; see netlink(7) */
 
 /* ---- checks ---------------------------------------------------------------------------------- */
 
@@ -152,18 +155,39 @@ static int watch_fd(const uv_poll_t *p)
     return fd;
 }
 
-/* Any change of the routing rules may have removed ours or put another rule before them. */
-static void watch_on_routing_rule(uv_poll_t *p, int status, int events)
+/* Each new interface causes a netconf message too. */
+static bool is_for_all_interfaces(struct nlmsghdr *h)
 {
-    char discarded;
+    const struct nlattr *a = nlmsg_find_attr(h, sizeof(struct netconfmsg), NETCONFA_IFINDEX);
+
+    return a != NULL && nla_get_s32(a) == NETCONFA_IFINDEX_ALL;
+}
+
+/* Any change of the routing rules may have removed ours or put another rule before them. */
+static void watch_on_routing(uv_poll_t *p, int status, int events)
+{
+    union {
+        struct nlmsghdr h;
+        char bytes[256]; /* enough for a netconf message; a rule may be truncated */
+    } m = { 0 };
+    bool rules_changed = status < 0;
 
     (void)events;
     if (status < 0)
-        (void)uv_poll_start(p, UV_READABLE, watch_on_routing_rule);
-    for (unsigned i = 0; i < WATCH_READS; i++)
-        if (recv(watch_fd(p), &discarded, 1, MSG_DONTWAIT) < 0)
+        (void)uv_poll_start(p, UV_READABLE, watch_on_routing);
+    for (unsigned i = 0; i < WATCH_READS; i++) {
+        const int n = (int)recv(watch_fd(p), &m, sizeof(m), MSG_DONTWAIT);
+
+        if (n < 0 && errno != ENOBUFS)
             break;
-    watch_submit(p->data, false);
+        if (!nlmsg_ok(&m.h, n) ||
+            (m.h.nlmsg_type != RTM_NEWNETCONF && m.h.nlmsg_type != RTM_DELNETCONF))
+            rules_changed = true;
+        else if (is_for_all_interfaces(&m.h))
+            watch_soon(p->data);
+    }
+    if (rules_changed)
+        watch_submit(p->data, false);
 }
 
 static void watch_on_readable(uv_poll_t *p, int status, int events)
@@ -227,13 +251,12 @@ void net_watch_close(struct net *net)
     watch_close(net, sw_steal(net->watch_rules));
 }
 
-static int watch_socket(int protocol, int group)
+static int watch_socket(int protocol, uint32_t groups)
 {
-    struct sockaddr_nl sa = { .nl_family = AF_NETLINK };
+    struct sockaddr_nl sa = { .nl_family = AF_NETLINK, .nl_groups = groups };
     int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, protocol);
 
-    if (fd < 0 || (bind(fd, (const struct sockaddr *)&sa, sizeof(sa)) == 0 &&
-                   setsockopt(fd, SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, &group, sizeof(group)) == 0))
+    if (fd < 0 || bind(fd, (const struct sockaddr *)&sa, sizeof(sa)) == 0)
         return fd;
     close(fd);
     return -1;
@@ -259,8 +282,10 @@ static uv_poll_t *watch_open(struct net *net, int fd, const char *what, uv_poll_
 void net_watch_start(struct net *net)
 {
     sw_timer_start(&net->guard, WATCH_IDLE_MS);
-    net->watch = watch_open(net, watch_socket(NETLINK_NETFILTER, NFNLGRP_NFTABLES), "nftables",
-                            watch_on_readable);
-    net->watch_rules = watch_open(net, watch_socket(NETLINK_ROUTE, RTNLGRP_IPV4_RULE),
-                                  "the routing rules", watch_on_routing_rule);
+    net->watch = watch_open(net, watch_socket(NETLINK_NETFILTER, GROUP_BIT(NFNLGRP_NFTABLES)),
+                            "nftables", watch_on_readable);
+    net->watch_rules = watch_open(
+        net,
+        watch_socket(NETLINK_ROUTE, GROUP_BIT(RTNLGRP_IPV4_RULE) | GROUP_BIT(RTNLGRP_IPV4_NETCONF)),
+        "the routing rules", watch_on_routing);
 }

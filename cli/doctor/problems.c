@@ -49,6 +49,22 @@ const json_t *problem_of_node(const struct judge *j, const json_t *node, const c
     return NULL;
 }
 
+/* True if judge_forwarding() reports @problem, with the commands that fix it. */
+static bool is_forwarding_diagnosed(const json_t *node, const json_t *problem)
+{
+    const json_t *chain;
+    size_t i;
+
+    if (!is_equal(problem, "Kind", "forwarding-blocked"))
+        return false;
+    json_array_foreach(js_get(node, "Facts.Network.Chains"), i, chain)
+    {
+        if (is_equal(chain, "Hook", "forward"))
+            return true;
+    }
+    return js_bool(node, "Facts.Network.ForwardingOff");
+}
+
 /* True if another check reports the same condition, with its cause or its nodes. */
 static bool is_diagnosed(const struct judge *j, const json_t *problem)
 {
@@ -62,7 +78,7 @@ static bool is_diagnosed(const struct judge *j, const json_t *problem)
         return node_is_down(node);
     if (is_equal(problem, "Kind", "node-impaired") || is_equal(problem, "Kind", "node-warning"))
         return js_len(node, "Status.Problems") + js_len(node, "Facts.Problems") > 0;
-    return false;
+    return is_forwarding_diagnosed(node, problem);
 }
 
 /* "A service is in a crash loop". Release with sw_free(). */
@@ -148,7 +164,8 @@ bool judge_reported_problem(struct judge *j, const json_t *node, const json_t *r
         return false;
     js_set_str(problem, "ID", js_str(node, "ID"));
     js_set_str(problem, "Detail", js_str(reported, "Message"));
-    add_known(j, k, problem, node, false);
+    if (!is_forwarding_diagnosed(node, reported))
+        add_known(j, k, problem, node, false);
     return true;
 }
 

@@ -69,6 +69,10 @@ def set_switch_mtu(lab, node, mtu):
     subprocess.run(f"ip -n swl-{lab.name}-sw link set p{node} mtu {mtu}".split(), check=True, timeout=10)
 
 
+def blocked_nodes(lab):
+    return {p["Name"] for p in lab.api("GET", "/problems")["Problems"] if p["Kind"] == "forwarding-blocked"}
+
+
 def test_printed_commands_fix_the_faults(lab):
     wait_report(lab, [])
     follower = next(i for i in (1, 2, 3) if i != lab.leader())
@@ -85,6 +89,7 @@ def test_printed_commands_fix_the_faults(lab):
     lab.clocks.set(4, 30)
     report = wait_report(lab, [("ports", f"node{follower}"), ("firewall", f"node{other}"), ("mtu", f"node{other}"),
                                ("ports", "node4"), ("firewall", "node4"), ("disk", "node4"), ("clocks", "node4")])
+    wait_for("the firewall problems", lambda: blocked_nodes(lab) == {f"node{other}", "node4"}, 90)
 
     for finding in report["Findings"]:
         assert finding["Fixes"] == (finding["Check"] != "disk") and finding["RunOn"] == "node", finding

@@ -11,7 +11,7 @@
  * backend, and neither copes with rules that it did not create.
  *
  * Native nftables tables of other software are never changed. A chain that drops forwarded traffic
- * is only reported in the log. Its rules are read with the nft program; if that is not installed,
+ * is reported as a problem. Its rules are read with the nft program; if that is not installed,
  * only its policy is known. */
 #include <ctype.h>
 #include <errno.h>
@@ -20,6 +20,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "agent/base/problem/problem.h"
 #include "agent/net/kernel/firewall.h"
 #include "agent/net/kernel/kern_priv.h"
 #include "agent/net/model/rules.h"
@@ -29,6 +30,7 @@
 #include "common/io/run.h"
 #include "common/log/log.h"
 
+#define PROBLEM_KIND       "forwarding-blocked"
 #define PROGRAM_TIMEOUT_MS 20000
 #define LISTING_MAX_BYTES  (64u << 20)
 
@@ -88,28 +90,37 @@ static int firewall_list(const char *program, struct sw_buf *out)
     return firewall_run((const char *const[]){ program, "-w", "5", "-S", NULL }, NULL, out);
 }
 
-/* Add or remove swarmd's iptables rules. Return: whether FORWARD now accepts swarmd's
- * interfaces. */
-static bool firewall_iptables(const char *program, bool add, bool replication)
+/* What a forward chain does with container traffic. */
+enum verdict {
+    VERDICT_ACCEPTS,
+    VERDICT_DROPS,
+    VERDICT_NO_IPTABLES, /* iptables is not in use, or cannot parse a table written with nft */
+    VERDICT_UNKNOWN,     /* a program could not be run, for example for lack of processes */
+};
+
+/* Add or remove swarmd's iptables rules. Return: the verdict of FORWARD after adding them. */
+static enum verdict firewall_iptables(const char *program, bool add, bool replication)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf now = SW_BUF_INIT;
     struct firewall_step steps[2 * FIREWALL_STEPS_MAX];
+    int r = firewall_list(program, &now);
+    bool drops;
     size_t n;
-    int r;
 
-    if (firewall_list(program, &now) != 0)
-        return false; /* iptables is not in use, or cannot parse a filter table written with nft */
+    if (r != 0)
+        return r < 0 ? VERDICT_UNKNOWN : VERDICT_NO_IPTABLES;
     n = firewall_plan(sw_buf_str(&now), add, steps);
+    drops = n > 0 && firewall_iptables_may_drop(sw_buf_str(&now), "FORWARD");
     n += firewall_plan_replication(sw_buf_str(&now), add && replication, steps + n);
     if (n == 0)
-        return add;
+        return VERDICT_ACCEPTS;
     r = firewall_change(program, steps, n);
     if (r != 0)
         log_warn("cannot change the iptables rules program=%s status=%d", program, r);
     else
         log_info("rules of the host's firewall %s program=%s rules=%zu", add ? "added" : "removed",
                  program, n);
-    return r == 0 && add;
+    return r != 0 && drops ? VERDICT_DROPS : VERDICT_ACCEPTS;
 }
 
 /* ---- other software's nftables tables -------------------------------------------------------- */
@@ -123,17 +134,18 @@ static bool is_identifier(const char *name)
     return name[0] != '-';
 }
 
-/* Append the rules of the chain @c, or its whole table with the sets. Return: false if nft is not
- * installed or fails. */
-static bool foreign_list(const struct nft_base_chain *c, bool table, struct sw_buf *out)
+/* Append the rules of the chain @c, or its whole table with the sets. Return: 0; > 0 if nft is not
+ * installed or fails; -errno if it could not be run. */
+static int foreign_list(const struct nft_base_chain *c, bool table, struct sw_buf *out)
 {
     const char *nft = first_executable(PLACES("nft"));
     const char *const args[] = { nft,       "list",   table ? "table" : "chain",
                                  c->family, c->table, table ? NULL : c->name,
                                  NULL };
 
-    return nft != NULL && is_identifier(c->table) && is_identifier(c->name) &&
-           firewall_run(args, NULL, out) == 0;
+    if (nft == NULL || !is_identifier(c->table) || !is_identifier(c->name))
+        return 1;
+    return firewall_run(args, NULL, out);
 }
 
 static bool is_own_table(const char *table)
@@ -143,7 +155,7 @@ static bool is_own_table(const char *table)
 }
 
 /* Whether a chain needs no check: no container traffic passes its family, it belongs to swarmd, or it
- * is a FORWARD chain of iptables that has swarmd's rules. */
+ * is a FORWARD chain that was checked with iptables. */
 static bool foreign_is_exempt(const struct kern *k, const char *family, const char *table,
                               const char *chain, const bool iptables[RULES_FAMILIES])
 {
@@ -151,48 +163,71 @@ static bool foreign_is_exempt(const struct kern *k, const char *family, const ch
 
     if (ip6 ? !k->has_ip6_table : strcmp(family, "ip") != 0 && strcmp(family, "inet") != 0)
         return true;
-    if (strcmp(table, "filter") == 0 && strcmp(chain, "FORWARD") == 0)
+    if (strcmp(family, "inet") != 0 && strcmp(table, "filter") == 0 &&
+        strcmp(chain, "FORWARD") == 0)
         return iptables[ip6 ? RULES_IP6 : RULES_IP4];
     return is_own_table(table);
 }
 
 /* A base chain may jump to other chains, so the whole table is searched for swarmd's interface
  * names. */
-static bool foreign_drops(const struct nft_base_chain *c)
+static enum verdict foreign_verdict(const struct nft_base_chain *c)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    int r = c->policy_drop ? 0 : foreign_list(c, false, &text);
 
-    if (!c->policy_drop && !(foreign_list(c, false, &text) && firewall_drops(sw_buf_str(&text))))
-        return false;
+    if (r < 0)
+        return VERDICT_UNKNOWN;
+    if (!c->policy_drop && (r > 0 || !firewall_drops(sw_buf_str(&text))))
+        return VERDICT_ACCEPTS;
     sw_buf_clear(&text);
-    return !foreign_list(c, true, &text) || !firewall_names_our_links(sw_buf_str(&text));
+    r = foreign_list(c, true, &text);
+    if (r < 0)
+        return VERDICT_UNKNOWN;
+    return r == 0 && firewall_names_our_links(sw_buf_str(&text)) ? VERDICT_ACCEPTS : VERDICT_DROPS;
 }
 
 struct foreign_search {
     const struct kern *k;
     const bool *iptables;           /* for each family */
     struct sw_buf *names;           /* the result of foreign_on_chain() */
+    bool incomplete;                /* a verdict is unknown */
     struct firewall_report *report; /* the result of inspect_on_chain() */
 };
+
+static void foreign_record(struct foreign_search *s, enum verdict v, const char *family,
+                           const char *table, const char *chain)
+{
+    s->incomplete |= v == VERDICT_UNKNOWN;
+    if (v == VERDICT_DROPS)
+        sw_buf_printf(s->names, "%s%s %s %s", s->names->len > 0 ? ", " : "", family, table, chain);
+}
 
 /* Collect the names of other software's chains that drop forwarded container traffic. */
 static void foreign_on_chain(void *arg, const struct nft_base_chain *c)
 {
-    const struct foreign_search *s = arg;
+    struct foreign_search *s = arg;
 
     if (strcmp(c->hook, "forward") == 0 &&
-        !foreign_is_exempt(s->k, c->family, c->table, c->name, s->iptables) && foreign_drops(c))
-        sw_buf_printf(s->names, "%s%s %s %s", s->names->len > 0 ? ", " : "", c->family, c->table,
-                      c->name);
+        !foreign_is_exempt(s->k, c->family, c->table, c->name, s->iptables))
+        foreign_record(s, foreign_verdict(c), c->family, c->table, c->name);
 }
 
-static void firewall_foreign(struct kern *k, const bool iptables[RULES_FAMILIES])
+static void firewall_foreign(struct kern *k, const enum verdict iptables[RULES_FAMILIES])
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf found = SW_BUF_INIT;
-    struct foreign_search search = { .k = k, .iptables = iptables, .names = &found };
+    bool checked[RULES_FAMILIES];
+    struct foreign_search search = { .k = k, .iptables = checked, .names = &found };
     struct sw_err err;
 
-    if (nft_base_chains(k->nft, foreign_on_chain, &search, &err) < 0)
+    for (size_t family = 0; family < RULES_FAMILIES; family++) {
+        checked[family] = iptables[family] != VERDICT_NO_IPTABLES;
+        if (family == RULES_IP4 || k->has_ip6_table)
+            foreign_record(&search, iptables[family], family == RULES_IP4 ? "ip" : "ip6", "filter",
+                           "FORWARD");
+    }
+    if (nft_base_chains(k->nft, foreign_on_chain, &search, &err) < 0 ||
+        (search.incomplete && found.len == 0))
         return;
     if (sw_buf_failed(&found) ||
         strcmp(k->foreign != NULL ? k->foreign : "", sw_buf_str(&found)) == 0)
@@ -238,21 +273,48 @@ static void firewall_links(const struct kern *k, bool add)
             kern_firewall_link(n->t->local->link, add);
 }
 
+static bool is_forwarding_off(const struct kern *k)
+{
+    long forwarding = 1;
+
+    (void)ns_sysctl_get("net/ipv4/ip_forward", &forwarding);
+    return forwarding == 0 && k->bridge != 0 && !(k->forwarding.pending & FORWARDING_IP4);
+}
+
+static void report_problem(const struct kern *k)
+{
+    if (is_forwarding_off(k))
+        problem_set(PROBLEM_KIND, 0, PROBLEM_WARNING,
+                    "IP forwarding was turned off: the sysctl net.ipv4.ip_forward must be 1");
+    else if (k->foreign != NULL && k->foreign[0] != '\0')
+        problem_set(PROBLEM_KIND, 0, PROBLEM_WARNING,
+                    "the firewall chain %.150s drops forwarded traffic, and has no rule for the "
+                    "interfaces " KERN_LEG_NAME ", " KERN_EGRESS_PREFIX "* and " KERN_LOCAL_PREFIX
+                    "*",
+                    k->foreign);
+    else
+        problem_clear(PROBLEM_KIND, 0);
+}
+
 void kern_firewall(struct kern *k, bool add)
 {
-    bool passes[RULES_FAMILIES];
+    enum verdict verdicts[RULES_FAMILIES];
 
     for (size_t family = 0; family < RULES_FAMILIES; family++) {
         const char *program = firewall_program(family);
 
-        passes[family] =
-            program != NULL &&
-            firewall_iptables(program, add, family == RULES_IP4 && k->replication.n > 0);
+        verdicts[family] =
+            program == NULL
+                ? VERDICT_NO_IPTABLES
+                : firewall_iptables(program, add, family == RULES_IP4 && k->replication.n > 0);
     }
     firewall_links(k, add);
     if (add) {
-        firewall_foreign(k, passes);
+        firewall_foreign(k, verdicts);
+        report_problem(k);
         overlay_bypass_br_netfilter(k);
+    } else {
+        problem_clear(PROBLEM_KIND, 0);
     }
 }
 
@@ -309,9 +371,10 @@ static bool inspect_chain(const struct kern *k, const struct nft_base_chain *c,
         isupper((unsigned char)c->name[0]) && strcasecmp(c->name, c->hook) == 0)
         return false;
     if (strcmp(c->hook, "forward") == 0)
-        return !foreign_is_exempt(k, c->family, c->table, c->name, none) && foreign_drops(c);
+        return !foreign_is_exempt(k, c->family, c->table, c->name, none) &&
+               foreign_verdict(c) == VERDICT_DROPS;
     return c->policy_drop ||
-           (foreign_list(c, false, &text) && firewall_may_drop(sw_buf_str(&text)));
+           (foreign_list(c, false, &text) == 0 && firewall_may_drop(sw_buf_str(&text)));
 }
 
 static void inspect_on_chain(void *arg, const struct nft_base_chain *c)
@@ -332,11 +395,8 @@ int kern_firewall_inspect(struct kern *k, struct firewall_report *out, struct sw
 {
     bool iptables[RULES_FAMILIES];
     struct foreign_search search = { .k = k, .iptables = iptables, .report = out };
-    long forwarding = 1;
 
-    (void)ns_sysctl_get("net/ipv4/ip_forward", &forwarding);
-    out->forwarding_off =
-        forwarding == 0 && k->bridge != 0 && !(k->forwarding.pending & FORWARDING_IP4);
+    out->forwarding_off = is_forwarding_off(k);
     out->n = 0;
     for (size_t family = 0; family < RULES_FAMILIES; family++)
         iptables[family] = inspect_iptables(k, family, out);
