@@ -62,6 +62,8 @@ static void on_failure(struct proxy_instance *i, const struct sw_err *err)
         if (i->ready && !i->stopping) /* a new process has no socket yet */
             log_warn("HTTPS proxy not updated, retrying: %s", err->msg);
     }
+    if (err->code == -EMFILE || err->code == -ENFILE)
+        i->failing_since_ns = now_ns; /* a new HAProxy would not help */
     /* Without the keys, a process that may still serve is better than an empty one. */
     if (now_ns - i->failing_since_ns > STUCK_NS && !i->stopping && is_complete(i->proxy)) {
         log_error("killing the HTTPS proxy, which cannot be updated: %s", err->msg);
@@ -118,10 +120,15 @@ static void start_job(struct proxy_instance *i, struct proxy_batch batch)
                                      .arg = i,
                                      .what = "update the HTTPS proxy" };
     struct sw_err err;
+    int r;
 
     *j = (struct job){ fcntl(i->proc_fd, F_DUPFD_CLOEXEC, 0), batch };
-    if (sw_work_start(&i->job, i->proxy->o.loop, &ops, &err) < 0) {
+    r = j->proc_fd < 0 ? sw_err_errno(&err, errno, "%s", ops.what)
+                       : sw_work_start(&i->job, i->proxy->o.loop, &ops, &err);
+    if (r < 0) {
         job_free(j);
+        if (r == -EAGAIN)
+            i->failing_since_ns = sw_mono_ns(); /* HAProxy was not asked, so it is not stuck */
         on_failure(i, &err);
     }
 }
