@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * prepare.c - the prepare operation up to the creation of the sandbox: looking up file servers,
  * fetching the image, mounting the volumes of plugins, and getting the owner's in-memory files. */
+#include <linux/oom.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -11,6 +12,7 @@
 #include "agent/volume/need.h"
 #include "agent/volume/volume.h"
 #include "common/base/alloc.h"
+#include "common/base/parse.h"
 #include "common/io/file.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
@@ -56,6 +58,25 @@ static int save_record(struct ctr *ctr, const char *image_id, struct sw_err *err
     return ctr->ops->creating != NULL ? ctr->ops->creating(ctr->arg, ctr->id, image_id, err) : 0;
 }
 
+/* The OOM killer chooses build steps first and the HTTPS proxy last. The proxy keeps the score of swarmd,
+ * which unlike lowering it needs no privilege, and so cannot keep it from starting. */
+static void set_default_oom_score(const Swarm__V1__ContainerConfig *config,
+                                  struct container_spec *c)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf own = SW_BUF_INIT;
+    struct sw_err ignored;
+
+    if (strcmp(config->owner, "build") == 0) {
+        c->oom_score_adj = OOM_SCORE_ADJ_MAX;
+        c->oom_score_adj_set = true;
+    } else if (config->https_proxy &&
+               sw_file_read("/proc/self/oom_score_adj", 16, &own, &ignored) == 0 &&
+               sw_buf_str(&own)[0] == '-') {
+        c->oom_score_adj = -(int)sw_uint_or(sw_buf_str(&own) + 1, 0);
+        c->oom_score_adj_set = true;
+    }
+}
+
 static int create_sandbox(struct ctr *ctr, const struct spec *spec,
                           const struct image_config *image, const char *bundle, struct sw_err *err)
 {
@@ -71,6 +92,8 @@ static int create_sandbox(struct ctr *ctr, const struct spec *spec,
     int r;
 
     c.log_attrs = log_attrs;
+    if (!c.oom_score_adj_set)
+        set_default_oom_score(ctr_spec(ctr), &c);
     if (ctr_join_namespaces(ctr, &c, err) < 0)
         return err->code;
     if (ctr->holds_files)
