@@ -36,6 +36,12 @@ struct ctr_plugins {
     unsigned blocked_s;       /* for how long that has not changed */
 };
 
+struct ctr_oom {
+    uint64_t kills;  /* in the current run, at the last check */
+    bool counted;    /* false from adoption to the first check, whose kills may be of any age */
+    int64_t last_ns; /* monotonic time at which the latest kill was noticed; 0: none */
+};
+
 struct ctr {
     struct sw_list link; /* ctr_table.list */
     struct ctr_table *table;
@@ -65,9 +71,11 @@ struct ctr {
     struct sw_timer stop_delay;  /* sends the stop request after draining, or retries it */
     int64_t delayed_ns; /* monotonic time since which the stop signal is delayed; 0: it is not */
     bool draining;      /* see ctr_set_draining() */
+    bool pids_unrestricted; /* it is known to have no limit from process_limit_restrict() */
     int pid;
     int64_t created_ns, started_ns, finished_ns;
     struct container_exit exit;
+    struct ctr_oom oom;
     struct ctr_plugins plugins;
     struct ctr_fetch *fetch;             /* the image fetch in progress, or NULL */
     struct servers *servers;             /* NULL if no volume names a file server */
@@ -96,6 +104,7 @@ struct ctr_table {
     struct sw_map by_id;         /* the containers that have an id */
     struct sw_strs held_volumes; /* see volume_hold.h */
     struct ctr_probe_counts probe_counts;
+    uint64_t kernel_oom_kills; /* in /proc/vmstat, at the last check */
     struct adoption *adoption; /* set while ctr_table_start() is in progress */
 };
 

@@ -6,7 +6,10 @@
  * killed with its process group and counts as a failure. Probing continues while the container is
  * unhealthy, and one success makes it healthy again. A paused container is not probed. A probe
  * that a pause has interrupted is not counted if it fails, and a pause extends start_period.
+ * Nor is a probe counted if swarmd has no descriptors for it, or if it fails while others use all
+ * processes of the node. Its error cannot tell that, because it may start and then fail to fork.
  * Source: moby daemon/health.go. */
+#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -14,6 +17,7 @@
 #include "agent/container/ctr_priv.h"
 #include "agent/container/spec/probe.h"
 #include "agent/sandbox/pause_hold.h"
+#include "agent/sandbox/process_limit.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/text.h"
@@ -155,7 +159,7 @@ static void probe_over(struct ctr_health *h, bool ok)
     if (h->ctr->container == NULL || container_state(h->ctr->container) == CONTAINER_DEAD)
         return; /* ended with its container, which tells that itself in a moment */
     ok = ok && !h->timed_out;
-    if (!ok && paused_ns(h) != h->paused_ns)
+    if (!ok && (paused_ns(h) != h->paused_ns || process_limit_reached_by_others(h->ctr->container)))
         schedule(h);
     else
         update_status(h, ok);
@@ -238,7 +242,10 @@ static void on_next(void *arg)
     if (container_exec(&h->exec, h->ctr->container, &o, &e, &err) < 0) {
         h->exec = NULL;
         record_result(h, -1, err.msg);
-        update_status(h, false);
+        if (err.code == -EMFILE || err.code == -ENFILE)
+            schedule(h);
+        else
+            update_status(h, false);
         return;
     }
     start_timeout(h);

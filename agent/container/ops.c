@@ -192,6 +192,8 @@ static void on_started(struct container *c, pid_t pid, int64_t started_ns, void 
         ctr_enable_restart(ctr);
     ctr_save_run(ctr); /* second, so that a recorded run is always subject to the restart policy */
     ctr_emit_action(ctr, "start");
+    ctr->pids_unrestricted = true;
+    ctr->oom = (struct ctr_oom){ .counted = true, .last_ns = ctr->oom.last_ns };
     ctr_health_start(ctr);
     ctr_log_forward_start(ctr);
     ctr_complete(ctr, NULL);
@@ -202,6 +204,13 @@ static void stop_timers(struct ctr *ctr)
     ctr_health_stop(ctr);
     sw_timer_stop(&ctr->stop_delay);
     ctr->delayed_ns = 0;
+}
+
+/* exit.oom_killed is also set by a kill that the container survived long ago. */
+static bool has_unreported_oom_kill(const struct ctr *ctr)
+{
+    return ctr->exit.oom_killed && ((ctr->oom.counted && ctr->oom.kills == 0) ||
+                                    (ctr->exit.code == 128 + SIGKILL && !ctr->stopping));
 }
 
 static void on_exited(struct container *c, const struct container_exit *exit, void *data)
@@ -221,6 +230,8 @@ static void on_exited(struct container *c, const struct container_exit *exit, vo
         return;
     }
     stop_timers(ctr);
+    if (has_unreported_oom_kill(ctr))
+        ctr->oom.last_ns = sw_mono_ns();
     ctr_emit_die(ctr);
     ctr_detach(ctr);
     if (ctr->stopping && exit->started)

@@ -798,6 +798,7 @@ static void build_health(struct agent *a)
                                       .state_dir = a->o.state_dir,
                                       .policy = a->o.policy,
                                       .host = a->host,
+                                      .containers = a->ctr_table,
                                       .db = ctr_table_db(a->ctr_table),
                                       .volumes = a->volumes,
                                       .worker = a->worker,

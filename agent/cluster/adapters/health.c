@@ -13,6 +13,7 @@
 #include "agent/base/problem/problem.h"
 #include "agent/cluster/adapters/volume_options.h"
 #include "agent/container/db.h"
+#include "agent/container/monitor/exhaustion.h"
 #include "agent/container/policy.h"
 #include "agent/sandbox/container.h"
 #include "agent/volume/volume.h"
@@ -104,6 +105,7 @@ static void check(struct health *h)
     disk_monitor_check(h->disks);
     check_policy(h);
     check_runtime(h);
+    ctr_table_check_exhaustion(h->o.containers);
     if (h->o.worker != NULL)
         volume_options_review(h->o.worker, h->o.volumes);
 }

@@ -3,14 +3,15 @@
  * problems (agent/base/problem) has changed.
  *
  * The checks cover the state directory, free disk space (agent/base/disk), the node's database, the
- * container runtime, the policy file and the supply of file descriptors. agent/net reports the
- * problems of networks itself. */
+ * container runtime, the policy file and the supply of file descriptors, processes and memory.
+ * agent/net reports the problems of networks itself. */
 #ifndef SWARM_AGENT_CLUSTER_ADAPTERS_HEALTH_H
 #define SWARM_AGENT_CLUSTER_ADAPTERS_HEALTH_H
 
 #include "common/base/err.h"
 
 struct container_host;
+struct ctr_table;
 struct disk_monitor;
 struct health; /* opaque */
 struct sqlite3;
@@ -23,6 +24,7 @@ struct health_options { /* all borrowed */
     const char *state_dir;
     const char *policy; /* path; may be NULL */
     struct container_host *host;
+    struct ctr_table *containers;
     struct sqlite3 *db;
     const struct volumes *volumes;
     struct worker *worker; /* may be NULL */

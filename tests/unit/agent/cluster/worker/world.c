@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 
 #include "agent/sandbox/pause_hold.h"
+#include "agent/sandbox/process_limit.h"
 #include "agent/volume/volume.h"
 #include "common/io/file.h"
 #include "common/io/remove.h"
@@ -348,6 +349,12 @@ static void report_adopted(struct container *c)
 }
 
 /* ---- health checks --------------------------------------------------------------------------- */
+
+bool process_limit_reached_by_others(const struct container *c)
+{
+    (void)c;
+    return false;
+}
 
 int container_exec(struct container_exec **out, struct container *c,
                    const struct container_exec_options *opts,

@@ -14,12 +14,14 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include <cmocka.h>
 
 #include "agent/sandbox/container.h"
 #include "agent/sandbox/core/cgroup.h"
+#include "agent/sandbox/process_limit.h"
 #include "common/io/remove.h"
 
 #define ID "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
@@ -579,6 +581,65 @@ static void the_device_program_decides(void **state)
     assert_int_equal(cgroup_remove(&cg), 0);
 }
 
+static void require_xattrs(const struct fake *f)
+{
+    if (setxattr(f->root, "user.test", "1", 1, 0) < 0)
+        skip(); /* /tmp has no extended attributes */
+}
+
+static void reserve_follows_the_kernel_and_keeps_an_administrators_limit(void **state)
+{
+    struct fake *f = *state;
+    struct cgroup parent = f->cg;
+
+    require_xattrs(f);
+    parent.id[0] = '\0';
+    put(f->root, "swarm/pids.max", "max\n");
+    process_limit_reserve(&parent, 7000);
+    expect(f, "swarm", "pids.max", "6300");
+    process_limit_reserve(&parent, 104096);
+    expect(f, "swarm", "pids.max", "100000");
+    put(f->root, "pids.max", "2000\n");
+    process_limit_reserve(&parent, 104096);
+    expect(f, "swarm", "pids.max", "1800");
+    put(f->root, "swarm/pids.max", "1999");
+    process_limit_reserve(&parent, 104096);
+    expect(f, "swarm", "pids.max", "1999");
+}
+
+static void nearest_process_limit_has_the_fewest_free(void **state)
+{
+    struct fake *f = *state;
+
+    put(f->root, "swarm/pids.max", "100\n");
+    put(f->root, "swarm/pids.current", "50\n");
+    assert_int_equal(process_limit_nearest(&f->cg, (struct process_usage){ 900, 1000 }).limit, 100);
+    assert_int_equal(process_limit_nearest(&f->cg, (struct process_usage){ 990, 1000 }).limit,
+                     1000);
+    put(f->root, "pids.max", "200\n");
+    put(f->root, "pids.current", "201\n");
+    assert_int_equal(process_limit_nearest(&f->cg, (struct process_usage){ 990, 1000 }).limit, 200);
+}
+
+static void container_is_restricted_only_while_it_has_most_processes(void **state)
+{
+    struct fake *f = *state;
+
+    require_xattrs(f);
+    put(f->root, "swarm/pids.max", "100\n");
+    put(f->root, "swarm/pids.current", "90\n");
+    put(f->root, "swarm/" ID "/pids.max", "max");
+    put(f->root, "swarm/" ID "/pids.current", "75\n");
+    assert_true(process_limit_restrict(&f->cg));
+    expect(f, "swarm/" ID, "pids.max", "80");
+    put(f->root, "swarm/" ID "/pids.current", "74\n");
+    assert_false(process_limit_restrict(&f->cg));
+    expect(f, "swarm/" ID, "pids.max", "max");
+    put(f->root, "swarm/" ID "/pids.max", "80");
+    assert_false(process_limit_restrict(&f->cg));
+    expect(f, "swarm/" ID, "pids.max", "80");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -603,6 +664,13 @@ int main(void)
                                         fake_teardown),
         cmocka_unit_test_setup_teardown(pid_that_has_left_the_cgroup_is_not_killed, fake_setup,
                                         fake_teardown),
+        cmocka_unit_test_setup_teardown(
+            reserve_follows_the_kernel_and_keeps_an_administrators_limit, fake_setup,
+            fake_teardown),
+        cmocka_unit_test_setup_teardown(nearest_process_limit_has_the_fewest_free, fake_setup,
+                                        fake_teardown),
+        cmocka_unit_test_setup_teardown(container_is_restricted_only_while_it_has_most_processes,
+                                        fake_setup, fake_teardown),
         cmocka_unit_test(no_control_groups_is_an_error),
         cmocka_unit_test(a_left_over_group_is_made_anew),
         cmocka_unit_test(groups_inside_are_removed_too),
