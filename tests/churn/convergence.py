@@ -67,7 +67,10 @@ def check_nodes(c, now):
         yield f"the cluster has {len(now.nodes)} nodes"
     for n in now.nodes:
         reachability = (n.get("ManagerStatus") or {}).get("Reachability", "reachable")
-        if (n["Status"]["State"], reachability) != ("ready", "reachable") or n["Status"].get("Problems"):
+        # failing_service() exceeds a memory limit on purpose.
+        problems = [p for p in n["Status"].get("Problems", [])
+                    if p["Kind"] != "oom-kill" or " failing" not in p["Message"]]
+        if (n["Status"]["State"], reachability) != ("ready", "reachable") or problems:
             yield f"node {n['ID']}: {n['Status']}, {reachability}"
     if c.get("/swarm").get("RootRotationInProgress"):
         yield "the root CA is still being rotated"
