@@ -29,6 +29,7 @@ enum finding_state replicas_accept(struct replicas *r, const json_t *verdict, in
         r->suspect =
             ready || lacks_data ? NULL : json_incref(task != NULL ? task : js_get(verdict, "Task"));
     }
+    r->version = js_int(verdict, "Version.Index");
     r->uptime_ns = js_get(verdict, "Uptime") != NULL ? js_int(verdict, "Uptime") : INT64_MAX;
     /* The other failures may end when the orchestrator acts, a moment after a request. */
     if (finding_lasts(&r->failed_ns, failed, now_ns, FINDING_SETTLE_NS) || lacks_data ||
@@ -36,6 +37,11 @@ enum finding_state replicas_accept(struct replicas *r, const json_t *verdict, in
         return finding_set(out, FINDING_FAILED, "%s", js_str(verdict, "Reason"));
     return finding_set(out, ready ? FINDING_READY : FINDING_PENDING, "%s",
                        failed ? "a task has failed" : js_str(verdict, "Reason"));
+}
+
+bool replicas_match(const struct replicas *r, const json_t *service)
+{
+    return r->version == 0 || r->version == js_int(service, "Version.Index");
 }
 
 /* ---- for a leader without verdicts ----------------------------------------------------------- */

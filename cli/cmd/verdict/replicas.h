@@ -20,6 +20,7 @@ struct replicas { /* initialize with zeros, and release with replicas_fini() */
     json_t *earlier;  /* replica -> the number of its failures shortly before that */
     bool suspect_has_failed;
     int64_t failed_ns;
+    int64_t version; /* of the service in the leader's last verdict; 0 without one */
 };
 
 struct replicas_input { /* all borrowed */
@@ -37,6 +38,8 @@ struct replicas_input { /* all borrowed */
 /** replicas_accept() - @verdict is a borrowed response of GET /services/{id}/verdict. */
 enum finding_state replicas_accept(struct replicas *r, const json_t *verdict, int64_t now_ns,
                                    struct finding *out);
+/** replicas_match() - false if the last result is for another version of @service. */
+bool replicas_match(const struct replicas *r, const json_t *service);
 enum finding_state replicas_judge(struct replicas *r, const struct replicas_input *in,
                                   struct finding *out);
 void replicas_fini(struct replicas *r);

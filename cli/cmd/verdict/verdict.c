@@ -194,9 +194,13 @@ static int examine(struct cli *cli, struct awaited *a, json_t **nodes, struct sw
     a->finding.state = FINDING_PENDING;
     if (examine_tasks(cli, a, service, nodes, &a->finding, err) < 0)
         return err->code;
-    if (a->finding.state != FINDING_READY || !routes_are_requested(service))
-        return 0;
-    return examine_routes(cli, a, service, err);
+    if (a->finding.state == FINDING_READY && routes_are_requested(service) &&
+        examine_routes(cli, a, service, err) < 0)
+        return err->code;
+    /* It may have been rolled back or stopped between the requests. The next poll shows that. */
+    if (a->finding.state == FINDING_READY && !replicas_match(&a->replicas, service))
+        a->finding.state = FINDING_PENDING;
+    return 0;
 }
 
 void verdict_expect(struct verdict *v, struct cli *cli, const struct args *args,

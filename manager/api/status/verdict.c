@@ -25,6 +25,7 @@ struct request {
     struct sw_verdict verdict;
     struct sw_map slots; /* a set */
     int64_t since_ms;    /* 0 without that parameter */
+    uint64_t version;    /* of the service */
 };
 
 /* A change of the placement keeps the tasks that satisfy it, and an update replaces the others. */
@@ -104,7 +105,7 @@ static json_t *task_object(const struct api *a, const struct view_task *t)
     return json_loads(sw_buf_str(&text), 0, NULL);
 }
 
-static json_t *verdict_json(const struct api *a, const struct sw_verdict *v)
+static json_t *verdict_json(const struct api *a, const struct sw_verdict *v, uint64_t version)
 {
     static const char *const node_states[] = { "unknown", "down", "ready", "disconnected" };
     SW_CLEANUP(sw_buf_fini) struct sw_buf reason = SW_BUF_INIT;
@@ -123,6 +124,7 @@ static json_t *verdict_json(const struct api *a, const struct sw_verdict *v)
                   has_failed ? "failed" : sw_verdict_name(v->state), "Cause",
                   has_failed ? sw_verdict_name(v->state) : NULL, "Task", task, "FailedTask",
                   task_object(a, view_task(a->view, v->failed)));
+    json_object_set_new(j, "Version", json_pack("{s:I}", "Index", (json_int_t)version));
     status_set_text(j, "Reason", sw_buf_str(&reason));
     if (v->uptime_ns != INT64_MAX)
         state_put_int(j, "Uptime", v->uptime_ns);
@@ -143,7 +145,7 @@ static int step(struct api_list *l, struct sw_err *err)
     if (t == NULL) {
         /* A client that waits has a timeout of its own, and may have removed the cause of an outage. */
         sw_verdict_finish(&r->verdict, r->since_ms == 0 ? sw_now_ns() / SW_NS_PER_MS : 0);
-        api_list_dump(l, verdict_json(l->a, &r->verdict));
+        api_list_dump(l, verdict_json(l->a, &r->verdict, r->version));
         sw_buf_putc(&l->out, '\n');
         return API_LIST_END;
     }
@@ -192,6 +194,7 @@ void api_on_verdict(struct http_request *req, void *arg)
     if (r == NULL)
         return;
     r->verdict.service = verdict_input_service(s->s);
+    r->version = s->s->meta->version;
     if (read_query(r, req, &err) < 0) {
         api_list_fail(&r->list, &err);
         return;

@@ -107,6 +107,20 @@ static enum finding_state after(struct fixture *f, int seconds)
 
 /* ---- tasks ----------------------------------------------------------------------------------- */
 
+static void verdict_applies_only_to_its_version_of_the_service(void **state)
+{
+    json_auto_t *verdict = parse("{'State':'ready','Version':{'Index':8}}");
+    struct fixture *f = *state;
+
+    set(f, "Version", "{'Index':8}");
+    (void)replicas_accept(&f->replicas, verdict, f->now_ns, &f->finding);
+    assert_true(replicas_match(&f->replicas, f->service));
+    set(f, "Version", "{'Index':7}");
+    assert_false(replicas_match(&f->replicas, f->service));
+    (void)after(f, 0); /* with an earlier leader */
+    assert_true(replicas_match(&f->replicas, f->service));
+}
+
 static void new_task_must_last_for_the_monitoring_period(void **state)
 {
     struct fixture *f = *state;
@@ -392,6 +406,7 @@ int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
+        T(verdict_applies_only_to_its_version_of_the_service),
         T(new_task_must_last_for_the_monitoring_period),
         T(task_that_has_long_been_running_is_ready_at_once),
         T(earlier_crash_loop_needs_a_longer_run_and_is_no_failure),
