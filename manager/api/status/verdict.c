@@ -19,6 +19,9 @@
 #include "manager/view/spec_compare.h"
 #include "manager/volume/policy.h"
 
+/* A client takes "since" from its first read of the service, which may already follow a rollback. */
+#define RECENT_MARGIN_MS 1000
+
 struct request {
     struct api_list list;
     struct view_cursor tasks;
@@ -83,7 +86,7 @@ static void add_task(struct request *r, const struct view_task *t)
 
     in.is_outdated = is_outdated(r, t, in.phase == SW_PHASE_FAILED);
     in.is_without_data = is_without_data(r, t);
-    in.is_recent = state_task_ms(t->t) >= r->since_ms;
+    in.is_recent = state_task_ms(t->t) >= r->since_ms - RECENT_MARGIN_MS;
     /* running_ns is kept across a reboot. It is in the future if the clock has been set back. */
     if (in.phase == SW_PHASE_RUNNING)
         in.uptime_ns = llabs(

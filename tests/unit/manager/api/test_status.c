@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * GET /status. */
+ * GET /status, and the verdict on a service. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -11,9 +11,11 @@
 
 #include "common/base/alloc.h"
 #include "common/base/level.h"
+#include "common/base/time.h"
 #include "common/rules/label.h"
 #include "manager/api/api.h"
 #include "manager/backup/scheduled/policy/status.h"
+#include "manager/status/problems/monitor.h"
 #include "manager/volume/node_mounts.h"
 #include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
@@ -25,6 +27,7 @@ static struct {
     uv_loop_t loop;
     struct http_router *router;
     struct api *api;
+    struct problem_monitor *problems;
     bool has_no_leader;
     const char *reachability[6]; /* by Raft ID */
     Swarm__V1__NodeUsage usage;  /* of every node */
@@ -59,17 +62,18 @@ static const Swarm__V1__NodeUsage *node_usage(void *arg, uint64_t node)
 static int setup(void **state)
 {
     const struct http_router_options ro = { .engine = true };
-    const struct api_options o = { .loop = &t.loop,
-                                   .control = &f.c,
-                                   .is_leader = leads,
-                                   .has_leader = leads,
-                                   .leader = leader,
-                                   .node_usage = node_usage,
-                                   .reachability = reachability };
+    struct api_options o = { .loop = &t.loop,
+                             .control = &f.c,
+                             .is_leader = leads,
+                             .has_leader = leads,
+                             .leader = leader,
+                             .node_usage = node_usage,
+                             .reachability = reachability };
     struct sw_err err;
 
     memset(&t, 0, sizeof(t));
     (void)fake_setup(state);
+    o.problems = t.problems = problem_monitor_new(f.m.view);
     assert_int_equal(uv_loop_init(&t.loop), 0);
     assert_int_equal(http_router_new(&t.router, &ro, &err), 0);
     assert_int_equal(api_new(&t.api, &o, &err), 0);
@@ -84,20 +88,26 @@ static int teardown(void **state)
     (void)uv_run(&t.loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&t.loop), 0);
     http_router_free(t.router);
+    problem_monitor_free(t.problems);
     return fake_teardown(state);
 }
 
-static void ask(void)
+static void get(const char *target)
 {
     struct answer a;
 
-    answer_ask(&a, t.router, "GET", "/status", NULL);
+    answer_ask(&a, t.router, "GET", target, NULL);
     for (t.turns = 0; a.req != NULL && t.turns < 1000; t.turns++)
         (void)uv_run(&t.loop, UV_RUN_NOWAIT);
     json_decref(t.status);
     t.status = json_loads(sw_buf_str(&a.body), JSON_REJECT_DUPLICATES, NULL);
     assert_non_null(t.status);
     answer_is(&a, 200, "");
+}
+
+static void ask(void)
+{
+    get("/status");
 }
 
 static void remove_ids(json_t *value)
@@ -250,6 +260,33 @@ static void completed_replica_without_further_attempts_is_as_specified(void **st
     }
     model_run(&f.m);
     expect("Services", "{'Converged':1,'Jobs':0,'Stopped':0,'Total':1,'Unconverged':[]}");
+}
+
+static void get_verdict(int64_t since_ns)
+{
+    char since[SW_RFC3339_MAX], target[128];
+
+    sw_rfc3339(since_ns, since);
+    (void)snprintf(target, sizeof(target), "/services/web/verdict?since=%s", since);
+    get(target);
+}
+
+static void verdict_has_the_version_and_a_task_that_failed_just_before_the_wait(void **state)
+{
+    uint64_t key;
+
+    (void)state;
+    (void)add_node("node1", 1);
+    key = model_create(&f.m, VIEW_SERVICE, build_service("web", 1));
+    model_run(&f.m);
+    model_report(&f.m, model_in_slot(&f.m, key, 1), TASK_STATE(FAILED));
+    get_verdict(f.m.now_ns + MODEL_MS(500));
+    assert_non_null(json_object_get(t.status, "FailedTask"));
+    assert_int_equal(
+        json_integer_value(json_object_get(json_object_get(t.status, "Version"), "Index")),
+        view_service(f.m.view, key)->s->meta->version);
+    get_verdict(f.m.now_ns + MODEL_S(2));
+    assert_null(json_object_get(t.status, "FailedTask"));
 }
 
 static void services_with_a_local_volume_and_no_lost_volume_setting_are_counted(void **state)
@@ -454,6 +491,7 @@ int main(void)
         TEST(only_services_that_are_not_as_specified_are_listed),
         TEST(replica_that_has_completed_for_good_is_as_specified),
         TEST(completed_replica_without_further_attempts_is_as_specified),
+        TEST(verdict_has_the_version_and_a_task_that_failed_just_before_the_wait),
         TEST(services_with_a_local_volume_and_no_lost_volume_setting_are_counted),
         TEST(many_tasks_are_counted_over_several_turns),
         TEST(each_volume_is_listed_with_what_protects_it),
