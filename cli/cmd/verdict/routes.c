@@ -29,12 +29,13 @@ bool routes_are_requested(const json_t *service)
     return false;
 }
 
-/* A route that cannot renew its certificate works until that expires. */
+/* A route that cannot renew its certificate works until that expires. After failed requests, only
+ * further ones can show that it works again, and none may come. */
 static bool works(const json_t *service, const json_t *route)
 {
     if (js_bool(route, "TLS") && cmd_time(route, "ExpiresAt") <= cmd_time(service, "UpdatedAt"))
         return false;
-    return has_cause(route, "") || has_cause(route, "certificate");
+    return has_cause(route, "") || has_cause(route, "certificate") || has_cause(route, "requests");
 }
 
 /* True if only a user can correct it. */
@@ -70,7 +71,7 @@ enum finding_state routes_judge(int64_t *refused_ns, const struct routes_input *
     const json_t *proxy = find_updating_proxy(in->https);
     const json_t *failing = NULL;
     const json_t *route;
-    size_t i, n = 0;
+    size_t i, n = 0, unproven = 0;
 
     json_array_foreach(in->routes, i, route)
     {
@@ -78,10 +79,8 @@ enum finding_state routes_judge(int64_t *refused_ns, const struct routes_input *
         if (strcmp(js_str(route, "ServiceID"), js_str(in->service, "ID")) != 0 ||
             (is_scaled_to_zero(in->service) && js_get(route, "Redirect") == NULL))
             continue;
-        /* Only further requests can show that it works again, and none may come. */
-        if (has_cause(route, "requests"))
-            continue;
         n++;
+        unproven += has_cause(route, "requests");
         if (!works(in->service, route) && !is_refused(failing))
             failing = route;
     }
@@ -102,5 +101,6 @@ enum finding_state routes_judge(int64_t *refused_ns, const struct routes_input *
                            js_str(proxy, "Hostname"));
     if (n > 0 && in->unchanged_ns < REPORT_NS)
         return finding_set(out, FINDING_PENDING, "verifying that the proxies reach the tasks");
+    n -= unproven;
     return finding_set(out, FINDING_READY, "%zu route%s working", n, n == 1 ? "" : "s");
 }

@@ -371,6 +371,15 @@ static void route_needs_a_valid_certificate_and_time_for_the_probes(void **state
         FINDING_READY);
 }
 
+static void route_with_failed_requests_still_needs_the_other_checks(void **state)
+{
+    struct fixture *f = *state;
+
+    assert_int_equal(judge_route(f, 9, "{'Cause':'requests'}"), FINDING_PENDING);
+    assert_int_equal(judge_route(f, 10, "{'Cause':'requests','TLS':true}"), FINDING_PENDING);
+    assert_int_equal(judge_route(f, 10, "{'Cause':'requests'}"), FINDING_READY);
+}
+
 static void conflict_fails_only_if_it_lasts(void **state)
 {
     struct fixture *f = *state;
@@ -424,6 +433,7 @@ int main(void)
         T(change_before_the_first_read_overtakes),
         T(without_a_history_any_change_but_autoscaling_overtakes),
         T(route_needs_a_valid_certificate_and_time_for_the_probes),
+        T(route_with_failed_requests_still_needs_the_other_checks),
         T(conflict_fails_only_if_it_lasts),
         cmocka_unit_test(lasting_reason_that_does_not_fit_the_terminal_is_printed_once_in_full),
     };
