@@ -12,6 +12,7 @@
 #define STATE(x) SWARM__V1__TASK_STATE__TASK_##x
 
 struct outage {
+    uint64_t task; /* the key of the one that began it */
     int64_t since_ms;
     bool has_failed; /* a task has, so the next one is no first start */
 };
@@ -45,6 +46,10 @@ void outages_note(struct failures *f, const struct view_service *s, const Swarm_
     if (mode_is_job(s->s->spec) || status_state(t) == STATE(ORPHANED) ||
         (before != NULL && status_ended(before)))
         return;
+    /* A follower recounts only once it is asked, and has noted the newer tasks by then. */
+    o = replicas != NULL ? sw_map_get(replicas, id) : NULL;
+    if (before == NULL && o != NULL && t->meta->key < o->task)
+        return;
     /* A task that replaces none is the first of a new slot, or of a node that has returned. */
     if (replicas != NULL && (has_run(t) || (before == NULL && t->replaces == 0)))
         sw_free(sw_map_del(replicas, id));
@@ -59,6 +64,7 @@ void outages_note(struct failures *f, const struct view_service *s, const Swarm_
     o = sw_map_get(replicas, id);
     if (o == NULL) {
         o = sw_calloc(1, sizeof(*o));
+        o->task = t->meta->key;
         o->since_ms = expected_ms(f, t);
         sw_map_set(replicas, id, o);
     }

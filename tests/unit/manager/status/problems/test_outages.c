@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "manager/status/problems/verdict/outages.h"
 #include "manager/view/rollout.h"
 #include "proto/pb.h"
 #include "tests/unit/manager/status/problems/outlets.h"
@@ -55,6 +56,24 @@ static void failed_starts_are_an_error_after_10_minutes_and_a_restart_of_the_lea
     world.nodes_obey = true;
     outlets_pass(100);
     assert_int_equal(outlets_showing("service-down"), 0);
+}
+
+static void late_recount_of_a_follower_keeps_the_start_of_an_outage(void **state)
+{
+    struct sw_verdict_task in = { 0 };
+    struct problem_monitor *follower;
+
+    (void)state;
+    create(build_service("web", 1), true);
+    follower = problem_monitor_new(world.m.view);
+    world.nodes_obey = false;
+    report(TASK_STATE(FAILED), 300);
+    report(TASK_STATE(FAILED), 10);
+    assert_false(problem_monitor_recount(follower));
+    outages_set_times(problem_monitor_failures(follower),
+                      view_task(world.m.view, model_in_slot(&world.m, service, 1)), &in);
+    problem_monitor_free(follower);
+    assert_in_range(world.m.now_ns / MODEL_MS(1) - in.unavailable_ms, 300000, 320000);
 }
 
 static void deploys_that_delete_the_waiting_task_do_not_hide_an_outage(void **state)
@@ -180,6 +199,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(failed_starts_are_an_error_after_10_minutes_and_a_restart_of_the_leader),
+        TEST(late_recount_of_a_follower_keeps_the_start_of_an_outage),
         TEST(deploys_that_delete_the_waiting_task_do_not_hide_an_outage),
         TEST(task_that_is_lost_and_not_replaced_is_an_outage),
         TEST(slow_failures_are_one_crash_loop),
