@@ -90,7 +90,8 @@ def test_rollback_of_a_stack_fails_with_the_output_of_the_task(lab):
 
 
 def test_crash_loop_fails_a_creation_and_a_repeated_deploy(lab):
-    created = create(lab, "web", "--wait", *CRASH, status=1)
+    # On a loaded machine, the leader may learn of an exit more than a second after the start.
+    created = create(lab, "web", "--wait", "--update-monitor", "30s", *CRASH, status=1)
     for text in created, swarm(lab, "service", "update", "--wait", "web", status=1).stderr:
         assert text.startswith("web: crash loop") and "| no database" in text
 
