@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/sandbox/process_limit.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <string.h>
 #include <sys/xattr.h>
@@ -76,23 +77,40 @@ struct process_usage process_limit_nearest(const struct cgroup *cg, struct proce
     }
 }
 
-/* A limit that was not set by this function is kept. @wanted: UINT64_MAX for none. */
-static void set_limit(const struct cgroup *cg, uint64_t wanted)
+/* The attribute has both values during the change, in case the write fails or swarmd is killed. */
+static bool replace_limit(const struct cgroup *cg, const char *dir, uint64_t old, uint64_t wanted)
 {
-    const uint64_t current = limit_of(cg);
-    uint64_t written = UINT64_MAX;
-    char dir[CGROUP_PATH_MAX];
+    const uint64_t both[] = { wanted, old };
+    int r;
 
+    if (setxattr(dir, WRITTEN_XATTR, both, sizeof(both), 0) < 0)
+        return false;
+    r = wanted == UINT64_MAX ? cgroup_write(cg, CGROUP_PIDS, "pids.max", "max")
+                             : cgroup_writef(cg, CGROUP_PIDS, "pids.max", "%" PRIu64, wanted);
+    if (r == 0)
+        (void)setxattr(dir, WRITTEN_XATTR, &wanted, sizeof(wanted), 0);
+    return r == 0;
+}
+
+/* A limit that was not set by this function is kept. @wanted: UINT64_MAX for none.
+ * Return: false if it has to be tried again. */
+static bool set_limit(const struct cgroup *cg, uint64_t wanted)
+{
+    uint64_t written[] = { UINT64_MAX, UINT64_MAX };
+    char dir[CGROUP_PATH_MAX];
+    char text[32];
+    const ssize_t n = cgroup_read(cg, CGROUP_PIDS, "pids.max", text, sizeof(text));
+    uint64_t current;
+
+    if (n < 0)
+        return n == -ENOENT;
+    current = sw_uint_or(text, UINT64_MAX);
     if (current == wanted || cgroup_dir(cg, CGROUP_PIDS, dir) < 0)
-        return;
-    (void)getxattr(dir, WRITTEN_XATTR, &written, sizeof(written));
-    if ((current != UINT64_MAX && current != written) ||
-        setxattr(dir, WRITTEN_XATTR, &wanted, sizeof(wanted), 0) < 0)
-        return;
-    if (wanted == UINT64_MAX)
-        (void)cgroup_write(cg, CGROUP_PIDS, "pids.max", "max");
-    else
-        (void)cgroup_writef(cg, CGROUP_PIDS, "pids.max", "%" PRIu64, wanted);
+        return true;
+    (void)getxattr(dir, WRITTEN_XATTR, written, sizeof(written));
+    if (current != UINT64_MAX && current != written[0] && current != written[1])
+        return true;
+    return replace_limit(cg, dir, current, wanted);
 }
 
 void process_limit_reserve(const struct cgroup *parent, uint64_t kernel_limit)
@@ -105,7 +123,7 @@ void process_limit_reserve(const struct cgroup *parent, uint64_t kernel_limit)
     root.parent[0] = '\0';
     limit = limit_of(&root); /* it has one if the node is itself a container */
     limit = SW_MIN(limit, kernel_limit);
-    set_limit(parent, limit - SW_MIN(limit / 10, HOST_RESERVE_MAX));
+    (void)set_limit(parent, limit - SW_MIN(limit / 10, HOST_RESERVE_MAX));
 }
 
 struct process_usage process_limit_review(const struct container_host *host)
@@ -124,10 +142,16 @@ bool process_limit_restrict(const struct cgroup *cg)
 {
     const struct process_usage node = process_limit_nearest(cg, kernel_usage());
     const uint64_t used = process_limit_used(cg);
-    const bool is_large = used >= node.limit - node.limit / 4;
 
-    set_limit(cg, is_large ? used + available(node) - node.limit / 20 : UINT64_MAX);
-    return is_large;
+    if (used < node.limit - node.limit / 4)
+        return false;
+    (void)set_limit(cg, used + available(node) - node.limit / 20);
+    return true;
+}
+
+bool process_limit_unrestrict(const struct cgroup *cg)
+{
+    return set_limit(cg, UINT64_MAX);
 }
 
 bool process_limit_reached_by_others(const struct container *c)

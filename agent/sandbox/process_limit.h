@@ -33,9 +33,12 @@ bool process_limit_is_near(struct process_usage node);
 /** process_limit_used() - the processes in @cg; 0 if unknown. */
 uint64_t process_limit_used(const struct cgroup *cg);
 /** process_limit_restrict() - if the container's @cg has three quarters of the nearest limit, set its
- * pids.max so that 5% of that limit stay free for the other containers. Otherwise remove that
- * restriction. A value that somebody else has set is kept. Return: true if it has that many. */
+ * pids.max so that 5% of that limit stay free for the other containers. A value that somebody else
+ * has set is kept. Return: true if it has that many. */
 bool process_limit_restrict(const struct cgroup *cg);
+/** process_limit_unrestrict() - remove a limit that process_limit_restrict() has set, also before a
+ * restart of swarmd. Return: false if it may remain, for example for lack of descriptors. */
+bool process_limit_unrestrict(const struct cgroup *cg);
 /** process_limit_reached_by_others() - whether the node has next to no free processes, while @c has
  * less than a tenth of them. */
 bool process_limit_reached_by_others(const struct container *c);

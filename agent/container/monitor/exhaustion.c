@@ -42,8 +42,10 @@ static void check_processes(const struct ctr_table *table)
         if (!is_running(ctr))
             continue;
         used = is_near ? process_limit_used(container_cgroup(ctr->container)) : 0;
-        if (used > node.limit / 2 || !ctr->pids_unrestricted)
-            ctr->pids_unrestricted = !process_limit_restrict(container_cgroup(ctr->container));
+        if (used > node.limit / 2 && process_limit_restrict(container_cgroup(ctr->container)))
+            ctr->pids_unrestricted = false;
+        else if (!ctr->pids_unrestricted)
+            ctr->pids_unrestricted = process_limit_unrestrict(container_cgroup(ctr->container));
         if (used > most) {
             most = used;
             largest = ctr;

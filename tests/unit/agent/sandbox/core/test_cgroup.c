@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -634,10 +635,32 @@ static void container_is_restricted_only_while_it_has_most_processes(void **stat
     expect(f, "swarm/" ID, "pids.max", "80");
     put(f->root, "swarm/" ID "/pids.current", "74\n");
     assert_false(process_limit_restrict(&f->cg));
+    assert_true(process_limit_unrestrict(&f->cg));
     expect(f, "swarm/" ID, "pids.max", "max");
     put(f->root, "swarm/" ID "/pids.max", "80");
-    assert_false(process_limit_restrict(&f->cg));
+    assert_true(process_limit_unrestrict(&f->cg));
     expect(f, "swarm/" ID, "pids.max", "80");
+}
+
+static void lack_of_descriptors_does_not_make_a_limit_permanent(void **state)
+{
+    struct fake *f = *state;
+    struct cgroup parent = f->cg;
+    struct rlimit files;
+    bool is_unrestricted;
+
+    require_xattrs(f);
+    parent.id[0] = '\0';
+    put(f->root, "swarm/pids.max", "max\n");
+    process_limit_reserve(&parent, 7000);
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &files), 0);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){ 0, files.rlim_max }), 0);
+    process_limit_reserve(&parent, UINT64_MAX);
+    is_unrestricted = process_limit_unrestrict(&f->cg);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &files), 0);
+    assert_false(is_unrestricted);
+    process_limit_reserve(&parent, 104096);
+    expect(f, "swarm", "pids.max", "100000");
 }
 
 int main(void)
@@ -670,6 +693,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(nearest_process_limit_has_the_fewest_free, fake_setup,
                                         fake_teardown),
         cmocka_unit_test_setup_teardown(container_is_restricted_only_while_it_has_most_processes,
+                                        fake_setup, fake_teardown),
+        cmocka_unit_test_setup_teardown(lack_of_descriptors_does_not_make_a_limit_permanent,
                                         fake_setup, fake_teardown),
         cmocka_unit_test(no_control_groups_is_an_error),
         cmocka_unit_test(a_left_over_group_is_made_anew),
