@@ -187,7 +187,8 @@ bool firewall_drops(const char *chain)
 bool firewall_names_our_links(const char *listing)
 {
     return strstr(listing, "\"" KERN_LEG_NAME "\"") != NULL ||
-           strstr(listing, "\"" KERN_EGRESS_PREFIX "*\"") != NULL;
+           strstr(listing, "\"" KERN_EGRESS_PREFIX "*\"") != NULL ||
+           strstr(listing, "\"sw*\"") != NULL; /* matches all of them */
 }
 
 bool firewall_may_drop(const char *chain)

@@ -100,6 +100,7 @@ static void chain_drops_by_policy_or_by_an_unconditional_rule(void **state)
     assert_false(firewall_names_our_links(CHAIN("drop", "\t\tiifname \"swp1\" accept\n")));
     assert_true(firewall_names_our_links(CHAIN("drop", "\t\tiifname \"swgw\" accept\n")));
     assert_true(firewall_names_our_links(CHAIN("drop", "\t\toifname \"swe*\" accept\n")));
+    assert_true(firewall_names_our_links(CHAIN("drop", "\t\toifname \"sw*\" accept\n")));
 }
 
 static void chain_may_drop_if_it_has_any_other_verdict_than_accept(void **state)
