@@ -77,19 +77,20 @@ def test_printed_commands_fix_the_faults(lab):
     wait_report(lab, [])
     follower = next(i for i in (1, 2, 3) if i != lab.leader())
     other = next(i for i in (1, 2, 3) if i != follower)
-    shell(lab, follower, "iptables -A INPUT -p tcp --syn --dport 2377 -j DROP")
     shell(lab, other, "nft 'add table inet fw; add chain inet fw pass { type filter hook forward priority 0; "
                       "policy drop; }'")
     shell(lab, 4, "nft 'add table inet fw; add chain inet fw in { type filter hook input priority 0; }; "
                   "add rule inet fw in udp dport 4789 drop'; sysctl -w net.ipv4.ip_forward=0")
     shell(lab, 4, f"cd /var/lib/swarm-lab/{lab.name}/4; truncate -s 30M big; tar -c big | swarm import - big:1; rm big")
+    # Reporting them needs the sessions and Raft, which the following faults delay.
+    wait_for("the firewall problems", lambda: blocked_nodes(lab) == {f"node{other}", "node4"}, 90)
+    shell(lab, follower, "iptables -A INPUT -p tcp --syn --dport 2377 -j DROP")
     for i in (1, 2, 3, 4):  # otherwise the sessions stall, and each run waits for its deadline
         shell(lab, i, "sysctl -w net.ipv4.tcp_mtu_probing=1 net.ipv4.tcp_retries1=1")
     set_switch_mtu(lab, other, 1400)
     lab.clocks.set(4, 30)
     report = wait_report(lab, [("ports", f"node{follower}"), ("firewall", f"node{other}"), ("mtu", f"node{other}"),
                                ("ports", "node4"), ("firewall", "node4"), ("disk", "node4"), ("clocks", "node4")])
-    wait_for("the firewall problems", lambda: blocked_nodes(lab) == {f"node{other}", "node4"}, 90)
 
     for finding in report["Findings"]:
         assert finding["Fixes"] == (finding["Check"] != "disk") and finding["RunOn"] == "node", finding
