@@ -80,7 +80,8 @@ def test_summary_shows_each_share_of_the_time_and_does_not_fail_for_it(folder):
     ("build", ["all", "build-asan", "tests_in_release", "build"])])
 def test_unit_tests_fail_before_the_programs_are_built(folder, failing, steps):
     folder.script("cmake", "exit 0")
-    folder.script("ninja", 'last=${*: -1}; echo "${last/build-asan/all}" >>steps')
+    # The target "programs" is built in the background, and must not delay the result.
+    folder.script("ninja", 'to=${*: -1}; [ $to != programs ] || exec sleep 90; echo "${to/build-asan/all}" >>steps')
     folder.script("ctest", f'echo "$2" >>steps; [ "$2" != {failing} ]')
     out, code = folder.run()
     assert "the other layers do not run" in out and code == 1
