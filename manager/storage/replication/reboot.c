@@ -35,8 +35,9 @@ static char *obstacle_of(const Swarm__V1__ReplicatedVolume *record, const struct
     if (s->job_status != NULL)
         return NULL;
     if (m != NULL && record->config->standby != 0 && !record->pinned)
-        return sw_asprintf("service %s would leave %s behind: constrain it to this node, or if "
-                           "that data is not needed, label it swarm.mount.%s=disposable",
+        return sw_asprintf("service %s would leave %s behind: constrain it to this node, which "
+                           "prevents its failover, or if that data is not needed, label it "
+                           "swarm.mount.%s=disposable",
                            a->name, data_mount_host_path(m), m->target);
     /* A new task gets a new anonymous volume, even on the same node. */
     if (anonymous != NULL)

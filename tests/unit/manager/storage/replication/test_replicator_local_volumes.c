@@ -335,7 +335,7 @@ static void planned_reboot_leaves_a_bind_mount_only_if_it_is_declared(void **sta
 
     (void)state;
     assert_reboot_obstacle("service db would leave /srv/uploads behind: constrain it to this node, "
-                           "or if that data is not needed, label it");
+                           "which prevents its failover, or if that data is not needed, label it");
     model_reboot_plan(&w.m, w.nodes[0].key, MODEL_S(900));
     world_run(&w, 30);
     assert_volume("data", "protected n0 n1");
