@@ -359,7 +359,9 @@ def verify_repairs_a_corrupt_standby(c, db):
     assert set(blocks) <= set(map(int, standby.sh(f"cat {kept}/*.blocks").split()))
     assert all(is_corrupt(standby, image, block) for block in blocks)
     wait_for("the problem", lambda: findings(c), 60)
-    c.swarm(*command(problem(c, "volume-differed"), "volume verify --discard"))
+    discard = command(problem(c, "volume-differed"), "volume verify --discard")
+    same(command(c.volume(VOLUME)["NextStep"], "volume verify"), discard)
+    c.swarm(*discard)
     standby.until(f"test ! -e {image}")
     wait_for("the end of the problem", lambda: not findings(c), 60)
     assert not c.volume(VOLUME).get("DifferingBlocks")
@@ -747,7 +749,9 @@ def remedies_convert_and_resize(c, db):
         c.swarm(*command(problem(c, "replicas-waiting", "volume convert"), "volume convert"))
         c.wait_state("files")
         wait_log("files", primary, primary)
-        c.swarm(*command(problem(c, "volume-full"), "volume resize"), VOLUME, "32M")
+        resize = command(next_step(c, "volume resize"), "volume resize", SIZE="32M")
+        same([*command(problem(c, "volume-full"), "volume resize"), VOLUME, "32M"], resize)
+        c.swarm(*resize)
         c.wait_volume(VOLUME, "has room again", lambda v: not v["NearlyFull"])
 
 
@@ -770,32 +774,73 @@ def remedies_for_a_drain_with_local_volumes(c, db):
         c.swarm("node", "update", "--availability", "active", primary.name)
 
 
-@scenario
-def remedies_for_a_refused_reboot(c, db):
-    def obey(part):
-        c.wait_volume(VOLUME, "has an obstacle", lambda v: part in v.get("RebootObstacle", ""), 60)
-        said = c.attempt_with_ssh("node", "reboot", primary.name)[1]
-        assert "no node was rebooted" in said and part in said, said
-        c.swarm("service", "update", "--detach", label(said, "disposable"), SERVICE)
+def mount_uploads(node):
+    """A reboot resets the system disk of these VMs."""
+    node.sh(f"mkdir -p /srv/uploads {STATE}/uploads && mount --bind {STATE}/uploads /srv/uploads")
 
-    # A reboot resets the system disk of these VMs.
-    c.each(lambda node: node.sh(f"mkdir /srv/uploads {STATE}/uploads && mount --bind {STATE}/uploads /srv/uploads"))
+
+def deploy_with_a_folder_and_an_anonymous_volume(c, db):
+    c.each(mount_uploads)
     primary, standby = db.deploy("16M", "--mount", "type=bind,source=/srv/uploads,target=/uploads",
                                  "--mount", "target=/cache", "--stop-grace-period", "1s")
     primary.sh(f"swarm exec {container(primary)} sh -c 'echo kept | tee /uploads/file /cache/file'")
     c.allow_ssh(primary)
-    obey("would leave /srv/uploads behind")
-    obey("to have it deleted")
+    return primary, standby
+
+
+def refused_reboot(c, primary, part):
+    c.wait_volume(VOLUME, "has an obstacle", lambda v: part in v.get("RebootObstacle", ""), 60)
+    said = c.attempt_with_ssh("node", "reboot", primary.name)[1]
+    assert "no node was rebooted" in said and part in said, said
+    return said
+
+
+def reboot(c, primary):
     c.wait_volume(VOLUME, "has no obstacle", lambda v: not v.get("RebootObstacle"), 60)
     with ThreadPoolExecutor(1) as pool:
-        reboot = pool.submit(c.attempt_with_ssh, "node", "reboot", primary.name)
-        wait_for("the shutdown", lambda: reboot.done() or primary.qemu.poll() is not None, 300)
+        client = pool.submit(c.attempt_with_ssh, "node", "reboot", primary.name)
+        wait_for("the shutdown", lambda: client.done() or primary.qemu.poll() is not None, 300)
         primary.cut_power()
+        c.isolate(primary)  # no task may start before the folder is mounted
         c.boot()
-        succeeded(reboot.result())
+        mount_uploads(primary)
+        c.partition()
+        succeeded(client.result())
+
+
+@scenario
+def remedies_for_a_refused_reboot(c, db):
+    primary, standby = deploy_with_a_folder_and_an_anonymous_volume(c, db)
+    for part in "would leave /srv/uploads behind", "to have it deleted":
+        c.swarm("service", "update", "--detach", label(refused_reboot(c, primary, part), "disposable"), SERVICE)
+    reboot(c, primary)
     db.wait_commits(standby)
     same(standby.sh(f"swarm exec {container(standby)} sh -c 'echo /uploads/* /cache/*'"), "/uploads/* /cache/*")
     same(primary.sh(f"cat {STATE}/uploads/file"), "kept")
+
+
+@scenario
+def remedies_for_a_refused_reboot_that_keep_the_data(c, db):
+    primary, standby = deploy_with_a_folder_and_an_anonymous_volume(c, db)
+    constraint, export = f"node.hostname=={primary.name}", f"{primary.disk}.tar"
+    refused_reboot(c, primary, "constrain it to this node")
+    c.swarm("service", "update", "--detach", "--constraint-add", constraint, SERVICE)
+
+    refused_reboot(c, primary, "copy it to a named one")
+    c.swarm("service", "stop", SERVICE)
+    c.swarm("volume", "export", "-o", export, find(r"the data is in (\S+)", problem(c, "volume-anonymous")))
+    c.swarm("volume", "import", "-i", export, f"{primary.name}/cache")
+    c.swarm("service", "update", "--detach", "--mount-add", "source=cache,target=/cache", SERVICE)
+    c.swarm("service", "start", "--detach", SERVICE)
+    db.wait_commits(primary)
+    reboot(c, primary)
+
+    problem(c, "volume-no-failover", f"change the constraints of its services to allow {standby.name}")
+    c.swarm("service", "update", "--detach", "--constraint-rm", constraint, SERVICE)
+    wait_resolved(c, "volume-no-failover")
+    db.wait_commits(primary)
+    same(primary.sh(f"swarm exec {container(primary)} cat /uploads/file /cache/file"), "kept\nkept")
+    assert all(commit.node is primary for commit in db.commits), "a task has run without the folder"
 
 
 @scenario
@@ -877,14 +922,16 @@ def remedy_restores_a_damaged_volume(c, db):
         damage_file_system(c, primary)
         further, = c.add_nodes("ext4")
         said = problem(c, "volume-unavailable", "needs a further node")
-        c.swarm(*command(said, "volume restore", NODE=further.name), seconds=300)
+        said = succeeded(c.attempt(*command(said, "volume restore", NODE=further.name), seconds=300))
+        primary.sh(f"test -e {IMAGES}/{db.volume_id}/data.img")
+        c.swarm(*find(r"you run: swarm (volume rm \w+)", said).split())
+        primary.until(f"test ! -e {IMAGES}/{db.volume_id}/data.img")
     db.wait_commits(further)
     db.volume_id = c.volume(VOLUME)["ID"]
 
 
-@scenario
-def remedies_promote_a_stale_and_a_diverged_copy(c, db):
-    """The copy diverges because the cluster state is restored from before its promotion."""
+def let_copies_diverge(c, db):
+    """Restores the cluster state from before the promotion of a stale copy. Returns the primary and that node."""
     primary, standby = db.deploy("16M")
     state = f"{primary.disk}.state"
     with db.paused():
@@ -893,19 +940,35 @@ def remedies_promote_a_stale_and_a_diverged_copy(c, db):
         key = c.swarm("backup", state)
         primary.cut_power()
         c.boot(standby)
-        c.wait_ready(standby)
-        promote = command(problem(c, "volume-unavailable", "volume promote"), "volume promote")
-        wait_for("the standby's report and the promotion", lambda: c.swarm(*promote) is not None, 60)
+        promote(c, standby, "if it is gone for good")
     db.wait_commits(standby)
+    standby.cut_power()
+    c.swarm("leave", "--force")
+    c.swarm("restore", state, text=key)
+    return primary, standby
+
+
+@scenario
+def remedies_promote_a_stale_and_a_diverged_copy(c, db):
+    primary, diverged = let_copies_diverge(c, db)
     with db.paused():
-        standby.cut_power()
-        c.swarm("leave", "--force")
-        c.swarm("restore", state, text=key)
         c.boot(primary)
         c.wait_state(VOLUME, "single", primary)
-        c.boot(standby)
-        c.swarm(*command(problem(c, "volume-conflict"), "volume promote", NODE=standby.name))
-        c.wait_state(VOLUME, primary=standby)
+        c.boot(diverged)
+        c.swarm(*command(problem(c, "volume-conflict"), "volume promote", NODE=diverged.name))
+        c.wait_state(VOLUME, primary=diverged)
+
+
+@scenario
+def remedy_overwrites_a_diverged_copy(c, db):
+    primary, diverged = let_copies_diverge(c, db)
+    c.boot(primary)
+    db.wait_commits(primary)
+    db.commits = [commit for commit in db.commits if commit.node is primary]
+    c.boot(diverged)
+    c.swarm(*command(problem(c, "volume-conflict"), "volume promote", NODE=primary.name))
+    c.wait_state(VOLUME, primary=primary)
+    wait_resolved(c, "volume-conflict")
 
 
 @scenario
@@ -923,6 +986,18 @@ def remedies_promote_the_copy_that_is_left_after_both_lost_power(c, db):
     lost.data.set_back(f"{lost.disk}.snapshot")
     c.boot()
     promote(c, left, f"give {lost.name} its latest disk back")
+
+
+@scenario
+def remedy_promotes_after_a_restore_of_the_state_without_the_primary(c, db):
+    primary, standby = db.deploy("16M")
+    state = f"{primary.disk}.state"
+    key = c.swarm("backup", state)
+    c.swarm("leave", "--force")
+    primary.cut_power()
+    c.swarm("restore", state, text=key)
+    promote(c, standby, f"start {primary.name}; if it is gone for good")
+    db.wait_commits(standby)
 
 
 @scenario
