@@ -79,8 +79,9 @@ static const Swarm__V1__Mount *mount_meant_for(const Swarm__V1__ServiceSpec *spe
     return covers_another ? NULL : beside;
 }
 
-void image_volumes_warn(const char *volumes, const Swarm__V1__ServiceSpec *spec,
-                        const Swarm__V1__ServiceSpec *was, struct sw_strs *out)
+void image_volumes_warn(const struct view *v, const char *volumes,
+                        const Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was,
+                        struct sw_strs *out)
 {
     json_auto_t *list = volumes != NULL ? json_loads(volumes, 0, NULL) : NULL;
     const size_t n = SW_MIN(json_array_size(list), (size_t)VOLUMES_MAX);
@@ -109,7 +110,7 @@ void image_volumes_warn(const char *volumes, const Swarm__V1__ServiceSpec *spec,
                       "The image declares VOLUME %s, and the mount at %s does not hold what is "
                       "written there. Each new task starts with an empty anonymous volume: ",
                       path, m->target);
-        (void)mount_advice_describe(spec, path, &advised, &text);
+        (void)mount_advice_describe(v, spec, path, &advised, &text);
         sw_buf_putc(&text, '.');
         sw_strs_add(out, sw_buf_str(&text));
     }

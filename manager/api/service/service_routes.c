@@ -277,8 +277,9 @@ static void choose_networks(json_t *body, const Swarm__V1__ServiceSpec *was,
 }
 
 /* @was is the specification being replaced, or NULL for a new service. */
-static int read_spec(struct http_request *req, const Swarm__V1__ServiceSpec *was,
-                     Swarm__V1__ServiceSpec **out, struct sw_strs *warnings, struct sw_err *err)
+static int read_spec(const struct api *a, struct http_request *req,
+                     const Swarm__V1__ServiceSpec *was, Swarm__V1__ServiceSpec **out,
+                     struct sw_strs *warnings, struct sw_err *err)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = NULL;
     json_t *body;
@@ -298,7 +299,7 @@ static int read_spec(struct http_request *req, const Swarm__V1__ServiceSpec *was
         r = take_auth(req, spec, err);
     if (r != 0)
         return r;
-    image_volumes_warn(http_header(req, DOCKER_IMAGE_VOLUMES_HEADER), spec, was, warnings);
+    image_volumes_warn(a->view, http_header(req, DOCKER_IMAGE_VOLUMES_HEADER), spec, was, warnings);
     mount_labels_warn(http_header(req, DOCKER_IMAGE_VOLUMES_HEADER), spec, was, warnings);
     *out = sw_steal(spec);
     return 0;
@@ -324,7 +325,7 @@ static bool refuse_for_earlier_leader(struct api *a, struct http_request *req)
 
     on_managers.workers = false;
     if (a->o.is_leader(a->o.arg) || level_check(a->view, &on_managers, &err) == 0 ||
-        read_spec(req, NULL, &spec, &warnings, &ignored) < 0 ||
+        read_spec(a, req, NULL, &spec, &warnings, &ignored) < 0 ||
         (host_ip_resolve(spec, NULL, &err) == 0 && !host_ip_is_used(spec)))
         return false;
     http_reply_err(req, &err);
@@ -343,7 +344,7 @@ static bool refuse_settings_for_earlier_leader(struct api *a, struct http_reques
     struct sw_err err;
 
     if (a->o.is_leader(a->o.arg) || level_check(a->view, &feature, &err) == 0 ||
-        read_spec(req, NULL, &spec, &warnings, &err) < 0)
+        read_spec(a, req, NULL, &spec, &warnings, &err) < 0)
         return false;
     o = view_by_name(a->view, VIEW_SERVICE, service_labels(spec).service);
     needed = host_options_reservation_feature(spec);
@@ -367,7 +368,7 @@ static void create(struct http_request *req, void *arg)
     if (refuse_for_earlier_leader(a, req) || refuse_settings_for_earlier_leader(a, req) ||
         !api_enter(a, req))
         return;
-    if (read_spec(req, NULL, &spec, &warnings, &err) < 0) {
+    if (read_spec(a, req, NULL, &spec, &warnings, &err) < 0) {
         http_reply_err(req, &err);
         return;
     }
@@ -408,7 +409,7 @@ static void update(struct http_request *req, void *arg)
     if (r == 0)
         r = proxy_service_protect(o->msg, &err);
     if (r == 0 && !u.rollback)
-        r = read_spec(req, view_as_service(o)->s->spec, &u.spec, &warnings, &err);
+        r = read_spec(a, req, view_as_service(o)->s->spec, &u.spec, &warnings, &err);
     if (r < 0) {
         http_reply_err(req, &err);
         return;
@@ -438,7 +439,7 @@ static void preview(struct http_request *req, void *arg)
 
     if (!api_enter(arg, req))
         return;
-    if (read_spec(req, NULL, &spec, &ignored, &err) < 0)
+    if (read_spec(arg, req, NULL, &spec, &ignored, &err) < 0)
         http_reply_err(req, &err);
     else
         http_reply_json(

@@ -175,15 +175,15 @@ bool anonymous_has_other_mount(const Swarm__V1__TaskSpec *task, const char *targ
     return false;
 }
 
-static void describe_path(const Swarm__V1__ServiceSpec *spec, const struct path *p,
-                          struct sw_strs *advised, struct sw_buf *out)
+static void describe_path(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                          const struct path *p, struct sw_strs *advised, struct sw_buf *out)
 {
     if (out->len > 0)
         sw_buf_puts(out, "; ");
     if (anonymous_has_other_mount(spec->task, p->target)) {
         sw_buf_printf(out, "%.200s has another mount now, but its earlier data is in", p->target);
     } else {
-        const char *volume = mount_advice_describe(spec, p->target, advised, out);
+        const char *volume = mount_advice_describe(v, spec, p->target, advised, out);
         const bool has_slots = mount_advice_has_slots(spec);
 
         sw_buf_printf(
@@ -234,7 +234,7 @@ uint64_t anonymous_describe(const struct anonymous_index *x, const struct view *
         }
     }
     for (size_t i = 0; i < n; i++) {
-        describe_path(s->s->spec, &paths[i], &advised, out);
+        describe_path(v, s->s->spec, &paths[i], &advised, out);
         sw_strs_fini(&paths[i].volumes);
     }
     if (has_more)

@@ -7,6 +7,8 @@
 #include "common/base/strs.h"
 #include "swarm/v1/objects.pb-c.h"
 
+struct view;
+
 /** mount_advice_has_slots() - true if each slot needs a volume, because replicas on one node would share one. */
 bool mount_advice_has_slots(const Swarm__V1__ServiceSpec *spec);
 
@@ -15,7 +17,7 @@ bool mount_advice_has_slots(const Swarm__V1__ServiceSpec *spec);
  * terminal is not inserted.
  * @advised: the volumes that were advised for other paths; this one is added
  * Return: the volume's name with the prefix of its stack, but without a slot; borrowed from @advised. */
-const char *mount_advice_describe(const Swarm__V1__ServiceSpec *spec, const char *target,
-                                  struct sw_strs *advised, struct sw_buf *out);
+const char *mount_advice_describe(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                                  const char *target, struct sw_strs *advised, struct sw_buf *out);
 
 #endif

@@ -35,10 +35,18 @@ static void begin(const char *name)
     service = build_service(name, 1);
 }
 
+static void warn(const char *volumes, const Swarm__V1__ServiceSpec *was)
+{
+    struct view *v = view_new();
+
+    image_volumes_warn(v, volumes, service->spec, was, &found);
+    view_free(v);
+}
+
 static size_t warnings(const char *volumes)
 {
     sw_strs_fini(&found);
-    image_volumes_warn(volumes, service->spec, NULL, &found);
+    warn(volumes, NULL);
     return found.n;
 }
 
@@ -97,7 +105,7 @@ static void label_ends_the_warning_and_scaling_does_not_repeat_it(void **state)
 {
     (void)state;
     assert_int_equal(warnings_for("[\"/data/db\"]", "rows", "/data"), 1);
-    image_volumes_warn("[\"/data/db\"]", service->spec, service->spec, &found);
+    warn("[\"/data/db\"]", service->spec);
     assert_int_equal(found.n, 1);
     build_label(service, "swarm.mount./data/db", "disposable");
     assert_int_equal(warnings("[\"/data/db\"]"), 0);

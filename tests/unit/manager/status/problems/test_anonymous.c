@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "manager/volume/node_mounts.h"
+#include "manager/volume/record.h"
 #include "proto/pb.h"
 #include "tests/unit/manager/status/problems/outlets.h"
 
@@ -144,6 +145,36 @@ static void each_slot_and_path_gets_its_own_volume(void **state)
     assert_non_null(strstr(outlets_detail(KIND), "the new volume db-db-2-SLOT starts"));
 }
 
+static void create_volume_of(const char *service, const char *name)
+{
+    Swarm__V1__Service *s = build_service(service, 1);
+    Swarm__V1__Mount *m = pb_new(&swarm__v1__mount__descriptor);
+
+    m->type = SWARM__V1__MOUNT__TYPE__VOLUME;
+    pb_set_string(&m->source, name);
+    pb_set_string(&m->target, "/data");
+    pb_add(&s->spec->task->container->n_mounts, &s->spec->task->container->mounts, m);
+    (void)model_create(&world.m, VIEW_SERVICE, s);
+    outlets_pass(100);
+    assert_non_null(volume_record(world.m.view, name));
+}
+
+static void volume_of_another_service_is_not_advised(void **state)
+{
+    (void)state;
+    create_volume_of("other", "db-db");
+    (void)create_with_data(build_service("db", 1));
+    assert_non_null(strstr(outlets_detail(KIND), "source=db-db-2,target="));
+}
+
+static void volume_of_another_service_is_not_advised_for_a_slot(void **state)
+{
+    (void)state;
+    create_volume_of("other", "db-db-3");
+    (void)create_with_data(build_service("db", 3));
+    assert_non_null(strstr(outlets_detail(KIND), "source=db-db-2-{{.Task.Slot}},target="));
+}
+
 static void empty_or_unknown_volume_and_path_of_the_host_are_no_problem(void **state)
 {
     Swarm__V1__NodeDescription *d;
@@ -168,6 +199,8 @@ int main(void)
         TEST(global_service_has_one_problem_for_all_nodes),
         TEST(new_volume_is_named_with_the_prefix_of_its_stack),
         TEST(each_slot_and_path_gets_its_own_volume),
+        TEST(volume_of_another_service_is_not_advised),
+        TEST(volume_of_another_service_is_not_advised_for_a_slot),
         TEST(empty_or_unknown_volume_and_path_of_the_host_are_no_problem),
     };
 
