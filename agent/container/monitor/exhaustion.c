@@ -57,7 +57,7 @@ static void check_processes(const struct ctr_table *table)
         problem_set(KIND_PROCESSES, 0, PROBLEM_WARNING,
                     "container %.100s has %" PRIu64 " of the node's %" PRIu64
                     " possible processes and threads, and few are left: if it leaks them, restart "
-                    "it with --init or a pids limit",
+                    "it; --init or a pids limit can prevent a recurrence",
                     name_of(largest), most, node.limit);
     else
         problem_set(KIND_PROCESSES, 0, PROBLEM_WARNING,
