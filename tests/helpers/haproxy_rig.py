@@ -12,6 +12,7 @@ import socket
 import ssl
 import subprocess
 
+from helpers import protobuf_text
 from helpers.certificates import openssl
 from helpers.inside import CLONE_NEWNET, LIBC, Netns
 from helpers.lab import wait_for
@@ -41,9 +42,7 @@ def text_format(value):
 
 
 def encode(file, message, fields):
-    return base64.b64encode(subprocess.check_output(
-        ["protoc", f"-I{TOP}/proto", f"--encode=swarm.v1.{message}", f"swarm/v1/{file}.proto"],
-        input=text_format(fields)[1:-1].encode(), timeout=30)).decode()
+    return base64.b64encode(protobuf_text.encode(file, message, text_format(fields)[1:-1])).decode()
 
 
 def route(name, service=1, users=None, **options):

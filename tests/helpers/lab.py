@@ -15,6 +15,7 @@ import urllib.parse
 
 import pytest
 
+from helpers.inside import Netns
 from helpers.own_names import LAB, TOP, own
 
 IMAGES = os.path.join(TOP, "deploy/examples/images")
@@ -149,9 +150,18 @@ class Lab:
                               timeout=timeout, text=True, capture_output=True, stdin=subprocess.DEVNULL)
 
     def get(self, node, port, path="/", seconds=3):
-        r = self.client("curl", "-s", "--max-time", str(seconds),
-                        f"http://{self.ip(node)}:{port}{path}", timeout=seconds + 10)
-        return r.stdout if r.returncode == 0 else None
+        """The body that the lab's client gets, with any status; None without a complete response."""
+        time.sleep(0.03)  # many callers repeat this without a pause
+        c = http.client.HTTPConnection(self.ip(node), int(port), timeout=seconds)
+        try:
+            with Netns(name=f"swl-{self.name}-client"):
+                c.connect()
+            c.request("GET", path)
+            return c.getresponse().read().decode()
+        except (OSError, http.client.HTTPException):
+            return None
+        finally:
+            c.close()
 
     # ---- what tests ask of a cluster ----
 

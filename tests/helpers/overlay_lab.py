@@ -17,6 +17,7 @@ import struct
 import subprocess
 import time
 
+from helpers import protobuf_text
 from helpers.own_names import own, own_folder
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -82,13 +83,6 @@ def unesc(text):
             out += {"n": b"\n", "r": b"\r", "t": b"\t"}.get(text[i + 1], text[i + 1].encode())
             i += 2
     return bytes(out)
-
-
-def protoc(direction, kind, data):
-    return subprocess.run(
-        ["protoc", "--%s=swarm.v1.%s" % (direction, kind), "-I" + ROOT + "/proto",
-         ROOT + "/proto/swarm/v1/netd.proto"],
-        input=data, stdout=subprocess.PIPE, check=True, timeout=DEADLINE).stdout
 
 
 class Signer:
@@ -157,8 +151,7 @@ class Netd:
 
     def request(self, text, fds=(), expect=0):
         self.seq += 1
-        body = protoc("encode", "NetdRequest",
-                      ("seq: %d fds: %d %s" % (self.seq, len(fds), text)).encode())
+        body = protobuf_text.encode("netd", "NetdRequest", "seq: %d fds: %d %s" % (self.seq, len(fds), text))
         frame = struct.pack("<I", len(body)) + body
         if fds:
             sent = socket.send_fds(self.sock, [frame], list(fds))
@@ -179,7 +172,7 @@ class Netd:
 
     def _read_reply(self):
         head = self._read(4)
-        return protoc("decode", "NetdReply", self._read(struct.unpack("<I", head)[0])).decode()
+        return protobuf_text.decode("netd", "NetdReply", self._read(struct.unpack("<I", head)[0]))
 
     def _read(self, n):
         data = b""
