@@ -45,6 +45,10 @@ if(SWARM_SANITIZE)
     add_link_options(-fsanitize=${SWARM_SANITIZE})
     # gcc's -Wnull-dereference and -Wmaybe-uninitialized misfire on instrumented code.
     add_compile_options(-Wno-null-dereference $<$<C_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+    # Clang 14 compiles this check into every function, but its runtime leaves it switched off.
+    if(SWARM_SANITIZE MATCHES address AND "${CMAKE_C_COMPILER_ID} ${CMAKE_C_COMPILER_VERSION}" MATCHES "^Clang 14")
+        add_compile_options(-fsanitize-address-use-after-return=never)
+    endif()
 else()
     add_compile_options($<$<NOT:$<CONFIG:Debug>>:-D_FORTIFY_SOURCE=2> -fPIE
                         -fstack-protector-strong -fstack-clash-protection
