@@ -255,7 +255,7 @@ static int64_t pause_limit_ns(const struct capture *c)
     SW_CLEANUP(writers_fini) struct writers all = { 0 };
     int64_t limit_ns = INT64_MAX;
 
-    writers_find(c->b->a, &all);
+    writers_find_for(c->b->a, &c->names, &all);
     for (size_t i = 0; i < all.n; i++) {
         const char *value = writer_label(&all.v[i], SW_LABEL_BACKUP_MAX_PAUSE);
 
@@ -378,7 +378,7 @@ static bool has_a_writer_run(const struct capture *c)
 {
     SW_CLEANUP(writers_fini) struct writers all = { 0 };
 
-    writers_find(c->b->a, &all);
+    writers_find_for(c->b->a, &c->names, &all);
     for (size_t i = 0; i < all.n; i++) {
         if ((all.v[i].running || all.v[i].started_ns > c->began_ns) &&
             writer_has_any(&all.v[i], &c->paused_names))
@@ -623,7 +623,7 @@ int capture_find_sources(struct capture *c, struct sw_err *err)
     c->sources->group.copy_failed = c->copy_failed;
     c->began_ns = sw_now_ns();
     c->exported = false;
-    writers_find(c->b->a, &all);
+    writers_find_for(c->b->a, &c->names, &all);
     for (size_t i = 0; i < c->names.n; i++) {
         if (sources_add(c->sources, c->b->a, &all, c->names.v[i], err) < 0)
             return err->code;

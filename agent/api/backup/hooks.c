@@ -309,7 +309,7 @@ void hooks_run_before(struct node_backup *b, const struct sw_strs *names, hooks_
 
     h->done = done;
     h->arg = arg;
-    writers_find(b->a, &all);
+    writers_find_for(b->a, names, &all);
     for (size_t i = 0; i < all.n; i++) {
         const struct writer *w = &all.v[i];
 

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "agent/api/volume/users.h"
 #include "common/base/alloc.h"
 #include "common/rules/service/backup_mount.h"
 #include "common/rules/service/volume.h"
@@ -82,7 +83,7 @@ static void add(const struct search *s, const struct ctr *ctr, const struct work
     if (find_mount(&w, NULL) == NULL && mounts.n == 0)
         return;
     for (size_t i = all->n; i-- > 0;) {
-        if (is_replaced_by(&w, &all->v[i]))
+        if (all->v[i].spec == w.spec || is_replaced_by(&w, &all->v[i]))
             return;
         if (is_replaced_by(&all->v[i], &w)) {
             backup_mounts_fini(&all->v[i].mounts);
@@ -114,6 +115,30 @@ void writers_find(const struct agent_api *a, struct writers *out)
 
     worker_each(a->worker, add_task, &s);
     ctr_table_each(a->ctr_table, "", add_standalone, &s);
+}
+
+static void add_user(void *arg, const struct ctr *ctr, const struct ctr_info *info)
+{
+    struct search *s = arg;
+
+    if (info->spec->owner[0] == '\0')
+        add(s, ctr, NULL);
+    else
+        worker_visit_container(s->a->worker, info->id, add_task, s);
+}
+
+void writers_find_for(const struct agent_api *a, const struct sw_strs *names, struct writers *out)
+{
+    struct search s = { a, out };
+    struct sw_err ignored; /* an unreadable record has no labels, and makes the pause fail */
+    bool has_failed_task = false;
+
+    for (size_t i = 0; i < names->n; i++)
+        (void)volume_each_user(a, names->v[i], add_user, &s, &ignored);
+    for (size_t i = 0; i < out->n; i++)
+        has_failed_task |= out->v[i].should_run && !out->v[i].running;
+    if (has_failed_task) /* it may have a successor with other volumes */
+        writers_find(a, out);
 }
 
 void writers_fini(struct writers *all)

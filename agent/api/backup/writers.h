@@ -28,6 +28,8 @@ struct writers {
 /** writers_find() - list them, without the ended tasks that have a successor on this node. Release @out
  * with writers_fini(). */
 void writers_find(const struct agent_api *a, struct writers *out);
+/** writers_find_for() - the same, but it may leave out those that mount none of @names, and is much cheaper. */
+void writers_find_for(const struct agent_api *a, const struct sw_strs *names, struct writers *out);
 void writers_fini(struct writers *all);
 
 /** writer_volume() - the name of the volume that @m mounts read-write, or NULL. */

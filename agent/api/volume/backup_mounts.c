@@ -32,7 +32,7 @@ void backup_mounts_of(const struct agent_api *a, const struct ctr_info *info,
             add(out,
                 (struct backup_mount){ sw_backup_bind_name(path), c->mounts[i]->target, path });
     }
-    task_mounts_each_anonymous(a->mounts, info->id, add_anonymous, out);
+    task_mounts_each_anonymous(a->mounts, info, add_anonymous, out);
 }
 
 void backup_mounts_fini(struct backup_mounts *all)

@@ -17,10 +17,12 @@
 #include "agent/cluster/mounts/scanner.h"
 #include "agent/cluster/mounts/task_places.h"
 #include "agent/cluster/worker/worker.h"
+#include "agent/container/ctr.h"
 #include "agent/volume/local.h"
 #include "common/base/fd.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
+#include "common/crypto/anonymous_volume.h"
 #include "common/io/file.h"
 #include "proto/pb.h"
 
@@ -325,14 +327,22 @@ bool task_mounts_find(const struct task_mounts *m, const char *name, struct task
     return true;
 }
 
-void task_mounts_each_anonymous(const struct task_mounts *m, const char *container_id,
+void task_mounts_each_anonymous(const struct task_mounts *m, const struct ctr_info *info,
                                 void (*visit)(void *arg, const char *name, const char *target),
                                 void *arg)
 {
-    const struct place *p;
+    SW_CLEANUP(sw_strs_fini) struct sw_strs targets = { 0 };
 
-    for (size_t it = 0; m != NULL && (p = sw_map_next(&m->places, &it)) != NULL;) {
-        if (is_of_task(p) && p->container_id != NULL && strcmp(p->container_id, container_id) == 0)
+    if (m == NULL)
+        return;
+    task_places_anonymous_targets(&m->finder, info, &targets);
+    for (size_t i = 0; i < targets.n; i++) {
+        char name[SW_ANONYMOUS_VOLUME_BYTES];
+        const struct place *p;
+
+        sw_anonymous_volume_name(info->id, targets.v[i], name);
+        p = sw_strmap_get(&m->places, name);
+        if (p != NULL && is_of_task(p))
             visit(arg, p->backup_name, p->mount->target);
     }
 }

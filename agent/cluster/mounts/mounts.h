@@ -14,6 +14,7 @@ struct sw_err;
 struct task_mounts; /* opaque */
 struct uv_loop_s;
 struct volumes;
+struct ctr_info;
 struct worker;
 struct worker_task;
 
@@ -60,7 +61,7 @@ bool task_mounts_is_examining(const struct task_mounts *m);
  * that is not empty. Return: false if there is none. */
 bool task_mounts_find(const struct task_mounts *m, const char *name, struct task_mount *out);
 /** task_mounts_each_anonymous() - visit the anonymous volumes of a task's container, with their names in a backup. */
-void task_mounts_each_anonymous(const struct task_mounts *m, const char *container_id,
+void task_mounts_each_anonymous(const struct task_mounts *m, const struct ctr_info *info,
                                 void (*visit)(void *arg, const char *name, const char *target),
                                 void *arg);
 

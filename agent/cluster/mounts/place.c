@@ -30,7 +30,6 @@ void place_remove(struct sw_map *table, struct place *p)
     sw_list_del(&p->queue);
     pb_free(p->mount);
     sw_free(p->backup_name);
-    sw_free(p->container_id);
     sw_free(p->volume);
     sw_free(p->path);
     sw_free(p->key);

@@ -18,7 +18,6 @@ struct place {
     char *volume;                 /* its name; NULL for a bind mount */
     Swarm__V1__KeptVolume *mount; /* the service and times, for any kind; ended_ns is 0 in use */
     char *backup_name;            /* NULL for a named volume, and for one that was loaded as kept */
-    char *container_id;           /* of an anonymous volume with a @backup_name */
     enum place_kind kind;
     bool kept;   /* an anonymous volume whose container is gone */
     bool listed; /* found by the current update of the table */

@@ -8,6 +8,7 @@
 #include "agent/cluster/mounts/path_changes.h"
 #include "agent/cluster/mounts/scanner.h"
 #include "agent/cluster/worker/worker.h"
+#include "agent/container/ctr.h"
 #include "agent/image/image.h"
 #include "agent/volume/local.h"
 #include "common/base/time.h"
@@ -154,7 +155,6 @@ static struct place *add_anonymous(const struct visit *v, const char *name, cons
     pb_set_string(&p->mount->target, target);
     p->backup_name =
         sw_backup_anonymous_name(v->t->assigned->service_name, v->t->assigned->slot, target);
-    p->container_id = sw_strdup(v->t->container_id);
     /* Nothing changes this directory after "_data" was created in it. */
     p->mount->created_ns = st.st_mtim.tv_sec * SW_NS_PER_S + st.st_mtim.tv_nsec;
     return p;
@@ -255,6 +255,20 @@ static void visit_task(struct visit v)
         if (!has_mount_at(t->spec->container, paths->v[i]))
             visit_anonymous(&v, paths->v[i], true);
     }
+}
+
+void task_places_anonymous_targets(const struct task_places *f, const struct ctr_info *info,
+                                   struct sw_strs *out)
+{
+    const struct image_volumes *image = sw_strmap_get(&f->image_volumes, info->image_id);
+    const Swarm__V1__ContainerSpec *c = info->spec->container;
+
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        if (data_mount_kind(c->mounts[i]) == DATA_MOUNT_ANONYMOUS)
+            sw_strs_insert(out, c->mounts[i]->target);
+    }
+    for (size_t i = 0; image != NULL && i < image->paths.n; i++)
+        sw_strs_insert(out, image->paths.v[i]);
 }
 
 void task_places_list(struct task_places *f, const struct worker_task *t)

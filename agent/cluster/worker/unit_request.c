@@ -128,6 +128,15 @@ bool worker_task_has_ended(const struct worker *w, const char *container_id)
     return u != NULL && !task_holds_resources(u->task);
 }
 
+void worker_visit_container(const struct worker *w, const char *container_id,
+                            void (*visit)(void *arg, const struct worker_task *t), void *arg)
+{
+    const struct unit *u = find_unit(w, container_id);
+
+    if (u != NULL)
+        unit_visit(u, visit, arg);
+}
+
 void worker_restart_container(struct worker *w, const char *container_id)
 {
     struct unit *u = find_unit(w, container_id);

@@ -134,5 +134,8 @@ struct worker_task {
 };
 void worker_each(struct worker *w, void (*visit)(void *arg, const struct worker_task *t),
                  void *arg);
+/** worker_visit_container() - visit the task, if any, whose container has the full ID @container_id. */
+void worker_visit_container(const struct worker *w, const char *container_id,
+                            void (*visit)(void *arg, const struct worker_task *t), void *arg);
 
 #endif
