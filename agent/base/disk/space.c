@@ -3,6 +3,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdatomic.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 
 #include "common/base/alloc.h"
@@ -18,6 +20,38 @@
 #define FULL_BYTES_MAX (32 * MIB)
 /* More than any file system counts as free and yet withholds from root. */
 #define WITHHELD_BYTES_MAX (1024 * MIB)
+
+#define TEMPORARY_DEVICES_MAX 64 /* on further ones, temporary files count like others */
+
+static struct {
+    _Atomic dev_t device; /* 0: unused */
+    _Atomic int64_t of[DISK_RESOURCES];
+} temporary[TEMPORARY_DEVICES_MAX];
+
+void disk_add_temporary(dev_t device, enum disk_resource r, int64_t amount)
+{
+    for (size_t i = 0; i < SW_ARRAY_LEN(temporary); i++) {
+        dev_t found = 0;
+
+        if (atomic_compare_exchange_strong(&temporary[i].device, &found, device) ||
+            found == device) {
+            temporary[i].of[r] += amount;
+            return;
+        }
+    }
+}
+
+static void find_temporary(const char *path, struct disk_space *space)
+{
+    struct stat st;
+
+    if (stat(path, &st) < 0)
+        return;
+    for (size_t i = 0; i < SW_ARRAY_LEN(temporary); i++) {
+        for (enum disk_resource r = 0; temporary[i].device == st.st_dev && r < DISK_RESOURCES; r++)
+            space->of[r].temporary = (uint64_t)temporary[i].of[r];
+    }
+}
 
 unsigned disk_percent(const struct disk_amount *a)
 {
@@ -48,12 +82,18 @@ static uint64_t with_hysteresis(uint64_t limit, bool crossed)
 static enum disk_level level_for_users(const struct disk_amount *a, enum disk_level was,
                                        uint64_t full_limit, unsigned threshold_percent)
 {
+    struct disk_amount lasting = *a;
+
+    /* The temporary amount is an upper bound, so it must not resolve a problem. */
+    if (was == DISK_FINE)
+        lasting.available = SW_MIN(a->available + a->temporary, a->total);
     /* An empty file system is not full, however small it is. */
     full_limit = SW_MIN(full_limit, a->total / (2 * RECOVERY_FACTOR));
     if (a->available < with_hysteresis(full_limit, was >= DISK_FULL))
         return DISK_FULL;
     if (a->total > 0 && threshold_percent < 100 &&
-        disk_percent(a) + (was >= DISK_FILLING ? HYSTERESIS_PERCENT : 0) >= threshold_percent)
+        disk_percent(&lasting) + (was >= DISK_FILLING ? HYSTERESIS_PERCENT : 0) >=
+            threshold_percent)
         return DISK_FILLING;
     return DISK_FINE;
 }
@@ -86,6 +126,7 @@ int disk_space_measure(const struct disk_query *q, struct disk_space *space, str
     struct statvfs fs;
     uint64_t used_blocks;
 
+    find_temporary(q->path, &is);
     if (statvfs(q->path, &fs) < 0)
         return sw_err_errno(err, errno, "statfs");
     used_blocks = fs.f_blocks - SW_MIN(fs.f_bfree, fs.f_blocks);

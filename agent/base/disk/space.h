@@ -5,6 +5,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #include "common/base/err.h"
 
@@ -22,6 +23,7 @@ struct disk_amount {
     uint64_t total;     /* used plus available, as in df(1); 0: there is no fixed limit */
     uint64_t available; /* to a user other than root */
     enum disk_level level;
+    uint64_t temporary; /* see disk_add_temporary() */
 };
 
 struct disk_space {
@@ -42,6 +44,9 @@ struct disk_query {
  * Return: 0; -errno. syscalls: statfs, fallocate
  */
 int disk_space_measure(const struct disk_query *q, struct disk_space *space, struct sw_err *err);
+/** disk_add_temporary() - announce that up to @amount of @r on @device is used only for a while, so that it does not
+ * cause DISK_FILLING. Add the negative amount once it is free again. Any thread. */
+void disk_add_temporary(dev_t device, enum disk_resource r, int64_t amount);
 /** disk_percent() - how much of @a is used, rounded up as by df(1); 0 without a limit. Pure. */
 unsigned disk_percent(const struct disk_amount *a);
 

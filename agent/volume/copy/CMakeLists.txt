@@ -1,1 +1,1 @@
-swarm_library(agent_volume_copy USES swarm_crypto swarm_io swarm_proto swarm_base)
+swarm_library(agent_volume_copy USES agent_disk swarm_crypto swarm_io swarm_proto swarm_base)

@@ -9,6 +9,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "agent/base/disk/space.h"
 #include "agent/volume/copy/local_priv.h"
 #include "common/base/id.h"
 #include "common/base/macro.h"
@@ -31,7 +32,7 @@ static atomic_uint n_obsolete;
 static size_t add_place(struct local_copy *c, const char *dir)
 {
     c->places = sw_realloc(c->places, (c->n_places + 1) * sizeof(*c->places));
-    c->places[c->n_places] = (struct local_place){ sw_strdup(dir), -1 };
+    c->places[c->n_places] = (struct local_place){ .dir = sw_strdup(dir), .fd = -1 };
     return c->n_places++;
 }
 
@@ -99,6 +100,14 @@ struct local_copy *local_copy_ref(struct local_copy *c)
     return c;
 }
 
+static void announce(struct local_place *place, int64_t bytes, int64_t inodes)
+{
+    disk_add_temporary(place->device, DISK_BYTES, bytes);
+    disk_add_temporary(place->device, DISK_INODES, inodes);
+    place->bytes += bytes;
+    place->inodes += inodes;
+}
+
 static void destroy(void *arg)
 {
     struct local_copy *c = arg;
@@ -107,6 +116,7 @@ static void destroy(void *arg)
     for (size_t i = 0; i < c->n_places; i++) {
         if (c->places[i].fd >= 0)
             (void)sw_remove_tree(c->places[i].dir, &ignored);
+        announce(&c->places[i], -c->places[i].bytes, -c->places[i].inodes);
         sw_close_ptr(&c->places[i].fd);
         sw_free(c->places[i].dir);
     }
@@ -194,15 +204,22 @@ void local_copy_wait_for_removals(const struct local_copy *c)
 }
 
 /* Call it before the copy of @v is written. */
-static int open_place(struct local_copy *c, const struct local_volume *v, struct sw_err *err)
+static int open_place(struct local_copy *c, struct local_volume *v, struct sw_err *err)
 {
     struct local_place *place = &c->places[v->place];
+    struct stat st;
 
     c->has_copies = true;
     c->writing_to = place->dir;
     if (place->fd < 0 && mkdir(place->dir, 0700) == 0)
         place->fd = open(place->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    return place->fd < 0 ? sw_err_errno(err, errno, "create '%s'", place->dir) : 0;
+    if (place->fd < 0 || fstat(place->fd, &st) < 0)
+        return sw_err_errno(err, errno, "create '%s'", place->dir);
+    place->device = st.st_dev;
+    if (!v->announced)
+        announce(place, (int64_t)v->result.bytes, (int64_t)v->result.n_entries);
+    v->announced = true;
+    return 0;
 }
 
 /* ---- the steps ------------------------------------------------------------------------------- */

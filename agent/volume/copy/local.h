@@ -37,6 +37,7 @@ struct local_copy_result {
     const char *path; /* of the copy, or of a live source; NULL if it equals the earlier copy */
     char fingerprint[LOCAL_COPY_FINGERPRINT_CHARS + 1]; /* "": a change could go unnoticed */
     uint64_t bytes;                                     /* disk space of the source's files */
+    uint64_t n_entries;
     uint64_t small_bytes;  /* the part of it in files that are too small to be cloned */
     uint64_t recent_bytes; /* the part in files that in_place_begin() would mark */
     bool unreliable_ctime; /* an unchanged ctime does not prove that a file is unchanged */

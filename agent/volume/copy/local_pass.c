@@ -102,6 +102,7 @@ static void add_to_result(struct pass *p, const char *name, const struct stat *s
     sw_sha256_add(&p->fingerprint, name, strlen(name) + 1);
     sw_sha256_add(&p->fingerprint, fields, sizeof(fields));
     p->result->bytes += bytes;
+    p->result->n_entries++;
     p->result->small_bytes += st->st_size <= (off_t)LOCAL_SMALL_BYTES ? bytes : 0;
     p->result->recent_bytes += is_recent(p, st) ? bytes : 0;
     p->result->changed_in_pause |= (p->kind == LOCAL_FINAL || p->kind == LOCAL_COMPARE) &&

@@ -14,18 +14,21 @@
 struct local_place {
     char *dir;
     int fd; /* opened before the first write, so that syncfs(2) reports all errors; or -1 */
+    dev_t device;
+    int64_t bytes, inodes; /* announced with disk_add_temporary() */
 };
 
 struct local_volume {
     char *name, *source, *previous;
     uint64_t generation;
     bool live, may_freeze;
-    bool no_links; /* in @source */
-    bool changed;  /* it differs, or may differ, from the earlier copy */
-    size_t place;  /* index into local_copy.places */
-    char *inodes;  /* a directory with a copy of each inode that is not a directory */
-    char *listing; /* a file with the tree as the last pass has seen it; see local_listing.c */
-    char *tree;    /* is built from those two */
+    bool no_links;  /* in @source */
+    bool changed;   /* it differs, or may differ, from the earlier copy */
+    bool announced; /* its size is in that of its place */
+    size_t place;   /* index into local_copy.places */
+    char *inodes;   /* a directory with a copy of each inode that is not a directory */
+    char *listing;  /* a file with the tree as the last pass has seen it; see local_listing.c */
+    char *tree;     /* is built from those two */
     struct local_copy_result result;
     uint8_t digest
         [SW_SHA256_BYTES]; /* what the last pass's fingerprint would be if all entries were stable */
