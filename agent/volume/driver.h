@@ -44,6 +44,7 @@ struct volume_info {
     bool options_in_mounts; /* it has no record, so the options in a container's mount apply */
     bool standby;           /* only another node can use its files */
     bool may_freeze;        /* I/O on its files can block, so the loop must not do any */
+    bool unmount_due;       /* as for a switchover, which open files would delay */
 };
 
 struct volume_wish {

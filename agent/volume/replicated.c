@@ -156,6 +156,7 @@ static struct volume_info describe(const struct volume *base)
                                  .n_labels = v->n_labels,
                                  .mount_id = v->mount_id,
                                  .standby = !v->primary,
+                                 .unmount_due = v->unmount_due || !v->primary,
                                  .may_freeze = true };
 }
 

@@ -15,7 +15,8 @@ struct volume_replica {
     uint64_t size_bytes;
     uint64_t mount_id; /* random; changes whenever it is mounted */
     bool primary;
-    bool converting; /* from or to the local volume of the same name */
+    bool unmount_due; /* as in struct volume_info */
+    bool converting;  /* from or to the local volume of the same name */
     /** is_usable() - whether the files are mounted, current and not frozen at this moment. */
     bool (*is_usable)(const struct volume_replica *v);
     /** replace_files() - as in struct volume_driver. */

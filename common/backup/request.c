@@ -33,6 +33,7 @@ static const struct codec_field volume_fields[] = {
     F(V, parent, "Parent", CODEC_STRING),
     F(V, required, "Required", CODEC_BOOL),
     F(V, no_links, "NoLinks", CODEC_BOOL),
+    F(V, copies, "Copies", CODEC_STRING),
 };
 static const struct codec volume_codec =
     CODEC("BackupRequestVolume", swarm__v1__backup_request_volume__descriptor, volume_fields);

@@ -1,14 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """Volumes that fill 60 % of their disk: PostgreSQL under writes, a mapped file, and restores that go wrong."""
 import contextlib
+import json
+import mmap
 import os
 import subprocess
+import time
 
 import pytest
 
 from helpers import snapshots
 from helpers.cli import swarm
-from helpers.lab import Lab, wait_for
+from helpers.lab import Lab, UnixHTTP, wait_for
 from helpers.moving_database import DEBIAN, POSTGRES, Database
 from helpers.node_disks import mount_disk, mount_volumes_disk, volumes_of, volumes_path
 from helpers.task_files import QUICK
@@ -133,6 +136,49 @@ def test_stores_to_a_mapped_file_between_the_passes_are_saved(small):
         mapped, log = (snapshots.restic(small.repository, "dump", entry["Snapshot"], f"{entry['File']}/{name}")
                        for name in ("mapped", "log"))
         assert entry["Way"] == "two-passes" and int.from_bytes(mapped, "big") - len(log) in (0, 1)
+
+
+def test_only_busy_files_are_copied_and_read_again(tmp_path):
+    def saved():
+        """Returns the way, and the first byte of the photo."""
+        snapshots.create(lab)
+        entry, = snapshots.manifest(lab)["Volumes"]
+        files = snapshots.files_of(repository, entry)
+        assert int.from_bytes(files["mapped"], "big") - len(files["log"]) in (0, 1) and files["photo"][1:] == rest
+        return entry["Way"], files["photo"][:1]
+
+    def post(path, **body):
+        with contextlib.closing(UnixHTTP(lab.sock(1), 60)) as connection:
+            connection.request("POST", f"/nodes/node1/captures{path}", json.dumps(body))
+            return json.loads(connection.getresponse().read().splitlines()[-1])
+
+    def store_during_the_upload(method, kind, body):
+        if (method, kind) == ("POST", "data") and list(photo.parents[2].glob(".new-*/0.inodes")):
+            page[:] = b"2"
+
+    repository, rest = snapshots.quick_repository(tmp_path / "repository"), os.urandom(20 << 20)
+    with running_lab(1) as lab, snapshots.RestServer(lab, repository, fail_every=0) as server:
+        photo = snapshots.make_volume(lab, 1, "db") / "photo"
+        photo.write_bytes(b"0" + rest)
+        with photo.open("r+b") as f, mmap.mmap(f.fileno(), 1) as page:
+            page[:] = b"1"
+            lab.images("busybox")
+            serve(lab, *DEBIAN, "busybox:1", "/usr/bin/python3", "-c", MAPPED)
+            snapshots.schedule(lab, server.url)
+            time.sleep(max(0, photo.stat().st_ctime + 63 - time.time()))  # until it no longer counts as busy
+            assert saved() == ("partial-copy", b"1")
+            os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+            assert saved() == ("partial-copy", b"1")
+            cached = subprocess.run(["fincore", "-bno", "RES", photo], capture_output=True, check=True, timeout=10)
+            assert int(cached.stdout) < len(rest) / 2
+
+            # An export cannot use the copies.
+            made = post("", Volumes=[{"Name": "db"}], Confirm=True, Direct=True)
+            lab.api("POST", f"/nodes/node1/captures/{made['ID']}/volumes/db/export")
+            assert (made["Attempt"], post(f"/{made['ID']}/confirm")["Attempt"]) == (1, 2)
+
+            server.intercept = store_during_the_upload
+            assert saved() in (("copy", b"2"), ("clone", b"2"))
 
 
 def test_problem_of_a_long_pause_has_the_line_for_postgresql(small):

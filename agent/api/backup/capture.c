@@ -8,6 +8,7 @@
  *                 Without changes there is no pause. If the disk runs out of space, it begins again.
  *   in place      AFTER -> READING* -> COMPARING -> READY
  *                 If a volume may have changed, it begins again with another way.
+ *   partial copy  As a copy up to AFTER, and then as in place.
  *   two passes    READING* -> COMPARING -> PAUSING -> MARKING -> READING_PAUSED* -> CHECKING -> MARKING_AGAIN
  *                 -> AFTER -> READY. Without changes, AFTER follows COMPARING.
  *
@@ -71,6 +72,11 @@ static bool uses(const struct capture *c, enum way way)
     return ways_include(c->sources->ways, c->sources->n, way);
 }
 
+static bool reads_in_place(const struct capture *c)
+{
+    return uses(c, WAY_IN_PLACE) || uses(c, WAY_PARTIAL_COPY);
+}
+
 /* Rules 1 and 4. */
 static void assert_may_enter(const struct capture *c, enum capture_state next)
 {
@@ -82,7 +88,7 @@ static void assert_may_enter(const struct capture *c, enum capture_state next)
     assert(next != CAPTURE_READING_PAUSED || uses(c, WAY_TWO_PASSES));
     assert(c->owes_after ==
            ((without_commands & SW_BIT(next)) == 0 &&
-            (next == CAPTURE_SCANNING || next == CAPTURE_AFTER || !uses(c, WAY_IN_PLACE))));
+            ((next != CAPTURE_READING && next != CAPTURE_COMPARING) || !reads_in_place(c))));
 }
 
 static void report_state(const struct capture *c)
@@ -200,7 +206,7 @@ static void on_after(void *arg, const struct sw_err *failed)
     if (c->longest_pause_ns > 0)
         log_info("containers were paused for a backup volume=%s pause_ms=%lld", c->names.v[0],
                  (long long)(c->longest_pause_ns / SW_NS_PER_MS));
-    let_client_read(c, uses(c, WAY_IN_PLACE) ? CAPTURE_READING : CAPTURE_READY);
+    let_client_read(c, reads_in_place(c) ? CAPTURE_READING : CAPTURE_READY);
 }
 
 static void run_after(struct capture *c)
@@ -340,6 +346,8 @@ static void apply_ways(struct capture *c)
         if (dir != NULL)
             local_copy_place(c->copy, i, dir);
     }
+    if (uses(c, WAY_PARTIAL_COPY))
+        local_copy_set_partial(c->copy);
 }
 
 static const char *reason_for_two_passes(const struct capture *c)
@@ -366,9 +374,27 @@ static void on_scanned(struct capture *c)
         let_client_read(c, CAPTURE_READING);
 }
 
+static enum in_place_change worst_change(const struct capture *c)
+{
+    enum in_place_change worst = IN_PLACE_UNCHANGED;
+
+    for (size_t i = 0; i < c->names.n; i++)
+        worst = SW_MAX(worst, in_place_change(c->copy, i));
+    /* An export has read the busy files themselves, not their copies. */
+    return c->exported && uses(c, WAY_PARTIAL_COPY) ? IN_PLACE_CHANGED : worst;
+}
+
+static void begin_whole_copy(struct capture *c)
+{
+    c->must_copy = true;
+    begin_again(c);
+}
+
 static void on_copied(struct capture *c)
 {
-    if (local_copy_needs_pause(c->copy))
+    if (worst_change(c) == IN_PLACE_CHANGED) /* outside a partial copy */
+        begin_whole_copy(c);
+    else if (local_copy_needs_pause(c->copy))
         begin_pause(c);
     else
         start_step(c, CAPTURE_FINISHING);
@@ -389,22 +415,18 @@ static bool has_a_writer_run(const struct capture *c)
 
 static void on_compared(struct capture *c)
 {
-    enum in_place_change worst = IN_PLACE_UNCHANGED;
-    bool consistent;
+    const enum in_place_change worst = worst_change(c);
+    const bool consistent =
+        worst == IN_PLACE_UNCHANGED || (worst == IN_PLACE_UNKNOWN && !has_a_writer_run(c));
 
-    for (size_t i = 0; i < c->names.n; i++)
-        worst = SW_MAX(worst, in_place_change(c->copy, i));
-    consistent = worst == IN_PLACE_UNCHANGED || (worst == IN_PLACE_UNKNOWN && !has_a_writer_run(c));
-    if (uses(c, WAY_TWO_PASSES) && consistent) {
+    if (uses(c, WAY_TWO_PASSES) && consistent)
         run_after(c);
-    } else if (uses(c, WAY_TWO_PASSES)) {
+    else if (uses(c, WAY_TWO_PASSES))
         begin_pause(c);
-    } else if (consistent) {
+    else if (consistent)
         let_client_read(c, CAPTURE_READY);
-    } else {
-        c->must_copy = true;
-        begin_again(c);
-    }
+    else
+        begin_whole_copy(c);
 }
 
 static void on_marked(struct capture *c)
@@ -457,6 +479,10 @@ static void choose_ways(struct sources *s, const struct local_copy *copy)
 
         s->ways[i].bytes = r->path != NULL ? r->bytes : 0;
         s->ways[i].small_bytes = r->path != NULL ? r->small_bytes : 0;
+        s->ways[i].n_busy = r->n_busy;
+        s->ways[i].busy_bytes = r->recent_bytes;
+        s->ways[i].stable = r->fingerprint[0] != '\0';
+        s->ways[i].rest_stable = r->rest.stable;
     }
     sources_choose(s);
     if (ways_include(s->ways, s->n, WAY_TWO_PASSES)) {
@@ -548,12 +574,26 @@ static bool disk_is_running_out(const struct capture *c)
         const struct way_volume *w = &c->sources->ways[i];
         struct local_copy_room room;
 
-        if ((w->way != WAY_COPY && w->way != WAY_CLONE) ||
+        if ((w->way != WAY_COPY && w->way != WAY_CLONE && w->way != WAY_PARTIAL_COPY) ||
             local_copy_result(c->copy, i)->path == NULL)
             continue;
         room = local_copy_room(w->on_own_disk ? c->sources->v[i].own_disk : c->b->volumes_dir);
         if (room.available_bytes < room.reserve_bytes / 2)
             return true;
+    }
+    return false;
+}
+
+/* A switchover must not wait for the upload. */
+static bool delays_unmount(const struct capture *c)
+{
+    for (size_t i = 0; i < c->names.n; i++) {
+        const struct volume *v = volume_find(c->b->a->volumes, c->names.v[i], VOLUME_FOR_FILES);
+
+        if (c->sources->ways[i].replicated &&
+            (v == NULL || v->driver->describe(v).unmount_due ||
+             v->driver->describe(v).mount_id != c->sources->v[i].mount_id))
+            return c->state == CAPTURE_READING && reads_in_place(c);
     }
     return false;
 }
@@ -592,6 +632,8 @@ static void on_tick(void *arg)
         report_state(c);
     else if (disk_is_running_out(c))
         capture_fail(c, "the local copy was given up: the disk is almost full");
+    else if (delays_unmount(c))
+        capture_fail(c, "a replicated volume was moved or unmounted during its backup");
     else if (c->archive == NULL && ++c->idle_s > idle_limit_s(c))
         capture_fail(c, "the capture was given up: nobody has fetched it");
 }
@@ -621,6 +663,7 @@ int capture_find_sources(struct capture *c, struct sw_err *err)
     c->sources = sources_new(c->b);
     c->sources->group.must_copy = c->must_copy || !c->can_confirm;
     c->sources->group.copy_failed = c->copy_failed;
+    c->sources->group.direct = c->direct;
     c->began_ns = sw_now_ns();
     c->exported = false;
     writers_find_for(c->b->a, &c->names, &all);

@@ -35,7 +35,7 @@ struct capture {
 
     /* What the client has asked for. */
     char *batch; /* or NULL */
-    bool can_confirm;
+    bool can_confirm, direct;
     struct sw_strs names, previous;
 
     /* Renewed when the capture begins again. */

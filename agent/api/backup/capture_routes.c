@@ -153,6 +153,7 @@ static int read_request(struct capture *c, struct http_request *req, struct sw_e
     if (http_body_json(req, false, &body, err) < 0)
         return err->code;
     c->can_confirm = docker_json_bool(body, "Confirm", false);
+    c->direct = docker_json_bool(body, "Direct", false);
     if (docker_json_str(body, "Batch") != NULL)
         c->batch = sw_strdup(docker_json_str(body, "Batch"));
     json_array_foreach(docker_json_get(body, "Volumes"), i, wanted)
@@ -235,6 +236,7 @@ int backup_capture_directory(struct node_backup *b, const char *capture_id, cons
     if (i >= c->names.n || directory_of(c, i) == NULL)
         return sw_err_set(err, SW_E_NOT_FOUND, "the capture has no copy of volume %s", name);
     out->path = directory_of(c, i);
+    out->copies = local_copy_busy_files(c->copy, i);
     out->no_links = c->sources->v[i].bind != NULL && is_read_at_source(&c->sources->ways[i]);
     return 0;
 }
@@ -299,7 +301,7 @@ static int export_volume(struct node_backup *b, struct http_request *req, struct
         return err->code;
     source.path = directory.path;
     source.no_links = directory.no_links;
-    c->exported |= c->sources->ways[i].way == WAY_TWO_PASSES;
+    c->exported |= c->sources->ways[i].way == WAY_TWO_PASSES || directory.copies != NULL;
     volume_export_from(req, b->a, &source);
     return 0;
 }

@@ -83,6 +83,7 @@ static int check_directories(const struct transfer *t, struct sw_err *err)
         if (backup_capture_directory(t->b, v->capture, v->name, &directory, err) < 0)
             return err->code = SW_E_CONFLICT;
         pb_set_string(&v->directory, directory.path);
+        pb_set_string(&v->copies, directory.copies != NULL ? directory.copies : "");
         v->no_links = directory.no_links;
     }
     return 0;

@@ -43,8 +43,9 @@ http_handler backup_on_capture, backup_on_capture_export, backup_on_capture_conf
 /** backup_drop_captures() - end the captures for the reason @why, but not those of @except_batch, which may be NULL. */
 void backup_drop_captures(struct node_backup *b, const char *except_batch, const char *why);
 struct capture_directory {
-    const char *path; /* borrowed until the next iteration of the loop */
-    bool no_links;    /* the reader must fail if @path has a symbolic link (bind_root.h) */
+    const char *path;   /* borrowed until the next iteration of the loop */
+    const char *copies; /* likewise; see local_copy_busy_files() */
+    bool no_links;      /* the reader must fail if @path has a symbolic link (bind_root.h) */
 };
 /** backup_capture_directory() - where to read the volume @name. The call counts as a use of the capture.
  * Return: 0; SW_E_NOT_FOUND, with the reason. */

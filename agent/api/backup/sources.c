@@ -62,16 +62,17 @@ static int find(const struct agent_api *a, const struct writers *all, const char
     return volume_check_not_discarded(a->volumes, name, err);
 }
 
-static bool has_running_writer(const struct writers *all, const char *name)
+static void note_running_writers(struct way_group *g, const struct writers *all, const char *name)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
 
     sw_strs_add(&names, name);
     for (size_t i = 0; i < all->n; i++) {
-        if ((all->v[i].running || all->v[i].should_run) && writer_has_any(&all->v[i], &names))
-            return true;
+        if ((all->v[i].running || all->v[i].should_run) && writer_has_any(&all->v[i], &names)) {
+            g->has_writer = true;
+            g->has_after_command |= writer_label(&all->v[i], SW_LABEL_BACKUP_AFTER) != NULL;
+        }
     }
-    return false;
 }
 
 /* Return: NULL unless @name is a bind mount. */
@@ -119,7 +120,9 @@ int sources_add(struct sources *s, const struct agent_api *a, const struct write
                                            .replicated = info.may_freeze,
                                            .has_archive = source->archive != NULL,
                                            .has_own_disk = source->own_disk != NULL };
-    s->group.has_writer |= !live && has_running_writer(all, name);
+    s->group.must_copy |= info.unmount_due;
+    if (!live)
+        note_running_writers(&s->group, all, name);
     return 0;
 }
 

@@ -8,11 +8,20 @@
 
 #define MIB (UINT64_C(1) << 20)
 
+#define BUSY_FILES_MAX   256 /* each is a mount, and up to 100 groups share a mount namespace */
+#define BUSY_PERCENT_MAX 10
+#define CHEAP_COPY_BYTES (16 * MIB)
+
 const char *way_name(enum way way)
 {
     static const char *const names[WAYS] = {
-        [WAY_LIVE] = "live",       [WAY_IN_PLACE] = "in-place", [WAY_CLONE] = "clone",
-        [WAY_ARCHIVE] = "archive", [WAY_COPY] = "copy",         [WAY_TWO_PASSES] = "two-passes",
+        [WAY_LIVE] = "live",
+        [WAY_IN_PLACE] = "in-place",
+        [WAY_CLONE] = "clone",
+        [WAY_ARCHIVE] = "archive",
+        [WAY_COPY] = "copy",
+        [WAY_TWO_PASSES] = "two-passes",
+        [WAY_PARTIAL_COPY] = "partial-copy",
     };
 
     return names[way];
@@ -67,19 +76,44 @@ static void choose_without_room(const struct way_group *g, struct way_volume *v,
                        (needed + MIB - 1) / MIB, g->usable_bytes / MIB);
 }
 
-/* Open files would delay a switchover for as long as the upload takes, so a replicated volume is rather copied. */
-static bool can_read_in_place(const struct way_group *g, const struct way_volume *v, size_t n)
+static bool is_copied(const struct way_volume *v)
 {
+    return v->way == WAY_CLONE || v->way == WAY_COPY;
+}
+
+/* If a file changes while it is read in place, the group is copied and read again. A file that was just written is
+ * likely to, so it is copied if that is cheap, even if nobody has it open. */
+static void avoid_whole_copy(const struct way_group *g, struct way_volume *v, size_t n)
+{
+    uint64_t bytes = 0, busy_bytes = 0, n_busy = 0;
+    bool stable = true, partial = g->direct;
+
     for (size_t i = 0; i < n; i++) {
-        if (v[i].replicated && !v[i].live)
-            return false;
+        if (!is_copied(&v[i]))
+            continue;
+        bytes += v[i].bytes;
+        busy_bytes += v[i].busy_bytes;
+        n_busy += v[i].n_busy;
+        stable &= v[i].stable;
+        partial &= v[i].rest_stable;
     }
-    return !g->has_writer && !g->must_copy;
+    partial &=
+        n_busy > 0 && n_busy <= BUSY_FILES_MAX && busy_bytes <= bytes / 100 * BUSY_PERCENT_MAX;
+    for (size_t i = 0; i < n && bytes > 0; i++) {
+        const bool on_own_disk = v[i].on_own_disk;
+
+        if (is_copied(&v[i]) && partial) {
+            set_way(&v[i], WAY_PARTIAL_COPY, "only a few of its files are being written");
+            v[i].on_own_disk = on_own_disk;
+        } else if (is_copied(&v[i]) && stable && (n_busy == 0 || bytes > CHEAP_COPY_BYTES)) {
+            set_way(&v[i], WAY_IN_PLACE, "none of its files is being written");
+        }
+    }
 }
 
 void ways_choose(const struct way_group *g, struct way_volume *v, size_t n)
 {
-    const bool in_place = can_read_in_place(g, v, n);
+    const bool in_place = !g->has_writer && !g->must_copy;
     uint64_t needed = 0;
 
     for (size_t i = 0; i < n; i++)
@@ -90,4 +124,6 @@ void ways_choose(const struct way_group *g, struct way_volume *v, size_t n)
         else if (g->copy_failed || needed > g->usable_bytes)
             choose_without_room(g, &v[i], needed);
     }
+    if (!g->must_copy && !g->has_after_command)
+        avoid_whole_copy(g, v, n);
 }

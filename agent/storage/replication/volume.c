@@ -173,6 +173,9 @@ void copy_publish(struct volume_copy *c)
         .size_bytes = o->size_bytes,
         .mount_id = c->note.mount_id,
         .primary = o->node == o->config->primary,
+        .unmount_due = o->moving || o->config->state == STATE(SWITCHING) ||
+                       o->config->state == STATE(REMOVING) ||
+                       o->config->state == STATE(RECOVERING) || c->fs_error || !c->mounted,
         .converting = o->from_local || o->to_local != 0 || has_converted_volume(c),
         .is_usable = is_usable,
         .replace_files = replace_files,

@@ -13,7 +13,7 @@ enum in_place_change in_place_change(const struct local_copy *c, size_t i)
 
     if (v->modified)
         return IN_PLACE_CHANGED;
-    return v->live || v->scanned_stable ? IN_PLACE_UNCHANGED : IN_PLACE_UNKNOWN;
+    return v->live || c->partial || v->scanned_stable ? IN_PLACE_UNCHANGED : IN_PLACE_UNKNOWN;
 }
 
 /* The fingerprint of the scan stays for as long as it describes the volume. */
@@ -23,7 +23,8 @@ static int compare(struct local_copy *c, struct local_volume *v, struct sw_err *
 
     if (local_run_pass(c, v, LOCAL_COMPARE, err) < 0)
         return err->code;
-    v->modified |= memcmp(v->digest, v->scanned_digest, sizeof(v->digest)) != 0;
+    v->modified |= c->partial ? local_rest_has_changed(v)
+                              : memcmp(v->digest, v->scanned_digest, sizeof(v->digest)) != 0;
     v->result.path = v->modified ? v->source : before.path;
     if (!v->modified)
         memcpy(v->result.fingerprint, before.fingerprint, sizeof(before.fingerprint));
@@ -45,9 +46,11 @@ static int mark(struct local_copy *c, struct local_volume *v, struct sw_err *err
 int in_place_compare(struct local_copy *c, struct sw_err *err)
 {
     for (size_t i = 0; i < c->n_volumes; i++) {
+        const bool changed_in_pause = c->volumes[i].result.changed_in_pause;
+
         if (!c->volumes[i].live && compare(c, &c->volumes[i], err) < 0)
             return err->code;
-        c->volumes[i].result.changed_in_pause = false;
+        c->volumes[i].result.changed_in_pause = changed_in_pause;
     }
     return 0;
 }

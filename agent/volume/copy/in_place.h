@@ -20,7 +20,7 @@ enum in_place_change {
     IN_PLACE_CHANGED,
 };
 
-/** in_place_compare() - compare the volumes with what the scan has found. */
+/** in_place_compare() - compare the volumes with what the scan has found, except for the files of a partial copy. */
 int in_place_compare(struct local_copy *c, struct sw_err *err);
 /** in_place_change() - what the last step has found for volume number @i. After in_place_begin(), the volumes to
  * read again are those that are not IN_PLACE_UNCHANGED. */

@@ -94,6 +94,16 @@ void local_copy_place(struct local_copy *c, size_t i, const char *dir)
     set_place(c, i, add_place(c, dir));
 }
 
+void local_copy_set_partial(struct local_copy *c)
+{
+    c->partial = true;
+}
+
+const char *local_copy_busy_files(const struct local_copy *c, size_t i)
+{
+    return c->partial && !c->volumes[i].live ? c->volumes[i].listing : NULL;
+}
+
 struct local_copy *local_copy_ref(struct local_copy *c)
 {
     c->refs++;
@@ -217,7 +227,8 @@ static int open_place(struct local_copy *c, struct local_volume *v, struct sw_er
         return sw_err_errno(err, errno, "create '%s'", place->dir);
     place->device = st.st_dev;
     if (!v->announced)
-        announce(place, (int64_t)v->result.bytes, (int64_t)v->result.n_entries);
+        announce(place, (int64_t)(c->partial ? v->result.recent_bytes : v->result.bytes),
+                 (int64_t)(c->partial ? v->result.n_busy : v->result.n_entries));
     v->announced = true;
     return 0;
 }
@@ -262,9 +273,16 @@ int local_copy_scan(struct local_copy *c, struct sw_err *err)
         v->result.path = v->changed ? v->source : NULL;
         v->scanned_stable = v->result.fingerprint[0] != '\0';
         memcpy(v->scanned_digest, v->digest, sizeof(v->digest));
+        v->scanned_rest = v->result.rest;
     }
     c->scanned = true;
     return 0;
+}
+
+bool local_rest_has_changed(const struct local_volume *v)
+{
+    return !v->scanned_rest.stable ||
+           memcmp(v->result.rest.digest, v->scanned_rest.digest, SW_SHA256_BYTES) != 0;
 }
 
 /* If a pass finds the fingerprints of the previous one, each entry was unchanged from one visit to the
@@ -282,6 +300,7 @@ static int copy_changed(struct local_copy *c, enum local_pass kind, struct sw_er
         if (open_place(c, v, err) < 0 || local_run_pass(c, v, kind, err) < 0)
             return err->code;
         c->needs_pause |= !has_fingerprint(v, before.fingerprint);
+        v->modified |= c->partial && local_rest_has_changed(v);
     }
     return 0;
 }
@@ -332,10 +351,11 @@ int local_copy_finish(struct local_copy *c, struct sw_err *err)
     for (size_t i = 0; i < c->n_volumes; i++) {
         struct local_volume *v = &c->volumes[i];
 
-        if (is_copied(v) && (open_place(c, v, err) < 0 || local_listing_build(c, v, err) < 0))
+        if (is_copied(v) && !c->partial &&
+            (open_place(c, v, err) < 0 || local_listing_build(c, v, err) < 0))
             return sw_err_wrap(err, "volume %s", v->name);
         if (v->changed)
-            v->result.path = v->live ? v->source : v->tree;
+            v->result.path = v->live || c->partial ? v->source : v->tree;
     }
     /* The copy need not be durable, but after a failed writeback it would be read with wrong contents. */
     for (size_t i = 0; i < c->n_places; i++) {

@@ -15,6 +15,7 @@
 #include <stdint.h>
 
 #include "common/base/err.h"
+#include "common/crypto/secret.h"
 
 #define LOCAL_COPY_FINGERPRINT_CHARS 64
 /* A file that is open for writing counts as unchanged only if its ctime is this old. The kernel sets the
@@ -33,16 +34,23 @@ struct local_copy_source { /* the strings are copied */
     bool may_freeze; /* its block device can be suspended, so only child processes access it */
 };
 
+/* All of a volume but its *busy* files: those with one name that may have been written at the scan or since. */
+struct local_copy_rest {
+    uint8_t digest[SW_SHA256_BYTES];
+    bool stable; /* every later change must change the digest */
+};
+
 struct local_copy_result {
     const char *path; /* of the copy, or of a live source; NULL if it equals the earlier copy */
     char fingerprint[LOCAL_COPY_FINGERPRINT_CHARS + 1]; /* "": a change could go unnoticed */
     uint64_t bytes;                                     /* disk space of the source's files */
-    uint64_t n_entries;
     uint64_t small_bytes;  /* the part of it in files that are too small to be cloned */
     uint64_t recent_bytes; /* the part in files that in_place_begin() would mark */
     bool unreliable_ctime; /* an unchanged ctime does not prove that a file is unchanged */
     bool has_mount;        /* a file system that is mounted inside the volume was left out */
     bool changed_in_pause; /* a process that was not paused has written during the final pass */
+    uint64_t n_entries, n_busy;
+    struct local_copy_rest rest;
 };
 
 /** local_copy_new() - an empty group. @dir (copied) must not exist, and is created when it is needed.
@@ -66,6 +74,12 @@ int local_copy_scan(struct local_copy *c, struct sw_err *err);
 void local_copy_skip(struct local_copy *c, size_t i);
 /** local_copy_place() - after the scan: copy volume number @i into @dir, which is like that of local_copy_new(). */
 void local_copy_place(struct local_copy *c, size_t i, const char *dir);
+/** local_copy_set_partial() - after the scan: copy only the busy files. The caller reads the rest in place after
+ * local_copy_finish(), and must then call in_place_compare(). */
+void local_copy_set_partial(struct local_copy *c);
+/** local_copy_busy_files() - for volume number @i of a partial copy: a file that lists each busy file's path in the
+ * volume and the path of its copy, each followed by a NUL. Otherwise NULL. Borrowed. */
+const char *local_copy_busy_files(const struct local_copy *c, size_t i);
 /** local_copy_wait_for_removals() - block until canceled copies have released their space, or for two minutes. */
 void local_copy_wait_for_removals(const struct local_copy *c);
 

@@ -25,15 +25,17 @@
 
 struct pass {
     struct local_copy *c;
+    const struct local_volume *v;
     struct local_copy_result *result;
     enum local_pass kind;
     int inodes;    /* -1 in a scan */
     FILE *listing; /* NULL in a scan */
     bool reliable_ctime;
     bool all_stable;
-    struct sw_sha256 fingerprint;
+    struct sw_sha256 fingerprint, rest;
     unsigned depth;
-    char *failed_path; /* after an error: the entry's path in the volume; or NULL */
+    char *
+        path; /* in the volume, of the entry that is being visited or has failed; "" for the root */
 };
 
 static void pass_fini(struct pass *p)
@@ -41,7 +43,7 @@ static void pass_fini(struct pass *p)
     if (p->listing != NULL)
         (void)fclose(p->listing);
     sw_close_ptr(&p->inodes);
-    sw_free(p->failed_path);
+    sw_free(p->path);
 }
 
 /* ---- stability ------------------------------------------------------------------------------- */
@@ -87,6 +89,12 @@ static bool is_recent(const struct pass *p, const struct stat *st)
            st->st_ctim.tv_sec >= p->c->scanned_ns / SW_NS_PER_S - p->c->quiet_s - 1;
 }
 
+/* A copy that is mounted over each name of a file would not be saved as a hard link. */
+static bool is_busy(const struct pass *p, const struct stat *st)
+{
+    return is_recent(p, st) && st->st_nlink == 1;
+}
+
 static void add_to_result(struct pass *p, const char *name, const struct stat *st)
 {
     const uint64_t fields[] = { p->depth,
@@ -101,6 +109,10 @@ static void add_to_result(struct pass *p, const char *name, const struct stat *s
 
     sw_sha256_add(&p->fingerprint, name, strlen(name) + 1);
     sw_sha256_add(&p->fingerprint, fields, sizeof(fields));
+    sw_sha256_add(&p->rest, name, strlen(name) + 1);
+    if (!is_busy(p, st))
+        sw_sha256_add(&p->rest, fields, sizeof(fields));
+    p->result->n_busy += is_busy(p, st);
     p->result->bytes += bytes;
     p->result->n_entries++;
     p->result->small_bytes += st->st_size <= (off_t)LOCAL_SMALL_BYTES ? bytes : 0;
@@ -119,8 +131,9 @@ static bool visit_by_name(struct pass *p, int dir, const char *name)
 {
     struct stat st;
 
-    if ((p->kind != LOCAL_COMPARE && p->kind != LOCAL_MARK) ||
-        fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISREG(st.st_mode))
+    if (p->kind == LOCAL_SCAN || (copies(p) && !p->c->partial) ||
+        fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISREG(st.st_mode) ||
+        (copies(p) && is_busy(p, &st)))
         return false;
     add_to_result(p, name, &st);
     /* Setting the atime to its present value changes only the ctime. */
@@ -139,6 +152,19 @@ static void make_key(const struct stat *st, char key[KEY_BYTES])
                    (uint64_t)st->st_ino);
 }
 
+/* A partial copy has no tree, and lists its files as local_copy_busy_files() describes. */
+static FILE *tree_listing(const struct pass *p)
+{
+    return p->c->partial ? NULL : p->listing;
+}
+
+static void list_file(const struct pass *p, const char *name, const char *key)
+{
+    local_listing_add_file(tree_listing(p), name, key);
+    if (p->c->partial)
+        (void)fprintf(p->listing, ".%s%c%s/%s%c", p->path, '\0', p->v->inodes, key, '\0');
+}
+
 /* Return: true if the entry has a copy with its stamp, and is now listed. */
 static bool keep_if_unchanged(struct pass *p, int dir, const char *name)
 {
@@ -153,7 +179,7 @@ static bool keep_if_unchanged(struct pass *p, int dir, const char *name)
         copy.st_size != st.st_size || copy.st_mode != st.st_mode)
         return false;
     add_to_result(p, name, &st);
-    local_listing_add_file(p->listing, name, key);
+    list_file(p, name, key);
     return true;
 }
 
@@ -198,7 +224,7 @@ static int copy_file(const struct pass *p, const char *name, const struct copy_i
         return err->code;
     m->atime_s = stable ? (uint64_t)i->st.st_ctim.tv_sec : 0;
     m->atime_ns = (uint32_t)i->st.st_ctim.tv_nsec;
-    local_listing_add_file(p->listing, name, key);
+    list_file(p, name, key);
     return copy_inode_apply(fd, m, err);
 }
 
@@ -206,12 +232,18 @@ static int copy_file(const struct pass *p, const char *name, const struct copy_i
 
 static int visit(struct pass *p, int dir, const char *name, struct sw_err *err);
 
-static int fail_at(struct pass *p, const char *name, const struct sw_err *err)
+static int visit_entry(struct pass *p, int dir, const char *name, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *below = p->failed_path;
+    const size_t len = strlen(p->path), name_bytes = strlen(name) + 1;
 
-    p->failed_path = sw_asprintf("/%s%s", name, below != NULL ? below : "");
-    return err->code;
+    p->path = sw_realloc(p->path, len + 1 + name_bytes);
+    p->path[len] = '/';
+    memcpy(p->path + len + 1, name, name_bytes);
+    if (!visit_by_name(p, dir, name) && !keep_if_unchanged(p, dir, name) &&
+        visit(p, dir, name, err) < 0)
+        return err->code;
+    p->path[len] = '\0';
+    return 0;
 }
 
 /* The names are not sorted, which would take memory. An unchanged directory keeps its order. */
@@ -225,9 +257,8 @@ static int visit_entries(struct pass *p, DIR *d, struct sw_err *err)
         if (e == NULL)
             return errno != 0 ? sw_err_errno(err, errno, "read the directory") : 0;
         if (strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0 &&
-            !visit_by_name(p, dirfd(d), e->d_name) && !keep_if_unchanged(p, dirfd(d), e->d_name) &&
-            visit(p, dirfd(d), e->d_name, err) < 0)
-            return fail_at(p, e->d_name, err);
+            visit_entry(p, dirfd(d), e->d_name, err) < 0)
+            break;
     }
     return err->code;
 }
@@ -248,11 +279,11 @@ static int visit_dir(struct pass *p, const char *name, struct copy_inode *i, str
         return sw_err_errno(err, errno, "read the directory");
     i->fd = -1;
     if (p->depth > 0)
-        local_listing_begin_dir(p->listing, name);
+        local_listing_begin_dir(tree_listing(p), name);
     p->depth++;
     r = visit_entries(p, d, err);
     p->depth--;
-    local_listing_end_dir(p->listing, m);
+    local_listing_end_dir(tree_listing(p), m);
     (void)closedir(d);
     return r;
 }
@@ -272,17 +303,20 @@ static int visit(struct pass *p, int dir, const char *name, struct sw_err *err)
     if (r == COPY_LEASED && p->kind == LOCAL_FINAL)
         return sw_err_set(err, SW_E_CONFLICT, "a paused process holds a write lease on the file");
     if (r > 0) {
-        p->all_stable = false;
+        p->all_stable = p->result->rest.stable = false;
         p->result->changed_in_pause |= p->kind == LOCAL_FINAL;
         return 0;
     }
     if (r < 0 || make_stable(p, &i, &before, &stable, err) < 0)
         return err->code;
     p->all_stable &= stable;
+    p->result->rest.stable &= stable || is_busy(p, &i.st);
     add_to_result(p, name, &i.st);
     if (S_ISDIR(i.st.st_mode))
         return visit_dir(p, name, &i, err);
-    return copies(p) ? copy_file(p, name, &i, stable, err) : 0;
+    if (!copies(p) || (p->c->partial && !is_busy(p, &i.st)))
+        return 0;
+    return copy_file(p, name, &i, stable, err);
 }
 
 /* ---- a pass ---------------------------------------------------------------------------------- */
@@ -336,14 +370,16 @@ int local_pass(struct local_copy *c, struct local_volume *v, enum local_pass kin
                struct sw_err *err)
 {
     SW_CLEANUP(pass_fini)
-    struct pass p = { .c = c, .result = &v->result, .kind = kind, .inodes = -1 };
+    struct pass p = { .c = c, .v = v, .result = &v->result, .kind = kind, .inodes = -1 };
 
-    v->result = (struct local_copy_result){ 0 };
+    v->result = (struct local_copy_result){ .rest.stable = true };
+    p.path = sw_strdup("");
+    sw_sha256_init(&p.rest);
     begin_fingerprint(&p, v);
     if (walk(&p, v, err) < 0)
-        return sw_err_wrap(err, "volume %s%.200s", v->name,
-                           p.failed_path != NULL ? p.failed_path : "");
+        return sw_err_wrap(err, "volume %s%.200s", v->name, p.path);
     sw_sha256_final(&p.fingerprint, v->digest);
+    sw_sha256_final(&p.rest, v->result.rest.digest);
     if (p.all_stable && kind != LOCAL_COMPARE && kind != LOCAL_MARK)
         sw_hex(v->digest, sizeof(v->digest), v->result.fingerprint);
     return 0;

@@ -36,6 +36,7 @@ struct local_volume {
     /* in_place.c: what the scan has found */
     uint8_t scanned_digest[SW_SHA256_BYTES];
     bool scanned_stable;
+    struct local_copy_rest scanned_rest;
     bool modified; /* since the scan */
 };
 
@@ -47,7 +48,7 @@ struct local_copy {
     size_t n_places;
     const char *writing_to; /* the directory of the volume that is being copied */
     unsigned quiet_s;
-    bool scanned, has_copies, needs_pause;
+    bool partial, scanned, has_copies, needs_pause;
     int64_t scanned_ns; /* when the first scan began */
     int64_t instant_ns;
     int64_t pass_ns; /* the duration of the last pass before a pause */
@@ -61,6 +62,8 @@ struct local_copy {
 int local_check_cancel(const struct local_copy *c, struct sw_err *err);
 /** local_reserve() - call it before @bytes are written. Return: 0; -ENOSPC. */
 int local_reserve(struct local_copy *c, uint64_t bytes, struct sw_err *err);
+/** local_rest_has_changed() - whether more than its busy files may have changed from the scan to the last pass. */
+bool local_rest_has_changed(const struct local_volume *v);
 
 /* local_pass.c */
 enum local_pass {

@@ -162,8 +162,8 @@ static int describe(struct saver *s, struct group *g, const char *path, const js
 static void capture(struct saver *s, struct group *g)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/nodes/%s/captures", s->o->node_id);
-    json_auto_t *body =
-        json_pack("{s:[],s:b,s:s}", "Volumes", "Confirm", s->can_confirm, "Batch", s->batch_id);
+    json_auto_t *body = json_pack("{s:[],s:b,s:b,s:s}", "Volumes", "Confirm", s->can_confirm,
+                                  "Direct", s->direct, "Batch", s->batch_id);
 
     g->failure.code = 0;
     g->again = false;

@@ -10,8 +10,9 @@
 #include "agent/storage/replication/replication_priv.h"
 #include "common/base/alloc.h"
 
-#define CHECK_TICKS 3
-#define TASK_BYTES  (1 << 20) /* more than the files that describe a container */
+#define CHECK_TICKS   3
+#define HOLDER_WAIT_S 3
+#define TASK_BYTES    (1 << 20) /* more than the files that describe a container */
 
 struct move_job {
     struct drbd_device device;
@@ -22,9 +23,12 @@ static int check_primary(void *data, struct sw_err *err)
 {
     const struct move_job *j = data;
 
-    if (drbd_check_holders(&j->device, err) == 0)
-        return 0;
-    (void)sleep(1); /* udev and monitoring programs open it for a moment */
+    /* udev and monitoring programs open it for a moment, and a backup takes two seconds to stop. */
+    for (int s = 0; s < HOLDER_WAIT_S; s++) {
+        if (drbd_check_holders(&j->device, err) == 0)
+            return 0;
+        (void)sleep(1);
+    }
     return drbd_check_holders(&j->device, err);
 }
 

@@ -364,6 +364,46 @@ static void mapped_file_gets_a_new_ctime_before_and_after_the_paused_pass(void *
     munmap(map, MIB);
 }
 
+/* A file with two names is never busy, so the test need not wait for it to age. */
+static void partial_copy_has_only_busy_files_and_notices_other_changes(void **state)
+{
+    struct fixture *f = with_ctimes(state);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf list = SW_BUF_INIT;
+    SW_CLEANUP(sw_close_ptr) int fd = -1;
+    const char *copy;
+    char *map;
+
+    put("a/photo", 0, 10, 'x');
+    assert_true(link("a/photo", "a/link") == 0 && mkdir("a/dir", 0700) == 0);
+    put("a/dir/db", 0, MIB, 'x');
+    fd = open("a/dir/db", O_RDWR);
+    map = mmap(NULL, MIB, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    map[0] = '1';
+    f->quiet_s = 3600;
+    f->a_may_freeze = true;
+    scan(f);
+    local_copy_set_partial(f->c);
+    assert_true(local_copy_prepare(f->c, &f->err) == 0 && local_copy_needs_pause(f->c));
+    map[0] = '2';
+    assert_true(local_copy_final_pass(f->c, &f->err) == 0 && local_copy_finish(f->c, &f->err) == 0);
+    munmap(map, MIB);
+    assert_string_equal(local_copy_result(f->c, 0)->path, "a");
+    assert_int_equal(sw_file_read(local_copy_busy_files(f->c, 0), MIB, &list, &f->err), 0);
+    assert_string_equal(sw_buf_str(&list), "./dir/db");
+    copy = sw_buf_str(&list) + sizeof("./dir/db");
+    assert_int_equal(list.len, sizeof("./dir/db") + strlen(copy) + 1);
+    assert_same("a/dir/db", copy);
+
+    put("a/dir/db", MIB, 1, '3');
+    put("b/new", 0, 1, 'x');
+    assert_int_equal(in_place_compare(f->c, &f->err), 0);
+    assert_int_equal(in_place_change(f->c, 0), IN_PLACE_UNCHANGED);
+    assert_int_equal(in_place_change(f->c, 1), IN_PLACE_CHANGED);
+    put("a/photo", 0, 1, 'y');
+    assert_int_equal(in_place_compare(f->c, &f->err), 0);
+    assert_int_equal(in_place_change(f->c, 0), IN_PLACE_CHANGED);
+}
+
 static void canceled_copy_fails(void **state)
 {
     struct fixture *f = *state;
@@ -435,6 +475,7 @@ int main(void)
         T(each_volume_can_be_copied_to_its_own_place),
         T(volume_that_is_read_in_place_keeps_its_fingerprint_unless_it_changes),
         T(mapped_file_gets_a_new_ctime_before_and_after_the_paused_pass),
+        T(partial_copy_has_only_busy_files_and_notices_other_changes),
         T(canceled_copy_fails),
         T(copy_equals_the_source_after_random_changes_between_passes),
     };

@@ -6,15 +6,16 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <sched.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
 #include "agent/image/unpack/xattr.h"
 #include "agent/storage/backup/helper/child.h"
-#include "agent/storage/backup/helper/jail.h"
 #include "common/base/id.h"
 #include "common/base/macro.h"
 #include "common/base/map.h"
@@ -46,6 +47,13 @@ static int enter(const struct jail_mount *directory, bool writable, struct sw_er
 
     if (root < 0)
         return root;
+    /* Only an attached mount can have others in it. One on top of "/" hides no path from this process. */
+    if (directory->copies != NULL &&
+        (unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) < 0 ||
+         move_mount(root, "", AT_FDCWD, "/", MOVE_MOUNT_F_EMPTY_PATH) < 0))
+        return sw_err_errno(err, errno, "create a mount namespace");
+    if (jail_mount_copies(root, directory, err) < 0)
+        return err->code;
     return fchdir(root) < 0 || chroot(".") < 0 ? sw_err_errno(err, errno, "chroot") : 0;
 }
 
@@ -228,10 +236,10 @@ static int record_in_child(struct operation *op, void *data, struct sw_err *err)
     return 0;
 }
 
-int attributes_record(struct operation *op, const char *directory, bool no_links, const char *path,
+int attributes_record(struct operation *op, const struct jail_mount *directory, const char *path,
                       struct attributes_totals *totals, struct sw_err *err)
 {
-    struct job job = { .directory = { .source = directory, .no_links = no_links }, .path = path };
+    struct job job = { .directory = *directory, .path = path };
     const struct child_options o = { record_in_child, &job, sizeof(job.totals), "list the files" };
 
     if (child_run(op, &o, err) < 0)

@@ -14,7 +14,7 @@
 #ifndef SWARM_AGENT_STORAGE_BACKUP_HELPER_FILES_ATTRIBUTES_H
 #define SWARM_AGENT_STORAGE_BACKUP_HELPER_FILES_ATTRIBUTES_H
 
-#include "agent/storage/backup/helper/operation.h"
+#include "agent/storage/backup/helper/jail.h"
 
 struct attributes_totals {
     int64_t files;      /* names of regular files */
@@ -24,8 +24,8 @@ struct attributes_totals {
 
 /** attributes_record() - walk @directory, without the file systems that are mounted in it, and write
  * the file @path. With a NULL @path it only counts. Files that vanish meanwhile are skipped.
- * @no_links: as in struct jail_mount. Return: 0; -errno; the errors of child_wait(). */
-int attributes_record(struct operation *op, const char *directory, bool no_links, const char *path,
+ * Return: 0; -errno; the errors of child_wait(). */
+int attributes_record(struct operation *op, const struct jail_mount *directory, const char *path,
                       struct attributes_totals *totals, struct sw_err *err);
 /** attributes_apply() - apply the file @path to @directory, which restic has restored. Lines about files
  * that it does not have are skipped. Return: 0; SW_E_CORRUPT; -errno; the errors of child_wait(). */

@@ -49,6 +49,7 @@ static int digest_file(const char *path, struct digest *out, struct sw_err *err)
 struct volume {
     const Swarm__V1__BackupRequestVolume *request;
     Swarm__V1__ManifestEntry *entry;
+    struct jail_mount directory;
     char *attributes;        /* the file */
     char *attributes_target; /* its path in the snapshot */
     int64_t files;
@@ -86,8 +87,11 @@ static void prepare(const struct saving *s, struct volume *v)
     pb_set_string(&v->entry->hostname, s->op->request->hostname);
     v->attributes = sw_asprintf("%s/%s", s->scratch.path, name);
     v->attributes_target = sw_asprintf(FILES_ATTRIBUTES "/%s", name);
-    if (attributes_record(s->op, v->request->directory, v->request->no_links, v->attributes,
-                          &totals, &err) < 0 ||
+    v->directory =
+        (struct jail_mount){ .source = v->request->directory,
+                             .no_links = v->request->no_links,
+                             .copies = *v->request->copies != '\0' ? v->request->copies : NULL };
+    if (attributes_record(s->op, &v->directory, v->attributes, &totals, &err) < 0 ||
         digest_file(v->attributes, &digest, &err) < 0) {
         operation_set_text(&v->entry->reason, err.msg);
     } else if (!v->request->required && totals.hole_bytes > HOLES_ALLOWED_BYTES &&
@@ -119,9 +123,10 @@ static int save_snapshot(struct operation *op, struct volume *const *list, size_
     for (size_t i = 0; i < n; i++) {
         const struct volume *v = list[i];
 
-        mounts[2 * i] =
-            (struct jail_mount){ v->request->directory, v->entry->file, v->request->no_links };
-        mounts[2 * i + 1] = (struct jail_mount){ v->attributes, v->attributes_target, false };
+        mounts[2 * i] = v->directory;
+        mounts[2 * i].target = v->entry->file;
+        mounts[2 * i + 1] =
+            (struct jail_mount){ .source = v->attributes, .target = v->attributes_target };
         o.bytes += v->entry->size;
         files += v->files + 1;
     }
@@ -221,7 +226,7 @@ static int check_file_count(struct operation *op, const Swarm__V1__ManifestEntry
     SW_CLEANUP(sw_free_ptr) char *name = manifest_entry_name(entry);
     struct attributes_totals totals;
 
-    if (attributes_record(op, directory, false, NULL, &totals, err) < 0)
+    if (attributes_record(op, &(struct jail_mount){ .source = directory }, NULL, &totals, err) < 0)
         return err->code;
     if (totals.files != entry->files)
         return sw_err_set(err, SW_E_CORRUPT, "restic has restored %lld files of %s instead of %lld",
@@ -234,9 +239,9 @@ static int download(struct operation *op, const Swarm__V1__ManifestEntry *entry,
                     const char *attributes_dir, const struct files_target *target,
                     struct sw_err *err)
 {
-    const struct jail_mount mounts[] = { { attributes_dir, FILES_ATTRIBUTES, false },
-                                         { target != NULL ? target->directory : NULL, entry->file,
-                                           false } };
+    const struct jail_mount mounts[] = { { .source = attributes_dir, .target = FILES_ATTRIBUTES },
+                                         { .source = target != NULL ? target->directory : NULL,
+                                           .target = entry->file } };
     SW_CLEANUP(sw_free_ptr) char *name = manifest_entry_name(entry);
     SW_CLEANUP(sw_free_ptr) char *attributes = sw_asprintf("%s/%s", attributes_dir, volume);
     SW_CLEANUP(sw_strs_fini) struct sw_strs paths = { 0 };

@@ -63,7 +63,7 @@ int spool_flush(struct spool *s, struct sw_err *err)
     for (size_t i = 0; i < n; i++) {
         sw_strs_take(&paths, sw_asprintf("%s/%s", s->scratch.path, s->names.v[i]));
         sw_strs_take(&paths, sw_asprintf("/%s", s->names.v[i]));
-        mounts[i] = (struct jail_mount){ paths.v[2 * i], paths.v[2 * i + 1], false };
+        mounts[i] = (struct jail_mount){ .source = paths.v[2 * i], .target = paths.v[2 * i + 1] };
     }
     if (transfer_save(s->op, &(struct transfer_options){ .mounts = mounts, .n_mounts = n }, &saved,
                       err) < 0)

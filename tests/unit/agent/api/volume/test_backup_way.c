@@ -36,17 +36,44 @@ static void first_possible_way_is_chosen(void **state)
     assert_string_equal(way_of(busy, v), "two-passes");
 }
 
-static void idle_volume_is_copied_for_an_older_leader_and_if_it_is_replicated(void **state)
+static void stable_files_are_read_in_place_beside_a_running_container(void **state)
 {
-    const struct way_group idle = { .usable_bytes = GIB };
+    struct way_volume v = { .replicated = true, .stable = true, .bytes = GIB, .n_busy = 1 };
+    struct way_group g = busy;
 
     (void)state;
-    assert_string_equal(way_of((struct way_group){ .must_copy = true }, (struct way_volume){ 0 }),
+    assert_string_equal(way_of(g, v), "in-place");
+    g.has_after_command = true;
+    assert_string_equal(way_of(g, v), "copy");
+    assert_string_equal(way_of((struct way_group){ .must_copy = true, .usable_bytes = GIB }, v),
                         "copy");
-    assert_string_equal(way_of(idle, (struct way_volume){ .replicated = true, .bytes = GIB }),
-                        "copy");
-    assert_string_equal(way_of(idle, (struct way_volume){ .replicated = true, .bytes = 2 * GIB }),
-                        "two-passes");
+    v.bytes = 1 << 20;
+    assert_string_equal(way_of(busy, v), "copy");
+    v.n_busy = 0;
+    assert_string_equal(way_of(busy, v), "in-place");
+    v.has_archive = true;
+    assert_string_equal(way_of(busy, v), "archive");
+}
+
+static void few_busy_files_are_copied_alone_if_the_node_runs_restic(void **state)
+{
+    struct way_volume v = {
+        .rest_stable = true, .bytes = 11 * GIB, .n_busy = 256, .busy_bytes = GIB
+    };
+    struct way_volume group[] = { v, { .bytes = 1 } };
+    struct way_group g = busy;
+
+    (void)state;
+    assert_string_equal(way_of(g, v), "copy");
+    g.direct = true;
+    assert_string_equal(way_of(g, v), "partial-copy");
+    ways_choose(&g, group, 2);
+    assert_true(group[0].way == WAY_COPY && group[1].way == WAY_COPY);
+    v.n_busy++;
+    assert_string_equal(way_of(g, v), "copy");
+    v.n_busy = 1;
+    v.busy_bytes *= 2;
+    assert_string_equal(way_of(g, v), "copy");
 }
 
 static void clone_needs_room_only_for_small_files(void **state)
@@ -107,7 +134,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(first_possible_way_is_chosen),
-        cmocka_unit_test(idle_volume_is_copied_for_an_older_leader_and_if_it_is_replicated),
+        cmocka_unit_test(stable_files_are_read_in_place_beside_a_running_container),
+        cmocka_unit_test(few_busy_files_are_copied_alone_if_the_node_runs_restic),
         cmocka_unit_test(clone_needs_room_only_for_small_files),
         cmocka_unit_test(copy_is_on_the_own_disk_if_that_has_room),
         cmocka_unit_test(two_passes_apply_to_all_volumes_of_the_instant),

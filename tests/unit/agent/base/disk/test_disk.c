@@ -231,6 +231,25 @@ static void filling_begins_at_the_threshold_and_ends_three_points_below(void **s
     assert_null(problem("disk-filling"));
 }
 
+static void temporary_files_neither_cause_nor_resolve_filling(void **state)
+{
+    const int64_t bytes = INT64_C(46) << 30;
+    struct stat st;
+
+    (void)state;
+    assert_int_equal(stat(STATE_DIR, &st), 0);
+    disk_add_temporary(st.st_dev + 1, DISK_BYTES, bytes);
+    disk_add_temporary(st.st_dev, DISK_BYTES, bytes);
+    set_percent(&state_disk, 92);
+    assert_int_equal(check(3), 0);
+    disk_add_temporary(st.st_dev, DISK_BYTES, -bytes);
+    assert_int_equal(check(1), 1);
+    disk_add_temporary(st.st_dev, DISK_BYTES, bytes);
+    check(3);
+    disk_add_temporary(st.st_dev, DISK_BYTES, -bytes);
+    expect("disk-filling", PROBLEM_WARNING, "is 92% full");
+}
+
 static void message_changes_at_most_every_ten_minutes(void **state)
 {
     (void)state;
@@ -433,6 +452,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(filling_begins_at_the_threshold_and_ends_three_points_below),
+        TEST(temporary_files_neither_cause_nor_resolve_filling),
         TEST(message_changes_at_most_every_ten_minutes),
         TEST(disk_with_only_roots_reserve_left_is_full_but_prevents_no_tasks),
         TEST(full_volume_prevents_no_tasks_and_a_read_only_one_is_not_full),

@@ -88,7 +88,9 @@ static void only_what_restic_loses_is_recorded(void **state)
     assert_int_equal(symlink("\xff\n", "volume/odd"), 0);
     assert_int_equal(mkfifo("volume/p", 0600), 0);
     assert_int_equal(link("volume/p", "volume/q"), 0);
-    assert_int_equal(attributes_record(&op, "volume", false, "attributes", &totals, &err), 0);
+    assert_int_equal(attributes_record(&op, &(struct jail_mount){ .source = "volume" },
+                                       "attributes", &totals, &err),
+                     0);
     assert_int_equal(sw_file_read("attributes", 4096, &text, &err), 0);
     assert_string_equal(sw_buf_str(&text),
                         FIRST_LINE "holes ./hole%25\nsymlink ./odd %FF%0A\nlink ./q ./p\n");
@@ -134,9 +136,16 @@ static void link_in_a_resolved_path_is_refused(void **state)
     (void)state;
     skip_without_mounts();
     assert_int_equal(symlink("volume", "link"), 0);
-    assert_int_equal(attributes_record(&op, "link", false, NULL, &totals, &err), 0);
-    assert_int_equal(attributes_record(&op, "volume", true, NULL, &totals, &err), 0);
-    assert_int_equal(attributes_record(&op, "link", true, NULL, &totals, &err), -ELOOP);
+    assert_int_equal(
+        attributes_record(&op, &(struct jail_mount){ .source = "link" }, NULL, &totals, &err), 0);
+    assert_int_equal(attributes_record(&op,
+                                       &(struct jail_mount){ .source = "volume", .no_links = true },
+                                       NULL, &totals, &err),
+                     0);
+    assert_int_equal(attributes_record(&op,
+                                       &(struct jail_mount){ .source = "link", .no_links = true },
+                                       NULL, &totals, &err),
+                     -ELOOP);
 }
 
 int main(void)
