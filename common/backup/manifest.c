@@ -24,6 +24,7 @@ static const struct codec_field entry_fields[] = {
     F(E, pause_ms, "PauseMs", CODEC_I64),
     F(E, live, "Live", CODEC_BOOL),
     F(E, way, "Way", CODEC_STRING),
+    F(E, archive_checked, "ArchiveChecked", CODEC_BOOL),
     F(E, bytes, "Bytes", CODEC_I64),
     F(E, fingerprint, "Fingerprint", CODEC_STRING),
     F(E, copy_id, "CopyID", CODEC_STRING),
@@ -154,6 +155,13 @@ int64_t manifest_restore_bytes(const Swarm__V1__ManifestEntry *item)
         return SW_MAX(item->bytes, item->size);
     /* A program's own archive may hold much less than the volume did. */
     return item->bytes > 0 && strcmp(item->way, "archive") != 0 ? item->bytes : item->size;
+}
+
+bool manifest_has_unchecked_archive(const Swarm__V1__ManifestEntry *entry)
+{
+    /* An entry with a fingerprint has the files of an earlier backup, which were unchanged. */
+    return manifest_has_item(entry) && strcmp(entry->way, "archive") == 0 &&
+           entry->fingerprint[0] == '\0' && !entry->archive_checked;
 }
 
 void manifest_copy_item(Swarm__V1__ManifestEntry *to, const Swarm__V1__ManifestEntry *from)

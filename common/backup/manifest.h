@@ -39,6 +39,9 @@ bool manifest_is_id(const char *s);
 bool manifest_has_item(const Swarm__V1__ManifestEntry *entry);
 /** manifest_has_files() - true if the item of @entry, which may be NULL, is a directory. */
 bool manifest_has_files(const Swarm__V1__ManifestEntry *entry);
+/** manifest_has_unchecked_archive() - true for the output of swarm.backup.archive, if its node did not check which
+ * directory it is of. */
+bool manifest_has_unchecked_archive(const Swarm__V1__ManifestEntry *entry);
 /** manifest_restore_bytes() - the disk space that a restore of the volume in @item needs. */
 int64_t manifest_restore_bytes(const Swarm__V1__ManifestEntry *item);
 /** manifest_copy_item() - make @to refer to the data of @from. */

@@ -79,10 +79,10 @@ def make_volume(lab, node, name, **spec):
     return Path(lab.api("POST", "/volumes/create", dict(spec, Name=name), node=node)["Mountpoint"])
 
 
-def restic(directory, *args):
+def restic(directory, *args, stdin=None):
     """Runs restic directly on a quick_repository()."""
     return subprocess.run(["restic", "--no-cache", "-r", directory, *args], check=True, stdout=subprocess.PIPE,
-                          timeout=60, env={"PATH": os.environ["PATH"], "RESTIC_PASSWORD": PASSWORD}).stdout
+                          input=stdin, timeout=60, env={"PATH": os.environ["PATH"], "RESTIC_PASSWORD": PASSWORD}).stdout
 
 
 def files_of(directory, entry):

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Volumes that fill 60 % of their disk: PostgreSQL under writes, a mapped file, and restores that go wrong."""
 import contextlib
+import hashlib
 import json
 import mmap
 import os
@@ -188,6 +189,57 @@ def test_problem_of_a_long_pause_has_the_line_for_postgresql(small):
     problem = snapshots.status(small)["Problem"]
     assert "swarm.backup.archive" in problem and "For PostgreSQL: pg_basebackup -U postgres -D - -Ft" in problem
     wait_for("the problem", lambda: "swarm.backup.archive" in swarm(small, "status", check=False).output, 10)
+
+
+def store_unchecked_archive(lab, manifest, *tar_arguments):
+    """Stores a copy of the backup with the output of tar as its volume, as earlier versions did. Returns its ID."""
+    def store(name, data, tags):
+        lines = snapshots.restic(lab.repository, "backup", "--json", "--host=swarm", f"--tag={tags}", "--stdin",
+                                 f"--stdin-filename={name}", stdin=data).splitlines()
+        short = json.loads(lines[-1])["snapshot_id"]
+        return next((lab.repository / "snapshots").glob(short + "*")).name
+
+    data = subprocess.check_output(["tar", "c", *tar_arguments], cwd=data_of(lab), timeout=60)
+    entry, = manifest["Volumes"]
+    entry.pop("ArchiveChecked", None)
+    entry.update(Snapshot=store("db.tar", data, "swarm-data"), File="/db.tar", Size=len(data),
+                 SHA256=hashlib.sha256(data).hexdigest())
+    return store("manifest.json", json.dumps(manifest).encode(), f"swarm-manifest,cluster={manifest['ClusterID']}")[:8]
+
+
+def test_stored_archive_of_another_directory_does_not_replace_the_files(small):
+    table = data_of(small) / "18/docker/table"
+    table.parent.mkdir(parents=True)
+    (data_of(small) / "table").rename(table)
+    serve(small, "--label=swarm.backup.archive=tar c -C /a/18/docker .",
+          "--label=swarm.backup.archive-dir=/a/18/docker", "busybox:1", "sh", "-c",
+          "while :; do echo >>/a/n; sleep 0.1; done")
+    snapshots.create(small)
+    assert "earlier version" not in swarm(small, "snapshot", "files", "db").output
+    manifest = snapshots.manifest(small)
+    for directory in "", "/data":
+        wrong = store_unchecked_archive(small, manifest, "-C", "18/docker", f"--transform=s,^.,.{directory},", ".")
+        refusal = swarm(small, "volume", "restore", "--discard", "--at", wrong, "db", fails=True).stderr
+        assert f"matches db/18/docker, but would be restored to db{directory}\n" in refusal and "--name" in refusal
+        assert table.read_bytes() == small.rows
+
+    table.write_bytes(b"saved")
+    right = store_unchecked_archive(small, manifest, "18")
+    wrong = store_unchecked_archive(small, manifest, "-C", "18/docker", ".")
+    table.write_bytes(b"later")
+    swarm(small, "volume", "restore", "--at", right, "db")
+    assert table.read_bytes() == b"saved"
+
+    # The steps of the manual.
+    table.write_bytes(b"later")
+    assert "wrong directory" in swarm(small, "volume", "restore", "--at", wrong, "--name=saved", "db").output
+    swarm(small, "run", "--rm", "-v", "saved:/saved", "-v", "fixed:/fixed", "busybox:1", "sh", "-c",
+          "mkdir /fixed/18 && cp -a /saved /fixed/18/docker")
+    swarm(small, "service", "scale", "db=0")
+    wait_for("the end of the task", lambda: not small.api("GET", "/containers/json"))
+    fixed = swarm(small, "volume", "export", "fixed", stdin=b"").stdout
+    swarm(small, "volume", "import", "--replace", "db", stdin=fixed)
+    assert table.read_bytes() == b"saved"
 
 
 def test_nothing_is_discarded_for_a_damaged_backup(small):

@@ -188,7 +188,7 @@ def test_archive_of_the_program_is_saved_only_if_it_is_complete(lab):
     assert run("tar c -C /a ballast sub") == {"ballast": BALLAST, "sub/table": b"rows"}
     assert "exit status 3: no space" in run("tar c -C /a sub; echo no space >&2; exit 3")
     assert "not an uncompressed tar archive" in run("yes select 1")
-    assert "name it with swarm.backup.archive-dir" in run("tar c -C /a/sub table")
+    assert "matches /a/sub, but would be restored to /a; name the" in run("tar c -C /a/sub table")
     swarm(lab, "service", "update", "--detach", "--label-add", "swarm.backup.archive-dir=/a/sub", "db")
     wait_for("the label to reach the node", lambda: "archive-dir" not in run("tar c -C /a/sub table"), 10)
     assert run("tar c -C /a/sub table") == {"sub/table": b"rows"}

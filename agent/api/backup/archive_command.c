@@ -2,13 +2,12 @@
 #include "agent/api/backup/archive_command.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/stat.h>
 
+#include "agent/api/backup/archive_check.h"
 #include "agent/api/backup/hooks.h"
-#include "agent/api/backup/tar_filter.h"
 #include "agent/container/policy.h"
 #include "common/base/alloc.h"
 #include "common/base/text.h"
@@ -20,6 +19,7 @@
 struct archive_command {
     char *container_id, *container_name;
     char *command;
+    char *target; /* of the mount */
     char *prefix; /* see tar_filter_new() */
     int64_t timeout_ns;
     bool of_task;
@@ -32,6 +32,7 @@ void archive_command_free(struct archive_command *c)
     sw_free(c->container_id);
     sw_free(c->container_name);
     sw_free(c->command);
+    sw_free(c->target);
     sw_free(c->prefix);
     sw_free(c);
 }
@@ -128,6 +129,7 @@ static struct archive_command *command_of(const struct writer *w, const char *na
         .container_id = sw_strdup(w->id),
         .container_name = sw_strdup(w->name),
         .command = sw_strdup(command),
+        .target = sw_strdup(m.target),
         .prefix = sw_steal(prefix),
         .timeout_ns =
             sw_setting_value(SW_LABEL_BACKUP_TIMEOUT, writer_label(w, SW_LABEL_BACKUP_TIMEOUT)),
@@ -157,6 +159,7 @@ struct archive_export {
     struct http_request *req;
     struct container_exec *exec;
     struct tar_filter *filter;
+    struct sw_work *check; /* or NULL */
     struct sw_buf out, errors;
     struct sw_err invalid; /* what is wrong with the output; its code is 0 otherwise */
     struct sw_timer silence;
@@ -171,6 +174,7 @@ static void export_free(struct archive_export *x)
         (void)container_exec_signal(x->exec, SIGKILL, &ignored);
         container_exec_free(x->exec);
     }
+    sw_work_abandon(x->check);
     tar_filter_free(x->filter);
     sw_buf_fini(&x->out);
     sw_buf_fini(&x->errors);
@@ -250,7 +254,7 @@ static void on_drain(struct http_request *req, void *arg)
 
     (void)req;
     container_exec_pause(x->exec, false);
-    if (x->invalid.code == 0)
+    if (x->invalid.code == 0 && x->check == NULL)
         expect_output(x);
 }
 
@@ -273,21 +277,46 @@ static void on_output(struct container_exec *exec, enum container_stdio which, c
     }
 }
 
-/* A restore of another directory's archive would leave the program without its data. */
-static bool is_of_another_directory(const struct archive_export *x)
+static void on_checked(void *arg, void *data, const struct sw_err *failed)
 {
-    const struct sw_strs *names = tar_filter_top_names(x->filter);
+    SW_CLEANUP(sw_free_ptr) char *cause = NULL;
+    struct archive_export *x = arg;
 
-    if (x->o.may_freeze || x->o.command->prefix[0] != '\0')
-        return false;
-    for (size_t i = 0; i < names->n; i++) {
-        SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s", x->o.path, names->v[i]);
-        struct statx st;
-
-        if (statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW | AT_STATX_DONT_SYNC, 0, &st) == 0)
-            return false;
+    (void)data;
+    x->check = NULL;
+    if (failed != NULL) {
+        cause =
+            sw_asprintf("%s%s", failed->msg,
+                        failed->code != SW_E_CONFLICT
+                            ? ""
+                            : "; name the program's directory with " SW_LABEL_BACKUP_ARCHIVE_DIR);
+        sw_buf_clear(&x->errors); /* the command has succeeded */
+        fail(x, cause);
+        return;
     }
-    return names->n > 0;
+    (void)send_output(x);
+    http_stream_end(x->req);
+    export_end(x, NULL);
+}
+
+/* The end-of-archive marker stays in @x->out until the check has passed. */
+static void start_check(struct archive_export *x)
+{
+    struct sw_work_ops job =
+        archive_check_job(&(struct archive_check){ .root = sw_strdup(x->o.path),
+                                                   .dir = sw_strdup(x->o.command->prefix),
+                                                   .target = sw_strdup(x->o.command->target),
+                                                   .began_s = x->o.began_s,
+                                                   .sample = *tar_filter_sample(x->filter) });
+    struct sw_err err;
+
+    job.done = on_checked;
+    job.arg = x;
+    sw_timer_stop(&x->silence);
+    if (sw_work_start(&x->check, x->o.a->loop, &job, &err) < 0) {
+        job.free(job.data);
+        fail(x, err.msg);
+    }
 }
 
 static void on_exited(struct container_exec *exec, int exit_code, void *data)
@@ -300,13 +329,8 @@ static void on_exited(struct container_exec *exec, int exit_code, void *data)
         fail(x, status);
     } else if (x->invalid.code != 0 || tar_filter_finish(x->filter, &x->out, &x->invalid) < 0) {
         fail(x, x->invalid.msg);
-    } else if (is_of_another_directory(x)) {
-        fail(x, "the volume has none of the names at the top of its archive; if that is of a "
-                "subdirectory, name it with " SW_LABEL_BACKUP_ARCHIVE_DIR);
     } else {
-        (void)send_output(x);
-        http_stream_end(x->req);
-        export_end(x, NULL);
+        start_check(x);
     }
 }
 

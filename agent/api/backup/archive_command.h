@@ -24,7 +24,7 @@ struct archive_export_options { /* borrowed until ended() */
     const struct agent_api *a;
     const struct archive_command *command;
     const char *path; /* the volume's directory */
-    bool may_freeze;  /* the loop must not look into it */
+    int64_t began_s;  /* see struct archive_check */
     /** ended() - called once, never inside archive_export_start(), after the request is finished. @failed: NULL
      * unless the command has failed, which the client could not be told after the first byte. */
     void (*ended)(void *arg, const struct sw_err *failed);

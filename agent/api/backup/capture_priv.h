@@ -36,6 +36,7 @@ struct capture {
     /* What the client has asked for. */
     char *batch; /* or NULL */
     bool can_confirm, direct;
+    int64_t requested_s; /* wall clock */
     struct sw_strs names, previous;
 
     /* Renewed when the capture begins again. */

@@ -54,6 +54,8 @@ static json_t *volume_json(const struct capture *c, size_t i)
     (void)json_object_update_new(
         v, json_pack("{s:b,s:b,s:b,s:o*}", "Keep", keep, "Force", r->unreliable_ctime, "MayFreeze",
                      w->replicated && is_read_at_source(w), "BootID", boot_id_json(s)));
+    if (w->way == WAY_ARCHIVE)
+        (void)json_object_set_new(v, "ArchiveChecked", json_true());
     if (directory_of(c, i) != NULL)
         (void)json_object_set_new(v, "Directory", json_string(directory_of(c, i)));
     return v;
@@ -152,6 +154,7 @@ static int read_request(struct capture *c, struct http_request *req, struct sw_e
 
     if (http_body_json(req, false, &body, err) < 0)
         return err->code;
+    c->requested_s = sw_now_ns() / SW_NS_PER_S - 1; /* mtimes are from a coarser clock */
     c->can_confirm = docker_json_bool(body, "Confirm", false);
     c->direct = docker_json_bool(body, "Direct", false);
     if (docker_json_str(body, "Batch") != NULL)
@@ -274,7 +277,7 @@ static int export_archive(struct capture *c, size_t i, struct http_request *req,
     const struct archive_export_options o = { .a = c->b->a,
                                               .command = c->sources->v[i].archive,
                                               .path = c->sources->v[i].path,
-                                              .may_freeze = c->sources->ways[i].replicated,
+                                              .began_s = c->requested_s,
                                               .ended = on_archive_ended,
                                               .arg = c };
 

@@ -21,6 +21,8 @@ struct node_backup {
     struct install *install; /* or NULL */
     struct sw_list plans;    /* requests that wait until the mounts are examined */
     struct sw_list transfers;
+    struct sw_work *check; /* of a stored archive, for @check_req; or NULL */
+    struct http_request *check_req;
 };
 
 /** backup_check_policy() - Return: false if the node's policy refuses @req, which is then answered. */
@@ -32,6 +34,10 @@ http_handler backup_on_node_files, backup_on_add_hook;
 /* install.c */
 http_handler backup_on_install;
 void backup_drop_install(struct node_backup *b);
+
+/* archive_check.c */
+http_handler backup_on_check_archive;
+void backup_drop_archive_check(struct node_backup *b);
 
 /* plan.c */
 http_handler backup_on_plan;

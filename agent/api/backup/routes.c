@@ -16,6 +16,8 @@ static const struct http_route routes[] = {
     { "POST", "/nodes/{id}/captures/{capture}/confirm", backup_on_capture_confirm, HTTP_BODY_WHOLE,
       0 },
     { "DELETE", "/nodes/{id}/captures/{capture}", backup_on_capture_delete, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/nodes/{id}/volumes/{name}/check-archive", backup_on_check_archive, HTTP_BODY_WHOLE,
+      0 },
     { "POST", "/nodes/{id}/restores/{restore}/room", backup_on_restore_room, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/volumes/{name}/stage", backup_on_stage, HTTP_BODY_STREAM, 0 },
     { "POST", "/nodes/{id}/volumes/{name}/download", backup_on_stage, HTTP_BODY_WHOLE, 0 },
@@ -69,6 +71,7 @@ void node_backup_stop(struct node_backup *b)
     backup_drop_restores(b);
     backup_drop_plans(b);
     backup_drop_install(b);
+    backup_drop_archive_check(b);
 }
 
 void node_backup_free(struct node_backup *b)

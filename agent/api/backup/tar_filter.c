@@ -12,7 +12,6 @@
 #define BLOCK          512
 #define SIZE_MAX_BYTES (UINT64_C(1) << 60)
 #define PAX_MAX_BYTES  (UINT64_C(1) << 20)
-#define TOP_NAMES_MAX  32
 #define NO_SIZE        UINT64_MAX
 
 struct header {
@@ -35,7 +34,8 @@ struct tar_filter {
     struct sw_buf pax;
     uint64_t pax_size; /* overrides the size in the next header; or NO_SIZE */
     bool began, ended;
-    struct sw_strs top_names;
+    char *long_name; /* overrides the name in the next header; or NULL */
+    struct tar_sample sample;
 };
 
 struct tar_filter *tar_filter_new(const char *prefix, struct tar_root root)
@@ -54,13 +54,31 @@ void tar_filter_free(struct tar_filter *f)
         return;
     sw_free(f->prefix);
     sw_buf_fini(&f->pax);
-    sw_strs_fini(&f->top_names);
+    sw_free(f->long_name);
     sw_free(f);
 }
 
-const struct sw_strs *tar_filter_top_names(const struct tar_filter *f)
+void tar_sample_add(struct tar_sample *s, const char *path, int64_t mtime_s)
 {
-    return &f->top_names;
+    size_t at = s->n;
+
+    if (strlen(path) >= sizeof(s->v[0].path))
+        return;
+    if (s->n < TAR_SAMPLE_MAX) {
+        s->n++;
+    } else {
+        for (size_t i = at = TAR_SAMPLE_MAX / 2; i < TAR_SAMPLE_MAX; i++)
+            at = s->v[i].mtime_s < s->v[at].mtime_s ? i : at;
+        if (mtime_s <= s->v[at].mtime_s)
+            return;
+    }
+    memcpy(s->v[at].path, path, strlen(path) + 1);
+    s->v[at].mtime_s = mtime_s;
+}
+
+const struct tar_sample *tar_filter_sample(const struct tar_filter *f)
+{
+    return &f->sample;
 }
 
 /* ---- the fields of a header ------------------------------------------------------------------ */
@@ -175,16 +193,15 @@ static int check_name(struct tar_filter *f, struct sw_err *err)
     SW_CLEANUP(sw_free_ptr)
     char *path = sw_asprintf("/%.*s%s%.*s/", prefix_len, h->prefix, prefix_len > 0 ? "/" : "",
                              (int)sizeof(h->name), h->name);
-    char *top = path + 1;
+    SW_CLEANUP(sw_free_ptr) char *long_name = sw_steal(f->long_name);
 
-    if (top[0] == '/' || strstr(path, "/../") != NULL)
+    if (path[1] == '/' || strstr(path, "/../") != NULL)
         return sw_err_set(err, SW_E_INVALID,
                           "its archive has a path that is absolute or has \"..\"");
-    while (strncmp(top, "./", 2) == 0)
-        top += 2;
-    top[strcspn(top, "/")] = '\0';
-    if (top[0] != '\0' && f->top_names.n < TOP_NAMES_MAX)
-        sw_strs_insert(&f->top_names, top);
+    path[strlen(path) - 1] = '\0';
+    if (h->type == '0' || h->type == '\0' || h->type == 'S')
+        tar_sample_add(&f->sample, long_name != NULL ? long_name : path + 1,
+                       (int64_t)get_number(h->mtime, sizeof(h->mtime)));
     return 0;
 }
 
@@ -203,12 +220,15 @@ static int add_prefix(struct tar_filter *f, struct sw_err *err)
     return 0;
 }
 
-/* Each record is "LENGTH KEY=VALUE\n". Files of 8 GiB or more have their size in one. */
+/* Each record is "LENGTH KEY=VALUE\n". Files of 8 GiB or more have their size in one. The data of GNU tar's
+ * type L is only a name. */
 static void read_pax(struct tar_filter *f)
 {
     const char *text = sw_buf_str(&f->pax);
 
-    for (size_t at = 0; at < f->pax.len;) {
+    if (f->header.type == 'L' && f->long_name == NULL)
+        f->long_name = sw_strdup(text);
+    for (size_t at = 0; f->header.type == 'x' && at < f->pax.len;) {
         const char *key = text + at;
         uint64_t len = 0;
 
@@ -216,6 +236,11 @@ static void read_pax(struct tar_filter *f)
             break;
         if (strncmp(key, " size=", 6) == 0)
             f->pax_size = SW_MIN(sw_uint_or(key + 6, SIZE_MAX_BYTES), SIZE_MAX_BYTES);
+        if (f->long_name == NULL &&
+            (strncmp(key, " path=", 6) == 0 || strncmp(key, " GNU.sparse.name=", 17) == 0)) {
+            key += strcspn(key, "=") + 1;
+            f->long_name = sw_strndup(key, strcspn(key, "\n"));
+        }
         at += (size_t)len;
     }
     sw_buf_clear(&f->pax);
@@ -233,7 +258,7 @@ static int on_header(struct tar_filter *f, struct sw_buf *out, struct sw_err *er
     if (f->ended)
         return sw_err_set(err, SW_E_INVALID, "its output goes on after the end of the archive");
     if (size == NO_SIZE || get_number(h->checksum, sizeof(h->checksum)) != checksum(*h) ||
-        (h->type == 'x' && size > PAX_MAX_BYTES))
+        ((h->type == 'x' || h->type == 'L') && size > PAX_MAX_BYTES))
         return sw_err_set(err, SW_E_INVALID, "its output is not an uncompressed tar archive");
     if (!is_extension(h) && check_name(f, err) < 0)
         return err->code;
@@ -246,7 +271,7 @@ static int on_header(struct tar_filter *f, struct sw_buf *out, struct sw_err *er
     if (f->prefix[0] != '\0' && add_prefix(f, err) < 0)
         return err->code;
     f->began = true;
-    f->in_pax = h->type == 'x';
+    f->in_pax = h->type == 'x' || h->type == 'L';
     f->data_left = h->type >= '2' && h->type <= '6' ? 0 : (size + BLOCK - 1) / BLOCK * BLOCK;
     put_header(h, out);
     return 0;

@@ -13,7 +13,8 @@
 
 #include "common/base/buf.h"
 #include "common/base/err.h"
-#include "common/base/strs.h"
+
+#define TAR_SAMPLE_MAX 64 /* the bits of a uint64_t */
 
 struct tar_filter; /* opaque */
 
@@ -32,7 +33,18 @@ int tar_filter_feed(struct tar_filter *f, const uint8_t *p, size_t len, struct s
 /** tar_filter_finish() - append the marker. Return: 0; SW_E_INVALID if the archive is empty or incomplete. */
 int tar_filter_finish(struct tar_filter *f, struct sw_buf *out, struct sw_err *err);
 
-/** tar_filter_top_names() - the first few names in the archive's own top directory. Borrowed. */
-const struct sw_strs *tar_filter_top_names(const struct tar_filter *f);
+/* Regular files of an archive: the first ones, and the newest of the others. */
+struct tar_sample {
+    struct {
+        char path[512];
+        int64_t mtime_s;
+    } v[TAR_SAMPLE_MAX];
+    size_t n;
+};
+
+/** tar_sample_add() - offer the next file to @s. @path is copied. */
+void tar_sample_add(struct tar_sample *s, const char *path, int64_t mtime_s);
+/** tar_filter_sample() - the sample of the input so far, without the prefix. Borrowed. */
+const struct tar_sample *tar_filter_sample(const struct tar_filter *f);
 
 #endif

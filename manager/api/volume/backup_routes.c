@@ -72,6 +72,7 @@ const struct http_route api_volume_backup_routes[] = {
       HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/captures/{capture}/confirm", on_node_request, HTTP_BODY_WHOLE, 0 },
     { "DELETE", "/nodes/{id}/captures/{capture}", on_node_request, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/nodes/{id}/volumes/{name}/check-archive", on_node_request, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/restores/{restore}/room", on_node_request, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/volumes/{name}/stage", on_node_request, HTTP_BODY_STREAM, 0 },
     { "POST", "/nodes/{id}/volumes/{name}/download", on_request_with_key, HTTP_BODY_WHOLE, 0 },

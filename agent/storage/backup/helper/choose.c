@@ -148,6 +148,22 @@ static int choose_named(struct chooser *c, struct operation *op, struct sw_err *
     return at < 0 || catalog_read(&c->catalog.backups[at], op, err) < 0 ? err->code : at;
 }
 
+/* Where the volume's files are gone, only the user can check it. */
+static void note_unchecked_archives(const Swarm__V1__BackupRequest *request, Swarm__V1__Manifest *m)
+{
+    for (size_t i = 0; i < m->n_volumes; i++) {
+        bool wanted = request->for_cluster || backup_entry_matches(m->volumes[i], request->volume);
+
+        for (size_t k = 0; k < request->n_other_volumes; k++)
+            wanted |= backup_entry_matches(m->volumes[i], request->other_volumes[k]);
+        if (wanted && manifest_has_unchecked_archive(m->volumes[i]))
+            add_note(m, sw_asprintf("an earlier version saved the archive of %s, and may have "
+                                    "put its files into the wrong directory: check that they are "
+                                    "where the program expects them",
+                                    m->volumes[i]->name));
+    }
+}
+
 int choose_manifest(struct operation *op, Swarm__V1__Manifest **out, struct sw_err *err)
 {
     SW_CLEANUP(chooser_fini) struct chooser c = { 0 };
@@ -163,6 +179,7 @@ int choose_manifest(struct operation *op, Swarm__V1__Manifest **out, struct sw_e
             c.catalog.backups[at].id);
     if (op->request->for_cluster)
         note_partial_cluster(&c.history, (size_t)at, c.catalog.backups[at].manifest);
+    note_unchecked_archives(op->request, c.catalog.backups[at].manifest);
     *out = sw_steal(c.catalog.backups[at].manifest);
     return 0;
 }

@@ -22,6 +22,31 @@ static bool is_committed(const json_t *state, const char *name)
     return false;
 }
 
+/* Has the node compare an unchecked archive with the present files, before any are discarded. */
+static int check_archive(struct operation *op, const Swarm__V1__BackupRequestVolume *v,
+                         struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *node = engine_escape(op->request->target);
+    SW_CLEANUP(sw_free_ptr) char *name = engine_escape(v->name);
+    SW_CLEANUP(sw_free_ptr)
+    char *path = sw_asprintf("/nodes/%s/volumes/%s/check-archive", node, name);
+    json_auto_t *list = NULL;
+    int r;
+
+    if (!manifest_has_unchecked_archive(v->item) || strcmp(v->name, v->item->name) != 0)
+        return 0;
+    if (item_restore(op, v->item, "/snapshots/archive/list?path=&recursive=1", &list, err) < 0)
+        return err->code;
+    (void)json_object_set_new(list, "SavedAt", json_string(v->item->captured_at));
+    r = engine_call(op, "POST", path, list, NULL, err);
+    if (r == SW_E_CONFLICT)
+        return sw_err_wrap(err,
+                           "volume %s was not replaced (restore it with --name, and move "
+                           "the files to the program's directory)",
+                           v->name);
+    return r == SW_E_NOT_FOUND ? 0 : r; /* an earlier version lacks the route */
+}
+
 /* Return: as restore_room_prepare(). */
 static int prepare_room(struct operation *op, const char *path, const json_t *state,
                         char **discarded, struct sw_err *err)
@@ -35,8 +60,11 @@ static int prepare_room(struct operation *op, const char *path, const json_t *st
     for (size_t i = 0; i < op->request->n_volumes; i++) {
         Swarm__V1__BackupRequestVolume *v = op->request->volumes[i];
 
-        if (!v->empty && v->item != NULL && !is_committed(state, v->name))
-            due[n++] = v;
+        if (v->empty || v->item == NULL || is_committed(state, v->name))
+            continue;
+        if (check_archive(op, v, err) < 0)
+            return err->code;
+        due[n++] = v;
     }
     return restore_room_prepare(op, path, due, n, discarded, err);
 }

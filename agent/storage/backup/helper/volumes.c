@@ -243,8 +243,8 @@ static void fail_node(struct node *n, const char *error)
 static int describe(Swarm__V1__ManifestEntry *entry, const json_t *captured, const json_t *known,
                     struct sw_err *err)
 {
-    static const char *const members[] = { "Labels", "Options", "Fingerprint",
-                                           "Live",   "Bytes",   "Way" };
+    static const char *const members[] = { "Labels", "Options", "Fingerprint",   "Live",
+                                           "Bytes",  "Way",     "ArchiveChecked" };
     json_auto_t *description = json_pack("{s:s}", "Driver", "local");
 
     for (size_t i = 0; i < SW_ARRAY_LEN(members); i++)

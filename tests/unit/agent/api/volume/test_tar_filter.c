@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "agent/api/backup/tar_filter.h"
+#include "agent/api/backup/archive_check.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/io/file.h"
@@ -130,7 +130,57 @@ static void size_of_a_file_beyond_8_gib_is_understood(void **state)
         assert_int_equal(tar_filter_feed(f, in.data, in.len, &out, &err), 0);
         assert_int_equal(tar_filter_feed(f, zeros, sizeof(zeros), &out, &err), 0);
         assert_int_equal(tar_filter_finish(f, &out, &err), SW_E_INVALID);
-        assert_string_equal(tar_filter_top_names(f)->v[0], "big");
+        assert_string_equal(tar_filter_sample(f)->v[0].path, "big");
+        tar_filter_free(f);
+    }
+}
+
+#define OLD                      "touch -d @1000 "
+#define MATCHES(found, expected) "the archive matches " found ", but would be restored to " expected
+
+static void archive_of_another_directory_is_refused(void **state)
+{
+    /* The command, which runs in a volume with the directories a and b; archive-dir; the error. */
+    static const char *const cases[][3] = {
+        { "touch a/f; tar c -C a .", "a", "" },
+        { "touch a/f; tar c -C a .", "", MATCHES("/v/a", "/v") },
+        { "touch a/f; tar c -C a .", "missing", MATCHES("/v/a", "/v/missing") },
+        { "mkdir a/a; touch a/f; tar c a", "a", MATCHES("/v", "/v/a") },
+        { "touch f a/f a/g a/h; tar c -C a .", "", MATCHES("/v/a", "/v") },
+        { "tar c -C ../d .", "", "the files of the archive are not in /v" },
+        { "touch a/f; tar c b", "", "the archive has none of the files in /v" },
+        { "tar c .", "", "" },
+        { "touch a/f; ln -s a l; tar c -C l .", "l",
+          "/v/l has a symbolic link, which a restore would lose, so the program must use the real "
+          "path" },
+        /* An outdated copy, which differs only in the last of many files. */
+        { "cd a; " OLD "$(seq 99); cp -p * ../b; touch -d @1500 99; tar c *", "b",
+          MATCHES("/v/a", "/v/b") },
+        { "cd a; " OLD "$(seq 99); cp -p * ../b; touch -d @1500 99; tar c *", "a", "" },
+        /* Files change during the backup, or the command copies them first. */
+        { OLD "a/f b/f a/g a/h; tar c -C a .; touch a/f; rm a/g a/h", "a", "" },
+        { OLD "f; cp f b; tar c -C b .", "", "" },
+        { "touch $(printf %0150d 1); tar c -H gnu .", "", "" },
+        { "touch $(printf %0150d 1); tar c -H pax .", "", "" },
+        { "truncate -s 1M f; tar c -S -H pax .", "", "" },
+    };
+
+    (void)state;
+    for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++) {
+        struct tar_filter *f = tar_filter_new(cases[i][1], (struct tar_root){ 0 });
+        SW_CLEANUP(sw_free_ptr)
+        char *command = sw_asprintf("set -e; rm -rf v; mkdir v v/a v/b; cd v; %s", cases[i][0]);
+        struct sw_work_ops job;
+
+        run(command, &in);
+        assert_int_equal(tar_filter_feed(f, in.data, in.len, &out, &err), 0);
+        job = archive_check_job(&(struct archive_check){ .root = sw_strdup("v"),
+                                                         .dir = sw_strdup(cases[i][1]),
+                                                         .target = sw_strdup("/v"),
+                                                         .began_s = 2000,
+                                                         .sample = *tar_filter_sample(f) });
+        assert_string_equal(job.work(job.data, &err) < 0 ? err.msg : "", cases[i][2]);
+        job.free(job.data);
         tar_filter_free(f);
     }
 }
@@ -141,6 +191,7 @@ int main(void)
         cmocka_unit_test(archive_gains_the_root_directory),
         cmocka_unit_test(archive_of_a_subdirectory_gains_its_path),
         cmocka_unit_test(anything_but_one_complete_archive_is_refused),
+        cmocka_unit_test(archive_of_another_directory_is_refused),
         cmocka_unit_test(size_of_a_file_beyond_8_gib_is_understood),
     };
 
