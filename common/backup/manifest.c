@@ -22,6 +22,7 @@ static const struct codec_field entry_fields[] = {
     F(E, group, "Group", CODEC_STRING),
     F(E, captured_at, "CapturedAt", CODEC_STRING),
     F(E, pause_ms, "PauseMs", CODEC_I64),
+    F(E, pause_limit_ms, "PauseLimitMs", CODEC_I64),
     F(E, live, "Live", CODEC_BOOL),
     F(E, way, "Way", CODEC_STRING),
     F(E, archive_checked, "ArchiveChecked", CODEC_BOOL),

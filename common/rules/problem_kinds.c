@@ -397,6 +397,22 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .remedy = "Delete some files, or enlarge it with \"swarm volume resize\".",
       .command = "swarm volume inspect NAME",
       .page = "../replicated-volumes.md" },
+    { .name = "backup-pause-long",
+      .code = "backup-pause",
+      .severity = SW_PROBLEM_WARNING,
+      .object = SW_PROBLEM_OF_CLUSTER,
+      .check = "backups",
+      .subject = "Backup schedule",
+      .predicate = "causes a long pause",
+      .meaning =
+          "The last backup paused containers for long, by default 3 seconds or more. Backups "
+          "fail once the pause reaches its limit. It ends with a backup that has no such pause.",
+      .remedy =
+          "Set the label \"swarm.backup.archive\" for a database, or \"swarm.backup=live\" for "
+          "uploads or logs. To accept the pause, set \"swarm.backup.max-pause\" to more than 20 "
+          "times its length.",
+      .command = "swarm snapshot status",
+      .page = "backups.md#long-pauses" },
     { .name = "drain-blocked",
       .code = "drain",
       .severity = SW_PROBLEM_WARNING,

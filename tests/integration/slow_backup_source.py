@@ -5,6 +5,7 @@ import hashlib
 import json
 import mmap
 import os
+import re
 import subprocess
 import time
 
@@ -189,6 +190,23 @@ def test_problem_of_a_long_pause_has_the_line_for_postgresql(small):
     problem = snapshots.status(small)["Problem"]
     assert "swarm.backup.archive" in problem and "For PostgreSQL: pg_basebackup -U postgres -D - -Ft" in problem
     wait_for("the problem", lambda: "swarm.backup.archive" in swarm(small, "status", check=False).output, 10)
+
+
+def test_long_pause_is_a_warning_until_its_remedy_is_applied(small):
+    serve(small, "--label=swarm.backup.max-pause=50s", "busybox:1", "sh", "-c",
+          "while :; do echo >>/a/n; sleep 0.1; done")
+    with snapshots.RestServer(small, small.repository) as server:
+        snapshots.schedule(small, server.url)
+        server.intercept = lambda method, kind, body: time.sleep(3) if (method, kind) == ("POST", "snapshots") else None
+        snapshots.create(small)  # the second of two passes waits for the server
+        shown = swarm(small, "snapshot", "status").stdout
+        print(shown)
+        assert re.search(r"Last pause: +[\d.]+ s, for node1/db\nWarning: .*limit 50 s.*\n.*swarm.backup=live", shown)
+        wait_for("the warning", lambda: "paused the containers" in swarm(small, "status", check=False).output, 20)
+        swarm(small, "service", "update", "--detach", "--label-add=swarm.backup=live", "db")
+        snapshots.create(small)
+        assert "Last pause" not in swarm(small, "snapshot", "status").stdout
+        wait_for("its end", lambda: "paused the containers" not in swarm(small, "status", check=False).output, 20)
 
 
 def store_unchecked_archive(lab, manifest, *tar_arguments):

@@ -43,7 +43,8 @@
 #define TOO_LONG                                                                                   \
     "longer than " SW_LABEL_BACKUP_MAX_PAUSE                                                       \
     " allows; raise that, or set " SW_LABEL_BACKUP_ARCHIVE                                         \
-    ", which needs no pause (with several volumes, also " SW_LABEL_BACKUP_ARCHIVE_DIR              \
+    ", which needs no pause (for a subdirectory or several volumes, "                              \
+    "also " SW_LABEL_BACKUP_ARCHIVE_DIR                                                            \
     "). For PostgreSQL: pg_basebackup -U postgres -D - -Ft -X fetch -c fast"
 
 #define TO(state) SW_BIT(CAPTURE_##state)
@@ -302,6 +303,7 @@ static void begin_pause(struct capture *c)
     }
     go(c, CAPTURE_PAUSING);
     c->pause_began_ns = sw_mono_ns();
+    c->pause_limit_ns = limit_ns;
     sw_timer_start(&c->pause_limit, (uint64_t)(limit_ns / SW_NS_PER_MS));
     c->pause = volume_pause_writers(c->b->a, &c->paused_names, on_paused, c);
 }

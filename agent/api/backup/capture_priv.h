@@ -55,7 +55,7 @@ struct capture {
     struct archive_export *archive; /* or NULL */
     struct volume_pause *pause;     /* or NULL */
     struct sw_timer pause_limit;
-    int64_t pause_began_ns, longest_pause_ns;
+    int64_t pause_began_ns, longest_pause_ns, pause_limit_ns;
     struct sw_timer tick;
     unsigned idle_s;
 };

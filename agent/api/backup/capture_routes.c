@@ -89,12 +89,13 @@ json_t *capture_json(const struct capture *c)
         (void)json_array_append_new(volumes, volume_json(c, i));
         add_warnings(c, i, warnings);
     }
-    return json_pack("{s:s,s:I,s:I,s:I,s:b,s:b,s:o,s:o}", "ID", c->id, "Attempt",
+    return json_pack("{s:s,s:I,s:I,s:I,s:I,s:b,s:b,s:o,s:o}", "ID", c->id, "Attempt",
                      (json_int_t)c->restarts + 1, "TimeNs",
                      (json_int_t)local_copy_instant_ns(c->copy), "PauseMs",
                      (json_int_t)((c->longest_pause_ns + SW_NS_PER_MS - 1) / SW_NS_PER_MS),
-                     "Confirm", c->state != CAPTURE_READY, "Paused",
-                     c->state == CAPTURE_READING_PAUSED, "Warnings", warnings, "Volumes", volumes);
+                     "PauseLimitMs", (json_int_t)(c->pause_limit_ns / SW_NS_PER_MS), "Confirm",
+                     c->state != CAPTURE_READY, "Paused", c->state == CAPTURE_READING_PAUSED,
+                     "Warnings", warnings, "Volumes", volumes);
 }
 
 /* ---- the list of captures -------------------------------------------------------------------- */

@@ -17,6 +17,7 @@
 #include "common/base/base64.h"
 #include "common/base/macro.h"
 #include "common/base/text.h"
+#include "common/rules/problem_kinds.h"
 #include "common/rules/shown_text.h"
 
 #define FILE_MAX_BYTES (BACKUP_KEY_VALUE_MAX / 2)
@@ -94,6 +95,19 @@ static void print_keep(FILE *to, const json_t *s)
                                      : "");
 }
 
+static void print_pause(FILE *to, const json_t *last)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *text = cli_printf("%.3f s, for %s", (double)js_int(last, "PauseMs") / 1000,
+                            js_str(last, "PauseVolume"));
+
+    if (js_int(last, "PauseMs") > 0)
+        print_field(to, "Last pause:", text);
+    print_field(to, "Warning:", js_str(last, "PauseWarning"));
+    if (js_get(last, "PauseWarning") != NULL)
+        print_field(to, "", sw_problem_kind_by_code("backup-pause")->remedy);
+}
+
 static void print_checks(FILE *to, const json_t *s)
 {
     SW_CLEANUP(sw_free_ptr) char *verified = cmd_ago(cmd_time(s, "LastVerification.EndedAt"));
@@ -148,6 +162,7 @@ static void print_status(FILE *to, const json_t *s, bool backup_follows)
         print_field(to, "Last backup:", "none; backups are held since the restore");
     else if (!backup_follows)
         print_field(to, "Last backup:", "none; \"swarm snapshot create\" makes one now");
+    print_pause(to, js_get(s, "LastBackup"));
     print_checks(to, s);
     print_field(to, "Problem:", js_str(s, "Problem"));
     print_last_copies(to, s);

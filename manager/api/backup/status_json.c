@@ -80,6 +80,10 @@ static void add_runs(json_t *j, const struct view *v)
                      s->missing[0] != '\0' ? "partial" : "complete", "Duration",
                      (json_int_t)s->duration_ns);
     set_time(last, "CreatedAt", s->backup_ns);
+    if (s->pause_ms > 0)
+        (void)json_object_set_new(last, "PauseMs", json_integer(s->pause_ms));
+    set_text(last, "PauseVolume", s->pause_volume);
+    set_text(last, "PauseWarning", s->long_pause);
     (void)json_object_set_new(j, "LastBackup", last);
 }
 

@@ -296,6 +296,7 @@ static void on_saved(void *node, const struct saved_group *g)
         pb_set_string(&entry->group, sw_json_text(g->capture, "ID"));
         pb_set_string(&entry->captured_at, g->captured_at);
         entry->pause_ms = sw_json_int(g->capture, "PauseMs");
+        entry->pause_limit_ms = sw_json_int(g->capture, "PauseLimitMs");
         manifest_copy_item(entry, g->items[i]);
         if (strcmp(entry->way, "archive") == 0)
             entry->bytes = SW_MAX(entry->bytes, entry->size);

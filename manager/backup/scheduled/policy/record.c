@@ -7,6 +7,8 @@
 #include "common/base/map.h"
 #include "common/base/parse.h"
 #include "common/base/strs.h"
+#include "common/rules/service/backup.h"
+#include "common/rules/settings/settings.h"
 #include "common/rules/shown_text.h"
 #include "manager/backup/scheduled/policy/status.h"
 #include "manager/backup/volume_restore/restore.h"
@@ -14,6 +16,7 @@
 #include "proto/pb.h"
 
 #define DAMAGE_LIST_MAX 2000 /* entries of about 100 bytes */
+#define LONG_PAUSE_MS   3000
 
 const struct level_feature backup_feature = { "a backup schedule", SW_LEVEL_AVAILABILITY, false };
 const struct level_feature backup_tiers_feature = { "retention by time", SW_LEVEL_BACKUPS, false };
@@ -100,12 +103,48 @@ static void set_missing(Swarm__V1__SnapshotStatus *s, const Swarm__V1__Manifest 
     set_text(&s->missing, sw_buf_str(&text));
 }
 
+/* Raising the limit accepts a longer pause. With a low limit, the warning still precedes the failure. */
+static bool is_long_pause(int64_t pause_ms, int64_t limit_ms)
+{
+    return pause_ms >= SW_MIN(limit_ms / 2, SW_MAX(LONG_PAUSE_MS, limit_ms / 20));
+}
+
+static void set_pauses(Swarm__V1__SnapshotStatus *s, const Swarm__V1__Manifest *m, int64_t now_ns)
+{
+    const int64_t default_ms = sw_setting_value(SW_LABEL_BACKUP_MAX_PAUSE, NULL) / SW_NS_PER_MS;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+
+    s->pause_ms = 0;
+    set_text(&s->pause_volume, "");
+    for (size_t i = 0; m != NULL && i < m->n_volumes; i++) {
+        const Swarm__V1__ManifestEntry *e = m->volumes[i];
+        const int64_t limit_ms = e->pause_limit_ms > 0 ? e->pause_limit_ms : default_ms;
+        SW_CLEANUP(sw_free_ptr) char *name = sw_asprintf("%s/%s", e->hostname, e->name);
+
+        /* These have the pause of an earlier backup, or of another volume of their group. */
+        if (e->pause_ms <= 0 || e->error[0] != '\0' || e->live || strcmp(e->way, "archive") == 0)
+            continue;
+        if (e->pause_ms > s->pause_ms) {
+            s->pause_ms = e->pause_ms;
+            set_text(&s->pause_volume, name);
+        }
+        if (is_long_pause(e->pause_ms, limit_ms))
+            sw_buf_printf(&text, "%s of %s for %.1f s (limit %g s)",
+                          text.len == 0 ? "the last backup paused the containers" : ",", name,
+                          (double)e->pause_ms / 1000, (double)limit_ms / 1000);
+    }
+    if (s->long_pause[0] == '\0')
+        s->long_pause_ns = now_ns;
+    set_text(&s->long_pause, sw_buf_str(&text));
+}
+
 static void set_backup(Swarm__V1__SnapshotStatus *s, const struct backup_outcome *o)
 {
     set_text(&s->backup_id, o->result->id);
     s->backup_ns = o->started_ns;
     s->duration_ns = SW_MAX(o->ended_ns - o->started_ns, 0);
     set_missing(s, o->result->manifest);
+    set_pauses(s, o->result->manifest, o->ended_ns);
     if (s->warning[0] == '\0')
         s->warning_ns = o->ended_ns;
     set_text(&s->warning, o->result->warning);

@@ -102,6 +102,34 @@ static void failures_are_retried_with_backoff_and_a_partial_backup_once(void **s
     assert_int_equal(backup_status(m.view)->complete_ns, AT(1, 3, 0));
 }
 
+static void long_pause_is_a_warning_that_depends_on_the_limit(void **state)
+{
+    static const struct {
+        const char *members;
+        int64_t shown_ms;
+        bool warns;
+    } cases[] = {
+        { "\"PauseMs\":2999", 2999, false },
+        { "\"PauseMs\":3000", 3000, true },
+        { "\"PauseMs\":9000,\"PauseLimitMs\":200000", 9000, false },
+        { "\"PauseMs\":1000,\"PauseLimitMs\":2000", 1000, true },
+        { "\"PauseMs\":9000,\"Way\":\"archive\"", 5, false },
+        { "\"PauseMs\":9000,\"Live\":true", 5, false },
+        { "\"PauseMs\":9000,\"Error\":\"down\"", 5, false },
+    };
+
+    (void)state;
+    for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++) {
+        SW_CLEANUP(sw_free_ptr)
+        char *result = sw_asprintf(
+            "{\"ID\":\"a\",\"Manifest\":{\"Volumes\":[{%s},{\"PauseMs\":5}]}}", cases[i].members);
+
+        (void)run(AT(1, 0, i), result);
+        assert_int_equal(backup_status(m.view)->pause_ms, cases[i].shown_ms);
+        assert_int_equal(backup_status(m.view)->long_pause[0] != '\0', cases[i].warns);
+    }
+}
+
 static size_t count_problems(struct resource_problems *p, int64_t now_ms, int64_t *due_ms)
 {
     json_auto_t *found = NULL;
@@ -363,6 +391,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         DAILY(failures_are_retried_with_backoff_and_a_partial_backup_once),
+        DAILY(long_pause_is_a_warning_that_depends_on_the_limit),
         DAILY(a_backup_becomes_late_without_any_write),
         DAILY(a_clock_that_was_ahead_does_not_stop_backups),
         DAILY(a_lock_is_a_problem_only_if_it_lasts),

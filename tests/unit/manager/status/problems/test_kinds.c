@@ -450,6 +450,22 @@ static void make_backup(void)
     model_commit(&world.m, x);
 }
 
+static void make_backup_with_a_long_pause(void)
+{
+    json_auto_t *line = json_pack("{s:s,s:{s:[{s:s,s:i}]}}", "ID", "a", "Manifest", "Volumes",
+                                  "Name", "db", "PauseMs", 3000);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__BackupResult *result = NULL;
+    struct sw_err err;
+    struct txn *x;
+
+    schedule_backups();
+    assert_int_equal(codec_decode(&backup_result_codec, line, &result, &err), 0);
+    x = model_begin(&world.m);
+    backup_record_run(world.m.view,
+                      &(struct backup_outcome){ world.m.now_ns, world.m.now_ns, NULL, result }, x);
+    model_commit(&world.m, x);
+}
+
 /* ---- the cluster ------------------------------------------------------------------------------ */
 
 static void enable_https(void)
@@ -603,6 +619,7 @@ static const struct scenario {
     { "restore-held", hold_jobs, remove_object, 0 },
     { "certificate-failing", fail_revocation, remove_object, 0 },
     { "backup-failing", schedule_backups, make_backup, DAYS(2) },
+    { "backup-pause-long", make_backup_with_a_long_pause, make_backup, 0 },
     { "https-address-missing", publish_https_elsewhere, report_https_address, 30 },
     { "proxy-missing", enable_https, label_proxy_nodes, 0 },
     { "proxy-failing", enable_https_on_one_node, label_proxy_nodes, 1800 },
