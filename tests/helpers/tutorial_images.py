@@ -17,9 +17,11 @@ ENV PGDATA=/var/lib/postgresql/data PATH=/usr/lib/postgresql/15/bin:/usr/sbin:/u
 RUN install -d -o postgres -m 700 $PGDATA && install -d -o postgres /run/postgresql
 VOLUME /var/lib/postgresql/data
 STOPSIGNAL SIGINT
-CMD exec setpriv --reuid postgres --regid postgres --init-groups sh -ec 'if [ ! -e $PGDATA/PG_VERSION ]; then \\
-    initdb -A trust --pwfile $POSTGRES_PASSWORD_FILE; echo host all all all scram-sha-256 >>$PGDATA/pg_hba.conf; \\
-    fi; exec postgres -h "*"'
+ENTRYPOINT ["sh", "-ec", "[ $0 = postgres ] || exec $0 \\"$@\\"; \\
+    as='setpriv --reuid postgres --regid postgres --init-groups'; if [ ! -e $PGDATA/PG_VERSION ]; then \\
+    $as initdb -A trust --pwfile $POSTGRES_PASSWORD_FILE; echo host all all all scram-sha-256 >>$PGDATA/pg_hba.conf; \\
+    fi; exec $as postgres -h '*' \\"$@\\""]
+CMD ["postgres"]
 """
 
 

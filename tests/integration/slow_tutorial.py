@@ -14,7 +14,7 @@ from helpers.tutorial_steps import Reader, sections, substitute, web_server
 pytestmark = pytest.mark.slow
 LAPTOP = 6
 TIMEOUT_S = 900  # a backup, a restore and the cleanup each handle five images with a Debian root
-WITHOUT_DRBD = {"swarm init": "swarm init --without drbd", " {driver: replicated, driver_opts: {size: 1G}}": ""}
+WITHOUT_DRBD = {"swarm init": "swarm init --without drbd", " {driver: replicated}": ""}
 # The machines have no package source, but they see the host's HAProxy and restic.
 PACKAGE = ("Package: $p\nStatus: install ok installed\nVersion: 1\nArchitecture: all\n"
            "Maintainer: none\nDescription: of the host\n")

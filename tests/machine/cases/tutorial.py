@@ -24,7 +24,8 @@ CURL = "curl -fsS -m 30 --cacert ca.pem --resolve book.example.com:443:192.168.1
 # Emulated nodes copy about 1 MiB/s, so the volume is smaller, and the images get /usr from a bind mount. Health checks
 # would use much of the processor, and Python starts too slowly for gunicorn's timeout.
 # The greeting changes in section 2, which is left out.
-SUBSTITUTES = {"1G": "128M", "Welcome,": "Guests:", "swarm init": "swarm init --timeout 10m",
+SUBSTITUTES = {"driver: replicated": "driver: replicated, driver_opts: {size: 160M}",
+               "keep_size=1GB": "keep_size=32MB", "Welcome,": "Guests:", "swarm init": "swarm init --timeout 10m",
                "snapshot restore": "snapshot restore --timeout 10m",
                "volume restore": "volume restore --wait-timeout 10m",
                "-c compose.yaml": "--wait-timeout 20m -c compose.yaml -c emulated.yaml"}
