@@ -55,7 +55,7 @@ services:
     deploy:
       labels: {swarm.mount./shared: shared}
       restart_policy: {delay: 100ms}
-      update_config: {monitor: 1ms, failure_action: rollback}
+      update_config: {monitor: 1ms}
   migrate:
     <<: *task
     command: sh -c 'test -e /shared/$$V'
@@ -159,10 +159,9 @@ def test_old_version_runs_until_its_failed_migration_succeeds(lab, tmp_path):
     def replacement(old):
         return wait_for("another task", lambda: [t for t in lab.running("kept_app") if t["ID"] != old["ID"]], 60)[0]
 
-    def wait_held(event):
-        reason = f"waiting for service kept_migrate to {event}"
-        wait_for(reason, lambda: [t["Status"].get("Err") for t in lab.tasks("kept_app", desired_state="ready")]
-                 == [reason], 60)
+    def wait_paused(cause):
+        message = f"update paused due to a dependency: service kept_migrate {cause}"
+        wait_for(message, lambda: lab.service("kept_app").get("UpdateStatus", {}).get("Message") == message, 60)
 
     def started():
         return (tmp_path / "starts").read_text().split()
@@ -178,7 +177,7 @@ def test_old_version_runs_until_its_failed_migration_succeeds(lab, tmp_path):
         replacement(task)
     finally:
         swarm(lab, "node", "update", "--availability", "active", task["NodeID"])
-    wait_held("complete")
+    wait_paused("has failed to complete")
 
     for node in (1, 2):
         lab.run("kill", node, "all")
@@ -191,7 +190,8 @@ def test_old_version_runs_until_its_failed_migration_succeeds(lab, tmp_path):
 
     swarm(lab, "service", "rollback", "--detach", "kept_migrate")
     wait_for("the old migration", lambda: [t["Status"]["State"] for t in lab.tasks("kept_migrate")] == ["complete"])
-    wait_held("be updated after its rollback")
+    swarm(lab, "service", "update", "--detach", "--env-add", "OTHER=1", "kept_app")
+    wait_paused("was rolled back and must be deployed first")
     assert stack(lab, "deploy", "kept", VERSIONED % (tmp_path, 2), "--wait", check=False).returncode == 1
     assert set(started()) == {"1"}
 
@@ -199,6 +199,14 @@ def test_old_version_runs_until_its_failed_migration_succeeds(lab, tmp_path):
     swarm(lab, "service", "run", "kept_migrate")
     wait_for("the new version", lambda: started()[-1] == "2"
              and lab.service("kept_app")["UpdateStatus"]["State"] == "completed", 60)
+
+    rolled_back = VERSIONED.replace("monitor: 1ms", "monitor: 1ms, failure_action: rollback")
+    assert stack(lab, "deploy", "kept", rolled_back % (tmp_path, 3), "--wait", check=False).returncode == 1
+    wait_for("the rollback", lambda: lab.service("kept_app")["UpdateStatus"]["State"] == "rollback_completed", 60)
+    swarm(lab, "service", "rollback", "--detach", "kept_migrate")
+    stack(lab, "deploy", "kept", rolled_back.replace("echo $$V", "echo fixed") % (tmp_path, 2), "--wait")
+    wait_for("a version that needs no migration", lambda: started()[-1] == "fixed")
+    assert "3" not in started()
     swarm(lab, "stack", "rm", "kept")
 
 

@@ -16,6 +16,7 @@
 #include "manager/volume/local_volume.h"
 #include "proto/pb.h"
 #include "tests/sim/oracle.h"
+#include "tests/sim/oracle_dependency.h"
 #include "tests/sim/oracle_placement.h"
 
 struct oracle *oracle_new(struct world *w)
@@ -341,6 +342,9 @@ static void check_failure_ratio(struct oracle *o, const Swarm__V1__Service *befo
     unsigned failed = 0;
 
     if (oracle_rollout_explains(after))
+        return;
+    if (strstr(after->update_status->message, "due to a dependency") != NULL &&
+        oracle_awaits_completion(o->w->m.view, before))
         return;
     if ((uintptr_t)sw_map_get(&o->reaped, after->meta->key) == (uintptr_t)view_index(o->w->m.view))
         return; /* this entry has deleted a failed task, whose slot was scaled away */

@@ -75,9 +75,8 @@ bool oracle_condition_is_met(const struct view *v, const struct sw_dependency *d
     return slots.len >= needed;
 }
 
-/* True if the dependency was rolled back while @dependent existed. The unit tests have the exact rule. */
-static bool was_rolled_back(const struct view *v, const struct sw_dependency *d,
-                            const Swarm__V1__Service *dependent)
+/* True if the dependency was rolled back. The unit tests have the exact rule. */
+static bool was_rolled_back(const struct view *v, const struct sw_dependency *d)
 {
     const struct view_object *o = view_by_name(v, VIEW_SERVICE, d->service);
     const Swarm__V1__Service *s = o != NULL ? o->msg : NULL;
@@ -85,7 +84,26 @@ static bool was_rolled_back(const struct view *v, const struct sw_dependency *d,
     for (size_t i = 0; s != NULL && i < s->n_spec_history; i++) {
         const Swarm__V1__SpecChange *c = s->spec_history[i]->change;
 
-        if (c->restored != 0 && c->time_ns > dependent->meta->created_ns)
+        if (c->restored != 0)
+            return true;
+    }
+    return false;
+}
+
+bool oracle_awaits_completion(const struct view *v, const Swarm__V1__Service *s)
+{
+    struct sw_labels labels = service_labels(s->spec);
+    struct sw_dependencies all;
+    struct sw_label_err ignored;
+
+    (void)sw_dependencies_parse(&labels, &all, &ignored);
+    for (const struct sw_dependency *d = all.v; d < all.v + all.n; d++) {
+        const struct view_object *o = view_by_name(v, VIEW_SERVICE, d->service);
+
+        if (d->condition == SW_CONDITION_COMPLETED &&
+            (was_rolled_back(v, d) || !oracle_condition_is_met(v, d, true)))
+            return true;
+        if (o != NULL && oracle_awaits_completion(v, o->msg))
             return true;
     }
     return false;
@@ -99,14 +117,10 @@ bool oracle_may_wait(const struct view *v, const struct view_task *t)
         return false;
     oracle_dependencies(t->service, &all);
     for (size_t i = 0; i < all.n; i++) {
-        if (all.v[i].condition == SW_CONDITION_COMPLETED &&
-            was_rolled_back(v, &all.v[i], t->service->s))
-            return true;
-        if (!oracle_condition_is_met(
-                v, &all.v[i], t->t->by_update || all.v[i].condition == SW_CONDITION_COMPLETED))
+        if (!oracle_condition_is_met(v, &all.v[i], t->t->by_update))
             return true;
     }
-    return false;
+    return oracle_awaits_completion(v, t->service->s);
 }
 
 bool oracle_may_wait_after_reboot(const struct view *v, const struct view_task *t)

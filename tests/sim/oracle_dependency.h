@@ -19,6 +19,10 @@ bool oracle_has_started(const Swarm__V1__Task *t);
  * specification count. The orchestrator's rule lies between the two. */
 bool oracle_condition_is_met(const struct view *v, const struct sw_dependency *d, bool newest);
 
+/** oracle_awaits_completion() - true if a direct or indirect dependency of @s must complete, and has
+ * not or was rolled back. The workloads create no cycles. */
+bool oracle_awaits_completion(const struct view *v, const Swarm__V1__Service *s);
+
 /** oracle_may_wait() - true if an unmet condition explains why @t has the desired state READY. */
 bool oracle_may_wait(const struct view *v, const struct view_task *t);
 

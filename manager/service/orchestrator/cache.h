@@ -159,6 +159,7 @@ struct orchestrator {
     struct sw_list dirty_svcs, globals;
     struct sw_list queue;                /* services with dirty slots or a sweep */
     struct sw_list missing_dependencies; /* dependency.c: on services that do not exist */
+    bool dependencies_changed;           /* dependency.c: the indirect ones may be outdated */
     struct node_mark *nodes;
     size_t n_nodes, cap_nodes;
     struct sw_map live_tasks; /* node key -> the number of its tasks that have not ended */

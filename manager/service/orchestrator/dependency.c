@@ -29,11 +29,13 @@ struct condition_state {
     bool met;          /* by any of its tasks */
     bool met_by_clean; /* by tasks of its current specification */
     bool rolled_back;  /* see is_rolled_back() */
+    bool failed;       /* it must complete, and will not without the user */
     uint64_t running;  /* if it has failed to complete: the dependent's oldest running task, or 0 */
 };
 
 struct dependency {
     struct sw_dependency on;
+    bool indirect; /* from the label of another dependency */
     struct svc *dependent;
     struct sw_list waiting; /* svc.dependents, or orchestrator.missing_dependencies */
     struct condition_state state;
@@ -42,7 +44,7 @@ struct dependency {
 
 struct dependencies {
     size_t n;
-    struct dependency v[];
+    struct dependency v[]; /* the indirect ones come last */
 };
 
 /* ---- the state of a dependency --------------------------------------------------------------- */
@@ -136,11 +138,27 @@ static uint64_t deployed_ns(const struct orch_step *x, struct svc *svc)
     return origin->change->time_ns;
 }
 
-/* True if @s has returned to an earlier specification than it had when @dependent was deployed. */
+/* Return: the last update until @at_ns, even if it was rolled back; or NULL. */
+static const Swarm__V1__SpecHistoryEntry *last_update(const Swarm__V1__Service *s, uint64_t at_ns)
+{
+    for (size_t i = s->n_spec_history; i-- > 0;) {
+        const Swarm__V1__SpecChange *c = s->spec_history[i]->change;
+
+        if (c != NULL && c->action <= SPEC_ACTION(UPDATE) && c->time_ns <= at_ns)
+            return s->spec_history[i];
+    }
+    return NULL;
+}
+
+/* True if @s has returned to an earlier specification than @dependent was deployed for. A version that
+ * is deployed after the rollback may need the undone update too, unless the user has confirmed the
+ * restored specification by deploying it. */
 static bool is_rolled_back(const struct orch_step *x, const struct svc *s, struct svc *dependent)
 {
     uint64_t at_ns = deployed_ns(x, dependent);
-    const Swarm__V1__SpecHistoryEntry *then = spec_history_origin(s->msg, at_ns);
+    bool confirmed = s->msg->repeated_version == s->msg->spec_version;
+    const Swarm__V1__SpecHistoryEntry *then =
+        confirmed ? spec_history_origin(s->msg, at_ns) : last_update(s->msg, at_ns);
     const Swarm__V1__SpecHistoryEntry *now = spec_history_origin(s->msg, UINT64_MAX);
 
     return at_ns != 0 && then != NULL && (now == NULL || now->number < then->number);
@@ -183,6 +201,39 @@ static bool has_completed(struct orch_step *x, struct svc *s, bool rolled_back)
     return completed >= replicas_of(s);
 }
 
+/* True if a task has failed and its restart policy allows no other attempt. */
+static bool has_final_failure(struct orch_step *x, struct svc *s)
+{
+    bool global = s->mode == SVC_GLOBAL || s->mode == SVC_GLOBAL_JOB;
+
+    sw_list_each(l, &s->slots)
+    {
+        const struct slot *slot = sw_list_entry(l, struct slot, order);
+        const struct view_task *last;
+
+        if (slot->class != SLOT_ENDED || slot->n_tasks == 0 || !sw_list_empty(&slot->dirty))
+            continue;
+        last = view_task(x->view, slot->tasks[slot->n_tasks - 1]);
+        if (last != NULL && has_failed(last->t) && is_clean(x, s, last) &&
+            (!global || global_fitness(x, s, slot->id) == FIT_YES))
+            return true;
+    }
+    return false;
+}
+
+static bool must_complete(const struct sw_dependency *on)
+{
+    return on->condition == SW_CONDITION_COMPLETED && !on->optional;
+}
+
+static struct svc *find_service(const struct orch_step *x, const char *name)
+{
+    const struct view_object *o = view_by_name(x->view, VIEW_SERVICE, name);
+    struct svc *s = o != NULL ? cache_svc(x->o, o->key) : NULL;
+
+    return s != NULL && s->msg != NULL ? s : NULL;
+}
+
 static bool is_running(const Swarm__V1__Task *t)
 {
     return status_wanted(t) && status_state(t) == TASK(RUNNING);
@@ -191,25 +242,28 @@ static bool is_running(const Swarm__V1__Task *t)
 static struct condition_state read_state(struct orch_step *x, const struct dependency *d)
 {
     const struct sw_dependency *on = &d->on;
-    bool must_complete = on->condition == SW_CONDITION_COMPLETED && !on->optional;
-    const struct view_object *o = view_by_name(x->view, VIEW_SERVICE, on->service);
-    struct svc *s = o != NULL ? cache_svc(x->o, o->key) : NULL;
-    struct condition_state state = { .met = on->optional, .met_by_clean = on->optional };
+    struct svc *s = find_service(x, on->service);
+    bool may_be_missing = on->optional || d->indirect;
+    struct condition_state state = { .met = may_be_missing, .met_by_clean = may_be_missing };
 
-    if (s == NULL || s->msg == NULL)
+    if (s == NULL)
         return state;
     state.service = s->key;
-    state.rolled_back = must_complete && is_rolled_back(x, s, d->dependent);
+    if (d->indirect && (s->msg->stopped_ns != 0 || deployed_ns(x, d->dependent) == 0))
+        return state;
+    state.rolled_back = must_complete(on) && is_rolled_back(x, s, d->dependent);
     state.met = state.met_by_clean =
         replicas_of(s) == 0 ||
         (on->condition == SW_CONDITION_COMPLETED && has_completed(x, s, state.rolled_back));
+    state.failed =
+        must_complete(on) && !state.met && (state.rolled_back || has_final_failure(x, s));
     /* A global dependency may have to prepare the node of a new slot. */
-    if (must_complete && !state.met && (s->mode == SVC_REPLICATED || s->mode == SVC_JOB) &&
+    if (must_complete(on) && !state.met && (s->mode == SVC_REPLICATED || s->mode == SVC_JOB) &&
         (state.rolled_back || find_task(x, s, has_failed, true) != 0))
         state.running = find_task(x, d->dependent, is_running, false);
-    if (must_complete)
+    if (must_complete(on))
         return state;
-    sw_list_each(l, &view_as_service(o)->tasks)
+    sw_list_each(l, &view_service(x->view, s->key)->tasks)
     {
         const struct view_task *vt = sw_list_entry(l, struct view_task, of_service);
         bool failed = on->optional && has_failed(vt->t);
@@ -247,7 +301,7 @@ static void refresh(struct orch_step *x, struct dependency *d)
     if (!sw_list_empty(&d->waiting) &&
         (d->state.service != was.service || d->state.met != was.met ||
          d->state.met_by_clean != was.met_by_clean || d->state.rolled_back != was.rolled_back ||
-         d->state.running != was.running))
+         d->state.failed != was.failed || d->state.running != was.running))
         wake(x->o, d);
 }
 
@@ -261,7 +315,14 @@ static void wait_for(struct orchestrator *o, struct dependency *d)
 
 void dependency_wake_dependents(struct orch_step *x, struct svc *s)
 {
-    sw_list_each_safe(l, &s->dependents) refresh(x, sw_list_entry(l, struct dependency, waiting));
+    sw_list_each_safe(l, &s->dependents)
+    {
+        struct dependency *d = sw_list_entry(l, struct dependency, waiting);
+
+        if (s->n_class[SLOT_ENDED] > 0)
+            d->step = 0; /* a slot may have ended since the state was read */
+        refresh(x, d);
+    }
     for (size_t i = 0; s->dependencies != NULL && i < s->dependencies->n; i++) {
         if (!sw_list_empty(&s->dependencies->v[i].waiting))
             refresh(x, &s->dependencies->v[i]); /* the state also follows from the dependent */
@@ -573,6 +634,33 @@ void dependency_mark_evidence(struct slot_eval *v)
     }
 }
 
+/* ---- the update of a dependent service ------------------------------------------------------- */
+
+enum dependency_outcome dependency_outcome(struct orch_step *x, struct svc *s,
+                                           char failure[FAILURE_MAX])
+{
+    enum dependency_outcome outcome = DEPENDENCY_COMPLETED;
+
+    for (size_t i = 0; s->dependencies != NULL && i < s->dependencies->n; i++) {
+        struct dependency *d = &s->dependencies->v[i];
+
+        if (!must_complete(&d->on))
+            continue;
+        refresh(x, d);
+        if (d->state.met)
+            continue;
+        wait_for(x->o, d);
+        outcome = DEPENDENCY_PENDING;
+        if (!d->state.failed || find_task(x, s, has_started, true) != 0)
+            continue;
+        (void)snprintf(failure, FAILURE_MAX, "service %s %s", d->on.service,
+                       d->state.rolled_back ? "was rolled back and must be deployed first"
+                                            : "has failed to complete");
+        return DEPENDENCY_FAILED;
+    }
+    return outcome;
+}
+
 /* ---- the cache ------------------------------------------------------------------------------- */
 
 static void free_dependencies(struct svc *s)
@@ -588,24 +676,93 @@ void dependency_release(struct svc *s)
     sw_list_each_safe(l, &s->dependents) sw_list_del(l);
 }
 
-static void read_label(struct svc *s)
+static void set_dependencies(struct orchestrator *o, struct svc *s,
+                             const struct sw_dependencies *list, size_t n_direct)
 {
-    struct sw_labels labels = service_labels(s->msg != NULL ? s->msg->spec : NULL);
-    struct sw_dependencies parsed;
-    struct sw_label_err ignored;
     struct dependencies *all;
 
     free_dependencies(s);
-    if (sw_dependencies_parse(&labels, &parsed, &ignored) < 0 || parsed.n == 0)
+    cache_sweep(o, s);
+    if (list->n == 0)
         return;
-    all = sw_calloc(1, sizeof(*all) + parsed.n * sizeof(*all->v));
-    all->n = parsed.n;
+    all = sw_calloc(1, sizeof(*all) + list->n * sizeof(*all->v));
+    all->n = list->n;
     for (size_t i = 0; i < all->n; i++) {
-        all->v[i].on = parsed.v[i];
+        all->v[i].on = list->v[i];
+        all->v[i].indirect = i >= n_direct;
         all->v[i].dependent = s;
         sw_list_init(&all->v[i].waiting);
     }
     s->dependencies = all;
+}
+
+static void read_label(struct orchestrator *o, struct svc *s)
+{
+    struct sw_labels labels = service_labels(s->msg != NULL ? s->msg->spec : NULL);
+    struct sw_dependencies parsed;
+    struct sw_label_err ignored;
+
+    (void)sw_dependencies_parse(&labels, &parsed, &ignored);
+    set_dependencies(o, s, &parsed, parsed.n);
+    o->dependencies_changed = true;
+}
+
+static void add_unique(struct sw_dependencies *list, const struct sw_dependency *on)
+{
+    for (const struct sw_dependency *has = list->v; has < list->v + list->n; has++) {
+        if (has->condition == on->condition && has->optional == on->optional &&
+            strcasecmp(has->service, on->service) == 0)
+            return;
+    }
+    if (list->n < SW_DEPENDENCIES_MAX)
+        list->v[list->n++] = *on;
+}
+
+static void add_direct(struct sw_dependencies *list, const struct svc *s)
+{
+    const struct dependencies *all = s != NULL ? s->dependencies : NULL;
+
+    for (size_t i = 0; all != NULL && i < all->n && !all->v[i].indirect; i++)
+        add_unique(list, &all->v[i].on);
+}
+
+/* A breadth-first search along the required dependencies, for those that must complete. */
+static void find_indirect(struct orch_step *x, struct svc *s)
+{
+    struct sw_dependencies list;
+    size_t n_direct, n;
+    bool same;
+
+    list.n = 0;
+    add_direct(&list, s);
+    n = n_direct = list.n;
+    for (size_t i = 0; i < list.n; i++) {
+        if (!list.v[i].optional)
+            add_direct(&list, find_service(x, list.v[i].service));
+    }
+    for (size_t i = n_direct; i < list.n; i++) {
+        if (must_complete(&list.v[i]) && find_service(x, list.v[i].service) != s)
+            list.v[n++] = list.v[i];
+    }
+    list.n = n;
+    same = n == s->dependencies->n;
+    for (size_t i = n_direct; same && i < n; i++)
+        same = strcmp(list.v[i].service, s->dependencies->v[i].on.service) == 0;
+    if (!same)
+        set_dependencies(x->o, s, &list, n_direct);
+}
+
+void dependency_find_indirect(struct orch_step *x)
+{
+    struct svc *s;
+
+    if (!x->o->dependencies_changed)
+        return;
+    x->o->dependencies_changed = false;
+    for (size_t it = 0; (s = sw_map_next(&x->o->svcs, &it)) != NULL;) {
+        if (s->dependencies != NULL)
+            find_indirect(x, s);
+    }
 }
 
 static const char *label_of(const Swarm__V1__Service *msg)
@@ -620,10 +777,8 @@ static const char *label_of(const Swarm__V1__Service *msg)
 void dependency_note_service(struct orchestrator *o, struct svc *s,
                              const Swarm__V1__Service *before)
 {
-    if (strcmp(label_of(before), label_of(s->msg)) != 0) {
-        read_label(s);
-        cache_sweep(o, s);
-    }
+    if (strcmp(label_of(before), label_of(s->msg)) != 0)
+        read_label(o, s);
     if (before != NULL || s->msg == NULL)
         return;
     sw_list_each_safe(l, &o->missing_dependencies)

@@ -26,10 +26,13 @@
  * While an update waits, a slot that loses its task is restarted with the version that it had. The
  * update's task is removed, and the slot counts as outdated again when the restarted one runs. If a
  * dependency has failed to complete, a new slot gets the version that the service runs. The update
- * itself does not fail, so that a later success lets it continue. A rollback of the dependency is no
- * such success for a version that was deployed before it.
+ * fails when the dependency has no attempt left or is rolled back. If that pauses it, it continues
+ * once the dependency has completed.
  *
- * The state of a dependency is read from its tasks, at most once in a step. A service that waits is
+ * A new version also waits for the services that its dependencies need to complete, unless they are
+ * missing or stopped. Otherwise it would start if the service in between is unchanged or rolled back.
+ *
+ * The state of a dependency is read from its tasks and cached for the step. A service that waits is
  * linked to the dependency, and its slots are evaluated again when that state changes. */
 #ifndef SWARM_MANAGER_SERVICE_ORCHESTRATOR_DEPENDENCY_H
 #define SWARM_MANAGER_SERVICE_ORCHESTRATOR_DEPENDENCY_H
@@ -40,6 +43,18 @@
 /** dependency_note_service() - svc.msg of @s has been set. @before is its previous value or NULL. */
 void dependency_note_service(struct orchestrator *o, struct svc *s,
                              const Swarm__V1__Service *before);
+
+/** dependency_find_indirect() - apply changed labels to indirect dependents, before any slot is
+ * evaluated. */
+void dependency_find_indirect(struct orch_step *x);
+
+enum dependency_outcome { DEPENDENCY_COMPLETED, DEPENDENCY_PENDING, DEPENDENCY_FAILED };
+
+/** dependency_outcome() - the state of all services that must complete before @s is updated. Unless they
+ * have, @s is evaluated again when it changes. DEPENDENCY_FAILED sets @failure, and is not returned
+ * once a task of the current specification has started. */
+enum dependency_outcome dependency_outcome(struct orch_step *x, struct svc *s,
+                                           char failure[FAILURE_MAX]);
 
 /** dependency_release() - free svc.dependencies and unlink svc.dependents, before @s is freed. */
 void dependency_release(struct svc *s);

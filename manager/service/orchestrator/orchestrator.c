@@ -256,6 +256,7 @@ int64_t orchestrator_step(struct orchestrator *o, const struct view *v, int64_t 
     o->step = o->step % UINT32_MAX + 1;
     (void)cache_run_timers(o, now_ns);
     check = cron_watch_clock(&x);
+    dependency_find_indirect(&x);
     run_phase(&x, look_at_nodes);
     run_phase(&x, look_at_slots);
     run_phase(&x, look_at_svcs);

@@ -8,10 +8,10 @@
  *
  *   none --outdated slots--> UPDATING --all done, monitored--> COMPLETED
  *                               |--first tasks done, monitored--> PAUSED --promoted--> UPDATING
- *                               |--failed: pause--> PAUSED
+ *                               |--failed: pause--> PAUSED --its failed dependency completes--> UPDATING
  *                               \--failed: rollback--> ROLLBACK_STARTED --> ROLLBACK_...
  *
- * An update fails if too many of its tasks do, or if it exceeds swarm.update.deadline. With
+ * An update fails if too many of its tasks or a dependency do, or if it exceeds swarm.update.deadline. With
  * swarm.update.pause-after it is held: until it is promoted, only so many slots get the current
  * specification. These are counted by their tasks' specification, not by Task.by_update, because
  * scaling the service gives it a new version. If none of them finds a node while an outdated slot
@@ -31,6 +31,7 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "manager/service/autoscaler/policy.h"
+#include "manager/service/orchestrator/dependency.h"
 #include "manager/service/orchestrator/step.h"
 #include "manager/view/exclusive.h"
 #include "manager/view/predicates.h"
@@ -46,6 +47,8 @@ typedef Swarm__V1__UpdateStatus__State update_state; /* a generated name, shorte
 
 #define CAUSE_MAX   (128 + FAILURE_MAX)
 #define MESSAGE_MAX (256 + CAUSE_MAX)
+
+#define DEPENDENCY_CAUSE "a dependency: " /* in the stored message, it marks a pause that can end */
 
 static update_state state_of(const struct svc *s)
 {
@@ -492,6 +495,31 @@ static bool enforce_deadline(struct orch_step *x, struct svc *s)
     return true;
 }
 
+/* Return: true if the update has failed. */
+static bool fail_with_dependency(struct orch_step *x, struct svc *s)
+{
+    char failure[FAILURE_MAX];
+    char cause[CAUSE_MAX];
+
+    if (state_of(s) != STATE(UPDATING) ||
+        update_config(s)->failure_action == SWARM__V1__UPDATE_CONFIG__FAILURE_ACTION__CONTINUE ||
+        dependency_outcome(x, s, failure) != DEPENDENCY_FAILED)
+        return false;
+    (void)snprintf(cause, sizeof(cause), DEPENDENCY_CAUSE "%s", failure);
+    fail(x, s, cause, failure);
+    return true;
+}
+
+static void resume_after_dependency(struct orch_step *x, struct svc *s)
+{
+    static const char paused[] = "update paused due to " DEPENDENCY_CAUSE;
+    char failure[FAILURE_MAX];
+
+    if (strncmp(s->msg->update_status->message, paused, strlen(paused)) == 0 &&
+        dependency_outcome(x, s, failure) == DEPENDENCY_COMPLETED)
+        (void)set_failed(x, s, STATE(UPDATING), "update in progress", "");
+}
+
 static bool exceeds_failure_ratio(const struct svc *s)
 {
     unsigned slots = s->n_touched + s->n_outdated;
@@ -771,6 +799,8 @@ void update_step(struct orch_step *x, struct svc *s)
             (void)set_status(x, s, STATE(ROLLBACK_COMPLETED), "rollback completed");
         return;
     }
+    if (state == STATE(PAUSED))
+        resume_after_dependency(x, s);
     if (state == STATE(PAUSED) || state == STATE(ROLLBACK_PAUSED) ||
         (!active && !resumes && s->n_outdated == 0 && s->n_progress[PROGRESS_KEPT] == 0))
         return;
@@ -788,7 +818,7 @@ void update_step(struct orch_step *x, struct svc *s)
         finish(x, s);
         return;
     }
-    if (enforce_deadline(x, s))
+    if (fail_with_dependency(x, s) || enforce_deadline(x, s))
         return;
     if (slots_to_start(s) > 0)
         start_slots(x, s);

@@ -53,6 +53,17 @@ static void deploy(struct fixture *f, const char *image)
     set_image(f, web, image, SPEC_ACTION(UPDATE));
 }
 
+/* What an update of the migration without changes stores. */
+static void confirm_migration(struct fixture *f)
+{
+    struct txn *x = model_begin(&f->m);
+    Swarm__V1__Service *s = txn_edit_service(x, view_service(f->m.view, migrate));
+
+    s->repeated_version = s->spec_version;
+    model_commit(&f->m, x);
+    pass(f, 0);
+}
+
 static void scale(struct fixture *f, uint64_t replicas)
 {
     Swarm__V1__Service *s = model_edit(&f->m, web);
@@ -110,7 +121,13 @@ static Swarm__V1__Service *web_of(Swarm__V1__Service *s)
     build_image(s, "v:1");
     build_label(s, "swarm.depends-on", "migrate:completed");
     build_restart(s, CONDITION(ANY), MODEL_S(1), 0, 0);
-    build_update(s, 1, 0, MODEL_S(1))->failure_action = ACTION(ROLLBACK);
+    build_update(s, 1, 0, MODEL_S(1))->failure_action = ACTION(PAUSE);
+    return s;
+}
+
+static Swarm__V1__Service *with_rollback(Swarm__V1__Service *s)
+{
+    s->spec->update->failure_action = ACTION(ROLLBACK);
     return s;
 }
 
@@ -180,7 +197,7 @@ static void crashed_task_keeps_its_version_until_a_retry_succeeds(void **state)
 {
     struct fixture *f = *state;
 
-    fail_deploy(f, web_of(build_service("web", 1)), retried_migration());
+    fail_deploy(f, with_rollback(web_of(build_service("web", 1))), retried_migration());
     for (int i = 0; i < 12; i++) {
         end(f, web, TASK_STATE(FAILED));
         assert_true(runs(f, 1, "v:1"));
@@ -300,12 +317,16 @@ static void indirect_dependent_keeps_its_version_too(void **state)
 {
     struct fixture *f = *state;
     Swarm__V1__Service *s = web_of(build_service("front", 2));
+    uint64_t api;
 
-    fail_deploy(f, web_of(build_service("api", 1)), retried_migration());
+    start(f, web_of(build_service("api", 1)), retried_migration());
     build_label(s, "swarm.depends-on", "api:healthy");
+    api = web;
     web = model_create(&f->m, VIEW_SERVICE, s);
     pass(f, 3);
-    set_image(f, web, "v:2", SPEC_ACTION(UPDATE));
+    deploy(f, "v:2");
+    set_image(f, api, "v:2", SPEC_ACTION(UPDATE));
+    end(f, migrate, TASK_STATE(FAILED));
     end(f, web, TASK_STATE(FAILED));
     end(f, web, TASK_STATE(FAILED));
     assert_true(runs(f, 2, "v:1"));
@@ -315,10 +336,10 @@ static void indirect_dependent_keeps_its_version_too(void **state)
 static void deadline_applies_the_failure_action(void **state)
 {
     struct fixture *f = *state;
-    Swarm__V1__Service *s = web_of(build_service("web", 1));
+    Swarm__V1__Service *s = with_rollback(web_of(build_service("web", 1)));
 
     build_label(s, "swarm.update.deadline", "10s");
-    fail_deploy(f, s, migration_job());
+    fail_deploy(f, s, retried_migration());
     end(f, web, TASK_STATE(FAILED));
     pass(f, 20);
     assert_int_equal(update_state(f, web), UPDATE(ROLLBACK_COMPLETED));
@@ -336,16 +357,17 @@ static void rollback_of_the_migration_does_not_start_the_new_version(void **stat
     end(f, migrate, TASK_STATE(COMPLETE));
     model_new_leader(&f->m);
     scale(f, 2);
-    end(f, web, TASK_STATE(FAILED));
-    assert_true(runs(f, 2, "v:1"));
     assert_string_equal(task_in(f, web, TASK_STATE(READY))->status->err,
                         "waiting for service migrate to be updated after its rollback");
+    end(f, web, TASK_STATE(FAILED));
+    assert_true(runs(f, 2, "v:1"));
+    assert_int_equal(update_state(f, web), UPDATE(PAUSED));
     set_image(f, migrate, "v:2", SPEC_ACTION(ROLLBACK));
     assert_true(runs(f, 2, "v:1"));
     succeed(f, 2, "v:2");
 }
 
-static void rolled_back_job_counts_only_for_a_later_version(void **state)
+static void rolled_back_job_counts_only_after_it_is_deployed_again(void **state)
 {
     struct fixture *f = *state;
 
@@ -356,6 +378,8 @@ static void rolled_back_job_counts_only_for_a_later_version(void **state)
     end(f, migrate, TASK_STATE(COMPLETE));
     assert_true(runs(f, 1, "v:1"));
     set_image(f, web, "v:3", SPEC_ACTION(UPDATE));
+    assert_true(runs(f, 1, "v:1"));
+    confirm_migration(f);
     assert_true(runs(f, 1, "v:3"));
 }
 
@@ -416,11 +440,11 @@ static void old_version_does_not_return_after_a_completed_update(void **state)
 static void deadline_applies_while_the_only_replica_waits_for_its_restart(void **state)
 {
     struct fixture *f = *state;
-    Swarm__V1__Service *s = web_of(build_service("web", 1));
+    Swarm__V1__Service *s = with_rollback(web_of(build_service("web", 1)));
 
     build_label(s, "swarm.update.deadline", "10s");
     build_restart(s, CONDITION(ANY), MODEL_S(60), 0, 0);
-    start(f, s, migration_job());
+    start(f, s, retried_migration());
     end(f, web, TASK_STATE(FAILED));
     deploy(f, "v:2");
     end(f, migrate, TASK_STATE(FAILED));
@@ -487,6 +511,8 @@ static void restart_does_not_start_a_new_service_without_its_migration(void **st
         restart(f);
         assert_int_equal(running(f, web), 0);
     }
+    confirm_migration(f);
+    assert_int_equal(running(f, web), 0);
     set_image(f, web, "v:3", SPEC_ACTION(UPDATE));
     assert_true(runs(f, 1, "v:3"));
 }
@@ -501,6 +527,105 @@ static void new_service_that_has_run_can_be_restarted_after_the_rollback(void **
     pass(f, 3);
     assert_int_equal(update_state(f, web), UPDATE(COMPLETED));
     assert_true(runs(f, 1, "v:1"));
+}
+
+static void last_attempt_of_the_migration_rolls_the_update_back(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__Service *m = retried_migration();
+
+    m->spec->task->restart->max_attempts = 1;
+    fail_deploy(f, with_rollback(web_of(build_service("web", 2))), m);
+    assert_int_equal(update_state(f, web), UPDATE(UPDATING));
+    end(f, migrate, TASK_STATE(FAILED));
+    assert_int_equal(update_state(f, web), UPDATE(ROLLBACK_COMPLETED));
+    assert_string_equal(get(f, web)->update_status->failure,
+                        "service migrate has failed to complete");
+    end(f, web, TASK_STATE(FAILED));
+    assert_true(runs(f, 2, "v:1"));
+    deploy(f, "v:3");
+    succeed(f, 2, "v:3");
+}
+
+static void paused_update_continues_when_the_migration_succeeds(void **state)
+{
+    struct fixture *f = *state;
+
+    fail_deploy(f, web_of(build_service("web", 2)), migration_job());
+    assert_int_equal(update_state(f, web), UPDATE(PAUSED));
+    end(f, web, TASK_STATE(FAILED));
+    model_new_leader(&f->m);
+    run_job(f);
+    assert_int_equal(update_state(f, web), UPDATE(PAUSED));
+    succeed(f, 2, "v:2");
+    assert_string_equal(get(f, web)->update_status->failure, "");
+}
+
+static void update_that_arrives_after_the_automatic_rollback_does_not_start(void **state)
+{
+    struct fixture *f = *state;
+
+    start(f, web_of(build_service("web", 1)), with_rollback(retried_migration()));
+    set_image(f, migrate, "v:2", SPEC_ACTION(UPDATE));
+    end(f, migrate, TASK_STATE(FAILED));
+    pass(f, 10);
+    end(f, migrate, TASK_STATE(COMPLETE));
+    set_image(f, web, "v:2", SPEC_ACTION(UPDATE));
+    assert_true(runs(f, 1, "v:1"));
+    assert_int_equal(update_state(f, web), UPDATE(PAUSED));
+    set_image(f, migrate, "v:3", SPEC_ACTION(UPDATE));
+    end(f, migrate, TASK_STATE(FAILED));
+    pass(f, 10);
+    end(f, migrate, TASK_STATE(COMPLETE));
+    assert_true(runs(f, 1, "v:1"));
+    set_image(f, migrate, "v:4", SPEC_ACTION(UPDATE));
+    succeed(f, 1, "v:2");
+}
+
+/* @web becomes "front", which depends on the migration through two services. Return: the key of "api". */
+static uint64_t fail_indirect_deploy(struct fixture *f)
+{
+    Swarm__V1__Service *front = web_of(build_service("front", 1));
+    Swarm__V1__Service *cache = web_of(build_service("cache", 1));
+    uint64_t api;
+
+    start(f, with_rollback(web_of(build_service("api", 1))), migration_job());
+    api = web;
+    build_label(front, "swarm.depends-on", "cache");
+    build_label(cache, "swarm.depends-on", "api:healthy");
+    web = model_create(&f->m, VIEW_SERVICE, front);
+    pass(f, 0);
+    (void)model_create(&f->m, VIEW_SERVICE, cache);
+    pass(f, 3);
+    deploy(f, "v:2");
+    set_image(f, api, "v:2", SPEC_ACTION(UPDATE));
+    end(f, migrate, TASK_STATE(FAILED));
+    assert_int_equal(update_state(f, api), UPDATE(ROLLBACK_COMPLETED));
+    assert_int_equal(update_state(f, web), UPDATE(PAUSED));
+    return api;
+}
+
+static void indirect_dependent_waits_behind_unchanged_and_rolled_back_services(void **state)
+{
+    struct fixture *f = *state;
+
+    (void)fail_indirect_deploy(f);
+    model_new_leader(&f->m);
+    end(f, web, TASK_STATE(FAILED));
+    scale(f, 2);
+    assert_true(runs(f, 2, "v:1"));
+    run_job(f);
+    succeed(f, 2, "v:2");
+}
+
+static void indirect_dependency_ends_with_the_label_in_between(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__Service *api = model_edit(&f->m, fail_indirect_deploy(f));
+
+    build_label(api, "swarm.depends-on", "migrate:started");
+    store(f, api, SPEC_ACTION(UPDATE));
+    assert_true(runs(f, 1, "v:2"));
 }
 
 /* Return: the number of tasks that web should have afterwards. */
@@ -579,7 +704,7 @@ int main(void)
         TEST(indirect_dependent_keeps_its_version_too),
         TEST(deadline_applies_the_failure_action),
         TEST(rollback_of_the_migration_does_not_start_the_new_version),
-        TEST(rolled_back_job_counts_only_for_a_later_version),
+        TEST(rolled_back_job_counts_only_after_it_is_deployed_again),
         TEST(automatic_rollback_of_the_migration_counts_only_after_a_success),
         TEST(version_that_works_can_be_restarted_after_a_rollback_of_its_migration),
         TEST(deploy_of_the_old_file_does_not_start_the_new_version),
@@ -589,6 +714,11 @@ int main(void)
         TEST(scaling_does_not_start_a_new_service_without_its_migration),
         TEST(restart_does_not_start_a_new_service_without_its_migration),
         TEST(new_service_that_has_run_can_be_restarted_after_the_rollback),
+        TEST(last_attempt_of_the_migration_rolls_the_update_back),
+        TEST(paused_update_continues_when_the_migration_succeeds),
+        TEST(update_that_arrives_after_the_automatic_rollback_does_not_start),
+        TEST(indirect_dependent_waits_behind_unchanged_and_rolled_back_services),
+        TEST(indirect_dependency_ends_with_the_label_in_between),
         TEST(old_version_survives_random_faults_with_any_update_settings),
     };
 
