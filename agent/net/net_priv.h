@@ -140,7 +140,8 @@ struct net_netd {
     bool has_udp;      /* it has its data path sockets, */
     char udp_addr[64]; /* for this address and port */
     uint32_t udp_port;
-    bool sockets_failing; /* and that was logged */
+    struct sw_err sockets_error; /* of the last attempt; code 0: none */
+    unsigned checks_no_sockets;  /* consecutive watchdog checks with that error */
     struct sw_timer sockets_retry;
     struct sw_ip nat_addr; /* where peers see this node; empty unless it is behind NAT */
     uint64_t round;        /* +1 with each greeting: descriptors made for an older one are stale */

@@ -22,6 +22,7 @@
 #define KIND_PORTS      "published-ports"
 #define KIND_RULES      "network-rules"
 #define KIND_NETD       "netd-down"
+#define KIND_DATA_PORT  "data-port"
 #define KIND_NEIGHBORS  "neighbor-limit"
 #define KIND_CONNTRACK  "conntrack-limit"
 #define KIND_SUBNET     "subnet-conflict"
@@ -107,6 +108,19 @@ void net_problem_netd_exited(struct net *net, int64_t status, int signo)
         (void)snprintf(d->last_crash, sizeof(d->last_crash), "exit status %d", (int)status);
 }
 
+static void check_sockets(struct net *net)
+{
+    struct net_netd *d = &net->netd;
+    bool failing = d->up && net->data_addr != NULL && d->sockets_error.code != 0;
+
+    d->checks_no_sockets = failing ? d->checks_no_sockets + 1 : 0;
+    if (d->checks_no_sockets >= NETD_DOWN_MS / NET_WATCHDOG_MS)
+        problem_set(KIND_DATA_PORT, 0, PROBLEM_AVOID_OVERLAYS,
+                    "encrypted networks cannot reach other nodes: %s", d->sockets_error.msg);
+    else
+        problem_clear(KIND_DATA_PORT, 0);
+}
+
 void net_problem_netd(struct net *net)
 {
     struct net_netd *d = &net->netd;
@@ -122,6 +136,7 @@ void net_problem_netd(struct net *net)
         problem_set(KIND_NETD, 0, PROBLEM_OVERLAYS, "swarm-netd is not running, " NETD_CONSEQUENCE);
     else
         problem_clear(KIND_NETD, 0);
+    check_sockets(net);
 }
 
 static struct kernel_limits limits_needed(const struct net *net)

@@ -44,9 +44,9 @@ void net_tell(struct net *net, request *q, const int *fds, size_t n_fds, const c
 /* The port may be in use for a while, or the address not usable yet. */
 static void sockets_failed(struct net *net, const struct sw_err *err)
 {
-    if (!net->netd.sockets_failing)
+    if (net->netd.sockets_error.code == 0)
         log_error("data path sockets not set up, retrying error=%s", err->msg);
-    net->netd.sockets_failing = true;
+    net->netd.sockets_error = *err;
     sw_timer_start(&net->netd.sockets_retry, SOCKETS_RETRY_MS);
 }
 
@@ -61,7 +61,7 @@ static void sockets_reply(void *ctx, const struct sw_err *status, const Swarm__V
 
     (void)reply;
     if (status->code == 0) {
-        net->netd.sockets_failing = false;
+        net->netd.sockets_error.code = 0;
         return;
     }
     net->netd.has_udp = false; /* next time others */

@@ -131,10 +131,13 @@ void judge_forwarding(struct judge *j, const json_t *node)
     json_array_foreach(js_get(node, "Facts.Network.Chains"), i, chain)
     {
         SW_CLEANUP(sw_free_ptr) char *command = accept_forwarding(chain);
+        bool may_accept = js_bool(chain, "MayAccept");
         const struct finding f = {
-            SEVERITY_ERROR,
+            may_accept ? SEVERITY_WARNING : SEVERITY_ERROR,
             "firewall",
-            "A firewall drops forwarded traffic, so published ports and outbound connections fail",
+            may_accept ? "A firewall drops forwarded traffic by default, and may block containers"
+                       : "A firewall drops forwarded traffic, so published ports and outbound "
+                         "connections fail",
             .advice = KEEP_RULES,
             .fix = command,
             .inspect = "nft list ruleset"

@@ -127,6 +127,8 @@ static const struct remedy of_problems[] = {
                    .fix = "systemctl restart swarmd" } },
     { "netd-down",
       .finding = { SEVERITY_ERROR, "daemon", "swarm-netd is not running", .inspect = SHOW_LOG } },
+    { "data-port", .finding = { SEVERITY_ERROR, "ports", "The data path port cannot be opened",
+                                .inspect = "ss -lnup; ip address" } },
     { "network-table",
       .finding = { SEVERITY_ERROR, "nodes", "A network does not work", .inspect = SHOW_LOG } },
     { "netd-table",

@@ -55,7 +55,8 @@ static bool is_forwarding_diagnosed(const json_t *node, const json_t *problem)
     const json_t *chain;
     size_t i;
 
-    if (!is_equal(problem, "Kind", "forwarding-blocked"))
+    if (!is_equal(problem, "Kind", "forwarding-blocked") &&
+        !is_equal(problem, "Kind", "forwarding-filtered"))
         return false;
     json_array_foreach(js_get(node, "Facts.Network.Chains"), i, chain)
     {
@@ -160,12 +161,13 @@ bool judge_reported_problem(struct judge *j, const json_t *node, const json_t *r
     const struct sw_problem_kind *k = sw_problem_kind_by_name(js_str(reported, "Kind"));
     json_auto_t *problem = json_object();
 
+    if (is_forwarding_diagnosed(node, reported))
+        return true;
     if (k == NULL || k->source != SW_PROBLEM_REPORTED)
         return false;
     js_set_str(problem, "ID", js_str(node, "ID"));
     js_set_str(problem, "Detail", js_str(reported, "Message"));
-    if (!is_forwarding_diagnosed(node, reported))
-        add_known(j, k, problem, node, false);
+    add_known(j, k, problem, node, false);
     return true;
 }
 

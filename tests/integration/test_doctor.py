@@ -106,6 +106,18 @@ def test_printed_commands_fix_the_faults(lab):
     shell(lab, other, "ip link set eth0 mtu 1500")
 
 
+@pytest.mark.slow
+def test_chain_that_accepts_by_address_is_only_a_warning(lab):
+    shell(lab, 4, "nft 'table inet own { chain pass { type filter hook forward priority 0; policy drop; "
+                  "ip saddr 172.16.0.0/12 accept; }; }'")
+    wait_for("the warning", lambda: "other rules were not checked" in str(lab.api("GET", "/nodes/node4")["Status"]), 90)
+    (finding,) = wait_report(lab, [("firewall", "node4")])["Findings"]
+    assert finding["Severity"] == "warning" and not blocked_nodes(lab)
+    shell(lab, 4, finding["Command"])
+    wait_report(lab, [])
+    shell(lab, 4, "nft delete table inet own")
+
+
 def test_closed_port_of_unencrypted_networks_is_found(lab):
     lab.images("busybox")
     lab.docker("network", "create", "-d", "overlay", "-o", "encrypted=false", "plain")

@@ -169,10 +169,10 @@ static json_t *network_json(const struct net_inspection *n)
     for (size_t i = 0; i < n->firewall.n; i++) {
         const struct firewall_chain *c = &n->firewall.chains[i];
 
-        (void)json_array_append_new(chains, json_pack("{s:s,s:s,s:s,s:o,s:o}", "Hook", c->hook,
-                                                      "Tool", c->tool, "Family", c->family, "Table",
-                                                      diagnosis_text(c->table), "Name",
-                                                      diagnosis_text(c->name)));
+        (void)json_array_append_new(
+            chains, json_pack("{s:s,s:s,s:s,s:o,s:o,s:b}", "Hook", c->hook, "Tool", c->tool,
+                              "Family", c->family, "Table", diagnosis_text(c->table), "Name",
+                              diagnosis_text(c->name), "MayAccept", c->may_accept));
     }
     return json_pack("{s:i,s:b,s:b,s:b,s:o}", "DataPort", n->data_port, "BehindNAT", n->behind_nat,
                      "Unencrypted", n->has_unencrypted, "ForwardingOff", n->firewall.forwarding_off,

@@ -11,8 +11,9 @@
  * backend, and neither copes with rules that it did not create.
  *
  * Native nftables tables of other software are never changed. A chain that drops forwarded traffic
- * is reported as a problem. Its rules are read with the nft program; if that is not installed,
- * only its policy is known. */
+ * by default is an error if it accepts no new connection, and otherwise a warning, because the
+ * conditions of its rules are not evaluated. They are read with the nft program; if that is not
+ * installed, only the policy is known. */
 #include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
@@ -31,6 +32,8 @@
 #include "common/log/log.h"
 
 #define PROBLEM_KIND       "forwarding-blocked"
+#define WARNING_KIND       "forwarding-filtered"
+#define INTERFACES         KERN_LEG_NAME ", " KERN_EGRESS_PREFIX "* and " KERN_LOCAL_PREFIX "*"
 #define PROGRAM_TIMEOUT_MS 20000
 #define LISTING_MAX_BYTES  (64u << 20)
 
@@ -94,6 +97,7 @@ static int firewall_list(const char *program, struct sw_buf *out)
 enum verdict {
     VERDICT_ACCEPTS,
     VERDICT_DROPS,
+    VERDICT_MAY_DROP, /* it drops by default, but may accept the traffic, for example by address */
     VERDICT_NO_IPTABLES, /* iptables is not in use, or cannot parse a table written with nft */
     VERDICT_UNKNOWN,     /* a program could not be run, for example for lack of processes */
 };
@@ -174,7 +178,9 @@ static bool foreign_is_exempt(const struct kern *k, const char *family, const ch
 static enum verdict foreign_verdict(const struct nft_base_chain *c)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    int r = c->policy_drop ? 0 : foreign_list(c, false, &text);
+    int r = foreign_list(c, false, &text);
+    enum verdict v =
+        r > 0 || firewall_may_accept_new(sw_buf_str(&text)) ? VERDICT_MAY_DROP : VERDICT_DROPS;
 
     if (r < 0)
         return VERDICT_UNKNOWN;
@@ -184,13 +190,14 @@ static enum verdict foreign_verdict(const struct nft_base_chain *c)
     r = foreign_list(c, true, &text);
     if (r < 0)
         return VERDICT_UNKNOWN;
-    return r == 0 && firewall_names_our_links(sw_buf_str(&text)) ? VERDICT_ACCEPTS : VERDICT_DROPS;
+    return r == 0 && firewall_names_our_links(sw_buf_str(&text)) ? VERDICT_ACCEPTS : v;
 }
 
 struct foreign_search {
     const struct kern *k;
     const bool *iptables;           /* for each family */
     struct sw_buf *names;           /* the result of foreign_on_chain() */
+    bool drops;                     /* @names have VERDICT_DROPS, not VERDICT_MAY_DROP */
     bool incomplete;                /* a verdict is unknown */
     struct firewall_report *report; /* the result of inspect_on_chain() */
 };
@@ -199,7 +206,11 @@ static void foreign_record(struct foreign_search *s, enum verdict v, const char 
                            const char *table, const char *chain)
 {
     s->incomplete |= v == VERDICT_UNKNOWN;
-    if (v == VERDICT_DROPS)
+    if (v == VERDICT_DROPS && !s->drops) {
+        sw_buf_clear(s->names);
+        s->drops = true;
+    }
+    if (v == (s->drops ? VERDICT_DROPS : VERDICT_MAY_DROP))
         sw_buf_printf(s->names, "%s%s %s %s", s->names->len > 0 ? ", " : "", family, table, chain);
 }
 
@@ -227,18 +238,19 @@ static void firewall_foreign(struct kern *k, const enum verdict iptables[RULES_F
                            "FORWARD");
     }
     if (nft_base_chains(k->nft, foreign_on_chain, &search, &err) < 0 ||
-        (search.incomplete && found.len == 0))
+        (search.incomplete && !search.drops))
         return;
     if (sw_buf_failed(&found) ||
-        strcmp(k->foreign != NULL ? k->foreign : "", sw_buf_str(&found)) == 0)
+        (k->foreign_drops == search.drops &&
+         strcmp(k->foreign != NULL ? k->foreign : "", sw_buf_str(&found)) == 0))
         return;
-    if (found.len > 0)
+    k->foreign_drops = search.drops;
+    if (search.drops)
         log_warn(
             "another firewall drops what is forwarded: published ports and outbound connections "
-            "of containers do not work until it accepts the interfaces " KERN_LEG_NAME
-            ", " KERN_EGRESS_PREFIX "* and " KERN_LOCAL_PREFIX "* chain=\"%s\"",
+            "of containers do not work until it accepts the interfaces " INTERFACES " chain=\"%s\"",
             sw_buf_str(&found));
-    else
+    else if (found.len == 0)
         log_info("no other firewall drops forwarded traffic any more");
     sw_free(k->foreign);
     k->foreign = sw_buf_steal(&found);
@@ -286,14 +298,20 @@ static void report_problem(const struct kern *k)
     if (is_forwarding_off(k))
         problem_set(PROBLEM_KIND, 0, PROBLEM_WARNING,
                     "IP forwarding was turned off: the sysctl net.ipv4.ip_forward must be 1");
-    else if (k->foreign != NULL && k->foreign[0] != '\0')
+    else if (k->foreign_drops)
         problem_set(PROBLEM_KIND, 0, PROBLEM_WARNING,
                     "the firewall chain %.150s drops forwarded traffic, and has no rule for the "
-                    "interfaces " KERN_LEG_NAME ", " KERN_EGRESS_PREFIX "* and " KERN_LOCAL_PREFIX
-                    "*",
+                    "interfaces " INTERFACES,
                     k->foreign);
     else
         problem_clear(PROBLEM_KIND, 0);
+    if (!k->foreign_drops && k->foreign != NULL && k->foreign[0] != '\0')
+        problem_set(WARNING_KIND, 0, PROBLEM_WARNING,
+                    "the firewall chain %.120s drops forwarded traffic by default, and no rule for "
+                    "the interfaces " INTERFACES " was found; other rules were not checked",
+                    k->foreign);
+    else
+        problem_clear(WARNING_KIND, 0);
 }
 
 void kern_firewall(struct kern *k, bool add)
@@ -315,6 +333,7 @@ void kern_firewall(struct kern *k, bool add)
         overlay_bypass_br_netfilter(k);
     } else {
         problem_clear(PROBLEM_KIND, 0);
+        problem_clear(WARNING_KIND, 0);
     }
 }
 
@@ -356,7 +375,7 @@ static bool inspect_iptables(const struct kern *k, size_t family, struct firewal
 }
 
 static bool inspect_chain(const struct kern *k, const struct nft_base_chain *c,
-                          const bool iptables[RULES_FAMILIES])
+                          const bool iptables[RULES_FAMILIES], bool *may_accept)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     static const bool none[RULES_FAMILIES] = { false };
@@ -370,9 +389,14 @@ static bool inspect_chain(const struct kern *k, const struct nft_base_chain *c,
     if (!inet && iptables[ip6 ? RULES_IP6 : RULES_IP4] && strcmp(c->table, "filter") == 0 &&
         isupper((unsigned char)c->name[0]) && strcasecmp(c->name, c->hook) == 0)
         return false;
-    if (strcmp(c->hook, "forward") == 0)
-        return !foreign_is_exempt(k, c->family, c->table, c->name, none) &&
-               foreign_verdict(c) == VERDICT_DROPS;
+    if (strcmp(c->hook, "forward") == 0) {
+        enum verdict v = foreign_is_exempt(k, c->family, c->table, c->name, none)
+                             ? VERDICT_ACCEPTS
+                             : foreign_verdict(c);
+
+        *may_accept = v == VERDICT_MAY_DROP;
+        return *may_accept || v == VERDICT_DROPS;
+    }
     return c->policy_drop ||
            (foreign_list(c, false, &text) == 0 && firewall_may_drop(sw_buf_str(&text)));
 }
@@ -382,7 +406,7 @@ static void inspect_on_chain(void *arg, const struct nft_base_chain *c)
     const struct foreign_search *s = arg;
     struct firewall_chain found = { .hook = c->hook };
 
-    if (!inspect_chain(s->k, c, s->iptables))
+    if (!inspect_chain(s->k, c, s->iptables, &found.may_accept))
         return;
     found.tool = strcmp(c->table, "firewalld") == 0 ? "firewalld" : "nft";
     (void)snprintf(found.family, sizeof(found.family), "%s", c->family);

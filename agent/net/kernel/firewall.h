@@ -46,6 +46,9 @@ bool firewall_drops(const char *chain);
 /** firewall_names_our_links() - whether the listing of a table or chain names swarmd's interfaces,
  * in which case the administrator is assumed to have allowed for them. */
 bool firewall_names_our_links(const char *listing);
+/** firewall_may_accept_new() - whether a rule of an nftables chain accepts any new connections, or passes
+ * them to another chain that might. */
+bool firewall_may_accept_new(const char *chain);
 /** firewall_may_drop() - whether an nftables chain drops or rejects any packets, or passes them to
  * another chain that might. */
 bool firewall_may_drop(const char *chain);
@@ -63,6 +66,7 @@ struct firewall_chain {
     char family[16];  /* "ip", "ip6" or "inet" */
     char table[128];
     char name[128];
+    bool may_accept; /* a forward chain whose other rules may accept container traffic */
 };
 
 struct firewall_report {

@@ -191,6 +191,30 @@ bool firewall_names_our_links(const char *listing)
            strstr(listing, "\"sw*\"") != NULL; /* matches all of them */
 }
 
+static bool line_has(const char *line, size_t n, const char *text)
+{
+    return memmem(line, n, text, strlen(text)) != NULL;
+}
+
+bool firewall_may_accept_new(const char *chain)
+{
+    static const char *const verdicts[] = { "accept", "jump ", "goto ", "vmap @", "queue" };
+
+    for (const char *line = chain; *line != '\0';) {
+        size_t len = strcspn(line, "\n");
+        bool not_new = line_has(line, len, "ct state ") && !line_has(line, len, "new") &&
+                       !line_has(line, len, "!");
+
+        if (line_drops_all(line, len))
+            return false;
+        for (size_t i = 0; i < SW_ARRAY_LEN(verdicts); i++)
+            if (!not_new && line_has(line, len, verdicts[i]) && !line_has(line, len, "; policy "))
+                return true;
+        line += len + (line[len] == '\n');
+    }
+    return false;
+}
+
 bool firewall_may_drop(const char *chain)
 {
     static const char *const verdicts[] = { "drop", "reject", "jump", "goto", "vmap" };

@@ -208,6 +208,7 @@ struct kern {
     bool closed; /* egress_open() disabled forwarding because the rules are missing */
     bool drop_link_local;
     char *foreign;      /* other software's chains that drop forwarded traffic, as last logged */
+    bool foreign_drops; /* they have no rule that may accept container traffic */
     bool ip6_in_kernel; /* false if it was booted with ipv6.disable=1 or built without IPv6 */
     bool ip6_on_node;   /* and the sysctl disable_ipv6 was not set when swarmd started */
     bool ip6_routed;    /* ip6_forwarding_start() was called */

@@ -97,6 +97,13 @@ static void chain_drops_by_policy_or_by_an_unconditional_rule(void **state)
     assert_false(firewall_drops(CHAIN("accept", "\t\tct state invalid drop\n")));
     assert_false(
         firewall_drops(CHAIN("accept", "\t\tip saddr 1.2.3.4 counter packets 0 bytes 0 drop\n")));
+    assert_false(
+        firewall_may_accept_new(CHAIN("drop", "\t\tct state established,related accept\n")));
+    assert_false(firewall_may_accept_new(CHAIN("accept", "\t\tdrop\n\t\taccept\n")));
+    assert_true(firewall_may_accept_new(CHAIN("drop", "\t\tct state established,new accept\n")));
+    assert_true(firewall_may_accept_new(CHAIN("drop", "\t\tct state != invalid accept\n")));
+    assert_true(firewall_may_accept_new(CHAIN("drop", "\t\tip saddr 172.16.0.0/12 accept\n")));
+    assert_true(firewall_may_accept_new(CHAIN("drop", "\t\tjump zones\n")));
     assert_false(firewall_names_our_links(CHAIN("drop", "\t\tiifname \"swp1\" accept\n")));
     assert_true(firewall_names_our_links(CHAIN("drop", "\t\tiifname \"swgw\" accept\n")));
     assert_true(firewall_names_our_links(CHAIN("drop", "\t\toifname \"swe*\" accept\n")));

@@ -11,6 +11,7 @@
 
 #include <cmocka.h>
 
+#include "agent/base/problem/problem.h"
 #include "common/log/log.h"
 #include "tests/unit/agent/net/kern_lab.h"
 
@@ -87,11 +88,21 @@ static void foreign_drop_chain_is_reported_until_it_accepts_our_links(void **sta
     assert_string_equal(k->foreign, "inet mine passing");
     lab_out(&f->lab);
     assert_false(lab_reaches(f->lab.client, NODE1, 8080, l, NULL));
+    assert_true(problem_is_set("forwarding-blocked", 0));
+    assert_int_equal(lab_run(ns, "nft add rule inet mine passing ip saddr != 203.0.113.9 accept"),
+                     0);
+    kern_firewall(lab_in(&f->lab, 0), true);
+    lab_out(&f->lab);
+    assert_true(lab_reaches(f->lab.client, NODE1, 8080, l, NULL));
+    assert_false(problem_is_set("forwarding-blocked", 0));
+    assert_true(problem_is_set("forwarding-filtered", 0));
+    assert_int_equal(lab_run(ns, "nft flush chain inet mine passing"), 0);
     assert_int_equal(lab_run(ns, "nft 'add rule inet mine passing iifname \"swgw\" accept; "
                                  "add rule inet mine passing oifname \"swgw\" accept'"),
                      0);
     kern_firewall(lab_in(&f->lab, 0), true);
     assert_string_equal(k->foreign, "");
+    assert_false(problem_is_set("forwarding-filtered", 0));
     lab_out(&f->lab);
     assert_true(lab_reaches(f->lab.client, NODE1, 8080, l, NULL));
     close(l);
