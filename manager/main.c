@@ -18,6 +18,7 @@
 #include "common/conf/program.h"
 #include "common/crypto/secret.h"
 #include "common/io/loop.h"
+#include "common/io/work.h"
 #include "common/log/log.h"
 #include "common/rules/manager_removed.h"
 #include "manager/daemon/confine.h"
@@ -127,6 +128,8 @@ int main(int argc, char **argv)
         log_error("can't start: %s", err.msg);
         return 1;
     }
+    /* When the control socket answers, swarmd moves this process below the containers' pids.max. */
+    sw_work_reserve_threads(&loop);
     for (int i = 0; i < 2; i++) {
         (void)uv_signal_init(&loop, &signals[i]);
         signals[i].data = m;

@@ -275,6 +275,7 @@ static void on_program_started(void *arg, int pid)
     container_host_shelter(a->host, pid);
 }
 
+/* With cgroup v2, both daemons get the containers' pids.max, which does not prevent the move itself. */
 static void on_netd_process(void *arg, int pid)
 {
     const struct agent *a = arg;

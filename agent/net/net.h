@@ -55,7 +55,7 @@ struct net_callbacks {
     void (*on_data_keys)(void *arg, const struct net_data_key *keys, size_t n);
     /** Receive state of @epoch is in place (DataKeyUpdate.installed_epoch). May be NULL. */
     void (*on_epoch_installed)(void *arg, uint64_t epoch);
-    /** A swarm-netd process was started, or one of an earlier swarmd was found. May be NULL. */
+    /** A swarm-netd process has connected, so it has created its threads. May be NULL. */
     void (*on_netd_process)(void *arg, int pid);
     /** The result of net_standalone_endpoints() has changed and must be sent to the managers. May
      * be NULL. */

@@ -80,8 +80,6 @@ static int process_start(struct net *net, struct sw_err *err)
     pid = sw_helper_pid(net->netd.process);
     net->netd_starts++;
     log_info("swarm-netd started pid=%d", pid);
-    if (net->cb.on_netd_process != NULL)
-        net->cb.on_netd_process(net->cb.arg, pid);
     return 0;
 }
 
@@ -112,7 +110,7 @@ static void netd_on_up(void *ctx, const Swarm__V1__NetdHelloReply *hello)
     d->workers = hello->workers;
     log_info("swarm-netd connected pid=%d workers=%u cipher=\"%s\"", pid, d->workers,
              hello->cipher);
-    if (d->process == NULL && pid > 0 && net->cb.on_netd_process != NULL)
+    if (pid > 0 && net->cb.on_netd_process != NULL)
         net->cb.on_netd_process(net->cb.arg, pid);
     net_tell_all(net, hello);
 }

@@ -216,12 +216,41 @@ static void on_finished(uv_async_t *async)
         w->done(w->arg);
 }
 
-static struct sw_work *work_new(uv_loop_t *loop, sw_work_fn *run, sw_work_fn *done)
+static void init_once(void)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
-    struct sw_work *w = sw_calloc(1, sizeof(*w));
 
     (void)pthread_once(&once, init_pools);
+}
+
+static void on_pool_started(uv_fs_t *req)
+{
+    uv_fs_req_cleanup(req);
+    sw_free(req);
+}
+
+void sw_work_reserve_threads(struct uv_loop_s *loop)
+{
+    uv_fs_t *req = sw_calloc(1, sizeof(*req));
+
+    /* libuv creates its pool for the first request, and aborts if that fails. */
+    if (uv_fs_access(loop, req, "/", 0, on_pool_started) < 0)
+        on_pool_started(req);
+    init_once();
+    (void)pthread_mutex_lock(&lock);
+    for (struct pool *p = pools; p < pools + SW_ARRAY_LEN(pools); p++) {
+        p->max_idle = SW_MAX(p->max_idle, 1u);
+        if (p->threads == 0 && create_thread(pool_thread, p) == 0)
+            p->threads++;
+    }
+    (void)pthread_mutex_unlock(&lock);
+}
+
+static struct sw_work *work_new(uv_loop_t *loop, sw_work_fn *run, sw_work_fn *done)
+{
+    struct sw_work *w = sw_calloc(1, sizeof(*w));
+
+    init_once();
     atomic_init(&w->refs, 1);
     w->run = run;
     w->done = done;

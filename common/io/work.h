@@ -49,6 +49,9 @@ struct sw_work *sw_work_queue(struct uv_loop_s *loop, enum sw_work_class work_cl
 /** sw_work_cancel() - skip run() of a job from sw_work_queue(), unless it has begun. In both cases
  * done() is called later. */
 void sw_work_cancel(struct sw_work *w);
+/** sw_work_reserve_threads() - start libuv's pool and keep one thread each for short and bulk jobs, so
+ * that they still run when the cgroup has reached pids.max. syscalls: access */
+void sw_work_reserve_threads(struct uv_loop_s *loop);
 
 /* ---- may-hang work that cannot be interrupted, such as I/O on an NFS mount --------------------- */
 

@@ -1,10 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """A container uses up processes or memory, always those of a small cgroup, and the node names it."""
+import os
 import resource
+import signal
+import socket
 
 import pytest
 
-from helpers.cgroups import ROOT
+from helpers.cgroups import ROOT, paths_of
+from helpers.earlier import TODAYS
+from helpers.inside import Netns
 from helpers.lab import make_lab, wait_for
 
 pytestmark = pytest.mark.slow
@@ -82,3 +87,40 @@ def test_oom_kill_is_a_warning_until_the_container_is_removed(lab, name, command
 
 def test_build_step_has_the_highest_oom_score(lab):
     lab.docker("build", "-", stdin="FROM busybox:1\nRUN grep -x 1000 /proc/self/oom_score_adj\n")
+
+
+def test_data_path_port_of_another_program_is_a_problem_until_it_is_free(lab):
+    def bind():
+        try:
+            other.bind(("0.0.0.0", 4789))
+        except OSError:
+            return False
+        return True
+
+    lab.run("kill", 1, "swarmd", "TERM")
+    wait_for("swarmd to exit", lambda: lab.pid("swarmd", 1) is None)
+    os.kill(lab.pid("swarm-netd", 1), signal.SIGKILL)
+    with Netns(name=f"swl-{lab.name}-1"):
+        other = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+    with other:
+        wait_for("the port", bind)
+        lab.run("start", 1)
+        wait_for("the problem", lambda: "in use" in problem(lab, "data-port"), 60)
+    wait_for("the end of the problem", lambda: not problem(lab, "data-port"), 60)
+
+
+def test_manager_writes_a_backup_when_it_cannot_create_threads(lab, tmp_path):
+    pid = lab.manager_pid(1)
+    root = ROOT / "pids" if "pids" in paths_of(pid) else ROOT
+    full = root / f"swarm-lab-{lab.name}-1" / "full"
+    full.mkdir(parents=True)
+    try:
+        (full / "pids.max").write_text("1")
+        (full / "cgroup.procs").write_text(str(pid))
+        lab.docker("node", "update", "--label-add", "limit=reached", "node1")
+        lab.run("exec", 1, "--", f"{TODAYS}/swarm", "-H", f"unix://{lab.sock(1)}", "backup", tmp_path / "backup")
+        assert (tmp_path / "backup").stat().st_size > 0 and lab.manager_pid(1) == pid
+    finally:
+        os.kill(pid, signal.SIGKILL)
+        wait_for("its exit", lambda: (full / "pids.current").read_text() == "0\n")
+        full.rmdir()

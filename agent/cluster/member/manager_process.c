@@ -345,6 +345,15 @@ static void handle_status(struct manager_process *p, const Swarm__V1__ManagerLoc
     }
 }
 
+static void notify_started(struct manager_process *p)
+{
+    int pid = sw_rpc_conn_peer(p->conn)->pid; /* 0 if it is in another PID namespace */
+
+    if (pid > 0 && pid != p->started_pid)
+        p->o.on_started(p->o.arg, pid);
+    p->started_pid = pid;
+}
+
 static void on_status(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ManagerLocalStatus *st = NULL;
@@ -360,6 +369,7 @@ static void on_status(const uint8_t *bytes, size_t len, const struct sw_err *err
                0) {
         report(p, NULL, &local);
     } else {
+        notify_started(p);
         if (opens_state(p->setup)) /* otherwise its keys belong to an earlier swarm */
             manager_unlock_on_status(p, st);
         handle_status(p, st);

@@ -41,7 +41,7 @@ struct manager_process_options { /* all borrowed */
     /** identity(), address() - the node's current identity and advertise address; borrowed. */
     const struct sw_identity *(*identity)(void *arg);
     const char *(*address)(void *arg);
-    /** on_started() - a process has been spawned. */
+    /** on_started() - a process answers for the first time, so it has created its threads. */
     void (*on_started)(void *arg, int pid);
     /** on_open() - the manager reports that it is unlocked. Called again when the unlock key
      * changes. */

@@ -91,6 +91,6 @@ int manager_spawn(struct manager_process *p, void (*on_exit)(void *arg, int64_t 
         return err->code;
     sw_restart_started(&p->retry);
     log_info("manager process started pid=%d", sw_helper_pid(p->child));
-    p->o.on_started(p->o.arg, sw_helper_pid(p->child));
+    p->started_pid = 0;
     return 0;
 }

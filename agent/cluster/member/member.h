@@ -58,7 +58,7 @@ struct member_options { /* all borrowed */
     struct event_swarm *events;  /* notified when the manager is started or ended; may be NULL */
     struct sw_rpc_method webhook_method; /* served to the local manager and over the session */
     struct sw_rpc_method acme_method;    /* likewise */
-    /** on_manager_started() - swarm-manager has been spawned. It outlives swarmd. */
+    /** on_manager_started() - swarm-manager has created its threads. It outlives swarmd. */
     void (*on_manager_started)(void *arg, int pid);
     void *arg;
 };

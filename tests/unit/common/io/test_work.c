@@ -311,6 +311,20 @@ static void queued_job_waits_until_a_thread_can_be_created(void **state)
     assert_int_equal(t.done_calls, 2);
 }
 
+static void reserved_threads_run_jobs_when_none_can_be_created(void **state)
+{
+    (void)state;
+    sw_work_reserve_threads(&t.loop);
+    t.refusals = 100;
+    for (int i = 0; i < 3; i++) {
+        sw_work_queue(&t.loop, SW_WORK_BULK, count_run, count_done, NULL);
+        sw_work_queue(&t.loop, SW_WORK_SHORT, count_run, count_done, NULL);
+        (void)uv_run(&t.loop, UV_RUN_DEFAULT);
+    }
+    assert_true(t.refusals > 0);
+    assert_int_equal(t.done_calls, 6);
+}
+
 static void forked_child_creates_its_own_threads(void **state)
 {
     int status;
@@ -366,6 +380,7 @@ int main(void)
         CASE(cancel_skips_only_a_job_that_has_not_begun),
         CASE(only_two_short_threads_stay_when_idle),
         CASE(queued_job_waits_until_a_thread_can_be_created),
+        CASE(reserved_threads_run_jobs_when_none_can_be_created), /* last: they stay */
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
