@@ -9,6 +9,7 @@ import random
 import re
 import statistics
 import subprocess
+import sys
 import tempfile
 import threading
 import time
@@ -18,6 +19,7 @@ from engines import Swarm, emit
 from helpers import snapshots
 from helpers.cli import swarm
 from helpers.lab import UnixHTTP, wait_for
+from helpers.moving_database import POSTGRES, Database
 from move import MIB, large_files
 
 LARGE_MIB = int(os.environ.get("BACKUP_LARGE_MIB", "1024"))
@@ -26,12 +28,17 @@ VOLUMES = int(os.environ.get("BACKUP_VOLUMES", "40"))
 LATENCY_MS = int(os.environ.get("BACKUP_LATENCY_MS", "50"))
 PLACES = os.environ.get("BACKUP_PLACES", "manager worker").split()
 PAUSE_MIB = int(os.environ.get("BACKUP_PAUSE_MIB", "5120"))
+POSTGRES_MIB = int(os.environ.get("BACKUP_POSTGRES_MIB", "2000"))
 ROUNDS = int(os.environ.get("BACKUP_ROUNDS", "3"))
 IDLE_SECONDS = int(os.environ.get("BACKUP_IDLE_SECONDS", "30"))
 MANAGERS, WORKER = (1, 2, 3), 4
 NODE_OF = {"manager": 2, "worker": WORKER}  # neither is the leader
 PORTS = itertools.count(8000)  # one for each repository
 QUIET_SECONDS = 62  # until a file that is open for writing can count as unchanged
+SENT_MAX, WRITTEN_MAX = 1.2, 0.1  # after a change of 1 %: of what restic sends, and of the volume's size
+# The tutorial's label, for a server with another socket, user and data directory.
+ARCHIVE_LABELS = (f"--label=swarm.backup.archive={POSTGRES}/pg_basebackup -h /tmp -U db -D - -Ft -X fetch -c fast",
+                  "--label=swarm.backup.archive-dir=/data/pg")
 
 # Like a database, it keeps its tables open and appends to a log. While /data/busy exists, it also writes to each table.
 WRITER = """
@@ -51,7 +58,23 @@ class Cluster(Swarm):
 
     def __enter__(self) -> "Cluster":
         self.up(WORKER, len(MANAGERS))
+        for node in 1, *NODE_OF.values():
+            self.images("busybox", node=node)
         return self
+
+    @contextlib.contextmanager
+    def container(self, node: int, volume: str, script: str = "exec sleep 86400") -> Iterator[None]:
+        made = self.api("POST", "/containers/create", {
+            "Image": "busybox:1", "Cmd": ["sh", "-c", script],
+            "HostConfig": {"Binds": [f"{volume}:/data"], "NetworkMode": "none"}}, node=node)["Id"]
+        self.api("POST", f"/containers/{made}/start", node=node)
+        yield
+        assert self.api("GET", f"/containers/{made}/json", node=node)["State"]["Running"]
+        self.api("DELETE", f"/containers/{made}?force=1", node=node)
+
+    def written_bytes(self, node: int) -> int:
+        """By swarmd and its children that have exited, such as restic (proc(5))."""
+        return int(re.findall(r"\nwrite_bytes: (\d+)", (self.proc("swarmd", node) / "io").read_text())[0])
 
     def proc(self, program: str, node: int) -> pathlib.Path:
         return pathlib.Path(f"/proc/{self.pid(program, node)}")
@@ -119,6 +142,10 @@ def small_files(folder: pathlib.Path) -> None:
         path.write_text(source.randbytes(source.randrange(4096)).hex())
 
 
+def wait_until_quiet(files: Iterator[pathlib.Path]) -> None:
+    time.sleep(max(0, QUIET_SECONDS - time.time() + max(path.stat().st_ctime for path in files)))
+
+
 def change_one_percent(folder: pathlib.Path) -> None:
     """Rewrites every hundredth of the small files."""
     for path in folder.glob("*/*00"):
@@ -147,57 +174,111 @@ def one_round(lab: Cluster, node: int, name: str, files: pathlib.Path, work: str
         return (lab.timed(lambda: swarm(lab, "snapshot", "create", timeout=1800)),
                 lab.timed(lambda: restic("backup", str(files))))
 
+    def save_changes(step: str) -> None:
+        change_one_percent(files)
+        ours.received_bytes = theirs.received_bytes = 0
+        before = lab.written_bytes(node)
+        results[step] = both_save()
+        results[f"sent_{step}"] = ours.received_bytes, theirs.received_bytes
+        results[f"written_{step}"] = lab.written_bytes(node) - before, sum(p.stat().st_size for p in files.glob("*/*"))
+
     with new_server(lab, next(PORTS)) as ours, new_server(lab, next(PORTS)) as theirs:
         restic("init")
         swarm(lab, "snapshot", "schedule", "--cron", snapshots.NEVER, ours.url)
         results = {"first": both_save(), "unchanged": both_save()}
         if (files / "0").is_dir():
-            change_one_percent(files)
-            ours.received_bytes = theirs.received_bytes = 0
-            results["changed"] = both_save()
-            results["sent_changed"] = ours.received_bytes, theirs.received_bytes
+            save_changes("changed")
+            wait_until_quiet(files.glob("*/*99"))
+            with lab.container(node, name, "while sleep 0.2; do echo request; done >>/data/log"):
+                save_changes("busy")
         restore = "volume", "restore", "--name", "restored", name
         results["restore"] = lab.timed(lambda: swarm(lab, *restore, timeout=1800)), lab.timed(restic_restore)
     lab.api("DELETE", "/volumes/restored", node=node)
     return results
 
 
-def compare(lab: Cluster, place: str, case: str, fill: Callable[[pathlib.Path], None]) -> None:
+def compare(lab: Cluster, place: str, case: str, fill: Callable[[pathlib.Path], None]) -> bool:
+    """Returns whether the bounds hold. An archive has all files, and needs a whole copy if one of them is busy."""
     name, node = f"{case}_{place}", NODE_OF[place]
     files = snapshots.make_volume(lab, node, name)
     fill(files)
-    rounds = []
-    with peak_memory(lab, name) if node == WORKER else contextlib.nullcontext():
+    bounds = {"written_changed": WRITTEN_MAX}
+    if node != WORKER:
+        bounds.update(written_busy=WRITTEN_MAX, sent_changed=SENT_MAX, sent_busy=SENT_MAX)
+    rounds, passed = [], True
+    with lab.container(node, name), peak_memory(lab, name) if node == WORKER else contextlib.nullcontext():
         for _ in range(ROUNDS):
             with tempfile.TemporaryDirectory(dir="/var/tmp") as work:
                 rounds.append(one_round(lab, node, name, files, work))
     for step in rounds[0]:
         ours, theirs = (statistics.median(r[step][side] for r in rounds) for side in (0, 1))
-        emit("backup", f"{step}_{name}", ours, "B" if step.startswith("sent") else "s", "restic", theirs)
+        emit("backup", f"{step}_{name}", ours, "B" if step.startswith(("sent", "written")) else "s",
+             "the volume" if step.startswith("written") else "restic", theirs)
+        if step in bounds and ours > bounds[step] * theirs:
+            print(f"bench: the ratio of {step}_{name} exceeds {bounds[step]}", file=sys.stderr)
+            passed = False
     lab.api("DELETE", f"/volumes/{name}", node=node)
+    return passed
 
 
 def first_backup_of_volumes(lab: Cluster, node: int, count: int) -> float:
-    for number in range(count):
-        (snapshots.make_volume(lab, node, f"small{number}") / "data").write_bytes(os.urandom(65536))
     times = []
-    for _ in range(ROUNDS):
-        with new_server(lab, next(PORTS)) as server:
-            swarm(lab, "snapshot", "schedule", "--cron", snapshots.NEVER, server.url)
-            times.append(lab.timed(lambda: swarm(lab, "snapshot", "create", timeout=1800)))
+    with contextlib.ExitStack() as containers:
+        for number in range(count):
+            (snapshots.make_volume(lab, node, f"small{number}") / "data").write_bytes(os.urandom(65536))
+            containers.enter_context(lab.container(node, f"small{number}"))
+        for _ in range(ROUNDS):
+            with new_server(lab, next(PORTS)) as server:
+                swarm(lab, "snapshot", "schedule", "--cron", snapshots.NEVER, server.url)
+                times.append(lab.timed(lambda: swarm(lab, "snapshot", "create", timeout=1800)))
     for number in range(count):
         lab.api("DELETE", f"/volumes/small{number}", node=node)
     return statistics.median(times)
 
 
-def compare_all(lab: Cluster, place: str) -> None:
+def compare_all(lab: Cluster, place: str) -> bool:
+    passed = True
     if LARGE_MIB:
         compare(lab, place, f"{LARGE_MIB}_mib", lambda folder: unique_data(folder, LARGE_MIB))
     if SMALL_FILES:
-        compare(lab, place, f"{SMALL_FILES}_files", small_files)
+        passed = compare(lab, place, f"{SMALL_FILES}_files", small_files)
     if VOLUMES:
         many, one = (first_backup_of_volumes(lab, NODE_OF[place], count) for count in (VOLUMES, 1))
         emit("backup", f"first_{VOLUMES}_volumes_{place}", many, "s", "one volume", one)
+    return passed
+
+
+def measure_commits(lab: Cluster) -> None:
+    def longest_wait(action: Callable[[], object]) -> float:
+        lab.settle()
+        db.start_bench()
+        action()
+        assert db.bench.poll() is None, "pgbench has ended early"
+        db.check()
+        log, = pathlib.Path(db.folder.name).glob(f"log{db.runs}.*")
+        # The latency includes the schedule lag, for which a transaction has waited in the client (pgbench(1)).
+        return max(int(words[2]) - int(words[6]) for words in map(str.split, log.read_text().splitlines())) / 1e6
+
+    def size_mib() -> float:
+        return int(db.query("select sum(pg_database_size(oid)) from pg_database")) / MIB
+
+    with contextlib.closing(Database(lab, WORKER, *ARCHIVE_LABELS)) as db, new_server(lab, next(PORTS)) as server:
+        for sql in "alter system set wal_keep_size = '1GB'", "select pg_reload_conf()", "create table ballast (t text)":
+            assert db.query(sql) is not None
+        swarm(lab, "snapshot", "schedule", "--cron", snapshots.NEVER, server.url)
+        for case, mib in ("small", POSTGRES_MIB / 10), ("large", POSTGRES_MIB):
+            while (missing := mib - size_mib()) > 0:
+                rows = f"select repeat(md5(random()::text), 30) from generate_series(0, {min(missing, 50) * 1024:.0f})"
+                assert db.query(f"insert into ballast {rows}") is not None
+            db.query("checkpoint")
+            began = time.monotonic()
+            during = longest_wait(lambda: swarm(lab, "snapshot", "create", timeout=1800))
+            seconds = time.monotonic() - began
+            assert [v["Way"] for v in snapshots.manifest(lab)["Volumes"]] in (["archive"], ["clone"])
+            emit("backup", f"postgres_size_{case}", size_mib(), "MiB")
+            emit("backup", f"postgres_wait_{case}", during, "s", "without a backup",
+                 longest_wait(lambda: time.sleep(seconds)))
+    swarm(lab, "service", "rm", db.service)
 
 
 def idle_percent(lab: Cluster) -> float:
@@ -241,9 +322,8 @@ def measure_pauses(lab: Cluster, files: pathlib.Path) -> None:
     def report(case: str, measure: Callable[[], float]) -> None:
         emit("backup", f"pause_{case}_{PAUSE_MIB}_mib", statistics.median(measure() for _ in range(ROUNDS)), "s")
 
-    lab.images("busybox", node=WORKER)
     lab.docker("run", "--detach", "--volume", "db:/data", "busybox:1", "sh", "-c", WRITER, node=WORKER)
-    time.sleep(max(0, QUIET_SECONDS - time.time() + max(path.stat().st_ctime for path in files.glob("table.*"))))
+    wait_until_quiet(files.glob("table.*"))
     report("log_uncached", uncached)
     (files / "busy").touch()
     report("tables_uncached", uncached)
@@ -257,12 +337,13 @@ def bench_backup() -> bool:
         large_files(database, PAUSE_MIB)
         idle = idle_percent(lab) if IDLE_SECONDS else 0
         elections = lab.elections()
-        for place in PLACES:
-            compare_all(lab, place)
+        within_bounds = [compare_all(lab, place) for place in PLACES]
         if IDLE_SECONDS:
             emit("backup", "idle_worker", idle_percent(lab), "%", "without a schedule", idle)
+        if POSTGRES_MIB:
+            measure_commits(lab)
         if PAUSE_MIB:
             with peak_memory(lab, f"copy_{PAUSE_MIB}_mib"):
                 measure_pauses(lab, database)
         emit("backup", "elections", lab.elections() - elections, "count")
-        return lab.elections() == elections
+        return all(within_bounds) and lab.elections() == elections
