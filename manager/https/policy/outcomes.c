@@ -16,6 +16,7 @@
 #define FAILING_INTERVALS 5 /* with failures, so that a burst or a restart is no problem */
 #define KEPT_SCORE        30 /* of earlier intervals, so that a long outage ends as soon as a short one */
 #define IDLE_INTERVALS    60  /* without a failure, after which the route is forgotten */
+#define UPDATE_INTERVALS  3   /* after an update; the first two may have reports of the old tasks */
 #define CLIENT_CLOSED     499 /* nginx's status for a request that its client has given up */
 
 struct counts {
@@ -28,7 +29,8 @@ struct outcome {
     struct counts current; /* of this interval */
     int64_t score;
     unsigned failing_intervals, idle_intervals;
-    char *problem; /* or NULL */
+    unsigned update_intervals; /* that are left */
+    char *problem;             /* or NULL */
 };
 
 static struct outcome *add_route(struct route_outcomes *all, const char *name,
@@ -109,6 +111,22 @@ static bool is_obsolete(const struct route_outcomes *all, const struct outcome *
     return true;
 }
 
+/* The old tasks serve during an update, so the failures count afterwards only if they continue. */
+static bool has_ended_with_update(const struct route_outcomes *all, struct outcome *o)
+{
+    const Swarm__V1__UpdateStatus *u = view_service(all->view, o->service)->s->update_status;
+
+    if (u != NULL &&
+        (u->awaits_promotion || u->state == SWARM__V1__UPDATE_STATUS__STATE__UPDATING ||
+         u->state == SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_STARTED)) {
+        o->update_intervals = UPDATE_INTERVALS;
+    } else if (o->update_intervals > 0) {
+        o->update_intervals--;
+        return o->idle_intervals > 0;
+    }
+    return false;
+}
+
 void route_outcomes_evaluate(struct route_outcomes *all)
 {
     struct outcome *o;
@@ -123,7 +141,8 @@ void route_outcomes_evaluate(struct route_outcomes *all)
         o->failing_intervals += failures > 0;
         o->idle_intervals = failures > 0 ? 0 : o->idle_intervals + 1;
         if (o->score <= 0 || (failures == 0 && n.succeeded > 0) ||
-            o->idle_intervals >= IDLE_INTERVALS || is_obsolete(all, o)) {
+            o->idle_intervals >= IDLE_INTERVALS || is_obsolete(all, o) ||
+            has_ended_with_update(all, o)) {
             if (o->problem != NULL)
                 all->changed(all->arg, o->service);
             remove_route(all, o);

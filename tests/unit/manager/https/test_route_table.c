@@ -693,6 +693,25 @@ static void failures_are_forgotten_after_an_update_and_without_tasks(void **stat
     assert_int_equal(outcomes.by_name.len, 0);
 }
 
+static void failures_during_an_update_count_afterwards_only_if_they_continue(void **state)
+{
+    uint64_t s = start_site();
+
+    (void)state;
+    for (uint32_t continues = 0; continues < 2; continues++) {
+        Swarm__V1__Service *edited = model_edit(&m, s);
+
+        build_image(edited, continues ? "web:3" : "web:2");
+        model_update(&m, edited);
+        model_run(&m);
+        assert_true(fails_after(s, 6, REQUESTS(.failed = 5)));
+        model_advance(&m, MODEL_S(60)); /* the monitoring period ends */
+        assert_true(fails_after(s, 1, REQUESTS(.failed = 5)));
+        assert_int_equal(fails_after(s, 5, REQUESTS(.failed = continues)), continues);
+    }
+    assert_true(fails_after(s, 5, REQUESTS(.failed = 0)));
+}
+
 static void a_closed_port_is_a_problem_after_the_grace_period(void **state)
 {
     uint64_t s = create("s", "a.test,http=only");
@@ -947,6 +966,7 @@ int main(void)
         TEST(bots_bursts_and_broken_pages_are_no_problem),
         TEST(failing_route_is_kept_by_a_new_leader_until_it_is_idle),
         TEST(failures_are_forgotten_after_an_update_and_without_tasks),
+        TEST(failures_during_an_update_count_afterwards_only_if_they_continue),
         TEST(a_closed_port_is_a_problem_after_the_grace_period),
         TEST(the_proxy_runs_only_on_upgraded_workers_with_the_label),
         TEST(no_rollback_undoes_the_attachment),
