@@ -457,7 +457,8 @@ def test_unavailable_service_comes_first_and_jobs_show_their_current_run(chrome,
          *(ps.task(1010 + i, 103, 0, i, "failed", iteration=i) for i in (1, 2, 3))],
         problems=[ps.problem("waiting", 101, "web", count=1),
                   ps.problem("failed", 103, "backup", 3600, run=1, **ps.EXIT_3),
-                  ps.problem("waiting", 100, "db", count=1), ps.problem("down", 4, "node4", 3600, pending=1)],
+                  ps.problem("waiting", 100, "db", count=1, unavailable=1),
+                  ps.problem("down", 4, "node4", 3600, pending=1)],
         spans=[ps.span("failed", 103, "backup", 1500), ps.span("loop", 101, "web", 1480, 600)]))
     assert chrome.texts(".problem b") == ["node4", "db", "backup", "web"]
     assert chrome.texts(".problem.mild b") == ["web"]

@@ -11,7 +11,9 @@
  *   loop     failures: their total; last: the latest, in ms; completed: 1 if that was an exit with 0
  *   failed   run: when the failed run of a job with a schedule started, in ms
  *   loop, failed, waiting, volume
- *            count and replicas, which lists slots, or node keys for a global service */
+ *            count and replicas, which lists slots, or node keys for a global service
+ *   all of a service that has loop, failed or waiting
+ *            unavailable: 1 if by its verdict no replica is available, other than in a crash loop */
 #ifndef SWARM_MANAGER_STATUS_PROBLEMS_PROBLEMS_H
 #define SWARM_MANAGER_STATUS_PROBLEMS_PROBLEMS_H
 

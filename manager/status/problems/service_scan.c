@@ -276,6 +276,13 @@ void service_scan_finish(struct service_scan *s, json_t *list, const struct view
     add_routes(list, v);
     add_open_ports(list, v);
     add_group(list, "waiting", v, &s->waiting);
+    /* A replica in a crash loop does not count, or the result would change with every attempt. */
+    if (s->verdict.service.is_job || s->verdict.available > s->running_in_loop ||
+        s->loop.count + s->failed.count + s->waiting.count == 0)
+        return;
+    s->has_outage = true;
+    for (size_t i = 0; i < json_array_size(list); i++)
+        state_put_int(json_array_get(list, i), "unavailable", 1);
 }
 
 /* @t is the newest task of its replica. Return: true if it has exited with 0 and is not about to be
@@ -332,6 +339,7 @@ void service_scan_task(struct service_scan *s, const struct view_task *task)
     } else if (r->in_loop > 0 && !problem_has_come(r->loop_end_ms, s->now_ms, &s->due_ms)) {
         group_add(s, &s->loop, t, r, r->loop_ms, r->at_ms[0]);
         s->loop.failures += r->in_loop;
+        s->running_in_loop += in.is_wanted && in.phase == SW_PHASE_RUNNING;
     }
 }
 

@@ -41,9 +41,10 @@ struct service_scan {
     int64_t
         stalled_ms;  /* when a task or replica that is probably just starting becomes a problem */
     size_t steps;    /* work done apart from the tasks, in objects */
-    bool has_outage; /* it has had too few healthy tasks for too long */
+    bool has_outage; /* it has had too few healthy tasks for too long, or is unavailable */
 
     struct sw_verdict verdict;
+    uint64_t running_in_loop; /* replicas */
     bool waits_for_down_node;
     struct replica_group loop, failed, waiting;
     struct replica_group latest; /* only the error of the latest failure */

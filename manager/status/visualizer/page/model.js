@@ -18,7 +18,7 @@
  *   name?: string, from?: string, to: string, error?: string, failures?: number, exits?: number}} Change
  * @typedef {{kind: string, key: number, name?: string, since: number, last?: number, error?: string,
  *   moved?: number, running?: number, count?: number, failures?: number, completed?: number, replicas?: number[],
- *   pending?: number, run?: number, until?: number}} Problem
+ *   pending?: number, run?: number, until?: number, unavailable?: number}} Problem
  * @typedef {{kind: string, key: number, name?: string, from: number, to?: number}} Span
  * @typedef {{now: number, self: string, leader: string, cut?: number, kept?: number, nodes: Node[],
  *   services: Service[], tasks: Task[], changes: Change[], changeIds?: number[], gone?: number[], problems?: Problem[],

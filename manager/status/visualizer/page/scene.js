@@ -142,15 +142,11 @@ export class Scene {
     return (this.byService.get(s.key) || []).filter(c => c.phase !== 'stopping' && c.phase !== 'lost').length;
   }
 
-  /** Returns true if the service has a problem, is not a job, and none of its replicas runs.
+  /** Returns true if the service has a problem, and by the manager's verdict none of its replicas works.
    * @param {number} key */
   isUnavailable(key) {
-    const s = this.model.services.get(key), cards = this.byService.get(key) || [];
-    if (!this.blind && this.model.problems.some(p => p.key === key && p.kind === 'service-down' && !p.until)) return true;
-    if (!s || isJob(s) || this.blind || this.model.hidden) return false;
-    // A replica in a crash loop does not count, or the answer would change with every attempt.
-    return this.model.problems.some(p => p.key === key && ['loop', 'failed', 'waiting'].includes(p.kind)) &&
-      !count(cards, 'running');
+    return !this.blind &&
+      this.model.problems.some(p => p.key === key && (p.unavailable || (p.kind === 'service-down' && !p.until)));
   }
 
   /** Returns "12 of 25 new", or '' if no update is in progress.

@@ -109,6 +109,29 @@ static void task_that_is_lost_and_not_replaced_is_an_outage(void **state)
     assert_int_equal(outlets_showing("service-down"), OUTLET_ALL);
 }
 
+static bool is_unavailable(struct problem_monitor *m)
+{
+    assert_int_equal(problem_monitor_update(m, world.m.now_ns / MODEL_MS(1)), 0);
+    assert_int_equal(json_array_size(problem_monitor_list(m)), 1);
+    return json_object_get(json_array_get(problem_monitor_list(m), 0), "unavailable") != NULL;
+}
+
+static void service_is_unavailable_until_a_replica_runs_outside_of_a_crash_loop(void **state)
+{
+    struct problem_monitor *m = problem_monitor_new(world.m.view);
+
+    (void)state;
+    create(build_service("web", 2), false);
+    for (int i = 0; i < 3; i++)
+        report(TASK_STATE(FAILED), 10);
+    assert_true(is_unavailable(m));
+    report(TASK_STATE(RUNNING), 1);
+    assert_true(is_unavailable(m));
+    model_report(&world.m, model_in_slot(&world.m, service, 2), TASK_STATE(RUNNING));
+    assert_false(is_unavailable(m));
+    problem_monitor_free(m);
+}
+
 static void slow_failures_are_one_crash_loop(void **state)
 {
     (void)state;
@@ -202,6 +225,7 @@ int main(void)
         TEST(late_recount_of_a_follower_keeps_the_start_of_an_outage),
         TEST(deploys_that_delete_the_waiting_task_do_not_hide_an_outage),
         TEST(task_that_is_lost_and_not_replaced_is_an_outage),
+        TEST(service_is_unavailable_until_a_replica_runs_outside_of_a_crash_loop),
         TEST(slow_failures_are_one_crash_loop),
         TEST(periodic_service_is_not_down_between_its_runs),
         TEST(completed_service_is_not_down_and_may_run_again),
