@@ -76,10 +76,9 @@ static char *slot_of(const json_t *task)
     return cli_printf("%s.%lld", js_str(task, "ServiceID"), (long long)js_int(task, "Slot"));
 }
 
-/* A slot without a task that should run has been scaled away, stopped or removed.
- * @unplaced_too: also wait for tasks that are on @node or have no node */
-static int check_slots(const struct reboot_cluster *c, const json_t *node,
-                       const struct reboot_before *b, bool unplaced_too, struct sw_err *err)
+/* A replacement that has no node yet may be waiting for the reboot itself. */
+static int check_replacements(const struct reboot_cluster *c, const json_t *node,
+                              const struct reboot_before *b, struct sw_err *err)
 {
     const json_t *task;
     size_t i;
@@ -90,7 +89,7 @@ static int check_slots(const struct reboot_cluster *c, const json_t *node,
         const char *why = js_str(task, "Status.Err");
 
         if (!js_bool(b->slots, slot) || !is_wanted(task) || runs(task) ||
-            (!unplaced_too && (names(task, "NodeID", node) || !is_on_its_node(task))))
+            names(task, "NodeID", node) || !is_on_its_node(task))
             continue;
         return pending(err, "task %.12s is %s%s%s", js_str(task, "ID"),
                        js_str(task, "Status.State"), *why != '\0' ? ": " : "", why);
@@ -458,7 +457,7 @@ int reboot_check_prepared(const struct reboot_cluster *c, const json_t *node,
     if (is(node, "Reboot.Stage", "preparing"))
         return pending(err, "tasks are moving to other nodes");
     if (check_tasks_ended(c, node, err) != 0 || check_verified(c, node, err) != 0 ||
-        check_handed_over(c, node, err) != 0 || check_slots(c, node, b, false, err) != 0)
+        check_handed_over(c, node, err) != 0 || check_replacements(c, node, b, err) != 0)
         return REBOOT_PENDING;
     return reboot_check_idle(c, node, b, err);
 }
@@ -486,10 +485,10 @@ int reboot_check_serving(const struct reboot_cluster *c, const json_t *node,
     const json_t *proxy = https_entry(c, "Proxies", node);
     int r = reboot_check_returned(c, node, b, err);
 
-    if (r == 0)
-        r = check_slots(c, node, b, true, err);
     if (r != 0)
         return r;
+    if (c->waiting[0] != '\0')
+        return pending(err, "%s", c->waiting);
     if (b->served_proxy && proxy != NULL && !is(proxy, "State", "serving"))
         return pending(err, "the state of its proxy is \"%s\"", js_str(proxy, "State"));
     if (b->served_ports && ports != NULL && !is(ports, "Ports", "serving") &&

@@ -16,6 +16,8 @@ struct reboot_cluster {
     json_t *addresses; /* GET /addresses */
     json_t *https;     /* GET /https */
     json_t *tasks;     /* those of the node, and all of the services in reboot_before.slots */
+    /* The reason in the verdict on those slots, while a task of them should run and does not; else "". */
+    char waiting[SW_ERR_MSG_MAX];
 };
 
 /* What worked on the node before, and must work again afterwards. */

@@ -102,6 +102,19 @@ def test_further_routes_and_their_rollback_replace_no_task(https):
     assert task_ids(https, "shop") == tasks
 
 
+@pytest.mark.slow
+def test_wait_fails_while_requests_fail_but_not_for_those_of_the_previous_version(https):
+    script = ("mkdir -p /w/cgi-bin; cd /w/cgi-bin; echo '#!/bin/sh' >a; chmod +x a; "
+              "echo \"echo HTTP/1.0 $CODE Status; echo\" >>a; exec httpd -f -h /w")
+    https.swarm("service", "create", "--detach", "--no-resolve-image", "--name", "app", "--init", "--route", "app.test",
+                "-e", "CODE=500", "busybox:1", "sh", "-c", script)
+    https.expect("app.test/cgi-bin/a", 500)
+    with https.requests("app.test/cgi-bin/a", pause=0.3):
+        wait_for("the problem", lambda: https.routes("-f", "service=app")[0]["Cause"] == "requests", 90)
+    assert "nearly all requests" in https.swarm("service", "update", "--wait-timeout", "3s", "app", ok=False)
+    assert "1 route working" in https.swarm("service", "update", "--wait", "--env-add", "CODE=200", "app")
+
+
 def test_options_refuse_what_labels_only_warn_about(https):
     assert 'unknown option "prot"' in https.create("b", "--route", "b.test,prot=80", ok=False)
     assert "shop already has the route" in https.create("b", "--route", "shop.test", ok=False)

@@ -122,8 +122,8 @@ def test_leader_serves_the_verdict(lab):
 
     create(lab, "web", "--detach", *CRASH)
     wait_for("the crash loop", lambda: verdict().get("Cause") == "crash-loop")
-    assert verdict("?slots=1")["State"] == "failed"
-    assert verdict("?slots=2,3")["State"] == "ready"
+    assert verdict("?replicas=web.1")["State"] == "failed"
+    assert verdict("?replicas=web.2,web.3")["State"] == "ready"
     assert verdict("?since=2100-01-01T00:00:00Z")["State"] != "failed"
 
 
@@ -157,6 +157,28 @@ def test_drain_waits_for_the_replacements(lab):
         assert len(tasks) == 4 and 3 not in {lab.number_of(t["NodeID"]) for t in tasks}
     finally:
         swarm(lab, "node", "update", "--availability", "active", "node3")
+
+
+@pytest.mark.slow
+def test_drain_fails_if_a_volume_cannot_move_or_a_replacement_keeps_failing(lab):
+    def drain(service):
+        node = f"node{lab.number_of(lab.running(service)[0]['NodeID'])}"
+        try:
+            return swarm(lab, "node", "update", "--availability", "drain", "--wait-timeout", "40s", node,
+                         status=1).stderr
+        finally:
+            swarm(lab, "service", "rm", service)
+            swarm(lab, "node", "update", "--availability", "active", node)
+
+    on_node3 = ("--wait", "--constraint", "node.hostname==node3")
+    create(lab, "db", *on_node3, "--mount", "source=rows,target=/data", "-l", "swarm.drain-volume=move",
+           "busybox:1", "sh", "-c", "echo 1 >/data/row; sleep 100000")
+    assert "node3: the drain is blocked: volume rows of service db cannot be moved" in drain("db")
+    create(lab, "web", *on_node3, "--update-monitor", "5s", "-e", "NODE={{.Node.Hostname}}",
+           "busybox:1", "sh", "-c", "[ $NODE = node3 ] && sleep 100000; echo no database; exit 3")
+    swarm(lab, "service", "update", "--wait", "--constraint-rm", "node.hostname==node3", "web")
+    text = drain("web")
+    assert "node3: service web: crash loop" in text and "| no database" in text
 
 
 def test_waits_outlast_an_election_and_a_restart_of_their_daemon(lab):

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "cli/cmd/verdict/replicas.h"
 #include "common/base/macro.h"
 
 #define BARS_MAX         20
@@ -58,14 +59,6 @@ static bool may_complete(const json_t *service)
 bool converge_runs_once(const json_t *service)
 {
     return js_get(service, "Spec.Mode.Replicated") != NULL && may_complete(service);
-}
-
-static bool is_up(const struct converge_input *in, const json_t *task)
-{
-    if (!in->until_complete && !is_terminal(desired(task)) &&
-        strcmp(js_str(task, "Status.State"), "running") == 0)
-        return true;
-    return strcmp(js_str(task, "Status.State"), "complete") == 0 && may_complete(in->service);
 }
 
 static char *one_line(const char *error)
@@ -153,24 +146,11 @@ static json_t *by_place(const struct converge_input *in, bool by_node)
         if (!is_known(task) || (old != NULL && !takes_over(task, old)))
             continue;
         if (!by_node && *node != '\0' && json_object_get(in->active_nodes, node) == NULL &&
-            !(in->until_complete && is_up(in, task)))
+            !(in->until_complete && observed(task) == state_number("complete")))
             continue;
         json_object_set(chosen, key, task);
     }
     return chosen;
-}
-
-static void still_done(struct converge *c, const struct converge_input *in, const json_t *chosen)
-{
-    const char *key;
-    json_t *task;
-    json_t *o = (json_t *)(uintptr_t)chosen;
-
-    json_object_foreach(o, key, task)
-    {
-        if (strcmp(js_str(task, "Status.State"), "running") != 0 && !is_up(in, task))
-            c->done = false;
-    }
 }
 
 static size_t slot_number(struct converge *c, const char *key)
@@ -183,12 +163,12 @@ static size_t slot_number(struct converge *c, const char *key)
     return c->slots.n;
 }
 
-static bool step_replicated(struct converge *c, const struct converge_input *in, struct progress *p)
+static bool step_replicated(struct converge *c, const struct converge_input *in, long up,
+                            struct progress *p)
 {
     long replicas = (long)js_int(in->service, "Spec.Mode.Replicated.Replicas");
     SW_CLEANUP(strv_fini) struct strv keys = { 0 };
     json_auto_t *chosen = by_place(in, false);
-    long up = 0;
 
     if (!c->initialized) {
         draw_overall(p, 0, replicas, in->rollback);
@@ -199,15 +179,13 @@ static bool step_replicated(struct converge *c, const struct converge_input *in,
         }
         c->initialized = true;
     }
-    if (c->done)
-        still_done(c, in, chosen);
+    c->done &= up == replicas;
     js_sorted_keys(chosen, &keys);
     for (size_t i = 0; i < keys.n; i++) {
         const json_t *task = json_object_get(chosen, keys.v[i]);
         size_t slot = slot_number(c, keys.v[i]);
         SW_CLEANUP(sw_free_ptr) char *id = cli_printf("%zu/%ld", slot, replicas);
 
-        up += is_up(in, task);
         if (!c->done && replicas <= BARS_MAX && (long)slot <= replicas)
             draw_service_task(p, id, task);
     }
@@ -218,12 +196,12 @@ static bool step_replicated(struct converge *c, const struct converge_input *in,
     return up == replicas;
 }
 
-static bool step_global(struct converge *c, const struct converge_input *in, struct progress *p)
+static bool step_global(struct converge *c, const struct converge_input *in, long up,
+                        struct progress *p)
 {
     json_auto_t *chosen = by_place(in, true);
     SW_CLEANUP(strv_fini) struct strv keys = { 0 };
     long wanted = (long)json_object_size(chosen);
-    long up = 0;
 
     if (!c->initialized) {
         if (wanted == 0) { /* not yet scheduled, or no node fits: wait */
@@ -233,8 +211,7 @@ static bool step_global(struct converge *c, const struct converge_input *in, str
         draw_overall(p, 0, wanted, in->rollback);
         c->initialized = true;
     }
-    if (c->done)
-        still_done(c, in, chosen);
+    c->done &= up == wanted;
     js_sorted_keys(chosen, &keys);
     for (size_t i = 0; i < keys.n; i++) {
         const json_t *task = json_object_get(chosen, keys.v[i]);
@@ -242,7 +219,6 @@ static bool step_global(struct converge *c, const struct converge_input *in, str
 
         if (json_object_get(in->active_nodes, keys.v[i]) == NULL)
             continue;
-        up += is_up(in, task);
         if (!c->done && wanted <= BARS_MAX)
             draw_service_task(p, id, task);
     }
@@ -372,13 +348,19 @@ int converge_step(struct converge *c, const struct converge_input *in, struct pr
                   bool *converged, struct sw_err *err)
 {
     const json_t *mode = js_get(in->service, "Spec.Mode");
+    const struct replicas_input lists = { .service = in->service,
+                                          .until_complete = in->until_complete,
+                                          .current = in->tasks,
+                                          .nodes = in->active_nodes };
+    SW_CLEANUP(sw_verdict_fini) struct sw_verdict v = replicas_count(&lists);
 
+    c->not_restarted = json_array_get(in->tasks, v.not_restarted - 1);
     if (!c->initialized)
         c->iteration = js_int(in->service, "JobStatus.JobIteration.Index");
     if (js_get(mode, "Replicated.Replicas") != NULL)
-        *converged = step_replicated(c, in, p);
+        *converged = step_replicated(c, in, (long)v.up, p);
     else if (js_get(mode, "Global") != NULL)
-        *converged = step_global(c, in, p);
+        *converged = step_global(c, in, (long)v.up, p);
     else if (js_get(mode, "ReplicatedJob") != NULL)
         *converged = step_replicated_job(c, in, p);
     else if (js_get(mode, "GlobalJob") != NULL)
@@ -388,62 +370,6 @@ int converge_step(struct converge *c, const struct converge_input *in, struct pr
                           js_get(mode, "Replicated") != NULL ? "no replica count"
                                                              : "unrecognized service mode");
     return 0;
-}
-
-static bool may_give_up(const json_t *service)
-{
-    const json_t *policy = js_get(service, "Spec.TaskTemplate.RestartPolicy");
-    const char *update = js_str(service, "UpdateStatus.State");
-
-    if (!converge_is_job(service) &&
-        (strcmp(update, "updating") == 0 || strcmp(update, "rollback_started") == 0))
-        return false;
-    return strcmp(js_str(policy, "Condition"), "none") == 0 || js_int(policy, "MaxAttempts") > 0;
-}
-
-/* The orchestrator tells a failed task to shut down in the same write that creates its replacement. */
-static bool has_failed(const json_t *task)
-{
-    return observed(task) >= state_number("failed") && desired(task) == state_number("shutdown");
-}
-
-/* Of two tasks in one place, one that is wanted or has completed counts, or else the later one. */
-static bool decides_failure(const json_t *task)
-{
-    return desired(task) < state_number("shutdown") || observed(task) == state_number("complete");
-}
-
-const json_t *converge_final_failure(const struct converge_input *in)
-{
-    bool job = converge_is_job(in->service);
-    bool by_node = js_get(in->service, "Spec.Mode.Global") != NULL ||
-                   js_get(in->service, "Spec.Mode.GlobalJob") != NULL;
-    json_auto_t *places = json_object();
-    const char *key;
-    json_t *task;
-    size_t i;
-
-    if (!may_give_up(in->service))
-        return NULL;
-    json_array_foreach(in->tasks, i, task)
-    {
-        SW_CLEANUP(sw_free_ptr) char *place = place_of(task, by_node);
-        const json_t *earlier = json_object_get(places, place);
-
-        if (!is_known(task) || js_int(task, "JobIteration.Index") !=
-                                   js_int(in->service, "JobStatus.JobIteration.Index"))
-            continue;
-        if (job && !is_terminal(observed(task)) && desired(task) < state_number("shutdown"))
-            return NULL;
-        if (earlier == NULL || !decides_failure(earlier))
-            json_object_set(places, place, task);
-    }
-    json_object_foreach(places, key, task)
-    {
-        if (has_failed(task))
-            return task;
-    }
-    return NULL;
 }
 
 void converge_fini(struct converge *c)

@@ -11,14 +11,13 @@
 #include "cli/client/poll.h"
 #include "cli/cmd/common.h"
 #include "cli/cmd/service/converge.h"
+#include "cli/cmd/verdict/finding.h"
 #include "cli/render/escape.h"
 #include "common/base/time.h"
 #include "common/rules/port_conflict.h"
+#include "common/rules/service/verdict.h"
 
 #define MONITOR_NS (5 * SW_NS_PER_S)
-/* A task list is not a snapshot, and the next task of a job is created a moment after the last one
- * has ended. So a failure counts as final only when it has been seen this often in a row. */
-#define FAILURE_POLLS 5
 
 static volatile sig_atomic_t interrupted;
 
@@ -38,14 +37,14 @@ struct wait {
     bool converged;
     bool finished;
     bool saw_update; /* the state has been other than "completed" */
-    unsigned failure_polls;
+    int64_t failed_ns;
     int64_t since_ns; /* monotonic; 0: not converged */
     int64_t monitor_ns;
     char *port_conflict; /* what a node last reported about a port of the service, or NULL */
     char *last_word;     /* printed behind "converged" */
 };
 
-static json_t *active_nodes(const json_t *nodes)
+static json_t *active_nodes(json_t *nodes)
 {
     json_t *active = json_object();
     size_t i;
@@ -53,8 +52,12 @@ static json_t *active_nodes(const json_t *nodes)
 
     json_array_foreach(nodes, i, n)
     {
-        if (strcmp(js_str(n, "Status.State"), "down") != 0)
-            json_object_set_new(active, js_str(n, "ID"), json_true());
+        if (strcmp(js_str(n, "Status.State"), "down") == 0)
+            continue;
+        /* For Docker's client, all other nodes are alike. */
+        js_set_str(n, "Status.State", "ready");
+        js_set_str(n, "Spec.Availability", "active");
+        json_object_set(active, js_str(n, "ID"), n);
     }
     return active;
 }
@@ -178,10 +181,9 @@ static int judge(struct wait *w, const json_t *service)
 
 static int check_final_failure(struct wait *w, const struct converge_input *in, struct sw_err *err)
 {
-    const json_t *task = w->converged ? NULL : converge_final_failure(in);
+    const json_t *task = w->converged ? NULL : w->converge.not_restarted;
 
-    w->failure_polls = task != NULL ? w->failure_polls + 1 : 0;
-    if (w->failure_polls < FAILURE_POLLS)
+    if (!finding_lasts(&w->failed_ns, task != NULL, sw_mono_ns(), SW_SETTLE_NS))
         return 0;
     return sw_err_set(err, SW_E_INTERNAL, "%s failed: task %.12s is not restarted after: %s",
                       converge_is_job(in->service) ? "job" : "service", js_str(task, "ID"),
@@ -193,7 +195,7 @@ static int check_final_failure(struct wait *w, const struct converge_input *in, 
 static int request_failed(struct wait *w, const struct sw_err *err)
 {
     w->converged = false;
-    w->since_ns = 0;
+    w->since_ns = w->failed_ns = 0;
     return poll_request_failed(err);
 }
 

@@ -202,6 +202,28 @@ static int read_tasks(struct reboot *r, struct sw_err *err)
     return 0;
 }
 
+/* A failure alone does not stop the command. It may be older than the reboot, or end when a database is back. */
+static int read_verdicts(struct reboot *r, struct sw_err *err)
+{
+    struct reboot_cluster *c = &r->run->cluster;
+    struct replicas_input in = { 0 };
+    const char *service;
+
+    json_object_foreach(r->before.slots, service, in.slots)
+    {
+        SW_CLEANUP(replicas_fini) struct replicas replicas = { 0 };
+        struct finding f;
+
+        if (verdict_get_slots(r->run->cli, &replicas, service, in, &f, err) < 0)
+            return err->code;
+        if (replicas.is_waiting) {
+            (void)snprintf(c->waiting, sizeof(c->waiting), "%.*s", SW_ERR_MSG_MAX - 1, f.text);
+            break;
+        }
+    }
+    return 0;
+}
+
 static const json_t *node_of(const struct reboot *r)
 {
     return rollout_find(r->run->cluster.nodes, r->id);
@@ -260,7 +282,8 @@ static int check_once(void *arg, struct sw_err *err)
     struct reboot *r = arg;
     int result;
 
-    if (read_cluster(r->run, err) < 0 || read_tasks(r, err) < 0) {
+    if (read_cluster(r->run, err) < 0 ||
+        (r->check == reboot_check_serving ? read_verdicts : read_tasks)(r, err) < 0) {
         say(r, "waiting: no manager answers");
         (void)sleep(RETRY_S);
         return POLL_PENDING;

@@ -119,7 +119,10 @@ enum finding_state change_judge(struct change *c, json_t *service, const json_t 
 
 bool change_is_empty(const struct change *c)
 {
-    return is_same_spec(js_get(c->before, "Spec"), js_get(c->after, "Spec"));
+    return is_same_spec(js_get(c->before, "Spec"), js_get(c->after, "Spec")) &&
+           (js_get(c->after, "UpdateStatus") == NULL ||
+            strcmp(js_str(c->before, "UpdateStatus.StartedAt"),
+                   js_str(c->after, "UpdateStatus.StartedAt")) == 0);
 }
 
 void change_fini(struct change *c)

@@ -25,7 +25,7 @@ struct change {     /* set the first two members and zero the others; release wi
  */
 enum finding_state change_judge(struct change *c, json_t *service, const json_t *last,
                                 struct finding *out);
-/** change_is_empty() - true if the request has left the specification as it was. */
+/** change_is_empty() - true if the request has left the specification as it was, and begun no update. */
 bool change_is_empty(const struct change *c);
 void change_fini(struct change *c);
 

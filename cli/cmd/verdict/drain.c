@@ -12,8 +12,6 @@
 #include "common/base/macro.h"
 
 #define POLL_MS 500
-/* A volume that cannot move may only be waiting for a node that is about to report. */
-#define BLOCKED_NS (10 * SW_NS_PER_S)
 
 struct moved_service {
     char *id;
@@ -25,12 +23,13 @@ struct drain {
     const char *id, *name;
     char *since;   /* the last write of the node before the first poll */
     json_t *slots; /* borrowed; service ID -> slot -> true, for the tasks that have had to leave */
-    struct moved_service *services;
+    struct replicas verdict;        /* the leader's */
+    struct moved_service *services; /* without that */
     size_t n_services;
     struct progress progress;
     struct verdict_line line;
     struct finding finding;
-    const json_t *suspect; /* borrowed from @services */
+    const json_t *suspect; /* borrowed from @verdict or @services */
     int64_t blocked_ns, ready_ns;
 };
 
@@ -71,64 +70,7 @@ int drain_record(struct cli *cli, const char *name, json_t **out, struct sw_err 
     return 0;
 }
 
-/* Keeps the first failure, or else the first thing that is pending. Return: true if it has kept @f. */
-static bool note(struct drain *d, const struct finding *f)
-{
-    if (f->state == FINDING_READY || d->finding.state == FINDING_FAILED ||
-        d->finding.state == f->state)
-        return false;
-    d->finding = *f;
-    d->suspect = NULL;
-    return true;
-}
-
-/* ---- volumes --------------------------------------------------------------------------------- */
-
-static void note_volume(struct drain *d, const char *name, const char *activity)
-{
-    struct finding f;
-
-    (void)finding_set(&f, FINDING_PENDING, "volume %s has not moved: %s", name, activity);
-    (void)note(d, &f);
-}
-
-static int examine_volumes(struct drain *d, const json_t *node, struct sw_err *err)
-{
-    const char *blocked = js_str(node, "Status.DrainError");
-    json_auto_t *replicated = NULL;
-    json_auto_t *moves = NULL;
-    const json_t *each;
-    struct finding f;
-    size_t i;
-
-    if (verdict_get_extension(d->cli, "/nodes/volumes/moves", NULL, &moves, err) < 0 ||
-        verdict_get_extension(d->cli, "/replicated-volumes", NULL, &replicated, err) < 0)
-        return err->code;
-    json_array_foreach(moves, i, each)
-    {
-        if (!has(each, "Source.NodeID", d->id) || has(each, "Stage", "complete") ||
-            has(each, "Stage", "aborted"))
-            continue;
-        note_volume(d, js_text(json_array_get(js_get(each, "Volumes"), 0)), js_str(each, "Stage"));
-        blocked = ""; /* the error of an earlier attempt stays until this one has succeeded */
-    }
-    json_array_foreach(replicated, i, each)
-    {
-        if (has(each, "Primary.NodeID", d->id) && !has(each, "State", "orphaned"))
-            note_volume(d, js_str(each, "Name"),
-                        js_str(each, js_get(each, "MoveError") != NULL ? "MoveError" : "State"));
-    }
-    (void)finding_set(&f,
-                      finding_lasts(&d->blocked_ns, *blocked != '\0', sw_mono_ns(), BLOCKED_NS)
-                          ? FINDING_FAILED
-                          : FINDING_PENDING,
-                      "the drain is blocked: %s", blocked);
-    if (*blocked != '\0')
-        (void)note(d, &f);
-    return 0;
-}
-
-/* ---- tasks ----------------------------------------------------------------------------------- */
+/* ---- for a leader without verdicts ----------------------------------------------------------- */
 
 /* Return: borrowed until the next call. */
 static struct replicas *replicas_of(struct drain *d, const char *id)
@@ -142,92 +84,132 @@ static struct replicas *replicas_of(struct drain *d, const char *id)
     return &d->services[d->n_services++].replicas;
 }
 
-static int examine_replacements(struct drain *d, const char *id, json_t *nodes, struct sw_err *err)
+/* Sets d->finding to the first failure, or else to the first that is pending. */
+static int examine_replacements(struct drain *d, const json_t *nodes, struct sw_err *err)
 {
-    struct replicas_input in = { .since = d->since, .slots = json_object_get(d->slots, id) };
-    struct replicas *replicas = replicas_of(d, id);
-    json_auto_t *service = NULL;
-    struct finding found, named;
+    struct replicas_input in = { .since = d->since, .nodes = nodes };
+    const char *id;
 
-    if (cmd_get(d->cli, "/services/", id, &service, err) < 0)
-        return err->code == SW_E_NOT_FOUND ? 0 : err->code;
-    if (js_get(service, "StoppedAt") != NULL)
-        return 0;
-    in.service = service;
-    if (verdict_get_replicas(d->cli, replicas, in, &nodes, &found, err) < 0)
-        return err->code == SW_E_NOT_FOUND ? 0 : err->code;
-    (void)finding_set(&named, found.state, "service %s: %s", js_str(service, "Spec.Name"),
-                      found.text);
-    if (note(d, &named))
-        d->suspect = replicas->suspect;
+    d->finding.state = FINDING_READY;
+    json_object_foreach(d->slots, id, in.slots)
+    {
+        struct replicas *replicas = replicas_of(d, id);
+        struct finding f;
+
+        if (verdict_get_slots(d->cli, replicas, id, in, &f, err) < 0)
+            return err->code;
+        if (f.state != FINDING_READY && f.state != d->finding.state &&
+            d->finding.state != FINDING_FAILED) {
+            d->finding = f;
+            d->suspect = replicas->suspect;
+        }
+    }
     return 0;
 }
 
-/* Return: the number of tasks on the node that have not ended; < 0. */
-static int count_tasks(struct drain *d, struct sw_err *err)
+static void describe_volumes(struct sw_drain *in, const char *node, const json_t *moves,
+                             const json_t *replicated)
 {
-    json_auto_t *tasks = NULL;
-    int n = 0;
+    const json_t *each;
+    size_t i;
 
-    if (verdict_get_tasks(d->cli, "node", d->id, NULL, &tasks, err) < 0)
-        return err->code;
-    note_slots(d->slots, tasks, false);
-    for (size_t i = 0; i < json_array_size(tasks); i++)
-        n += !task_has_ended(json_array_get(tasks, i));
-    return n;
+    json_array_foreach(replicated, i, each)
+    {
+        if (!has(each, "Primary.NodeID", node) || has(each, "State", "orphaned"))
+            continue;
+        in->volume = js_str(each, "Name");
+        in->volume_state = js_str(each, js_get(each, "MoveError") != NULL ? "MoveError" : "State");
+        break;
+    }
+    json_array_foreach(moves, i, each)
+    {
+        if (!has(each, "Source.NodeID", node) || has(each, "Stage", "complete") ||
+            has(each, "Stage", "aborted"))
+            continue;
+        in->is_moving = true;
+        in->volume = js_text(json_array_get(js_get(each, "Volumes"), 0));
+        in->volume_state = js_str(each, "Stage");
+    }
 }
 
-/* Sets d->finding. Return: 0; the error of a request. */
-static int examine(struct drain *d, json_t *nodes, struct sw_err *err)
+static int examine_lists(struct drain *d, const json_t *node, struct sw_err *err)
 {
-    const json_t *node = json_object_get(nodes, d->id);
-    const bool down = has(node, "Status.State", "down");
-    struct finding f;
-    const char *id;
-    json_t *slots;
-    int left;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf reason = SW_BUF_INIT;
+    struct sw_drain in = { .is_drained = has(node, "Spec.Availability", "drain"),
+                           .is_down = has(node, "Status.State", "down"),
+                           .error = json_string_value(js_get(node, "Status.DrainError")) };
+    json_auto_t *replicated = NULL;
+    json_auto_t *moves = NULL;
+    json_auto_t *nodes = NULL;
+    json_auto_t *tasks = NULL;
+    enum sw_verdict_state state;
+
+    if (verdict_get_nodes(d->cli, &nodes, err) < 0 ||
+        verdict_get_tasks(d->cli, "node", d->id, NULL, &tasks, err) < 0 ||
+        verdict_get_extension(d->cli, "/nodes/volumes/moves", NULL, &moves, err) < 0 ||
+        verdict_get_extension(d->cli, "/replicated-volumes", NULL, &replicated, err) < 0)
+        return err->code;
+    note_slots(d->slots, tasks, false);
+    if (examine_replacements(d, nodes, err) < 0)
+        return err->code;
+    in.replacement_is_pending = d->finding.state == FINDING_PENDING;
+    in.replacement_has_failed = d->finding.state == FINDING_FAILED;
+    for (size_t i = 0; i < json_array_size(tasks); i++)
+        in.tasks += !task_has_ended(json_array_get(tasks, i));
+    describe_volumes(&in, d->id, moves, replicated);
+    if (finding_lasts(&d->blocked_ns, in.error != NULL && !in.is_moving, sw_mono_ns(), 0))
+        in.error_ns = sw_mono_ns() - d->blocked_ns;
+    d->verdict.settle_ns = SW_SETTLE_NS;
+    if (sw_drain_verdict(&in, &state, &reason)) {
+        (void)finding_set(&d->finding,
+                          state == SW_VERDICT_READY     ? FINDING_READY
+                          : state == SW_VERDICT_PENDING ? FINDING_PENDING
+                                                        : FINDING_FAILED,
+                          "%s", sw_buf_str(&reason));
+        d->suspect = NULL;
+    }
+    return 0;
+}
+
+/* ---- waiting --------------------------------------------------------------------------------- */
+
+/* Sets d->finding. Return: 0; the error of a request. */
+static int examine(struct drain *d, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    json_auto_t *verdict = NULL;
+    json_auto_t *node = NULL;
 
     d->suspect = NULL;
-    if (!has(node, "Spec.Availability", "drain")) {
-        (void)finding_set(&d->finding, FINDING_FAILED, "%s",
-                          node == NULL ? "the node has been removed"
-                                       : "overtaken by a later change: it is no longer drained");
-        return 0;
-    }
+    if (cmd_get(d->cli, "/nodes/", d->id, &node, err) < 0)
+        return err->code;
     if (d->since == NULL)
         d->since = cli_strdup(js_str(node, "UpdatedAt"));
-    (void)finding_set(&d->finding, FINDING_READY, "drained");
-    left = count_tasks(d, err);
-    if (left < 0 || examine_volumes(d, node, err) < 0)
+    url_path(&url, "/nodes/", d->id, "/verdict");
+    if (verdict_get(d->cli, &url, d->since, d->slots, &verdict, err) < 0)
         return err->code;
-    (void)finding_set(&f, FINDING_PENDING, "%d task%s left", left, left == 1 ? "" : "s");
-    if (left > 0 && !down)
-        (void)note(d, &f);
-    json_object_foreach(d->slots, id, slots)
-    {
-        if (examine_replacements(d, id, nodes, err) < 0)
-            return err->code;
-    }
-    if (left > 0 && d->finding.state == FINDING_READY)
-        (void)finding_set(&d->finding, FINDING_FAILED,
-                          "the replacements run, but the node is down, so it is not known whether "
-                          "its tasks have stopped");
+    if (verdict == NULL)
+        return examine_lists(d, node, err);
+    (void)replicas_accept(&d->verdict, verdict, sw_mono_ns(), &d->finding);
+    d->suspect = d->verdict.suspect;
     return 0;
 }
 
 static int check(void *arg, struct sw_err *err)
 {
     struct drain *d = arg;
-    json_auto_t *nodes = NULL;
+    int r = examine(d, err);
 
-    if (verdict_get_nodes(d->cli, &nodes, err) < 0 || examine(d, nodes, err) < 0) {
+    if (r == SW_E_NOT_FOUND) {
+        (void)finding_set(&d->finding, FINDING_FAILED, "the node has been removed");
+    } else if (r < 0) {
         d->ready_ns = 0;
         return poll_request_failed(err);
     }
     if (d->finding.state == FINDING_FAILED)
         return 0;
     if (finding_lasts(&d->ready_ns, d->finding.state == FINDING_READY, sw_mono_ns(),
-                      FINDING_SETTLE_NS))
+                      d->verdict.settle_ns))
         return 0;
     if (d->finding.state == FINDING_PENDING)
         verdict_show(&d->progress, &d->line, d->name, &d->finding, sw_mono_ns());
@@ -260,6 +242,7 @@ int drain_wait(struct cli *cli, const struct args *args, const char *id, json_t 
         sw_free(d.services[i].id);
         replicas_fini(&d.services[i].replicas);
     }
+    replicas_fini(&d.verdict);
     sw_free(d.services);
     sw_free(d.since);
     return r < 0 || d.finding.state != FINDING_READY;

@@ -8,8 +8,6 @@
 
 #include "common/base/time.h"
 
-#define FINDING_SETTLE_NS SW_NS_PER_S
-
 enum finding_state { FINDING_PENDING, FINDING_READY, FINDING_FAILED };
 
 struct finding {

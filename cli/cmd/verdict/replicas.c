@@ -6,7 +6,6 @@
 #include "cli/cmd/service/converge.h"
 #include "cli/cmd/service/service.h"
 #include "common/base/macro.h"
-#include "common/rules/service/verdict.h"
 #include "common/rules/service/volume.h"
 
 static bool has(const json_t *object, const char *path, const char *value)
@@ -20,10 +19,13 @@ enum finding_state replicas_accept(struct replicas *r, const json_t *verdict, in
     const bool ready = has(verdict, "State", "ready");
     const bool failed = has(verdict, "State", "failed");
     const bool lacks_data = has(verdict, "Cause", "without-data");
+    /* These failures may end when the orchestrator acts, a moment after a request. */
+    const bool may_end = has(verdict, "Cause", "not-restarted") || has(verdict, "Cause", "paused");
     json_t *task = js_get(verdict, "FailedTask");
 
     /* A failed task explains most, so it is kept when the leader has deleted it. */
-    if (ready || task != NULL || !r->suspect_has_failed || lacks_data) {
+    if (ready || task != NULL || !r->suspect_has_failed || lacks_data ||
+        !has(verdict, "ServiceID", js_str(r->suspect, "ServiceID"))) {
         r->suspect_has_failed = task != NULL && !ready;
         json_decref(r->suspect);
         r->suspect =
@@ -31,9 +33,10 @@ enum finding_state replicas_accept(struct replicas *r, const json_t *verdict, in
     }
     r->version = js_int(verdict, "Version.Index");
     r->uptime_ns = js_get(verdict, "Uptime") != NULL ? js_int(verdict, "Uptime") : INT64_MAX;
-    /* The other failures may end when the orchestrator acts, a moment after a request. */
-    if (finding_lasts(&r->failed_ns, failed, now_ns, FINDING_SETTLE_NS) || lacks_data ||
-        has(verdict, "Cause", "crash-loop"))
+    r->is_waiting = js_bool(verdict, "Waiting");
+    r->settle_ns = js_int(verdict, "SettleTime");
+    r->route_settle_ns = js_int(verdict, "RouteSettleTime");
+    if (finding_lasts(&r->failed_ns, failed, now_ns, may_end ? r->settle_ns : 0))
         return finding_set(out, FINDING_FAILED, "%s", js_str(verdict, "Reason"));
     return finding_set(out, ready ? FINDING_READY : FINDING_PENDING, "%s",
                        failed ? "a task has failed" : js_str(verdict, "Reason"));
@@ -120,15 +123,15 @@ static void remember(struct replicas *r, const struct replicas_input *in, json_t
         known = json_object();
     json_object_set_new(tasks, js_str(task, "ID"), known);
     if (has_failed(in, task) && js_get(known, "FailedRecently") == NULL) {
-        js_set_bool(known, "FailedRecently", age <= FINDING_SETTLE_NS);
+        js_set_bool(known, "FailedRecently", age <= SW_SETTLE_NS);
         if (current && !is_obsolete(in, task) && age / SW_NS_PER_MS < SW_LOOP_WINDOW_MS)
-            increment(age <= FINDING_SETTLE_NS ? r->failures : r->earlier, replica);
+            increment(age <= SW_SETTLE_NS ? r->failures : r->earlier, replica);
     }
     if (!has(task, "Status.State", "running") || !has(node_of(in, task), "Status.State", "ready"))
         js_del(known, "RunningSince");
     else if (js_get(known, "RunningSince") == NULL)
         js_set_int(known, "RunningSince", in->now_ns - age);
-    js_set_bool(known, "Current", current);
+    js_set_bool(known, "Outdated", !current);
     js_set_str(known, "Replica",
                current && is_wanted(task) && !task_has_ended(task) ? replica : "");
 }
@@ -231,7 +234,7 @@ static void add_task(struct sw_verdict *v, const struct replicas *r,
         .phase = phase_of(in, task),
         .is_wanted = is_wanted(task),
         .is_obsolete = is_obsolete(in, task),
-        .is_outdated = !js_bool(known, "Current"),
+        .is_outdated = js_bool(known, "Outdated"),
         .is_recent = js_bool(known, "FailedRecently"),
         .has_error = !has(task, "Status.Err", ""),
         .is_without_data = has_left_data(in, task),
@@ -243,6 +246,16 @@ static void add_task(struct sw_verdict *v, const struct replicas *r,
     };
 
     sw_verdict_add(v, &t);
+}
+
+struct sw_verdict replicas_count(const struct replicas_input *in)
+{
+    struct sw_verdict v = { .service = describe_service(in) };
+
+    for (size_t i = 0; i < json_array_size(in->current); i++)
+        add_task(&v, &(struct replicas){ 0 }, in, json_array_get(in->current, i), i + 1);
+    sw_verdict_finish(&v, 0);
+    return v;
 }
 
 enum finding_state replicas_judge(struct replicas *r, const struct replicas_input *in,
@@ -273,6 +286,10 @@ enum finding_state replicas_judge(struct replicas *r, const struct replicas_inpu
                         sw_verdict_name(v.state), "Reason", sw_buf_str(&reason), "Uptime",
                         (json_int_t)v.uptime_ns, "Task", task, "FailedTask",
                         json_array_get(tasks, v.failed - 1));
+    js_set_str(verdict, "ServiceID", js_str(in->service, "ID"));
+    js_set_bool(verdict, "Waiting", v.waiting != 0);
+    js_set_int(verdict, "SettleTime", SW_SETTLE_NS);
+    js_set_int(verdict, "RouteSettleTime", SW_ROUTE_SETTLE_NS);
     return replicas_accept(r, verdict, in->now_ns, out);
 }
 

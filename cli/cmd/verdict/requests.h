@@ -15,9 +15,17 @@ int verdict_get_tasks(struct cli *cli, const char *key, const char *id, const ch
 /** verdict_get_extension() - GET @path, which dockerd and earlier leaders lack. @out is then NULL. */
 int verdict_get_extension(struct cli *cli, const char *path, const json_t *filters, json_t **out,
                           struct sw_err *err);
+/** verdict_get() - the leader's verdict at @url, to which the query is appended. @since and @slots (service
+ * ID -> slot -> true) may be NULL. @out is NULL if the leader has none, or @slots do not fit into a URL. */
+int verdict_get(struct cli *cli, struct sw_buf *url, const char *since, json_t *slots, json_t **out,
+                struct sw_err *err);
 /** verdict_get_replicas() - set @out by the leader's verdict, or else by replicas_judge(). That needs
- * @nodes, which is read if it is NULL, so that the services of one poll can share it. */
+ * @in.nodes or @nodes, which is read if it is NULL, so that the services of one poll can share it. */
 int verdict_get_replicas(struct cli *cli, struct replicas *r, struct replicas_input in,
                          json_t **nodes, struct finding *out, struct sw_err *err);
+/** verdict_get_slots() - the same for @in.slots of the service @id, which it reads and names in @out. One
+ * that is stopped or removed is ready. */
+int verdict_get_slots(struct cli *cli, struct replicas *r, const char *id, struct replicas_input in,
+                      struct finding *out, struct sw_err *err);
 
 #endif

@@ -7,10 +7,6 @@
 #include "cli/cmd/common.h"
 #include "common/rules/route.h"
 
-/* The leader knows by then that a port refuses connections: two rounds of agent/https/proxy/probe.c and the
- * grace period of manager/https/policy/failures.h. It is also ample for a route to change its owner. */
-#define REPORT_NS (10 * SW_NS_PER_S)
-
 static bool has_cause(const json_t *route, const char *cause)
 {
     return strcmp(js_str(route, "Cause"), cause) == 0;
@@ -29,13 +25,16 @@ bool routes_are_requested(const json_t *service)
     return false;
 }
 
-/* A route that cannot renew its certificate works until that expires. After failed requests, only
- * further ones can show that it works again, and none may come. */
-static bool works(const json_t *service, const json_t *route)
+/* A route that cannot renew its certificate works until that expires. */
+static bool works(const struct routes_input *in, const json_t *route)
 {
-    if (js_bool(route, "TLS") && cmd_time(route, "ExpiresAt") <= cmd_time(service, "UpdatedAt"))
+    if (js_bool(route, "TLS") && cmd_time(route, "ExpiresAt") <= cmd_time(in->service, "UpdatedAt"))
         return false;
-    return has_cause(route, "") || has_cause(route, "certificate") || has_cause(route, "requests");
+    /* The leader forgets the failed requests of a version that has been replaced. It cannot tell those of
+     * the tasks beside a canary, or those that the previous version of another service has caused. */
+    if (has_cause(route, "requests"))
+        return in->only_others_changed || js_bool(in->service, "UpdateStatus.AwaitsPromotion");
+    return has_cause(route, "") || has_cause(route, "certificate");
 }
 
 /* True if only a user can correct it. */
@@ -81,11 +80,11 @@ enum finding_state routes_judge(int64_t *refused_ns, const struct routes_input *
             continue;
         n++;
         unproven += has_cause(route, "requests");
-        if (!works(in->service, route) && !is_refused(failing))
+        if (!works(in, route) && !is_refused(failing))
             failing = route;
     }
     if (failing != NULL) {
-        bool lasts = finding_lasts(refused_ns, is_refused(failing), in->now_ns, REPORT_NS);
+        bool lasts = finding_lasts(refused_ns, is_refused(failing), in->now_ns, in->settle_ns);
 
         return finding_set(
             out,
@@ -99,7 +98,7 @@ enum finding_state routes_judge(int64_t *refused_ns, const struct routes_input *
     if (n > 0 && proxy != NULL)
         return finding_set(out, FINDING_PENDING, "the proxy on %s has not confirmed the routes",
                            js_str(proxy, "Hostname"));
-    if (n > 0 && in->unchanged_ns < REPORT_NS)
+    if (n > 0 && in->unchanged_ns < in->settle_ns)
         return finding_set(out, FINDING_PENDING, "verifying that the proxies reach the tasks");
     n -= unproven;
     return finding_set(out, FINDING_READY, "%zu route%s working", n, n == 1 ? "" : "s");

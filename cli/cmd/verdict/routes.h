@@ -11,10 +11,12 @@
 
 struct routes_input { /* all borrowed */
     const json_t *service;
-    const json_t *routes; /* its elements of GET /routes */
-    const json_t *https;  /* GET /https */
-    int64_t unchanged_ns; /* for how long its tasks and labels have been the same */
-    int64_t now_ns;       /* monotonic */
+    const json_t *routes;     /* its elements of GET /routes */
+    const json_t *https;      /* GET /https */
+    int64_t unchanged_ns;     /* for how long its tasks and labels have been the same */
+    int64_t settle_ns;        /* how long the leader takes to learn of a failure */
+    bool only_others_changed; /* the command has changed other services, but not this one */
+    int64_t now_ns;           /* monotonic */
 };
 
 /** routes_are_requested() - true if @service has a route label. */

@@ -21,7 +21,7 @@
 
 struct awaited {
     char *id, *name;
-    bool until_complete;
+    bool until_complete, only_others_changed;
     struct change change;
     json_t *last_change; /* the end of the history; NULL if the leader has none */
     int64_t index;       /* the version of the service for which that was read */
@@ -141,7 +141,10 @@ static int examine_tasks(struct cli *cli, struct awaited *a, const json_t *servi
 static int examine_routes(struct cli *cli, struct awaited *a, const json_t *service,
                           struct sw_err *err)
 {
-    struct routes_input in = { .service = service, .unchanged_ns = a->replicas.uptime_ns };
+    struct routes_input in = { .service = service,
+                               .unchanged_ns = a->replicas.uptime_ns,
+                               .settle_ns = a->replicas.route_settle_ns,
+                               .only_others_changed = a->only_others_changed };
     const struct finding tasks = a->finding;
     json_auto_t *filters = json_object();
     json_auto_t *routes = NULL;
@@ -238,6 +241,7 @@ static int check(void *arg, struct sw_err *err)
     json_auto_t *nodes = NULL;
     bool failed = false;
     bool ready = true;
+    int64_t settle_ns = 0;
     int r = 0;
 
     for (size_t i = 0; r == 0 && i < w->verdict->n; i++) {
@@ -252,10 +256,11 @@ static int check(void *arg, struct sw_err *err)
         }
         if (r == 0 && a->finding.state != FINDING_FAILED)
             verdict_show(&w->progress, &a->line, a->name, &a->finding, sw_mono_ns());
+        settle_ns = SW_MAX(settle_ns, a->replicas.settle_ns);
         failed |= a->finding.state == FINDING_FAILED;
         ready &= a->finding.state == FINDING_READY;
     }
-    if (failed || finding_lasts(&w->ready_ns, r == 0 && ready, sw_mono_ns(), FINDING_SETTLE_NS))
+    if (failed || finding_lasts(&w->ready_ns, r == 0 && ready, sw_mono_ns(), settle_ns))
         return 0;
     return r < 0 ? poll_request_failed(err) : POLL_PENDING;
 }
@@ -285,10 +290,15 @@ int verdict_wait(struct verdict *v, struct cli *cli, const struct args *args)
                                            POLL_MS + POLL_SERVICE_MS * v->n, POLL_MAX_MS),
                                        .deadline_ns = poll_deadline(verdict_timeout_ns(args)) };
     struct sw_err err;
+    bool changed = false;
     int r;
 
     if (v->n == 0)
         return 0;
+    for (size_t i = 0; i < v->n; i++)
+        changed |= !change_is_empty(&v->services[i].change);
+    for (size_t i = 0; i < v->n; i++)
+        v->services[i].only_others_changed = changed && change_is_empty(&v->services[i].change);
     progress_init(&w.progress, stdout, args_bool(args, "quiet"));
     w.progress.once = true;
     r = poll_until(&poll, &err);

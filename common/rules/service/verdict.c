@@ -6,10 +6,11 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
-#include "common/base/time.h"
 
 #define MONITOR_NS     (5 * SW_NS_PER_S)  /* Docker's default */
 #define LOOP_UPTIME_NS (30 * SW_NS_PER_S) /* shows that an earlier crash loop has ended */
+/* A volume that cannot move may only be waiting for a node that is about to report. */
+#define BLOCKED_NS (10 * SW_NS_PER_S)
 
 struct replica {
     /* From all its tasks. */
@@ -153,6 +154,8 @@ void sw_verdict_finish(struct sw_verdict *v, int64_t now_ms)
     }
     if (v->uptime_ns == 0)
         v->uptime_ns = INT64_MAX;
+    if ((s->never_restarts || s->limits_attempts) && (s->is_job ? v->live == 0 : !s->is_updating))
+        v->not_restarted = unreplaced;
 
     if (s->is_idle)
         v->desired = 0;
@@ -160,8 +163,7 @@ void sw_verdict_finish(struct sw_verdict *v, int64_t now_ms)
         set_state(v, SW_VERDICT_WITHOUT_DATA, v->without_data);
     else if (is_in_loop && !(s->is_job && s->limits_attempts)) /* a job gets all its attempts */
         set_state(v, SW_VERDICT_CRASH_LOOP, v->failed);
-    else if (unreplaced != 0 && (s->never_restarts || s->limits_attempts) &&
-             (s->is_job ? v->live == 0 : !s->is_updating))
+    else if (v->not_restarted != 0)
         set_state(v, SW_VERDICT_NOT_RESTARTED, unreplaced);
     else if (s->is_paused && !s->is_partial)
         set_state(v, SW_VERDICT_PAUSED, 0);
@@ -238,8 +240,42 @@ void sw_verdict_describe(const struct sw_verdict *v, const struct sw_verdict_cau
 
 const char *sw_verdict_name(enum sw_verdict_state state)
 {
-    static const char *const names[] = { "ready",         "pending", "without-data", "crash-loop",
-                                         "not-restarted", "paused",  "unavailable" };
+    static const char *const names[] = { "ready",         "pending",  "without-data", "crash-loop",
+                                         "not-restarted", "paused",   "unavailable",  "not-drained",
+                                         "blocked",       "node-down" };
 
     return names[state];
+}
+
+/* ---- a drain --------------------------------------------------------------------------------- */
+
+bool sw_drain_verdict(const struct sw_drain *d, enum sw_verdict_state *state, struct sw_buf *reason)
+{
+    /* The error of an earlier attempt stays until the present one has succeeded. */
+    const bool is_blocked = d->error != NULL && !d->is_moving;
+    const bool is_busy = is_blocked || d->volume != NULL || (d->tasks > 0 && !d->is_down);
+
+    if (!d->is_drained) {
+        *state = SW_VERDICT_NOT_DRAINED;
+        sw_buf_puts(reason, "its availability is not \"drain\"");
+    } else if (d->replacement_has_failed || (d->replacement_is_pending && !is_busy)) {
+        return false;
+    } else if (is_blocked) {
+        *state = d->error_ns >= BLOCKED_NS ? SW_VERDICT_BLOCKED : SW_VERDICT_PENDING;
+        sw_buf_printf(reason, "the drain is blocked: %s", d->error);
+    } else if (d->volume != NULL) {
+        *state = SW_VERDICT_PENDING;
+        sw_buf_printf(reason, "volume %s has not moved: %s", d->volume, d->volume_state);
+    } else if (is_busy) {
+        *state = SW_VERDICT_PENDING;
+        sw_buf_printf(reason, "%" PRIu64 " task%s left", d->tasks, d->tasks == 1 ? "" : "s");
+    } else if (d->tasks > 0) {
+        *state = SW_VERDICT_NODE_DOWN;
+        sw_buf_puts(reason, "the replacements run, but the node is down, so it is not known "
+                            "whether its tasks have stopped");
+    } else {
+        *state = SW_VERDICT_READY;
+        sw_buf_puts(reason, "drained");
+    }
+    return true;
 }

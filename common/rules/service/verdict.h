@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * verdict.h - whether a service is as specified: ready, pending or failed, and why. Pure.
+ * verdict.h - whether a service or a drain is as requested: ready, pending or failed, and why. Pure.
  *
  * The input is plain data, so that a manager can take it from its view, and a client from the API of
  * a leader that does not serve verdicts. Tasks are added one by one, so the work can be sliced.
@@ -13,9 +13,15 @@
 
 #include "common/base/buf.h"
 #include "common/base/map.h"
+#include "common/base/time.h"
 
 #define SW_LOOP_FAILURES  3 /* of one replica within the window are a crash loop */
 #define SW_LOOP_WINDOW_MS 300000
+/* The orchestrator acts a moment after a request, so a result must be seen for this long. */
+#define SW_SETTLE_NS SW_NS_PER_S
+/* The leader knows by then that a port refuses connections: two rounds of agent/https/proxy/probe.c and the
+ * grace period of manager/https/policy/failures.h. It is also ample for a route to change its owner. */
+#define SW_ROUTE_SETTLE_NS (10 * SW_NS_PER_S)
 
 struct sw_verdict_service {
     uint64_t replicas; /* or the completions of a job; unused if it is global */
@@ -67,6 +73,10 @@ enum sw_verdict_state {
     SW_VERDICT_NOT_RESTARTED,
     SW_VERDICT_PAUSED,
     SW_VERDICT_UNAVAILABLE, /* a replica is past its deadline */
+    /* Only of a drain. */
+    SW_VERDICT_NOT_DRAINED,
+    SW_VERDICT_BLOCKED,
+    SW_VERDICT_NODE_DOWN,
 };
 
 struct sw_verdict { /* set @service and zero the rest; release with sw_verdict_fini() */
@@ -81,12 +91,16 @@ struct sw_verdict { /* set @service and zero the rest; release with sw_verdict_f
     int64_t uptime_ns; /* of the youngest running task; INT64_MAX if there is none */
     uint64_t cause;    /* the task whose error belongs in the description */
     uint64_t failed;   /* the last recent task that failed, even if it is outdated */
+    /* Of the current specification, whatever the state. */
+    uint64_t up;            /* the number of replicas that run or have completed */
+    uint64_t waiting;       /* a task that should run or complete, and does not yet */
+    uint64_t not_restarted; /* a task whose failure is final */
 
     /* private */
     struct sw_map replicas;
-    uint64_t expected, up, complete; /* replicas with the current specification */
+    uint64_t expected, complete; /* replicas with the current specification */
     uint64_t leaving, outdated, live;
-    uint64_t waiting, without_data;
+    uint64_t without_data;
     int64_t monitor_left_ns;
 };
 
@@ -106,5 +120,21 @@ void sw_verdict_describe(const struct sw_verdict *v, const struct sw_verdict_cau
                          struct sw_buf *out);
 /** sw_verdict_name() - static, as in the API. */
 const char *sw_verdict_name(enum sw_verdict_state state);
+
+struct sw_drain {                      /* the texts are borrowed, and NULL if there is none */
+    bool is_drained, is_down;          /* the node */
+    uint64_t tasks;                    /* on it, that have not ended */
+    const char *volume, *volume_state; /* one that is being moved, or has its primary there */
+    bool is_moving;                    /* any volume */
+    const char *error;                 /* why a volume cannot be moved */
+    int64_t error_ns;                  /* for how long */
+    bool replacement_is_pending,
+        replacement_has_failed; /* by the verdicts on the replicas that left */
+};
+
+/** sw_drain_verdict() - set @state and append the @reason.
+ * Return: false, without output, if the verdict on the replacements is also that on the drain. */
+bool sw_drain_verdict(const struct sw_drain *d, enum sw_verdict_state *state,
+                      struct sw_buf *reason);
 
 #endif

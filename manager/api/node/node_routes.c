@@ -8,6 +8,7 @@
 #include "manager/api/node/node_diagnose.h"
 #include "manager/api/node/node_disk.h"
 #include "manager/api/node/node_reboot.h"
+#include "manager/api/status/verdict.h"
 #include "manager/https/policy/proxy_service.h"
 #include "manager/status/why/why.h"
 #include "manager/view/predicates.h"
@@ -292,6 +293,7 @@ const struct http_route api_node_routes[] = {
     { "POST", "/nodes/diagnose", api_on_node_diagnose, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/df", api_on_node_df, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/prune", api_on_node_prune, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/nodes/{node}/verdict", api_on_verdict, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/update", update, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/ping", api_on_node_ping, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/reboot", api_on_node_reboot_plan, HTTP_BODY_WHOLE, 0 },

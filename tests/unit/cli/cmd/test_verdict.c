@@ -12,6 +12,7 @@
 #include "cli/cmd/verdict/replicas.h"
 #include "cli/cmd/verdict/routes.h"
 #include "cli/cmd/verdict/verdict.h"
+#include "common/base/macro.h"
 
 #define REQUEST "2030-01-01T12:00:00Z"
 
@@ -21,6 +22,7 @@ struct fixture {
     struct change change;
     struct finding finding;
     int64_t now_ns, refused_ns;
+    bool only_others_changed;
 };
 
 static json_t *parse(const char *text)
@@ -88,6 +90,7 @@ static json_t *add(json_t *list, int slot, const char *state, const char *time)
     json_t *task = json_pack("{s:o,s:i,s:s,s:s}", "ID", json_sprintf("t%d", ++serial), "Slot", slot,
                              "NodeID", "n1", "UpdatedAt", time);
 
+    js_set_str(task, "ServiceID", "s");
     set_state(task, state);
     json_array_append_new(list, task);
     return task;
@@ -119,6 +122,40 @@ static void verdict_applies_only_to_its_version_of_the_service(void **state)
     assert_false(replicas_match(&f->replicas, f->service));
     (void)after(f, 0); /* with an earlier leader */
     assert_true(replicas_match(&f->replicas, f->service));
+}
+
+static void drain_fails_only_if_waiting_is_useless(void **state)
+{
+    static const struct {
+        struct sw_drain in;
+        const char *state; /* "": that of the replacements */
+    } cases[] = {
+        { { .tasks = 0 }, "ready" },
+        { { .tasks = 1, .replacement_is_pending = true }, "pending" },
+        { { .tasks = 1, .replacement_has_failed = true }, "" },
+        { { .tasks = 1, .is_down = true, .replacement_is_pending = true }, "" },
+        { { .tasks = 1, .is_down = true }, "node-down" },
+        { { .volume = "db", .volume_state = "protected" }, "pending" },
+        { { .error = "full", .error_ns = 9 * SW_NS_PER_S }, "pending" },
+        { { .error = "full", .error_ns = 10 * SW_NS_PER_S }, "blocked" },
+        { { .error = "full",
+            .error_ns = 60 * SW_NS_PER_S,
+            .is_moving = true,
+            .volume = "db",
+            .volume_state = "copying" },
+          "pending" },
+    };
+
+    (void)state;
+    for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++) {
+        SW_CLEANUP(sw_buf_fini) struct sw_buf reason = SW_BUF_INIT;
+        struct sw_drain in = cases[i].in;
+        enum sw_verdict_state result;
+
+        in.is_drained = true;
+        assert_string_equal(sw_drain_verdict(&in, &result, &reason) ? sw_verdict_name(result) : "",
+                            cases[i].state);
+    }
 }
 
 static void new_task_must_last_for_the_monitoring_period(void **state)
@@ -350,6 +387,8 @@ static enum finding_state judge_route(struct fixture *f, int seconds, const char
     return routes_judge(&f->refused_ns,
                         &(struct routes_input){ .service = f->service,
                                                 .routes = routes,
+                                                .settle_ns = 10 * SW_NS_PER_S,
+                                                .only_others_changed = f->only_others_changed,
                                                 .unchanged_ns = seconds * SW_NS_PER_S,
                                                 .now_ns = f->now_ns },
                         &f->finding);
@@ -375,8 +414,18 @@ static void route_with_failed_requests_still_needs_the_other_checks(void **state
 {
     struct fixture *f = *state;
 
+    f->only_others_changed = true;
     assert_int_equal(judge_route(f, 9, "{'Cause':'requests'}"), FINDING_PENDING);
     assert_int_equal(judge_route(f, 10, "{'Cause':'requests','TLS':true}"), FINDING_PENDING);
+    assert_int_equal(judge_route(f, 10, "{'Cause':'requests'}"), FINDING_READY);
+}
+
+static void failing_requests_are_waited_for_except_beside_a_canary(void **state)
+{
+    struct fixture *f = *state;
+
+    assert_int_equal(judge_route(f, 60, "{'Cause':'requests'}"), FINDING_PENDING);
+    set(f, "UpdateStatus.AwaitsPromotion", "true");
     assert_int_equal(judge_route(f, 10, "{'Cause':'requests'}"), FINDING_READY);
 }
 
@@ -416,6 +465,7 @@ int main(void)
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         T(verdict_applies_only_to_its_version_of_the_service),
+        T(drain_fails_only_if_waiting_is_useless),
         T(new_task_must_last_for_the_monitoring_period),
         T(task_that_has_long_been_running_is_ready_at_once),
         T(earlier_crash_loop_needs_a_longer_run_and_is_no_failure),
@@ -434,6 +484,7 @@ int main(void)
         T(without_a_history_any_change_but_autoscaling_overtakes),
         T(route_needs_a_valid_certificate_and_time_for_the_probes),
         T(route_with_failed_requests_still_needs_the_other_checks),
+        T(failing_requests_are_waited_for_except_beside_a_canary),
         T(conflict_fails_only_if_it_lasts),
         cmocka_unit_test(lasting_reason_that_does_not_fit_the_terminal_is_printed_once_in_full),
     };

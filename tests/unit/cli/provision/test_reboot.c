@@ -334,9 +334,10 @@ static void what_worked_before_must_work_again(void **state)
     js_set_str(node('d'), "Status.BootID", "new");
     load(&c.https, "{'Nodes':[{'NodeID':'d','Ports':'unknown'}],'Proxies':[{'NodeID':'d','State':'"
                    "starting'}]}");
-    js_set_str(json_array_get(c.tasks, 0), "Status.State", "starting");
-    assert_says(serving('d'), REBOOT_PENDING, "task db is starting");
-    js_set_str(json_array_get(c.tasks, 0), "Status.State", "running");
+    assert_true(js_bool(before.slots, "db.1") && !js_bool(before.slots, "bad.1"));
+    strcpy(c.waiting, "service db: 0 of 1 tasks running");
+    assert_says(serving('d'), REBOOT_PENDING, "service db: 0 of 1");
+    c.waiting[0] = '\0';
     assert_says(serving('d'), REBOOT_PENDING, "its proxy");
     js_del(c.https, "Proxies");
     assert_says(serving('d'), REBOOT_PENDING, "ports 80 and 443");
@@ -347,7 +348,7 @@ static void what_worked_before_must_work_again(void **state)
     reboot_before_fini(&before);
     reboot_before_init(&before, &c, node('d'));
     assert_string_equal(before.boot_id, "d");
-    assert_says(serving('d'), REBOOT_PENDING, "task bad is ready");
+    assert_true(js_bool(before.slots, "bad.1"));
 }
 
 #define T(test) cmocka_unit_test_setup_teardown(test, setup, teardown)

@@ -289,6 +289,56 @@ static void verdict_has_the_version_and_a_task_that_failed_just_before_the_wait(
     assert_null(json_object_get(t.status, "FailedTask"));
 }
 
+static const char *drain_reason(const char *query)
+{
+    SW_CLEANUP(sw_free_ptr) char *target = sw_asprintf("/nodes/node1/verdict%s", query);
+
+    get(target);
+    return json_string_value(json_object_get(t.status, "Reason"));
+}
+
+static void drain_is_complete_when_the_replacements_run(void **state)
+{
+    const uint64_t node = add_node("node1", 1);
+    const uint64_t web = model_create(&f.m, VIEW_SERVICE, build_service("web", 1));
+    uint64_t task;
+
+    (void)state;
+    model_run(&f.m);
+    task = model_in_slot(&f.m, web, 1);
+    assert_string_equal(drain_reason(""), "its availability is not \"drain\"");
+    model_node_availability(&f.m, node, SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN);
+    assert_string_equal(drain_reason(""), "1 task left");
+    model_run(&f.m);
+    model_advance(&f.m, MODEL_S(600));
+    model_run(&f.m);
+    assert_non_null(strstr(drain_reason(""), "service web: 0 of 1 tasks running"));
+    model_delete(&f.m, task);
+    assert_non_null(strstr(drain_reason("?replicas=removed.1,web.1"), "service web: 0 of 1"));
+    assert_true(json_is_true(json_object_get(t.status, "Waiting")));
+    (void)add_node("node2", 0);
+    model_run(&f.m);
+    assert_string_equal(drain_reason("?replicas=web.1"), "drained");
+}
+
+static void replica_of_a_global_service_is_selected_by_its_node(void **state)
+{
+    const uint64_t nodes[] = { add_node("node1", 1), add_node("node2", 0) };
+    const uint64_t agent = model_create(&f.m, VIEW_SERVICE, build_global("agent"));
+
+    (void)state;
+    model_settle(&f.m);
+    model_report(&f.m, model_on_node(&f.m, agent, nodes[0]), TASK_STATE(RUNNING));
+    for (size_t i = 0; i < 2; i++) {
+        SW_CLEANUP(sw_free_ptr)
+        char *target = sw_asprintf("/services/agent/verdict?replicas=agent.%s",
+                                   view_object(f.m.view, nodes[i])->id);
+
+        get(target);
+        assert_int_equal(json_is_true(json_object_get(t.status, "Waiting")), i == 1);
+    }
+}
+
 static void services_with_a_local_volume_and_no_lost_volume_setting_are_counted(void **state)
 {
     static const char *const labels[][2] = { { "team", "shop" },
@@ -492,6 +542,8 @@ int main(void)
         TEST(replica_that_has_completed_for_good_is_as_specified),
         TEST(completed_replica_without_further_attempts_is_as_specified),
         TEST(verdict_has_the_version_and_a_task_that_failed_just_before_the_wait),
+        TEST(drain_is_complete_when_the_replacements_run),
+        TEST(replica_of_a_global_service_is_selected_by_its_node),
         TEST(services_with_a_local_volume_and_no_lost_volume_setting_are_counted),
         TEST(many_tasks_are_counted_over_several_turns),
         TEST(each_volume_is_listed_with_what_protects_it),

@@ -27,7 +27,9 @@ static int setup(void **state)
 
     f->out = tmpfile();
     progress_init(&f->progress, f->out, false);
-    f->nodes = json_loads("{\"n1\":true,\"n2\":true}", 0, NULL);
+    f->nodes = json_object();
+    js_set_str(f->nodes, "n1.Status.State", "ready");
+    js_set_str(f->nodes, "n2.Status.State", "ready");
     *state = f;
     return 0;
 }
@@ -231,11 +233,8 @@ static void a_service_without_a_count_is_refused(void **state)
 
 static bool has_finally_failed(struct fixture *f, const char *tasks)
 {
-    json_auto_t *list = json_loads(tasks, 0, NULL);
-    struct converge_input in = { f->service, list, f->nodes, false, false };
-
-    assert_non_null(list);
-    return converge_final_failure(&in) != NULL;
+    (void)step(f, tasks, NULL);
+    return f->converge.not_restarted != NULL;
 }
 
 #define FAILED_TASK TASK(0, "n1", "shutdown", "failed")
