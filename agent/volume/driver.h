@@ -30,6 +30,12 @@ struct volume {
     char *name;
 };
 
+/* What a replicated volume stores about the last replacement of its files. */
+struct volume_marker {
+    char id[65], kept[96]; /* as in struct volume_replacement; "" or "-": none */
+    bool incomplete;       /* it has no files until a replacement succeeds */
+};
+
 /* The pointers are borrowed from the volume. */
 struct volume_info {
     const char *driver; /* as the API shows it; for a plugin, its name */
@@ -38,6 +44,7 @@ struct volume_info {
     /* The directory to watch for free space. NULL if the files are on a device or a file server that
      * only containers mount, or if the driver watches them itself. */
     const char *host_directory;
+    const struct volume_marker *marker; /* or NULL; it may be out of date while is_busy() */
     uint64_t mount_id;      /* changes whenever the driver mounts the volume's file system again */
     bool anonymous;         /* its name was generated */
     bool missing;           /* its directory has vanished */
@@ -58,12 +65,15 @@ struct volume_wish {
     bool requested; /* by "volume create", not for a mount */
 };
 
-/* Both directories must stay until done() is called. */
+/* The directories must stay until done() is called. */
 struct volume_replacement {
-    const char *from; /* the directory with the new files, which are copied */
-    const char
-        *keep;    /* an empty directory that first gets a synced copy of the old ones; or NULL */
-    bool discard; /* the volume may have files */
+    const char *from; /* the directory with the new files, which are copied; NULL ends a @hold */
+    const char *id;   /* of the restore; NULL for an import */
+    /* Present files are first copied into this staged local volume, which is then renamed; or NULL. */
+    const char *keep, *keep_as;
+    const char *kept; /* identifies that volume in the marker: letters, digits and "_.@-" */
+    bool discard;     /* an import may delete present files */
+    bool hold;        /* it stays incomplete, because other volumes must be restored first */
     volume_done *done;
     void *arg;
 };
@@ -100,7 +110,8 @@ struct volume_driver {
 
     /** files() - see volume_files(). NULL if the node does not store the files. */
     int (*files)(const struct volume *v, const char **path, struct sw_err *err);
-    /** replace_files() - copy new files into the volume, atomically and durably. No container gets the
+    /** replace_files() - copy new files into the volume, durably. After a failure, it has all the old
+     * files, has all the new ones, or is incomplete. No container gets the
      * volume meanwhile, and the caller stops those that have it. @r is copied. NULL if a rename
      * replaces the files (staging.h). Return: 0, and r->done will be called; as files(); -EAGAIN. */
     int (*replace_files)(const struct volume *v, const struct volume_replacement *r,

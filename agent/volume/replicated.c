@@ -15,6 +15,7 @@
 struct replica_user {
     struct sw_list link; /* volumes.replica_users */
     char *name, *owner;
+    bool found_incomplete;
     struct volume_request *request; /* NULL once it has the volume */
     struct sw_timer deadline;
 };
@@ -27,6 +28,11 @@ static struct volume_replica *replica_of(const struct volume *v)
 static struct volume_replica *find(const struct volumes *all, const char *name)
 {
     return replica_of(volume_get(all, &volume_driver_replicated, name));
+}
+
+static bool is_incomplete(const struct volume_replica *v)
+{
+    return v->marker != NULL && v->marker->incomplete;
 }
 
 bool volume_replica_supersedes_local(const struct volume *v)
@@ -85,12 +91,19 @@ static void user_free(struct replica_user *u, int code, const char *reason)
 
 static void on_deadline(void *arg)
 {
-    user_free(arg, SW_E_DEADLINE, "was not mounted in time; see \"swarm volume ls --all-nodes\"");
+    struct replica_user *u = arg;
+
+    user_free(u, SW_E_DEADLINE,
+              u->found_incomplete ? VOLUME_INCOMPLETE
+                                  : "was not mounted in time; see \"swarm volume ls --all-nodes\"");
 }
 
 static void grant_if_usable(struct replica_user *u, const struct volume_replica *v)
 {
     if (u->request == NULL || v == NULL || strcmp(u->name, v->base.name) != 0 || !v->is_usable(v))
+        return;
+    u->found_incomplete = is_incomplete(v);
+    if (u->found_incomplete)
         return;
     sw_timer_stop(&u->deadline);
     volume_request_end_part(sw_steal(u->request), NULL);
@@ -154,6 +167,7 @@ static struct volume_info describe(const struct volume *base)
     return (struct volume_info){ .driver = base->driver->name,
                                  .labels = v->labels,
                                  .n_labels = v->n_labels,
+                                 .marker = v->marker,
                                  .mount_id = v->mount_id,
                                  .standby = !v->primary,
                                  .unmount_due = v->unmount_due || !v->primary,
@@ -216,6 +230,8 @@ static int files(const struct volume *v, const char **path, struct sw_err *err)
 {
     if (volume_replica_check_usable(replica_of(v), err) < 0)
         return err->code;
+    if (is_incomplete(replica_of(v)))
+        return sw_err_set(err, SW_E_CONFLICT, "volume %s " VOLUME_INCOMPLETE, v->name);
     *path = replica_of(v)->path;
     return 0;
 }

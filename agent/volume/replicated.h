@@ -6,6 +6,10 @@
 
 #include "agent/volume/volume.h"
 
+#define VOLUME_INCOMPLETE                                                                          \
+    "has no files until a restore or an import finishes; if \"swarm volume restores\" shows none " \
+    "in progress, repeat it"
+
 struct volume_replica {
     struct volume base;
     const char *path; /* of its files, which exist only while it is mounted */
@@ -13,7 +17,8 @@ struct volume_replica {
     Swarm__V1__Label *const *labels;
     size_t n_labels;
     uint64_t size_bytes;
-    uint64_t mount_id; /* random; changes whenever it is mounted */
+    uint64_t mount_id;                  /* random; changes whenever it is mounted */
+    const struct volume_marker *marker; /* or NULL */
     bool primary;
     bool unmount_due; /* as in struct volume_info */
     bool converting;  /* from or to the local volume of the same name */

@@ -7,6 +7,7 @@
  *   2. Exchange the files of KEPT and of the volume, or only one path in them.
  *
  * Step 1 does everything that needs disk space, and comes first for all the volumes. */
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h> /* renameat2(2) */
@@ -27,8 +28,9 @@
 #define NOTE           "restored" /* "ID KEPT" of the last restore */
 #define NOTE_MAX_BYTES 512
 #define KEPT_NAME_MAX  160 /* characters of the volume's name, before the suffix */
+#define KEPT_INFIX     ".replaced-"
 
-/* The loop must not access a file system that may freeze, so the note is then next to the volumes. */
+/* Earlier versions wrote a note for a replicated volume too, next to the volumes. It now has a marker. */
 static char *note_path(const struct volumes *all, const char *name)
 {
     const struct volume *v = volume_find(all, name, VOLUME_FOR_FILES);
@@ -39,13 +41,35 @@ static char *note_path(const struct volumes *all, const char *name)
                                              : sw_asprintf("%s/%s/" NOTE, all->dir, name);
 }
 
+static const struct volume_marker *marker_of(const struct volume *v)
+{
+    return v != NULL ? v->driver->describe(v).marker : NULL;
+}
+
+/* The marker has "DATE-TIME@HOSTNAME". */
+char *volume_kept_by_copy(const struct volumes *all, const struct volume *v)
+{
+    const char *kept = marker_of(v)->kept, *at = strchr(kept, '@');
+    SW_CLEANUP(sw_free_ptr) char *name = NULL;
+
+    if (at == NULL)
+        return sw_strdup("");
+    name = sw_asprintf("%.*s" KEPT_INFIX "%.*s", KEPT_NAME_MAX, v->name, (int)(at - kept), kept);
+    return local_volume_find(all, name) != NULL ? sw_steal(name)
+                                                : sw_asprintf("%s/%s", at + 1, name);
+}
+
 char *volume_restored_by(const struct volumes *all, const char *name, const char *id)
 {
+    const struct volume *by_copy = volume_replaced_by_copy(all, name);
+    const struct volume_marker *marker = marker_of(by_copy);
     SW_CLEANUP(sw_free_ptr) char *path = note_path(all, name);
     SW_CLEANUP(sw_buf_fini) struct sw_buf note = SW_BUF_INIT;
     const size_t len = strlen(id);
     struct sw_err ignored;
 
+    if (marker != NULL && strcmp(marker->id, id) == 0)
+        return marker->incomplete ? NULL : volume_kept_by_copy(all, by_copy);
     if (path == NULL || sw_file_read(path, NOTE_MAX_BYTES, &note, &ignored) != 0 ||
         note.len <= len || memcmp(note.data, id, len) != 0 || note.data[len] != ' ')
         return NULL;
@@ -62,32 +86,29 @@ static char *unused_kept_name(struct volumes *all, const char *name)
         struct tm tm;
 
         (void)strftime(when, sizeof(when), "%Y%m%d-%H%M%S", gmtime_r(&at, &tm));
-        kept = sw_asprintf("%.*s.replaced-%s", KEPT_NAME_MAX, name, when);
+        kept = sw_asprintf("%.*s" KEPT_INFIX "%s", KEPT_NAME_MAX, name, when);
         if (volume_refresh(all, kept) == NULL)
             return sw_steal(kept);
     }
 }
 
-/* Return: the empty volume, borrowed; NULL with @err set. */
-static const struct local_volume *create_kept(const struct volume_staging *s, struct sw_err *err)
+static struct volume_wish kept_wish(const char *name)
 {
-    SW_CLEANUP(sw_free_ptr) char *name = unused_kept_name(s->all, s->name);
-    SW_CLEANUP(pb_free_ptr)
-    Swarm__V1__VolumeRecord *record = pb_new(&swarm__v1__volume_record__descriptor);
-    struct volume_wish wish = { .name = name };
-    const struct local_volume *kept;
+    static char key[] = SW_LABEL_BACKUP, value[] = "off";
+    static Swarm__V1__Label label = { PROTOBUF_C_MESSAGE_INIT(&swarm__v1__label__descriptor), key,
+                                      value };
+    static Swarm__V1__Label *const labels[] = { &label };
 
-    volume_add_label(&record->n_labels, &record->labels, SW_LABEL_BACKUP, "off");
-    wish.labels = record->labels;
-    wish.n_labels = record->n_labels;
-    return local_volume_create(s->all, &wish, &kept, err) < 0 ? NULL : kept;
+    return (struct volume_wish){ .name = name, .labels = labels, .n_labels = 1 };
 }
 
 static int move_to_kept(struct volume_staging *s, struct sw_err *err)
 {
-    const struct local_volume *kept = create_kept(s, err);
+    SW_CLEANUP(sw_free_ptr) char *name = unused_kept_name(s->all, s->name);
+    const struct volume_wish wish = kept_wish(name);
+    const struct local_volume *kept;
 
-    if (kept == NULL)
+    if (local_volume_create(s->all, &wish, &kept, err) < 0)
         return err->code;
     s->kept = sw_strdup(kept->base.name);
     if (!s->on_own_disk)
@@ -212,41 +233,6 @@ int volumes_restore(const struct volume_restore *list, size_t n, const char *id,
 
 /* ---- volumes whose files are copied ---------------------------------------------------------- */
 
-struct copy_restore {
-    struct volume_staging *staging;
-    char *id, *kept;
-    volume_done *done;
-    void *arg;
-};
-
-static void copy_restore_free(struct copy_restore *r)
-{
-    sw_free(r->id);
-    sw_free(r->kept);
-    sw_free(r);
-}
-
-static void on_files_replaced(void *arg, const struct sw_err *failed)
-{
-    struct copy_restore *r = arg;
-    struct volumes *all = r->staging->all;
-    SW_CLEANUP(sw_free_ptr) char *path = failed == NULL ? note_path(all, r->staging->name) : NULL;
-    SW_CLEANUP(sw_buf_fini) struct sw_buf note = SW_BUF_INIT;
-    struct sw_err err;
-
-    sw_buf_printf(&note, "%s %s", r->id, r->kept);
-    if (path != NULL && volume_write_file(path, &note, &err) == 0) {
-        sw_syncer_add(all->o.syncer, path);
-        sw_syncer_add(all->o.syncer, all->dir);
-    }
-    if (failed != NULL)
-        (void)sw_err_set(&err, SW_E_CONFLICT,
-                         "volume %s: %s; if it still has its former files, remove volume %s",
-                         r->staging->name, failed->msg, r->kept);
-    r->done(r->arg, failed != NULL ? &err : NULL);
-    copy_restore_free(r);
-}
-
 const struct volume *volume_replaced_by_copy(const struct volumes *all, const char *name)
 {
     const struct volume *v = volume_find(all, name, VOLUME_FOR_FILES);
@@ -254,58 +240,81 @@ const struct volume *volume_replaced_by_copy(const struct volumes *all, const ch
     return v != NULL && v->driver->replace_files != NULL ? v : NULL;
 }
 
+bool volume_is_incomplete(const struct volume *v)
+{
+    return marker_of(v) != NULL && marker_of(v)->incomplete && !v->driver->is_busy(v);
+}
+
+int volume_bytes_to_keep(const struct volume *v, uint64_t *bytes, struct sw_err *err)
+{
+    struct statvfs fs = { 0 }; /* ext4 answers from memory */
+    const char *path;
+
+    if (!volume_is_incomplete(v)) {
+        if (volume_files(v, &path, err) < 0)
+            return err->code;
+        if (statvfs(path, &fs) < 0)
+            return sw_err_errno(err, errno, "statvfs '%s'", path);
+    }
+    *bytes = (fs.f_blocks - fs.f_bfree) * fs.f_frsize;
+    return 0;
+}
+
 int volume_check_restore_by_copy(const struct volumes *all, const struct volume *v,
                                  struct sw_err *err)
 {
     const struct local_copy_room room = local_copy_room(all->dir);
-    struct statvfs fs; /* ext4 answers from memory */
-    const char *path;
+    uint64_t bytes = 0;
 
-    if (volume_files(v, &path, err) < 0)
+    if (volume_bytes_to_keep(v, &bytes, err) < 0)
         return err->code;
-    if (statvfs(path, &fs) == 0 &&
-        (fs.f_blocks - fs.f_bfree) * fs.f_frsize + room.reserve_bytes / 2 > room.available_bytes)
+    if (bytes > 0 && bytes + room.reserve_bytes / 2 > room.available_bytes)
         return sw_err_set(err, SW_E_CONFLICT,
                           "the node has no room to keep the present files of volume %s", v->name);
     return 0;
 }
 
-int volume_restore_by_copy(const struct volume *v, struct volume_staging *s, const char *id,
-                           volume_done *done, void *arg, struct sw_err *err)
-{
-    struct volume_replacement files = { .from = s->data,
-                                        .discard = true,
-                                        .done = on_files_replaced };
-    const struct local_volume *kept =
-        volume_check_restore_by_copy(s->all, v, err) < 0 ? NULL : create_kept(s, err);
-    struct copy_restore *r;
-    struct sw_err ignored;
+struct copy_restore {
+    struct volume_staging *kept;
+    volume_done *done;
+    void *arg;
+};
 
-    if (kept == NULL)
-        return err->code;
-    files.keep = kept->path;
-    files.arg = r = sw_malloc(sizeof(*r));
-    *r = (struct copy_restore){ s, sw_strdup(id), sw_strdup(kept->base.name), done, arg };
-    if (v->driver->replace_files(v, &files, err) == 0)
-        return 0;
-    (void)local_volume_remove(s->all, r->kept, true, &ignored);
-    copy_restore_free(r);
-    return err->code;
+static void on_files_replaced(void *arg, const struct sw_err *failed)
+{
+    SW_CLEANUP(sw_free_ptr) struct copy_restore *r = arg;
+
+    (void)volume_refresh(r->kept->all, r->kept->name);
+    volume_staging_free(r->kept);
+    r->done(r->arg, failed);
 }
 
-int volume_undo_restore_by_copy(const struct volumes *all, const struct volume *v, const char *id,
-                                volume_done *done, void *arg, struct sw_err *err)
+int volume_restore_by_copy(struct volumes *all, const struct volume *v, const char *hostname,
+                           struct volume_replacement files, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *name = volume_restored_by(all, v->name, id);
-    SW_CLEANUP(sw_free_ptr) char *note = note_path(all, v->name);
-    const struct local_volume *kept = name != NULL ? local_volume_find(all, name) : NULL;
-    struct volume_replacement files = { .discard = true, .done = done, .arg = arg };
+    SW_CLEANUP(sw_free_ptr) char *name = unused_kept_name(all, v->name);
+    SW_CLEANUP(sw_free_ptr)
+    char *kept = sw_asprintf("%s@%s", strrchr(name, '.') + strlen(KEPT_INFIX), hostname);
+    SW_CLEANUP(sw_free_ptr) struct copy_restore *r = sw_malloc(sizeof(*r));
+    const struct volume_wish wish = kept_wish(name);
 
-    if (name != NULL && sw_file_remove(note, err) < 0)
+    *r = (struct copy_restore){ .done = files.done, .arg = files.arg };
+    if (volume_check_restore_by_copy(all, v, err) < 0 ||
+        volume_staging_new_converted(&r->kept, all, &wish, err) < 0)
         return err->code;
-    if (kept == NULL)
-        return sw_err_set(err, SW_E_NOT_FOUND, "its former files were removed");
-    sw_syncer_add(all->o.syncer, all->dir);
-    files.from = kept->path;
-    return v->driver->replace_files(v, &files, err);
+    for (char *c = kept; *c != '\0'; c++) {
+        if (!isalnum((unsigned char)*c) && strchr("_.@-", *c) == NULL)
+            *c = '_';
+    }
+    files.keep = r->kept->dir;
+    files.keep_as = r->kept->target_dir;
+    files.kept = kept;
+    files.done = on_files_replaced;
+    files.arg = r;
+    if (v->driver->replace_files(v, &files, err) < 0) {
+        volume_staging_free(r->kept);
+        return err->code;
+    }
+    r = NULL;
+    return 0;
 }

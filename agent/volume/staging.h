@@ -26,8 +26,8 @@ int volume_staging_new(struct volume_staging **out, struct volumes *all, const c
 /** volume_check_replaceable() - the checks of volume_staging_new() with @replace, and no change. */
 int volume_check_replaceable(struct volumes *all, const char *name, struct sw_err *err);
 
-/** volume_staging_new_converted() - like volume_staging_new(), for the new local volume @w (borrowed), which is to replace the
- * replicated one of that name. Return: 0; SW_E_INVALID; SW_E_CONFLICT if it exists; -errno. */
+/** volume_staging_new_converted() - like volume_staging_new(), for the new local volume @w (borrowed), which gets the
+ * files of a replicated one and may have its name. Return: 0; SW_E_INVALID; SW_E_CONFLICT if it exists; -errno. */
 int volume_staging_new_converted(struct volume_staging **out, struct volumes *all,
                                  const struct volume_wish *w, struct sw_err *err);
 
@@ -86,17 +86,20 @@ const struct volume *volume_replaced_by_copy(const struct volumes *all, const ch
 /** volume_check_restore_by_copy() - Return: 0 if @v is usable, and the node has room for a copy of its files. */
 int volume_check_restore_by_copy(const struct volumes *all, const struct volume *v,
                                  struct sw_err *err);
-/** volume_restore_by_copy() - volumes_restore() for such a volume @v. @s is
- * borrowed until @done, which is called once and later, with NULL on success. Return: 0; < 0 without @done. */
-int volume_restore_by_copy(const struct volume *v, struct volume_staging *s, const char *id,
-                           volume_done *done, void *arg, struct sw_err *err);
-/** volume_undo_restore_by_copy() - give @v the files back that the restore @id has kept. The volume that has
- * them stays. volume_restored_by() returns NULL from now on, also after a failure. @done and the result are as above. */
-int volume_undo_restore_by_copy(const struct volumes *all, const struct volume *v, const char *id,
-                                volume_done *done, void *arg, struct sw_err *err);
+/** volume_is_incomplete() - whether such a volume @v, which may be NULL, has no files and can take new ones now. */
+bool volume_is_incomplete(const struct volume *v);
+/** volume_bytes_to_keep() - get the size of that copy. Return: 0; as volume_files(); -errno. */
+int volume_bytes_to_keep(const struct volume *v, uint64_t *bytes, struct sw_err *err);
+/** volume_restore_by_copy() - replace_files(), with the present files kept as by volumes_restore(). @hostname: of
+ * this node. Return: 0; < 0 without files.done(). */
+int volume_restore_by_copy(struct volumes *all, const struct volume *v, const char *hostname,
+                           struct volume_replacement files, struct sw_err *err);
+/** volume_kept_by_copy() - the volume with the files that @v had before its last restore, even an incomplete one.
+ * Return: its name; "HOSTNAME/NAME" unless this node has it; "" if there is none. Release with sw_free(). */
+char *volume_kept_by_copy(const struct volumes *all, const struct volume *v);
 
 /** volume_restored_by() - Return: NULL unless the last volumes_restore() of the volume @name had this @id.
- * Otherwise the name of the volume with the former files, or ""; release with sw_free(). */
+ * Otherwise the volume with the former files, as above; release with sw_free(). */
 char *volume_restored_by(const struct volumes *all, const char *name, const char *id);
 
 #endif

@@ -7,8 +7,12 @@
  * The caller chooses the ID of a restore. Each volume notes the ID of its last restore, so a commit that is
  * repeated after a lost reply does not undo what has been written since.
  *
- * Replicated volumes are replaced one after the other. If the commit then fails, they get their former files
- * back before the users start, so that the users never see a partly restored group. */
+ * A commit goes through the replicated volumes twice, one after the other:
+ *
+ *   COPYING --all copied, and the local volumes exchanged--> COMPLETING
+ *      '--error--> ROLLING_BACK
+ *
+ * Those of a group stay incomplete in between, so that after a crash no container gets a partly restored group. */
 #include <assert.h>
 #include <string.h>
 
@@ -26,8 +30,8 @@
 #define ID_CHARS "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 #define ID_MAX   64
 
-#define ROLLBACK_WAIT_MS 100
-#define ROLLBACK_WAITS   300
+#define BUSY_WAIT_MS 100
+#define BUSY_WAITS   300
 
 struct staged {
     struct sw_list link;
@@ -35,13 +39,15 @@ struct staged {
     struct volume_staging *staging;
     Swarm__V1__VolumeRecord *record; /* the labels, from the commit */
     char *path;                      /* the only one to restore, from the commit; or NULL */
+    bool replicated, had_files;      /* when the commit began */
 };
 
-struct rollback {
-    struct sw_err cause;
+struct pass {
+    enum { COPYING, COMPLETING, ROLLING_BACK } kind;
     size_t next;    /* index into restore.names */
     unsigned waits; /* for that volume */
-    bool failed;    /* a volume may still have the files of the backup */
+    bool running;   /* its replacement, which cannot be interrupted */
+    struct sw_err error;
 };
 
 struct restore {
@@ -56,12 +62,11 @@ struct restore {
     struct http_request *req; /* NULL: none */
     struct sw_strs names;
     struct stop_users *users;
-    struct staged *copying; /* into a replicated volume, which cannot be interrupted; or NULL */
-    struct rollback rollback;
-    struct sw_timer rollback_wait;
+    struct pass pass;
+    struct sw_timer busy_wait;
 };
 
-static void continue_rollback(void *arg);
+static void continue_commit(void *arg);
 
 static struct restore *find_restore(const struct node_backup *b, const char *id)
 {
@@ -114,11 +119,11 @@ static void restore_free(void *arg)
 {
     struct restore *r = arg;
 
-    assert(r->copying == NULL);
+    assert(!r->pass.running);
     end_commit(r);
     sw_list_each_safe(l, &r->staged) staged_free(sw_list_entry(l, struct staged, link));
     sw_timer_fini(&r->idle);
-    sw_timer_fini(&r->rollback_wait);
+    sw_timer_fini(&r->busy_wait);
     sw_list_del(&r->link);
     sw_free(r->id);
     sw_free(r);
@@ -155,7 +160,7 @@ static struct restore *open_restore(struct node_backup *b, const char *id)
         r->id = sw_strdup(id);
         sw_list_init(&r->staged);
         sw_timer_init(&r->idle, b->a->loop, on_idle, r);
-        sw_timer_init(&r->rollback_wait, b->a->loop, continue_rollback, r);
+        sw_timer_init(&r->busy_wait, b->a->loop, continue_commit, r);
         sw_list_push_back(&b->restores, &r->link);
     }
     if (r->req == NULL)
@@ -299,116 +304,156 @@ static void fail_commit(struct restore *r, const struct sw_err *err)
     end_commit(r);
 }
 
-/* ---- the rollback of a failed commit ---- */
-
-static void end_volume_rollback(struct restore *r, const struct sw_err *failed)
-{
-    if (failed != NULL)
-        log_warn("volume not rolled back volume=%s restore=%s: %s", r->names.v[r->rollback.next],
-                 r->id, failed->msg);
-    r->rollback.failed |= failed != NULL;
-    r->rollback.next++;
-    r->rollback.waits = 0;
-}
-
-static void on_rolled_back(void *arg, const struct sw_err *failed)
-{
-    end_volume_rollback(arg, failed);
-    continue_rollback(arg);
-}
-
-/* Return: true if the rollback continues later. */
-static bool roll_back_volume(struct restore *r, const char *name)
-{
-    const struct volumes *all = r->b->a->volumes;
-    SW_CLEANUP(sw_free_ptr) char *kept = volume_restored_by(all, name, r->id);
-    const struct volume *by_copy = volume_replaced_by_copy(all, name);
-    struct sw_err err;
-
-    if (kept == NULL) {
-        end_volume_rollback(r, NULL);
-        return false;
-    }
-    /* After a replacement, a replicated volume is busy until agent/storage/replication has polled it. */
-    if (by_copy != NULL && by_copy->driver->is_busy(by_copy) &&
-        r->rollback.waits++ < ROLLBACK_WAITS) {
-        sw_timer_start(&r->rollback_wait, ROLLBACK_WAIT_MS);
-        return true;
-    }
-    if (by_copy == NULL)
-        (void)sw_err_set(&err, SW_E_UNSUPPORTED, "it is a local volume");
-    else if (volume_undo_restore_by_copy(all, by_copy, r->id, on_rolled_back, r, &err) == 0)
-        return true;
-    end_volume_rollback(r, &err);
-    return false;
-}
-
-static void continue_rollback(void *arg)
-{
-    struct restore *r = arg;
-
-    while (r->rollback.next < r->names.n) {
-        if (roll_back_volume(r, r->names.v[r->rollback.next]))
-            return;
-    }
-    if (r->rollback.failed)
-        (void)sw_err_wrap(&r->rollback.cause,
-                          "only some of the volumes were restored, so repeat the restore");
-    fail_commit(r, &r->rollback.cause);
-}
-
 /* ---- replacing the files ---- */
 
-static void continue_commit(void *arg, const struct sw_err *failed);
+static size_t count_restored(const struct restore *r)
+{
+    size_t n = 0;
 
-/* Replicated volumes come first, one after the other, because they are more likely to fail. */
-static int replace_next(struct restore *r, struct sw_err *err)
+    for (size_t i = 0; i < r->names.n; i++) {
+        SW_CLEANUP(sw_free_ptr)
+        char *kept = volume_restored_by(r->b->a->volumes, r->names.v[i], r->id);
+
+        n += kept != NULL;
+    }
+    return n;
+}
+
+static void end_volume(struct restore *r, const struct sw_err *failed)
+{
+    struct pass *p = &r->pass;
+    const char *name = r->names.v[p->next++];
+
+    p->waits = 0;
+    p->running = false;
+    if (failed == NULL)
+        return;
+    if (p->kind == ROLLING_BACK) {
+        log_warn("volume not rolled back volume=%s restore=%s: %s", name, r->id, failed->msg);
+        return;
+    }
+    if (p->kind == COPYING)
+        *p = (struct pass){ .kind = ROLLING_BACK };
+    /* The leader repeats the restore only after the first of these codes. */
+    (void)sw_err_set(&p->error, failed->code == SW_E_UNAVAILABLE ? SW_E_UNAVAILABLE : SW_E_CONFLICT,
+                     "volume %s: %s", name, failed->msg);
+}
+
+static void on_replaced(void *arg, const struct sw_err *failed)
+{
+    end_volume(arg, failed);
+    continue_commit(arg);
+}
+
+/* Return: VOLUME_PENDING if the commit continues later; 0 if this pass has nothing to do for @s; < 0. */
+static int start_volume(struct restore *r, const struct staged *s, struct sw_err *err)
+{
+    struct volumes *all = r->b->a->volumes;
+    const struct volume *v = volume_replaced_by_copy(all, s->name);
+    struct volume_replacement files = { .done = on_replaced, .arg = r };
+    const bool is_group = r->names.n > 1;
+
+    if (!s->replicated || (r->pass.kind == COMPLETING && !is_group))
+        return 0;
+    /* After a replacement, a volume is busy until agent/storage/replication has polled it. */
+    if (v == NULL || v->driver->is_busy(v)) {
+        if (v == NULL || r->pass.waits++ == BUSY_WAITS)
+            return sw_err_set(err, SW_E_UNAVAILABLE, "it is frozen, busy or not mounted");
+        sw_timer_start(&r->busy_wait, BUSY_WAIT_MS);
+        return VOLUME_PENDING;
+    }
+    if (r->pass.kind == COPYING) {
+        files.from = volume_staging_path(s->staging);
+        files.id = r->id;
+        files.hold = is_group;
+    } else if (r->pass.kind == ROLLING_BACK) {
+        SW_CLEANUP(sw_free_ptr) char *name = volume_kept_by_copy(all, v);
+        const struct local_volume *kept = local_volume_find(all, name);
+
+        /* The former files do not match a volume that this or an earlier commit has restored. */
+        if (!volume_is_incomplete(v) || !s->had_files || count_restored(r) > 0 || kept == NULL)
+            return 0;
+        files.from = kept->path;
+    }
+    if ((r->pass.kind == COPYING ? volume_restore_by_copy(all, v, r->b->a->hostname, files, err)
+                                 : v->driver->replace_files(v, &files, err)) < 0)
+        return err->code;
+    r->pass.running = true;
+    return VOLUME_PENDING;
+}
+
+static int replace_local(const struct restore *r, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr)
     struct volume_restore *local = sw_calloc(r->names.n + 1, sizeof(*local));
     size_t n_local = 0;
 
     for (size_t i = 0; i < r->names.n; i++) {
-        const struct volume *by_copy = volume_replaced_by_copy(r->b->a->volumes, r->names.v[i]);
-        struct staged *s = find_staged(r, r->names.v[i]);
+        const struct staged *s = find_staged(r, r->names.v[i]);
 
-        if (s == NULL)
-            continue;
-        if (by_copy == NULL) {
+        if (!s->replicated)
             local[n_local++] = (struct volume_restore){ s->staging, s->record, s->path };
-            continue;
-        }
-        if (volume_restore_by_copy(by_copy, s->staging, r->id, continue_commit, r, err) < 0)
-            return err->code;
-        r->copying = s;
-        return 0;
     }
     return volumes_restore(local, n_local, r->id, err);
 }
 
-/* Called when the users have stopped, and after each replicated volume. */
-static void continue_commit(void *arg, const struct sw_err *failed)
+static void finish_commit(struct restore *r)
 {
-    struct restore *r = arg;
-    struct sw_err err;
+    struct sw_err *err = &r->pass.error;
+    const size_t n_restored = count_restored(r);
+    const bool failed = err->code != 0 && n_restored < r->names.n;
 
-    staged_free(sw_steal(r->copying));
-    if (failed == NULL && replace_next(r, &err) < 0)
-        failed = &err;
-    if (r->copying != NULL)
-        return;
     for (size_t i = 0; i < r->names.n; i++) {
-        if (failed == NULL)
+        const struct volume *v = volume_replaced_by_copy(r->b->a->volumes, r->names.v[i]);
+
+        if (!failed) {
             log_info("volume restored volume=%s restore=%s", r->names.v[i], r->id);
+        } else if (v != NULL && v->driver->describe(v).marker->incomplete) {
+            SW_CLEANUP(sw_free_ptr) char *kept = volume_kept_by_copy(r->b->a->volumes, v);
+
+            (void)sw_err_wrap(err, "%s has no files until the restore is repeated%s%s", v->name,
+                              *kept != '\0' ? ", and its former ones are in volume " : "", kept);
+        }
         staged_free(find_staged(r, r->names.v[i]));
     }
-    if (failed != NULL) {
-        r->rollback = (struct rollback){ .cause = *failed };
-        continue_rollback(r);
-        return;
-    }
-    reply_committed(sw_steal(r->req), r->b);
+    if (failed && n_restored > 0)
+        (void)sw_err_wrap(err, "only some of the volumes were restored, so repeat the restore");
+    if (failed)
+        http_reply_err(sw_steal(r->req), err);
+    else
+        reply_committed(sw_steal(r->req), r->b);
     end_commit(r);
+}
+
+static void continue_commit(void *arg)
+{
+    struct restore *r = arg;
+    struct pass *p = &r->pass;
+    struct sw_err err;
+
+    while (p->next < r->names.n || p->kind == COPYING) {
+        if (p->next < r->names.n) {
+            const int result = start_volume(r, find_staged(r, r->names.v[p->next]), &err);
+
+            if (result == VOLUME_PENDING)
+                return;
+            end_volume(r, result < 0 ? &err : NULL);
+        } else if (replace_local(r, &err) < 0) {
+            *p = (struct pass){ .kind = ROLLING_BACK, .error = err };
+        } else {
+            *p = (struct pass){ .kind = COMPLETING };
+        }
+    }
+    finish_commit(r);
+}
+
+static void on_users_stopped(void *arg, const struct sw_err *failed)
+{
+    struct restore *r = arg;
+
+    r->pass = failed != NULL ? (struct pass){ .kind = ROLLING_BACK, .error = *failed }
+                             : (struct pass){ .kind = COPYING };
+    continue_commit(r);
 }
 
 static int read_labels(struct staged *s, json_t *labels, struct sw_err *err)
@@ -468,6 +513,8 @@ static int add_to_commit(struct restore *r, const json_t *wanted, struct sw_err 
         return err->code;
     sw_strs_add(&r->names, name);
     by_copy = volume_replaced_by_copy(r->b->a->volumes, name);
+    s->replicated = by_copy != NULL;
+    s->had_files = !volume_is_incomplete(by_copy);
     return by_copy != NULL ? volume_check_restore_by_copy(r->b->a->volumes, by_copy, err) : 0;
 }
 
@@ -513,5 +560,5 @@ void backup_on_restore_commit(struct http_request *req, void *arg)
         return;
     }
     assert_all_files_are_staged(r);
-    r->users = stop_users_new(b->a, &r->names, continue_commit, r);
+    r->users = stop_users_new(b->a, &r->names, on_users_stopped, r);
 }

@@ -10,7 +10,6 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <poll.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "agent/api/backup/stop_users.h"
@@ -140,9 +139,13 @@ static void interrupt(struct room *r)
 /* The transfer would make these checks only after the discard. */
 static int check_volume(const struct room *r, const char *name, struct sw_err *err)
 {
-    return volume_check_importable(r->b->a, name, err) < 0
-               ? err->code
-               : volume_check_replaceable(r->b->a->volumes, name, err);
+    const struct volume *by_copy = volume_replaced_by_copy(r->b->a->volumes, name);
+
+    if (volume_check_importable(r->b->a, name, err) == 0)
+        return volume_check_replaceable(r->b->a->volumes, name, err);
+    if (by_copy != NULL && by_copy->driver->describe(by_copy).standby)
+        err->code = SW_E_UNAVAILABLE; /* the leader knows of a failover before this node does */
+    return err->code;
 }
 
 void room_free(struct room *r)
@@ -360,25 +363,14 @@ static void on_measured(void *arg, void *data, const struct sw_err *failed)
         discard(r, data);
 }
 
-/* The old and the new files are both in a replicated volume for a moment, and a copy of the old ones is kept. */
-static int add_replicated(struct disk *d, const struct volume *v, uint64_t bytes,
-                          struct sw_err *err)
+/* The files of a replicated volume are kept outside it. */
+static int add_replicated(struct disk *d, const struct volume *v, struct sw_err *err)
 {
-    struct statvfs fs; /* ext4 answers from memory */
-    const char *path;
+    uint64_t bytes = 0;
+    const int r = volume_bytes_to_keep(v, &bytes, err);
 
-    if (volume_files(v, &path, err) < 0)
-        return err->code;
-    if (statvfs(path, &fs) < 0)
-        return sw_err_errno(err, errno, "statvfs '%s'", path);
-    if (bytes > fs.f_bfree * fs.f_frsize)
-        return sw_err_set(err, SW_E_CONFLICT,
-                          "the replicated volume %.100s is too small: the restore needs %" PRIu64
-                          " MiB besides its present files, and %" PRIu64
-                          " MiB are free; enlarge it, or restore to a new volume with --name",
-                          v->name, (bytes + MIB - 1) / MIB, fs.f_bfree * fs.f_frsize / MIB);
-    d->needed_bytes += (fs.f_blocks - fs.f_bfree) * fs.f_frsize;
-    return 0;
+    d->needed_bytes += bytes;
+    return r;
 }
 
 static int add_volume(struct room *r, struct disks *all, const json_t *wanted, struct sw_err *err)
@@ -406,7 +398,7 @@ static int add_volume(struct room *r, struct disks *all, const json_t *wanted, s
         d->first_name = sw_strdup(name);
     d->needed_bytes += (uint64_t)bytes;
     if (volume_replaced_by_copy(volumes, name) != NULL)
-        return add_replicated(d, volume_replaced_by_copy(volumes, name), (uint64_t)bytes, err);
+        return add_replicated(d, volume_replaced_by_copy(volumes, name), err);
     if (volume_find(volumes, name, VOLUME_FOR_FILES) != NULL && !sw_strs_has(&d->names, name) &&
         volume_find_files(r->b->a, name, &dir, &ignored) == 0) {
         sw_strs_add(&d->names, name);

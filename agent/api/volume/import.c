@@ -107,7 +107,10 @@ static int check_volume(const struct import_job *x, struct sw_err *err)
     const int r = volume_find_files(x->a, x->name, &path, err);
 
     if (r < 0)
-        return r == SW_E_NOT_FOUND ? 0 : r;
+        return r == SW_E_NOT_FOUND ||
+                       volume_is_incomplete(volume_replaced_by_copy(x->a->volumes, x->name))
+                   ? 0
+                   : r;
     if (volume_find(x->a->volumes, x->name, VOLUME_FOR_FILES) == NULL)
         return sw_err_set(err, SW_E_PRECONDITION,
                           "volume %s is an anonymous volume of a container; import into a named "

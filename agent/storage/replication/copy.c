@@ -347,6 +347,7 @@ void copy_advance(struct volume_copy *c, const struct drbd_status *s)
         (d.step != c->failure.step || uv_now(c->all->o.loop) >= c->failure.retry_ms))
         start_step(c, &d);
     c->usable = d.usable;
+    copy_read_marker(c);
     copy_remove_converted(c);
     copy_publish(c);
 }

@@ -74,6 +74,8 @@ struct volume_copy {
     char *path;
     struct volume_staging *staging;        /* during REPLICA_COPY_OUT */
     struct volume_replacement replacement; /* its done() is NULL unless one is running */
+    struct volume_marker marker;
+    uint64_t marker_mount_id; /* of the mount in which @marker was read; 0: it may have changed */
 };
 
 #define copy_of(l) sw_list_entry(l, struct volume_copy, link)
@@ -100,6 +102,8 @@ bool copy_is_damaged(const struct volume_copy *c);
 /** copy_publish() - update the entry in agent/volume. Call it whenever c->order is replaced. */
 void copy_publish(struct volume_copy *c);
 void copy_unpublish(struct volume_copy *c);
+/** copy_read_marker() - begin to read the marker of a usable copy, unless it is known. */
+void copy_read_marker(struct volume_copy *c);
 bool copy_is_in_use(const struct volume_copy *c);
 /** copy_in_begin(), copy_out_begin() - prepare the conversion of a local volume, or to one, for the job @j.
  * Return: 0 or a negative code. */

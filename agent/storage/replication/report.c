@@ -145,6 +145,8 @@ static int check_obstacles(const struct volume_copy *c, const struct replica_fac
         return sw_err_set(err, SW_E_CORRUPT,
                           "its file system has had an error, and is checked once its tasks have "
                           "stopped");
+    if (c->usable && c->marker.incomplete)
+        return sw_err_set(err, SW_E_CONFLICT, "it " VOLUME_INCOMPLETE);
     if (c->order != NULL && c->order->from_local && f->in_use)
         (void)ctr_table_volume_holders(c->all->o.ctr_table, c->order->name, &standalone, &active);
     if (standalone != NULL && standalone == active)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * volume.c - a copy as a volume of this node: its users, imports, and the local volumes of conversions. */
 #include "agent/container/ctr.h"
-#include "agent/storage/replication/drbd/filesystem.h"
+#include "agent/storage/replication/drbd/replace.h"
 #include "agent/storage/replication/replication_priv.h"
 #include "agent/volume/local.h"
 #include "agent/volume/staging.h"
@@ -21,29 +21,30 @@ bool copy_is_in_use(const struct volume_copy *c)
            active != NULL || volume_replica_is_acquired(o->volumes, c->record->order->name);
 }
 
-/* ---- imports ---- */
+/* ---- imports and restores ---- */
 
 struct replace_job {
     struct drbd_device device;
-    char *from, *keep;
-    bool discard;
+    struct volume_replacement r; /* without done(), the job only reads the marker */
+    struct sw_strs strings;      /* those of @r */
+    char *volumes_dir;
+    struct volume_marker marker; /* the result */
 };
 
 static int replace_run(void *data, struct sw_err *err)
 {
-    const struct replace_job *j = data;
+    struct replace_job *j = data;
 
-    if (j->keep != NULL && drbd_fs_copy_out(&j->device, j->keep, err) < 0)
-        return err->code;
-    return drbd_fs_replace_files(&j->device, j->from, j->discard, err);
+    return j->r.done != NULL ? drbd_replace(&j->device, &j->r, j->volumes_dir, &j->marker, err)
+                             : drbd_replace_recover(&j->device, &j->marker, err);
 }
 
 static void replace_free(void *data)
 {
     struct replace_job *j = data;
 
-    sw_free(j->from);
-    sw_free(j->keep);
+    sw_strs_fini(&j->strings);
+    sw_free(j->volumes_dir);
     sw_free(j);
 }
 
@@ -53,28 +54,30 @@ static void end_replacement(struct volume_copy *c, const struct sw_err *failed)
     struct sw_err err;
 
     c->replacement.done = NULL;
-    (void)sw_err_set(
-        &err, SW_E_UNAVAILABLE,
-        "the import was interrupted, and the volume has either its old or its new files");
+    (void)sw_err_set(&err, SW_E_UNAVAILABLE,
+                     "the replacement of the files was interrupted, and must be repeated");
     if (r.done != NULL)
         r.done(r.arg, c->fs_job_is_void ? &err : failed);
 }
 
 static void on_replaced(void *arg, void *data, const struct sw_err *failed)
 {
+    const struct replace_job *j = data;
     struct volume_copy *c = arg;
 
-    (void)data;
     c->fs_job = NULL;
-    replication_poll_soon(c->all);
+    if (failed == NULL && !c->fs_job_is_void) {
+        c->marker = j->marker;
+        c->marker_mount_id = c->note.mount_id;
+        replication_poll_soon(c->all);
+    }
     end_replacement(c, failed);
 }
 
-static int replace_files(struct volume_replica *v, const struct volume_replacement *r,
-                         struct sw_err *err)
+static int start_job(struct volume_copy *c, const struct volume_replacement *r, struct sw_err *err)
 {
-    struct volume_copy *c = sw_container_of(v, struct volume_copy, volume);
     struct replace_job *j = sw_malloc(sizeof(*j));
+    const char **strings[] = { &j->r.from, &j->r.id, &j->r.keep, &j->r.keep_as, &j->r.kept };
     const struct sw_work_ops ops = { .work = replace_run,
                                      .done = on_replaced,
                                      .free = replace_free,
@@ -82,16 +85,38 @@ static int replace_files(struct volume_replica *v, const struct volume_replaceme
                                      .arg = c,
                                      .what = "import into a replicated volume" };
 
-    *j = (struct replace_job){ c->device, sw_strdup(r->from),
-                               r->keep != NULL ? sw_strdup(r->keep) : NULL, r->discard };
-    if (volume_replica_check_usable(v, err) < 0 ||
-        sw_work_start(&c->fs_job, c->all->o.loop, &ops, err) < 0) {
+    *j = (struct replace_job){ .device = c->device, .r = *r };
+    j->volumes_dir = sw_asprintf("%s/volumes", c->all->o.state_dir);
+    for (size_t i = 0; i < SW_ARRAY_LEN(strings); i++) {
+        if (*strings[i] == NULL)
+            continue;
+        sw_strs_add(&j->strings, *strings[i]);
+        *strings[i] = j->strings.v[j->strings.n - 1];
+    }
+    if (sw_work_start(&c->fs_job, c->all->o.loop, &ops, err) < 0) {
         replace_free(j);
         return err->code;
     }
     c->fs_job_is_void = false;
+    c->marker_mount_id = 0;
     c->replacement = (struct volume_replacement){ .done = r->done, .arg = r->arg };
     return 0;
+}
+
+static int replace_files(struct volume_replica *v, const struct volume_replacement *r,
+                         struct sw_err *err)
+{
+    if (volume_replica_check_usable(v, err) < 0)
+        return err->code;
+    return start_job(sw_container_of(v, struct volume_copy, volume), r, err);
+}
+
+void copy_read_marker(struct volume_copy *c)
+{
+    struct sw_err ignored; /* the next observation tries again */
+
+    if (c->usable && c->fs_job == NULL && c->marker_mount_id != c->note.mount_id)
+        (void)start_job(c, &(struct volume_replacement){ 0 }, &ignored);
 }
 
 /* ---- conversions ---- */
@@ -152,7 +177,8 @@ static bool is_usable(const struct volume_replica *v)
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     struct sw_err ignored;
 
-    return c->usable && !copy_is_busy(c) && drbd_status_read(&text, &ignored) == 0 &&
+    return c->usable && !copy_is_busy(c) && c->marker_mount_id == c->note.mount_id &&
+           drbd_status_read(&text, &ignored) == 0 &&
            !drbd_status_find(sw_buf_str(&text), c->note.minor).suspended;
 }
 
@@ -177,6 +203,7 @@ void copy_publish(struct volume_copy *c)
                        o->config->state == STATE(REMOVING) ||
                        o->config->state == STATE(RECOVERING) || c->fs_error || !c->mounted,
         .converting = o->from_local || o->to_local != 0 || has_converted_volume(c),
+        .marker = &c->marker,
         .is_usable = is_usable,
         .replace_files = replace_files,
     };

@@ -10,13 +10,15 @@
 #include "common/base/time.h"
 #include "common/log/log.h"
 #include "manager/backup/volume_restore/restore.h"
+#include "manager/view/predicates.h"
 #include "proto/pb.h"
 
 #define POLL_MS  100 /* until the node has reported the volumes */
 #define RETRY_NS (2 * SW_NS_PER_S)
 /* A stage is given up when it has failed both this often and for this long. */
-#define FAILURES_MAX 3
-#define PATIENCE_NS  (60 * SW_NS_PER_S)
+#define FAILURES_MAX           3
+#define PATIENCE_NS            (60 * SW_NS_PER_S)
+#define REPLICATED_PATIENCE_NS (600 * SW_NS_PER_S) /* for a failover, or a reboot of both nodes */
 
 struct volume_restores {
     struct leader_loop *loop;
@@ -74,11 +76,17 @@ static void on_failure(struct volume_restores *all, const Swarm__V1__Resource *s
 {
     struct sw_err err = *cause;
     const bool permanent = !volume_restore_may_retry(err.code);
+    const Swarm__V1__VolumeRestore *r = volume_restore_of(all->view, stored);
+    int64_t patience_ns = PATIENCE_NS;
 
+    for (size_t i = 0; i < r->n_volumes; i++) {
+        if (r->volumes[i]->replicated)
+            patience_ns = REPLICATED_PATIENCE_NS;
+    }
     if (all->failures++ == 0)
         all->failing_ns = sw_mono_ns();
     if (permanent ||
-        (all->failures >= FAILURES_MAX && sw_mono_ns() - all->failing_ns > PATIENCE_NS)) {
+        (all->failures >= FAILURES_MAX && sw_mono_ns() - all->failing_ns > patience_ns)) {
         if (all->commit_sent && (!permanent || err.code == SW_E_INTERNAL))
             (void)sw_err_wrap(
                 &err, "the files may have been replaced, but the node has not confirmed it");
@@ -87,7 +95,7 @@ static void on_failure(struct volume_restores *all, const Swarm__V1__Resource *s
             (void)sw_err_set(
                 &err, cause->code,
                 "%s; \"swarm snapshot verify %s\" checks that backup, and --at selects another",
-                cause->msg, volume_restore_of(all->view, stored)->backup_id);
+                cause->msg, r->backup_id);
         give_up(all, stored, &err);
     } else if (all->stage != RESTORE_STAGE(ACTIVATING)) {
         sw_text_repair(err.msg);
@@ -127,6 +135,26 @@ static void advance(struct volume_restores *all, const Swarm__V1__Resource *stor
         return;
     }
     resource_update(x, stored, next);
+}
+
+/* Return: true if @x moves the restore to another node. What has failed on the former one no longer counts. */
+static bool follow_primary(struct volume_restores *all, const Swarm__V1__Resource *stored,
+                           struct txn *x)
+{
+    const Swarm__V1__VolumeRestore *r = volume_restore_of(all->view, stored);
+    const struct view_node *primary = volume_restore_new_primary(all->view, r);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__VolumeRestore *next = NULL;
+
+    if (primary == NULL || all->result != NULL)
+        return false;
+    backup_job_cancel(sw_steal(all->job));
+    all->reason.code = 0;
+    all->failures = 0;
+    next = pb_clone(r);
+    next->node = primary->o->key;
+    pb_set_string(&next->hostname, view_node_name(primary));
+    resource_update(x, stored, next);
+    return true;
 }
 
 /* ---- jobs ------------------------------------------------------------------------------------ */
@@ -213,7 +241,7 @@ static int64_t step(void *arg, struct txn *x)
 
     if (stored == NULL || stored != current(all))
         end_stage(all);
-    if (stored == NULL || all->job != NULL)
+    if (stored == NULL || follow_primary(all, stored, x) || all->job != NULL)
         return LEADER_LOOP_NEVER;
     if (sw_mono_ns() < all->retry_ns)
         return (all->retry_ns - sw_mono_ns()) / SW_NS_PER_MS + 1;
@@ -235,8 +263,10 @@ static int64_t step(void *arg, struct txn *x)
 
 static bool on_change(void *arg, const struct view_change *c)
 {
-    (void)arg;
-    return resource_changed(c, RESOURCE_VOLUME_RESTORE) != NULL;
+    const struct volume_restores *all = arg;
+
+    return resource_changed(c, RESOURCE_VOLUME_RESTORE) != NULL ||
+           (all->key != 0 && resource_changed(c, RESOURCE_REPLICATED_VOLUME) != NULL);
 }
 
 static bool is_needed(const struct view *v)

@@ -171,6 +171,7 @@ static int add_item(struct plan *p, struct item item, struct sw_err *err)
     pb_set_string(&volume->entry, text);
     pb_set_string(&volume->replaces, item.replaced != NULL ? item.replaced->hostname : "");
     volume->saved_ns = item.entry != NULL ? manifest_time_ns(item.entry->captured_at) : 0;
+    volume->replicated = primary_of(p, item.name) != NULL;
     item.name = volume->name;
     p->items[p->r->n_volumes] = item;
     pb_add(&p->r->n_volumes, &p->r->volumes, volume);

@@ -139,6 +139,37 @@ static void delete_oldest(const struct view *v, struct txn *x)
     }
 }
 
+const struct view_node *volume_restore_new_primary(const struct view *v,
+                                                   const Swarm__V1__VolumeRestore *r)
+{
+    uint64_t primary = 0;
+
+    for (size_t i = 0; r->stage == RESTORE_STAGE(RESTORING) && i < r->n_volumes; i++) {
+        const Swarm__V1__ReplicatedVolume *record = replicated_volume_find(v, r->volumes[i]->name);
+
+        if (!r->volumes[i]->replicated || record == NULL ||
+            (i > 0 && record->config->primary != primary))
+            return NULL;
+        primary = record->config->primary;
+    }
+    return primary != r->node ? view_node(v, primary) : NULL;
+}
+
+/* "HOSTNAME/NAME" is on a former primary. Clients take RestoredVolume.kept to be on the target. */
+static void set_kept(Swarm__V1__VolumeRestore *r, Swarm__V1__RestoredVolume *volume,
+                     const char *kept)
+{
+    const size_t host_len = strspn(kept, ALPHANUMERIC "_.-");
+
+    if (is_volume_name(kept))
+        pb_set_string(&volume->kept, kept);
+    else if (host_len <= NAME_MAX_CHARS && kept[host_len] == '/' &&
+             is_volume_name(kept + host_len + 1))
+        pb_add(&r->n_notes, &r->notes,
+               sw_asprintf("the former files of %s are kept until you run: swarm volume rm %s",
+                           volume->name, kept));
+}
+
 void volume_restore_committed(Swarm__V1__VolumeRestore *r, const json_t *reply)
 {
     const json_t *committed;
@@ -148,11 +179,10 @@ void volume_restore_committed(Swarm__V1__VolumeRestore *r, const json_t *reply)
         pb_set_string(&r->volumes[i]->entry, "");
         json_array_foreach(json_object_get(reply, "Committed"), k, committed)
         {
-            const char *kept = sw_json_text(committed, "Kept");
-
-            if (strcmp(sw_json_text(committed, "Name"), r->volumes[i]->name) == 0 &&
-                is_volume_name(kept))
-                pb_set_string(&r->volumes[i]->kept, kept);
+            if (strcmp(sw_json_text(committed, "Name"), r->volumes[i]->name) == 0) {
+                set_kept(r, r->volumes[i], sw_json_text(committed, "Kept"));
+                break;
+            }
         }
     }
     r->stage = RESTORE_STAGE(ACTIVATING);

@@ -32,6 +32,11 @@ int volume_restore_create(const struct view *v, const char *id,
 int volume_restore_plan(const struct view *v, const Swarm__V1__Manifest *manifest,
                         Swarm__V1__VolumeRestore *r, struct sw_err *err);
 
+/** volume_restore_new_primary() - the node on which @r continues, because all its volumes have failed over or
+ * were moved there. Return: borrowed from @v; NULL if it stays on its node. */
+const struct view_node *volume_restore_new_primary(const struct view *v,
+                                                   const Swarm__V1__VolumeRestore *r);
+
 /** volume_restore_committed() - take @r from RESTORING to ACTIVATING. @reply is the node's, and not trusted. */
 void volume_restore_committed(Swarm__V1__VolumeRestore *r, const json_t *reply);
 

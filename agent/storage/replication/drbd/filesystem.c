@@ -2,26 +2,21 @@
 #include "agent/storage/replication/drbd/filesystem.h"
 
 #include <endian.h>
-#include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/sysmacros.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "agent/storage/replication/drbd/image.h"
 #include "agent/storage/replication/drbd/program.h"
+#include "agent/storage/replication/drbd/replace.h"
 #include "common/base/alloc.h"
-#include "common/base/id.h"
 #include "common/base/macro.h"
 #include "common/base/parse.h"
 #include "common/io/file.h"
 
-#define PROGRAM_S   (24 * 3600) /* their work grows with the volume */
 #define BLOCK_BYTES 4096
-#define STAGING     DRBD_MOUNT_POINT "/import"
 
 /* The defaults differ between systems, and the other node must be able to check and mount the result. */
 static const char features[] =
@@ -40,7 +35,7 @@ static char *path_of(const struct drbd_device *d, const char *name)
 
 static int run(const char *const *args, struct sw_err *err)
 {
-    return program_run(args, -1, PROGRAM_S, 0, err);
+    return program_run(args, -1, DRBD_FS_PROGRAM_S, 0, err);
 }
 
 bool drbd_fs_is_mounted(const struct drbd_device *d)
@@ -85,13 +80,6 @@ bool drbd_fs_has_error(const struct drbd_device *d, uint64_t errors)
 
 /* ---- mounting ---- */
 
-static int remove_staging(const struct drbd_device *d, struct sw_err *err)
-{
-    SW_CLEANUP(sw_free_ptr) char *staging = path_of(d, STAGING);
-
-    return run(PROGRAM_ARGS("rm", "-rf", "--one-file-system", staging), err);
-}
-
 static int mount_device(const struct drbd_device *d, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *device = device_path(d);
@@ -128,8 +116,8 @@ static int check(const struct drbd_device *d, bool repair, struct sw_err *err)
     SW_CLEANUP(sw_free_ptr) char *device = device_path(d);
     int status = 0;
 
-    if (program_run_status(PROGRAM_ARGS("e2fsck", repair ? "-fy" : "-p", device), -1, PROGRAM_S,
-                           CORRECTED, &status, err) == 0)
+    if (program_run_status(PROGRAM_ARGS("e2fsck", repair ? "-fy" : "-p", device), -1,
+                           DRBD_FS_PROGRAM_S, CORRECTED, &status, err) == 0)
         return 0;
     if (status & UNCORRECTED)
         err->code = SW_E_CORRUPT;
@@ -139,19 +127,17 @@ static int check(const struct drbd_device *d, bool repair, struct sw_err *err)
 int drbd_fs_mount(const struct drbd_device *d, bool repair, struct drbd_fs_mounted *out,
                   struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *files = path_of(d, DRBD_FILES);
+    struct drbd_root root;
     struct sw_err ignored;
     uint64_t errors;
 
     if (drbd_fs_unmount(d, err) < 0 || check(d, repair, err) < 0 || mount_device(d, err) < 0)
         return err->code;
     errors = count_errors(d);
-    /* With a symbolic link, the other node could give a task any directory of this one. */
-    if (run(PROGRAM_ARGS("test", "!", "-L", files, "-a", "-d", files), err) < 0) {
+    if (drbd_root_read(d, &root, err) < 0) {
         (void)drbd_fs_unmount(d, &ignored);
-        return sw_err_set(err, SW_E_CORRUPT, "the file system has no directory _data");
+        return err->code = SW_E_CORRUPT;
     }
-    (void)remove_staging(d, &ignored); /* of an import that was interrupted */
     *out = (struct drbd_fs_mounted){ file_system_bytes(d), errors };
     return 0;
 }
@@ -184,21 +170,22 @@ int drbd_fs_grow(const struct drbd_device *d, uint64_t bytes, struct sw_err *err
 
 /* ---- contents ---- */
 
-static int sync_file_system(const char *path, struct sw_err *err)
+int drbd_fs_sync(const char *path, struct sw_err *err)
 {
     return run(PROGRAM_ARGS("sync", "--file-system", path), err);
 }
 
-/* --archive alone would ignore a failure to copy extended attributes. */
-static int copy_files(const char *from, const char *to, struct sw_err *err)
+/* --archive alone would ignore a failure to copy extended attributes. A cp that outlived swarmd would take the
+ * space that the next attempt needs. */
+int drbd_fs_copy(const char *from, const char *to, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *contents = sw_asprintf("%s/.", from);
+    const char *const *args =
+        PROGRAM_ARGS("setpriv", "--pdeathsig=KILL", "cp", "--archive", "--preserve=xattr",
+                     "--no-target-directory", contents, to);
 
-    if (run(PROGRAM_ARGS("cp", "--archive", "--preserve=xattr", "--no-target-directory", contents,
-                         to),
-            err) < 0)
-        return err->code;
-    return sync_file_system(to, err);
+    return run(program_exists("setpriv") ? args : args + 2, err) < 0 ? err->code
+                                                                     : drbd_fs_sync(to, err);
 }
 
 static int make_file_system(const struct drbd_device *d, uint64_t bytes, struct sw_err *err)
@@ -226,7 +213,7 @@ int drbd_fs_format(const struct drbd_device *d, uint64_t bytes, const char *from
         return err->code;
     if (from == NULL)
         return 0;
-    if (mount_device(d, err) < 0 || copy_files(from, files, err) < 0)
+    if (mount_device(d, err) < 0 || drbd_fs_copy(from, files, err) < 0)
         return err->code;
     return drbd_fs_unmount(d, err);
 }
@@ -235,54 +222,5 @@ int drbd_fs_copy_out(const struct drbd_device *d, const char *to, struct sw_err 
 {
     SW_CLEANUP(sw_free_ptr) char *files = path_of(d, DRBD_FILES);
 
-    return copy_files(files, to, err);
-}
-
-/* mv(1) cannot exchange two directories before coreutils 9.5. Return: 0 or an errno. */
-static int rename_in_child(const char *from, const char *to, unsigned flags)
-{
-    const pid_t pid = fork();
-    int status = 0;
-
-    if (pid == 0) {
-        closefrom(0); /* above all, the lock of the state directory */
-        _exit(renameat2(AT_FDCWD, from, AT_FDCWD, to, flags) < 0 ? errno : 0);
-    }
-    if (pid < 0 || TEMP_FAILURE_RETRY(waitpid(pid, &status, 0)) < 0)
-        return errno;
-    return WIFEXITED(status) ? WEXITSTATUS(status) : EINTR;
-}
-
-static int copy_and_exchange(const char *from, const char *staging, const char *files, bool discard,
-                             struct sw_err *err)
-{
-    SW_CLEANUP(sw_free_ptr) char *staged = NULL;
-    unsigned long long random;
-    int error;
-
-    /* A cp of an earlier swarmd may still be writing to its own directory. */
-    sw_random(&random, sizeof(random));
-    staged = sw_asprintf("%s/%llx", staging, random);
-    if (run(PROGRAM_ARGS("mkdir", staging), err) < 0 || copy_files(from, staged, err) < 0)
-        return err->code;
-    error = rename_in_child(staged, files, discard ? RENAME_EXCHANGE : 0);
-    if (error == ENOTEMPTY)
-        return sw_err_set(err, SW_E_CONFLICT,
-                          "the volume is not empty; use --replace to discard its files");
-    return error != 0 ? sw_err_errno(err, error, "replace the files")
-                      : sync_file_system(files, err);
-}
-
-int drbd_fs_replace_files(const struct drbd_device *d, const char *from, bool discard,
-                          struct sw_err *err)
-{
-    SW_CLEANUP(sw_free_ptr) char *files = path_of(d, DRBD_FILES);
-    SW_CLEANUP(sw_free_ptr) char *staging = path_of(d, STAGING);
-    struct sw_err ignored; /* the next import tries again */
-    int r = remove_staging(d, err);
-
-    if (r == 0)
-        r = copy_and_exchange(from, staging, files, discard, err);
-    (void)remove_staging(d, &ignored);
-    return r;
+    return drbd_fs_copy(files, to, err);
 }

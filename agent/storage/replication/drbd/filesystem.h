@@ -14,6 +14,8 @@
 #define DRBD_MOUNT_POINT "mnt"
 #define DRBD_FILES       DRBD_MOUNT_POINT "/_data"
 
+#define DRBD_FS_PROGRAM_S (24 * 3600) /* the work of the programs grows with the volume */
+
 struct drbd_fs_usage {
     uint64_t used_bytes, total_bytes;
     unsigned inodes_percent;
@@ -49,10 +51,9 @@ int drbd_fs_grow(const struct drbd_device *d, uint64_t bytes, struct sw_err *err
 /** drbd_fs_copy_out() - copy the volume's files, which nothing may change, into the directory @to, and
  * sync them. */
 int drbd_fs_copy_out(const struct drbd_device *d, const char *to, struct sw_err *err);
-/** drbd_fs_replace_files() - atomically and durably replace the volume's files by a copy of the directory
- * @from. The file system needs room for both. Without @discard, it fails with SW_E_CONFLICT if the volume
- * has files. */
-int drbd_fs_replace_files(const struct drbd_device *d, const char *from, bool discard,
-                          struct sw_err *err);
+/** drbd_fs_copy() - the same for any directory @from. @to need not exist. */
+int drbd_fs_copy(const char *from, const char *to, struct sw_err *err);
+/** drbd_fs_sync() - sync the file system of @path. */
+int drbd_fs_sync(const char *path, struct sw_err *err);
 
 #endif

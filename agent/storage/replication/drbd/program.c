@@ -43,29 +43,20 @@ static const char *end_as_one_line(struct sw_buf *output)
     return sw_buf_str(output);
 }
 
-int program_run(const char *const *args, int input, unsigned timeout_s, int max_ok,
-                struct sw_err *err)
-{
-    int ignored;
-
-    return program_run_status(args, input, timeout_s, max_ok, &ignored, err);
-}
-
-int program_run_status(const char *const *args, int input, unsigned timeout_s, int max_ok,
-                       int *exit_status, struct sw_err *err)
+static int run(const char *const *args, struct sw_run_options o, int max_ok, int *exit_status,
+               struct sw_err *err)
 {
     static const char *const env[] = { "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C", NULL };
     SW_CLEANUP(sw_buf_fini) struct sw_buf output = SW_BUF_INIT;
     char path[PATH_BYTES];
-    const struct sw_run_options o = { .argv = args,
-                                      .path = path,
-                                      .env = env,
-                                      .input_fd = input,
-                                      .output = &output,
-                                      .errors = &output,
-                                      .timeout_ms = timeout_s * 1000 };
     int status;
 
+    o.argv = args;
+    o.path = path;
+    o.env = env;
+    o.errors = &output;
+    if (o.output == NULL)
+        o.output = &output;
     if (!find(args[0], path))
         return sw_err_set(err, SW_E_NOT_FOUND, "the program %s is not installed", args[0]);
     status = sw_run(&o, err);
@@ -76,4 +67,28 @@ int program_run_status(const char *const *args, int input, unsigned timeout_s, i
     if (status <= max_ok)
         return 0;
     return sw_err_set(err, SW_E_INTERNAL, "%s failed: %s", args[0], end_as_one_line(&output));
+}
+
+int program_run(const char *const *args, int input, unsigned timeout_s, int max_ok,
+                struct sw_err *err)
+{
+    return program_run_status(args, input, timeout_s, max_ok, &(int){ 0 }, err);
+}
+
+int program_run_status(const char *const *args, int input, unsigned timeout_s, int max_ok,
+                       int *exit_status, struct sw_err *err)
+{
+    const struct sw_run_options o = { .input_fd = input, .timeout_ms = timeout_s * 1000 };
+
+    return run(args, o, max_ok, exit_status, err);
+}
+
+int program_read(const char *const *args, unsigned timeout_s, struct sw_buf *out,
+                 struct sw_err *err)
+{
+    const struct sw_run_options o = {
+        .input_fd = -1, .output = out, .max_bytes = 1 << 20, .timeout_ms = timeout_s * 1000
+    };
+
+    return run(args, o, 0, &(int){ 0 }, err);
 }

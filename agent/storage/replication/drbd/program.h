@@ -5,6 +5,7 @@
 
 #include <stdbool.h>
 
+#include "common/base/buf.h"
 #include "common/base/err.h"
 
 #define PROGRAM_ARGS(...) ((const char *const[]){ __VA_ARGS__, NULL })
@@ -27,5 +28,8 @@ int program_run(const char *const *args, int input, unsigned timeout_s, int max_
 /** program_run_status() - the same, and set @exit_status if the program has exited, also with an error. */
 int program_run_status(const char *const *args, int input, unsigned timeout_s, int max_ok,
                        int *exit_status, struct sw_err *err);
+/** program_read() - like program_run(), and append its standard output, of at most 1 MiB, to @out. */
+int program_read(const char *const *args, unsigned timeout_s, struct sw_buf *out,
+                 struct sw_err *err);
 
 #endif

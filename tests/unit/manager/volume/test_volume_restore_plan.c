@@ -187,18 +187,41 @@ static void stale_copy_is_restored_only_by_its_full_name(void **state)
     assert_string_equal(plan("n1/data"), "n0");
 }
 
-static void replicated_volume_is_not_replaced_by_a_local_one_of_its_name(void **state)
+static void set_primary(uint64_t node)
 {
     Swarm__V1__ReplicatedVolume record = SWARM__V1__REPLICATED_VOLUME__INIT;
     Swarm__V1__ReplicaConfig config = SWARM__V1__REPLICA_CONFIG__INIT;
     struct txn *x = model_begin(&m);
 
-    (void)state;
     config.state = REPLICA_STATE(SINGLE);
-    config.primary = n[0];
+    config.primary = node;
     record.config = &config;
     resource_put(x, m.view, RESOURCE_REPLICATED_VOLUME, "data", &record);
     model_commit(&m, x);
+}
+
+static void restore_follows_a_failover_and_names_the_node_of_the_former_files(void **state)
+{
+    json_auto_t *reply =
+        json_pack("{s:[{s:s,s:s}]}", "Committed", "Name", "data", "Kept", "n0/old");
+
+    (void)state;
+    set_primary(n[0]);
+    saved(n[0], "data", "current");
+    assert_string_equal(plan("data"), "n0");
+    assert_null(volume_restore_new_primary(m.view, r));
+    set_primary(n[1]);
+    assert_ptr_equal(volume_restore_new_primary(m.view, r), view_node(m.view, n[1]));
+    volume_restore_committed(r, reply);
+    assert_null(volume_restore_new_primary(m.view, r));
+    assert_string_equal(r->volumes[0]->kept, "");
+    assert_non_null(strstr(r->notes[0], "swarm volume rm n0/old"));
+}
+
+static void replicated_volume_is_not_replaced_by_a_local_one_of_its_name(void **state)
+{
+    (void)state;
+    set_primary(n[0]);
     saved(n[2], "data", "");
     assert_refused("data", "only the unused local volume n2/data");
     assert_string_equal(plan("n2/data"), "n0");
@@ -280,6 +303,7 @@ int main(void)
         TEST(stale_copy_is_restored_only_by_its_full_name),
         TEST(constraints_apply_unless_the_name_is_new),
         TEST(copy_that_was_saved_before_the_service_existed_replaces_only_itself),
+        TEST(restore_follows_a_failover_and_names_the_node_of_the_former_files),
         TEST(replicated_volume_is_not_replaced_by_a_local_one_of_its_name),
     };
 

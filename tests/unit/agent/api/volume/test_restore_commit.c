@@ -30,6 +30,7 @@ static struct {
     struct volume_replica replica;
     struct volume_replacement replacement; /* the last one */
     bool busy;                             /* from a replacement until the next poll */
+    struct volume_marker marker;
     const char *log;
     void (*stopped)(void *arg, const struct sw_err *err); /* NULL while the users may run */
     void *stopped_arg;
@@ -107,6 +108,16 @@ static int replace_files(struct volume_replica *v, const struct volume_replaceme
 {
     if (volume_replica_check_usable(v, err) < 0)
         return err->code;
+    if (!t.marker.incomplete) {
+        SW_CLEANUP(sw_free_ptr) char *data = sw_asprintf("%s/_data", r->keep);
+
+        put(data, get(t.db));
+        assert_int_equal(rename(r->keep, r->keep_as), 0);
+        (void)snprintf(t.marker.kept, sizeof(t.marker.kept), "%s", r->kept);
+    }
+    if (r->from != NULL)
+        (void)snprintf(t.marker.id, sizeof(t.marker.id), "%s", r->id != NULL ? r->id : "-");
+    t.marker.incomplete = true;
     t.replacement = *r;
     t.busy = true;
     return 0;
@@ -117,9 +128,9 @@ static void finish_replacement(void)
     const struct volume_replacement r = t.replacement;
 
     assert_non_null(t.stopped);
-    if (r.keep != NULL)
-        put(r.keep, get(t.db));
-    put(t.db, get(r.from));
+    if (r.from != NULL)
+        put(t.db, get(r.from));
+    t.marker.incomplete = r.hold;
     r.done(r.arg, NULL);
 }
 
@@ -142,11 +153,16 @@ static void expect(int status, const char *text)
     answer_is(&t.answer, status, text);
 }
 
-/* "db" is replaced, and "log" then fails because it is a symbolic link. It returns when the rollback has begun. */
-static void fail_commit_after_replica(void)
+static void wait_next_replacement(void)
 {
-    SW_CLEANUP(sw_free_ptr) char *moved = sw_asprintf("%s/moved", t.dir);
+    t.busy = false;
+    for (int i = 0; i < 1000 && !t.busy; i++)
+        (void)uv_run(&t.loop, UV_RUN_ONCE);
+    assert_true(t.busy);
+}
 
+static void begin_commit(void)
+{
     ask("POST", "/nodes/n/volumes/db/stage?restore=r", NULL);
     expect(204, "");
     ask("POST", "/nodes/n/volumes/log/stage?restore=r", NULL);
@@ -155,15 +171,20 @@ static void fail_commit_after_replica(void)
         "{\"Volumes\": [{\"Name\": \"log\"}, {\"Name\": \"db\"}]}");
     assert_non_null(t.stopped);
     t.stopped(t.stopped_arg, NULL);
+}
+
+/* "db" is replaced, and "log" then fails because it is a symbolic link. It returns when the rollback has begun. */
+static void fail_commit_after_replica(void)
+{
+    SW_CLEANUP(sw_free_ptr) char *moved = sw_asprintf("%s/moved", t.dir);
+
+    begin_commit();
     assert_int_equal(rename(t.log, moved), 0);
     assert_int_equal(symlink(moved, t.log), 0);
     finish_replacement();
     assert_string_equal(get(t.db), "backup");
     assert_non_null(t.stopped);
-    t.busy = false;
-    for (int i = 0; i < 1000 && !t.busy; i++)
-        (void)uv_run(&t.loop, UV_RUN_ONCE);
-    assert_true(t.busy);
+    wait_next_replacement();
 }
 
 static int setup(void **state)
@@ -176,10 +197,13 @@ static int setup(void **state)
 
     (void)state;
     t.busy = false;
+    t.marker = (struct volume_marker){ 0 };
     strcpy(t.dir, "/tmp/swarm-test-commit-XXXXXX");
     assert_non_null(mkdtemp(t.dir));
     assert_int_equal(uv_loop_init(&t.loop), 0);
-    t.api = (struct agent_api){ .loop = &t.loop, .version = "1", .state_dir = t.dir };
+    t.api = (struct agent_api){
+        .loop = &t.loop, .version = "1", .hostname = "one", .state_dir = t.dir
+    };
     o.dir = dir = sw_asprintf("%s/volumes", t.dir);
     assert_int_equal(volumes_new(&t.api.volumes, &o, &err), 0);
     assert_int_equal(local_volume_create(t.api.volumes, &wish, &log, &err), 0);
@@ -187,9 +211,11 @@ static int setup(void **state)
     put(t.log, "present");
     (void)snprintf(t.db, sizeof(t.db), "%s/db", t.dir);
     put(t.db, "present");
-    t.replica = (struct volume_replica){
-        .path = t.db, .primary = true, .is_usable = is_usable, .replace_files = replace_files
-    };
+    t.replica = (struct volume_replica){ .path = t.db,
+                                         .marker = &t.marker,
+                                         .primary = true,
+                                         .is_usable = is_usable,
+                                         .replace_files = replace_files };
     volume_replica_publish(t.api.volumes, &t.replica, "db");
     assert_int_equal(agent_api_init(&t.api, &err), 0);
     return node_backup_new(&t.backup, &t.api, &err);
@@ -228,7 +254,30 @@ static void failed_rollback_is_reported(void **state)
     fail_commit_after_replica();
     t.replacement.done(t.replacement.arg, &(struct sw_err){ SW_E_UNAVAILABLE, "frozen" });
     assert_null(t.stopped);
-    expect(400, "only some of the volumes were restored");
+    expect(400, "repeated, and its former ones are in volume db.replaced-");
+}
+
+static void replicated_volume_is_completed_after_the_rest_of_its_group(void **state)
+{
+    (void)state;
+    begin_commit();
+    finish_replacement();
+    assert_string_equal(get(t.log), "backup");
+    assert_true(t.marker.incomplete);
+    wait_next_replacement();
+    finish_replacement();
+    expect(200, "\"Kept\":\"db.replaced-");
+}
+
+static void commit_after_a_failover_names_the_volume_on_the_former_primary(void **state)
+{
+    (void)state;
+    t.marker = (struct volume_marker){ "r", "20260102-030405@two", .incomplete = true };
+    begin_commit();
+    finish_replacement();
+    wait_next_replacement();
+    finish_replacement();
+    expect(200, "two/db.replaced-20260102-030405");
 }
 
 int main(void)
@@ -237,6 +286,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(failed_commit_rolls_the_replicated_volume_back, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(failed_rollback_is_reported, setup, teardown),
+        cmocka_unit_test_setup_teardown(replicated_volume_is_completed_after_the_rest_of_its_group,
+                                        setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            commit_after_a_failover_names_the_volume_on_the_former_primary, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -297,6 +297,11 @@ static void container_waits_until_the_volume_is_usable(void **state)
     assert_int_equal(volumes_provide(f->volumes, &spec, &f->err), 0);
     assert_null(local_volume_find(f->volumes, "db"));
     volumes_mount(f->volumes, &spec, "c1", true, on_mounted, f);
+    f->usable = true;
+    f->replica.marker = &(struct volume_marker){ .incomplete = true };
+    volume_replica_publish(f->volumes, &f->replica, "db");
+    assert_false(volume_replica_is_acquired(f->volumes, "db"));
+    f->replica.marker = NULL;
     for (unsigned usable = 0; usable <= 1; usable++) {
         f->usable = usable;
         volume_replica_publish(f->volumes, &f->replica, "db");
