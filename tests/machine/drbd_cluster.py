@@ -11,6 +11,7 @@ import os
 import socket
 import subprocess
 import time
+import traceback
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from typing import Any, Callable, Iterable, Iterator, Optional, TypeVar
@@ -207,10 +208,10 @@ class Cluster:
 
     # Volumes
 
-    def service(self, name: str, volume: str, size: str, script: str, *options: str) -> None:
-        """Creates a service that runs a shell script, with a replicated volume at /data."""
+    def service(self, name: str, volume: str, size: str, script: str, *options: str, target: str = "/data") -> None:
+        """Creates a service that runs a shell script, with a replicated volume at target."""
         self.swarm("service", "create", "--detach", "--no-resolve-image", "--name", name, *options, "--mount",
-                   f"source={volume},target=/data,volume-driver=replicated,volume-opt=size={size}",
+                   f"source={volume},target={target},volume-driver=replicated,volume-opt=size={size}",
                    "web:1", "sh", "-c", script)
 
     def volume(self, name: str) -> Any:
@@ -320,3 +321,18 @@ def cluster(machines: Machines, options: Options = Options()) -> Iterator[Cluste
             machines.end(node)
             node.data.remove()
         c.lab("down")
+
+
+def run_scenarios(scenarios: dict[str, T], play: Callable[[T], None]) -> None:
+    """Plays those that SWARM_SCENARIOS names, or all. If one fails, the others still run."""
+    names, failed = os.environ.get("SWARM_SCENARIOS", "").split() or list(scenarios), []
+    assert set(names) <= set(scenarios), f"the scenarios are: {' '.join(scenarios)}"
+    for name in names:
+        began = time.monotonic()
+        try:
+            play(scenarios[name])
+        except Exception:
+            print(traceback.format_exc())
+            failed.append(name)
+        print(f"{name}: {'FAILED' if name in failed else 'passed'} ({time.monotonic() - began:.0f} s)", flush=True)
+    assert not failed, " ".join(failed)

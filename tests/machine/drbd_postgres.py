@@ -46,15 +46,16 @@ def guest_files(folder: str) -> dict[str, str]:
              f"{root}/pg")
         with open(f"{root}/pg/postgresql.conf", "w") as conf, open(f"{root}/pg/pg_hba.conf", "w") as hba:
             conf.write(SETTINGS)
-            hba.write("host all all all trust\n")
+            hba.write("host all all all trust\nhost replication all 127.0.0.1/32 trust\n")
         host(*user, f"{BIN}/postgres", "--single", "-c", "exit_on_error=on", "-D", f"{root}/pg", "postgres",
              text="create extension amcheck\ncreate table commits (n int primary key)\n"
              "update pg_database set datistemplate = false\ndrop database template0\ndrop database template1\n")
         host("tar", "-C", root, "-cf", f"{root}.tar", ".")
     top = os.path.dirname(BIN)
-    paths = [f"{BIN}/postgres", f"{top}/lib/amcheck.so",
+    programs = f"{BIN}/postgres", f"{BIN}/pg_basebackup"
+    paths = [*programs, f"{top}/lib/amcheck.so",
              f"{top.replace('/lib/', '/share/')}/timezonesets/Default",
-             *re.findall(r"/\S+", host("ldd", f"{BIN}/postgres"))]
+             *re.findall(r"(/\S+) \(", host("ldd", *programs))]
     return {"database.tar": f"{root}.tar", **{"pg" + re.sub("^/lib/", "/usr/lib/", path): path for path in paths}}
 
 
@@ -92,8 +93,8 @@ def insert(s: socket.socket, numbers: Iterator[int], stop: threading.Event) -> I
 class Writers:
     """One client for each VM."""
 
-    def __init__(self, c: Cluster, first: int = 0) -> None:
-        self.numbers = itertools.count(first)
+    def __init__(self, c: Cluster, first: int = 0, port: int = 5432) -> None:
+        self.numbers, self.port = itertools.count(first), port
         self.acknowledged: dict[Node, list[int]] = {node: [] for node in c.nodes}
         self.stop = threading.Event()
         for node in c.nodes:
@@ -101,7 +102,7 @@ class Writers:
 
     def _run(self, node: Node) -> None:
         while not self.stop.wait(0.5):
-            with contextlib.suppress(OSError, struct.error), connect(node.address, 5432) as s:
+            with contextlib.suppress(OSError, struct.error), connect(node.address, self.port) as s:
                 for number in insert(s, self.numbers, self.stop):
                     self.acknowledged[node].append(number)
 

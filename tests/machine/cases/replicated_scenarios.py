@@ -9,10 +9,9 @@ import os
 import statistics
 import subprocess
 import time
-import traceback
 from concurrent.futures import ThreadPoolExecutor
 
-from drbd_cluster import BLOCK
+from drbd_cluster import BLOCK, run_scenarios
 from drbd_host import host, wait_for
 from drbd_ledger import APPEND, METHODS, OVERWRITE, SERVICE, VOLUME, ledger
 from drbd_node import IMAGES, STATE
@@ -1158,14 +1157,4 @@ def play(machines, function):
 
 
 def case(machines):
-    names, failed = os.environ.get("SWARM_SCENARIOS", "").split() or list(SCENARIOS), []
-    assert set(names) <= set(SCENARIOS), f"the scenarios are: {' '.join(SCENARIOS)}"
-    for name in names:
-        began = time.monotonic()
-        try:
-            play(machines, SCENARIOS[name])
-        except Exception:
-            print(traceback.format_exc())
-            failed.append(name)
-        print(f"{name}: {'FAILED' if name in failed else 'passed'} ({time.monotonic() - began:.0f} s)", flush=True)
-    assert not failed, " ".join(failed)
+    run_scenarios(SCENARIOS, lambda function: play(machines, function))
