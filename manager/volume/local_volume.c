@@ -211,10 +211,17 @@ bool local_volume_task_has_run(const Swarm__V1__Task *t)
                                  t->status->state == SWARM__V1__TASK_STATE__TASK_COMPLETE);
 }
 
+bool local_volume_may_lack_claim(const struct view_task *t)
+{
+    const Swarm__V1__TaskSpec *spec = view_task_spec(t, NULL);
+
+    return spec != NULL && spec->container != NULL &&
+           spec->container->n_mounts > (t->t->volume != NULL ? t->t->volume->n_claims : 0);
+}
+
 bool local_volume_is_mounted_by(const struct view_task *t, const char *name)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
-    const Swarm__V1__TaskSpec *spec;
     const Swarm__V1__TaskVolume *placed = t->t->volume;
 
     /* The claims have the names without templates. */
@@ -222,10 +229,7 @@ bool local_volume_is_mounted_by(const struct view_task *t, const char *name)
         if (strcmp(placed->claims[i]->name, name) == 0)
             return true;
     }
-    /* The labels at the time of the placement may have left a mount without a claim. */
-    spec = view_task_spec(t, NULL);
-    if (spec != NULL && spec->container != NULL &&
-        spec->container->n_mounts > (placed != NULL ? placed->n_claims : 0))
+    if (local_volume_may_lack_claim(t))
         collect_of_task(t, folder_is_name(name), &volumes);
     return local_volumes_has(&volumes, name) ||
            volume_names_include(volumes.disposable, volumes.n_disposable, name);

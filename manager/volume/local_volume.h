@@ -45,6 +45,9 @@ bool local_volume_is_read_only(const Swarm__V1__ServiceSpec *spec, const char *n
 bool local_volume_is_follower(const Swarm__V1__ServiceSpec *spec, const char *name);
 /** local_volume_task_has_run() - true if the task's process may have started and written data. */
 bool local_volume_task_has_run(const Swarm__V1__Task *t);
+/** local_volume_may_lack_claim() - true if @t has more mounts than claims. The labels at the time of its placement may
+ * have left a volume without one. */
+bool local_volume_may_lack_claim(const struct view_task *t);
 /** local_volume_is_mounted_by() - true if @name is one of the local volumes or folders of @t. */
 bool local_volume_is_mounted_by(const struct view_task *t, const char *name);
 /** local_volume_is_in_use() - true if a task on @node (may be NULL) that has not ended mounts @name. The time is proportional to the node's tasks. */

@@ -355,26 +355,113 @@ bool volume_copy_has_replicas(const struct view *v, const Swarm__V1__Volume *rec
     return false;
 }
 
+/* ---- the last use ---------------------------------------------------------------------------- */
+
+#define STILL_IN_USE INT64_MAX
+
+struct last_use {
+    int64_t end_ns;
+    char name[];
+};
+
+/* Return: 0 if @t has not run. */
+static int64_t end_of_use_ns(const Swarm__V1__Task *t)
+{
+    if (!local_volume_task_has_run(t))
+        return 0;
+    return status_ended(t) ? (int64_t)t->status->applied_ns : STILL_IN_USE;
+}
+
+/* @end_ns: the latest end_of_use_ns() of the tasks on @node that mount the volume. */
+static int64_t last_used_ns(const struct view_node *node, const Swarm__V1__VolumeCopy *copy,
+                            int64_t end_ns, int64_t now_ns)
+{
+    if (volume_node_is_down(node))
+        now_ns = (int64_t)node->n->status->since_ns;
+    if (end_ns == STILL_IN_USE)
+        return now_ns;
+    if ((uint64_t)end_ns < copy->since_ns) /* it used an earlier volume of this name */
+        return (int64_t)copy->used_ns;
+    return SW_MAX((int64_t)copy->used_ns, SW_MIN(end_ns, now_ns));
+}
+
 int64_t volume_copy_last_used_ns(const struct view *v, const Swarm__V1__Volume *record,
                                  const Swarm__V1__VolumeCopy *copy, int64_t now_ns)
 {
     const struct view_node *node = view_node(v, copy->node);
-    int64_t last_ns = (int64_t)copy->used_ns;
+    int64_t end_ns = 0;
 
     if (node == NULL)
-        return last_ns;
-    if (volume_node_is_down(node))
-        now_ns = (int64_t)node->n->status->since_ns;
-    sw_list_each(l, &node->tasks)
-    {
+        return (int64_t)copy->used_ns;
+    for (struct sw_list *l = node->tasks.prev; l != &node->tasks && end_ns != STILL_IN_USE;
+         l = l->prev) {
         const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
 
-        if (!local_volume_task_has_run(t->t) || !local_volume_is_mounted_by(t, record->name))
-            continue;
-        if (!status_ended(t->t))
-            return now_ns;
-        if (t->t->status->applied_ns >= copy->since_ns)
-            last_ns = SW_MAX(last_ns, SW_MIN((int64_t)t->t->status->applied_ns, now_ns));
+        if (end_of_use_ns(t->t) > end_ns && local_volume_is_mounted_by(t, record->name))
+            end_ns = end_of_use_ns(t->t);
     }
-    return last_ns;
+    return last_used_ns(node, copy, end_ns, now_ns);
+}
+
+static void index_use(struct sw_map *by_name, const char *name, const Swarm__V1__Task *t)
+{
+    struct last_use *use = sw_strmap_get(by_name, name);
+
+    if (use == NULL) {
+        use = sw_calloc(1, sizeof(*use) + strlen(name) + 1);
+        sw_strmap_set(by_name, strcpy(use->name, name), use);
+    }
+    use->end_ns = SW_MAX(use->end_ns, end_of_use_ns(t));
+}
+
+static struct sw_map *index_node(struct volume_use_index *x, const struct view_node *node)
+{
+    struct sw_map *by_name = sw_map_get(&x->by_node, node->o->key);
+
+    if (by_name != NULL)
+        return by_name;
+    by_name = sw_calloc(1, sizeof(*by_name));
+    sw_map_set(&x->by_node, node->o->key, by_name);
+    sw_list_each(l, &node->tasks)
+    {
+        SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
+
+        x->n_tasks++;
+        if (local_volume_may_lack_claim(t))
+            local_volumes_of(t, &volumes);
+        for (size_t i = 0; i < volumes.n; i++)
+            index_use(by_name, volumes.names[i], t->t);
+        for (size_t i = 0; i < volumes.n_disposable; i++)
+            index_use(by_name, volumes.disposable[i], t->t);
+        for (size_t i = 0; t->t->volume != NULL && i < t->t->volume->n_claims; i++)
+            index_use(by_name, t->t->volume->claims[i]->name, t->t);
+    }
+    return by_name;
+}
+
+int64_t volume_use_index_last_ns(struct volume_use_index *x, const struct view *v,
+                                 const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy,
+                                 int64_t now_ns)
+{
+    const struct view_node *node = view_node(v, copy->node);
+    const struct last_use *use;
+
+    if (node == NULL)
+        return (int64_t)copy->used_ns;
+    use = sw_strmap_get(index_node(x, node), record->name);
+    return last_used_ns(node, copy, use != NULL ? use->end_ns : 0, now_ns);
+}
+
+void volume_use_index_fini(struct volume_use_index *x)
+{
+    struct sw_map *by_name;
+    struct last_use *use;
+
+    for (size_t it = 0; (by_name = sw_map_next(&x->by_node, &it)) != NULL; sw_free(by_name)) {
+        for (size_t k = 0; (use = sw_map_next(by_name, &k)) != NULL;)
+            sw_free(use);
+        sw_map_fini(by_name);
+    }
+    sw_map_fini(&x->by_node);
 }

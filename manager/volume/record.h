@@ -69,6 +69,19 @@ bool volume_copy_is_blank(const struct view *v, const Swarm__V1__Volume *record,
 int64_t volume_copy_last_used_ns(const struct view *v, const Swarm__V1__Volume *record,
                                  const Swarm__V1__VolumeCopy *copy, int64_t now_ns);
 
+/* When the tasks of each node last used each volume. It has no pointers into the view, and does not follow its changes. */
+struct volume_use_index { /* {0} is empty; release it with volume_use_index_fini() */
+    struct sw_map by_node;
+    size_t n_tasks; /* that were read so far */
+};
+
+/** volume_use_index_last_ns() - volume_copy_last_used_ns() for many volumes, but not for folders. Only the first call for
+ * a node reads its tasks. */
+int64_t volume_use_index_last_ns(struct volume_use_index *x, const struct view *v,
+                                 const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy,
+                                 int64_t now_ns);
+void volume_use_index_fini(struct volume_use_index *x);
+
 /** volume_users_find() - the entry for @service, in any case, among the @n @users, or NULL. */
 Swarm__V1__VolumeUser *volume_users_find(Swarm__V1__VolumeUser *const *users, size_t n,
                                          const char *service);

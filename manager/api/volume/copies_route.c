@@ -9,11 +9,10 @@
 #include "manager/volume/record.h"
 #include "manager/volume/restored.h"
 
-#define WORK_OF_COPY (64 * API_WORK_OBJECT) /* its last use is found among the node's tasks */
-
 struct copy_list {
     struct api_list list;
     struct view_cursor nodes; /* opened after the last record */
+    struct volume_use_index uses;
 };
 
 static json_t *location_json(const char *name, const struct view_node *node, const char *hostname)
@@ -22,12 +21,12 @@ static json_t *location_json(const char *name, const struct view_node *node, con
                      node != NULL ? node->o->id : "", "Hostname", why_text(hostname));
 }
 
-static json_t *copy_json(const struct view *v, const Swarm__V1__Volume *record,
-                         const Swarm__V1__VolumeCopy *copy)
+static json_t *copy_json(const struct view *v, struct volume_use_index *uses,
+                         const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy)
 {
     const struct view_node *node = view_node(v, copy->node);
     int64_t now_ns = sw_now_ns();
-    int64_t used_ns = volume_copy_last_used_ns(v, record, copy, now_ns);
+    int64_t used_ns = volume_use_index_last_ns(uses, v, record, copy, now_ns);
     json_t *j = location_json(record->name, node, copy->hostname);
     json_t *services = json_array();
 
@@ -49,11 +48,12 @@ static json_t *copy_json(const struct view *v, const Swarm__V1__Volume *record,
 
 static void add_record(struct api_list *l, const Swarm__V1__Volume *record)
 {
-    for (size_t i = 0; record != NULL && !folder_is_name(record->name) && i < record->n_copies;
-         i++) {
-        api_list_add(l, copy_json(l->a->view, record, record->copies[i]));
-        l->work += WORK_OF_COPY;
-    }
+    struct volume_use_index *uses = &sw_container_of(l, struct copy_list, list)->uses;
+    const size_t n_tasks = uses->n_tasks;
+
+    for (size_t i = 0; record != NULL && !folder_is_name(record->name) && i < record->n_copies; i++)
+        api_list_add(l, copy_json(l->a->view, uses, record, record->copies[i]));
+    l->work += (uses->n_tasks - n_tasks) * API_WORK_OBJECT;
 }
 
 static void add_unrecorded(struct api_list *l, const struct view_node *node)
@@ -93,7 +93,10 @@ static int step(struct api_list *l, struct sw_err *err)
 
 static void fini(struct api_list *l)
 {
-    view_cursor_close(&sw_container_of(l, struct copy_list, list)->nodes);
+    struct copy_list *copies = sw_container_of(l, struct copy_list, list);
+
+    view_cursor_close(&copies->nodes);
+    volume_use_index_fini(&copies->uses);
 }
 
 void api_on_volume_copies(struct http_request *req, void *arg)

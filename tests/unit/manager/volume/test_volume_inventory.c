@@ -84,6 +84,43 @@ static void last_use_is_known_after_the_node_was_removed(void **state)
     assert_int_equal(volume_record(m.view, "data")->copies[0]->used_ns, down_ns);
 }
 
+/* The copy is looked up twice, but the tasks of its node are read once. */
+static void expect_last_use(uint64_t node, int64_t expected_ns)
+{
+    SW_CLEANUP(volume_use_index_fini) struct volume_use_index uses = { 0 };
+    const Swarm__V1__Volume *record = volume_record(m.view, "data");
+    const Swarm__V1__VolumeCopy *copy = volume_copy_on(record, node);
+    size_t n_tasks = 0;
+
+    assert_int_equal(volume_copy_last_used_ns(m.view, record, copy, m.now_ns), expected_ns);
+    for (int i = 0; i < 2; i++)
+        assert_int_equal(volume_use_index_last_ns(&uses, m.view, record, copy, m.now_ns),
+                         expected_ns);
+    sw_list_each(l, &view_node(m.view, node)->tasks) n_tasks++;
+    assert_int_equal(uses.n_tasks, n_tasks);
+}
+
+static void last_use_is_the_end_of_the_last_task_that_mounts_the_volume(void **state)
+{
+    uint64_t db = create(on_n2(build_service("db", 1)), NULL);
+    uint64_t agent;
+    int64_t ended_ns;
+
+    (void)state;
+    (void)model_create(&m, VIEW_SERVICE, mounting(on_n2(build_service("other", 1)), "logs"));
+    pass(60);
+    expect_last_use(n[2], m.now_ns);
+    ended_ns = m.now_ns;
+    scale(db, 0);
+    pass(60);
+    expect_last_use(n[2], ended_ns);
+    /* A global task has no claim. */
+    agent = model_create(&m, VIEW_SERVICE, mounting(on_n2(build_global("agent")), "data"));
+    pass(60);
+    assert_int_equal(view_service(m.view, agent)->n_tasks, 1);
+    expect_last_use(n[2], m.now_ns);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -93,6 +130,7 @@ int main(void)
         T(stray_volume_without_an_identity_is_not_used),
         T(missing_volume_is_still_awaited_when_the_service_is_created_again),
         T(last_use_is_known_after_the_node_was_removed),
+        T(last_use_is_the_end_of_the_last_task_that_mounts_the_volume),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
