@@ -25,6 +25,7 @@ static inline Swarm__V1__ReplicaConfig replica_without_proofs(const Swarm__V1__R
 
     out.proven = out.doubted = out.compare = out.keep_image = false;
     out.min_paired = out.min_closed = out.basis = out.verify = out.keep = 0;
+    out.ended = out.primary_kib = out.standby_kib = 0;
     return out;
 }
 

@@ -238,6 +238,14 @@ static void on_data_keys(void *arg, const struct net_data_key *keys, size_t n)
     member_data_keys(a->member, keys, n);
 }
 
+static void on_rollback(void *arg)
+{
+    const struct agent *a = arg;
+
+    if (a->replication != NULL)
+        replication_note_rollback(a->replication);
+}
+
 static bool announce(void *arg, uint64_t number, const uint64_t *networks, size_t n)
 {
     struct agent *a = arg;
@@ -518,7 +526,7 @@ static int build_net(struct agent *a, struct sw_err *err)
     char netd[512];
     struct net_options o = { .state_dir = a->o.state_dir, .run_dir = a->o.run_dir };
     struct net_callbacks cb = {
-        a, on_data_keys, on_epoch_installed, on_netd_process, describe_again, announce
+        a, on_data_keys, on_epoch_installed, on_netd_process, describe_again, announce, on_rollback
     };
 
     (void)snprintf(netd, sizeof(netd), "%s/swarm-netd", a->o.libexec_dir);

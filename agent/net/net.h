@@ -63,6 +63,8 @@ struct net_callbacks {
     /** Ask the leader to have @number passed to net_announced() when the other nodes have applied
      * the tables of @networks. Return: false if no answer will come. May be NULL. */
     bool (*announce)(void *arg, uint64_t number, const uint64_t *networks, size_t n);
+    /** This machine was rolled back to a snapshot with its memory. May be NULL. */
+    void (*on_rollback)(void *arg);
 };
 
 struct net_options {

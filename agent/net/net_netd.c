@@ -142,8 +142,23 @@ static void log_event(const struct net *net, const Swarm__V1__NetdEvent *e)
              peer != NULL ? " node=" : "", name, (unsigned long long)e->value, e->text);
 }
 
+static void replace_after_rollback(struct net *net)
+{
+    struct sw_err err;
+
+    log_warn("this machine was rolled back to a snapshot; replacing swarm-netd and its keys");
+    if (net->cb.on_rollback != NULL)
+        net->cb.on_rollback(net->cb.arg);
+    if (netd_client_signal(net->netd.client, SIGTERM, &err) < 0)
+        log_warn("cannot replace swarm-netd error=%s", err.msg);
+}
+
 static void netd_on_event(void *ctx, const Swarm__V1__NetdEvent *e)
 {
+    if (e->kind == SWARM__V1__NETD_EVENT__KIND__ROLLED_BACK) {
+        replace_after_rollback(ctx);
+        return;
+    }
     if (e->kind == SWARM__V1__NETD_EVENT__KIND__PEER_HEARD) {
         net_node_silent(ctx, e->node, KERN_REACHABLE);
         return;

@@ -22,6 +22,12 @@ def test_set_back_with_a_fault_violates_no_guarantee():
     check("--faults 1 --set-backs 1 --paired")
 
 
+def test_rollback_with_memory_violates_no_guarantee():
+    check("--faults 0 --set-backs 1 --memory")
+    check("--faults 0 --set-backs 1 --memory --new-leader")
+    check("--faults 3 --set-backs 2 --memory --walks 3000")
+
+
 def test_repair_with_a_fault_violates_no_guarantee():
     check("--faults 1 --corruptions 1 --comparisons 1 --paired")
 

@@ -308,6 +308,7 @@ void netd_control_event(struct netd_control *c, Swarm__V1__NetdEvent__Kind kind,
 
     if (kind != SWARM__V1__NETD_EVENT__KIND__PEER_HEARD &&
         kind != SWARM__V1__NETD_EVENT__KIND__PEER_NO_PATH &&
+        kind != SWARM__V1__NETD_EVENT__KIND__ROLLED_BACK &&
         kind != SWARM__V1__NETD_EVENT__KIND__PEER_SILENT) /* swarmd logs these itself */
         log_warn("%s%s%s value=%llu", text, node != 0 ? " node=" : "",
                  node != 0 ? netd_keyring_name(c->keys, node) : "", (unsigned long long)value);
@@ -410,6 +411,8 @@ static void on_tick(void *arg)
                                bad[i].text);
         c->last_drops[i] = n;
     }
+    if (netd_keyring_check_rollback(c->keys))
+        netd_control_event(c, SWARM__V1__NETD_EVENT__KIND__ROLLED_BACK, 0, 0, "");
     tick_paths(c);
     netd_workers_beat(c->workers, netd_keyring_liveness(c->keys, now_ms(), report_liveness, c));
     if (netd_keyring_expire(c->keys, now_ms()))

@@ -362,6 +362,26 @@ unsigned netd_keyring_liveness(struct netd_keyring *k, int64_t now_ms,
     return interval;
 }
 
+bool netd_keyring_check_rollback(struct netd_keyring *k)
+{
+    sw_list_each(l, &k->peers)
+    {
+        struct pair *pair = sw_list_entry(l, struct peer, link)->send;
+
+        k->rolled_back |= pair != NULL && vtep_echo_tick(&pair->echo);
+    }
+    if (!k->rolled_back)
+        return false;
+    sw_list_each(l, &k->peers)
+    {
+        struct peer *p = sw_list_entry(l, struct peer, link);
+
+        if (sw_steal(p->send) != NULL)
+            netd_peer_changed(k, p);
+    }
+    return true;
+}
+
 void netd_keyring_liveness_again(struct netd_keyring *k)
 {
     sw_list_each(l, &k->peers)

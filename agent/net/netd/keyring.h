@@ -88,6 +88,10 @@ int netd_keyring_change_peers(struct netd_keyring *k, const Swarm__V1__NetdChang
 /** netd_keyring_expire() - erase epochs whose grace is over. Return: true when something went. */
 bool netd_keyring_expire(struct netd_keyring *k, int64_t now_ms);
 
+/** netd_keyring_check_rollback() - call it once a second. Return: true once a peer has proved that this machine
+ * was rolled back (packet/echo.h). No peer has a sending path from then on, so the process must be replaced. */
+bool netd_keyring_check_rollback(struct netd_keyring *k);
+
 /** netd_keyring_has_changes() - whether the workers' table is out of date. */
 bool netd_keyring_has_changes(const struct netd_keyring *k);
 /** netd_keyring_fill() - give the new table @t the peers and the receiving paths. The time depends

@@ -26,6 +26,7 @@ struct pair { /* secret: from sw_secret_alloc() */
     uint8_t epoch_secret[SW_KEY_BYTES];
     uint8_t root[SW_KEY_BYTES];
     const struct sw_aead *aead;
+    struct vtep_echo echo;
     unsigned n_rx;
     struct vtep_rx_sa *rx[VTEP_WORKERS];
     struct vtep_rx_sa *rx_control; /* NULL: the peer does not have NETD_SUITE_PATHS */
@@ -83,6 +84,7 @@ struct netd_keyring {
     struct sw_id self_id;
     uint64_t send_epoch;
     int64_t liveness_ms; /* time of the last liveness check */
+    bool rolled_back;    /* see netd_keyring_check_rollback() */
     size_t n_pairs;
     size_t n_epochs;
     struct epoch epochs[NETD_EPOCHS_MAX]; /* ascending */

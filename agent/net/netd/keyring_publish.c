@@ -84,6 +84,7 @@ static struct published *published_new(struct peer *p)
     new->peer.node = p->node;
     new->peer.count = p->count;
     new->peer.tx = p->send != NULL ? p->send->tx : NULL;
+    new->peer.echo = p->send != NULL ? &p->send->echo : NULL;
     set_route(&new->peer, &p->path);
     sw_list_each(l, &p->pairs)
     {

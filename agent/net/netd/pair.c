@@ -61,7 +61,7 @@ static void path_of(const struct pair *pair, const struct epoch *e, bool sending
     path->suite = (uint32_t)pair->aead->suite;
 }
 
-static struct vtep_rx_sa *rx_new(const struct pair *pair, struct peer *p, const struct epoch *e,
+static struct vtep_rx_sa *rx_new(struct pair *pair, struct peer *p, const struct epoch *e,
                                  uint32_t worker)
 {
     struct vtep_rx_sa *sa = sw_secret_alloc(sizeof(*sa));
@@ -78,6 +78,7 @@ static struct vtep_rx_sa *rx_new(const struct pair *pair, struct peer *p, const 
     sa->node = p->node;
     sa->epoch = e->number;
     sa->control = worker == VTEP_CONTROL;
+    sa->echo = sa->control ? NULL : &pair->echo;
     return sa;
 }
 
@@ -111,6 +112,18 @@ static struct pair *pair_find(const struct peer *p, const struct pair *want)
     return NULL;
 }
 
+/* The key is not random, because a machine that was rolled back may make the same pair a second time. */
+static void derive_echo_key(struct pair *pair, const struct epoch *e)
+{
+    struct sw_vtep_path path;
+    struct sw_vtep_secret secret;
+
+    path_of(pair, e, true, 0, &path);
+    sw_vtep_derive(e->key->secret, &path, &secret);
+    memcpy(pair->echo.key, secret.key, SW_KEY_BYTES);
+    sw_wipe(&secret, sizeof(secret));
+}
+
 /* @want: everything but root and paths. Return: the pair; NULL with *r set. */
 static struct pair *pair_make(struct netd_keyring *k, struct peer *p, const struct epoch *e,
                               const struct pair *want, int *r)
@@ -140,6 +153,7 @@ static struct pair *pair_make(struct netd_keyring *k, struct peer *p, const stru
         vtep_tx_sa_init(&pair->tx[pair->n_tx], pair->aead, &secret);
         sw_wipe(&secret, sizeof(secret));
     }
+    derive_echo_key(pair, e);
     sw_list_push_back(&p->pairs, &pair->link);
     k->n_pairs++;
     return pair;
@@ -279,7 +293,9 @@ int netd_peer_update(struct netd_keyring *k, struct peer *p, const Swarm__V1__Da
         p->send = NULL;
         text = "its data path address is malformed";
     }
-    if (p->send == NULL)
+    if (k->rolled_back)
+        p->send = NULL;
+    else if (p->send == NULL)
         (void)snprintf(why, why_size, "%s", text);
     return result;
 }

@@ -245,6 +245,7 @@ static void start_step(struct volume_copy *c, const struct replica_decision *d)
     j->bundles = sw_asprintf("%s/containers", o->state_dir);
     j->cgroup_parent = sw_strdup(o->cgroup_parent);
     j->image_bytes = c->image_bytes;
+    j->position_kib = watch_carried_kib(&c->watch, c->record->paired);
     j->repair = d->step == REPLICA_MOUNT && c->order != NULL && c->order->repair != 0 &&
                 c->order->repair != c->note.repaired;
     if (!fs)
@@ -275,6 +276,7 @@ static struct replica_facts facts_of(const struct volume_copy *c, const struct d
         .created = r->created,
         .paired = r->paired,
         .closed = r->closed,
+        .closed_kib = r->closed_kib,
         .kept = r->kept,
         .formatted = r->formatted,
         .copied_out = r->copied_out,
@@ -301,7 +303,7 @@ static struct replica_facts facts_of(const struct volume_copy *c, const struct d
 /* Adds the cases that depend on how the steps are carried out. */
 static struct replica_decision decide(const struct volume_copy *c, const struct replica_facts *f)
 {
-    struct replica_decision d = replica_decide(c->order, f);
+    struct replica_decision d = replica_decide(c->rolled_back ? NULL : c->order, f);
 
     if (has_unsaved_results(c))
         return (struct replica_decision){ .step = REPLICA_ACCEPT };
@@ -338,6 +340,9 @@ void copy_advance(struct volume_copy *c, const struct drbd_status *s)
         c->mounted = s->exists && drbd_fs_is_mounted(&c->device);
         c->fs_error = c->mounted && drbd_fs_has_error(&c->device, c->note.fs_errors);
     }
+    c->rolled_back &= s->exists;
+    if (s->link == REPLICA_STANDALONE && !s->changing) /* REPLICA_CLOSE needs the final value */
+        watch_read_position(c, s);
     f = facts_of(c, s);
     d = s->changing ? (struct replica_decision){ .step = REPLICA_WAIT } : decide(c, &f);
     if (d.step == REPLICA_WAIT && !f.busy)
@@ -361,6 +366,16 @@ void copy_set_order(struct volume_copy *c, const Swarm__V1__ReplicaOrder *order)
     c->usable = false;
     c->failure.retry_ms = 0;
     copy_publish(c);
+}
+
+void copy_note_rollback(struct volume_copy *c)
+{
+    struct sw_err err;
+
+    c->rolled_back = true;
+    c->note.connection = 0;
+    if (c->note.minor != 0 && replica_note_store(&c->device, &c->note, &err) < 0)
+        log_warn("cannot record the rollback volume=%s: %s", name_of(c), err.msg);
 }
 
 struct volume_copy *copy_load(struct replication *all, const char *id)

@@ -170,6 +170,15 @@ void replication_assign(struct replication *all, const Swarm__V1__ReplicaOrders 
     replication_poll_soon(all);
 }
 
+void replication_note_rollback(struct replication *all)
+{
+    sw_list_each(l, &all->copies)
+    {
+        copy_note_rollback(copy_of(l));
+        replication_poll_soon(all);
+    }
+}
+
 /* ---- start and end ---- */
 
 /* The stored order may be out of date, so it only keeps what exists. A copy whose record is unreadable is

@@ -59,6 +59,7 @@ struct volume_copy {
     bool mounted;
     bool fs_error;
     bool usable;
+    bool rolled_back; /* with the machine, and not taken down since */
 
     struct sw_work *device_job;    /* nothing is observed while it runs */
     enum replica_step device_step; /* of that job */
@@ -91,6 +92,8 @@ struct volume_copy *copy_load(struct replication *all, const char *id);
 void copy_free(struct volume_copy *c);
 /** copy_set_order() - @order is copied, and may be NULL. */
 void copy_set_order(struct volume_copy *c, const Swarm__V1__ReplicaOrder *order);
+/** copy_note_rollback() - see replication_note_rollback(). */
+void copy_note_rollback(struct volume_copy *c);
 /** copy_advance() - decide on the status @s, which was read in this turn of the loop, and start the step. */
 void copy_advance(struct volume_copy *c, const struct drbd_status *s);
 /** copy_is_busy() - whether a file system step is running or its result is not stored yet. */

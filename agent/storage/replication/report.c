@@ -120,6 +120,7 @@ static void set_proofs(const struct volume_copy *c, const struct drbd_status *s,
     r->proves = true;
     r->paired = c->record->paired;
     r->closed = c->record->closed;
+    r->closed_kib = c->record->closed_kib;
     if (r->status == SWARM__V1__REPLICA_REPORT__STATUS__EXAMINED) {
         r->generation = c->note.generation;
         r->parent = c->note.parent;

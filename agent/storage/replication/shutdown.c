@@ -99,6 +99,7 @@ static void close_pairing(struct drbd_device *d)
         replica_position_advance(&position, record->paired, s.network_kib);
         (void)replica_position_store(d, position, &err);
     }
+    record->closed_kib = position.pairing == record->paired ? position.kib[0] : 0;
     record->closed = record->paired;
     if (replica_record_store(d, record, &err) < 0)
         log_warn("cannot store the record of a replicated volume: %s", err.msg);

@@ -44,7 +44,7 @@ static int create(struct replica_job *j, struct sw_err *err)
 {
     Swarm__V1__ReplicaRecord *r = j->record;
 
-    r->created = r->paired = r->closed = r->copied_in = 0;
+    r->created = r->paired = r->closed = r->closed_kib = r->copied_in = 0;
     r->formatted = false;
     if (store(j, err) < 0 ||
         drbd_create(&j->device, j->order->size_bytes, j->decision.keep_image, err) < 0)
@@ -97,6 +97,8 @@ static int disconnect(struct replica_job *j, struct sw_err *err)
 
 static int close_pairing(struct replica_job *j, struct sw_err *err)
 {
+    if (j->record->closed != j->record->paired)
+        j->record->closed_kib = j->position_kib;
     j->record->closed = j->record->paired;
     return store(j, err);
 }

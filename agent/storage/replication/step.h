@@ -18,7 +18,8 @@ struct replica_job {
     bool repair;                      /* REPLICA_MOUNT: see drbd_fs_mount() */
 
     /* Results, also of a step that has failed. */
-    bool stored; /* @record is on the disk */
+    bool stored;           /* @record is on the disk */
+    uint64_t position_kib; /* for REPLICA_CLOSE and REPLICA_EXAMINE */
     uint64_t image_bytes;
     struct drbd_fs_mounted file_system;
     uint64_t generation, parent; /* see drbd_read_generation() */

@@ -47,7 +47,9 @@ static struct side side_of(const struct review *w, uint64_t node, const char *ho
     return (struct side){ hostname,
                           view_node(w->r->view, node),
                           copy,
-                          replica_status(w->record->config, copy),
+                          replica_is_rolled_back(w->record->config, copy)
+                              ? REPLICA_STATUS(SET_BACK)
+                              : replica_status(w->record->config, copy),
                           replicator_reports(w->r, node) != NULL,
                           replica_is_diverged(w->record->config, copy) };
 }
@@ -115,7 +117,8 @@ static void explain_unavailable(const struct review *w, const struct side *prima
 
         if (mounted || !add_fault(primary, out))
             return;
-        if (state != REPLICA_STATE(PROTECTED) || replica_in_effect(w->record->config).doubted)
+        if (state != REPLICA_STATE(PROTECTED) || (replica_in_effect(w->record->config).doubted &&
+                                                  standby->status != REPLICA_STATUS(SET_BACK)))
             sw_buf_puts(out, ", and no other copy is known to be current");
         else
             (void)add_fault(standby, out);

@@ -23,6 +23,7 @@ struct tracked_volume {
     int64_t standby_lost_ns; /* since when the standby is down or failing; 0: it is not */
     int64_t pending_ns;      /* since when it is PENDING; 0: it is not */
     int64_t crowded_ns;      /* since when its tasks do not fit on the primary; 0: they do */
+    int64_t asking_ns;       /* since when the primary asks to continue alone; 0: it does not */
     int64_t pair_after_ns;
     int64_t paired_ns;      /* when CREATING or SYNCING last began */
     unsigned pair_attempts; /* in quick succession */

@@ -158,6 +158,16 @@ static void set_text(char **field, const char *untrusted)
     pb_set_string(field, text);
 }
 
+/* The position of a volume that is being written changes every second, which needs no review. */
+static bool needs_review(const Swarm__V1__ReplicaReport *copy,
+                         const Swarm__V1__ReplicaReport *previous)
+{
+    Swarm__V1__ReplicaReport rest = *copy;
+
+    rest.carried_kib = previous != NULL ? previous->carried_kib : 0;
+    return !pb_equal(&rest, previous);
+}
+
 void replicator_report(struct replicator *r, uint64_t node,
                        const Swarm__V1__ReplicaReports *reports)
 {
@@ -166,6 +176,7 @@ void replicator_report(struct replicator *r, uint64_t node,
     set_text(&kept->unsupported, reports->unsupported);
     kept->free_bytes = SW_MIN(reports->free_bytes, (uint64_t)INT64_MAX);
     for (size_t i = 0; i < reports->n_copies && i < (size_t)2 * REPLICATED_VOLUMES_MAX; i++) {
+        const Swarm__V1__ReplicaReport *previous;
         Swarm__V1__ReplicaReport *copy;
 
         if (!is_valid(reports->copies[i]))
@@ -175,7 +186,9 @@ void replicator_report(struct replicator *r, uint64_t node,
         set_text(&copy->move_obstacle, reports->copies[i]->move_obstacle);
         copy->synced_percent = SW_MIN(copy->synced_percent, 100u);
         pb_add(&kept->n_copies, &kept->copies, copy);
-        if (!pb_equal(copy, replicator_copy(r, node, copy->id)))
+        previous = replicator_copy(r, node, copy->id);
+        replica_note_report(copy, previous);
+        if (needs_review(copy, previous))
             (void)replicator_track(r, copy->name);
     }
     if (replicator_reports(r, node) == NULL)

@@ -13,6 +13,7 @@
 
 #define REPORTS_NS      (10 * SW_NS_PER_S) /* for all nodes to say whether they can hold a copy */
 #define FROZEN_NS       (15 * SW_NS_PER_S) /* for a primary to notice a broken connection */
+#define POSITION_NS     (3 * SW_NS_PER_S)  /* for the standby to report to a new leader */
 #define STALLED_NS      (60 * SW_NS_PER_S)
 #define REPLACE_NS      (600 * SW_NS_PER_S) /* a reboot is shorter, and needs no full copy */
 #define MOVE_DELAY_NS   (600 * SW_NS_PER_S) /* each attempt may stop the tasks */
@@ -516,6 +517,9 @@ void plan_fill(struct review *w, struct replica_input *in)
                 in->primary == NULL || is_failing(in->primary) ? c->primary : c->standby;
         return;
     }
+    in->awaits_standby =
+        plan_duration(w, &w->volume->asking_ns,
+                      replica_status(c, in->primary) == REPLICA_STATUS(CURRENT)) < POSITION_NS;
     eviction_plan(w, in);
     upkeep_plan(w, in);
     in->recreate_standby = w->volume->pair_attempts >= PAIR_ATTEMPTS;
@@ -531,7 +535,7 @@ void plan_note_transition(struct review *w, const Swarm__V1__ReplicaConfig *befo
 
     eviction_note_transition(w, before);
     upkeep_note_transition(w, before);
-    volume->stalled_ns = volume->pending_ns = volume->crowded_ns = 0;
+    volume->stalled_ns = volume->pending_ns = volume->crowded_ns = volume->asking_ns = 0;
     if (c->standby != before->standby)
         volume->standby_lost_ns = 0;
     if (c->state == REPLICA_STATE(PROTECTED) ||

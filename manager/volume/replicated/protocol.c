@@ -25,6 +25,33 @@ Swarm__V1__ReplicaReport__Status replica_status(const Swarm__V1__ReplicaConfig *
     return has_stored(c, report) ? report->status : REPLICA_STATUS(WORKING);
 }
 
+void replica_note_report(Swarm__V1__ReplicaReport *report, const Swarm__V1__ReplicaReport *previous)
+{
+    report->set_back_pairing = previous != NULL ? previous->set_back_pairing : 0;
+    if (previous == NULL || !report->has_positions || previous->paired < report->set_back_pairing)
+        return;
+    if (report->paired < previous->paired ||
+        (report->paired == previous->paired && report->carried_kib < previous->carried_kib))
+        report->set_back_pairing = previous->paired;
+}
+
+/* Rule 18. This is also true after most power cuts, because the stored position lags. */
+static bool has_lost_position(const Swarm__V1__ReplicaConfig *c,
+                              const Swarm__V1__ReplicaReport *report)
+{
+    return report != NULL && c->pairing != 0 && report->set_back_pairing == c->pairing;
+}
+
+bool replica_is_rolled_back(const Swarm__V1__ReplicaConfig *c,
+                            const Swarm__V1__ReplicaReport *report)
+{
+    const Swarm__V1__ReplicaReport__Status status = replica_status(c, report);
+
+    return has_lost_position(c, report) && c->state >= REPLICA_STATE(SYNCING) &&
+           c->state <= REPLICA_STATE(SWITCHING) &&
+           (status == REPLICA_STATUS(READY) || status == REPLICA_STATUS(CURRENT));
+}
+
 bool replica_can_compare(const struct replica_input *in)
 {
     return in->primary != NULL && in->primary->proves && in->standby != NULL && in->standby->proves;
@@ -54,7 +81,7 @@ static bool enter(Swarm__V1__ReplicaConfig *c, Swarm__V1__ReplicaConfig__State s
     }
     if (state == REPLICA_STATE(PROTECTED)) {
         c->min_paired = c->pairing;
-        c->min_closed = 0;
+        c->min_closed = c->ended = c->primary_kib = c->standby_kib = 0;
     } else if (state != REPLICA_STATE(SWITCHING)) {
         c->verify = 0;
     }
@@ -76,6 +103,9 @@ static void swap_roles(Swarm__V1__ReplicaConfig *c)
 static bool continue_alone(Swarm__V1__ReplicaConfig *c, const Swarm__V1__ReplicaReport *report)
 {
     c->min_closed = report->closed;
+    c->ended = report->closed_kib != 0 ? report->closed : 0;
+    c->primary_kib = report->closed_kib;
+    c->standby_kib = c->ended != 0 ? report->acknowledged_kib : 0;
     if (!report->proves)
         c->min_paired = 0;
     return enter(c, REPLICA_STATE(SINGLE));
@@ -107,6 +137,15 @@ static bool disconnect(Swarm__V1__ReplicaConfig *c)
     return true;
 }
 
+/* Rule 18. The record keeps this for the next leader, which lacks the earlier reports. */
+static bool exclude_standby(Swarm__V1__ReplicaConfig *c)
+{
+    c->proven = false;
+    c->doubted = c->disconnect = true;
+    c->epoch++;
+    return true;
+}
+
 static bool pending(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
 {
     if (in->wanted_primary == 0)
@@ -127,11 +166,12 @@ static bool creating(Swarm__V1__ReplicaConfig *c, const struct replica_input *in
     return false;
 }
 
-/* Rule 14: the primary's bitmap lists all that the standby lacks. */
+/* Rules 14 and 18: the primary's bitmap lists all that the standby lacks. */
 static bool may_sync_partly(const Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
 {
     return c->proven && !c->accept_outdated && !in->recreate_standby && replica_can_compare(in) &&
-           in->standby->closed == c->pairing;
+           in->standby->closed == c->pairing && !has_lost_position(c, in->standby) &&
+           (c->ended != c->pairing || in->standby->closed_kib >= c->standby_kib);
 }
 
 static bool single(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
@@ -168,6 +208,11 @@ static bool syncing(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
 {
     Swarm__V1__ReplicaReport__Status status = replica_status(c, in->primary);
 
+    /* Rule 18: until the seal, DRBD reconnects to a node that was rolled back, and trusts its bitmap. */
+    if (has_lost_position(c, in->primary))
+        return recover(c, in);
+    if (status == REPLICA_STATUS(READY) && has_lost_position(c, in->standby) && !c->doubted)
+        return exclude_standby(c);
     if (status == REPLICA_STATUS(READY))
         return enter(c, REPLICA_STATE(PROTECTED));
     if (status == REPLICA_STATUS(CURRENT))
@@ -225,6 +270,22 @@ static bool compare_copies(Swarm__V1__ReplicaConfig *c, const struct replica_inp
     return disconnect(c);
 }
 
+/* Rule 18, for a primary that is CURRENT. A standby cannot have received more than that has sent. */
+static bool check_and_continue(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
+{
+    const bool is_behind = in->standby != NULL && in->primary->has_positions &&
+                           in->standby->paired == c->pairing &&
+                           in->standby->carried_kib > in->primary->carried_kib;
+
+    /* Data that was lost in a reconnect before the seal also makes the positions differ. So this must not
+     * make the volume depend on a standby that may be gone. */
+    if (!in->standby_down && is_behind && replica_status(c, in->standby) == REPLICA_STATUS(CURRENT))
+        return recover(c, in);
+    if (!in->standby_down && in->awaits_standby && (is_behind || in->standby == NULL))
+        return false;
+    return continue_alone(c, in->primary);
+}
+
 static bool protected_pair(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
 {
     Swarm__V1__ReplicaReport__Status primary = replica_status(c, in->primary);
@@ -233,8 +294,12 @@ static bool protected_pair(Swarm__V1__ReplicaConfig *c, const struct replica_inp
     bool ready = primary == REPLICA_STATUS(READY) && standby == REPLICA_STATUS(READY) &&
                  !in->primary_down && !in->standby_down;
 
+    if (replica_is_rolled_back(c, in->primary))
+        return recover(c, in);
+    if (replica_is_rolled_back(c, in->standby) && (c->proven || !c->doubted))
+        return exclude_standby(c);
     if (primary == REPLICA_STATUS(CURRENT) && !in->primary_down)
-        return continue_alone(c, in->primary);
+        return check_and_continue(c, in);
     if (standby == REPLICA_STATUS(CURRENT) && !c->doubted && !in->standby_down &&
         (primary_lost || in->timed_out))
         return fail_over(c, in);
@@ -268,7 +333,9 @@ static bool standby_is_newer(const Swarm__V1__ReplicaConfig *c, const struct rep
 
     if (primary->paired != c->pairing)
         return true;
-    if (standby->generation != primary->generation)
+    /* Neither descends from the other if the primary was rolled back, and has begun the pairing again. */
+    if (standby->generation != primary->generation &&
+        (standby->parent == primary->generation || primary->parent == standby->generation))
         return standby->parent == primary->generation;
     /* A doubted standby cannot take over, so the lag of a stored position must not count against the primary. */
     return (c->doubted ? standby->earlier_kib : standby->position_kib) > primary->position_kib;

@@ -23,6 +23,7 @@ struct replica_input {
     bool primary_down;
     bool standby_down;
     bool timed_out;          /* the nodes should have got further by now */
+    bool awaits_standby;     /* the primary has only just asked to continue alone */
     uint64_t wanted_primary; /* PENDING: where to create the volume; 0: not yet */
     uint64_t wanted_standby; /* never the primary */
     bool may_pair;           /* the delay after a failed resynchronization is over */
@@ -36,6 +37,14 @@ struct replica_input {
 /** replica_status() - the status in @report (may be NULL) if it is of the epoch of @c, else WORKING. */
 Swarm__V1__ReplicaReport__Status replica_status(const Swarm__V1__ReplicaConfig *c,
                                                 const Swarm__V1__ReplicaReport *report);
+
+/** replica_note_report() - set `set_back_pairing` of a new @report. @previous: of the same copy; or NULL. */
+void replica_note_report(Swarm__V1__ReplicaReport *report,
+                         const Swarm__V1__ReplicaReport *previous);
+/** replica_is_rolled_back() - true if the copy in @report (may be NULL) has stayed attached, but has lost a
+ * part of the pairing of @c. */
+bool replica_is_rolled_back(const Swarm__V1__ReplicaConfig *c,
+                            const Swarm__V1__ReplicaReport *report);
 
 /** replica_is_diverged() - true if the copy in @report (may be NULL) refuses @c because of rule 12. */
 bool replica_is_diverged(const Swarm__V1__ReplicaConfig *c, const Swarm__V1__ReplicaReport *report);

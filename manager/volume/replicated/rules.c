@@ -133,7 +133,9 @@ static void assert_newer_copy_wins(const struct change *c)
         return;
     if (c->primary->paired != c->was->pairing)
         assert(changes_primary(c));
-    else if (c->standby->generation != c->primary->generation)
+    else if (c->standby->generation != c->primary->generation &&
+             (c->standby->parent == c->primary->generation ||
+              c->primary->parent == c->standby->generation))
         assert(changes_primary(c) == (c->standby->parent == c->primary->generation));
     else if (!c->was->doubted)
         assert(changes_primary(c) == (c->standby->position_kib > c->primary->position_kib));
@@ -145,6 +147,20 @@ static void assert_doubted_standby_stays_standby(const struct change *c)
     assert(!c->was->doubted || !changes_primary(c));
     if (c->is->keep != 0 && c->is->keep != c->was->keep)
         assert(c->is->doubted);
+}
+
+/* Rule 18. */
+static void assert_rolled_back_copy_does_not_count(const struct change *c)
+{
+    const Swarm__V1__ReplicaReport *chosen = changes_primary(c) ? c->standby : c->primary;
+
+    if ((c->was->state == REPLICA_STATE(PROTECTED) || c->was->state == REPLICA_STATE(SWITCHING)) &&
+        (changes_primary(c) || enters(c, REPLICA_STATE(SINGLE))) && c->was->pairing != 0 &&
+        c->was->primary != c->was->standby)
+        assert(chosen != NULL && chosen->set_back_pairing != c->was->pairing);
+    if (enters(c, REPLICA_STATE(SYNCING)) && c->was->recreate == 0 &&
+        c->was->ended == c->was->pairing)
+        assert(c->standby != NULL && c->standby->closed_kib >= c->was->standby_kib);
 }
 
 void replica_assert_transition(const Swarm__V1__ReplicaConfig *was,
@@ -160,6 +176,7 @@ void replica_assert_transition(const Swarm__V1__ReplicaConfig *was,
     assert_reported_state_is_recorded(&c);
     assert_newer_copy_wins(&c);
     assert_doubted_standby_stays_standby(&c);
+    assert_rolled_back_copy_does_not_count(&c);
 }
 
 /* Rule 11. */

@@ -275,7 +275,7 @@ static bool walk(struct search *search, uint64_t seed, bool liveness)
 struct options {
     uint64_t limits[EVENT_KINDS];
     uint64_t walks, seed;
-    bool paired, safety;
+    bool paired, safety, memory, new_leader;
 };
 
 static bool parse_options(char **argv, struct options *o)
@@ -303,6 +303,10 @@ static bool parse_options(char **argv, struct options *o)
             o->limits[EVENT_RESTORE] = 1;
         else if (strcmp(*argv, "--paired") == 0)
             o->paired = true;
+        else if (strcmp(*argv, "--memory") == 0)
+            o->memory = true;
+        else if (strcmp(*argv, "--new-leader") == 0)
+            o->new_leader = true;
         else if (strcmp(*argv, "--safety") == 0)
             o->safety = true;
         else if (i == SW_ARRAY_LEN(numbers) || *++argv == NULL ||
@@ -320,13 +324,16 @@ int main(int argc, char **argv)
 
     if (argc < 1 || !parse_options(argv + 1, &o)) {
         fprintf(stderr, "usage: check_replication [--faults N] [--restore] [--replacements N] "
-                        "[--set-backs N]\n    [--corruptions N] [--comparisons N] [--downgrades N] "
+                        "[--set-backs N [--memory [--new-leader]]]\n    [--corruptions N] "
+                        "[--comparisons N] [--downgrades N] "
                         "[--walks N [--seed N]] [--paired] [--safety]\n");
         return 2;
     }
     for (int kind = 0; kind < EVENT_KINDS; kind++)
         search.initial.left[kind] = (uint8_t)o.limits[kind];
     search.initial.starts_paired = o.paired || o.limits[EVENT_RESTORE] > 0;
+    search.initial.drbd.with_memory = o.memory;
+    search.initial.loses_reports = o.new_leader;
     if (o.walks == 0) {
         ok = explore(&search, !o.safety);
         printf("%zu states\n", search.visited.n);

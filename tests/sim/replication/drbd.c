@@ -23,6 +23,8 @@ struct packed_config config_pack(const Swarm__V1__ReplicaConfig *config)
         .basis = (uint32_t)c.basis,
         .verify = (uint32_t)c.verify,
         .keep = (uint32_t)c.keep,
+        .primary_kib = (uint8_t)c.primary_kib,
+        .standby_kib = (uint8_t)c.standby_kib,
         .state = (uint8_t)c.state,
         .primary = (uint8_t)c.primary,
         .standby = (uint8_t)c.standby,
@@ -57,6 +59,9 @@ Swarm__V1__ReplicaConfig config_unpack(const struct packed_config *p)
     c.basis = p->basis;
     c.verify = p->verify;
     c.keep = p->keep;
+    c.ended = p->primary_kib != 0 ? p->min_closed : 0;
+    c.primary_kib = p->primary_kib;
+    c.standby_kib = p->standby_kib;
     return c;
 }
 
@@ -70,6 +75,7 @@ struct replica_facts drbd_facts(const struct drbd *d, int n)
         .created = f->created,
         .paired = f->paired,
         .closed = f->closed,
+        .closed_kib = f->closed_position,
         .kept = f->kept,
         .verify = k->verify,
         .examined = k->examined,
@@ -97,6 +103,12 @@ void drbd_report(const struct drbd *d, int n, Swarm__V1__ReplicaReport *r)
     r->proves = true;
     r->paired = f->paired;
     r->closed = f->closed;
+    if (d->with_memory) {
+        r->has_positions = true;
+        r->carried_kib = f->closed == f->paired ? f->closed_position : f->position;
+        r->closed_kib = f->closed_position;
+        r->acknowledged_kib = f->closed == f->paired ? f->closed_position : 0;
+    }
     if (r->status == SWARM__V1__REPLICA_REPORT__STATUS__READY && k->link == REPLICA_CONNECTED) {
         r->verified = k->verifying ? 0 : k->verify;
         r->marked_blocks = (uint64_t)__builtin_popcount(f->bitmap);
@@ -450,7 +462,8 @@ static void compare_blocks(struct drbd *d, int n)
 
 static bool can_connect(const struct drbd_kernel *k)
 {
-    return k->link == REPLICA_CONNECTING && !k->sealed && k->disk != REPLICA_DISK_NONE;
+    return k->link == REPLICA_CONNECTING && !k->sealed && !k->lacks_keys &&
+           k->disk != REPLICA_DISK_NONE;
 }
 
 bool drbd_progress(struct drbd *d, int n)
@@ -504,7 +517,7 @@ void drbd_cut_power(struct drbd *d, int n)
 {
     interrupt_write(&d->kernel[n], &d->files[n]);
     drbd_break_link(d, n);
-    d->kernel[n] = (struct drbd_kernel){ 0 };
+    d->kernel[n] = (struct drbd_kernel){ .lacks_keys = d->kernel[n].lacks_keys };
 }
 
 void drbd_snapshot(struct drbd *d, int n)
@@ -512,6 +525,10 @@ void drbd_snapshot(struct drbd *d, int n)
     for (int block = 0; block < DRBD_BLOCKS; block++)
         copy_block(d, block, n, DRBD_NODES);
     d->files[DRBD_NODES] = d->files[n];
+    if (!d->with_memory)
+        return;
+    d->kernel[DRBD_NODES] = d->kernel[n];
+    d->kernel[DRBD_NODES].broken = d->kernel[n].link == REPLICA_CONNECTED;
 }
 
 void drbd_set_back(struct drbd *d, int n)
@@ -519,6 +536,8 @@ void drbd_set_back(struct drbd *d, int n)
     drbd_cut_power(d, n);
     d->files[n] = d->files[DRBD_NODES];
     d->files[DRBD_NODES] = (struct drbd_files){ 0 };
+    d->kernel[n] = d->kernel[DRBD_NODES];
+    d->kernel[DRBD_NODES] = (struct drbd_kernel){ 0 };
 }
 
 /* ---- steps ----------------------------------------------------------------------------------- */
@@ -543,7 +562,7 @@ static void attach(struct drbd_files *f, struct drbd_kernel *k)
     f->bitmap |= f->was_primary ? ACTIVITY_LOG : 0;
     f->crashed |= f->was_primary;
     f->was_primary = false;
-    *k = (struct drbd_kernel){ .up = true, .disk = f->disk };
+    *k = (struct drbd_kernel){ .up = true, .disk = f->disk, .lacks_keys = k->lacks_keys };
     if (f->disk == REPLICA_DISK_CONSISTENT && f->peer_outdated)
         k->disk = REPLICA_DISK_UP_TO_DATE;
 }
@@ -608,6 +627,13 @@ static void format(struct drbd *d, int n)
     update_bitmaps(d, first, ALL_BLOCKS);
 }
 
+static void close_pairing(const struct drbd *d, struct drbd_files *f)
+{
+    if (d->with_memory && f->closed != f->paired)
+        f->closed_position = f->position;
+    f->closed = f->paired;
+}
+
 void drbd_run(struct drbd *d, int n, const struct replica_decision *step,
               const Swarm__V1__ReplicaOrder *order, int peer)
 {
@@ -655,10 +681,10 @@ void drbd_run(struct drbd *d, int n, const struct replica_decision *step,
         break;
     case REPLICA_EXAMINE:
         k->examined = f->accepted.epoch;
-        f->closed = f->paired;
+        close_pairing(d, f);
         break;
     case REPLICA_CLOSE:
-        f->closed = f->paired;
+        close_pairing(d, f);
         break;
     case REPLICA_VERIFY:
         if (!is_connected(k) || k->disk != REPLICA_DISK_UP_TO_DATE || k->disk != k->peer_disk)

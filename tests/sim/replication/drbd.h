@@ -43,6 +43,8 @@ struct packed_config { /* a ReplicaConfig */
     uint32_t epoch, pairing, recreate;
     uint32_t min_paired, min_closed, basis, verify, keep;
     uint8_t state, primary, standby, flags;
+    uint8_t primary_kib, standby_kib; /* `ended` is min_closed if they are set */
+    uint8_t unused[2];
 };
 
 struct drbd_files { /* what survives a power failure */
@@ -59,7 +61,8 @@ struct drbd_files { /* what survives a power failure */
     bool crashed;     /* that has happened, and it has not been in sync with a peer since */
     bool peer_outdated;
     bool formatted;
-    uint8_t unused[3];
+    uint8_t closed_position;
+    uint8_t unused[2];
 };
 
 enum drbd_resync { RESYNC_NONE, RESYNC_SOURCE, RESYNC_AWAITS_UUID, RESYNC_TARGET };
@@ -72,16 +75,16 @@ struct drbd_kernel {
     bool up, primary, suspended, sealed, discard, verifying, mounted, in_use;
     bool broken;         /* the connection has failed, and this side has not noticed yet */
     bool new_generation; /* nothing was written in it yet */
-    uint8_t unused;
+    bool lacks_keys;     /* after a rollback: the overlay works only once it has had a session */
 };
 
 struct drbd {
     struct drbd_files files[DRBD_DISKS];
-    struct drbd_kernel kernel[DRBD_NODES];
-    bool has_data; /* a write was acknowledged */
-    bool may_lose; /* a loss of acknowledged writes is excused */
-    bool refused;  /* the last handshake has failed */
-    uint8_t unused;
+    struct drbd_kernel kernel[DRBD_DISKS];
+    bool has_data;    /* a write was acknowledged */
+    bool may_lose;    /* a loss of acknowledged writes is excused */
+    bool refused;     /* the last handshake has failed */
+    bool with_memory; /* snapshots include it. The positions of rule 18 are modeled only then. */
 };
 
 /** config_pack(), config_unpack() - convert a configuration. Fields that are not in effect are dropped. */
@@ -106,7 +109,7 @@ void drbd_fail_disk(struct drbd *d, int n);
 void drbd_cut_power(struct drbd *d, int n);
 /** drbd_snapshot() - copy the disk of @n, as a power cut would leave it, to files[DRBD_NODES]. */
 void drbd_snapshot(struct drbd *d, int n);
-/** drbd_set_back() - cut the power of @n, and move the snapshot to its disk. */
+/** drbd_set_back() - cut the power of @n, and move the snapshot to its disk and its memory. */
 void drbd_set_back(struct drbd *d, int n);
 
 /** drbd_is_connected() - true if @n has a connection that works. */

@@ -45,8 +45,14 @@ static void renumber_epochs(struct state *s)
         all[n++] = &s->agents[i].report.paired;
         all[n++] = &s->agents[i].report.closed;
         all[n++] = &s->agents[i].report.verified;
+        all[n++] = &s->agents[i].set_back_pairing;
         all[n++] = &s->agents[i].paired;
         all[n++] = &s->agents[i].connection;
+    }
+    if (s->drbd.with_memory) {
+        all[n++] = &s->drbd.kernel[DRBD_NODES].connection;
+        all[n++] = &s->drbd.kernel[DRBD_NODES].verify;
+        all[n++] = &s->drbd.kernel[DRBD_NODES].examined;
     }
     s->config.epoch = SW_MIN(s->config.epoch, (uint32_t)EPOCH_MAX);
     for (size_t i = 0; i < n; i++)

@@ -131,6 +131,19 @@ static bool receive_order(struct state *s, int n)
     return true;
 }
 
+/* After a rollback, the exchange of keys takes longer than the reaction to the node's first report. */
+static bool rejoins_overlay(const struct state *s, int n)
+{
+    const struct packed_config *c = &s->config;
+
+    if (s->drbd.files[n].accepted.epoch != c->epoch || s->agents[n].order.epoch != c->epoch ||
+        s->agents[n].step != REPLICA_WAIT || decide(s, n).step != REPLICA_WAIT)
+        return false;
+    if (c->state == REPLICA_STATE(SYNCING))
+        return c->primary != n + 1 || s->agents[n].set_back_pairing != c->pairing;
+    return c->state == REPLICA_STATE(SINGLE) || c->state == REPLICA_STATE(RECOVERING);
+}
+
 static bool send_report(struct state *s, int n)
 {
     struct agent *a = &s->agents[n];
@@ -140,8 +153,10 @@ static bool send_report(struct state *s, int n)
         return false;
     r.status = decide(s, n).status;
     if (r.status == REPLICA_STATUS(WORKING) && !a->report.is_present && !s->unconfirmed &&
-        !a->is_older)
+        !a->is_older && !s->drbd.with_memory)
         return false; /* it would be forgotten at once */
+    if (s->drbd.kernel[n].lacks_keys && rejoins_overlay(s, n))
+        s->drbd.kernel[n].lacks_keys = false;
     if (!a->is_older)
         drbd_report(&s->drbd, n, &r);
     a->report = (struct packed_report){ .accepted = s->drbd.files[n].accepted,
@@ -153,6 +168,8 @@ static bool send_report(struct state *s, int n)
                                         .status = (uint8_t)r.status,
                                         .position = (uint8_t)r.position_kib,
                                         .marked_blocks = (uint8_t)r.marked_blocks,
+                                        .carried = (uint8_t)r.carried_kib,
+                                        .closed_position = (uint8_t)r.closed_kib,
                                         .has_image = s->drbd.files[n].size_mib != 0,
                                         .proves = r.proves,
                                         .is_present = true };
@@ -224,18 +241,45 @@ static bool has_complete_member(const struct state *s)
            (c->standby != 0 && drbd_is_complete(&s->drbd, c->standby - 1));
 }
 
+/* The node continues with the order that it had. README.md has the assumptions about its task and its reports. */
+static void resume(struct state *s, int n, const Swarm__V1__ReplicaReport *before)
+{
+    struct agent *a = &s->agents[n];
+    Swarm__V1__ReplicaReport after = { 0 };
+
+    a->order = s->drbd.files[n].accepted;
+    a->order_kind = ORDER_GIVEN;
+    a->report = (struct packed_report){ 0 };
+    s->drbd.kernel[n].lacks_keys = true;
+    drbd_report(&s->drbd, n, &after);
+    replica_note_report(&after, s->loses_reports ? NULL : before);
+    a->set_back_pairing = (uint32_t)after.set_back_pairing;
+    for (int i = 0; s->loses_reports && i < DRBD_NODES; i++)
+        s->agents[i].report = (struct packed_report){ 0 };
+}
+
 static bool set_back(struct state *s, int unused)
 {
     const int n = s->snapshot_node - 1;
+    Swarm__V1__ReplicaReport before = { 0 };
 
     (void)unused;
     if (n < 0 || s->config.state <= REPLICA_STATE(CREATING))
         return false;
+    if (s->loses_reports &&
+        (!state_is_healthy(s) ||
+         s->drbd.files[s->config.primary - 1].accepted.epoch != s->config.epoch ||
+         s->drbd.files[s->config.standby - 1].accepted.epoch != s->config.epoch))
+        return false;
+    before.set_back_pairing = s->agents[n].set_back_pairing;
+    drbd_report(&s->drbd, n, &before);
     drbd_set_back(&s->drbd, n);
     set_step(&s->agents[n], (struct replica_decision){ 0 });
     (void)shut_down(s, n);
     s->agents[n].was_set_back = true;
     s->agents[n].has_old_report = s->agents[n].report.status == REPLICA_STATUS(EXAMINED);
+    if (s->drbd.with_memory)
+        resume(s, n, &before);
     s->snapshot_node = s->differing_node = 0;
     s->drbd.may_lose |= !has_complete_member(s);
     return true;
@@ -309,6 +353,13 @@ static const Swarm__V1__ReplicaReport *report_of(const struct state *s, uint64_t
                                             .generation = p->generation,
                                             .parent = p->parent,
                                             .position_kib = p->position };
+    if (s->drbd.with_memory && r->report.proves) {
+        r->report.has_positions = true;
+        r->report.carried_kib = p->carried;
+        r->report.closed_kib = p->closed_position;
+        r->report.acknowledged_kib = p->closed == p->paired ? p->closed_position : 0;
+        r->report.set_back_pairing = s->agents[key - 1].set_back_pairing;
+    }
     /* The primary's position lags by less than the standby's earlier one does. */
     if (s->config.primary == 0 || !s->agents[s->config.primary - 1].position_lags)
         r->report.earlier_kib = p->position;
@@ -386,6 +437,7 @@ static bool lead(struct state *s, int input)
         .primary_down = input == PRIMARY_DOWN,
         .standby_down = input == STANDBY_DOWN,
         .timed_out = input == TIMEOUT,
+        .awaits_standby = s->loses_reports && input != TIMEOUT,
         .wanted_primary = primary,
         .wanted_standby = input == NO_STANDBY      ? 0
                           : input == OTHER_STANDBY ? 1 + 2 + 3 - primary - standby
@@ -427,7 +479,7 @@ static bool replace_standby(struct state *s, int unused)
 static bool fail_over(struct state *s, int unused)
 {
     (void)unused;
-    return s->config.standby != 0 &&
+    return s->config.standby != 0 && !s->loses_reports &&
            s->agents[s->config.standby - 1].report.status == REPLICA_STATUS(CURRENT) &&
            lead(s, PRIMARY_DOWN);
 }
@@ -536,6 +588,7 @@ static bool counts(const struct state *s, int n)
     struct report r;
 
     return !s->agents[n].report.proves ||
+           (c.pairing != 0 && s->agents[n].set_back_pairing == c.pairing) ||
            replica_status(&c, report_of(s, (uint64_t)n + 1, &r)) != REPLICA_STATUS(WORKING);
 }
 
@@ -549,8 +602,10 @@ static const char *finish_event(struct state *s)
         struct drbd_kernel *k = &s->drbd.kernel[n];
         struct agent *a = &s->agents[n];
 
-        k->in_use = k->mounted && a->order.state != REPLICA_STATE(SWITCHING) &&
+        k->in_use = k->mounted && !k->lacks_keys && a->order.state != REPLICA_STATE(SWITCHING) &&
                     (k->in_use || decide(s, n).usable);
+        if (a->set_back_pairing < s->config.pairing)
+            a->set_back_pairing = 0;
         if (s->unconfirmed)
             continue;
         a->has_session = false;
@@ -662,6 +717,13 @@ bool state_allows(const struct state *s, unsigned event)
 {
     const struct event *e = &events[event];
 
+    /* These tests only save the time of copying the state. */
+    if ((e->apply == kernel || e->apply == break_link) &&
+        s->drbd.kernel[e->argument].link == REPLICA_STANDALONE &&
+        !s->drbd.kernel[e->argument].verifying)
+        return false;
+    if (e->apply == send_report && !s->unconfirmed && !is_member(&s->config, e->argument))
+        return false;
     if (e->kind != EVENT_FREE)
         return s->left[e->kind] > 0;
     if (e->apply == snapshot || e->apply == back_up)
@@ -697,6 +759,7 @@ void state_end_faults(struct state *s)
 {
     memset(s->left, 0, sizeof(s->left));
     s->drbd.files[DRBD_NODES] = (struct drbd_files){ 0 };
+    s->drbd.kernel[DRBD_NODES] = (struct drbd_kernel){ 0 };
     s->backup = (struct packed_config){ 0 };
     s->snapshot_node = 0;
     s->has_backup = false;

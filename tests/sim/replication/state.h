@@ -28,12 +28,13 @@ struct packed_report { /* a ReplicaReport */
     uint8_t status, position, marked_blocks;
     bool has_image, proves;
     bool is_present;
-    uint8_t unused[2];
+    uint8_t carried, closed_position;
 };
 
 struct agent {
     struct packed_config order;
     struct packed_report report; /* the last one that has reached the leader */
+    uint32_t set_back_pairing;   /* as in ReplicaReport */
     /* With @step, @force and @discard: a decision that has yet to be run. */
     uint32_t paired, connection;
     uint8_t step;
@@ -62,7 +63,8 @@ struct state {
     bool leader_is_older;
     bool lacks_proofs;  /* an older release or a restore, since the copies were last proven equal */
     bool starts_paired; /* the volume is not created without a standby */
-    uint8_t unused[3];
+    bool loses_reports; /* a rollback also replaces the leader */
+    uint8_t unused[2];
 };
 
 /** state_events() - the number of events, at most 64. */
@@ -70,7 +72,7 @@ unsigned state_events(void);
 /** state_allows() - false if @s has had all events of the kind of @event, or has no use for it. */
 bool state_allows(const struct state *s, unsigned event);
 /** state_apply() - set @next to @s after @event, which must be allowed. The first state is all zeros, apart
- * from `left` and `starts_paired`. @violation is set to the guarantee that the event breaks, or to NULL.
+ * from `left` and the options. @violation is set to the guarantee that the event breaks, or to NULL.
  * Return: false if the event is not possible in @s. @next is then undefined. */
 bool state_apply(struct state *next, const struct state *s, unsigned event, const char **violation);
 /** state_end_faults() - allow only free events from now on. */

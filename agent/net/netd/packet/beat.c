@@ -23,6 +23,8 @@ bool vtep_beat_is_due(const struct vtep_peer *peer, uint64_t round, unsigned wan
     memset(plain, 0, VTEP_BEAT_BYTES);
     vtep_put_be16(plain, (uint16_t)interval);
     vtep_put_be16(plain + 2, (uint16_t)SW_MIN(wanted, VTEP_BEAT_INTERVAL_MAX));
+    if (peer->echo != NULL)
+        vtep_echo_write(peer->echo, plain + VTEP_BEAT_ECHO_AT);
     return true;
 }
 

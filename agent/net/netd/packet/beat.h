@@ -4,7 +4,7 @@
  * A node with many peers wants long intervals, and its peers may have few. The longer of the two
  * intervals is used in both directions. The plaintext of a heartbeat begins with two big-endian
  * 16-bit numbers of seconds: the time within which the next one follows, and the interval that the
- * sender wants. Earlier versions send zeros and ignore both. */
+ * sender wants. Earlier versions send zeros and ignore both. The cookies of echo.h follow. */
 #ifndef SWARM_AGENT_NET_NETD_PACKET_BEAT_H
 #define SWARM_AGENT_NET_NETD_PACKET_BEAT_H
 
@@ -13,7 +13,8 @@
 #include "agent/net/netd/packet/table.h"
 
 #define VTEP_BEAT_BYTES        (VTEP_VXLAN + VTEP_ETH) /* of the plaintext */
-#define VTEP_BEAT_INTERVAL_MAX 256u                    /* seconds */
+#define VTEP_BEAT_ECHO_AT      4u
+#define VTEP_BEAT_INTERVAL_MAX 256u /* seconds */
 
 /**
  * vtep_beat_is_due() - whether @peer gets a heartbeat in this round; for worker 0 only

@@ -181,6 +181,8 @@ static bool path_message_is_allowed(struct vtep_peer_count *count, int64_t now_n
 static enum vtep_verdict beat_in(struct vtep_rx *rx, const struct vtep_rx_sa *sa,
                                  const uint8_t *plain, size_t n)
 {
+    if (sa->echo != NULL)
+        vtep_echo_read(sa->echo, plain + VTEP_BEAT_ECHO_AT);
     if (!sa->control)
         vtep_beat_received(sa->count, rx->worker, plain);
     else if (rx->on_path != NULL && path_message_is_allowed(&sa->count[rx->worker], rx->now_ns))

@@ -22,6 +22,7 @@
 #include <stdint.h>
 
 #include "agent/net/netd/packet/count.h"
+#include "agent/net/netd/packet/echo.h"
 #include "agent/net/netd/packet/replay.h"
 #include "agent/net/netd/packet/wire.h"
 #include "common/crypto/aead.h"
@@ -42,6 +43,7 @@ struct vtep_tx_sa {
 struct vtep_rx_sa {
     const struct sw_aead *aead;
     struct vtep_peer_count *count; /* of the sending node, an array by own worker */
+    struct vtep_echo *echo;        /* borrowed; may be NULL */
     uint64_t node;                 /* key of the sending node */
     uint64_t epoch;
     bool control;                       /* the sender is its control thread */

@@ -66,6 +66,7 @@ struct vtep_peer { /* as the senders see it */
     uint64_t node;
     struct vtep_peer_count *count; /* an array, one per own worker */
     struct vtep_tx_sa *tx;         /* an array, one per own worker; NULL: no key in common */
+    const struct vtep_echo *echo;  /* of the same keys; may be NULL */
     uint8_t addr[28];              /* struct sockaddr_in or _in6 */
     uint32_t addr_len;
     uint16_t limit;      /* bytes of the largest packet that its path carries; 0: unknown */

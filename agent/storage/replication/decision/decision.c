@@ -48,11 +48,19 @@ static bool must_close(const struct replica_facts *f)
            f->connection == f->paired && f->closed != f->paired;
 }
 
+/* Rule 18: it was rolled back with its memory, and has closed the pairing without its last writes. */
+static bool has_closed_early(const Swarm__V1__ReplicaOrder *o, const struct replica_facts *f)
+{
+    return f->closed == o->config->ended &&
+           f->closed_kib < (is_primary(o) ? o->config->primary_kib : o->config->standby_kib);
+}
+
 /* Rule 15: it lacks something that it has reported. */
 static bool is_set_back(const Swarm__V1__ReplicaOrder *o, const struct replica_facts *f)
 {
     return is_primary(o) && f->image_bytes != 0 &&
-           (f->paired < o->config->min_paired || f->closed < o->config->min_closed);
+           (f->paired < o->config->min_paired || f->closed < o->config->min_closed ||
+            (f->closed == o->config->min_closed && has_closed_early(o, f)));
 }
 
 /* ---- sequences that several states share ----------------------------------------------------- */
@@ -202,7 +210,7 @@ static struct replica_decision single_primary(const Swarm__V1__ReplicaOrder *o,
     if (is_diskless(f))
         return take_down(f);
     if (is_set_back(o, f))
-        return report(STATUS(SET_BACK));
+        return f->up ? take_down(f) : report(STATUS(SET_BACK));
     if (!f->up)
         return f->image_bytes != 0 ? run(REPLICA_UP) : report(STATUS(UNUSABLE));
     if (f->link != REPLICA_STANDALONE)
@@ -252,7 +260,9 @@ static struct replica_decision syncing_standby(const Swarm__V1__ReplicaOrder *o,
     /* Rule 7: once paired, it may hold the only copy of a write, so it is not outdated again. */
     if (f->paired == o->config->pairing)
         return is_intact(o, f) && f->link != REPLICA_STANDALONE ? run(REPLICA_WAIT) : give_up(f);
-    if (!f->up || is_diskless(f))
+    /* After a rollback, it may still have the role or the connection of an earlier epoch. */
+    if (!f->up || is_diskless(f) || f->primary || f->link != REPLICA_STANDALONE ||
+        has_closed_early(o, f))
         return give_up(f);
     if (f->closed != o->config->basis && f->created <= o->config->basis) /* rule 14 */
         return give_up(f);
@@ -346,7 +356,8 @@ static bool is_usable(const Swarm__V1__ReplicaOrder *o, const struct replica_fac
 
     return (state == STATE(SINGLE) || state == STATE(SYNCING) || state == STATE(PROTECTED)) &&
            is_primary(o) && o->config->epoch == f->accepted && o->to_local == 0 && f->mounted &&
-           !f->fs_error && !f->busy && !f->suspended && f->disk == REPLICA_DISK_UP_TO_DATE;
+           !f->fs_error && !f->busy && !f->suspended && f->disk == REPLICA_DISK_UP_TO_DATE &&
+           !is_set_back(o, f);
 }
 
 static bool needs_idle_device(enum replica_step step)

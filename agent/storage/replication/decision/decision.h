@@ -35,6 +35,7 @@ struct replica_facts {
     uint64_t created;      /* the epoch in which REPLICA_CREATE finished */
     uint64_t paired;       /* see REPLICA_CONNECT */
     uint64_t closed;       /* the value of @paired at the last REPLICA_CLOSE or REPLICA_EXAMINE */
+    uint64_t closed_kib;   /* the position at which it was closed */
     uint64_t kept;  /* the ReplicaConfig.keep of the last REPLICA_KEEP; 0 after REPLICA_DISCARD */
     bool formatted; /* REPLICA_FORMAT has finished */
     uint64_t copied_out; /* the ReplicaOrder.to_local for which REPLICA_COPY_OUT has finished */

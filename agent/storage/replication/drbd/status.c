@@ -14,8 +14,9 @@
 #include "common/base/parse.h"
 #include "common/io/file.h"
 
-#define TEXT_MAX_BYTES ((size_t)4 << 20)
-#define LINE_BYTES     200
+#define TEXT_MAX_BYTES  ((size_t)4 << 20)
+#define REQUEST_MAX_KIB 1024 /* DRBD_MAX_BIO_SIZE */
+#define LINE_BYTES      200
 
 int drbd_status_read(struct sw_buf *text, struct sw_err *err)
 {
@@ -105,6 +106,7 @@ static void parse_details(const char *line, struct drbd_status *out)
     if (strstr(line, " ns:") != NULL) {
         out->network_kib =
             (number_after(line, " ns:") + number_after(line, " nr:")) % DRBD_COUNTER_KIB;
+        out->in_flight_kib = number_after(line, " pe:") * REQUEST_MAX_KIB;
         out->written_kib = number_after(line, " dw:");
         out->read_kib = number_after(line, " dr:");
         out->uses_disk = number_after(line, " lo:") != 0;

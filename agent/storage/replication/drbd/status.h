@@ -24,6 +24,7 @@ struct drbd_status {
     uint64_t left_kib;       /* that either has yet to read */
     uint64_t left_unit_kib;  /* how exact that is */
     uint64_t marked_kib;     /* in the bitmap */
+    uint64_t in_flight_kib;  /* an upper bound of what the peer has yet to acknowledge */
     bool uses_disk;          /* a request has yet to be completed by the local disk */
     /* These wrap around at DRBD_COUNTER_KIB. */
     uint64_t network_kib; /* sent and received since the last "drbdsetup connect" */

@@ -77,6 +77,12 @@ void watch_copy(struct volume_copy *c, const struct drbd_status *s)
 
 void watch_add_to_report(struct copy_watch *w, Swarm__V1__ReplicaReport *r)
 {
+    r->has_positions = true;
+    r->carried_kib = r->closed == r->paired ? r->closed_kib : watch_carried_kib(w, r->paired);
+    if (r->closed == r->paired)
+        r->acknowledged_kib = w->position.acknowledged_pairing == r->closed
+                                  ? w->position.acknowledged_kib
+                                  : r->closed_kib;
     r->disk_hangs = w->stalled_ticks >= HANG_TICKS;
     r->move_checked = w->move.checked;
     r->move_obstacle = w->move.obstacle.msg;

@@ -15,6 +15,8 @@ struct volume_copy;
 struct position_watch {
     struct sw_work *job;
     struct replica_position seen, stored;
+    uint64_t acknowledged_pairing; /* the last one that this process has seen connected */
+    uint64_t acknowledged_kib;
 };
 
 struct rate_watch {
@@ -56,6 +58,10 @@ void watch_init(struct volume_copy *c);
 void watch_fini(struct volume_copy *c);
 /** watch_copy() - call it with each status @s of the copy. */
 void watch_copy(struct volume_copy *c, const struct drbd_status *s);
+/** watch_read_position() - update the position from @s now, instead of at the next tick. */
+void watch_read_position(struct volume_copy *c, const struct drbd_status *s);
+/** watch_carried_kib() - the position in @pairing; 0 if there is none. */
+uint64_t watch_carried_kib(const struct copy_watch *w, uint64_t pairing);
 /** watch_add_to_report() - set the fields of @r that are found here. They are borrowed from @w. */
 void watch_add_to_report(struct copy_watch *w, Swarm__V1__ReplicaReport *r);
 

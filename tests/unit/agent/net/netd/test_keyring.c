@@ -227,6 +227,68 @@ static void both_up(struct fixture *f)
     assert_int_equal(tell(f, &f->b, &f->a, 1, 1, 1, 0), 0);
 }
 
+static struct vtep_echo *echo_of(struct node *n, const struct node *peer)
+{
+    struct vtep_table *t = table_of(n);
+    const struct vtep_echo *echo = vtep_table_peer(t, peer->key)->echo;
+
+    vtep_table_free(t);
+    return (struct vtep_echo *)(uintptr_t)echo;
+}
+
+static void send_cookies(struct node *from, struct node *to)
+{
+    uint8_t bytes[VTEP_ECHO_BYTES];
+
+    assert_false(netd_keyring_check_rollback(from->ring));
+    vtep_echo_write(echo_of(from, to), bytes);
+    vtep_echo_read(echo_of(to, from), bytes);
+}
+
+static void exchange_cookies(struct fixture *f, int seconds)
+{
+    for (int i = 0; i < seconds; i++) {
+        send_cookies(&f->a, &f->b);
+        send_cookies(&f->b, &f->a);
+    }
+}
+
+static void node_that_was_rolled_back_stops_sending_at_the_first_echo(void **state)
+{
+    struct fixture *f = *state;
+    struct vtep_echo snapshot;
+
+    both_up(f);
+    exchange_cookies(f, 5);
+    memcpy(&snapshot, echo_of(&f->a, &f->b), sizeof(snapshot));
+    exchange_cookies(f, 2);
+    memcpy(echo_of(&f->a, &f->b), &snapshot, sizeof(snapshot));
+    for (int i = 0; i < 100; i++) /* it receives nothing for longer than it has lost */
+        send_cookies(&f->a, &f->b);
+    send_cookies(&f->b, &f->a);
+    assert_true(netd_keyring_check_rollback(f->a.ring));
+    assert_int_equal(carry(&f->a, &f->b, 0, NULL), VTEP_NO_KEY);
+    assert_int_equal(tell(f, &f->a, &f->b, 1, 1, 1, 0), 0);
+    assert_int_equal(carry(&f->a, &f->b, 0, NULL), VTEP_NO_KEY);
+    assert_true(netd_keyring_check_rollback(f->a.ring));
+}
+
+static void echo_with_a_wrong_mac_is_no_rollback(void **state)
+{
+    struct fixture *f = *state;
+    struct vtep_echo *a;
+
+    both_up(f);
+    exchange_cookies(f, 5);
+    a = echo_of(&f->a, &f->b);
+    assert_memory_not_equal(a->key, echo_of(&f->b, &f->a)->key, sizeof(a->key));
+    a->echoed = a->issued + ((uint64_t)3 << 32);
+    assert_false(netd_keyring_check_rollback(f->a.ring));
+    a->echoed = 0; /* an earlier version */
+    assert_false(netd_keyring_check_rollback(f->a.ring));
+    assert_int_equal(carry(&f->a, &f->b, 0, NULL), VTEP_OK);
+}
+
 /* Replaces the suites in the first key of @n, as another processor would announce them. */
 static void announce_suites(struct node *n, uint32_t suites)
 {
@@ -586,6 +648,8 @@ int main(void)
         TEST(making_an_epochs_key_twice_gives_the_same),
         cmocka_unit_test_teardown(a_key_that_its_node_did_not_sign_is_not_used, teardown),
         TEST(without_an_epoch_in_common_a_peer_is_mute),
+        TEST(node_that_was_rolled_back_stops_sending_at_the_first_echo),
+        TEST(echo_with_a_wrong_mac_is_no_rollback),
         TEST(malformed_words_change_nothing),
     };
     struct sw_err err;

@@ -120,7 +120,7 @@ static void comparison_has_its_progress_and_its_marked_blocks(void **state)
 {
     const struct drbd_status s = drbd_status_find(
         "1000: cs:VerifyS ro:Primary/Secondary ds:UpToDate/UpToDate C r-----\n"
-        "    ns:2147483000 nr:1000 dw:12 dr:34 al:1 bm:0 lo:2 pe:0 ua:0 ap:0 ep:1 wo:f oos:8\n"
+        "    ns:2147483000 nr:1000 dw:12 dr:34 al:1 bm:0 lo:2 pe:3 ua:0 ap:0 ep:1 wo:f oos:8\n"
         "\t[====>...............] verified: 25.1% (7680/10240)M\n"
         "\tfinish: 0:03:12 speed: 40,960 (40,960) want: 41,000 K/sec\n",
         1000);
@@ -131,6 +131,7 @@ static void comparison_has_its_progress_and_its_marked_blocks(void **state)
     assert_int_equal(s.left_kib, 7680 * 1024);
     assert_int_equal(s.marked_kib, 8);
     assert_int_equal(s.network_kib, 352);
+    assert_int_equal(s.in_flight_kib, 3072);
     assert_int_equal(s.written_kib + s.read_kib, 46);
     assert_int_equal(drbd_status_find(proc, 1001).left_kib, 63488);
 }

@@ -33,7 +33,8 @@ static void edit_report(int n, const Swarm__V1__ReplicaOrder *order, Swarm__V1__
 
     r->proves = !faults.is_old[n];
     r->closed = r->proves ? r->closed : 0;
-    r->position_kib = faults.position_kib[n];
+    if (!w.volumes[0].drbd.with_memory)
+        r->position_kib = faults.position_kib[n];
     r->earlier_kib = r->position_kib - SW_MIN(r->position_kib, 100u);
     r->disk_hangs = faults.hangs[n];
     if (r->fs_error)
@@ -141,6 +142,52 @@ static void single_primary_that_was_set_back_waits_for_a_promotion(void **state)
     assert_int_equal(created(1), before);
     assert_contains(record("data")->unavailable, "the disk of n0 has gone back in time");
     assert_contains(record("data")->next_step, "swarm volume promote --accept-data-loss n1/data");
+}
+
+/* ---- rollbacks with memory ---- */
+
+static void snapshot_and_write(int node)
+{
+    w.volumes[0].drbd.with_memory = true;
+    drbd_snapshot(&w.volumes[0].drbd, node);
+    world_run(&w, 2);
+}
+
+static void rolled_back_standby_is_compared_in_full_also_by_a_new_leader(void **state)
+{
+    const uint32_t before = created(1);
+
+    (void)state;
+    snapshot_and_write(1);
+    drbd_set_back(&w.volumes[0].drbd, 1);
+    world_new_leader(&w);
+    world_run(&w, 20);
+    assert_state("protected n0 n1");
+    assert_true(created(1) > before);
+}
+
+static void rolled_back_standby_does_not_take_over(void **state)
+{
+    (void)state;
+    snapshot_and_write(1);
+    drbd_set_back(&w.volumes[0].drbd, 1);
+    power(0, false, 30);
+    assert_contains(record("data")->unavailable, "the disk of n1 has gone back in time");
+    world_new_leader(&w);
+    world_run(&w, 30);
+    assert_state("unavailable n0 n1");
+    power(0, true, 30);
+    assert_state("protected n0 n1");
+}
+
+static void rolled_back_primary_loses_its_role_also_under_a_new_leader(void **state)
+{
+    (void)state;
+    snapshot_and_write(0);
+    drbd_set_back(&w.volumes[0].drbd, 0);
+    world_new_leader(&w);
+    world_run(&w, 30);
+    assert_state("protected n1 n0");
 }
 
 /* ---- comparisons ---- */
@@ -637,6 +684,9 @@ int main(void)
         DEPLOYED(standby_that_lost_power_is_compared_in_full),
         DEPLOYED(standby_that_stayed_up_gets_only_the_changes),
         DEPLOYED(single_primary_that_was_set_back_waits_for_a_promotion),
+        DEPLOYED(rolled_back_standby_is_compared_in_full_also_by_a_new_leader),
+        DEPLOYED(rolled_back_standby_does_not_take_over),
+        DEPLOYED(rolled_back_primary_loses_its_role_also_under_a_new_leader),
         DEPLOYED(volume_of_an_older_leader_is_unverified_until_it_is_compared),
         DEPLOYED(unverified_standby_does_not_take_over),
         DEPLOYED(reboot_that_expires_during_a_comparison_moves_nothing_later),
