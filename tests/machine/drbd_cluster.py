@@ -191,9 +191,12 @@ class Cluster:
 
     # The network
 
-    def partition(self, *pairs: tuple[str, str]) -> None:
-        """Drops the packets between each pair of addresses at the switch, and no others."""
+    def partition(self, *pairs: tuple[str, str], overlay: bool = False) -> None:
+        """Drops the packets between each pair of addresses at the switch, and no others.
+
+        overlay: also drops the overlay's packets between all nodes."""
         rules = "".join(f"ip saddr {a} ip daddr {b} drop; ip saddr {b} ip daddr {a} drop; " for a, b in pairs)
+        rules += "ip protocol udp drop; " if overlay else ""
         host(*SWITCH, "nft", "-f", "-", text="add table bridge cut\ndelete table bridge cut\n"
              f"table bridge cut {{\nchain c {{ type filter hook forward priority 0; {rules}}}\n}}\n")
 

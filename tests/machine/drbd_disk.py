@@ -11,7 +11,7 @@ import socket
 import struct
 import subprocess
 import threading
-from typing import BinaryIO
+from typing import BinaryIO, Callable
 
 FLAG_FIXED_NEWSTYLE, FLAG_NO_ZEROES = 1, 2
 FLAG_HAS_FLAGS, FLAG_SEND_FLUSH = 1, 4
@@ -55,6 +55,12 @@ class VolatileDisk:
         with self._contents:
             copy(self.path, target)
             self._undo_writes(target)
+
+    def snapshot_with_cache(self, target: str, resume: Callable[[], object]) -> None:
+        """Copies all that a paused VM has written. It is resumed first, and its next write waits for the copy."""
+        with self._contents:
+            resume()
+            copy(self.path, target)
 
     def set_back(self, snapshot: str) -> None:
         assert self._disconnected.is_set(), "the VM must be off"

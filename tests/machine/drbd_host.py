@@ -18,7 +18,7 @@ THIRD = "192.168.150.1"  # the lab's manager
 TCP_USER_TIMEOUT = 18  # tcp(7); the type stubs of Debian 12 lack it
 
 
-def wait_for(what: str, check: Callable[[], Optional[T]], seconds: float = 180) -> T:
+def wait_for(what: str, check: Callable[[], Optional[T]], seconds: float = 180, interval: float = 0.3) -> T:
     """Repeats check() until it returns a true value without raising Failed."""
     end, why = time.monotonic() + seconds, ""
     while time.monotonic() < end:
@@ -28,7 +28,7 @@ def wait_for(what: str, check: Callable[[], Optional[T]], seconds: float = 180) 
                 return result
         except Failed as e:
             why = f": {e}"
-        time.sleep(0.3)
+        time.sleep(interval)
     raise Failed(f"not within {seconds:.0f} s: {what}{why}")
 
 

@@ -10,7 +10,7 @@ import uuid
 from dataclasses import dataclass
 from typing import Optional
 
-from drbd_disk import VolatileDisk
+from drbd_disk import VolatileDisk, copy
 from drbd_host import SWITCH, attempt, host, wait_for
 from machine import KERNEL, Failed, Machine, Template
 
@@ -18,7 +18,7 @@ STATE = "/var/lib/swarm"
 IMAGES = f"{STATE}/replicated"
 REPORT = """journalctl -b --no-pager -o short-precise -g replication | tail -n 40
 cat /proc/drbd; dmesg --ctime | tail -n 40"""
-OF_INTEREST = r"replication|(conn|disk|role)\(|uuid_compare|: (self|peer) |[Rr]esync |[Vv]erify|in time|EXT4|BUG"
+OF_INTEREST = r"replication|rolled|(conn|disk|role)\(|uuid_compare|: (self|peer) |[Rr]esync |[Vv]erify|in time|EXT4|BUG"
 DISK_SIZE = "2G"  # a node with less than 1 GiB of free space is avoided and reported
 RNDRESEEDCRNG = 0x5207  # random(4)
 
@@ -124,6 +124,7 @@ class RestoredNode(Node):
     MOUNT_POINT = STATE
     saved: Optional[SavedVm] = None  # None only for the VM that save() is called for
     configured = False
+    incoming = ""  # the file with the memory that QEMU starts with
 
     def command(self, args: list[str]) -> list[str]:
         # Each start of swarmd would compile its AppArmor profile, which takes seconds in emulation.
@@ -131,7 +132,7 @@ class RestoredNode(Node):
         return [*super().command(args), "-qmp", f"unix:{self.disk}.qmp,server=on,wait=off",
                 "-chardev", f"file,id=journal,path={self.disk}.journal,append=on",
                 "-device", "virtserialport,chardev=journal,name=journal",
-                *(("-incoming", f"exec:cat {self.saved.memory}") if self.saved else ())]
+                *(("-incoming", f"exec:cat {self.incoming}") if self.incoming else ())]
 
     def monitor(self, command: str) -> str:
         """Runs a command of QEMU's monitor."""
@@ -167,13 +168,35 @@ cat /usr/sbin/{{drbdsetup,drbdmeta,e2fsck,mke2fs}} /usr/bin/perl >/dev/null; syn
     def start(self) -> None:
         if self.saved:
             host("qemu-img", "create", "-q", "-f", "qcow2", "-b", self.saved.disk, "-F", "qcow2", self.disk)
+            self.incoming = self.saved.memory
         super().start()
+
+    def snapshot_with_memory(self) -> None:
+        """Saves the running VM for roll_back(). It pauses so briefly that its connections usually survive."""
+        self.monitor("migrate_set_parameter max-bandwidth 4G")
+        self.monitor(f'migrate -d "exec:cat >{self.disk}.live-memory"')
+        wait_for("the snapshot", lambda: "completed" in self.monitor("info migrate"), interval=0.05)
+        copy(self.disk, f"{self.disk}.live-system")
+        self.data.snapshot_with_cache(f"{self.disk}.live-data", lambda: self.monitor("cont"))
+
+    def roll_back(self) -> None:
+        """Continues from the last snapshot_with_memory(). The guest is not told; only its wall clock is corrected."""
+        self.cut_power()
+        self.data.set_back(f"{self.disk}.live-data")
+        copy(f"{self.disk}.live-system", self.disk)
+        self.incoming = f"{self.disk}.live-memory"
+        super().start()
+        self._resume(300)
+        self.sh(f"date -s @{time.time():.3f}")
+
+    def _resume(self, seconds: float) -> None:
+        wait_for("the restore", lambda: "inmigrate" not in self.monitor("info status"), seconds, 0.1)
+        self.monitor("cont")
 
     def wait_up(self, seconds: float = 300) -> None:
         if not self.saved:
             return super().wait_up(seconds)
-        wait_for("the restore", lambda: "inmigrate" not in self.monitor("info status"), seconds)
-        self.monitor("cont")
+        self._resume(seconds)
         self.sh(f"""set -e
 date -s @{time.time():.3f}; echo {os.urandom(32).hex()} >/dev/urandom
 perl -e 'ioctl STDIN, {RNDRESEEDCRNG}, 0 or die' </dev/urandom

@@ -26,6 +26,7 @@ class Schedule:
         self.partitioned = False
         self.excluded = None  # the node that the service's constraint excludes
         self.snapshots = {node: [] for node in self.c.nodes}  # path, and the number of commits before it
+        self.has_memory_snapshot = set()
         self.compared_epoch, self.comparisons = 0, 0
 
     # Checks
@@ -38,7 +39,8 @@ class Schedule:
 
     def is_still_protected(self, volume):
         """The managers learn of a fault late. A commit shows that the copies of this epoch are still connected."""
-        if not self.commits_within(3, self.c.roles(volume)[0]):
+        pair = self.c.roles(volume)[:2]
+        if volume["State"] != "protected" or not all(node.qemu for node in pair) or not self.commits_within(3, pair[0]):
             return False
         now = self.c.volume(VOLUME)
         return (now["State"], now["Epoch"]) == ("protected", volume["Epoch"])
@@ -47,8 +49,7 @@ class Schedule:
         """Returns the volume. Compares its copies once in each epoch in which it is protected."""
         volume = self.c.volume(VOLUME)
         pair = self.c.roles(volume)[:2]
-        if (volume["State"] != "protected" or volume["Epoch"] == self.compared_epoch or
-                not all(node.qemu for node in pair) or not self.is_still_protected(volume)):
+        if volume["Epoch"] == self.compared_epoch or not self.is_still_protected(volume):
             return volume
         try:
             with self.db.paused():
@@ -127,12 +128,37 @@ class Schedule:
         node.data.set_back(self.random.choice(old))
         return True
 
+    def take_memory_snapshot(self, node):
+        """Only while the volume is protected. A primary that returns to a time when it was alone acknowledges writes
+        until another node reaches it."""
+        volume = self.c.volume(VOLUME)
+        if self.partitioned or not node.qemu or not self.is_still_protected(volume):
+            return
+        self.has_memory_snapshot.discard(node)
+        node.snapshot_with_memory()
+        if self.c.volume(VOLUME)["Epoch"] == volume["Epoch"]:
+            self.db.wait_commits(count=SNAPSHOT_AGE_COMMITS)
+            self.has_memory_snapshot.add(node)
+
+    def rollback_with_memory(self, node):
+        """To a snapshot of this pairing or of an earlier one, and before or after the cluster has reacted."""
+        if node not in self.has_memory_snapshot or self.random.random() < 0.5:
+            self.take_memory_snapshot(node)
+        if node not in self.has_memory_snapshot or not self.may_lose_disk(node):
+            return False
+        node.cut_power()
+        if self.random.random() < 0.5:
+            self.wait(lambda v: v["State"] == "single", 12)
+        node.roll_back()
+        return True
+
     # The function, the role of its node, and its weight.
     FAULTS = ((power_cut, "primary", 3), (power_cut, "standby", 3), (power_cut_of_both, "primary", 1),
               (reboot, "primary", 1), (reboot, "standby", 2), (isolation, "primary", 1), (isolation, "standby", 2),
               (partition, "primary", 1), (partition, "standby", 1), (move, "standby", 2), (move, "spare", 2),
               (replacement, "standby", 4), (snapshot_set_back, "primary", 4), (snapshot_set_back, "standby", 4),
-              (snapshot_set_back, "spare", 1))
+              (snapshot_set_back, "spare", 1), (rollback_with_memory, "primary", 6),
+              (rollback_with_memory, "standby", 4))
 
     def inject(self):
         """Returns the volume before the fault, and a description."""
@@ -173,7 +199,10 @@ class Schedule:
 
     def continue_after(self, before, until):
         def has_reacted(volume):
-            return volume["Epoch"] != before["Epoch"] and volume["State"] in ("single", "syncing", "unavailable")
+            if volume["State"] == "unavailable" and not any(node.qemu for node in self.c.roles(volume)[:2]):
+                return True  # no further epoch can follow
+            return volume["Epoch"] != before["Epoch"] and (volume["State"] in ("single", "syncing", "unavailable") or
+                                                           self.c.roles(volume)[0] is not self.c.roles(before)[0])
 
         if self.random.random() < 0.5:
             self.wait(has_reacted, 12)

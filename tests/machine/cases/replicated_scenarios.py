@@ -12,7 +12,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from drbd_cluster import BLOCK, run_scenarios
-from drbd_host import host, wait_for
+from drbd_host import THIRD, host, wait_for
 from drbd_ledger import APPEND, METHODS, OVERWRITE, SERVICE, VOLUME, ledger
 from drbd_node import IMAGES, STATE
 from helpers.remedies import command, find, label, problem_text
@@ -247,6 +247,89 @@ def standby_gets_only_differing_chunks_after_a_power_cut(c, db):
     c.wait_state(VOLUME)
     examined, received = standby.last_resync()
     assert examined >= 64 << 10 and 0 < received < 20 << 10, (examined, received)
+
+
+# Machines that are rolled back with their memory. While the overlay is blocked, only the positions can reveal that.
+
+def snapshot_with_memory_before_commits(c, db, node):
+    """The snapshot and the commits are from the present pairing."""
+    for _ in range(3):
+        epoch = c.wait_volume(VOLUME, "is protected", lambda v: v["State"] == "protected")["Epoch"]
+        node.snapshot_with_memory()
+        db.wait_commits(count=24)
+        if c.volume(VOLUME)["Epoch"] == epoch:
+            return
+    raise Failed("each snapshot has ended the pairing")
+
+
+def wait_new_keys(node):
+    node.until("journalctl -u swarmd | grep 'this machine was rolled back'")
+
+
+@scenario
+def standby_rolled_back_with_memory(c, db):
+    primary, standby = db.deploy("16M")
+    snapshot_with_memory_before_commits(c, db, standby)
+    with db.paused():
+        standby.cut_power()
+        c.wait_state(VOLUME, "single", primary)
+        c.partition(overlay=True)
+        standby.roll_back()
+        c.wait_state(VOLUME, "syncing")
+        same(standby.sh("grep -o 'ds:[A-Za-z]*' /proc/drbd"), "ds:Inconsistent")  # it has new metadata
+        c.partition()
+        wait_new_keys(standby)
+        c.compare_copies(VOLUME)
+
+
+@scenario
+def standby_rolled_back_with_memory_is_not_promoted(c, db):
+    primary, standby = db.deploy("16M")
+    snapshot_with_memory_before_commits(c, db, standby)
+    primary.cut_power()
+    c.partition(overlay=True)
+    standby.roll_back()
+    c.wait_volume(VOLUME, "names the rollback", lambda v: "gone back in time" in v.get("Unavailable", ""), 60)
+    stays(c, 3, lambda v: c.roles(v)[0] is primary)
+
+
+@scenario
+def primary_rolled_back_with_memory(c, db):
+    """It is back and asks to continue alone before the standby can take over."""
+    primary, standby = db.deploy("16M")
+    snapshot_with_memory_before_commits(c, db, primary)
+    primary.cut_power()
+    c.partition((standby.address, THIRD), overlay=True)
+    primary.roll_back()
+    c.wait_volume(VOLUME, "needs both copies", lambda v: "must compare" in v.get("Unavailable", ""), 60)
+    c.partition()
+    db.wait_commits(standby)
+    wait_new_keys(primary)
+
+
+@scenario
+def leader_and_primary_rolled_back_with_memory(c, db):
+    """The next leader has none of the earlier reports."""
+    def leader():
+        lines = c.swarm("node", "ls", "--format", "{{.Hostname}} {{.ManagerStatus}}").splitlines()
+        return next((node for node in c.nodes if f"{node.name} Leader" in lines), None)
+
+    c.swarm("node", "promote", *(node.name for node in c.nodes))
+    wait_for("three managers", lambda: c.swarm("node", "ls").count("Reachable") == 2)
+    db.deploy("16M")
+    c.lab("kill", "1", "all")
+    c.nodes[0].until("swarm node ls --format '{{.Hostname}} {{.ManagerStatus}}' | grep -v node1 | grep Leader")
+    c.lab("start", "1")
+    node = wait_for("a VM is the leader", leader)
+    if c.wait_state(VOLUME)[0] is not node:
+        c.swarm("volume", "move", VOLUME, node.name)
+    db.wait_commits(node)
+    snapshot_with_memory_before_commits(c, db, node)
+    c.swarm("config", "create", "later", "-", text="text")
+    node.roll_back()
+    wait_new_keys(node)
+    c.wait_ready()
+    node.until("swarm config inspect later")
 
 
 # The rate of a resync
