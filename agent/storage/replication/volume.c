@@ -34,9 +34,15 @@ struct replace_job {
 static int replace_run(void *data, struct sw_err *err)
 {
     struct replace_job *j = data;
+    struct sw_err ignored; /* copy_read_marker() tries again */
 
-    return j->r.done != NULL ? drbd_replace(&j->device, &j->r, j->volumes_dir, &j->marker, err)
-                             : drbd_replace_recover(&j->device, &j->marker, err);
+    if (j->r.done == NULL)
+        return drbd_replace_recover(&j->device, &j->marker, err);
+    if (drbd_replace(&j->device, &j->r, j->volumes_dir, &j->marker, err) == 0)
+        return 0;
+    /* Deleting a partial copy can take longer than the caller waits before it puts the former files back. */
+    (void)drbd_replace_recover(&j->device, &j->marker, &ignored);
+    return err->code;
 }
 
 static void replace_free(void *data)
