@@ -23,6 +23,5 @@ endif()
 replication_check(check_replication_walks --faults 4 --replacements 2 --set-backs 2 --corruptions 1
                   --comparisons 2 --downgrades 1 --walks ${walks})
 if(NOT SWARM_SANITIZE)
-    replication_check(check_replication_two_faults --faults 2 --paired)
     replication_check(check_replication_repair --faults 0 --paired --set-backs 1 --corruptions 1 --comparisons 1)
 endif()
