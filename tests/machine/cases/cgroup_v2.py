@@ -15,6 +15,14 @@ def check_weights(m):
         same(m.sh(f"cat {UNIT}/{name}/cpu.weight"), "10000", f"the weight of swarm-{name}")
 
 
+def check_daemons_at_the_limit(m):
+    m.sh(f"echo 1 >{UNIT}/pids.max && kill -KILL $(cat {UNIT}/netd/cgroup.procs {UNIT}/manager/cgroup.procs)")
+    m.until("swarm node update --label-add limit=reached $(swarm node ls -q)", 60)
+    check_weights(m)
+    m.sh(f"grep -x packets /proc/$(cat {UNIT}/netd/cgroup.procs)/task/*/comm")
+    m.sh(f"grep -x 1 {UNIT}/pids.max && echo max >{UNIT}/pids.max")
+
+
 def check_process_leak(m):
     threads = m.sh("sysctl -n kernel.threads-max")
     m.sh("docker run -d --init --name db --health-cmd true --health-interval 1s web:1")
@@ -27,6 +35,7 @@ def check_process_leak(m):
     m.until("swarm status | grep 'container leaker has'", 300)
     m.until("docker logs leaker 2>&1 | grep fork", 120)
     m.sh("docker ps | grep -F '(healthy)'")
+    check_daemons_at_the_limit(m)
     m.sh(f"docker rm -f leaker db && sysctl kernel.threads-max={threads}")
     m.until(f"test $(cat {UNIT}/pids.max) -gt 1440")
 
