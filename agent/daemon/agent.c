@@ -244,6 +244,7 @@ static void on_rollback(void *arg)
 
     if (a->replication != NULL)
         replication_note_rollback(a->replication);
+    member_reconnect(a->member);
 }
 
 static bool announce(void *arg, uint64_t number, const uint64_t *networks, size_t n)

@@ -255,6 +255,14 @@ void member_describe(struct member *m)
         session_describe(m->session);
 }
 
+void member_reconnect(struct member *m)
+{
+    if (m->state != MEMBER_IN)
+        return;
+    worker_on_session_lost(m->with.worker);
+    session_again(m->session);
+}
+
 void member_data_keys(struct member *m, const struct net_data_key *keys, size_t n)
 {
     Swarm__V1__NodeDataKey made[8];

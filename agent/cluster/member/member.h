@@ -179,6 +179,8 @@ int member_call(struct member *m, const struct sw_rpc_call *call, struct sw_err 
 struct image_fetcher *member_fetcher(const struct member *m);
 /** member_describe() - send the managers a new description of this node after a change. */
 void member_describe(struct member *m);
+/** member_reconnect() - open a new session, in which the leader sends all orders again. */
+void member_reconnect(struct member *m);
 /** member_data_keys() - sign the new start keys of swarm-netd and send them to the managers. */
 void member_data_keys(struct member *m, const struct net_data_key *keys, size_t n);
 /** member_announce() - see net_callbacks.announce. */

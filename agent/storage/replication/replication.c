@@ -170,17 +170,6 @@ void replication_assign(struct replication *all, const Swarm__V1__ReplicaOrders 
     replication_poll_soon(all);
 }
 
-void replication_note_rollback(struct replication *all)
-{
-    sw_list_each(l, &all->copies)
-    {
-        copy_note_rollback(copy_of(l));
-        replication_poll_soon(all);
-    }
-}
-
-/* ---- start and end ---- */
-
 /* The stored order may be out of date, so it only keeps what exists. A copy whose record is unreadable is
  * kept in the same way. */
 static void hold(struct volume_copy *c)
@@ -194,6 +183,18 @@ static void hold(struct volume_copy *c)
     order.hold = true;
     copy_set_order(c, &order);
 }
+
+void replication_note_rollback(struct replication *all)
+{
+    sw_list_each(l, &all->copies)
+    {
+        copy_note_rollback(copy_of(l));
+        hold(copy_of(l));
+        replication_poll_soon(all);
+    }
+}
+
+/* ---- start and end ---- */
 
 struct replication *replication_new(const struct replication_options *o)
 {

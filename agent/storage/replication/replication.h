@@ -37,7 +37,7 @@ void replication_free(struct replication *all);
  * replicated volume, or that the node has left it: its copies are then taken down, but kept. */
 void replication_assign(struct replication *all, const Swarm__V1__ReplicaOrders *orders);
 /** replication_note_rollback() - the machine was rolled back with its memory. Each copy is taken down without
- * closing its pairing, and its users are killed. It then follows its order, which may still be the snapshot's. */
+ * closing its pairing, and its users are killed. It stays down until the next replication_assign(). */
 void replication_note_rollback(struct replication *all);
 
 #endif
