@@ -4,6 +4,7 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "manager/daemon/manager_priv.h"
+#include "manager/dispatcher/image/copies.h"
 #include "manager/status/problems/observed.h"
 
 /* A leader whose timer is this late also reads heartbeats and Raft messages late. */
@@ -27,6 +28,7 @@ static struct observed_sample sample(void *arg, const Swarm__V1__Node *n)
 
     s.heard = clock != DISPATCHER_CLOCK_NO_HEARTBEAT;
     s.has_clock = clock == DISPATCHER_CLOCK_MEASURED;
+    s.refuses_image = image_copies_lacks_space(m->dispatcher, n->meta->key);
     for (size_t i = 0; i < n_members && i < CONSENSUS_MEMBERS_MAX; i++) {
         if (members[i].member == n->manager->raft_id) {
             s.reachable = members[i].reachable;

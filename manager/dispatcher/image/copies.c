@@ -181,6 +181,12 @@ bool image_copies_is_pulling(const struct dispatcher *d, uint64_t node, uint64_t
            copy_queue_is_pulling(d->copies->queue, node, service);
 }
 
+bool image_copies_lacks_space(const struct dispatcher *d, uint64_t node)
+{
+    return d->copies != NULL && d->copies->queue != NULL &&
+           copy_queue_lacks_space(d->copies->queue, node);
+}
+
 bool image_copies_only_on(const struct dispatcher *d, uint64_t node, struct sw_strs *out)
 {
     const struct inventory_node *n;

@@ -36,6 +36,8 @@ bool image_copies_is_missing(const struct dispatcher *d, const char *digest);
 /** image_copies_is_pulling() - true while @node has been asked to pull an image of @service, for
  * which it may have the service's registry credentials. */
 bool image_copies_is_pulling(const struct dispatcher *d, uint64_t node, uint64_t service);
+/** image_copies_lacks_space() - copy_queue_lacks_space(); false until the inventory is loaded. */
+bool image_copies_lacks_space(const struct dispatcher *d, uint64_t node);
 /** image_copies_only_on() - add to the sorted list @out the images of services that @node has and
  * that no other ready node could supply. An earlier version counts only if it is from no registry.
  * Return: false if the inventory is not loaded. */

@@ -19,6 +19,7 @@
 #define NODES_PER_TRANSFER 200
 #define RUNNING_PER_NODE   2  /* a node fetches three images at a time; one is left for its tasks */
 #define CANDIDATES_MAX     64 /* nodes or tasks that are looked at for one attempt */
+#define REFUSALS_MAX       8 /* a further one is reported, even if some nodes have not been asked yet */
 #define JOBS_PER_STEP      1024
 #define LOOKS_PER_STEP     8192 /* comparisons of a node with a service's constraints */
 
@@ -31,6 +32,9 @@ struct job {
     uint64_t service; /* whose registry credentials that attempt may use; 0: none */
     struct node_request request;
     bool running, blocked;
+    unsigned refusals;      /* for lack of disk space, since the last copy */
+    uint64_t full_node;     /* the one that is reported for them */
+    struct sw_list refused; /* in copy_queue.refused while there is such a node */
     /* The check of the image's services can take several steps. */
     uint32_t n_checked;
     bool no_node; /* one of those lacks a copy, and no node can take it */
@@ -45,6 +49,7 @@ struct copy_queue {
     struct sw_map jobs;             /* by key */
     struct sw_list delayed[DELAYS]; /* one for each length of delay, so each is sorted */
     struct sw_list due, running, blocked;
+    struct sw_list refused; /* job.refused */
     size_t n_running;
     size_t looks; /* in this step */
 };
@@ -89,6 +94,7 @@ static void job_add(struct copy_queue *q, const char *key)
     j->q = q;
     strcpy(j->key, key);
     sw_list_init(&j->link);
+    sw_list_init(&j->refused);
     sw_strmap_set(&q->jobs, j->key, j);
     job_delay(j);
 }
@@ -97,6 +103,7 @@ static void job_free(struct job *j)
 {
     node_request_cancel(&j->request);
     sw_list_del(&j->link);
+    sw_list_del(&j->refused);
     sw_free(sw_strmap_del(&j->q->jobs, j->key));
 }
 
@@ -197,6 +204,26 @@ static void log_attempt(const struct job *j, const struct sw_err *err)
                  j->attempts, err->msg);
 }
 
+static void forget_refusals(struct job *j)
+{
+    j->refusals = 0;
+    j->full_node = 0;
+    sw_list_del(&j->refused);
+}
+
+/* The reported node stays the same while the others refuse too, so that there is only one alert. */
+static void count_refusal(struct job *j)
+{
+    const struct inventory_node *reported = sw_map_get(&j->q->inv->nodes, j->full_node);
+
+    if (++j->refusals <= SW_MIN(j->q->inv->nodes.len, (size_t)REFUSALS_MAX) ||
+        (reported != NULL && !sw_list_empty(&reported->target)))
+        return;
+    j->full_node = j->node;
+    sw_list_del(&j->refused);
+    sw_list_push_back(&j->q->refused, &j->refused);
+}
+
 static void on_reply(void *arg, const void *reply, const struct sw_err *err)
 {
     struct job *j = arg;
@@ -206,6 +233,10 @@ static void on_reply(void *arg, const void *reply, const struct sw_err *err)
     q->n_running--;
     if (!j->request.unreachable)
         log_attempt(j, err);
+    if (err == NULL)
+        forget_refusals(j);
+    else if (err->code == SW_E_EXHAUSTED && !j->request.unreachable)
+        count_refusal(j);
     /* A copy counts only when the node's description lists it. */
     if (needs_job(sw_strmap_get(&q->inv->images, j->key)))
         job_delay(j);
@@ -261,6 +292,7 @@ static const struct inventory_use *next_use(struct job *j, struct inventory_imag
 static void job_end_check(struct job *j, bool no_node)
 {
     j->attempts = 0;
+    forget_refusals(j);
     if (j->changed)
         job_delay(j);
     else if (no_node)
@@ -384,6 +416,20 @@ bool copy_queue_is_pulling(const struct copy_queue *q, uint64_t node, uint64_t s
     return false;
 }
 
+bool copy_queue_lacks_space(const struct copy_queue *q, uint64_t node)
+{
+    sw_list_each(l, &q->refused)
+    {
+        const struct job *j = sw_list_entry(l, struct job, refused);
+        const struct inventory_image *image =
+            j->full_node == node ? sw_strmap_get(&q->inv->images, j->key) : NULL;
+
+        if (image != NULL && lacks_copy(image))
+            return true;
+    }
+    return false;
+}
+
 static void on_timer(void *arg)
 {
     copy_queue_step(arg);
@@ -401,6 +447,7 @@ struct copy_queue *copy_queue_new(struct dispatcher *d, struct inventory *inv)
     sw_list_init(&q->due);
     sw_list_init(&q->running);
     sw_list_init(&q->blocked);
+    sw_list_init(&q->refused);
     return q;
 }
 

@@ -33,5 +33,8 @@ void copy_queue_step(struct copy_queue *q);
 /** copy_queue_is_pulling() - true while @node has been asked to pull an image of @service from its
  * registry. */
 bool copy_queue_is_pulling(const struct copy_queue *q, uint64_t node, uint64_t service);
+/** copy_queue_lacks_space() - true if @node has no disk space for the second copy of an image that no registry has, and
+ * no other node has taken it. It is true of one node for each image. */
+bool copy_queue_lacks_space(const struct copy_queue *q, uint64_t node);
 
 #endif

@@ -17,9 +17,11 @@
 #define CLOCK_RIGHT_NS (2 * SW_NS_PER_S)
 #define CLEAR_ROUNDS   2
 #define REWORD_ROUNDS  ROUNDS(300)
-#define CHANGES_MAX    100 /* nodes in one round */
+#define COPY_ROUNDS                                                                                \
+    ROUNDS(120) /* until a new leader has asked the nodes for the missing copies of images */
+#define CHANGES_MAX 100 /* nodes in one round */
 
-enum kind { CLOCK_WRONG, MANAGER_UNREACHABLE, MANAGER_DISK_LOW, KINDS };
+enum kind { CLOCK_WRONG, MANAGER_UNREACHABLE, MANAGER_DISK_LOW, IMAGE_COPY, KINDS };
 
 static const struct {
     const char *name;
@@ -37,6 +39,10 @@ static const struct {
                            "the manager has too little disk space to be the leader: free some "
                            "space "
                            "on the file system of its state directory" },
+    [IMAGE_COPY] = { "image-copy", 1,
+                     "a service's image is in no registry and has no second copy, which would fill "
+                     "this node's disk beyond image-gc-threshold: free some space (see \"swarm "
+                     "system df --all-nodes\")" },
 };
 
 enum verdict {
@@ -204,12 +210,16 @@ struct round {
 static enum verdict judge(const struct round *r, const Swarm__V1__Node *n, const struct track *t,
                           enum kind kind)
 {
-    if (kind != CLOCK_WRONG && n->manager == NULL)
+    if ((kind == MANAGER_UNREACHABLE || kind == MANAGER_DISK_LOW) && n->manager == NULL)
         return GONE;
     if (t == NULL)
         return UNKNOWN;
     if (kind == CLOCK_WRONG)
         return judge_clock(t, &r->reference);
+    if (kind == IMAGE_COPY && t->sample.refuses_image)
+        return WRONG;
+    if (kind == IMAGE_COPY)
+        return t->round > COPY_ROUNDS || t->streak[kind] != 0 ? FINE : UNKNOWN;
     if (kind == MANAGER_UNREACHABLE)
         return t->sample.reachable ? FINE : WRONG;
     if (!t->sample.reachable)

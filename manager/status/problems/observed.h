@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * observed.h - keep NodeStatus.observed up to date: "clock-wrong", "manager-unreachable" and
- * "manager-disk-low". Pure.
+ * observed.h - keep NodeStatus.observed up to date: "clock-wrong", "manager-unreachable",
+ * "manager-disk-low" and "image-copy". Pure.
  *
  * Only the leader can see these conditions, so it stores them for the other managers. An entry is added
  * or removed when several consecutive rounds agree. While the leader cannot tell, as after an election
@@ -16,11 +16,12 @@ struct observed; /* opaque */
 
 /* What the leader has seen of one node since the previous round. */
 struct observed_sample {
-    bool heard;        /* it has sent a heartbeat */
-    bool has_clock;    /* with its time, which an earlier version does not send */
-    int64_t offset_ns; /* how far its clock is ahead of the leader's; less than 2^62 either way */
-    bool reachable;    /* its manager answers in Raft */
-    bool disk_low;     /* as that manager has last said */
+    bool heard;         /* it has sent a heartbeat */
+    bool has_clock;     /* with its time, which an earlier version does not send */
+    int64_t offset_ns;  /* how far its clock is ahead of the leader's; less than 2^62 either way */
+    bool reachable;     /* its manager answers in Raft */
+    bool disk_low;      /* as that manager has last said */
+    bool refuses_image; /* it has no space for an image that lacks its second copy */
 };
 
 struct observed_source {

@@ -432,6 +432,43 @@ static void failed_calls_are_repeated_with_backoff(void **state)
     assert_int_equal(f.n[0].n_kept, 1);
 }
 
+/* Return: one bit for each node. */
+static unsigned lacking_space_after(unsigned seconds)
+{
+    unsigned bits = 0;
+
+    pass_s(seconds);
+    for (size_t i = 0; i < NODES; i++)
+        bits |= (unsigned)image_copies_lacks_space(f.d, f.n[i].key) << i;
+    return bits;
+}
+
+static void one_full_node_is_reported_while_no_node_takes_the_copy(void **state)
+{
+    (void)state;
+    for (size_t i = 1; i < NODES; i++)
+        f.n[i].fails = true;
+    create("s", "web@" A);
+    assert_int_equal(lacking_space_after(40), 0);
+    assert_int_equal(lacking_space_after(10), 1 << 2); /* the sixth attempt */
+    assert_int_equal(lacking_space_after(20), 1 << 2);
+    model_node_remove(&f.m, f.n[2].key);
+    assert_int_equal(lacking_space_after(20), 1 << 4);
+    f.n[1].fails = false;
+    assert_int_equal(lacking_space_after(20), 0);
+}
+
+static void refused_copy_of_an_image_from_a_registry_is_not_reported(void **state)
+{
+    (void)state;
+    all_images_are_from_a_registry();
+    for (size_t i = 1; i < NODES; i++)
+        f.n[i].fails = true;
+    create("s", "web@" A);
+    assert_string_equal(copies_after(90), "02222");
+    assert_int_equal(lacking_space_after(0), 0);
+}
+
 static void node_without_a_session_is_told_once_when_it_returns(void **state)
 {
     (void)state;
@@ -515,6 +552,8 @@ int main(void)
         TEST(image_of_an_older_node_is_copied_to_its_architecture),
         TEST(node_with_a_task_of_the_service_is_preferred),
         TEST(failed_calls_are_repeated_with_backoff),
+        TEST(one_full_node_is_reported_while_no_node_takes_the_copy),
+        TEST(refused_copy_of_an_image_from_a_registry_is_not_reported),
         TEST(node_without_a_session_is_told_once_when_it_returns),
         TEST(retries_end_when_the_node_is_down),
         TEST(transfers_are_limited_and_a_new_leader_completes_them),

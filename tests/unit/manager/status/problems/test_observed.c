@@ -201,6 +201,22 @@ static void manager_must_be_unreachable_for_a_minute_while_its_node_is_ready(voi
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
+static void refused_image_copy_is_kept_until_a_new_leader_has_asked_again(void **state)
+{
+    (void)state;
+    set_manager(1, false);
+    samples[1].refuses_image = samples[2].refuses_image = true;
+    assert_int_equal(rounds(3), 2);
+    samples[2].refuses_image = false;
+    assert_int_equal(rounds(2), 1);
+    elect();
+    samples[1].refuses_image = false;
+    assert_int_equal(rounds(40), 0);
+    expect(1, "image-copy", "no second copy");
+    assert_int_equal(rounds(2), 1);
+    expect(1, NULL, NULL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -210,6 +226,7 @@ int main(void)
         TEST(of_two_clocks_either_may_be_wrong),
         TEST(new_leader_keeps_the_entries_until_it_knows_better),
         TEST(manager_must_be_unreachable_for_a_minute_while_its_node_is_ready),
+        TEST(refused_image_copy_is_kept_until_a_new_leader_has_asked_again),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
