@@ -43,6 +43,9 @@ static void add_current(struct sw_verdict *v, struct replica *r, const struct sw
     r->is_expected |= !s->is_global || t->is_wanted || done;
     if (!t->is_wanted && !done)
         return;
+    /* An update may wait for a dependency without limit, while the replica runs its old version. */
+    if (s->is_partial && r->is_up && !r->is_complete && !runs)
+        return;
     r->is_up = runs || done;
     r->is_complete = done;
     if (r->is_up && t->is_without_data)

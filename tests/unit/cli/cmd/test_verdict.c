@@ -158,6 +158,25 @@ static void drain_fails_only_if_waiting_is_useless(void **state)
     }
 }
 
+static void moved_replica_is_ready_beside_the_waiting_task_of_an_update(void **state)
+{
+    struct fixture *f = *state;
+    json_auto_t *slots = parse("{'1':true}");
+    json_t *old = add(f->current, 1, "running", "2030-01-01T11:00:00Z");
+    const struct replicas_input in = { .service = f->service,
+                                       .slots = slots,
+                                       .current = f->current,
+                                       .nodes = f->nodes,
+                                       .now_ns = f->now_ns };
+
+    js_set_str(add(f->current, 1, "ready", REQUEST), "DesiredState", "ready");
+    assert_int_equal(replicas_judge(&f->replicas, &in, &f->finding), FINDING_READY);
+    assert_false(f->replicas.is_waiting);
+    js_set_str(old, "DesiredState", "shutdown");
+    assert_int_equal(replicas_judge(&f->replicas, &in, &f->finding), FINDING_PENDING);
+    assert_true(f->replicas.is_waiting);
+}
+
 static void new_task_must_last_for_the_monitoring_period(void **state)
 {
     struct fixture *f = *state;
@@ -466,6 +485,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T(verdict_applies_only_to_its_version_of_the_service),
         T(drain_fails_only_if_waiting_is_useless),
+        T(moved_replica_is_ready_beside_the_waiting_task_of_an_update),
         T(new_task_must_last_for_the_monitoring_period),
         T(task_that_has_long_been_running_is_ready_at_once),
         T(earlier_crash_loop_needs_a_longer_run_and_is_no_failure),
