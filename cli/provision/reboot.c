@@ -5,7 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/base/text.h"
 #include "common/rules/node/software.h"
+#include "common/rules/task_status.h"
 
 static bool is(const json_t *object, const char *path, const char *value)
 {
@@ -76,6 +78,18 @@ static char *slot_of(const json_t *task)
     return cli_printf("%s.%lld", js_str(task, "ServiceID"), (long long)js_int(task, "Slot"));
 }
 
+static bool slot_runs(const struct reboot_cluster *c, const char *slot)
+{
+    for (size_t i = 0; i < json_array_size(c->tasks); i++) {
+        const json_t *task = json_array_get(c->tasks, i);
+        SW_CLEANUP(sw_free_ptr) char *own = slot_of(task);
+
+        if (is_wanted(task) && runs(task) && strcmp(own, slot) == 0)
+            return true;
+    }
+    return false;
+}
+
 /* A replacement that has no node yet may be waiting for the reboot itself. */
 static int check_replacements(const struct reboot_cluster *c, const json_t *node,
                               const struct reboot_before *b, struct sw_err *err)
@@ -91,6 +105,8 @@ static int check_replacements(const struct reboot_cluster *c, const json_t *node
         if (!js_bool(b->slots, slot) || !is_wanted(task) || runs(task) ||
             names(task, "NodeID", node) || !is_on_its_node(task))
             continue;
+        if (text_prefix(why, SW_TASK_WAIT_SERVICE) && slot_runs(c, slot))
+            continue; /* the task of an update that waits for a dependency */
         return pending(err, "task %.12s is %s%s%s", js_str(task, "ID"),
                        js_str(task, "Status.State"), *why != '\0' ? ": " : "", why);
     }

@@ -80,13 +80,15 @@ static bool has_undeclared_data(const struct view_task *t)
            node_mount_anonymous_data(t->node->n, t->service->s->spec) != NULL;
 }
 
-/* The replacement would have the specification of the paused update. */
+/* The replacement would have the specification of the paused update. A task that the update has prepared
+ * cannot move either, because its slot still has the old one. */
 static bool is_held_by_update(const struct view_task *t)
 {
     const Swarm__V1__Service *s = t->service->s;
 
     return (has_update_state(s, UPDATE(PAUSED)) || has_update_state(s, UPDATE(ROLLBACK_PAUSED))) &&
-           !pb_equal(view_task_spec(t, NULL), s->spec->task);
+           ((t->t->by_update && t->t->desired == SWARM__V1__TASK_STATE__TASK_READY) ||
+            !pb_equal(view_task_spec(t, NULL), s->spec->task));
 }
 
 /* A task with a replicated volume counts as one with local data. It follows the volume's primary. */

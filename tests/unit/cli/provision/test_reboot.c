@@ -304,6 +304,18 @@ static void jobs_and_replacements_are_waited_for_but_not_tasks_without_a_node(vo
     assert_int_equal(prepared('d'), 0);
 }
 
+static void update_that_waits_for_a_dependency_is_no_replacement(void **state)
+{
+    (void)state;
+    load(&c.tasks,
+         "[" TASK("web", "d", "running", "running") "," TASK("web", "b", "ready", "ready") "]");
+    js_set_str(json_array_get(c.tasks, 1), "Status.Err", "waiting for service migrate to complete");
+    plan('d', "prepared");
+    assert_int_equal(prepared('d'), 0);
+    json_array_remove(c.tasks, 0);
+    assert_says(prepared('d'), REBOOT_PENDING, "waiting for service migrate");
+}
+
 static void only_a_new_boot_id_counts_as_a_reboot(void **state)
 {
     (void)state;
@@ -368,6 +380,7 @@ int main(void)
         T(backups_restores_moves_and_other_reboots_are_waited_for),
         T(node_is_prepared_when_it_has_handed_everything_over),
         T(jobs_and_replacements_are_waited_for_but_not_tasks_without_a_node),
+        T(update_that_waits_for_a_dependency_is_no_replacement),
         T(only_a_new_boot_id_counts_as_a_reboot),
         T(what_worked_before_must_work_again),
     };

@@ -228,6 +228,33 @@ static void node_gets_no_new_task_until_it_has_returned(void **state)
     assert_int_not_equal(on_first_node(f, web), 0);
 }
 
+static void update_that_a_failed_migration_has_paused_does_not_prevent_the_reboot(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__Service *s = build_service("migrate", 1);
+    uint64_t migrate, web;
+
+    build_restart(s, CONDITION(NONE), 0, 0, 0);
+    migrate = deploy_on_first_node(f, s);
+    web = deploy_on_first_node(f, build_service("web", 1));
+    set_other_nodes(f, AVAILABILITY(PAUSE));
+    s = model_edit(&f->m, web);
+    build_image(s, "web:2");
+    build_label(s, "swarm.depends-on", "migrate:completed");
+    build_update(s, 1, 0, MODEL_S(1))->failure_action = ACTION(PAUSE);
+    model_update(&f->m, s);
+    model_run(&f->m);
+    model_report(&f->m, model_in_slot(&f->m, migrate, 1), TASK_STATE(FAILED));
+    set_other_nodes(f, AVAILABILITY(ACTIVE));
+    model_run(&f->m);
+    assert_int_equal(update_state(f, web), UPDATE(PAUSED));
+    assert_int_equal(on_first_node(f, web), 2);
+
+    model_reboot_plan(&f->m, first_node(f), TIMEOUT);
+    assert_int_equal(run_for(f, web, 20).fewest, 1);
+    assert_int_equal(record(f)->stage, REBOOT_STAGE(PREPARED));
+}
+
 #define T(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
 
 int main(void)
@@ -240,6 +267,7 @@ int main(void)
         T(node_that_does_not_shut_down_loses_its_record),
         T(task_keeps_running_if_its_replacements_fail),
         T(node_gets_no_new_task_until_it_has_returned),
+        T(update_that_a_failed_migration_has_paused_does_not_prevent_the_reboot),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
