@@ -15,6 +15,7 @@ from drbd_cluster import BLOCK, run_scenarios
 from drbd_host import THIRD, host, wait_for
 from drbd_ledger import APPEND, METHODS, OVERWRITE, SERVICE, VOLUME, ledger
 from drbd_node import IMAGES, STATE
+from helpers.lab import UnixHTTP
 from helpers.remedies import command, find, label, problem_text
 from helpers.snapshots import NEVER, PASSWORD, quick_repository
 from machine import Failed, same
@@ -781,6 +782,30 @@ def back_up(c, *volumes):
             text=f"RESTIC_PASSWORD='{PASSWORD}'")
     said = c.attempt("snapshot", "create", seconds=300)[1]  # it is partial, because only workers have the image
     assert all(f"{volume}: saved" in said for volume in volumes), said
+
+
+@scenario
+def switchover_ends_a_backup_that_reads_in_place(c, db):
+    def post(path, **body):
+        connection = stack.enter_context(contextlib.closing(UnixHTTP(c.socket, 120)))
+        connection.request("POST", f"/nodes/{primary.name}/captures{path}", json.dumps(body))
+        return connection.getresponse()
+
+    def read_in_place():
+        made = json.loads(post("", Volumes=[{"Name": VOLUME}], Confirm=True).read().splitlines()[-1])
+        return made["Volumes"][0]["Way"] == "in-place" and made["ID"]
+
+    primary, standby = db.deploy("64M")
+    with db.paused(), contextlib.ExitStack() as stack:
+        c.swarm("service", "scale", f"{SERVICE}=0")  # its open file would count as busy for a minute
+        db.write_random(primary, 32)
+        capture = wait_for("a capture without a copy", read_in_place, 60)
+        export = post(f"/{capture}/volumes/{VOLUME}/export")
+        assert export.read(512) and primary.sh("pgrep swarm-unpack")
+        c.swarm("volume", "move", VOLUME, standby.name)
+        assert b"was moved" in post(f"/{capture}/confirm").read()
+    c.swarm("service", "scale", "--detach", f"{SERVICE}=1")
+    db.wait_commits(standby)
 
 
 @scenario
