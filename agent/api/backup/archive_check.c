@@ -10,6 +10,7 @@
 #include "agent/api/backup/priv.h"
 #include "agent/api/volume/users.h"
 #include "agent/sandbox/core/inroot.h"
+#include "agent/volume/copy/local_child.h"
 #include "agent/volume/staging.h"
 #include "common/backup/manifest.h"
 #include "common/base/alloc.h"
@@ -111,6 +112,12 @@ static int check(void *data, struct sw_err *err)
     return sw_err_set(err, SW_E_CONFLICT, "the files of the archive are not in %.80s", shown);
 }
 
+/* The volume may be replicated. */
+static int check_in_child(void *data, struct sw_err *err)
+{
+    return local_call_in_child(check, data, err);
+}
+
 static void check_free(void *data)
 {
     struct archive_check *c = data;
@@ -123,7 +130,7 @@ static void check_free(void *data)
 
 struct sw_work_ops archive_check_job(const struct archive_check *c)
 {
-    return (struct sw_work_ops){ .work = check,
+    return (struct sw_work_ops){ .work = check_in_child,
                                  .free = check_free,
                                  .data = memcpy(sw_malloc(sizeof(*c)), c, sizeof(*c)),
                                  .deadline_ms = DEADLINE_MS,
