@@ -115,10 +115,12 @@ def damage_and_repair(lab, repository):
 def test_s3(lab, each_restic, tmp_path):
     rclone = third_party.from_conda("rclone", "rclone=1.73") + "/rclone"
     args = "--env-file", "-", f"s3:http://{SERVER}:9000/bucket/swarm"
-    env = "SWARM_S3_BUCKET_LOOKUP=path\nAWS_REGION=us-east-1\nAWS_ACCESS_KEY_ID=tester\nAWS_SECRET_ACCESS_KEY="
+    env = "SWARM_S3_BUCKET_LOOKUP=path\nAWS_ACCESS_KEY_ID=tester\nAWS_SECRET_ACCESS_KEY="
     with server(lab, 9000, rclone, "serve", "s3", "--config=", f"--addr={SERVER}:9000",
                 "--auth-key=tester,s3cr3t", tmp_path):
-        assert "m1staken" not in refusal(lab, *args, stdin=env + "m1staken")
+        for region in "", "AWS_REGION=us-east-1\n":
+            message = refusal(lab, *args, stdin=region + env + "m1staken")
+            assert "m1staken" not in message and "check AWS_ACCESS_KEY_ID" in message
         back_up_and_verify(lab, *args, stdin=env + "s3cr3t")
         damage_and_repair(lab, tmp_path / "bucket/swarm")
     report = swarm(lab, "doctor", "--report", "-").stdout

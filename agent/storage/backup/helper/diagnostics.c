@@ -44,6 +44,20 @@ static bool says_append_only(const char *text)
            contains(text, ANY_OF("403 Forbidden", "Access Denied"));
 }
 
+/* Only the first requests count. Later, "Access Denied" is also the response of an append-only bucket. */
+static bool says_s3_key_is_refused(const char *text)
+{
+    return contains(text, ANY_OF("Stat: ", "client.BucketExists: ", "client.MakeBucket: ")) &&
+           contains(text, ANY_OF("Access Denied", "Access Key Id", "request signature"));
+}
+
+/* restic 0.14 fails at once in these cases, whereas 0.18 keeps repeating the request. */
+static bool says_bucket_is_unusable(const char *text)
+{
+    return begins_with(text, "Stat(<config/>)") &&
+           (says_s3_key_is_refused(text) || contains(text, ANY_OF("bucket does not exist")));
+}
+
 bool diagnostics_says_undecodable(const char *line)
 {
     return contains(line, ANY_OF("ciphertext verification failed", "nonce is invalid",
@@ -93,6 +107,7 @@ static bool classify(struct diagnostics *d, const char *text)
         d->code = says_full(text) ? -ENOSPC : SW_E_FORBIDDEN;
         d->permanent = true;
     }
+    d->permanent |= says_bucket_is_unusable(text);
     return d->permanent;
 }
 
@@ -126,7 +141,7 @@ static void end_line(struct diagnostics *d)
         return;
     if (classify(d, text))
         d->first[0] = '\0';
-    d->unauthorized |= strstr(text, "401 Unauthorized") != NULL;
+    d->unauthorized |= strstr(text, "401 Unauthorized") != NULL || says_s3_key_is_refused(text);
     d->incomplete |=
         strstr(text, "could not load snapshot") != NULL || strstr(text, "Ignoring \"") != NULL;
     if (strstr(text, "operation successful after") != NULL && !d->permanent) {
@@ -195,6 +210,9 @@ int diagnostics_error(struct diagnostics *d, const json_t *key, const char *summ
     /* The hint comes first, because a long message is truncated. */
     if (d->unauthorized && backup_key_backend(key) == BACKUP_REST)
         sw_buf_puts(&text, " (check the REST server's user name and password)");
+    if (d->unauthorized && backup_key_backend(key) == BACKUP_S3)
+        sw_buf_puts(&text,
+                    " (check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and their permissions)");
     add_redacted(&text, key, d->fatal);
     if (d->fatal[0] == '\0' || strstr(d->first, "retrying after") == NULL)
         add_redacted(&text, key, d->first);

@@ -32,7 +32,7 @@ struct diagnostics {                 /* initialize with zeros */
     bool vanished;   /* a file was removed while it was being saved */
     bool unreadable; /* another file, or a whole path, was not saved */
     bool unopened; /* the first request has failed for a temporary reason, so restic did nothing */
-    bool unauthorized; /* the server responded with status 401 */
+    bool unauthorized; /* the server has refused the credentials */
     int code;
 };
 

@@ -149,9 +149,39 @@ static void vanished_file_differs_from_an_unreadable_one(void **state)
     }
 }
 
+static void missing_bucket_and_wrong_key_are_not_retried(void **state)
+{
+#define RETRY "Stat(<config/>) returned error, retrying after 1s: Stat: "
+    static const struct {
+        const char *line;
+        bool permanent, names_credentials;
+    } cases[] = {
+        { RETRY "The specified bucket does not exist", true, false },
+        { RETRY "The AWS Access Key Id you provided does not exist in our records.", true, true },
+        { RETRY "The request signature we calculated does not match", true, true },
+        { RETRY "503 Service Unavailable", false, false },
+        { "Fatal: create repository at s3:h/b failed: client.BucketExists: Access Denied.", false,
+          true },
+        { "Remove(<lock/12>) failed: client.RemoveObject: Access Denied.", false, false },
+    };
+    json_auto_t *key = json_pack("{s:s}", "RESTIC_REPOSITORY", "s3:h/b");
+    struct sw_err err;
+
+    (void)state;
+    for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++) {
+        struct diagnostics d = { 0 };
+
+        diagnostics_add(&d, cases[i].line, strlen(cases[i].line));
+        assert_int_equal(diagnostics_error(&d, key, "restic", &err), -EIO);
+        assert_int_equal(d.permanent, cases[i].permanent);
+        assert_int_equal(strstr(err.msg, "AWS_ACCESS_KEY_ID") != NULL, cases[i].names_credentials);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(missing_bucket_and_wrong_key_are_not_retried),
         cmocka_unit_test(requests_that_fail_once_or_twice_do_not_count_as_retrying),
         cmocka_unit_test(the_code_tells_damage_from_a_failing_server),
         cmocka_unit_test(a_failed_download_is_no_finding),
