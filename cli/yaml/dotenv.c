@@ -17,6 +17,8 @@ struct dotenv {
     struct strv *out;
     json_t *values; /* those of @out, by name */
     struct interp interp;
+    bool unexpanded;               /* the current value has an unset variable or "$(" */
+    struct strv *unexpanded_names; /* or NULL */
 };
 
 const char *dotenv_get(const struct strv *list, const char *name)
@@ -103,6 +105,7 @@ static int read_quoted(struct dotenv *d, char quote, struct sw_buf *b, struct sw
             return sw_err_set(err, SW_E_INVALID, "the quote is never closed");
         d->line += *d->at == '\n';
         if (quote == '"') {
+            d->unexpanded |= text_prefix(d->at, "$(");
             d->at = *d->at == '\\' ? copy_escape(b, d->at) : copy_char(b, d->at);
         } else if (text_prefix(d->at, "\\\\")) { /* both are kept, and neither escapes a quote */
             sw_buf_add(b, d->at, 2);
@@ -127,8 +130,8 @@ static void read_unquoted(struct dotenv *d, struct sw_buf *b)
     while (len > 0 && isspace((unsigned char)value[len - 1]))
         len--;
     value[len] = '\0';
-    for (const char *p = sw_text_trim(value); *p != '\0';)
-        p = copy_char(b, p);
+    for (const char *p = sw_text_trim(value); *p != '\0'; p = copy_char(b, p))
+        d->unexpanded |= text_prefix(p, "$(");
     d->at += n;
 }
 
@@ -175,6 +178,7 @@ static int read_value(struct dotenv *d, char **out, struct sw_err *err)
         return 0;
     }
     r = interp_string(sw_buf_str(&b), &d->interp, out, &changed, err);
+    d->unexpanded |= d->interp.unset.n > 0;
     strv_fini(&d->interp.unset);
     return r == SW_E_INVALID ? sw_err_wrap(err, "malformed variable") : r;
 }
@@ -203,25 +207,28 @@ static int read_assignment(struct dotenv *d, struct sw_err *err)
         return sw_err_set(err, SW_E_INVALID, "not of the form NAME=value");
     d->at++;
     skip_blanks(d);
+    d->unexpanded = false;
     if (read_value(d, &text, err) < 0)
         return sw_err_wrap(err, "%s", name);
     if (!sw_text_is_utf8(text))
         return sw_err_set(err, SW_E_INVALID, "%s: " SW_TEXT_NOT_UTF8, name);
     define(d, name, text);
+    if (d->unexpanded && d->unexpanded_names != NULL)
+        strv_add(d->unexpanded_names, name);
     return 0;
 }
 
-int dotenv_parse(struct sw_buf *text, const char *name, env_lookup lookup, void *arg,
-                 struct strv *out, struct sw_err *err)
+static int parse(struct dotenv d, struct sw_buf *text, const char *name, struct sw_err *err)
 {
     json_auto_t *values = json_object();
-    struct dotenv d = { .line = 1, .lookup = lookup, .arg = arg, .out = out, .values = values };
 
     if (sw_text_clean(text, err) < 0)
         return sw_err_wrap(err, "%s", name);
+    d.line = 1;
+    d.values = values;
     d.interp = (struct interp){ .lookup = lookup_variable, .arg = &d, .nested = true };
-    for (size_t i = 0; i < out->n; i++) /* from earlier files */
-        remember(&d, out->v[i]);
+    for (size_t i = 0; i < d.out->n; i++) /* from earlier files */
+        remember(&d, d.out->v[i]);
     for (d.at = sw_buf_str(text), skip_blanks(&d); *d.at != '\0'; skip_blanks(&d)) {
         unsigned line = d.line;
 
@@ -233,4 +240,21 @@ int dotenv_parse(struct sw_buf *text, const char *name, env_lookup lookup, void 
             return sw_err_wrap(err, "%s:%u", name, line);
     }
     return 0;
+}
+
+int dotenv_parse(struct sw_buf *text, const char *name, env_lookup lookup, void *arg,
+                 struct strv *out, struct sw_err *err)
+{
+    return parse((struct dotenv){ .lookup = lookup, .arg = arg, .out = out }, text, name, err);
+}
+
+void dotenv_find_unexpanded(struct sw_buf *text, env_lookup lookup, void *arg, struct strv *names)
+{
+    SW_CLEANUP(strv_fini) struct strv pairs = { 0 };
+    const struct dotenv d = {
+        .lookup = lookup, .arg = arg, .out = &pairs, .unexpanded_names = names
+    };
+    struct sw_err ignored;
+
+    (void)parse(d, text, "", &ignored);
 }

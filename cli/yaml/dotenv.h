@@ -20,6 +20,9 @@
  * SW_E_EXHAUSTED as for interp_string(). */
 int dotenv_parse(struct sw_buf *text, const char *name, env_lookup lookup, void *arg,
                  struct strv *out, struct sw_err *err);
+/** dotenv_find_unexpanded() - add to @names each name whose value has an unset variable, which becomes
+ * empty, or an unescaped "$(", which is not run. @text is one that dotenv_parse() accepts. */
+void dotenv_find_unexpanded(struct sw_buf *text, env_lookup lookup, void *arg, struct strv *names);
 /** dotenv_get() - the value of @name in a list from dotenv_parse(). Borrowed; NULL if absent. */
 const char *dotenv_get(const struct strv *list, const char *name);
 

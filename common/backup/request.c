@@ -56,6 +56,7 @@ static const struct codec_field request_fields[] = {
     F(R, new_password, "NewPassword", CODEC_STRING),
     F_LIST(R, key_ids, "KeyIDs", CODEC_STRINGS),
     F(R, held, "Held", CODEC_BOOL),
+    F(R, must_exist, "MustExist", CODEC_BOOL),
     F(R, id, "ID", CODEC_STRING),
     F(R, volume, "Volume", CODEC_STRING),
     F(R, force, "Force", CODEC_BOOL),

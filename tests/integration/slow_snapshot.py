@@ -121,6 +121,7 @@ def test_s3(lab, each_restic, tmp_path):
         for region in "", "AWS_REGION=us-east-1\n":
             message = refusal(lab, *args, stdin=region + env + "m1staken")
             assert "m1staken" not in message and "check AWS_ACCESS_KEY_ID" in message
+        assert "a new repository needs" in refusal(lab, *args, stdin=env + 's3cr3t\nRESTIC_PASSWORD="$(cat file)"')
         back_up_and_verify(lab, *args, stdin=env + "s3cr3t")
         damage_and_repair(lab, tmp_path / "bucket/swarm")
     report = swarm(lab, "doctor", "--report", "-").stdout

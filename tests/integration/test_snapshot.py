@@ -61,6 +61,7 @@ def volumes(listing):
     (["{}"], "", "neither empty nor a restic repository"),
     (["{}/unmounted/new"], "", "No such file"),
     (["{}/repository"], "RESTIC_PASSWORD=another", "another password"),
+    (["{}/new"], "RESTIC_PASSWORD=Tr$ecret", "a new repository needs RESTIC_PASSWORD in single quotes"),
 ])
 def test_a_bad_setup_is_refused(lab, args, env, message):
     r = swarm(lab, "snapshot", "schedule", *(["--env-file", "-"] if env else []), *(a.format(lab.work) for a in args),
@@ -73,7 +74,8 @@ def test_a_bad_setup_is_refused(lab, args, env, message):
 def test_the_setup_prints_the_key_and_names_the_excluded_volumes(lab):
     assert "backups are not set up" in swarm(lab, "snapshot", "create", check=False).stderr
     r = swarm(lab, "snapshot", "schedule", "--env-file", "-", "--cron", NEVER, "--keep", 1, lab.repository,
-              stdin=f'\ufeffexport RESTIC_PASSWORD="{PASSWORD}"\r\n')
+              stdin=f'\ufeffexport RESTIC_PASSWORD="{PASSWORD}$ecret"\r\n')
+    assert "RESTIC_PASSWORD has an unset variable" in r.stderr and "$ecret" not in r.stderr
     (lab.work / "recovery.key").write_text(r.stdout)
     assert PASSWORD in r.stdout and r.stdout == swarm(lab, "snapshot", "key").stdout
     assert sorted(re.findall(r"Excluded: +(\S+):", r.stderr)) == ["node1/scratch", "node2/cache", "node2/remote"]

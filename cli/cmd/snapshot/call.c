@@ -126,6 +126,7 @@ static bool parse_unwrapped(const char *text, json_t *key)
 int snapshot_env_read(const char *path, json_t *key, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    SW_CLEANUP(strv_fini) struct strv unexpanded = { 0 };
     json_auto_t *found = json_object();
     struct sw_err ignored;
     int r;
@@ -135,9 +136,17 @@ int snapshot_env_read(const char *path, json_t *key, struct sw_err *err)
     r = parse_env(&text, path, found, err);
     if ((r < 0 || backup_key_check(found, &ignored) < 0) && parse_unwrapped(sw_buf_str(&text), key))
         return 0;
-    if (r == 0)
-        (void)json_object_update(key, found);
-    return r;
+    if (r < 0)
+        return r;
+    (void)json_object_update(key, found);
+    dotenv_find_unexpanded(&text, cmd_getenv, NULL, &unexpanded);
+    /* The name of the unset variable is not shown, because it may be most of a password. */
+    for (size_t i = 0; i < unexpanded.n; i++)
+        fprintf(stderr,
+                "WARNING: %s: %s has an unset variable, which is left out, or \"$(\", which is not "
+                "run; a literal \"$\" needs single quotes\n",
+                path, unexpanded.v[i]);
+    return strv_has(&unexpanded, BACKUP_KEY_PASSWORD) ? SNAPSHOT_PASSWORD_UNEXPANDED : 0;
 }
 
 int snapshot_key_read(const char *path, json_t **out, struct sw_err *err)

@@ -275,12 +275,16 @@ static int add_file(json_t *variables, const char *name, const struct args *args
 static int build_request(const struct args *args, json_t *body, struct sw_err *err)
 {
     json_auto_t *variables = json_object();
+    int r = 0;
 
     if (args_bool(args, "on") && args_bool(args, "off"))
         return sw_err_set(err, SW_E_INVALID, "--on and --off cannot be combined");
     if (args_set(args, "env-file") &&
-        snapshot_env_read(args_str(args, "env-file"), variables, err) < 0)
-        return err->code;
+        (r = snapshot_env_read(args_str(args, "env-file"), variables, err)) < 0)
+        return r;
+    if (r ==
+        SNAPSHOT_PASSWORD_UNEXPANDED) /* an existing repository may really have that password */
+        js_set_bool(body, "MustExist", true);
     if (args_set(args, "env-file") && json_object_size(variables) == 0)
         return sw_err_set(err, SW_E_INVALID, "%s has no variables", args_str(args, "env-file"));
     if (add_file(variables, BACKUP_KEY_CA_CERT, args, "cacert", err) < 0 ||

@@ -167,7 +167,7 @@ static void on_opened(void *arg, json_t *result, const struct sw_err *failed)
         probe_next(s);
 }
 
-static void open_repository(struct setup *s)
+static void open_repository(struct setup *s, bool must_exist)
 {
     Swarm__V1__BackupRequest request = SWARM__V1__BACKUP_REQUEST__INIT;
     const struct backup_job_options o = { .operation = "setup",
@@ -179,6 +179,7 @@ static void open_repository(struct setup *s)
                                           .arg = s };
     struct sw_err err;
 
+    request.must_exist = must_exist;
     request.held = holds_is_held(s->a->view, HOLD_BACKUPS);
     if (api_backup_job(s->a, &s->job, &o, &err) < 0)
         finish(s, &err);
@@ -238,7 +239,7 @@ void api_on_backup_setup(struct http_request *req, void *arg)
     s = setup_new(a, req, sw_steal(schedule));
     /* A restore in progress stores the key that it was given, and must not write to the repository. */
     if (json_object_get(body, "Variables") != NULL && !holds_is_held(a->view, HOLD_TASKS))
-        open_repository(s);
+        open_repository(s, json_is_true(json_object_get(body, "MustExist")));
     else
         commit(s);
 }

@@ -22,6 +22,10 @@
 
 #define TIMEOUT_NS (30 * SW_NS_PER_S) /* a user is waiting, perhaps with a mistyped address */
 
+#define NOT_CREATED                                                                                \
+    "a new repository needs " BACKUP_KEY_PASSWORD                                                  \
+    " in single quotes, and no existing one was opened"
+
 int setup_probe(struct operation *op, json_t **result, struct sw_err *err)
 {
     static const char prefix[] = "restic 0.";
@@ -53,6 +57,8 @@ static int prepare_directory(const struct operation *op, Swarm__V1__Manifest *re
     SW_CLEANUP(sw_close_ptr) int dir = -1;
     struct stat st, state;
 
+    if (op->request->must_exist && stat(path, &st) < 0)
+        return sw_err_errno(err, errno, NOT_CREATED ": %s", path);
     if (mkdir(path, 0700) < 0 && errno != EEXIST)
         return sw_err_errno(err, errno, "create %s", path);
     dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -85,6 +91,8 @@ static int open_or_create(struct operation *op, Swarm__V1__Manifest *report, str
         return sw_err_set(err, r,
                           "a repository with another password exists there: pass its recovery key "
                           "with --env-file, or choose an empty location");
+    if (r == -EIO && op->request->must_exist)
+        return sw_err_wrap(err, NOT_CREATED);
     if (r == -EIO)
         r = restic_run(op, RESTIC_ARGS("init", "--repository-version=2"), NULL, err);
     if (r < 0)

@@ -120,9 +120,23 @@ static void variables_cannot_take_all_memory(void **state)
     assert_string_equal(err.msg, ".env:23: A: variables expand to more than 32 MiB of text");
 }
 
+static void unset_variables_and_commands_are_found(void **state)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    SW_CLEANUP(strv_fini) struct strv names = { 0 };
+
+    (void)state;
+    sw_buf_puts(&text, "A=Tr$ecret\nB=\"$(cat f)\"\nC=$(id)\n"
+                       "D='$x $(id)'\nE=\"\\$x \\$(id)\"\nF=$HERE${x:-y}$1$$(id) # $(id)\n");
+    dotenv_find_unexpanded(&text, lookup, NULL, &names);
+    assert_int_equal(names.n, 3);
+    assert_true(strv_has(&names, "A") && strv_has(&names, "B") && strv_has(&names, "C"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(unset_variables_and_commands_are_found),
         cmocka_unit_test(variables_cannot_take_all_memory),
         cmocka_unit_test(values_are_read_as_compose_reads_them),
         cmocka_unit_test(errors_have_file_and_line),
