@@ -15,12 +15,15 @@
 #include "common/io/file.h"
 #include "common/json/member.h"
 
-#define CACHE_DIR "%s/manifests"
+#define CACHE_DIR "%s/catalog"
+#define DUMPS_MAX ((size_t)4) /* at one time */
 
 void catalog_fini(struct catalog *c)
 {
-    for (size_t i = 0; i < c->n; i++)
+    for (size_t i = 0; i < c->n; i++) {
+        restic_free(c->backups[i].dump);
         pb_free(c->backups[i].manifest);
+    }
     sw_free(c->backups);
     json_decref(c->snapshots);
     json_decref(c->new_ids);
@@ -198,14 +201,21 @@ static char *cache_path(const struct catalog_backup *b, const struct operation *
     return sw_asprintf(CACHE_DIR "/%s", op->work_dir, name);
 }
 
+/* @text is edited as JSON, because the codec would drop the members of a later version. */
 static void write_cache(const struct catalog_backup *b, const struct operation *op,
                         const char *text)
 {
     SW_CLEANUP(sw_free_ptr) char *path = cache_path(b, op);
+    SW_CLEANUP(sw_free_ptr) char *cached = NULL;
+    json_auto_t *manifest = json_loads(text, 0, NULL);
+    const json_t *files = json_object_get(manifest, "NodeFiles");
     struct sw_err ignored;
 
-    if (sw_dir_make_for(path, 0700, &ignored) == 0)
-        (void)sw_file_write(path, text, strlen(text), 0600, &ignored);
+    for (size_t i = 0; i < json_array_size(files); i++)
+        (void)json_object_del(json_array_get(files, i), "Content");
+    cached = json_dumps(manifest, JSON_COMPACT);
+    if (cached != NULL && sw_dir_make_for(path, 0700, &ignored) == 0)
+        (void)sw_file_write(path, cached, strlen(cached), 0600, &ignored);
 }
 
 void catalog_add(struct catalog *c, const struct operation *op, const char *id, const char *text)
@@ -277,9 +287,9 @@ static void annotate(const struct catalog_backup *b, const struct operation *op)
     }
 }
 
-int catalog_read(struct catalog_backup *b, struct operation *op, struct sw_err *err)
+/* Return: true if @b has its manifest. */
+static bool read_cache(struct catalog_backup *b, const struct operation *op)
 {
-    static const char file[] = "/" MANIFEST_FILE;
     SW_CLEANUP(sw_free_ptr) char *path = cache_path(b, op);
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     struct sw_err ignored;
@@ -287,15 +297,67 @@ int catalog_read(struct catalog_backup *b, struct operation *op, struct sw_err *
     if (b->manifest == NULL && !op->bypass_cache &&
         sw_file_read(path, MANIFEST_MAX_BYTES, &text, &ignored) == 0)
         (void)manifest_decode(text.data, text.len, &b->manifest, &ignored);
-    if (b->manifest == NULL) {
-        sw_buf_clear(&text);
-        if (restic_run(op, RESTIC_ARGS("dump", "--no-lock", "--quiet", b->snapshot, file), &text,
-                       err) < 0 ||
-            manifest_decode(text.data, text.len, &b->manifest, err) < 0)
-            return sw_err_wrap(err, "backup %s", b->id);
-        write_cache(b, op, sw_buf_str(&text));
-    }
+    return b->manifest != NULL;
+}
+
+static int start_dump(struct catalog_backup *b, struct operation *op, struct sw_err *err)
+{
+    static const char file[] = "/" MANIFEST_FILE;
+
+    if (b->dump != NULL)
+        return 0;
+    return restic_start(&b->dump, op,
+                        RESTIC_ARGS("dump", "--no-lock", "--quiet", b->snapshot, file), err);
+}
+
+static int download(struct catalog_backup *b, struct operation *op, Swarm__V1__Manifest **out,
+                    struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    const int r = start_dump(b, op, err) < 0 ? err->code : restic_finish(b->dump, &text, err);
+
+    restic_free(sw_steal(b->dump));
+    if (r < 0 || manifest_decode(text.data, text.len, out, err) < 0)
+        return sw_err_wrap(err, "backup %s", b->id);
+    write_cache(b, op, sw_buf_str(&text));
+    b->has_contents = true;
+    return 0;
+}
+
+int catalog_read(struct catalog_backup *b, struct operation *op, struct sw_err *err)
+{
+    if (!read_cache(b, op) && download(b, op, &b->manifest, err) < 0)
+        return err->code;
     annotate(b, op);
+    return 0;
+}
+
+/* One restic reads only one snapshot. Each needs a CPU for its key, and memory for the index. */
+int catalog_read_ahead(struct catalog *c, size_t i, struct operation *op, struct sw_err *err)
+{
+    const long gib = sysconf(_SC_PHYS_PAGES) / ((1L << 30) / sysconf(_SC_PAGESIZE));
+    const long fitting = SW_MIN(sysconf(_SC_NPROCESSORS_ONLN), gib);
+    const size_t end = i + SW_MIN((size_t)fitting, DUMPS_MAX);
+    struct sw_err ignored; /* catalog_read() tries again */
+
+    for (size_t k = i + 1; k < end && k < c->n; k++) {
+        if (!read_cache(&c->backups[k], op))
+            (void)start_dump(&c->backups[k], op, &ignored);
+    }
+    return catalog_read(&c->backups[i], op, err);
+}
+
+int catalog_read_contents(struct catalog_backup *b, struct operation *op, struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Manifest *stored = NULL;
+    Swarm__V1__Manifest *m = b->manifest;
+
+    if (!b->has_contents && m->n_node_files > 0 && download(b, op, &stored, err) < 0)
+        return err->code;
+    for (size_t i = 0; stored != NULL && i < SW_MIN(m->n_node_files, stored->n_node_files); i++) {
+        pb_free(m->node_files[i]);
+        m->node_files[i] = pb_clone(stored->node_files[i]);
+    }
     return 0;
 }
 
@@ -328,7 +390,7 @@ int catalog_judge(struct catalog *c, struct operation *op, struct retention_entr
     const struct retention_policy policy = retention_policy_of(op->request);
 
     for (size_t i = 0; i < c->n; i++) {
-        int r = catalog_read(&c->backups[i], op, err);
+        int r = catalog_read_ahead(c, i, op, err);
 
         if (r == SW_E_DEADLINE || r == SW_E_CANCELED)
             return r;

@@ -3,6 +3,7 @@
  *
  * Each start of restic spends about half a second on deriving its key, so manifests are cached in the
  * work directory. A backup's ID is a hash of its contents, so a cached manifest is never stale.
+ * The cache is not encrypted and outlasts a manager's role, so it lacks the contents of the nodes' files.
  *
  * A manifest cannot be changed. If its backup is reduced, tags on its snapshot say what remains. */
 #ifndef SWARM_AGENT_STORAGE_BACKUP_HELPER_CATALOG_H
@@ -21,6 +22,8 @@ struct catalog_backup {
     int64_t sequence;
     int64_t time_ns;
     Swarm__V1__Manifest *manifest; /* NULL until it has been read */
+    bool has_contents;             /* of the node files in @manifest */
+    struct restic *dump;           /* reads the manifest; or NULL */
 };
 
 struct catalog {       /* initialize with zeros */
@@ -49,6 +52,11 @@ int catalog_find(const struct catalog *c, const char *id, struct sw_err *err);
 /** catalog_read() - set @b->manifest, with its ID and the members that are not stored.
  * Return: 0; the errors of restic.h and manifest_decode(). */
 int catalog_read(struct catalog_backup *b, struct operation *op, struct sw_err *err);
+/** catalog_read_ahead() - catalog_read() of the backup @i, for a caller that reads all in order. The next
+ * ones are downloaded meanwhile, so @op must outlive @c. */
+int catalog_read_ahead(struct catalog *c, size_t i, struct operation *op, struct sw_err *err);
+/** catalog_read_contents() - after catalog_read(), add the contents of the node files. Return: as that. */
+int catalog_read_contents(struct catalog_backup *b, struct operation *op, struct sw_err *err);
 /** catalog_judge() - read all manifests that can be read, and apply retention_decide() with the
  * request's ClusterID and policy. @out: one entry for each backup, valid as long as @c; release with
  * sw_free(). Return: 0; SW_E_DEADLINE; SW_E_CANCELED. */

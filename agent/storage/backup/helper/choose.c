@@ -22,7 +22,7 @@ int chooser_load(struct chooser *c, struct operation *op, struct sw_err *err)
     c->unreadable = c->catalog.n;
     for (size_t i = 0; i < c->catalog.n; i++) {
         struct catalog_backup *b = &c->catalog.backups[i];
-        const int r = catalog_read(b, op, err);
+        const int r = catalog_read_ahead(&c->catalog, i, op, err);
 
         if (r == SW_E_DEADLINE || r == SW_E_CANCELED)
             return r;
@@ -180,6 +180,8 @@ int choose_manifest(struct operation *op, Swarm__V1__Manifest **out, struct sw_e
     if (op->request->for_cluster)
         note_partial_cluster(&c.history, (size_t)at, c.catalog.backups[at].manifest);
     note_unchecked_archives(op->request, c.catalog.backups[at].manifest);
+    if (op->request->with_files && catalog_read_contents(&c.catalog.backups[at], op, err) < 0)
+        return err->code;
     *out = sw_steal(c.catalog.backups[at].manifest);
     return 0;
 }

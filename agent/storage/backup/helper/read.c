@@ -140,6 +140,8 @@ static int find_manifest(struct operation *op, Swarm__V1__Manifest **out, struct
             err, SW_E_CORRUPT,
             "the newest backup, %.*s, is damaged: specify an ID from \"swarm snapshot ls\"",
             MANIFEST_ID_CHARS, c.backups[at].snapshot);
+    if (op->request->with_files && catalog_read_contents(&c.backups[at], op, err) < 0)
+        return err->code;
     *out = sw_steal(c.backups[at].manifest);
     return 0;
 }
