@@ -1,42 +1,78 @@
 /* SPDX-License-Identifier: Apache-2.0
  * setup.c - a new repository or new credentials are tried before they are stored.
  *
- *   validate -> open or create the repository -> look for restic on each other manager -> commit
+ *   other settings    NEW ---------------------------> COMMITTING -------------------------> DONE
+ *   a repository      NEW --> OPENING --> PROBING ---> COMMITTING -------------------------> DONE
+ *   a new password    NEW --> ADDING_PASSWORD -------> COMMITTING --> REMOVING_PASSWORDS --> DONE
  *
- * A new password is added to the repository before it is stored, and the old ones are removed afterwards.
+ * Each state waits for one job or proposal, and a failure leads to DONE. PROBING is repeated for each
+ * manager. The stored password opens the repository in every state.
  *
  * It continues if the client leaves, because a new repository is useless unless its password is stored. */
 #include "manager/api/backup/setup.h"
 
+#include <assert.h>
+
 #include "common/backup/key.h"
+#include "common/base/text.h"
 #include "common/base/time.h"
 #include "common/crypto/secret.h"
 #include "common/crypto/token.h"
+#include "common/log/log.h"
 #include "manager/api/backup/lines.h"
 #include "manager/api/backup/status_json.h"
 #include "manager/backup/scheduled/policy/record.h"
 #include "manager/backup/scheduled/scheduled.h"
-#include "manager/status/why/text.h"
 #include "manager/view/resource/holds.h"
 #include "manager/view/resource/resource.h"
 #include "proto/pb.h"
 
 #define COMMIT_ATTEMPTS 3 /* raising the feature level races with other changes of the cluster */
 
+enum setup_state {
+    SETUP_NEW,
+    SETUP_OPENING,
+    SETUP_PROBING,
+    SETUP_ADDING_PASSWORD,
+    SETUP_COMMITTING,
+    SETUP_REMOVING_PASSWORDS,
+    SETUP_DONE,
+    SETUP_STATES
+};
+
+#define TO(state) SW_BIT(SETUP_##state)
+
+static const struct sw_state states[] = {
+    [SETUP_NEW] = { "new", TO(OPENING) | TO(ADDING_PASSWORD) | TO(COMMITTING) },
+    [SETUP_OPENING] = { "opening", TO(PROBING) | TO(COMMITTING) | TO(DONE) },
+    [SETUP_PROBING] = { "probing", TO(PROBING) | TO(COMMITTING) | TO(DONE) },
+    [SETUP_ADDING_PASSWORD] = { "adding-password", TO(COMMITTING) | TO(DONE) },
+    [SETUP_COMMITTING] = { "committing", TO(COMMITTING) | TO(REMOVING_PASSWORDS) | TO(DONE) },
+    [SETUP_REMOVING_PASSWORDS] = { "removing-passwords", TO(DONE) },
+    [SETUP_DONE] = { "done", 0 },
+};
+static_assert(SW_ARRAY_LEN(states) == SETUP_STATES, "one row per state");
+
 struct setup {
+    enum setup_state state;
     const struct api *a;
     struct http_request *req;
     Swarm__V1__SnapshotSchedule *schedule;
-    uint64_t base_version; /* of the schedule that it was derived from */
-    struct backup_job *job;
+    uint64_t base_version;              /* of the schedule that it was derived from */
     Swarm__V1__Manifest *survey;        /* NULL unless the repository was opened */
     uint64_t probed;                    /* the key of the last node */
     Swarm__V1__BackupRequest *old_keys; /* NULL unless the password is replaced */
     unsigned attempts;
 };
 
-static void commit(struct setup *s);
-static void probe_next(struct setup *s);
+static void advance(void *arg, json_t *result, const struct sw_err *failed);
+
+static void go(struct setup *s, enum setup_state next)
+{
+    assert(states[s->state].next & SW_BIT(next));
+    log_debug("backup setup: %s -> %s", states[s->state].name, states[next].name);
+    s->state = next;
+}
 
 static uint64_t stored_version(const struct view *v)
 {
@@ -49,6 +85,7 @@ static void finish(struct setup *s, const struct sw_err *failed)
 {
     json_auto_t *status = failed == NULL ? api_backup_status_json(s->a) : NULL;
 
+    go(s, SETUP_DONE);
     if (s->survey != NULL)
         (void)json_object_set_new(status, "Warnings",
                                   codec_strings(s->survey->n_warnings, s->survey->warnings));
@@ -59,41 +96,32 @@ static void finish(struct setup *s, const struct sw_err *failed)
     sw_free(s);
 }
 
-static void on_old_keys_removed(void *arg, json_t *result, const struct sw_err *failed)
+static int start_job(struct setup *s, enum setup_state next, struct backup_job_options o,
+                     struct sw_err *err)
 {
-    struct sw_err err = failed != NULL ? *failed : (struct sw_err){ 0 };
+    struct backup_job *job; /* it is never canceled */
 
-    (void)result;
-    if (failed != NULL)
-        (void)sw_err_wrap(&err, "the new key is in use, but the old one may still open the "
-                                "repository");
-    finish(arg, failed != NULL ? &err : NULL);
+    go(s, next);
+    o.done = advance;
+    o.arg = s;
+    return api_backup_job(s->a, &job, &o, err);
 }
 
-static void remove_old_keys(struct setup *s)
+static void remove_passwords(struct setup *s)
 {
     const struct backup_job_options o = { .operation = "remove-passwords",
                                           .parameters = s->old_keys,
-                                          .schedule = s->schedule,
-                                          .done = on_old_keys_removed,
-                                          .arg = s };
+                                          .schedule = s->schedule };
     struct sw_err err;
 
-    if (api_backup_job(s->a, &s->job, &o, &err) < 0)
-        on_old_keys_removed(s, NULL, &err);
+    if (start_job(s, SETUP_REMOVING_PASSWORDS, o, &err) < 0)
+        advance(s, NULL, &err);
 }
 
 static void on_committed(void *arg, uint64_t index, const struct sw_err *err)
 {
-    struct setup *s = arg;
-
     (void)index;
-    if (err->code == SW_E_SEQUENCE && ++s->attempts < COMMIT_ATTEMPTS)
-        commit(s);
-    else if (err->code == 0 && s->old_keys != NULL)
-        remove_old_keys(s);
-    else
-        finish(s, err->code != 0 ? err : NULL);
+    advance(arg, NULL, err->code != 0 ? err : NULL);
 }
 
 static int propose(struct setup *s, struct sw_err *err)
@@ -117,54 +145,70 @@ static void commit(struct setup *s)
 {
     struct sw_err err;
 
+    go(s, SETUP_COMMITTING);
     if (propose(s, &err) < 0)
         finish(s, err.code != SW_E_NOT_MODIFIED ? &err : NULL);
-}
-
-static void on_probed(void *arg, json_t *result, const struct sw_err *failed)
-{
-    struct setup *s = arg;
-
-    (void)result;
-    if (failed != NULL) {
-        json_auto_t *text = why_text(failed->msg);
-
-        pb_add(&s->survey->n_warnings, &s->survey->warnings, sw_strdup(json_string_value(text)));
-    }
-    if (failed != NULL && failed->code == SW_E_CANCELED) /* this manager is closing its sessions */
-        finish(s, failed);
-    else
-        probe_next(s);
 }
 
 /* Any manager may become the leader. No job starts on a worker or on a node that is down. */
 static void probe_next(struct setup *s)
 {
-    struct backup_job_options o = {
-        .operation = "probe", .schedule = s->schedule, .done = on_probed, .arg = s
-    };
+    struct backup_job_options o = { .operation = "probe", .schedule = s->schedule };
     struct sw_err ignored;
 
     while (s->schedule->node_id[0] == '\0' &&
            (o.node = view_as_node(view_after(s->a->view, VIEW_NODE, s->probed))) != NULL) {
         s->probed = o.node->o->key;
-        if (api_backup_job(s->a, &s->job, &o, &ignored) == 0)
+        if (start_job(s, SETUP_PROBING, o, &ignored) == 0)
             return;
     }
     commit(s);
 }
 
-static void on_opened(void *arg, json_t *result, const struct sw_err *failed)
+/* The job or the proposal of the current state has ended. */
+static void advance(void *arg, json_t *result, const struct sw_err *failed)
 {
+    struct sw_err err = failed != NULL ? *failed : (struct sw_err){ 0 };
     struct setup *s = arg;
-    struct sw_err err;
 
-    if (failed != NULL)
-        finish(s, failed);
-    else if (codec_decode(&manifest_codec, result, &s->survey, &err) < 0)
-        finish(s, &err);
-    else
+    switch (s->state) {
+    case SETUP_OPENING:
+        if (failed != NULL || codec_decode(&manifest_codec, result, &s->survey, &err) < 0)
+            break;
         probe_next(s);
+        return;
+    case SETUP_PROBING:
+        if (err.code == SW_E_CANCELED) /* this manager is closing its sessions */
+            break;
+        sw_text_repair(err.msg);
+        if (failed != NULL)
+            pb_add(&s->survey->n_warnings, &s->survey->warnings, sw_strdup(err.msg));
+        probe_next(s);
+        return;
+    case SETUP_ADDING_PASSWORD:
+        if (failed != NULL || codec_decode(&backup_request_codec, result, &s->old_keys, &err) < 0)
+            break;
+        commit(s);
+        return;
+    case SETUP_COMMITTING:
+        if (err.code == SW_E_SEQUENCE && ++s->attempts < COMMIT_ATTEMPTS)
+            commit(s);
+        else if (failed == NULL && s->old_keys != NULL)
+            remove_passwords(s);
+        else
+            break;
+        return;
+    case SETUP_REMOVING_PASSWORDS:
+        if (failed != NULL)
+            (void)sw_err_wrap(
+                &err, "the new key is in use, but the old one may still open the repository");
+        break;
+    case SETUP_NEW:
+    case SETUP_DONE:
+    case SETUP_STATES:
+        assert(false);
+    }
+    finish(s, err.code != 0 ? &err : NULL);
 }
 
 static void open_repository(struct setup *s, bool must_exist)
@@ -174,14 +218,12 @@ static void open_repository(struct setup *s, bool must_exist)
                                           .parameters = &request,
                                           .schedule = s->schedule,
                                           .node = view_as_node(view_by_id(s->a->view, VIEW_NODE,
-                                                                          s->schedule->node_id)),
-                                          .done = on_opened,
-                                          .arg = s };
+                                                                          s->schedule->node_id)) };
     struct sw_err err;
 
     request.must_exist = must_exist;
     request.held = holds_is_held(s->a->view, HOLD_BACKUPS);
-    if (api_backup_job(s->a, &s->job, &o, &err) < 0)
+    if (start_job(s, SETUP_OPENING, o, &err) < 0)
         finish(s, &err);
 }
 
@@ -244,25 +286,10 @@ void api_on_backup_setup(struct http_request *req, void *arg)
         commit(s);
 }
 
-static void on_password_added(void *arg, json_t *result, const struct sw_err *failed)
-{
-    struct setup *s = arg;
-    struct sw_err err;
-
-    if (failed != NULL)
-        finish(s, failed);
-    else if (codec_decode(&backup_request_codec, result, &s->old_keys, &err) < 0)
-        finish(s, &err);
-    else
-        commit(s);
-}
-
 static void add_password(struct setup *s)
 {
     Swarm__V1__BackupRequest request = SWARM__V1__BACKUP_REQUEST__INIT;
-    const struct backup_job_options o = {
-        .operation = "add-password", .parameters = &request, .done = on_password_added, .arg = s
-    };
+    const struct backup_job_options o = { .operation = "add-password", .parameters = &request };
     json_auto_t *key = backup_schedule_key(s->schedule);
     char password[SW_UNLOCK_KEY_CHARS + 1];
     uint8_t bytes[SW_UNLOCK_KEY_BYTES];
@@ -273,7 +300,7 @@ static void add_password(struct setup *s)
     (void)json_object_set_new(key, BACKUP_KEY_PASSWORD, json_string(password));
     backup_schedule_set_key(s->schedule, key);
     request.new_password = password;
-    if (api_backup_job(s->a, &s->job, &o, &err) < 0)
+    if (start_job(s, SETUP_ADDING_PASSWORD, o, &err) < 0)
         finish(s, &err);
     sw_wipe(bytes, sizeof(bytes));
     sw_wipe(password, sizeof(password));
