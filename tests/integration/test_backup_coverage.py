@@ -240,3 +240,21 @@ def test_volume_with_the_repository_is_left_out(lab):
     repository = snapshots.quick_repository(snapshots.make_volume(lab, 1, "store") / "swarm")
     snapshots.schedule(lab, repository)
     assert "node1/store: it contains the repository" in swarm(lab, "snapshot", "status").stdout
+
+
+@pytest.mark.slow
+@step(test_volume_with_the_repository_is_left_out)
+def test_hooks_are_not_cached_and_those_of_a_stopped_node_are_kept(lab):
+    snapshots.create(lab)
+    former = pathlib.Path(lab.api("GET", "/info", node=2)["DockerRootDir"]) / "snapshot/manifests"
+    write(former / "01234567-1", "hunter2")
+    lab.run("kill", 2, "swarmd", "KILL")
+    swarm(lab, "snapshot", "create", fails=True)
+    cache = pathlib.Path(lab.api("GET", "/info")["DockerRootDir"]) / "snapshot/catalog"
+    cached = "".join(path.read_text() for path in cache.iterdir())
+    assert "hooks/of-worker" in cached and '"Content"' not in cached
+    assert "hunter2" in swarm(lab, "snapshot", "inspect", "--file", "node2/hooks/of-worker").stdout
+    shutil.rmtree(cache)
+    assert [b["State"] for b in snapshots.backups(lab)] == ["partial", "complete"]
+    lab.run("start", 2)
+    assert not former.exists()
