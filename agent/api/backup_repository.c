@@ -10,6 +10,7 @@
 #include "agent/image/peer/locate.h"
 #include "agent/storage/backup/process.h"
 #include "common/backup/key.h"
+#include "common/backup/messages.h"
 #include "common/backup/request.h"
 #include "common/base/alloc.h"
 #include "common/json/member.h"
@@ -179,8 +180,9 @@ static json_t *describe_local(const struct fetch *f, struct sw_err *err)
 
     if (image_find(f->a->images, f->reference, &img, err) < 0)
         return NULL;
-    return sw_allocated(json_pack("{s:s,s:b}", "ID", img->id, "InRegistry",
-                                  !f->known_local && image_can_be_pulled(img, f->reference)));
+    return sw_allocated(
+        CODEC_WRITE(fetched_image_codec, Swarm__V1__FetchedImage, .id = CODEC_TEXT(img->id),
+                    .in_registry = !f->known_local && image_can_be_pulled(img, f->reference)));
 }
 
 static void on_fetched(void *arg, const struct sw_err *result)
@@ -199,7 +201,10 @@ static void on_located(void *arg, const struct image_facts *facts, const char *w
         (void)sw_err_set(&err, SW_E_UNAVAILABLE, "%s", facts == NULL ? why : "canceled");
         fetch_end(f, NULL, &err);
     } else if (facts->in_registry && !f->known_local) {
-        fetch_end(f, sw_allocated(json_pack("{s:b}", "InRegistry", true)), NULL);
+        fetch_end(f,
+                  sw_allocated(CODEC_WRITE(fetched_image_codec, Swarm__V1__FetchedImage,
+                                           .in_registry = true)),
+                  NULL);
     } else {
         image_locate_and_fetch(f->a->swarm, f->reference, NULL, on_fetched, f);
     }
@@ -207,18 +212,19 @@ static void on_located(void *arg, const struct image_facts *facts, const char *w
 
 static void on_fetch(struct http_request *req, void *arg)
 {
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__BackupImage *image = NULL;
     json_auto_t *body = NULL;
     struct sw_err err;
     struct fetch *f;
     json_t *answer;
 
-    if (http_body_json(req, false, &body, &err) < 0) {
+    if (http_body_json(req, false, &body, &err) < 0 ||
+        codec_decode(&backup_image_codec, body, &image, &err) < 0) {
         http_reply_err(req, &err);
         return;
     }
     f = sw_malloc(sizeof(*f));
-    *f = (struct fetch){ req, arg, sw_strdup(sw_json_text(body, "Reference")),
-                         docker_json_bool(body, "Local", false) };
+    *f = (struct fetch){ req, arg, sw_strdup(image->reference), image->local };
     answer = describe_local(f, &err);
     if (answer != NULL || image_locate(f->a->swarm, f->reference, on_located, f, &err) < 0)
         fetch_end(f, answer, &err);

@@ -87,12 +87,6 @@ static int write_nodes(const void *msg, json_t *object, const char *name)
     return *nodes != '\0' ? json_object_set_new(object, name, json_loads(nodes, 0, NULL)) : 0;
 }
 
-#define F_LIST_ALWAYS(m, js, k, c, fl)                                                             \
-    {                                                                                              \
-        .json = js, .kind = k, .offset = offsetof(M, m), .n_offset = offsetof(M, n_##m), .sub = c, \
-        .flags = CODEC_ALWAYS | (fl)                                                               \
-    }
-
 static const struct codec_field node_file_fields[] = {
     F(Swarm__V1__ManifestFile, name, "Name", CODEC_STRING),
     F_LIST(Swarm__V1__ManifestFile, nodes, "Nodes", CODEC_LABELS),
@@ -111,11 +105,16 @@ static const struct codec_field manifest_fields[] = {
     F(M, reduced, "Reduced", CODEC_BOOL),
     F_ALWAYS(M, complete, "Complete", CODEC_BOOL),
     F_MSG(M, state, "State", manifest_entry_codec),
-    F_LIST_ALWAYS(volumes, "Volumes", CODEC_MSGS, &manifest_entry_codec, CODEC_READ_ONLY),
+    { .json = "Volumes",
+      .kind = CODEC_MSGS,
+      .flags = CODEC_READ_ONLY,
+      .offset = offsetof(M, volumes),
+      .n_offset = offsetof(M, n_volumes),
+      .sub = &manifest_entry_codec },
     { .json = "Volumes", .kind = CODEC_CUSTOM, .flags = CODEC_WRITE_ONLY, .write = write_volumes },
-    F_LIST_ALWAYS(images, "Images", CODEC_MSGS, &manifest_entry_codec, 0),
-    F_LIST_ALWAYS(excluded, "Excluded", CODEC_MSGS, &manifest_entry_codec, 0),
-    F_LIST_ALWAYS(warnings, "Warnings", CODEC_STRINGS, NULL, 0),
+    F_LIST_ALWAYS(M, images, "Images", CODEC_MSGS, &manifest_entry_codec),
+    F_LIST_ALWAYS(M, excluded, "Excluded", CODEC_MSGS, &manifest_entry_codec),
+    F_LIST_ALWAYS(M, warnings, "Warnings", CODEC_STRINGS, NULL),
     F_MSGS(M, node_files, "NodeFiles", node_file_codec),
     F_CUSTOM("Nodes", read_nodes, write_nodes),
     F(M, restored_from, "RestoredFrom", CODEC_STRING),

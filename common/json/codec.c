@@ -496,6 +496,8 @@ int codec_read(const struct codec *c, void *msg, const json_t *object, struct sw
         v = docker_json_get(object, f->json);
         if (v == NULL)
             continue;
+        if (f->given_offset != 0)
+            *AT(msg, f->given_offset, protobuf_c_boolean) = true;
         enter(c->type, f->json);
         r = read_field(f, msg, v, err);
         at_member.depth--;

@@ -66,6 +66,8 @@ struct codec_field {
     size_t offset; /* of the value, or of the array's pointer */
     /* offset of the array's length; PART: of a bool that is set if it was present */
     size_t n_offset;
+    /* of a bool that says that the member is present, even with a zero value; or 0 */
+    size_t given_offset;
     const struct codec *sub; /* MSG, MSGS, PART */
     /* NULL-terminated. ENUM: the names, indexed by value. STRING, LABELS: the only allowed values
      * or keys. REFUSED: values that are accepted anyway. */
@@ -101,6 +103,9 @@ int codec_read_request(const struct codec *c, void *msg, const json_t *object, c
                        struct sw_strs *warnings, struct sw_err *err);
 /** codec_write() - the message as an object; NULL message or memory gone: NULL. */
 json_t *codec_write(const struct codec *c, const void *msg);
+/* codec_write() of a compound literal of the type @T. Its strings may be NULL, or borrowed with CODEC_TEXT(). */
+#define CODEC_WRITE(c, T, ...) codec_write(&(c), &(T){ __VA_ARGS__ })
+#define CODEC_TEXT(s)          ((char *)(uintptr_t)(const char *){ s })
 /** codec_write_into() - add the members to @object. Return: 0, -ENOMEM. */
 int codec_write_into(const struct codec *c, const void *msg, json_t *object);
 

@@ -80,6 +80,8 @@ static json_t *write_string(const struct codec_field *f, const void *msg, bool a
 {
     const char *s = *AT(msg, f->offset, char *);
 
+    if (s == NULL)
+        s = "";
     return s[0] != '\0' || always ? json_string(s) : NULL;
 }
 
@@ -100,7 +102,8 @@ static json_t *write_part(const struct codec_field *f, const void *msg)
 /* Return: NULL when the member is left out. */
 static json_t *write_field(const struct codec_field *f, const void *msg)
 {
-    bool always = (f->flags & CODEC_ALWAYS) != 0;
+    bool always = (f->flags & CODEC_ALWAYS) != 0 ||
+                  (f->given_offset != 0 && *AT(msg, f->given_offset, protobuf_c_boolean));
     size_t n;
 
     switch (f->kind) {

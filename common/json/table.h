@@ -29,6 +29,22 @@
         .json = js, .kind = CODEC_MSGS, .offset = offsetof(T, m), .n_offset = offsetof(T, n_##m),  \
         .sub = &(c)                                                                                \
     }
+/* c: the address of the elements' codec, or NULL. */
+#define F_LIST_ALWAYS(T, m, js, k, c)                                                              \
+    {                                                                                              \
+        .json = js, .kind = k, .offset = offsetof(T, m), .n_offset = offsetof(T, n_##m), .sub = c, \
+        .flags = CODEC_ALWAYS                                                                      \
+    }
+/* A zero value is written if the bool @given is set. Reading the member sets it. */
+#define F_IF(T, m, js, k, given)                                                                   \
+    {                                                                                              \
+        .json = js, .kind = k, .offset = offsetof(T, m), .given_offset = offsetof(T, given)        \
+    }
+#define F_LIST_IF(T, m, js, k, c, given)                                                           \
+    {                                                                                              \
+        .json = js, .kind = k, .offset = offsetof(T, m), .n_offset = offsetof(T, n_##m), .sub = c, \
+        .given_offset = offsetof(T, given)                                                         \
+    }
 #define F_ENUM(T, m, js, nm, bad)                                                                  \
     {                                                                                              \
         .json = js, .kind = CODEC_ENUM, .offset = offsetof(T, m), .names = nm, .bad_name = bad,    \

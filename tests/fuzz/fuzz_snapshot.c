@@ -5,9 +5,18 @@
 #include "agent/storage/backup/helper/repository/findings.h"
 #include "common/backup/advice.h"
 #include "common/backup/key.h"
+#include "common/backup/line.h"
+#include "common/backup/messages.h"
 #include "common/backup/request.h"
 #include "common/backup/retention.h"
 #include "common/base/alloc.h"
+#include "common/base/macro.h"
+
+static const struct codec *const codecs[] = {
+    &capture_plan_codec, &capture_request_codec, &capture_codec,       &room_request_codec,
+    &room_reply_codec,   &restore_commit_codec,  &restore_reply_codec, &bind_install_codec,
+    &backup_image_codec, &fetched_image_codec,   &known_volume_codec,
+};
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -19,6 +28,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     SW_CLEANUP(pb_free_ptr) Swarm__V1__BackupRequest *request = NULL;
     SW_CLEANUP(findings_fini) struct findings findings = { 0 };
     SW_CLEANUP(sw_strs_fini) struct sw_strs items = { 0 };
+    const struct backup_line line = backup_line_read(key);
     struct diagnostics d = { 0 };
     struct sw_err err;
 
@@ -32,6 +42,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     if (key != NULL && codec_decode(&backup_request_codec, key, &request, &err) == 0)
         json_decref(backup_request_json(request, NULL));
+    for (size_t i = 0; i < SW_ARRAY_LEN(codecs); i++) {
+        SW_CLEANUP(pb_free_ptr) void *message = NULL;
+
+        if (codec_decode(codecs[i], key, &message, &err) == 0)
+            json_decref(codec_write(codecs[i], message));
+    }
+    json_decref(backup_line_write(&line));
     if (backup_key_check(key, &err) == 0)
         backup_key_format(key, &text);
     sw_free(backup_key_location(key));

@@ -12,8 +12,8 @@
 #include "agent/storage/backup/process.h"
 #include "agent/volume/staging.h"
 #include "common/backup/key.h"
+#include "common/backup/line.h"
 #include "common/backup/request.h"
-#include "common/base/text.h"
 #include "common/io/timer.h"
 #include "common/json/member.h"
 
@@ -55,8 +55,7 @@ static void respond(struct transfer *t, json_t *line)
 
 static void respond_with_error(struct transfer *t, struct sw_err *err)
 {
-    sw_text_repair(err->msg);
-    respond(t, json_pack("{s:s,s:i}", "error", err->msg, "code", err->code));
+    respond(t, BACKUP_LINE(.error = err->msg, .code = err->code));
 }
 
 void backup_drop_transfers(struct node_backup *b)
@@ -123,8 +122,9 @@ static void on_line(void *arg, const char *line, size_t len)
 {
     struct transfer *t = arg;
     json_auto_t *object = json_loadb(line, len, 0, NULL);
+    const struct backup_line parsed = backup_line_read(object);
 
-    if (json_object_get(object, "aux") != NULL || json_object_get(object, "error") != NULL) {
+    if (parsed.result != NULL || parsed.error != NULL) {
         json_decref(t->last);
         t->last = json_incref(object);
     } else if (t->req != NULL) {
@@ -140,7 +140,7 @@ static void on_end(void *arg)
     t->process = NULL;
     if (t->req != NULL && check_directories(t, &err) < 0)
         respond_with_error(t, &err);
-    if (t->req != NULL && t->staging != NULL && json_object_get(t->last, "aux") != NULL)
+    if (t->req != NULL && t->staging != NULL && backup_line_read(t->last).result != NULL)
         t->events.staged(t->req, t->events.arg, sw_steal(t->staging));
     if (t->req != NULL)
         respond(t, t->last != NULL ? json_incref(t->last) : json_object());

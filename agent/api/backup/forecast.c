@@ -27,7 +27,7 @@ struct groups {
 struct forecast {
     struct sw_list link; /* node_backup.forecasts */
     struct http_request *req;
-    json_t *plan, *ways;
+    Swarm__V1__CapturePlan *plan;
     struct sw_work *work;
 };
 
@@ -88,11 +88,14 @@ static void groups_free(void *data)
 static void add_way(struct forecast *f, const char *name, const char *way, const char *reason,
                     const char *warning)
 {
-    SW_CLEANUP(sw_free_ptr) char *text = sw_strdup(reason);
+    Swarm__V1__CaptureWay *w = pb_new(&swarm__v1__capture_way__descriptor);
 
-    sw_text_repair(text);
-    (void)json_array_append_new(f->ways, json_pack("{s:s,s:s,s:s,s:s*}", "Name", name, "Way", way,
-                                                   "Reason", text, "Warning", warning));
+    pb_set_string(&w->name, name);
+    pb_set_string(&w->way, way);
+    pb_set_string(&w->reason, reason);
+    pb_set_string(&w->warning, warning != NULL ? warning : "");
+    sw_text_repair(w->reason);
+    pb_add(&f->plan->n_ways, &f->plan->ways, w);
 }
 
 static void add_group(struct forecast *f, const struct group *g)
@@ -114,7 +117,7 @@ static void forecast_free(struct forecast *f)
 {
     sw_work_abandon(f->work);
     sw_list_del(&f->link);
-    json_decref(f->plan);
+    pb_free(f->plan);
     sw_free(f);
 }
 
@@ -129,34 +132,31 @@ static void on_chosen(void *arg, void *data, const struct sw_err *failed)
     if (failed != NULL)
         http_reply_err(f->req, failed);
     else
-        http_reply_json(f->req, 200, json_incref(f->plan));
+        http_reply_json(f->req, 200, codec_write(&capture_plan_codec, f->plan));
     forecast_free(f);
 }
 
 static struct groups *find_groups(struct forecast *f, const struct node_backup *b)
 {
     SW_CLEANUP(writers_fini) struct writers writers = { 0 };
-    const json_t *groups = json_object_get(f->plan, "Groups"), *group, *name;
     struct groups *all = sw_calloc(1, sizeof(*all));
     struct sw_err err;
-    size_t i, k;
 
-    all->v = sw_calloc(json_array_size(groups) + 1, sizeof(*all->v));
+    all->v = sw_calloc(f->plan->n_groups + 1, sizeof(*all->v));
     writers_find(b->a, &writers);
-    json_array_foreach(groups, i, group)
-    {
+    for (size_t i = 0; i < f->plan->n_groups; i++) {
+        const Swarm__V1__CaptureGroup *group = f->plan->groups[i];
         struct sources *s = all->v[all->n++].sources = sources_new(b);
 
-        json_array_foreach(group, k, name)
-        {
-            if (sources_add(s, b->a, &writers, json_string_value(name), &err) < 0)
-                add_way(f, json_string_value(name), "none", err.msg, NULL);
+        for (size_t k = 0; k < group->n_names; k++) {
+            if (sources_add(s, b->a, &writers, group->names[k], &err) < 0)
+                add_way(f, group->names[k], "none", err.msg, NULL);
         }
     }
     return all;
 }
 
-void forecast_reply(struct node_backup *b, struct http_request *req, json_t *plan)
+void forecast_reply(struct node_backup *b, struct http_request *req, Swarm__V1__CapturePlan *plan)
 {
     struct forecast *f = sw_calloc(1, sizeof(*f));
     struct sw_work_ops job = { .work = choose_all,
@@ -169,9 +169,9 @@ void forecast_reply(struct node_backup *b, struct http_request *req, json_t *pla
     struct sw_err err;
 
     sw_list_each(l, &b->forecasts) n_running++;
-    *f = (struct forecast){ .req = req, .plan = plan, .ways = json_array() };
+    *f = (struct forecast){ .req = req, .plan = plan };
     sw_list_push_back(&b->forecasts, &f->link);
-    (void)json_object_set_new(plan, "Ways", f->ways);
+    plan->has_ways = true;
     job.data = find_groups(f, b);
     if (n_running >= FORECASTS_MAX)
         (void)sw_err_set(&err, SW_E_UNAVAILABLE,

@@ -6,7 +6,7 @@
 #include "agent/api/backup/priv.h"
 
 /** forecast_reply() - answer @req with @plan (owned) and the new member Ways, within seconds. */
-void forecast_reply(struct node_backup *b, struct http_request *req, json_t *plan);
+void forecast_reply(struct node_backup *b, struct http_request *req, Swarm__V1__CapturePlan *plan);
 /** forecasts_stop() - answer the remaining requests with an error. */
 void forecasts_stop(struct node_backup *b);
 

@@ -108,18 +108,18 @@ static int start(struct install *x, struct sw_err *err)
                                .arg = x,
                                .deadline_ms = INSTALL_COPY_MS,
                                .what = "move the files" };
-    json_auto_t *body = NULL;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__BindInstall *body = NULL;
     struct paths *p;
 
     if (x->b->install != NULL)
         return sw_err_set(err, SW_E_UNAVAILABLE,
                           "node %s is still copying the files of a bind mount", a->hostname);
-    if (http_body_json(x->req, false, &body, err) < 0 ||
-        check(a, name, docker_json_text(body, "Path"), err) < 0)
+    if (backup_read_body(x->req, &bind_install_codec, &body, err) < 0 ||
+        check(a, name, body->path, err) < 0)
         return err->code;
     job.data = p = sw_malloc(sizeof(*p));
     *p = (struct paths){ sw_strdup(local_volume_find(a->volumes, name)->path),
-                         sw_strdup(docker_json_text(body, "Path")) };
+                         sw_strdup(body->path) };
     if (sw_work_start(&x->work, a->loop, &job, err) == 0)
         return 0;
     free_paths(p);

@@ -100,11 +100,9 @@ void backup_on_add_hook(struct http_request *req, void *arg)
 {
     const struct agent_api *a = ((const struct node_backup *)arg)->a;
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ManifestFile *file = NULL;
-    json_auto_t *body = NULL;
     struct sw_err err;
 
-    if (http_body_json(req, false, &body, &err) < 0 ||
-        codec_decode(&node_file_codec, body, &file, &err) < 0 || add_hook(a, file, &err) < 0)
+    if (backup_read_body(req, &node_file_codec, &file, &err) < 0 || add_hook(a, file, &err) < 0)
         http_reply_err(req, &err);
     else
         http_reply_empty(req, 204);

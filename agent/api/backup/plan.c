@@ -21,21 +21,19 @@ struct plan {
     struct writers writers;
     struct sw_err policy; /* its code is 0 if transfers are allowed */
     json_t *included;     /* an object with the names that have no group yet */
-    json_t *excluded;
-    json_t *paths; /* of the included ones, by name */
+    Swarm__V1__CapturePlan *reply;
 };
-
-static void exclude(struct plan *p, const char *name, const char *cause, const char *reason)
-{
-    (void)json_array_append_new(
-        p->excluded, json_pack("{s:s,s:s,s:s}", "Name", name, "Cause", cause, "Reason", reason));
-}
 
 static void include(struct plan *p, const char *name, const char *path)
 {
     (void)json_object_set_new(p->included, name, json_true());
-    if (path != NULL)
-        (void)json_object_set_new(p->paths, name, json_string(path));
+    if (path != NULL && p->reply->has_paths) {
+        Swarm__V1__Label *pair = pb_new(&swarm__v1__label__descriptor);
+
+        pb_set_string(&pair->key, name);
+        pb_set_string(&pair->value, path);
+        pb_add(&p->reply->n_paths, &p->reply->paths, pair);
+    }
 }
 
 static void classify(struct plan *p, const char *name, const struct volume_info *info)
@@ -44,16 +42,17 @@ static void classify(struct plan *p, const char *name, const struct volume_info 
     struct sw_err ignored;
 
     if (volume_find_files(p->a, name, &path, &ignored) == SW_E_PRECONDITION)
-        exclude(p, name, "options",
-                "it has driver options, so its files are not stored on the node");
+        capture_plan_exclude(p->reply, name, "options",
+                             "it has driver options, so its files are not stored on the node");
     else if (writers_mode(&p->writers, name, info->labels, info->n_labels) == SW_BACKUP_OFF)
-        exclude(p, name, "label",
-                sw_backup_is_replaced(name) ? SW_BACKUP_REPLACED_REASON
-                                            : "the label " SW_LABEL_BACKUP " is \"off\"");
+        capture_plan_exclude(p->reply, name, "label",
+                             sw_backup_is_replaced(name) ? SW_BACKUP_REPLACED_REASON
+                                                         : "the label " SW_LABEL_BACKUP
+                                                           " is \"off\"");
     else if (p->policy.code != 0)
-        exclude(p, name, "policy", p->policy.msg);
+        capture_plan_exclude(p->reply, name, "policy", p->policy.msg);
     else if (info->missing)
-        exclude(p, name, "missing", "its directory has vanished");
+        capture_plan_exclude(p->reply, name, "missing", "its directory has vanished");
     else
         include(p, name, info->may_freeze ? NULL : path);
 }
@@ -67,7 +66,7 @@ static void add_to_plan(void *arg, const struct volume *v)
         SW_CLEANUP(sw_free_ptr)
         char *reason = sw_asprintf("it belongs to the plugin %s", info.driver);
 
-        exclude(p, v->name, "plugin", reason);
+        capture_plan_exclude(p->reply, v->name, "plugin", reason);
     } else if (!info.anonymous && !info.standby &&
                volume_find(p->a->volumes, v->name, VOLUME_FOR_FILES) == v) {
         classify(p, v->name, &info);
@@ -87,7 +86,7 @@ static void add_mounts(struct plan *p)
         if (!backup_mount_plan(p->a, &p->writers, names.v[i], &mount))
             continue;
         if (mount.cause != NULL)
-            exclude(p, names.v[i], mount.cause, mount.reason.msg);
+            capture_plan_exclude(p->reply, names.v[i], mount.cause, mount.reason.msg);
         else
             include(p, names.v[i], mount.path);
     }
@@ -107,10 +106,10 @@ static void add_volumes_of(struct plan *p, const struct writer *w, struct sw_str
     }
 }
 
-static json_t *take_group(struct plan *p)
+static Swarm__V1__CaptureGroup *take_group(struct plan *p)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs group = { 0 };
-    json_t *names = json_array();
+    Swarm__V1__CaptureGroup *taken = pb_new(&swarm__v1__capture_group__descriptor);
 
     sw_strs_add(&group, json_object_iter_key(json_object_iter(p->included)));
     (void)json_object_del(p->included, group.v[0]);
@@ -122,14 +121,13 @@ static json_t *take_group(struct plan *p)
         }
     }
     for (size_t i = 0; i < group.n; i++)
-        (void)json_array_append_new(names, json_string(group.v[i]));
-    return names;
+        pb_add(&taken->n_names, &taken->names, sw_strdup(group.v[i]));
+    return taken;
 }
 
 static void reply_plan(struct http_request *req, struct node_backup *b)
 {
     struct plan p = { .a = b->a };
-    json_t *groups, *reply;
 
     /* A typing error in the policy is not a decision to do without backups. */
     if (policy_check(p.a->policy, NULL, &p.policy) < 0) {
@@ -137,21 +135,20 @@ static void reply_plan(struct http_request *req, struct node_backup *b)
         return;
     }
     p.included = json_object();
-    p.excluded = json_array();
-    p.paths = http_query_bool(req, "paths", false) ? json_object() : NULL;
-    groups = json_array();
+    p.reply = pb_new(&swarm__v1__capture_plan__descriptor);
+    p.reply->has_paths = http_query_bool(req, "paths", false);
     writers_find(p.a, &p.writers);
     p.policy.code = policy_check_volume_transfer(p.a->policy, &p.policy);
     sw_text_repair(p.policy.msg);
     volumes_each(p.a->volumes, NULL, add_to_plan, &p);
     add_mounts(&p);
     while (json_object_size(p.included) > 0)
-        (void)json_array_append_new(groups, take_group(&p));
-    reply = json_pack("{s:o,s:o,s:o*}", "Groups", groups, "Excluded", p.excluded, "Paths", p.paths);
+        pb_add(&p.reply->n_groups, &p.reply->groups, take_group(&p));
     if (http_query_bool(req, "ways", false))
-        forecast_reply(b, req, reply);
+        forecast_reply(b, req, sw_steal(p.reply));
     else
-        http_reply_json(req, 200, reply);
+        http_reply_json(req, 200, codec_write(&capture_plan_codec, p.reply));
+    pb_free(p.reply);
     json_decref(p.included);
     writers_fini(&p.writers);
 }

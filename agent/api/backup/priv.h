@@ -6,6 +6,7 @@
 
 #include "agent/api/api_priv.h"
 #include "agent/api/backup/backup.h"
+#include "common/backup/messages.h"
 
 #define BACKUP_IDLE_S 600 /* until a capture or staged files that nobody uses are removed */
 
@@ -27,6 +28,11 @@ struct node_backup {
 
 /** backup_check_policy() - Return: false if the node's policy refuses @req, which is then answered. */
 bool backup_check_policy(const struct node_backup *b, struct http_request *req);
+
+/** backup_read_body() - decode the body of @req. @out: returned, release with pb_free().
+ * Return: 0; SW_E_INVALID. */
+int backup_read_body(const struct http_request *req, const struct codec *c, void *out,
+                     struct sw_err *err);
 
 /* node_files.c */
 http_handler backup_on_node_files, backup_on_add_hook;

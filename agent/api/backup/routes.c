@@ -41,6 +41,14 @@ bool backup_check_policy(const struct node_backup *b, struct http_request *req)
     return false;
 }
 
+int backup_read_body(const struct http_request *req, const struct codec *c, void *out,
+                     struct sw_err *err)
+{
+    json_auto_t *body = NULL;
+
+    return http_body_json(req, false, &body, err) < 0 ? err->code : codec_decode(c, body, out, err);
+}
+
 /* An earlier version cached manifests there with the hooks of all nodes. The helper cannot remove them,
  * because it may never run again on a former manager. */
 static void remove_former_cache(const struct agent_api *a)

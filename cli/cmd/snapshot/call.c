@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/cmd/snapshot/call.h"
 
-#include <limits.h>
 #include <string.h>
 
 #include "cli/base/text.h"
 #include "cli/cmd/common.h"
 #include "cli/yaml/dotenv.h"
 #include "common/backup/key.h"
+#include "common/backup/line.h"
 #include "common/json/member.h"
 #include "common/rules/shown_text.h"
 
@@ -27,21 +27,19 @@ static void response_fini(struct response *r)
 }
 
 /* Parts of these texts come from workers and from the repository's server. */
-static int on_line(struct response *r, const json_t *line, struct sw_err *err)
+static int on_line(struct response *r, struct backup_line line, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *error = sw_shown_copy(js_str(line, "error"));
-    SW_CLEANUP(sw_free_ptr) char *status = sw_shown_copy(js_str(line, "status"));
-    SW_CLEANUP(sw_free_ptr) char *id = sw_shown_copy(js_str(line, "id"));
-    int64_t code = js_int(line, "code");
+    SW_CLEANUP(sw_free_ptr) char *error = sw_shown_copy(line.error != NULL ? line.error : "");
+    SW_CLEANUP(sw_free_ptr) char *status = sw_shown_copy(line.status != NULL ? line.status : "");
+    SW_CLEANUP(sw_free_ptr) char *id = sw_shown_copy(line.id != NULL ? line.id : "");
 
     r->in_progress = *error == '\0';
     if (*error != '\0')
-        return sw_err_set(err, code < 0 && code > INT_MIN ? (int)code : SW_E_INTERNAL, "%s", error);
+        return sw_err_set(err, line.code != 0 ? line.code : SW_E_INTERNAL, "%s", error);
     if (r->result == NULL)
-        r->result = json_incref(json_object_get(line, "aux"));
+        r->result = json_incref(line.result);
     if (*status != '\0' && r->progress != NULL)
-        progress_put(r->progress, id, status, js_int(line, "progressDetail.current"),
-                     js_int(line, "progressDetail.total"));
+        progress_put(r->progress, id, status, line.current, line.total);
     return 0;
 }
 
@@ -59,7 +57,7 @@ static int on_data(void *arg, const char *data, size_t n, struct sw_err *err)
         sw_buf_clear(&r->pending);
         if (line == NULL)
             return sw_err_set(err, SW_E_PROTOCOL, "the daemon's response is not JSON");
-        if (on_line(r, line, err) < 0)
+        if (on_line(r, backup_line_read(line), err) < 0)
             return err->code;
         data += len;
         n -= len;

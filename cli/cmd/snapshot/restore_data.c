@@ -7,6 +7,7 @@
 #include "cli/cmd/snapshot/call.h"
 #include "cli/cmd/snapshot/node_files.h"
 #include "cli/render/human.h"
+#include "common/backup/messages.h"
 #include "common/backup/request.h"
 #include "common/rules/image_ref.h"
 #include "common/rules/shown_text.h"
@@ -272,17 +273,14 @@ static const Swarm__V1__ManifestEntry *find_volume(const Swarm__V1__Manifest *m,
     return NULL;
 }
 
-static bool is_committed(const json_t *status, const char *name)
+static int get_restore(struct cli *cli, const char *path, Swarm__V1__RestoreReply **out,
+                       struct sw_err *err)
 {
-    const json_t *volume;
-    size_t i;
+    json_auto_t *reply = NULL;
 
-    json_array_foreach(js_get(status, "Committed"), i, volume)
-    {
-        if (strcmp(js_str(volume, "Name"), name) == 0)
-            return true;
-    }
-    return false;
+    return cli_get(cli, path, &reply, err) < 0
+               ? err->code
+               : codec_decode(&restore_reply_codec, reply, out, err);
 }
 
 /* A node of an earlier version cannot tell. */
@@ -291,16 +289,20 @@ static int check_room(struct cli *cli, const Swarm__V1__ManifestEntry *entry, co
 {
     SW_CLEANUP(sw_free_ptr)
     char *path = cli_printf("/nodes/%s/restores/%s/room", js_str(planned, "Target.NodeID"), id);
+    Swarm__V1__ManifestEntry *size =
+        &(Swarm__V1__ManifestEntry){ .name = CODEC_TEXT(js_str(planned, "TargetName")),
+                                     .bytes = manifest_restore_bytes(entry) };
     json_auto_t *body =
-        json_pack("{s:[{s:s,s:I}]}", "Volumes", "Name", js_str(planned, "TargetName"), "Bytes",
-                  (json_int_t)manifest_restore_bytes(entry));
+        CODEC_WRITE(room_request_codec, Swarm__V1__RoomRequest, .n_volumes = 1, .volumes = &size);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__RoomReply *room = NULL;
     json_auto_t *answer = NULL;
 
-    if (client_call(cli->client, "POST", path, body, &answer, err) < 0)
+    if (client_call(cli->client, "POST", path, body, &answer, err) < 0 ||
+        codec_decode(&room_reply_codec, answer, &room, err) < 0)
         return err->code == SW_E_NOT_FOUND ? 0 : err->code;
-    if (json_is_false(js_get(answer, "Enough")))
+    if (!room->enough)
         return sw_err_set(err, SW_E_CONFLICT, "%s; free some space, or choose another node",
-                          js_str(answer, "Reason"));
+                          room->reason);
     return 0;
 }
 
@@ -311,9 +313,12 @@ static int stage_and_commit(const struct restore_source *s, const Swarm__V1__Man
     const char *name = js_str(planned, "TargetName");
     SW_CLEANUP(sw_free_ptr) char *commit = cli_printf("/nodes/%s/restores/%s/commit", node, id);
     SW_CLEANUP(sw_buf_fini) struct sw_buf stage = SW_BUF_INIT;
-    json_auto_t *body = json_pack("{s:[{s:s,s:o}]}", "Volumes", "Name", name, "Labels",
-                                  codec_labels(entry->n_labels, (void *const *)entry->labels));
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__RestoreCommit *request = pb_new(&swarm__v1__restore_commit__descriptor);
+    json_auto_t *body = NULL;
 
+    (void)restore_commit_add(request, name, entry);
+    body = codec_write(&restore_commit_codec, request);
     sw_buf_printf(&stage, "/nodes/%s", node);
     url_path(&stage, "/volumes/", name, "/stage");
     url_query(&stage, "restore", id);
@@ -327,7 +332,8 @@ static int stage_and_commit(const struct restore_source *s, const Swarm__V1__Man
 static int install_bind_mount(struct cli *cli, const json_t *planned, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-    json_auto_t *path = json_pack("{s:s}", "Path", js_str(planned, "TargetPath"));
+    json_auto_t *path = CODEC_WRITE(bind_install_codec, Swarm__V1__BindInstall,
+                                    .path = CODEC_TEXT(js_str(planned, "TargetPath")));
     json_auto_t *done = json_pack("{s:s,s:s}", "NodeID", js_str(planned, "NodeID"), "Name",
                                   js_str(planned, "Name"));
 
@@ -355,12 +361,13 @@ static int send_volume(struct transfer *t, const Swarm__V1__ManifestEntry *entry
     SW_CLEANUP(sw_free_ptr)
     char *what = cli_printf("restoring to %s%s%s", js_str(planned, "Target.Hostname"),
                             bind ? ":" : "/", js_str(planned, bind ? "TargetPath" : "TargetName"));
-    json_auto_t *status = NULL;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__RestoreReply *status = NULL;
     bool done;
 
-    if (cli_get(t->source->cli, path, &status, err) < 0)
+    if (get_restore(t->source->cli, path, &status, err) < 0)
         return err->code;
-    done = js_bool(planned, "Installed") || is_committed(status, js_str(planned, "TargetName"));
+    done = js_bool(planned, "Installed") ||
+           restore_reply_find(status, js_str(planned, "TargetName")) != NULL;
     say_item(t, entry, done && !bind ? "already restored" : what);
     if (!done && stage_and_commit(t->source, entry, planned, id, err) < 0)
         return err->code;
@@ -386,20 +393,17 @@ static int remove_unplanned(struct cli *cli, const json_t *plan, const char *nod
 {
     SW_CLEANUP(sw_free_ptr)
     char *path = cli_printf("/nodes/%s/restores/%s%lld", node, node, (long long)generation);
-    json_auto_t *status = NULL;
-    const json_t *volume;
-    size_t i;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__RestoreReply *status = NULL;
 
-    if (cli_get(cli, path, &status, err) <
+    if (get_restore(cli, path, &status, err) <
         0) /* nothing was restored on a node whose policy refuses it */
         return err->code == SW_E_PERMISSION || err->code == SW_E_FORBIDDEN ? 0 : err->code;
-    json_array_foreach(js_get(status, "Committed"), i, volume)
-    {
+    for (size_t i = 0; i < status->n_committed; i++) {
         SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
 
         sw_buf_printf(&url, "/nodes/%s", node);
-        url_path(&url, "/volumes/", js_str(volume, "Name"), "");
-        if (!is_planned(plan, node, js_str(volume, "Name")) &&
+        url_path(&url, "/volumes/", status->committed[i]->name, "");
+        if (!is_planned(plan, node, status->committed[i]->name) &&
             client_call(cli->client, "DELETE", sw_buf_str(&url), NULL, NULL, err) < 0 &&
             err->code != SW_E_NOT_FOUND)
             return err->code;

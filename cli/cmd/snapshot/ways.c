@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "common/backup/messages.h"
 #include "common/base/time.h"
 #include "common/rules/shown_text.h"
 
@@ -29,21 +30,21 @@ static void add(struct ways *all, const char *way, const char *reason, const cha
 static void add_node(struct ways *all, struct cli *cli, const char *id, const char *node)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-    json_auto_t *plan = NULL;
-    const json_t *each;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__CapturePlan *plan = NULL;
+    json_auto_t *reply = NULL;
     struct sw_err err;
-    size_t i;
 
     url_path(&url, "/nodes/", id, "/captures/plan?ways=1");
-    if (cli_get(cli, sw_buf_str(&url), &plan, &err) < 0)
+    if (cli_get(cli, sw_buf_str(&url), &reply, &err) < 0 ||
+        codec_decode(&capture_plan_codec, reply, &plan, &err) < 0)
         add(all, "unknown", err.msg, node, NULL);
-    else if (js_get(plan, "Ways") == NULL && json_array_size(js_get(plan, "Groups")) > 0)
+    else if (!plan->has_ways && plan->n_groups > 0)
         add(all, "unknown", "an earlier version, which needs room for a copy", node, NULL);
-    json_array_foreach(js_get(plan, "Ways"), i, each)
-    {
-        const char *warning = js_str(each, "Warning");
+    for (size_t i = 0; plan != NULL && i < plan->n_ways; i++) {
+        const Swarm__V1__CaptureWay *each = plan->ways[i];
+        const char *warning = each->warning;
 
-        add(all, js_str(each, "Way"), js_str(each, "Reason"), node, js_str(each, "Name"));
+        add(all, each->way, each->reason, node, each->name);
         if (warning[0] != '\0' && !js_array_has(all->warnings, warning))
             (void)json_array_append_new(all->warnings, json_string(warning));
     }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/api/backup/lines.h"
 
-#include "manager/status/why/text.h"
+#include "common/backup/line.h"
 
 void api_lines_progress(void *req, json_t *line)
 {
@@ -10,10 +10,9 @@ void api_lines_progress(void *req, json_t *line)
 
 void api_lines_done(void *req, json_t *result, const struct sw_err *failed)
 {
-    (void)http_stream_json(
-        req, failed != NULL
-                 ? json_pack("{s:o,s:i}", "error", why_text(failed->msg), "code", failed->code)
-                 : json_pack("{s:O?}", "aux", result));
+    (void)http_stream_json(req, failed != NULL
+                                    ? BACKUP_LINE(.error = failed->msg, .code = failed->code)
+                                    : BACKUP_LINE(.result = result != NULL ? result : json_null()));
     http_stream_end(req);
 }
 

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "common/backup/manifest.h"
+#include "common/backup/messages.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/http/object_name.h"
@@ -49,7 +49,11 @@ static void get_images(struct http_request *req, void *arg)
     list = a->o.unpublished_images(a->o.arg);
     /* An earlier swarm-snapshot would save these too. */
     for (size_t i = json_array_size(list); !http_query_bool(req, "pulled", false) && i-- > 0;) {
-        if (json_is_true(json_object_get(json_array_get(list, i), "Pulled")))
+        SW_CLEANUP(pb_free_ptr) Swarm__V1__BackupImage *image = NULL;
+        struct sw_err err;
+
+        if (codec_decode(&backup_image_codec, json_array_get(list, i), &image, &err) == 0 &&
+            image->pulled)
             (void)json_array_remove(list, i);
     }
     http_reply_json(req, 200, list);

@@ -3,6 +3,7 @@
 
 #include "common/backup/choice.h"
 #include "common/backup/key.h"
+#include "common/backup/messages.h"
 #include "common/base/time.h"
 #include "common/rules/service/backup.h"
 #include "common/rules/service/backup_mount.h"
@@ -171,11 +172,26 @@ static const char *origin_of(bool imported)
     return imported ? COPY_ORIGIN_IMPORTED : COPY_ORIGIN_CREATED;
 }
 
-static json_t *replicated_json(const Swarm__V1__ReplicatedVolume *volume)
+/* @id: owned. It and @origin may be NULL. */
+static json_t *copy_json(const Swarm__V1__VolumeCopy *copy, char *id, const char *origin)
 {
-    return json_pack("{s:s,s:s,s:s+,s:s}", "Driver", REPLICATED_DRIVER, "CopyState", "current",
-                     "CopyID", "replicated-", volume->id, "CopyOrigin",
-                     origin_of(volume->from_local || volume->imported));
+    json_t *j = CODEC_WRITE(known_volume_codec, Swarm__V1__ManifestEntry,
+                            .copy_state = CODEC_TEXT(copy != NULL ? volume_copy_state(copy) : ""),
+                            .copy_id = id, .copy_origin = CODEC_TEXT(origin));
+
+    sw_free(id);
+    return j;
+}
+
+static json_t *replicated_json(const Swarm__V1__ReplicatedVolume *volume, char *name,
+                               char *hostname)
+{
+    SW_CLEANUP(sw_free_ptr) char *id = sw_asprintf("replicated-%s", volume->id);
+
+    return CODEC_WRITE(
+        known_volume_codec, Swarm__V1__ManifestEntry, .name = name, .hostname = hostname,
+        .driver = CODEC_TEXT(REPLICATED_DRIVER), .copy_state = CODEC_TEXT("current"), .copy_id = id,
+        .copy_origin = CODEC_TEXT(origin_of(volume->from_local || volume->imported)));
 }
 
 /* A folder has no identity, so its node stands for one. A restore can then tell that a replica has started on
@@ -201,8 +217,7 @@ static void add_folders(json_t *by_name, const struct view *v, const struct view
             continue;
         name = sw_backup_bind_name(path);
         (void)json_object_set_new(by_name, name,
-                                  json_pack("{s:s,s:s+,s:s*}", "CopyState", volume_copy_state(copy),
-                                            "CopyID", "bind-", t->node->o->id, "CopyOrigin",
+                                  copy_json(copy, sw_asprintf("bind-%s", t->node->o->id),
                                             copy->epoch != 0 && copy->epoch == record->chosen_epoch
                                                 ? COPY_ORIGIN_IMPORTED
                                                 : NULL));
@@ -223,11 +238,9 @@ json_t *api_backup_node_json(const struct view *v, const struct view_node *node)
         if (!volume->mounted && volume->driver[0] == '\0')
             (void)json_object_set_new(
                 by_name, volume->name,
-                json_pack("{s:s,s:o*,s:s*}", "CopyState",
-                          copy != NULL ? volume_copy_state(copy) : "", "CopyID",
-                          identity != NULL ? json_sprintf("%llu", (unsigned long long)identity->id)
+                copy_json(copy,
+                          identity != NULL ? sw_asprintf("%llu", (unsigned long long)identity->id)
                                            : NULL,
-                          "CopyOrigin",
                           identity != NULL ? origin_of(identity->imported_ns != 0) : NULL));
     }
     replicated_volume_each(r, v)
@@ -235,7 +248,7 @@ json_t *api_backup_node_json(const struct view *v, const struct view_node *node)
         const Swarm__V1__ReplicatedVolume *volume = replicated_volume_of(v, r);
 
         if (volume != NULL && volume->config->primary == node->o->key)
-            (void)json_object_set_new(by_name, r->name, replicated_json(volume));
+            (void)json_object_set_new(by_name, r->name, replicated_json(volume, NULL, NULL));
     }
     sw_list_each(l, &node->tasks)
     {
@@ -264,14 +277,10 @@ json_t *api_backup_lost_json(const struct view *v)
     replicated_volume_each(r, v)
     {
         const Swarm__V1__ReplicatedVolume *volume = replicated_volume_of(v, r);
-        json_t *j;
 
-        if (volume == NULL || !is_lost(v, volume))
-            continue;
-        j = replicated_json(volume);
-        set_text(j, "Name", r->name);
-        set_text(j, "Hostname", volume->primary_hostname);
-        (void)json_array_append_new(list, j);
+        if (volume != NULL && is_lost(v, volume))
+            (void)json_array_append_new(list,
+                                        replicated_json(volume, r->name, volume->primary_hostname));
     }
     return list;
 }

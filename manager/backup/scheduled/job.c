@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/backup/scheduled/job.h"
 
-#include <limits.h>
-
+#include "common/backup/line.h"
 #include "common/backup/manifest.h"
 #include "common/base/alloc.h"
 #include "common/crypto/secret.h"
-#include "common/json/member.h"
 #include "manager/backup/scheduled/policy/status.h"
 #include "manager/view/node_index.h"
 #include "manager/view/predicates.h"
@@ -42,11 +40,11 @@ static void finish(struct backup_job *job, json_t *result, const struct sw_err *
     copy.done(copy.arg, result, failed);
 }
 
-static void fail(struct backup_job *job, int64_t code, const char *message)
+static void fail(struct backup_job *job, int code, const char *message)
 {
     struct sw_err err;
 
-    (void)sw_err_set(&err, code < 0 && code > INT_MIN ? (int)code : SW_E_INTERNAL, "%s", message);
+    (void)sw_err_set(&err, code < 0 ? code : SW_E_INTERNAL, "%s", message);
     /* These depend on the request or on the backup, not on the machine. */
     if (code != SW_E_NOT_FOUND && code != SW_E_CONFLICT && code != SW_E_CORRUPT)
         (void)sw_err_wrap(&err, "on %s", job->where);
@@ -67,17 +65,18 @@ static void pass_report(const struct backup_job *job, const json_t *object)
 static void on_line(void *arg, const void *part)
 {
     const struct node_bytes *bytes = part;
-    json_auto_t *line = json_loadb((const char *)bytes->data, bytes->len, 0, NULL);
+    json_auto_t *object = json_loadb((const char *)bytes->data, bytes->len, 0, NULL);
+    const struct backup_line line = backup_line_read(object);
     struct backup_job *job = arg;
 
-    if (json_object_get(line, "aux") != NULL)
-        finish(job, json_object_get(line, "aux"), NULL);
-    else if (json_object_get(line, "error") != NULL)
-        fail(job, sw_json_int(line, "code"), sw_json_text(line, "error"));
-    else if (json_object_get(line, "report") != NULL)
-        pass_report(job, json_object_get(line, "report"));
-    else if (line != NULL && job->on_progress != NULL)
-        job->on_progress(job->arg, line);
+    if (line.result != NULL)
+        finish(job, line.result, NULL);
+    else if (line.error != NULL)
+        fail(job, line.code, line.error);
+    else if (line.report != NULL)
+        pass_report(job, line.report);
+    else if (object != NULL && job->on_progress != NULL)
+        job->on_progress(job->arg, object);
 }
 
 static void on_ended(void *job, const void *reply, const struct sw_err *err)

@@ -9,6 +9,7 @@
 
 #include <assert.h>
 
+#include "common/backup/line.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/crypto/secret.h"
@@ -346,9 +347,10 @@ struct backups *backups_new(struct leader_loop *loop, const struct backup_sessio
 
 void backups_request(struct backups *s, struct backup_waiter *w)
 {
-    json_auto_t *line = json_pack("{s:s,s:s}", "id", "backup", "status",
-                                  s->is_check ? "waiting for the daily check of the repository"
-                                              : "waiting for the one in progress");
+    json_auto_t *line =
+        BACKUP_LINE(.id = "backup", .status = s->is_check
+                                                  ? "waiting for the daily check of the repository"
+                                                  : "waiting for the one in progress");
     struct sw_err err;
 
     if (check_may_start(s, &err) < 0) {

@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "common/backup/line.h"
 #include "common/base/alloc.h"
 #include "common/base/text.h"
 #include "common/base/time.h"
@@ -98,9 +99,9 @@ static void on_failure(struct volume_restores *all, const Swarm__V1__Resource *s
                 cause->msg, r->backup_id);
         give_up(all, stored, &err);
     } else if (all->stage != RESTORE_STAGE(ACTIVATING)) {
-        sw_text_repair(err.msg);
+        (void)sw_err_wrap(&err, "trying again");
         json_decref(all->progress);
-        all->progress = json_pack("{s:s+}", "status", "trying again: ", err.msg);
+        all->progress = BACKUP_LINE(.status = err.msg);
         all->retry_ns = sw_mono_ns() + RETRY_NS;
     }
     leader_loop_wake(all->loop, POLL_MS);
@@ -163,9 +164,9 @@ static void on_progress(void *arg, json_t *line)
 {
     struct volume_restores *all = arg;
 
-    if (json_object_get(line, "status") == NULL)
+    if (backup_line_read(line).status == NULL)
         return;
-    all->commit_sent |= json_is_true(json_object_get(line, "commit"));
+    all->commit_sent |= backup_line_read(line).commit;
     json_decref(all->progress);
     all->progress = json_incref(line);
 }

@@ -3,11 +3,10 @@
 #include <errno.h>
 #include <string.h>
 
-#include "common/backup/manifest.h"
+#include "common/backup/messages.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/text.h"
-#include "common/json/member.h"
 #include "manager/backup/volume_restore/restore.h"
 #include "manager/storage/use/use.h"
 #include "manager/view/level.h"
@@ -172,18 +171,16 @@ static void set_kept(Swarm__V1__VolumeRestore *r, Swarm__V1__RestoredVolume *vol
 
 void volume_restore_committed(Swarm__V1__VolumeRestore *r, const json_t *reply)
 {
-    const json_t *committed;
-    size_t k;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__RestoreReply *state = NULL;
+    struct sw_err ignored; /* only the names of the kept volumes are then unknown */
 
+    (void)codec_decode(&restore_reply_codec, reply, &state, &ignored);
     for (size_t i = 0; i < r->n_volumes; i++) {
+        const Swarm__V1__CommittedVolume *v = restore_reply_find(state, r->volumes[i]->name);
+
         pb_set_string(&r->volumes[i]->entry, "");
-        json_array_foreach(json_object_get(reply, "Committed"), k, committed)
-        {
-            if (strcmp(sw_json_text(committed, "Name"), r->volumes[i]->name) == 0) {
-                set_kept(r, r->volumes[i], sw_json_text(committed, "Kept"));
-                break;
-            }
-        }
+        if (v != NULL)
+            set_kept(r, r->volumes[i], v->kept);
     }
     r->stage = RESTORE_STAGE(ACTIVATING);
 }

@@ -9,18 +9,17 @@
 #include "common/base/id.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
-#include "common/json/member.h"
 
-#define CAPTURES_MAX_BYTES ((size_t)1 << 20) /* the descriptions of all captures of one node */
+#define CAPTURES_MAX_BYTES ((size_t)1088 << 10) /* the descriptions of all captures of one node */
 #define BATCH_GROUPS_MAX   100
 #define ROUNDS_MAX         8
 #define LONG_WAIT_NS       (300 * SW_NS_PER_S) /* half the time after which a node drops a capture */
 #define COMMAND_IDLE_S     3900 /* a program may be silent before its archive begins */
 
 struct group {
-    const json_t *names;
+    const Swarm__V1__CaptureGroup *planned;
     Swarm__V1__ManifestEntry **items; /* without a File until the volume has been read */
-    json_t *capture;                  /* or NULL */
+    Swarm__V1__Capture *capture;      /* or NULL */
     size_t capture_bytes;
     char captured_at[SW_RFC3339_MAX];
     int64_t ready_ns; /* monotonic */
@@ -48,35 +47,17 @@ static void saver_fini(struct saver *s)
 {
     spool_fini(&s->spool);
     for (struct group *g = s->groups; g < s->groups + s->n_groups; g++) {
-        for (size_t i = 0; i < json_array_size(g->names); i++)
+        for (size_t i = 0; i < g->planned->n_names; i++)
             pb_free(g->items[i]);
         sw_free(g->items);
-        json_decref(g->capture);
+        pb_free(g->capture);
     }
     sw_free(s->groups);
 }
 
-static bool is_set(const json_t *object, const char *member)
+static bool has_way(const Swarm__V1__CapturedVolume *volume, const char *way)
 {
-    return json_is_true(json_object_get(object, member));
-}
-
-static bool has_way(const json_t *volume, const char *way)
-{
-    return strcmp(sw_json_text(volume, "Way"), way) == 0;
-}
-
-const json_t *groups_captured_volume(const json_t *capture, const char *name)
-{
-    const json_t *volume;
-    size_t i;
-
-    json_array_foreach(json_object_get(capture, "Volumes"), i, volume)
-    {
-        if (strcmp(sw_json_text(volume, "Name"), name) == 0)
-            return volume;
-    }
-    return NULL;
+    return strcmp(volume->way, way) == 0;
 }
 
 static void say(const struct saver *s, const Swarm__V1__ManifestEntry *item, const char *status)
@@ -102,7 +83,7 @@ static void release(const struct saver *s, struct group *g)
 {
     SW_CLEANUP(sw_free_ptr)
     char *path =
-        sw_asprintf("/nodes/%s/captures/%s", s->o->node_id, sw_json_text(g->capture, "ID"));
+        g->held ? sw_asprintf("/nodes/%s/captures/%s", s->o->node_id, g->capture->id) : NULL;
     struct sw_err why;
 
     if (g->held && engine_call(s->op, "DELETE", path, NULL, NULL, &why) == SW_E_CONFLICT &&
@@ -112,18 +93,13 @@ static void release(const struct saver *s, struct group *g)
 }
 
 /* Return: what the description adds to a manifest at most. */
-static size_t description_bytes(const json_t *capture)
+static size_t description_bytes(const Swarm__V1__Capture *capture, const json_t *object)
 {
-    json_auto_t *copy = json_deep_copy(capture);
-    json_t *volume;
-    size_t i;
+    size_t bytes = json_dumpb(object, NULL, 0, JSON_INDENT(1));
 
-    json_array_foreach(json_object_get(copy, "Volumes"), i, volume)
-    {
-        (void)json_object_del(volume, "Directory");
-        (void)json_object_del(volume, "Reason");
-    }
-    return json_dumpb(copy, NULL, 0, JSON_INDENT(1));
+    for (size_t i = 0; i < capture->n_volumes; i++)
+        bytes -= strlen(capture->volumes[i]->directory) + strlen(capture->volumes[i]->reason);
+    return bytes;
 }
 
 static bool is_capture_id(const char *s)
@@ -136,24 +112,26 @@ static bool is_capture_id(const char *s)
 /* Sends a request whose response describes the capture. Return: 0; the code of @g->failure. */
 static int describe(struct saver *s, struct group *g, const char *path, const json_t *body)
 {
-    json_auto_t *capture = NULL;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Capture *capture = NULL;
+    json_auto_t *reply = NULL;
     size_t bytes;
 
-    if (engine_call(s->op, "POST", path, body, &capture, &g->failure) < 0)
+    if (engine_call(s->op, "POST", path, body, &reply, &g->failure) < 0 ||
+        codec_decode(&capture_codec, reply, &capture, &g->failure) < 0)
         return g->failure.code;
-    g->again = is_set(capture, "Busy");
-    if (*sw_json_text(capture, "Error") != '\0')
-        return sw_err_set(&g->failure, SW_E_INTERNAL, "%s", sw_json_text(capture, "Error"));
-    bytes = description_bytes(capture);
-    if (!is_capture_id(sw_json_text(capture, "ID")) ||
+    g->again = capture->busy;
+    if (*capture->error != '\0')
+        return sw_err_set(&g->failure, SW_E_INTERNAL, "%s", capture->error);
+    bytes = description_bytes(capture, reply);
+    if (!is_capture_id(capture->id) ||
         s->capture_bytes - g->capture_bytes + bytes > CAPTURES_MAX_BYTES ||
-        json_dumpb(capture, NULL, 0, JSON_COMPACT) > bytes + json_array_size(g->names) * 8192)
+        json_dumpb(reply, NULL, 0, JSON_COMPACT) > bytes + g->planned->n_names * 8192)
         return sw_err_set(&g->failure, SW_E_PROTOCOL,
                           "the node's description of its volumes is malformed or too large");
     s->capture_bytes += bytes - g->capture_bytes;
     g->capture_bytes = bytes;
-    json_decref(g->capture);
-    g->capture = json_incref(capture);
+    pb_free(g->capture);
+    g->capture = sw_steal(capture);
     g->held = true;
     g->ready_ns = sw_mono_ns();
     return 0;
@@ -162,20 +140,25 @@ static int describe(struct saver *s, struct group *g, const char *path, const js
 static void capture(struct saver *s, struct group *g)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/nodes/%s/captures", s->o->node_id);
-    json_auto_t *body = json_pack("{s:[],s:b,s:b,s:s}", "Volumes", "Confirm", s->can_confirm,
-                                  "Direct", s->direct, "Batch", s->batch_id);
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__CaptureRequest *request = pb_new(&swarm__v1__capture_request__descriptor);
+    json_auto_t *body = NULL;
 
+    request->confirm = s->can_confirm;
+    request->direct = s->direct;
+    pb_set_string(&request->batch, s->batch_id);
     g->failure.code = 0;
     g->again = false;
-    for (size_t i = 0; i < json_array_size(g->names); i++) {
+    for (size_t i = 0; i < g->planned->n_names; i++) {
         const Swarm__V1__ManifestEntry *previous = s->o->previous(s->o->arg, g->items[i]->name);
 
         forget_item(g->items[i]);
         say(s, g->items[i], "copying on its node");
-        (void)json_array_append_new(json_object_get(body, "Volumes"),
-                                    json_pack("{s:s,s:s}", "Name", g->items[i]->name, "Fingerprint",
-                                              previous != NULL ? previous->fingerprint : ""));
+        (void)backup_add_entry(&request->n_volumes, &request->volumes, g->items[i]->name);
+        if (previous != NULL)
+            pb_set_string(&request->volumes[i]->fingerprint, previous->fingerprint);
     }
+    body = codec_write(&capture_request_codec, request);
     if (describe(s, g, path, body) == 0)
         sw_rfc3339(sw_now_ns(), g->captured_at);
 }
@@ -184,17 +167,15 @@ static void capture(struct saver *s, struct group *g)
  * no confirmation. */
 static bool confirm(struct saver *s, struct group *g)
 {
-    const int64_t attempt = sw_json_int(g->capture, "Attempt");
+    const int64_t attempt = g->capture->attempt;
     SW_CLEANUP(sw_free_ptr)
-    char *path =
-        sw_asprintf("/nodes/%s/captures/%s/confirm", s->o->node_id, sw_json_text(g->capture, "ID"));
+    char *path = sw_asprintf("/nodes/%s/captures/%s/confirm", s->o->node_id, g->capture->id);
 
     if (describe(s, g, path, NULL) == SW_E_NOT_FOUND) { /* the leader does not know the route */
         s->can_confirm = false;
         g->again = true;
     }
-    if (g->failure.code != 0 ||
-        (!is_set(g->capture, "Confirm") && sw_json_int(g->capture, "Attempt") == attempt))
+    if (g->failure.code != 0 || (!g->capture->confirm && g->capture->attempt == attempt))
         return false;
     sw_rfc3339(sw_now_ns(), g->captured_at);
     return true;
@@ -202,10 +183,9 @@ static bool confirm(struct saver *s, struct group *g)
 
 /* ---- reading ---- */
 
-static bool is_unchanged(const struct saver *s, const json_t *volume)
+static bool is_unchanged(const struct saver *s, const Swarm__V1__CapturedVolume *volume)
 {
-    return is_set(volume, "Unchanged") &&
-           s->o->previous(s->o->arg, sw_json_text(volume, "Name")) != NULL;
+    return volume->unchanged && s->o->previous(s->o->arg, volume->name) != NULL;
 }
 
 /* A store to a mapped page that is already dirty does not set the ctime. Without a fingerprint, a file may
@@ -220,17 +200,18 @@ static bool may_miss_changes(const Swarm__V1__ManifestEntry *previous)
  * After a power failure, a file can have new contents with its old ctime. A live volume is read while it
  * is written. */
 static const char *parent_of(const struct saver *s, const struct group *g,
-                             const Swarm__V1__ManifestEntry *item, const json_t *volume)
+                             const Swarm__V1__ManifestEntry *item,
+                             const Swarm__V1__CapturedVolume *volume)
 {
     const Swarm__V1__ManifestEntry *previous = s->o->previous(s->o->arg, item->name);
 
-    if (is_set(volume, "Force"))
+    if (volume->force)
         return "";
-    if (is_set(g->capture, "Paused") && manifest_has_files(item))
+    if (g->capture->paused && manifest_has_files(item))
         return item->snapshot;
     if (previous == NULL || !manifest_has_files(previous) || previous->boot_id[0] == '\0' ||
-        strcmp(previous->boot_id, sw_json_text(volume, "BootID")) != 0 ||
-        (previous->live && !is_set(volume, "Live")) || may_miss_changes(previous))
+        strcmp(previous->boot_id, volume->boot_id) != 0 || (previous->live && !volume->live) ||
+        may_miss_changes(previous))
         return "";
     return previous->snapshot;
 }
@@ -249,25 +230,25 @@ static void reading_fini(struct reading *r)
 /* Forgets the items that must be read again, and adds those that have a directory to @r. */
 static void begin_reading(const struct saver *s, const struct group *g, struct reading *r)
 {
-    for (size_t i = 0; i < json_array_size(g->names); i++) {
+    for (size_t i = 0; i < g->planned->n_names; i++) {
         Swarm__V1__ManifestEntry *item = g->items[i];
-        const json_t *volume = groups_captured_volume(g->capture, item->name);
+        const Swarm__V1__CapturedVolume *volume = capture_volume(g->capture, item->name);
         Swarm__V1__BackupRequestVolume *wanted;
 
-        if (is_set(volume, "Keep") && item->file[0] != '\0')
+        if (volume->keep && item->file[0] != '\0')
             continue;
-        item->bytes = sw_json_int(volume, "Bytes");
-        if (s->direct && !is_unchanged(s, volume) && *sw_json_text(volume, "Directory") != '\0') {
+        item->bytes = volume->bytes;
+        if (s->direct && !is_unchanged(s, volume) && *volume->directory != '\0') {
             wanted = pb_new(&swarm__v1__backup_request_volume__descriptor);
             pb_set_string(&wanted->name, item->name);
-            pb_set_string(&wanted->capture, sw_json_text(g->capture, "ID"));
+            pb_set_string(&wanted->capture, g->capture->id);
             pb_set_string(&wanted->parent, parent_of(s, g, item, volume));
             wanted->required = has_way(volume, "two-passes");
             pb_add(&r->request->n_volumes, &r->request->volumes, wanted);
             sw_strmap_set(&r->items, item->name, item);
         }
         forget_item(item);
-        pb_set_string(&item->boot_id, sw_json_text(volume, "BootID"));
+        pb_set_string(&item->boot_id, volume->boot_id);
     }
 }
 
@@ -282,12 +263,13 @@ static bool is_item_of(const Swarm__V1__ManifestEntry *saved, const char *name)
 
 static void take_item(const struct saver *s, struct reading *r, const json_t *result)
 {
-    Swarm__V1__ManifestEntry *item = sw_strmap_del(&r->items, sw_json_text(result, "Name"));
+    Swarm__V1__ManifestEntry *item;
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ManifestEntry *saved = NULL;
     SW_CLEANUP(sw_free_ptr) char *status = NULL;
     struct sw_err ignored;
 
-    if (item == NULL || codec_decode(&manifest_entry_codec, result, &saved, &ignored) < 0)
+    if (codec_decode(&manifest_entry_codec, result, &saved, &ignored) < 0 ||
+        (item = sw_strmap_del(&r->items, saved->name)) == NULL)
         return;
     if (is_item_of(saved, item->name)) {
         pb_set_string(&saved->boot_id, item->boot_id);
@@ -320,13 +302,13 @@ static void read_files(struct saver *s, struct reading *r)
 
 static int read_archives(struct saver *s, struct group *g, struct sw_err *err)
 {
-    for (size_t i = 0; i < json_array_size(g->names) && g->failure.code == 0; i++) {
+    for (size_t i = 0; i < g->planned->n_names && g->failure.code == 0; i++) {
         Swarm__V1__ManifestEntry *item = g->items[i];
-        const json_t *volume = groups_captured_volume(g->capture, item->name);
+        const Swarm__V1__CapturedVolume *volume = capture_volume(g->capture, item->name);
         SW_CLEANUP(sw_free_ptr) char *file = sw_asprintf("%s.tar", item->name);
         SW_CLEANUP(sw_free_ptr)
         char *path = sw_asprintf("/nodes/%s/captures/%s/volumes/%s/export", s->o->node_id,
-                                 sw_json_text(g->capture, "ID"), item->name);
+                                 g->capture->id, item->name);
         const struct engine_request export = { .method = "POST",
                                                .path = path,
                                                .idle_s = has_way(volume, "archive") ? COMMAND_IDLE_S
@@ -366,7 +348,7 @@ static int read_groups(struct saver *s, struct group *const *groups, size_t n, s
 /* @g has been read once. */
 static int finish(struct saver *s, struct group *g, struct sw_err *err)
 {
-    for (int round = 1; g->failure.code == 0 && is_set(g->capture, "Confirm"); round++) {
+    for (int round = 1; g->failure.code == 0 && g->capture->confirm; round++) {
         if (!confirm(s, g))
             break;
         if (round == ROUNDS_MAX)
@@ -417,13 +399,13 @@ static int64_t bytes_if_small(const struct saver *s, const struct group *g)
 {
     int64_t total = -1;
 
-    for (size_t i = 0; s->direct && i < json_array_size(g->names); i++) {
-        const json_t *volume = groups_captured_volume(g->capture, g->items[i]->name);
-        const int64_t bytes = sw_json_int(volume, "Bytes");
+    for (size_t i = 0; s->direct && i < g->planned->n_names; i++) {
+        const Swarm__V1__CapturedVolume *volume = capture_volume(g->capture, g->items[i]->name);
+        const int64_t bytes = volume->bytes;
 
         if (is_unchanged(s, volume))
             continue;
-        if (*sw_json_text(volume, "Directory") == '\0' || bytes < 0 || bytes > SHARED_VOLUME_BYTES)
+        if (*volume->directory == '\0' || bytes < 0 || bytes > SHARED_VOLUME_BYTES)
             return -1;
         total = SW_MAX(total, 0) + bytes;
     }
@@ -432,7 +414,7 @@ static int64_t bytes_if_small(const struct saver *s, const struct group *g)
 
 static bool was_large(const struct saver *s, const struct group *g)
 {
-    for (size_t i = 0; i < json_array_size(g->names); i++) {
+    for (size_t i = 0; i < g->planned->n_names; i++) {
         const Swarm__V1__ManifestEntry *previous = s->o->previous(s->o->arg, g->items[i]->name);
 
         if (previous != NULL && previous->bytes > SHARED_SNAPSHOT_BYTES)
@@ -443,8 +425,8 @@ static bool was_large(const struct saver *s, const struct group *g)
 
 static bool has_changes(const struct saver *s, const struct group *g)
 {
-    for (size_t i = 0; i < json_array_size(g->names); i++) {
-        if (!is_unchanged(s, groups_captured_volume(g->capture, g->items[i]->name)))
+    for (size_t i = 0; i < g->planned->n_names; i++) {
+        if (!is_unchanged(s, capture_volume(g->capture, g->items[i]->name)))
             return true;
     }
     return false;
@@ -474,12 +456,12 @@ static int save_group(struct saver *s, struct group *g, struct sw_err *err)
 
 static void report(const struct saver *s, struct group *g)
 {
-    for (size_t i = 0; i < json_array_size(g->names) && g->failure.code == 0; i++) {
+    for (size_t i = 0; i < g->planned->n_names && g->failure.code == 0; i++) {
         Swarm__V1__ManifestEntry *item = g->items[i];
 
         if (item->file[0] != '\0')
             continue;
-        if (is_unchanged(s, groups_captured_volume(g->capture, item->name))) {
+        if (is_unchanged(s, capture_volume(g->capture, item->name))) {
             manifest_copy_item(item, s->o->previous(s->o->arg, item->name));
             say(s, item, "unchanged");
         } else {
@@ -488,32 +470,30 @@ static void report(const struct saver *s, struct group *g)
         }
     }
     if (g->failure.code != 0)
-        s->o->failed(s->o->arg, g->names, g->failure.msg);
+        s->o->failed(s->o->arg, g->planned, g->failure.msg);
     else
         s->o->saved(s->o->arg,
-                    &(struct saved_group){ g->names, g->capture, g->captured_at, g->items });
+                    &(struct saved_group){ g->planned, g->capture, g->captured_at, g->items });
 }
 
-static struct group *add_group(struct saver *s, const json_t *names)
+static struct group *add_group(struct saver *s, const Swarm__V1__CaptureGroup *planned)
 {
     struct group *g = &s->groups[s->n_groups++];
 
-    g->names = names;
-    g->items = sw_calloc(json_array_size(names), sizeof(Swarm__V1__ManifestEntry *));
-    for (size_t i = 0; i < json_array_size(names); i++) {
+    g->planned = planned;
+    g->items = sw_calloc(planned->n_names, sizeof(Swarm__V1__ManifestEntry *));
+    for (size_t i = 0; i < planned->n_names; i++) {
         g->items[i] = pb_new(&swarm__v1__manifest_entry__descriptor);
-        pb_set_string(&g->items[i]->name, json_string_value(json_array_get(names, i)));
+        pb_set_string(&g->items[i]->name, planned->names[i]);
         pb_set_string(&g->items[i]->hostname, s->o->hostname);
     }
     return g;
 }
 
-static int save_all(struct saver *s, const json_t *groups, struct sw_err *err)
+static int save_all(struct saver *s, const Swarm__V1__CapturePlan *plan, struct sw_err *err)
 {
-    for (size_t i = 0; i < json_array_size(groups); i++) {
-        const json_t *names = json_array_get(groups, i);
-
-        if (json_array_size(names) > 0 && save_group(s, add_group(s, names), err) < 0)
+    for (size_t i = 0; i < plan->n_groups; i++) {
+        if (plan->groups[i]->n_names > 0 && save_group(s, add_group(s, plan->groups[i]), err) < 0)
             return err->code;
         if (spool_is_filled(&s->spool) && spool_flush(&s->spool, err) < 0)
             return err->code;
@@ -521,21 +501,22 @@ static int save_all(struct saver *s, const json_t *groups, struct sw_err *err)
     return flush_batch(s, err) < 0 ? err->code : spool_flush(&s->spool, err);
 }
 
-int groups_save(const struct groups_options *o, const json_t *groups, struct sw_err *err)
+int groups_save(const struct groups_options *o, const Swarm__V1__CapturePlan *plan,
+                struct sw_err *err)
 {
     SW_CLEANUP(saver_fini)
     struct saver s = { .o = o,
                        .op = o->op,
                        .direct = o->direct,
                        .can_confirm = true,
-                       .groups = sw_calloc(json_array_size(groups) + 1, sizeof(struct group)),
+                       .groups = sw_calloc(plan->n_groups + 1, sizeof(struct group)),
                        .spool.op = o->op };
     struct sw_id id;
     int r;
 
     sw_id_random(&id);
     sw_id_format(&id, s.batch_id);
-    r = save_all(&s, groups, err);
+    r = save_all(&s, plan, err);
     for (size_t i = 0; i < s.n_groups; i++) {
         if (r < 0)
             release(&s, &s.groups[i]);

@@ -12,13 +12,14 @@
 #define SWARM_AGENT_STORAGE_BACKUP_HELPER_GROUPS_H
 
 #include "agent/storage/backup/helper/operation.h"
+#include "common/backup/messages.h"
 
-struct saved_group {         /* all borrowed */
-    const json_t *names;     /* of its volumes */
-    const json_t *capture;   /* the node's last description of it */
-    const char *captured_at; /* by this machine's clock, which the node cannot set */
+struct saved_group { /* all borrowed */
+    const Swarm__V1__CaptureGroup *planned;
+    const Swarm__V1__Capture *capture; /* the node's last description of it */
+    const char *captured_at;           /* by this machine's clock, which the node cannot set */
     Swarm__V1__ManifestEntry *
-        *items; /* one for each name; that of the previous entry if it is unchanged */
+        *items; /* one for each volume; that of the previous entry if it is unchanged */
 };
 
 struct groups_options { /* all borrowed */
@@ -30,15 +31,14 @@ struct groups_options { /* all borrowed */
     const Swarm__V1__ManifestEntry *(*previous)(void *arg, const char *name);
     /* One of these two is called for each group, in their order. */
     void (*saved)(void *arg, const struct saved_group *group);
-    void (*failed)(void *arg, const json_t *names, const char *error);
+    void (*failed)(void *arg, const Swarm__V1__CaptureGroup *group, const char *error);
     void (*warn)(void *arg, const char *text);
     void *arg;
 };
 
-/** groups_save() - @groups is an array of arrays of valid names. Empty ones are skipped.
+/** groups_save() - the names in @plan must be valid. Empty groups are skipped.
  * Return: 0, also if groups have failed; < 0 if the backup cannot continue. */
-int groups_save(const struct groups_options *o, const json_t *groups, struct sw_err *err);
-/** groups_captured_volume() - the description of the volume @name in @capture; NULL if there is none. */
-const json_t *groups_captured_volume(const json_t *capture, const char *name);
+int groups_save(const struct groups_options *o, const Swarm__V1__CapturePlan *plan,
+                struct sw_err *err);
 
 #endif

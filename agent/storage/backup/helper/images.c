@@ -5,7 +5,7 @@
 
 #include "agent/storage/backup/helper/inside.h"
 #include "agent/storage/backup/helper/item.h"
-#include "common/json/member.h"
+#include "common/backup/messages.h"
 #include "common/rules/image_ref.h"
 
 #define FETCH_S     3600 /* swarmd responds when it has the image */
@@ -27,30 +27,33 @@ static const Swarm__V1__ManifestEntry *find_previous(const struct backup *b, con
 }
 
 /* Return: as item_save(); IN_REGISTRY. */
-static int fetch_and_save(struct backup *b, const json_t *candidate,
+static int fetch_and_save(struct backup *b, const Swarm__V1__BackupImage *candidate,
                           Swarm__V1__ManifestEntry *entry, struct sw_err *err)
 {
+    json_auto_t *body = codec_write(&backup_image_codec, candidate);
     const struct engine_request fetch = {
-        .method = "POST", .path = "/snapshots/images/fetch", .body = candidate, .idle_s = FETCH_S
+        .method = "POST", .path = "/snapshots/images/fetch", .body = body, .idle_s = FETCH_S
     };
-    SW_CLEANUP(sw_free_ptr) char *reference = engine_escape(sw_json_text(candidate, "Reference"));
+    SW_CLEANUP(sw_free_ptr) char *reference = engine_escape(candidate->reference);
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/images/get?names=%s", reference);
-    json_auto_t *image = NULL;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__FetchedImage *image = NULL;
+    json_auto_t *reply = NULL;
     struct sw_err failure;
 
-    if (engine_send(b->op, &fetch, &image, &failure) < 0) {
+    if (engine_send(b->op, &fetch, &reply, &failure) < 0 ||
+        codec_decode(&fetched_image_codec, reply, &image, &failure) < 0) {
         operation_set_text(&entry->error, failure.msg);
         return ITEM_SOURCE_FAILED;
     }
-    if (json_is_true(json_object_get(image, "InRegistry")))
+    if (image->in_registry)
         return IN_REGISTRY;
-    pb_set_string(&entry->image_id, sw_json_text(image, "ID"));
+    pb_set_string(&entry->image_id, image->id);
     return item_save(b->op, &(struct engine_request){ .method = "GET", .path = path }, "image.tar",
                      entry, err);
 }
 
-static int save_image(struct backup *b, const json_t *candidate, Swarm__V1__ManifestEntry *entry,
-                      struct sw_err *err)
+static int save_image(struct backup *b, const Swarm__V1__BackupImage *candidate,
+                      Swarm__V1__ManifestEntry *entry, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *name = manifest_entry_name(entry);
     const Swarm__V1__ManifestEntry *previous = find_previous(b, entry->digest);
@@ -59,7 +62,7 @@ static int save_image(struct backup *b, const json_t *candidate, Swarm__V1__Mani
     if (previous != NULL) {
         manifest_copy_item(entry, previous);
         pb_set_string(&entry->image_id, previous->image_id);
-    } else if (json_is_true(json_object_get(candidate, "Expected"))) {
+    } else if (candidate->expected) {
         r = fetch_and_save(b, candidate, entry, err);
     } else {
         /* This is no error, because a service that has never had a task looks the same. */
@@ -67,7 +70,7 @@ static int save_image(struct backup *b, const json_t *candidate, Swarm__V1__Mani
         char *warning = sw_asprintf(
             "%s was not saved, because no node has it: a restore needs it from a registry", name);
 
-        if (json_is_true(json_object_get(candidate, "Required")))
+        if (candidate->required)
             operation_warn(b->manifest, warning);
         return 0;
     }
@@ -79,14 +82,14 @@ static int save_image(struct backup *b, const json_t *candidate, Swarm__V1__Mani
 }
 
 /* A tag that only workers have cannot be saved: a restore would make it valid on every node. */
-static void report_worker_tag(struct backup *b, const json_t *candidate,
+static void report_worker_tag(struct backup *b, const Swarm__V1__BackupImage *candidate,
                               Swarm__V1__ManifestEntry *entry)
 {
     SW_CLEANUP(sw_free_ptr) char *name = manifest_entry_name(entry);
     SW_CLEANUP(sw_free_ptr)
     char *warning = sw_asprintf("%s was not saved: " WORKER_TAG_ERROR, name);
 
-    if (json_is_true(json_object_get(candidate, "Required"))) {
+    if (candidate->required) {
         operation_status(b->op, name, WORKER_TAG_ERROR);
         pb_set_string(&entry->error, WORKER_TAG_ERROR);
         pb_add(&b->manifest->n_images, &b->manifest->images, pb_clone(entry));
@@ -117,22 +120,20 @@ static void warn_of_own_registry(struct backup *b, const Swarm__V1__ManifestEntr
 }
 
 /* A registry inside the cluster would be lost with it, so its images count as local ones. */
-static int handle_candidate(struct backup *b, struct inside *in, json_t *candidate,
+static int handle_candidate(struct backup *b, struct inside *in, Swarm__V1__BackupImage *candidate,
                             Swarm__V1__ManifestEntry *entry, struct sw_err *err)
 {
-    const bool pulled = json_is_true(json_object_get(candidate, "Pulled"));
-    const bool local = json_is_true(json_object_get(candidate, "Local"));
+    const bool pulled = candidate->pulled;
 
-    if (!local && has_own_registry(in, entry))
-        (void)json_object_set(candidate, "Local", json_true());
+    if (!candidate->local && has_own_registry(in, entry))
+        candidate->local = true;
     else if (pulled)
         return operation_tick(b->op, err);
     if (pulled && entry->digest[0] == '\0')
         warn_of_own_registry(b, entry, "pull it on a manager, or deploy it with its digest");
     else if (entry->digest[0] == '\0')
         report_worker_tag(b, candidate, entry);
-    else if (pulled && !json_is_true(json_object_get(candidate, "Expected")) &&
-             find_previous(b, entry->digest) == NULL)
+    else if (pulled && !candidate->expected && find_previous(b, entry->digest) == NULL)
         warn_of_own_registry(b, entry, "no node has it at present");
     else
         return save_image(b, candidate, entry, err);
@@ -143,18 +144,21 @@ int images_save(struct backup *b, struct sw_err *err)
 {
     SW_CLEANUP(inside_fini) struct inside in = { 0 };
     json_auto_t *candidates = NULL;
-    json_t *candidate;
-    size_t i;
 
     if (inside_load(&in, b->op, err) < 0 ||
         engine_call(b->op, "GET", "/snapshots/images?pulled=true", NULL, &candidates, err) < 0)
         return sw_err_wrap(err, "list the images");
-    json_array_foreach(candidates, i, candidate)
-    {
-        SW_CLEANUP(pb_free_ptr) Swarm__V1__ManifestEntry *entry = NULL;
+    for (size_t i = 0; i < json_array_size(candidates); i++) {
+        SW_CLEANUP(pb_free_ptr) Swarm__V1__BackupImage *candidate = NULL;
+        SW_CLEANUP(pb_free_ptr)
+        Swarm__V1__ManifestEntry *entry = pb_new(&swarm__v1__manifest_entry__descriptor);
 
-        if (codec_decode(&manifest_entry_codec, candidate, &entry, err) < 0)
+        if (codec_decode(&backup_image_codec, json_array_get(candidates, i), &candidate, err) < 0)
             return sw_err_wrap(err, "list the images");
+        pb_set_string(&entry->digest, candidate->digest);
+        pb_set_string(&entry->reference, candidate->reference);
+        for (size_t k = 0; k < candidate->n_names; k++)
+            pb_add(&entry->n_names, &entry->names, sw_strdup(candidate->names[k]));
         if (handle_candidate(b, &in, candidate, entry, err) < 0)
             return err->code;
     }

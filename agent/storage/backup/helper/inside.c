@@ -147,26 +147,20 @@ static bool contains(const char *directory, const char *repository)
     return false;
 }
 
-void inside_exclude_repository(const struct operation *op, const char *node_id, json_t *plan)
+void inside_exclude_repository(const struct operation *op, const char *node_id,
+                               Swarm__V1__CapturePlan *plan)
 {
     const char *repository = sw_json_text(op->key, BACKUP_KEY_REPOSITORY);
-    json_t *groups = has_directory(op, node_id) ? json_object_get(plan, "Groups") : NULL;
+    json_auto_t *paths = codec_labels(plan->n_paths, (void *const *)plan->paths);
 
-    for (size_t i = json_array_size(groups); i-- > 0;) {
-        json_t *group = json_array_get(groups, i);
+    for (size_t i = 0; has_directory(op, node_id) && i < plan->n_groups; i++) {
+        Swarm__V1__CaptureGroup *group = plan->groups[i];
 
-        for (size_t k = json_array_size(group); k-- > 0;) {
-            const char *name = json_string_value(json_array_get(group, k));
-
-            if (!contains(sw_json_text(json_object_get(plan, "Paths"), name), repository))
+        for (size_t k = group->n_names; k-- > 0;) {
+            if (!contains(sw_json_text(paths, group->names[k]), repository))
                 continue;
-            (void)json_array_append_new(json_object_get(plan, "Excluded"),
-                                        json_pack("{s:s,s:s,s:s}", "Name", name, "Cause",
-                                                  "repository", "Reason",
-                                                  "it contains the repository"));
-            (void)json_array_remove(group, k);
+            capture_plan_exclude(plan, group->names[k], "repository", "it contains the repository");
+            capture_group_remove(group, k);
         }
-        if (json_array_size(group) == 0)
-            (void)json_array_remove(groups, i);
     }
 }

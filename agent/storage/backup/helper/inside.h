@@ -4,6 +4,7 @@
 #define SWARM_AGENT_STORAGE_BACKUP_HELPER_INSIDE_H
 
 #include "agent/storage/backup/helper/operation.h"
+#include "common/backup/messages.h"
 
 struct inside {      /* {0} knows only this machine */
     json_t *hosts;   /* from the leader */
@@ -24,6 +25,7 @@ void inside_warn_of_server(struct operation *op, Swarm__V1__Manifest *report);
 const char *inside_plan_query(const struct operation *op, const char *node_id);
 /** inside_exclude_repository() - in that @plan, move each volume that contains the repository from Groups to
  * Excluded. It would otherwise save all earlier backups again. */
-void inside_exclude_repository(const struct operation *op, const char *node_id, json_t *plan);
+void inside_exclude_repository(const struct operation *op, const char *node_id,
+                               Swarm__V1__CapturePlan *plan);
 
 #endif

@@ -25,6 +25,7 @@
 #include "agent/storage/backup/helper/restore_volumes.h"
 #include "agent/storage/backup/helper/setup.h"
 #include "common/backup/key.h"
+#include "common/backup/line.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/base/version.h"
@@ -135,10 +136,9 @@ int main(int argc, char **argv)
     /* A failed allocation must end the process, not drop an entry from a manifest. */
     json_set_alloc_funcs(sw_malloc, sw_free);
     if (run(argv[1], argv[2], &result, &err) < 0) {
-        operation_emit(&output,
-                       json_pack("{s:o,s:i}", "error", operation_text(err.msg), "code", err.code));
+        operation_emit(&output, BACKUP_LINE(.error = err.msg, .code = err.code));
         return 1;
     }
-    operation_emit(&output, json_pack("{s:O?}", "aux", result));
+    operation_emit(&output, BACKUP_LINE(.result = result != NULL ? result : json_null()));
     return 0;
 }

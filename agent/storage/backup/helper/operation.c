@@ -9,6 +9,7 @@
 #include <sys/file.h>
 
 #include "common/backup/key.h"
+#include "common/backup/line.h"
 #include "common/base/fd.h"
 #include "common/base/text.h"
 #include "common/base/time.h"
@@ -41,22 +42,22 @@ json_t *operation_text(const char *s)
 
 void operation_report(struct operation *op, const Swarm__V1__BackupReport *report)
 {
-    operation_emit(op, json_pack("{s:o}", "report", codec_write(&backup_report_codec, report)));
+    json_auto_t *object = codec_write(&backup_report_codec, report);
+
+    operation_emit(op, BACKUP_LINE(.report = object));
 }
 
 void operation_status(struct operation *op, const char *id, const char *status)
 {
-    operation_emit(
-        op, json_pack("{s:o,s:o}", "id", operation_text(id), "status", operation_text(status)));
+    operation_emit(op, BACKUP_LINE(.id = id, .status = status));
 }
 
 void operation_progress(struct operation *op, const char *id, const char *status, int64_t current,
                         int64_t total)
 {
     if (sw_mono_ns() - op->output_ns >= PROGRESS_NS)
-        operation_emit(op, json_pack("{s:o,s:s,s:{s:I,s:I}}", "id", operation_text(id), "status",
-                                     status, "progressDetail", "current", (json_int_t)current,
-                                     "total", (json_int_t)total));
+        operation_emit(op, BACKUP_LINE(.id = id, .status = status, .has_progress = true,
+                                       .current = current, .total = total));
 }
 
 int operation_tick(struct operation *op, struct sw_err *err)

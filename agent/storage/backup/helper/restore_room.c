@@ -3,39 +3,43 @@
 
 #include "agent/storage/backup/helper/files/deliver.h"
 #include "agent/storage/backup/helper/item.h"
-#include "common/json/member.h"
+#include "common/backup/messages.h"
 
 #define ROOM_S 7500 /* longer than a node takes to stop its containers and to remove the files */
 
 /* @answer: returned. */
-static int ask(struct operation *op, const char *path, json_t *volumes, bool discard,
-               json_t **answer, struct sw_err *err)
+static int ask(struct operation *op, const char *path, Swarm__V1__RoomRequest *request,
+               Swarm__V1__RoomReply **answer, struct sw_err *err)
 {
-    json_auto_t *body = json_pack("{s:O,s:b}", "Volumes", volumes, "Discard", discard);
+    json_auto_t *body = codec_write(&room_request_codec, request);
+    json_auto_t *reply = NULL;
     const struct engine_request req = {
         .method = "POST", .path = path, .body = body, .idle_s = ROOM_S
     };
 
-    return engine_send(op, &req, answer, err);
+    return engine_send(op, &req, &reply, err) < 0
+               ? err->code
+               : codec_decode(&room_reply_codec, reply, answer, err);
 }
 
-static void note_discarded(const json_t *answer, char **discarded)
+static void note_discarded(const Swarm__V1__RoomReply *answer, char **discarded)
 {
-    const char *names = sw_json_text(answer, "Discarded");
+    const char *names = answer != NULL ? answer->discarded : "";
 
     sw_free(*discarded);
     *discarded = *names != '\0' ? sw_strdup(names) : NULL;
 }
 
 /* A refusal of the node names what it has discarded. After other errors, that is unknown. */
-static int discard_files(struct operation *op, const char *path, json_t *volumes, char **discarded,
-                         struct sw_err *err)
+static int discard_files(struct operation *op, const char *path, Swarm__V1__RoomRequest *request,
+                         char **discarded, struct sw_err *err)
 {
-    json_auto_t *answer = NULL;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__RoomReply *answer = NULL;
     int r;
 
     operation_status(op, "", "stopping the containers and discarding the present files");
-    r = ask(op, path, volumes, true, &answer, err);
+    request->discard = true;
+    r = ask(op, path, request, &answer, err);
     note_discarded(answer, discarded);
     if (r < 0 && r != SW_E_CONFLICT && r != SW_E_PRECONDITION && r != SW_E_INVALID)
         return sw_err_wrap(err, "the present files may have been discarded");
@@ -47,28 +51,29 @@ int restore_room_prepare(struct operation *op, const char *restore_path,
                          struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/room", restore_path);
-    json_auto_t *sizes = json_array();
-    json_auto_t *answer = NULL;
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__RoomRequest *sizes = pb_new(&swarm__v1__room_request__descriptor);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__RoomReply *answer = NULL;
     int r;
 
     for (size_t i = 0; i < n; i++)
-        (void)json_array_append_new(
-            sizes, json_pack("{s:s,s:I}", "Name", volumes[i]->name, "Bytes",
-                             (json_int_t)manifest_restore_bytes(volumes[i]->item)));
-    r = n > 0 ? ask(op, path, sizes, false, &answer, err) : 0;
+        backup_add_entry(&sizes->n_volumes, &sizes->volumes, volumes[i]->name)->bytes =
+            manifest_restore_bytes(volumes[i]->item);
+    sizes->has_discard = true;
+    r = n > 0 ? ask(op, path, sizes, &answer, err) : 0;
     if (r == SW_E_NOT_FOUND && op->request->discard)
         return sw_err_set(err, SW_E_UNSUPPORTED,
                           "--discard needs an upgrade of the volume's node and of the managers");
     if (r < 0)
         return r == SW_E_NOT_FOUND ? 0 : r;
     note_discarded(answer, discarded);
-    if (!json_is_false(json_object_get(answer, "Enough")))
+    if (answer == NULL || answer->enough)
         return 0;
     if (!op->request->discard)
         return sw_err_set(err, SW_E_CONFLICT,
                           "%.300s; free some space, or use \"swarm volume restore --discard\" to "
                           "delete the present files first",
-                          sw_json_text(answer, "Reason"));
+                          answer->reason);
     for (size_t i = 0; i < n; i++) {
         if (deliver_check(op, volumes[i]->item, restore_path, err) < 0)
             return sw_err_wrap(err, "nothing was discarded");

@@ -5,22 +5,10 @@
 
 #include "agent/storage/backup/helper/item.h"
 #include "agent/storage/backup/helper/restore_room.h"
-#include "common/json/member.h"
+#include "common/backup/line.h"
+#include "common/backup/messages.h"
 
 #define COMMIT_S 3900 /* longer than a node waits for its containers to stop */
-
-static bool is_committed(const json_t *state, const char *name)
-{
-    const json_t *volume;
-    size_t i;
-
-    json_array_foreach(json_object_get(state, "Committed"), i, volume)
-    {
-        if (strcmp(sw_json_text(volume, "Name"), name) == 0)
-            return true;
-    }
-    return false;
-}
 
 /* Has the node compare an unchecked archive with the present files, before any are discarded. */
 static int check_archive(struct operation *op, const Swarm__V1__BackupRequestVolume *v,
@@ -48,8 +36,8 @@ static int check_archive(struct operation *op, const Swarm__V1__BackupRequestVol
 }
 
 /* Return: as restore_room_prepare(). */
-static int prepare_room(struct operation *op, const char *path, const json_t *state,
-                        char **discarded, struct sw_err *err)
+static int prepare_room(struct operation *op, const char *path,
+                        const Swarm__V1__RestoreReply *state, char **discarded, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr)
     Swarm__V1__BackupRequestVolume **due = sw_calloc(op->request->n_volumes + 1, sizeof(void *));
@@ -60,7 +48,7 @@ static int prepare_room(struct operation *op, const char *path, const json_t *st
     for (size_t i = 0; i < op->request->n_volumes; i++) {
         Swarm__V1__BackupRequestVolume *v = op->request->volumes[i];
 
-        if (v->empty || v->item == NULL || is_committed(state, v->name))
+        if (v->empty || v->item == NULL || restore_reply_find(state, v->name) != NULL)
             continue;
         if (check_archive(op, v, err) < 0)
             return err->code;
@@ -69,13 +57,17 @@ static int prepare_room(struct operation *op, const char *path, const json_t *st
     return restore_room_prepare(op, path, due, n, discarded, err);
 }
 
-static int stage_all(struct operation *op, const char *node, const char *id, const json_t *state,
-                     json_t *to_commit, struct sw_err *err)
+static int stage_all(struct operation *op, const char *node, const char *id,
+                     const Swarm__V1__RestoreReply *state, json_t *body, struct sw_err *err)
 {
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__RestoreCommit *commit = pb_new(&swarm__v1__restore_commit__descriptor);
+
     for (size_t i = 0; i < op->request->n_volumes; i++) {
         const Swarm__V1__ManifestEntry *item = op->request->volumes[i]->item;
         const char *name = op->request->volumes[i]->name;
         const bool empty = op->request->volumes[i]->empty;
+        Swarm__V1__RestoreCommitVolume *v = restore_commit_add(commit, name, item);
         SW_CLEANUP(sw_free_ptr) char *escaped = engine_escape(name);
         SW_CLEANUP(sw_free_ptr) char *file = engine_escape(op->request->file);
         SW_CLEANUP(sw_free_ptr)
@@ -84,15 +76,14 @@ static int stage_all(struct operation *op, const char *node, const char *id, con
 
         if (!empty && item == NULL)
             return sw_err_set(err, SW_E_INVALID, "the request has no item for volume %s", name);
-        if (!empty && !is_committed(state, name) && item_restore(op, item, path, NULL, err) < 0)
+        if (!empty && restore_reply_find(state, name) == NULL &&
+            item_restore(op, item, path, NULL, err) < 0)
             return err->code;
-        (void)json_array_append_new(
-            to_commit,
-            json_pack("{s:s,s:b,s:s,s:o*}", "Name", name, "Empty", empty, "Path", op->request->file,
-                      "Labels",
-                      item != NULL ? codec_labels(item->n_labels, (void *const *)item->labels)
-                                   : NULL));
+        v->has_selection = true;
+        v->empty = empty;
+        pb_set_string(&v->path, op->request->file);
     }
+    (void)codec_write_into(&restore_commit_codec, commit, body);
     return operation_tick(op, err);
 }
 
@@ -110,25 +101,26 @@ int restore_volumes(struct operation *op, json_t **result, struct sw_err *err)
     SW_CLEANUP(sw_free_ptr) char *id = engine_escape(op->request->restore);
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/nodes/%s/restores/%s", node, id);
     SW_CLEANUP(sw_free_ptr) char *commit_path = sw_asprintf("%s/commit", path);
-    json_auto_t *body = json_pack("{s:[]}", "Volumes");
+    json_auto_t *body = json_object();
     const struct engine_request commit = {
         .method = "POST", .path = commit_path, .body = body, .idle_s = COMMIT_S
     };
     const struct engine_request inspect = { .method = "GET", .path = path, .idle_s = COMMIT_S };
-    json_auto_t *state = NULL;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__RestoreReply *state = NULL;
+    json_auto_t *reply = NULL;
     SW_CLEANUP(sw_free_ptr) char *discarded = NULL;
     struct sw_err ignored; /* the node also removes staged files after a timeout */
 
-    if (engine_send(op, &inspect, &state, err) < 0)
+    if (engine_send(op, &inspect, &reply, err) < 0 ||
+        codec_decode(&restore_reply_codec, reply, &state, err) < 0)
         return err->code;
     if (prepare_room(op, path, state, &discarded, err) < 0 ||
-        stage_all(op, node, id, state, json_object_get(body, "Volumes"), err) < 0) {
+        stage_all(op, node, id, state, body, err) < 0) {
         if (err->code != SW_E_CANCELED) /* the next leader may be at work already */
             (void)engine_call(op, "DELETE", path, NULL, NULL, &ignored);
         return name_discarded(discarded, err);
     }
-    operation_emit(op,
-                   json_pack("{s:s,s:b}", "status",
-                             "stopping the containers and replacing the files", "commit", true));
+    operation_emit(op, BACKUP_LINE(.status = "stopping the containers and replacing the files",
+                                   .commit = true));
     return engine_send(op, &commit, result, err) < 0 ? name_discarded(discarded, err) : 0;
 }

@@ -68,7 +68,7 @@ static void add_volume(const struct backup *b, Swarm__V1__ManifestEntry *entry)
 static void warn(struct node *n, const char *text)
 {
     SW_CLEANUP(sw_free_ptr)
-    char *line = sw_asprintf("node %s: %.512s", n->hostname, text != NULL ? text : "");
+    char *line = sw_asprintf("node %s: %.512s", n->hostname, text);
 
     if (n->n_warnings++ < NODE_WARNINGS_MAX)
         operation_warn(n->b->manifest, line);
@@ -99,12 +99,13 @@ static void add_failed(const struct node *n, const char *name, const char *error
 {
     Swarm__V1__ManifestEntry *entry = new_entry(n, name, reusable(n, name));
     SW_CLEANUP(sw_free_ptr) char *shown = manifest_entry_name(entry);
-    const json_t *known = json_object_get(n->known, name);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ManifestEntry *known = NULL;
+    struct sw_err absent;
 
     /* An entry without an error counts as saved, and a node may give any text. */
     operation_set_text(&entry->error, *error != '\0' ? error : "unknown error");
-    if (known != NULL)
-        pb_set_string(&entry->copy_state, sw_json_text(known, "CopyState"));
+    if (codec_decode(&known_volume_codec, json_object_get(n->known, name), &known, &absent) == 0)
+        pb_set_string(&entry->copy_state, known->copy_state);
     operation_status(n->b->op, shown, entry->error);
     add_volume(n->b, entry);
 }
@@ -113,30 +114,25 @@ static void add_failed(const struct node *n, const char *name, const char *error
 
 static bool is_volume_name(const char *s)
 {
-    return s != NULL && *s != '\0' && strlen(s) <= 255 &&
+    return *s != '\0' && strlen(s) <= 255 &&
            s[strspn(s, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-")] ==
                '\0';
 }
 
-static int check_plan(const json_t *plan, struct sw_err *err)
+static int check_plan(const Swarm__V1__CapturePlan *plan, size_t bytes, struct sw_err *err)
 {
-    const json_t *groups = json_object_get(plan, "Groups");
-    size_t i, k, count = json_array_size(json_object_get(plan, "Excluded"));
-    bool valid = json_is_array(groups);
-    const json_t *group, *name;
+    size_t count = plan->n_excluded;
+    bool valid = plan->has_groups;
 
-    json_array_foreach(groups, i, group)
-    {
-        valid = valid && json_array_size(group) > 0;
-        count += json_array_size(group);
-        json_array_foreach(group, k, name)
-        {
-            valid = valid && is_volume_name(json_string_value(name));
-        }
+    for (size_t i = 0; i < plan->n_groups; i++) {
+        valid = valid && plan->groups[i]->n_names > 0;
+        count += plan->groups[i]->n_names;
+        for (size_t k = 0; k < plan->groups[i]->n_names; k++)
+            valid = valid && is_volume_name(plan->groups[i]->names[k]);
     }
     if (!valid)
         return sw_err_set(err, SW_E_PROTOCOL, "the node's list of volumes is malformed");
-    if (count > NODE_VOLUMES_MAX || json_dumpb(plan, NULL, 0, JSON_COMPACT) > PLAN_MAX_BYTES)
+    if (count > NODE_VOLUMES_MAX || bytes > PLAN_MAX_BYTES)
         return sw_err_set(err, SW_E_EXHAUSTED,
                           "the node has too many named volumes (the limit is %d)",
                           NODE_VOLUMES_MAX);
@@ -162,13 +158,13 @@ static void add_excluded(const struct node *n, const char *name, const char *cau
 }
 
 /* Removes the volumes that are already listed from @group, and marks the others as listed. */
-static void take_unlisted(const struct node *n, json_t *group)
+static void take_unlisted(const struct node *n, Swarm__V1__CaptureGroup *group)
 {
-    for (size_t i = json_array_size(group); i-- > 0;) {
-        const char *name = json_string_value(json_array_get(group, i));
+    for (size_t i = group->n_names; i-- > 0;) {
+        const char *name = group->names[i];
 
         if (json_object_get(n->listed, name) != NULL)
-            (void)json_array_remove(group, i);
+            capture_group_remove(group, i);
         else
             (void)json_object_set(n->listed, name, json_true());
     }
@@ -187,25 +183,24 @@ static bool has_unlisted(const struct node *n)
     return false;
 }
 
-/* Adds the excluded volumes to the manifest. @groups: returned. */
-static int get_plan(struct node *n, json_t **groups, struct sw_err *err)
+/* Adds the excluded volumes to the manifest. @out: returned. */
+static int get_plan(struct node *n, Swarm__V1__CapturePlan **out, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr)
     char *path =
         sw_asprintf("/nodes/%s/captures/plan%s", n->id, inside_plan_query(n->b->op, n->id));
-    json_auto_t *plan = NULL;
-    const json_t *excluded;
-    size_t i;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__CapturePlan *plan = NULL;
+    json_auto_t *reply = NULL;
 
-    if (engine_call(n->b->op, "GET", path, NULL, &plan, err) < 0 || check_plan(plan, err) < 0)
+    if (engine_call(n->b->op, "GET", path, NULL, &reply, err) < 0 ||
+        codec_decode(&capture_plan_codec, reply, &plan, err) < 0 ||
+        check_plan(plan, json_dumpb(reply, NULL, 0, JSON_COMPACT), err) < 0)
         return err->code;
     inside_exclude_repository(n->b->op, n->id, plan);
-    json_array_foreach(json_object_get(plan, "Excluded"), i, excluded)
-    {
-        add_excluded(n, sw_json_text(excluded, "Name"), sw_json_text(excluded, "Cause"),
-                     sw_json_text(excluded, "Reason"));
-    }
-    *groups = json_incref(json_object_get(plan, "Groups"));
+    for (size_t i = 0; i < plan->n_excluded; i++)
+        add_excluded(n, plan->excluded[i]->name, plan->excluded[i]->cause,
+                     plan->excluded[i]->reason);
+    *out = sw_steal(plan);
     return 0;
 }
 
@@ -240,18 +235,18 @@ static void fail_node(struct node *n, const char *error)
 /* ---- the groups ---- */
 
 /* Takes from the node only what describes the files. Return: 0; the errors of codec_decode(). */
-static int describe(Swarm__V1__ManifestEntry *entry, const json_t *captured, const json_t *known,
-                    struct sw_err *err)
+static int describe(Swarm__V1__ManifestEntry *entry, const Swarm__V1__CapturedVolume *captured,
+                    const json_t *known, struct sw_err *err)
 {
-    static const char *const members[] = { "Labels", "Options", "Fingerprint",   "Live",
-                                           "Bytes",  "Way",     "ArchiveChecked" };
-    json_auto_t *description = json_pack("{s:s}", "Driver", "local");
-
-    for (size_t i = 0; i < SW_ARRAY_LEN(members); i++)
-        (void)json_object_set(description, members[i], json_object_get(captured, members[i]));
-    if (codec_read(&manifest_entry_codec, entry, description, err) < 0)
-        return err->code;
-    return known != NULL ? codec_read(&manifest_entry_codec, entry, known, err) : 0;
+    pb_set_string(&entry->driver, "local");
+    pb_set_string(&entry->fingerprint, captured->fingerprint);
+    pb_set_string(&entry->way, captured->way);
+    entry->live = captured->live;
+    entry->archive_checked = captured->archive_checked;
+    entry->bytes = captured->bytes;
+    for (size_t i = 0; i < captured->n_labels; i++)
+        pb_add(&entry->n_labels, &entry->labels, pb_clone(captured->labels[i]));
+    return known != NULL ? codec_read(&known_volume_codec, entry, known, err) : 0;
 }
 
 static const Swarm__V1__ManifestEntry *on_previous(void *node, const char *name)
@@ -259,10 +254,10 @@ static const Swarm__V1__ManifestEntry *on_previous(void *node, const char *name)
     return reusable(node, name);
 }
 
-static void on_failed(void *node, const json_t *names, const char *error)
+static void on_failed(void *node, const Swarm__V1__CaptureGroup *group, const char *error)
 {
-    for (size_t i = 0; i < json_array_size(names); i++)
-        add_failed(node, json_string_value(json_array_get(names, i)), error);
+    for (size_t i = 0; i < group->n_names; i++)
+        add_failed(node, group->names[i], error);
 }
 
 static void on_warning(void *node, const char *text)
@@ -275,28 +270,26 @@ static void on_saved(void *node, const struct saved_group *g)
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Manifest *saved = pb_new(&swarm__v1__manifest__descriptor);
     struct node *n = node;
     struct sw_err malformed;
-    const json_t *warning;
     size_t i;
 
-    json_array_foreach(json_object_get(g->capture, "Warnings"), i, warning)
-    {
-        warn(n, json_string_value(warning));
+    for (i = 0; i < g->capture->n_warnings; i++) {
+        warn(n, g->capture->warnings[i]);
         if (n->b->volume_warning == NULL)
             n->b->volume_warning = n->b->manifest->warnings[n->b->manifest->n_warnings - 1];
     }
-    for (i = 0; i < json_array_size(g->names); i++) {
+    for (i = 0; i < g->planned->n_names; i++) {
         Swarm__V1__ManifestEntry *entry = new_entry(n, g->items[i]->name, NULL);
 
         pb_add(&saved->n_volumes, &saved->volumes, entry);
-        if (describe(entry, groups_captured_volume(g->capture, entry->name),
+        if (describe(entry, capture_volume(g->capture, entry->name),
                      json_object_get(n->known, entry->name), &malformed) < 0) {
-            on_failed(n, g->names, malformed.msg);
+            on_failed(n, g->planned, malformed.msg);
             return;
         }
-        pb_set_string(&entry->group, sw_json_text(g->capture, "ID"));
+        pb_set_string(&entry->group, g->capture->id);
         pb_set_string(&entry->captured_at, g->captured_at);
-        entry->pause_ms = sw_json_int(g->capture, "PauseMs");
-        entry->pause_limit_ms = sw_json_int(g->capture, "PauseLimitMs");
+        entry->pause_ms = g->capture->pause_ms;
+        entry->pause_limit_ms = g->capture->pause_limit_ms;
         manifest_copy_item(entry, g->items[i]);
         if (strcmp(entry->way, "archive") == 0)
             entry->bytes = SW_MAX(entry->bytes, entry->size);
@@ -319,18 +312,20 @@ static int save_node(struct backup *b, const json_t *object, bool second_pass, s
                                       .failed = on_failed,
                                       .warn = on_warning,
                                       .arg = &n };
-    json_auto_t *groups = NULL;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__CapturePlan *plan = NULL;
     struct sw_err failure;
 
     if (engine_call(b->op, "GET", path, NULL, &n.known, err) < 0 && err->code != SW_E_NOT_FOUND)
         return err->code;
     if (second_pass && !has_unlisted(&n))
         return 0;
-    if (get_plan(&n, &groups, &failure) < 0)
+    if (get_plan(&n, &plan, &failure) < 0) {
         fail_node(&n, failure.msg);
-    for (size_t i = 0; i < json_array_size(groups); i++)
-        take_unlisted(&n, json_array_get(groups, i));
-    return groups_save(&o, groups, err);
+        return operation_tick(b->op, err);
+    }
+    for (size_t i = 0; i < plan->n_groups; i++)
+        take_unlisted(&n, plan->groups[i]);
+    return groups_save(&o, plan, err);
 }
 
 static bool is_same_copy(const Swarm__V1__ManifestEntry *entry, const char *copy_id)
@@ -389,16 +384,18 @@ static int add_lost(struct backup *b, struct sw_err *err)
         return sw_err_wrap(err, "list the replicated volumes");
     json_array_foreach(lost, i, volume)
     {
-        const Swarm__V1__ManifestEntry *previous =
-            find_copy(b->previous, sw_json_text(volume, "CopyID"));
-        SW_CLEANUP(pb_free_ptr)
-        Swarm__V1__ManifestEntry *entry = catalog_has(&b->catalog, previous)
-                                              ? pb_clone(previous)
-                                              : pb_new(&swarm__v1__manifest_entry__descriptor);
+        SW_CLEANUP(pb_free_ptr) Swarm__V1__ManifestEntry *entry = NULL;
         SW_CLEANUP(sw_free_ptr) char *shown = NULL;
+        const Swarm__V1__ManifestEntry *previous;
 
-        if (codec_read(&manifest_entry_codec, entry, volume, err) < 0)
+        if (codec_decode(&known_volume_codec, volume, &entry, err) < 0)
             return sw_err_wrap(err, "list the replicated volumes");
+        previous = find_copy(b->previous, entry->copy_id);
+        if (catalog_has(&b->catalog, previous)) {
+            pb_free(entry);
+            entry = pb_clone(previous);
+            (void)codec_read(&known_volume_codec, entry, volume, err);
+        }
         if (find_copy(b->manifest, entry->copy_id) !=
             NULL) /* its node was removed during this run */
             continue;
@@ -436,10 +433,10 @@ int volumes_survey(struct operation *op, Swarm__V1__Manifest *report, struct sw_
         return err->code;
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         SW_CLEANUP(node_fini) struct node n = node_for(&b, json_array_get(nodes, i));
-        json_auto_t *groups = NULL;
+        SW_CLEANUP(pb_free_ptr) Swarm__V1__CapturePlan *plan = NULL;
         struct sw_err failure;
 
-        if (get_plan(&n, &groups, &failure) < 0)
+        if (get_plan(&n, &plan, &failure) < 0)
             warn(&n, failure.msg);
     }
     return 0;

@@ -10,6 +10,8 @@
 #include "agent/storage/backup/helper/diagnostics.h"
 #include "cli/yaml/dotenv.h"
 #include "common/backup/key.h"
+#include "common/backup/line.h"
+#include "common/backup/messages.h"
 #include "common/backup/retention.h"
 #include "common/base/macro.h"
 
@@ -172,9 +174,119 @@ static void the_last_copy_of_a_volume_is_kept(void **state)
     assert_retention("c-- dA1 cA1", 1, "kkk");
 }
 
+/* @quoted has ' for ". */
+static json_t *parse(const char *quoted)
+{
+    SW_CLEANUP(sw_free_ptr) char *text = sw_strdup(quoted);
+
+    for (char *s = text; (s = strchr(s, '\'')) != NULL;)
+        *s = '"';
+    return sw_allocated(json_loads(text, 0, NULL));
+}
+
+/* @written is owned. */
+static void assert_json(json_t *written, const char *quoted)
+{
+    json_auto_t *expected = parse(quoted);
+
+    if (!json_equal(written, expected))
+        fail_msg("%s instead of %s", json_dumps(written, JSON_COMPACT), quoted);
+    json_decref(written);
+}
+
+/* Nodes that are not upgraded send these. Add rows, but do not change any. */
+static void messages_keep_their_wire_format(void **state)
+{
+    static const struct {
+        const struct codec *codec;
+        const char *text;
+    } rows[] = {
+        { &capture_plan_codec, "{'Groups':[],'Excluded':[]}" },
+        { &capture_plan_codec, "{'Groups':[],'Excluded':[],'Paths':{},'Ways':[]}" },
+        { &capture_plan_codec,
+          "{'Groups':[['a','b'],['c']],'Excluded':[{'Name':'d','Cause':'label','Reason':'off'}],"
+          "'Paths':{'a':'/a'},'Ways':[{'Name':'a','Way':'copy','Reason':''},"
+          "{'Name':'b','Way':'live','Reason':'r','Warning':'w'}]}" },
+        { &capture_request_codec,
+          "{'Volumes':[{'Name':'a','Fingerprint':''}],'Confirm':false,'Batch':'b'}" },
+        { &capture_codec, "{'Stage':'copying'}" },
+        { &capture_codec, "{'Error':'e'}" },
+        { &capture_codec, "{'Error':'e','Busy':true}" },
+        { &capture_codec,
+          "{'ID':'c','Attempt':1,'TimeNs':1798858652000000001,'PauseMs':0,'Confirm':false,"
+          "'Paused':false,'Warnings':[],'Volumes':[{'Name':'a','Driver':'local','Live':false,"
+          "'Labels':{},'Unchanged':true,'Fingerprint':'','Bytes':0,'Way':'copy','Reason':'',"
+          "'Keep':false,'Force':false,'MayFreeze':false}]}" },
+        { &capture_codec,
+          "{'ID':'c','Attempt':2,'TimeNs':0,'PauseMs':7,'Confirm':true,'Paused':false,"
+          "'Warnings':['w'],'Volumes':[{'Name':'a','Driver':'local','Live':true,"
+          "'Labels':{'k':'v'},'Unchanged':false,'Fingerprint':'f','Bytes':9,'Way':'live',"
+          "'Reason':'r','Keep':true,'Force':false,'MayFreeze':true,'BootID':'b/0',"
+          "'Directory':'/d'}]}" },
+        { &room_request_codec, "{'Volumes':[{'Name':'a','Bytes':0}],'Discard':false}" },
+        { &room_request_codec, "{'Volumes':[{'Name':'a','Bytes':5}]}" },
+        { &room_reply_codec, "{'Enough':true,'Discarded':''}" },
+        { &room_reply_codec, "{'Enough':false,'Reason':'r','Discarded':'a'}" },
+        { &restore_commit_codec, "{'Volumes':[{'Name':'a','Empty':false,'Path':'p','Labels':{}},"
+                                 "{'Name':'b','Empty':true,'Path':''}]}" },
+        { &restore_commit_codec, "{'Volumes':[{'Name':'a','Labels':{'k':'v'}}]}" },
+        { &restore_reply_codec, "{'Committed':[{'Name':'a','Kept':''}],'Staged':false}" },
+        { &restore_reply_codec, "{'Committed':[]}" },
+        { &bind_install_codec, "{'Path':'/srv'}" },
+        { &backup_image_codec, "{'Digest':'d','Reference':'r@d','Names':[],'Local':false,"
+                               "'Expected':true,'Pulled':false,'Required':false}" },
+        { &backup_image_codec, "{'Reference':'r','Names':['n'],'Required':false}" },
+        { &backup_image_codec, "{'Reference':'r','Pulled':true}" },
+        { &fetched_image_codec, "{'ID':'i','InRegistry':false}" },
+        { &fetched_image_codec, "{'InRegistry':true}" },
+        { &known_volume_codec, "{'CopyState':''}" },
+        { &known_volume_codec,
+          "{'Driver':'replicated','CopyState':'current','CopyID':'replicated-1',"
+          "'CopyOrigin':'created','Name':'a','Hostname':'h'}" },
+    };
+    struct sw_err err;
+
+    (void)state;
+    for (size_t i = 0; i < SW_ARRAY_LEN(rows); i++) {
+        json_auto_t *object = parse(rows[i].text);
+        SW_CLEANUP(pb_free_ptr) void *message = NULL;
+
+        assert_int_equal(codec_decode(rows[i].codec, object, &message, &err), 0);
+        assert_json(codec_write(rows[i].codec, message), rows[i].text);
+    }
+    assert_json(CODEC_WRITE(room_reply_codec, Swarm__V1__RoomReply, .enough = true),
+                "{'Enough':true,'Discarded':''}");
+}
+
+static void lines_keep_their_wire_format(void **state)
+{
+    static const char *const rows[] = {
+        "{}",
+        "{'id':'','status':'s'}",
+        "{'id':'i','status':'s','progressDetail':{'current':0,'total':2}}",
+        "{'status':'s','commit':true}",
+        "{'report':{}}",
+        "{'aux':null}",
+        "{'aux':[1]}",
+        "{'error':'e'}",
+        "{'error':'e','code':-5}",
+    };
+
+    (void)state;
+    for (size_t i = 0; i < SW_ARRAY_LEN(rows); i++) {
+        json_auto_t *object = parse(rows[i]);
+        const struct backup_line line = backup_line_read(object);
+
+        assert_json(backup_line_write(&line), rows[i]);
+    }
+    assert_json(BACKUP_LINE(.error = "cut \xc3"), "{'error':'cut ?'}");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(messages_keep_their_wire_format),
+        cmocka_unit_test(lines_keep_their_wire_format),
         cmocka_unit_test(a_printed_key_is_read_back_unchanged),
         cmocka_unit_test(a_repository_needs_a_known_scheme_and_a_host),
         cmocka_unit_test(messages_have_no_credentials),

@@ -16,6 +16,7 @@
 #include "agent/storage/backup/helper/files/files.h"
 #include "agent/storage/backup/helper/files/transfer.h"
 #include "common/backup/key.h"
+#include "common/backup/messages.h"
 #include "common/base/fd.h"
 #include "common/json/member.h"
 
@@ -75,7 +76,8 @@ static bool extend_restore(const struct destination *d)
     SW_CLEANUP(sw_strs_fini) struct sw_strs ids = { 0 };
     SW_CLEANUP(sw_free_ptr) char *id = NULL;
     SW_CLEANUP(sw_free_ptr) char *path = NULL;
-    json_auto_t *state = NULL;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__RestoreReply *state = NULL;
+    json_auto_t *reply = NULL;
     struct sw_err ignored;
 
     query_values(d, "restore=", &ids);
@@ -83,8 +85,8 @@ static bool extend_restore(const struct destination *d)
         return true;
     id = engine_escape(ids.v[0]);
     path = sw_asprintf("/nodes/%s/restores/%s", d->node, id);
-    (void)engine_call(d->op, "GET", path, NULL, &state, &ignored);
-    return json_object_get(state, "Staged") != NULL;
+    return engine_call(d->op, "GET", path, NULL, &reply, &ignored) == 0 &&
+           codec_decode(&restore_reply_codec, reply, &state, &ignored) == 0 && state->has_staged;
 }
 
 static void keep_alive(const void *destination)

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/storage/backup/helper/files/direct.h"
 
-#include <limits.h>
 #include <string.h>
 
 #include "agent/storage/backup/helper/engine.h"
 #include "common/backup/key.h"
+#include "common/backup/line.h"
 #include "common/json/member.h"
 #include "common/rules/service/backup.h"
 
@@ -36,16 +36,15 @@ static void call_fini(struct call *c)
     json_decref(c->last);
 }
 
-static void take_line(struct call *c, const json_t *line)
+static void take_line(struct call *c, json_t *object)
 {
-    const json_t *detail = json_object_get(line, "progressDetail");
+    const struct backup_line line = backup_line_read(object);
 
-    if (json_object_get(line, "aux") != NULL || json_object_get(line, "error") != NULL) {
+    if (line.result != NULL || line.error != NULL) {
         json_decref(c->last);
-        c->last = json_deep_copy(line);
-    } else if (detail != NULL) {
-        operation_progress(c->op, sw_json_text(line, "id"), sw_json_text(line, "status"),
-                           sw_json_int(detail, "current"), sw_json_int(detail, "total"));
+        c->last = json_incref(object);
+    } else if (line.has_progress) {
+        operation_progress(c->op, line.id, line.status, line.current, line.total);
     }
 }
 
@@ -73,7 +72,7 @@ int direct_call(struct operation *op, const char *path, Swarm__V1__BackupRequest
     SW_CLEANUP(call_fini) struct call c = { .op = op };
     struct engine_request req = { .method = "POST", .path = path, .write = on_data, .arg = &c };
     json_auto_t *body = NULL;
-    int64_t code;
+    struct backup_line last;
 
     request->timeout_ns = op->timeout_ns;
     body = backup_request_json(request, (json_t *)(uintptr_t)op->key);
@@ -83,14 +82,14 @@ int direct_call(struct operation *op, const char *path, Swarm__V1__BackupRequest
     if (c.last == NULL)
         return sw_err_set(err, SW_E_UNAVAILABLE,
                           "swarm-snapshot on the node ended without a result");
-    if (json_object_get(c.last, "error") == NULL) {
+    last = backup_line_read(c.last);
+    if (last.error == NULL) {
         if (result != NULL)
-            *result = json_incref(json_object_get(c.last, "aux"));
+            *result = json_incref(last.result);
         return 0;
     }
     /* Callers take SW_E_CANCELED for the end of this operation. */
-    code = sw_json_int(c.last, "code");
-    return sw_err_set(
-        err, code < 0 && code > INT_MIN && code != SW_E_CANCELED ? (int)code : SW_E_UNAVAILABLE,
-        "%s", sw_json_text(c.last, "error"));
+    return sw_err_set(err,
+                      last.code != 0 && last.code != SW_E_CANCELED ? last.code : SW_E_UNAVAILABLE,
+                      "%s", last.error);
 }

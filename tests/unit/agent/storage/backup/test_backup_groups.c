@@ -115,10 +115,10 @@ static void on_saved(void *arg, const struct saved_group *g)
     sw_buf_printf(&node.log, "%s=%s ", g->items[0]->name, g->items[0]->snapshot);
 }
 
-static void on_failed(void *arg, const json_t *names, const char *error)
+static void on_failed(void *arg, const Swarm__V1__CaptureGroup *group, const char *error)
 {
     (void)arg;
-    sw_buf_printf(&node.log, "%s:%s ", json_string_value(json_array_get(names, 0)), error);
+    sw_buf_printf(&node.log, "%s:%s ", group->names[0], error);
 }
 
 static void on_warning(void *arg, const char *text)
@@ -132,12 +132,14 @@ static void expect(const char *groups, const char *const *script, const char *lo
     struct operation op = { .output_fd = -1 };
     const struct groups_options o = { &op,      "id",      "host",     true, on_previous,
                                       on_saved, on_failed, on_warning, NULL };
-    json_auto_t *list = parse(groups);
+    json_auto_t *object = json_pack("{s:o}", "Groups", parse(groups));
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__CapturePlan *plan = NULL;
     struct sw_err err;
 
+    assert_int_equal(codec_decode(&capture_plan_codec, object, &plan, &err), 0);
     node.script = script;
     sw_buf_clear(&node.log);
-    assert_int_equal(groups_save(&o, list, &err), 0);
+    assert_int_equal(groups_save(&o, plan, &err), 0);
     assert_string_equal(sw_buf_str(&node.log), log);
     assert_null(*node.script);
 }
