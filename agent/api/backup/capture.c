@@ -94,7 +94,8 @@ static void assert_may_enter(const struct capture *c, enum capture_state next)
 
 static void report_state(const struct capture *c)
 {
-    (void)http_stream_json(c->req, json_pack("{s:s}", "Stage", states[c->state].name));
+    (void)http_stream_json(c->req, CODEC_WRITE(capture_codec, Swarm__V1__Capture,
+                                               .stage = CODEC_TEXT(states[c->state].name)));
 }
 
 static void go(struct capture *c, enum capture_state next)
@@ -142,7 +143,7 @@ void capture_free(struct capture *c)
     sw_timer_fini(&c->tick);
     sw_strs_fini(&c->names);
     sw_strs_fini(&c->previous);
-    json_decref(c->warnings);
+    sw_strs_fini(&c->warnings);
     sw_list_del(&c->link);
     sw_free(c->batch);
     sw_free(c);
@@ -154,7 +155,8 @@ void capture_fail(struct capture *c, const char *why)
 
     sw_text_repair(text);
     if (c->req != NULL) {
-        (void)http_stream_json(c->req, json_pack("{s:s}", "Error", text));
+        (void)http_stream_json(c->req,
+                               CODEC_WRITE(capture_codec, Swarm__V1__Capture, .error = text));
         http_stream_end(c->req);
     } else {
         log_warn("capture dropped volume=%s reason=\"%s\"", c->names.v[0], text);
@@ -165,8 +167,9 @@ void capture_fail(struct capture *c, const char *why)
 
 static void fail_as_busy(struct capture *c)
 {
-    (void)http_stream_json(
-        c->req, json_pack("{s:s,s:b}", "Error", "the other captures must end first", "Busy", true));
+    (void)http_stream_json(c->req,
+                           CODEC_WRITE(capture_codec, Swarm__V1__Capture, .busy = true,
+                                       .error = CODEC_TEXT("the other captures must end first")));
     http_stream_end(c->req);
     capture_free(c);
 }
@@ -193,7 +196,7 @@ static void add_warning(struct capture *c, const struct sw_err *cause)
     struct sw_err shown = *cause;
 
     sw_text_repair(shown.msg);
-    (void)json_array_append_new(c->warnings, json_string(shown.msg));
+    sw_strs_add(&c->warnings, shown.msg);
 }
 
 /* The volumes are good even if a command has failed. */
@@ -236,7 +239,7 @@ static void on_before(void *arg, const struct sw_err *failed)
 
 static void run_before(struct capture *c)
 {
-    (void)json_array_clear(c->warnings);
+    sw_strs_fini(&c->warnings);
     go(c, CAPTURE_BEFORE);
     c->owes_after = true;
     hooks_run_before(c->b, &c->names, on_before, c);
@@ -683,7 +686,6 @@ struct capture *capture_new(struct node_backup *b)
     struct sw_id id;
 
     c->b = b;
-    c->warnings = json_array();
     sw_list_init(&c->link);
     sw_id_random(&id);
     sw_id_format(&id, c->id);

@@ -43,9 +43,9 @@ struct capture {
     struct sources *sources; /* in the order of @names */
     struct local_copy *copy; /* likewise */
     struct sw_strs paused_names;
-    int64_t began_ns; /* wall clock */
-    json_t *warnings; /* of the commands */
-    bool exported;    /* the client reads archives, not directories */
+    int64_t began_ns;        /* wall clock */
+    struct sw_strs warnings; /* of the commands */
+    bool exported;           /* the client reads archives, not directories */
 
     bool must_copy, copy_failed;    /* as in struct way_group */
     struct sw_work *step;           /* or NULL */

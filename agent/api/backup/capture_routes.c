@@ -16,14 +16,14 @@
 /* ---- the description ------------------------------------------------------------------------- */
 
 /* ctimes from before a power failure or a failover prove nothing. Return: NULL if the boot is unknown. */
-static json_t *boot_id_json(const struct source *s)
+static char *boot_id_of(const struct source *s)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf id = SW_BUF_INIT;
     struct sw_err ignored;
 
     if (sw_file_read(LOCAL_COPY_BOOT_ID, 64, &id, &ignored) != 0 || id.len == 0)
         return NULL;
-    return json_sprintf("%s/%" PRIu64, sw_text_trim((char *)id.data), s->mount_id);
+    return sw_asprintf("%s/%" PRIu64, sw_text_trim((char *)id.data), s->mount_id);
 }
 
 /* Return: NULL if the volume is unchanged, or only exists as an archive. */
@@ -37,7 +37,8 @@ static bool is_read_at_source(const struct way_volume *w)
     return w->way != WAY_CLONE && w->way != WAY_COPY;
 }
 
-static json_t *volume_json(const struct capture *c, size_t i)
+/* The result owns only its boot_id. */
+static Swarm__V1__CapturedVolume describe_volume(const struct capture *c, size_t i)
 {
     const struct local_copy_result *r = local_copy_result(c->copy, i);
     const struct way_volume *w = &c->sources->ways[i];
@@ -46,56 +47,70 @@ static json_t *volume_json(const struct capture *c, size_t i)
         c->state == CAPTURE_READING_PAUSED && in_place_change(c->copy, i) == IN_PLACE_UNCHANGED;
     /* An archive depends on its command too, so it is never reused. */
     const char *fingerprint = w->way == WAY_ARCHIVE && r->path != NULL ? "" : r->fingerprint;
-    json_t *v = json_pack("{s:s,s:s,s:b,s:O?,s:b,s:s,s:I,s:s,s:s}", "Name", s->name, "Driver",
-                          s->driver, "Live", w->live, "Labels", s->labels, "Unchanged",
-                          r->path == NULL, "Fingerprint", fingerprint, "Bytes",
-                          (json_int_t)r->bytes, "Way", way_name(w->way), "Reason", w->reason);
 
-    (void)json_object_update_new(
-        v, json_pack("{s:b,s:b,s:b,s:o*}", "Keep", keep, "Force", r->unreliable_ctime, "MayFreeze",
-                     w->replicated && is_read_at_source(w), "BootID", boot_id_json(s)));
-    if (w->way == WAY_ARCHIVE)
-        (void)json_object_set_new(v, "ArchiveChecked", json_true());
-    if (directory_of(c, i) != NULL)
-        (void)json_object_set_new(v, "Directory", json_string(directory_of(c, i)));
-    return v;
+    return (Swarm__V1__CapturedVolume){ .name = s->name,
+                                        .driver = s->driver,
+                                        .live = w->live,
+                                        .n_labels = s->annotations->n_labels,
+                                        .labels = s->annotations->labels,
+                                        .unchanged = r->path == NULL,
+                                        .fingerprint = CODEC_TEXT(fingerprint),
+                                        .bytes = (int64_t)r->bytes,
+                                        .way = CODEC_TEXT(way_name(w->way)),
+                                        .reason = CODEC_TEXT(w->reason),
+                                        .keep = keep,
+                                        .archive_checked = w->way == WAY_ARCHIVE,
+                                        .force = r->unreliable_ctime,
+                                        .may_freeze = w->replicated && is_read_at_source(w),
+                                        .boot_id = boot_id_of(s),
+                                        .directory = CODEC_TEXT(directory_of(c, i)) };
 }
 
-static void add_warnings(const struct capture *c, size_t i, json_t *warnings)
+static void add_warnings(const struct capture *c, size_t i, struct sw_strs *warnings)
 {
     const struct local_copy_result *r = local_copy_result(c->copy, i);
     const char *problem = c->sources->v[i].archive_problem;
 
     if (problem != NULL && (i == 0 || c->sources->v[i - 1].archive_problem == NULL))
-        (void)json_array_append_new(warnings, json_string(problem));
+        sw_strs_add(warnings, problem);
     if (r->has_mount && c->sources->ways[i].way != WAY_ARCHIVE)
-        (void)json_array_append_new(
-            warnings, json_sprintf("a file system that is mounted inside volume %s was not saved; "
-                                   "make it a volume of its own",
-                                   c->names.v[i]));
+        sw_strs_take(warnings,
+                     sw_asprintf("a file system that is mounted inside volume %s was not saved; "
+                                 "make it a volume of its own",
+                                 c->names.v[i]));
     if (r->changed_in_pause)
-        (void)json_array_append_new(
-            warnings, json_sprintf("volume %s may be inconsistent: a process that does not mount "
-                                   "it by name wrote to it during the pause",
-                                   c->names.v[i]));
+        sw_strs_take(warnings,
+                     sw_asprintf("volume %s may be inconsistent: a process that does not mount "
+                                 "it by name wrote to it during the pause",
+                                 c->names.v[i]));
 }
 
 json_t *capture_json(const struct capture *c)
 {
-    json_t *warnings = json_copy(c->warnings);
-    json_t *volumes = json_array();
+    SW_CLEANUP(sw_free_ptr)
+    Swarm__V1__CapturedVolume *volumes = sw_calloc(c->names.n, sizeof(*volumes));
+    SW_CLEANUP(sw_free_ptr)
+    Swarm__V1__CapturedVolume **list = sw_calloc(c->names.n, sizeof(void *));
+    SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
+    json_t *result;
 
+    for (size_t i = 0; i < c->warnings.n; i++)
+        sw_strs_add(&warnings, c->warnings.v[i]);
     for (size_t i = 0; i < c->names.n; i++) {
-        (void)json_array_append_new(volumes, volume_json(c, i));
-        add_warnings(c, i, warnings);
+        volumes[i] = describe_volume(c, i);
+        list[i] = &volumes[i];
+        add_warnings(c, i, &warnings);
     }
-    return json_pack("{s:s,s:I,s:I,s:I,s:I,s:b,s:b,s:o,s:o}", "ID", c->id, "Attempt",
-                     (json_int_t)c->restarts + 1, "TimeNs",
-                     (json_int_t)local_copy_instant_ns(c->copy), "PauseMs",
-                     (json_int_t)((c->longest_pause_ns + SW_NS_PER_MS - 1) / SW_NS_PER_MS),
-                     "PauseLimitMs", (json_int_t)(c->pause_limit_ns / SW_NS_PER_MS), "Confirm",
-                     c->state != CAPTURE_READY, "Paused", c->state == CAPTURE_READING_PAUSED,
-                     "Warnings", warnings, "Volumes", volumes);
+    result = CODEC_WRITE(
+        capture_codec, Swarm__V1__Capture, .has_result = true, .id = CODEC_TEXT(c->id),
+        .attempt = c->restarts + 1, .time_ns = local_copy_instant_ns(c->copy),
+        .pause_ms = (c->longest_pause_ns + SW_NS_PER_MS - 1) / SW_NS_PER_MS,
+        .pause_limit_ms = c->pause_limit_ns / SW_NS_PER_MS, .confirm = c->state != CAPTURE_READY,
+        .paused = c->state == CAPTURE_READING_PAUSED, .n_warnings = warnings.n,
+        .warnings = warnings.v, .n_volumes = c->names.n, .volumes = list);
+    for (size_t i = 0; i < c->names.n; i++)
+        sw_free(volumes[i].boot_id);
+    return result;
 }
 
 /* ---- the list of captures -------------------------------------------------------------------- */
@@ -149,26 +164,22 @@ static struct capture *find_readable(const struct node_backup *b, const char *id
 
 static int read_request(struct capture *c, struct http_request *req, struct sw_err *err)
 {
-    json_auto_t *body = NULL;
-    const json_t *wanted;
-    size_t i;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__CaptureRequest *body = NULL;
 
-    if (http_body_json(req, false, &body, err) < 0)
+    if (backup_read_body(req, &capture_request_codec, &body, err) < 0)
         return err->code;
     c->requested_s = sw_now_ns() / SW_NS_PER_S - 1; /* mtimes are from a coarser clock */
-    c->can_confirm = docker_json_bool(body, "Confirm", false);
-    c->direct = docker_json_bool(body, "Direct", false);
-    if (docker_json_str(body, "Batch") != NULL)
-        c->batch = sw_strdup(docker_json_str(body, "Batch"));
-    json_array_foreach(docker_json_get(body, "Volumes"), i, wanted)
-    {
-        const char *name = docker_json_str(wanted, "Name");
-        const char *previous = docker_json_str(wanted, "Fingerprint");
+    c->can_confirm = body->confirm;
+    c->direct = body->direct;
+    if (*body->batch != '\0')
+        c->batch = sw_strdup(body->batch);
+    for (size_t i = 0; i < body->n_volumes; i++) {
+        const char *name = body->volumes[i]->name;
 
-        if (name == NULL || sw_strs_has(&c->names, name))
+        if (*name == '\0' || sw_strs_has(&c->names, name))
             return sw_err_set(err, SW_E_INVALID, "each volume needs a Name of its own");
         sw_strs_add(&c->names, name);
-        sw_strs_add(&c->previous, previous != NULL ? previous : "");
+        sw_strs_add(&c->previous, body->volumes[i]->fingerprint);
     }
     if (c->names.n == 0)
         return sw_err_set(err, SW_E_INVALID, "Volumes must not be empty");
@@ -219,7 +230,9 @@ void backup_on_capture_confirm(struct http_request *req, void *arg)
         return;
     c = find_readable(arg, http_arg(req, "capture"), &err);
     if (c == NULL) {
-        http_reply_json(req, 200, json_pack("{s:s}", "Error", why != NULL ? why : err.msg));
+        http_reply_json(req, 200,
+                        CODEC_WRITE(capture_codec, Swarm__V1__Capture,
+                                    .error = CODEC_TEXT(why != NULL ? why : err.msg)));
     } else if (c->state == CAPTURE_READY) {
         http_reply_json(req, 200, capture_json(c));
     } else {

@@ -263,7 +263,7 @@ void backup_on_stage(struct http_request *req, void *arg)
 struct committed {
     const struct volumes *volumes;
     const char *id;
-    json_t *list;
+    Swarm__V1__RestoreReply *reply;
 };
 
 static void add_if_committed(void *arg, const struct volume *v)
@@ -272,19 +272,26 @@ static void add_if_committed(void *arg, const struct volume *v)
     SW_CLEANUP(sw_free_ptr)
     char *kept = v->driver->files != NULL ? volume_restored_by(c->volumes, v->name, c->id) : NULL;
 
-    if (kept != NULL)
-        (void)json_array_append_new(c->list, json_pack("{s:s,s:s}", "Name", v->name, "Kept", kept));
+    if (kept != NULL) {
+        Swarm__V1__CommittedVolume *entry = pb_new(&swarm__v1__committed_volume__descriptor);
+
+        pb_set_string(&entry->name, v->name);
+        pb_set_string(&entry->kept, kept);
+        pb_add(&c->reply->n_committed, &c->reply->committed, entry);
+    }
 }
 
 static void reply_committed(struct http_request *req, const struct node_backup *b)
 {
-    struct committed c = { b->a->volumes, http_arg(req, "restore"), json_array() };
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__RestoreReply *reply = pb_new(&swarm__v1__restore_reply__descriptor);
+    struct committed c = { b->a->volumes, http_arg(req, "restore"), reply };
     const struct restore *r = find_restore(b, c.id);
 
     volumes_each(c.volumes, NULL, add_if_committed, &c);
-    volume_reply_when_synced(req, b->a,
-                             json_pack("{s:o,s:b}", "Committed", c.list, "Staged",
-                                       r != NULL && !sw_list_empty(&r->staged)));
+    reply->has_staged = true;
+    reply->staged = r != NULL && !sw_list_empty(&r->staged);
+    volume_reply_when_synced(req, b->a, codec_write(&restore_reply_codec, reply));
 }
 
 void backup_on_restore_inspect(struct http_request *req, void *arg)
@@ -456,46 +463,30 @@ static void on_users_stopped(void *arg, const struct sw_err *failed)
     continue_commit(r);
 }
 
-static int read_labels(struct staged *s, json_t *labels, struct sw_err *err)
+static int set_labels_and_path(struct staged *s, const Swarm__V1__RestoreCommitVolume *wanted,
+                               struct sw_err *err)
 {
-    const char *key;
-    json_t *value;
-
     pb_free(s->record);
     s->record = pb_new(&swarm__v1__volume_record__descriptor);
-    json_object_foreach(labels, key, value)
-    {
-        Swarm__V1__Label *label;
-
-        if (!json_is_string(value))
-            return sw_err_set(err, SW_E_INVALID, "the labels of volume %s must be strings",
-                              s->name);
-        label = pb_new(&swarm__v1__label__descriptor);
-        pb_set_string(&label->key, key);
-        pb_set_string(&label->value, json_string_value(value));
-        pb_add(&s->record->n_labels, &s->record->labels, label);
-    }
-    return 0;
-}
-
-static int read_path(struct staged *s, const char *path, struct sw_err *err)
-{
+    for (size_t i = 0; i < wanted->n_labels; i++)
+        pb_add(&s->record->n_labels, &s->record->labels, pb_clone(wanted->labels[i]));
     sw_free(s->path);
-    s->path = path != NULL && *path != '\0' ? sw_strdup(path) : NULL;
+    s->path = *wanted->path != '\0' ? sw_strdup(wanted->path) : NULL;
     return s->path != NULL ? volume_check_restore_path(s->staging, s->path, err) : 0;
 }
 
-static int add_to_commit(struct restore *r, const json_t *wanted, struct sw_err *err)
+static int add_to_commit(struct restore *r, const Swarm__V1__RestoreCommitVolume *wanted,
+                         struct sw_err *err)
 {
-    const char *name = docker_json_str(wanted, "Name");
+    const char *name = wanted->name;
     SW_CLEANUP(sw_free_ptr) char *kept = NULL;
     const struct volume *by_copy;
     const struct local_volume *created;
     struct staged *s;
 
-    if (name == NULL || name[0] == '\0' || sw_strs_has(&r->names, name))
+    if (name[0] == '\0' || sw_strs_has(&r->names, name))
         return sw_err_set(err, SW_E_INVALID, "each volume needs a Name of its own");
-    if (docker_json_bool(wanted, "Empty", false))
+    if (wanted->empty)
         return local_volume_create(r->b->a->volumes, &(struct volume_wish){ .name = name },
                                    &created, err);
     s = find_staged(r, name);
@@ -508,8 +499,7 @@ static int add_to_commit(struct restore *r, const json_t *wanted, struct sw_err 
         return sw_err_set(err, SW_E_UNAVAILABLE,
                           "node %s no longer has the staged files of volume %.200s",
                           r->b->a->hostname, name);
-    if (read_labels(s, docker_json_get(wanted, "Labels"), err) < 0 ||
-        read_path(s, docker_json_str(wanted, "Path"), err) < 0)
+    if (set_labels_and_path(s, wanted, err) < 0)
         return err->code;
     sw_strs_add(&r->names, name);
     by_copy = volume_replaced_by_copy(r->b->a->volumes, name);
@@ -520,18 +510,15 @@ static int add_to_commit(struct restore *r, const json_t *wanted, struct sw_err 
 
 static int read_commit(struct restore *r, struct sw_err *err)
 {
-    json_auto_t *body = NULL;
-    const json_t *wanted;
-    size_t i;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__RestoreCommit *body = NULL;
 
-    if (http_body_json(r->req, false, &body, err) < 0)
+    if (backup_read_body(r->req, &restore_commit_codec, &body, err) < 0)
         return err->code;
-    json_array_foreach(docker_json_get(body, "Volumes"), i, wanted)
-    {
-        if (add_to_commit(r, wanted, err) < 0)
+    for (size_t i = 0; i < body->n_volumes; i++) {
+        if (add_to_commit(r, body->volumes[i], err) < 0)
             return err->code;
     }
-    return i == 0 ? sw_err_set(err, SW_E_INVALID, "Volumes must not be empty") : 0;
+    return body->n_volumes == 0 ? sw_err_set(err, SW_E_INVALID, "Volumes must not be empty") : 0;
 }
 
 /* Rule 1. */

@@ -114,8 +114,8 @@ static void reply(struct room *r, const char *lack)
     SW_CLEANUP(sw_free_ptr) char *discarded = discarded_names(r);
 
     http_reply_json(end_request(r), 200,
-                    json_pack("{s:b,s:s*,s:s}", "Enough", lack == NULL, "Reason", lack, "Discarded",
-                              discarded));
+                    CODEC_WRITE(room_reply_codec, Swarm__V1__RoomReply, .enough = lack == NULL,
+                                .reason = CODEC_TEXT(lack), .discarded = discarded));
 }
 
 static void fail(struct room *r, const struct sw_err *failed)
@@ -373,17 +373,18 @@ static int add_replicated(struct disk *d, const struct volume *v, struct sw_err 
     return r;
 }
 
-static int add_volume(struct room *r, struct disks *all, const json_t *wanted, struct sw_err *err)
+static int add_volume(struct room *r, struct disks *all, const Swarm__V1__ManifestEntry *wanted,
+                      struct sw_err *err)
 {
     const struct volumes *volumes = r->b->a->volumes;
-    const json_int_t bytes = json_integer_value(docker_json_get(wanted, "Bytes"));
-    const char *name = docker_json_str(wanted, "Name");
+    const int64_t bytes = wanted->bytes;
+    const char *name = wanted->name;
     SW_CLEANUP(sw_free_ptr) char *dir = NULL;
     struct disk *d = &all->v[0];
     struct sw_err ignored; /* there is nothing to discard then */
     char *own_disk;
 
-    if (name == NULL || bytes < 0 || bytes > BYTES_MAX ||
+    if (*name == '\0' || bytes < 0 || bytes > BYTES_MAX ||
         all->v[0].needed_bytes > (uint64_t)BYTES_MAX)
         return sw_err_set(err, SW_E_INVALID, "each volume needs a Name, and its size in Bytes");
     if (check_volume(r, name, err) < 0)
@@ -409,18 +410,15 @@ static int add_volume(struct room *r, struct disks *all, const json_t *wanted, s
 
 static int read_request(struct room *r, struct disks *all, struct sw_err *err)
 {
-    json_auto_t *body = NULL;
-    const json_t *wanted;
-    size_t i;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__RoomRequest *body = NULL;
 
-    if (http_body_json(r->req, false, &body, err) < 0)
+    if (backup_read_body(r->req, &room_request_codec, &body, err) < 0)
         return err->code;
-    r->discard = docker_json_bool(body, "Discard", false);
-    all->v = sw_calloc(json_array_size(docker_json_get(body, "Volumes")) + 1, sizeof(*all->v));
+    r->discard = body->discard;
+    all->v = sw_calloc(body->n_volumes + 1, sizeof(*all->v));
     all->v[all->n++].path = sw_strdup(r->b->volumes_dir);
-    json_array_foreach(docker_json_get(body, "Volumes"), i, wanted)
-    {
-        if (add_volume(r, all, wanted, err) < 0)
+    for (size_t i = 0; i < body->n_volumes; i++) {
+        if (add_volume(r, all, body->volumes[i], err) < 0)
             return err->code;
     }
     return 0;

@@ -33,7 +33,7 @@ void sources_unref(struct sources *s)
         sw_free(s->v[i].path);
         sw_free(s->v[i].own_disk);
         sw_free(s->v[i].driver);
-        json_decref(s->v[i].labels);
+        pb_free(s->v[i].annotations);
         bind_root_free(s->v[i].bind);
         archive_command_free(s->v[i].archive);
         sw_free(s->v[i].archive_problem);
@@ -111,8 +111,11 @@ int sources_add(struct sources *s, const struct agent_api *a, const struct write
                                .path = sw_steal(path),
                                .own_disk = volume_own_disk(a->volumes, name),
                                .driver = sw_strdup(info.driver),
-                               .labels = codec_labels(info.n_labels, (void *const *)info.labels),
+                               .annotations = pb_new(&swarm__v1__annotations__descriptor),
                                .mount_id = info.mount_id };
+    for (size_t i = 0; i < info.n_labels; i++)
+        pb_add(&source->annotations->n_labels, &source->annotations->labels,
+               pb_clone(info.labels[i]));
     source->bind = find_bind_root(a, all, name, source->path);
     if (!live)
         source->archive = archive_command_find(all, name, &source->archive_problem);

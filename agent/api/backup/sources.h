@@ -17,7 +17,7 @@ struct source { /* all owned */
     char *path;     /* the directory with the files */
     char *own_disk; /* see volume_own_disk(); or NULL */
     char *driver;
-    json_t *labels; /* or NULL */
+    Swarm__V1__Annotations *annotations; /* its labels */
     uint64_t mount_id;
     struct bind_root *bind;          /* NULL unless it is a bind mount */
     struct archive_command *archive; /* or NULL */
