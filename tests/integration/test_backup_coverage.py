@@ -256,5 +256,6 @@ def test_hooks_are_not_cached_and_those_of_a_stopped_node_are_kept(lab):
     assert "hunter2" in swarm(lab, "snapshot", "inspect", "--file", "node2/hooks/of-worker").stdout
     shutil.rmtree(cache)
     assert [b["State"] for b in snapshots.backups(lab)] == ["partial", "complete"]
+    write(lab.folder / "2/swarmd.conf", "")  # swarmd would refuse its log option
     lab.run("start", 2)
     assert not former.exists()

@@ -272,7 +272,8 @@ static int add_file(json_t *variables, const char *name, const struct args *args
     return 0;
 }
 
-static int build_request(const struct args *args, json_t *body, struct sw_err *err)
+static int build_request(const struct args *args, json_t *body, bool *must_exist,
+                         struct sw_err *err)
 {
     json_auto_t *variables = json_object();
     int r = 0;
@@ -282,9 +283,8 @@ static int build_request(const struct args *args, json_t *body, struct sw_err *e
     if (args_set(args, "env-file") &&
         (r = snapshot_env_read(args_str(args, "env-file"), variables, err)) < 0)
         return r;
-    if (r ==
-        SNAPSHOT_PASSWORD_UNEXPANDED) /* an existing repository may really have that password */
-        js_set_bool(body, "MustExist", true);
+    /* An existing repository may really have such a password. */
+    *must_exist = r == SNAPSHOT_PASSWORD_UNEXPANDED;
     if (args_set(args, "env-file") && json_object_size(variables) == 0)
         return sw_err_set(err, SW_E_INVALID, "%s has no variables", args_str(args, "env-file"));
     if (add_file(variables, BACKUP_KEY_CA_CERT, args, "cacert", err) < 0 ||
@@ -325,7 +325,7 @@ static void print_advice(const struct args *args, const json_t *variables)
 
 /* Only the key goes to standard output, so that it can be redirected to a file. */
 static int update(struct cli *cli, struct client *c, const struct args *args, json_t *body,
-                  struct sw_err *err)
+                  bool must_exist, struct sw_err *err)
 {
     SW_CLEANUP(output_file_fini) struct output_file out = { 0 };
     json_auto_t *info = NULL;
@@ -340,7 +340,9 @@ static int update(struct cli *cli, struct client *c, const struct args *args, js
     if (args->pos.n > 0 && args->pos.v[0][0] != '/')
         node_programs_warn(cli, SOFTWARE_RESTIC);
     js_set_str(body, "NodeID", js_str(info, "Swarm.NodeID"));
-    if (snapshot_call(c, "schedule", body, NULL, &status, err) < 0)
+    /* An earlier leader ignores an unknown parameter, but refuses an unknown member. */
+    if (snapshot_call(c, must_exist ? "schedule?must-exist=1" : "schedule", body, NULL, &status,
+                      err) < 0)
         return err->code;
     print_status(stderr, status, args_bool(args, "now"));
     snapshot_print_ways(cli, stderr);
@@ -367,12 +369,13 @@ static int change_schedule(struct cli *cli, const struct args *args, struct sw_e
 {
     json_auto_t *body = json_object();
     struct client *c = NULL;
+    bool must_exist = false;
 
-    if (build_request(args, body, err) < 0 || cli_client(cli, &c, err) < 0)
+    if (build_request(args, body, &must_exist, err) < 0 || cli_client(cli, &c, err) < 0)
         return err->code;
     if (!args_bool(args, "rm")) {
         if (json_object_size(body) > 0)
-            return update(cli, c, args, body, err);
+            return update(cli, c, args, body, must_exist, err);
         if (args_set(args, "output"))
             return snapshot_run_key(cli, args, err);
         return args_bool(args, "now") ? 0 : snapshot_run_status(cli, args, err);

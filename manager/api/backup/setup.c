@@ -211,7 +211,7 @@ static void advance(void *arg, json_t *result, const struct sw_err *failed)
     finish(s, err.code != 0 ? &err : NULL);
 }
 
-static void open_repository(struct setup *s, bool must_exist)
+static void open_repository(struct setup *s)
 {
     Swarm__V1__BackupRequest request = SWARM__V1__BACKUP_REQUEST__INIT;
     const struct backup_job_options o = { .operation = "setup",
@@ -221,7 +221,7 @@ static void open_repository(struct setup *s, bool must_exist)
                                                                           s->schedule->node_id)) };
     struct sw_err err;
 
-    request.must_exist = must_exist;
+    request.must_exist = http_query_bool(s->req, "must-exist", false);
     request.held = holds_is_held(s->a->view, HOLD_BACKUPS);
     if (start_job(s, SETUP_OPENING, o, &err) < 0)
         finish(s, &err);
@@ -281,7 +281,7 @@ void api_on_backup_setup(struct http_request *req, void *arg)
     s = setup_new(a, req, sw_steal(schedule));
     /* A restore in progress stores the key that it was given, and must not write to the repository. */
     if (json_object_get(body, "Variables") != NULL && !holds_is_held(a->view, HOLD_TASKS))
-        open_repository(s, json_is_true(json_object_get(body, "MustExist")));
+        open_repository(s);
     else
         commit(s);
 }
