@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A year of deploys with builds, at five a day, needs no prune. SWARM_DEPLOYS sets their number, at least 80."""
+"""A year of deploys with builds, at five a day, needs no prune. SWARM_DEPLOYS sets their number, at least 240."""
 import os
 import re
 
@@ -7,9 +7,10 @@ import pytest
 
 from helpers.cli import swarm
 from helpers.lab import make_lab, wait_for
+from helpers.manager_heap import measure
 from helpers.managers import snapshots_every
 
-DEPLOYS = max(80, int(os.environ.get("SWARM_DEPLOYS", "2000")))
+DEPLOYS = max(240, int(os.environ.get("SWARM_DEPLOYS", "2000")))
 ROUNDS = 4
 NODES = (1, 2, 3)
 HISTORY = 10
@@ -48,6 +49,9 @@ def disk_kib(lab, node):
 
 
 def memory_kib(lab, program, node):
+    if program == "swarm-manager":  # its caches of freed blocks are bounded, but still filling
+        sizes = wait_for("a consistent heap", lambda: measure(lab.manager_pid(node)))
+        return (sizes["used"] + sizes["mapped"]) >> 10
     with open(f"/proc/{lab.pid(program, node)}/status") as f:
         return int(re.search(r"RssAnon:\s+(\d+)", f.read())[1])
 
@@ -89,7 +93,7 @@ def test_images_disk_and_memory_level_off(lab, tmp_path):
         memory.append([memory_kib(lab, program, node) for program in ("swarmd", "swarm-manager") for node in NODES])
         print(f"{len(builds)} deploys: images {images}, disk {[disk_kib(lab, n) for n in NODES]}, memory {memory[-1]}")
         assert max(images) <= 2 * HISTORY + CACHED_BUILDS + 8  # with a cached step for each build
-    assert all(end <= half * 1.25 + 4096 for half, end in zip(memory[ROUNDS // 2 - 1], memory[-1])), memory
+    assert all(end <= half + 400 for half, end in zip(memory[ROUNDS // 2 - 1], memory[-1])), memory
     assert in_tasks(lab, "book_web", "cat", "/unchanged") == unchanged
 
     swarm(lab, "service", "rollback", "book_web")
