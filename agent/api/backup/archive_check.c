@@ -204,7 +204,13 @@ void backup_on_check_archive(struct http_request *req, void *arg)
     }
     if (volume_check_not_discarded(b->a->volumes, name, &err) < 0 ||
         volume_find_files(b->a, name, &c.root, &err) < 0) {
-        on_checked(b, NULL, NULL); /* there are no usable files to protect */
+        /* A busy or standby copy may be usable by the time of the commit. In the other cases there are no files
+         * that the restore could replace. */
+        const bool retry =
+            volume_replaced_by_copy(b->a->volumes, name) != NULL && err.code != SW_E_CONFLICT;
+
+        err.code = SW_E_UNAVAILABLE;
+        on_checked(b, NULL, retry ? &err : NULL);
         return;
     }
     c.target = sw_strdup(name);

@@ -280,6 +280,28 @@ static void commit_after_a_failover_names_the_volume_on_the_former_primary(void 
     expect(200, "two/db.replaced-20260102-030405");
 }
 
+static void check_wrong_archive(int status, const char *text)
+{
+    ask("POST", "/nodes/n/volumes/db/check-archive",
+        "{\"Files\": [{\"Path\": \"other\", \"Mode\": \"-rw-------\"}]}");
+    expect(status, text);
+}
+
+static void archive_check_is_not_skipped_while_the_volume_is_busy(void **state)
+{
+    (void)state;
+    t.busy = true;
+    check_wrong_archive(503, "busy");
+    t.replica.primary = false;
+    t.replica.peer = "two";
+    check_wrong_archive(503, "standby");
+    t.replica.primary = true;
+    t.busy = false;
+    check_wrong_archive(409, "the files of the archive are not in db");
+    t.marker.incomplete = true;
+    check_wrong_archive(204, "");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -290,6 +312,8 @@ int main(void)
                                         setup, teardown),
         cmocka_unit_test_setup_teardown(
             commit_after_a_failover_names_the_volume_on_the_former_primary, setup, teardown),
+        cmocka_unit_test_setup_teardown(archive_check_is_not_skipped_while_the_volume_is_busy,
+                                        setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
