@@ -6,27 +6,35 @@
  *   1. Create the volume KEPT, and move the staged files into it. For a new volume, write its record instead.
  *   2. Exchange the files of KEPT and of the volume, or only one path in them.
  *
- * Step 1 does everything that needs disk space, and comes first for all the volumes. */
+ * Step 1 does everything that needs disk space, and comes first for all the volumes.
+ *
+ * NOTE marks the restore as done, but cannot be put in place atomically with step 2. So step 1 also writes PENDING,
+ * which counts as that note once the inode of the present files is in KEPT. */
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h> /* renameat2(2) */
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "agent/volume/copy/local.h"
 #include "agent/volume/restore_path.h"
 #include "agent/volume/staging_priv.h"
 #include "common/base/alloc.h"
+#include "common/base/parse.h"
 #include "common/base/time.h"
 #include "common/io/file.h"
 #include "common/io/syncer.h"
 #include "common/rules/service/backup.h"
 #include "proto/pb.h"
 
-#define NOTE           "restored" /* "ID KEPT" of the last restore */
-#define NOTE_MAX_BYTES 512
+#define NOTE           "restored"  /* "ID KEPT" of the last restore */
+#define PENDING        "restoring" /* "ID KEPT", a NUL, and "INODE PATH" */
+#define NOTE_MAX_BYTES (512 + PATH_MAX)
 #define KEPT_NAME_MAX  160 /* characters of the volume's name, before the suffix */
 #define KEPT_INFIX     ".replaced-"
 
@@ -59,21 +67,50 @@ char *volume_kept_by_copy(const struct volumes *all, const struct volume *v)
                                                 : sw_asprintf("%s/%s", at + 1, name);
 }
 
+/* @text: "INODE PATH". */
+static bool has_inode(const char *text)
+{
+    uint64_t inode;
+    struct stat st;
+
+    return sw_uint_scan(&text, 10, &inode) == 0 && *text == ' ' && lstat(text + 1, &st) == 0 &&
+           st.st_ino == inode;
+}
+
+/* Return: as volume_restored_by(). */
+static char *read_note(const char *path, const char *id, bool pending)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf note = SW_BUF_INIT;
+    const size_t len = strlen(id);
+    struct sw_err ignored;
+    const char *text;
+
+    if (path == NULL || sw_file_read(path, NOTE_MAX_BYTES, &note, &ignored) != 0 ||
+        note.len <= len || memcmp(note.data, id, len) != 0 || note.data[len] != ' ')
+        return NULL;
+    text = sw_buf_str(&note);
+    if (pending && (strlen(text) == note.len || !has_inode(text + strlen(text) + 1)))
+        return NULL;
+    return sw_strdup(text + len + 1);
+}
+
+static char *pending_path(const struct volumes *all, const char *name)
+{
+    return sw_asprintf("%s/%s/" PENDING, all->dir, name);
+}
+
 char *volume_restored_by(const struct volumes *all, const char *name, const char *id)
 {
     const struct volume *by_copy = volume_replaced_by_copy(all, name);
     const struct volume_marker *marker = marker_of(by_copy);
     SW_CLEANUP(sw_free_ptr) char *path = note_path(all, name);
-    SW_CLEANUP(sw_buf_fini) struct sw_buf note = SW_BUF_INIT;
-    const size_t len = strlen(id);
-    struct sw_err ignored;
+    SW_CLEANUP(sw_free_ptr) char *pending = path != NULL ? pending_path(all, name) : NULL;
+    char *kept;
 
     if (marker != NULL && strcmp(marker->id, id) == 0)
         return marker->incomplete ? NULL : volume_kept_by_copy(all, by_copy);
-    if (path == NULL || sw_file_read(path, NOTE_MAX_BYTES, &note, &ignored) != 0 ||
-        note.len <= len || memcmp(note.data, id, len) != 0 || note.data[len] != ' ')
-        return NULL;
-    return sw_strdup(sw_buf_str(&note) + len + 1);
+    kept = read_note(path, id, false);
+    return kept != NULL ? kept : read_note(pending, id, true);
 }
 
 /* ---- step 1 ---------------------------------------------------------------------------------- */
@@ -149,6 +186,25 @@ static int keep_present_files(const struct volume_restore *r, struct sw_err *err
     return present > 0 ? move_to_kept(r->staging, err) : present;
 }
 
+static int write_pending(const struct volume_restore *r, struct sw_buf *note, struct sw_err *err)
+{
+    const struct volume_staging *s = r->staging;
+    const char *entry = r->path != NULL ? r->path : ".";
+    SW_CLEANUP(sw_free_ptr) char *present = sw_asprintf("%s/%s", s->target_data, entry);
+    SW_CLEANUP(sw_free_ptr) char *path = pending_path(s->all, s->name);
+    struct sw_err ignored;
+    struct stat st;
+
+    /* Without former files, repeating step 2 is harmless. It also removes the marker of a discard. */
+    if (s->kept == NULL || volume_check_not_discarded(s->all, s->name, &ignored) < 0)
+        return 0;
+    if (lstat(present, &st) < 0)
+        return sw_err_errno(err, errno, "stat '%s'", present);
+    sw_buf_putc(note, '\0');
+    sw_buf_printf(note, "%llu %s/%s", (unsigned long long)st.st_ino, s->kept_data, entry);
+    return volume_write_file(path, note, err);
+}
+
 static int prepare(const struct volume_restore *r, const char *id, struct sw_err *err)
 {
     struct volume_staging *s = r->staging;
@@ -160,7 +216,7 @@ static int prepare(const struct volume_restore *r, const char *id, struct sw_err
         (exists && keep_present_files(r, err) < 0))
         return err->code;
     sw_buf_printf(&note, "%s %s", id, s->kept != NULL ? s->kept : "");
-    return volume_write_file(path, &note, err);
+    return volume_write_file(path, &note, err) < 0 ? err->code : write_pending(r, &note, err);
 }
 
 /* ---- step 2 ---------------------------------------------------------------------------------- */
@@ -202,12 +258,13 @@ static int install(const struct volume_restore *r, struct sw_err *err)
     struct volume_staging *s = r->staging;
     SW_CLEANUP(sw_free_ptr) char *new_note = sw_asprintf("%s/" NOTE, s->dir);
     SW_CLEANUP(sw_free_ptr) char *note = sw_asprintf("%s/" NOTE, s->target_dir);
+    SW_CLEANUP(sw_free_ptr) char *pending = pending_path(s->all, s->name);
 
     s->replace = false;
     if (put_files(r, err) < 0)
         return err->code;
-    (void)rename(new_note,
-                 note); /* without the note, a repeated commit only keeps another volume */
+    if (rename(new_note, note) == 0)
+        (void)unlink(pending);
     sw_syncer_add(s->all->o.syncer, note);
     sw_syncer_add(s->all->o.syncer, s->target_dir);
     return 0;

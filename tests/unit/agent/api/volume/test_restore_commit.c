@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * The commit of a restore with the mock replicated volume "db" and the local volume "log". Each has one file. */
+#include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -302,6 +303,42 @@ static void archive_check_is_not_skipped_while_the_volume_is_busy(void **state)
     check_wrong_archive(204, "");
 }
 
+/* A directory in the place of the note leaves the same state as a kill just after the exchange. */
+static void repeat_commit_without_note(const char *path)
+{
+    SW_CLEANUP(sw_free_ptr) char *note = sw_asprintf("%s/../restored", t.log);
+    SW_CLEANUP(sw_free_ptr)
+    char *body = sw_asprintf("{\"Volumes\": [{\"Name\": \"log\", \"Path\": \"%s\"}]}", path);
+    SW_CLEANUP(sw_free_ptr) char *restored = sw_asprintf("%s/%s", t.log, path);
+    SW_CLEANUP(sw_free_ptr) char *former = NULL;
+    SW_CLEANUP(sw_free_ptr) char *kept = NULL;
+
+    put(note, "");
+    for (int i = 0; i < 2; i++) {
+        ask("POST", "/nodes/n/volumes/log/stage?restore=r", NULL);
+        expect(204, "");
+        ask("POST", "/nodes/n/restores/r/commit", body);
+        if (t.stopped != NULL)
+            t.stopped(t.stopped_arg, NULL);
+        expect(200, "\"Kept\":\"log.replaced-");
+    }
+    kept = volume_restored_by(t.api.volumes, "log", "r");
+    assert_string_equal(get(local_volume_find(t.api.volumes, kept)->path), "present");
+    assert_string_equal(get(t.log), "backup");
+
+    /* The state after a kill just before the exchange. */
+    former = sw_asprintf("%s/%s", local_volume_find(t.api.volumes, kept)->path, path);
+    assert_int_equal(renameat2(AT_FDCWD, former, AT_FDCWD, restored, RENAME_EXCHANGE), 0);
+    assert_null(volume_restored_by(t.api.volumes, "log", "r"));
+}
+
+static void commit_that_was_killed_before_its_note_names_the_former_files(void **state)
+{
+    (void)state;
+    repeat_commit_without_note("");
+    repeat_commit_without_note("file");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -314,6 +351,8 @@ int main(void)
             commit_after_a_failover_names_the_volume_on_the_former_primary, setup, teardown),
         cmocka_unit_test_setup_teardown(archive_check_is_not_skipped_while_the_volume_is_busy,
                                         setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            commit_that_was_killed_before_its_note_names_the_former_files, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
