@@ -102,7 +102,6 @@ static const struct codec_field capture_request_fields[] = {
     F_LIST_ALWAYS(Swarm__V1__CaptureRequest, volumes, "Volumes", CODEC_MSGS, &wanted_codec),
     F_ALWAYS(Swarm__V1__CaptureRequest, confirm, "Confirm", CODEC_BOOL),
     F_ALWAYS(Swarm__V1__CaptureRequest, batch, "Batch", CODEC_STRING),
-    F(Swarm__V1__CaptureRequest, direct, "Direct", CODEC_BOOL),
 };
 const struct codec capture_request_codec =
     CODEC("CaptureRequest", swarm__v1__capture_request__descriptor, capture_request_fields);

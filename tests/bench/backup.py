@@ -161,18 +161,25 @@ def new_server(lab: Cluster, port: int) -> Iterator[snapshots.RestServer]:
 
 def one_round(lab: Cluster, node: int, name: str, files: pathlib.Path, work: str) -> dict[str, tuple[float, float]]:
     """Returns our result and restic's for each step."""
-    def restic(*args: str) -> None:
+    def restic(*args: str, stdin: bytes = b"") -> None:
         subprocess.run(["nsenter", f"--net=/run/netns/swl-{lab.name}-client", "restic", "--quiet", "--repo", theirs.url,
                         "--cache-dir", f"{work}/cache", *args], stdout=subprocess.DEVNULL, check=True, timeout=1800,
-                       env={"PATH": os.environ["PATH"], "RESTIC_PASSWORD": "benchmark"})
+                       env={"PATH": os.environ["PATH"], "RESTIC_PASSWORD": "benchmark"}, input=stdin)
 
     def restic_restore() -> None:
-        restic("restore", "latest", "--target", f"{work}/restored")
+        restic("restore", "latest", "--path", str(files), "--target", f"{work}/restored")
         subprocess.run(["sync", "-f", work], check=True, timeout=900)
 
     def both_save() -> tuple[float, float]:
         return (lab.timed(lambda: swarm(lab, "snapshot", "create", timeout=1800)),
                 lab.timed(lambda: restic("backup", str(files))))
+
+    def sent_for_tar() -> int:
+        tar = subprocess.run(["tar", "-c", "--sort=name", "--exclude=./log", "-C", files, "."],
+                             stdout=subprocess.PIPE, check=True, timeout=900)
+        theirs.received_bytes = 0
+        restic("backup", "--stdin", stdin=tar.stdout)
+        return int(theirs.received_bytes)
 
     def save_changes(step: str) -> None:
         change_one_percent(files)
@@ -181,12 +188,16 @@ def one_round(lab: Cluster, node: int, name: str, files: pathlib.Path, work: str
         results[step] = both_save()
         results[f"sent_{step}"] = ours.received_bytes, theirs.received_bytes
         results[f"written_{step}"] = lab.written_bytes(node) - before, sum(p.stat().st_size for p in files.glob("*/*"))
+        if node == WORKER:
+            results[f"sent_tar_{step}"] = results[f"sent_{step}"][0], sent_for_tar()
 
     with new_server(lab, next(PORTS)) as ours, new_server(lab, next(PORTS)) as theirs:
         restic("init")
         swarm(lab, "snapshot", "schedule", "--cron", snapshots.NEVER, ours.url)
         results = {"first": both_save(), "unchanged": both_save()}
         if (files / "0").is_dir():
+            if node == WORKER:
+                sent_for_tar()
             save_changes("changed")
             wait_until_quiet(files.glob("*/*99"))
             with lab.container(node, name, "while sleep 0.2; do echo request; done >>/data/log"):
@@ -198,13 +209,13 @@ def one_round(lab: Cluster, node: int, name: str, files: pathlib.Path, work: str
 
 
 def compare(lab: Cluster, place: str, case: str, fill: Callable[[pathlib.Path], None]) -> bool:
-    """Returns whether the bounds hold. An archive has all files, and needs a whole copy if one of them is busy."""
+    """Returns whether the bounds hold. An archive is deduplicated by chunks, so its peer is restic on a tar."""
     name, node = f"{case}_{place}", NODE_OF[place]
     files = snapshots.make_volume(lab, node, name)
     fill(files)
-    bounds = {"written_changed": WRITTEN_MAX}
-    if node != WORKER:
-        bounds.update(written_busy=WRITTEN_MAX, sent_changed=SENT_MAX, sent_busy=SENT_MAX)
+    sent = "sent_tar" if node == WORKER else "sent"
+    bounds = {f"{kind}_{step}": bound for kind, bound in (("written", WRITTEN_MAX), (sent, SENT_MAX))
+              for step in ("changed", "busy")}
     rounds, passed = [], True
     with lab.container(node, name), peak_memory(lab, name) if node == WORKER else contextlib.nullcontext():
         for _ in range(ROUNDS):
@@ -213,7 +224,7 @@ def compare(lab: Cluster, place: str, case: str, fill: Callable[[pathlib.Path], 
     for step in rounds[0]:
         ours, theirs = (statistics.median(r[step][side] for r in rounds) for side in (0, 1))
         emit("backup", f"{step}_{name}", ours, "B" if step.startswith(("sent", "written")) else "s",
-             "the volume" if step.startswith("written") else "restic", theirs)
+             "the volume" if step.startswith("written") else "restic on a tar" if "_tar_" in step else "restic", theirs)
         if step in bounds and ours > bounds[step] * theirs:
             print(f"bench: the ratio of {step}_{name} exceeds {bounds[step]}", file=sys.stderr)
             passed = False

@@ -2,11 +2,13 @@
 """Volumes that fill 60 % of their disk: PostgreSQL under writes, a mapped file, and restores that go wrong."""
 import contextlib
 import hashlib
+import io
 import json
 import mmap
 import os
 import re
 import subprocess
+import tarfile
 import time
 
 import pytest
@@ -149,10 +151,13 @@ def test_only_busy_files_are_copied_and_read_again(tmp_path):
         assert int.from_bytes(files["mapped"], "big") - len(files["log"]) in (0, 1) and files["photo"][1:] == rest
         return entry["Way"], files["photo"][:1]
 
-    def post(path, **body):
+    def request(path, **body):
         with contextlib.closing(UnixHTTP(lab.sock(1), 60)) as connection:
             connection.request("POST", f"/nodes/node1/captures{path}", json.dumps(body))
-            return json.loads(connection.getresponse().read().splitlines()[-1])
+            return connection.getresponse().read()
+
+    def post(path, **body):
+        return json.loads(request(path, **body).splitlines()[-1])
 
     def store_during_the_upload(method, kind, body):
         if (method, kind) == ("POST", "data") and list(photo.parents[2].glob(".new-*/0.inodes")):
@@ -174,10 +179,18 @@ def test_only_busy_files_are_copied_and_read_again(tmp_path):
             cached = subprocess.run(["fincore", "-bno", "RES", photo], capture_output=True, check=True, timeout=10)
             assert int(cached.stdout) < len(rest) / 2
 
-            # An export cannot use the copies.
-            made = post("", Volumes=[{"Name": "db"}], Confirm=True, Direct=True)
-            lab.api("POST", f"/nodes/node1/captures/{made['ID']}/volumes/db/export")
-            assert (made["Attempt"], post(f"/{made['ID']}/confirm")["Attempt"]) == (1, 2)
+            # An export has the copies, although the container keeps writing.
+            made = post("", Volumes=[{"Name": "db"}], Confirm=True)
+            log = photo.with_name("log")
+            size = log.stat().st_size
+            wait_for("another write", lambda: log.stat().st_size > size)
+            with tarfile.open(fileobj=io.BytesIO(request(f"/{made['ID']}/volumes/db/export"))) as tar:
+                assert 0 < tar.getmember("./log").size <= size
+            assert post(f"/{made['ID']}/confirm")["Attempt"] == 1
+            swarm(lab, "node", "update", "--label-add", "swarm.backup.direct=false", "node1")
+            assert saved() == ("partial-copy", b"1")
+            assert snapshots.manifest(lab)["Volumes"][0].get("Format") != "files"
+            swarm(lab, "node", "update", "--label-rm", "swarm.backup.direct", "node1")
 
             server.intercept = store_during_the_upload
             assert saved() in (("copy", b"2"), ("clone", b"2"))

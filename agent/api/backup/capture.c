@@ -385,8 +385,7 @@ static enum in_place_change worst_change(const struct capture *c)
 
     for (size_t i = 0; i < c->names.n; i++)
         worst = SW_MAX(worst, in_place_change(c->copy, i));
-    /* An export has read the busy files themselves, not their copies. */
-    return c->exported && uses(c, WAY_PARTIAL_COPY) ? IN_PLACE_CHANGED : worst;
+    return worst;
 }
 
 static void begin_whole_copy(struct capture *c)
@@ -668,7 +667,6 @@ int capture_find_sources(struct capture *c, struct sw_err *err)
     c->sources = sources_new(c->b);
     c->sources->group.must_copy = c->must_copy || !c->can_confirm;
     c->sources->group.copy_failed = c->copy_failed;
-    c->sources->group.direct = c->direct;
     c->began_ns = sw_now_ns();
     c->exported = false;
     writers_find_for(c->b->a, &c->names, &all);

@@ -35,7 +35,7 @@ struct capture {
 
     /* What the client has asked for. */
     char *batch; /* or NULL */
-    bool can_confirm, direct;
+    bool can_confirm;
     int64_t requested_s; /* wall clock */
     struct sw_strs names, previous;
 

@@ -170,7 +170,6 @@ static int read_request(struct capture *c, struct http_request *req, struct sw_e
         return err->code;
     c->requested_s = sw_now_ns() / SW_NS_PER_S - 1; /* mtimes are from a coarser clock */
     c->can_confirm = body->confirm;
-    c->direct = body->direct;
     if (*body->batch != '\0')
         c->batch = sw_strdup(body->batch);
     for (size_t i = 0; i < body->n_volumes; i++) {
@@ -317,8 +316,9 @@ static int export_volume(struct node_backup *b, struct http_request *req, struct
     if (backup_capture_directory(b, c->id, name, &directory, err) < 0)
         return err->code;
     source.path = directory.path;
+    source.copies = directory.copies;
     source.no_links = directory.no_links;
-    c->exported |= c->sources->ways[i].way == WAY_TWO_PASSES || directory.copies != NULL;
+    c->exported |= c->sources->ways[i].way == WAY_TWO_PASSES;
     volume_export_from(req, b->a, &source);
     return 0;
 }

@@ -83,10 +83,10 @@ static bool is_copied(const struct way_volume *v)
 
 /* If a file changes while it is read in place, the group is copied and read again. A file that was just written is
  * likely to, so it is copied if that is cheap, even if nobody has it open. */
-static void avoid_whole_copy(const struct way_group *g, struct way_volume *v, size_t n)
+static void avoid_whole_copy(struct way_volume *v, size_t n)
 {
     uint64_t bytes = 0, busy_bytes = 0, n_busy = 0;
-    bool stable = true, partial = g->direct;
+    bool stable = true, partial = true;
 
     for (size_t i = 0; i < n; i++) {
         if (!is_copied(&v[i]))
@@ -125,5 +125,5 @@ void ways_choose(const struct way_group *g, struct way_volume *v, size_t n)
             choose_without_room(g, &v[i], needed);
     }
     if (!g->must_copy && !g->has_after_command)
-        avoid_whole_copy(g, v, n);
+        avoid_whole_copy(v, n);
 }

@@ -23,7 +23,6 @@ struct way_group {
     bool has_writer;        /* a running container can write to a volume that is not live */
     bool must_copy;         /* reading in place is not possible, or has just been tried in vain */
     bool has_after_command; /* it may change the files before they are read in place */
-    bool direct;            /* this node's restic reads the files */
     bool copy_failed;       /* an attempt has run out of space */
     uint64_t usable_bytes;  /* for copies, next to the volumes */
 };

@@ -20,6 +20,7 @@ typedef int volume_transfer_check(const struct http_request *req, void *arg, str
 
 struct volume_export_source {
     const char *path;             /* a directory; copied */
+    const char *copies;           /* NULL, or local_copy_busy_files(); copied */
     bool no_links;                /* fail if @path has a symbolic link */
     volume_transfer_check *check; /* called every second and before the archive is completed */
     /** client_gone() - the client has closed the connection before the end. May be NULL. */

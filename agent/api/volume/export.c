@@ -26,6 +26,7 @@ struct export_job {
     const struct agent_api *a;
     const char *name; /* borrowed from @req */
     char *path;
+    char *copies; /* or NULL */
     bool no_links;
     volume_transfer_check *check;                                   /* or NULL */
     void (*client_gone)(const struct http_request *req, void *arg); /* or NULL */
@@ -59,6 +60,7 @@ static void export_end(struct export_job *x, const struct sw_err *failed)
     sw_timer_fini(&x->watch);
     sw_close_ptr(&x->dir);
     sw_free(x->path);
+    sw_free(x->copies);
     sw_free(x);
 }
 
@@ -145,6 +147,7 @@ static int start_copy(struct export_job *x, struct sw_err *err)
                                     .dir = -1,
                                     .root = -1,
                                     .volume = x->path,
+                                    .name = x->copies,
                                     .flags = x->no_links ? UNPACK_NO_LINKS : 0 };
 
     return copy_start(&x->copy, &o, &events, err);
@@ -186,6 +189,7 @@ void volume_export_from(struct http_request *req, const struct agent_api *a,
     *x = (struct export_job){ .req = req,
                               .a = a,
                               .path = source->path != NULL ? sw_strdup(source->path) : NULL,
+                              .copies = source->copies != NULL ? sw_strdup(source->copies) : NULL,
                               .no_links = source->no_links,
                               .check = source->check,
                               .client_gone = source->client_gone,

@@ -13,6 +13,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "agent/image/unpack/copies.h"
 #include "agent/image/unpack/jobs.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
@@ -69,6 +70,7 @@ static int confine_root(const struct confine_options *opt)
 {
     unsigned long flags = MS_BIND | MS_REMOUNT | MS_NOSUID | MS_NODEV | MS_NOEXEC;
     char cwd[PATH_MAX];
+    struct sw_err err;
 
     if (!opt->make_files)
         flags |= MS_RDONLY;
@@ -82,6 +84,8 @@ static int confine_root(const struct confine_options *opt)
         return fail_errno("working folder");
     if (opt->no_links && (getcwd(cwd, sizeof(cwd)) == NULL || strcmp(cwd, opt->dir) != 0))
         return job_fail("the directory was replaced by a symbolic link");
+    if (copies_mount(AT_FDCWD, opt->copies, &err) < 0)
+        return job_fail("%s", err.msg);
     if (syscall(SYS_pivot_root, ".", ".") == 0) {
         if (umount2(".", MNT_DETACH) < 0)
             return fail_errno("detach the old root");

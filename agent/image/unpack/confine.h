@@ -16,11 +16,12 @@
 #include "agent/sandbox/core/userns.h"
 
 struct confine_options {
-    const char *dir; /* all it sees; exists */
-    bool no_links;   /* fail unless @dir is a canonical path */
-    bool make_files; /* in the folder, which is read-only otherwise */
-    bool read_files; /* allow reading files regardless of their owner */
-    bool all_xattrs; /* also allow the extended attributes "trusted.*" */
+    const char *dir;    /* all it sees; exists */
+    bool no_links;      /* fail unless @dir is a canonical path */
+    const char *copies; /* NULL, or a list for copies_mount() in @dir */
+    bool make_files;    /* in the folder, which is read-only otherwise */
+    bool read_files;    /* allow reading files regardless of their owner */
+    bool all_xattrs;    /* also allow the extended attributes "trusted.*" */
     /* Directory descriptors that are used instead of @dir and then closed. @root is -1 if they are
      * not given. */
     int root, cwd;

@@ -38,6 +38,7 @@ static int do_job(const struct unpack_order *o, int parent)
     struct confine_options rights = {
         .dir = o->dir,
         .no_links = (o->flags & UNPACK_NO_LINKS) != 0,
+        .copies = o->job == UNPACK_VOLUME_OUT && o->name[0] != '\0' ? o->name : NULL,
         .make_files = o->job == UNPACK_LAYER || o->job == UNPACK_PLAIN_LAYER ||
                       o->job == UNPACK_COPY_IN || o->job == UNPACK_VOLUME_IN,
         .read_files = o->job == UNPACK_COPY_OUT || o->job == UNPACK_VOLUME_OUT,

@@ -62,7 +62,8 @@ struct unpack_order {
     uint32_t uid, gid, mode;
     struct userns_map ids; /* COPY_*: run as root of a user namespace with these mappings */
     /* COPY_OUT: an entry of the directory; "." for itself; "" for its content. VOLUME_IN, VOLUME_LIST:
-     * the only file or directory to take, as a clean relative path; "" for all */
+     * the only file or directory to take, as a clean relative path; "" for all. VOLUME_OUT: a list
+     * for copies_mount(), or "" */
     char name[1024];
     /* COPY_OUT: the entry's name in the tar. COPY_IN: a symbolic mode (chmod.h), or "" to use
      * @mode */

@@ -145,7 +145,6 @@ static void capture(struct saver *s, struct group *g)
     json_auto_t *body = NULL;
 
     request->confirm = s->can_confirm;
-    request->direct = s->direct;
     pb_set_string(&request->batch, s->batch_id);
     g->failure.code = 0;
     g->again = false;

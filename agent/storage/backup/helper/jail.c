@@ -16,6 +16,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "agent/image/unpack/copies.h"
 #include "common/backup/key.h"
 #include "common/base/base64.h"
 #include "common/base/fd.h"
@@ -26,7 +27,6 @@
 #include "common/json/member.h"
 
 #define MEMORY_MIN_BYTES ((rlim_t)1 << 30)
-#define COPIES_MAX_BYTES ((size_t)64 << 20)
 #define NICE             5
 
 #define READ_CAPS (1u << CAP_DAC_READ_SEARCH)
@@ -158,39 +158,6 @@ int jail_clone_mount(const struct jail_mount *m, bool writable, struct sw_err *e
     return sw_steal_fd(&tree);
 }
 
-static int mount_copy(int tree, const char *path, const char *copy, struct sw_err *err)
-{
-    struct open_how how = { .flags = O_PATH | O_CLOEXEC,
-                            .resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS };
-    SW_CLEANUP(sw_close_ptr)
-    int from = jail_clone_mount(&(struct jail_mount){ .source = copy }, false, err);
-    SW_CLEANUP(sw_close_ptr) int to = (int)syscall(SYS_openat2, tree, path, &how, sizeof(how));
-
-    if (from < 0)
-        return from;
-    if (to >= 0 &&
-        move_mount(from, "", to, "", MOVE_MOUNT_F_EMPTY_PATH | MOVE_MOUNT_T_EMPTY_PATH) == 0)
-        return 0;
-    /* If the file is gone, its directory has changed, so the node will not confirm the capture. */
-    return errno == ENOENT ? 0 : sw_err_errno(err, errno, "mount the copy of %.120s", path);
-}
-
-int jail_mount_copies(int tree, const struct jail_mount *m, struct sw_err *err)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf list = SW_BUF_INIT;
-    const char *path = NULL;
-
-    if (m->copies != NULL && sw_file_read(m->copies, COPIES_MAX_BYTES, &list, err) != 0)
-        return sw_err_set(err, -EIO, "cannot read %s", m->copies);
-    for (const char *s = sw_buf_str(&list); s < sw_buf_str(&list) + list.len; s += strlen(s) + 1) {
-        if (path == NULL)
-            path = s;
-        else if (mount_copy(tree, sw_steal(path), s, err) < 0)
-            return err->code;
-    }
-    return 0;
-}
-
 static int restrict_mounts(const char *path, uint64_t flags, struct sw_err *err)
 {
     struct mount_attr attr = { .attr_set = flags };
@@ -231,7 +198,7 @@ static int mount_files(const struct jail_files *files, struct sw_err *err)
             return err->code;
         if (move_mount(tree, "", AT_FDCWD, path, MOVE_MOUNT_F_EMPTY_PATH) < 0)
             return sw_err_errno(err, errno, "mount %s", m->source);
-        if (jail_mount_copies(tree, m, err) < 0)
+        if (copies_mount(tree, m->copies, err) < 0)
             return err->code;
     }
     return files->writable ? restrict_other_mounts(err) : 0;

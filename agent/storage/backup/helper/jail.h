@@ -22,8 +22,7 @@ struct jail_mount {     /* borrowed */
     const char *source; /* a directory, without what is mounted in it; or a regular file */
     const char *target; /* an absolute path that the root directory does not have otherwise */
     bool no_links;      /* fail if @source has a symbolic link */
-    const char *
-        copies; /* NULL, or a file with pairs of NUL-terminated paths: one in @source, and its copy */
+    const char *copies; /* NULL, or a list for copies_mount() */
 };
 
 struct jail_files { /* borrowed */
@@ -48,8 +47,5 @@ int jail_exec(const struct operation *op, const struct jail_files *files, const 
 /** jail_clone_mount() - a detached mount of @m->source with the restrictions of a struct jail_mount.
  * Return: its descriptor, which the caller closes; -errno. */
 int jail_clone_mount(const struct jail_mount *m, bool writable, struct sw_err *err);
-/** jail_mount_copies() - mount each of @m->copies over its file in @tree, the clone of @m, which must be attached.
- * Return: 0; -errno. */
-int jail_mount_copies(int tree, const struct jail_mount *m, struct sw_err *err);
 
 #endif

@@ -14,6 +14,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "agent/image/unpack/copies.h"
 #include "agent/image/unpack/xattr.h"
 #include "agent/storage/backup/helper/child.h"
 #include "common/base/id.h"
@@ -52,7 +53,7 @@ static int enter(const struct jail_mount *directory, bool writable, struct sw_er
         (unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) < 0 ||
          move_mount(root, "", AT_FDCWD, "/", MOVE_MOUNT_F_EMPTY_PATH) < 0))
         return sw_err_errno(err, errno, "create a mount namespace");
-    if (jail_mount_copies(root, directory, err) < 0)
+    if (copies_mount(root, directory->copies, err) < 0)
         return err->code;
     return fchdir(root) < 0 || chroot(".") < 0 ? sw_err_errno(err, errno, "chroot") : 0;
 }

@@ -55,25 +55,22 @@ static void stable_files_are_read_in_place_beside_a_running_container(void **sta
     assert_string_equal(way_of(busy, v), "archive");
 }
 
-static void few_busy_files_are_copied_alone_if_the_node_runs_restic(void **state)
+static void few_busy_files_are_copied_alone(void **state)
 {
     struct way_volume v = {
         .rest_stable = true, .bytes = 11 * GIB, .n_busy = 256, .busy_bytes = GIB
     };
     struct way_volume group[] = { v, { .bytes = 1 } };
-    struct way_group g = busy;
 
     (void)state;
-    assert_string_equal(way_of(g, v), "copy");
-    g.direct = true;
-    assert_string_equal(way_of(g, v), "partial-copy");
-    ways_choose(&g, group, 2);
+    assert_string_equal(way_of(busy, v), "partial-copy");
+    ways_choose(&busy, group, 2);
     assert_true(group[0].way == WAY_COPY && group[1].way == WAY_COPY);
     v.n_busy++;
-    assert_string_equal(way_of(g, v), "copy");
+    assert_string_equal(way_of(busy, v), "copy");
     v.n_busy = 1;
     v.busy_bytes *= 2;
-    assert_string_equal(way_of(g, v), "copy");
+    assert_string_equal(way_of(busy, v), "copy");
 }
 
 static void clone_needs_room_only_for_small_files(void **state)
@@ -135,7 +132,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(first_possible_way_is_chosen),
         cmocka_unit_test(stable_files_are_read_in_place_beside_a_running_container),
-        cmocka_unit_test(few_busy_files_are_copied_alone_if_the_node_runs_restic),
+        cmocka_unit_test(few_busy_files_are_copied_alone),
         cmocka_unit_test(clone_needs_room_only_for_small_files),
         cmocka_unit_test(copy_is_on_the_own_disk_if_that_has_room),
         cmocka_unit_test(two_passes_apply_to_all_volumes_of_the_instant),
