@@ -98,7 +98,7 @@ int verdict_get_slots(struct cli *cli, struct replicas *r, const char *id, struc
 {
     json_auto_t *service = NULL;
     json_auto_t *nodes = NULL;
-    struct finding found;
+    struct finding found = { 0 };
 
     out->state = FINDING_READY;
     if (cmd_get(cli, "/services/", id, &service, err) < 0)

@@ -146,7 +146,7 @@ static int remove_leftovers(const struct drbd_device *d, const struct drbd_root 
 int drbd_replace_recover(const struct drbd_device *d, struct volume_marker *out, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *dir = path_of(d, "");
-    struct drbd_root root;
+    struct drbd_root root = { 0 };
     struct sw_err ignored; /* the next replacement tries again */
 
     /* The last rename must be durable before anybody learns of it. */
@@ -250,7 +250,7 @@ int drbd_replace(const struct drbd_device *d, const struct volume_replacement *r
 {
     SW_CLEANUP(sw_free_ptr) char *files = path_of(d, "_data");
     SW_CLEANUP(sw_free_ptr) char *ready = path_of(d, READY);
-    struct drbd_root root;
+    struct drbd_root root = { 0 };
     int result;
 
     if (drbd_root_read(d, &root, err) < 0)
