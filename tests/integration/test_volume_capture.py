@@ -218,7 +218,7 @@ def test_restore_of_a_removed_volume_brings_back_its_labels(lab):
     with pytest.raises(ApiError, match="no longer has the staged files"):
         commit(lab, "r2", volume)
     stage(lab, "r2", "gone", archive(value=b"x"))
-    with pytest.raises(ApiError, match="must be strings"):
+    with pytest.raises(ApiError, match="400.*Labels of type string"):
         commit(lab, "r2", {"Name": "gone", "Labels": {"a": 1}})
     assert commit(lab, "r2", volume) == {"gone": ""}
     assert lab.api("GET", "/volumes/gone", node=WORKER)["Labels"] == {"a": "\u00e9"}
