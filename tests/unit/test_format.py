@@ -12,7 +12,7 @@ import subprocess
 import sys
 
 TOP = os.path.abspath(sys.argv[2])
-LAST_FORMATTED = "ddbdfe31"  # has passed this test
+LAST_FORMATTED = "6ff568da"  # has passed this test
 
 
 def walk():
