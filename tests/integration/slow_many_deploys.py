@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A year of deploys with builds, at five a day, needs no prune. SWARM_DEPLOYS sets their number, at least 240."""
+"""A year of deploys with builds, at five a day, needs no prune. SWARM_DEPLOYS sets their number, at least 500."""
 import os
 import re
 
@@ -10,7 +10,7 @@ from helpers.lab import make_lab, wait_for
 from helpers.manager_heap import measure
 from helpers.managers import snapshots_every
 
-DEPLOYS = max(240, int(os.environ.get("SWARM_DEPLOYS", "2000")))
+DEPLOYS = max(500, int(os.environ.get("SWARM_DEPLOYS", "2000")))
 ROUNDS = 4
 NODES = (1, 2, 3)
 HISTORY = 10
