@@ -180,7 +180,7 @@ cat /usr/sbin/{{drbdsetup,drbdmeta,e2fsck,mke2fs}} /usr/bin/perl >/dev/null; syn
         self.data.snapshot_with_cache(f"{self.disk}.live-data", lambda: self.monitor("cont"))
 
     def roll_back(self) -> None:
-        """Continues from the last snapshot_with_memory(). The guest is not told; only its wall clock is corrected."""
+        """Continues from the last snapshot_with_memory(). Sets the wall clock, but does not notify the guest."""
         self.cut_power()
         self.data.set_back(f"{self.disk}.live-data")
         copy(f"{self.disk}.live-system", self.disk)
