@@ -25,7 +25,8 @@ enum sw_level {
     SW_LEVEL_MOUNTS = 12,    /* tasks that wait for a folder or a renamed service; see the manual */
     SW_LEVEL_BACKUPS = 13,   /* retention by time, and backups of single files; see the manual */
     SW_LEVEL_PROXY = 14,     /* options of routes and of the proxy, and reboots; see the manual */
-    SW_LEVEL_OWN = SW_LEVEL_PROXY,
+    SW_LEVEL_PROJECTS = 15,  /* files of projects, and secrets in variables; see the manual */
+    SW_LEVEL_OWN = SW_LEVEL_PROJECTS,
 };
 
 #endif

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * project_files.h - how a service's specification describes a relative mount of "swarm deploy".
+ *
+ * Only fields of Docker's API are used, so that any client can update or scale such a service.
+ *
+ * A *project mount* is a volume mount with the volume label SW_LABEL_PROJECT_PATH, with NoCopy, and
+ * with a Subpath that is SW_PROJECT_ROOT or lies below it. The volume is named if any service of the
+ * stack may write there, and otherwise anonymous, so that each task has the files of its own version.
+ * The node keeps its records beside SW_PROJECT_ROOT, where no task sees them, and where moves and
+ * backups include them.
+ *
+ * The *archive* of a mount has the project's files for that Subpath. It is an uncompressed tar archive
+ * of directories, regular files and symbolic links, parents first, without times or owners. Its
+ * first entry is SW_PROJECT_ENTRY and stands for the Subpath itself, a directory or a regular file.
+ * All others are below it. The archive is split into secrets, which are not mounted. The file name
+ * in the reference to part N (from 1) of COUNT is
+ *
+ *     SW_PROJECT_PARTS "N-COUNT" TARGET      such as /.swarm-project/1-2/etc/nginx/conf.d
+ *
+ * where TARGET is the mount's target. A project mount without parts is a directory in which the
+ * project has no files. */
+#ifndef SWARM_COMMON_RULES_SERVICE_PROJECT_FILES_H
+#define SWARM_COMMON_RULES_SERVICE_PROJECT_FILES_H
+
+/* Its value is the path that SW_PROJECT_ROOT stands for, relative to the project, such as "./data". */
+#define SW_LABEL_PROJECT_PATH "swarm.project.path"
+
+#define SW_PROJECT_ROOT  "files"
+#define SW_PROJECT_ENTRY "mount"
+#define SW_PROJECT_PARTS "/.swarm-project/"
+
+/* For all archives of a stack together. Every manager keeps them in memory, with the previous version. */
+#define SW_PROJECT_BYTES_MAX   (32u << 20)
+#define SW_PROJECT_ENTRIES_MAX 10000u
+#define SW_PROJECT_DEPTH_MAX   32u
+
+#endif
