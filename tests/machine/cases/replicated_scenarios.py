@@ -1170,7 +1170,7 @@ def remedies_install_drbd_and_add_a_node(c, db):
     """The apt archive of these VMs lacks drbd-utils, so a mock of apt-get moves its programs back."""
     def remove_drbd(node):
         node.sh("""set -e; mv /usr/sbin/drbd* /root
-printf '#!/bin/sh\\ncase "$*" in install*drbd-utils*) mv /root/drbd* /usr/sbin ;; esac\\n' >/usr/bin/apt-get""")
+printf '#!/bin/sh\\ncase "$*" in *--yes*drbd-utils*) mv /root/drbd* /usr/sbin ;; esac\\n' >/usr/bin/apt-get""")
         c.allow_ssh(node)
 
     first, second = c.nodes
