@@ -9,7 +9,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "cli/base/tar.h"
+#include "common/tar/tar.h"
 
 enum { DOWN, UP };
 

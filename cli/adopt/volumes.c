@@ -9,8 +9,8 @@
 
 #include "cli/adopt/item.h"
 #include "cli/adopt/relay.h"
-#include "cli/base/tar.h"
 #include "cli/base/text.h"
+#include "common/tar/tar.h"
 
 #define MOUNT_POINT "/swarm-adopt"
 

@@ -1,1 +1,1 @@
-swarm_library(cli_base USES swarm_base PkgConfig::JANSSON m)
+swarm_library(cli_base USES swarm_base swarm_tar PkgConfig::JANSSON m)

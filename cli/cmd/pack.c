@@ -10,8 +10,8 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#include "cli/base/tar.h"
 #include "common/base/macro.h"
+#include "common/tar/tar.h"
 
 struct pack {
     FTS *walk;

@@ -7,11 +7,11 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#include "cli/base/tar.h"
 #include "cli/base/text.h"
 #include "cli/cmd/pack.h"
 #include "common/base/fd.h"
 #include "common/base/macro.h"
+#include "common/tar/tar.h"
 
 /* A directory's mode and time are set at the end, because extracting its files changes the time and
  * needs write permission. */

@@ -6,7 +6,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "cli/base/tar.h"
+#include "common/tar/tar.h"
 
 static int on_entry(void *arg, const struct tar_entry *e, struct sw_err *err)
 {

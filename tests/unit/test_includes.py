@@ -25,6 +25,7 @@ LAYERS = {
     "common/rules": ["common/base"],
     "common/template": ["common/base", "proto"],
     "common/metrics": ["common/base"],
+    "common/tar": ["common/base"],
     "common/yaml": ["common/base"],
     "common/backup": ["common/base", "common/json", "common/rules/calendar", "proto"],
     "common/log": ["common/base"],
@@ -50,7 +51,7 @@ PURE = """
     agent/cluster/task agent/container/spec agent/daemon/dockerd agent/https/proxy/model agent/image/dockerfile
     agent/net/model agent/net/netd/dns agent/net/netd/packet agent/net/netd/path agent/net/nft
     cli/base cli/composefile cli/doctor cli/schema cli/spec cli/stackfile cli/status cli/yaml
-    common/backup common/json common/metrics common/rules common/template common/yaml
+    common/backup common/json common/metrics common/rules common/tar common/template common/yaml
     manager/backup/cluster_restore manager/backup/data_places manager/backup/scheduled/policy
     manager/backup/volume_restore manager/https/certs
     manager/https/policy manager/service manager/status/alerts/policy manager/status/problems manager/storage

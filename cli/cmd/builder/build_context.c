@@ -9,13 +9,13 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "cli/base/tar.h"
 #include "cli/cmd/builder/build.h"
 #include "cli/cmd/pack.h"
 #include "common/base/fd.h"
 #include "common/base/macro.h"
 #include "common/rules/archive.h"
 #include "common/rules/ignore.h"
+#include "common/tar/tar.h"
 
 #define FILE_MAX ((size_t)1 << 20)
 

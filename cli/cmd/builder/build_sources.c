@@ -6,12 +6,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/base/tar.h"
 #include "cli/base/text.h"
 #include "cli/cmd/builder/build_session.h"
 #include "cli/cmd/common.h"
 #include "common/io/file.h"
 #include "common/rules/archive.h"
+#include "common/tar/tar.h"
 
 #define FILE_MAX (1u << 20)
 

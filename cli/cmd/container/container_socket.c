@@ -4,11 +4,11 @@
 
 #include <string.h>
 
-#include "cli/base/tar.h"
 #include "cli/base/text.h"
 #include "cli/client/config.h"
 #include "cli/render/gojson.h"
 #include "common/base/macro.h"
+#include "common/tar/tar.h"
 
 #define FOLDER "/run/secrets/docker"
 

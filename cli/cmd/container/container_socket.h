@@ -4,8 +4,8 @@
 #ifndef SWARM_CLI_CMD_CONTAINER_CONTAINER_SOCKET_H
 #define SWARM_CLI_CMD_CONTAINER_CONTAINER_SOCKET_H
 
-#include "cli/base/tar.h"
 #include "cli/cmd/command.h"
+#include "common/tar/tar.h"
 
 /**
  * socket_prepare() - add the socket mount to @body and, if there are credentials, DOCKER_CONFIG

@@ -6,7 +6,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/base/tar.h"
 #include "cli/base/text.h"
 #include "cli/client/context.h"
 #include "cli/cmd/common.h"
@@ -14,6 +13,7 @@
 #include "cli/cmd/system/context.h"
 #include "cli/render/gojson.h"
 #include "common/base/macro.h"
+#include "common/tar/tar.h"
 
 #define ARCHIVE_MAX (10u << 20)
 

@@ -8,8 +8,9 @@
 
 #include <string.h>
 
-#include "cli/base/tar.h"
+#include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/tar/tar.h"
 
 /* The callbacks record one line per entry, including its data. */
 static int on_entry(void *arg, const struct tar_entry *e, struct sw_err *err)

@@ -6,12 +6,12 @@
  * pulls its input whereas libcurl pushes it, and because loading it would make every start of the
  * program a third slower.
  * Source: POSIX.1-2017 pax, "ustar Interchange Format" and "pax Extended Header". */
-#ifndef SWARM_CLI_BASE_TAR_H
-#define SWARM_CLI_BASE_TAR_H
+#ifndef SWARM_COMMON_TAR_TAR_H
+#define SWARM_COMMON_TAR_TAR_H
 
 #include <stdint.h>
 
-#include "cli/base/mem.h"
+#include "common/base/buf.h"
 #include "common/base/err.h"
 
 #define TAR_BLOCK 512

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/base/tar.h"
+#include "common/tar/tar.h"
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/types.h>
 
-#include "cli/base/text.h"
+#include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/parse.h"
 
@@ -87,7 +88,7 @@ static void put_record(struct sw_buf *records, const char *key, const char *valu
 
 static void put_record_number(struct sw_buf *records, const char *key, uint64_t value)
 {
-    SW_CLEANUP(sw_free_ptr) char *text = cli_printf("%llu", (unsigned long long)value);
+    SW_CLEANUP(sw_free_ptr) char *text = sw_asprintf("%llu", (unsigned long long)value);
 
     put_record(records, key, text);
 }
@@ -183,13 +184,13 @@ static uint64_t get_number(const char *header, struct field f)
 
 static char *get_text(const char *header, struct field f)
 {
-    return cli_strndup(header + f.at, strnlen(header + f.at, f.n));
+    return sw_strndup(header + f.at, strnlen(header + f.at, f.n));
 }
 
 static void keep(struct tar_reader *r, char **member, uint32_t bit, const char *s, size_t n)
 {
     sw_free(*member);
-    *member = cli_strndup(s, n);
+    *member = sw_strndup(s, n);
     r->given |= bit;
 }
 
@@ -230,7 +231,7 @@ static int take_records(struct tar_reader *r, struct sw_err *err)
         if (n == 0 || n > (size_t)(end - p) || *blank != ' ' || equals == NULL || equals <= blank ||
             equals >= p + n || p[n - 1] != '\n')
             return sw_err_set(err, SW_E_PROTOCOL, "the archive has a broken pax header");
-        key = cli_strndup(blank + 1, (size_t)(equals - blank - 1));
+        key = sw_strndup(blank + 1, (size_t)(equals - blank - 1));
         take_record(r, key, equals + 1, (size_t)(p + n - 1 - (equals + 1)));
         p += n;
     }
@@ -261,7 +262,7 @@ static char *full_name(const char *header)
     if (memcmp(header + f_magic.at, "ustar\0", 6) != 0 || header[f_prefix.at] == '\0')
         return sw_steal(name);
     prefix = get_text(header, f_prefix);
-    return cli_printf("%s/%s", prefix, name);
+    return sw_asprintf("%s/%s", prefix, name);
 }
 
 static int take_entry(struct tar_reader *r, const char *h, struct sw_err *err)

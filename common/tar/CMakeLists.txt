@@ -1,0 +1,1 @@
+swarm_library(swarm_tar USES swarm_base)
