@@ -114,6 +114,11 @@ struct ctr *ctr_import(struct ctr_table *table, const char *id, Swarm__V1__Conta
     return ctr;
 }
 
+void *ctr_owner_arg(const struct ctr *ctr, const struct ctr_ops *ops)
+{
+    return ctr->ops == ops ? ctr->arg : NULL;
+}
+
 void ctr_claim(struct ctr *ctr, const struct ctr_ops *ops, void *arg)
 {
     ctr_drop_files(ctr); /* they belong to the previous owner */

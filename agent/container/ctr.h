@@ -211,6 +211,8 @@ struct ctr *ctr_new(struct ctr_table *table, Swarm__V1__ContainerConfig *spec,
                     const struct ctr_ops *ops, void *arg);
 /** ctr_claim() - become the owner. @ops: borrowed; NULL gives up ownership. */
 void ctr_claim(struct ctr *ctr, const struct ctr_ops *ops, void *arg);
+/** ctr_owner_arg() - the @arg of the owner if that has @ops; otherwise NULL. */
+void *ctr_owner_arg(const struct ctr *ctr, const struct ctr_ops *ops);
 /** ctr_import() - add a container that an earlier version recorded only in the table of tasks. Call
  * before ctr_table_start(). @r: owned. */
 struct ctr *ctr_import(struct ctr_table *table, const char *id, Swarm__V1__ContainerRecord *r);

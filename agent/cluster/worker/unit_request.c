@@ -110,15 +110,9 @@ void unit_cancel_requests(struct unit *u)
 static struct unit *find_unit(const struct worker *w, const char *container_id)
 {
     const struct ctr *ctr = ctr_table_find(w->o.ctr_table, container_id);
+    struct unit *u = ctr != NULL ? ctr_owner_arg(ctr, &unit_ctr_ops) : NULL;
 
-    sw_list_each(l, &w->units)
-    {
-        struct unit *u = sw_list_entry(l, struct unit, link);
-
-        if (ctr != NULL && u->ctr == ctr && u->task != NULL)
-            return u;
-    }
-    return NULL;
+    return u != NULL && u->ctr == ctr && u->task != NULL ? u : NULL;
 }
 
 bool worker_task_has_ended(const struct worker *w, const char *container_id)
