@@ -177,6 +177,8 @@ static int check_room(const char *root, const struct volume_replacement *r, stru
                           "the volume is too small for %" PRIu64 " MiB in %" PRIu64
                           " files; enlarge it with \"swarm volume resize\"",
                           need.allocated_bytes >> 20, need.inodes);
+    if (need.incomplete && r->discard)
+        return 1; /* they may not fit at all, so the present files stay until they are copied */
     return need.allocated_bytes < fs.f_bavail * fs.f_frsize && need.inodes < fs.f_ffree;
 }
 
