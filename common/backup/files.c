@@ -8,6 +8,7 @@
 #include "common/base/macro.h"
 #include "common/base/text.h"
 #include "common/base/time.h"
+#include "common/json/table.h"
 
 int backup_path_clean(const char *path, char **out, struct sw_err *err)
 {
@@ -29,15 +30,27 @@ int backup_path_clean(const char *path, char **out, struct sw_err *err)
     return 0;
 }
 
-json_t *backup_files_new(void)
-{
-    return sw_allocated(json_pack("{s:[],s:b}", "Files", "Truncated", false));
-}
+static const struct codec_field file_fields[] = {
+    F_ALWAYS(Swarm__V1__BackupFile, path, "Path", CODEC_STRING),
+    F_ALWAYS(Swarm__V1__BackupFile, mode, "Mode", CODEC_STRING),
+    F_ALWAYS(Swarm__V1__BackupFile, uid, "UID", CODEC_U32),
+    F_ALWAYS(Swarm__V1__BackupFile, gid, "GID", CODEC_U32),
+    F_ALWAYS(Swarm__V1__BackupFile, size, "Size", CODEC_I64),
+    F_ALWAYS(Swarm__V1__BackupFile, modified_at, "ModifiedAt", CODEC_STRING),
+};
+static const struct codec file_codec =
+    CODEC("BackupFile", swarm__v1__backup_file__descriptor, file_fields);
 
-void backup_files_set_truncated(json_t *list)
-{
-    (void)json_object_set_new(list, "Truncated", json_true());
-}
+static const struct codec_field files_fields[] = {
+    F_LIST_ALWAYS(Swarm__V1__BackupFiles, files, "Files", CODEC_MSGS, &file_codec),
+    F_ALWAYS(Swarm__V1__BackupFiles, truncated, "Truncated", CODEC_BOOL),
+    F_IF(Swarm__V1__BackupFiles, id, "ID", CODEC_STRING, has_backup),
+    F_IF(Swarm__V1__BackupFiles, node, "Node", CODEC_STRING, has_backup),
+    F_IF(Swarm__V1__BackupFiles, saved_at, "SavedAt", CODEC_STRING, has_backup),
+    F_LIST_IF(Swarm__V1__BackupFiles, warnings, "Warnings", CODEC_STRINGS, NULL, has_backup),
+};
+const struct codec backup_files_codec =
+    CODEC("BackupFiles", swarm__v1__backup_files__descriptor, files_fields);
 
 /* As in "tar -tv". Source: inode(7), "The file type and mode". */
 static void format_mode(uint32_t mode, char out[11])
@@ -54,23 +67,26 @@ static void format_mode(uint32_t mode, char out[11])
     out[10] = '\0';
 }
 
-bool backup_files_add(json_t *list, const struct backup_file *file)
+bool backup_files_add(Swarm__V1__BackupFiles *list, const struct backup_file *file)
 {
-    SW_CLEANUP(sw_free_ptr) char *path = sw_strdup(file->path);
-    json_t *files = json_object_get(list, "Files");
     const int64_t mtime_s = SW_MIN(SW_MAX(file->mtime_s, 0), INT64_MAX / SW_NS_PER_S);
     char modified[SW_RFC3339_MAX], mode[11];
+    Swarm__V1__BackupFile *added;
 
-    if (json_array_size(files) >= BACKUP_FILES_MAX) {
-        backup_files_set_truncated(list);
+    if (list->n_files >= BACKUP_FILES_MAX) {
+        list->truncated = true;
         return false;
     }
-    sw_text_repair(path);
     sw_rfc3339(mtime_s * SW_NS_PER_S, modified);
     format_mode(file->mode, mode);
-    (void)json_array_append_new(files, json_pack("{s:s,s:s,s:I,s:I,s:I,s:s}", "Path", path, "Mode",
-                                                 mode, "UID", (json_int_t)file->uid, "GID",
-                                                 (json_int_t)file->gid, "Size",
-                                                 (json_int_t)file->size, "ModifiedAt", modified));
+    added = pb_new(&swarm__v1__backup_file__descriptor);
+    added->path = sw_strdup(file->path);
+    sw_text_repair(added->path);
+    pb_set_string(&added->mode, mode);
+    added->uid = file->uid;
+    added->gid = file->gid;
+    added->size = file->size;
+    pb_set_string(&added->modified_at, modified);
+    pb_add(&list->n_files, &list->files, added);
     return true;
 }

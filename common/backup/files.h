@@ -3,10 +3,10 @@
 #ifndef SWARM_COMMON_BACKUP_FILES_H
 #define SWARM_COMMON_BACKUP_FILES_H
 
-#include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "common/backup/messages.h"
 #include "common/base/err.h"
 
 #define BACKUP_PATH_MAX_BYTES 1023
@@ -23,10 +23,9 @@ struct backup_file {
     int64_t size, mtime_s;
 };
 
-/** backup_files_new() - an empty list: {"Files": [], "Truncated": false}. Release with json_decref(). */
-json_t *backup_files_new(void);
+extern const struct codec backup_files_codec;
+
 /** backup_files_add() - append @file to @list. Return: false if the list is full, and thus truncated. */
-bool backup_files_add(json_t *list, const struct backup_file *file);
-void backup_files_set_truncated(json_t *list);
+bool backup_files_add(Swarm__V1__BackupFiles *list, const struct backup_file *file);
 
 #endif

@@ -4,6 +4,7 @@
 #include "agent/storage/backup/helper/diagnostics.h"
 #include "agent/storage/backup/helper/repository/findings.h"
 #include "common/backup/advice.h"
+#include "common/backup/files.h"
 #include "common/backup/key.h"
 #include "common/backup/line.h"
 #include "common/backup/messages.h"
@@ -15,7 +16,7 @@
 static const struct codec *const codecs[] = {
     &capture_plan_codec, &capture_request_codec, &capture_codec,       &room_request_codec,
     &room_reply_codec,   &restore_commit_codec,  &restore_reply_codec, &bind_install_codec,
-    &backup_image_codec, &fetched_image_codec,   &known_volume_codec,
+    &backup_image_codec, &fetched_image_codec,   &known_volume_codec,  &backup_files_codec,
 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -12,7 +12,7 @@
 #include "agent/sandbox/core/inroot.h"
 #include "agent/volume/copy/local_child.h"
 #include "agent/volume/staging.h"
-#include "common/backup/manifest.h"
+#include "common/backup/files.h"
 #include "common/base/alloc.h"
 #include "common/base/strs.h"
 #include "common/base/time.h"
@@ -140,17 +140,16 @@ struct sw_work_ops archive_check_job(const struct archive_check *c)
 /* ---- POST /nodes/{id}/volumes/{name}/check-archive, for one that was stored unchecked --------- */
 
 /* The backup does not record swarm.backup.archive-dir, so the common directory of its files is used. */
-static void read_listing(struct archive_check *c, const json_t *files)
+static void read_listing(struct archive_check *c, const Swarm__V1__BackupFiles *list)
 {
     const char *first = NULL;
-    const json_t *file;
-    size_t i, len = 0;
+    size_t len = 0;
 
-    json_array_foreach(files, i, file)
-    {
-        const char *path = docker_json_text(file, "Path");
+    for (size_t i = 0; i < list->n_files; i++) {
+        const Swarm__V1__BackupFile *file = list->files[i];
+        const char *path = file->path;
 
-        if (docker_json_text(file, "Mode")[0] != '-')
+        if (file->mode[0] != '-')
             continue;
         if (first == NULL)
             len = strlen(first = path);
@@ -158,11 +157,12 @@ static void read_listing(struct archive_check *c, const json_t *files)
             len--;
     }
     c->dir = len > 0 ? sw_strndup(first, len - 1) : sw_strdup("");
-    json_array_foreach(files, i, file)
-    {
-        if (docker_json_text(file, "Mode")[0] == '-')
-            tar_sample_add(&c->sample, docker_json_text(file, "Path") + len,
-                           manifest_time_ns(docker_json_text(file, "ModifiedAt")) / SW_NS_PER_S);
+    for (size_t i = 0; i < list->n_files; i++) {
+        const Swarm__V1__BackupFile *file = list->files[i];
+
+        if (file->mode[0] == '-')
+            tar_sample_add(&c->sample, file->path + len,
+                           manifest_time_ns(file->modified_at) / SW_NS_PER_S);
     }
 }
 
@@ -190,7 +190,7 @@ void backup_on_check_archive(struct http_request *req, void *arg)
     struct archive_check c = { .may_be_empty = true };
     const char *name = http_arg(req, "name");
     struct node_backup *b = arg;
-    json_auto_t *body = NULL;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__BackupFiles *list = NULL;
     struct sw_work_ops job;
     struct sw_err err;
 
@@ -198,7 +198,7 @@ void backup_on_check_archive(struct http_request *req, void *arg)
         return;
     backup_drop_archive_check(b); /* restores run one after the other */
     b->check_req = req;
-    if (http_body_json(req, false, &body, &err) < 0) {
+    if (backup_read_body(req, &backup_files_codec, &list, &err) < 0) {
         on_checked(b, NULL, &err);
         return;
     }
@@ -214,8 +214,8 @@ void backup_on_check_archive(struct http_request *req, void *arg)
         return;
     }
     c.target = sw_strdup(name);
-    c.began_s = manifest_time_ns(docker_json_text(body, "SavedAt")) / SW_NS_PER_S;
-    read_listing(&c, docker_json_get(body, "Files"));
+    c.began_s = manifest_time_ns(list->saved_at) / SW_NS_PER_S;
+    read_listing(&c, list);
     job = archive_check_job(&c);
     job.done = on_checked;
     job.arg = b;

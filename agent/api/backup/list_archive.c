@@ -37,16 +37,19 @@ static json_t *read_list(int fd)
     const off_t end = lseek(fd, 0, SEEK_CUR);
     const ssize_t len =
         end >= 0 && end <= UNPACK_LIST_MAX_BYTES ? pread(fd, data, (size_t)end, 0) : -1;
-    json_t *list = len >= 0 ? backup_files_new() : NULL;
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__BackupFiles *list = pb_new(&swarm__v1__backup_files__descriptor);
     struct unpack_listed e;
 
-    for (size_t at = 0; list != NULL && at + sizeof(e) <= (size_t)len; at += e.path_len) {
+    if (len < 0)
+        return NULL;
+    for (size_t at = 0; at + sizeof(e) <= (size_t)len; at += e.path_len) {
         SW_CLEANUP(sw_free_ptr) char *path = NULL;
 
         memcpy(&e, data + at, sizeof(e));
         at += sizeof(e);
         if (e.path_len == 0 || e.path_len > (size_t)len - at) {
-            backup_files_set_truncated(list);
+            list->truncated = true;
             break;
         }
         path = sw_strndup(data + at, e.path_len);
@@ -54,7 +57,7 @@ static json_t *read_list(int fd)
                 list, &(struct backup_file){ path, e.mode, e.uid, e.gid, e.size, e.mtime_s }))
             break;
     }
-    return list;
+    return codec_write(&backup_files_codec, list);
 }
 
 static void on_done(void *arg, const struct sw_err *failed)

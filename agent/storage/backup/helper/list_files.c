@@ -7,8 +7,8 @@
 #include "agent/storage/backup/helper/choose.h"
 #include "agent/storage/backup/helper/item.h"
 #include "agent/storage/backup/helper/restic.h"
-#include "common/backup/files.h"
 #include "common/base/macro.h"
+#include "common/base/text.h"
 #include "common/base/time.h"
 #include "common/json/member.h"
 
@@ -44,15 +44,17 @@ static int find_entry(const Swarm__V1__Manifest *m, const char *reference,
 }
 
 /* This process parses no archive, so the daemon has swarm-unpack do it. */
-static int list_tar(struct operation *op, const Swarm__V1__ManifestEntry *entry, const char *path,
-                    json_t **out, struct sw_err *err)
+int list_files_of_tar(struct operation *op, const Swarm__V1__ManifestEntry *entry, const char *path,
+                      bool recursive, Swarm__V1__BackupFiles **out, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *escaped = engine_escape(path);
     SW_CLEANUP(sw_free_ptr)
-    char *route = sw_asprintf("/snapshots/archive/list?path=%s&recursive=%d", escaped,
-                              op->request->recursive != 0);
+    char *route = sw_asprintf("/snapshots/archive/list?path=%s&recursive=%d", escaped, recursive);
+    json_auto_t *reply = NULL;
 
-    return item_restore(op, entry, route, out, err);
+    if (item_restore(op, entry, route, &reply, err) < 0)
+        return err->code;
+    return codec_decode(&backup_files_codec, reply, out, err);
 }
 
 /* Source: Go's io/fs.FileMode. */
@@ -77,7 +79,7 @@ static uint32_t mode_of(const json_t *node)
 
 struct listing {
     const char *root; /* of the volume in the snapshot */
-    json_t *list;
+    Swarm__V1__BackupFiles *list;
     size_t path_bytes;
 };
 
@@ -92,7 +94,7 @@ static bool add_line(struct listing *l, const char *line, size_t len)
         return true;
     l->path_bytes += strlen(path + skip);
     if (l->path_bytes > PATHS_MAX_BYTES) {
-        backup_files_set_truncated(l->list);
+        l->list->truncated = true;
         return false;
     }
     return backup_files_add(
@@ -127,12 +129,13 @@ static int read_lines(struct listing *l, struct restic *restic, struct sw_err *e
 }
 
 static int list_directory(struct operation *op, const Swarm__V1__ManifestEntry *entry,
-                          const char *path, json_t **out, struct sw_err *err)
+                          const char *path, Swarm__V1__BackupFiles **out, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr)
     char *full = sw_asprintf("%s%s%s", entry->file, *path != '\0' ? "/" : "", path);
     SW_CLEANUP(restic_free_ptr) struct restic *restic = NULL;
-    json_auto_t *list = backup_files_new();
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__BackupFiles *list = pb_new(&swarm__v1__backup_files__descriptor);
 
     if (restic_start(&restic, op,
                      RESTIC_ARGS("ls", "--no-lock", "--json", "--quiet",
@@ -141,19 +144,18 @@ static int list_directory(struct operation *op, const Swarm__V1__ManifestEntry *
                      err) < 0 ||
         read_lines(&(struct listing){ .root = entry->file, .list = list }, restic, err) < 0)
         return err->code;
-    *out = json_incref(list);
+    *out = sw_steal(list);
     return 0;
 }
 
-static json_t *warnings_of(const Swarm__V1__Manifest *m)
+static void add_warnings(Swarm__V1__BackupFiles *list, size_t n, char *const *texts)
 {
-    json_t *warnings = json_array();
+    for (size_t i = 0; i < n; i++) {
+        char *text = sw_strdup(texts[i]);
 
-    for (size_t i = 0; i < m->n_doubts; i++)
-        (void)json_array_append_new(warnings, operation_text(m->doubts[i]));
-    for (size_t i = 0; i < m->n_notes; i++)
-        (void)json_array_append_new(warnings, operation_text(m->notes[i]));
-    return warnings;
+        sw_text_repair(text);
+        pb_add(&list->n_warnings, &list->warnings, text);
+    }
 }
 
 int list_files(struct operation *op, json_t **result, struct sw_err *err)
@@ -161,19 +163,23 @@ int list_files(struct operation *op, json_t **result, struct sw_err *err)
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Manifest *m = NULL;
     SW_CLEANUP(sw_free_ptr) char *path = NULL;
     const Swarm__V1__ManifestEntry *entry = NULL;
-    json_auto_t *list = NULL;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__BackupFiles *list = NULL;
 
     if (backup_path_clean(op->request->file, &path, err) < 0 || choose_manifest(op, &m, err) < 0 ||
         find_entry(m, op->request->volume, &entry, err) < 0 ||
-        (manifest_has_files(entry) ? list_directory(op, entry, path, &list, err)
-                                   : list_tar(op, entry, path, &list, err)) < 0)
+        (manifest_has_files(entry)
+             ? list_directory(op, entry, path, &list, err)
+             : list_files_of_tar(op, entry, path, op->request->recursive, &list, err)) < 0)
         return err->code;
-    if (*path != '\0' && json_array_size(json_object_get(list, "Files")) == 0)
+    if (*path != '\0' && list->n_files == 0)
         return sw_err_set(err, SW_E_NOT_FOUND, "volume %s has no %s in backup %s", entry->name,
                           path, m->id);
-    (void)json_object_update_new(list, json_pack("{s:s,s:s,s:s,s:o}", "ID", m->id, "Node",
-                                                 entry->hostname, "SavedAt", entry->captured_at,
-                                                 "Warnings", warnings_of(m)));
-    *result = json_incref(list);
+    list->has_backup = true;
+    pb_set_string(&list->id, m->id);
+    pb_set_string(&list->node, entry->hostname);
+    pb_set_string(&list->saved_at, entry->captured_at);
+    add_warnings(list, m->n_doubts, m->doubts);
+    add_warnings(list, m->n_notes, m->notes);
+    *result = codec_write(&backup_files_codec, list);
     return 0;
 }

@@ -4,9 +4,14 @@
 #define SWARM_AGENT_STORAGE_BACKUP_HELPER_LIST_FILES_H
 
 #include "agent/storage/backup/helper/operation.h"
+#include "common/backup/files.h"
 
 /** list_files() - the path File of Volume, and what it contains, in the backup of choose_manifest().
  * The result is a list of common/backup/files.h, with the members ID, Node, SavedAt and Warnings. */
 operation_fn list_files;
+/** list_files_of_tar() - the files at @path in the archive @entry. @out: returned, release with pb_free().
+ * Return: 0; an error of restic or swarmd. */
+int list_files_of_tar(struct operation *op, const Swarm__V1__ManifestEntry *entry, const char *path,
+                      bool recursive, Swarm__V1__BackupFiles **out, struct sw_err *err);
 
 #endif

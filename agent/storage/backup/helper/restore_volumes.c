@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/storage/backup/helper/item.h"
+#include "agent/storage/backup/helper/list_files.h"
 #include "agent/storage/backup/helper/restore_room.h"
 #include "common/backup/line.h"
 #include "common/backup/messages.h"
@@ -18,15 +19,18 @@ static int check_archive(struct operation *op, const Swarm__V1__BackupRequestVol
     SW_CLEANUP(sw_free_ptr) char *name = engine_escape(v->name);
     SW_CLEANUP(sw_free_ptr)
     char *path = sw_asprintf("/nodes/%s/volumes/%s/check-archive", node, name);
-    json_auto_t *list = NULL;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__BackupFiles *list = NULL;
+    json_auto_t *body = NULL;
     int r;
 
     if (!manifest_has_unchecked_archive(v->item) || strcmp(v->name, v->item->name) != 0)
         return 0;
-    if (item_restore(op, v->item, "/snapshots/archive/list?path=&recursive=1", &list, err) < 0)
+    if (list_files_of_tar(op, v->item, "", true, &list, err) < 0)
         return err->code;
-    (void)json_object_set_new(list, "SavedAt", json_string(v->item->captured_at));
-    r = engine_call(op, "POST", path, list, NULL, err);
+    list->has_backup = true;
+    pb_set_string(&list->saved_at, v->item->captured_at);
+    body = codec_write(&backup_files_codec, list);
+    r = engine_call(op, "POST", path, body, NULL, err);
     if (r == SW_E_CONFLICT)
         return sw_err_wrap(err,
                            "volume %s was not replaced (restore it with --name, and move "

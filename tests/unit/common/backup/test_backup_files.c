@@ -33,18 +33,21 @@ static void path_is_made_relative_and_cannot_leave_the_volume(void **state)
 static void list_takes_any_entry_and_says_when_it_is_full(void **state)
 {
     const struct backup_file file = { .path = "a\xff", .mode = 0106741, .mtime_s = INT64_MAX };
-    json_auto_t *list = backup_files_new();
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__BackupFiles *list = pb_new(&swarm__v1__backup_files__descriptor);
+    json_auto_t *json = NULL;
     const json_t *first;
 
     (void)state;
     for (size_t i = 0; i < BACKUP_FILES_MAX; i++)
         assert_true(backup_files_add(list, &file));
-    first = json_array_get(json_object_get(list, "Files"), 0);
+    assert_false(list->truncated);
+    assert_false(backup_files_add(list, &file));
+    json = codec_write(&backup_files_codec, list);
+    first = json_array_get(json_object_get(json, "Files"), 0);
     assert_string_equal(sw_json_text(first, "Path"), "a?");
     assert_string_equal(sw_json_text(first, "Mode"), "-rwsr-S--x");
-    assert_true(json_is_false(json_object_get(list, "Truncated")));
-    assert_false(backup_files_add(list, &file));
-    assert_true(json_is_true(json_object_get(list, "Truncated")));
+    assert_true(json_is_true(json_object_get(json, "Truncated")));
 }
 
 int main(void)
