@@ -112,6 +112,7 @@ static int parse_letters(struct args *a, char *const *argv, size_t left, size_t 
                 return ARGS_HELP;
             return sw_err_set(err, SW_E_INVALID, "unknown shorthand flag: '%c' in %s", *p, argv[0]);
         }
+        i = find(a, a->options[i].name, strlen(a->options[i].name)); /* it may be an alias */
         if (p[1] == '=')
             return store(a, i, p + 2, err);
         if (a->options[i].type == OPT_BOOL) {
@@ -337,7 +338,7 @@ void args_pass_on(const struct args *a, const struct option *options, struct str
     for (const struct option *o = options; o->name != NULL; o++) {
         const struct strv *values = args_list(a, o->name);
 
-        for (size_t i = 0; i < values->n; i++)
+        for (size_t i = 0; o->type != OPT_ALIAS && i < values->n; i++)
             strv_take(words, cli_printf("--%s=%s", o->name, values->v[i]));
     }
 }

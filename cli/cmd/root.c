@@ -13,6 +13,7 @@
 #include "cli/cmd/image/image.h"
 #include "cli/cmd/image/login.h"
 #include "cli/cmd/snapshot/snapshot.h"
+#include "cli/cmd/stack/stack.h"
 #include "cli/cmd/swarm/address.h"
 #include "cli/cmd/swarm/alert.h"
 #include "cli/cmd/system/adopt.h"
@@ -81,6 +82,12 @@ static const struct command own[] = {
       .max = 1,
       .run = complete_run_script,
       .hidden = true },
+    { .name = "deploy",
+      .usage = "[OPTIONS] [NAME]",
+      .summary = "Build a Compose project, deploy it as a stack, and wait until it works",
+      .options = deploy_project_options,
+      .max = 1,
+      .run = deploy_run },
     { .name = "doctor",
       .usage = "[OPTIONS] [NODE...]",
       .summary = "Check this node or the whole swarm, and show how to fix what is wrong",

@@ -390,15 +390,13 @@ static int find_name(struct unit *u, const char *given, const struct yn *files, 
     return 0;
 }
 
-int project_load(const struct project_options *o, json_t **model, json_t **inactive,
-                 struct sw_err *err)
+static int load(const struct project_options *o, struct strv *paths, json_t *inactive,
+                struct yn **out, struct sw_err *err)
 {
-    SW_CLEANUP(strv_fini) struct strv paths = { 0 };
-    SW_CLEANUP(unit_fini) struct unit u = { .paths = &paths, .dir = o->dir };
+    SW_CLEANUP(unit_fini) struct unit u = { .paths = paths, .dir = o->dir };
     SW_CLEANUP(yn_free_ptr) struct yn *files = yn_new(YN_SEQ, NULL);
     SW_CLEANUP(yn_free_ptr) struct yn *root = NULL;
     SW_CLEANUP(sw_free_ptr) char *name = NULL;
-    json_auto_t *inactive_services = json_object();
     struct project_options named = *o;
 
     unit_init(&u, o->world);
@@ -410,8 +408,28 @@ int project_load(const struct project_options *o, json_t **model, json_t **inact
         return err->code;
     named.name = u.name = name;
     named.world = &u.world;
-    if (merge_unit(&u, files, &root, err) < 0 ||
-        resolve_project(root, &named, inactive_services, err) < 0)
+    if (merge_unit(&u, files, &root, err) < 0 || resolve_project(root, &named, inactive, err) < 0)
+        return err->code;
+    *out = sw_steal(root);
+    return 0;
+}
+
+int project_load_tree(const struct project_options *o, struct strv *paths, struct yn **out,
+                      struct sw_err *err)
+{
+    json_auto_t *inactive = json_object();
+
+    return load(o, paths, inactive, out, err);
+}
+
+int project_load(const struct project_options *o, json_t **model, json_t **inactive,
+                 struct sw_err *err)
+{
+    SW_CLEANUP(strv_fini) struct strv paths = { 0 };
+    SW_CLEANUP(yn_free_ptr) struct yn *root = NULL;
+    json_auto_t *inactive_services = json_object();
+
+    if (load(o, &paths, inactive_services, &root, err) < 0)
         return err->code;
     *model = model_of(root, &schema_root);
     model_add_extensions(*model, root);

@@ -15,6 +15,7 @@ struct project_options {
     struct strv files;
     struct strv profiles; /* the active profiles; "*" activates all */
     struct strv services; /* named on the command line; their profiles become active */
+    bool all_secrets;     /* keep those that no service lists */
     const struct compose_world *world;
 };
 
@@ -28,6 +29,10 @@ struct project_options {
  */
 int project_load(const struct project_options *o, json_t **model, json_t **inactive,
                  struct sw_err *err);
+/** project_load_tree() - like project_load(), but the result keeps its positions. @out: returned; it
+ * borrows the file names that are added to @paths. */
+int project_load_tree(const struct project_options *o, struct strv *paths, struct yn **out,
+                      struct sw_err *err);
 /** project_build_section() - the "build" of a service in a stack file, read as in a compose file.
  * @dir: absolute, for relative paths. @out: returned, as in the model. Return: 0; SW_E_INVALID. */
 int project_build_section(const struct yn *build, const char *dir, const struct compose_world *w,

@@ -17,18 +17,6 @@ struct resolver {
     struct sw_err *err;
 };
 
-static size_t count(const struct yn *n)
-{
-    return n != NULL ? n->n : 0;
-}
-
-static struct yn *get_or_add_map(struct yn *map, const char *key)
-{
-    if (yn_get(map, key) == NULL)
-        yn_set(map, key, yn_new(YN_MAP, map));
-    return yn_get(map, key);
-}
-
 static bool is_required(const struct yn *n)
 {
     return yn_get(n, "required") == NULL || yn_is_true(yn_get(n, "required"));
@@ -50,9 +38,9 @@ static int apply_profiles(struct resolver *s)
     }
     for (size_t i = s->services->n; i-- > 0;) {
         const struct yn *own = yn_get(s->services->items[i].value, "profiles");
-        bool on = count(own) == 0 || js_array_has(active, "*");
+        bool on = yn_count(own) == 0 || js_array_has(active, "*");
 
-        for (size_t k = 0; k < count(own); k++)
+        for (size_t k = 0; k < yn_count(own); k++)
             on = on || js_array_has(active, yn_text(own->items[k].value));
         if (on)
             continue;
@@ -66,7 +54,7 @@ static int apply_profiles(struct resolver *s)
 
 void resolve_variables(struct yn *pairs, const struct compose_world *w)
 {
-    for (size_t i = 0; i < count(pairs); i++) {
+    for (size_t i = 0; i < yn_count(pairs); i++) {
         struct yn_item *item = &pairs->items[i];
         const char *value = item->value->kind == YN_NULL ? w->getenv(w->arg, item->key) : NULL;
 
@@ -126,7 +114,7 @@ static int read_pair_files(struct resolver *s, struct yn *service, const char *f
                                          .arg = &scope };
     struct sw_err why;
 
-    for (size_t i = 0; i < count(files); i++) {
+    for (size_t i = 0; i < yn_count(files); i++) {
         if (read_pairs(&world, files->items[i].value, &pairs, &why) < 0)
             return yn_fail(files->items[i].value, s->err, "%s", why.msg);
     }
@@ -134,8 +122,8 @@ static int read_pair_files(struct resolver *s, struct yn *service, const char *f
         SW_CLEANUP(sw_free_ptr) char *name = NULL;
         const char *value = text_cut(pairs.v[i], '=', &name);
 
-        if (yn_get(get_or_add_map(service, into), name) == NULL)
-            yn_set(get_or_add_map(service, into), name, yn_string(value, files));
+        if (yn_get(yn_ensure(service, into, YN_MAP), name) == NULL)
+            yn_set(yn_ensure(service, into, YN_MAP), name, yn_string(value, files));
     }
     return 0;
 }
@@ -157,13 +145,13 @@ static int use_object(struct resolver *s, const char *section, const char *key, 
         return yn_fail(object, s->err, "needs exactly one of file, content and environment");
     if (*yn_text(yn_get(object, "name")) == '\0')
         yn_set(object, "name", yn_string(external ? key : scoped, object));
-    yn_set(get_or_add_map(s->used, section), key, yn_copy(object));
+    yn_set(yn_ensure(s->used, section, YN_MAP), key, yn_copy(object));
     return 0;
 }
 
 static int use_sources(struct resolver *s, const struct yn *list, const char *section)
 {
-    for (size_t i = 0; i < count(list); i++) {
+    for (size_t i = 0; i < yn_count(list); i++) {
         const struct yn *item = list->items[i].value;
         const char *source = yn_text(yn_get(item, "source"));
         const char *type = yn_text(yn_get(item, "type"));
@@ -178,7 +166,7 @@ static int use_sources(struct resolver *s, const struct yn *list, const char *se
 static int use_networks(struct resolver *s, struct yn *service)
 {
     const struct yn *mode = yn_get(service, "network_mode");
-    struct yn *networks = get_or_add_map(service, "networks");
+    struct yn *networks = yn_ensure(service, "networks", YN_MAP);
 
     if (*yn_text(mode) != '\0')
         return networks->n > 0
@@ -199,7 +187,7 @@ static int use_networks(struct resolver *s, struct yn *service)
 static void add_dependency(struct yn *service, const char *text, const struct yn *at, bool restart)
 {
     SW_CLEANUP(sw_free_ptr) char *name = cli_strndup(text, strcspn(text, ":"));
-    struct yn *all = get_or_add_map(service, "depends_on");
+    struct yn *all = yn_ensure(service, "depends_on", YN_MAP);
 
     if (yn_get(all, name) != NULL)
         return;
@@ -213,7 +201,7 @@ static void add_implied_dependencies(struct yn *service)
     const struct yn *links = yn_get(service, "links");
     const struct yn *volumes = yn_get(service, "volumes_from");
 
-    for (size_t i = 0; i < count(links); i++)
+    for (size_t i = 0; i < yn_count(links); i++)
         add_dependency(service, yn_text(links->items[i].value), links->items[i].value, true);
     for (size_t i = 0; i < SW_ARRAY_LEN(shared); i++) {
         const struct yn *mode = yn_get(service, shared[i]);
@@ -221,7 +209,7 @@ static void add_implied_dependencies(struct yn *service)
         if (text_prefix(yn_text(mode), "service:"))
             add_dependency(service, yn_text(mode) + strlen("service:"), mode, true);
     }
-    for (size_t i = 0; i < count(volumes); i++) {
+    for (size_t i = 0; i < yn_count(volumes); i++) {
         const struct yn *from = volumes->items[i].value;
 
         if (!text_prefix(yn_text(from), "container:"))
@@ -245,7 +233,7 @@ static int check_dependencies(struct resolver *s, const char *name, struct strv 
 
         return yn_fail(dependencies, s->err, "dependency cycle detected: %s", cycle);
     }
-    for (size_t i = count(dependencies); i-- > 0;) {
+    for (size_t i = yn_count(dependencies); i-- > 0;) {
         const char *other = dependencies->items[i].key;
         bool exists = yn_get(s->services, other) != NULL;
 
@@ -270,7 +258,7 @@ static int check_dependencies(struct resolver *s, const char *name, struct strv 
 /* A request that names no devices is for all of them. */
 static void set_device_counts(const struct yn *requests)
 {
-    for (size_t i = 0; i < count(requests); i++) {
+    for (size_t i = 0; i < yn_count(requests); i++) {
         struct yn *request = requests->items[i].value;
 
         if (yn_get(request, "count") == NULL && yn_get(request, "device_ids") == NULL)
@@ -289,11 +277,11 @@ static void set_defaults(struct yn *service)
     if (build != NULL && yn_get(build, "dockerfile") == NULL &&
         yn_get(build, "dockerfile_inline") == NULL)
         yn_set(build, "dockerfile", yn_string("Dockerfile", build));
-    for (size_t i = count(args); i-- > 0;) {
+    for (size_t i = yn_count(args); i-- > 0;) {
         if (args->items[i].value->kind == YN_NULL)
             yn_del(args, args->items[i].key);
     }
-    for (size_t i = 0; i < count(secrets); i++) {
+    for (size_t i = 0; i < yn_count(secrets); i++) {
         struct yn *secret = secrets->items[i].value;
         SW_CLEANUP(sw_free_ptr)
         char *target = cli_printf("/run/secrets/%s", yn_text(yn_get(secret, "source")));
@@ -325,7 +313,7 @@ static int check_values(const struct yn *service, struct sw_err *err)
         strcmp(policy, "unless-stopped") != 0 && !text_prefix(policy, "on-failure"))
         return yn_fail(restart, err, "\"%s\" is not one of no, always, on-failure, unless-stopped",
                        policy);
-    for (size_t i = 0; i < count(expose); i++) {
+    for (size_t i = 0; i < yn_count(expose); i++) {
         if (ports_expose(yn_text(expose->items[i].value), scratch, &why) < 0)
             return yn_fail(expose->items[i].value, err, "%s", why.msg);
     }
@@ -351,13 +339,13 @@ int resolve_project(struct yn *root, const struct project_options *o, json_t *in
 {
     static const char *const sections[] = { "networks", "volumes", "secrets", "configs" };
     SW_CLEANUP(yn_free_ptr) struct yn *used = yn_new(YN_MAP, root);
-    struct resolver s = { o, root, get_or_add_map(root, "services"), used, inactive, err };
+    struct resolver s = { o, root, yn_ensure(root, "services", YN_MAP), used, inactive, err };
     SW_CLEANUP(strv_fini) struct strv chain = { 0 };
     json_auto_t *checked = json_object();
 
     yn_del(root, "version");
     yn_set(root, "name", yn_string(o->name, root));
-    (void)get_or_add_map(get_or_add_map(root, "networks"), "default");
+    (void)yn_ensure(yn_ensure(root, "networks", YN_MAP), "default", YN_MAP);
     if (apply_profiles(&s) < 0)
         return err->code;
     for (size_t i = 0; i < s.services->n; i++) {
@@ -368,7 +356,9 @@ int resolve_project(struct yn *root, const struct project_options *o, json_t *in
         if (check_dependencies(&s, s.services->items[i].key, &chain, checked) < 0)
             return err->code;
     }
+    if (o->all_secrets)
+        yn_set(used, "secrets", yn_copy(yn_ensure(root, "secrets", YN_MAP)));
     for (size_t i = 0; i < SW_ARRAY_LEN(sections); i++)
-        yn_set(root, sections[i], yn_copy(get_or_add_map(used, sections[i])));
+        yn_set(root, sections[i], yn_copy(yn_ensure(used, sections[i], YN_MAP)));
     return 0;
 }

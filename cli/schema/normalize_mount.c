@@ -24,6 +24,16 @@ char *normalize_source(const char *s, const char *dir, const struct compose_worl
     return normalize_path(s, dir);
 }
 
+static struct yn *bind_source(const char *s, const char *dir, const struct compose_world *w,
+                              const struct yn *at)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = normalize_source(s, dir, w);
+    struct yn *source = yn_string(path, at);
+
+    source->was_relative = *s != '/' && *s != '~';
+    return source;
+}
+
 static struct yn *part(struct yn *m, const char *key, const struct yn *at)
 {
     if (yn_get(m, key) == NULL)
@@ -73,13 +83,8 @@ static int from_text(const struct yn *v, const char *dir, const struct compose_w
     }
     bind = parts.n > 1 && is_path(parts.v[0]);
     yn_set(m, "type", yn_string(bind ? "bind" : "volume", v));
-    if (bind) {
-        SW_CLEANUP(sw_free_ptr) char *path = normalize_source(parts.v[0], dir, w);
-
-        yn_set(m, "source", yn_string(path, v));
-    } else if (parts.n > 1) {
-        yn_set(m, "source", yn_string(parts.v[0], v));
-    }
+    if (parts.n > 1)
+        yn_set(m, "source", bind ? bind_source(parts.v[0], dir, w, v) : yn_string(parts.v[0], v));
     yn_set(m, "target", yn_string(parts.n > 1 ? parts.v[1] : parts.v[0], v));
     if (parts.n > 2 && apply_options(m, parts.v[2], v, err) < 0)
         return err->code;
@@ -98,15 +103,13 @@ int normalize_mount(const struct yn *v, const char *dir, const struct compose_wo
     m = yn_copy(v);
     if (strcmp(yn_text(yn_get(m, "type")), "bind") == 0) {
         const char *source = yn_text(yn_get(m, "source"));
-        SW_CLEANUP(sw_free_ptr) char *path = NULL;
 
         if (*source == '\0') {
             yn_free(m);
             return yn_fail(
                 v, err, "invalid mount config for type \"bind\": field Source must not be empty");
         }
-        path = normalize_source(source, dir, w);
-        yn_set(m, "source", yn_string(path, v));
+        yn_set(m, "source", bind_source(source, dir, w, v));
     }
     size = yn_at(m, "tmpfs.size");
     if (size != NULL) {

@@ -24,6 +24,7 @@ struct compose {
     struct yn *root;         /* merged and normalized */
     struct strv unsupported; /* options that are ignored, sorted, once each */
     struct strv deprecated;  /* "option: why", sorted, once each */
+    const char *project_dir; /* set by adapt_project(); NULL for a stack file */
 };
 
 /** compose_load() - @sources: borrowed, names must outlive @out. @interpolate: replace variables.
@@ -39,6 +40,7 @@ void compose_fini(struct compose *c);
  *       "settings": {"st_web": {"places": {label: "stack.yml:9"}, "warned": [texts],
  *                               "keys": {"shm_size": "stack.yml:7", ...}}, ...}}
  *       "keys" has those that can need a feature level, unless deploy.labels has the same setting.
+ *       A project may also have "always_pulled": [service names].
  * Return: 0; SW_E_INVALID. */
 int compose_convert(const struct compose *c, const char *stack, const struct compose_world *world,
                     json_t **out, struct sw_err *err);

@@ -314,7 +314,7 @@ int compose_convert(const struct compose *c, const char *stack, const struct com
 {
     const struct yn *services = yn_get(c->root, "services");
     json_auto_t *all = json_object();
-    struct convert x = { c, stack, world, err, all };
+    struct convert x = { .c = c, .stack = stack, .world = world, .err = err, .result = all };
     json_t *list = js_arr(all, "services");
 
     js_arr(all, "networks");

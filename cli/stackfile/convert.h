@@ -11,7 +11,8 @@ struct convert {
     const char *stack;
     const struct compose_world *world;
     struct sw_err *err;
-    json_t *result; /* of compose_convert() */
+    json_t *result;        /* of compose_convert() */
+    struct sw_err refusal; /* of a project: the first item that convert_devices() cannot apply */
 };
 
 /** convert_service() - one service spec. @out: returned. */
@@ -21,8 +22,11 @@ int convert_mounts(struct convert *x, const struct yn *service, json_t *containe
 /** convert_deploy() - mode, resources, restart, placement, update and rollback of a service. */
 int convert_deploy(struct convert *x, const struct yn *service, json_t *spec);
 /** convert_devices() - the devices, GPUs and host options of a service: as labels in the mapping
- * @labels, and as a reservation in @spec. What cannot be applied gets a warning. */
+ * @labels, and as a reservation in @spec. What cannot be applied gets a warning, or in a project sets
+ * x->refusal. */
 void convert_devices(struct convert *x, const struct yn *service, struct yn *labels, json_t *spec);
+/** convert_project_keys() - add the keys that only a project has to the otherwise complete @spec. */
+int convert_project_keys(struct convert *x, const struct yn *service, json_t *spec);
 /** convert_labels() - the map @labels and the stack's own label. Returned. */
 json_t *convert_labels(const struct convert *x, const struct yn *labels);
 /** convert_object_name() - "name:" of a top-level thing, or "<stack>_<key>". Returned. */

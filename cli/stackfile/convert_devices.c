@@ -27,9 +27,12 @@ static void devices_fini(struct devices *d)
     sw_buf_fini(&d->list);
 }
 
-static void warn_ignored(const struct convert *x)
+static void report_unusable(struct convert *x)
 {
-    compose_warn(x->world, "%s; it is ignored", x->err->msg);
+    if (x->c->project_dir == NULL)
+        compose_warn(x->world, "%s; it is ignored", x->err->msg);
+    else if (x->refusal.code == 0)
+        x->refusal = *x->err;
 }
 
 static int check_value(struct convert *x, const char *key, const char *value, const struct yn *at)
@@ -100,7 +103,7 @@ static int add_device_ids(struct convert *x, struct devices *d, const struct yn 
                 : cli_printf("%s.com/gpu=%s", *driver != '\0' ? driver : "nvidia", yn_text(id));
 
         if (add(x, d, id, name) < 0)
-            warn_ignored(x);
+            report_unusable(x);
     }
     return 0;
 }
@@ -140,7 +143,7 @@ static void add_each(struct convert *x, struct devices *d, const struct yn *list
 {
     for (size_t i = 0; list != NULL && i < list->n; i++) {
         if (add_item(x, d, list->items[i].value) < 0)
-            warn_ignored(x);
+            report_unusable(x);
     }
 }
 
@@ -157,7 +160,7 @@ static void set_label(struct convert *x, struct yn *labels, const char *key, con
     else
         r = check_value(x, key, value, at);
     if (r < 0)
-        warn_ignored(x);
+        report_unusable(x);
     else
         yn_set(labels, key, yn_string(value, at));
 }

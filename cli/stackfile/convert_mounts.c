@@ -137,6 +137,10 @@ int convert_mounts(struct convert *x, const struct yn *s, json_t *container)
             else if (text_prefix(words.v[k], "mode=") &&
                      text_mode(words.v[k] + 5, &mode, &why) == 0)
                 js_set_int(m, "TmpfsOptions.Mode", mode);
+            else if (x->c->project_dir != NULL && strcmp(words.v[k], "exec") == 0)
+                js_set(m, "TmpfsOptions.Options", json_pack("[[s]]", "exec"));
+            else if (x->c->project_dir != NULL && strcmp(words.v[k], "ro") == 0)
+                js_set_bool(m, "ReadOnly", true);
         }
         json_array_append_new(js_arr(container, "Mounts"), m);
     }

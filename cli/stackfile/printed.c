@@ -29,20 +29,6 @@ static void drop_compose_keys(struct yn *n, const struct schema *s, struct strv 
     }
 }
 
-/* Sets the dotted @path to a copy of @value, unless the file already has a value there. */
-static void set_default(struct yn *map, const char *path, const struct yn *value)
-{
-    SW_CLEANUP(sw_free_ptr) char *key = NULL;
-    const char *rest = text_cut(path, '.', &key);
-
-    if (map->kind != YN_MAP)
-        return;
-    if (yn_get(map, key) == NULL || yn_is(yn_get(map, key), YN_NULL))
-        yn_set(map, key, rest != NULL ? yn_new(YN_MAP, value) : yn_copy(value));
-    if (rest != NULL)
-        set_default(yn_get(map, key), rest, value);
-}
-
 /* In a compose project each replica takes one port of a published range. A service publishes all of
  * them. */
 static void expand_port_ranges(struct yn *ports)
@@ -76,7 +62,7 @@ static void adapt_service(struct yn *service, const char *project, const char *n
         struct yn *value = m->stack.moved_to != NULL ? yn_take(service, m->key) : NULL;
 
         if (value != NULL)
-            set_default(service, m->stack.moved_to, value);
+            yn_set_default(service, m->stack.moved_to, value);
     }
     for (size_t i = 0; volumes != NULL && i < volumes->n; i++) {
         if (strcmp(yn_text(yn_get(volumes->items[i].value, "type")), "volume") == 0)

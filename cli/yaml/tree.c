@@ -219,6 +219,30 @@ struct yn *yn_take(struct yn *map, const char *key)
     return v;
 }
 
+struct yn *yn_ensure(struct yn *map, const char *key, enum yn_kind kind)
+{
+    struct yn *value = yn_get(map, key);
+
+    if (value == NULL || value->kind == YN_NULL) {
+        value = yn_new(kind, map);
+        yn_set(map, key, value);
+    }
+    return value;
+}
+
+void yn_set_default(struct yn *map, const char *path, const struct yn *value)
+{
+    size_t len = strcspn(path, ".");
+    SW_CLEANUP(sw_free_ptr) char *key = cli_strndup(path, len);
+
+    if (!yn_is(map, YN_MAP))
+        return;
+    if (path[len] != '\0')
+        yn_set_default(yn_ensure(map, key, YN_MAP), path + len + 1, value);
+    else if (yn_get(map, key) == NULL || yn_is(yn_get(map, key), YN_NULL))
+        yn_set(map, key, yn_copy(value));
+}
+
 void yn_del(struct yn *map, const char *key)
 {
     yn_free(yn_take(map, key));

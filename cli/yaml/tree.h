@@ -33,7 +33,8 @@ struct yn {
     bool flag;  /* YN_BOOL */
     int64_t number;
     double real;
-    bool substituted; /* came out of a variable: may be cast to what is wanted */
+    bool substituted;  /* came out of a variable: may be cast to what is wanted */
+    bool was_relative; /* the source of a bind mount that has been made absolute */
     struct yn_item *items;
     size_t n, cap;
     struct sw_map *index; /* of the keys of a large mapping; private */
@@ -61,6 +62,10 @@ void yn_set(struct yn *map, const char *key, struct yn *value);
 struct yn **yn_slot(struct yn *map, const char *key);
 /** yn_replace() - free the value in @slot and store @with (owned), which inherits its tag. */
 void yn_replace(struct yn **slot, struct yn *with);
+/** yn_ensure() - the value of @key, which is made an empty one of @kind if it is absent or null. */
+struct yn *yn_ensure(struct yn *map, const char *key, enum yn_kind kind);
+/** yn_set_default() - set the dotted @path to a copy of @value, unless it already has a value. */
+void yn_set_default(struct yn *map, const char *path, const struct yn *value);
 void yn_del(struct yn *map, const char *key);
 /** yn_take() - remove and return the value of @key, NULL when absent. */
 struct yn *yn_take(struct yn *map, const char *key);
@@ -77,6 +82,11 @@ const char *yn_text(const struct yn *n);           /* of a scalar; "" for anythi
 int64_t yn_number(const struct yn *n);     /* of YN_INT, or of YN_FLOAT without its fraction */
 bool yn_is_true(const struct yn *n);       /* false for NULL and for anything but a YN_BOOL */
 json_t *yn_strings(const struct yn *list); /* returned; NULL becomes [] */
+
+static inline size_t yn_count(const struct yn *n) /* of its items; 0 for NULL */
+{
+    return n != NULL ? n->n : 0;
+}
 
 /** yn_cast_bool() - convert a string such as "yes" or "off". Return: whether @n is a YN_BOOL. */
 bool yn_cast_bool(struct yn *n);

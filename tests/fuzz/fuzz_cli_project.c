@@ -1,4 +1,4 @@
-// uses: cli_composefile
+// uses: cli_composefile cli_stackfile
 /* SPDX-License-Identifier: Apache-2.0
  * Fuzzes the loading and printing of compose files and their conversion to API requests. The input
  * is split at three zero bytes: the first part is the file /a, and the second is the content of any
@@ -8,6 +8,8 @@
 
 #include "cli/base/text.h"
 #include "cli/composefile/request.h"
+#include "cli/stackfile/adapt.h"
+#include "cli/stackfile/dependencies.h"
 
 struct texts {
     const uint8_t *p[2];
@@ -29,6 +31,21 @@ static int read_file(void *arg, const char *path, struct sw_buf *out, struct sw_
         return sw_err_set(err, -ENOENT, "no such file");
     sw_buf_add(out, t->p[other], t->n[other]);
     return 0;
+}
+
+static void convert_to_stack(const struct project_options *o)
+{
+    SW_CLEANUP(strv_fini) struct strv paths = { 0 };
+    SW_CLEANUP(compose_fini) struct compose c = { 0 };
+    json_auto_t *wanted = NULL;
+    struct sw_err err;
+
+    if (project_load_tree(o, &paths, &c.root, &err) < 0 ||
+        adapt_project(&c, o->dir, o->world, &err) < 0 ||
+        compose_convert(&c, "p", o->world, &wanted, &err) < 0)
+        return;
+    compose_dependencies(&c, "p", o->world, wanted);
+    json_decref(adapt_relative_mounts(&c, "p", o->dir));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -59,6 +76,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
         (void)request_container(model, service, &names, &body, &err);
     }
+    convert_to_stack(&o);
     strv_fini(&o.files);
     return 0;
 }

@@ -68,7 +68,7 @@ class Scenario(contextlib.ExitStack):
         """The commands after "init"."""
         self.laptop(f"swarm https enable --email ann@example.org --acme-url {acme_servers.DIRECTORY} "
                     "--acme-ca ca/roots/ca-certificates.crt")
-        self.laptop("swarm stack deploy --build --wait -c compose.yaml book")
+        self.laptop("swarm deploy book")
         output = self.laptop("swarm snapshot schedule --now --env-file backup.env -o recovery.key")
         assert " is complete." in output and "WARNING" not in output, output
         self.laptop(f"swarm alert add --test --type ntfy phone http://{webhooks.HOST}:8090/phone")

@@ -23,6 +23,7 @@ PAGES = [pathlib.Path(TOP, "README.md"), *sorted(pathlib.Path(TOP, "deploy/docs"
 SAME_LAB = {pathlib.Path(TOP, "deploy/docs/stacks.md"): ("jobs.md", "secrets.md")}
 OWN_LAB = [page for page in PAGES if page.name != "tutorial.md"  # slow_tutorial.py follows it
            and all(page != first.with_name(name) for first, names in SAME_LAB.items() for name in names)]
+SLOW = [pathlib.Path(TOP, "deploy/docs/projects.md")]
 # Guides that have no example, or whose examples need more than a lab.
 WITHOUT_LAB = ("ci.md", "compatibility.md", "lxc.md", "performance.md", "reference.md", "replicated-volumes.md",
                "settings.md", "traefik.md", "upgrading.md")
@@ -110,7 +111,8 @@ class Reader:
         self.cleanup.callback(Registry(self.lab, str(self.folder), node=int(step.host[4:])).end)
 
 
-@pytest.mark.parametrize("page", OWN_LAB, ids=lambda page: str(page.relative_to(TOP)))
+@pytest.mark.parametrize("page", [pytest.param(page, marks=pytest.mark.slow) if page in SLOW else page
+                                  for page in OWN_LAB], ids=lambda page: str(page.relative_to(TOP)))
 def test_examples_work_as_shown(page, tmp_path, monkeypatch):
     if page.name == "visualizer.md":  # it shows how to open the port
         monkeypatch.setenv("LAB_OPEN_VISUALIZER", "0")

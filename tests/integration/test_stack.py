@@ -3,11 +3,12 @@
 cannot apply."""
 import os
 import signal
+import socket
 import subprocess
 
 import pytest
 
-from helpers.cli import swarm
+from helpers.cli import SWARM, swarm
 from helpers.earlier import TODAYS
 from helpers.lab import make_lab, wait_for
 from helpers.task_files import wait_content
@@ -378,3 +379,20 @@ def test_logs_of_a_stack_are_merged_without_warnings_for_tasks_that_never_ran(la
             assert follower.wait(30) == 0
         finally:
             follower.kill()
+
+
+def test_keys_that_differ_from_compose_are_explained(lab, tmp_path):
+    (tmp_path / "other.env").write_text("TAG=7\n")
+    (tmp_path / "c.yml").write_text("""services:
+  web: {image: 'app:$TAG', build: ., restart: always, volumes: ['./conf:/conf', '/srv:/srv']}
+  seed: {image: app, restart: 'no'}
+""")
+    words = ["stack", "diff", "--env-file", "other.env", "-c", "c.yml", "s"]
+    said = swarm(lab, *words, cwd=tmp_path).stderr.splitlines()
+    assert len(said) == 2 and 'c.yml:3: restart: "no" is ignored' in said[1], said
+    assert "s_web is not built without --build, and runs the existing image app:7" in said[0]
+    with socket.socket() as unused:  # the warnings come before the first request
+        unused.bind(("127.0.0.1", 0))
+        remote = subprocess.run([SWARM, "-H", f"tcp://127.0.0.1:{unused.getsockname()[1]}", *words], cwd=tmp_path,
+                                capture_output=True, text=True, timeout=30).stderr
+    assert "c.yml:2: the source of /conf is not sent" in remote and "/srv" not in remote

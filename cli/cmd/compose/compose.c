@@ -371,7 +371,7 @@ const struct command cmd_compose[] = {
     SUBCOMMAND(version, of_version, "Show the version", .usage = "[OPTIONS]"),
     SUBCOMMAND(volumes, of_lists, "List volumes", .usage = "[OPTIONS]"),
     SUBCOMMAND(wait, NULL, "Block until the containers of services stop", SERVICES),
-    COMMAND_REFUSED("bridge", "use \"stack deploy\" to run a project on a cluster"),
+    COMMAND_REFUSED("bridge", "use \"swarm deploy\" to run a project on a cluster"),
     COMMAND_REFUSED("commit", "use \"container commit\""),
     COMMAND_REFUSED("export", "use \"container export\""),
     COMMAND_REFUSED("publish", "Compose files cannot be stored in registries"),

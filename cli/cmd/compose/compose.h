@@ -17,13 +17,14 @@
 struct composing {
     struct cli *cli;
     const struct args *args;
+    const struct args *options; /* those that select the project, such as --file */
     struct client *client;
     struct streams *streams;
     json_t *model, *dormant; /* the project and its disabled services; see project.h */
     const char *name;
     char *dir;
     struct strv files; /* empty if the model was reconstructed from labels */
-    struct strv env_files, variables;
+    struct strv env_files, variables, profiles;
     struct strv named;  /* services named on the command line */
     struct strv chosen; /* services to act on, each after its dependencies */
     /* The project's containers as the API lists them, sorted by name, with the added members
@@ -52,6 +53,10 @@ enum {
  * combination of the flags above. */
 int compose_with(struct cli *cli, const struct args *args, unsigned how, compose_fn *fn,
                  struct sw_err *err);
+/** compose_find_files() - set the directory, files, variables and profiles of @x from its options and
+ * the environment. Release them with compose_files_fini(). Return: 0; the error of an env file. */
+int compose_find_files(struct composing *x, const struct compose_world *w, struct sw_err *err);
+void compose_files_fini(struct composing *x);
 /** compose_getenv() - an env_lookup for a struct composing: the environment first, then ".env". */
 const char *compose_getenv(void *composing, const char *name);
 /** compose_is_on() - the value of the boolean @option if it was given, otherwise of @variable. */

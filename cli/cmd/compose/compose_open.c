@@ -24,8 +24,8 @@ const char *compose_getenv(void *composing, const char *name)
 /* Returns the value of an option of "compose" itself, or else of @variable, or else "". */
 static const char *setting(struct composing *x, const char *option, const char *variable)
 {
-    const char *value = args_set(x->cli->group, option) ? args_str(x->cli->group, option)
-                                                        : compose_getenv(x, variable);
+    const char *value =
+        args_set(x->options, option) ? args_str(x->options, option) : compose_getenv(x, variable);
 
     return value != NULL ? value : "";
 }
@@ -33,7 +33,7 @@ static const char *setting(struct composing *x, const char *option, const char *
 static void settings(struct composing *x, const char *option, const char *variable, char separator,
                      struct strv *out)
 {
-    const struct strv *given = args_list(x->cli->group, option);
+    const struct strv *given = args_list(x->options, option);
     SW_CLEANUP(strv_fini) struct strv parts = { 0 };
 
     if (given->n == 0)
@@ -128,9 +128,9 @@ static int read_dotenv(struct composing *x, const struct compose_world *w, const
 
 /* The ".env" in the working directory is read first, because it may set COMPOSE_FILE. The one in
  * the project directory is read afterwards. */
-static int find_files(struct composing *x, const struct compose_world *w, struct sw_err *err)
+int compose_find_files(struct composing *x, const struct compose_world *w, struct sw_err *err)
 {
-    const struct args *o = x->cli->group;
+    const struct args *o = x->options;
     SW_CLEANUP(sw_free_ptr) char *here = cmd_absolute(args_str(o, "project-directory"));
     const char *separator;
 
@@ -151,23 +151,36 @@ static int find_files(struct composing *x, const struct compose_world *w, struct
         x->dir = cli_strdup(here);
     else
         x->dir = normalize_path("..", x->files.v[0]);
-    return args_set(o, "file") || strcmp(x->dir, here) != 0 ? read_dotenv(x, w, x->dir, err) : 0;
+    if ((args_set(o, "file") || strcmp(x->dir, here) != 0) && read_dotenv(x, w, x->dir, err) < 0)
+        return err->code;
+    settings(x, "profile", "COMPOSE_PROFILES", ',', &x->profiles);
+    return 0;
+}
+
+void compose_files_fini(struct composing *x)
+{
+    strv_fini(&x->files);
+    strv_fini(&x->env_files);
+    strv_fini(&x->variables);
+    strv_fini(&x->profiles);
+    sw_free(x->dir);
 }
 
 /* ---- the model ------------------------------------------------------------------------------- */
 
 static int from_files(struct composing *x, const struct compose_world *w, struct sw_err *err)
 {
-    struct project_options o = {
-        .name = x->name, .dir = x->dir, .files = x->files, .services = x->named, .world = w
-    };
+    struct project_options o = { .name = x->name,
+                                 .dir = x->dir,
+                                 .files = x->files,
+                                 .profiles = x->profiles,
+                                 .services = x->named,
+                                 .world = w };
     int r;
 
     if (x->files.n == 0)
         return sw_err_set(err, SW_E_NOT_FOUND, "no configuration file provided: not found");
-    settings(x, "profile", "COMPOSE_PROFILES", ',', &o.profiles);
     r = project_load(&o, &x->model, &x->dormant, err);
-    strv_fini(&o.profiles);
     x->name = js_str(x->model, "name");
     return r;
 }
@@ -254,11 +267,11 @@ static int choose(struct composing *x, bool needs, struct sw_err *err)
 static int open_project(struct composing *x, unsigned how, struct sw_err *err)
 {
     const struct compose_world w = { compose_getenv, stack_world.read, stack_world.warn, NULL, x };
-    const struct args *o = x->cli->group;
+    const struct args *o = x->options;
     bool labels;
 
     read_named(x, how);
-    if (find_files(x, &w, err) < 0)
+    if (compose_find_files(x, &w, err) < 0)
         return err->code;
     x->name = setting(x, "project-name", "COMPOSE_PROJECT_NAME");
     /* A project name without --file selects that project by its labels, even if the directory
@@ -278,9 +291,11 @@ static int open_project(struct composing *x, unsigned how, struct sw_err *err)
 int compose_with(struct cli *cli, const struct args *args, unsigned how, compose_fn *fn,
                  struct sw_err *err)
 {
-    struct composing x = {
-        .cli = cli, .args = args, .streams = streams_new(), .images = json_object()
-    };
+    struct composing x = { .cli = cli,
+                           .args = args,
+                           .options = cli->group,
+                           .streams = streams_new(),
+                           .images = json_object() };
     int r;
 
     if (args_bool(args, "with-dependencies") || args_bool(args, "include-deps"))
@@ -294,11 +309,8 @@ int compose_with(struct cli *cli, const struct args *args, unsigned how, compose
     json_decref(x.dormant);
     json_decref(x.containers);
     json_decref(x.images);
-    strv_fini(&x.files);
-    strv_fini(&x.env_files);
-    strv_fini(&x.variables);
+    compose_files_fini(&x);
     strv_fini(&x.named);
     strv_fini(&x.chosen);
-    sw_free(x.dir);
     return r;
 }

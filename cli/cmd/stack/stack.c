@@ -172,21 +172,16 @@ static int run_config(struct cli *cli, const struct args *args, struct sw_err *e
 
 static const struct option config_options[] = {
     OPTION_COMPOSE,
+    OPTION_ENV_FILE,
     { "skip-interpolation", 0, OPT_BOOL, NULL, "Skip interpolation and output only merged config",
       NULL, NULL, false },
     OPTION_END,
 };
 
-/* clang-format off */
-#define DEPLOY_OPTIONS                                                                             \
-    OPTION_COMPOSE,                                                                                \
-    { "prune", 0, OPT_BOOL, NULL, "Prune services that are no longer referenced", NULL, NULL, false }, \
-    { "resolve-image", 0, OPT_STRING, NULL, "Query the registry to resolve image digest and supported platforms (\"always\", \"changed\", \"never\")", "always", NULL, false }, \
-    { "with-registry-auth", 0, OPT_BOOL, NULL, "Send registry authentication details to Swarm agents", NULL, NULL, false }
-/* clang-format on */
-
 static const struct option diff_options[] = {
-    DEPLOY_OPTIONS,
+    OPTION_COMPOSE,
+    OPTION_ENV_FILE,
+    STACK_DEPLOY_OPTIONS("always"),
     { "build", 0, OPT_BOOL, NULL, "List the images that a deploy with --build would build", NULL,
       NULL, false },
     { "exit-code", 0, OPT_BOOL, NULL, "Exit with status 2 if a deploy may change anything", NULL,
@@ -194,7 +189,9 @@ static const struct option diff_options[] = {
     OPTION_END,
 };
 static const struct option deploy_options[] = {
-    DEPLOY_OPTIONS,
+    OPTION_COMPOSE,
+    OPTION_ENV_FILE,
+    STACK_DEPLOY_OPTIONS("always"),
     { "build", 0, OPT_BOOL, NULL, "Build the images of services that have a \"build\" section",
       NULL, NULL, false },
     { "detach", 'd', OPT_BOOL, NULL,

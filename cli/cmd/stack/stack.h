@@ -6,18 +6,27 @@
 #include "cli/cmd/common.h"
 #include "cli/stackfile/compose.h"
 
+/* clang-format off */
+#define OPTION_ENV_FILE \
+    { "env-file", 0, OPT_LIST, "strings", "Read variables from this file instead of \".env\"", NULL, NULL, false }
+#define STACK_DEPLOY_OPTIONS(resolve_image) \
+    { "prune", 0, OPT_BOOL, NULL, "Prune services that are no longer referenced", NULL, NULL, false }, \
+    { "resolve-image", 0, OPT_STRING, NULL, "Query the registry to resolve image digest and supported platforms (\"always\", \"changed\", \"never\")", resolve_image, NULL, false }, \
+    { "with-registry-auth", 0, OPT_BOOL, NULL, "Send registry authentication details to Swarm agents", NULL, NULL, false }
+/* clang-format on */
+
 /* The texts of the compose files while they are in use. */
 struct stack_files {
     struct compose_source *sources;
     struct sw_buf *texts;
     struct strv names;
     char *dir;
-    struct strv dotenv; /* variables from the ".env" next to the first file */
+    struct strv dotenv; /* variables from --env-file, or the ".env" next to the first file */
     size_t n;
 };
 
 /**
- * stack_load() - load the files of --compose-file, with the ".env" next to the first one
+ * stack_load() - load the files of --compose-file, with --env-file or the ".env" next to the first one
  * @files: must live as long as @out; release both with stack_unload()
  */
 int stack_load(const struct cli *cli, const struct args *args, struct stack_files *files,
@@ -30,6 +39,8 @@ struct compose_world stack_files_world(struct stack_files *files);
 /** stack_filter() - filters with the label of @stack; @args may add its --filter options. */
 int stack_filter(const struct args *args, const char *stack, json_t **out, struct sw_err *err);
 
+extern const struct option deploy_project_options[];
+int deploy_run(struct cli *cli, const struct args *given, struct sw_err *err); /* "swarm deploy" */
 int stack_run_deploy(struct cli *cli, const struct args *args, struct sw_err *err);
 int stack_run_diff(struct cli *cli, const struct args *args, struct sw_err *err);
 int stack_run_rm(struct cli *cli, const struct args *args, struct sw_err *err);

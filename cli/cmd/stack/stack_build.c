@@ -113,6 +113,8 @@ static int build_image(struct deploy *d, const char *name, json_t *service, stru
     strv_take(&words, cli_printf("--tag=%s", js_str(service, "image")));
     compose_build_options(service, name, &words);
     compose_append_option(&words, "secret", js_get(service, "secrets"));
+    if (args_bool(d->args, "pull"))
+        strv_add(&words, "--pull");
     if (args_bool(d->args, "quiet"))
         strv_add(&words, "--progress=quiet");
     strv_add(&words, js_str(service, "build.context"));
@@ -145,10 +147,18 @@ static int record_image(struct deploy *d, const char *image, struct sw_err *err)
 
 int stack_build(struct deploy *d, struct sw_err *err)
 {
+    json_auto_t *ordered = json_object();
     const char *name;
     json_t *service;
 
-    json_object_foreach(d->builds, name, service)
+    /* In a project, an image may be based on that of a dependency. */
+    for (size_t i = 0; d->as_project && i < js_len(d->wanted, "services"); i++) {
+        name = js_str(json_array_get(js_get(d->wanted, "services"), i), "Name");
+        if (json_object_get(d->builds, name) != NULL)
+            json_object_set(ordered, name, json_object_get(d->builds, name));
+    }
+    json_object_update_missing(ordered, d->builds);
+    json_object_foreach(ordered, name, service)
     {
         printf("Building image %s\n", js_str(service, "image"));
         fflush(stdout);

@@ -16,7 +16,8 @@
 #include "cli/spec/ports.h"
 #include "cli/stackfile/dependencies.h"
 
-#define IMAGE "TaskTemplate.ContainerSpec.Image"
+#define IMAGE     "TaskTemplate.ContainerSpec.Image"
+#define PLATFORMS "TaskTemplate.Placement.Platforms"
 
 bool stack_is_wanted(const struct deploy *d, const char *service)
 {
@@ -183,10 +184,18 @@ void stack_pin_image(struct deploy *d, json_t *spec, const json_t *old, const ch
     bool same = before != NULL && strcmp(before, js_str(spec, IMAGE)) == 0;
     SW_CLEANUP(sw_free_ptr) char *image = NULL;
 
+    if (strv_has(&d->pinned, js_str(spec, "Name")))
+        return;
+    strv_add(&d->pinned, js_str(spec, "Name"));
     if (stack_pin_built_image(d, spec, old))
         return;
+    if (strcmp(how, "changed") == 0 &&
+        js_array_has(js_get(d->wanted, "always_pulled"), js_str(spec, "Name")))
+        how = "always";
     if (same && strcmp(how, "always") != 0) { /* the pinned one stays, or tasks would restart */
         js_set_str(spec, IMAGE, js_str(old, "Spec.TaskTemplate.ContainerSpec.Image"));
+        if (d->as_project && js_get(old, "Spec." PLATFORMS) != NULL)
+            js_set(spec, PLATFORMS, json_deep_copy(js_get(old, "Spec." PLATFORMS)));
         return;
     }
     tag_image(spec);
@@ -379,7 +388,7 @@ static int wait_all(struct deploy *d, struct sw_err *err)
     return failed.n > 0;
 }
 
-static int run(struct deploy *d, struct sw_err *err)
+int stack_apply(struct deploy *d, struct sw_err *err)
 {
     SW_CLEANUP(strv_fini) struct strv secrets = { 0 };
     SW_CLEANUP(strv_fini) struct strv configs = { 0 };
@@ -388,7 +397,7 @@ static int run(struct deploy *d, struct sw_err *err)
     bool wait = args_set(d->args, "detach") && !args_bool(d->args, "detach");
 
     d->previews = previews;
-    if (stack_build(d, err) < 0 || (args_bool(d->args, "prune") && prune(d, err) < 0))
+    if (args_bool(d->args, "prune") && prune(d, err) < 0)
         return err->code;
     if (create_networks(d, err) < 0 ||
         put_file_objects(d, "secrets", "secret", &secrets, err) < 0 ||
@@ -406,9 +415,14 @@ static int run(struct deploy *d, struct sw_err *err)
     return wait ? wait_all(d, err) : 0;
 }
 
+static int run(struct deploy *d, struct sw_err *err)
+{
+    return stack_build(d, err) < 0 ? err->code : stack_apply(d, err);
+}
+
 int stack_run_deploy(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     if (verdict_check_options(args, err) < 0)
         return err->code;
-    return stack_with_deploy(cli, args, run, err);
+    return stack_with_deploy(cli, args, STACK_FILE, run, err);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * stack_deploy.h - declarations shared by the files of "stack deploy" and "stack diff". */
+ * stack_deploy.h - declarations shared by the files of "deploy", "stack deploy" and "stack diff". */
 #ifndef SWARM_CLI_CMD_STACK_STACK_DEPLOY_H
 #define SWARM_CLI_CMD_STACK_STACK_DEPLOY_H
 
@@ -10,16 +10,20 @@ struct deploy {
     struct client *client;
     const struct args *args;
     const char *stack;
-    bool as_docker;   /* called as "docker": ignore what Docker's client ignores */
-    json_t *wanted;   /* the result of compose_convert() */
-    json_t *services; /* name -> existing service of the stack */
-    json_t *networks; /* name -> existing network of the stack */
-    json_t *cluster;  /* for compare_service() */
+    bool as_docker;     /* called as "docker": ignore what Docker's client ignores */
+    bool as_project;    /* "swarm deploy" */
+    char *project_dir;  /* absolute; NULL unless @as_project */
+    char *project_name; /* likewise; @stack points to it */
+    json_t *wanted;     /* the result of compose_convert(); "relative" is adapt_relative_mounts() */
+    json_t *services;   /* name -> existing service of the stack */
+    json_t *networks;   /* name -> existing network of the stack */
+    json_t *cluster;    /* for compare_service() */
     json_t
         *builds;   /* service -> {"image", "build", "platform", "secrets"}; empty without --build */
     json_t *built; /* tag -> the manifest that this run built, as the API lists it */
     json_t *previews;      /* borrowed; of stack_preview_new_services(), or NULL */
     struct strv restarted; /* the compared services whose tasks are replaced */
+    struct strv pinned;    /* the services that stack_pin_image() has been called for */
     struct strv ids;       /* IDs of the deployed services, to wait for */
     struct strv made;      /* API paths of the other objects that this run created */
 };
@@ -28,13 +32,33 @@ struct deploy {
 
 /** stack_with_deploy() - load the files, check them against the cluster without changing it, and call
  * @run. Return: the first error, or the result of @run. */
-int stack_with_deploy(struct cli *cli, const struct args *args,
+int stack_with_deploy(struct cli *cli, const struct args *args, enum file_format format,
                       int (*run)(struct deploy *d, struct sw_err *err), struct sw_err *err);
+/** stack_diff() - print what stack_apply() would do. Return: also the status for --exit-code. */
+int stack_diff(struct deploy *d, struct sw_err *err);
+/** stack_apply() - after stack_build(), change the cluster and wait. Return: also an exit status. */
+int stack_apply(struct deploy *d, struct sw_err *err);
 /** stack_is_wanted() - whether the files have the service with this full name. */
 bool stack_is_wanted(const struct deploy *d, const char *service);
-/** stack_pin_image() - set the image of @spec as --build and --resolve-image say.
+/** stack_pin_image() - set the image of @spec as --build and --resolve-image say, once.
  * @old: the existing service, or NULL. @auth: X-Registry-Auth, or NULL. */
 void stack_pin_image(struct deploy *d, json_t *spec, const json_t *old, const char *auth);
+
+/* ---- only for "swarm deploy" ----------------------------------------------------------------- */
+
+/** deploy_load() - like stack_load(), for a project. It sets the name and the directory in @d. */
+int deploy_load(struct deploy *d, struct stack_files *files, struct compose *out,
+                struct sw_err *err);
+/** deploy_set_defaults() - unless the files say otherwise, keep the number of replicas and make the
+ * services wait for their data. The mounts must be final. */
+int deploy_set_defaults(struct deploy *d, struct sw_err *err);
+/** deploy_check_shared() - warn of what another stack uses too. The mounts must be final.
+ * Return: also SW_E_CONFLICT for an object that cannot be shared. */
+int deploy_check_shared(struct deploy *d, struct sw_err *err);
+/** deploy_print_ports() - name the ports that become reachable from other machines. */
+void deploy_print_ports(const struct deploy *d);
+/** deploy_writes_host_path() - whether @mount is a bind mount that may hold data. */
+bool deploy_writes_host_path(const json_t *mount);
 
 /* ---- stack_check.c --------------------------------------------------------------------------- */
 

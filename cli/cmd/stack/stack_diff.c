@@ -18,7 +18,8 @@ struct diff {
     struct deploy *d;
     unsigned count[ACTIONS];
     struct strv renewed[2]; /* the secrets and the configs that get new content */
-    bool uncertain;         /* the deploy may do more than is listed */
+    bool is_applied; /* the images are built, and a deploy follows that prints the warnings */
+    bool uncertain;  /* the deploy may do more than is listed */
 };
 
 static const struct {
@@ -114,11 +115,13 @@ static const char *reason_without_change(const json_t *spec, const json_t *old)
     return NULL;
 }
 
-static void print_preview(const json_t *preview)
+static void print_preview(const struct diff *x, const json_t *preview)
 {
     const json_t *line;
     size_t i;
 
+    if (x->is_applied)
+        return;
     json_array_foreach(js_get(preview, "Warnings"), i, line)
         escape_printf(stdout, "        %s\n", js_text(line));
 }
@@ -139,7 +142,7 @@ static int diff_service(struct diff *x, json_t *spec, struct sw_err *err)
     if (old == NULL) {
         preview = stack_preview(d, name, spec);
         print_action(x, CREATE, "service", name);
-        print_preview(preview);
+        print_preview(x, preview);
         return 0;
     }
     if (args_bool(d->args, "with-registry-auth"))
@@ -154,10 +157,10 @@ static int diff_service(struct diff *x, json_t *spec, struct sw_err *err)
         print_action(x, RESTART, "service", name);
     else if (changed)
         print_action(x, CHANGE, "service", name);
-    else if (js_len(preview, "Warnings") > 0)
+    else if (!x->is_applied && js_len(preview, "Warnings") > 0)
         printf("keep    service %s\n", name);
     print_changes(changes);
-    print_preview(preview);
+    print_preview(x, preview);
     if (stopped)
         return 0;
     if (reason != NULL)
@@ -204,7 +207,7 @@ static int diff_other_services(struct diff *x, struct sw_err *err)
             json_auto_t *preview = stack_preview(x->d, name, NULL);
 
             print_action(x, REMOVE, "service", name);
-            print_preview(preview);
+            print_preview(x, preview);
         } else if (file != NULL) {
             print_action(x, RESTART, "service", name);
             printf("        it gets the new content of %s\n", file);
@@ -224,6 +227,8 @@ static int diff_objects(struct diff *x, struct sw_err *err)
 
     json_object_foreach(d->builds, name, each)
     {
+        if (x->is_applied)
+            break;
         printf("build   image %s\n        service %s restarts if the image changes\n",
                js_str(each, "image"), name);
         x->uncertain = true;
@@ -248,9 +253,9 @@ static int diff_objects(struct diff *x, struct sw_err *err)
     return diff_other_services(x, err);
 }
 
-static int run(struct deploy *d, struct sw_err *err)
+int stack_diff(struct deploy *d, struct sw_err *err)
 {
-    struct diff x = { .d = d };
+    struct diff x = { .d = d, .is_applied = d->as_project && !args_bool(d->args, "dry-run") };
     int r = diff_objects(&x, err);
     bool any = x.count[CREATE] + x.count[CHANGE] + x.count[RESTART] + x.count[REMOVE] > 0;
 
@@ -268,5 +273,5 @@ static int run(struct deploy *d, struct sw_err *err)
 
 int stack_run_diff(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    return stack_with_deploy(cli, args, run, err);
+    return stack_with_deploy(cli, args, STACK_FILE, stack_diff, err);
 }

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "cli/base/text.h"
 #include "cli/cmd/stack/stack.h"
+#include "cli/composefile/project.h"
 #include "cli/spec/mounts.h"
 #include "cli/yaml/dotenv.h"
 
@@ -58,15 +58,17 @@ struct compose_world stack_files_world(struct stack_files *files)
 }
 
 /* A directory named ".env", such as a Python virtual environment, is ignored. */
-static int read_dotenv(struct stack_files *files, struct sw_err *err)
+static int read_variables(struct stack_files *files, const struct strv *given, bool docker,
+                          struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = cli_printf("%s/.env", files->dir);
-    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    int r = cmd_read(path, FILE_MAX_BYTES, &text, err);
 
-    if (r == -ENOENT || r == -EISDIR)
-        return 0;
-    return r < 0 ? r : dotenv_parse(&text, path, cmd_getenv, NULL, &files->dotenv, err);
+    for (size_t i = 0; i < given->n; i++) {
+        if (project_dotenv(&stack_world, given->v[i], true, &files->dotenv, err) < 0)
+            return err->code;
+    }
+    return given->n > 0 || docker ? 0
+                                  : project_dotenv(&stack_world, path, false, &files->dotenv, err);
 }
 
 int stack_load(const struct cli *cli, const struct args *args, struct stack_files *files,
@@ -88,7 +90,7 @@ int stack_load(const struct cli *cli, const struct args *args, struct stack_file
     files->sources = cli_alloc(files->n * sizeof(*files->sources));
     files->texts = cli_alloc(files->n * sizeof(*files->texts));
     files->dir = folder(files->names.v[0]);
-    if (!docker && read_dotenv(files, err) < 0)
+    if (read_variables(files, args_list(args, "env-file"), docker, err) < 0)
         return err->code;
     for (size_t i = 0; i < files->n; i++) {
         const char *name = files->names.v[i];

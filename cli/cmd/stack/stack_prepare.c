@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
- * stack_prepare.c - what "stack deploy" and "stack diff" both do first: load and convert the files,
+ * stack_prepare.c - what "deploy", "stack deploy" and "stack diff" do first: load and convert the files,
  * read the stack's objects, and refuse what cannot be deployed. */
 #include <string.h>
 
+#include "cli/base/text.h"
 #include "cli/cmd/stack/stack_deploy.h"
 #include "cli/spec/job_mode.h"
+#include "cli/stackfile/adapt.h"
 #include "cli/stackfile/dependencies.h"
 #include "common/base/macro.h"
 #include "common/rules/service/cron.h"
@@ -60,9 +62,9 @@ static void say_ignored(const struct compose *c)
 }
 
 /* Docker's own notice; the swarm program has always deployed in the background. */
-static void say_detached(const struct cli *cli, const struct args *args)
+static void say_detached(const struct args *args)
 {
-    if (!args_set(args, "detach") && strcmp(cli->program, "docker") == 0)
+    if (!args_set(args, "detach"))
         fprintf(stderr,
                 "Since --detach=false was not specified, tasks will be created in the background.\n"
                 "In a future release, --detach=false will become the default.\n");
@@ -78,24 +80,66 @@ static int check_arguments(const struct deploy *d, struct sw_err *err)
         known |= strcmp(resolve, modes[i]) == 0;
     if (!known)
         return sw_err_set(err, SW_E_INVALID, "Invalid option %s for flag --resolve-image", resolve);
-    return compose_stack_name(d->stack, err);
+    return d->as_project ? 0 : compose_stack_name(d->stack, err);
+}
+
+static void omit_from_unsupported(struct compose *c, const char *key)
+{
+    if (strv_has(&c->unsupported, key))
+        strv_remove(&c->unsupported, sw_strs_index(&c->unsupported, key));
+}
+
+/* What somebody who knows the file from Compose does not expect of "stack deploy". */
+static void warn_of_differences(const struct deploy *d, const char *key, const struct yn *service)
+{
+    SW_CLEANUP(sw_free_ptr) char *name = compose_scope(d->stack, key);
+    const struct yn *build = yn_get(service, "build");
+    const struct yn *restart = yn_get(service, "restart");
+    const char *target;
+    json_t *place;
+
+    if (build != NULL && !args_set(d->args, "build"))
+        compose_warn(
+            &stack_world,
+            "%s:%u: service %s is not built without --build, and runs the existing image %s",
+            build->file, build->line, name, yn_text(yn_get(service, "image")));
+    if (restart != NULL && strcmp(yn_text(restart), "no") == 0 &&
+        yn_at(service, "deploy.restart_policy") == NULL)
+        compose_warn(&stack_world,
+                     "%s:%u: restart: \"no\" is ignored; set deploy.restart_policy.condition to "
+                     "none, or use \"swarm deploy\"",
+                     restart->file, restart->line);
+    if (text_prefix(d->cli->host, "unix://"))
+        return;
+    json_object_foreach(json_object_get(js_get(d->wanted, "relative"), name), target, place)
+        compose_warn(&stack_world,
+                     "%s: the source of %s is not sent, so the same absolute path must exist on "
+                     "the nodes; \"swarm deploy\" sends a project's files",
+                     js_text(place), target);
 }
 
 static int convert(struct deploy *d, struct compose *c, struct stack_files *files,
                    struct sw_err *err)
 {
     const struct compose_world world = stack_files_world(files);
+    const struct yn *services = yn_get(c->root, "services");
     bool build = args_bool(d->args, "build");
 
-    if (build && strv_has(&c->unsupported, "build"))
-        strv_remove(&c->unsupported, sw_strs_index(&c->unsupported, "build"));
+    if (build || !d->as_docker)
+        omit_from_unsupported(c, "build");
+    if (!d->as_docker)
+        omit_from_unsupported(c, "restart");
     say_ignored(c);
-    say_detached(d->cli, d->args);
+    if (d->as_docker)
+        say_detached(d->args);
     if (stack_name_built_images(d, c, err) < 0 ||
         compose_convert(c, d->stack, &world, &d->wanted, err) < 0)
         return err->code;
     if (!d->as_docker)
         compose_dependencies(c, d->stack, &world, d->wanted);
+    js_set(d->wanted, "relative", adapt_relative_mounts(c, d->stack, files->dir));
+    for (size_t i = 0; !d->as_docker && !d->as_project && i < yn_count(services); i++)
+        warn_of_differences(d, services->items[i].key, services->items[i].value);
     return build ? stack_read_builds(d, c, files, err) : 0;
 }
 
@@ -138,6 +182,8 @@ static int check_cluster(struct deploy *d, struct sw_err *err)
         existing(d, "/networks", "Name", &d->networks, err) < 0)
         return err->code;
     imply_job_modes(d);
+    if (d->as_project && (deploy_set_defaults(d, err) < 0 || deploy_check_shared(d, err) < 0))
+        return err->code;
     return report_conflicts(d, err);
 }
 
@@ -150,18 +196,22 @@ static void deploy_fini(struct deploy *d)
     json_decref(d->builds);
     json_decref(d->built);
     strv_fini(&d->restarted);
+    sw_free(d->project_dir);
+    sw_free(d->project_name);
+    strv_fini(&d->pinned);
     strv_fini(&d->ids);
     strv_fini(&d->made);
 }
 
-int stack_with_deploy(struct cli *cli, const struct args *args,
+int stack_with_deploy(struct cli *cli, const struct args *args, enum file_format format,
                       int (*run)(struct deploy *d, struct sw_err *err), struct sw_err *err)
 {
     SW_CLEANUP(deploy_fini)
     struct deploy d = { .cli = cli,
                         .args = args,
-                        .stack = args->pos.v[0],
-                        .as_docker = strcmp(cli->program, "docker") == 0,
+                        .stack = format == STACK_FILE ? args->pos.v[0] : "",
+                        .as_project = format == COMPOSE_FILE,
+                        .as_docker = format == STACK_FILE && strcmp(cli->program, "docker") == 0,
                         .cluster = json_object(),
                         .builds = json_object(),
                         .built = json_object() };
@@ -171,7 +221,7 @@ int stack_with_deploy(struct cli *cli, const struct args *args,
 
     if (r < 0)
         return r;
-    r = stack_load(cli, args, &files, &c, err);
+    r = d.as_project ? deploy_load(&d, &files, &c, err) : stack_load(cli, args, &files, &c, err);
     if (r == 0)
         r = convert(&d, &c, &files, err);
     stack_unload(&files, &c);

@@ -28,7 +28,7 @@ SUBSTITUTES = {"driver: replicated": "driver: replicated, driver_opts: {size: 16
                "keep_size=1GB": "keep_size=32MB", "Welcome,": "Guests:", "swarm init": "swarm init --timeout 10m",
                "snapshot restore": "snapshot restore --timeout 10m",
                "volume restore": "volume restore --wait-timeout 10m",
-               "-c compose.yaml": "--wait-timeout 20m -c compose.yaml -c emulated.yaml"}
+               "swarm deploy": "swarm deploy --wait-timeout 20m -f compose.yaml -f emulated.yaml"}
 OVERRIDE = """services:
   web:
     volumes: ["/srv/usr:/usr:ro"]

@@ -1,0 +1,173 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * deploy.c - "swarm deploy": "stack deploy" for a Compose project, with other defaults. */
+#include <string.h>
+
+#include "cli/base/text.h"
+#include "cli/cmd/compose/compose.h"
+#include "cli/cmd/stack/stack_deploy.h"
+#include "cli/cmd/verdict/verdict.h"
+#include "cli/render/escape.h"
+#include "cli/stackfile/adapt.h"
+#include "cli/yaml/dotenv.h"
+
+const struct option deploy_project_options[] = {
+    { "build", 0, OPT_BOOL, NULL, "Build the images of services that have a \"build\" section",
+      "true", NULL, false },
+    { "compose-file", 'c', OPT_ALIAS, NULL, "", "file", NULL, true },
+    { "detach", 'd', OPT_BOOL, NULL, "Do not wait for the result", NULL, NULL, false },
+    { "dry-run", 0, OPT_BOOL, NULL, "Only show what would change", NULL, NULL, false },
+    OPTION_ENV_FILE,
+    { "file", 'f', OPT_LIST, "strings",
+      "Path to a Compose file, or \"-\" to read from stdin (also -c)", NULL, NULL, false },
+    { "profile", 0, OPT_LIST, "strings", "Also deploy the services of this profile", NULL, NULL,
+      false },
+    { "project-directory", 0, OPT_STRING, NULL,
+      "Base of relative paths, instead of the directory of the first file", NULL, NULL, false },
+    { "pull", 0, OPT_BOOL, NULL,
+      "Update images and base images whose tag has moved in the registry", NULL, NULL, false },
+    { "quiet", 'q', OPT_BOOL, NULL, "Suppress the list of changes and the progress output", NULL,
+      NULL, false },
+    STACK_DEPLOY_OPTIONS("changed"),
+    VERDICT_OPTIONS("Fail unless the result runs and is healthy (the default without --detach)"),
+    OPTION_END,
+};
+
+/* ---- loading --------------------------------------------------------------------------------- */
+
+struct loading {
+    struct composing project;
+    struct strv read; /* the files that were read, as they are shown */
+};
+
+static void loading_fini(struct loading *l)
+{
+    compose_files_fini(&l->project);
+    strv_fini(&l->read);
+}
+
+/* Return: the part of @path below the working directory, or all of it. */
+static const char *shown_path(const char *path)
+{
+    SW_CLEANUP(sw_free_ptr) char *here = cmd_absolute("");
+
+    return text_prefix(path, here) && path[strlen(here)] == '/' ? path + strlen(here) + 1 : path;
+}
+
+static const char *lookup(void *loading, const char *name)
+{
+    return compose_getenv(&((struct loading *)loading)->project, name);
+}
+
+static int read_and_record(void *loading, const char *path, struct sw_buf *out, struct sw_err *err)
+{
+    struct loading *l = loading;
+    int r = stack_world.read(NULL, path, out, err);
+
+    if (r == 0 && !strv_has(&l->read, shown_path(path)))
+        strv_add(&l->read, shown_path(path));
+    return r;
+}
+
+/* The variables of staging must not reach the stack of production because a name was forgotten. */
+static int choose_name(const struct composing *x, const char **out, struct sw_err *err)
+{
+    const char *name = x->args->pos.n > 0 ? x->args->pos.v[0] : NULL;
+
+    if (name != NULL && compose_stack_name(name, err) < 0)
+        return err->code;
+    if (name == NULL && args_set(x->args, "env-file")) {
+        name = dotenv_get(&x->variables, "COMPOSE_PROJECT_NAME");
+        if (name == NULL || *name == '\0')
+            return sw_err_set(err, SW_E_INVALID,
+                              "--env-file needs the NAME of the stack, unless the file sets "
+                              "COMPOSE_PROJECT_NAME");
+    }
+    *out = name != NULL ? name : "";
+    return 0;
+}
+
+static int load_tree(struct loading *l, struct strv *paths, struct yn **out, struct sw_err *err)
+{
+    const struct compose_world world = { lookup, read_and_record, stack_world.warn, NULL, l };
+    struct composing *x = &l->project;
+    struct project_options o = { .all_secrets = true, .world = &world };
+    SW_CLEANUP(strv_fini) struct strv files = { 0 };
+
+    if (compose_find_files(x, &world, err) < 0 || choose_name(x, &o.name, err) < 0)
+        return err->code;
+    if (x->files.n == 0)
+        return sw_err_set(
+            err, SW_E_NOT_FOUND,
+            "no compose.yaml or docker-compose.yml in %s or above it; name a file with -f", x->dir);
+    for (size_t i = 0; i < x->files.n; i++)
+        strv_add(&files, shown_path(x->files.v[i]));
+    o.dir = x->dir;
+    o.files = files;
+    o.profiles = x->profiles;
+    return project_load_tree(&o, paths, out, err);
+}
+
+static void print_files(const struct loading *l, const char *stack)
+{
+    SW_CLEANUP(sw_free_ptr) char *list = strv_join(&l->read, ", ");
+    SW_CLEANUP(sw_free_ptr) char *dotenv = normalize_path(".env", l->project.dir);
+    const struct strv *given = &l->project.env_files;
+
+    escape_printf(stdout, "Stack %s, from %s\n", stack, list);
+    fflush(stdout);
+    if (given->n > 0 && !strv_has(given, dotenv) && strv_has(&l->read, shown_path(dotenv)))
+        compose_warn(&stack_world,
+                     "services still get the variables of .env, because --env-file does not "
+                     "replace a file that env_file or include reads");
+}
+
+int deploy_load(struct deploy *d, struct stack_files *files, struct compose *out,
+                struct sw_err *err)
+{
+    SW_CLEANUP(loading_fini)
+    struct loading l = { .project = { .cli = d->cli, .args = d->args, .options = d->args } };
+
+    *files = (struct stack_files){ 0 };
+    *out = (struct compose){ 0 };
+    if (load_tree(&l, &files->names, &out->root, err) < 0)
+        return err->code;
+    d->stack = d->project_name = cli_strdup(yn_text(yn_get(out->root, "name")));
+    d->project_dir = cli_strdup(l.project.dir);
+    files->dir = cli_strdup(l.project.dir);
+    files->dotenv = l.project.variables;
+    l.project.variables = (struct strv){ 0 };
+    print_files(&l, d->stack);
+    return adapt_project(out, d->project_dir, &stack_world, err);
+}
+
+/* ---- the command ----------------------------------------------------------------------------- */
+
+static int run(struct deploy *d, struct sw_err *err)
+{
+    deploy_print_ports(d);
+    if (args_bool(d->args, "dry-run"))
+        return stack_diff(d, err);
+    if (stack_build(d, err) < 0 || (!args_bool(d->args, "quiet") && stack_diff(d, err) < 0))
+        return err->code;
+    return stack_apply(d, err);
+}
+
+int deploy_run(struct cli *cli, const struct args *given, struct sw_err *err)
+{
+    SW_CLEANUP(strv_fini) struct strv words = { 0 };
+    SW_CLEANUP(args_fini) struct args args = { 0 };
+
+    /* The defaults come first, so that the given options replace them. */
+    strv_add(&words, "--build");
+    strv_add(&words,
+             args_bool(given, "pull") ? "--resolve-image=always" : "--resolve-image=changed");
+    if (!args_bool(given, "detach"))
+        strv_add(&words, "--wait");
+    args_pass_on(given, deploy_project_options, &words);
+    if (args_parse(&args, given->options, given->n_options, words.v, words.n, true, err) < 0 ||
+        verdict_check_options(&args, err) < 0)
+        return err->code;
+    if (given->pos.n > 0)
+        strv_add(&args.pos, given->pos.v[0]);
+    return stack_with_deploy(cli, &args, COMPOSE_FILE, run, err);
+}

@@ -1,0 +1,128 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * deploy_defaults.c - what "swarm deploy" derives from the deployed services and the cluster. */
+#include <string.h>
+
+#include "cli/base/text.h"
+#include "cli/cmd/stack/stack_deploy.h"
+#include "cli/render/escape.h"
+#include "cli/spec/ports.h"
+#include "common/rules/host_ip.h"
+#include "common/rules/service/volume.h"
+
+#define REPLICAS "Mode.Replicated.Replicas"
+#define PORTS    "EndpointSpec.Ports"
+
+static const json_t *stored_spec(const struct deploy *d, const json_t *spec)
+{
+    return js_get(json_object_get(d->services, js_str(spec, "Name")), "Spec");
+}
+
+bool deploy_writes_host_path(const json_t *mount)
+{
+    return strcmp(js_str(mount, "Type"), "bind") == 0 && !js_bool(mount, "ReadOnly") &&
+           !text_suffix(js_str(mount, "Source"), ".sock");
+}
+
+/* @by_default: the cluster's setting, or NULL. Unlike the label, it does not cover bind mounts. */
+static bool needs_wait_label(const json_t *spec, const char *by_default)
+{
+    const json_t *labels = js_get(spec, "Labels");
+    const json_t *follows = json_object_get(labels, SW_LABEL_FOLLOW_VOLUME);
+    const json_t *mount;
+    size_t i;
+
+    if (json_object_get(labels, SW_LABEL_LOST_VOLUME) != NULL ||
+        (follows != NULL && !sw_setting_value(SW_LABEL_FOLLOW_VOLUME, js_text(follows))) ||
+        js_get(spec, "Mode.Global") != NULL || js_get(spec, "Mode.GlobalJob") != NULL ||
+        (by_default != NULL && sw_lost_volume_ns(by_default) != SW_LOST_VOLUME_WAIT))
+        return false;
+    json_array_foreach(js_get(spec, "TaskTemplate.ContainerSpec.Mounts"), i, mount)
+    {
+        bool is_named =
+            strcmp(js_str(mount, "Type"), "volume") == 0 && *js_str(mount, "Source") != '\0';
+
+        if (deploy_writes_host_path(mount) || (is_named && by_default == NULL))
+            return true;
+    }
+    return false;
+}
+
+int deploy_set_defaults(struct deploy *d, struct sw_err *err)
+{
+    json_auto_t *info = NULL;
+    const char *lost_volume;
+    json_t *spec;
+    size_t i;
+
+    if (cli_get(d->cli, "/info", &info, err) < 0)
+        return err->code;
+    lost_volume = json_string_value(
+        json_object_get(js_get(info, "Swarm.Cluster.Spec.Labels"), SW_LABEL_LOST_VOLUME));
+    json_array_foreach(js_get(d->wanted, "services"), i, spec)
+    {
+        json_t *replicas = js_get(stored_spec(d, spec), REPLICAS);
+
+        if (replicas != NULL && js_get(spec, "Mode.Replicated") != NULL &&
+            js_get(spec, REPLICAS) == NULL)
+            js_set(spec, REPLICAS, json_copy(replicas));
+        if (needs_wait_label(spec, lost_volume))
+            js_put(js_obj(spec, "Labels"), SW_LABEL_LOST_VOLUME, "wait");
+    }
+    return 0;
+}
+
+/* Return: a sentence about @port, for sw_free(); NULL if it is published on loopback. */
+static char *describe_port(const json_t *spec, const json_t *port)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *address = cli_strdup(sw_ip_text(sw_host_ip_of(ports_host_ip_of(spec, port))).s);
+    SW_CLEANUP(sw_free_ptr)
+    char *number = cli_printf("Port %lld", (long long)js_int(port, "PublishedPort"));
+    const char *nodes =
+        strcmp(js_str(port, "PublishMode"), "host") == 0 ? "the nodes of its tasks" : "every node";
+
+    if (text_prefix(address, "127.") || strcmp(address, "::1") == 0)
+        return NULL;
+    return cli_printf("%s becomes public on %s: %s, port %lld/%s",
+                      js_int(port, "PublishedPort") != 0 ? number : "A free port",
+                      *address != '\0' ? address : nodes, js_str(spec, "Name"),
+                      (long long)js_int(port, "TargetPort"), js_str(port, "Protocol"));
+}
+
+/* Return: an object whose keys are the sentences about the ports of @spec, which may be NULL. */
+static json_t *public_ports(const json_t *spec)
+{
+    json_t *all = json_object();
+    const json_t *port;
+    size_t i;
+
+    json_array_foreach(js_get(spec, PORTS), i, port)
+    {
+        SW_CLEANUP(sw_free_ptr) char *text = describe_port(spec, port);
+
+        if (text != NULL)
+            json_object_set_new(all, text, json_true());
+    }
+    return all;
+}
+
+void deploy_print_ports(const struct deploy *d)
+{
+    const json_t *spec;
+    size_t i;
+
+    json_array_foreach(js_get(d->wanted, "services"), i, spec)
+    {
+        json_auto_t *before = public_ports(stored_spec(d, spec));
+        json_auto_t *after = public_ports(spec);
+        const char *text;
+        json_t *ignored;
+
+        json_object_foreach(after, text, ignored)
+        {
+            if (json_object_get(before, text) == NULL)
+                escape_printf(stdout, "%s\n", text);
+        }
+    }
+    fflush(stdout);
+}

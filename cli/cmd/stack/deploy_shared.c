@@ -1,0 +1,164 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * deploy_shared.c - the objects that "swarm deploy" would share with another stack, as when one
+ * project is deployed as production and as staging. */
+#include <string.h>
+
+#include "cli/base/text.h"
+#include "cli/cmd/stack/stack_deploy.h"
+
+#define MOUNTS  "TaskTemplate.ContainerSpec.Mounts"
+#define SECRETS "TaskTemplate.ContainerSpec.Secrets"
+
+static const char *stack_of(const json_t *labeled)
+{
+    return js_text(json_object_get(js_get(labeled, "Labels"), STACK_LABEL));
+}
+
+static bool is_foreign(const struct deploy *d, const json_t *labeled)
+{
+    return *stack_of(labeled) != '\0' && strcmp(stack_of(labeled), d->stack) != 0;
+}
+
+/* Return: @name without "<stack>_"; "" if it does not begin with that. */
+static const char *key_of(const char *name, const char *stack)
+{
+    return text_prefix(name, stack) && name[strlen(stack)] == '_' ? name + strlen(stack) + 1 : "";
+}
+
+static bool has_item(const json_t *list, const char *member, const char *value)
+{
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        if (strcmp(js_str(json_array_get(list, i), member), value) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* @warned: the objects that have been reported. */
+static int report(const struct deploy *d, const char *kind, const char *name, const char *other,
+                  struct strv *warned, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *object = cli_printf("%s %s", kind, name);
+
+    /* The key b_c of stack a and the key c of stack a_b. An existing stack must remain deployable. */
+    if (*key_of(name, d->stack) != '\0' && *key_of(name, other) != '\0' &&
+        json_object_size(d->services) == 0)
+        return sw_err_set(
+            err, SW_E_CONFLICT,
+            "%s is also the name of one in stack %s; choose another name for this stack", object,
+            other);
+    if (!strv_has(warned, object))
+        compose_warn(&stack_world, "%s is shared with stack %s", object, other);
+    strv_add(warned, object);
+    return 0;
+}
+
+/* @other: the specification of a service in another stack. */
+static int check_pair(struct deploy *d, const json_t *spec, const json_t *other,
+                      struct strv *warned, struct sw_err *err)
+{
+    /* Different applications share folders on purpose. */
+    bool same_key = strcmp(key_of(js_str(spec, "Name"), d->stack),
+                           key_of(js_str(other, "Name"), stack_of(other))) == 0;
+    const json_t *each;
+    size_t i;
+
+    json_array_foreach(js_get(spec, MOUNTS), i, each)
+    {
+        const char *source = js_str(each, "Source");
+        bool is_volume = strcmp(js_str(each, "Type"), "volume") == 0;
+
+        if (*source != '\0' && strstr(source, ".Service.") == NULL &&
+            (is_volume || (same_key && deploy_writes_host_path(each))) &&
+            has_item(js_get(other, MOUNTS), "Source", source) &&
+            report(d, is_volume ? "volume" : "host path", source, stack_of(other), warned, err) < 0)
+            return err->code;
+    }
+    json_array_foreach(js_get(spec, SECRETS), i, each)
+    {
+        const char *name = js_str(each, "SecretName");
+        json_auto_t *secret = NULL;
+
+        if (!has_item(js_get(other, SECRETS), "SecretName", name))
+            continue;
+        if (cmd_get(d->cli, "/secrets/", name, &secret, err) < 0 ||
+            (stack_is_generated(js_get(secret, "Spec")) &&
+             report(d, "secret", name, stack_of(other), warned, err) < 0))
+            return err->code;
+    }
+    return 0;
+}
+
+/* A deploy would replace the content that the other stack runs with. */
+static int check_file_objects(struct deploy *d, const char *kind, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = cli_printf("/%ss", kind);
+    const json_t *wanted = js_get(d->wanted, path + 1);
+    json_auto_t *all = NULL;
+    const json_t *stored;
+    size_t i;
+
+    if (json_array_size(wanted) > 0 && cli_get(d->cli, path, &all, err) < 0)
+        return err->code;
+    json_array_foreach(all, i, stored)
+    {
+        const json_t *spec = js_get(stored, "Spec");
+
+        if (!is_foreign(d, spec) || !has_item(wanted, "Name", js_str(spec, "Name")))
+            continue;
+        (void)sw_err_set(
+            err, SW_E_CONFLICT,
+            "%s %s belongs to stack %s; give it another name, or declare it as external", kind,
+            js_str(spec, "Name"), stack_of(spec));
+        return stack_place(d, kind, js_str(spec, "Name"), err);
+    }
+    return 0;
+}
+
+/* As in Compose, a network with a "name" that exists is used as it is. */
+static int use_existing_networks(struct deploy *d, struct sw_err *err)
+{
+    json_t *wanted = js_get(d->wanted, "networks");
+
+    for (size_t i = json_array_size(wanted); i-- > 0;) {
+        const char *name = js_str(json_array_get(wanted, i), "Name");
+        json_auto_t *network = NULL;
+        int r = json_object_get(d->networks, name) == NULL
+                    ? cmd_get(d->cli, "/networks/", name, &network, err)
+                    : 0;
+
+        if (r < 0 && r != SW_E_NOT_FOUND)
+            return r;
+        if (strcmp(js_str(network, "Name"), name) != 0 ||
+            strcmp(js_str(network, "Scope"), "swarm") != 0)
+            continue;
+        if (is_foreign(d, network))
+            compose_warn(&stack_world, "network %s is shared with stack %s", name,
+                         stack_of(network));
+        json_array_remove(wanted, i);
+    }
+    return 0;
+}
+
+int deploy_check_shared(struct deploy *d, struct sw_err *err)
+{
+    SW_CLEANUP(strv_fini) struct strv warned = { 0 };
+    json_auto_t *all = NULL;
+    const json_t *service, *spec;
+    size_t i, k;
+
+    if (check_file_objects(d, "secret", err) < 0 || check_file_objects(d, "config", err) < 0 ||
+        use_existing_networks(d, err) < 0 || cli_get(d->cli, "/services", &all, err) < 0)
+        return err->code;
+    json_array_foreach(all, i, service)
+    {
+        const json_t *other = js_get(service, "Spec");
+
+        json_array_foreach(js_get(d->wanted, "services"), k, spec)
+        {
+            if (is_foreign(d, other) && check_pair(d, spec, other, &warned, err) < 0)
+                return err->code;
+        }
+    }
+    return 0;
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * adapt.h - rewrites a loaded Compose project as a stack file with the same meaning, for
+ * "swarm deploy". Pure. deploy/docs/reference/projects.md lists what becomes of each key. */
+#ifndef SWARM_CLI_STACKFILE_ADAPT_H
+#define SWARM_CLI_STACKFILE_ADAPT_H
+
+#include "cli/stackfile/compose.h"
+
+/**
+ * adapt_project() - prepare a project for compose_convert()
+ * @c:   its root is the result of project_load_tree(), and is changed in place, also on failure
+ * @dir: the project directory, absolute; borrowed by @c
+ *
+ * Return: 0; SW_E_INVALID for a key that cannot work in a cluster.
+ */
+int adapt_project(struct compose *c, const char *dir, const struct compose_world *world,
+                  struct sw_err *err);
+
+/** adapt_relative_mounts() - the bind mounts of @c whose source was written as a relative path, or is
+ * inside the absolute @dir. Returned: {"<full service name>": {"<target>": "file:line"}}. */
+json_t *adapt_relative_mounts(const struct compose *c, const char *stack, const char *dir);
+
+#endif

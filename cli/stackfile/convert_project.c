@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * convert_project.c - the keys of a project that a service has fields for, but a stack file lacks. */
+#include <string.h>
+
+#include "cli/base/base64.h"
+#include "cli/base/text.h"
+#include "cli/spec/hostconfig.h"
+#include "cli/stackfile/convert.h"
+
+#define CONTAINER "TaskTemplate.ContainerSpec."
+
+static int set_seccomp(struct convert *x, const struct yn *option, const char *value, json_t *to)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = normalize_path(value, x->c->project_dir);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf profile = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr) char *encoded = NULL;
+    struct sw_err why;
+
+    if (strcmp(value, "unconfined") == 0 || strcmp(value, "builtin") == 0) {
+        js_set_str(to, "Seccomp.Mode", strcmp(value, "builtin") == 0 ? "default" : value);
+        return 0;
+    }
+    if (x->world->read(x->world->arg, path, &profile, &why) < 0)
+        return yn_fail(option, x->err, "%s", why.msg);
+    encoded = base64_encode(profile.data, profile.len, false);
+    js_set_str(to, "Seccomp.Mode", "custom");
+    js_set_str(to, "Seccomp.Profile", encoded);
+    return 0;
+}
+
+static int set_security_option(struct convert *x, const struct yn *option, json_t *to)
+{
+    const char *text = yn_text(option);
+    size_t len = strcspn(text, ":=");
+    SW_CLEANUP(sw_free_ptr) char *name = cli_strndup(text, len);
+    const char *value = text[len] != '\0' ? text + len + 1 : "true";
+    bool is_apparmor = strcmp(name, "apparmor") == 0;
+    struct sw_err ignored;
+    bool on;
+
+    if (strcmp(name, "seccomp") == 0)
+        return set_seccomp(x, option, value, to);
+    if (strcmp(name, "no-new-privileges") == 0 && text_bool(value, &on, &ignored) == 0)
+        js_set_bool(to, "NoNewPrivileges", on);
+    else if (is_apparmor && strcmp(value, "unconfined") == 0)
+        js_set_str(to, "AppArmor.Mode", "disabled");
+    else if (is_apparmor && strcmp(value, "docker-default") == 0)
+        js_set_str(to, "AppArmor.Mode", "default");
+    else if (strcmp(name, "label") != 0) /* no container has an SELinux label */
+        return yn_fail(option, x->err, "not supported in a cluster: %s", text);
+    return 0;
+}
+
+/* memswap_limit counts memory and swap together. */
+static int set_swap(struct convert *x, const struct yn *limit, json_t *resources)
+{
+    int64_t memory = js_int(resources, "Limits.MemoryBytes");
+    int64_t total = 0;
+    struct sw_err ignored; /* the loader has checked it */
+
+    if (limit == NULL || swap_parse(yn_text(limit), &total, &ignored) < 0 || total == 0)
+        return 0;
+    if (total > 0 && (memory == 0 || total < memory))
+        return yn_fail(limit, x->err, "needs a mem_limit that is not larger");
+    if (memory != 0)
+        js_set_int(resources, "SwapBytes", total < 0 ? -1 : total - memory);
+    return 0;
+}
+
+int convert_project_keys(struct convert *x, const struct yn *service, json_t *spec)
+{
+    const struct yn *security = yn_get(service, "security_opt");
+
+    if (yn_count(yn_get(service, "group_add")) > 0)
+        js_set(spec, CONTAINER "Groups", yn_strings(yn_get(service, "group_add")));
+    if (yn_count(yn_get(service, "dns_opt")) > 0)
+        js_set(spec, CONTAINER "DNSConfig.Options", yn_strings(yn_get(service, "dns_opt")));
+    if (strcmp(yn_text(yn_get(service, "pull_policy")), "always") == 0)
+        js_append_str(js_arr(x->result, "always_pulled"), js_str(spec, "Name"));
+    for (size_t i = 0; i < yn_count(security); i++) {
+        if (set_security_option(x, security->items[i].value, js_obj(spec, CONTAINER "Privileges")) <
+            0)
+            return x->err->code;
+    }
+    return set_swap(x, yn_get(service, "memswap_limit"), js_get(spec, "TaskTemplate.Resources"));
+}
