@@ -3,7 +3,7 @@ set(quick net/netd image/unpack)
 foreach(dir base/problem base/disk base/hook base/event base/software
             sandbox sandbox/shim
             net net/netd net/address
-            volume/plugin/client volume
+            volume/plugin/client volume volume/project
             image/dockerfile image/unpack image image/registry
             container/cdi container/logger container
             storage/backup storage/move storage/replication storage/plugin

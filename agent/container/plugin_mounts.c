@@ -11,6 +11,7 @@
 #include "agent/sandbox/core/inroot.h"
 #include "agent/volume/plugin/plugin_volume.h"
 #include "common/base/alloc.h"
+#include "common/project/mount.h"
 #include "common/rules/plugin_name.h"
 #include "proto/pb.h"
 
@@ -132,6 +133,16 @@ static int refuse_replicated(const Swarm__V1__ContainerSpec *c, struct sw_err *e
     return 0;
 }
 
+/* The predecessor of a task must keep its version of the files while it runs, so the same pause applies. */
+static bool updates_project_volume(const struct ctr *ctr)
+{
+    for (size_t i = 0; ctr->ops->before_mount != NULL && i < spec_of(ctr)->n_mounts; i++) {
+        if (sw_project_mount_is_named(spec_of(ctr)->mounts[i]))
+            return true;
+    }
+    return false;
+}
+
 int ctr_plugins_prepare(struct ctr *ctr, const struct image_config *image, struct sw_err *err)
 {
     struct volumes *volumes = ctr->table->o.volumes;
@@ -147,7 +158,7 @@ int ctr_plugins_prepare(struct ctr *ctr, const struct image_config *image, struc
     ctr->plugins.next = CTR_PLUGINS_DONE;
     add_image_volumes(ctr, image);
     plugin_volumes_settle(volumes, spec_of(ctr));
-    if (!has_plugin_volumes(ctr))
+    if (!has_plugin_volumes(ctr) && !updates_project_volume(ctr))
         return 0;
     if (is_standalone(ctr) && refuse_replicated(spec_of(ctr), err) < 0)
         return err->code;

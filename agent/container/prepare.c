@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "agent/container/ctr_priv.h"
+#include "agent/container/layout.h"
 #include "agent/container/log/log_options.h"
 #include "agent/container/spec/spec.h"
 #include "agent/container/volume_hold.h"
@@ -125,27 +126,49 @@ static int resolve_devices(const struct ctr *ctr, struct cdi_edits *out, struct 
     return r;
 }
 
+/* Also gives the container its ID. */
+static struct spec_input input_of(struct ctr *ctr, const struct image_config *image,
+                                  const char *volumes)
+{
+    if (ctr->id[0] == '\0')
+        ctr_set_id(ctr, ctr_reserve_id(ctr));
+    return (struct spec_input){ .ctr = ctr_spec(ctr),
+                                .image = image,
+                                .node_hostname = ctr->table->hostname,
+                                .container_id = ctr->id,
+                                .state_dir = ctr->table->data_dir,
+                                .volumes_dir = volumes,
+                                .servers = ctr->servers,
+                                .volumes = ctr->table->o.volumes,
+                                .images = ctr->table->o.images,
+                                .defaults = &ctr->table->o.defaults };
+}
+
+static int provide_volumes(struct ctr *ctr, const struct spec *spec, const char *bundle,
+                           struct sw_err *err)
+{
+    const Swarm__V1__ContainerSpec *c = ctr_spec(ctr)->container;
+    int r = sw_dir_make(bundle, 0700, err);
+
+    if (r == 0 && ctr->ops->check_volumes != NULL)
+        r = ctr->ops->check_volumes(ctr->arg, err);
+    if (r == 0)
+        r = ctr_make_volumes(ctr, c, spec, err);
+    if (r == 0)
+        note_service(ctr, c);
+    return r;
+}
+
 static int create(struct ctr *ctr, const struct image_config *image, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *bundle = NULL;
     SW_CLEANUP(sw_free_ptr) char *volumes = sw_asprintf("%s/volumes", ctr->table->data_dir);
     SW_CLEANUP(sw_strs_fini) struct sw_strs link_env = { 0 };
     SW_CLEANUP(cdi_edits_fini) struct cdi_edits cdi = { 0 };
-    struct spec_input in = { .ctr = ctr_spec(ctr),
-                             .image = image,
-                             .node_hostname = ctr->table->hostname,
-                             .container_id = ctr->id,
-                             .state_dir = ctr->table->data_dir,
-                             .volumes_dir = volumes,
-                             .servers = ctr->servers,
-                             .volumes = ctr->table->o.volumes,
-                             .images = ctr->table->o.images,
-                             .defaults = &ctr->table->o.defaults };
+    struct spec_input in = input_of(ctr, image, volumes);
     struct spec *spec = NULL;
     int r;
 
-    if (ctr->id[0] == '\0')
-        ctr_set_id(ctr, ctr_reserve_id(ctr));
     bundle = ctr_bundle(ctr);
     ctr_links_env(ctr, &link_env);
     in.bundle = bundle;
@@ -157,13 +180,7 @@ static int create(struct ctr *ctr, const struct image_config *image, struct sw_e
     if (r == 0)
         r = spec_build(&spec, &in, err);
     if (r == 0)
-        r = sw_dir_make(bundle, 0700, err);
-    if (r == 0 && ctr->ops->check_volumes != NULL)
-        r = ctr->ops->check_volumes(ctr->arg, err);
-    if (r == 0)
-        r = ctr_make_volumes(ctr, in.ctr->container, spec, err);
-    if (r == 0)
-        note_service(ctr, in.ctr->container);
+        r = provide_volumes(ctr, spec, bundle, err);
     if (r == 0)
         r = save_record(ctr, image->id, err);
     if (r == 0)
@@ -303,6 +320,34 @@ static char *image_wanted(const struct ctr *ctr)
                                       : sw_strdup(c->image);
 }
 
+int ctr_with_layout(struct ctr *ctr,
+                    int (*visit)(void *arg, const struct container_spec *spec, struct sw_err *err),
+                    void *arg, struct sw_err *err)
+{
+    const bool preparing = ctr->stage == CTR_AWAITING_FILES;
+    SW_CLEANUP(sw_free_ptr) char *wanted = image_wanted(ctr);
+    SW_CLEANUP(sw_free_ptr) char *volumes = sw_asprintf("%s/volumes", ctr->table->data_dir);
+    SW_CLEANUP(sw_free_ptr) char *bundle = NULL;
+    struct image_config *image = NULL;
+    struct spec *spec = NULL;
+    struct spec_input in;
+    int r;
+
+    if (image_resolve(ctr->table->o.images, preparing ? wanted : ctr->record->image, &image, err) <
+        0)
+        return err->code;
+    in = input_of(ctr, image, volumes);
+    in.bundle = bundle = ctr_bundle(ctr);
+    r = spec_build(&spec, &in, err);
+    if (r == 0 && preparing)
+        r = provide_volumes(ctr, spec, bundle, err);
+    if (r == 0)
+        r = visit(arg, spec_container(spec), err);
+    spec_free(spec);
+    image_config_free(image);
+    return r;
+}
+
 static int with_volumes(struct ctr *ctr, const struct image_config *image, struct sw_err *err)
 {
     int r = ask_files(ctr, err);
@@ -330,6 +375,8 @@ static void with_image(struct ctr *ctr, bool may_fetch)
         r = ctr_plugins_prepare(ctr, config, &err);
     }
     ctr->awaits_volume = r == 0 && has_held_volume(ctr);
+    if (ctr->awaits_volume) /* a restore replaces what the owner has put into the volume */
+        ctr_drop_files(ctr);
     if (r == CTR_PLUGINS_PENDING || ctr->awaits_volume)
         ctr_go(ctr, CTR_RESOLVING);
     else if (r == 0)

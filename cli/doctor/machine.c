@@ -168,6 +168,13 @@ static const struct remedy of_problems[] = {
     { "volume-options",
       .finding = { SEVERITY_WARNING, "volumes", "A volume has other options than its service",
                    .inspect = "swarm volume ls" } },
+    { "kept-files",
+      .finding = { SEVERITY_WARNING, "volumes", "A deploy has kept the files of a task aside",
+                   .advice =
+                       "Read them with \"swarm volume export VOLUME | tar -xvf - ./kept\". The "
+                       "warning ends when that directory is removed from the volume, for example "
+                       "with \"swarm run --rm -v VOLUME:/v busybox rm -r /v/kept\" on its node.",
+                   .inspect = "swarm volume ls" } },
     { "volume-plugin", .finding = { SEVERITY_WARNING, "disk", "A volume plugin does not answer",
                                     .advice = "Restart the plugin, and read its log.",
                                     .inspect = "swarm volume ls" } },

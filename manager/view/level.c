@@ -4,6 +4,8 @@
 
 #include <stdio.h>
 
+#include "common/project/mount.h"
+
 #define NAMED_MAX  4 /* nodes named in one message */
 #define NAME_CHARS 64
 
@@ -21,6 +23,8 @@ uint32_t level_of_cluster(const struct view *v)
 
 uint32_t level_of_mounts(const Swarm__V1__ContainerSpec *c)
 {
+    if (sw_project_has_mounts(c))
+        return SW_LEVEL_PROJECTS;
     for (size_t i = 0; c != NULL && i < c->n_mounts; i++)
         if (c->mounts[i]->subpath_enabled || c->mounts[i]->tmpfs_options[0] != '\0')
             return SW_LEVEL_OPTIONS;

@@ -150,6 +150,18 @@ def cli_tar() -> Seeds:
 
 
 @generator
+def project_files() -> Seeds:
+    entry = f'path: "files/a" mode: 33188 size: 4 sha256: {quoted(KEY)} archives: 1'
+    yield protobuf("ProjectManifest", f'entries {{{entry}}} pending {{{entry}}} versions {{subpath: "files"}}')
+    headers = b""
+    for name, kind in (("", tarfile.DIRTYPE), ("l" * 120, tarfile.SYMTYPE), ("f", tarfile.REGTYPE)):
+        info = tarfile.TarInfo("mount/" + name)
+        info.type, info.linkname, info.size = kind, "f", 4 * (kind == tarfile.REGTYPE)
+        headers += info.tobuf()
+    yield headers + bytes(3 * tarfile.BLOCKSIZE)
+
+
+@generator
 def tar_filter() -> Seeds:
     yield b"\x40" + tar(tarfile.PAX_FORMAT)
     yield b"\xff" + tar(tarfile.GNU_FORMAT)

@@ -43,6 +43,7 @@ DATABASES = {
                 START_MARIADB, "mariadb -NBn -uroot -psecret test"),
     "sqlite": ("SQLite", {"ACCOUNT": "app"}, START_SQLITE, SQLITE),
 }
+DATABASES["project"] = DATABASES["tutorial"]  # with the data in a relative mount
 
 
 def recipe(heading):
@@ -64,14 +65,18 @@ def lab(tmp_path):
         made.down()
 
 
-def deploy(lab, service, environment, script):
+def deploy(lab, service, environment, script, of_project=False):
+    volume = {"labels": {"swarm.project.path": "./data"}} if of_project else {}
+    if of_project:
+        service["volumes"] = [{"type": "volume", "source": "data", "target": environment["PGDATA"],
+                               "volume": {"nocopy": True, "subpath": "files"}}]
     service["volumes"] += [f"{p.resolve()}:{p}:ro" for p in map(pathlib.Path, ("/usr", "/bin", "/lib", "/lib64"))
                            if p.exists()]
     service.update(image="busybox:1", stop_grace_period="1s",
                    entrypoint=["sh", "-ec", (PREPARE + script).replace("$", "$$"), "sh"],
                    environment={"PATH": f"{POSTGRES}:/usr/sbin:/usr/bin", **environment})
     swarm(lab, "stack", "deploy", "--detach", "--resolve-image=never", "-c", "-", "s",
-          stdin=json.dumps({"services": {"db": service}, "volumes": {"data": {}}}))
+          stdin=json.dumps({"services": {"db": service}, "volumes": {"data": volume}}))
 
 
 def commit_rows(lab, client, waits, stop):
@@ -98,7 +103,7 @@ def test_backup_under_writes_restores_every_earlier_commit(lab, name):
         finally:
             print(swarm(lab, "service", "logs", "--tail=5", "s_db").output)
 
-    deploy(lab, recipe(heading), environment, script)
+    deploy(lab, recipe(heading), environment, script, name == "project")
     wait_ready()
     sql("create table numbered (n int primary key); create table ballast (t text);"
         f"insert into ballast values ('{'x' * 1000}');" + "insert into ballast select * from ballast;" * 15)

@@ -23,6 +23,7 @@ MAX_FILES = 48  # *.c and *.h in one folder
 LAYERS = {
     "common/base": [],
     "common/rules": ["common/base"],
+    "common/project": ["common/base", "common/rules", "proto"],
     "common/template": ["common/base", "proto"],
     "common/metrics": ["common/base"],
     "common/tar": ["common/base"],
@@ -51,7 +52,7 @@ PURE = """
     agent/cluster/task agent/container/spec agent/daemon/dockerd agent/https/proxy/model agent/image/dockerfile
     agent/net/model agent/net/netd/dns agent/net/netd/packet agent/net/netd/path agent/net/nft
     cli/base cli/composefile cli/doctor cli/schema cli/spec cli/stackfile cli/status cli/yaml
-    common/backup common/json common/metrics common/rules common/tar common/template common/yaml
+    common/backup common/json common/metrics common/project common/rules common/tar common/template common/yaml
     manager/backup/cluster_restore manager/backup/data_places manager/backup/scheduled/policy
     manager/backup/volume_restore manager/https/certs
     manager/https/policy manager/service manager/status/alerts/policy manager/status/problems manager/storage

@@ -68,7 +68,11 @@ static bool add_subdirectories(int fd, const char *path, struct sw_strs *dirs)
 static int check(void *data, struct sw_err *err)
 {
     const struct archive_check *c = data;
-    SW_CLEANUP(sw_close_ptr) int root = open(c->root, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    SW_CLEANUP(sw_close_ptr) int volume = open(c->root, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    SW_CLEANUP(sw_close_ptr)
+    int root = volume < 0 ? -errno
+                          : inroot_open_plain(volume, c->subpath != NULL ? c->subpath : ".",
+                                              O_PATH | O_DIRECTORY, false);
     SW_CLEANUP(sw_close_ptr) int dir = -1;
     SW_CLEANUP(sw_strs_fini) struct sw_strs dirs = { 0 };
     SW_CLEANUP(sw_free_ptr) char *shown = NULL;
@@ -78,7 +82,7 @@ static int check(void *data, struct sw_err *err)
     int best = 0;
 
     if (root < 0)
-        return sw_err_errno(err, errno, "open '%s'", c->root);
+        return sw_err_errno(err, -root, "open '%s'", c->root);
     shown = sw_asprintf("%s%s%s", c->target, *c->dir != '\0' ? "/" : "", c->dir);
     dir = inroot_open_plain(root, *c->dir != '\0' ? c->dir : ".", O_PATH | O_DIRECTORY, false);
     if (dir == -ELOOP)

@@ -17,11 +17,12 @@
 #include "common/io/work.h"
 
 struct archive_check {
-    char *root;        /* owned: the volume's directory */
-    char *dir;         /* owned: where a restore would put the files; relative, or "" */
-    char *target;      /* owned: what messages call @root */
-    int64_t began_s;   /* when the backup began, by the node's wall clock */
-    bool may_be_empty; /* a volume without files passes */
+    char *root;          /* owned: the volume's directory */
+    const char *subpath; /* static: the part of it that stands for @root below; or NULL */
+    char *dir;           /* owned: where a restore would put the files; relative, or "" */
+    char *target;        /* owned: what messages call @root */
+    int64_t began_s;     /* when the backup began, by the node's wall clock */
+    bool may_be_empty;   /* a volume without files passes */
     struct tar_sample sample;
 };
 

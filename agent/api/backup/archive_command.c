@@ -13,6 +13,7 @@
 #include "common/base/text.h"
 #include "common/base/time.h"
 #include "common/io/timer.h"
+#include "common/project/mount.h"
 #include "common/rules/service/container_path.h"
 #include "common/rules/settings/settings.h"
 
@@ -20,9 +21,10 @@ struct archive_command {
     char *container_id, *container_name;
     char *command;
     char *target; /* of the mount */
-    char *prefix; /* see tar_filter_new() */
+    char *prefix; /* the directory of the archive, relative to @target */
     int64_t timeout_ns;
     bool of_task;
+    bool of_project; /* @target shows only SW_PROJECT_ROOT */
 };
 
 void archive_command_free(struct archive_command *c)
@@ -42,33 +44,48 @@ void archive_command_free(struct archive_command *c)
 struct match {
     const char *dir; /* the label, or NULL */
     const char *name, *target;
-    bool has_subpath;
+    const Swarm__V1__Mount *mount; /* NULL unless it is a named volume */
     size_t n_candidates;
 };
 
-static void consider(struct match *m, const char *name, const char *target, bool has_subpath)
+static void consider(struct match *m, const char *name, const char *target,
+                     const Swarm__V1__Mount *mount)
 {
     if (m->dir != NULL && (!sw_container_path_contains(target, m->dir) ||
                            (m->name != NULL && !sw_container_path_contains(m->target, target))))
         return;
-    *m = (struct match){ m->dir, name, target, has_subpath, m->n_candidates + 1 };
+    *m = (struct match){ m->dir, name, target, mount, m->n_candidates + 1 };
 }
 
-/* Without a directory, the label means the container's only named volume, or else its only other mount. */
+static void consider_volumes(struct match *m, const struct writer *w, bool of_project)
+{
+    for (size_t i = 0; i < w->spec->n_mounts; i++) {
+        const Swarm__V1__Mount *mount = w->spec->mounts[i];
+
+        if (writer_volume(mount) != NULL && sw_project_mount_is_named(mount) == of_project)
+            consider(m, mount->source, mount->target, mount);
+    }
+}
+
+static bool is_whole_project_volume(const Swarm__V1__Mount *m)
+{
+    return m != NULL && sw_project_mount_is_named(m) &&
+           strcmp(m->volume_subpath, SW_PROJECT_ROOT) == 0;
+}
+
+/* Without a directory, the label means the container's only declared volume, or else its only project
+ * volume, or else its only other mount. */
 static struct match match_mount(const struct writer *w)
 {
     struct match m = { .dir = writer_label(w, SW_LABEL_BACKUP_ARCHIVE_DIR) };
     bool has_named;
 
-    for (size_t i = 0; i < w->spec->n_mounts; i++) {
-        const Swarm__V1__Mount *mount = w->spec->mounts[i];
-
-        if (writer_volume(mount) != NULL)
-            consider(&m, mount->source, mount->target, mount->subpath_enabled);
-    }
+    consider_volumes(&m, w, false);
+    if (m.dir != NULL || m.name == NULL)
+        consider_volumes(&m, w, true);
     has_named = m.name != NULL;
     for (size_t i = 0; i < w->mounts.n && (m.dir != NULL || !has_named); i++)
-        consider(&m, w->mounts.v[i].name, w->mounts.v[i].target, false);
+        consider(&m, w->mounts.v[i].name, w->mounts.v[i].target, NULL);
     return m;
 }
 
@@ -103,7 +120,9 @@ static const char *check_match(const struct match *m, const char *prefix)
         return "it writes to several volumes; name the directory with " SW_LABEL_BACKUP_ARCHIVE_DIR;
     if (m->name == NULL || prefix == NULL)
         return SW_LABEL_BACKUP_ARCHIVE_DIR " is not a plain path in a volume that it writes to";
-    return m->has_subpath ? "it mounts only a subpath of the volume" : NULL;
+    return m->mount != NULL && m->mount->subpath_enabled && !is_whole_project_volume(m->mount)
+               ? "it mounts only a subpath of the volume"
+               : NULL;
 }
 
 static struct archive_command *command_of(const struct writer *w, const char *name, char **problem)
@@ -134,6 +153,7 @@ static struct archive_command *command_of(const struct writer *w, const char *na
         .timeout_ns =
             sw_setting_value(SW_LABEL_BACKUP_TIMEOUT, writer_label(w, SW_LABEL_BACKUP_TIMEOUT)),
         .of_task = w->task != NULL,
+        .of_project = is_whole_project_volume(m.mount),
     };
     return c;
 }
@@ -302,12 +322,13 @@ static void on_checked(void *arg, void *data, const struct sw_err *failed)
 /* The end-of-archive marker stays in @x->out until the check has passed. */
 static void start_check(struct archive_export *x)
 {
-    struct sw_work_ops job =
-        archive_check_job(&(struct archive_check){ .root = sw_strdup(x->o.path),
-                                                   .dir = sw_strdup(x->o.command->prefix),
-                                                   .target = sw_strdup(x->o.command->target),
-                                                   .began_s = x->o.began_s,
-                                                   .sample = *tar_filter_sample(x->filter) });
+    struct sw_work_ops job = archive_check_job(
+        &(struct archive_check){ .root = sw_strdup(x->o.path),
+                                 .dir = sw_strdup(x->o.command->prefix),
+                                 .target = sw_strdup(x->o.command->target),
+                                 .subpath = x->o.command->of_project ? SW_PROJECT_ROOT : NULL,
+                                 .began_s = x->o.began_s,
+                                 .sample = *tar_filter_sample(x->filter) });
     struct sw_err err;
 
     job.done = on_checked;
@@ -350,6 +371,10 @@ static int start_command(struct archive_export *x, struct sw_err *err)
     const struct archive_command *c = x->o.command;
     struct container *sandbox = hooks_find_sandbox(x->o.a, c->container_id);
     SW_CLEANUP(sw_strs_fini) struct sw_strs argv = { 0 };
+    SW_CLEANUP(sw_free_ptr)
+    char *prefix = c->of_project ? sw_asprintf(SW_PROJECT_ROOT "%s%s",
+                                               c->prefix[0] != '\0' ? "/" : "", c->prefix)
+                                 : sw_strdup(c->prefix);
     struct stat st;
 
     if (sandbox == NULL || container_is_paused(sandbox))
@@ -358,7 +383,7 @@ static int start_command(struct archive_export *x, struct sw_err *err)
         return err->code;
     if (stat(x->o.path, &st) < 0)
         return sw_err_errno(err, errno, "stat '%s'", x->o.path);
-    x->filter = tar_filter_new(c->prefix, (struct tar_root){ st.st_uid, st.st_gid, st.st_mode });
+    x->filter = tar_filter_new(prefix, (struct tar_root){ st.st_uid, st.st_gid, st.st_mode });
     hooks_parse_command(c->command, &argv);
     return container_exec(&x->exec, sandbox,
                           &(struct container_exec_options){ .argv = (const char *const *)argv.v },

@@ -11,6 +11,7 @@
 #include "agent/base/disk/disk.h"
 #include "agent/base/disk/places.h"
 #include "agent/base/problem/problem.h"
+#include "agent/cluster/adapters/kept_files.h"
 #include "agent/cluster/adapters/volume_options.h"
 #include "agent/container/db.h"
 #include "agent/container/monitor/exhaustion.h"
@@ -106,8 +107,10 @@ static void check(struct health *h)
     check_policy(h);
     check_runtime(h);
     ctr_table_check_exhaustion(h->o.containers);
-    if (h->o.worker != NULL)
-        volume_options_review(h->o.worker, h->o.volumes);
+    if (h->o.worker == NULL)
+        return;
+    volume_options_review(h->o.worker, h->o.volumes);
+    kept_files_review(h->o.worker, h->o.volumes);
 }
 
 static void publish(void *arg)

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/volume/project/project.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/map.h"
@@ -161,6 +162,14 @@ static Swarm__V1__MountContent examine_any(struct mount_probe *p, int dir, const
 void mount_probe_directory(struct mount_probe *p)
 {
     p->content = search(p, open(p->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC), 0, examine_any);
+}
+
+void mount_probe_named(struct mount_probe *p)
+{
+    mount_probe_directory(p);
+    /* In this order, because the first update may begin at any time. It creates the records first. */
+    if (p->content == MOUNT_CONTENT(HAS_DATA) && project_has_records(p->path))
+        p->content = project_compare(p->path, &p->entries);
 }
 
 /* ---- paths of the host ----------------------------------------------------------------------- */

@@ -33,7 +33,9 @@ struct mount_probe {
 
 /** mount_probe_directory() - any entry counts as data, except sockets, FIFOs and "lost+found". */
 void mount_probe_directory(struct mount_probe *p);
-/** mount_probe_host_path() - likewise, but it may also be a file or a device. A path on a network file
+/** mount_probe_named() - likewise, but the unchanged files of a Compose project do not count. */
+void mount_probe_named(struct mount_probe *p);
+/** mount_probe_host_path() - as for a directory, but it may also be a file or a device. A path on a network file
  * system is only reported as remote.
  *
  * The checksum covers the name, mode, size, mtime and ctime of each file, and the name of each empty directory. It

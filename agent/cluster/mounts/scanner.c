@@ -40,7 +40,7 @@ static void probe(enum place_kind kind, struct mount_probe *p)
     else if (kind == PLACE_ANONYMOUS)
         mount_probe_anonymous(p);
     else
-        mount_probe_directory(p);
+        mount_probe_named(p);
 }
 
 static int run_request(void *data, struct sw_err *err)

@@ -70,14 +70,15 @@ struct task {
     bool forgotten;
     bool healthy;
     bool unhealthy;
-    bool blocked;         /* see task_block_start() */
-    bool paused;          /* see task_on_prepare_paused() */
-    bool held;            /* interrupted, and waiting for the managers to assign it again */
-    bool restart_waits;   /* interrupted, and assigned again with AssignedTask.restart_wait */
-    bool restart;         /* from task_restart() until the container has stopped */
-    bool again;           /* interrupted, and the new process has not been reported yet */
-    int64_t held_till_ns; /* end of that wait; 0 until the first task_step() */
-    int64_t retry_ns;     /* no order before; 0: at once */
+    bool blocked;          /* see task_block_start() */
+    struct sw_buf notices; /* see task_add_notice() */
+    bool paused;           /* see task_on_prepare_paused() */
+    bool held;             /* interrupted, and waiting for the managers to assign it again */
+    bool restart_waits;    /* interrupted, and assigned again with AssignedTask.restart_wait */
+    bool restart;          /* from task_restart() until the container has stopped */
+    bool again;            /* interrupted, and the new process has not been reported yet */
+    int64_t held_till_ns;  /* end of that wait; 0 until the first task_step() */
+    int64_t retry_ns;      /* no order before; 0: at once */
     int64_t backoff_ns;
     bool failed_once;             /* an answer asked for a retry: retry_ns is to be computed */
     bool impatient;               /* ... which is not to go on for ever */
@@ -95,6 +96,17 @@ static void go(struct task *t, enum phase next)
 
 /* ---- status --------------------------------------------------------------------------------- */
 
+static void append_message(struct task *t, const char *text)
+{
+    SW_CLEANUP(sw_free_ptr) char *message = NULL;
+
+    if (text[0] == '\0' || t->status->state < STATE(RUNNING))
+        return;
+    message = sw_asprintf("%s%s", t->status->message, text);
+    pb_set_string(&t->status->message, message);
+    t->unreported = true;
+}
+
 static void set_status(struct task *t, Swarm__V1__TaskState state, const char *message,
                        const char *err)
 {
@@ -109,6 +121,7 @@ static void set_status(struct task *t, Swarm__V1__TaskState state, const char *m
     }
     /* Without memory the texts stay as they were: the state matters more. */
     (void)pb_set_string(&t->status->message, message);
+    append_message(t, sw_buf_str(&t->notices));
     (void)pb_set_string(&t->status->err, err);
     t->unreported = true;
 }
@@ -239,6 +252,7 @@ void task_free(struct task *t)
     pb_free(t->assigned);
     pb_free(t->status);
     pb_free(t->probe);
+    sw_buf_fini(&t->notices);
     sw_free(t);
 }
 
@@ -440,6 +454,14 @@ void task_on_warning(struct task *t, const char *what)
         return;
     pb_set_string(&t->status->err, what);
     t->unreported = true; /* keeps the timestamp, which says since when the task runs */
+}
+
+void task_add_notice(struct task *t, const char *text)
+{
+    if (strstr(sw_buf_str(&t->notices), text) != NULL)
+        return;
+    sw_buf_puts(&t->notices, text);
+    append_message(t, text);
 }
 
 void task_on_exited(struct task *t, int exit_code, const char *why)

@@ -154,6 +154,8 @@ void task_on_broken(struct task *t, const char *why);
 /** task_on_warning() - set the error of the status without ending the task. @what: copied; ""
  * clears it. */
 void task_on_warning(struct task *t, const char *what);
+/** task_add_notice() - append @text, which is copied, to the message of the status from RUNNING on. */
+void task_add_notice(struct task *t, const char *text);
 /** task_on_exited() - the process ended, by itself or by stop(). @why: extra text such as "out of
  * memory", or NULL. */
 void task_on_exited(struct task *t, int exit_code, const char *why);

@@ -9,6 +9,7 @@
 #include "common/base/parse.h"
 #include "common/io/timer.h"
 #include "common/log/log.h"
+#include "common/project/mount.h"
 #include "common/rules/limit.h"
 #include "proto/pb.h"
 
@@ -43,7 +44,7 @@ bool contents_wanted(const Swarm__V1__AssignedTask *t)
 {
     const Swarm__V1__ContainerSpec *c = t->spec != NULL ? t->spec->container : NULL;
 
-    return c != NULL && c->n_secrets + c->n_configs > 0;
+    return c != NULL && (c->n_secrets + c->n_configs > 0 || sw_project_has_mounts(c));
 }
 
 void contents_free(struct contents *c)
@@ -281,10 +282,12 @@ static int list(struct contents *c, struct sw_err *err)
 
     c->items = sw_calloc(s->n_secrets + s->n_configs + 1, sizeof(*c->items));
     c->files = sw_calloc(s->n_secrets + s->n_configs + 1, sizeof(*c->files));
-    for (size_t i = 0; i < s->n_secrets; i++)
-        c->items[c->n++] = (struct item){ .name = s->secrets[i]->name,
-                                          .file = s->secrets[i]->file,
-                                          .key = s->secrets[i]->key };
+    for (size_t i = 0; i < s->n_secrets; i++) {
+        if (!sw_project_is_part(s->secrets[i]) || !sw_project_has_mounts(s))
+            c->items[c->n++] = (struct item){ .name = s->secrets[i]->name,
+                                              .file = s->secrets[i]->file,
+                                              .key = s->secrets[i]->key };
+    }
     for (size_t i = 0; i < s->n_configs; i++) {
         if (!s->configs[i]->runtime) /* a runtime config is for the engine, not for the container */
             c->items[c->n++] = (struct item){ .config = true,

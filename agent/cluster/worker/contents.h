@@ -19,7 +19,8 @@
 
 struct contents; /* opaque */
 
-/** contents_wanted() - whether the task uses a secret or a config. */
+/** contents_wanted() - whether the task uses a secret, a config or a project mount. The parts of a
+ * project's archives are left to unit_project.c. */
 bool contents_wanted(const Swarm__V1__AssignedTask *t);
 
 struct contents_options {

@@ -43,6 +43,14 @@ bool unit_has_process(const struct unit *u)
     return info.stage == CTR_STARTING || info.stage == CTR_RUNNING;
 }
 
+const Swarm__V1__ContainerSpec *unit_container(const struct unit *u)
+{
+    static const Swarm__V1__ContainerSpec none = SWARM__V1__CONTAINER_SPEC__INIT;
+    const Swarm__V1__TaskSpec *spec = task_assigned(u->task)->spec;
+
+    return spec != NULL && spec->container != NULL ? spec->container : &none;
+}
+
 struct template_node unit_node(const struct worker *w)
 {
     return (struct template_node){ w->hostname, "linux", w->machine.machine };
@@ -77,6 +85,7 @@ struct unit *unit_new(struct worker *w, uint64_t key)
     sw_list_init(&u->unlisted);
     sw_list_init(&u->resource_link);
     sw_list_init(&u->requests);
+    sw_list_init(&u->installations);
     sw_list_init(&u->lease.link);
     sw_timer_init(&u->step, w->o.loop, on_step, u);
     sw_timer_init(&u->answer, w->o.loop, on_answer, u);
@@ -93,6 +102,7 @@ void unit_free(struct unit *u)
         ctr_claim(u->ctr, NULL, NULL);
     unit_cancel_requests(u);
     unit_proxy_free(u);
+    unit_project_cancel(u);
     (void)unit_cancel_start(u);
     volume_wait_remove(u);
     resource_wait_remove(u);
@@ -124,6 +134,7 @@ void unit_run(struct unit *u)
         task_lease_remove(u); /* it is requested again when there is a shim to enforce it */
         ctr_mount_volumes(u->ctr);
     }
+    unit_project_note_end(u);
     next = task_step(u->task, now);
     volume_wait_update(u);
     resource_wait_update(u);

@@ -44,6 +44,8 @@ struct unit {
     struct sw_list resource_link;        /* worker.resource_holders or worker.resource_waiters */
     struct delayed_start *delayed_start; /* see unit_volumes.c; or NULL */
     bool start_canceled;                 /* a stop has canceled @delayed_start */
+    struct sw_list installations;        /* see unit_project.c */
+    bool project_ended;                  /* unit_project_note_end() has acted */
     struct task_lease lease;
     struct unit_proxy *proxy; /* see unit_proxy.h; NULL for other tasks */
     /* Loaded from the database, and kept until @task is created. */
@@ -84,6 +86,8 @@ void unit_free(struct unit *u);
 void unit_answer(struct unit *u, enum ctr_op op);
 /* unit_has_process() - true if its container's process has been started and has not exited. */
 bool unit_has_process(const struct unit *u);
+/* unit_container() - the specification as it was assigned; borrowed, never NULL. */
+const Swarm__V1__ContainerSpec *unit_container(const struct unit *u);
 /* unit_node() - this node's values for templates; borrowed from the worker. */
 struct template_node unit_node(const struct worker *w);
 /* unit_save() - write the task to the database. */
@@ -100,6 +104,16 @@ void unit_note_revisions(struct unit *u, const Swarm__V1__AssignedTask *next);
 void unit_reload(struct unit *u);
 /** unit_reloaded() - mark the reload as no longer due. */
 void unit_reloaded(struct unit *u);
+
+/* unit_project.c */
+/** unit_project_install() - update the volumes of the task's project mounts, of which it must have one, and
+ * then call ctr_files_ready(). */
+void unit_project_install(struct unit *u);
+/** unit_project_cancel() - give up the updates that are in progress, if any. */
+void unit_project_cancel(struct unit *u);
+/** unit_project_note_end() - before task_step(): once the task has ended, give its volumes the files of the
+ * newest task that still runs with them. */
+void unit_project_note_end(struct unit *u);
 
 /* unit_request.c */
 /** unit_serve_requests() - after task_step(), go on with the requests that waited for the task to

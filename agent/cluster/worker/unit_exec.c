@@ -8,6 +8,7 @@
 #include "agent/https/proxy/container.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
+#include "common/project/mount.h"
 #include "proto/pb.h"
 
 /* ---- operations ------------------------------------------------------------------------------ */
@@ -24,7 +25,7 @@ static int make_ctr(struct unit *u, struct sw_err *err)
     if (devices_add_scheduled(spec->container, task_assigned(u->task), &devices, err) < 0 ||
         policy_check(u->w->o.policy, spec, err) < 0 ||
         devices_check_requested(task_assigned(u->task), &devices, err) < 0 ||
-        unit_check_volumes(u, err) < 0 ||
+        sw_project_check(unit_container(u), err) < 0 || unit_check_volumes(u, err) < 0 ||
         (unit_is_proxy(u) && proxy_container_configure(spec, u->w->o.libexec_dir, err) < 0)) {
         pb_free(spec);
         return err->code;
@@ -57,6 +58,7 @@ static void stop(void *arg, struct task *t, int64_t grace_ns)
 
     (void)t;
     unit_proxy_stopping(u);
+    unit_project_cancel(u);
     u->start_canceled |= unit_cancel_start(u);
     if (u->ctr != NULL)
         ctr_stop(u->ctr, grace_ns / SW_NS_PER_MS);
@@ -231,7 +233,12 @@ static int before_mount(void *arg, struct sw_err *err)
 
 static void on_contents(void *arg, const struct sw_err *err)
 {
-    ctr_files_ready(((struct unit *)arg)->ctr, err);
+    struct unit *u = arg;
+
+    if (err->code == 0 && sw_project_has_mounts(unit_container(u)))
+        unit_project_install(u);
+    else
+        ctr_files_ready(u->ctr, err);
 }
 
 static int ask_files(void *arg, struct sw_err *err)
@@ -258,6 +265,7 @@ static void drop_files(void *arg)
     struct unit *u = arg;
 
     unit_proxy_drop_files(u);
+    unit_project_cancel(u);
     contents_free(u->contents);
     u->contents = NULL;
 }

@@ -29,6 +29,9 @@
 #define SW_PROJECT_ENTRY "mount"
 #define SW_PROJECT_PARTS "/.swarm-project/"
 
+/* In the message of a task's status, this precedes each warning about files that were kept aside. */
+#define SW_PROJECT_KEPT_NOTICE "; warning: "
+
 /* For all archives of a stack together. Every manager keeps them in memory, with the previous version. */
 #define SW_PROJECT_BYTES_MAX   (32u << 20)
 #define SW_PROJECT_ENTRIES_MAX 10000u

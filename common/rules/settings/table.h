@@ -179,6 +179,8 @@
           INTERNAL(SW_ON_CONTAINER))                                                               \
     LABEL("swarm.adopt.carrier", TEXT, NULL, "Marks a container that copies an adopted volume",    \
           INTERNAL(SW_ON_CONTAINER))                                                               \
+    LABEL("swarm.project.path", TEXT, NULL, "The path of a Compose project that a volume holds",   \
+          INTERNAL(SW_ON_VOLUME))                                                                  \
     LABEL("swarm.cache_key", TEXT, NULL, "Build cache key in an entry of the history",             \
           INTERNAL(SW_ON_IMAGE))                                                                   \
     LABEL("swarm.image.repo-digest", TEXT, NULL, "Annotation for the digest in a registry",        \

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "common/project/mount.h"
 #include "manager/storage/replication/request.h"
 #include "manager/volume/replicated/tasks.h"
 
@@ -49,7 +50,13 @@ int mount_options_use(const struct view *v, const Swarm__V1__ServiceSpec *spec,
     static const struct level_feature feature = { "a volume subpath or a tmpfs option",
                                                   SW_LEVEL_OPTIONS, false };
     static const struct level_feature plugin = { "a volume plugin", SW_LEVEL_PLUGINS, false };
+    static const struct level_feature project = { "a relative mount of a Compose project",
+                                                  SW_LEVEL_PROJECTS, true };
 
+    /* An older node that joins later gets no such task, and must not block updates of the service. */
+    if (sw_project_has_mounts(container_spec(spec)) &&
+        (was == NULL || !sw_project_has_mounts(container_spec(was))))
+        return level_use(v, &project, x, err);
     if (replicated_mounts_any(spec->task))
         return level_use(v, &replicated_volume_feature, x, err);
     /* The first release stored any driver, and such a service can still be updated. */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/project/mount.h"
 #include "common/rules/device.h"
 #include "common/rules/endpoint_options.h"
 #include "common/rules/log_driver.h"
@@ -82,7 +83,7 @@ static void drop_log_options(Swarm__V1__LogDriver *d, struct sw_strs *out)
 
 static void drop_mount_options(Swarm__V1__Mount *m, struct sw_strs *out)
 {
-    if (m->subpath_enabled && m->source[0] == '\0') {
+    if (m->subpath_enabled && m->source[0] == '\0' && sw_project_mount_path(m) == NULL) {
         sw_strs_take(out,
                      sw_asprintf("mount %.100s: Subpath needs a named volume" IGNORED, m->target));
         m->subpath_enabled = false;

@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/map.h"
+#include "common/project/mount.h"
 #include "common/rules/host_ip.h"
 #include "common/rules/limit.h"
 #include "common/rules/log_driver.h"
@@ -127,7 +128,7 @@ static int check_mounts(const Swarm__V1__ServiceSpec *s, struct sw_err *err)
                               m->target);
         sw_strmap_set(&targets, m->target, c->mounts[i]);
     }
-    return 0;
+    return sw_project_check(c, err) < 0 ? with_grpc_prefix(err->code, err) : 0;
 }
 
 static int check_health(const Swarm__V1__HealthConfig *h, struct sw_err *err)

@@ -394,6 +394,22 @@ static void manual_run_is_refused_until_the_managers_are_upgraded(void **state)
     assert_int_equal(level_of_cluster(f.m.view), SW_LEVEL_PLUGINS);
 }
 
+static void project_mount_needs_every_node_to_be_upgraded(void **state)
+{
+    static const char body[] =
+        "{\"Name\":\"p\",\"TaskTemplate\":{\"ContainerSpec\":{\"Image\":\"i\",\"Mounts\":[{"
+        "\"Type\":\"volume\",\"Target\":\"/v\",\"ReadOnly\":true,\"VolumeOptions\":{"
+        "\"NoCopy\":true,\"Subpath\":\"files\",\"Labels\":{\"swarm.project.path\":\".\"}}}]}}}";
+    const uint64_t worker = model_node(&f.m, "w", 4000000000, 1 << 30);
+
+    (void)state;
+    set_level(worker, SW_LEVEL_PROJECTS - 1);
+    post("/services/create", worker, body, 400, "(feature level 15) on every node");
+    set_level(worker, SW_LEVEL_PROJECTS);
+    post("/services/create", worker, body, 201, "");
+    assert_int_equal(level_of_cluster(f.m.view), SW_LEVEL_PROJECTS);
+}
+
 static void unusable_values_are_dropped_with_a_warning(void **state)
 {
     const Swarm__V1__TaskSpec *s;
@@ -614,6 +630,7 @@ int main(void)
         T(swarm_with_a_custom_name_can_be_updated),
         T(service_with_stored_unsupported_fields_can_be_scaled),
         T(changed_subpath_is_applied_and_raises_the_feature_level),
+        T(project_mount_needs_every_node_to_be_upgraded),
         T(new_volume_plugin_raises_the_feature_level),
         T(changing_a_stored_unsupported_field_is_reported),
         T(unusable_values_are_dropped_with_a_warning),

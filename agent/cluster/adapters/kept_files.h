@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * kept_files.h - report the project volumes in which files of a task were kept aside. Loop thread only. */
+#ifndef SWARM_AGENT_CLUSTER_ADAPTERS_KEPT_FILES_H
+#define SWARM_AGENT_CLUSTER_ADAPTERS_KEPT_FILES_H
+
+struct volumes;
+struct worker;
+
+/** kept_files_review() - set or clear the problem "kept-files". It costs one lstat(2) for each local project
+ * volume of the node's tasks. */
+void kept_files_review(struct worker *w, const struct volumes *volumes);
+
+#endif

@@ -1,0 +1,321 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * unit_project.c - put the files of a Compose project into the volumes of a task.
+ *
+ * How it works. Each project mount gets an installation, and those of one task run one after the other:
+ *
+ *   job without the archive --needs it--> fetch each part --> job with the archive --> end
+ *              \--------- the volume has this version, or an error ---------------------^
+ *
+ * A task that starts again after a reboot therefore needs no manager. */
+#include <errno.h>
+#include <string.h>
+
+#include "agent/cluster/worker/project_job.h"
+#include "agent/cluster/worker/unit.h"
+#include "agent/container/layout.h"
+#include "common/base/text.h"
+#include "common/crypto/secret.h"
+#include "common/io/work.h"
+#include "common/log/log.h"
+#include "proto/pb.h"
+
+#define JOB_DEADLINE_S    300
+#define ARCHIVE_BYTES_MAX (2 * SW_PROJECT_BYTES_MAX) /* with the headers */
+
+struct installation {
+    struct sw_list link; /* unit.installations; only the first is in progress */
+    struct unit *u;
+    size_t index;          /* of the mount */
+    struct sw_timer timer; /* the start, and then the deadline of @work */
+    struct sw_work *work;
+    struct project_job *job; /* belongs to @work */
+    struct contents *part;
+    size_t fetched; /* parts */
+    struct sw_buf archive;
+};
+
+static struct ctr_info info_of(const struct unit *u)
+{
+    struct ctr_info info;
+
+    ctr_get_info(u->ctr, &info);
+    return info;
+}
+
+/* With its templates expanded. */
+static const Swarm__V1__Mount *mount_of(const struct unit *u, size_t index)
+{
+    return info_of(u).spec->container->mounts[index];
+}
+
+static uint64_t version_of(const struct unit *u, size_t index)
+{
+    const Swarm__V1__ContainerSpec *c = unit_container(u);
+    const Swarm__V1__SecretReference *part;
+    uint64_t version = 0;
+
+    for (size_t n = 1; (part = sw_project_part(c, c->mounts[index], n)) != NULL; n++) {
+        version = sw_hash_u64(version ^ sw_hash_bytes(part->id, strlen(part->id)));
+        version = sw_hash_u64(version + (part->revision != NULL ? part->revision->number : 0)) | 1;
+    }
+    return version;
+}
+
+/* ---- one installation ------------------------------------------------------------------------ */
+
+static void installation_free(struct installation *in)
+{
+    struct sw_list *all = &in->u->installations;
+
+    if (all->next == &in->link && in->link.next != all)
+        sw_timer_start(&sw_list_entry(in->link.next, struct installation, link)->timer, 0);
+    if (in->work != NULL)
+        in->job->update.canceled = true;
+    sw_work_abandon(in->work);
+    contents_free(in->part);
+    sw_secret_buf_fini(&in->archive);
+    sw_timer_fini(&in->timer);
+    sw_list_del(&in->link);
+    sw_free(in);
+}
+
+void unit_project_cancel(struct unit *u)
+{
+    sw_list_each_safe(l, &u->installations)
+        installation_free(sw_list_entry(l, struct installation, link));
+}
+
+/* @failed: NULL on success. */
+static void end(struct installation *in, const struct sw_err *failed)
+{
+    struct sw_err err = failed != NULL ? *failed : (struct sw_err){ 0 };
+    struct unit *u = in->u;
+
+    if (err.code != 0)
+        (void)sw_err_wrap(&err, "the project's files for %s", mount_of(u, in->index)->target);
+    installation_free(in);
+    if (info_of(u).stage != CTR_AWAITING_FILES) {
+        if (err.code != 0)
+            task_on_warning(u->task, err.msg);
+        sw_timer_start(&u->step, 0);
+    } else if (err.code != 0 || sw_list_empty(&u->installations)) {
+        unit_project_cancel(u);
+        ctr_files_ready(u->ctr, &err);
+    }
+}
+
+static void report_kept(const struct installation *in, const struct sw_strs *kept)
+{
+    const Swarm__V1__Mount *m = mount_of(in->u, in->index);
+    const char *below_root = strstr(kept->v[0], SW_PROJECT_ROOT) + strlen(SW_PROJECT_ROOT);
+    SW_CLEANUP(sw_free_ptr) char *more = sw_asprintf(" and %zu more", kept->n - 1);
+    SW_CLEANUP(sw_free_ptr)
+    char *text = sw_asprintf(
+        SW_PROJECT_KEPT_NOTICE
+        "both the project and a task have changed %.100s%.100s%s. The task's version is kept "
+        "aside. To read it: swarm volume export %s/%s | tar -xvf - ./" PROJECT_KEPT,
+        sw_project_mount_path(m), below_root, kept->n > 1 ? more : "", in->u->w->hostname,
+        m->source);
+
+    log_warn("files of a task were kept aside volume=%s count=%zu", m->source, kept->n);
+    sw_text_repair(text);
+    task_add_notice(in->u->task, text);
+}
+
+static void fetch_next(struct installation *in);
+
+static void on_job_done(void *arg, void *data, const struct sw_err *failed)
+{
+    const struct project_job *job = data;
+    struct installation *in = arg;
+
+    in->work = NULL;
+    sw_timer_stop(&in->timer);
+    if (job->update.kept.n > 0)
+        report_kept(in, &job->update.kept);
+    if (job->needs_archive)
+        fetch_next(in);
+    else
+        end(in, failed);
+}
+
+static int start_job(void *arg, const struct container_spec *spec, struct sw_err *err)
+{
+    struct installation *in = arg;
+    struct sw_work_ops ops = { .work = project_job_run,
+                               .done = on_job_done,
+                               .free = project_job_free,
+                               .arg = in,
+                               .what = "update a volume" };
+
+    if (spec->mounts[in->index].type != CONTAINER_MOUNT_BIND)
+        return sw_err_set(err, SW_E_INVALID, "the volume must not have driver options");
+    ops.data = in->job = project_job_new(spec, unit_container(in->u), in->index);
+    in->job->update.version = version_of(in->u, in->index);
+    in->job->update.archive = in->archive;
+    sw_buf_init(&in->archive);
+    if (sw_work_start(&in->work, in->u->w->o.loop, &ops, err) < 0) {
+        project_job_free(in->job);
+        return err->code;
+    }
+    sw_timer_start(&in->timer, JOB_DEADLINE_S * UINT64_C(1000));
+    return 0;
+}
+
+static void on_timer(void *arg)
+{
+    struct installation *in = arg;
+    struct sw_err err;
+
+    if (in->work != NULL)
+        (void)sw_err_set(&err, SW_E_INTERNAL, "not written within %d s: check the node's disk",
+                         JOB_DEADLINE_S);
+    if (in->work != NULL || ctr_with_layout(in->u->ctr, start_job, in, &err) < 0)
+        end(in, &err);
+}
+
+static int append_part(struct installation *in, struct sw_err *err)
+{
+    size_t n;
+    const struct container_file *part = contents_files(in->part, &n);
+
+    if (part->len == 0 || in->archive.len + part->len > ARCHIVE_BYTES_MAX)
+        return sw_err_set(err, SW_E_INVALID, "the archive is empty or too large");
+    sw_buf_add(&in->archive, part->data, part->len);
+    contents_free(sw_steal(in->part));
+    in->fetched++;
+    return sw_buf_failed(&in->archive) ? sw_err_set(err, -ENOMEM, "out of memory") : 0;
+}
+
+static void on_part(void *arg, const struct sw_err *result)
+{
+    struct sw_err err = *result;
+
+    if (err.code != 0 || append_part(arg, &err) < 0)
+        end(arg, &err);
+    else
+        fetch_next(arg);
+}
+
+/* Only one part at a time is in locked memory. The archive need not be, because it goes to the disk. */
+static void fetch_next(struct installation *in)
+{
+    const Swarm__V1__ContainerSpec *c = unit_container(in->u);
+    Swarm__V1__SecretReference *part = sw_project_part(c, c->mounts[in->index], in->fetched + 1);
+    Swarm__V1__ContainerSpec container = SWARM__V1__CONTAINER_SPEC__INIT;
+    Swarm__V1__TaskSpec spec = SWARM__V1__TASK_SPEC__INIT;
+    Swarm__V1__AssignedTask task = *task_assigned(in->u->task);
+    const struct contents_options o = { .worker = &in->u->w->o,
+                                        .task = &task,
+                                        .node = unit_node(in->u->w),
+                                        .done = on_part,
+                                        .arg = in };
+    struct sw_err err;
+
+    container.secrets = &part;
+    container.n_secrets = 1;
+    spec.container = &container;
+    task.spec = &spec;
+    if (part == NULL)
+        sw_timer_start(&in->timer, 0);
+    else if (contents_new(&in->part, &o, &err) < 0)
+        end(in, &err);
+}
+
+static void install(struct unit *u, size_t index)
+{
+    struct installation *in = sw_calloc(1, sizeof(*in));
+
+    in->u = u;
+    in->index = index;
+    sw_timer_init(&in->timer, u->w->o.loop, on_timer, in);
+    if (sw_list_empty(&u->installations))
+        sw_timer_start(&in->timer, 0);
+    sw_list_push_back(&u->installations, &in->link);
+}
+
+/* ---- tasks that share a volume --------------------------------------------------------------- */
+
+static bool is_same_place(const Swarm__V1__Mount *a, const Swarm__V1__Mount *b)
+{
+    return sw_project_mount_is_named(a) && strcmp(a->source, b->source) == 0 &&
+           strcmp(a->volume_subpath, b->volume_subpath) == 0;
+}
+
+/* A running task may still be fetching its files, which must not replace those of a newer task. */
+static void cancel_reinstallations(struct worker *w, const Swarm__V1__Mount *m)
+{
+    sw_list_each(l, &w->units)
+    {
+        struct unit *u = sw_list_entry(l, struct unit, link);
+
+        sw_list_each_safe(k, &u->installations)
+        {
+            struct installation *in = sw_list_entry(k, struct installation, link);
+
+            if (unit_has_process(u) && is_same_place(mount_of(u, in->index), m))
+                installation_free(in);
+        }
+    }
+}
+
+void unit_project_install(struct unit *u)
+{
+    unit_project_cancel(u);
+    for (size_t i = 0; i < unit_container(u)->n_mounts; i++) {
+        if (sw_project_mount_path(mount_of(u, i)) == NULL)
+            continue;
+        cancel_reinstallations(u->w, mount_of(u, i));
+        install(u, i);
+    }
+}
+
+/* Return: INT64_MAX if it is about to start; 0 if it does not use its volumes. */
+static int64_t start_time_ns(const struct unit *u)
+{
+    const enum ctr_stage stage = u->ctr != NULL ? info_of(u).stage : CTR_IDLE;
+
+    if (stage < CTR_AWAITING_FILES || stage > CTR_RUNNING || task_is_ending(u->task))
+        return 0;
+    return stage == CTR_RUNNING ? info_of(u).started_ns : INT64_MAX;
+}
+
+static void reinstall_newest(const struct unit *ended, size_t index)
+{
+    const Swarm__V1__Mount *m = mount_of(ended, index);
+    struct unit *newest = NULL;
+    int64_t newest_ns = 0;
+    size_t at = 0;
+
+    sw_list_each(l, &ended->w->units)
+    {
+        struct unit *u = sw_list_entry(l, struct unit, link);
+        const int64_t ns = start_time_ns(u);
+
+        for (size_t i = 0; ns > newest_ns && i < unit_container(u)->n_mounts; i++) {
+            if (is_same_place(unit_container(u)->mounts[i], unit_container(ended)->mounts[index]) &&
+                is_same_place(mount_of(u, i), m)) {
+                newest = u;
+                newest_ns = ns;
+                at = i;
+            }
+        }
+    }
+    if (newest != NULL && newest_ns != INT64_MAX &&
+        version_of(newest, at) != version_of(ended, index)) {
+        cancel_reinstallations(ended->w, m);
+        install(newest, at);
+    }
+}
+
+void unit_project_note_end(struct unit *u)
+{
+    if (u->project_ended || u->ctr == NULL || !task_is_ending(u->task) || unit_has_process(u))
+        return;
+    u->project_ended = true;
+    unit_project_cancel(u);
+    for (size_t i = 0; i < unit_container(u)->n_mounts; i++) {
+        if (sw_project_mount_is_named(unit_container(u)->mounts[i]))
+            reinstall_newest(u, i);
+    }
+}

@@ -1,0 +1,1 @@
+swarm_library(agent_project USES agent_sandbox_core swarm_project swarm_tar swarm_crypto swarm_rules swarm_io swarm_proto swarm_base)

@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * compare.c - find out whether a task has written to a project volume. The search ends at the first
+ * difference, so the manifest bounds its cost. */
+#include <string.h>
+#include <sys/file.h>
+
+#include "agent/sandbox/core/copy_tree.h"
+#include "agent/volume/project/priv.h"
+#include "common/base/alloc.h"
+
+#define DIFFERS 1
+
+struct comparison {
+    struct project_volume volume;
+    const char *prefix; /* the directory that is being read, with a slash */
+    size_t read, matched;
+};
+
+static int compare_entry(void *arg, int dir, const char *name)
+{
+    struct comparison *c = arg;
+    const char *outer = c->prefix;
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s%s", outer, name);
+    SW_CLEANUP(sw_free_ptr) char *inner = sw_asprintf("%s/", path);
+    const Swarm__V1__ProjectEntry *e = sw_strmap_get(&c->volume.by_path, path);
+    PROJECT_FILE(f);
+    int r = project_file_open(&f, dir, name);
+
+    c->read++;
+    if (r < 0 || f.st.st_mode == 0 || S_ISSOCK(f.st.st_mode) || S_ISFIFO(f.st.st_mode))
+        return r;
+    if (e != NULL && e->mode != 0) {
+        if (!project_file_matches(&f, e))
+            return DIFFERS;
+        c->matched++;
+    } else if ((!S_ISDIR(f.st.st_mode) && f.st.st_size > 0) ||
+               !sw_project_path_is_valid(path, PROJECT_DEPTH_MAX) ||
+               !project_manifest_has_mount_point(&c->volume, path)) {
+        return DIFFERS;
+    }
+    c->prefix = inner;
+    r = S_ISDIR(f.st.st_mode) ? copy_tree_each(f.fd, compare_entry, c) : 0;
+    c->prefix = outer;
+    return r;
+}
+
+static int is_other_file(void *arg, int dir, const char *name)
+{
+    (void)arg, (void)dir;
+    return strcmp(name, SW_PROJECT_ROOT) != 0 && strcmp(name, PROJECT_RECORDS) != 0 &&
+           strcmp(name, "lost+found") != 0;
+}
+
+int project_has_other_files(int root)
+{
+    return copy_tree_each(root, is_other_file, NULL);
+}
+
+bool project_has_records(const char *volume)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/" PROJECT_RECORDS, volume);
+    struct stat st;
+
+    return lstat(path, &st) == 0;
+}
+
+Swarm__V1__MountContent project_compare(const char *volume, size_t *entries)
+{
+    struct comparison c = { .prefix = "" };
+    int r = project_volume_open(&c.volume, volume, LOCK_SH);
+    size_t expected = 0;
+
+    if (r == 0)
+        r = project_has_other_files(c.volume.root);
+    if (r == 0)
+        r = compare_entry(&c, c.volume.root, SW_PROJECT_ROOT);
+    for (size_t i = 0; r == 0 && i < c.volume.manifest->n_entries; i++)
+        expected += c.volume.manifest->entries[i]->mode != 0;
+    project_volume_close(&c.volume);
+    *entries += c.read;
+    if (r < 0)
+        return SWARM__V1__MOUNT_CONTENT__MOUNT_UNKNOWN;
+    return r == 0 && c.matched == expected ? SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY
+                                           : SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA;
+}

@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * priv.h - archives, the manifest and the files on the disk. Private to the folder. Paths are relative to
+ * the volume. Functions without @err return 0 or -errno. */
+#ifndef SWARM_AGENT_VOLUME_PROJECT_PRIV_H
+#define SWARM_AGENT_VOLUME_PROJECT_PRIV_H
+
+#include <sys/stat.h>
+
+#include "agent/volume/project/project.h"
+#include "common/base/map.h"
+#include "swarm/v1/project.pb-c.h"
+
+#define PROJECT_DEPTH_MAX (2 * SW_PROJECT_DEPTH_MAX) /* a subpath, and an archive below it */
+
+/* ---- archive.c ---- */
+
+struct project_item {
+    Swarm__V1__ProjectEntry *entry;
+    const uint8_t *data;         /* of a regular file; borrowed from the archive */
+    char *link;                  /* the target of a symbolic link */
+    struct project_item *parent; /* NULL for SW_PROJECT_ROOT */
+    bool implied;                /* a directory that only the subpath calls for */
+    /* For update.c: */
+    bool needed;  /* it must exist, for the mount or for a change below it */
+    bool missing; /* it is needed, but a task has removed it; or that is true of its parent */
+    bool changed;
+};
+
+struct project_items { /* parents first; a zeroed struct is empty */
+    struct project_item **v;
+    size_t n;
+    struct sw_map by_path;
+};
+
+/** project_items_read() - list the directories above the valid @subpath, and then the entries of @archive.
+ * An empty buffer stands for an empty directory. Release @out also after a failure.
+ * Return: 0; SW_E_INVALID; SW_E_PROTOCOL. */
+int project_items_read(struct project_items *out, const char *subpath, const struct sw_buf *archive,
+                       struct sw_err *err);
+void project_items_fini(struct project_items *items);
+
+/* ---- disk.c ---- */
+
+struct project_file {
+    int fd;         /* O_PATH */
+    struct stat st; /* st_mode is 0 if the path does not exist, or leads through a symbolic link */
+};
+#define PROJECT_FILE(name) SW_CLEANUP(project_file_close) struct project_file name = { .fd = -1 }
+
+int project_file_open(struct project_file *f, int dir, const char *path);
+void project_file_close(struct project_file *f);
+/** project_file_read() - append the content of a regular file to @out. */
+int project_file_read(const struct project_file *f, size_t max_bytes, struct sw_buf *out);
+int project_file_chmod(const struct project_file *f, mode_t mode);
+/** project_file_matches() - whether it has the type and content of @e. An unreadable file does not. */
+bool project_file_matches(const struct project_file *f, const Swarm__V1__ProjectEntry *e);
+/** project_open_dir() - open a directory for reading. Return: a descriptor; -errno. */
+int project_open_dir(int dir, const char *path);
+
+/* ---- manifest.c ---- */
+
+struct project_volume {
+    int root; /* locked */
+    Swarm__V1__ProjectManifest *manifest;
+    struct sw_map by_path; /* its entries */
+};
+
+/** project_volume_open() - lock the directory @path with LOCK_SH or LOCK_EX, and load its manifest. One that
+ * is missing or invalid counts as empty. Release @v also after a failure. */
+int project_volume_open(struct project_volume *v, const char *path, int lock);
+void project_volume_close(struct project_volume *v);
+/** project_manifest_decode() - Return: release with pb_free(); NULL if it is invalid. */
+Swarm__V1__ProjectManifest *project_manifest_decode(const uint8_t *data, size_t len);
+/** project_manifest_entry() - borrowed; its mode is 0 if the manifest lacks @path. */
+Swarm__V1__ProjectEntry *project_manifest_entry(struct project_volume *v, const char *path);
+/** project_manifest_set() - copy @e into the entry with its path. */
+void project_manifest_set(struct project_volume *v, const Swarm__V1__ProjectEntry *e);
+/** project_manifest_save() - replace the file in the directory @records atomically, and sync it. */
+int project_manifest_save(const struct project_volume *v, int records);
+/** project_manifest_has_mount_point() - whether one is at or below @path. */
+bool project_manifest_has_mount_point(const struct project_volume *v, const char *path);
+/** project_same_content() - whether two entries have the same type and content. */
+bool project_same_content(const Swarm__V1__ProjectEntry *a, const Swarm__V1__ProjectEntry *b);
+
+/* ---- compare.c ---- */
+
+/** project_has_other_files() - 1 if @root has an entry besides the project's root and the records; 0;
+ * -errno. */
+int project_has_other_files(int root);
+
+#endif

@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * project.h - put the files of a Compose project into a volume, and tell them from the data of tasks.
+ *
+ * All functions block, and may run on any thread while tasks use the volume. The README has the rules.
+ * syscalls: openat2, renameat2, flock, syncfs */
+#ifndef SWARM_AGENT_VOLUME_PROJECT_PROJECT_H
+#define SWARM_AGENT_VOLUME_PROJECT_PROJECT_H
+
+#include <stdatomic.h>
+
+#include "common/base/buf.h"
+#include "common/base/strs.h"
+#include "common/project/mount.h"
+
+/* Directories beside SW_PROJECT_ROOT: */
+#define PROJECT_RECORDS ".swarm-project"
+#define PROJECT_KEPT    "kept"
+
+#define PROJECT_NEEDS_ARCHIVE 1
+
+struct project_update {          /* owns its members; release with project_update_fini() */
+    char *volume;                /* its directory */
+    char *subpath;               /* has passed sw_project_check() */
+    uint64_t version;            /* identifies the archive; 0: the project has no files there */
+    struct sw_buf archive;       /* empty if it has not been fetched */
+    struct sw_strs mount_points; /* of the container, relative to the volume */
+    uint32_t uid, gid;           /* of the container's user */
+    bool read_only;
+    atomic_bool canceled; /* may be set by another thread */
+
+    struct sw_strs kept; /* the result: where files were kept aside, relative to the volume */
+};
+
+/** project_update() - bring the subpath to the version. It can be repeated after any failure, also with
+ * another version. @u->kept is valid after a failure too.
+ * Return: 0; PROJECT_NEEDS_ARCHIVE, and nothing has changed; SW_E_INVALID or SW_E_PROTOCOL for the archive;
+ * SW_E_CONFLICT if the volume has another layout; -errno. */
+int project_update(struct project_update *u, struct sw_err *err);
+void project_update_fini(struct project_update *u);
+
+/** project_has_records() - whether project_update() has been used on the directory @volume. */
+bool project_has_records(const char *volume);
+/** project_compare() - MOUNT_EMPTY if the directory @volume has exactly the project's files, apart from
+ * owners, modes, sockets, FIFOs and mount points. @entries is increased by the number that were read. */
+Swarm__V1__MountContent project_compare(const char *volume, size_t *entries);
+
+#endif

@@ -1,0 +1,539 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * update.c - the three-way update between the manifest ("base"), an archive and the files on the disk.
+ *
+ * How it works. Each step is synced before the next one begins:
+ *
+ * 1. New entries are created in a staging directory, so a full disk fails before a task sees any change.
+ * 2. The manifest is saved with the changes as pending.
+ * 3. Entries are deleted, children first, and then renamed into place, parents first.
+ * 4. The manifest is saved with the new entries and the version.
+ *
+ * Static functions without @err return 0 or -errno. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include "agent/sandbox/core/copy_tree.h"
+#include "agent/sandbox/core/inroot.h"
+#include "agent/volume/project/priv.h"
+#include "common/base/fd.h"
+#include "common/base/macro.h"
+#include "common/crypto/secret.h"
+#include "common/rules/service/container_path.h"
+#include "proto/pb.h"
+
+#define STAGING    "staging"
+#define FSYNCS_MAX 32 /* in one step; beyond that, syncing the file system is faster */
+
+struct update {
+    struct project_update *u;
+    struct project_volume v;
+    struct project_items items;
+    size_t n_deletions;         /* the first of the pending entries */
+    int records, staging, kept; /* directories */
+    unsigned kept_number;       /* the name of the last */
+    unsigned syncs;
+};
+
+/* ---- paths and syncs ------------------------------------------------------------------------- */
+
+static uint64_t archive_bit(const char *subpath)
+{
+    uint64_t bit = 1;
+
+    for (; *subpath != '\0'; subpath++)
+        bit <<= *subpath == '/';
+    return bit;
+}
+
+static bool is_in_archive(const Swarm__V1__ProjectEntry *e, const char *subpath)
+{
+    return e->mode != 0 && (e->archives & archive_bit(subpath)) != 0 &&
+           sw_container_path_contains(subpath, e->path);
+}
+
+static char *parent_of(const char *path)
+{
+    return sw_asprintf("/%.*s", (int)(basename(path) - path), path);
+}
+
+static int open_parent(const struct update *x, const char *path)
+{
+    SW_CLEANUP(sw_free_ptr) char *dir = parent_of(path);
+
+    return project_open_dir(x->v.root, dir);
+}
+
+/* Return: a descriptor; -errno. */
+static int make_dir(int dir, const char *name)
+{
+    return mkdirat(dir, name, 0700) < 0 && errno != EEXIST ? -errno : project_open_dir(dir, name);
+}
+
+static int sync_in_step(struct update *x, int fd)
+{
+    return ++x->syncs <= FSYNCS_MAX && fsync(fd) < 0 ? -errno : 0;
+}
+
+static void sync_all_in_step(struct update *x)
+{
+    x->syncs = FSYNCS_MAX + 1;
+}
+
+static int end_step(struct update *x)
+{
+    if (x->syncs > FSYNCS_MAX && syncfs(x->v.root) < 0)
+        return -errno;
+    x->syncs = 0;
+    return project_manifest_save(&x->v, x->records);
+}
+
+/* ---- the plan -------------------------------------------------------------------------------- */
+
+static bool is_unprivileged_writer(const struct project_update *u)
+{
+    return !u->read_only && u->uid != 0;
+}
+
+/* Forget the version of our subpath, and of those whose archives have @changing, which may be NULL. */
+static void drop_versions(struct update *x, const Swarm__V1__ProjectEntry *changing)
+{
+    Swarm__V1__ProjectManifest *m = x->v.manifest;
+
+    for (size_t i = m->n_versions; i-- > 0;) {
+        const char *subpath = m->versions[i]->subpath;
+
+        if (strcmp(subpath, x->u->subpath) == 0 ||
+            (changing != NULL && is_in_archive(changing, subpath))) {
+            pb_free(m->versions[i]);
+            m->versions[i] = m->versions[--m->n_versions];
+        }
+    }
+}
+
+static Swarm__V1__ProjectEntry *add_pending(struct update *x, const Swarm__V1__ProjectEntry *e)
+{
+    Swarm__V1__ProjectEntry *copy = pb_clone(e);
+
+    drop_versions(x, project_manifest_entry(&x->v, e->path));
+    pb_add(&x->v.manifest->n_pending, &x->v.manifest->pending, copy);
+    return copy;
+}
+
+static int children_first(const void *a, const void *b)
+{
+    return strcmp((*(Swarm__V1__ProjectEntry *const *)b)->path,
+                  (*(Swarm__V1__ProjectEntry *const *)a)->path);
+}
+
+static void plan_deletions(struct update *x)
+{
+    Swarm__V1__ProjectManifest *m = x->v.manifest;
+    const uint64_t bit = archive_bit(x->u->subpath);
+
+    for (size_t i = 0; i < m->n_entries; i++) {
+        Swarm__V1__ProjectEntry *e = m->entries[i];
+
+        if (!is_in_archive(e, x->u->subpath) || sw_strmap_get(&x->items.by_path, e->path) != NULL)
+            continue;
+        if (S_ISDIR(e->mode) && e->archives != bit) /* another service may have mounted it */
+            e->archives &= ~bit;
+        else
+            add_pending(x, e)->mode = 0;
+    }
+    x->n_deletions = m->n_pending;
+    if (m->n_pending > 0)
+        qsort(m->pending, m->n_pending, sizeof(void *), children_first);
+}
+
+static void compare_with_base(struct update *x, struct project_item *it)
+{
+    Swarm__V1__ProjectEntry *e = it->entry;
+    const Swarm__V1__ProjectEntry *base = project_manifest_entry(&x->v, e->path);
+
+    if (it->implied && S_ISDIR(base->mode))
+        e->mode = base->mode;
+    e->archives = base->archives | archive_bit(x->u->subpath);
+    e->provisional = base->provisional;
+    e->uid = base->uid;
+    it->changed = e->mode != base->mode || !project_same_content(e, base);
+    it->needed |= strcmp(e->path, x->u->subpath) == 0;
+    if (it->parent != NULL)
+        it->parent->needed |= it->needed || it->changed;
+}
+
+static int plan_item(struct update *x, struct project_item *it)
+{
+    Swarm__V1__ProjectEntry *e = it->entry;
+    bool is_new;
+    PROJECT_FILE(f);
+    const int r = project_file_open(&f, x->v.root, e->path);
+
+    is_new = (f.st.st_mode & S_IFMT) != (e->mode & S_IFMT);
+    it->missing = (it->needed && is_new) || (it->parent != NULL && it->parent->missing);
+    it->changed |= it->missing;
+    if (r < 0 || !it->changed)
+        return r;
+    if (is_new) {
+        e->uid = x->u->uid;
+        e->provisional =
+            !is_unprivileged_writer(x->u) || !sw_container_path_contains(x->u->subpath, e->path);
+    }
+    (void)add_pending(x, e);
+    return 0;
+}
+
+static int plan(struct update *x)
+{
+    int r = 0;
+
+    drop_versions(x, NULL);
+    plan_deletions(x);
+    for (size_t i = x->items.n; i-- > 0;)
+        compare_with_base(x, x->items.v[i]);
+    for (size_t i = 0; r == 0 && i < x->items.n; i++)
+        r = plan_item(x, x->items.v[i]);
+    return r;
+}
+
+/* ---- staging --------------------------------------------------------------------------------- */
+
+/* @name, here and below, is that of the item in the staging directory. */
+static int each_change(struct update *x, int (*act)(struct update *x, const struct project_item *it,
+                                                    const char *name))
+{
+    int r = 0;
+
+    for (size_t i = 0; r == 0 && i < x->items.n; i++) {
+        SW_CLEANUP(sw_free_ptr) char *name = sw_asprintf("%zu", i);
+
+        if (x->items.v[i]->changed)
+            r = x->u->canceled ? -ECANCELED : act(x, x->items.v[i], name);
+    }
+    return r;
+}
+
+static int stage_item(struct update *x, const struct project_item *it, const char *name)
+{
+    SW_CLEANUP(sw_close_ptr) int fd = -1;
+    int r;
+
+    if (it->link != NULL)
+        return symlinkat(it->link, x->staging, name) < 0 ? -errno : 0;
+    if (S_ISDIR(it->entry->mode))
+        return mkdirat(x->staging, name, 0700) < 0 ? -errno : 0;
+    fd = openat(x->staging, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    r = fd < 0 ? -errno : sw_write_all(fd, it->data, (size_t)it->entry->size);
+    return r < 0 ? r : sync_in_step(x, fd);
+}
+
+static int stage(struct update *x)
+{
+    int r = x->records = make_dir(x->v.root, PROJECT_RECORDS);
+
+    if (r >= 0)
+        r = copy_tree_remove(x->records, STAGING);
+    if (r >= 0)
+        r = x->staging = make_dir(x->records, STAGING);
+    if (r >= 0)
+        r = each_change(x, stage_item);
+    return r < 0 ? r : sync_in_step(x, x->v.root);
+}
+
+/* ---- changes that tasks see ------------------------------------------------------------------ */
+
+/* Each update has a directory of its own, so nothing is ever overwritten there. */
+static int make_kept_dir(struct update *x)
+{
+    SW_CLEANUP(sw_close_ptr) int all = make_dir(x->v.root, PROJECT_KEPT);
+
+    while (all >= 0) {
+        SW_CLEANUP(sw_free_ptr) char *name = sw_asprintf("%u", ++x->kept_number);
+
+        if (mkdirat(all, name, 0700) == 0)
+            return project_open_dir(all, name);
+        if (errno != EEXIST)
+            return -errno;
+    }
+    return all;
+}
+
+static int keep_aside(struct update *x, int dir, const char *path)
+{
+    SW_CLEANUP(sw_free_ptr) char *parent = parent_of(path);
+    SW_CLEANUP(sw_close_ptr) int to = -1;
+    PROJECT_FILE(taken);
+
+    /* The files of a directory may have been kept before it. */
+    if (x->kept < 0 || project_file_open(&taken, x->kept, path) < 0 || taken.st.st_mode != 0) {
+        sw_close_ptr(&x->kept);
+        x->kept = make_kept_dir(x);
+    }
+    to = x->kept < 0 ? x->kept : inroot_mkdirs(x->kept, parent);
+    if (to < 0)
+        return to;
+    if (renameat2(dir, basename(path), to, basename(path), RENAME_NOREPLACE) < 0)
+        return -errno;
+    sw_strs_take(&x->u->kept, sw_asprintf(PROJECT_KEPT "/%u/%s", x->kept_number, path));
+    sync_all_in_step(x);
+    return 0;
+}
+
+static int delete_entry(struct update *x, const Swarm__V1__ProjectEntry *base)
+{
+    SW_CLEANUP(sw_close_ptr) int dir = open_parent(x, base->path);
+    PROJECT_FILE(f);
+    const int r = project_file_open(&f, x->v.root, base->path);
+
+    if (r < 0 || f.st.st_mode == 0)
+        return r;
+    if (dir < 0)
+        return dir;
+    if (!S_ISDIR(base->mode) && !project_file_matches(&f, base))
+        return keep_aside(x, dir, base->path);
+    /* A directory stays if a task has written to it or has replaced it. */
+    if (unlinkat(dir, basename(base->path), S_ISDIR(base->mode) ? AT_REMOVEDIR : 0) < 0)
+        return errno == ENOTEMPTY || errno == ENOTDIR ? 0 : -errno;
+    return sync_in_step(x, dir);
+}
+
+/* A task that has mounted a single file goes on using that inode when the file is replaced. If the update is
+ * rolled back, that inode must return, or what the task writes would be lost. */
+static int swap_previous(struct update *x, int dir, const Swarm__V1__ProjectEntry *base,
+                         const Swarm__V1__ProjectEntry *e, const char *name)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *slot = sw_asprintf("previous-%" PRIx64, sw_hash_bytes(e->path, strlen(e->path)));
+    SW_CLEANUP(sw_free_ptr)
+    char *wanted = sw_asprintf("%" PRIx64, sw_hash_bytes(e->sha256.data, e->sha256.len));
+    SW_CLEANUP(sw_free_ptr)
+    char *replaced = sw_asprintf("%" PRIx64, sw_hash_bytes(base->sha256.data, base->sha256.len));
+    SW_CLEANUP(sw_close_ptr) int before = project_open_dir(x->records, slot);
+    SW_CLEANUP(sw_close_ptr) int after = -1;
+    int r;
+
+    if (before >= 0 && renameat2(before, wanted, x->staging, name, 0) < 0 && errno != ENOENT)
+        return -errno;
+    r = copy_tree_remove(x->records, slot);
+    after = r < 0 ? r : make_dir(x->records, slot);
+    if (after < 0)
+        return after;
+    return renameat2(dir, basename(e->path), after, replaced, 0) < 0 ? -errno : 0;
+}
+
+/* Return: the flags with which the new entry is renamed into place; -errno. */
+static int make_room(struct update *x, int dir, const struct project_file *f,
+                     const Swarm__V1__ProjectEntry *e, const char *name)
+{
+    const Swarm__V1__ProjectEntry *base = project_manifest_entry(&x->v, e->path);
+    const bool is_dir = S_ISDIR(f->st.st_mode);
+    const bool is_mount_point = base->mode == 0 && (is_dir || f->st.st_size == 0) &&
+                                project_manifest_has_mount_point(&x->v, e->path);
+    int r = 0;
+
+    if (f->st.st_mode == 0)
+        return RENAME_NOREPLACE;
+    if (!is_mount_point && !project_file_matches(f, base))
+        r = keep_aside(x, dir, e->path);
+    else if (S_ISREG(base->mode) && S_ISREG(e->mode) && strcmp(e->path, x->u->subpath) == 0)
+        r = swap_previous(x, dir, base, e, name);
+    else if (!is_dir && !S_ISDIR(e->mode))
+        return 0; /* a running task always finds one of the two versions */
+    else if (unlinkat(dir, basename(e->path), is_dir ? AT_REMOVEDIR : 0) < 0)
+        r = errno == ENOTEMPTY ? keep_aside(x, dir, e->path) : -errno;
+    return r < 0 ? r : RENAME_NOREPLACE;
+}
+
+/* The mode that a task has set stays, unless the project changes that of a file too. */
+static mode_t merge_modes(mode_t found, mode_t base, mode_t wanted)
+{
+    if ((found & S_IFMT) != (wanted & S_IFMT))
+        return wanted;
+    return wanted == base || (S_ISDIR(found) && found != base) ? found : wanted;
+}
+
+static int set_attributes(struct update *x, const char *name, const struct stat *old, mode_t mode)
+{
+    const bool inherits = (old->st_mode & S_IFMT) == (mode & S_IFMT);
+    PROJECT_FILE(f);
+    const int r = project_file_open(&f, x->staging, name);
+
+    if (r < 0)
+        return r;
+    if (fchownat(f.fd, "", inherits ? old->st_uid : x->u->uid, inherits ? old->st_gid : x->u->gid,
+                 AT_EMPTY_PATH) < 0)
+        return -errno;
+    return project_file_chmod(&f, mode);
+}
+
+static int put_item(struct update *x, const struct project_item *it, const char *name)
+{
+    const Swarm__V1__ProjectEntry *e = it->entry;
+    const Swarm__V1__ProjectEntry *base = project_manifest_entry(&x->v, e->path);
+    SW_CLEANUP(sw_close_ptr) int dir = open_parent(x, e->path);
+    PROJECT_FILE(f);
+    int r = dir < 0 ? dir : project_file_open(&f, dir, basename(e->path));
+    const mode_t mode = merge_modes(f.st.st_mode, base->mode, e->mode);
+    int flags;
+
+    if (r < 0)
+        return r;
+    if ((f.st.st_mode & S_IFMT) == (e->mode & S_IFMT) &&
+        (project_same_content(base, e) || project_file_matches(&f, e))) {
+        if (mode == f.st.st_mode)
+            return 0;
+        sync_all_in_step(x);
+        return project_file_chmod(&f, mode);
+    }
+    flags = make_room(x, dir, &f, e, name);
+    r = flags < 0 ? flags : set_attributes(x, name, &f.st, mode);
+    if (r < 0)
+        return r;
+    if (renameat2(x->staging, name, dir, basename(e->path), (unsigned)flags) < 0)
+        return -errno;
+    return sync_in_step(x, dir);
+}
+
+static int commit(struct update *x)
+{
+    Swarm__V1__ProjectManifest *m = x->v.manifest;
+    int r = 0;
+
+    for (size_t i = 0; r == 0 && i < x->n_deletions; i++) {
+        Swarm__V1__ProjectEntry *base = project_manifest_entry(&x->v, m->pending[i]->path);
+
+        r = x->u->canceled ? -ECANCELED : delete_entry(x, base);
+        base->mode = 0;
+    }
+    return r < 0 ? r : each_change(x, put_item);
+}
+
+static int record(struct update *x)
+{
+    Swarm__V1__ProjectVersion *version = pb_new(&swarm__v1__project_version__descriptor);
+    Swarm__V1__ProjectManifest *m = x->v.manifest;
+    const struct sw_strs *points = &x->u->mount_points;
+
+    while (m->n_pending > 0)
+        pb_free(m->pending[--m->n_pending]);
+    for (size_t i = 0; i < x->items.n; i++)
+        project_manifest_set(&x->v, x->items.v[i]->entry);
+    for (size_t i = 0; i < points->n; i++) {
+        if (!project_manifest_has_mount_point(&x->v, points->v[i]))
+            pb_add(&m->n_mount_points, &m->mount_points, sw_strdup(points->v[i]));
+    }
+    pb_set_string(&version->subpath, x->u->subpath);
+    version->version = x->u->version;
+    pb_add(&m->n_versions, &m->versions, version);
+    return 0;
+}
+
+static bool needs_new_owner(const struct update *x, const Swarm__V1__ProjectEntry *e)
+{
+    return e->provisional && is_unprivileged_writer(x->u) && is_in_archive(e, x->u->subpath);
+}
+
+/* Whether a service can write must not depend on which service has started first. */
+static int take_ownership(struct update *x)
+{
+    for (size_t i = 0; i < x->items.n; i++) {
+        Swarm__V1__ProjectEntry *e = project_manifest_entry(&x->v, x->items.v[i]->entry->path);
+        PROJECT_FILE(f);
+        int r;
+
+        if (!needs_new_owner(x, e))
+            continue;
+        r = project_file_open(&f, x->v.root, e->path);
+        if (r < 0)
+            return r;
+        if (f.st.st_mode != 0 && f.st.st_uid == e->uid &&
+            fchownat(f.fd, "", x->u->uid, x->u->gid, AT_EMPTY_PATH) < 0)
+            return -errno;
+        e->provisional = false;
+        sync_all_in_step(x);
+    }
+    return 0;
+}
+
+/* ---- the whole update ------------------------------------------------------------------------ */
+
+static bool is_current(struct update *x)
+{
+    const Swarm__V1__ProjectEntry *top = project_manifest_entry(&x->v, x->u->subpath);
+    const Swarm__V1__ProjectManifest *m = x->v.manifest;
+    bool current = false;
+    PROJECT_FILE(f);
+
+    if (project_file_open(&f, x->v.root, top->path) < 0 || f.st.st_mode == 0)
+        return false;
+    /* A fresh clone lacks an untracked file such as a database, which must not become a directory. */
+    if (x->u->version == 0 && S_ISREG(f.st.st_mode))
+        return !project_file_matches(&f, top);
+    for (size_t i = 0; !current && i < m->n_versions; i++)
+        current = strcmp(m->versions[i]->subpath, top->path) == 0 &&
+                  m->versions[i]->version == x->u->version;
+    for (size_t i = 0; current && i < x->u->mount_points.n; i++)
+        current = project_manifest_has_mount_point(&x->v, x->u->mount_points.v[i]);
+    for (size_t i = 0; current && i < m->n_entries; i++)
+        current = !needs_new_owner(x, m->entries[i]);
+    return current && (f.st.st_mode & S_IFMT) == (top->mode & S_IFMT);
+}
+
+/* After the import of an ordinary archive, the task would start without that data. */
+static bool has_other_layout(const struct update *x)
+{
+    struct stat st;
+
+    return !project_has_records(x->u->volume) &&
+           fstatat(x->v.root, SW_PROJECT_ROOT, &st, AT_SYMLINK_NOFOLLOW) < 0 &&
+           project_has_other_files(x->v.root) > 0;
+}
+
+static void update_fini(struct update *x)
+{
+    if (x->staging >= 0)
+        (void)copy_tree_remove(x->records, STAGING);
+    sw_close_ptr(&x->kept);
+    sw_close_ptr(&x->staging);
+    sw_close_ptr(&x->records);
+    project_items_fini(&x->items);
+    project_volume_close(&x->v);
+}
+
+int project_update(struct project_update *u, struct sw_err *err)
+{
+    static int (*const steps[])(struct update *) = { plan,   stage,          end_step, commit,
+                                                     record, take_ownership, end_step };
+    SW_CLEANUP(update_fini) struct update x = { .u = u, .records = -1, .staging = -1, .kept = -1 };
+    int r = project_volume_open(&x.v, u->volume, LOCK_EX);
+
+    if (r < 0)
+        return sw_err_errno(err, -r, "open the volume");
+    if (is_current(&x))
+        return 0;
+    if (has_other_layout(&x))
+        return sw_err_set(err, SW_E_CONFLICT,
+                          "the volume has data, but not in its directory \"" SW_PROJECT_ROOT
+                          "\", which is all that the task would see: move the data there");
+    if (u->version != 0 && u->archive.len == 0)
+        return PROJECT_NEEDS_ARCHIVE;
+    if (project_items_read(&x.items, u->subpath, &u->archive, err) < 0)
+        return err->code;
+    for (size_t i = 0; r == 0 && i < SW_ARRAY_LEN(steps); i++)
+        r = u->canceled ? -ECANCELED : steps[i](&x);
+    return r < 0 ? sw_err_errno(err, -r, "write to the volume") : 0;
+}
+
+void project_update_fini(struct project_update *u)
+{
+    sw_free(u->volume);
+    sw_free(u->subpath);
+    sw_secret_buf_fini(&u->archive);
+    sw_strs_fini(&u->mount_points);
+    sw_strs_fini(&u->kept);
+}

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/cmd/stack/project_notices.h"
+
+#include <string.h>
+
+#include "cli/render/escape.h"
+#include "common/rules/service/project_files.h"
+
+json_t *project_notices_read(const struct deploy *d)
+{
+    json_t *notices = json_object();
+    json_auto_t *filters = NULL;
+    json_auto_t *tasks = NULL;
+    struct sw_err ignored;
+    const json_t *task;
+    size_t i;
+
+    if (stack_filter(NULL, d->stack, &filters, &ignored) < 0 ||
+        cmd_list(d->cli, "/tasks", filters, &tasks, &ignored) < 0)
+        return notices;
+    json_array_foreach(tasks, i, task)
+    {
+        const char *text = strstr(js_str(task, "Status.Message"), SW_PROJECT_KEPT_NOTICE);
+
+        if (text != NULL)
+            json_object_set_new(notices, js_str(task, "ID"), json_string(text));
+    }
+    return notices;
+}
+
+void project_notices_print(const struct deploy *d, const json_t *before)
+{
+    json_auto_t *notices = project_notices_read(d);
+    const json_t *value;
+    const char *id;
+
+    fflush(stdout);
+    json_object_foreach(notices, id, value)
+    {
+        for (const char *p = json_string_value(value); p != NULL;) {
+            const char *begin = p + strlen(SW_PROJECT_KEPT_NOTICE);
+            SW_CLEANUP(sw_free_ptr) char *text = NULL;
+
+            p = strstr(begin, SW_PROJECT_KEPT_NOTICE);
+            text = sw_strndup(begin, p != NULL ? (size_t)(p - begin) : strlen(begin));
+            if (strstr(js_str(before, id), text) == NULL)
+                escape_print_line(stderr, "WARNING: %s", text);
+        }
+    }
+}

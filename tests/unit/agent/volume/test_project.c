@@ -1,0 +1,519 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * The working directory has the volume "v" and an empty directory "outside". An archive is described by words:
+ * "/d" is a directory, "/f=text" a file, "/x*text" an executable one, and "/l>target" a link. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "agent/volume/project/project.h"
+#include "common/base/alloc.h"
+#include "common/base/macro.h"
+#include "common/base/map.h"
+#include "common/io/remove.h"
+#include "common/tar/tar.h"
+
+static struct {
+    char dir[64];
+    unsigned fail_in; /* syncs and renames until one fails; 0: none does */
+    unsigned link_in; /* the same, until a task replaces files/d with a link */
+    unsigned seed;
+    uint32_t uid;
+    bool read_only, offline;
+    const char *mount_point;
+    size_t kept;
+    char kept_first[128];
+    uint64_t tokens; /* see find_tokens() */
+    struct sw_err err;
+} t;
+
+int __wrap_fsync(int fd);
+int __wrap_syncfs(int fd);
+int __wrap_renameat2(int from, const char *a, int to, const char *b, unsigned flags);
+int __real_renameat2(int from, const char *a, int to, const char *b, unsigned flags);
+
+int __wrap_fsync(int fd)
+{
+    (void)fd;
+    if (t.link_in > 0 && --t.link_in == 0) {
+        assert_int_equal(rename("v/files/d", "v/files/moved"), 0);
+        assert_int_equal(symlink("../../outside", "v/files/d"), 0);
+    }
+    errno = EIO;
+    return t.fail_in > 0 && --t.fail_in == 0 ? -1 : 0;
+}
+
+int __wrap_syncfs(int fd)
+{
+    return __wrap_fsync(fd);
+}
+
+int __wrap_renameat2(int from, const char *a, int to, const char *b, unsigned flags)
+{
+    return __wrap_fsync(to) < 0 ? -1 : __real_renameat2(from, a, to, b, flags);
+}
+
+static void remove_path(const char *path)
+{
+    if (unlink(path) < 0 && errno == EISDIR)
+        assert_int_equal(sw_remove_tree(path, &t.err), 0);
+}
+
+static void new_volume(void)
+{
+    remove_path("./v");
+    assert_int_equal(mkdir("v", 0755), 0);
+}
+
+static int setup(void **state)
+{
+    (void)state;
+    memset(&t, 0, sizeof(t));
+    t.uid = getuid();
+    strcpy(t.dir, "/dev/shm/swarm-project-XXXXXX");
+    assert_int_equal(chdir(mkdtemp(t.dir)), 0);
+    new_volume();
+    return mkdir("outside", 0755);
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    assert_int_equal(rmdir("outside"), 0);
+    assert_int_equal(chdir("/"), 0);
+    return sw_remove_tree(t.dir, &t.err);
+}
+
+static void pack(const char *words, struct sw_buf *out)
+{
+    static const char zeros[TAR_BLOCK];
+    SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(words);
+
+    for (char *w = strtok(copy, " "); w != NULL; w = strtok(NULL, " ")) {
+        const size_t n = strcspn(w, "=*>");
+        SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf(SW_PROJECT_ENTRY "%.*s", (int)n, w);
+        struct tar_entry e = { TAR_FOLDER, path, .mode = w[n] == '=' ? 0644 : 0755 };
+
+        if (w[n] == '>') {
+            e.type = TAR_SYMLINK;
+            e.link = w + n + 1;
+        } else if (w[n] != '\0') {
+            e.type = TAR_FILE;
+            e.size = strlen(w + n + 1);
+        }
+        tar_put(out, &e);
+        sw_buf_add(out, w + n + 1, e.size);
+        sw_buf_add(out, zeros, tar_padding(e.size));
+    }
+    tar_put_end(out);
+}
+
+/* @words: NULL for a mount without parts. */
+static int update_at(const char *subpath, const char *words)
+{
+    SW_CLEANUP(project_update_fini)
+    struct project_update u = { .volume = sw_strdup("v"),
+                                .subpath = sw_strdup(subpath),
+                                .version = words != NULL ? sw_hash_bytes(words, strlen(words)) : 0,
+                                .uid = t.uid,
+                                .gid = getgid(),
+                                .read_only = t.read_only };
+    int r;
+
+    if (words != NULL && !t.offline)
+        pack(words, &u.archive);
+    if (t.mount_point != NULL)
+        sw_strs_add(&u.mount_points, t.mount_point);
+    r = project_update(&u, &t.err);
+    t.kept += u.kept.n;
+    if (u.kept.n > 0)
+        (void)snprintf(t.kept_first, sizeof(t.kept_first), "v/%s", u.kept.v[0]);
+    return r;
+}
+
+static void update(const char *words)
+{
+    if (update_at("files", words) != 0)
+        fail_msg("%s: %s", words != NULL ? words : "", t.err.msg);
+}
+
+static void put(const char *path, const char *text)
+{
+    SW_CLEANUP(sw_close_ptr) int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW, 0644);
+
+    assert_int_equal(write(fd, text, strlen(text)), strlen(text));
+}
+
+static struct stat stat_of(const char *path)
+{
+    struct stat st = { 0 };
+
+    (void)lstat(path, &st);
+    return st;
+}
+
+/* Return: the end of its word; "-" if it does not exist. */
+static const char *get(const char *path)
+{
+    static char text[64];
+    SW_CLEANUP(sw_close_ptr) int fd = open(path, O_RDONLY | O_NOFOLLOW);
+    const mode_t mode = stat_of(path).st_mode;
+
+    if (mode == 0 || S_ISDIR(mode))
+        return mode == 0 ? "-" : "";
+    memset(text, 0, sizeof(text));
+    text[0] = S_ISLNK(mode) ? '>' : (mode & S_IXUSR) != 0 ? '*' : '=';
+    assert_true((S_ISLNK(mode) ? readlink(path, text + 1, 62) : read(fd, text + 1, 62)) >= 0);
+    return text;
+}
+
+static bool has_data(void)
+{
+    size_t entries = 0;
+    const Swarm__V1__MountContent content = project_compare("v", &entries);
+
+    assert_int_not_equal(content, SWARM__V1__MOUNT_CONTENT__MOUNT_UNKNOWN);
+    return content == SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA;
+}
+
+/* ---- examples -------------------------------------------------------------------------------- */
+
+static void installed_version_needs_no_archive(void **state)
+{
+    (void)state;
+    update("/ /d /d/a=1");
+    assert_int_equal(update_at("files/d", "/ /a=1 /key=1"), 0);
+    t.offline = true;
+    update("/ /d /d/a=1");
+    assert_int_equal(update_at("files/d", "/ /a=1 /key=1"), 0);
+    assert_int_equal(update_at("files", "/ /d /d/a=2"), PROJECT_NEEDS_ARCHIVE);
+}
+
+static void nested_subpaths_delete_only_their_own_files(void **state)
+{
+    (void)state;
+    assert_int_equal(update_at("files/d", "/ /a=1 /key=1"), 0);
+    assert_int_equal(update_at("files/empty", NULL), 0);
+    update("/ /d /d/a=2 /empty");
+    update("/");
+    assert_string_equal(get("v/files/d/a"), "-");
+    assert_string_equal(get("v/files/d/key"), "=1");
+    assert_string_equal(get("v/files/empty"), "");
+    assert_int_equal(update_at("files/d", "/ /a=1 /key=1"), 0);
+    assert_string_equal(get("v/files/d/a"), "=1");
+    assert_false(has_data());
+}
+
+static void first_unprivileged_writer_becomes_the_owner(void **state)
+{
+    (void)state;
+    if (getuid() != 0)
+        skip(); /* chown(2) needs root */
+    t.uid = 101;
+    t.read_only = true;
+    update("/ /a=1");
+    assert_int_equal(stat_of("v/files/a").st_uid, 101);
+    t.uid = 1000;
+    t.read_only = false;
+    update("/ /a=1");
+    t.uid = 2000;
+    update("/ /a=2 /b=1");
+    assert_int_equal(stat_of("v/files").st_uid, 1000);
+    assert_int_equal(stat_of("v/files/a").st_uid, 1000);
+    assert_int_equal(stat_of("v/files/b").st_uid, 2000);
+}
+
+static void modes_and_mount_points_are_not_data(void **state)
+{
+    (void)state;
+    t.mount_point = "files/m/point";
+    update("/ /a=1");
+    assert_int_equal(chmod("v/files", 0700) | chmod("v/files/a", 0600) | mkdir("v/files/m", 0755),
+                     0);
+    put("v/files/m/point", "");
+    update("/ /a=2");
+    assert_int_equal(stat_of("v/files").st_mode, S_IFDIR | 0700);
+    assert_int_equal(stat_of("v/files/a").st_mode, S_IFREG | 0600);
+    assert_false(has_data());
+    put("v/files/m/marker", "");
+    assert_true(has_data());
+}
+
+static void single_file_gets_its_inode_back_in_a_rollback(void **state)
+{
+    SW_CLEANUP(sw_close_ptr) int mounted = -1;
+
+    (void)state;
+    update("=1");
+    mounted = open("v/files", O_WRONLY | O_APPEND);
+    update("=2");
+    assert_false(has_data());
+    assert_int_equal(write(mounted, "a", 1), 1);
+    update("=1");
+    assert_int_equal(write(mounted, "b", 1), 1);
+    update(NULL); /* from a clone that lacks the file */
+    assert_string_equal(get("v/files"), "=1ab");
+}
+
+static void damaged_or_missing_manifest_loses_nothing(void **state)
+{
+    (void)state;
+    update("/ /a=1 /b=1");
+    put("v/files/data", "rows");
+    put("v/" PROJECT_RECORDS "/manifest", "\xff");
+    update("/ /a=1 /b=1");
+    assert_int_equal(t.kept, 0);
+    put("v/files/b", "task");
+    remove_path("v/" PROJECT_RECORDS);
+    update("/ /a=1 /b=1");
+    assert_int_equal(t.kept, 1);
+    assert_string_equal(get("v/kept/1/files/b"), "=task");
+    assert_string_equal(get("v/files/data"), "=rows");
+}
+
+static void imported_data_outside_the_root_is_refused(void **state)
+{
+    (void)state;
+    put("v/PG_VERSION", "17");
+    assert_int_equal(update_at("files", NULL), SW_E_CONFLICT);
+    assert_false(project_has_records("v"));
+}
+
+static void invalid_archives_change_nothing(void **state)
+{
+    static const char *const archives[] = { "",
+                                            "/a=1",
+                                            ">../outside",
+                                            "/ /.. /../a=1",
+                                            "/ /a=1 /a=2",
+                                            "/ /d/a=1",
+                                            "/ /l>../../outside /l/a=1",
+                                            "=1 /a=1",
+                                            "/ x=1",
+                                            "/ //a=1" };
+
+    (void)state;
+    for (size_t i = 0; i < SW_ARRAY_LEN(archives); i++)
+        assert_int_equal(update_at("files", archives[i]), SW_E_INVALID);
+    assert_int_equal(rmdir("v"), 0);
+}
+
+static void link_of_a_task_is_not_followed_at_any_step(void **state)
+{
+    (void)state;
+    put("outside/old", "1");
+    for (unsigned step = 1; t.link_in == 0; step++) {
+        new_volume();
+        update("/ /d /d/a=1 /d/old=1 /d/same=1");
+        t.link_in = step;
+        (void)update_at("files", "/ /d /d/a=2 /d/new=1 /d/same=1");
+        if (t.link_in > 0)
+            break;
+        assert_int_equal(update_at("files/d", "/ /a=2 /same=1"), 0);
+        assert_string_equal(get("v/files/d/a"), "=2");
+        assert_string_equal(get("v/files/d/same"), "=1");
+        assert_string_equal(get(t.kept_first), ">../../outside");
+    }
+    assert_true(t.kept >= 10);
+    assert_int_equal(unlink("outside/old"), 0);
+}
+
+/* ---- seeded random sequences ----------------------------------------------------------------- */
+
+static const char *const paths[] = { "v/files/a",   "v/files/d",     "v/files/d/a",
+                                     "v/files/d/e", "v/files/d/e/a", "v/files/d/e/b" };
+static const int parents[] = { -1, -1, 1, 1, 3, 3 };
+#define PATHS SW_ARRAY_LEN(paths)
+
+struct tree {
+    const char *at[PATHS]; /* as get() returns it */
+    char words[256];
+};
+
+static unsigned pick(size_t n)
+{
+    return (unsigned)rand_r(&t.seed) % n;
+}
+
+static unsigned seed_count(void)
+{
+    const char *text = getenv("SWARM_SEEDS");
+
+    return text != NULL ? (unsigned)atoi(text) : 10;
+}
+
+/* Unless @any_type, "d" and "e" are directories and the others are not. */
+static struct tree random_tree(bool any_type)
+{
+    static const char *const values[] = { "-", "=1", "=2", ">nowhere", "*1", "" };
+    struct tree tree = { .words = "/" };
+
+    for (size_t i = 0; i < PATHS; i++) {
+        tree.at[i] = values[pick(any_type ? 6 : 4)];
+        if ((i == 1 || i == 3) && (!any_type || pick(2) == 0))
+            tree.at[i] = "";
+        if (parents[i] >= 0 && tree.at[parents[i]][0] != '\0')
+            tree.at[i] = "-";
+        if (tree.at[i][0] != '-')
+            (void)snprintf(tree.words + strlen(tree.words), 32, " %s%s",
+                           paths[i] + strlen("v/files"), tree.at[i]);
+    }
+    return tree;
+}
+
+static void update_is_a_three_way_merge(void **state)
+{
+    static const char *const writes[] = { "-", "=1", "=2", "=task" };
+    struct tree base = random_tree(false), disk = base;
+
+    (void)state;
+    update(base.words);
+    for (unsigned round = 0; round < 20 * seed_count(); round++) {
+        const struct tree next = random_tree(false);
+        const size_t written = pick(PATHS);
+        size_t conflicts = t.kept = 0;
+        bool differs = false;
+
+        if (disk.at[written][0] != '\0') {
+            disk.at[written] = writes[pick(4)];
+            remove_path(paths[written]);
+            if (disk.at[written][0] == '=')
+                put(paths[written], disk.at[written] + 1);
+        }
+        update(next.words);
+        for (size_t i = 0; i < PATHS; i++) {
+            if (strcmp(next.at[i], base.at[i]) != 0) {
+                SW_CLEANUP(sw_free_ptr) char *kept = sw_asprintf("v/kept/1%s", paths[i] + 1);
+                const bool conflict = disk.at[i][0] != '-' && strcmp(disk.at[i], base.at[i]) != 0 &&
+                                      strcmp(disk.at[i], next.at[i]) != 0;
+
+                assert_string_equal(get(kept), conflict ? disk.at[i] : "-");
+                conflicts += conflict;
+                disk.at[i] = next.at[i];
+            }
+            assert_string_equal(get(paths[i]), disk.at[i]);
+            differs |= strcmp(disk.at[i], next.at[i]) != 0;
+        }
+        assert_int_equal(t.kept, conflicts);
+        assert_int_equal(has_data(), differs || conflicts > 0);
+        remove_path("v/kept");
+        base = next;
+    }
+}
+
+static void interrupt_an_update(void)
+{
+    int r;
+
+    t.fail_in = 1 + pick(20);
+    r = update_at("files", random_tree(true).words);
+    assert_int_equal(r, t.fail_in == 0 ? -EIO : 0);
+    t.fail_in = 0;
+}
+
+static void any_version_can_follow_interrupted_updates(void **state)
+{
+    (void)state;
+    for (unsigned round = 0; round < 20 * seed_count(); round++) {
+        const struct tree next = random_tree(true);
+
+        for (unsigned n = pick(3); n > 0; n--) {
+            interrupt_an_update();
+            assert_false(has_data());
+        }
+        update(next.words);
+        for (size_t i = 0; i < PATHS; i++)
+            assert_string_equal(get(paths[i]), next.at[i]);
+        assert_false(has_data());
+    }
+    assert_int_equal(t.kept, 0);
+}
+
+static int note_token(const char *path, const struct stat *st, int type, struct FTW *at)
+{
+    (void)st, (void)at;
+    if (type == FTW_F && strstr(path, PROJECT_RECORDS) == NULL && get(path)[1] == '#')
+        t.tokens |= UINT64_C(1) << atoi(get(path) + 2);
+    return 0;
+}
+
+/* Return: bit N is set if a file has the text "#N". */
+static uint64_t find_tokens(void)
+{
+    t.tokens = 0;
+    assert_int_equal(nftw("v", note_token, 16, FTW_PHYS), 0);
+    return t.tokens;
+}
+
+static void act_as_a_task(unsigned token)
+{
+    SW_CLEANUP(sw_free_ptr) char *outside = sw_asprintf("%s/outside", t.dir);
+    SW_CLEANUP(sw_free_ptr) char *text = sw_asprintf("#%u", token);
+    const size_t i = pick(PATHS);
+    const unsigned action = pick(6);
+
+    if (parents[i] >= 0 && !S_ISDIR(stat_of(paths[parents[i]]).st_mode))
+        return;
+    remove_path(paths[i]);
+    if (action == 0)
+        assert_int_equal(symlink(outside, paths[i]), 0);
+    else if (action == 1)
+        assert_int_equal(mkdir(paths[i], 0700), 0);
+    else if (action > 2)
+        put(paths[i], text);
+}
+
+static void no_update_loses_what_a_task_has_written(void **state)
+{
+    (void)state;
+    for (unsigned seed = 0; seed < seed_count(); seed++) {
+        t.seed = seed;
+        new_volume();
+        update("/");
+        for (unsigned round = 0; round < 16; round++) {
+            uint64_t before;
+
+            for (unsigned n = 0; n < 3; n++)
+                act_as_a_task(3 * round + n);
+            before = find_tokens();
+            interrupt_an_update();
+            if (pick(2) == 0)
+                update(random_tree(true).words);
+            assert_int_equal(find_tokens(), before);
+            assert_true(before == 0 || has_data());
+        }
+    }
+    assert_true(t.kept > 0);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(installed_version_needs_no_archive),
+        TEST(nested_subpaths_delete_only_their_own_files),
+        TEST(first_unprivileged_writer_becomes_the_owner),
+        TEST(modes_and_mount_points_are_not_data),
+        TEST(single_file_gets_its_inode_back_in_a_rollback),
+        TEST(damaged_or_missing_manifest_loses_nothing),
+        TEST(imported_data_outside_the_root_is_refused),
+        TEST(invalid_archives_change_nothing),
+        TEST(link_of_a_task_is_not_followed_at_any_step),
+        TEST(update_is_a_three_way_merge),
+        TEST(any_version_can_follow_interrupted_updates),
+        TEST(no_update_loses_what_a_task_has_written),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
