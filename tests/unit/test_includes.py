@@ -23,7 +23,7 @@ MAX_FILES = 48  # *.c and *.h in one folder
 LAYERS = {
     "common/base": [],
     "common/rules": ["common/base"],
-    "common/project": ["common/base", "common/rules", "proto"],
+    "common/project": ["common/base", "common/rules/service", "proto"],
     "common/template": ["common/base", "proto"],
     "common/metrics": ["common/base"],
     "common/tar": ["common/base"],
