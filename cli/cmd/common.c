@@ -60,7 +60,11 @@ static int print_table(const struct table *t, const json_t *rows, const char *fo
                        struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf out = SW_BUF_INIT;
+    json_auto_t *escaped = NULL;
 
+    /* A program gets the exact values of --quiet and --format. JSON has escapes of its own. */
+    if (isatty(STDOUT_FILENO) && strstr(format, "json") == NULL)
+        rows = escaped = escape_json((json_t *)(uintptr_t)rows);
     if (table_print(&out, t, rows, format, quiet, err) < 0)
         return err->code;
     fwrite(sw_buf_str(&out), 1, out.len, stdout);

@@ -24,6 +24,7 @@
 #include "cli/client/ssh_masters.h"
 #include "cli/provision/control_socket.h"
 #include "cli/provision/password.h"
+#include "cli/render/escape.h"
 #include "cli/render/human.h"
 #include "common/crypto/secret.h"
 
@@ -70,13 +71,13 @@ struct messages {
 
 void machine_say(const struct machine *m, const char *fmt, ...)
 {
+    char text[2 * SW_ERR_MSG_MAX];
     va_list ap;
 
-    printf("%s: ", m->name);
     va_start(ap, fmt);
-    (void)vprintf(fmt, ap);
+    (void)vsnprintf(text, sizeof(text), fmt, ap);
     va_end(ap);
-    putchar('\n');
+    escape_print_line(stdout, "%s: %s", m->name, text);
     (void)fflush(stdout);
 }
 
@@ -91,7 +92,7 @@ static void on_error_line(void *arg, const char *line)
     if (text_prefix(line, "error: "))
         (void)snprintf(said->error, sizeof(said->error), "%s", line + strlen("error: "));
     else if (said->show != NULL)
-        fprintf(stderr, "%s: %s\n", said->show->name, line);
+        escape_printf(stderr, "%s: %s\n", said->show->name, line);
 }
 
 /* ---- commands -------------------------------------------------------------------------------- */
@@ -374,9 +375,11 @@ int machine_open(struct machine **out, const char *destination, const char *name
                  struct login *login, struct sw_err *err)
 {
     SW_CLEANUP(machine_free_ptr) struct machine *m = cli_alloc(sizeof(*m));
+    struct sw_buf shown = SW_BUF_INIT;
 
     m->master = (struct process)PROCESS_INIT;
-    m->name = cli_strdup(name);
+    escape_value(&shown, name); /* a node chooses its own hostname */
+    m->name = cli_take(&shown);
     m->login = login;
     m->sudo = "";
     if (destination != NULL) {

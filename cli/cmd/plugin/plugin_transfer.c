@@ -9,6 +9,7 @@
 #include "cli/cmd/pack.h"
 #include "cli/cmd/plugin/plugin.h"
 #include "cli/cmd/stream.h"
+#include "cli/render/escape.h"
 #include "cli/spec/imageref.h"
 #include "common/rules/shown_text.h"
 
@@ -17,7 +18,7 @@ static void print_privilege(const json_t *privilege)
 {
     const json_t *values = js_get(privilege, "Value");
 
-    printf(" - %s: [", js_str(privilege, "Name"));
+    escape_printf(stdout, " - %s: [", js_str(privilege, "Name"));
     for (size_t i = 0; i < json_array_size(values); i++) {
         SW_CLEANUP(sw_free_ptr) char *shown = sw_shown_copy(js_text(json_array_get(values, i)));
 

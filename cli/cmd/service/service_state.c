@@ -6,6 +6,7 @@
 #include "cli/client/poll.h"
 #include "cli/cmd/service/service.h"
 #include "cli/cmd/service/wait.h"
+#include "cli/render/escape.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 
@@ -166,7 +167,7 @@ static int act(struct cli *cli, const struct args *args, const char *verb, wait_
     for (size_t i = 0; i < accepted.n && !args_bool(args, "detach"); i++) {
         if (wait(cli, accepted.v[i], args_bool(args, "quiet"), &err) < 0) {
             fflush(stdout);
-            fprintf(stderr, "%s: %s\n", accepted.v[i], err.msg);
+            escape_printf(stderr, "%s: %s\n", accepted.v[i], err.msg);
             status = 1;
         }
     }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/cmd/common.h"
+#include "cli/render/escape.h"
 #include "common/rules/shown_text.h"
 
 static char *subject_of(const json_t *place)
@@ -68,7 +69,7 @@ void snapshot_warn_unsaved(struct cli *cli)
     struct sw_err err;
 
     if (cli_get(cli, "/snapshots/schedule", &status, &err) < 0)
-        fprintf(stderr, "WARNING: the mounts that were not saved are unknown: %s\n", err.msg);
+        escape_printf(stderr, "WARNING: the mounts that were not saved are unknown: %s\n", err.msg);
     else
         snapshot_print_unsaved(stderr, status);
 }

@@ -7,6 +7,7 @@
 #include "cli/client/poll.h"
 #include "cli/cmd/natural.h"
 #include "cli/cmd/stack/stack_deploy.h"
+#include "cli/render/escape.h"
 #include "common/base/time.h"
 
 #define RETRY_MS     250
@@ -80,7 +81,7 @@ static void remove_list(struct removal *x, json_t *list, const char *before, con
         fflush(stdout);
         url_path(&url, before, id, "");
         if (delete_path(x, sw_buf_str(&url), &err) < 0) {
-            fprintf(stderr, "failed to remove %s %s: %s\n", kind, id, err.msg);
+            escape_printf(stderr, "failed to remove %s %s: %s\n", kind, id, err.msg);
             x->failed = true;
         }
     }

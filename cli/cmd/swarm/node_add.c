@@ -7,6 +7,7 @@
 #include "cli/cmd/swarm/swarm.h"
 #include "cli/provision/destination.h"
 #include "cli/provision/rollout.h"
+#include "cli/render/escape.h"
 #include "common/base/time.h"
 
 static int check_label(const char *label, struct sw_err *err)
@@ -181,8 +182,8 @@ static int add_connected(struct add *a, const char *destination, struct machine 
     setup_show_blocked_ports(a->cli, facts->node);
     if (r < 0 || cmd_get(a->cli, "/nodes/", facts->node, &node, err) < 0)
         return err->code;
-    printf("Node %s (%s) is a %s of the swarm.\n", js_str(node, "Description.Hostname"),
-           facts->node, js_str(node, "Spec.Role"));
+    escape_printf(stdout, "Node %s (%s) is a %s of the swarm.\n",
+                  js_str(node, "Description.Hostname"), facts->node, js_str(node, "Spec.Role"));
     return 0;
 }
 

@@ -6,6 +6,7 @@
 #include "cli/base/text.h"
 #include "cli/cmd/names.h"
 #include "cli/provision/destination.h"
+#include "cli/render/escape.h"
 #include "common/base/fd.h"
 
 #define FDS_PER_NODE 3 /* the pipes of its ssh process */
@@ -85,7 +86,8 @@ static int open_node(struct cli *cli, const struct args *args, struct setup *s, 
     *out = open_local(cli, s, node);
     if (*out == NULL && node_login_destination(cli, args, node, &destination, err) < 0)
         return err->code;
-    printf("%s: connecting to %s\n", hostname(node), *out != NULL ? "this computer" : destination);
+    escape_printf(stdout, "%s: connecting to %s\n", hostname(node),
+                  *out != NULL ? "this computer" : destination);
     (void)fflush(stdout);
     return *out != NULL ? 0 : machine_open(out, destination, hostname(node), &s->login, err);
 }

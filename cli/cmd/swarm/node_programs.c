@@ -90,7 +90,7 @@ static void install(struct machine *m, const char *step)
     struct sw_err err;
 
     if (machine_step(m, MACHINE_WORDS(step), NULL, NULL, &err) < 0)
-        fprintf(stderr, "WARNING: %s\n", err.msg);
+        escape_printf(stderr, "WARNING: %s\n", err.msg);
 }
 
 void node_programs_install(struct cli *cli, struct machine *m, bool manager,

@@ -22,6 +22,7 @@
 #include "cli/cmd/verdict/requests.h"
 #include "cli/provision/destination.h"
 #include "cli/provision/reboot.h"
+#include "cli/render/escape.h"
 #include "cli/render/progress.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
@@ -142,7 +143,7 @@ static void say(struct reboot *r, const char *text)
 static void warn(const char *name, const char *text)
 {
     (void)fflush(stdout);
-    fprintf(stderr, "WARNING: %s: %s\n", name, text);
+    escape_printf(stderr, "WARNING: %s: %s\n", name, text);
 }
 
 static void warn_of_obstacles(const struct reboot_cluster *c, const json_t *node)
@@ -437,7 +438,7 @@ static int wait_for_return(struct reboot *r, struct sw_err *err)
         wait_until(r, reboot_check_serving, err) < 0 || wait_protected(r, err) < 0 ||
         change_record(r, NULL, err) < 0)
         return err->code;
-    printf("Node %s has rebooted.\n", r->name);
+    escape_printf(stdout, "Node %s has rebooted.\n", r->name);
     return 0;
 }
 
@@ -453,9 +454,11 @@ static int fail(struct reboot *r, struct sw_err *err)
 
 static void say_local(const struct reboot *r)
 {
-    printf("This computer, %s, is rebooting, so its return is not checked. Run '%s status' when it "
-           "is back.\n",
-           r->name, r->run->cli->program);
+    escape_printf(
+        stdout,
+        "This computer, %s, is rebooting, so its return is not checked. Run '%s status' when it "
+        "is back.\n",
+        r->name, r->run->cli->program);
     if (r->autolock != NULL)
         warn(r->name, "its manager will be locked: run 'swarm unlock' on it");
     (void)fflush(stdout);
@@ -562,7 +565,7 @@ static int admit(struct run *run, const json_t *node, struct sw_err *err)
     /* What a node that is down has reported last may be outdated. */
     if (args_bool(run->args, "if-needed") && strcmp(js_str(node, "Status.State"), "ready") == 0 &&
         !js_bool(node, "Description.Software.RebootRequired")) {
-        printf("%s: no reboot is due\n", hostname(node));
+        escape_printf(stdout, "%s: no reboot is due\n", hostname(node));
         return 0;
     }
     if (check_allowed(run, node, true, err) < 0 ||
@@ -638,7 +641,7 @@ static void show_remaining(const struct run *run)
         const json_t *node = rollout_find(run->cluster.nodes, run->pending.v[i]);
 
         if (node != NULL)
-            fprintf(stderr, " %s", hostname(node));
+            escape_printf(stderr, " %s", hostname(node));
     }
     fputc('\n', stderr);
 }

@@ -12,6 +12,7 @@
 #include "cli/provision/destination.h"
 #include "cli/provision/package.h"
 #include "cli/provision/rollout.h"
+#include "cli/render/escape.h"
 
 const struct option node_upgrade_options[] = {
     SETUP_OPTIONS,
@@ -83,8 +84,8 @@ static bool is_up_to_date(const struct upgrade *u, const json_t *node)
 
 static int skip_node(struct upgrade *u, const json_t *node, struct sw_err *err)
 {
-    printf("%s: already runs %s\n", hostname(node),
-           js_str(node, "Description.Engine.EngineVersion"));
+    escape_printf(stdout, "%s: already runs %s\n", hostname(node),
+                  js_str(node, "Description.Engine.EngineVersion"));
     (void)fflush(stdout);
     /* An earlier run may have stopped at this node because of its data path. */
     return node_wait_paths(u->cli, js_str(node, "ID"), u->setup.timeout_ns, err);
@@ -236,7 +237,7 @@ static int upgrade_node(struct upgrade *u, const json_t *nodes, const json_t *no
     if (install(u, t, err) < 0 || machine_facts(t->machine, &facts, err) < 0 ||
         node_wait(u->cli, &wait, err) < 0)
         return err->code;
-    printf("Node %s now runs %s.\n", hostname(node), facts.version);
+    escape_printf(stdout, "Node %s now runs %s.\n", hostname(node), facts.version);
     return 0;
 }
 

@@ -7,6 +7,7 @@
 #include "cli/base/text.h"
 #include "cli/client/process.h"
 #include "cli/doctor/fault_report.h"
+#include "cli/render/escape.h"
 #include "common/base/time.h"
 #include "common/base/version.h"
 #include "common/rules/journal.h"
@@ -121,9 +122,9 @@ int doctor_report_write(struct client *c, bool is_local, json_t *facts, struct o
         return err->code;
     json_array_foreach(js_get(report, "Missing"), i, missing)
     {
-        fprintf(stderr, "INCOMPLETE %s: %s%s%s\n", js_str(missing, "What"),
-                js_str(missing, "Reason"), js_get(missing, "Error") != NULL ? ": " : "",
-                js_str(missing, "Error"));
+        escape_printf(stderr, "INCOMPLETE %s: %s%s%s\n", js_str(missing, "What"),
+                      js_str(missing, "Reason"), js_get(missing, "Error") != NULL ? ": " : "",
+                      js_str(missing, "Error"));
     }
     fputs(
         "The report is written. It contains names and IP addresses: read it before you share it.\n",
