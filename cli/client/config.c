@@ -2,10 +2,12 @@
  * config.c - the client's configuration file, ~/.docker/config.json. */
 #include "cli/client/config.h"
 
+#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/base/text.h"
 #include "cli/render/gojson.h"
@@ -13,7 +15,8 @@
 #include "common/base/text.h"
 #include "common/io/file.h"
 
-#define CONFIG_MAX (4u << 20)
+#define CONFIG_MAX  (4u << 20)
+#define OWN_CONTEXT "swarm-context"
 
 /* Returns NULL if the file cannot be opened or parsed. */
 static json_t *load_file(const char *path)
@@ -93,10 +96,23 @@ char *config_string(const char *key)
 
 char *config_context(void)
 {
-    return config_string("currentContext");
+    SW_CLEANUP(sw_free_ptr) char *path = config_path(OWN_CONTEXT);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf name = SW_BUF_INIT;
+    struct sw_err ignored;
+
+    if (sw_file_read(path, CONFIG_MAX, &name, &ignored) != 0)
+        return config_string("currentContext");
+    return cli_strndup(sw_buf_str(&name), strcspn(sw_buf_str(&name), "\r\n"));
 }
 
-int config_set_context(const char *name, struct sw_err *err)
+bool config_has_own_context(void)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = config_path(OWN_CONTEXT);
+
+    return access(path, F_OK) == 0;
+}
+
+static int set_shared_context(const char *name, struct sw_err *err)
 {
     json_auto_t *config = config_edit(err);
 
@@ -111,6 +127,29 @@ int config_set_context(const char *name, struct sw_err *err)
     else
         js_del(config, "currentContext");
     return config_save(config, err);
+}
+
+int config_set_context(const char *name, bool own, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = config_path(OWN_CONTEXT);
+
+    if (own)
+        return sw_file_write(path, name, strlen(name), 0600, err);
+    if (set_shared_context(name, err) < 0)
+        return err->code;
+    if (config_has_own_context() && unlink(path) < 0)
+        return sw_err_errno(err, errno, "remove %s", path);
+    return 0;
+}
+
+int config_deselect_context(const char *name, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *shared = config_string("currentContext");
+    SW_CLEANUP(sw_free_ptr) char *ours = config_context();
+
+    if (strcmp(shared, name) == 0 && set_shared_context("", err) < 0)
+        return err->code;
+    return strcmp(ours, name) == 0 ? config_set_context("", config_has_own_context(), err) : 0;
 }
 
 int config_save(const json_t *config, struct sw_err *err)

@@ -26,10 +26,19 @@ void config_proxies(const json_t *config, const char *host, struct strv *env);
 /** config_string() - the value of @key in config.json; "" if it is absent or the file is invalid.
  * Release with sw_free(). */
 char *config_string(const char *key);
+
+/* This client and Docker's share the selection "currentContext", unless the file "swarm-context" exists. That is a
+ * file of its own, because Docker's client drops the keys of config.json that it does not know. */
+
 /** config_context() - the context selected by "context use", or "". Release with sw_free(). */
 char *config_context(void);
-/** config_set_context() - set "currentContext", or remove it if @name is "". The rest of the file
- * is preserved. Return: 0; SW_E_INVALID if the file is invalid; -errno. */
-int config_set_context(const char *name, struct sw_err *err);
+/** config_has_own_context() - whether our selection is separate from Docker's. */
+bool config_has_own_context(void);
+/** config_set_context() - select @name, or the default if it is "". The rest of config.json is preserved.
+ * @own: leave Docker's selection alone. Otherwise both clients share it from now on
+ * Return: 0; SW_E_INVALID if the file is invalid; -errno. */
+int config_set_context(const char *name, bool own, struct sw_err *err);
+/** config_deselect_context() - select the default in each client that has selected @name. Return: as above. */
+int config_deselect_context(const char *name, struct sw_err *err);
 
 #endif

@@ -66,6 +66,46 @@ char *destination_of_url(const char *url)
     return cli_strndup(url, strcspn(url, "/"));
 }
 
+char *destination_user(const char *destination)
+{
+    const char *at = destination != NULL ? strrchr(destination, '@') : NULL;
+
+    return at != NULL ? cli_strndup(destination, (size_t)(at - destination)) : cli_strdup("");
+}
+
+char *destination_with_user(const char *destination, const char *user)
+{
+    return cli_printf("%s%s%s", user, *user != '\0' ? "@" : "", host_of(destination));
+}
+
+const char *destination_label(const json_t *node)
+{
+    return js_text(json_object_get(js_get(node, "Spec.Labels"), DESTINATION_LABEL));
+}
+
+char *destination_own_user(const char *context, const json_t *self)
+{
+    SW_CLEANUP(sw_free_ptr) char *ours = destination_user(context);
+    SW_CLEANUP(sw_free_ptr) char *labeled = destination_user(destination_label(self));
+
+    return cli_strdup(strcmp(ours, labeled) != 0 ? ours : "");
+}
+
+char *destination_to_record(const json_t *node, const char *destination, const char *context,
+                            const json_t *self)
+{
+    SW_CLEANUP(sw_free_ptr) char *labeled = destination_user(destination_label(node));
+    SW_CLEANUP(sw_free_ptr) char *first = destination_user(destination_label(self));
+    SW_CLEANUP(sw_free_ptr) char *own = destination_own_user(context, self);
+    SW_CLEANUP(sw_free_ptr) char *user = destination_user(destination);
+
+    if (*destination_label(node) != '\0')
+        return *user != '\0' && strcmp(user, labeled) == 0 ? cli_strdup(destination) : NULL;
+    if (*destination_label(self) != '\0' && *own != '\0' && strcmp(user, own) == 0)
+        return destination_with_user(destination, first);
+    return cli_strdup(destination);
+}
+
 char *destination_context_name(const char *destination)
 {
     const char *host = host_of(destination);
@@ -84,7 +124,7 @@ char *destination_context_name(const char *destination)
 int destination_of_node(const json_t *node, const char *user, const char *context, bool is_self,
                         char **out, struct sw_err *err)
 {
-    const char *label = js_text(json_object_get(js_get(node, "Spec.Labels"), DESTINATION_LABEL));
+    const char *label = destination_label(node);
     const char *address = js_str(node, "Status.Addr");
     const char *login = context != NULL ? context : "";
     SW_CLEANUP(sw_free_ptr) char *found = NULL;
@@ -99,6 +139,6 @@ int destination_of_node(const json_t *node, const char *user, const char *contex
     if (found == NULL)
         return sw_err_set(err, SW_E_NOT_FOUND, "the node has no known address");
     if (*user != '\0')
-        with_user = cli_printf("%s@%s", user, host_of(found));
+        with_user = destination_with_user(found, user);
     return destination_parse(with_user != NULL ? with_user : found, out, err);
 }

@@ -18,6 +18,25 @@ int destination_parse(const char *text, char **out, struct sw_err *err);
 /** destination_of_url() - the destination of a daemon address. Return: NULL unless it is ssh://. */
 char *destination_of_url(const char *url);
 
+/** destination_user() - Return: the user of @destination; "" if it names none or is NULL. */
+char *destination_user(const char *destination);
+/** destination_with_user() - @destination with @user instead of its own; without any if that is "". */
+char *destination_with_user(const char *destination, const char *user);
+/** destination_label() - the label DESTINATION_LABEL of @node, or "". Borrowed. */
+const char *destination_label(const json_t *node);
+
+/** destination_own_user() - the user that replaces those of the labels. These name the users of whoever created the
+ * swarm, which may differ between the nodes. Somebody who logs in to one node as another user needs that everywhere.
+ * @context: the destination of the daemon that the client uses, or NULL
+ * @self:    that daemon's node
+ * Return: "" to follow the labels. */
+char *destination_own_user(const char *context, const json_t *self);
+
+/** destination_to_record() - the label for @node after a login at @destination. A second person must not change
+ * where the first logs in. @context, @self: as above. Return: NULL to keep the label. */
+char *destination_to_record(const json_t *node, const char *destination, const char *context,
+                            const json_t *self);
+
 /** destination_context_name() - a valid context name that resembles the host of @destination. */
 char *destination_context_name(const char *destination);
 

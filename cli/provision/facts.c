@@ -71,6 +71,16 @@ int facts_parse_release(const char *text, char version[FACT_MAX], struct sw_err 
     return 0;
 }
 
+void facts_values(const char *text, const char *prefix, struct strv *values)
+{
+    SW_CLEANUP(strv_fini) struct strv lines = { 0 };
+
+    text_split(text, '\n', &lines);
+    for (size_t i = 0; i < lines.n; i++)
+        if (text_prefix(lines.v[i], prefix))
+            strv_add(values, lines.v[i] + strlen(prefix));
+}
+
 static int check_state(const struct facts *f, struct sw_err *err)
 {
     if (strcmp(f->state, "stopped") == 0)

@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "cli/base/mem.h"
 #include "common/base/err.h"
 
 #define FACT_MAX 96
@@ -36,6 +37,10 @@ int facts_parse(const char *text, struct facts *out, struct sw_err *err);
  * Return: 0; SW_E_NOT_FOUND, with the machine's reason, if it could not download the list of
  * checksums; SW_E_PROTOCOL. */
 int facts_parse_release(const char *text, char version[FACT_MAX], struct sw_err *err);
+
+/** facts_values() - append to @values the rest of each line of @text that begins with @prefix. They may contain
+ * control characters. */
+void facts_values(const char *text, const char *prefix, struct strv *values);
 
 #define FACTS_MEMBER 1
 

@@ -175,7 +175,8 @@ int machine_step(struct machine *m, const char *const *words, const char *input,
                  struct sw_buf *output, struct sw_err *err)
 {
     SW_CLEANUP(sw_secret_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    bool installs = text_prefix(words[0], "install") || text_prefix(words[0], "release-");
+    bool installs = text_prefix(words[0], "install") || text_prefix(words[0], "release-") ||
+                    text_prefix(words[0], "reset");
     const struct process_io io = { .input = &text,
                                    .output = output,
                                    .timeout_s = installs ? INSTALL_TIMEOUT_S : STEP_TIMEOUT_S };

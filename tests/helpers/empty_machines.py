@@ -2,7 +2,7 @@
 """Turns the nodes of a lab into machines without swarm, on which a test can log in and install packages.
 
 Each gets a throwaway root: an overlay of this machine's, in the node's mount namespace, with its own users and an empty
-package database. sshd, sudo, apt-get and dpkg are the real programs. systemctl is a script that restarts swarmd;
+package database. sshd, sudo, apt-get and dpkg are the real programs. systemctl is a script that controls swarmd;
 tests/machine covers systemd. The programs of openssh-server and sudo are unpacked there, so that running the tests
 does not install a server on this machine."""
 import os
@@ -73,13 +73,14 @@ cat >/etc/ssh/sshd_config <<END
 Port 22
 Port 2222
 HostKey /etc/ssh/key
-AuthorizedKeysFile /etc/ssh/key.pub
+AuthorizedKeysFile /etc/ssh/key.pub .ssh/authorized_keys
 KexAlgorithms curve25519-sha256
 END
 cat >/usr/bin/systemctl <<END
 #!/bin/sh
-[ "\\$*" = "restart swarmd" ] || exit 1
-[ ! -e /run/swarmd.pid ] || start-stop-daemon --stop --quiet --pidfile /run/swarmd.pid --retry 20
+[ "\\$*" = "restart swarmd" ] || [ "\\$*" = "stop swarmd swarm-node" ] || exit 1
+[ ! -e /run/swarmd.pid ] || start-stop-daemon --stop --remove-pidfile --quiet --pidfile /run/swarmd.pid --retry 20
+[ "\\$1" != stop ] || exec swarmd --cgroup-parent $CGROUP --stop-all >>/var/log/swarmd 2>&1
 start-stop-daemon --start --background --output /var/log/swarmd --make-pidfile --pidfile /run/swarmd.pid \\\\
     --startas /usr/bin/swarmd -- --cgroup-parent $CGROUP
 while start-stop-daemon --status --pidfile /run/swarmd.pid; do

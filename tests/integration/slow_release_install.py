@@ -81,7 +81,7 @@ def test_commands_that_add_shows_open_the_ports(lab, machines):
     add = f"swarm node add ann@{lab.ip(2)}"
     machines.sh(2, f"rm -f /usr/bin/curl /usr/bin/wget\n{FIREWALL}")
     output = machines.client(add, status=1)
-    assert "node1 has a firewall" in output and "cannot connect to the manager" in output
+    assert "node1 has a firewall" in output and "2377/tcp, 7946/tcp of node1" in output
     machines.sh(1, "\n".join(firewall_commands(output)))
     output = machines.client(add)
     assert "installing swarmd" in output and "Port 7946/tcp is blocked" in output, output

@@ -19,8 +19,9 @@ from helpers.steps import step
 lab, machines = ssh_lab.lab, ssh_lab.machines  # fixtures
 MACHINES = 5
 RELEASE = "http://192.168.150.5:8000/release"
-# apt-get goes on only when it has started on three machines, and fails on one that has the file /fail.
+# An installation goes on only when it has started on three machines, and fails on one that has the file /fail.
 APT_GET = """#!/bin/sh
+[ "$1" = install ] || exec /usr/bin/apt-get "$@"
 touch /mnt/share/apt.$(hostname)
 timeout 60 sh -c 'until [ $(ls /mnt/share/apt.* | wc -l) -ge 3 ]; do sleep 0.1; done' && [ ! -e /fail ] &&
     exec /usr/bin/apt-get "$@"
@@ -85,6 +86,7 @@ def software(machines, node):
     ((1, 2), "--without drbd --replication", "cannot be used with"),
     ((1, 2), "--force-new-cluster", "cannot be used with a host"),
     ((1, 2), "--data-path-addr 192.168.150.1", "needs the name of an interface"),
+    ((1, 2, 3), "--advertise-addr 192.168.150.1,192.168.150.2", "one for each host"),
     ((), "--without drbd", "needs a host"),
 ])
 def test_wrong_arguments_are_refused_before_any_login(machines, hosts, options, message):
@@ -138,8 +140,13 @@ def test_a_repeated_command_completes_the_swarm_after_a_failed_join(lab, machine
     machines.client("swarm update --lost-volume 1h")
     machines.sh(3, f"ip route add unreachable {lab.ip(1)}")
     output = init(machines, 1, 2, 3, options="--without drbd", status=1)
+    assert f"2377/tcp, 7946/tcp of ann@{lab.ip(1)}" in output and "nothing was installed" in output
+    # A firewall that resets connections cannot be told from an open port beforehand.
+    machines.sh(3, """ip route flush type unreachable
+        nft 'table ip t { chain c { type filter hook output priority 0; tcp dport 2377 reject with tcp reset; }; }'""")
+    output = init(machines, 1, 2, 3, options="--without drbd", status=1)
     assert "Repeat the command" in output and f"ann@{lab.ip(3)}: cannot connect to the manager" in output
-    machines.sh(3, "ip route flush type unreachable")
+    machines.sh(3, "nft delete table ip t")
 
     output = scenario.init("--without drbd")
     assert "The swarm existed already, and has 3 managers and 0 workers." in output

@@ -98,7 +98,7 @@ def test_a_machine_that_cannot_be_added_is_left_unchanged(lab, machines):
     assert "is too old" in refusal(f"root@{lab.ip(5)}")
     machines.sh(5, "rm /usr/local/bin/getconf")
     machines.sh(5, f"ip route add unreachable {lab.ip(lab.leader())}")
-    assert "cannot connect to the manager at" in refusal(f"root@{lab.ip(5)}")
+    assert f"2377/tcp, 7946/tcp of node{lab.leader()}" in machines.client(f"swarm node add root@{lab.ip(5)}", status=1)
     machines.sh(5, "ip route flush type unreachable; test ! -e /usr/bin/swarmd; test ! -e /var/cache/swarm")
 
 

@@ -4,7 +4,7 @@
  * How it works
  *
  * 1. It logs in to one machine after the other, because ssh and sudo may prompt.
- * 2. It checks all of them. Up to here nothing is changed, and every error is reported.
+ * 2. It checks them, their archives and the paths between them. Nothing is installed yet, and every error is reported.
  * 3. It installs on all of them at once. A missing optional program is only a warning.
  * 4. It creates the swarm on the first, and joins the others in their order.
  *
@@ -13,21 +13,19 @@
 
 #include "cli/base/text.h"
 #include "cli/cmd/swarm/node_programs.h"
+#include "cli/cmd/swarm/precheck.h"
 #include "cli/cmd/swarm/setup.h"
 #include "cli/cmd/swarm/swarm.h"
-#include "cli/provision/destination.h"
 #include "cli/provision/parallel.h"
 #include "cli/provision/rollout.h"
 #include "cli/render/escape.h"
-#include "common/base/fd.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/base/version.h"
 #include "common/io/hostport.h"
 #include "common/rules/service/volume.h"
 
-#define MANAGERS     3
-#define FDS_PER_HOST 3 /* the pipes of its ssh process */
+#define MANAGERS 3
 
 const char init_hosts_more[] =
     "With hosts, it logs in by SSH and checks all of them before it changes any. It\n"
@@ -40,14 +38,16 @@ const char init_hosts_more[] =
     "A machine downloads and verifies its package from the release directory that\n"
     "this client came from. Without one, the package of this client's version is taken\n"
     "from the current directory, the build directory, or this computer's installation.\n"
-    "A machine with several addresses advertises the one that SSH connected to.";
+    "A machine with several addresses advertises the one that SSH connected to.\n"
+    "--advertise-addr may also list one address for each host, separated by commas.";
 
 struct host {
     struct machine *machine; /* NULL if the login has failed */
     struct facts facts;      /* before any change */
     int64_t facts_mono_ns;
-    bool member;  /* of the first host's swarm, before any change */
-    bool manager; /* it is to become one */
+    bool member;       /* of the first host's swarm, before any change */
+    bool manager;      /* it is to become one */
+    unsigned programs; /* the optional ones that can be installed */
 };
 
 struct init {
@@ -56,6 +56,9 @@ struct init {
     struct setup setup;
     struct strv join_options;
     struct strv destinations;
+    json_t *nodes;          /* of the first host's swarm, before any change; NULL if it has none */
+    unsigned data_port;     /* 0 for the default */
+    struct strv advertise;  /* the --advertise-addr of each destination, or "" */
     struct host *hosts;     /* one for each destination */
     struct sw_err *results; /* likewise */
 };
@@ -64,6 +67,8 @@ static void init_fini(struct init *in)
 {
     for (size_t i = 0; in->hosts != NULL && i < in->destinations.n; i++)
         machine_free(in->hosts[i].machine);
+    json_decref(in->nodes);
+    strv_fini(&in->advertise);
     sw_free(in->hosts);
     sw_free(in->results);
     strv_fini(&in->destinations);
@@ -87,37 +92,55 @@ static bool is_address_of_one_machine(const char *value)
 
 static int read_join_options(struct init *in, struct sw_err *err)
 {
-    static const char *const names[] = { "advertise-addr", "availability", "data-path-addr",
-                                         "listen-addr" };
+    static const char *const names[] = { "availability", "data-path-addr", "listen-addr" };
 
     for (size_t i = 0; i < SW_ARRAY_LEN(names); i++) {
         const char *value = args_str(in->args, names[i]);
 
         if (*value == '\0')
             continue;
-        /* The others advertise the address from which they reach the first, which is in the same network. */
-        if (!is_address_of_one_machine(value))
-            strv_take(&in->join_options, cli_printf("--%s=%s", names[i], value));
-        else if (strcmp(names[i], "advertise-addr") != 0)
+        if (is_address_of_one_machine(value))
             return sw_err_set(err, SW_E_INVALID,
                               "with several hosts, --%s needs the name of an interface, not the "
                               "address of one machine",
                               names[i]);
+        strv_take(&in->join_options, cli_printf("--%s=%s", names[i], value));
     }
     return 0;
 }
 
+static int read_advertise(struct init *in, struct sw_err *err)
+{
+    const char *value = args_str(in->args, "advertise-addr");
+
+    text_split(value, ',', &in->advertise);
+    if (in->advertise.n > 1 && in->advertise.n != in->destinations.n)
+        return sw_err_set(err, SW_E_INVALID,
+                          "--advertise-addr needs one address, or one for each host");
+    /* The others advertise the address from which they reach the first, which is in the same network. */
+    while (in->advertise.n < in->destinations.n)
+        strv_add(&in->advertise, is_address_of_one_machine(value) ? "" : value);
+    return 0;
+}
+
+/* Appends @options to @words, with the --advertise-addr of the host @index. */
+static void add_options(const struct init *in, size_t index, const struct strv *options,
+                        struct strv *words)
+{
+    for (size_t i = 0; i < options->n; i++) {
+        if (!text_prefix(options->v[i], "--advertise-addr="))
+            strv_add(words, options->v[i]);
+    }
+    if (*in->advertise.v[index] != '\0')
+        strv_take(words, cli_printf("--advertise-addr=%s", in->advertise.v[index]));
+}
+
 static int read_arguments(struct init *in, struct sw_err *err)
 {
-    for (size_t i = 0; i < in->args->pos.n; i++) {
-        SW_CLEANUP(sw_free_ptr) char *destination = NULL;
-
-        if (destination_parse(in->args->pos.v[i], &destination, err) < 0)
-            return err->code;
-        if (strv_has(&in->destinations, destination))
-            return sw_err_set(err, SW_E_INVALID, "%s is named twice", destination);
-        strv_add(&in->destinations, destination);
-    }
+    if (setup_read_destinations(in->args, &in->destinations, err) < 0 ||
+        read_advertise(in, err) < 0)
+        return err->code;
+    in->data_port = (unsigned)args_int(in->args, "data-path-port");
     in->hosts = cli_alloc(in->destinations.n * sizeof(*in->hosts));
     in->results = cli_alloc(in->destinations.n * sizeof(*in->results));
     if (in->destinations.n > 1 && read_join_options(in, err) < 0)
@@ -127,10 +150,26 @@ static int read_arguments(struct init *in, struct sw_err *err)
 
 /* ---- checks ---- */
 
-/* @members: set to the node IDs of its swarm, if it has one */
-static int check_first(struct host *first, struct strv *members, struct sw_err *err)
+static int read_swarm(struct init *in, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf ids = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf output = SW_BUF_INIT;
+    SW_CLEANUP(strv_fini) struct strv values = { 0 };
+    json_auto_t *swarm = NULL;
+
+    if (machine_step(in->hosts[0].machine, MACHINE_WORDS("nodes"), NULL, &output, err) < 0)
+        return err->code;
+    facts_values(sw_buf_str(&output), "swarm=", &values);
+    swarm = values.n > 0 ? json_loads(values.v[values.n - 1], 0, NULL) : NULL;
+    if (js_len(swarm, "Nodes") == 0)
+        return sw_err_set(err, SW_E_PROTOCOL, "the manager did not list its nodes");
+    in->nodes = json_incref(js_get(swarm, "Nodes"));
+    in->data_port = (unsigned)js_int(swarm, "Cluster.DataPathPort");
+    return 0;
+}
+
+static int check_first(struct init *in, struct sw_err *err)
+{
+    struct host *first = &in->hosts[0];
     int r = facts_may_init(&first->facts, err);
     struct sw_err skew;
 
@@ -139,9 +178,8 @@ static int check_first(struct host *first, struct strv *members, struct sw_err *
         machine_say(first->machine, "warning: %s", skew.msg);
     if (r != FACTS_MEMBER)
         return r;
-    if (machine_step(first->machine, MACHINE_WORDS("nodes"), NULL, &ids, err) < 0)
+    if (read_swarm(in, err) < 0)
         return err->code;
-    text_split(sw_buf_str(&ids), '\n', members);
     first->member = true;
     machine_say(first->machine,
                 "the machine is already a manager; its version and addresses are not changed");
@@ -167,8 +205,7 @@ static int check_distinct(const struct init *in, size_t index, struct sw_err *er
     return 0;
 }
 
-static int check_other(struct init *in, size_t index, const struct strv *members,
-                       struct sw_err *err)
+static int check_other(struct init *in, size_t index, struct sw_err *err)
 {
     const struct host *first = &in->hosts[0];
     struct host *h = &in->hosts[index];
@@ -183,8 +220,7 @@ static int check_other(struct init *in, size_t index, const struct strv *members
         return 0;
     }
     if (first->member)
-        r = facts_may_join(&h->facts, *h->facts.node != '\0' && strv_has(members, h->facts.node),
-                           err);
+        r = facts_may_join(&h->facts, rollout_find(in->nodes, h->facts.node) != NULL, err);
     else
         r = facts_may_join_new(&h->facts, err);
     h->member = r == FACTS_MEMBER;
@@ -195,9 +231,6 @@ static int check_other(struct init *in, size_t index, const struct strv *members
 
 static void connect_all(struct init *in)
 {
-    SW_CLEANUP(strv_fini) struct strv members = { 0 };
-
-    sw_fd_allow((unsigned)(FDS_PER_HOST * in->destinations.n + 64));
     for (size_t i = 0; i < in->destinations.n; i++) {
         struct host *h = &in->hosts[i];
         struct sw_err err;
@@ -205,7 +238,7 @@ static void connect_all(struct init *in)
 
         h->facts_mono_ns = sw_mono_ns();
         if (r == 0)
-            r = i == 0 ? check_first(h, &members, &err) : check_other(in, i, &members, &err);
+            r = i == 0 ? check_first(in, &err) : check_other(in, i, &err);
         if (r < 0)
             in->results[i] = err;
     }
@@ -225,6 +258,53 @@ static int check_system(void *arg, size_t index, struct sw_err *err)
     return setup_check(h->machine, &h->facts, &ports, err);
 }
 
+static bool is_manager(const json_t *node)
+{
+    return strcmp(js_str(node, "Spec.Role"), "manager") == 0;
+}
+
+/* Two managers are less available than one, so none is added unless there will be three. */
+static void choose_managers(struct init *in)
+{
+    size_t managers = in->nodes == NULL, candidates = 0;
+
+    in->hosts[0].manager = true;
+    for (size_t i = 0; i < json_array_size(in->nodes); i++)
+        managers += is_manager(json_array_get(in->nodes, i));
+    for (size_t i = 1; i < in->destinations.n; i++) {
+        in->hosts[i].manager = is_manager(rollout_find(in->nodes, in->hosts[i].facts.node));
+        candidates += !in->hosts[i].manager;
+    }
+    if (managers + candidates < MANAGERS)
+        return;
+    for (size_t i = 1; i < in->destinations.n && managers < MANAGERS; i++) {
+        managers += !in->hosts[i].manager;
+        in->hosts[i].manager = true;
+    }
+}
+
+/* It also runs if some machines have failed, so that the user learns everything at once. */
+static int check_archives_and_paths(struct init *in, struct sw_err *err)
+{
+    const size_t n = in->destinations.n;
+    SW_CLEANUP(sw_free_ptr) struct precheck_host *hosts = cli_alloc(n * sizeof(*hosts));
+
+    for (size_t i = 0; i < n; i++)
+        hosts[i] = (struct precheck_host){
+            .destination = in->destinations.v[i],
+            .machine = in->results[i].code == 0 ? in->hosts[i].machine : NULL,
+            .node = rollout_find(in->nodes, in->hosts[i].facts.node),
+            .advertise = in->advertise.v[i],
+            .manager = in->hosts[i].manager,
+            .programs = node_programs_wanted(in->args),
+        };
+    if (precheck_run(&(struct precheck){ in->args, hosts, n, in->nodes, in->data_port }, err) < 0)
+        return err->code;
+    for (size_t i = 0; i < n; i++)
+        in->hosts[i].programs = hosts[i].programs;
+    return 0;
+}
+
 /* ---- installation ---- */
 
 static int install(void *arg, size_t index, struct sw_err *err)
@@ -232,7 +312,7 @@ static int install(void *arg, size_t index, struct sw_err *err)
     struct init *in = arg;
     const struct host *first = &in->hosts[0], *h = &in->hosts[index];
     struct setup_plan plan = { .version = sw_version, .or_later = true };
-    unsigned programs = node_programs_wanted(in->args);
+    unsigned programs = h->programs;
 
     if (*first->facts.version != '\0' && first->member)
         plan = (struct setup_plan){ .version = first->facts.version,
@@ -249,15 +329,15 @@ static int install(void *arg, size_t index, struct sw_err *err)
 
 /* ---- the swarm ---- */
 
-static int create_swarm(struct machine *m, const struct strv *forwarded, struct sw_err *err)
+static int create_swarm(const struct init *in, const struct strv *forwarded, struct sw_err *err)
 {
+    struct machine *m = in->hosts[0].machine;
     SW_CLEANUP(strv_fini) struct strv words = { 0 };
 
     machine_say(m, "creating the swarm");
     strv_add(&words, "init");
     strv_add(&words, machine_address(m));
-    for (size_t i = 0; i < forwarded->n; i++)
-        strv_add(&words, forwarded->v[i]);
+    add_options(in, 0, forwarded, &words);
     return machine_step(m, (const char *const *)words.v, NULL, NULL, err);
 }
 
@@ -283,41 +363,13 @@ static void keep_tasks_with_their_volumes(struct cli *cli)
         escape_print_line(stderr, "WARNING: could not set lost-volume=wait: %s", err.msg);
 }
 
-static bool is_manager(const json_t *node)
-{
-    return strcmp(js_str(node, "Spec.Role"), "manager") == 0;
-}
-
-/* Two managers are less available than one, so none is added unless there will be three. */
-static int choose_managers(struct init *in, struct sw_err *err)
-{
-    json_auto_t *nodes = NULL;
-    size_t managers = 0, candidates = 0;
-
-    if (node_wait_list(in->cli, in->setup.timeout_ns, &nodes, err) < 0)
-        return err->code;
-    for (size_t i = 0; i < json_array_size(nodes); i++)
-        managers += is_manager(json_array_get(nodes, i));
-    for (size_t i = 1; i < in->destinations.n; i++) {
-        in->hosts[i].manager = is_manager(rollout_find(nodes, in->hosts[i].facts.node));
-        candidates += !in->hosts[i].manager;
-    }
-    if (managers + candidates < MANAGERS)
-        return 0;
-    for (size_t i = 1; i < in->destinations.n && managers < MANAGERS; i++) {
-        managers += !in->hosts[i].manager;
-        in->hosts[i].manager = true;
-    }
-    return 0;
-}
-
 /* @context: returned */
 static int form_swarm(struct init *in, const struct strv *forwarded, char **context,
                       struct sw_err *err)
 {
     const struct host *first = &in->hosts[0];
 
-    if ((!first->member && create_swarm(first->machine, forwarded, err) < 0) ||
+    if ((!first->member && create_swarm(in, forwarded, err) < 0) ||
         init_remote_adopt(in->cli, &in->setup, in->destinations.v[0], first->machine, err) < 0)
         return sw_err_wrap(err, "%s", in->destinations.v[0]);
     /* The key is shown at once, because a failure below must not leave a locked swarm without it. */
@@ -325,12 +377,12 @@ static int form_swarm(struct init *in, const struct strv *forwarded, char **cont
         return err->code;
     if (!first->member)
         keep_tasks_with_their_volumes(in->cli);
-    if (choose_managers(in, err) < 0)
-        return err->code;
     for (size_t i = 1; i < in->destinations.n; i++) {
+        SW_CLEANUP(strv_fini) struct strv options = { 0 };
         const struct node_join how = { in->destinations.v[i], in->hosts[i].machine,
-                                       in->hosts[i].manager, &in->join_options };
+                                       in->hosts[i].manager, &options };
 
+        add_options(in, i, &in->join_options, &options);
         if (node_add_installed(in->cli, &in->setup, &how, err) < 0)
             return sw_err_wrap(err, "%s", in->destinations.v[i]);
     }
@@ -353,6 +405,7 @@ static void print_result(const struct init *in, const json_t *nodes, const char 
     printf("%s %zu manager%s and %zu worker%s.\nThe current context is now \"%s\".\n",
            first->member ? "The swarm existed already, and has" : "Swarm initialized with",
            managers, managers == 1 ? "" : "s", workers, workers == 1 ? "" : "s", context);
+    init_remote_print_docker(context);
 }
 
 static int report(struct init *in, const char *context, int64_t installed_ns, struct sw_err *err)
@@ -403,9 +456,12 @@ int init_hosts_run(struct cli *cli, const struct args *args, const struct strv *
     if (read_arguments(&in, err) < 0)
         return err->code;
     connect_all(&in);
+    choose_managers(&in);
     failed = run_on_all(&in, check_system, err);
     if (failed < 0)
         return failed;
+    if (in.results[0].code == 0 && check_archives_and_paths(&in, err) < 0 && failed == 0)
+        return err->code;
     if (failed > 0)
         return sw_err_set(err, SW_E_PRECONDITION,
                           "%d of %zu machines cannot be used, so none was changed", failed,

@@ -2,7 +2,10 @@
  * init_remote.c - the first manager of "init HOST..." and "snapshot restore": prepare the machine, and select a
  * context for it. */
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
+#include "cli/base/text.h"
 #include "cli/client/config.h"
 #include "cli/client/context.h"
 #include "cli/client/poll.h"
@@ -44,6 +47,26 @@ static int install(struct setup *s, struct machine *m, const struct facts *facts
     return setup_install(s, m, facts, &plan, err);
 }
 
+/* Docker Desktop, Colima and a rootless dockerd each create a context. The socket may be a link to one that is
+ * stopped. On a node, it is a link to swarmd's. */
+static bool has_local_engine(void)
+{
+    json_auto_t *contexts = context_all();
+    struct stat st;
+
+    for (size_t i = 0; i < json_array_size(contexts); i++) {
+        if (text_prefix(js_str(json_array_get(contexts, i), "Endpoints.docker.Host"), "unix://"))
+            return true;
+    }
+    return lstat("/var/run/docker.sock", &st) == 0;
+}
+
+/* Otherwise a developer's next "docker compose up" would run on the manager. Scripts rely on the shared selection. */
+static bool keeps_docker_context(void)
+{
+    return isatty(STDIN_FILENO) && (config_has_own_context() || has_local_engine());
+}
+
 /* A context of the same name that points elsewhere is kept. @out: the name, returned. */
 static int select_context(const char *destination, const char *url, char **out, struct sw_err *err)
 {
@@ -62,7 +85,7 @@ static int select_context(const char *destination, const char *url, char **out, 
         }
         if (strcmp(js_str(meta, "Endpoints.docker.Host"), url) != 0)
             continue;
-        if (config_set_context(name, err) < 0)
+        if (config_set_context(name, keeps_docker_context(), err) < 0)
             return err->code;
         *out = sw_steal(name);
         return 0;
@@ -175,6 +198,17 @@ void init_remote_warn_of_override(void)
         fprintf(stderr, "WARNING: %s is set and overrides the context\n", variable);
 }
 
+void init_remote_print_docker(const char *context)
+{
+    SW_CLEANUP(sw_free_ptr) char *selected = config_string("currentContext");
+
+    if (strcmp(selected, context) == 0)
+        printf("Docker's client uses it too, so \"docker\" commands now run on the swarm.\n");
+    else
+        printf("Docker's client keeps its context. For the swarm, use 'docker --context %s'.\n",
+               context);
+}
+
 void init_remote_print_manager(const struct cli *cli, const char *destination, const char *node,
                                const char *context, bool created)
 {
@@ -184,6 +218,7 @@ void init_remote_print_manager(const struct cli *cli, const char *destination, c
         printf("No swarm was created: %s (%s) is already a manager.\n", destination, node);
     printf("The current context is now \"%s\". Add machines with '%s node add USER@HOST'.\n",
            context, cli->program);
+    init_remote_print_docker(context);
 }
 
 int init_remote_finish(struct cli *cli, const struct setup *s, const char *destination,

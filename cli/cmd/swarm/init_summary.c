@@ -6,6 +6,9 @@
 #include "cli/cmd/swarm/node_programs.h"
 #include "cli/cmd/swarm/setup.h"
 #include "cli/cmd/swarm/swarm.h"
+#include "cli/provision/destination.h"
+#include "cli/provision/paths.h"
+#include "cli/provision/resolve.h"
 #include "cli/render/escape.h"
 #include "common/rules/node/software.h"
 #include "common/rules/service/volume.h"
@@ -97,6 +100,49 @@ static void print_alerts(struct cli *cli)
         printf("- Nobody is notified of problems.\n    swarm alert add --test NAME URL\n");
 }
 
+/* Behind NAT, only the SSH destination shows the public address. If SSH uses a VPN, the node may advertise it. */
+static struct sw_ip address_for_clients(const json_t *node)
+{
+    SW_CLEANUP(sw_free_ptr) char *destination = NULL;
+    struct sw_ip ip = { 0 };
+    struct sw_err ignored;
+
+    if (destination_parse(destination_label(node), &destination, &ignored) == 0)
+        ip = resolve_destination(destination);
+    if (!paths_is_public(ip))
+        (void)sw_ip_parse(js_str(node, "Status.Addr"), &ip);
+    return ip;
+}
+
+static void print_dns_records(const json_t *nodes)
+{
+    SW_CLEANUP(strv_fini) struct strv records = { 0 };
+
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *node = json_array_get(nodes, i);
+        SW_CLEANUP(sw_free_ptr) char *record = NULL;
+        struct sw_ip ip;
+
+        if (strcmp(js_str(node, "Spec.Role"), "manager") != 0)
+            continue;
+        ip = address_for_clients(node);
+        record =
+            cli_printf("%-4s %s%s", ip.len == 4 ? "A" : "AAAA", sw_ip_text(ip).s,
+                       paths_is_public(ip) ? "" : " (private: not reachable from the internet)");
+        if (ip.len > 0 && !strv_has(&records, record))
+            strv_add(&records, record);
+    }
+    if (records.n == 0)
+        return;
+    strv_sort(&records);
+    printf("\nDNS records to create for each of your sites:\n");
+    for (size_t i = 0; i < records.n; i++)
+        printf("    %s\n", records.v[i]);
+    puts(records.n == 1 ? "A site is unreachable while this address is down."
+                        : "If a machine fails, browsers try the next address after a delay. Other "
+                          "clients may fail until you remove its record.");
+}
+
 void init_summary_print(struct cli *cli, const json_t *nodes)
 {
     printf("\nNot protected yet:\n");
@@ -107,4 +153,5 @@ void init_summary_print(struct cli *cli, const json_t *nodes)
     print_backups(cli);
     print_alerts(cli);
     printf("- A volume is stored on one node only, unless it has \"driver: replicated\".\n");
+    print_dns_records(nodes);
 }

@@ -8,9 +8,11 @@
 #include "cli/cmd/pretty.h"
 #include "cli/cmd/resource/volume_move.h"
 #include "cli/cmd/service/service.h"
+#include "cli/cmd/swarm/node_access.h"
 #include "cli/cmd/swarm/node_ping.h"
 #include "cli/cmd/swarm/node_programs.h"
 #include "cli/cmd/swarm/node_reboot.h"
+#include "cli/cmd/swarm/node_reset.h"
 #include "cli/cmd/swarm/setup.h"
 #include "cli/cmd/verdict/drain.h"
 #include "cli/cmd/verdict/verdict.h"
@@ -339,7 +341,8 @@ static void remind_of_access(struct cli *cli, const char *id)
     struct sw_err ignored;
 
     if (context == NULL || cmd_get(cli, "/nodes/", id, &node, &ignored) < 0 ||
-        destination_of_node(node, "", context, false, &destination, &ignored) < 0)
+        destination_of_node(node, js_str(cli->managers, "User"), context, false, &destination,
+                            &ignored) < 0)
         return;
     escape_printf(stderr,
                   "To use this manager when another is down, your user needs access to it:\n"
@@ -450,6 +453,14 @@ const struct command cmd_node[] = {
       .min = 1,
       .max = CMD_ANY,
       .run = run_demote },
+    { .name = "grant",
+      .usage = "[OPTIONS] USER [NODE...]",
+      .summary = "Give another person access to the nodes, over SSH",
+      .more = node_grant_more,
+      .options = node_grant_options,
+      .min = 1,
+      .max = CMD_ANY,
+      .run = node_grant_run },
     { .name = "inspect",
       .usage = "[OPTIONS] self|NODE [NODE...]",
       .summary = "Display detailed information on one or more nodes",
@@ -496,6 +507,22 @@ const struct command cmd_node[] = {
       .options = node_reboot_options,
       .max = CMD_ANY,
       .run = node_reboot_run },
+    { .name = "reset",
+      .usage = "[OPTIONS] USER@HOST [USER@HOST...]",
+      .summary = "Delete the swarm, containers, images and volumes on machines, over SSH",
+      .more = node_reset_more,
+      .options = node_reset_options,
+      .min = 1,
+      .max = CMD_ANY,
+      .run = node_reset_run },
+    { .name = "revoke",
+      .usage = "[OPTIONS] USER [NODE...]",
+      .summary = "Remove a person's access to the nodes, over SSH",
+      .more = node_revoke_more,
+      .options = node_revoke_options,
+      .min = 1,
+      .max = CMD_ANY,
+      .run = node_revoke_run },
     { .name = "rm",
       .aliases = "remove",
       .usage = "[OPTIONS] NODE [NODE...]",

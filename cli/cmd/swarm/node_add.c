@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cli/cmd/swarm/node_programs.h"
+#include "cli/cmd/swarm/precheck.h"
 #include "cli/cmd/swarm/setup.h"
 #include "cli/cmd/swarm/swarm.h"
 #include "cli/provision/destination.h"
@@ -54,7 +55,9 @@ struct add {
     bool manager;
     const struct strv *join_options;
     const struct strv *labels;
-    json_t *info; /* of the manager that the client uses */
+    const char *destination; /* of the machine that is being added */
+    unsigned programs;       /* that it is to get, apart from DRBD */
+    json_t *info;            /* of the manager that the client uses */
     int64_t info_mono_ns;
 };
 
@@ -82,16 +85,50 @@ static int check_connection(struct add *a, struct machine *m, const json_t *lead
     return r;
 }
 
+static int check_archive_and_paths(struct add *a, struct machine *m, const json_t *nodes,
+                                   struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *login = destination_of_url(a->cli->host);
+    SW_CLEANUP(machine_free_ptr) struct machine *manager = NULL;
+    struct precheck_host hosts[2] = { { .destination = a->destination,
+                                        .machine = m,
+                                        .advertise = args_str(a->args, "advertise-addr"),
+                                        .manager = a->manager,
+                                        .programs = a->programs } };
+    struct precheck p = { a->args, hosts, 1, nodes,
+                          (unsigned)js_int(a->info, "Swarm.Cluster.DataPathPort") };
+    struct sw_err ignored;
+    struct facts facts;
+    int r;
+
+    if (args_bool(a->args, "replication"))
+        hosts[0].programs |= 1u << SOFTWARE_DRBD;
+    /* Only a manager must accept connections. The context's login is enough to test that, without sudo. */
+    if (a->manager && login != NULL &&
+        machine_open(&manager, login, login, &a->setup->login, &ignored) == 0 &&
+        machine_facts(manager, &facts, &ignored) == 0 && rollout_find(nodes, facts.node) != NULL)
+        hosts[p.n++] = (struct precheck_host){ .destination = login,
+                                               .machine = manager,
+                                               .node = rollout_find(nodes, facts.node),
+                                               .advertise = "",
+                                               .only_probes = true };
+    r = precheck_run(&p, err);
+    if (r == SW_E_PRECONDITION)
+        setup_show_manager_ports(a->cli, js_str(find_leader(nodes), "ID"));
+    a->programs &= hosts[0].programs;
+    return r;
+}
+
 static int install_optional_programs(struct add *a, struct machine *m, struct sw_err *err)
 {
     if (setup_install_replication(m, a->args, err) < 0)
         return err->code;
-    node_programs_install(a->cli, m, a->manager, a->labels);
+    node_programs_install(m, a->programs);
     return 0;
 }
 
-static int install(struct add *a, struct machine *m, const struct facts *facts,
-                   const json_t *leader, struct sw_err *err)
+static int install(struct add *a, struct machine *m, const struct facts *facts, const json_t *nodes,
+                   struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *manager_login = destination_of_url(a->cli->host);
     int64_t manager_ns = cmd_time(a->info, "SystemTime") + (sw_mono_ns() - a->info_mono_ns);
@@ -110,7 +147,8 @@ static int install(struct add *a, struct machine *m, const struct facts *facts,
     }
     if (data_port > 0)
         strv_take(&ports, cli_printf("%lld/udp", (long long)data_port));
-    if (setup_check(m, facts, &ports, err) < 0 || check_connection(a, m, leader, err) < 0 ||
+    if (setup_check(m, facts, &ports, err) < 0 || check_archive_and_paths(a, m, nodes, err) < 0 ||
+        check_connection(a, m, find_leader(nodes), err) < 0 ||
         install_optional_programs(a, m, err) < 0)
         return err->code;
     return setup_install(a->setup, m, facts, &plan, err);
@@ -157,7 +195,7 @@ static int make_member(struct add *a, struct machine *m, struct facts *facts, st
     address = js_str(leader, "ManagerStatus.Addr");
     if (*address == '\0')
         return sw_err_set(err, SW_E_UNAVAILABLE, "the swarm has no leader");
-    r = a->args != NULL ? install(a, m, facts, leader, err) : check_connection(a, m, leader, err);
+    r = a->args != NULL ? install(a, m, facts, nodes, err) : check_connection(a, m, leader, err);
     if (r < 0 || join(a, m, address, err) < 0)
         return err->code;
     return machine_facts(m, facts, err);
@@ -193,6 +231,8 @@ static int add_machine(struct add *a, const char *destination, struct machine **
     SW_CLEANUP(machine_free_ptr) struct machine *m = NULL;
     struct facts facts;
 
+    a->destination = destination;
+    a->programs = node_programs_needed(a->cli, a->manager, a->labels);
     if (setup_connect(a->setup, destination, &m, &facts, err) < 0 ||
         add_connected(a, destination, m, &facts, err) < 0)
         return err->code;

@@ -56,12 +56,18 @@ static int is_self(struct cli *cli, const json_t *node, struct sw_err *err)
 int node_login_destination(struct cli *cli, const struct args *args, const json_t *node, char **out,
                            struct sw_err *err)
 {
-    const int self = is_self(cli, node, err);
-    SW_CLEANUP(sw_free_ptr) char *context = destination_of_url(cli->host);
+    SW_CLEANUP(sw_free_ptr) char *context = NULL;
+    SW_CLEANUP(sw_free_ptr) char *own = NULL;
+    const char *user = args_str(args, "ssh-user");
+    json_auto_t *self = NULL;
 
-    if (self < 0)
-        return self;
-    return destination_of_node(node, args_str(args, "ssh-user"), context, self > 0, out, err);
+    if (setup_node_in_use(cli, &self, err) < 0)
+        return err->code;
+    context = destination_of_url(cli->host);
+    if (*user == '\0' && *destination_label(self) != '\0')
+        user = own = destination_own_user(context, self);
+    return destination_of_node(node, user, context,
+                               strcmp(js_str(node, "ID"), js_str(self, "ID")) == 0, out, err);
 }
 
 /* A manager rarely has an SSH key for itself. Return: NULL unless this computer is @node. */

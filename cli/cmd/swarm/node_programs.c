@@ -85,21 +85,26 @@ static bool has_https_label(const struct strv *labels)
     return sw_setting_value(SW_LABEL_HTTPS, value) != 0;
 }
 
-static void install(struct machine *m, const char *step)
+unsigned node_programs_needed(struct cli *cli, bool manager, const struct strv *labels)
+{
+    unsigned set = 0;
+
+    if (has_https_label(labels) || (manager && uses_https(cli)))
+        set |= 1u << SOFTWARE_HAPROXY;
+    if (manager && uses_backups(cli))
+        set |= 1u << SOFTWARE_RESTIC;
+    return set;
+}
+
+void node_programs_install(struct machine *m, unsigned set)
 {
     struct sw_err err;
 
-    if (machine_step(m, MACHINE_WORDS(step), NULL, NULL, &err) < 0)
-        escape_printf(stderr, "WARNING: %s\n", err.msg);
-}
-
-void node_programs_install(struct cli *cli, struct machine *m, bool manager,
-                           const struct strv *labels)
-{
-    if (has_https_label(labels) || (manager && uses_https(cli)))
-        install(m, steps[SOFTWARE_HAPROXY]);
-    if (manager && uses_backups(cli))
-        install(m, steps[SOFTWARE_RESTIC]);
+    for (enum software program = 0; program < SOFTWARE_COUNT; program++) {
+        if ((set & 1u << program) != 0 &&
+            machine_step(m, MACHINE_WORDS(steps[program]), NULL, NULL, &err) < 0)
+            escape_print_line(stderr, "WARNING: %s", err.msg);
+    }
 }
 
 /* ---- the nodes' records ---- */

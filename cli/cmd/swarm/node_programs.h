@@ -22,10 +22,11 @@ unsigned node_programs_wanted(const struct args *args);
 /** node_programs_install_set() - install each program of @set that @m lacks. A failure is printed as a warning.
  * Return: 0; SW_E_PRECONDITION, which names those that failed; as machine_step() if the connection fails. */
 int node_programs_install_set(struct machine *m, unsigned set, struct sw_err *err);
-/** node_programs_install() - install what @m lacks for the features that the cluster uses. A worker gets only
+/** node_programs_needed() - the set for the features that the cluster uses. A worker gets only
  * HAProxy, and only if @labels (KEY=VALUE) let it run the proxy. */
-void node_programs_install(struct cli *cli, struct machine *m, bool manager,
-                           const struct strv *labels);
+unsigned node_programs_needed(struct cli *cli, bool manager, const struct strv *labels);
+/** node_programs_install() - install each program of @set that @m lacks. Every failure is only a warning. */
+void node_programs_install(struct machine *m, unsigned set);
 
 /**
  * node_programs_list() - GET /nodes with their records, which follow an installation after some seconds

@@ -5,15 +5,18 @@
 #include <unistd.h>
 
 #include "cli/client/poll.h"
+#include "cli/cmd/names.h"
 #include "cli/provision/destination.h"
 #include "cli/provision/package.h"
 #include "cli/provision/password.h"
 #include "cli/render/escape.h"
+#include "common/base/fd.h"
 #include "common/base/time.h"
 #include "common/crypto/secret.h"
 
 #define DEFAULT_TIMEOUT_NS (120 * SW_NS_PER_S)
 #define LABEL_TIMEOUT_NS   (30 * SW_NS_PER_S)
+#define FDS_PER_HOST       4 /* the pipes of its ssh process, and a temporary file */
 #define REQUEST_TIMEOUT_MS 60000
 #define LOGIN_TIMEOUT_MS   300000 /* the user may have to answer ssh's prompts */
 
@@ -57,6 +60,21 @@ int setup_limit_requests(struct cli *cli, struct sw_err *err)
     if (client_negotiate(c, err) < 0)
         return err->code;
     client_set_timeout(c, REQUEST_TIMEOUT_MS);
+    return 0;
+}
+
+int setup_read_destinations(const struct args *args, struct strv *destinations, struct sw_err *err)
+{
+    for (size_t i = 0; i < args->pos.n; i++) {
+        SW_CLEANUP(sw_free_ptr) char *destination = NULL;
+
+        if (destination_parse(args->pos.v[i], &destination, err) < 0)
+            return err->code;
+        if (strv_has(destinations, destination))
+            return sw_err_set(err, SW_E_INVALID, "%s is named twice", destination);
+        strv_add(destinations, destination);
+    }
+    sw_fd_allow((unsigned)(FDS_PER_HOST * destinations->n + 64));
     return 0;
 }
 
@@ -224,18 +242,34 @@ int setup_install(struct setup *s, struct machine *m, const struct facts *facts,
     return r;
 }
 
+int setup_node_in_use(struct cli *cli, json_t **out, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *id = NULL;
+
+    if (names_node_in_use(cli, &id, err) < 0)
+        return err->code;
+    return cmd_get(cli, "/nodes/", id, out, err);
+}
+
 static int label_once(struct cli *cli, const char *id, const char *destination,
                       const struct strv *labels, bool promote, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     json_auto_t *node = NULL;
     json_auto_t *spec = NULL;
+    json_auto_t *self = NULL;
 
-    if (cmd_get(cli, "/nodes/", id, &node, err) < 0)
+    if (setup_node_in_use(cli, &self, err) < 0 || cmd_get(cli, "/nodes/", id, &node, err) < 0)
         return err->code;
     spec = json_deep_copy(js_obj(node, "Spec"));
-    if (destination != NULL)
-        js_put(js_obj(spec, "Labels"), DESTINATION_LABEL, destination);
+    if (destination != NULL) {
+        SW_CLEANUP(sw_free_ptr) char *context = destination_of_url(cli->host);
+        SW_CLEANUP(sw_free_ptr)
+        char *label = destination_to_record(node, destination, context, self);
+
+        if (label != NULL)
+            js_put(js_obj(spec, "Labels"), DESTINATION_LABEL, label);
+    }
     for (size_t i = 0; i < labels->n; i++)
         js_map_set(js_obj(spec, "Labels"), labels->v[i]);
     if (promote)

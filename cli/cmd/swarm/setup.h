@@ -35,6 +35,10 @@ struct setup { /* initialize with {0} */
 int setup_init(struct setup *s, const struct args *args, struct sw_err *err);
 void setup_fini(struct setup *s); /* usable with SW_CLEANUP() */
 
+/** setup_read_destinations() - append the operands to @destinations, and allow enough file descriptors for a login
+ * to each. Return: 0; SW_E_INVALID if one is malformed or repeated. */
+int setup_read_destinations(const struct args *args, struct strv *destinations, struct sw_err *err);
+
 /** setup_connect() - log in to @destination as root, and show what kind of machine it is.
  * @out: returned; release with machine_free()
  * Return: as machine_open(), machine_become_root() and machine_facts(). */
@@ -78,7 +82,12 @@ int setup_allow_user(struct machine *m, struct sw_err *err);
  * need. */
 void setup_allow_user_or_warn(struct machine *m);
 
-/** setup_label_node() - record @destination (may be NULL) on the node @id, and set @labels ("key=value").
+/** setup_node_in_use() - the node of the daemon that the client uses now. @out: returned, release with json_decref().
+ * Return: 0; the API's error. */
+int setup_node_in_use(struct cli *cli, json_t **out, struct sw_err *err);
+
+/** setup_label_node() - record @destination (may be NULL) on the node @id as destination_to_record() decides, and
+ * set @labels ("key=value").
  * @promote: also make it a manager
  * Return: 0; the API's error. */
 int setup_label_node(struct cli *cli, const char *id, const char *destination,
@@ -151,6 +160,8 @@ int init_remote_adopt(struct cli *cli, const struct setup *s, const char *destin
 /** init_remote_print_manager() - print the result for the manager @destination, whose ID is @node. */
 void init_remote_print_manager(const struct cli *cli, const char *destination, const char *node,
                                const char *context, bool created);
+/** init_remote_print_docker() - say whether Docker's client also uses the selected @context. */
+void init_remote_print_docker(const char *context);
 /** init_remote_warn_of_override() - warn if a variable takes precedence over the selected context. */
 void init_remote_warn_of_override(void);
 
@@ -164,7 +175,8 @@ struct node_join { /* all borrowed */
 int node_add_installed(struct cli *cli, struct setup *s, const struct node_join *how,
                        struct sw_err *err);
 
-/** init_summary_print() - say what the cluster is not protected against yet, and the commands for that.
+/** init_summary_print() - say what the cluster is not protected against yet, the commands for that, and
+ * the DNS records to create.
  * @nodes: from node_programs_list() */
 void init_summary_print(struct cli *cli, const json_t *nodes);
 

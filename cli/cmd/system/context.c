@@ -245,11 +245,13 @@ static int run_use(struct cli *cli, const struct args *args, struct sw_err *err)
     (void)cli;
     if (!standard && (context_check_name(name, err) < 0 || context_load(name, &meta, err) < 0))
         return err->code;
-    if (config_set_context(standard ? "" : name, err) < 0)
+    if (config_set_context(standard ? "" : name, config_has_own_context(), err) < 0)
         return err->code;
     puts(name);
     (void)fflush(stdout);
     fprintf(stderr, "Current context is now \"%s\"\n", name);
+    if (config_has_own_context())
+        fprintf(stderr, "Docker's client keeps its own context.\n");
     if (!standard)
         warn_of_variable(what);
     return 0;
@@ -265,12 +267,12 @@ static int remove_one(const struct cli *cli, const char *name, bool force, struc
         if (!force)
             return sw_err_set(err, SW_E_CONFLICT,
                               "context \"%s\" is in use, set -f flag to force remove", name);
-        if (config_set_context("", err) < 0)
+        if (config_set_context("", config_has_own_context(), err) < 0)
             return err->code;
     }
     if (!force && context_load(name, &meta, err) == SW_E_NOT_FOUND)
         return sw_err_set(err, SW_E_NOT_FOUND, "context \"%s\" does not exist", name);
-    return context_remove(name, err);
+    return config_deselect_context(name, err) < 0 ? err->code : context_remove(name, err);
 }
 
 static int run_rm(struct cli *cli, const struct args *args, struct sw_err *err)

@@ -71,27 +71,6 @@ bool manager_list_is_current(const json_t *list, const json_t *info)
 
 /* ---- addresses ------------------------------------------------------------------------------- */
 
-static char *user_of(const char *destination)
-{
-    const char *at = destination != NULL ? strrchr(destination, '@') : NULL;
-
-    return at != NULL ? cli_strndup(destination, (size_t)(at - destination)) : cli_strdup("");
-}
-
-/* The labels name the users of whoever added the nodes, which may differ between the nodes. Somebody
- * who logs in to the first host as another user needs that user everywhere.
- * Return: that user, or "" to follow the labels; release with sw_free(). */
-static char *choose_user(const char *host, const json_t *node)
-{
-    SW_CLEANUP(sw_free_ptr) char *destination = destination_of_url(host);
-    SW_CLEANUP(sw_free_ptr) char *ours = user_of(destination);
-    SW_CLEANUP(sw_free_ptr)
-    char *labeled =
-        user_of(js_text(json_object_get(js_get(node, "Spec.Labels"), DESTINATION_LABEL)));
-
-    return cli_strdup(strcmp(ours, labeled) != 0 ? ours : "");
-}
-
 static char *ssh_url(const char *like, const char *user, const json_t *node)
 {
     SW_CLEANUP(sw_free_ptr) char *context = destination_of_url(like);
@@ -155,6 +134,7 @@ json_t *manager_list_update(const json_t *list, const struct manager_facts *fact
 {
     const json_t *first = manager_list_first(list);
     bool first_in_use = strcmp(js_str(first, "Host"), facts->host) == 0;
+    SW_CLEANUP(sw_free_ptr) char *context = destination_of_url(facts->host);
     SW_CLEANUP(sw_free_ptr) char *user = NULL;
     json_t *next = json_object();
     const json_t *node;
@@ -166,7 +146,7 @@ json_t *manager_list_update(const json_t *list, const struct manager_facts *fact
     else
         add_entry(next, js_str(first, "ID"), js_str(first, "Hostname"), js_str(first, "Host"));
     node = find_id(facts->nodes, js_str(manager_list_first(next), "ID"));
-    user = first_in_use && node != NULL ? choose_user(facts->host, node)
+    user = first_in_use && node != NULL ? destination_own_user(context, node)
                                         : cli_strdup(js_str(list, "User"));
     if (*user != '\0')
         js_set_str(next, "User", user);

@@ -8,9 +8,11 @@
 #include <cmocka.h>
 
 #include "cli/base/text.h"
+#include "cli/provision/account.h"
 #include "cli/provision/destination.h"
 #include "cli/provision/facts.h"
 #include "cli/provision/package.h"
+#include "cli/provision/paths.h"
 #include "cli/provision/rollout.h"
 #include "common/base/macro.h"
 
@@ -285,6 +287,86 @@ static void release_check_reports_a_version_or_an_unavailable_directory(void **s
     assert_int_equal(facts_parse_release("Welcome\n", version, &err), SW_E_PROTOCOL);
 }
 
+static void assert_recorded(const char *label, const char *login, const char *context,
+                            const char *expected)
+{
+    json_auto_t *node = json_pack("{s:{s:{s:s}}}", "Spec", "Labels", DESTINATION_LABEL, label);
+    json_auto_t *self = json_pack("{s:{s:{s:s}}}", "Spec", "Labels", DESTINATION_LABEL, "ann@a");
+    SW_CLEANUP(sw_free_ptr) char *next = destination_to_record(node, login, context, self);
+
+    assert_string_equal(next != NULL ? next : label, expected);
+}
+
+static void labels_keep_the_users_of_the_first_person(void **state)
+{
+    (void)state;
+    assert_recorded("ann@b", "bob@b", "bob@a", "ann@b");
+    assert_recorded("alias", "other-alias", "a", "alias");
+    assert_recorded("", "bob@d:2222", "bob@a", "ann@d:2222");
+    assert_recorded("", "root@d", "bob@a", "root@d");
+    assert_recorded("", "bob@d", "ann@a", "bob@d");
+    assert_recorded("ann@b", "ann@moved", "ann@a", "ann@moved");
+}
+
+/* The ends are the leader, two other managers and two workers, at 10.0.0.1 to 10.0.0.5. */
+static enum paths_result result_if_blocked(size_t from, size_t to, const char *probe)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    SW_CLEANUP(strv_fini) struct strv blocked = { 0 };
+    struct path_end ends[5];
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(ends); i++)
+        ends[i] = (struct path_end){
+            "m", { .len = 4, .b = { 10, 0, 0, i + 1 } }, 2377, .manager = i < 3, .leader = i == 0
+        };
+    strv_add(&blocked, probe);
+    ends[from].blocked = blocked;
+    return paths_describe(&(struct paths){ ends, 5, 4789, false }, to, &text);
+}
+
+static void only_the_manager_port_to_or_from_the_leader_stops_a_join(void **state)
+{
+    (void)state;
+    assert_int_equal(result_if_blocked(3, 0, "10.0.0.1/2377/tcp"), PATHS_JOIN_FAILS);
+    assert_int_equal(result_if_blocked(0, 1, "10.0.0.2/2377/tcp"), PATHS_JOIN_FAILS);
+    assert_int_equal(result_if_blocked(2, 1, "10.0.0.2/2377/tcp"), PATHS_PARTLY_OPEN);
+    assert_int_equal(result_if_blocked(1, 0, "10.0.0.1/7946/tcp"), PATHS_PARTLY_OPEN);
+    assert_int_equal(result_if_blocked(1, 0, "10.0.0.1/4789/udp"), PATHS_PARTLY_OPEN);
+    assert_int_equal(result_if_blocked(0, 3, "10.0.0.4/2377/tcp"), PATHS_OPEN);
+    assert_int_equal(result_if_blocked(4, 3, "10.0.0.4/7946/tcp"), PATHS_OPEN);
+}
+
+static void machines_with_the_same_address_cannot_join(void **state)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    const struct sw_ip ip = { .len = 4, .b = { 10, 0, 0, 4 } };
+    struct path_end ends[] = { { "a", ip, 2377, .manager = true, .leader = true },
+                               { "b", ip, 2377, .manager = false } };
+
+    (void)state;
+    assert_int_equal(paths_describe(&(struct paths){ ends, 2, 5000, false }, 0, &text),
+                     PATHS_JOIN_FAILS);
+    assert_string_equal(sw_buf_str(&text),
+                        "  2377/tcp, 7946/tcp, 5000/udp of a (10.0.0.4), from b\n");
+}
+
+static void account_needs_a_plain_name_and_public_keys(void **state)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf file = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr) char *keys = NULL;
+
+    (void)state;
+    assert_int_equal(account_check_name("carol.b-2", &err), 0);
+    assert_fails_with(account_check_name("ALL", &err), "invalid user name");
+    assert_fails_with(account_check_name("a,b", &err), "invalid user name");
+    assert_fails_with(account_parse_keys(&file, &keys, &err), "no key");
+    sw_buf_puts(&file, "\xef\xbb\xbf# Carol\r\n ssh-ed25519 AAAA c@pc \r\n\r\nssh-rsa BBBB");
+    assert_int_equal(account_parse_keys(&file, &keys, &err), 0);
+    assert_string_equal(keys, "ssh-ed25519 AAAA c@pc\nssh-rsa BBBB");
+    sw_buf_puts(&file, "\n-----BEGIN");
+    assert_fails_with(account_parse_keys(&file, &keys, &err), "line 5 is not a public key");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -301,6 +383,10 @@ int main(void)
         cmocka_unit_test(manager_is_not_restarted_if_that_loses_the_quorum),
         cmocka_unit_test(node_works_when_ready_current_and_without_blocking_problems),
         cmocka_unit_test(paths_to_ready_peers_must_work),
+        cmocka_unit_test(labels_keep_the_users_of_the_first_person),
+        cmocka_unit_test(only_the_manager_port_to_or_from_the_leader_stops_a_join),
+        cmocka_unit_test(machines_with_the_same_address_cannot_join),
+        cmocka_unit_test(account_needs_a_plain_name_and_public_keys),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
