@@ -17,6 +17,8 @@ struct project_options {
     struct strv services; /* named on the command line; their profiles become active */
     bool all_secrets;     /* keep those that no service lists */
     const struct compose_world *world;
+    /* If set, receives the sources of the writable bind mounts of services in inactive profiles. */
+    struct strv *inactive_writable;
 };
 
 /**

@@ -24,6 +24,16 @@ static bool is_required(const struct yn *n)
 
 /* ---- profiles -------------------------------------------------------------------------------- */
 
+static void add_writable_sources(const struct yn *mounts, struct strv *out)
+{
+    for (size_t i = 0; out != NULL && i < yn_count(mounts); i++) {
+        const struct yn *m = mounts->items[i].value;
+
+        if (strcmp(yn_text(yn_get(m, "type")), "bind") == 0 && !yn_is_true(yn_get(m, "read_only")))
+            strv_add(out, yn_text(yn_get(m, "source")));
+    }
+}
+
 static int apply_profiles(struct resolver *s)
 {
     json_auto_t *active = js_strings(&s->o->profiles);
@@ -44,6 +54,8 @@ static int apply_profiles(struct resolver *s)
             on = on || js_array_has(active, yn_text(own->items[k].value));
         if (on)
             continue;
+        add_writable_sources(yn_get(s->services->items[i].value, "volumes"),
+                             s->o->inactive_writable);
         json_object_set_new(s->inactive, s->services->items[i].key, yn_strings(own));
         yn_del(s->services, s->services->items[i].key);
     }

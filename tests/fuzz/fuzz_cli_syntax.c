@@ -1,4 +1,4 @@
-// uses: cli_stackfile
+// uses: cli_project
 /* SPDX-License-Identifier: Apache-2.0
  * The small syntaxes of service options. */
 #include <stddef.h>
@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cli/base/text.h"
+#include "cli/project/path.h"
 #include "cli/schema/command_line.h"
 #include "cli/spec/imageref.h"
 #include "cli/spec/mounts.h"
@@ -48,6 +49,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     sw_free(text);
     text = mounts_clean_path(s);
     sw_free(text);
+    sw_free(project_volume_path("s", s));
     (void)command_line_split(s, &vars, &operators, &err);
     if (platform_to_json(s, "amd64", &text, &err) == 0)
         sw_free(text);

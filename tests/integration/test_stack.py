@@ -11,7 +11,8 @@ import pytest
 from helpers.cli import SWARM, swarm
 from helpers.earlier import TODAYS
 from helpers.lab import make_lab, wait_for
-from helpers.task_files import wait_content
+from helpers.project_folder import commit, write
+from helpers.task_files import inside, wait_content
 
 ORDERED = """x-task: &task {image: "busybox:1", stop_grace_period: 0s, volumes: ["%s:/shared"]}
 services:
@@ -125,6 +126,19 @@ def wait_reason(lab, service, reason):
         return [(t["DesiredState"], t["Status"]["State"], t["Status"].get("Err")) for t in lab.tasks(service)]
 
     wait_for(f"{service}: {reason}", lambda: states() == [("ready", "ready", reason)])
+
+
+def test_deploy_sends_the_tracked_files_and_not_the_local_data(lab, tmp_path):
+    commit(tmp_path, {"site/page": "1", "compose.yaml": """services:
+      web: {image: "busybox:1", command: sleep 100000, stop_grace_period: 0s, volumes: ["./site:/site"]}"""})
+    write(tmp_path, {"site/upload": "local"})
+    assert "(not tracked by Git): ./site/upload\n" in swarm(lab, "deploy", "--detach", "sent", cwd=tmp_path).stdout
+    wait_content(lab, "sent_web", "/site/page", "1")
+    assert os.listdir(inside(lab.running("sent_web")[0], "/site")) == ["page"]
+    assert "No changes." in swarm(lab, "deploy", "--dry-run", "sent", cwd=tmp_path).stdout
+    write(tmp_path, {"site/page": "2"})
+    assert "files of /site changed" in swarm(lab, "deploy", "--dry-run", "sent", cwd=tmp_path).stdout
+    swarm(lab, "stack", "rm", "sent")
 
 
 def test_tasks_start_in_the_order_of_depends_on_after_the_client_has_exited(lab, tmp_path):

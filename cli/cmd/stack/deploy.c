@@ -19,6 +19,8 @@ const struct option deploy_project_options[] = {
     OPTION_ENV_FILE,
     { "file", 'f', OPT_LIST, "strings",
       "Path to a Compose file, or \"-\" to read from stdin (also -c)", NULL, NULL, false },
+    { "no-upload", 0, OPT_LIST, "path", "Do not send this mounted path, because it has local data",
+      NULL, NULL, false },
     { "profile", 0, OPT_LIST, "strings", "Also deploy the services of this profile", NULL, NULL,
       false },
     { "project-directory", 0, OPT_STRING, NULL,
@@ -28,6 +30,9 @@ const struct option deploy_project_options[] = {
     { "quiet", 'q', OPT_BOOL, NULL, "Suppress the list of changes and the progress output", NULL,
       NULL, false },
     STACK_DEPLOY_OPTIONS("changed"),
+    { "upload", 0, OPT_LIST, "path",
+      "Send all files of this mounted path, also those that Git does not track", NULL, NULL,
+      false },
     VERDICT_OPTIONS("Fail unless the result runs and is healthy (the default without --detach)"),
     OPTION_END,
 };
@@ -37,6 +42,7 @@ const struct option deploy_project_options[] = {
 struct loading {
     struct composing project;
     struct strv read; /* the files that were read, as they are shown */
+    struct strv *inactive_writable;
 };
 
 static void loading_fini(struct loading *l)
@@ -102,6 +108,7 @@ static int load_tree(struct loading *l, struct strv *paths, struct yn **out, str
     for (size_t i = 0; i < x->files.n; i++)
         strv_add(&files, shown_path(x->files.v[i]));
     o.dir = x->dir;
+    o.inactive_writable = l->inactive_writable;
     o.files = files;
     o.profiles = x->profiles;
     return project_load_tree(&o, paths, out, err);
@@ -125,7 +132,8 @@ int deploy_load(struct deploy *d, struct stack_files *files, struct compose *out
                 struct sw_err *err)
 {
     SW_CLEANUP(loading_fini)
-    struct loading l = { .project = { .cli = d->cli, .args = d->args, .options = d->args } };
+    struct loading l = { .project = { .cli = d->cli, .args = d->args, .options = d->args },
+                         .inactive_writable = &d->inactive_writable };
 
     *files = (struct stack_files){ 0 };
     *out = (struct compose){ 0 };

@@ -176,8 +176,8 @@ static int check_service(struct deploy *d, const json_t *spec, struct strv *volu
                           mode_of(stored)));
     json_array_foreach(js_get(spec, MOUNTS), i, mount)
     {
-        /* External and anonymous volumes have no labels. */
-        if (js_len(mount, "VolumeOptions.Labels") == 0 ||
+        /* External volumes have no labels. */
+        if (*js_str(mount, "Source") == '\0' || js_len(mount, "VolumeOptions.Labels") == 0 ||
             strv_has(volumes, js_str(mount, "Source")))
             continue;
         strv_add(volumes, js_str(mount, "Source"));

@@ -11,6 +11,7 @@
 #include "cli/cmd/resource/file_update.h"
 #include "cli/cmd/service/service.h"
 #include "cli/cmd/service/wait.h"
+#include "cli/cmd/stack/project_parts.h"
 #include "cli/cmd/stack/stack_deploy.h"
 #include "cli/spec/imageref.h"
 #include "cli/spec/ports.h"
@@ -399,7 +400,7 @@ int stack_apply(struct deploy *d, struct sw_err *err)
     d->previews = previews;
     if (args_bool(d->args, "prune") && prune(d, err) < 0)
         return err->code;
-    if (create_networks(d, err) < 0 ||
+    if (create_networks(d, err) < 0 || parts_upload(d, err) < 0 ||
         put_file_objects(d, "secrets", "secret", &secrets, err) < 0 ||
         put_file_objects(d, "configs", "config", &configs, err) < 0 ||
         put_services(d, &verdict, err) < 0) {
@@ -410,6 +411,8 @@ int stack_apply(struct deploy *d, struct sw_err *err)
     if (update_other_services(d, "secret", &secrets, err) < 0 ||
         update_other_services(d, "config", &configs, err) < 0)
         return err->code;
+    if (d->as_project)
+        parts_remove_unused(d);
     if (verdict_is_requested(d->args))
         return verdict_wait(&verdict, d->cli, d->args);
     return wait ? wait_all(d, err) : 0;

@@ -26,6 +26,9 @@ struct deploy {
     struct strv pinned;    /* the services that stack_pin_image() has been called for */
     struct strv ids;       /* IDs of the deployed services, to wait for */
     struct strv made;      /* API paths of the other objects that this run created */
+
+    json_t *parts;                 /* the secrets to create for the project's files, or NULL */
+    struct strv inactive_writable; /* see struct project_options */
 };
 
 /* Functions that take @err return 0 or an error of the client, unless they say otherwise. */

@@ -5,6 +5,7 @@
 
 #include "cli/base/text.h"
 #include "cli/cmd/service/service.h"
+#include "cli/cmd/stack/project_files.h"
 #include "cli/cmd/stack/stack_deploy.h"
 #include "cli/render/escape.h"
 #include "common/json/spec_diff.h"
@@ -37,11 +38,15 @@ static void print_action(struct diff *x, enum action action, const char *kind, c
     x->count[action]++;
 }
 
-static void print_changes(const json_t *changes)
+static void print_changes(json_t *changes)
 {
+    SW_CLEANUP(strv_fini) struct strv targets = { 0 };
     const json_t *change;
     size_t i;
 
+    project_files_take_changes(changes, &targets);
+    for (i = 0; i < targets.n; i++)
+        escape_print_line(stdout, "        files of %s changed", targets.v[i]);
     json_array_foreach(changes, i, change)
     {
         SW_CLEANUP(sw_buf_fini) struct sw_buf line = SW_BUF_INIT;

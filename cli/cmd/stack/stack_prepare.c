@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/base/text.h"
+#include "cli/cmd/stack/project_files.h"
 #include "cli/cmd/stack/stack_deploy.h"
 #include "cli/spec/job_mode.h"
 #include "cli/stackfile/adapt.h"
@@ -182,7 +183,8 @@ static int check_cluster(struct deploy *d, struct sw_err *err)
         existing(d, "/networks", "Name", &d->networks, err) < 0)
         return err->code;
     imply_job_modes(d);
-    if (d->as_project && (deploy_set_defaults(d, err) < 0 || deploy_check_shared(d, err) < 0))
+    if (d->as_project && (project_files_prepare(d, err) < 0 || deploy_set_defaults(d, err) < 0 ||
+                          deploy_check_shared(d, err) < 0))
         return err->code;
     return report_conflicts(d, err);
 }
@@ -201,6 +203,8 @@ static void deploy_fini(struct deploy *d)
     strv_fini(&d->pinned);
     strv_fini(&d->ids);
     strv_fini(&d->made);
+    json_decref(d->parts);
+    strv_fini(&d->inactive_writable);
 }
 
 int stack_with_deploy(struct cli *cli, const struct args *args, enum file_format format,

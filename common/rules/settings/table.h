@@ -183,6 +183,10 @@
           INTERNAL(SW_ON_VOLUME))                                                                  \
     LABEL("swarm.cache_key", TEXT, NULL, "Build cache key in an entry of the history",             \
           INTERNAL(SW_ON_IMAGE))                                                                   \
+    LABEL("swarm.project.type", TEXT, NULL, "On a secret of a project: file or directory",         \
+          INTERNAL(0))                                                                             \
+    LABEL("swarm.project.uploaded", TEXT, NULL, "On a secret of a project: has untracked files",   \
+          INTERNAL(0))                                                                             \
     LABEL("swarm.image.repo-digest", TEXT, NULL, "Annotation for the digest in a registry",        \
           INTERNAL(SW_ON_IMAGE))                                                                   \
     LABEL("swarm.image.original-manifest", TEXT, NULL, "Annotation for the original manifest",     \

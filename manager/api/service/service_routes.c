@@ -433,21 +433,28 @@ static void update(struct http_request *req, void *arg)
 
 static void preview(struct http_request *req, void *arg)
 {
+    static const struct level_feature feature = { "a relative mount", SW_LEVEL_PROJECTS, true };
     SW_CLEANUP(sw_strs_fini) struct sw_strs ignored = { 0 };
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = NULL;
+    bool project = http_query_bool(req, "project", false);
+    struct api *a = arg;
     struct sw_err err;
+    json_t *answer;
 
-    if (!api_enter(arg, req))
+    if (!api_enter(a, req))
         return;
-    if (read_spec(arg, req, NULL, &spec, &ignored, &err) < 0)
+    if ((project && level_check(a->view, &feature, &err) < 0) ||
+        read_spec(a, req, NULL, &spec, &ignored, &err) < 0) {
         http_reply_err(req, &err);
-    else
-        http_reply_json(
-            req, 200,
-            api_service_preview(
-                arg, (struct data_change){ .next = spec,
-                                           .dropped = http_query(req, "dropped"),
-                                           .prunes = http_query_bool(req, "prune", false) }));
+        return;
+    }
+    answer = api_service_preview(
+        a, (struct data_change){ .next = spec,
+                                 .dropped = http_query(req, "dropped"),
+                                 .prunes = http_query_bool(req, "prune", false) });
+    if (project)
+        (void)json_object_set_new(answer, "Project", json_true());
+    http_reply_json(req, 200, answer);
 }
 
 static void preview_removal(struct http_request *req, void *arg)

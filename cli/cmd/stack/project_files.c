@@ -1,0 +1,298 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/cmd/stack/project_files.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/base/text.h"
+#include "cli/cmd/resource/volume_copy.h"
+#include "cli/cmd/stack/project_parts.h"
+#include "cli/project/archive.h"
+#include "cli/render/escape.h"
+#include "common/base/macro.h"
+#include "common/rules/service/project_files.h"
+
+/* Labels of parts, for a later deploy from a machine that does not have the same files. */
+#define LABEL_TYPE     "swarm.project.type" /* "file" or "directory"; absent if it has no files */
+#define LABEL_UPLOADED "swarm.project.uploaded"
+
+#define NAMED_MAX 5 /* of the paths that are left out of one mount */
+
+static const char *label_of(const json_t *object, const char *key)
+{
+    return js_text(json_object_get(js_get(object, "Labels"), key));
+}
+
+static void find_mounts(const struct deploy *d, struct project_plan *plan)
+{
+    json_t *spec, *mount;
+    size_t i, k;
+
+    json_array_foreach(js_get(d->wanted, "services"), i, spec)
+    {
+        const json_t *places = json_object_get(js_get(d->wanted, "relative"), js_str(spec, "Name"));
+
+        json_array_foreach(js_get(spec, PROJECT_MOUNTS), k, mount)
+        {
+            const char *place = json_string_value(json_object_get(places, js_str(mount, "Target")));
+
+            if (place != NULL)
+                project_plan_add(plan, (struct project_mount){
+                                           spec, mount, place,
+                                           project_resolve(plan->dir, js_str(mount, "Source")) });
+        }
+    }
+}
+
+static bool has_project_mount(const json_t *service)
+{
+    const json_t *mount;
+    size_t i;
+
+    json_array_foreach(js_get(service, "Spec." PROJECT_MOUNTS), i, mount)
+    {
+        if (*label_of(js_get(mount, "VolumeOptions"), SW_LABEL_PROJECT_PATH) != '\0')
+            return true;
+    }
+    return false;
+}
+
+/* Like the leader, it lets a deployed service be updated after an older node has joined. */
+static int check_level(struct deploy *d, const struct project_plan *plan, struct sw_err *err)
+{
+    const struct project_mount *m = plan->mounts;
+    json_auto_t *answer = NULL;
+    int r;
+
+    while (has_project_mount(json_object_get(d->services, js_str(m->spec, "Name")))) {
+        if (++m == plan->mounts + plan->n_mounts)
+            return 0;
+    }
+    /* An earlier leader ignores the parameter. */
+    r = client_call(d->client, "POST", "/services/preview?project=1", m->spec, &answer, err);
+    if (r < 0 && r != SW_E_NOT_FOUND)
+        return sw_err_wrap(err, "%s", m->place);
+    if (js_bool(answer, "Project"))
+        return 0;
+    return sw_err_set(
+        err, SW_E_UNSUPPORTED,
+        "%s: a relative mount needs a newer version of swarm on every node: upgrade the cluster",
+        m->place);
+}
+
+static int read_option(const struct deploy *d, const struct project_tree *tree, const char *option,
+                       struct strv *paths, struct sw_err *err)
+{
+    const struct strv *given = args_list(d->args, option);
+
+    for (size_t i = 0; i < given->n; i++) {
+        SW_CLEANUP(sw_free_ptr)
+        char *joined = project_join(*given->v[i] == '/' ? "/" : d->project_dir, given->v[i]);
+        SW_CLEANUP(sw_free_ptr) char *path = project_resolve(d->project_dir, joined);
+
+        /* An unset variable of a script must not mean the whole project. */
+        if (*given->v[i] == '\0' || (project_nearest(&tree->sources, path) == NULL &&
+                                     !project_contains_any(path, &tree->sources)))
+            return sw_err_set(err, SW_E_INVALID,
+                              "--%s \"%s\": no service mounts this path of the project", option,
+                              given->v[i]);
+        strv_take(paths, sw_steal(path));
+    }
+    return 0;
+}
+
+static int read_tree(const struct deploy *d, json_t *deployed, struct project_tree *tree,
+                     struct sw_err *err)
+{
+    const json_t *versions;
+    const char *relative;
+
+    json_object_foreach(deployed, relative, versions)
+    {
+        SW_CLEANUP(sw_free_ptr) char *path = project_join(d->project_dir, relative);
+
+        if (strcmp(label_of(json_array_get(versions, 0), LABEL_TYPE), "file") == 0 &&
+            access(path, F_OK) < 0)
+            strv_add(&tree->files, path);
+    }
+    if (project_tree_read(tree, err) < 0 || read_option(d, tree, "upload", &tree->upload, err) < 0)
+        return err->code;
+    return read_option(d, tree, "no-upload", &tree->no_upload, err);
+}
+
+/* ---- one mounted path ------------------------------------------------------------------------ */
+
+struct source {
+    const struct project_mount *mount; /* the first one */
+    char *relative;
+    struct project_archive archive;
+    json_t *version;   /* NULL if it has no archive */
+    const char *state; /* compared with the cluster; NULL if there is nothing to say */
+    bool is_kept;      /* @version is the deployed one, and not @archive */
+};
+
+static void source_fini(struct source *s)
+{
+    sw_free(s->relative);
+    project_archive_fini(&s->archive);
+    json_decref(s->version);
+}
+
+static bool option_applies(const struct strv *option, const char *path)
+{
+    return project_nearest(option, path) != NULL || project_contains_any(path, option);
+}
+
+static int choose_version(struct deploy *d, const struct project_tree *tree, const json_t *versions,
+                          struct source *s, struct sw_err *err)
+{
+    const struct project_archive *a = &s->archive;
+    SW_CLEANUP(sw_free_ptr) char *word = project_shell_word(s->relative);
+    json_auto_t *labels = json_object();
+    json_t *newest = json_array_get(versions, 0), *same = NULL;
+
+    /* A fresh clone does not have the untracked keys, and must not remove them from the nodes. */
+    s->is_kept = (a->is_missing || a->is_declined) && *label_of(newest, LABEL_TYPE) != '\0';
+    if (s->is_kept) {
+        s->version = json_incref(newest);
+        return 0;
+    }
+    if (*label_of(newest, LABEL_UPLOADED) != '\0' &&
+        !option_applies(&tree->upload, s->mount->path) &&
+        !option_applies(&tree->no_upload, s->mount->path))
+        return sw_err_set(
+            err, SW_E_INVALID,
+            "it has untracked files that were sent with --upload. Repeat that option to send "
+            "them as they are here, or pass --no-upload %s to keep the deployed files",
+            word);
+    if (a->n_files == 0 && *label_of(newest, LABEL_TYPE) != '\0')
+        compose_warn(&stack_world,
+                     "%s: %s has no files to send, so the deployed ones are removed; --no-upload "
+                     "%s keeps them",
+                     s->mount->place, s->relative, word);
+    js_put(labels, STACK_LABEL, d->stack);
+    js_put(labels, SW_LABEL_PROJECT_PATH, s->relative);
+    if (a->n_files > 0)
+        js_put(labels, LABEL_TYPE, strv_has(&tree->files, s->mount->path) ? "file" : "directory");
+    if (a->needs_upload)
+        js_put(labels, LABEL_UPLOADED, "true");
+    if (parts_find(d, versions, labels, &a->tar, &same, err) < 0)
+        return err->code;
+    if (a->tar.len > 0)
+        s->version = same != NULL ? json_incref(same) : parts_add(d, labels, &a->tar);
+    if (newest != NULL)
+        s->state = same != NULL ? "unchanged" : "changed";
+    return 0;
+}
+
+static void print_left_out(const char *reason, const struct strv *paths)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf list = SW_BUF_INIT;
+
+    for (size_t i = 0; i < SW_MIN(paths->n, NAMED_MAX); i++)
+        sw_buf_printf(&list, "%s%s", i > 0 ? ", " : "", paths->v[i]);
+    if (paths->n > NAMED_MAX)
+        sw_buf_printf(&list, " and %zu more", paths->n - NAMED_MAX);
+    if (paths->n > 0)
+        escape_print_line(stdout, "  left out (%s): %s", reason, sw_buf_str(&list));
+}
+
+static void print_source(const struct source *s)
+{
+    const struct project_archive *a = &s->archive;
+    const char *volume = js_str(s->mount->mount, "Source");
+    SW_CLEANUP(sw_buf_fini) struct sw_buf line = SW_BUF_INIT;
+
+    if (s->state != NULL)
+        sw_buf_printf(&line, "%s, ", s->state);
+    if (s->is_kept)
+        sw_buf_printf(&line, "not %s, so the deployed files stay",
+                      a->is_missing ? "found here" : "sent");
+    else if (a->n_files > 0)
+        sw_buf_printf(&line, "%zu file%s", a->n_files, a->n_files > 1 ? "s" : "");
+    else
+        sw_buf_puts(&line, a->is_declined ? "not sent" : "no files");
+    if (*volume != '\0')
+        sw_buf_printf(&line, "; what tasks write is kept in the volume %s", volume);
+    escape_print_line(stdout, "%s: %s", s->relative, sw_buf_str(&line));
+    print_left_out("not tracked by Git", &a->untracked);
+    print_left_out("socket, device, FIFO or .git", &a->special);
+    fflush(stdout);
+    if (a->is_missing && !s->is_kept && *volume == '\0')
+        compose_warn(&stack_world,
+                     "%s: %s does not exist, so the read-only mount is an empty directory",
+                     s->mount->place, s->relative);
+}
+
+static int prepare_source(struct deploy *d, struct project_tree *tree, const json_t *deployed,
+                          const char *path, struct sw_err *err)
+{
+    const struct project_plan *plan = tree->plan;
+    SW_CLEANUP(source_fini)
+    struct source s = { .mount = plan->mounts, .relative = project_relative(plan->dir, path) };
+
+    while (strcmp(s.mount->path, path) != 0)
+        s.mount++;
+    if (project_archive_make(tree, path, &s.archive, err) < 0 ||
+        choose_version(d, tree, json_object_get(deployed, s.relative), &s, err) < 0)
+        return sw_err_wrap(err, "%s: %s", s.mount->place, s.relative);
+    print_source(&s);
+    for (const struct project_mount *m = s.mount; m < plan->mounts + plan->n_mounts; m++) {
+        if (strcmp(m->path, path) == 0)
+            parts_refer(m->spec, js_str(m->mount, "Target"), s.version);
+    }
+    return 0;
+}
+
+int project_files_prepare(struct deploy *d, struct sw_err *err)
+{
+    SW_CLEANUP(project_plan_fini)
+    struct project_plan plan = { .stack = d->stack, .dir = d->project_dir };
+    SW_CLEANUP(project_tree_fini) struct project_tree tree = { .plan = &plan };
+    json_auto_t *copies = NULL;
+    json_auto_t *deployed = NULL;
+
+    find_mounts(d, &plan);
+    if (plan.n_mounts == 0)
+        return 0;
+    if (volume_copies_get(d->cli, NULL, &copies, err) < 0 && err->code != SW_E_UNSUPPORTED)
+        return err->code;
+    project_plan_apply(&plan, d->services, copies);
+    for (size_t i = 0; i < plan.notes.n; i++)
+        escape_print_line(stdout, "%s", plan.notes.v[i]);
+    if (plan.n_mounts == 0)
+        return 0;
+    if (check_level(d, &plan, err) < 0 || parts_deployed(d, &deployed, err) < 0 ||
+        read_tree(d, deployed, &tree, err) < 0)
+        return err->code;
+    /* A database that runs only in development has written there too. */
+    for (size_t i = 0; i < d->inactive_writable.n; i++) {
+        SW_CLEANUP(sw_free_ptr) char *path = project_resolve(plan.dir, d->inactive_writable.v[i]);
+
+        if (project_nearest(&tree.sources, path) != NULL)
+            strv_add(&plan.writable, path);
+    }
+    for (size_t i = 0; i < tree.sources.n; i++) {
+        if (prepare_source(d, &tree, deployed, tree.sources.v[i], err) < 0)
+            return err->code;
+    }
+    return 0;
+}
+
+void project_files_take_changes(json_t *changes, struct strv *targets)
+{
+    static const char prefix[] = "TaskTemplate.ContainerSpec.Secrets[" SW_PROJECT_PARTS;
+
+    for (size_t i = json_array_size(changes); i-- > 0;) {
+        const char *path = js_str(json_array_get(changes, i), "Path");
+        const char *start = text_prefix(path, prefix) ? strchr(path + strlen(prefix), '/') : NULL;
+        const char *end = start != NULL ? strrchr(start, ']') : NULL;
+        SW_CLEANUP(sw_free_ptr) char *target = NULL;
+
+        if (end == NULL)
+            continue;
+        target = cli_strndup(start, (size_t)(end - start));
+        sw_strs_insert(targets, target);
+        json_array_remove(changes, i);
+    }
+}

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * project_parts.h - the secrets that hold the archives of a project's mounts.
+ *
+ * A part is never changed, so an interrupted deploy cannot mix two versions. Its name is random,
+ * because a read-only client could test guessed passwords against a digest.
+ *
+ * A *version* is {"Labels": those of each part, "Parts": their names, in order}. Functions that take
+ * @err return 0 or an error of the client. */
+#ifndef SWARM_CLI_CMD_STACK_PROJECT_PARTS_H
+#define SWARM_CLI_CMD_STACK_PROJECT_PARTS_H
+
+#include "cli/cmd/stack/stack_deploy.h"
+
+/** parts_deployed() - the versions that d->services have.
+ * @out: returned, json_decref(): relative path -> list of versions, the newest first. */
+int parts_deployed(struct deploy *d, json_t **out, struct sw_err *err);
+/** parts_find() - the element of @versions that has @labels and the content @tar.
+ * @out: borrowed from @versions; NULL if there is none. */
+int parts_find(struct deploy *d, const json_t *versions, const json_t *labels,
+               const struct sw_buf *tar, json_t **out, struct sw_err *err);
+/** parts_add() - add the secrets for @tar to d->parts. Return: the version, for json_decref(). */
+json_t *parts_add(struct deploy *d, json_t *labels, const struct sw_buf *tar);
+/** parts_refer() - give the mount of the service @spec at @target the files of @version, if any. */
+void parts_refer(json_t *spec, const char *target, const json_t *version);
+
+/** parts_upload() - create the secrets of d->parts, and add them to d->made. */
+int parts_upload(struct deploy *d, struct sw_err *err);
+/** parts_remove_unused() - remove the parts that no live task and no rollback by one change
+ * needs. A failure is only a warning, because the next deploy tries again. */
+void parts_remove_unused(struct deploy *d);
+
+#endif

@@ -1,0 +1,445 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/project/archive.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/base/macro.h"
+#include "common/rules/service/project_files.h"
+#include "common/tar/tar.h"
+
+#define TOO_LARGE_ADVICE "Build large content into an image, or keep it in a named volume"
+
+/* Which files are selected at a path. */
+enum rule {
+    RULE_ALL,       /* no task can write there, or a mount names the file */
+    RULE_UPLOAD,    /* all, because of --upload */
+    RULE_TRACKED,   /* those that Git tracks */
+    RULE_NONE,      /* because of --no-upload */
+    RULE_UNDECIDED, /* there is no Git and no option, so a file is an error */
+};
+
+struct walk {
+    struct project_tree *tree;
+    struct project_archive *out;
+    const char *root;
+    bool is_external; /* a symbolic link leads from the project to the root */
+    bool has_content; /* more than a root with the default mode */
+};
+
+/* ---- the mounts ------------------------------------------------------------------------------ */
+
+/* Return: for sw_free(); NULL if @source is in @dir and a symbolic link leads out of it. */
+static char *resolve_inside(const char *dir, const char *source)
+{
+    char real_dir[PATH_MAX], real[PATH_MAX];
+    const char *rest;
+
+    if (realpath(dir, real_dir) == NULL || realpath(source, real) == NULL)
+        return cli_strdup(source);
+    rest = project_below(real_dir, real);
+    if (rest != NULL)
+        return project_join(dir, rest);
+    return project_below(dir, source) != NULL ? NULL : cli_strdup(source);
+}
+
+char *project_resolve(const char *dir, const char *source)
+{
+    SW_CLEANUP(sw_free_ptr) char *clean = project_join(source, ".");
+    char *resolved = resolve_inside(dir, clean);
+
+    return resolved != NULL ? resolved : sw_steal(clean);
+}
+
+static bool mounts_a_file(const struct project_tree *t, const json_t *mount)
+{
+    struct stat st;
+
+    for (size_t i = 0; i < t->plan->n_mounts; i++) {
+        if (t->plan->mounts[i].mount == mount)
+            return strv_has(&t->files, t->plan->mounts[i].path);
+    }
+    /* For a path on the nodes, such as /etc/localtime, this machine is the only indication. */
+    return *js_str(mount, "Source") == '/' && stat(js_str(mount, "Source"), &st) == 0 &&
+           !S_ISDIR(st.st_mode);
+}
+
+/* The container runtime cannot create a mount point in a read-only mount. */
+static void add_mount_points(struct project_tree *t, const struct project_mount *outer)
+{
+    const json_t *inner;
+    size_t i;
+
+    json_array_foreach(js_get(outer->spec, PROJECT_MOUNTS), i, inner)
+    {
+        SW_CLEANUP(sw_free_ptr) char *rest = project_target_below(outer->mount, inner);
+
+        if (rest != NULL && *rest != '\0')
+            strv_take(mounts_a_file(t, inner) ? &t->mount_files : &t->mount_dirs,
+                      project_join(outer->path, rest));
+    }
+}
+
+int project_tree_read(struct project_tree *t, struct sw_err *err)
+{
+    for (size_t i = 0; i < t->plan->n_mounts; i++)
+        sw_strs_insert(&t->sources, t->plan->mounts[i].path);
+    for (size_t i = 0; i < t->sources.n; i++) {
+        const char *path = t->sources.v[i];
+        struct stat st;
+        bool exists = stat(path, &st) == 0;
+
+        if (exists && project_git_list(&t->git, path, err) < 0)
+            return err->code;
+        if (exists && !S_ISDIR(st.st_mode))
+            strv_add(&t->files, path);
+        /* The update of an outer directory must not remove one that another task has mounted. */
+        if (!strv_has(&t->files, path))
+            strv_add(&t->mount_dirs, path);
+    }
+    for (size_t i = 0; i < t->plan->n_mounts; i++) {
+        if (js_bool(t->plan->mounts[i].mount, "ReadOnly"))
+            add_mount_points(t, &t->plan->mounts[i]);
+    }
+    return 0;
+}
+
+void project_tree_fini(struct project_tree *t)
+{
+    strv_fini(&t->upload);
+    strv_fini(&t->no_upload);
+    strv_fini(&t->files);
+    strv_fini(&t->sources);
+    strv_fini(&t->mount_dirs);
+    strv_fini(&t->mount_files);
+    project_git_fini(&t->git);
+}
+
+/* ---- selection ------------------------------------------------------------------------------- */
+
+static bool is_never_sent(const struct project_tree *t, const char *path)
+{
+    static const char *const placeholders[] = { ".gitkeep", ".gitignore",   ".keep",
+                                                ".empty",   ".placeholder", ".DS_Store" };
+    SW_CLEANUP(sw_free_ptr) char *relative = project_relative(t->plan->dir, path);
+    const char *slash = strrchr(relative, '/');
+    const char *name = slash != NULL ? slash + 1 : relative;
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(placeholders); i++) {
+        if (strcmp(name, placeholders[i]) == 0)
+            return !strv_has(&t->sources, path);
+    }
+    return strcmp(name, ".git") == 0 || strstr(relative, "/.git/") != NULL;
+}
+
+static enum rule rule_at(const struct walk *w, const char *path)
+{
+    const struct project_tree *t = w->tree;
+    const char *yes = project_nearest(&t->upload, path);
+    const char *no = project_nearest(&t->no_upload, path);
+
+    /* "--no-upload ." is about the writable directories, not about each mount below it. */
+    if (!w->is_external &&
+        (no == NULL || project_nearest(&t->sources, no) != project_nearest(&t->sources, path)) &&
+        (strv_has(&t->files, path) || project_nearest(&t->plan->writable, path) == NULL))
+        return RULE_ALL;
+    if (no != NULL && (yes == NULL || strlen(no) >= strlen(yes)))
+        return RULE_NONE;
+    if (yes != NULL)
+        return RULE_UPLOAD;
+    /* For a link to a single file, Git has answered about the link and not about the file. */
+    if (strv_has(&t->files, path) || project_nearest(&t->git.listed, path) == NULL)
+        return RULE_UNDECIDED;
+    return RULE_TRACKED;
+}
+
+static bool is_tracked(const struct walk *w, const char *path)
+{
+    return json_object_get(w->tree->git.tracked, path) != NULL;
+}
+
+static bool is_mount_point(const struct project_tree *t, const char *path)
+{
+    return project_contains_any(path, &t->mount_dirs) ||
+           project_contains_any(path, &t->mount_files);
+}
+
+/* The result does not depend on the umask of a checkout, or on what a local container has done to its
+ * data directory. Other modes were set on purpose. */
+static uint32_t mode_of(const struct walk *w, const char *path, const struct stat *st)
+{
+    const json_t *checkout = json_object_get(w->tree->git.tracked, path);
+    uint32_t mode = st->st_mode & 0777;
+
+    if ((mode & 0666) == 0664 ||
+        (checkout != NULL && (mode & 0666) == json_integer_value(checkout)) ||
+        (S_ISDIR(st->st_mode) && !(mode & S_IWOTH) && rule_at(w, path) != RULE_ALL &&
+         rule_at(w, path) != RULE_UPLOAD))
+        return S_ISDIR(st->st_mode) || (mode & S_IXUSR) ? 0755 : 0644;
+    return mode;
+}
+
+char *project_shell_word(const char *text)
+{
+    struct sw_buf word = SW_BUF_INIT;
+
+    if (strpbrk(text, " \t\n\"'`$&|;<>()[]{}*?!#\\") == NULL)
+        return cli_strdup(text);
+    sw_buf_putc(&word, '\'');
+    for (; *text != '\0'; text++)
+        sw_buf_add(&word, *text == '\'' ? "'\\''" : text, *text == '\'' ? 4 : 1);
+    sw_buf_putc(&word, '\'');
+    return cli_take(&word);
+}
+
+static int refuse_undecided(const struct walk *w, const char *path, struct sw_err *err)
+{
+    const struct project_tree *t = w->tree;
+    const char *dir = w->is_external ? w->root : project_nearest(&t->plan->writable, path);
+    SW_CLEANUP(sw_free_ptr) char *relative = project_relative(t->plan->dir, dir);
+    SW_CLEANUP(sw_free_ptr) char *word = project_shell_word(relative);
+
+    return sw_err_set(err, SW_E_INVALID,
+                      "%s. Pass --upload %s to send it as files of the project, or --no-upload %s "
+                      "if it is this machine's data%s%s",
+                      w->is_external ? "a symbolic link leads to content outside the project"
+                                     : "a service can write there, and without Git it is not known "
+                                       "whether its content belongs to the project",
+                      word, word, t->git.failure != NULL ? ". Git failed: " : "",
+                      t->git.failure != NULL ? t->git.failure : "");
+}
+
+/* ---- packing --------------------------------------------------------------------------------- */
+
+static int put_header(struct walk *w, const char *path, struct tar_entry e, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *name = project_join(SW_PROJECT_ENTRY, project_below(w->root, path));
+    unsigned depth = 0;
+
+    for (const char *p = name; *p != '\0'; p++)
+        depth += *p == '/';
+    if (depth >= SW_PROJECT_DEPTH_MAX)
+        return sw_err_set(err, SW_E_INVALID, "it has more than %u levels of directories",
+                          SW_PROJECT_DEPTH_MAX - 1);
+    if (++w->tree->n_entries > SW_PROJECT_ENTRIES_MAX)
+        return sw_err_set(
+            err, SW_E_INVALID,
+            "the project's mounts have more than %u files and directories. " TOO_LARGE_ADVICE,
+            SW_PROJECT_ENTRIES_MAX);
+    e.path = name;
+    tar_put(&w->out->tar, &e);
+    w->has_content |= depth > 0 || e.type != TAR_FOLDER || e.mode != 0755;
+    if (w->tree->len_bytes + w->out->tar.len + e.size + tar_padding(e.size) +
+            2 * (size_t)TAR_BLOCK >
+        SW_PROJECT_BYTES_MAX)
+        return sw_err_set(err, SW_E_INVALID,
+                          "with %s, the project's mounts are larger than %u MiB. " TOO_LARGE_ADVICE,
+                          path, SW_PROJECT_BYTES_MAX >> 20);
+    return 0;
+}
+
+static int put_file(struct walk *w, const char *path, const struct stat *st, struct sw_err *err)
+{
+    const struct tar_entry e = { .type = TAR_FILE,
+                                 .mode = mode_of(w, path, st),
+                                 .size = (uint64_t)st->st_size };
+    SW_CLEANUP(sw_close_ptr) int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    size_t size = (size_t)e.size, done = 0;
+    uint8_t *data;
+    ssize_t n;
+
+    if (fd < 0)
+        return sw_err_errno(err, errno, "open %s", path);
+    if (put_header(w, path, e, err) < 0)
+        return err->code;
+    data = sw_buf_reserve(&w->out->tar, size + TAR_BLOCK);
+    if (data == NULL)
+        return sw_err_errno(err, ENOMEM, "read %s", path);
+    while ((n = read(fd, data + done, size + 1 - done)) > 0)
+        done += (size_t)n;
+    if (n < 0)
+        return sw_err_errno(err, errno, "read %s", path);
+    if (done != size)
+        return sw_err_set(err, -EAGAIN, "%s changed while it was read", path);
+    memset(data + size, 0, tar_padding(size));
+    sw_buf_commit(&w->out->tar, size + tar_padding(size));
+    return 0;
+}
+
+static int put_link(struct walk *w, const char *path, struct sw_err *err)
+{
+    char target[PATH_MAX + 1] = "";
+
+    if (readlink(path, target, PATH_MAX) < 0)
+        return sw_err_errno(err, errno, "read the link %s", path);
+    return put_header(w, path,
+                      (struct tar_entry){ .type = TAR_SYMLINK, .mode = 0777, .link = target }, err);
+}
+
+/* Adds the entry of @dir that leads to @path, if there is one. */
+static void add_child(const char *dir, const char *path, struct strv *children)
+{
+    const char *rest = project_below(dir, path);
+
+    if (rest != NULL && *rest != '\0')
+        sw_strs_add_n(children, path, (size_t)(rest + 1 - path) + strcspn(rest + 1, "/"));
+}
+
+/* A local database usually makes its directory unreadable. That matters only for tracked files. */
+static int list_unreadable(struct walk *w, const char *dir, struct strv *children,
+                           struct sw_err *err)
+{
+    enum rule rule = rule_at(w, dir);
+    const json_t *permissions;
+    const char *path;
+
+    if (rule == RULE_UNDECIDED)
+        return refuse_undecided(w, dir, err);
+    if (rule == RULE_NONE)
+        return 0;
+    if (rule != RULE_TRACKED)
+        return sw_err_errno(err, EACCES, "open %s", dir);
+    json_object_foreach(w->tree->git.tracked, path, permissions) add_child(dir, path, children);
+    strv_take(&w->out->untracked, project_relative(w->tree->plan->dir, dir));
+    return 0;
+}
+
+static int list_directory(struct walk *w, const char *dir, struct strv *children,
+                          struct sw_err *err)
+{
+    DIR *stream = opendir(dir);
+    const struct dirent *e;
+    int r;
+
+    if (stream == NULL)
+        return errno == EACCES ? list_unreadable(w, dir, children, err)
+                               : sw_err_errno(err, errno, "open %s", dir);
+    for (errno = 0; (e = readdir(stream)) != NULL; errno = 0) {
+        if (strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0)
+            strv_take(children, project_join(dir, e->d_name));
+    }
+    r = errno != 0 ? sw_err_errno(err, errno, "read %s", dir) : 0;
+    (void)closedir(stream);
+    return r;
+}
+
+static int visit(struct walk *w, const char *path, struct sw_err *err);
+static int put_mount_point(struct walk *w, const char *path, struct sw_err *err);
+
+/* @st: NULL for a directory that has only mount points. */
+static int put_directory(struct walk *w, const char *dir, const struct stat *st, struct sw_err *err)
+{
+    const struct tar_entry e = { .type = TAR_FOLDER,
+                                 .mode = st != NULL ? mode_of(w, dir, st) : 0755 };
+    SW_CLEANUP(strv_fini) struct strv children = { 0 };
+
+    if (put_header(w, dir, e, err) < 0 ||
+        (st != NULL && list_directory(w, dir, &children, err) < 0))
+        return err->code;
+    for (size_t i = 0; i < w->tree->mount_dirs.n; i++)
+        add_child(dir, w->tree->mount_dirs.v[i], &children);
+    for (size_t i = 0; i < w->tree->mount_files.n; i++)
+        add_child(dir, w->tree->mount_files.v[i], &children);
+    strv_sort(&children);
+    for (size_t i = 0; i < children.n; i++) {
+        if ((i == 0 || strcmp(children.v[i], children.v[i - 1]) != 0) &&
+            (st != NULL ? visit : put_mount_point)(w, children.v[i], err) < 0)
+            return err->code;
+    }
+    return 0;
+}
+
+/* For a path whose content is not sent: adds an empty entry if a mount needs one. */
+static int put_mount_point(struct walk *w, const char *path, struct sw_err *err)
+{
+    if (strv_has(&w->tree->mount_files, path))
+        return put_header(w, path, (struct tar_entry){ .type = TAR_FILE, .mode = 0644 }, err);
+    return is_mount_point(w->tree, path) ? put_directory(w, path, NULL, err) : 0;
+}
+
+static int put_selected(struct walk *w, const char *path, const struct stat *st, struct sw_err *err)
+{
+    enum rule rule = rule_at(w, path);
+
+    if (rule != RULE_NONE && strv_has(&w->tree->git.missing, path))
+        return sw_err_set(
+            err, SW_E_INVALID,
+            "the submodule %s is not checked out. Run \"git submodule update --init --recursive\"",
+            path);
+    if (S_ISDIR(st->st_mode))
+        return put_directory(w, path, st, err);
+    if (!S_ISREG(st->st_mode) && !S_ISLNK(st->st_mode)) {
+        if (path == w->root)
+            return sw_err_set(err, SW_E_INVALID,
+                              "a socket, device or FIFO cannot be sent to the nodes");
+        strv_take(&w->out->special, project_relative(w->tree->plan->dir, path));
+        return put_mount_point(w, path, err);
+    }
+    if (rule == RULE_UNDECIDED)
+        return refuse_undecided(w, path, err);
+    w->out->n_files++;
+    w->out->needs_upload |= rule == RULE_UPLOAD && !is_tracked(w, path);
+    return S_ISLNK(st->st_mode) ? put_link(w, path, err) : put_file(w, path, st, err);
+}
+
+static int visit(struct walk *w, const char *path, struct sw_err *err)
+{
+    const struct project_tree *t = w->tree;
+    enum rule rule = rule_at(w, path);
+    bool excluded = rule == RULE_NONE || (rule == RULE_TRACKED && !is_tracked(w, path));
+    struct stat st;
+
+    if (is_never_sent(t, path) || (path != w->root && strv_has(&t->plan->volumes, path)))
+        return put_mount_point(w, path, err);
+    /* Like the kernel, follow a link only if it is the source of a mount. */
+    if ((strv_has(&t->sources, path) ? stat(path, &st) : lstat(path, &st)) < 0) {
+        if (errno != ENOENT && !excluded)
+            return sw_err_errno(err, errno, "stat %s", path);
+        w->out->is_missing |= path == w->root;
+        return put_mount_point(w, path, err);
+    }
+    if (!excluded || (S_ISDIR(st.st_mode) && (project_contains_any(path, &t->sources) ||
+                                              project_contains_any(path, &t->upload))))
+        return put_selected(w, path, &st, err);
+    if (rule == RULE_TRACKED)
+        strv_take(&w->out->untracked, project_relative(t->plan->dir, path));
+    return put_mount_point(w, path, err);
+}
+
+int project_archive_make(struct project_tree *t, const char *path, struct project_archive *out,
+                         struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *inside = resolve_inside(t->plan->dir, path);
+    struct walk w = { .tree = t, .out = out, .root = path, .is_external = inside == NULL };
+
+    if (is_never_sent(t, path))
+        strv_take(&out->special, project_relative(t->plan->dir, path));
+    if (visit(&w, path, err) < 0)
+        return err->code;
+    out->is_declined = rule_at(&w, path) == RULE_NONE && out->n_files == 0;
+    /* Without an entry, the container would get a directory in place of the file. */
+    if (out->is_declined && out->tar.len == 0 &&
+        put_header(&w, path, (struct tar_entry){ .type = TAR_FILE, .mode = 0644 }, err) < 0)
+        return err->code;
+    tar_put_end(&out->tar);
+    if (sw_buf_failed(&out->tar))
+        return sw_err_errno(err, ENOMEM, "pack %s", path);
+    if (!w.has_content)
+        sw_buf_clear(&out->tar);
+    t->len_bytes += out->tar.len;
+    return 0;
+}
+
+void project_archive_fini(struct project_archive *a)
+{
+    sw_buf_fini(&a->tar);
+    strv_fini(&a->untracked);
+    strv_fini(&a->special);
+}

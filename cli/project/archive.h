@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * archive.h - select the files of a project, and pack those of one mounted path. The calls block.
+ *
+ * Whether a file is selected depends on its path and not on the mount through which it is reached.
+ * Otherwise two services that share a volume would remove each other's files. */
+#ifndef SWARM_CLI_PROJECT_ARCHIVE_H
+#define SWARM_CLI_PROJECT_ARCHIVE_H
+
+#include "cli/project/git.h"
+#include "cli/project/plan.h"
+
+struct project_tree {
+    /* Set by the caller. The lists have absolute paths, and are owned. */
+    const struct project_plan *plan;
+    struct strv upload, no_upload; /* the options with these names */
+    struct strv files; /* mounted single files; the caller adds those that only the cluster has */
+
+    struct project_git git;
+    struct strv sources;                 /* the mounted paths, sorted */
+    struct strv mount_dirs, mount_files; /* mount points, which archives must have */
+    size_t n_entries, len_bytes;         /* of all archives so far */
+};
+
+struct project_archive { /* {0} is empty */
+    struct sw_buf tar;   /* empty if the path is a directory without files of the project */
+    size_t n_files;      /* regular files and symbolic links, without mount points */
+    bool is_missing;     /* the path does not exist */
+    bool is_declined;    /* --no-upload applies to all of it */
+    bool needs_upload;   /* it has files that are selected only because of --upload */
+    struct strv untracked, special; /* what was left out, as relative paths */
+};
+
+/** project_resolve() - @source without symbolic links if it then lies in the project's directory @dir,
+ * so that two names of one directory get one volume; otherwise @source. Release with sw_free(). */
+char *project_resolve(const char *dir, const char *source);
+
+/** project_tree_read() - examine the mounts of t->plan. Return: 0; as project_git_list(). */
+int project_tree_read(struct project_tree *t, struct sw_err *err);
+void project_tree_fini(struct project_tree *t);
+
+/** project_archive_make() - pack @path, one of t->sources. Release @out also after a failure.
+ * Return: 0; SW_E_INVALID if the user has to decide or a limit is exceeded; -errno. */
+int project_archive_make(struct project_tree *t, const char *path, struct project_archive *out,
+                         struct sw_err *err);
+void project_archive_fini(struct project_archive *a);
+
+/** project_shell_word() - @text, quoted for a shell if necessary. Release with sw_free(). */
+char *project_shell_word(const char *text);
+
+#endif

@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/project/git.h"
+
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cli/base/text.h"
+#include "cli/client/process.h"
+#include "cli/project/path.h"
+
+#define TIMEOUT_S      60
+#define SUBMODULE_MODE "160000 "
+
+/* A Git hook that deploys has these variables, and with them "-C" would select the wrong work tree. */
+#define GIT_IN(dir)                                                                                \
+    "env", "-u", "GIT_DIR", "-u", "GIT_WORK_TREE", "-u", "GIT_INDEX_FILE", "LC_ALL=C", "git",      \
+        "--literal-pathspecs", "-C", (dir)
+
+static void on_error_line(void *arg, const char *line)
+{
+    struct project_git *g = arg;
+
+    if (g->failure == NULL && strstr(line, "not a git repository") == NULL &&
+        !text_prefix(line, "Stopping at filesystem boundary"))
+        g->failure = cli_strdup(line);
+}
+
+/* Return: as process_wait(). */
+static int run(struct project_git *g, const char *const *argv, struct sw_buf *out,
+               struct sw_err *err)
+{
+    SW_CLEANUP(process_fini) struct process p = PROCESS_INIT;
+    const struct process_io io = {
+        .output = out, .on_error_line = on_error_line, .arg = g, .timeout_s = TIMEOUT_S
+    };
+    int r = process_start(&p, argv, (struct process_options){ 0 }, err);
+
+    if (r == 0)
+        r = process_wait(&p, &io, err);
+    return r < 0 ? sw_err_wrap(err, "git") : r;
+}
+
+/* Git creates HEAD with the same umask as the files that it checks out. */
+static unsigned checkout_permissions(const struct sw_buf *git_dir_line)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *head = cli_printf("%.*s/HEAD", (int)git_dir_line->len - 1, sw_buf_str(git_dir_line));
+    struct stat st;
+
+    return stat(head, &st) == 0 ? st.st_mode & 0666 : 0644;
+}
+
+static void add_tracked(struct project_git *g, const char *file, unsigned permissions)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = cli_strdup(file);
+    char *slash;
+
+    if (g->tracked == NULL)
+        g->tracked = json_object();
+    while ((slash = strrchr(path, '/')) != NULL && json_object_get(g->tracked, path) == NULL) {
+        json_object_set_new_nocheck(g->tracked, path, json_integer(permissions));
+        *slash = '\0';
+    }
+}
+
+/* @list has records "MODE OBJECT STAGE\tPATH\0"; see git-ls-files(1). */
+static int add_listed(struct project_git *g, const char *dir, const struct sw_buf *list,
+                      unsigned permissions, struct sw_err *err)
+{
+    const char *end = sw_buf_str(list) + list->len;
+
+    for (const char *record = sw_buf_str(list); record < end; record += strlen(record) + 1) {
+        const char *tab = strchr(record, '\t');
+        SW_CLEANUP(sw_free_ptr) char *path = project_join(dir, tab != NULL ? tab + 1 : "");
+        SW_CLEANUP(sw_free_ptr) char *marker = NULL;
+
+        add_tracked(g, path, permissions);
+        if (!text_prefix(record, SUBMODULE_MODE))
+            continue;
+        marker = project_join(path, ".git");
+        if (access(marker, F_OK) < 0)
+            sw_strs_insert(&g->missing, path);
+        else if (project_git_list(g, path, err) < 0)
+            return err->code;
+    }
+    return 0;
+}
+
+int project_git_list(struct project_git *g, const char *path, struct sw_err *err)
+{
+    /* A local container may have made its data directory inaccessible. */
+    SW_CLEANUP(sw_free_ptr) char *inside = cli_printf("%s/.", path);
+    bool can_enter = access(inside, X_OK) == 0;
+    SW_CLEANUP(sw_free_ptr) char *dir = project_join(path, can_enter ? "." : "..");
+    SW_CLEANUP(sw_free_ptr) char *name = project_relative(dir, path);
+    const char *const locate[] = { GIT_IN(dir), "rev-parse", "--absolute-git-dir", NULL };
+    const char *const ls[] = { GIT_IN(dir), "ls-files", "-z", "--stage", "--", name, NULL };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf git_dir = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf list = SW_BUF_INIT;
+    int r;
+
+    if (strv_has(&g->listed, path))
+        return 0;
+    r = run(g, locate, &git_dir, err);
+    if (r != 0)
+        return r < 0 ? r : 0;
+    r = run(g, ls, &list, err);
+    if (r > 0)
+        return sw_err_set(err, SW_E_INTERNAL, "git ls-files failed in %s: %s", dir,
+                          g->failure != NULL ? g->failure : "no message");
+    if (r < 0)
+        return r;
+    strv_add(&g->listed, path);
+    return add_listed(g, dir, &list, checkout_permissions(&git_dir), err);
+}
+
+void project_git_fini(struct project_git *g)
+{
+    json_decref(g->tracked);
+    strv_fini(&g->listed);
+    strv_fini(&g->missing);
+    sw_free(g->failure);
+}

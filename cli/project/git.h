@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * git.h - ask Git which files it tracks. The calls block. */
+#ifndef SWARM_CLI_PROJECT_GIT_H
+#define SWARM_CLI_PROJECT_GIT_H
+
+#include "cli/base/js.h"
+#include "common/base/err.h"
+
+struct project_git { /* {0} is empty */
+    /* The tracked files and their parent directories: absolute path -> the read and write permissions
+     * that the umask of its checkout allows. Keys need not be UTF-8. */
+    json_t *tracked;
+    struct strv listed;  /* the paths for which Git has answered */
+    struct strv missing; /* the submodules that are not checked out */
+    char *failure;       /* Git's first error other than "not a git repository"; or NULL */
+};
+
+/** project_git_list() - add what is tracked at or below the existing @path, also in submodules.
+ * Return: 0, also without Git or a repository; the errors of process_wait(); SW_E_INTERNAL if a
+ * repository cannot be read. */
+int project_git_list(struct project_git *g, const char *path, struct sw_err *err);
+void project_git_fini(struct project_git *g);
+
+#endif

@@ -1,0 +1,267 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/project/plan.h"
+
+#include <string.h>
+
+#include "cli/stackfile/compose.h"
+#include "common/rules/service/project_files.h"
+
+void project_plan_add(struct project_plan *p, struct project_mount m)
+{
+    p->mounts = cli_grow(p->mounts, (p->n_mounts + 1) * sizeof(m));
+    p->mounts[p->n_mounts++] = m;
+}
+
+void project_plan_fini(struct project_plan *p)
+{
+    for (size_t i = 0; i < p->n_mounts; i++)
+        sw_free(p->mounts[i].path);
+    sw_free(p->mounts);
+    strv_fini(&p->volumes);
+    strv_fini(&p->writable);
+    strv_fini(&p->notes);
+}
+
+char *project_target_below(const json_t *outer, const json_t *inner)
+{
+    SW_CLEANUP(sw_free_ptr) char *dir = project_join("/", js_str(outer, "Target"));
+    SW_CLEANUP(sw_free_ptr) char *path = project_join("/", js_str(inner, "Target"));
+    const char *rest = project_below(dir, path);
+
+    return rest != NULL ? cli_strdup(rest) : NULL;
+}
+
+/* ---- bind mounts that are kept --------------------------------------------------------------- */
+
+/* Return: the deployed mount with the target of @m, or else one with its source; or NULL. */
+static const json_t *deployed_mount(const json_t *deployed, const struct project_mount *m)
+{
+    const json_t *service = json_object_get(deployed, js_str(m->spec, "Name"));
+    const json_t *old, *same_source = NULL;
+    size_t i;
+
+    json_array_foreach(js_get(service, "Spec." PROJECT_MOUNTS), i, old)
+    {
+        SW_CLEANUP(sw_free_ptr) char *rest = project_target_below(old, m->mount);
+
+        if (rest != NULL && *rest == '\0')
+            return old;
+        if (strcmp(js_str(old, "Source"), js_str(m->mount, "Source")) == 0)
+            same_source = old;
+    }
+    return same_source;
+}
+
+static bool is_bind(const json_t *mount)
+{
+    return strcmp(js_str(mount, "Type"), "bind") == 0;
+}
+
+/* Return: the source on the nodes if @m stays a bind mount, for sw_free(); otherwise NULL. */
+static char *kept_source(const struct project_plan *p, const json_t *deployed,
+                         const struct project_mount *m)
+{
+    const json_t *old = deployed_mount(deployed, m);
+
+    /* If it was deployed from this directory, the file may name another source by now. */
+    if (is_bind(old))
+        return cli_strdup(js_str(
+            project_below(p->dir, js_str(old, "Source")) != NULL ? m->mount : old, "Source"));
+    /* A new mount must see what the others have written. */
+    for (size_t i = 0; old == NULL && i < p->n_mounts; i++) {
+        const char *rest = project_below(p->mounts[i].path, m->path);
+        const json_t *other = rest != NULL ? deployed_mount(deployed, &p->mounts[i]) : NULL;
+
+        if (is_bind(other) && !js_bool(other, "ReadOnly"))
+            return project_join(js_str(other, "Source"), rest);
+    }
+    return NULL;
+}
+
+static void keep_bind_mounts(struct project_plan *p, const json_t *deployed)
+{
+    SW_CLEANUP(sw_free_ptr) char **sources = cli_alloc((p->n_mounts + 1) * sizeof(*sources));
+    size_t n = 0;
+
+    for (size_t i = 0; i < p->n_mounts; i++)
+        sources[i] = kept_source(p, deployed, &p->mounts[i]);
+    for (size_t i = 0; i < p->n_mounts; i++) {
+        struct project_mount m = p->mounts[i];
+        SW_CLEANUP(sw_free_ptr) char *source = sources[i];
+        SW_CLEANUP(sw_free_ptr) char *relative = project_relative(p->dir, m.path);
+
+        if (source == NULL) {
+            p->mounts[n++] = m;
+            continue;
+        }
+        js_set_str(m.mount, "Source", source);
+        strv_take(&p->notes,
+                  cli_printf("%s: not sent; service %s keeps the bind mount of %s on its node",
+                             relative, js_str(m.spec, "Name"), source));
+        if (!js_bool(m.mount, "ReadOnly"))
+            strv_add(&p->writable, m.path);
+        sw_free(m.path);
+    }
+    p->n_mounts = n;
+}
+
+/* ---- volumes --------------------------------------------------------------------------------- */
+
+static void add_existing(const struct project_plan *p, const char *relative, struct strv *existing)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = project_join(p->dir, relative);
+
+    sw_strs_insert(existing, path);
+}
+
+/* Finds the paths of the volumes that may have data. */
+static void find_existing(const struct project_plan *p, json_t *deployed, const json_t *copies,
+                          struct strv *existing)
+{
+    json_auto_t *has_data = json_object();
+    const json_t *service, *each;
+    const char *name;
+    size_t i;
+
+    json_array_foreach(copies, i, each)
+    {
+        SW_CLEANUP(sw_free_ptr)
+        char *relative = project_volume_path(p->stack, js_str(each, "Name"));
+
+        if (!json_is_true(json_object_get(has_data, js_str(each, "Name"))))
+            json_object_set(has_data, js_str(each, "Name"), json_boolean(!js_bool(each, "NoData")));
+        if (relative != NULL && !js_bool(each, "NoData"))
+            add_existing(p, relative, existing);
+    }
+    json_object_foreach(deployed, name, service)
+    {
+        json_array_foreach(js_get(service, "Spec." PROJECT_MOUNTS), i, each)
+        {
+            const json_t *label =
+                json_object_get(js_get(each, "VolumeOptions.Labels"), SW_LABEL_PROJECT_PATH);
+
+            if (label != NULL && *js_str(each, "Source") != '\0' &&
+                !json_is_false(json_object_get(has_data, js_str(each, "Source"))))
+                add_existing(p, js_text(label), existing);
+        }
+    }
+}
+
+/* The volume of ".." cannot have "./data": its Subpath would contain the name of the project's
+ * directory, which differs between clones. */
+static bool can_contain(const struct project_plan *p, const char *volume, const char *path)
+{
+    const char *rest = project_below(volume, path);
+    SW_CLEANUP(sw_free_ptr) char *child = NULL;
+
+    if (rest == NULL || *rest == '\0')
+        return rest != NULL;
+    child = cli_strndup(path, (size_t)(rest + 1 - path) + strcspn(rest + 1, "/"));
+    return project_below(child, p->dir) == NULL;
+}
+
+/* Return: the path of the named volume for @path, borrowed; NULL if nothing can write there. */
+static const char *choose_volume(const struct project_plan *p, const struct strv *existing,
+                                 const char *path)
+{
+    const char *volume = project_nearest(existing, path);
+
+    if (volume != NULL && can_contain(p, volume, path))
+        return volume;
+    volume = volume != NULL ? path : NULL;
+    for (size_t i = 0; i < p->n_mounts; i++) {
+        const char *outer = p->mounts[i].path;
+
+        if (js_bool(p->mounts[i].mount, "ReadOnly") || project_below(outer, path) == NULL)
+            continue;
+        if (!can_contain(p, outer, path))
+            outer = path;
+        if (volume == NULL || strlen(outer) < strlen(volume))
+            volume = outer;
+    }
+    return volume;
+}
+
+/* Whether a mount of the file, other than @outer, covers the target of @nested. */
+static bool is_covered(const struct project_mount *outer, const json_t *nested)
+{
+    const json_t *other;
+    size_t i;
+
+    json_array_foreach(js_get(outer->spec, PROJECT_MOUNTS), i, other)
+    {
+        SW_CLEANUP(sw_free_ptr) char *inside = project_target_below(outer->mount, other);
+        SW_CLEANUP(sw_free_ptr) char *above = project_target_below(other, nested);
+
+        if (other != outer->mount && inside != NULL && above != NULL)
+            return true;
+    }
+    return false;
+}
+
+static void add_nested(struct project_plan *p, struct project_mount outer)
+{
+    json_auto_t *added = json_array();
+
+    for (size_t i = 0; i < p->volumes.n; i++) {
+        const char *rest = project_below(outer.path, p->volumes.v[i]);
+        SW_CLEANUP(sw_free_ptr) char *target = NULL;
+        json_auto_t *nested = NULL;
+
+        if (rest == NULL || *rest == '\0')
+            continue;
+        target = project_join(js_str(outer.mount, "Target"), rest);
+        nested = json_deep_copy(outer.mount);
+        js_set_str(nested, "Target", target);
+        if (is_covered(&outer, nested))
+            continue;
+        json_array_append(added, nested);
+        project_plan_add(p, (struct project_mount){ outer.spec, nested, outer.place,
+                                                    cli_strdup(p->volumes.v[i]) });
+    }
+    json_array_extend(js_get(outer.spec, PROJECT_MOUNTS), added);
+}
+
+static void rewrite(const struct project_plan *p, const struct project_mount *m)
+{
+    const char *volume = project_nearest(&p->volumes, m->path);
+    const char *root = volume != NULL ? volume : m->path;
+    SW_CLEANUP(sw_free_ptr) char *relative = project_relative(p->dir, root);
+    SW_CLEANUP(sw_free_ptr) char *name = project_volume_name(p->stack, relative);
+    SW_CLEANUP(sw_free_ptr)
+    char *subpath = project_join(SW_PROJECT_ROOT, project_below(root, m->path));
+    json_t *labels = js_obj(m->mount, "VolumeOptions.Labels");
+
+    js_set_str(m->mount, "Type", "volume");
+    js_del(m->mount, "Source");
+    js_del(m->mount, "BindOptions");
+    js_del(m->mount, "Consistency");
+    if (volume != NULL)
+        js_set_str(m->mount, "Source", name);
+    js_set_bool(m->mount, "VolumeOptions.NoCopy", true);
+    js_set_str(m->mount, "VolumeOptions.Subpath", subpath);
+    js_put(labels, STACK_LABEL, p->stack);
+    js_put(labels, SW_LABEL_PROJECT_PATH, relative);
+}
+
+void project_plan_apply(struct project_plan *p, json_t *deployed, const json_t *copies)
+{
+    SW_CLEANUP(strv_fini) struct strv existing = { 0 };
+
+    keep_bind_mounts(p, deployed);
+    find_existing(p, deployed, copies, &existing);
+    for (size_t i = 0; i < existing.n; i++)
+        strv_add(&p->volumes, existing.v[i]);
+    for (size_t i = 0; i < p->n_mounts; i++) {
+        const char *volume = choose_volume(p, &existing, p->mounts[i].path);
+
+        if (volume != NULL)
+            sw_strs_insert(&p->volumes, volume);
+    }
+    for (size_t i = 0; i < p->volumes.n; i++)
+        strv_add(&p->writable, p->volumes.v[i]);
+    for (size_t i = 0, n = p->n_mounts; i < n; i++)
+        add_nested(p, p->mounts[i]);
+    for (size_t i = 0; i < p->n_mounts; i++)
+        rewrite(p, &p->mounts[i]);
+}

@@ -1,0 +1,189 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Which files "swarm deploy" sends, and how long the cluster keeps them. test_stack.py has a quick test."""
+import os
+import pathlib
+import shutil
+import subprocess
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from helpers import earlier
+from helpers.cli import SWARM, swarm
+from helpers.lab import Lab, make_lab, wait_for
+from helpers.own_names import own_folder
+from helpers.project_folder import commit, write
+from helpers.task_files import inside, wait_content
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture(scope="module")
+def lab():
+    lab = make_lab("upload", 1)
+    yield lab
+    lab.down()
+
+
+def compose(**services):
+    return {"compose.yaml": "services:\r\n" + "".join(
+        f"  {name}:\r\n    image: busybox:1\r\n    command: sleep 100000\r\n    stop_grace_period: 0s\r\n"
+        "    deploy: {update_config: {monitor: 1ms}, rollback_config: {monitor: 1ms}}\r\n"
+        f"    volumes: {mounts}\r\n" for name, mounts in services.items())}
+
+
+def file_of(lab, service, path):
+    return pathlib.Path(inside(lab.wait_running(service, 1)[0], path))
+
+
+def objects(lab, stack, kind="secrets"):
+    return {o["ID"] for o in lab.api("GET", f"/{kind}")
+            if (o.get("Spec", o)["Labels"] or {}).get("com.docker.stack.namespace") == stack}
+
+
+def test_names_line_ends_modes_and_links_arrive_unchanged(lab, tmp_path):
+    folder, large, long_name = tmp_path / "Mein Büro", os.urandom(1_200_000), "長" * 60
+    write(folder, {"../outside": "private", "key": "k"})
+    commit(folder, {**compose(a=["./größe 1:/my dir", "./key:/key"], b=[".:/all:ro"]),
+                    "größe 1/a b.txt": "x\r\n", f"größe 1/{long_name}": large})
+    (folder / "key").chmod(0o600)
+    (folder / "link").symlink_to("../outside")
+    swarm(lab, "deploy", "names", cwd=folder)
+    assert file_of(lab, "names_a", "/my dir/a b.txt").read_bytes() == b"x\r\n"
+    assert file_of(lab, "names_a", f"/my dir/{long_name}").read_bytes() == large
+    assert file_of(lab, "names_a", "/key").stat().st_mode == 0o100600
+    file_of(lab, "names_a", "/my dir/written").write_text("data")
+    whole = file_of(lab, "names_b", "/all")
+    assert sorted(os.listdir(whole)) == ["compose.yaml", "größe 1", "key", "link"]
+    assert (whole / "größe 1/written").read_text() == "data" and os.readlink(whole / "link") == "../outside"
+    assert "No changes." in swarm(lab, "deploy", "--dry-run", "names", cwd=folder).stdout
+
+
+def test_files_that_this_machine_does_not_have_are_not_removed(lab, tmp_path):
+    def deploy(*options, **how):
+        return swarm(lab, "deploy", *options, "plain", cwd=tmp_path, **how).output
+
+    write(tmp_path, {**compose(a=["./conf:/conf", "./key:/key:ro"]), "conf/a": "1", "key": "k"})
+    assert "--no-upload ./conf" in deploy(fails=True)
+    assert "no service mounts this path" in deploy("--upload", "cnof", fails=True)
+    assert "./conf: 1 file" in deploy("--upload", "conf/", "--dry-run")
+    assert not any(objects(lab, "plain", kind) for kind in ("secrets", "services", "networks"))
+    deploy("--upload", "conf")
+    tasks = wait_content(lab, "plain_a", "/conf/a", "1")
+    commit(tmp_path, {"README": ""})
+    assert "were sent with --upload" in deploy(fails=True)
+    (tmp_path / "key").unlink()
+    assert "./key: not found here, so the deployed files stay" in deploy("--no-upload", "conf")
+    assert wait_content(lab, "plain_a", "/key", "k") == tasks
+    (tmp_path / "conf/a").unlink()
+    assert "the deployed ones are removed" in deploy("--upload", "conf")
+    assert os.listdir(file_of(lab, "plain_a", "/conf")) == []
+
+
+def test_a_project_just_below_the_limits_arrives(lab, tmp_path):
+    large = os.urandom(22 << 20)
+    write(tmp_path, {**compose(a=["./d:/d:ro"]), "d/large": large, **{f"d/{i}": "x" for i in range(9998)}})
+    swarm(lab, "deploy", "limit", cwd=tmp_path)
+    assert file_of(lab, "limit_a", "/d/large").read_bytes() == large
+    assert len(os.listdir(file_of(lab, "limit_a", "/d"))) == 9999
+    assert "No changes." in swarm(lab, "deploy", "--dry-run", "limit", cwd=tmp_path).stdout
+    swarm(lab, "stack", "rm", "limit")
+
+
+def test_two_deploys_at_once_leave_one_complete_version(lab, tmp_path):
+    for version in "123":
+        write(tmp_path / version, {**compose(a=["./d:/d:ro"]), "d/f": version * 1_200_000})
+    swarm(lab, "deploy", "both", cwd=tmp_path / "1")
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(lambda version: swarm(lab, "deploy", "--detach", "both", cwd=tmp_path / version), "23"))
+    last, = (v for v in "23" if "No changes." in swarm(lab, "deploy", "--dry-run", "both", cwd=tmp_path / v).stdout)
+    wait_content(lab, "both_a", "/d/f", last * 1_200_000)
+
+
+def test_the_current_and_the_previous_version_are_stored(lab, tmp_path):
+    others = set()
+    for version in "1233":
+        write(tmp_path, {**compose(a=["./v:/v:ro", "./v:/again:ro"], b=["./w:/w:ro"]), "v": version, "w": "w"})
+        assert ".files-" not in swarm(lab, "deploy", "kept", cwd=tmp_path).output
+        wait_content(lab, "kept_a", "/again", version)
+        others |= wait_content(lab, "kept_b", "/w", "w")
+    assert len(others) == 1 and len(objects(lab, "kept")) == 3
+    assert "not found" in swarm(lab, "service", "rollback", "--detach", "--to", "1", "kept_a", fails=True).stderr
+    swarm(lab, "service", "rollback", "--detach", "--to", "2", "kept_a")
+    wait_content(lab, "kept_a", "/v", "2")
+    swarm(lab, "stack", "rm", "kept")
+    assert not objects(lab, "kept")
+
+
+def test_data_is_found_after_stack_rm_and_a_change_of_the_mount(lab, tmp_path):
+    write(tmp_path, compose(a=["./data/db:/db"]))
+    swarm(lab, "deploy", "again", cwd=tmp_path)
+    file_of(lab, "again_a", "/db/rows").write_text("rows")
+    swarm(lab, "stack", "rm", "--detach=false", "again")
+    wait_for("the report", lambda: [c for c in lab.api("GET", "/nodes/volumes/copies?name=again.data--db")
+                                    if not c.get("NoData")])
+    write(tmp_path, compose(a=["./data:/data"]))
+    swarm(lab, "deploy", "again", cwd=tmp_path)
+    wait_content(lab, "again_a", "/data/db/rows", "rows")
+
+
+def test_a_bind_mount_of_stack_deploy_is_kept(lab, tmp_path):
+    write(tmp_path / "server", {**compose(a=["./data:/data"]), "data/rows": "rows"})
+    write(tmp_path / "laptop", compose(a=["./data:/data"]))
+    swarm(lab, "stack", "deploy", "-c", "compose.yaml", "bound", cwd=tmp_path / "server")
+    tasks = wait_content(lab, "bound_a", "/data/rows", "rows")
+    output = swarm(lab, "deploy", "bound", cwd=tmp_path / "laptop").output
+    assert f"keeps the bind mount of {tmp_path}/server/data" in output
+    assert wait_content(lab, "bound_a", "/data/rows", "rows") == tasks, output
+
+
+def test_a_data_directory_that_the_user_cannot_read_is_left_out(lab, tmp_path):
+    commit(tmp_path, {**compose(a=["./data:/data"]), "data/.gitkeep": ""})
+    os.chown(tmp_path / "data", 999, 999)
+    (tmp_path / "data").chmod(0o700)
+    output = subprocess.check_output(["setpriv", "--bounding-set=-all", "--inh-caps=-all", SWARM, "-H",
+                                      f"unix://{lab.sock(1)}", "deploy", "--dry-run", "unreadable"],
+                                     cwd=tmp_path, text=True, timeout=60)
+    assert "left out (not tracked by Git): ./data\n" in output
+
+
+def test_data_of_a_service_in_an_inactive_profile_is_left_out(lab, tmp_path):
+    text = compose(a=[".:/all:ro"], db=["./data:/data"])["compose.yaml"]
+    commit(tmp_path, {"compose.yaml": text + "    profiles: [development]\r\n"})
+    write(tmp_path, {"data/rows": "rows"})
+    output = swarm(lab, "deploy", "--dry-run", "profiles", cwd=tmp_path).stdout
+    assert ".: 1 file\n  left out (not tracked by Git): ./data\n" in output
+
+
+def test_100000_files_are_left_out_or_refused_quickly(lab, tmp_path):
+    def deploy(**how):
+        return swarm(lab, "deploy", "--dry-run", "many", cwd=tmp_path, timeout=20, **how).output
+
+    write(tmp_path, {**compose(a=["./data:/data"]), **{f"data/{i}": "" for i in range(10)}})
+    for i in range(10, 100_000):
+        os.link(f"{tmp_path}/data/{i % 10}", f"{tmp_path}/data/{i}")
+    assert "without Git" in deploy(fails=True)
+    commit(tmp_path, {"data/conf": ""})
+    assert "and 99995 more" in deploy()
+    write(tmp_path, compose(a=["./data:/data:ro"]))
+    assert "./data: the project's mounts have more than 10000 files" in deploy(fails=True)
+    shutil.rmtree(tmp_path / "data")
+
+
+def test_a_cluster_with_an_earlier_node_is_refused_before_any_change(tmp_path):
+    write(tmp_path, {**compose(a=["./f:/f"]), "f": "1"})
+    old = Lab("upload-old")
+    programs = own_folder("upload-old")
+    old.env["SWARM_BIN"] = earlier.build(earlier.FOURTH, programs)
+    try:
+        old.up(2, managers=1)
+        assert "needs a newer version of swarm" in swarm(old, "deploy", "old", cwd=tmp_path, fails=True).stderr
+        old.run("kill", 1, "all")
+        old.env["SWARM_BIN"] = earlier.TODAYS
+        old.run("start", 1)
+        wait_for("the refusal",
+                 lambda: "upgrade or remove node2" in swarm(old, "deploy", "old", cwd=tmp_path, fails=True).stderr)
+        assert not any(objects(old, "old", kind) for kind in ("secrets", "services", "networks"))
+    finally:
+        old.down()
+        shutil.rmtree(programs)

@@ -1,0 +1,235 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * Each test has a temporary directory, with the project in "p". They run the real Git. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "cli/client/process.h"
+#include "common/io/remove.h"
+#include "common/tar/tar.h"
+#include "tests/unit/cli/project/services.h"
+
+#define COMMIT                                                                                     \
+    "git init -q --template=; git add -A 2>/dev/null; git -c user.name=a -c "                      \
+    "user.email=a@example.org commit -qm a; "
+
+static char top[64];
+static const char *upload, *no_upload;
+static struct sw_err err;
+
+static int setup(void **state)
+{
+    (void)state;
+    upload = no_upload = NULL;
+    strcpy(top, "/tmp/swarm-project-XXXXXX");
+    return mkdtemp(top) == NULL;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    return sw_remove_tree(top, &err);
+}
+
+static void shell(const char *script)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *line = cli_printf(
+        "unset GIT_DIR GIT_INDEX_FILE GIT_WORK_TREE; umask 022; cd %s; mkdir -p p; cd p; %s", top,
+        script);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf output = SW_BUF_INIT;
+    const char *const argv[] = { "sh", "-ec", line, NULL };
+
+    assert_int_equal(process_ask(argv, "GIT_CONFIG_GLOBAL=/dev/null", "", &output, &err), 0);
+}
+
+static int on_entry(void *text, const struct tar_entry *e, struct sw_err *unused)
+{
+    (void)unused;
+    assert_int_equal(e->mtime_s + e->uid + e->gid, 0);
+    sw_buf_printf(text, " .%s%s", e->path + strlen("mount"), e->type == TAR_FOLDER ? "/" : "");
+    if (e->type == TAR_SYMLINK)
+        sw_buf_printf(text, "->%s", e->link);
+    else if (e->mode != (e->type == TAR_FOLDER ? 0755 : 0644))
+        sw_buf_printf(text, "(%o)", e->mode);
+    return 0;
+}
+
+static int on_data(void *text, const char *data, size_t n, struct sw_err *unused)
+{
+    (void)unused;
+    sw_buf_printf(text, "=%.*s", (int)n, data);
+    return 0;
+}
+
+static int on_end(void *text, struct sw_err *unused)
+{
+    (void)text;
+    (void)unused;
+    return 0;
+}
+
+/* Lists each archive as "[ ENTRY... !LEFT-OUT...]". */
+static int pack(const char *mounts, struct sw_buf *text)
+{
+    SW_CLEANUP(sw_free_ptr) char *dir = project_join(top, "p");
+    SW_CLEANUP(project_plan_fini) struct project_plan plan = { .stack = "s", .dir = dir };
+    SW_CLEANUP(project_tree_fini) struct project_tree tree = { .plan = &plan };
+    json_auto_t *services = add_services(&plan, mounts);
+
+    assert_non_null(services);
+    if (upload != NULL)
+        strv_take(&tree.upload, project_join(dir, upload));
+    if (no_upload != NULL)
+        strv_take(&tree.no_upload, project_join(dir, no_upload));
+    project_plan_apply(&plan, NULL, NULL);
+    assert_int_equal(project_tree_read(&tree, &err), 0);
+    for (size_t i = 0; i < tree.sources.n; i++) {
+        SW_CLEANUP(project_archive_fini) struct project_archive a = { 0 };
+        SW_CLEANUP(tar_fini)
+        struct tar_reader reader = {
+            .on_entry = on_entry, .on_data = on_data, .on_end = on_end, .arg = text
+        };
+
+        if (project_archive_make(&tree, tree.sources.v[i], &a, &err) < 0)
+            return err.code;
+        sw_buf_putc(text, '[');
+        assert_int_equal(tar_push(&reader, sw_buf_str(&a.tar), a.tar.len, &err), 0);
+        assert_int_equal(tar_close(&reader, &err), 0);
+        for (size_t k = 0; k < a.untracked.n; k++)
+            sw_buf_printf(text, " !%s", a.untracked.v[k]);
+        sw_buf_putc(text, ']');
+    }
+    return 0;
+}
+
+static void check(const char *mounts, const char *expected)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+
+    assert_string_equal(pack(mounts, &text) < 0 ? err.msg : sw_buf_str(&text), expected);
+}
+
+static void check_refused(const char *mounts, const char *message)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+
+    assert_int_equal(pack(mounts, &text), SW_E_INVALID);
+    assert_non_null(strstr(err.msg, message));
+}
+
+static void local_data_is_not_sent_through_any_mount(void **state)
+{
+    (void)state;
+    shell("mkdir -p d/db; touch d/conf d/db/.gitkeep; " COMMIT
+          "touch d/db/rows key; chmod 700 d/db");
+    check("a:d:/d", "[ ./ ./conf ./db/ !./d/db/rows]");
+    check("a:d:/d,b:d/db:/db:ro", "[ ./ ./conf ./db/ !./d/db/rows][ !./d/db/rows]");
+    check("a:d/db:/db,b:.:/p:ro", "[ ./ ./d/ ./d/conf ./d/db/ ./key][ !./d/db/rows]");
+    shell("ln -s d/db alias");
+    check("a:d/db:/db,b:alias:/db:ro", "[ !./d/db/rows]");
+    check("a:.git:/g:ro", "[]");
+}
+
+static void single_file_is_also_in_the_archive_of_its_volume(void **state)
+{
+    (void)state;
+    shell("touch a; " COMMIT "mkdir d; printf k >d/key; chmod 600 d/key; touch d/other");
+    check("a:.:/p,b:d/key:/key", "[ ./ ./a ./d/ ./d/key(600)=k !./d/other][ .(600)=k]");
+}
+
+static void writable_content_without_git_needs_an_option(void **state)
+{
+    (void)state;
+    shell("mkdir -p 'my d/db' e; touch 'my d/conf' 'my d/db/rows' e/.gitignore f");
+    check("a:e:/e,a:f:/f,a:missing:/m,a:my d/db:/d:ro", "[][ .][][ ./ ./rows]");
+    check_refused("a:my d:/d",
+                  "--upload './my d' to send it as files of the project, or --no-upload './my d'");
+    no_upload = ".";
+    check("a:f:/f,a:my d:/d", "[ .][]");
+    upload = "my d";
+    check("a:my d:/d", "[ ./ ./conf ./db/ ./db/rows]");
+    no_upload = "my d/db";
+    check("a:my d:/d", "[ ./ ./conf]");
+}
+
+static void clone_with_another_umask_has_the_same_archive(void **state)
+{
+    const char *expected = "[ ./ ./a \xc3\xa4=x\r\n ./s/ ./s/run(755) ./\xff]";
+
+    (void)state;
+    shell("mkdir -p d/s; printf 'x\\r\\n' >'d/a \xc3\xa4'; touch d/s/run d/\xff; chmod +x "
+          "d/s/run; " COMMIT);
+    check("a:d:/d", expected);
+    shell("cd ..; mv p origin; umask 077; git clone -q origin p");
+    check("a:d:/d", expected);
+    check("a:d:/d:ro", expected);
+    shell("chmod 500 d/s/run");
+    check("a:d/s:/s", "[ ./ ./run(500)]");
+}
+
+static void submodules_are_sent_or_reported_as_missing(void **state)
+{
+    (void)state;
+    shell("mkdir -p d/theme; cd d/theme; touch a; " COMMIT "touch b; cd ../..; " COMMIT);
+    check("a:d:/d", "[ ./ ./theme/ ./theme/a !./d/theme/b]");
+    shell("rm -rf d/theme; mkdir d/theme");
+    check_refused("a:d:/d", "d/theme is not checked out");
+    check_refused("a:d/theme:/d:ro", "d/theme is not checked out");
+}
+
+static void links_out_of_the_project_are_not_followed_unasked(void **state)
+{
+    (void)state;
+    shell("mkdir d ../out; printf k >../out/key; ln -s ../../out d/dir; ln -s ../out/key "
+          "file; " COMMIT);
+    check("a:d:/d", "[ ./ ./dir->../../out]");
+    check_refused("a:d/dir:/d:ro", "outside the project. Pass --upload ./d/dir");
+    check_refused("a:file:/f", "outside the project. Pass --upload ./file");
+    check("a:../out:/o:ro", "[ ./ ./key=k]");
+    upload = "file";
+    check("a:file:/f", "[ .=k]");
+}
+
+static void read_only_directory_has_the_mount_points_inside_it(void **state)
+{
+    (void)state;
+    shell("mkdir c; printf x >f; mkfifo c/pipe");
+    check("a:c:/c:ro,a:d:/c/x/d,a:f:/c/f", "[ ./ ./f ./x/ ./x/d/][][ .=x]");
+    check_refused("a:c/pipe:/p", "FIFO cannot be sent");
+}
+
+static void size_and_depth_are_limited(void **state)
+{
+    (void)state;
+    shell("truncate -s 32M large; mkdir -p deep/$(seq -s / 32)");
+    check_refused("a:large:/l", "/large, the project's mounts are larger than 32 MiB");
+    check_refused("a:deep:/d:ro", "more than 31 levels");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(local_data_is_not_sent_through_any_mount, setup, teardown),
+        cmocka_unit_test_setup_teardown(single_file_is_also_in_the_archive_of_its_volume, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(writable_content_without_git_needs_an_option, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(clone_with_another_umask_has_the_same_archive, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(submodules_are_sent_or_reported_as_missing, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(links_out_of_the_project_are_not_followed_unasked, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(read_only_directory_has_the_mount_points_inside_it, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(size_and_depth_are_limited, setup, teardown),
+    };
+
+    js_setup();
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
