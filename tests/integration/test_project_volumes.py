@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What nodes do with the project mounts of a service. The specifications are made here, without "swarm deploy"."""
+"""What nodes do with the project mounts of a service. Most specifications are made here, not by the client."""
 import base64
 import io
 import json
@@ -127,6 +127,20 @@ def test_conflicts_and_links_are_kept_aside_with_a_warning(lab, tmp_path):
     swarm(lab, "service", "create", "--name", "tidy", "--mode", "replicated-job", "--mount", "src=both,dst=/v",
           "--no-resolve-image", "busybox:1", "rm", "-r", "/v/kept")
     wait_for("the end of the problem", lambda: not has_problem(lab))
+
+
+def test_deploy_warns_once_of_a_file_that_was_kept_aside(lab, tmp_path):
+    def deploy(text):
+        (tmp_path / "conf").write_text(text)
+        return swarm(lab, "deploy", "shop", cwd=tmp_path).stderr
+
+    (tmp_path / "compose.yaml").write_text(json.dumps({"services": {"web": {
+        "image": "busybox:1", "command": "sleep 1000", "stop_grace_period": "0s", "volumes": ["./conf:/conf"],
+        "deploy": {"update_config": {"monitor": "1ms"}}}}}))
+    assert "kept aside" not in deploy("1")
+    shell(lab, "shop_web", "echo task >/conf")
+    assert "WARNING: both the project and a task have changed ./conf. " in deploy("2")
+    assert "kept aside" not in deploy("2")
 
 
 def test_running_task_gets_its_files_back_after_a_failed_update(lab):

@@ -4,6 +4,7 @@
 
 #include "cli/base/text.h"
 #include "cli/cmd/compose/compose.h"
+#include "cli/cmd/stack/project_notices.h"
 #include "cli/cmd/stack/stack_deploy.h"
 #include "cli/cmd/verdict/verdict.h"
 #include "cli/render/escape.h"
@@ -152,12 +153,18 @@ int deploy_load(struct deploy *d, struct stack_files *files, struct compose *out
 
 static int run(struct deploy *d, struct sw_err *err)
 {
+    json_auto_t *notices = NULL;
+    int r;
+
     deploy_print_ports(d);
     if (args_bool(d->args, "dry-run"))
         return stack_diff(d, err);
     if (stack_build(d, err) < 0 || (!args_bool(d->args, "quiet") && stack_diff(d, err) < 0))
         return err->code;
-    return stack_apply(d, err);
+    notices = project_notices_read(d);
+    r = stack_apply(d, err);
+    project_notices_print(d, notices);
+    return r;
 }
 
 int deploy_run(struct cli *cli, const struct args *given, struct sw_err *err)
