@@ -16,6 +16,7 @@
 #include "agent/cluster/mounts/report.h"
 #include "agent/cluster/mounts/scanner.h"
 #include "agent/cluster/mounts/task_places.h"
+#include "agent/cluster/mounts/write_watch.h"
 #include "agent/cluster/worker/worker.h"
 #include "agent/container/ctr.h"
 #include "agent/volume/local.h"
@@ -24,10 +25,12 @@
 #include "common/base/time.h"
 #include "common/crypto/anonymous_volume.h"
 #include "common/io/file.h"
+#include "common/rules/service/project_files.h"
 #include "proto/pb.h"
 
-#define ROUND_MIN_MS 1000
-#define ROUND_MAX_MS 60000 /* the report also depends on the time */
+#define ROUND_MIN_MS   1000
+#define WRITE_DELAY_MS 250   /* from a write to a project volume until the next round */
+#define ROUND_MAX_MS   60000 /* the report also depends on the time */
 
 /* Each change of the report is a write to the Raft log. */
 #define PUBLISH_MS    UINT64_C(30000)
@@ -59,9 +62,41 @@ struct task_mounts {
 
 /* ---- the table ------------------------------------------------------------------------------- */
 
-static void list_task(void *finder, const struct worker_task *t)
+/* A task counts for its project volumes even before it has a container, because its files are put there first. */
+static void list_task(void *arg, const struct worker_task *t)
 {
-    task_places_list(finder, t);
+    const Swarm__V1__ContainerSpec *c =
+        t->assigned->spec != NULL ? t->assigned->spec->container : NULL;
+    struct task_mounts *m = arg;
+
+    task_places_list(&m->finder, t);
+    for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
+        SW_CLEANUP(sw_free_ptr) char *key = sw_asprintf("/%s", c->mounts[i]->source);
+        struct place *p = sw_strmap_get(&m->places, key);
+
+        if (p == NULL || !p->of_project)
+            continue;
+        p->had_task = true;
+        p->in_use |= t->status->state <= SWARM__V1__TASK_STATE__TASK_RUNNING;
+        p->listed_tasks += sw_hash_u64(sw_hash_u64(t->assigned->key) + t->status->state);
+    }
+}
+
+static void on_write(void *arg, int wd)
+{
+    struct task_mounts *m = arg;
+    struct place *p;
+
+    for (size_t it = 0; (p = sw_map_next(&m->places, &it)) != NULL;) {
+        /* The watches of a search that is under way are not known yet. */
+        if (!p->of_project || p->outdated ||
+            (wd >= 0 && p->job == NULL && sw_map_get(&p->watches, (uint64_t)wd) == NULL))
+            continue;
+        scanner_renew(p);
+        m->changed = true;
+        if (!scanner_is_busy(&m->scanner))
+            sw_timer_start(&m->round, WRITE_DELAY_MS);
+    }
 }
 
 static void list_volume(struct task_mounts *m, const struct local_volume *v)
@@ -77,17 +112,20 @@ static void list_volume(struct task_mounts *m, const struct local_volume *v)
         p->mount->created_ns = v->record->created_ns;
         p->content = MOUNT_CONTENT(UNKNOWN);
         p->added_ms = 0;
+        p->had_task = false;
         scanner_forget(p);
     }
+    p->of_project = false;
+    for (size_t i = 0; i < v->record->n_labels; i++)
+        p->of_project |= strcmp(v->record->labels[i]->key, SW_LABEL_PROJECT_PATH) == 0;
+    if (p->of_project && m->scanner.watch == NULL)
+        m->scanner.watch = write_watch_new(m->o.loop, on_write, m);
     p->listed = true;
 }
 
 /* A path outlives its tasks until it was examined after their end, and the leader has had time to get the result. */
 static void list_host_path(struct task_mounts *m, struct place *p)
 {
-    if (p->tasks != p->listed_tasks)
-        scanner_renew(p);
-    p->tasks = p->listed_tasks;
     if (p->listed || m->left)
         return;
     if (p->mount->ended_ns == 0)
@@ -102,12 +140,16 @@ static void update_table(struct task_mounts *m)
     for (size_t it = 0; (p = sw_map_next(&m->places, &it)) != NULL;) {
         p->listed = false;
         p->listed_tasks = 0;
+        p->in_use = false;
     }
-    worker_each(m->worker, list_task, &m->finder);
-    task_places_trim_cache(&m->finder);
     for (size_t i = 0; i < local_volumes_count(m->o.volumes); i++)
         list_volume(m, local_volumes_at(m->o.volumes, i));
+    worker_each(m->worker, list_task, m);
+    task_places_trim_cache(&m->finder);
     for (size_t it = 0; (p = sw_map_next(&m->places, &it)) != NULL;) {
+        if (p->tasks != p->listed_tasks)
+            scanner_renew(p);
+        p->tasks = p->listed_tasks;
         if (p->kind == PLACE_HOST_PATH)
             list_host_path(m, p);
         if (p->kept)
@@ -163,6 +205,19 @@ static bool has_new_data(const struct task_mounts *m)
     return false;
 }
 
+/* True if the leader believes that tasks may leave a project volume, and is wrong. */
+static bool has_first_write(const struct task_mounts *m)
+{
+    const struct place *p;
+
+    for (size_t it = 0; (p = sw_map_next(&m->places, &it)) != NULL;) {
+        if (p->of_project && p->content != MOUNT_CONTENT(EMPTY) &&
+            mount_report_content(m->published, p->volume) == MOUNT_CONTENT(EMPTY))
+            return true;
+    }
+    return false;
+}
+
 /* Return: the loop time at which a change that had to wait can be published; UINT64_MAX if there is none. */
 static uint64_t publish(struct task_mounts *m)
 {
@@ -174,9 +229,10 @@ static uint64_t publish(struct task_mounts *m)
 
     if (pb_equal(report, m->published))
         return UINT64_MAX;
-    if (m->charged_ms > now_ms + burst_ms)
+    if (m->charged_ms > now_ms + burst_ms && !has_first_write(m))
         return m->charged_ms - burst_ms;
-    m->charged_ms = SW_MAX(m->charged_ms, now_ms) + PUBLISH_MS;
+    if (m->charged_ms <= now_ms + burst_ms)
+        m->charged_ms = SW_MAX(m->charged_ms, now_ms) + PUBLISH_MS;
     pb_free(m->published);
     m->published = sw_steal(report);
     save_report(m);
@@ -212,6 +268,26 @@ static void on_round(void *arg)
     scanner_run(&m->scanner, &m->places);
 }
 
+/* The project's files may include keys, and the next task gets them anew. Nothing may have changed since the round
+ * began. A volume from a restore stays until a task has used it, and the removal of one that any container uses fails. */
+static void remove_unwritten_volumes(struct task_mounts *m)
+{
+    const bool is_current = !m->changed && m->had_session;
+    const struct place *p;
+    struct sw_err ignored;
+
+    for (size_t it = 0; is_current && (p = sw_map_next(&m->places, &it)) != NULL;) {
+        const struct local_volume *v =
+            p->of_project ? local_volume_find(m->o.volumes, p->volume) : NULL;
+
+        if (v == NULL || v->identity == NULL || p->in_use || !p->examined || p->job != NULL ||
+            p->content != MOUNT_CONTENT(EMPTY) || v->standalone)
+            continue;
+        if (p->had_task || (v->identity->imported_ns == 0 && !v->identity->requested))
+            (void)local_volume_remove(m->o.volumes, p->volume, false, &ignored);
+    }
+}
+
 static void on_scanned(void *arg)
 {
     struct task_mounts *m = arg;
@@ -223,6 +299,7 @@ static void on_scanned(void *arg)
     path_changes_save(&m->changes);
     kept_trim(&m->places, m->o.volumes, m->released);
     report_kept(m);
+    remove_unwritten_volumes(m);
     due_ms = publish(m);
     sent = due_ms == UINT64_MAX && m->had_session;
     for (size_t it = 0; (p = sw_map_next(&m->places, &it)) != NULL;) {
@@ -401,6 +478,7 @@ void task_mounts_free(struct task_mounts *m)
     if (m == NULL)
         return;
     scanner_fini(&m->scanner);
+    write_watch_free(m->scanner.watch);
     sw_timer_fini(&m->round);
     for (size_t it = 0; (p = sw_map_next(&m->places, &it)) != NULL;)
         place_remove(&m->places, p);

@@ -28,6 +28,7 @@ void place_remove(struct sw_map *table, struct place *p)
     assert(p->job == NULL);
     (void)sw_strmap_del(table, p->key);
     sw_list_del(&p->queue);
+    sw_map_fini(&p->watches);
     pb_free(p->mount);
     sw_free(p->backup_name);
     sw_free(p->volume);

@@ -22,6 +22,12 @@ struct place {
     bool kept;   /* an anonymous volume whose container is gone */
     bool listed; /* found by the current update of the table */
 
+    /* For a named project volume, which also uses @tasks and @listed_tasks: */
+    bool of_project;
+    bool had_task; /* since the start of swarmd */
+    bool in_use;
+    struct sw_map watches; /* the keys are watch descriptors (write_watch.h); empty: it is polled */
+
     /* For a path of the host: */
     bool starting;               /* a task waits for the checksum */
     struct path_record *changes; /* borrowed */

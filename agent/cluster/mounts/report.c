@@ -158,17 +158,26 @@ static int compare_with_name(const void *name, const void *volume)
     return strcmp(name, (*(Swarm__V1__NodeVolume *const *)volume)->name);
 }
 
+Swarm__V1__MountContent mount_report_content(const Swarm__V1__NodeDescription *report,
+                                             const char *volume)
+{
+    Swarm__V1__NodeVolume *const *found = NULL;
+
+    if (report->n_volumes > 0)
+        found = bsearch(volume, report->volumes, report->n_volumes, sizeof(Swarm__V1__NodeVolume *),
+                        compare_with_name);
+    return found != NULL ? (*found)->content : MOUNT_CONTENT(UNKNOWN);
+}
+
 static void apply_volumes(const Swarm__V1__NodeDescription *report, size_t room,
                           Swarm__V1__NodeDescription *d)
 {
-    for (size_t i = 0; report->n_volumes > 0 && i < d->n_volumes && room >= CONTENT_BYTES; i++) {
-        Swarm__V1__NodeVolume *const *found =
-            bsearch(d->volumes[i]->name, report->volumes, report->n_volumes,
-                    sizeof(Swarm__V1__NodeVolume *), compare_with_name);
+    for (size_t i = 0; i < d->n_volumes && room >= CONTENT_BYTES; i++) {
+        const Swarm__V1__MountContent content = mount_report_content(report, d->volumes[i]->name);
 
-        if (found == NULL || d->volumes[i]->mounted)
+        if (content == MOUNT_CONTENT(UNKNOWN) || d->volumes[i]->mounted)
             continue;
-        d->volumes[i]->content = (*found)->content;
+        d->volumes[i]->content = content;
         room -= CONTENT_BYTES;
     }
 }

@@ -11,5 +11,8 @@ Swarm__V1__NodeDescription *mount_report_build(const struct sw_map *places, int6
 /** mount_report_apply() - copy as much of @report into @d as fits, which has all its other members
  * except the images. */
 void mount_report_apply(const Swarm__V1__NodeDescription *report, Swarm__V1__NodeDescription *d);
+/** mount_report_content() - what @report says about the named @volume. */
+Swarm__V1__MountContent mount_report_content(const Swarm__V1__NodeDescription *report,
+                                             const char *volume);
 
 #endif

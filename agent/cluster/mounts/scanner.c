@@ -4,7 +4,9 @@
 #include <uv.h>
 
 #include "agent/cluster/mounts/path_changes.h"
+#include "agent/cluster/mounts/write_watch.h"
 #include "common/base/alloc.h"
+#include "common/base/fd.h"
 #include "common/base/macro.h"
 #include "common/io/work.h"
 
@@ -31,6 +33,8 @@ struct request { /* belongs to the thread */
     void (*probe)(enum place_kind kind, struct mount_probe *p);
     enum place_kind kind;
     struct mount_probe p;
+    int watch_fd; /* negative: no watches are wanted */
+    struct sw_map watches;
 };
 
 static void probe(enum place_kind kind, struct mount_probe *p)
@@ -49,6 +53,16 @@ static int run_request(void *data, struct sw_err *err)
 
     (void)err;
     r->probe(r->kind, &r->p);
+    if (r->watch_fd < 0 || r->p.content != MOUNT_CONTENT(EMPTY))
+        return 0;
+    if (!write_watch_add(r->watch_fd, r->p.path, &r->watches)) {
+        sw_map_fini(&r->watches);
+        sw_map_init(&r->watches);
+    }
+    /* Volumes with data are not walked for watches. The price is a second search, for a write in between. */
+    r->p.content = MOUNT_CONTENT(UNKNOWN);
+    r->p.entries = 0;
+    r->probe(r->kind, &r->p);
     return 0;
 }
 
@@ -56,6 +70,8 @@ static void free_request(void *data)
 {
     struct request *r = data;
 
+    sw_close_ptr(&r->watch_fd);
+    sw_map_fini(&r->watches);
     sw_strs_fini(&r->p.mount_points);
     sw_free(r->p.target);
     sw_free(r->p.path);
@@ -81,6 +97,8 @@ static uint64_t next_due_ms(const struct scanner *s, const struct place *p, size
         return 0;
     if (is_final(p))
         return UINT64_MAX;
+    if (p->of_project && p->watches.len == 0)
+        wait_ms = 0;
     if (p->remote || p->content == MOUNT_CONTENT(SPECIAL) || has_changed_data(p))
         wait_ms = SETTLED_MS;
     wait_ms = SW_MAX(wait_ms, INTERVAL_MIN_MS);
@@ -122,13 +140,17 @@ static void use_result(const struct scanner *s, struct place *p, const struct mo
 
 static void on_probed(void *arg, void *data, const struct sw_err *err)
 {
-    const struct request *r = data;
+    struct request *r = data;
     struct scan_job *j = arg;
     struct scanner *s = j->s;
 
     (void)err;
-    if (j->place != NULL)
+    if (j->place != NULL) {
+        sw_map_fini(&j->place->watches);
+        j->place->watches = r->watches;
+        sw_map_init(&r->watches);
         use_result(s, j->place, &r->p);
+    }
     if (s->current == j || (s->current == NULL && j->queued))
         sw_timer_start(&s->next, 0);
     end_job(j);
@@ -163,8 +185,10 @@ static struct scan_job *start_job(struct scanner *s, struct place *p)
                            { .path = sw_strdup(p->path),
                              .created_ns = p->mount->created_ns,
                              .started_ns = p->mount->started_ns,
-                             .max_entries = p->kind == PLACE_ANONYMOUS ? ENTRIES_MAX_ANONYMOUS
-                                                                       : ENTRIES_MAX } };
+                             .max_entries =
+                                 p->kind == PLACE_ANONYMOUS ? ENTRIES_MAX_ANONYMOUS : ENTRIES_MAX },
+                           p->of_project ? write_watch_dup(s->watch) : -1,
+                           { 0 } };
     request_checksum(p, &r->p);
     if (sw_work_start(&j->work, s->loop, &ops, &ignored) < 0) {
         free_request(r);

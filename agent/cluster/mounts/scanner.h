@@ -16,6 +16,7 @@ struct scanner {
     void (*on_done)(void *arg); /* the queue is empty; never called inside a function below */
     void *arg;
     void (*probe)(enum place_kind kind, struct mount_probe *p); /* tests replace it */
+    struct write_watch *watch;                                  /* borrowed; may be NULL */
 
     struct sw_list queue;
     struct sw_list jobs;
