@@ -75,6 +75,15 @@ void volume_answer_explain(const struct volume_answer *a, struct sw_buf *out)
         explain_move(a->move, n, out);
         return;
     }
+    if (a->awaits_report) {
+        sw_buf_printf(out,
+                      "waiting for volume %s: a task that" SW_TASK_WAIT_STOPPING
+                      " may write to it on %s",
+                      n->name, n->hostname);
+        if (n->why != NULL)
+            sw_buf_printf(out, ", which %s", n->why);
+        return;
+    }
     if (n->why == NULL) {
         sw_buf_printf(
             out, "waiting for %s %s: a node may still report it, because " SW_TASK_WAIT_RESTORE,

@@ -185,6 +185,7 @@ void volume_edit_hand_over(Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *fro
     }
     to->has_data = from->has_data || !from->outdated;
     to->unwritten = false;
+    to->no_data &= from->no_data;
     to->used_ns = SW_MAX(to->used_ns, from->used_ns);
     to->last_move = SW_MAX(to->last_move, from->last_move);
     volume_edit_set_stamp(to, from->stamp);

@@ -9,6 +9,7 @@
 #include "manager/volume/folder.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/policy.h"
+#include "manager/volume/project.h"
 #include "manager/volume/recognize.h"
 #include "manager/volume/usage.h"
 #include "manager/volume/writers.h"
@@ -83,8 +84,28 @@ static bool was_chosen_before_report(const struct view *v, const Swarm__V1__Volu
            reported->stamp->epoch < copy->stamp->epoch;
 }
 
+/* A node deletes a project volume that has no data and is not in use. The leader may have missed the report
+ * that it was empty, so no task waits for one that was removed on purpose. */
+static void note_absence(const struct volume_batch *b, Swarm__V1__Volume *record,
+                         Swarm__V1__VolumeCopy *copy, bool of_project)
+{
+    const Swarm__V1__VolumeCopy__Loss loss = loss_on(view_node(b->view, copy->node), copy);
+
+    copy->no_data |= of_project && loss == VOLUME_LOSS(REMOVED_BY_USER);
+    if (!copy->no_data || !volume_project_is_recreated(b->view, record, copy)) {
+        lose(b, copy, loss);
+        return;
+    }
+    /* The slots stay bound, and the entry now stands for the new volume. */
+    pb_free(sw_steal(copy->identity));
+    copy->listed = false;
+    while (copy->n_departed > 0)
+        volume_edit_remove_user(copy->departed, &copy->n_departed, 0);
+    volume_project_update(b->view, record, copy);
+}
+
 static void compare_with_node(const struct volume_batch *b, Swarm__V1__Volume *record,
-                              Swarm__V1__VolumeCopy *copy)
+                              Swarm__V1__VolumeCopy *copy, bool of_project)
 {
     const struct view_node *node = view_node(b->view, copy->node);
     const Swarm__V1__NodeVolume *reported = local_volume_on(node, record->name);
@@ -99,6 +120,8 @@ static void compare_with_node(const struct volume_batch *b, Swarm__V1__Volume *r
         pb_set_string(&copy->hostname, view_node_name(node));
     if (folder_is_name(record->name))
         folder_update_content(b->view, record, copy);
+    else if (of_project || copy->no_data)
+        volume_project_update(b->view, record, copy);
     /* When a node goes down or returns, only the volumes that it lists are compared. */
     copy->down_ns = reported != NULL && volume_node_is_down(node) ? node->n->status->since_ns : 0;
     /* Its tasks go when the node is removed. Just after a restore, they are those of the backup. */
@@ -112,11 +135,11 @@ static void compare_with_node(const struct volume_batch *b, Swarm__V1__Volume *r
         if (level_of_node(node->n) >= SW_LEVEL_DATA &&
             ((copy->listed && local_volume_list_is_complete(node)) ||
              loss_on(node, copy) == VOLUME_LOSS(REMOVED_BY_USER)))
-            lose(b, copy, loss_on(node, copy));
+            note_absence(b, record, copy, of_project);
     } else if (reported->identity != NULL && copy->identity != NULL &&
                reported->identity->id != copy->identity->id &&
                !was_chosen_before_report(b->view, copy, reported->identity)) {
-        lose(b, copy, loss_on(node, copy));
+        note_absence(b, record, copy, of_project);
     } else {
         volume_edit_learn(record, copy, reported, b->now_ns);
     }
@@ -163,6 +186,8 @@ static bool tidy(const struct view *v, int64_t now_ns, const Swarm__V1__Volume *
     bool has_service = prune_users(v, copy->users, &copy->n_users);
     bool was_left = prune_users(v, copy->departed, &copy->n_departed);
 
+    if (node == NULL && copy->no_data && !folder_is_name(record->name))
+        return false;
     if (copy->loss == VOLUME_LOSS(REMOVED_BY_USER))
         return is_awaited(v, record, copy);
     /* Users may try "stack rm" and "stack deploy" when a task waits for a missing volume. */
@@ -209,15 +234,17 @@ void volume_inventory_update(struct volume_batch *b, const struct volume_holders
 {
     const Swarm__V1__VolumeMove *move = moving_volume_find(b->view, name, 0);
     Swarm__V1__Volume *record;
+    bool of_project;
 
     if (move == NULL && volume_batch_get(b, name) == NULL)
         return;
     record = volume_batch_edit(b, name);
+    of_project = volume_record_is_of_project(b->view, record);
     if (move != NULL && view_node(b->view, move->source) != NULL)
         (void)volume_edit_add_copy(record, view_node(b->view, move->source), b->now_ns);
     for (size_t i = 0; i < record->n_copies; i++) {
         if (record->copies[i]->node != 0)
-            compare_with_node(b, record, record->copies[i]);
+            compare_with_node(b, record, record->copies[i], of_project);
     }
     add_reported(b, h, record);
     volume_recognize(b->view, record, b->now_ns);

@@ -7,10 +7,13 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
+#include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
+#include "manager/view/status.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/policy.h"
+#include "manager/volume/project.h"
 #include "manager/volume/recognize.h"
 #include "manager/volume/restored.h"
 #include "manager/volume/writers.h"
@@ -73,6 +76,19 @@ static void want(const struct placement *p, struct volume_need *n,
     n->must_exist = copy != NULL && copy->has_data;
 }
 
+/* True if the copy on @node has only a project's files. @copy is its entry, or NULL if there is no record. */
+static bool has_only_project_files(const struct placement *p, const char *name,
+                                   const Swarm__V1__VolumeCopy *copy, uint64_t node)
+{
+    const Swarm__V1__NodeVolume *reported;
+
+    if (copy != NULL)
+        return copy->no_data && !folder_is_name(name);
+    reported = local_volume_on(view_node(p->q->view, node), name);
+    return reported != NULL && reported->content == SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY &&
+           volume_is_of_project(p->service->spec->task, name);
+}
+
 /* ---- the copy for a slot that has none ------------------------------------------------------- */
 
 /* The first slot must have existing data. Further ones only prefer it, so that replicas still spread.
@@ -113,7 +129,7 @@ static uint64_t rank_of(const struct placement *p, const struct volume_need *n,
     uint64_t rank = 0;
     struct volume_fit fit;
 
-    if (has_replica && !required)
+    if ((has_replica && !required) || has_only_project_files(p, n->name, copy, node))
         return UINT64_MAX;
     if (copy != NULL && !is_current && !has_left(p, copy) &&
         (copy->outdated || copy->n_departed > 0 || node == 0 || !(copy->listed || has_data)))
@@ -172,7 +188,8 @@ static uint64_t choose_last_written(const struct placement *p, struct volume_nee
             volume_writer_epoch(slot_hash == 0 ? n->record : NULL, identity, slot_hash);
 
         if (epoch == 0 || epoch < best_epoch || node == 0 ||
-            (copy != NULL && copy->outdated != outdated))
+            (copy != NULL && copy->outdated != outdated) ||
+            has_only_project_files(p, n->name, copy, node))
             continue;
         /* Constraints choose among the copies that other services left, unless they may be outdated. */
         if (slot_hash == 0 && view_cluster(p->q->view)->restored_ns == 0 &&
@@ -664,7 +681,9 @@ static void wait_if_only_outdated(const struct placement *p, struct volume_need 
     for (size_t i = 0; i < n->record->n_copies; i++) {
         const Swarm__V1__VolumeCopy *copy = n->record->copies[i];
 
-        if (copy->outdated && copy->has_data && fit_of(p, copy->node).refusal == NULL)
+        if (copy->outdated && copy->has_data &&
+            !has_only_project_files(p, n->name, copy, copy->node) &&
+            fit_of(p, copy->node).refusal == NULL)
             found = copy;
     }
     if (found == NULL)
@@ -730,6 +749,9 @@ static bool wait_for_reports(const struct placement *p, struct volume_need *n)
     const struct view_node *node = view_node(v, p->tracker->unreported.node);
     int64_t wait_ns = volume_policy_wait_ns(v, p->service->spec, NULL, NULL);
 
+    /* Nodes create and delete project volumes all the time, so no request is needed for one. */
+    if (node == NULL && volume_is_of_project(p->service->spec->task, n->name))
+        return false;
     if ((node == NULL && !volume_restored_needs_request(v, p->q->task)) || wait_ns == 0 ||
         waits_after_restore(p) || is_confirmed(p, n) || (node == NULL && can_only_share(p, n)))
         return false;
@@ -764,8 +786,8 @@ static void add_needs(const struct placement *p)
 
         n->record = volume_batch_get(&p->records, n->name);
         bound = volume_copy_of(n->record, p->slot);
-        n->is_bound =
-            bound != NULL && holds_slot(p, n, bound) && !has_lost_its_replica(p, n, bound);
+        n->is_bound = bound != NULL && !has_only_project_files(p, n->name, bound, bound->node) &&
+                      holds_slot(p, n, bound) && !has_lost_its_replica(p, n, bound);
         p->answer->n_copies += n->record != NULL ? n->record->n_copies : 0;
         if (n->is_bound) {
             n->was_written = volume_writers_is_tentative(p->q->view, bound, p->slot);
@@ -776,9 +798,14 @@ static void add_needs(const struct placement *p)
         }
     }
     for (struct volume_need *n = needs; n < needs + p->answer->volumes.n; n++) {
-        if (n->is_bound)
+        const Swarm__V1__VolumeCopy *bound = volume_copy_of(n->record, p->slot);
+        const bool joins_group = volume_group_exists(p->service->spec) && !insists(p, n, NULL) &&
+                                 volume_has_current_copy(n->record);
+
+        if (n->is_bound ||
+            (bound != NULL && has_only_project_files(p, n->name, bound, bound->node)))
             continue;
-        if (!choose_by_writers(p, n))
+        if (!choose_by_writers(p, n) && !joins_group)
             choose(p, n);
         /* If another volume ties the task to a node, a run would have been there too. */
         if (p->answer->verdict <= VOLUME_LEAVE && wait_for_reports(p, n))
@@ -793,6 +820,144 @@ static void add_needs(const struct placement *p)
         }
     }
 }
+
+/* ---- project volumes and groups -------------------------------------------------------------- */
+
+/* Return: the node on which the slot has last used its volumes, or 0. */
+static uint64_t former_node(const struct placement *p)
+{
+    const struct view_task *old = view_task(p->q->view, p->q->task->t->replaces);
+
+    for (size_t i = 0; i < p->answer->volumes.n; i++) {
+        const Swarm__V1__VolumeCopy *bound = volume_copy_of(p->answer->needs[i].record, p->slot);
+
+        if (bound != NULL && bound->no_data && !folder_is_name(p->answer->needs[i].name))
+            return bound->node;
+    }
+    return old != NULL ? old->t->node : 0;
+}
+
+/* Return: how strongly the current copy n->copy attracts a task that has no data of its own; 0: not at all. */
+static unsigned group_rank_of(const struct placement *p, const struct volume_need *n)
+{
+    const struct view_task *old = view_task(p->q->view, p->q->task->t->replaces);
+    const struct view_node *node = view_node(p->q->view, n->node);
+    const bool has_data = !n->copy->no_data;
+    struct volume_fit fit;
+    bool shared;
+
+    if (!volume_group_exists(p->service->spec) &&
+        (has_data || !(n->is_bound || (p->slot.number <= 1 && is_shared(p, n, n->copy)))))
+        return 0;
+    fit = fit_of(p, n->node);
+    shared = is_shared(p, n, n->copy);
+    if (fit.displaced != NULL || (fit.excluded != NULL && !(has_data && n->is_bound)))
+        return 0;
+    if (!has_data && (volume_node_is_down(node) || node_is_drained(node->n)))
+        return 0;
+    if (!has_data && !shared &&
+        (fit.refusal != NULL || (old != NULL && old->t->node == n->node &&
+                                 status_state(old->t) == SWARM__V1__TASK_STATE__TASK_REJECTED)))
+        return 0;
+    /* A drain may be undone when only a part of the group has left. */
+    return 1u + 8u * has_data + 4u * local_volume_is_in_use(node, n->name) + 2u * shared +
+           n->is_bound;
+}
+
+/* Sends the task to the best copy among the volumes @names. @best receives it. */
+static void join_group(const struct placement *p, const struct sw_strs *names, uint64_t former,
+                       struct volume_need *best)
+{
+    struct volume_answer *a = p->answer;
+    unsigned best_rank = 0;
+
+    for (size_t i = 0; i < names->n; i++) {
+        const Swarm__V1__Volume *record = volume_batch_get(&p->records, names->v[i]);
+
+        for (size_t k = 0; record != NULL && k < record->n_copies; k++) {
+            const Swarm__V1__VolumeCopy *copy = record->copies[k];
+            struct volume_need n = { .name = record->name,
+                                     .record = record,
+                                     .is_bound = copy->node == former };
+            unsigned rank;
+
+            want(p, &n, copy, copy->node);
+            rank = copy->n_users > 0 ? group_rank_of(p, &n) : 0;
+            if (rank > best_rank) {
+                best_rank = rank;
+                *best = n;
+            }
+        }
+    }
+    if (best_rank == 0)
+        return;
+    a->verdict = best->verdict = judge(p, best);
+    a->node = a->verdict != VOLUME_LEAVE ? best->node : 0;
+    a->cause = best;
+    wait_for_move(p->q->view, a, best);
+    /* The claims must protect the data that the task finds there. */
+    for (struct volume_need *n = a->needs; n < a->needs + a->volumes.n; n++) {
+        const Swarm__V1__VolumeCopy *here = volume_copy_on(n->record, a->node);
+
+        if (n->hostname == NULL && here != NULL && here->n_users > 0 && !here->no_data)
+            want(p, n, here, here->node);
+    }
+}
+
+/* Many programs first write when they are stopped. Unless the node @former has failed, the task therefore
+ * leaves only when that node has deleted its copies of @names, or has had the time to report new data. */
+static void wait_for_last_writes(const struct placement *p, const struct sw_strs *names,
+                                 uint64_t former, struct volume_need *n)
+{
+    const struct view_node *node = view_node(p->q->view, former);
+    struct volume_answer *a = p->answer;
+
+    if (node == NULL || (volume_node_is_down(node) && node_reboot_of(p->q->view, former) == NULL))
+        return;
+    for (size_t i = 0; i < names->n; i++) {
+        const Swarm__V1__Volume *record = volume_batch_get(&p->records, names->v[i]);
+        const Swarm__V1__VolumeCopy *copy = volume_copy_on(record, former);
+        struct volume_fit fit;
+        int64_t settled_ns;
+
+        if (copy == NULL || !copy->no_data || copy->n_users == 0)
+            continue;
+        settled_ns = volume_project_settled_ns(node, record->name, p->q->task);
+        if (settled_ns != INT64_MAX && wait_until(p, settled_ns) != VOLUME_WAIT)
+            continue;
+        fit = fit_of(p, former);
+        *n = (struct volume_need){ .name = record->name, .record = record, .why = fit.refusal };
+        want(p, n, copy, former);
+        /* It may take its predecessor's place after all, unless other data is elsewhere. */
+        a->verdict = a->verdict == VOLUME_GO || fit.is_apart || fit.has_failed_over
+                         ? VOLUME_WAIT
+                         : VOLUME_CROWDED;
+        a->node = former;
+        a->cause = n;
+        a->awaits_report = true;
+        return;
+    }
+}
+
+static void add_group_need(const struct placement *p)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
+    struct volume_answer *a = p->answer;
+    struct volume_need *n = &a->needs[a->volumes.n + a->volumes.n_disposable];
+    const uint64_t former = former_node(p);
+
+    volume_group_names(p->service->spec, &names);
+    for (size_t i = 0; i < a->volumes.n; i++) {
+        if (!folder_is_name(a->needs[i].name) && !sw_strs_has(&names, a->needs[i].name))
+            sw_strs_add(&names, a->needs[i].name);
+    }
+    if (a->verdict == VOLUME_ANYWHERE)
+        join_group(p, &names, former, n);
+    if (a->verdict <= VOLUME_GO && a->node != former)
+        wait_for_last_writes(p, &names, former, n);
+}
+
+/* ---- the answer ------------------------------------------------------------------------------ */
 
 /* A report that a folder has no data may be out of date, so the only replica returns to it in any case. */
 static void find_preferred_folder(const struct placement *p)
@@ -834,6 +999,7 @@ void volume_place(const struct volume_tracker *t, const struct volume_question *
         out->needs[out->volumes.n + i].name = out->volumes.disposable[i];
     if (volume_policy_follows(s->s->spec)) {
         add_needs(&p);
+        add_group_need(&p);
         find_preferred_folder(&p);
     }
     for (size_t i = 0; i < out->volumes.n + out->volumes.n_disposable; i++)

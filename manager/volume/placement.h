@@ -73,11 +73,13 @@ struct volume_answer {
     int64_t retry_ns;                  /* when the answer may change by itself; 0: never */
     const struct volume_need *cause;   /* NULL with VOLUME_ANYWHERE */
     const Swarm__V1__VolumeMove *move; /* for whose sake it waits, or NULL */
-    size_t n_copies;                   /* that were examined */
-    const char *folder;                /* a preferred folder that the slot has used, or NULL */
+    bool
+        awaits_report; /* it may leave a project volume, unless the tasks there write to it while they stop */
+    size_t n_copies;      /* that were examined */
+    const char *folder;   /* a preferred folder that the slot has used, or NULL */
     uint64_t folder_node; /* has it; the task goes there if it can, unless @node is set. 0: none */
     struct local_volumes volumes;
-    struct volume_need *needs; /* one for each of @volumes */
+    struct volume_need *needs; /* one for each of @volumes, and a last one for the group */
 };
 
 /** volume_place() - answer @q. The time does not depend on the number of other volumes. Release @out with volume_answer_fini(). */

@@ -213,7 +213,7 @@ const char *volume_copy_state(const Swarm__V1__VolumeCopy *copy)
 {
     if (copy->n_users > 0)
         return "current";
-    if (copy->n_departed > 0)
+    if (copy->n_departed > 0 && !(copy->no_data && copy->listed)) /* folders are not listed */
         return "diverged";
     return copy->outdated ? "outdated" : "unused";
 }

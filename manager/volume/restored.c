@@ -155,7 +155,7 @@ void volume_restored_bind(const struct view *v, const Swarm__V1__Restore *r, int
 
         if (volume->mount != NULL && !volume->mount->followed)
             continue;
-        if (copy->n_users > 0 && name_is_taken(r, i))
+        if (copy->n_users > 0 && !copy->no_data && name_is_taken(r, i))
             bind_to_lost_copy(&b, volume);
         else if (is_saved(volume) && !volume->displaced &&
                  (copy->n_users + copy->n_departed > 0 || copy->outdated))

@@ -97,6 +97,11 @@ static bool has_reported_before(const Swarm__V1__Node *was, const Swarm__V1__Nod
            was->status->restored_ns != 0 && was->status->restored_ns == is->status->restored_ns;
 }
 
+static uint64_t restored_ns_of(const Swarm__V1__Node *n)
+{
+    return n != NULL && n->status != NULL ? n->status->restored_ns : 0;
+}
+
 static bool lists_copy(const Swarm__V1__NodeDescription *d, uint64_t id)
 {
     for (size_t i = 0; i < d->n_volumes; i++) {
@@ -122,6 +127,7 @@ static void note_node(struct volume_tracker *t, const struct view_change *c)
     const Swarm__V1__NodeDescription *was = description_of(c->before);
     const Swarm__V1__NodeDescription *is = description_of(c->after);
     bool same_state = node_is_down(c->before) == node_is_down(c->after) &&
+                      restored_ns_of(c->before) == restored_ns_of(c->after) &&
                       strcmp(was->hostname, is->hostname) == 0;
     size_t common = same_state ? SW_MIN(was->n_volumes, is->n_volumes) : 0;
     size_t head = 0;

@@ -12,6 +12,7 @@
 #include "manager/volume/edit.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
+#include "manager/volume/project.h"
 #include "manager/volume/rename.h"
 #include "manager/volume/writers.h"
 #include "proto/pb.h"
@@ -29,6 +30,7 @@ struct usage { /* of one volume by one task */
     const Swarm__V1__Task *task;
     struct volume_slot slot;
     bool read_only;
+    bool of_project;
     bool is_replaced;             /* the next task of the slot is about to be placed */
     bool is_preferred;            /* a folder that is not awaited */
     Swarm__V1__VolumeClaim claim; /* borrows from the task */
@@ -210,10 +212,18 @@ static void on_assigned(struct usage *u)
         return;
     u->here = volume_edit_add_copy(u->record, u->node, u->now_ns);
     u->record->epoch = SW_MAX(u->record->epoch, u->claim.epoch);
+    if (u->of_project && !u->claim.must_exist)
+        volume_project_update(u->view, u->record, u->here);
     if (u->claim.left) {
         left = left_copy(u);
         if (left != NULL)
             left->successor = u->here->node;
+    } else if (u->of_project && (u->bound != NULL ? u->bound : u->here)->no_data) {
+        volume_edit_bind(u->bound, u->here, u->slot);
+        u->here->epoch = SW_MAX(u->here->epoch, u->claim.epoch);
+        /* The departure counts only if the node reports data there after all. */
+        if (u->bound != NULL && !u->read_only)
+            volume_edit_depart(u->bound, u->slot, u->now_ns);
     } else if ((u->bound == NULL || !u->bound->has_data) &&
                (u->claim.must_exist || !u->here->has_data || u->here->unwritten ||
                 (u->slot.number == 1 && u->here->outdated))) {
@@ -436,7 +446,7 @@ static void assert_binding_follows_task(const struct usage *u, const Swarm__V1__
         return;
     }
     assert(u->claim.epoch > was->epoch);
-    assert(has_run || !was->has_data);
+    assert(has_run || !was->has_data || (u->of_project && was->no_data));
     if (has_run && u->claim.left && !u->is_preferred)
         assert(u->bound->n_departed > 0 ||
                !volume_record_is_consistent(volume_record(u->view, u->record->name)));
@@ -455,6 +465,8 @@ static void apply(struct usage *u)
         on_assigned(u);
     if (u->here == NULL)
         return;
+    if (u->of_project) /* each claim for a copy without data has a new epoch */
+        u->record->epoch = SW_MAX(u->record->epoch, u->claim.epoch);
     if (has_run)
         note_time(u);
     if (has_run && !may_bind && u->service != NULL && u->bound != NULL)
@@ -499,6 +511,7 @@ size_t volume_usage_apply(struct volume_batch *b, const struct volume_holders *h
                 continue;
         }
         u.claim = claim_of(t, volumes.names[i]);
+        u.of_project = volume_is_of_project(view_task_spec(vt, NULL), volumes.names[i]);
         u.is_preferred = i >= volumes.n;
         u.read_only =
             u.service != NULL && local_volume_is_read_only(u.service->s->spec, volumes.names[i]);

@@ -116,6 +116,8 @@
     LABEL("swarm.drain-volume", BOOL, "leave",                                                     \
           "What a drain does with local volumes; new clusters default to \"move\"",                \
           SERVICE(OPERATIONS), CHOICES("leave", "move"), .check = sw_drain_volume_check)           \
+    LABEL("swarm.volume-group", LIST, NULL,                                                        \
+          "Run all tasks on the node that has these local volumes", SERVICE(FIRST))                \
     LABEL("swarm.mount.*", CHOICE, NULL,                                                           \
           "Declare what the mount holds whose path in the container ends the key",                 \
           SERVICE(FIRST), CHOICES("data", "disposable", "shared", "backup"), ANY_CASE,             \

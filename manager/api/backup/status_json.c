@@ -179,6 +179,8 @@ static json_t *copy_json(const Swarm__V1__VolumeCopy *copy, char *id, const char
                             .copy_state = CODEC_TEXT(copy != NULL ? volume_copy_state(copy) : ""),
                             .copy_id = id, .copy_origin = CODEC_TEXT(origin));
 
+    if (copy != NULL && copy->no_data && copy->listed) /* a project volume, not a folder */
+        (void)json_object_set_new(j, "NoData", json_true());
     sw_free(id);
     return j;
 }

@@ -9,6 +9,7 @@
 #include "common/rules/service/volume.h"
 #include "manager/status/problems/mount_advice.h"
 #include "manager/view/service_labels.h"
+#include "manager/volume/project.h"
 #include "proto/data_mount.h"
 #include "proto/pb.h"
 
@@ -55,7 +56,7 @@ static bool is_near(const char *target, const char *path)
 }
 
 /* A mount above @path is always meant for it. Any other is not if the service covers another VOLUME, as
- * with the two of MongoDB. A bind mount far from @path is usually for configuration or logs. */
+ * with the two of MongoDB. A bind or project mount far from @path is usually for configuration or logs. */
 static const Swarm__V1__Mount *mount_meant_for(const Swarm__V1__ServiceSpec *spec, const char *path,
                                                bool covers_another)
 {
@@ -73,7 +74,9 @@ static const Swarm__V1__Mount *mount_meant_for(const Swarm__V1__ServiceSpec *spe
             continue;
         if (sw_container_path_contains(m->target, path))
             return m;
-        if (beside == NULL && (data_mount_kind(m) != DATA_MOUNT_BIND || is_near(m->target, path)))
+        if (beside == NULL &&
+            ((data_mount_kind(m) != DATA_MOUNT_BIND && !volume_mount_is_of_project(m)) ||
+             is_near(m->target, path)))
             beside = m;
     }
     return covers_another ? NULL : beside;

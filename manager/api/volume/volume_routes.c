@@ -126,7 +126,8 @@ static json_t *other_data_warnings(const struct view *v, const char *ref,
     for (size_t i = 0; record != NULL && i < record->n_copies && lines.n == 0; i++) {
         const Swarm__V1__VolumeCopy *copy = record->copies[i];
 
-        if (copy->node != found->node->o->key && copy->n_users + copy->n_departed > 0)
+        if (copy->node != found->node->o->key && copy->n_users + copy->n_departed > 0 &&
+            !copy->no_data)
             sw_strs_take(
                 &lines,
                 sw_asprintf("using volume %s on %s, which lacks the data of the %s copy on %s", ref,

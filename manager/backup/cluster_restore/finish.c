@@ -153,6 +153,8 @@ int restore_finish(const struct view *v, uint32_t generation, int64_t now_ns, st
     for (size_t i = 0; i < r->n_volumes; i++) {
         const Swarm__V1__RestoreVolume *volume = r->volumes[i];
 
+        if (volume->copy->no_data) /* the project's files are in the state */
+            continue;
         if (volume->displaced || volume->mount != NULL ||
             volume->state == RESTORE_VOLUME(MISSING) || volume->state == RESTORE_VOLUME(EXTERNAL))
             hold_users(v, r, volume, h);

@@ -349,12 +349,12 @@ static enum precedence precedence_of(const struct plan *p, const Swarm__V1__Rest
 {
     const Swarm__V1__VolumeCopy *copy = volume->copy;
 
-    for (size_t i = 0; i < copy->n_users; i++) {
+    for (size_t i = 0; !copy->no_data && i < copy->n_users; i++) {
         if (copy->users[i]->slots[0] <= 1 &&
             view_by_name(p->view, VIEW_SERVICE, copy->users[i]->service) != NULL)
             return FIRST_SLOT;
     }
-    if (copy->n_users > 0)
+    if (copy->n_users > 0 && !copy->no_data)
         return OTHER_SLOT;
     if (copy->outdated || copy->n_departed > 0)
         return OUTDATED;

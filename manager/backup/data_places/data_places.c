@@ -15,6 +15,7 @@
 #include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/status.h"
+#include "manager/volume/project.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
@@ -124,7 +125,7 @@ static void add_volume(struct node_search *s, const Swarm__V1__NodeVolume *volum
     const bool external = volume->mounted || volume->driver[0] != '\0';
     struct data_place *p;
 
-    if (is_replaced(s, volume->name))
+    if (is_replaced(s, volume->name) || volume_project_has_no_data(s->view, s->node, volume->name))
         return;
     p = place_of(s, volume->name, external ? DATA_MOUNT_EXTERNAL : DATA_MOUNT_NAMED);
     p->volume = volume->name;
@@ -250,6 +251,8 @@ static void add_volume_mount(struct node_search *s, const struct view_task *t,
     }
     if (!sw_strs_has(&p->services, t->service->s->spec->annotations->name))
         p->unchanged = false;
+    /* The copies of a global service have no record. */
+    p->unchanged |= volume_mount_is_of_project(m) && p->content == MOUNT_CONTENT(EMPTY);
     add_writer(p, t->service, m->target);
 }
 

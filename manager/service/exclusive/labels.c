@@ -8,6 +8,7 @@
 #include "common/rules/settings/settings.h"
 #include "manager/view/exclusive.h"
 #include "manager/view/level.h"
+#include "manager/volume/project.h"
 
 static const struct level_feature feature = { "the label " SW_LABEL_EXCLUSIVE, SW_LEVEL_DATA,
                                               false };
@@ -43,13 +44,16 @@ static bool is_start_first(const Swarm__V1__UpdateConfig *c)
 }
 
 /* Return: a volume that both a task and its replacement write to, or NULL. */
-static const char *written_volume(const Swarm__V1__ContainerSpec *c)
+static const char *written_volume(const struct view *v, const Swarm__V1__TaskSpec *task)
 {
+    const Swarm__V1__ContainerSpec *c = task->container;
+
     for (size_t i = 0; i < c->n_mounts; i++) {
         const Swarm__V1__Mount *m = c->mounts[i];
 
         if (m->type == SWARM__V1__MOUNT__TYPE__VOLUME && !m->read_only && m->source[0] != '\0' &&
-            strstr(m->source, ".Task.ID") == NULL && strstr(m->source, ".Task.Name") == NULL)
+            strstr(m->source, ".Task.ID") == NULL && strstr(m->source, ".Task.Name") == NULL &&
+            !volume_project_is_unwritten(v, task, m->source))
             return m->source;
     }
     return NULL;
@@ -57,7 +61,7 @@ static const char *written_volume(const Swarm__V1__ContainerSpec *c)
 
 void exclusive_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec, struct sw_strs *out)
 {
-    const char *volume = written_volume(spec->task->container);
+    const char *volume = written_volume(v, spec->task);
     bool exclusive = is_in_effect(v, spec);
 
     if (!exclusive && setting(spec, SW_LABEL_EXCLUSIVE))

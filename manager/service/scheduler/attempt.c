@@ -13,6 +13,7 @@
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/local_volume.h"
+#include "manager/volume/project.h"
 #include "manager/volume/rename.h"
 #include "manager/volume/replicated/mount.h"
 #include "manager/volume/replicated/tasks.h"
@@ -268,6 +269,15 @@ static bool try_folder_node(struct attempt *a, const struct view_task *vt,
     return true;
 }
 
+static bool fits_anywhere(struct attempt *a)
+{
+    for (uint32_t i = 0; i < a->s->nodes.n; i++) {
+        if (filter_node(&a->f, i))
+            return true;
+    }
+    return false;
+}
+
 /* Return: false if no volume ties the task to a node, so that it is placed normally. */
 static bool try_volume_node(struct attempt *a, const struct view_task *vt, uint64_t primary,
                             size_t *cost)
@@ -296,6 +306,12 @@ static bool try_volume_node(struct attempt *a, const struct view_task *vt, uint6
     if (answer.verdict == VOLUME_CROWDED && old != NULL && old->t->node == answer.node &&
         try_in_place(a, vt))
         return true;
+    if (answer.awaits_report && old != NULL && status_wanted(old->t) && !current(a, vt)->in_place) {
+        if (answer.verdict == VOLUME_CROWDED && !fits_anywhere(a))
+            return false; /* the predecessor continues, and the task gets the usual explanation */
+        txn_edit_task(a->txn, vt)->in_place =
+            true; /* the orchestrator then stops the predecessor */
+    }
     a->s->volume_retry_ns = sched_earlier(a->s->volume_retry_ns, answer.retry_ns);
     volume_answer_explain(&answer, &why);
     volume_answer_defer(&answer, &a->s->volumes, vt);
@@ -442,6 +458,20 @@ static void place_group(struct attempt *a, const struct view_task **todo, size_t
         explain_group(a, todo, left);
 }
 
+/* The first task of a volume group is placed at once, because it decides the node of the others. */
+static bool try_first_of_volume_group(struct attempt *a, const struct view_task *vt)
+{
+    const uint32_t most = a->most;
+    bool placed;
+
+    if (vt->service == NULL || !volume_group_exists(vt->service->s->spec))
+        return false;
+    a->most = UINT32_MAX;
+    placed = place_elsewhere(a, &vt, 1) > 0 || place_beside(a, &vt, 1) > 0;
+    a->most = most;
+    return placed;
+}
+
 /* Tasks that have waited go before new ones. */
 static bool next_task(struct spec *p, uint64_t *key)
 {
@@ -482,7 +512,8 @@ size_t attempt_run(struct attempt *a, size_t budget)
             wait_because(a, vt, sw_buf_str(&why));
         else if (t->node != 0)
             try_preassigned(a, vt);
-        else if (!try_volume_node(a, vt, primary, &looked) && !try_followed_node(a, vt))
+        else if (!try_volume_node(a, vt, primary, &looked) && !try_followed_node(a, vt) &&
+                 (n > 0 || !try_first_of_volume_group(a, vt)))
             todo[n++] = vt;
     }
     if (n == 0)

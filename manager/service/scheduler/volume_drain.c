@@ -6,6 +6,7 @@
 #include "manager/volume/folder.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/policy.h"
+#include "manager/volume/project.h"
 #include "manager/volume/replicated/tasks.h"
 
 bool volume_drain_allows(const Swarm__V1__TaskSpec *spec, const Swarm__V1__Node *node)
@@ -40,7 +41,8 @@ bool volume_drain_wants(const struct view *v, const struct view_node *node,
     const Swarm__V1__NodeVolume *there;
 
     if (!volume_policy_drain_moves_copy(v, s->s->spec, record, copy) ||
-        !volume_drain_applies(node, next, s, copy))
+        !volume_drain_applies(node, next, s, copy) ||
+        volume_project_may_be_left(v, s->s->spec, record, copy))
         return false;
     /* A folder cannot be moved, so its tasks stay. So do those of a service that has been renamed. */
     if (folder_is_name(name))
@@ -48,6 +50,8 @@ bool volume_drain_wants(const struct view *v, const struct view_node *node,
                (volume_users_find(copy->users, copy->n_users, s->o->name) != NULL ||
                 (s->s->n_renamed_from > 0 && copy->has_data));
     there = local_volume_on(node, name);
+    if (copy == NULL && there == NULL && volume_is_of_project(s->s->spec->task, name))
+        return false;                        /* the node has deleted it */
     return there == NULL || !there->mounted; /* NFS and the like are not moved */
 }
 

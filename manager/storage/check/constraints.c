@@ -12,6 +12,7 @@
 #include "manager/volume/folder.h"
 #include "manager/volume/placement.h"
 #include "manager/volume/policy.h"
+#include "manager/volume/project.h"
 #include "manager/volume/record.h"
 #include "proto/pb.h"
 
@@ -223,6 +224,20 @@ static void check_further_replicas(struct preview *p, const char *volume,
 
 /* ---- the service ----------------------------------------------------------------------------- */
 
+static bool replicas_run_together(const Swarm__V1__ServiceSpec *spec)
+{
+    const Swarm__V1__Placement *placement = spec->task->placement;
+
+    for (size_t i = 0; spec->endpoint != NULL && i < spec->endpoint->n_ports; i++) {
+        const Swarm__V1__PortConfig *port = spec->endpoint->ports[i];
+
+        if (port->mode == SWARM__V1__PORT_CONFIG__MODE__HOST && port->published != 0)
+            return false;
+    }
+    return volume_group_exists(spec) && (placement == NULL || placement->max_replicas == 0 ||
+                                         placement->max_replicas >= mode_replicas(spec));
+}
+
 static void check_slots(struct preview *p)
 {
     uint64_t first = p->is_job ? 0 : 1;
@@ -243,11 +258,12 @@ static void check_slots(struct preview *p)
 
             if (bound != NULL)
                 check_bound(p, record, bound);
-            else if (folder_is_name(p->volumes.names[i]))
+            else if (folder_is_name(p->volumes.names[i]) ||
+                     volume_project_is_unwritten(p->view, p->spec.task, p->volumes.names[i]))
                 continue;
             else if (needs_data && p->is_constrained)
                 check_unbound(p, p->volumes.names[i], record);
-            else if (!needs_data && number == last)
+            else if (!needs_data && number == last && !replicas_run_together(&p->spec))
                 check_further_replicas(p, p->volumes.names[i], record);
         }
     }

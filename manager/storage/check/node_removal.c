@@ -5,6 +5,7 @@
 #include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
+#include "manager/volume/project.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/record.h"
 
@@ -25,6 +26,8 @@ static void removal_fini(struct removal *r)
 static void name_copy(struct removal *r, const char *volume, const char *kind, const char *result)
 {
     sw_strmap_set(&r->named, volume, r);
+    if (volume_project_has_no_data(r->view, r->node, volume))
+        return;
     (void)check_warn(r->answer,
                      sw_asprintf("node %s has %s copy of %s %s%s", view_node_name(r->node),
                                  sw_strmap_get(&r->elsewhere, volume) == NULL ? "the only" : kind,

@@ -110,8 +110,9 @@ static bool visit_user(void *arg, const struct volume_visit *at)
         local_volume_is_follower(at->service->s->spec, result.volume) != f->of_followers ||
         !volume_drain_applies(q->node, &f->next, at->service, at->copy))
         return false;
-    if (!folder_is_name(result.volume) && (!plan_node_stores(q->view, q->node, result.volume) ||
-                                           volume_copy_was_only_read(q->view, at->copy)))
+    if (!folder_is_name(result.volume) &&
+        (!plan_node_stores(q->view, q->node, result.volume) || at->copy->no_data ||
+         volume_copy_was_only_read(q->view, at->copy)))
         return false;
     if (node_is_drained(&f->next) && mode_is_replicated_job(at->service->s->spec) &&
         volume_copy_has_replicas(q->view, at->record, at->copy, ""))

@@ -69,7 +69,7 @@ static void add_former(struct survey *s, const struct view_task *t)
         const Swarm__V1__VolumeCopy *copy =
             volume_copy_on(volume_record(s->view, volumes.names[i]), t->t->node);
 
-        if (sw_strmap_get(&s->seen, volumes.names[i]) != NULL)
+        if (sw_strmap_get(&s->seen, volumes.names[i]) != NULL || (copy != NULL && copy->no_data))
             continue;
         if (moving_volume_of_task(s->view, t) != NULL || volume_drain_keeps_task(s->view, t))
             add_volume(s, &s->moving, volumes.names[i], t->service);

@@ -159,7 +159,7 @@ static bool has_local_volume(const struct review *w, uint64_t node)
                 volume_copy_of(volume_record(w->r->view, local.names[k]),
                                (struct volume_slot){ t->service->o->name, t->t->slot });
 
-            if (copy != NULL && copy->node == node)
+            if (copy != NULL && copy->node == node && !copy->no_data)
                 return true;
         }
     }
@@ -182,7 +182,7 @@ static void find_local_data(const struct review *w, const struct view_task *t, u
         const Swarm__V1__VolumeCopy *copy =
             volume_copy_of(record, (struct volume_slot){ t->service->o->name, t->t->slot });
 
-        if (copy == NULL || !copy->has_data || view_node(v, copy->node) == NULL ||
+        if (copy == NULL || !copy->has_data || copy->no_data || view_node(v, copy->node) == NULL ||
             volume_policy_wait_ns(v, t->service->s->spec, record, copy) == 0 ||
             !choose_allows(w, copy->node))
             continue;

@@ -215,7 +215,13 @@ static void fail_node(struct node *n, const char *error)
 
     for (size_t it = 0; (entry = sw_map_next(&n->previous, &it)) != NULL;)
         (void)json_object_set(names, entry->name, json_true());
-    (void)json_object_update(names, n->known);
+    json_object_foreach(n->known, name, value)
+    {
+        if (json_is_true(json_object_get(value, "NoData")))
+            (void)json_object_del(names, name);
+        else
+            (void)json_object_set(names, name, json_true());
+    }
     for (size_t i = 0; previous != NULL && i < previous->n_excluded; i++) {
         entry = previous->excluded[i];
         if (strcmp(entry->node_id, n->id) == 0) {

@@ -10,9 +10,11 @@
 #include "manager/storage/replication/request.h"
 #include "manager/view/node_index.h"
 #include "manager/view/predicates.h"
+#include "manager/volume/project.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/mount.h"
 #include "manager/volume/replicated/tasks.h"
+#include "proto/data_mount.h"
 
 #define WARNINGS_MAX 16
 
@@ -121,6 +123,18 @@ static bool is_mounted_by_service(const struct view *v, const char *name)
     return false;
 }
 
+static bool has_local_data(const struct view *v, const Swarm__V1__TaskSpec *task)
+{
+    for (size_t i = 0; i < task->container->n_mounts; i++) {
+        const Swarm__V1__Mount *m = task->container->mounts[i];
+
+        if (data_mount_kind(m) == DATA_MOUNT_NAMED &&
+            !volume_project_is_unwritten(v, task, m->source))
+            return true;
+    }
+    return false;
+}
+
 /* A job does not move the volume of a service. */
 static void warn_of_job(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                         struct sw_strs *out)
@@ -196,7 +210,7 @@ void replicated_mounts_resolve(const struct view *v, Swarm__V1__ServiceSpec *spe
     replicated_mounts_warn_managers(v, warnings);
     if (replicated_volume_check_network(v, &err) < 0)
         sw_strs_add(warnings, err.msg);
-    if (local_volume_any(spec->task))
+    if (has_local_data(v, spec->task))
         sw_strs_add(warnings,
                     "the service also has a local volume, which does not fail over: the label "
                     "swarm.lost-volume says how long its tasks wait for that node");

@@ -15,6 +15,7 @@
 #include "manager/view/service_labels.h"
 #include "manager/view/status.h"
 #include "manager/volume/folder.h"
+#include "manager/volume/project.h"
 
 struct movable {
     const struct view_task *task;
@@ -61,6 +62,8 @@ bool move_plan_has_local_data(const struct view *v, const struct view_task *vt)
     const Swarm__V1__ContainerSpec *c = view_task_spec(vt, NULL)->container;
 
     for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
+        if (c->mounts[i]->source[0] == '\0' && volume_mount_is_of_project(c->mounts[i]))
+            continue;
         if (c->mounts[i]->type == SWARM__V1__MOUNT__TYPE__VOLUME && !is_portable(c->mounts[i]) &&
             folder_mount_use(view_task_service(vt), c->mounts[i]) != SW_MOUNT_DISPOSABLE)
             return true;
