@@ -8,6 +8,7 @@
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/io/file.h"
+#include "common/rules/service/project_labels.h"
 
 #define LOOPBACK 0x7f000001u
 #define FILE_MAX ((size_t)16 << 20) /* hosts files that serve as block lists are large */
@@ -134,6 +135,8 @@ static void put_host(struct sw_buf *b, const char *line, uint32_t gateway)
     int len = (int)strcspn(line, " \t");
     const char *names = line + len + strspn(line + len, " \t");
 
+    if (has_keyword(line, SW_HOST_SELF))
+        return; /* see put_names() */
     if (!has_keyword(line, "host-gateway"))
         sw_buf_printf(b, "%.*s\t%s\n", len, line, names);
     else if (gateway != 0)
@@ -163,7 +166,8 @@ static void put_hosts(struct sw_buf *b, const struct net_attach *a, uint32_t gat
         put_host(b, a->hosts[i], gateway);
 }
 
-/* Append the container's full name and its name without the domain: "web.example web". */
+/* Append the container's full name and its name without the domain: "web.example web". The extra hosts
+ * that stand for the container come last, so that they do not change its canonical name. */
 static void put_names(struct sw_buf *b, const struct net_attach *a)
 {
     bool named = a->hostname != NULL && a->hostname[0] != '\0';
@@ -172,11 +176,16 @@ static void put_names(struct sw_buf *b, const struct net_attach *a)
     int first = named ? (int)strcspn(host, ".") : 12;
 
     if (a->domainname != NULL && a->domainname[0] != '\0')
-        sw_buf_printf(b, "%.*s.%s %.*s\n", len, host, a->domainname, first, host);
+        sw_buf_printf(b, "%.*s.%s %.*s", len, host, a->domainname, first, host);
     else if (first < len)
-        sw_buf_printf(b, "%s %.*s\n", host, first, host);
+        sw_buf_printf(b, "%s %.*s", host, first, host);
     else
-        sw_buf_printf(b, "%.*s\n", len, host);
+        sw_buf_printf(b, "%.*s", len, host);
+    for (size_t i = 0; i < a->n_hosts; i++) {
+        if (has_keyword(a->hosts[i], SW_HOST_SELF))
+            sw_buf_puts(b, a->hosts[i] + strlen(SW_HOST_SELF));
+    }
+    sw_buf_puts(b, "\n");
 }
 
 char *hosts_file(const struct net_attach *a, const struct net_result *r)

@@ -6,6 +6,7 @@
 #include "cli/cmd/stack/stack_deploy.h"
 #include "cli/render/escape.h"
 #include "cli/spec/ports.h"
+#include "cli/stackfile/single_host.h"
 #include "common/rules/host_ip.h"
 #include "common/rules/service/volume.h"
 
@@ -49,6 +50,7 @@ static bool needs_wait_label(const json_t *spec, const char *by_default)
 
 int deploy_set_defaults(struct deploy *d, struct sw_err *err)
 {
+    SW_CLEANUP(strv_fini) struct strv warnings = { 0 };
     json_auto_t *info = NULL;
     const char *lost_volume;
     json_t *spec;
@@ -68,6 +70,10 @@ int deploy_set_defaults(struct deploy *d, struct sw_err *err)
         if (needs_wait_label(spec, lost_volume))
             js_put(js_obj(spec, "Labels"), SW_LABEL_LOST_VOLUME, "wait");
     }
+    compose_add_own_names(js_get(d->wanted, "services"));
+    compose_group_volumes(js_get(d->wanted, "services"), &warnings);
+    for (i = 0; i < warnings.n; i++)
+        compose_warn(&stack_world, "%s", warnings.v[i]);
     return 0;
 }
 

@@ -169,6 +169,11 @@ static void a_containers_hosts_and_resolver_files(void **state)
     s = hosts_file(&a, &r);
     assert_non_null(strstr(s, "\n172.18.0.1\tgate.way\n"));
     sw_free(s);
+    a.hosts = (const char *const[]){ "self web", "self www" };
+    s = hosts_file(&a, &r);
+    assert_non_null(strstr(s, "10.0.1.5\t0123456789ab web www\n"));
+    assert_null(strstr(s, "self"));
+    sw_free(s);
     a.dns.search = search;
     a.dns.n_search = 1;
     s = hosts_resolv_conf(&a.dns, "/nonexistent");

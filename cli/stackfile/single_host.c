@@ -1,0 +1,192 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/stackfile/single_host.h"
+
+#include <ctype.h>
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/rules/service/project_files.h"
+#include "common/rules/service/project_labels.h"
+#include "common/rules/service/volume.h"
+
+#define CONSTRAINTS "TaskTemplate.Placement.Constraints"
+
+/* ---- volume groups --------------------------------------------------------------------------- */
+
+struct member {
+    json_t *spec;
+    struct strv volumes;
+    bool writes_declared; /* to a volume that is not a project volume */
+    bool is_grouped;
+};
+
+static const char *label_of(const json_t *spec, const char *key)
+{
+    return json_string_value(json_object_get(js_get(spec, "Labels"), key));
+}
+
+static bool is_followed_local_volume(const json_t *spec, const json_t *mount)
+{
+    SW_CLEANUP(sw_free_ptr) char *key = sw_asprintf(SW_LABEL_MOUNT "%s", js_str(mount, "Target"));
+    const char *driver = js_str(mount, "VolumeOptions.DriverConfig.Name");
+    const char *source = js_str(mount, "Source");
+    const char *use = label_of(spec, key);
+
+    return strcmp(js_str(mount, "Type"), "volume") == 0 && source[0] != '\0' &&
+           strstr(source, "{{") == NULL && (driver[0] == '\0' || strcmp(driver, "local") == 0) &&
+           js_len(mount, "VolumeOptions.DriverConfig.Options") == 0 &&
+           (use == NULL || strcmp(use, "disposable") != 0);
+}
+
+static void read_member(struct member *m, json_t *spec)
+{
+    const json_t *mounts = js_get(spec, "TaskTemplate.ContainerSpec.Mounts");
+
+    m->spec = spec;
+    if (js_get(spec, "Mode.Global") != NULL || js_get(spec, "Mode.GlobalJob") != NULL ||
+        !sw_setting_value(SW_LABEL_FOLLOW_VOLUME, label_of(spec, SW_LABEL_FOLLOW_VOLUME)))
+        return;
+    for (size_t i = 0; i < json_array_size(mounts); i++) {
+        const json_t *mount = json_array_get(mounts, i);
+
+        if (!is_followed_local_volume(spec, mount))
+            continue;
+        sw_strs_insert(&m->volumes, js_str(mount, "Source"));
+        m->writes_declared |=
+            !js_bool(mount, "ReadOnly") &&
+            json_object_get(js_get(mount, "VolumeOptions.Labels"), SW_LABEL_PROJECT_PATH) == NULL;
+    }
+}
+
+/* Adds @m to the array @group, and then all of the @n in @all that share a volume with it. */
+static void add_member(json_t *group, struct strv *volumes, struct member *m, struct member *all,
+                       size_t n)
+{
+    m->is_grouped = true;
+    json_array_append(group, m->spec);
+    for (size_t i = 0; i < m->volumes.n; i++) {
+        sw_strs_insert(volumes, m->volumes.v[i]);
+        for (struct member *other = all; other < all + n; other++) {
+            if (!other->is_grouped && strv_has(&other->volumes, m->volumes.v[i]))
+                add_member(group, volumes, other, all, n);
+        }
+    }
+}
+
+static bool has_constraints_of(const json_t *spec, const json_t *other)
+{
+    for (size_t i = 0; i < js_len(other, CONSTRAINTS); i++) {
+        if (!js_array_has(js_get(spec, CONSTRAINTS),
+                          js_text(json_array_get(js_get(other, CONSTRAINTS), i))))
+            return false;
+    }
+    return true;
+}
+
+/* Whichever service is placed first must choose a node that suits the others. The constraints of two services
+ * are not combined, because they may be meant to keep the two apart. */
+static void share_constraints(const json_t *group, struct strv *warnings)
+{
+    const json_t *strictest = json_array_get(group, 0);
+    json_t *spec;
+    size_t i;
+
+    json_array_foreach(group, i, spec)
+    {
+        if (js_len(spec, CONSTRAINTS) > js_len(strictest, CONSTRAINTS))
+            strictest = spec;
+    }
+    json_array_foreach(group, i, spec)
+    {
+        if (!has_constraints_of(strictest, spec))
+            strv_take(
+                warnings,
+                sw_asprintf("services %s and %s are connected by local volumes, but have different "
+                            "constraints: on different nodes, they do not see the same files",
+                            js_str(strictest, "Name"), js_str(spec, "Name")));
+        else if (!has_constraints_of(spec, strictest))
+            js_set(spec, CONSTRAINTS, json_deep_copy(js_get(strictest, CONSTRAINTS)));
+    }
+}
+
+void compose_group_volumes(json_t *services, struct strv *warnings)
+{
+    const size_t n = json_array_size(services);
+    SW_CLEANUP(sw_free_ptr) struct member *all = sw_calloc(n + 1, sizeof(*all));
+
+    for (size_t i = 0; i < n; i++)
+        read_member(&all[i], json_array_get(services, i));
+    for (struct member *m = all; m < all + n; m++) {
+        SW_CLEANUP(strv_fini) struct strv volumes = { 0 };
+        SW_CLEANUP(sw_free_ptr) char *names = NULL;
+        json_auto_t *group = json_array();
+
+        if (m->is_grouped)
+            continue;
+        add_member(group, &volumes, m, all, n);
+        if (json_array_size(group) == 1 && !m->writes_declared)
+            continue;
+        names = strv_join(&volumes, ",");
+        for (size_t i = 0; i < json_array_size(group); i++) {
+            if (label_of(json_array_get(group, i), SW_LABEL_VOLUME_GROUP) == NULL)
+                js_put(js_obj(json_array_get(group, i), "Labels"), SW_LABEL_VOLUME_GROUP, names);
+        }
+        share_constraints(group, warnings);
+    }
+    for (size_t i = 0; i < n; i++)
+        strv_fini(&all[i].volumes);
+}
+
+/* ---- a service's own names ------------------------------------------------------------------- */
+
+static bool is_name_char(char c)
+{
+    return isalnum((unsigned char)c) || c == '-' || c == '_' || c == '.';
+}
+
+/* True if one of the @strings has @name as a whole word. */
+static bool mentions(const json_t *strings, const char *name)
+{
+    for (size_t i = 0; i < json_array_size(strings); i++) {
+        const char *text = js_text(json_array_get(strings, i));
+
+        for (const char *at = text; (at = strstr(at, name)) != NULL; at++) {
+            if ((at == text || !is_name_char(at[-1])) && !is_name_char(at[strlen(name)]))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* A script may use any alias, and the health check of an image can learn one from a variable. With "dnsrr", the
+ * name is more likely meant to find the other replicas. */
+static void add_own_name(json_t *spec, const char *name)
+{
+    SW_CLEANUP(sw_free_ptr) char *line = sw_asprintf(SW_HOST_SELF " %s", name);
+    json_t *container = js_get(spec, "TaskTemplate.ContainerSpec");
+    const json_t *test = js_get(container, "Healthcheck.Test");
+
+    if (name[0] == '\0' || mentions(js_get(container, "Hosts"), name))
+        return;
+    if (mentions(test, name) ||
+        (strcmp(js_str(spec, "EndpointSpec.Mode"), "dnsrr") != 0 &&
+         (json_array_size(test) > 1 || mentions(js_get(container, "Env"), name))))
+        js_append_str(js_arr(container, "Hosts"), line);
+}
+
+void compose_add_own_names(json_t *services)
+{
+    json_t *spec, *network, *alias;
+    size_t i, k, n;
+
+    json_array_foreach(services, i, spec)
+    {
+        json_array_foreach(js_get(spec, "TaskTemplate.Networks"), k, network)
+        {
+            json_array_foreach(js_get(network, "Aliases"), n, alias)
+            {
+                add_own_name(spec, js_text(alias));
+            }
+        }
+    }
+}

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * single_host.h - keep what a Compose file takes for granted because its containers run on one host. Pure. */
+#ifndef SWARM_CLI_STACKFILE_SINGLE_HOST_H
+#define SWARM_CLI_STACKFILE_SINGLE_HOST_H
+
+#include "cli/base/js.h"
+
+/** compose_group_volumes() - give the @services (an array of specifications) that are connected by local volumes
+ * one volume group and the same constraints. Lines for the user are appended to @warnings. */
+void compose_group_volumes(json_t *services, struct strv *warnings);
+
+/** compose_add_own_names() - make the aliases of each of the @services resolve to the task itself inside its
+ * containers, if a health check may use them. A task is behind its service's address only once it is healthy. */
+void compose_add_own_names(json_t *services);
+
+#endif
