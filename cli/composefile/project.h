@@ -15,7 +15,7 @@ struct project_options {
     struct strv files;
     struct strv profiles; /* the active profiles; "*" activates all */
     struct strv services; /* named on the command line; their profiles become active */
-    bool all_secrets;     /* keep those that no service lists */
+    bool for_stack;       /* keep the secrets that no service lists, and ignore "expose" */
     const struct compose_world *world;
     /* If set, receives the sources of the writable bind mounts of services in inactive profiles. */
     struct strv *inactive_writable;

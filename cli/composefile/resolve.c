@@ -334,6 +334,8 @@ static int check_values(const struct yn *service, struct sw_err *err)
 
 static int resolve_service(struct resolver *s, struct yn *service)
 {
+    if (s->o->for_stack)
+        yn_del(service, "expose");
     set_defaults(service);
     add_implied_dependencies(service);
     if (check_values(service, s->err) < 0 ||
@@ -368,7 +370,7 @@ int resolve_project(struct yn *root, const struct project_options *o, json_t *in
         if (check_dependencies(&s, s.services->items[i].key, &chain, checked) < 0)
             return err->code;
     }
-    if (o->all_secrets)
+    if (o->for_stack)
         yn_set(used, "secrets", yn_copy(yn_ensure(root, "secrets", YN_MAP)));
     for (size_t i = 0; i < SW_ARRAY_LEN(sections); i++)
         yn_set(root, sections[i], yn_copy(yn_ensure(used, sections[i], YN_MAP)));

@@ -97,7 +97,7 @@ static int load_tree(struct loading *l, struct strv *paths, struct yn **out, str
 {
     const struct compose_world world = { lookup, read_and_record, stack_world.warn, NULL, l };
     struct composing *x = &l->project;
-    struct project_options o = { .all_secrets = true, .world = &world };
+    struct project_options o = { .for_stack = true, .world = &world };
     SW_CLEANUP(strv_fini) struct strv files = { 0 };
 
     if (compose_find_files(x, &world, err) < 0 || choose_name(x, &o.name, err) < 0)

@@ -51,9 +51,7 @@ static struct result convert(const char *text)
 {
     struct result r = { .text = text };
     const struct compose_world world = { lookup, read_file, keep_warning, NULL, &r };
-    struct project_options o = {
-        .name = "", .dir = "/src/p", .all_secrets = true, .world = &world
-    };
+    struct project_options o = { .name = "", .dir = "/src/p", .for_stack = true, .world = &world };
     SW_CLEANUP(strv_fini) struct strv paths = { 0 };
     SW_CLEANUP(compose_fini) struct compose c = { 0 };
 
@@ -139,7 +137,7 @@ static void settings_of_the_container_are_kept(void **state)
           "[{'File':{'GID':'0','Mode':288,'Name':'s','UID':'0'},'SecretName':'p_s'}]");
     check(WEB("volumes: [{type: tmpfs, target: /t, tmpfs: {size: 1k}}]"), CONTAINER "Mounts",
           "[{'Target':'/t','TmpfsOptions':{'SizeBytes':1024},'Type':'tmpfs'}]");
-    check(WEB("expose: [80], attach: false, cpu_shares: 9, runtime: runc, cpuset: ''"), "Name",
+    check(WEB("expose: ['80:80'], attach: false, cpu_shares: 9, runtime: runc, cpuset: ''"), "Name",
           "'p_web'");
 }
 
