@@ -111,3 +111,12 @@ configs: {page: {content: $WHO, name: '${PAGE:-}'}}
     assert inside(lab, "staging_child", "echo $BUILT") == "staging\n"
     assert swarm(lab, "run", "--rm", "live-web:live", "sh", "-c", "echo $BUILT").stdout == "production\n"
     assert "No changes." in deploy("live").stdout
+
+
+def test_external_volume_must_exist_on_some_node(lab, tmp_path, deploy):
+    (tmp_path / "compose.yaml").write_text(
+        TASK + "services: {db: {<<: *task, volumes: ['old:/data']}}\nvolumes: {old: {external: true}}")
+    assert "compose.yaml:7: volumes.old: external volume old was not found" in deploy("three", fails=True).stderr
+    swarm(lab, "run", "--rm", "-v", "old:/data", "busybox:1", "touch", "/data/row", node=2)
+    deploy("three")
+    assert inside(lab, "three_db", "ls /data") == "row\n"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * deploy_shared.c - the objects that "swarm deploy" would share with another stack, as when one
- * project is deployed as production and as staging. */
+ * project is deployed as production and as staging, and its external volumes. */
 #include <string.h>
 
 #include "cli/base/text.h"
@@ -140,6 +140,45 @@ static int use_existing_networks(struct deploy *d, struct sw_err *err)
     return 0;
 }
 
+/* Return: false also if the cluster cannot tell. */
+static bool is_missing_volume(struct deploy *d, const char *name)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    json_auto_t *found = NULL;
+    struct sw_err ignored;
+
+    sw_buf_puts(&url, "/nodes/volumes/locate");
+    url_query(&url, "name", name);
+    return cmd_get(d->cli, "/volumes/", name, &found, &ignored) == SW_E_NOT_FOUND &&
+           cmd_get(d->cli, "/replicated-volumes/", name, &found, &ignored) == SW_E_NOT_FOUND &&
+           cli_get(d->cli, sw_buf_str(&url), &found, &ignored) == SW_E_NOT_FOUND;
+}
+
+/* A node would create it, and the service would start without the data that the file expects. */
+static int check_external_volumes(struct deploy *d, const json_t *spec, struct sw_err *err)
+{
+    const json_t *old = json_object_get(d->services, js_str(spec, "Name"));
+    const json_t *mount;
+    size_t i;
+
+    json_array_foreach(js_get(spec, MOUNTS), i, mount)
+    {
+        const char *name = js_str(mount, "Source");
+        bool is_external =
+            js_get(mount, "VolumeOptions") != NULL && js_len(mount, "VolumeOptions.Labels") == 0;
+
+        if (!is_external || strstr(name, "{{") != NULL ||
+            has_item(js_get(old, "Spec." MOUNTS), "Source", name) || !is_missing_volume(d, name))
+            continue;
+        (void)sw_err_set(err, SW_E_NOT_FOUND,
+                         "external volume %s was not found in the cluster; import it, or create an "
+                         "empty one with \"swarm volume create\"",
+                         name);
+        return stack_place(d, "volume", name, err);
+    }
+    return 0;
+}
+
 int deploy_check_shared(struct deploy *d, struct sw_err *err)
 {
     SW_CLEANUP(strv_fini) struct strv warned = { 0 };
@@ -150,6 +189,11 @@ int deploy_check_shared(struct deploy *d, struct sw_err *err)
     if (check_file_objects(d, "secret", err) < 0 || check_file_objects(d, "config", err) < 0 ||
         use_existing_networks(d, err) < 0 || cli_get(d->cli, "/services", &all, err) < 0)
         return err->code;
+    json_array_foreach(js_get(d->wanted, "services"), k, spec)
+    {
+        if (check_external_volumes(d, spec, err) < 0)
+            return err->code;
+    }
     json_array_foreach(all, i, service)
     {
         const json_t *other = js_get(service, "Spec");

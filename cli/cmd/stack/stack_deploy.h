@@ -56,7 +56,8 @@ int deploy_load(struct deploy *d, struct stack_files *files, struct compose *out
  * services wait for their data. The mounts must be final. */
 int deploy_set_defaults(struct deploy *d, struct sw_err *err);
 /** deploy_check_shared() - warn of what another stack uses too. The mounts must be final.
- * Return: also SW_E_CONFLICT for an object that cannot be shared. */
+ * Return: also SW_E_CONFLICT for an object that cannot be shared, and SW_E_NOT_FOUND for a missing
+ * external volume. */
 int deploy_check_shared(struct deploy *d, struct sw_err *err);
 /** deploy_print_ports() - name the ports that become reachable from other machines. */
 void deploy_print_ports(const struct deploy *d);
