@@ -115,13 +115,15 @@ static void name_built_images(const struct adapter *a)
 {
     SW_CLEANUP(strv_fini) struct strv names = { 0 };
     json_auto_t *tags = json_object();
+    const char *separator = text_suffix(a->stack, "_") ? "" : "-"; /* "_-" is invalid */
 
     for (size_t i = 0; i < a->services->n; i++) {
         struct yn *service = a->services->items[i].value;
         struct yn *build = yn_get(service, "build");
         const char *image = yn_text(yn_get(service, "image"));
         SW_CLEANUP(sw_free_ptr) char *key = text_lower(a->services->items[i].key);
-        SW_CLEANUP(sw_free_ptr) char *tag = cli_printf("%s-%s:%s", a->stack, key, a->stack);
+        SW_CLEANUP(sw_free_ptr)
+        char *tag = cli_printf("%s%s%s:%s", a->stack, separator, key, a->stack);
 
         strv_take(&names, *image != '\0' ? cli_strdup(image) : cli_printf("%s-%s", a->stack, key));
         if (build == NULL || is_pulled(a, service, build)) {
