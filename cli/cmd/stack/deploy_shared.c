@@ -145,13 +145,17 @@ static bool is_missing_volume(struct deploy *d, const char *name)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     json_auto_t *found = NULL;
+    json_auto_t *info = NULL;
     struct sw_err ignored;
 
     sw_buf_puts(&url, "/nodes/volumes/locate");
     url_query(&url, "name", name);
-    return cmd_get(d->cli, "/volumes/", name, &found, &ignored) == SW_E_NOT_FOUND &&
-           cmd_get(d->cli, "/replicated-volumes/", name, &found, &ignored) == SW_E_NOT_FOUND &&
-           cli_get(d->cli, sw_buf_str(&url), &found, &ignored) == SW_E_NOT_FOUND;
+    if (cmd_get(d->cli, "/volumes/", name, &found, &ignored) != SW_E_NOT_FOUND ||
+        cmd_get(d->cli, "/replicated-volumes/", name, &found, &ignored) != SW_E_NOT_FOUND)
+        return false;
+    /* With one node, that route answers for any name. */
+    return cli_get(d->cli, sw_buf_str(&url), &found, &ignored) == SW_E_NOT_FOUND ||
+           (cli_get(d->cli, "/info", &info, &ignored) == 0 && js_int(info, "Swarm.Nodes") == 1);
 }
 
 /* A node would create it, and the service would start without the data that the file expects. */
