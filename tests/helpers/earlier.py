@@ -24,15 +24,17 @@ FIRST = "2f81214"  # has no standalone containers, autolock or certificate rotat
 SECOND = "7a342ee"  # has feature level 2: no schedules, autoscaling, service history or alerts
 THIRD = "17b1dbc"  # has feature level 7: no HTTPS, floating addresses or scheduled backups
 FOURTH = "3719a298"  # has feature level 10
-COMMITS = (FIRST, SECOND, THIRD, FOURTH)  # the versions from which an upgrade is tested
+FIFTH = "23352ca7"  # has feature level 14
+COMMITS = (FIRST, SECOND, THIRD, FOURTH, FIFTH)  # the versions from which an upgrade is tested
 WITH_CLIENT = COMMITS[3:]  # those whose client is built too
 PROGRAMS = ("swarmd", "swarm-manager", "swarm-netd", "swarm-shim", "swarm-unpack", "swarm-logger", "swarm-registry",
-            "swarm-tls", "swarm-acme", "swarm-snapshot", "swarm-socket")
+            "swarm-tls", "swarm-acme", "swarm-snapshot", "swarm-socket", "swarm-htpasswd")
 CACHE = os.path.expanduser("~/.cache/swarm-releases")
 TODAYS = BIN
 STATE = "t1-state"  # the lab that wrote a state, unless its seen.json names another; part of paths on disk
 WEBHOOK_PORT = 9001  # on the lab's client host
 FLOATING_ADDRESS = "192.168.150.100"
+WITH_PROXY = '?filters={"runtime":["container","proxy"]}'  # up to FOURTH, every list of services has swarm-proxy
 STANDALONE_FILES = (("restarting", "/named/file"), ("restarting", "/anonymous/file"), ("restarting", "/file"),
                     ("stopped", "/file"))
 
@@ -268,7 +270,7 @@ def write_state(commit, folder):
                 more["availability"] = seen_availability(lab)
             more["records"] = seen_records(lab)
         with open(state + "/seen.json", "w") as f:
-            json.dump({"now": int(time.time()), **seen(lab), **more}, f)
+            json.dump({"now": int(time.time()), **seen(lab, WITH_PROXY if commit in COMMITS[4:] else ""), **more}, f)
         for program in ("swarmd", "swarm-manager"):
             lab.run("kill", 1, program, "TERM")
             wait_for("its end", lambda: lab.pid(program, 1) is None)
