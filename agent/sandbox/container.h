@@ -113,7 +113,7 @@ struct container_mount {
  * disappears with the container, and the bundle records only its target. */
 struct container_file {
     /* An absolute path, resolved inside the container's root. A name without a leading slash
-     * is instead an environment variable of the first process. */
+     * is instead an environment variable of the first process and of every exec. */
     const char *target;
     const void *data;
     size_t len;

@@ -140,7 +140,8 @@ int files_rewrite(const struct container *c, const struct container_file *files,
     if (dir < 0)
         return sw_err_errno(err, -dir, "open the files in memory");
     for (size_t i = 0; i < n; i++) {
-        int r = rewrite_one(dir, i, &files[i]);
+        /* A variable stays, so that an exec sees the same value as the first process. */
+        int r = files[i].target[0] == '/' ? rewrite_one(dir, i, &files[i]) : 0;
 
         if (r < 0)
             return sw_err_errno(err, -r, "write '%s' to memory", files[i].target);

@@ -338,6 +338,8 @@ static int parse_function(struct parser *p, struct sw_tmpl_node *n)
     for (const char *const *name = p->syntax->functions; name != NULL && *name != NULL; name++) {
         if (token_is(p, *name)) {
             n->value = sw_tmpl_string(*name); /* terminated, for sw_tmpl_options.call() */
+            if (p->syntax->names_function != NULL)
+                *p->syntax->names_function = true;
             return 0;
         }
     }

@@ -20,6 +20,7 @@
 #define MEMORY_PER_SOURCE_BYTE 32
 
 static const char *const content_functions[] = { "secret", "config", "env", NULL };
+static const char *const variable_functions[] = { "secret", NULL };
 
 /* ---- placeholders ---------------------------------------------------------------------------- */
 
@@ -157,13 +158,15 @@ static int evaluate(const struct sw_tmpl *parsed, const struct sw_template *t,
     return sw_tmpl_exec(parsed, sw_tmpl_map(root, 3), options, &out->arena, &out->text, err);
 }
 
-int sw_template_fill(struct sw_tmpl_value source, const struct sw_template *t, size_t max_bytes,
-                     struct sw_template_result *out, struct sw_err *err)
+static int fill(struct sw_tmpl_value source, const struct sw_template *t,
+                const char *const *functions, size_t max_bytes, struct sw_template_result *out,
+                struct sw_err *err)
 {
     struct sw_template values = *t;
-    const struct sw_tmpl_syntax syntax = { .functions = t->call != NULL ? content_functions : NULL,
+    struct sw_template placeholders = *t;
+    const struct sw_tmpl_syntax syntax = { .functions = functions,
                                            .placeholder = placeholder,
-                                           .arg = &values,
+                                           .arg = &placeholders,
                                            .short_errors = true };
     const struct sw_tmpl_options options = {
         .max_steps = max_bytes / OUTPUT_BYTES_PER_STEP + STEPS_PER_SOURCE_BYTE * source.len,
@@ -173,6 +176,8 @@ int sw_template_fill(struct sw_tmpl_value source, const struct sw_template *t, s
     };
     struct sw_tmpl parsed;
 
+    if (functions != content_functions)
+        placeholders.call = NULL;
     out->arena.max_bytes = MEMORY_PER_OUTPUT_BYTE * max_bytes +
                            MEMORY_PER_SOURCE_BYTE * source.len +
                            t->n_labels * sizeof(struct sw_tmpl_member);
@@ -180,6 +185,12 @@ int sw_template_fill(struct sw_tmpl_value source, const struct sw_template *t, s
         return err->code;
     out->has_actions = parsed.has_actions;
     return evaluate(&parsed, t, &options, out, err);
+}
+
+int sw_template_fill(struct sw_tmpl_value source, const struct sw_template *t, size_t max_bytes,
+                     struct sw_template_result *out, struct sw_err *err)
+{
+    return fill(source, t, t->call != NULL ? content_functions : NULL, max_bytes, out, err);
 }
 
 void sw_template_result_fini(struct sw_template_result *r)
@@ -190,7 +201,8 @@ void sw_template_result_fini(struct sw_template_result *r)
 static int fill_field(const char *text, const struct sw_template *t, struct sw_template_result *out,
                       struct sw_err *err)
 {
-    int r = sw_template_fill(sw_tmpl_string(text), t, FIELD_BYTES_MAX + strlen(text), out, err);
+    int r = fill(sw_tmpl_string(text), t, t->call != NULL ? variable_functions : NULL,
+                 FIELD_BYTES_MAX + strlen(text), out, err);
 
     if (r == 0 && strlen(out->text.bytes) != out->text.len)
         r = sw_err_set(err, SW_E_INVALID, "the result has a zero byte");
@@ -263,4 +275,34 @@ int sw_template_check(const char *text, const struct sw_template *t, bool *has_a
         return sw_err_wrap(err, "template \"%.200s\"", text);
     *has_actions |= result.has_actions;
     return 0;
+}
+
+/* ---- variables with secrets ------------------------------------------------------------------ */
+
+bool sw_template_has_secret(const char *variable)
+{
+    SW_CLEANUP(sw_tmpl_arena_fini) struct sw_tmpl_arena arena = { 0 };
+    const char *value = variable + strcspn(variable, "={/");
+    struct sw_template anything = { .labels_unknown = true };
+    bool found = false;
+    const struct sw_tmpl_syntax syntax = { .functions = variable_functions,
+                                           .placeholder = placeholder,
+                                           .arg = &anything,
+                                           .names_function = &found };
+    struct sw_tmpl parsed;
+    struct sw_err ignored; /* the evaluation reports it */
+
+    if (value == variable || *value != '=' || strstr(value, "secret") == NULL)
+        return false;
+    arena.max_bytes = MEMORY_PER_OUTPUT_BYTE * (FIELD_BYTES_MAX + strlen(value)) +
+                      MEMORY_PER_SOURCE_BYTE * strlen(value);
+    (void)sw_tmpl_parse(&parsed, sw_tmpl_string(value), &syntax, &arena, &ignored);
+    return found;
+}
+
+int sw_template_fill_variable(const char *variable, const struct sw_template *t,
+                              struct sw_template_result *out, struct sw_err *err)
+{
+    return fill_field(strchr(variable, '=') + 1, t, out, err) < 0 ? name_template(variable, err)
+                                                                  : 0;
 }

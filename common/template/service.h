@@ -59,4 +59,13 @@ int sw_template_expand(const char *text, const struct sw_template *t, char **out
 int sw_template_check(const char *text, const struct sw_template *t, bool *has_actions,
                       struct sw_err *err);
 
+/** sw_template_has_secret() - whether the value of @variable, "NAME=value", calls "secret" in any
+ * branch. It is false if NAME is empty or has a template or a slash. */
+bool sw_template_has_secret(const char *variable);
+
+/** sw_template_fill_variable() - like sw_template_fill(), for the value of a @variable for which
+ * sw_template_has_secret() is true. @t->call is used only for "secret". */
+int sw_template_fill_variable(const char *variable, const struct sw_template *t,
+                              struct sw_template_result *out, struct sw_err *err);
+
 #endif

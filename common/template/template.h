@@ -18,7 +18,9 @@ struct sw_tmpl_syntax {
      * Return: true to replace the action with the string @out, which must outlive the template. */
     bool (*placeholder)(void *arg, struct sw_tmpl_value text, struct sw_tmpl_value *out);
     void *arg;
-    bool short_errors; /* the reason alone, or with its line if that is not the first */
+    bool
+        *names_function; /* set when one of @functions is read, even if an error follows; or NULL */
+    bool short_errors;   /* the reason alone, or with its line if that is not the first */
 };
 
 struct sw_tmpl {

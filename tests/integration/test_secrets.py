@@ -38,6 +38,25 @@ GENERATED = """services:
 secrets:
   key: {}
 """
+VARIABLES = """services:
+  app:
+    image: busybox:1
+    command: sleep 100000
+    user: "1000"
+    stop_grace_period: 0s
+    secrets: [password, url]
+    environment:
+      PASSWORD: '{{secret "password"}}'
+      URL: '{{secret "url"}}/{{.Task.Slot}}'
+    healthcheck: {test: '[ "$$PASSWORD" = "$$(cat /run/secrets/password)" ] && echo ok >/proc/1/fd/1', interval: 300ms}
+    logging: {driver: json-file, options: {env: "PASSWORD,URL"}}
+    deploy:
+      placement: {constraints: [node.hostname==node3]}
+      update_config: {monitor: 1ms}
+secrets:
+  password: {environment: TYPED}
+  url: {content: 'db://:{{secret "password"}}', template_driver: golang}
+"""
 
 
 @pytest.fixture(scope="module")
@@ -130,6 +149,40 @@ def test_rm_continues_after_an_object_in_use_and_keeps_the_other_kind(lab, kind,
         assert f"{kind} 'used' is in use by the following service: idle" in r.stderr
         assert (names(kind), names(other)) == ({"used"}, {"unused"})
     assert not names(kind) and not names(other)
+
+
+@pytest.mark.slow
+def test_secret_in_a_variable_reaches_all_processes_and_nothing_else(lab):
+    def wait_value(value):
+        script = r"echo $PASSWORD $URL; tr '\0' '\n' </proc/1/environ | grep ^PASSWORD="
+        wait_for("the variables", lambda: swarm(lab, "service", "exec", "env_app", "sh", "-c", script, check=False)
+                 .stdout == f"{value} db://:{value}/1\nPASSWORD={value}\n", 60)
+        return lab.wait_running("env_app", 1)[0]
+
+    swarm(lab, "stack", "deploy", "-d", "--resolve-image", "never", "-c", "-", "env", stdin=VARIABLES,
+          env={"TYPED": SECRET + "\n"})
+    task = wait_value(SECRET)
+    container = task["Status"]["ContainerStatus"]["ContainerID"]
+    swarm(lab, "commit", container, "committed", node=3)
+    for node, *command in ((1, "service", "inspect", "env_app"), (1, "inspect", task["ID"]), (3, "inspect", container),
+                           (3, "inspect", "committed"), (1, "service", "logs", "--details", "env_app")):
+        shown = swarm(lab, *command, node=node).output
+        assert "PASSWORD" in shown and SECRET not in shown
+    assert swarm(lab, "service", "exec", "-e", "URL=own", "env_app", "sh", "-c", "echo $URL").stdout == "own\n"
+    for program in "swarmd", "all":
+        lab.run("kill", 3, program)
+        lab.run("start", 3)
+        wait_value(SECRET)
+    refused = swarm(lab, "secret", "update", "--signal", "HUP", "env_password", "-", stdin="new", fails=True)
+    assert "service env_app has this secret in a variable" in refused.stderr
+    swarm(lab, "secret", "update", "env_password", "-", stdin="new")
+    wait_value("new")
+    swarm(lab, "service", "rollback", "-d", "env_app")
+    wait_value(SECRET)
+    swarm(lab, "service", "update", "--container-label-add", "swarm.userns=remap", "env_app", timeout=40)
+    wait_value(SECRET)
+    assert on_disk(lab, 3) == [] and on_disk(lab, 1) == []
+    swarm(lab, "stack", "rm", "env")
 
 
 def test_all_stack_file_syntaxes_for_secrets_and_configs(lab, tmp_path):

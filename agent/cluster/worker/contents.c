@@ -27,6 +27,11 @@ struct item {
     char *target;
 };
 
+struct variable { /* one that has a secret */
+    char *name;
+    struct locked_buf value;
+};
+
 struct contents {
     struct contents_options o;
     Swarm__V1__AssignedTask *task;
@@ -38,6 +43,8 @@ struct contents {
     char **env;  /* the task's environment with templates expanded, for {{env "NAME"}} */
     bool asking; /* a request is pending */
     bool freed;  /* contents_free() was called while a request was pending */
+    struct variable *variables; /* in @files, they follow the secrets and configs */
+    size_t n_variables;
 };
 
 bool contents_wanted(const Swarm__V1__AssignedTask *t)
@@ -62,6 +69,11 @@ void contents_free(struct contents *c)
     }
     for (size_t i = 0; c->env != NULL && i < c->task->spec->container->n_env; i++)
         sw_free(c->env[i]);
+    for (size_t i = 0; i < c->n_variables; i++) {
+        sw_free(c->variables[i].name);
+        locked_buf_free(&c->variables[i].value);
+    }
+    sw_free(c->variables);
     sw_free(c->env);
     sw_free(c->items);
     sw_free(c->files);
@@ -83,7 +95,9 @@ static bool find_env(const struct contents *c, struct sw_tmpl_value name, struct
 
         if (strnlen(env, name.len) == name.len && memcmp(env, name.bytes, name.len) == 0 &&
             env[name.len] == '=') {
-            *out = sw_tmpl_string(env + name.len + 1);
+            const bool has_secret = sw_template_has_secret(c->task->spec->container->env[i]);
+
+            *out = sw_tmpl_string(has_secret ? NULL : env + name.len + 1);
             return true;
         }
     }
@@ -92,14 +106,11 @@ static bool find_env(const struct contents *c, struct sw_tmpl_value name, struct
 
 /* {{secret "x"}} and {{config "x"}} match the target in the container, as in Docker, or else the
  * name. */
-static bool call(const void *arg, const char *function, struct sw_tmpl_value name,
-                 struct sw_tmpl_value *out)
+static const struct item *find_item(const struct contents *c, const char *function,
+                                    struct sw_tmpl_value name)
 {
-    const struct contents *c = arg;
     const struct item *found = NULL;
 
-    if (strcmp(function, "env") == 0)
-        return find_env(c, name, out);
     for (size_t i = 0; i < c->n; i++) {
         const struct item *it = &c->items[i];
 
@@ -112,6 +123,16 @@ static bool call(const void *arg, const char *function, struct sw_tmpl_value nam
         if (sw_tmpl_equals(name, it->name))
             found = it;
     }
+    return found;
+}
+
+static bool call(const void *arg, const char *function, struct sw_tmpl_value name,
+                 struct sw_tmpl_value *out)
+{
+    const struct item *found = find_item(arg, function, name);
+
+    if (strcmp(function, "env") == 0)
+        return find_env(arg, name, out);
     if (found != NULL)
         *out = sw_tmpl_bytes(found->data.p, found->data.len);
     return found != NULL;
@@ -130,20 +151,25 @@ static void free_locked(void *p, size_t len)
     locked_buf_free(&(struct locked_buf){ p, len });
 }
 
+static const struct sw_tmpl_allocator locked = { alloc_locked, free_locked };
+
 static int fill_env(struct contents *c, struct sw_err *err)
 {
     const Swarm__V1__ContainerSpec *s = c->task->spec->container;
     int r = 0;
 
     c->env = sw_calloc(s->n_env + 1, sizeof(*c->env));
-    for (size_t i = 0; r == 0 && i < s->n_env; i++)
-        r = template_expand(s->env[i], c->task, &c->o.node, &c->env[i], err);
+    for (size_t i = 0; r == 0 && i < s->n_env; i++) {
+        if (sw_template_has_secret(s->env[i]))
+            c->env[i] = sw_strdup(s->env[i]);
+        else
+            r = template_expand(s->env[i], c->task, &c->o.node, &c->env[i], err);
+    }
     return r;
 }
 
 static int fill(struct contents *c, struct item *it, struct sw_err *err)
 {
-    static const struct sw_tmpl_allocator locked = { alloc_locked, free_locked };
     SW_CLEANUP(sw_template_result_fini)
     struct sw_template_result result = { .arena.allocator = &locked };
     struct sw_template t;
@@ -155,9 +181,76 @@ static int fill(struct contents *c, struct item *it, struct sw_err *err)
     t.call_arg = c;
     r = sw_template_fill(sw_tmpl_bytes(it->data.p, it->data.len), &t, SW_CONFIG_BYTES_MAX, &result,
                          err);
+    if (r == 0 && result.text.unknown)
+        r = sw_err_set(err, SW_E_INVALID,
+                       "\"env\" cannot read a variable that has a secret: use \"secret\" instead");
     if (r == 0)
         r = locked_buf_new(&it->full, result.text.bytes, result.text.len, err);
     return r < 0 ? sw_err_wrap(err, "%s '%s'", kind(it), it->name) : 0;
+}
+
+/* ---- secrets in variables ---- */
+
+/* Final line ends are dropped, as by $(cat FILE) in the images that read a password from a file. */
+static bool call_in_variable(const void *arg, const char *function, struct sw_tmpl_value name,
+                             struct sw_tmpl_value *out)
+{
+    const struct item *it = find_item(arg, function, name);
+
+    if (it == NULL)
+        return false;
+    *out = it->golang ? sw_tmpl_bytes(it->full.p, it->full.len)
+                      : sw_tmpl_bytes(it->data.p, it->data.len);
+    while (out->len > 0 && (out->bytes[out->len - 1] == '\n' || out->bytes[out->len - 1] == '\r'))
+        out->len--;
+    return true;
+}
+
+/* Whether a later entry of the environment replaces or removes entry @i. */
+static bool is_overridden(const struct contents *c, size_t i)
+{
+    const size_t len = strcspn(c->env[i], "=");
+
+    for (size_t k = i + 1; c->env[k] != NULL; k++) {
+        if (strcspn(c->env[k], "=") == len && memcmp(c->env[k], c->env[i], len) == 0)
+            return true;
+    }
+    return false;
+}
+
+static int add_variable(struct contents *c, const char *text, struct sw_err *err)
+{
+    SW_CLEANUP(sw_template_result_fini)
+    struct sw_template_result result = { .arena.allocator = &locked };
+    struct variable *v = &c->variables[c->n_variables];
+    struct sw_template t;
+    char slot[TEMPLATE_SLOT];
+
+    template_values(&t, slot, c->task, &c->o.node);
+    t.call = call_in_variable;
+    t.call_arg = c;
+    if (sw_template_fill_variable(text, &t, &result, err) < 0 ||
+        locked_buf_new(&v->value, result.text.bytes, result.text.len, err) < 0)
+        return err->code;
+    v->name = sw_strndup(text, strcspn(text, "="));
+    c->files = sw_realloc(c->files, (c->n + c->n_variables + 1) * sizeof(*c->files));
+    c->files[c->n + c->n_variables++] = (struct container_file){
+        .target = v->name, .data = v->value.p, .len = v->value.len, .mode = DEFAULT_MODE
+    };
+    return 0;
+}
+
+static int add_variables(struct contents *c, struct sw_err *err)
+{
+    const Swarm__V1__ContainerSpec *s = c->task->spec->container;
+    int r = 0;
+
+    c->variables = sw_calloc(s->n_env + 1, sizeof(*c->variables));
+    for (size_t i = 0; r == 0 && i < s->n_env; i++) {
+        if (sw_template_has_secret(s->env[i]) && !is_overridden(c, i))
+            r = add_variable(c, s->env[i], err);
+    }
+    return r;
 }
 
 /* ---- fetching ---- */
@@ -182,6 +275,8 @@ static void finish(struct contents *c)
         c->files[i].data = h->p;
         c->files[i].len = h->len;
     }
+    if (r == 0)
+        (void)add_variables(c, &err);
     end(c, &err);
 }
 
@@ -323,6 +418,6 @@ int contents_new(struct contents **out, const struct contents_options *o, struct
 
 const struct container_file *contents_files(const struct contents *c, size_t *n)
 {
-    *n = c != NULL ? c->n : 0;
+    *n = c != NULL ? c->n + c->n_variables : 0;
     return c != NULL ? c->files : NULL;
 }

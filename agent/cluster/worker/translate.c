@@ -52,8 +52,11 @@ static int fill_all(const struct translation *t, Swarm__V1__ContainerSpec *c)
 {
     int r = fill(t, &c->hostname);
 
-    for (size_t i = 0; r == 0 && i < c->n_env; i++)
-        r = fill(t, &c->env[i]);
+    for (size_t i = 0; r == 0 && i < c->n_env; i++) {
+        /* The container's record keeps the template, and the value comes from contents.c. */
+        if (!sw_template_has_secret(c->env[i]))
+            r = fill(t, &c->env[i]);
+    }
     for (size_t i = 0; r == 0 && i < c->n_mounts; i++)
         r = fill_mount(t, c->mounts[i]);
     return r;

@@ -60,9 +60,9 @@ void mounts_close_fs(const Swarm__V1__ShimSpec *spec, int *fds);
 int mounts_build(const Swarm__V1__ShimSpec *spec, const struct cgroup *cg, const int *fs,
                  const struct userns *users, struct mounts *m, struct sw_err *err);
 
-/** mounts_variables() - read the in-memory files that are environment variables, as "NAME=value".
- * Only the first process gets them. @out is never freed, because execve(2) or exit follows. */
-int mounts_variables(const Swarm__V1__ShimSpec *spec, char ***out, size_t *n, struct sw_err *err);
+/** mounts_add_variables() - append the in-memory files that are environment variables to @spec->env.
+ * Call it in a child of the shim. Nothing is freed, because execve(2) or exit follows. */
+int mounts_add_variables(Swarm__V1__ShimSpec *spec, struct sw_err *err);
 
 /** mounts_console() - put a terminal at /dev/console. @slave: descriptor of it. */
 int mounts_console(const struct mounts *m, int slave, struct sw_err *err);

@@ -95,19 +95,22 @@ static char *read_variable(const char *name, const char *file)
     return read(fd, out + n, (size_t)st.st_size) == st.st_size ? out : NULL;
 }
 
-int mounts_variables(const Swarm__V1__ShimSpec *spec, char ***out, size_t *n, struct sw_err *err)
+int mounts_add_variables(Swarm__V1__ShimSpec *spec, struct sw_err *err)
 {
-    *n = 0;
-    *out = sw_try_calloc(spec->n_mounts + 1, sizeof(**out));
-    if (*out == NULL)
+    char **env = sw_try_calloc(spec->n_env + spec->n_mounts + 1, sizeof(*env));
+
+    if (env == NULL)
         return sw_err_set(err, -ENOMEM, "prepare environment");
+    for (size_t i = 0; i < spec->n_env; i++)
+        env[i] = spec->env[i];
+    spec->env = env;
     for (size_t i = 0; i < spec->n_mounts; i++) {
         const Swarm__V1__ShimMount *mt = spec->mounts[i];
 
         if (mt->file[0] == '\0' || is_file(mt))
             continue;
-        (*out)[*n] = read_variable(mt->target, mt->file);
-        if ((*out)[(*n)++] == NULL)
+        env[spec->n_env] = read_variable(mt->target, mt->file);
+        if (env[spec->n_env++] == NULL)
             return sw_err_errno(err, errno, "read the variable %s", mt->target);
     }
     return 0;

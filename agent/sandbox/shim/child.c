@@ -333,14 +333,12 @@ _Noreturn static void child_run(const struct child_args *a)
     int sync = a->sync;
     int exit_code = PROCESS_EXIT_SETUP;
     char **env = NULL;
-    char **more = NULL;
-    size_t n_more = 0;
     int ignored;
 
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0);
     child_reset_signals();
     (void)umask(0);
-    if (set_up(a, &terminal, stdio, &err) < 0 || mounts_variables(spec, &more, &n_more, &err) < 0 ||
+    if (set_up(a, &terminal, stdio, &err) < 0 || mounts_add_variables(a->shim->spec, &err) < 0 ||
         enter_user_namespace(a, stdio, &err) < 0)
         child_report(sync, PROCESS_EXIT_SETUP, &err);
     if (child_send(sync, &msg, terminal) < 0)
@@ -351,8 +349,6 @@ _Noreturn static void child_run(const struct child_args *a)
     if (child_recv(sync, &msg, &ignored) != 1)
         _exit(PROCESS_EXIT_SETUP);
     process_of(spec, &o);
-    o.env_more = more;
-    o.env_more_len = n_more;
     if (process_prepare(&o, &env, &err) < 0)
         child_report(sync, PROCESS_EXIT_SETUP, &err);
     if (spec->init && init_run(sync, &err) < 0)

@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #include "agent/sandbox/core/caps.h"
+#include "agent/sandbox/core/mounts.h"
 #include "agent/sandbox/core/process.h"
 #include "agent/sandbox/shim/shim.h"
 #include "common/base/alloc.h"
@@ -198,7 +199,8 @@ _Noreturn static void run_outer(struct exec_args *a, int pidfd)
     child_reset_signals();
     (void)umask(0022);
     if (shim_spec_read(a->shim->bundle, &a->spec, &arena, &arena_len, &err) < 0 ||
-        child_set_oom_score(a->spec, &err) < 0 || process_apparmor(a->spec->apparmor, &err) < 0)
+        mounts_add_variables(a->spec, &err) < 0 || child_set_oom_score(a->spec, &err) < 0 ||
+        process_apparmor(a->spec->apparmor, &err) < 0)
         child_report(a->sync, PROCESS_EXIT_SETUP, &err);
     for (int i = 0; i < 3; i++)
         if (a->stdio[i] < 0)

@@ -9,16 +9,87 @@
 
 #define INVALID "rpc error: code = InvalidArgument desc = "
 
-#define TAG_MEMORY_MAX ((size_t)2 << 20) /* bytes */
+#define TAG_MEMORY_MAX       ((size_t)2 << 20) /* bytes */
+#define SECRET_VARIABLES_MAX 256               /* each takes a page of locked memory on the node */
 
 static const struct level_feature feature = { "a template with more than placeholders",
                                               SW_LEVEL_SERVICES, true };
+static const struct level_feature variable_feature = { "a secret in a variable", SW_LEVEL_PROJECTS,
+                                                       true };
 
 static struct sw_template values_of(const Swarm__V1__ServiceSpec *spec)
 {
     return (struct sw_template){ .service_name = spec->annotations->name,
                                  .labels = spec->annotations->labels,
                                  .n_labels = spec->annotations->n_labels };
+}
+
+static bool is_named(struct sw_tmpl_value wanted, const char *name,
+                     const Swarm__V1__FileTarget *file)
+{
+    return sw_tmpl_equals(wanted, name) || (file != NULL && sw_tmpl_equals(wanted, file->name));
+}
+
+/* ---- secrets in variables -------------------------------------------------------------------- */
+
+struct secret_search {
+    const Swarm__V1__ContainerSpec *container;
+    bool *used;             /* for each of its secrets; may be NULL */
+    struct sw_err *missing; /* set for a name that is none of them */
+};
+
+static bool note_secret(const void *arg, const char *function, struct sw_tmpl_value name,
+                        struct sw_tmpl_value *out)
+{
+    const struct secret_search *s = arg;
+    bool found = false;
+
+    *out = sw_tmpl_string(NULL);
+    if (strcmp(function, "secret") != 0)
+        return true;
+    for (size_t i = 0; i < s->container->n_secrets; i++) {
+        if (!is_named(name, s->container->secrets[i]->name, s->container->secrets[i]->file))
+            continue;
+        found = true;
+        if (s->used != NULL)
+            s->used[i] = true;
+    }
+    if (!found)
+        (void)sw_err_set(s->missing, SW_E_INVALID,
+                         "the service has no secret with the target or name \"%.*s\"",
+                         (int)name.len, name.bytes);
+    return true;
+}
+
+static int check_secret_variable(const Swarm__V1__ServiceSpec *spec, const char *variable,
+                                 bool *used, struct sw_err *err)
+{
+    SW_CLEANUP(sw_template_result_fini) struct sw_template_result result = { 0 };
+    struct sw_err missing = { 0 };
+    const struct secret_search search = { spec->task->container, used, &missing };
+    struct sw_template t = values_of(spec);
+
+    if (search.container->n_secrets == 0) /* also if the name is computed */
+        (void)sw_err_set(&missing, SW_E_INVALID, "the service has no secrets");
+    t.call = note_secret;
+    t.call_arg = &search;
+    if (sw_template_fill_variable(variable, &t, &result, err) < 0)
+        return sw_err_wrap(err, INVALID "expanding env failed");
+    if (missing.code == 0)
+        return 0;
+    return sw_err_set(err, SW_E_INVALID,
+                      INVALID
+                      "variable %.*s: %s; add it to the service's \"secrets\", or use --secret",
+                      (int)strcspn(variable, "="), variable, missing.msg);
+}
+
+static size_t count_secret_variables(const Swarm__V1__ServiceSpec *spec)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; spec != NULL && i < spec->task->container->n_env; i++)
+        n += sw_template_has_secret(spec->task->container->env[i]);
+    return n;
 }
 
 /* ---- hostname, environment and mounts -------------------------------------------------------- */
@@ -38,7 +109,8 @@ static int check_fields(const Swarm__V1__ServiceSpec *spec, bool *has_actions, s
     int r = check_field(&t, c->hostname, "hostname", has_actions, err);
 
     for (size_t i = 0; r == 0 && i < c->n_env; i++)
-        r = check_field(&t, c->env[i], "env", has_actions, err);
+        r = sw_template_has_secret(c->env[i]) ? check_secret_variable(spec, c->env[i], NULL, err)
+                                              : check_field(&t, c->env[i], "env", has_actions, err);
     for (size_t i = 0; r == 0 && i < c->n_mounts; i++) {
         r = check_field(&t, c->mounts[i]->source, "mount source", has_actions, err);
         if (r == 0)
@@ -69,16 +141,13 @@ int templates_check_fields(const Swarm__V1__ServiceSpec *spec, struct sw_err *er
             check_log_tag(log->options[i]->value, err) < 0)
             return err->code;
     }
+    if (count_secret_variables(spec) > SECRET_VARIABLES_MAX)
+        return sw_err_set(err, SW_E_INVALID, INVALID "at most %d variables can have secrets",
+                          SECRET_VARIABLES_MAX);
     return check_fields(spec, &has_actions, err);
 }
 
 /* ---- contents -------------------------------------------------------------------------------- */
-
-static bool is_named(struct sw_tmpl_value wanted, const char *name,
-                     const Swarm__V1__FileTarget *file)
-{
-    return sw_tmpl_equals(wanted, name) || (file != NULL && sw_tmpl_equals(wanted, file->name));
-}
 
 static bool find_env(const Swarm__V1__ContainerSpec *c, struct sw_tmpl_value name,
                      struct sw_tmpl_value *out)
@@ -173,6 +242,8 @@ static bool service_has_actions(const struct view *v, const Swarm__V1__ServiceSp
 int templates_use(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                   const Swarm__V1__ServiceSpec *was, struct txn *x, struct sw_err *err)
 {
+    if (count_secret_variables(spec) > 0 && count_secret_variables(was) == 0)
+        return level_use(v, &variable_feature, x, err);
     if (!service_has_actions(v, spec) || (was != NULL && service_has_actions(v, was)))
         return 0;
     return level_use(v, &feature, x, err);
@@ -194,4 +265,36 @@ void templates_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec, st
             return;
         }
     }
+}
+
+bool templates_variable_uses(const struct view *v, const Swarm__V1__ServiceSpec *spec, uint64_t key)
+{
+    const Swarm__V1__ContainerSpec *c = spec->task->container;
+    SW_CLEANUP(sw_free_ptr) bool *used = sw_calloc(c->n_secrets + 1, sizeof(*used));
+    struct sw_err ignored;
+    const struct secret_search search = { c, used, &ignored };
+    struct sw_template t = values_of(spec);
+    bool has_actions = false;
+
+    t.call = note_secret;
+    t.call_arg = &search;
+    for (size_t i = 0; i < c->n_env; i++) {
+        if (sw_template_has_secret(c->env[i]))
+            (void)check_secret_variable(spec, c->env[i], used, &ignored);
+    }
+    for (size_t i = 0; i < c->n_secrets; i++) { /* those secrets may be templates themselves */
+        const struct revision_ref ref = revision_ref_at(spec->task, i);
+        const struct view_object *o = used[i] ? revision_find(v, ref.key, ref.number) : NULL;
+
+        if (o != NULL) {
+            const struct revision_fields f = revision_fields(o->kind, o->msg);
+
+            (void)check_content(&t, *f.templating, *f.data, &has_actions, &ignored);
+        }
+    }
+    for (size_t i = 0; i < c->n_secrets; i++) {
+        if (used[i] && c->secrets[i]->key == key)
+            return true;
+    }
+    return false;
 }

@@ -218,6 +218,58 @@ static void template_error_does_not_reveal_the_content(void **state)
     assert_string_equal(f->err.msg, "config 'app.conf': no value for \"secret \"nosuch\"\"");
 }
 
+static void get_with_env(struct fixture *f, const char *first, const char *second)
+{
+    f->env[0] = (char *)(uintptr_t)first;
+    f->env[1] = (char *)(uintptr_t)second;
+    f->container.n_env = 2;
+    get(f);
+}
+
+static void variable_gets_the_secret_without_its_line_end(void **state)
+{
+    struct fixture *f = *state;
+    const struct container_file *files;
+    size_t n;
+
+    f->data[0] = "a@{{b\r\n";
+    get_with_env(f, "A={{secret \"db\"}}",
+                 "URL=x://:{{secret \"db.1\" | urlquery}}@h{{.Task.Slot}}");
+    files = contents_files(f->c, &n);
+    assert_int_equal(n, 4);
+    is(&files[0], "/run/secrets/db", "a@{{b\r\n");
+    is(&files[2], "A", "a@{{b");
+    is(&files[3], "URL", "x://:a%40%7B%7Bb@h2");
+}
+
+static void later_entry_overrides_a_variable_with_a_secret(void **state)
+{
+    struct fixture *f = *state;
+    size_t n;
+
+    get_with_env(f, "A={{secret \"db\"}}", "A={{\"secret\"}}");
+    (void)contents_files(f->c, &n);
+    assert_int_equal(f->err.code, 0);
+    assert_int_equal(n, 2);
+}
+
+static void error_in_a_variable_does_not_reveal_the_secret(void **state)
+{
+    struct fixture *f = *state;
+
+    get_with_env(f, "A={{secret \"db\"}}", "B={{secret (secret \"db\")}}");
+    assert_string_equal(f->err.msg, "template in the value of B: no value for \"secret \"...\"\"");
+}
+
+static void content_cannot_read_a_variable_with_a_secret(void **state)
+{
+    struct fixture *f = *state;
+
+    f->driver = "golang";
+    get_with_env(f, "A=1", "MODE={{secret \"db\"}}");
+    assert_non_null(strstr(f->err.msg, "config 'app.conf': \"env\" cannot read a variable"));
+}
+
 static void fetch_is_retried_while_no_manager_is_reachable(void **state)
 {
     struct fixture *f = *state;
@@ -278,6 +330,10 @@ int main(void)
         T(each_item_is_fetched_once_and_becomes_a_file),
         T(templates_are_expanded_only_with_a_template_driver),
         T(template_error_does_not_reveal_the_content),
+        T(variable_gets_the_secret_without_its_line_end),
+        T(later_entry_overrides_a_variable_with_a_secret),
+        T(error_in_a_variable_does_not_reveal_the_secret),
+        T(content_cannot_read_a_variable_with_a_secret),
         T(fetch_is_retried_while_no_manager_is_reachable),
         T(refusal_becomes_the_error_of_the_task),
         T(error_names_the_managers_version_if_it_is_too_old),

@@ -99,6 +99,89 @@ static void only_more_than_placeholders_raises_the_feature_level(void **state)
     assert_int_equal(level_of_cluster(f.m.view), SW_LEVEL_SERVICES);
 }
 
+static uint64_t create_secret(const char *name, const char *content)
+{
+    Swarm__V1__SecretSpec *spec = pb_new(&swarm__v1__secret_spec__descriptor);
+
+    spec->annotations = pb_new(&swarm__v1__annotations__descriptor);
+    spec->annotations->name = sw_strdup(name);
+    pb_set_string(&spec->templating, "golang");
+    pb_set_bytes(&spec->data, content, strlen(content));
+    assert_int_equal(decided(control_secret_create(&f.c, spec, on_done, &outcome, &err)), 0);
+    return view_by_name(f.m.view, VIEW_SECRET, name)->key;
+}
+
+/* The service "app" gets all secrets. */
+static int create_with_variable(const char *env)
+{
+    Swarm__V1__Service *s = build_service("app", 1);
+    Swarm__V1__ContainerSpec *c = s->spec->task->container;
+
+    sw_list_each(l, view_list(f.m.view, VIEW_SECRET))
+    {
+        const struct view_object *o = sw_list_entry(l, struct view_object, link);
+        Swarm__V1__SecretReference *ref = pb_new(&swarm__v1__secret_reference__descriptor);
+
+        pb_set_string(&ref->id, o->id);
+        pb_set_string(&ref->name, o->name);
+        pb_add(&c->n_secrets, &c->secrets, ref);
+    }
+    pb_add(&c->n_env, &c->env, sw_strdup(env));
+    return decided(create_anonymously(&f.c, spec_of(s), on_done, &outcome, &err));
+}
+
+static void variable_can_use_only_the_secrets_of_its_service(void **state)
+{
+    static const char *const refused[][2] = {
+        { "A={{secret \"b\"}}",
+          "variable A: the service has no secret with the target or name \"b\"" },
+        { "A={{if .Task.ID}}{{secret \"b\"}}{{end}}", "has no secret" },
+        { "A={{secret \"a\" | nope}}", "function \"nope\" not defined" },
+        { "A={{secret \"a\"}}{{config \"a\"}}", "function \"config\" not defined" },
+        { "{{secret \"a\"}}=1", "function \"secret\" not defined" },
+        { "/A={{secret \"a\"}}", "function \"secret\" not defined" },
+    };
+
+    (void)state;
+    assert_int_equal(create_with_variable("A={{secret .Task.Slot}}"), SW_E_INVALID);
+    create_secret("a", "x");
+    for (size_t i = 0; i < sizeof(refused) / sizeof(*refused); i++) {
+        assert_int_equal(create_with_variable(refused[i][0]), SW_E_INVALID);
+        assert_non_null(strstr(err.msg, refused[i][1]));
+    }
+    assert_true(level_of_cluster(f.m.view) < SW_LEVEL_PROJECTS);
+    assert_int_equal(create_with_variable("A={{secret \"a\"}}"), 0);
+    assert_int_equal(level_of_cluster(f.m.view), SW_LEVEL_PROJECTS);
+}
+
+static void variable_depends_on_the_secrets_that_its_secret_includes(void **state)
+{
+    const uint64_t password = create_secret("password", "x");
+    const uint64_t url = create_secret("url", "db://{{secret \"password\"}}");
+    const uint64_t other = create_secret("other", "y");
+    const Swarm__V1__ServiceSpec *spec;
+
+    (void)state;
+    assert_int_equal(create_with_variable("A={{secret \"url\"}}"), 0);
+    spec = view_as_service(view_by_name(f.m.view, VIEW_SERVICE, "app"))->s->spec;
+    assert_true(templates_variable_uses(f.m.view, spec, url));
+    assert_true(templates_variable_uses(f.m.view, spec, password));
+    assert_false(templates_variable_uses(f.m.view, spec, other));
+}
+
+static void secret_in_a_variable_needs_level_15_on_workers(void **state)
+{
+    const uint64_t node = model_node(&f.m, "n1", 1000000000, 1 << 30);
+    struct txn *x = model_begin(&f.m);
+
+    (void)state;
+    txn_edit_node(x, view_node(f.m.view, node))->description->feature_level = SW_LEVEL_PROXY;
+    model_commit(&f.m, x);
+    create_secret("a", "x");
+    assert_int_equal(create_with_variable("A={{secret \"a\"}}"), SW_E_PRECONDITION);
+    assert_non_null(strstr(err.msg, "level 15) on every node: upgrade or remove n1"));
+}
+
 #define T(name) cmocka_unit_test_setup_teardown(name, fake_setup, fake_teardown)
 
 int main(void)
@@ -107,6 +190,9 @@ int main(void)
         T(invalid_content_is_accepted_and_its_service_gets_a_warning),
         T(content_without_a_template_driver_is_not_checked),
         T(service_needs_the_secrets_of_the_branches_that_it_takes),
+        T(variable_can_use_only_the_secrets_of_its_service),
+        T(variable_depends_on_the_secrets_that_its_secret_includes),
+        T(secret_in_a_variable_needs_level_15_on_workers),
         T(only_more_than_placeholders_raises_the_feature_level),
     };
 
