@@ -7,6 +7,7 @@
 #include "agent/api/api_priv.h"
 #include "agent/api/audit.h"
 #include "agent/api/backup_repository.h"
+#include "agent/api/container/port_forward.h"
 #include "agent/api/engine_id.h"
 #include "agent/api/read_only/read_only.h"
 #include "agent/api/task/access.h"
@@ -24,7 +25,7 @@ static const struct api_table *const tables[] = {
     &api_execs,           &api_services,      &api_swarm,           &api_networks,
     &api_network_connect, &api_network_prune, &api_volumes,         &api_system_df,
     &api_events,          &api_audit,         &api_plugins,         &api_backup_repository,
-    &api_absent,
+    &api_port_forward,    &api_absent,
 };
 
 const struct http_route *api_table_find(const struct api_table *table, const char *method,

@@ -14,11 +14,12 @@
 #include "common/base/parse.h"
 
 #define HEAD_MAX (64u << 10)
+#define CLOSED   "the daemon closed the connection"
 
 struct hijack {
     struct client *c;
     curl_socket_t socket;
-    struct sw_buf early; /* stream data that arrived with the response headers */
+    struct sw_buf early; /* the response headers, and then the stream data that arrived with them */
 };
 
 void hijack_close(struct hijack *h)
@@ -66,19 +67,23 @@ void hijack_send_end(struct hijack *h)
         wait_for(h, POLLOUT);
 }
 
-ssize_t hijack_receive(struct hijack *h, void *p, size_t n)
+static ssize_t read_socket(struct hijack *h, void *p, size_t n)
 {
     size_t got = 0;
-    CURLcode r;
+    CURLcode r = curl_easy_recv(h->c->curl, p, n, &got);
 
-    if (h->early.len > 0) {
-        got = n < h->early.len ? n : h->early.len;
-        memcpy(p, h->early.data, got);
-        sw_buf_consume(&h->early, got);
-        return (ssize_t)got;
-    }
-    r = curl_easy_recv(h->c->curl, p, n, &got);
     return r == CURLE_AGAIN ? -EAGAIN : r == CURLE_OK ? (ssize_t)got : 0;
+}
+
+ssize_t hijack_receive(struct hijack *h, void *p, size_t n)
+{
+    size_t got = n < h->early.len ? n : h->early.len;
+
+    if (h->early.len == 0)
+        return read_socket(h, p, n);
+    memcpy(p, h->early.data, got);
+    sw_buf_consume(&h->early, got);
+    return (ssize_t)got;
 }
 
 static bool send_all(struct hijack *h, const struct sw_buf *text)
@@ -95,55 +100,46 @@ static bool send_all(struct hijack *h, const struct sw_buf *text)
     return true;
 }
 
-/* Returns the length of the response headers in @in, or 0 if the connection was closed first or the
- * headers exceed HEAD_MAX. */
-static size_t read_head(struct hijack *h, struct sw_buf *in)
+/* Return: as hijack_response(). @ended: no more bytes will come. */
+static int parse_response(struct hijack *h, bool ended, struct sw_err *err)
 {
-    for (;;) {
-        const char *end = strstr(sw_buf_str(in), "\r\n\r\n");
-        char block[4096];
-        ssize_t n;
+    const char *text = sw_buf_str(&h->early);
+    const char *end = strstr(text, "\r\n\r\n");
+    const char *length = strcasestr(text, "\r\nContent-Length:");
+    const long status = (long)sw_int_or(text + strcspn(text, " "), 0);
+    size_t head;
 
-        if (end != NULL)
-            return (size_t)(end - sw_buf_str(in)) + 4;
-        n = in->len < HEAD_MAX ? hijack_receive(h, block, sizeof(block)) : 0;
-        if (n == 0)
-            return 0;
-        if (n < 0)
-            wait_for(h, POLLIN);
-        else
-            sw_buf_add(in, block, (size_t)n);
-    }
+    if (end == NULL)
+        return ended ? sw_err_set(err, SW_E_UNAVAILABLE, CLOSED) : HIJACK_PENDING;
+    head = (size_t)(end - text) + 4;
+    if (status >= 400 && !ended && length != NULL &&
+        h->early.len - head < sw_uint_or(length + 17, 0))
+        return HIJACK_PENDING;
+    sw_buf_consume(&h->early, head);
+    return status >= 400 ? client_fail_status(h->c, status, &h->early, err) : 0;
 }
 
-/* Reads the body of an error response according to Content-Length and leaves only it in @in. */
-static void read_body(struct hijack *h, struct sw_buf *in, size_t head)
+int hijack_response(struct hijack *h, struct sw_err *err)
 {
-    const char *length = strcasestr(sw_buf_str(in), "\r\nContent-Length:");
-    size_t want = length != NULL ? (size_t)sw_uint_or(length + 17, 0) : 0;
+    int r = HIJACK_PENDING;
 
-    while (in->len < head + want && want < HEAD_MAX) {
+    while (r == HIJACK_PENDING) {
         char block[4096];
-        ssize_t n = hijack_receive(h, block, sizeof(block));
+        ssize_t n = h->early.len < HEAD_MAX ? read_socket(h, block, sizeof(block)) : 0;
 
-        if (n == 0)
-            break;
         if (n < 0)
-            wait_for(h, POLLIN);
-        else
-            sw_buf_add(in, block, (size_t)n);
+            break;
+        sw_buf_add(&h->early, block, (size_t)n);
+        r = parse_response(h, n == 0, err);
     }
-    sw_buf_consume(in, head);
+    return r;
 }
 
 static int send_request(struct hijack *h, const char *path, const char *headers, const json_t *body,
                         struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf out = SW_BUF_INIT;
-    SW_CLEANUP(sw_buf_fini) struct sw_buf in = SW_BUF_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    size_t head;
-    long status;
 
     if (body != NULL)
         gojson_compact(&text, body, false);
@@ -153,16 +149,7 @@ static int send_request(struct hijack *h, const char *path, const char *headers,
                   "%s\r\n",
                   client_api_version(h->c), path, text.len, headers);
     sw_buf_add(&out, text.data, text.len);
-    head = send_all(h, &out) ? read_head(h, &in) : 0;
-    if (head == 0)
-        return sw_err_set(err, SW_E_UNAVAILABLE, "the daemon closed the connection");
-    status = (long)sw_int_or(sw_buf_str(&in) + strcspn(sw_buf_str(&in), " "), 0);
-    if (status >= 400) {
-        read_body(h, &in, head);
-        return client_fail_status(h->c, status, &in, err);
-    }
-    sw_buf_add(&h->early, in.data + head, in.len - head);
-    return 0;
+    return send_all(h, &out) ? 0 : sw_err_set(err, SW_E_UNAVAILABLE, CLOSED);
 }
 
 int hijack_dial(struct hijack **out, struct client *c, struct sw_err *err)
@@ -174,6 +161,7 @@ int hijack_dial(struct hijack **out, struct client *c, struct sw_err *err)
     if (r == 0) {
         client_set_transport(h->c, h->c->base);
         curl_easy_setopt(h->c->curl, CURLOPT_CONNECT_ONLY, 1L);
+        curl_easy_setopt(h->c->curl, CURLOPT_TCP_KEEPALIVE, 1L);
         rc = curl_easy_perform(h->c->curl);
         if (rc == CURLE_OK)
             rc = curl_easy_getinfo(h->c->curl, CURLINFO_ACTIVESOCKET, &h->socket);
@@ -193,7 +181,7 @@ int hijack_open(struct hijack **out, struct client *c, const char *path, const j
     return hijack_upgrade(out, c, path, "Upgrade: tcp\r\n", body, err);
 }
 
-int hijack_upgrade(struct hijack **out, struct client *c, const char *path, const char *headers,
+int hijack_request(struct hijack **out, struct client *c, const char *path, const char *headers,
                    const json_t *body, struct sw_err *err)
 {
     struct hijack *h = NULL;
@@ -206,4 +194,19 @@ int hijack_upgrade(struct hijack **out, struct client *c, const char *path, cons
     }
     *out = h;
     return 0;
+}
+
+int hijack_upgrade(struct hijack **out, struct client *c, const char *path, const char *headers,
+                   const json_t *body, struct sw_err *err)
+{
+    struct hijack *h = NULL;
+    int r = hijack_request(&h, c, path, headers, body, err);
+
+    while (h != NULL && (r = hijack_response(h, err)) == HIJACK_PENDING)
+        wait_for(h, POLLIN);
+    if (r < 0)
+        hijack_close(h);
+    else
+        *out = h;
+    return r;
 }

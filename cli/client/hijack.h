@@ -29,6 +29,13 @@ int hijack_open(struct hijack **out, struct client *c, const char *path, const j
  * in CR LF, including "Upgrade". */
 int hijack_upgrade(struct hijack **out, struct client *c, const char *path, const char *headers,
                    const json_t *body, struct sw_err *err);
+/** hijack_request() - like hijack_upgrade(), but leave the response to hijack_response(). */
+int hijack_request(struct hijack **out, struct client *c, const char *path, const char *headers,
+                   const json_t *body, struct sw_err *err);
+#define HIJACK_PENDING 1
+/** hijack_response() - read the response without blocking.
+ * Return: 0 once the stream has begun; HIJACK_PENDING; the errors of client_call(). */
+int hijack_response(struct hijack *h, struct sw_err *err);
 void hijack_close(struct hijack *h);
 int hijack_fd(const struct hijack *h); /* for poll(2) */
 /** hijack_send() - Return: the number of bytes sent; 0 if it would block; -EPIPE on errors. */

@@ -12,6 +12,7 @@
 #include "cli/cmd/https/route.h"
 #include "cli/cmd/image/image.h"
 #include "cli/cmd/image/login.h"
+#include "cli/cmd/service/service_forward.h"
 #include "cli/cmd/snapshot/snapshot.h"
 #include "cli/cmd/stack/stack.h"
 #include "cli/cmd/swarm/address.h"
@@ -200,6 +201,11 @@ static const struct command own[] = {
       .summary = "Show the version information",
       .options = system_info_options,
       .run = system_run_version },
+    { .name = "visualizer",
+      .usage = "[OPTIONS]",
+      .summary = "Open the web view of the cluster, over the connection of the context",
+      .options = visualizer_options,
+      .run = visualizer_run },
     COMMAND_REFUSED("bake", BUILD_NO_BAKE),
     COMMAND_REFUSED("checkpoint", "running containers cannot be checkpointed"),
     COMMAND_REFUSED("manifest", "manifest lists can be pulled, but not created or inspected"),

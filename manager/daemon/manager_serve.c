@@ -443,10 +443,12 @@ void manager_judge_again(struct manager *m)
 
 static void on_visualizer(struct manager *m)
 {
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/visualizer.sock", m->run_dir);
     struct visualizer_options o = { .loop = m->loop,
                                     .turns = m->turns,
                                     .view = m->view,
                                     .address = m->file->visualizer_addr,
+                                    .socket = path,
                                     .setup = m->setup->visualizer,
                                     .poll = manager_poll_usage,
                                     .is_loaded = manager_is_loaded,

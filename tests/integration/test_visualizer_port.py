@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """The visualizer uses port 8080, which users often want to publish."""
+import contextlib
+
 import pytest
 
-from helpers.lab import make_lab, wait_for
+from helpers.lab import ApiError, make_lab, wait_for
 
 PUBLISH = ("run", "-d", "-p", "8080:80", "busybox:1", "sleep", "100000")
 
@@ -36,6 +38,8 @@ def test_restart_of_swarmd_applies_the_address_without_locking_the_manager(lab):
         wait_for(f"the address '{address}'", lambda: listeners(lab) == address.split())
         wait_for_leader(lab)
         assert listeners(lab) == address.split()
+        with contextlib.nullcontext() if address else pytest.raises(ApiError, match="visualizer-addr"):
+            lab.api("POST", "/visualizer/forward?check=1")
 
 
 def test_manager_is_replaced_only_if_an_option_has_changed(lab):

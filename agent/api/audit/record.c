@@ -51,6 +51,8 @@ static const char *const logged_parameters[] = {
     "rollback",
     "to",
     "node",
+    "port",
+    "check",
     "rotateWorkerToken",
     "rotateManagerToken",
     "rotateManagerUnlockKey",

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "agent/api/container/port_forward.h"
 #include "common/base/alloc.h"
 
 /* The routes that start, stop or remove a container are left out: a manager changes the service. */
@@ -18,6 +19,7 @@ static const struct {
     { &api_archive, "GET", "/containers/{id:.*}/changes", true },
     { &api_archive, "GET", "/containers/{id:.*}/archive", true },
     { &api_archive, "PUT", "/containers/{id:.*}/archive", true },
+    { &api_port_forward, "POST", "/containers/{id:.*}/forward", true },
     { &api_execs, "POST", "/containers/{id:.*}/exec", true },
     { &api_execs, "POST", "/exec/{id}/start", true },
     { &api_execs, "POST", "/exec/{id}/resize", true },

@@ -3,8 +3,10 @@
 
 #include <string.h>
 
+#include "cli/client/port_forward.h"
 #include "cli/cmd/container/container.h"
 #include "cli/cmd/service/service_exec.h"
+#include "cli/cmd/service/service_forward.h"
 #include "cli/cmd/service/service_why.h"
 #include "cli/cmd/service/task_select.h"
 #include "common/base/macro.h"
@@ -142,6 +144,15 @@ const struct command cmd_service[] = {
       .max = CMD_ANY,
       .options_first = true,
       .run = service_run_exec },
+    { .name = "forward",
+      .usage = "SERVICE|TASK [LOCAL_PORT:]PORT [[LOCAL_PORT:]PORT...]",
+      .summary = "Forward ports of this computer to TCP ports of a task on any node",
+      .more =
+          "It listens on 127.0.0.1 until it is interrupted. LOCAL_PORT 0 means any free "
+          "port.\nEach new connection goes to the service's first running task.\n" TASK_SELECT_HELP,
+      .min = 2,
+      .max = 1 + PORT_FORWARD_PORTS,
+      .run = service_run_forward },
     { .name = "history",
       .usage = "[OPTIONS] SERVICE",
       .summary = "Show the versions of a service and what changed in each",

@@ -341,7 +341,9 @@ int visualizer_new(struct visualizer **out, const struct visualizer_options *o, 
     }
     visualizer_configure(v, o->setup);
     if (http_server_new(&v->http, o->loop, v->router, &server, err) < 0 ||
-        http_server_listen_tcp(v->http, o->address, &v->port, err) < 0)
+        http_server_listen_tcp(v->http, o->address, &v->port, err) < 0 ||
+        (o->socket != NULL &&
+         http_server_listen_unix(v->http, o->socket, 0600, (gid_t)-1, err) < 0))
         goto fail;
     sw_timer_start(&v->beat, BEAT_MS);
     log_info("visualizer listening addr=%s", o->address);

@@ -26,6 +26,7 @@ struct visualizer_options {
     struct view *view;           /* borrowed, observed */
     struct sw_turn_queue *turns; /* borrowed for the call, may be NULL; see turn_queue.h */
     const char *address;         /* "127.0.0.1:8080"; port 0: any */
+    const char *socket; /* path of a Unix socket to listen on as well, for swarmd; or NULL */
     const Swarm__V1__VisualizerSetup *setup; /* as for visualizer_configure() */
     /** poll() - every VISUALIZER_POLL_MS while somebody watches, and when one begins to: time for
      * visualizer_set_usage(). May be NULL. */

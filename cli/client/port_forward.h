@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * port_forward.h - relays the connections of local TCP ports through a daemon.
+ *
+ * Each connection is one hijacked request, with the framing of common/io/chunks.h. One thread serves
+ * them all, because a failover over SSH has to fork. */
+#ifndef SWARM_CLI_CLIENT_PORT_FORWARD_H
+#define SWARM_CLI_CLIENT_PORT_FORWARD_H
+
+#include <stdint.h>
+
+#include "cli/client/client.h"
+
+/* Further ones wait in the listen queue. A manager serves 1024 connections of all its clients. */
+#define PORT_FORWARD_CONNECTIONS 400
+#define PORT_FORWARD_PORTS       16
+
+struct port_forward { /* everything is borrowed */
+    struct client *client;
+    int listeners[PORT_FORWARD_PORTS];
+    size_t n_listeners;
+    /** path() - append the request path for a connection of listener @index to @out.
+     * Return: 0; < 0, which counts as a failure of that request. */
+    int (*path)(void *arg, size_t index, struct sw_buf *out, struct sw_err *err);
+    void *arg;
+};
+
+/** port_forward_listen() - listen on 127.0.0.1. If *@port is 0, it is set to a free port.
+ * Return: the socket, which the caller closes; -errno. */
+int port_forward_listen(uint16_t *port, struct sw_err *err);
+
+/** port_forward_run() - serve until the process is ended. While the target is absent or unreachable,
+ * a new connection waits for up to a minute. Failures are printed on standard error.
+ * Return: -errno. */
+int port_forward_run(const struct port_forward *o, struct sw_err *err);
+
+#endif
