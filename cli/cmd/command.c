@@ -12,7 +12,9 @@
 #include "cli/cmd/complete.h"
 #include "cli/cmd/endpoint.h"
 #include "cli/cmd/failover_rules.h"
+#include "cli/cmd/hints.h"
 #include "cli/cmd/root.h"
+#include "cli/cmd/service/service.h"
 #include "cli/cmd/system/context_managers.h"
 #include "cli/render/escape.h"
 #include "common/base/macro.h"
@@ -123,11 +125,13 @@ static void help_options(struct sw_buf *out, const struct cli *cli, const struct
 
     if (c->options == NULL || n == 0)
         return;
-    /* Called as "docker", "system df" and "system prune" have the help of Docker's client. */
+    /* Called as "docker", the help leaves out these additions to Docker's commands. */
     for (size_t i = 0; i < n; i++) {
         shown[i] = c->options[i];
         shown[i].hidden |=
-            strcmp(cli->program, "docker") == 0 && strcmp(shown[i].name, "all-nodes") == 0;
+            strcmp(cli->program, "docker") == 0 &&
+            (strcmp(shown[i].name, "all-nodes") == 0 ||
+             (c->options == service_logs_options && strcmp(shown[i].name, "until") == 0));
     }
     sw_buf_puts(out, "\nOptions:\n");
     options_help(out, shown, n, cli->width - 1);
@@ -156,11 +160,24 @@ static void help_leaf(const struct cli *cli, const struct path *p)
     fputs(sw_buf_str(&out), stdout);
 }
 
+static const char first_steps[] =
+    "\nFirst Steps:\n"
+    "  swarm init USER@HOST...              Create a cluster on your machines, over SSH\n"
+    "  swarm deploy                         Run the Compose project of this directory\n"
+    "  swarm status                         Show what runs and what is wrong\n"
+    "  swarm service logs SERVICE           Read the output of a service\n"
+    "  swarm service why SERVICE            Explain why a service does not run\n"
+    "  swarm service exec SERVICE sh        Open a shell in a service\n"
+    "  swarm service forward SERVICE PORT   Reach a private port from this computer\n"
+    "  swarm visualizer                     Open the web view of the cluster\n";
+
 static void help_root(const struct cli *cli)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf out = SW_BUF_INIT;
 
     sw_buf_printf(&out, "Usage:  %s [OPTIONS] COMMAND\n\n" ROOT_SUMMARY "\n", cli->program);
+    if (strcmp(cli->program, "swarm") == 0)
+        sw_buf_puts(&out, first_steps);
     help_subs(&out, root_groups, "Management Commands");
     if (strcmp(cli->program, "swarm") == 0)
         help_subs(&out, cmd_swarm, "Swarm Commands");
@@ -248,6 +265,7 @@ const char *cli_error(const struct cli *cli, const struct sw_err *err)
 
 void cli_report(const struct cli *cli, const struct sw_err *err)
 {
+    hint_note_error(err);
     if (*err->msg != '\0')
         escape_printf(stderr, "%s\n", cli_error(cli, err));
 }
@@ -280,6 +298,7 @@ static int run_leaf(struct cli *cli, const struct path *p, char **argv, size_t a
         r = 0;
     } else if (r < 0) {
         fprintf(stderr, "%s\n", err.msg);
+        hint_option(cli, c->options, options_count(c->options), &err);
         usage_hint(cli, p, "Run");
         r = EXIT_USAGE;
     } else {
@@ -295,6 +314,7 @@ static int run_leaf(struct cli *cli, const struct path *p, char **argv, size_t a
             cli_report(cli, &err);
             r = 1;
         }
+        hint_after_command(cli, p->n > 1 ? p->step[0] : NULL, c, &args, r);
     }
     args_fini(&args);
     return r;
@@ -304,7 +324,9 @@ static int unknown(const struct cli *cli, const struct path *p, const char *word
 {
     SW_CLEANUP(sw_free_ptr) char *path = path_text(cli, p);
 
-    fprintf(stderr, "%s: unknown command: %s %s\n\n", cli->program, path, word);
+    fprintf(stderr, "%s: unknown command: %s %s\n", cli->program, path, word);
+    hint_command(cli, p->n > 0 ? leaf(p) : NULL, word);
+    fputc('\n', stderr);
     if (p->n > 0)
         fprintf(stderr, "Usage:  %s\n\n", path);
     fprintf(stderr, "Run '%s --help' for more information\n", path);
@@ -347,6 +369,7 @@ static int run_group(struct cli *cli, struct path *p, char **argv, size_t argc)
 
     if (r < 0) {
         fprintf(stderr, "%s\n", err.msg);
+        hint_option(cli, c->options, options_count(c->options), &err);
         usage_hint(cli, p, "Run");
         r = EXIT_USAGE;
     } else if (r == ARGS_HELP || args.pos.n == 0) {
@@ -448,13 +471,16 @@ int command_main(int argc, char **argv)
     r = args_parse(&global, global_options, SW_ARRAY_LEN(global_options), argv + 1,
                    argc > 0 ? (size_t)argc - 1 : 0, false, &err);
     if (r < 0) {
-        fprintf(stderr,
-                "%s\n\nUsage:  %s [OPTIONS] COMMAND\n\nRun '%s --help' for more information\n",
-                err.msg, cli.program, cli.program);
+        fprintf(stderr, "%s\n", err.msg);
+        hint_option(&cli, global_options, SW_ARRAY_LEN(global_options), &err);
+        fprintf(stderr, "\nUsage:  %s [OPTIONS] COMMAND\n\nRun '%s --help' for more information\n",
+                cli.program, cli.program);
         r = EXIT_USAGE;
     } else if (args_bool(&global, "version")) {
         printf("swarm version %s, API %s\n", sw_version, CLIENT_API_VERSION);
         r = 0;
+    } else if (argc == 1 && strcmp(cli.program, "swarm") == 0 && isatty(STDOUT_FILENO)) {
+        printf(ROOT_SUMMARY "\n%s\nRun 'swarm --help' for all commands.\n", first_steps);
     } else if (r == ARGS_HELP || global.pos.n == 0 ||
                (global.pos.n == 1 && strcmp(global.pos.v[0], "help") == 0)) {
         help_root(&cli);

@@ -289,7 +289,8 @@ static const char bash[] =
     "    read -ra words <<<\"$line\"\n"
     "    [[ $line != *[[:space:]] ]] || words+=(\"\")\n"
     "    # Bash replaces only what follows the last of these.\n"
-    "    local done=${words[-1]%\"${words[-1]##*[:=]}\"}\n"
+    "    local last=${words[${#words[@]}-1]}\n" /* Bash 3.2 of macOS has no negative subscripts */
+    "    local done=${last%\"${last##*[:=]}\"}\n"
     "    COMPREPLY=()\n"
     "    while IFS=$'\\t' read -r value _; do\n"
     "        case $value in\n"

@@ -82,7 +82,10 @@ static const struct command own[] = {
       .min = 1,
       .max = 1,
       .run = complete_run_script,
-      .hidden = true },
+      .more = "To use it, add the line for your shell to its start-up file:\n"
+              "  bash:  eval \"$(swarm completion bash)\"\n"
+              "  zsh:   eval \"$(swarm completion zsh)\"    (after compinit)\n"
+              "  fish:  swarm completion fish | source" },
     { .name = "deploy",
       .usage = "[OPTIONS] [NAME]",
       .summary = "Build a Compose project, deploy it as a stack, and wait until it works",
@@ -228,8 +231,11 @@ const struct command *root_commands(const char *program)
 
     if (all[0].name != NULL)
         return all;
-    for (; own[n].name != NULL; n++)
+    for (; own[n].name != NULL; n++) {
         all[n] = own[n];
+        all[n].hidden |=
+            !swarm && (own[n].run == complete_run_script || own[n].run == visualizer_run);
+    }
     for (const struct command *c = cmd_container; c->name != NULL; c++) {
         if (c->top == NULL || (swarm && root_find_in(cmd_swarm, c->top) != NULL))
             continue;

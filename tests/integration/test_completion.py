@@ -52,3 +52,21 @@ def test_bash(line, offered):
               'printf "%s\\n" "${COMPREPLY[@]}"')
     r = subprocess.run(["bash", "-c", script, "bash", line], env=ENV, capture_output=True, text=True, timeout=30)
     assert r.stdout.split() == [offered], r.stderr
+
+
+@pytest.mark.parametrize("line, hint", [
+    ("serivce ls", "'swarm service'"),
+    ("nodes", "'swarm node'"),
+    ("service lgos web", "'swarm service logs'"),
+    ("scale web=2", "'swarm service scale'"),
+    ("up", "'swarm deploy'"),
+    ("service logs --folow web", "'--follow'"),
+    ("--contxt a ps", "'--context'"),
+    ("xylophone", None),
+])
+def test_typing_error_gets_a_suggestion_except_as_docker(line, hint):
+    ours, docker = (subprocess.run([name, *line.split()], executable=f"{BIN}/swarm", env=ENV, capture_output=True,
+                                   text=True, timeout=30) for name in ("swarm", "docker"))
+    assert ours.stderr.splitlines()[1] == (f"Did you mean {hint}?" if hint else "")
+    assert "Did you mean" not in docker.stderr
+    assert (ours.returncode, ours.stdout) == (docker.returncode, "")

@@ -88,6 +88,13 @@ def test_signed_package_and_client_are_accepted(site, tmp_path):
     assert "/nonexistent" in execute(tmp_path / "swarm", "node", "upgrade", "--all").stderr
 
 
+def test_client_in_its_usual_directory_gets_shell_completion(site, tmp_path):
+    assert script(site, "--client", "--bin-dir", tmp_path / ".local/bin").returncode == 0
+    for name in ("bash-completion/completions/swarm", "fish/vendor_completions.d/swarm.fish",
+                 "zsh/site-functions/_swarm"):
+        assert "__complete" in (tmp_path / ".local/share" / name).read_text()
+
+
 @pytest.mark.parametrize("change, message", [
     (change_files, "does not match its signed checksum"), (change_files_and_checksums, NOT_SIGNED),
     (sign_with_other_key, NOT_SIGNED), (truncate_signature, NOT_SIGNED), (use_signature_of_other_file, NOT_SIGNED)])

@@ -14,12 +14,14 @@ import socket
 import struct
 import subprocess
 import termios
+import time
 
 import pytest
 
 from helpers import cli
 from helpers.cli import SWARM
 from helpers.lab import ApiError, Lab, wait_for
+from helpers.terminal import Terminal
 
 FOLLOWER = 2
 
@@ -175,6 +177,45 @@ def test_service_stats_shows_each_task_with_its_node(lab, web):
     rows = [json.loads(line) for line in r.stdout.splitlines()]
     assert [(row["Name"], row["Node"]) for row in rows] == [("web.1", "node3"), ("web.2", "node3")], r.stderr
     assert all(int(row["PIDs"]) >= 2 and not row["MemUsage"].startswith("0B") for row in rows), rows
+
+
+def test_container_commands_name_the_service_command(lab, web):
+    for verb, *rest in ("logs",), ("exec", "true"), ("restart",):
+        r = swarm(lab, verb, "web", *rest)
+        assert (r.returncode, r.stdout) == (1, b"")
+        assert r.stderr.decode().endswith(f"No such container: web\nDid you mean 'swarm service {verb} web'?\n")
+    assert b"Did you mean" not in swarm(lab, "logs", "nothing").stderr
+    lab.create("book_db", replicas=0)
+    assert b"'swarm service logs book_db'" in swarm(lab, "service", "logs", "db").stderr
+    lab.api("DELETE", "/services/book_db")
+
+
+def test_lists_of_one_node_say_so_only_on_a_terminal(lab):
+    for objects, *command in (b"containers", "ps"), (b"volumes", "volume", "ls"):
+        terminal = Terminal(lab, *command, program=SWARM)
+        terminal.read_until(b"sees only the " + objects + b" of node1")
+        assert terminal.end() == 0
+        assert swarm(lab, *command).stderr == b""
+
+
+@pytest.mark.slow
+def test_volume_inspect_names_the_copy_on_another_node(lab):
+    swarm(lab, "service", "create", "-d", "--no-resolve-image", "--name", "writer", "--init", "--constraint",
+          "node.hostname==node3", "--mount", "src=elsewhere,dst=/data", "busybox:1", "sleep", "100000", check=True)
+    hint = b"Did you mean 'swarm volume inspect node3/elsewhere'?"
+    wait_for("the hint", lambda: hint in swarm(lab, "volume", "inspect", "elsewhere").stderr)
+    assert swarm(lab, "volume", "inspect", "node3/elsewhere").returncode == 0
+    lab.api("DELETE", "/services/writer")
+
+
+def test_service_logs_end_at_the_given_time(lab, web):
+    def logs(*options):
+        return swarm(lab, "service", "logs", "--raw", *options, "web", check=True, timeout=30).stdout
+
+    first = logs("--timestamps").split()[0].decode()
+    assert logs("--until", first) == b"out\n"
+    assert logs("--until", "1h", "--follow") == b""
+    assert logs("--until", f"{time.time() + 0.2:.3f}", "--follow") == b"out\nout\n"
 
 
 def test_policy_must_allow_exec_and_cp(lab, web, tmp_path):

@@ -114,6 +114,10 @@ const struct option service_logs_options[] = {
     { "tail", 'n', OPT_STRING, NULL, "Number of lines to show from the end of the logs", "all",
       NULL, false },
     { "timestamps", 't', OPT_BOOL, NULL, "Show timestamps", NULL, NULL, false },
+    { "until", 0, OPT_STRING, NULL,
+      "Show logs before a timestamp (e.g. \"2013-01-02T13:23:37Z\") or relative (e.g. \"42m\" for "
+      "42 minutes)",
+      NULL, NULL, false },
     OPTION_END,
 };
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/cmd/common.h"
+#include "cli/cmd/hints.h"
 #include "cli/render/escape.h"
 #include "cli/render/gojson.h"
 #include "cli/render/omitted.h"
@@ -88,8 +89,10 @@ int cmd_inspect_names(struct cli *cli, const struct strv *names, const char *for
         SW_CLEANUP(sw_buf_fini) struct sw_buf raw = SW_BUF_INIT;
         struct sw_err why = { 0 };
 
-        if (get(cli, names->v[i], &raw, &why) < 0 || add(&x, &raw, &why) < 0)
+        if (get(cli, names->v[i], &raw, &why) < 0 || add(&x, &raw, &why) < 0) {
+            hint_note_error(&why);
             strv_add(&failures, why.msg);
+        }
     }
     if (x.tm == NULL && x.pretty == NULL) {
         if (x.n > 0)

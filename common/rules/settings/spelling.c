@@ -51,6 +51,14 @@ static size_t edit_distance(const struct letters *a, const struct letters *b)
     return row[b->n];
 }
 
+size_t sw_spelling_distance(const char *a, const char *b)
+{
+    const struct letters x = letters_of(a, strlen(a));
+    const struct letters y = letters_of(b, strlen(b));
+
+    return edit_distance(&x, &y);
+}
+
 static size_t distance(const struct letters *given, const struct sw_setting *s, bool typos)
 {
     const struct letters known = letters_of(s->key, strlen(s->key));

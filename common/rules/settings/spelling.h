@@ -15,4 +15,8 @@
  */
 const struct sw_setting *sw_setting_resembling(const char *key, const char **suffix);
 
+/** sw_spelling_distance() - the number of letters to insert, delete or replace to turn @a into @b.
+ * Case, punctuation, blanks and a plural are ignored. */
+size_t sw_spelling_distance(const char *a, const char *b);
+
 #endif

@@ -99,6 +99,7 @@ struct merge {
     struct sw_turn turn;
     struct sw_timer patience; /* runs while lines wait for an awaited source */
     struct sw_timer resume;   /* runs while a source is suspended */
+    struct sw_timer until;    /* runs while a client follows up to a given time */
     size_t n_backlogs;
     size_t n_awaited; /* sources that may still deliver older lines than those queued */
     size_t n_followed;
@@ -199,8 +200,8 @@ static bool may_produce_more(const struct source *s)
     const struct api *a = s->m->a;
     const struct view_task *t = view_task(a->view, s->task);
 
-    return s->followed && t != NULL && t->service != NULL && !status_ended(t->t) &&
-           a->o.is_leader(a->o.arg);
+    return s->followed && s->m->r.follow && t != NULL && t->service != NULL &&
+           !status_ended(t->t) && a->o.is_leader(a->o.arg);
 }
 
 /* May free @s. A short interruption of a followed log loses nothing, so it is not reported. */
@@ -215,6 +216,9 @@ static void source_fail(struct source *s, const struct sw_err *err)
 
 /* ---- streams --------------------------------------------------------------------------------- */
 
+#define UNTIL_REACHED 1
+
+/* Return: 0; UNTIL_REACHED; -ENOMEM. */
 static int queue_chunk(struct source *s, const Swarm__V1__LogsChunk *c, struct sw_err *err)
 {
     /* Our attributes come last, because clients keep the last value of a name. */
@@ -225,6 +229,8 @@ static int queue_chunk(struct source *s, const Swarm__V1__LogsChunk *c, struct s
         struct log_line line = { (int64_t)l->timestamp_ns, l->stream, (uint32_t)l->data.len,
                                  l->data.data };
 
+        if (s->m->r.until_ns != 0 && line.ns > s->m->r.until_ns)
+            return UNTIL_REACHED;
         if (log_order_push(&s->m->order, &s->queue, &line) < 0)
             return sw_err_set(err, -ENOMEM, "the manager is out of memory");
         /* Not the largest timestamp: after the node's clock was set back, that would hide new lines. */
@@ -240,10 +246,13 @@ static void on_message(struct sw_rpc_stream *stream, const uint8_t *bytes, size_
     SW_CLEANUP(pb_free_ptr) Swarm__V1__LogsChunk *c = NULL;
     struct source *s = arg;
     struct sw_err err;
+    int r = pb_unpack(&swarm__v1__logs_chunk__descriptor, bytes, len, &c, &err);
 
-    if (pb_unpack(&swarm__v1__logs_chunk__descriptor, bytes, len, &c, &err) < 0 ||
-        queue_chunk(s, c, &err) < 0) {
+    if (r == 0)
+        r = queue_chunk(s, c, &err);
+    if (r < 0)
         warn(s, err.msg);
+    if (r != 0) {
         source_go(s, ENDED);
         return;
     }
@@ -301,7 +310,7 @@ static int ask(struct source *s, struct sw_err *err)
     if (conn == NULL)
         return sw_err_set(err, SW_E_UNAVAILABLE, "it is not connected");
     q.task = s->task;
-    q.follow = s->state == FOLLOWING;
+    q.follow = s->state == FOLLOWING && m->r.follow;
     q.want_stdout = m->r.want_stdout;
     q.want_stderr = m->r.want_stderr;
     q.since_ns = (uint64_t)s->since_ns;
@@ -343,6 +352,24 @@ static void on_resume(void *arg)
         source_go(s, FOLLOWING);
         source_open(s);
     }
+}
+
+/* Each source is resumed once more without following, for the lines that have not arrived yet. */
+static void on_until(void *arg)
+{
+    struct merge *m = arg;
+
+    m->r.follow = m->waits = m->lost_service = false;
+    sw_list_del(&m->link);
+    sw_list_init(&m->link);
+    sw_list_each(l, &m->sources)
+    {
+        struct source *s = sw_list_entry(l, struct source, link);
+
+        if (s->state == FOLLOWING)
+            source_go(s, SUSPENDED);
+    }
+    sw_turn_ask(&m->turn);
 }
 
 static void on_patience(void *arg)
@@ -546,6 +573,7 @@ static void merge_free(struct merge *m)
     sw_turn_fini(&m->turn);
     sw_timer_fini(&m->patience);
     sw_timer_fini(&m->resume);
+    sw_timer_fini(&m->until);
     sw_free(m);
 }
 
@@ -656,6 +684,14 @@ static struct merge *merge_start(struct api *a, struct http_request *req,
     sw_turn_init(&m->turn, a->o.loop, on_turn, m);
     sw_timer_init(&m->patience, a->o.loop, on_patience, m);
     sw_timer_init(&m->resume, a->o.loop, on_resume, m);
+    sw_timer_init(&m->until, a->o.loop, on_until, m);
+    if (r->follow && r->until_ns != 0) {
+        const int64_t now_ns = sw_now_ns();
+
+        sw_timer_start(&m->until, r->until_ns > now_ns
+                                      ? (uint64_t)((r->until_ns - now_ns) / SW_NS_PER_MS)
+                                      : 0);
+    }
     docker_log_start(req, tty);
     http_on_close(req, on_client_gone, m);
     http_on_drain(req, on_drain, m);
