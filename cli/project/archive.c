@@ -14,7 +14,7 @@
 #include "common/rules/service/project_files.h"
 #include "common/tar/tar.h"
 
-#define TOO_LARGE_ADVICE "Build large content into an image, or keep it in a named volume"
+#define TOO_LARGE_ADVICE "Build large content into an image, or leave it out with --no-upload PATH"
 
 /* Which files are selected at a path. */
 enum rule {

@@ -171,6 +171,8 @@ def test_100000_files_are_left_out_or_refused_quickly(lab, tmp_path):
 
 
 def test_a_cluster_with_an_earlier_node_is_refused_before_any_change(tmp_path):
+    if earlier.git("cat-file", "-e", earlier.FOURTH + "^{commit}").returncode != 0:
+        pytest.skip(f"this clone has no history back to {earlier.FOURTH}")
     write(tmp_path, {**compose(a=["./f:/f"]), "f": "1"})
     old = Lab("upload-old")
     programs = own_folder("upload-old")
