@@ -67,18 +67,41 @@ static enum software_state check_program(const json_t *program, const char *name
     return SOFTWARE_UNSUITABLE;
 }
 
+static enum software_state check_restic(const json_t *record, struct sw_buf *why)
+{
+    const enum software_state state =
+        check_program(js_get(record, "Restic"), names[SOFTWARE_RESTIC], SW_RESTIC_MIN, why);
+
+    if (state == SOFTWARE_MISSING && sw_kernel_is_rhel(js_str(record, "Kernel")))
+        sw_buf_puts(why, ", and needs EPEL: on Rocky Linux and AlmaLinux, run \"dnf install "
+                         "epel-release\" first");
+    return state;
+}
+
 static enum software_state check_drbd(const json_t *record, struct sw_buf *why)
 {
     const char *kernel = js_str(record, "Kernel");
     const char *module = js_str(record, "DRBD.Version");
+    const bool lacks_module = json_is_false(js_get(record, "DRBD.Installed"));
     enum software_state state;
 
+    if (lacks_module && sw_kernel_is_rhel(kernel)) {
+        sw_buf_puts(why, SW_RHEL_LACKS_DRBD);
+        return SOFTWARE_UNSUITABLE;
+    }
     if (sw_version_is_older(kernel, DRBD_KERNEL_MIN)) {
         sw_buf_printf(why, "Linux %s is too old for DRBD: boot version %s or later", kernel,
                       DRBD_KERNEL_MIN);
         return SOFTWARE_UNSUITABLE;
     }
     state = check_program(js_get(record, "DRBDUtils"), "drbd-utils", "", why);
+    if (state == SOFTWARE_USABLE && lacks_module && js_bool(record, "NextKernelDRBD") &&
+        js_bool(record, "RebootRequired")) {
+        sw_buf_printf(
+            why, "DRBD needs a reboot into Linux %s: run \"swarm node reboot --all --if-needed\"",
+            js_str(record, "NextKernel"));
+        return SOFTWARE_UNSUITABLE;
+    }
     if (state == SOFTWARE_USABLE)
         state = check_program(js_get(record, "DRBD"), "the kernel module drbd", "", why);
     if (state != SOFTWARE_USABLE)
@@ -105,7 +128,7 @@ enum software_state software_check(const json_t *node, enum software program, st
     if (program == SOFTWARE_HAPROXY)
         return check_program(js_get(record, "HAProxy"), names[program], SW_HAPROXY_MIN, why);
     if (program == SOFTWARE_RESTIC)
-        return check_program(js_get(record, "Restic"), names[program], SW_RESTIC_MIN, why);
+        return check_restic(record, why);
     return check_drbd(record, why);
 }
 

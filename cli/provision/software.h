@@ -15,7 +15,7 @@ enum software_state {
     SOFTWARE_USABLE,
     SOFTWARE_UNKNOWN, /* the node or the manager is older, or the program did not tell its version */
     SOFTWARE_MISSING,    /* "node install" can correct that */
-    SOFTWARE_UNSUITABLE, /* the version; the administrator must replace it */
+    SOFTWARE_UNSUITABLE, /* the version or the running kernel; it cannot */
 };
 
 /** software_name() - as in messages, such as "HAProxy". */

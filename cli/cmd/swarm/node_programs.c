@@ -149,8 +149,12 @@ enum software_state node_programs_describe(const json_t *node, enum software pro
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
     const enum software_state state = software_check(node, program, &why);
+    /* There is nothing to do about it on any node, so it is said once. */
+    const bool is_general = strcmp(sw_buf_str(&why), SW_RHEL_LACKS_DRBD) == 0;
 
-    if (state != SOFTWARE_USABLE)
+    if (is_general && !strv_has(lines, SW_RHEL_LACKS_DRBD))
+        strv_add(lines, SW_RHEL_LACKS_DRBD);
+    if (!is_general && state != SOFTWARE_USABLE)
         strv_take(lines,
                   cli_printf("%s: %s", js_str(node, "Description.Hostname"), sw_buf_str(&why)));
     return state;

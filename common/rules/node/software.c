@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "common/rules/node/software.h"
 
+#include <string.h>
+
 #include "common/base/parse.h"
 
 static bool begins_with_digit(const char *text)
@@ -32,4 +34,12 @@ bool sw_version_is_older(const char *version, const char *than)
             return has < needs;
     }
     return false;
+}
+
+bool sw_kernel_is_rhel(const char *release)
+{
+    const char *tag = strstr(release, ".el");
+
+    return tag != NULL && begins_with_digit(tag + strlen(".el")) && strstr(tag, "elrepo") == NULL &&
+           strstr(tag, "uek") == NULL;
 }

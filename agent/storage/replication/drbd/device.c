@@ -75,9 +75,8 @@ static int check_module(struct sw_err *err)
     if (access("/proc/drbd", F_OK) < 0 &&
         program_run(PROGRAM_ARGS("modprobe", "drbd"), -1, COMMAND_S, 0, err) < 0)
         return sw_err_set(err, SW_E_UNSUPPORTED,
-                          "the kernel module drbd cannot be loaded; on Ubuntu, install "
-                          "linux-modules-extra-$(uname -r), for example with \"" SW_INSTALL_COMMAND
-                          "\"");
+                          "the kernel module drbd cannot be loaded; run \"" SW_INSTALL_COMMAND
+                          "\", which also says whether a reboot is needed");
     if (drbd_status_read(&text, err) < 0 ||
         strncmp(sw_buf_str(&text), version, strlen(version)) != 0)
         return sw_err_set(err, SW_E_UNSUPPORTED,
@@ -98,8 +97,11 @@ static int check_kernel(struct sw_err *err)
 
 int drbd_check_support(const char *dir, struct sw_err *err)
 {
+    struct utsname system;
     struct statfs fs;
 
+    if (uname(&system) == 0 && sw_kernel_is_rhel(system.release) && check_kernel(err) < 0)
+        return sw_err_set(err, SW_E_UNSUPPORTED, SW_RHEL_LACKS_DRBD);
     if (!program_exists("drbdsetup") || !program_exists("drbdmeta") || !program_exists("mke2fs"))
         return sw_err_set(err, SW_E_UNSUPPORTED,
                           "install the packages drbd-utils and e2fsprogs, for example with "

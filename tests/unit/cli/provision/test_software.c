@@ -12,6 +12,8 @@
 
 #define HAS(name, version) "\"" name "\":{\"Installed\":true,\"Version\":\"" version "\"}"
 #define UTILS              HAS("DRBDUtils", "9.22.0") ","
+#define NO_MODULE          "\"DRBD\":{\"Installed\":false},"
+#define ROCKY              "\"Kernel\":\"6.12.0-55.9.1.el10_0.x86_64\""
 
 static json_t *node_with(const char *members)
 {
@@ -65,6 +67,18 @@ static void each_state_has_its_reason(void **state)
         { UTILS HAS("DRBD", "8.4.11") ",\"NextKernel\":\"6.8.0\",\"NextKernelDRBD\":false",
           SOFTWARE_DRBD, SOFTWARE_MISSING,
           "Linux 6.8.0, which the next boot will use, has no module drbd" },
+        { UTILS NO_MODULE
+          "\"NextKernel\":\"6.8.0\",\"NextKernelDRBD\":true,\"RebootRequired\":true",
+          SOFTWARE_DRBD, SOFTWARE_UNSUITABLE,
+          "DRBD needs a reboot into Linux 6.8.0: run \"swarm node reboot --all --if-needed\"" },
+        { UTILS NO_MODULE "\"NextKernelDRBD\":true,\"RebootRequired\":false", SOFTWARE_DRBD,
+          SOFTWARE_MISSING, "the kernel module drbd is not installed" },
+        { NO_MODULE ROCKY, SOFTWARE_DRBD, SOFTWARE_UNSUITABLE, SW_RHEL_LACKS_DRBD },
+        { UTILS NO_MODULE "\"Kernel\":\"6.12.0-1.el9uek.x86_64\"", SOFTWARE_DRBD, SOFTWARE_MISSING,
+          "the kernel module drbd is not installed" },
+        { "\"Restic\":{\"Installed\":false}," ROCKY, SOFTWARE_RESTIC, SOFTWARE_MISSING,
+          "restic is not installed, and needs EPEL: on Rocky Linux and AlmaLinux, run \"dnf "
+          "install epel-release\" first" },
     };
 
     (void)state;
