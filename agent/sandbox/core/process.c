@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <grp.h>
 #include <limits.h>
+#include <linux/capability.h>
 #include <linux/filter.h>
 #include <linux/keyctl.h>
 #include <linux/seccomp.h>
@@ -206,7 +207,7 @@ struct userns_map process_ids(const Swarm__V1__ShimSpec *spec)
                        : (struct userns_map){ 0 };
 }
 
-int process_enter_userns(const Swarm__V1__ShimSpec *spec, int fd, const int stdio[3],
+int process_enter_userns(const Swarm__V1__ShimSpec *spec, int fd, int attr, const int stdio[3],
                          struct sw_err *err)
 {
     struct stat st;
@@ -217,7 +218,11 @@ int process_enter_userns(const Swarm__V1__ShimSpec *spec, int fd, const int stdi
         if (fstat(stdio[i], &st) == 0 && S_ISFIFO(st.st_mode) &&
             fchown(stdio[i], spec->ids->uid, spec->ids->gid) < 0)
             return sw_err_errno(err, errno, "set the owner of a pipe");
-    return raise_rlimits(spec, err) < 0 ? err->code : userns_enter(fd, err);
+    if (raise_rlimits(spec, err) < 0)
+        return err->code;
+    if (attr >= 0 && (dprintf(attr, "changeprofile %s", spec->apparmor) < 0 || close(attr) < 0))
+        return sw_err_errno(err, errno, "apply AppArmor profile \"%s\"", spec->apparmor);
+    return userns_enter(fd, err);
 }
 
 int process_apparmor(const char *profile, struct sw_err *err)
@@ -229,6 +234,17 @@ int process_apparmor(const char *profile, struct sw_err *err)
     fd = open("/proc/thread-self/attr/apparmor/exec", O_WRONLY | O_CLOEXEC);
     if (fd < 0 || dprintf(fd, "exec %s", profile) < 0)
         return sw_err_errno(err, errno, "apply AppArmor profile \"%s\"", profile);
+    return 0;
+}
+
+int process_request_apparmor(const Swarm__V1__ShimSpec *spec, int *attr, struct sw_err *err)
+{
+    *attr = -1;
+    if (spec->ids == NULL || strcmp(spec->apparmor, CONTAINER_APPARMOR) != 0)
+        return process_apparmor(spec->apparmor, err);
+    *attr = open("/proc/thread-self/attr/apparmor/current", O_WRONLY | O_CLOEXEC);
+    if (*attr < 0)
+        return sw_err_errno(err, errno, "apply AppArmor profile \"%s\"", spec->apparmor);
     return 0;
 }
 
@@ -273,6 +289,9 @@ static int setuid_error(const struct user *u, struct sw_err *err)
 
 static int become(const struct process_options *o, const struct user *u, struct sw_err *err)
 {
+    /* See process_request_apparmor(). execve(2) drops it, because it is neither inheritable nor in the
+     * bounding set. */
+    const uint64_t until_exec = o->has_apparmor ? caps_available() & CAPS_BIT(CAP_MAC_OVERRIDE) : 0;
     int r;
 
     if (setgroups(u->groups_len, u->groups) < 0)
@@ -285,7 +304,7 @@ static int become(const struct process_options *o, const struct user *u, struct 
     if (prctl(PR_SET_KEEPCAPS, 1, 0, 0, 0) < 0 || setresgid(u->gid, u->gid, u->gid) < 0 ||
         setresuid(u->uid, u->uid, u->uid) < 0)
         return setuid_error(u, err);
-    r = caps_apply(o->capabilities);
+    r = caps_apply(o->capabilities | until_exec);
     if (r < 0)
         return sw_err_errno(err, -r, "apply capabilities");
     if (o->no_new_privs) {

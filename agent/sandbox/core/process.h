@@ -34,6 +34,7 @@ struct process_options {
     const void *seccomp;    /* struct sock_filter[], NULL: none */
     size_t seccomp_len;     /* bytes */
     uint32_t seccomp_flags; /* SECCOMP_FILTER_FLAG_* */
+    bool has_apparmor;      /* a profile was requested */
     bool no_new_privs;
     bool tty; /* adds TERM */
     Swarm__V1__ShimRlimit *const *rlimits;
@@ -49,12 +50,31 @@ struct userns_map process_ids(const Swarm__V1__ShimSpec *spec);
 int process_apparmor(const char *profile, struct sw_err *err);
 
 /**
+ * process_request_apparmor() - arrange for the profile of @spec; call it as early as process_apparmor()
+ * @attr: returned, for process_enter_userns(); -1 if that has nothing to do for the profile
+ *
+ * With kernel.apparmor_restrict_unprivileged_unconfined=1, as on Ubuntu, a process needs CAP_MAC_OVERRIDE
+ * in the initial user namespace when its profile changes. Otherwise the profile is stacked with
+ * "unconfined", through which the node's profiles attach to programs in the container.
+ *
+ * process_prepare() therefore keeps that capability until execve(2). That is impossible with a user
+ * namespace, so the default profile is applied just before entering one. This does not suit the other
+ * cases: a custom profile may forbid the remaining steps, and without a user namespace, a container with
+ * CAP_SYS_PTRACE could trace this process while it has all capabilities.
+ *
+ * Return: 0 or -errno.
+ * Source: Linux, security/apparmor/domain.c.
+ */
+int process_request_apparmor(const Swarm__V1__ShimSpec *spec, int *attr, struct sw_err *err);
+
+/**
  * process_enter_userns() - enter the user namespace; call just before process_prepare()
  * @fd:    as for userns_enter(); ignored when @spec has no user namespace
+ * @attr:  owned; from process_request_apparmor() in the same process
  * @stdio: those that are pipes are given to the container's root
  * Return: 0; negative with @err: the process must exit.
  */
-int process_enter_userns(const Swarm__V1__ShimSpec *spec, int fd, const int stdio[3],
+int process_enter_userns(const Swarm__V1__ShimSpec *spec, int fd, int attr, const int stdio[3],
                          struct sw_err *err);
 
 /**

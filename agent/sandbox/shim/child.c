@@ -235,7 +235,8 @@ static void loopback_up(void)
 }
 
 /* Everything up to the point where the network may be attached. */
-static int set_up(const struct child_args *a, int *terminal, int stdio[3], struct sw_err *err)
+static int set_up(const struct child_args *a, int *apparmor, int *terminal, int stdio[3],
+                  struct sw_err *err)
 {
     const Swarm__V1__ShimSpec *spec = a->shim->spec;
     const struct cgroup *cg = &a->shim->cg;
@@ -251,7 +252,7 @@ static int set_up(const struct child_args *a, int *terminal, int stdio[3], struc
     if (r == 0)
         r = child_set_oom_score(spec, err);
     if (r == 0)
-        r = process_apparmor(spec->apparmor, err);
+        r = process_request_apparmor(spec, apparmor, err);
     if (r == 0)
         r = userns_join_owned(a->users, err);
     if (r == 0)
@@ -290,11 +291,12 @@ static int set_up(const struct child_args *a, int *terminal, int stdio[3], struc
 /* Enter the user namespace, then a copy of the mount namespace that it owns. With CAP_SYS_ADMIN the
  * container can add mounts there, but the kernel locks the inherited ones: they cannot be unmounted
  * or made writable (mount_namespaces(7)). */
-static int enter_user_namespace(const struct child_args *a, const int stdio[3], struct sw_err *err)
+static int enter_user_namespace(const struct child_args *a, int apparmor, const int stdio[3],
+                                struct sw_err *err)
 {
     if (a->users->fd < 0)
         return 0;
-    if (process_enter_userns(a->shim->spec, a->users->fd, stdio, err) < 0)
+    if (process_enter_userns(a->shim->spec, a->users->fd, apparmor, stdio, err) < 0)
         return err->code;
     return unshare(CLONE_NEWNS) < 0 ? sw_err_errno(err, errno, "lock the mounts") : 0;
 }
@@ -315,6 +317,7 @@ static void process_of(const Swarm__V1__ShimSpec *spec, struct process_options *
         .seccomp = spec->seccomp.data,
         .seccomp_len = spec->seccomp.len,
         .seccomp_flags = spec->seccomp_flags,
+        .has_apparmor = spec->apparmor[0] != '\0',
         .no_new_privs = spec->no_new_privs,
         .tty = spec->tty,
         .rlimits = spec->rlimits,
@@ -329,6 +332,7 @@ _Noreturn static void child_run(const struct child_args *a)
     struct process_options o;
     struct sw_err err = { 0 };
     int stdio[3] = { -1, -1, -1 };
+    int apparmor = -1;
     int terminal = -1;
     int sync = a->sync;
     int exit_code = PROCESS_EXIT_SETUP;
@@ -338,8 +342,9 @@ _Noreturn static void child_run(const struct child_args *a)
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0);
     child_reset_signals();
     (void)umask(0);
-    if (set_up(a, &terminal, stdio, &err) < 0 || mounts_add_variables(a->shim->spec, &err) < 0 ||
-        enter_user_namespace(a, stdio, &err) < 0)
+    if (set_up(a, &apparmor, &terminal, stdio, &err) < 0 ||
+        mounts_add_variables(a->shim->spec, &err) < 0 ||
+        enter_user_namespace(a, apparmor, stdio, &err) < 0)
         child_report(sync, PROCESS_EXIT_SETUP, &err);
     if (child_send(sync, &msg, terminal) < 0)
         _exit(PROCESS_EXIT_SETUP);
@@ -351,7 +356,7 @@ _Noreturn static void child_run(const struct child_args *a)
     process_of(spec, &o);
     if (process_prepare(&o, &env, &err) < 0)
         child_report(sync, PROCESS_EXIT_SETUP, &err);
-    if (spec->init && init_run(sync, &err) < 0)
+    if (spec->init && init_run(sync, o.capabilities, &err) < 0)
         child_report(sync, PROCESS_EXIT_SETUP, &err);
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0); /* a change of ids took it away */
     (void)process_exec(&o, env, &exit_code, &err);

@@ -136,6 +136,7 @@ static void options_of(const struct exec_args *a, struct process_options *o)
         .seccomp = spec->seccomp.data,
         .seccomp_len = spec->seccomp.len,
         .seccomp_flags = spec->seccomp_flags,
+        .has_apparmor = spec->apparmor[0] != '\0',
         .no_new_privs = spec->no_new_privs,
         .tty = req->tty,
         .rlimits = spec->rlimits,
@@ -194,25 +195,27 @@ _Noreturn static void run_outer(struct exec_args *a, int pidfd)
     struct sw_err err = { 0 };
     void *arena;
     size_t arena_len;
+    int apparmor = -1;
     long pid;
 
     child_reset_signals();
     (void)umask(0022);
     if (shim_spec_read(a->shim->bundle, &a->spec, &arena, &arena_len, &err) < 0 ||
         mounts_add_variables(a->spec, &err) < 0 || child_set_oom_score(a->spec, &err) < 0 ||
-        process_apparmor(a->spec->apparmor, &err) < 0)
+        process_request_apparmor(a->spec, &apparmor, &err) < 0)
         child_report(a->sync, PROCESS_EXIT_SETUP, &err);
     for (int i = 0; i < 3; i++)
         if (a->stdio[i] < 0)
             a->stdio[i] = open("/dev/null", O_RDWR | O_CLOEXEC);
     if (cgroup_join(&a->shim->cg, &err) < 0)
         child_report(a->sync, PROCESS_EXIT_SETUP, &err);
-    keep_only((int[]){ a->stdio[0], a->stdio[1], a->stdio[2], a->sync, a->outer, pidfd }, 6);
+    keep_only((int[]){ a->stdio[0], a->stdio[1], a->stdio[2], a->sync, a->outer, pidfd, apparmor },
+              7);
     if (setns(pidfd, (int)a->shim->setns_flags) < 0) {
         (void)sw_err_set(&err, SW_E_CONFLICT, "the container is not running");
         child_report(a->sync, PROCESS_EXIT_SETUP, &err);
     }
-    if (process_enter_userns(a->spec, pidfd, a->stdio, &err) < 0)
+    if (process_enter_userns(a->spec, pidfd, apparmor, a->stdio, &err) < 0)
         child_report(a->sync, PROCESS_EXIT_SETUP, &err);
     pid = syscall(SYS_clone3, &ca, sizeof(ca));
     if (pid == 0)

@@ -6,27 +6,17 @@
  * from opening /proc/1/fd/1, where programs write output for the log. It therefore executes
  * swarm-shim again, through the same read-only mount. */
 #include <errno.h>
-#include <linux/capability.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/auxv.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "agent/sandbox/core/caps.h"
 #include "agent/sandbox/core/process.h"
 #include "agent/sandbox/shim/shim.h"
 #include "common/base/parse.h"
-
-static void drop_capabilities(void)
-{
-    struct __user_cap_header_struct head = { .version = _LINUX_CAPABILITY_VERSION_3 };
-    struct __user_cap_data_struct none[2] = { { 0 }, { 0 } };
-
-    if (syscall(SYS_capset, &head, none) < 0)
-        _exit(PROCESS_EXIT_SETUP);
-}
 
 _Noreturn static void init_loop(pid_t main_pid, const sigset_t *all)
 {
@@ -67,7 +57,7 @@ static void reexec_as_init(pid_t main_pid)
         (void)execve("/proc/self/exe", argv, env);
 }
 
-int init_run(int sync, struct sw_err *err)
+int init_run(int sync, uint64_t capabilities, struct sw_err *err)
 {
     sigset_t all;
     sigset_t old;
@@ -85,9 +75,9 @@ int init_run(int sync, struct sw_err *err)
         (void)sigprocmask(SIG_SETMASK, &old, NULL);
         return 0;
     }
-    if (getuid() != 0)
-        drop_capabilities(); /* as execve(2) did for the program */
     (void)close(sync);
     reexec_as_init(pid);
+    if (caps_apply(getuid() == 0 ? capabilities : 0) < 0) /* as execve(2) would have */
+        _exit(PROCESS_EXIT_SETUP);
     init_loop(pid, &all);
 }

@@ -198,8 +198,8 @@ void child_name_init(int argc, char **argv);
 /* ---- init.c ---- */
 #define INIT_NAME "swarm-init"
 /** init_run() - be process 1: fork, let the child return, forward signals, reap, exit with its
- * status. Return: in the child only; negative when fork failed. */
-int init_run(int sync, struct sw_err *err);
+ * status. @capabilities: the container's. Return: in the child only; negative when fork failed. */
+int init_run(int sync, uint64_t capabilities, struct sw_err *err);
 /** init_main() - the entry point after process 1 has executed this program again as INIT_NAME. */
 _Noreturn void init_main(const char *main_pid);
 

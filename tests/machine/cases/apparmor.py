@@ -39,11 +39,37 @@ def check_enforcement(m):
 
 
 def check_stacked_label(m):
-    """With the label that Ubuntu's kernel gives them, processes can signal each other, but not those of the host."""
+    """With a stacked label, processes can signal each other, but not those of the host."""
     stacked = "aa-exec -p 'swarm-default//&unconfined' --"
     assert "swarm-default//&unconfined" in m.sh(f"{stacked} {LABEL}")
     m.sh(f"{stacked} sh -c 'sleep 60 & kill $!'")
     refused(m, f"{stacked} sh -c 'kill -0 1'", "Permission denied")
+
+
+def check_profiles_of_the_host(m):
+    """A profile for a program of the host does not attach to the same path in a container. That needs care only with
+    apparmor_restrict_unprivileged_unconfined=1, which the system "forky" has."""
+    if m.template.system.name == "forky":
+        same(m.sh("sysctl -n kernel.apparmor_restrict_unprivileged_unconfined"), "1")
+    m.sh("echo 'profile host-program /opt/cat { /opt/cat mr, /proc/** r, }' | apparmor_parser -r")
+    read, expected = "/opt/cat /proc/self/attr/current /www/index.html", f"{OURS}\nhello"
+    m.sh(f"""mkdir context; cat >context/Dockerfile <<'END'
+FROM web:1
+RUN mkdir /opt && cp /bin/busybox /opt/cat && {read} >/built
+HEALTHCHECK --interval=3s CMD {read}
+CMD {read}; exec sleep 600
+END
+swarm build -t reader context""", 300)
+    same(m.sh("swarm run --rm reader cat /built"), expected, "build")
+    for options, capabilities in (("", 1), ("--init --user 1000 --security-opt no-new-privileges", 0),
+                                  ("--init -l swarm.userns=remap --security-opt no-new-privileges", 1)):
+        m.sh(f"swarm run -dt --name reader --cap-drop ALL --cap-add CHOWN {options} reader")
+        same(m.sh(f"swarm exec -t reader {read} /proc/1/attr/current | tr -d '\\r'"), f"{expected}\n{OURS}", options)
+        same(m.until("swarm inspect -f '{{(index .State.Health.Log 0).Output}}' reader"), expected, options)
+        same(m.sh("swarm logs reader | tr -d '\\r'"), expected, options)
+        same(m.sh("swarm exec reader grep -h CapPrm /proc/1/status /proc/self/status").split(),
+             ["CapPrm:", f"{capabilities:016x}"] * 2, options)
+        m.sh("swarm rm -f reader")
 
 
 def check_loading_and_unloading(m):
@@ -65,5 +91,6 @@ def case(machines):
     check_profile_selection(m)
     check_enforcement(m)
     check_stacked_label(m)
+    check_profiles_of_the_host(m)
     check_loading_and_unloading(m)
     machines.end(m)
