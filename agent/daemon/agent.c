@@ -16,6 +16,7 @@
 #include "agent/api/metrics/metrics.h"
 #include "agent/api/socket/holder.h"
 #include "agent/api/socket_mounts.h"
+#include "agent/api/tls/supervisor.h"
 #include "agent/base/disk/disk.h"
 #include "agent/base/event/event.h"
 #include "agent/base/event/swarm.h"
@@ -259,6 +260,14 @@ static void on_epoch_installed(void *arg, uint64_t epoch)
     const struct agent *a = arg;
 
     member_epoch_installed(a->member, epoch);
+}
+
+static struct software_pids get_server_pids(void *arg)
+{
+    const struct agent *a = arg;
+
+    return (struct software_pids){ .proxy = proxy_pid(a->proxy),
+                                   .tls = tls_supervisor_pid(listeners_tls(a->listeners)) };
 }
 
 static void describe_again(void *arg)
@@ -983,7 +992,7 @@ int agent_new(struct agent **out, uv_loop_t *loop, const struct agent_options *o
     if (r == 0)
         r = build_builds(a, err);
     if (r == 0)
-        a->software = software_monitor_new(a->loop, describe_again, a);
+        a->software = software_monitor_new(a->loop, describe_again, get_server_pids, a);
     if (r == 0)
         r = open_member(a, err);
     if (r == 0)
@@ -1066,7 +1075,7 @@ void agent_stop(struct agent *a)
     a->stopping = true;
     log_info("node agent stopping; containers keep running");
     metrics_server_close(sw_steal(a->metrics));
-    listeners_close(a->listeners);
+    listeners_close(sw_steal(a->listeners));
     http_server_close(a->http, NULL, NULL);
     http_server_close(a->read_only_http, NULL, NULL);
     sw_timer_start(&a->end, 0);

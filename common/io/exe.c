@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 bool sw_exe_is_replaced(pid_t pid, const char *path)
 {
@@ -15,6 +16,14 @@ bool sw_exe_is_replaced(pid_t pid, const char *path)
     (void)snprintf(exe, sizeof(exe), "/proc/%d/exe", (int)pid); /* works for a deleted file too */
     return stat(path, &installed) == 0 && stat(exe, &running) == 0 &&
            (installed.st_dev != running.st_dev || installed.st_ino != running.st_ino);
+}
+
+bool sw_exe_is_deleted(pid_t pid)
+{
+    char exe[64], target[PATH_MAX] = "";
+
+    (void)snprintf(exe, sizeof(exe), "/proc/%d/exe", (int)pid);
+    return readlink(exe, target, sizeof(target) - 1) > 0 && strstr(target, " (deleted)") != NULL;
 }
 
 /* @line: "ADDRESSES rwxp OFFSET DEVICE INODE PATH". Source: proc_pid_maps(5). Shared memory and

@@ -29,6 +29,14 @@ printf '%s' "$script" | /bin/sh -s
 """
 # With it, the node's name is not the one of the machine, as with the option "hostname".
 UNAME = '#!/bin/sh\n[ "$1" = -n ] || exec /bin/uname "$@"\necho other\n'
+# Starts dpkg, which runs until the file /mnt/share/finish exists.
+SLOW_INSTALLATION = r"""mkdir -p slow/DEBIAN
+printf 'Package: slow\nVersion: 1\nArchitecture: all\nMaintainer: a\nDescription: a\n' >slow/DEBIAN/control
+printf '#!/bin/sh\ntimeout 240 sh -c "until [ -e /mnt/share/finish ]; do sleep 1; done"\n' >slow/DEBIAN/postinst
+chmod 755 slow/DEBIAN/postinst
+dpkg-deb --build slow
+dpkg --install slow.deb &
+"""
 
 
 @pytest.fixture(scope="module")
@@ -144,6 +152,26 @@ def test_repeated_command_completes_the_reboot_of_an_interrupted_one(lab, machin
     assert "node2: completing the reboot of an earlier run" in output and "node1: no reboot is due" in output
     assert machines.requests == [2] and records(lab) == {} and alerts() == []
     assert ssh_lab.nodes(lab)["node2"]["Spec"]["Availability"] == "drain"
+
+
+def test_updated_library_or_proxy_makes_a_reboot_due_which_waits_for_dpkg(lab, machines):
+    def reason(node):
+        return lab.api("GET", f"/nodes/node{node}?software=1")["Description"].get("Software", {}).get("RebootReason")
+
+    machines.sh(1, "swarm https enable --shutdown-delay 1s")
+    wait_for_proxies(lab, 3)
+    for node, file in ((2, "/usr/lib/*/libssl.so.3"), (3, "/usr/sbin/haproxy")):
+        machines.sh(node, f"file=$(echo {file}); cp $file $file.new; mv $file.new $file")
+    machines.sh(2, "systemctl restart swarmd")  # as needrestart does, which leaves the proxy running
+    wait_for("the records", lambda: "HTTPS proxy" in str(reason(2)) and "HTTPS proxy" in str(reason(3)), 30)
+    machines.sh(2, SLOW_INSTALLATION)
+    output = machines.client("swarm node reboot --if-needed --timeout 2s node2", status=1)
+    assert "node2: waiting: dpkg (process" in output and "preparing" not in output and machines.requests == []
+    output = machines.client("swarm node reboot --all --if-needed | tee log | while read -r line; do\n"
+                             "case $line in *dpkg*) touch /mnt/share/finish ;; esac; done; cat log")
+    assert "node1: no reboot is due" in output and sorted(machines.requests) == [2, 3]
+    assert "install ok installed" in machines.sh(2, "dpkg --status slow")
+    assert [reason(node) for node in (1, 2, 3)] == [None] * 3
 
 
 def test_node_that_does_not_return_stops_the_command_and_causes_an_alert(lab, machines, alerts):

@@ -348,6 +348,11 @@ int tls_supervisor_start(struct tls_supervisor **out, const struct tls_superviso
     return 0;
 }
 
+int tls_supervisor_pid(const struct tls_supervisor *d)
+{
+    return d != NULL && d->serving != NULL ? sw_helper_pid(d->serving->process) : 0;
+}
+
 void tls_supervisor_stop(struct tls_supervisor *d)
 {
     if (d == NULL)

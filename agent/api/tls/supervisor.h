@@ -52,6 +52,8 @@ void tls_supervisor_renew(struct tls_supervisor *d);
  * if the file is not used, no process is serving, or @d is NULL. */
 struct tls_validity tls_supervisor_validity(const struct tls_supervisor *d,
                                             enum tls_cert_file file);
+/** tls_supervisor_pid() - Return: the serving process; 0 if there is none, or @d is NULL. */
+int tls_supervisor_pid(const struct tls_supervisor *d);
 /** tls_supervisor_stop() - stop swarm-tls, which closes all its connections, and free @d. */
 void tls_supervisor_stop(struct tls_supervisor *d);
 

@@ -3,12 +3,14 @@
 
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "agent/base/software/kernel.h"
 #include "agent/base/software/programs.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/map.h"
+#include "common/io/exe.h"
 #include "common/io/file.h"
 #include "proto/pb.h"
 
@@ -89,10 +91,29 @@ static bool has_error(const Swarm__V1__NodeSoftware *s)
            s->drbd_utils->error[0] != '\0' || s->drbd->error[0] != '\0';
 }
 
-Swarm__V1__NodeSoftware *inventory_check(struct inventory *state, const char *root, time_t boot_s)
+/* Return: NULL if no reboot is due; release with sw_free(). */
+static char *find_reboot_reason(const char *root, const struct kernel_release *newest,
+                                time_t boot_s, struct software_pids pids)
+{
+    char *reason = kernel_reboot_reason(root, newest, boot_s);
+
+    if (reason != NULL)
+        return reason;
+    if (pids.proxy != 0 &&
+        (sw_exe_is_deleted(pids.proxy) || sw_exe_has_deleted_library(pids.proxy)))
+        return sw_strdup(
+            "HAProxy or one of its libraries was updated after the HTTPS proxy started");
+    if (sw_exe_has_deleted_library(getpid()) ||
+        (pids.tls != 0 && sw_exe_has_deleted_library(pids.tls)))
+        return sw_strdup("a library was updated after swarmd started");
+    return NULL;
+}
+
+Swarm__V1__NodeSoftware *inventory_check(struct inventory *state, const char *root, time_t boot_s,
+                                         struct software_pids pids)
 {
     const struct kernel_release newest = kernel_newest(root);
-    SW_CLEANUP(sw_free_ptr) char *reason = kernel_reboot_reason(root, &newest, boot_s);
+    SW_CLEANUP(sw_free_ptr) char *reason = find_reboot_reason(root, &newest, boot_s, pids);
     SW_CLEANUP(sw_free_ptr) char *loaded = loaded_drbd_version(root);
     /* It is taken first, so that a change while the programs run is seen by the next check. */
     const uint64_t now = fingerprint(root, newest.name, loaded, reason);

@@ -5,7 +5,7 @@
 
 #include <time.h>
 
-#include "swarm/v1/objects.pb-c.h"
+#include "agent/base/software/software.h"
 
 struct inventory {        /* initialize with {0} */
     uint64_t fingerprint; /* of the files from which the last record was made */
@@ -18,9 +18,11 @@ struct inventory {        /* initialize with {0} */
  * inventory_check() - look for changes. It blocks, so call it on a thread.
  * @root:   the prefix of all paths; "" on a real machine
  * @boot_s: the time of the last boot, in seconds since 1970
+ * @pids:   their libraries are checked besides those of this process
  *
  * Return: a new record, to release with pb_free(); NULL if the previous one still holds.
  */
-Swarm__V1__NodeSoftware *inventory_check(struct inventory *state, const char *root, time_t boot_s);
+Swarm__V1__NodeSoftware *inventory_check(struct inventory *state, const char *root, time_t boot_s,
+                                         struct software_pids pids);
 
 #endif

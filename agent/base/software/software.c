@@ -15,6 +15,7 @@
 struct software_monitor {
     struct uv_loop_s *loop;
     void (*on_change)(void *arg);
+    struct software_pids (*get_pids)(void *arg);
     void *arg;
     struct sw_timer timer; /* runs unless @work does */
     struct sw_work *work;
@@ -23,6 +24,7 @@ struct software_monitor {
 };
 
 struct check {
+    struct software_pids pids;
     struct inventory state;
     Swarm__V1__NodeSoftware *record; /* NULL: unchanged */
 };
@@ -34,7 +36,7 @@ static int check_run(void *data, struct sw_err *err)
 
     (void)err;
     (void)clock_gettime(CLOCK_BOOTTIME, &uptime);
-    c->record = inventory_check(&c->state, "", time(NULL) - uptime.tv_sec);
+    c->record = inventory_check(&c->state, "", time(NULL) - uptime.tv_sec, c->pids);
     return 0;
 }
 
@@ -73,6 +75,7 @@ static void start_check(void *arg)
     struct sw_err err;
 
     c->state = m->state;
+    c->pids = m->get_pids(m->arg);
     if (sw_work_start(&m->work, m->loop, &ops, &err) == 0)
         return;
     log_debug("%s", err.msg);
@@ -81,11 +84,14 @@ static void start_check(void *arg)
 }
 
 struct software_monitor *software_monitor_new(struct uv_loop_s *loop, void (*on_change)(void *arg),
+                                              struct software_pids (*get_pids)(void *arg),
                                               void *arg)
 {
     struct software_monitor *m = sw_calloc(1, sizeof(*m));
 
-    *m = (struct software_monitor){ .loop = loop, .on_change = on_change, .arg = arg };
+    *m = (struct software_monitor){
+        .loop = loop, .on_change = on_change, .get_pids = get_pids, .arg = arg
+    };
     sw_timer_init(&m->timer, loop, start_check, m);
     start_check(m);
     return m;

@@ -192,3 +192,8 @@ void proxy_free(struct proxy *p)
     sw_map_fini(&p->busy);
     sw_free(p);
 }
+
+int proxy_pid(const struct proxy *p)
+{
+    return p == NULL || sw_list_empty(&p->instances) ? 0 : instance_at(p->instances.next)->o.pid;
+}

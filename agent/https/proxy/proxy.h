@@ -52,6 +52,9 @@ struct proxy_instance *proxy_instance_new(struct proxy *p, const struct proxy_in
 void proxy_instance_stopping(struct proxy_instance *i);
 void proxy_instance_free(struct proxy_instance *i); /* NULL is allowed */
 
+/** proxy_pid() - Return: the process of the newest instance; 0 if there is none, or @p is NULL. */
+int proxy_pid(const struct proxy *p);
+
 /** proxy_scrape_new() - prepare to read the metrics of the routes. Return: NULL if @p is NULL or no
  * proxy is running. The other two functions allow NULL, and may be called on any thread. */
 struct proxy_scrape *proxy_scrape_new(const struct proxy *p);

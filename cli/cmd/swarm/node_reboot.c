@@ -79,6 +79,8 @@ struct run {
 struct reboot {
     struct run *run;
     char *id, *name;
+    struct machine *machine; /* borrowed; the login before the reboot, or NULL */
+    bool packages_changed;   /* a package manager has run since the node's record was read */
     struct reboot_before before;
     struct progress progress;
     int64_t renew_ns;  /* monotonic; when the record is due for renewal. 0: it is not renewed */
@@ -276,10 +278,23 @@ static int plan(struct reboot *r, int64_t lease_ns, bool stop, struct sw_err *er
 
 /* ---- waiting --------------------------------------------------------------------------------- */
 
+static int keep_waiting(struct reboot *r, const struct sw_err *why)
+{
+    SW_CLEANUP(sw_free_ptr) char *text = cli_printf("waiting: %s", why->msg);
+
+    say(r, text);
+    if (r->renew_ns != 0 && sw_mono_ns() >= r->renew_ns) {
+        struct sw_err ignored; /* the next check sees whether the record has expired */
+
+        if (plan(r, LEASE_NS, false, &ignored) == 0)
+            r->renew_ns = sw_mono_ns() + LEASE_NS / 3;
+    }
+    return POLL_PENDING;
+}
+
 /* The manager that is asked may be the one that reboots, so every error of a request is retried. */
 static int check_once(void *arg, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *text = NULL;
     struct reboot *r = arg;
     int result;
 
@@ -294,17 +309,7 @@ static int check_once(void *arg, struct sw_err *err)
     result = r->check != NULL ? r->check(&r->run->cluster, node_of(r), &r->before, err) : 0;
     if (result < 0 && r->check == reboot_check_prepared)
         warn_of_obstacles(&r->run->cluster, node_of(r));
-    if (result != REBOOT_PENDING)
-        return result;
-    text = cli_printf("waiting: %s", err->msg);
-    say(r, text);
-    if (r->renew_ns != 0 && sw_mono_ns() >= r->renew_ns) {
-        struct sw_err ignored; /* the next check sees whether the record has expired */
-
-        if (plan(r, LEASE_NS, false, &ignored) == 0)
-            r->renew_ns = sw_mono_ns() + LEASE_NS / 3;
-    }
-    return POLL_PENDING;
+    return result == REBOOT_PENDING ? keep_waiting(r, err) : result;
 }
 
 static int wait_with(struct reboot *r, int (*check)(void *arg, struct sw_err *err),
@@ -329,6 +334,29 @@ static int wait_until(struct reboot *r, __typeof__(r->check) check, struct sw_er
 {
     r->check = check;
     return wait_with(r, check_once, POLL_MS, err);
+}
+
+static int check_packages(void *arg, struct sw_err *err)
+{
+    struct reboot *r = arg;
+    int result = machine_step(r->machine, MACHINE_WORDS("packages-idle"), NULL, NULL, err);
+
+    if (result == SW_E_PRECONDITION) {
+        r->packages_changed = true;
+        return keep_waiting(r, err);
+    }
+    if (result < 0 || !r->packages_changed)
+        return result;
+    /* The node must report whether a new kernel has DRBD, and one run of apt often follows another. */
+    r->packages_changed = false;
+    (void)sleep(REPORT_AGE_S - RETRY_S);
+    (void)sw_err_set(err, SW_E_PRECONDITION, "the package manager has only just finished");
+    return keep_waiting(r, err);
+}
+
+static int wait_for_packages(struct reboot *r, struct sw_err *err)
+{
+    return wait_with(r, check_packages, RETRY_S * 1000, err);
 }
 
 static int wait_protected(struct reboot *r, struct sw_err *err)
@@ -397,7 +425,7 @@ static void say_staying(struct reboot *r)
 }
 
 /* Leaves the node in the stage "stopping". */
-static int prepare(struct reboot *r, struct machine *m, struct sw_err *err)
+static int prepare(struct reboot *r, struct sw_err *err)
 {
     const int64_t timeout_ns = r->run->setup.timeout_ns;
 
@@ -405,12 +433,14 @@ static int prepare(struct reboot *r, struct machine *m, struct sw_err *err)
         return err->code;
     r->renew_ns = sw_mono_ns() + LEASE_NS / 3;
     /* The cluster may have changed during each wait. */
-    if (wait_until(r, reboot_check_prepared, err) < 0 || plan(r, LEASE_NS, false, err) < 0 ||
-        wait_protected(r, err) < 0 || wait_until(r, reboot_check_prepared, err) < 0 ||
+    if (wait_until(r, reboot_check_prepared, err) < 0 || wait_for_packages(r, err) < 0 ||
+        plan(r, LEASE_NS, false, err) < 0 || wait_protected(r, err) < 0 ||
+        wait_until(r, reboot_check_prepared, err) < 0 ||
         check_allowed(r->run, node_of(r), false, err) < 0 || read_unlock_key(r, err) < 0)
         return err->code;
     /* The login of the first pass may have ended since. */
-    if (machine_step(m, MACHINE_WORDS("reboot-check", r->before.boot_id), NULL, NULL, err) < 0)
+    if (machine_step(r->machine, MACHINE_WORDS("reboot-check", r->before.boot_id), NULL, NULL,
+                     err) < 0)
         return err->code;
     r->renew_ns = 0;
     say_staying(r);
@@ -465,32 +495,34 @@ static void say_local(const struct reboot *r)
 }
 
 /* The shutdown may close the connection before the step has ended. */
-static int start_reboot(const struct reboot *r, struct machine *m, struct sw_err *err)
+static int start_reboot(const struct reboot *r, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf output = SW_BUF_INIT;
-    int result = machine_step(m, MACHINE_WORDS("reboot", r->before.boot_id), NULL, &output, err);
+    int result =
+        machine_step(r->machine, MACHINE_WORDS("reboot", r->before.boot_id), NULL, &output, err);
 
     if (result == SW_E_UNAVAILABLE && strstr(sw_buf_str(&output), "reboot=started") != NULL)
         return 0;
     return result;
 }
 
-static int reboot_node(struct reboot *r, struct machine *m, struct sw_err *err)
+static int reboot_node(struct reboot *r, struct sw_err *err)
 {
     bool is_local;
 
-    if (wait_protected(r, err) < 0 || wait_until(r, reboot_check_idle, err) < 0 ||
+    if (wait_for_packages(r, err) < 0 || wait_protected(r, err) < 0 ||
+        wait_until(r, reboot_check_idle, err) < 0 ||
         check_allowed(r->run, node_of(r), false, err) < 0)
         return sw_err_wrap(err, "%s", r->name);
     is_local = reboot_is_local(node_of(r), sw_buf_str(&r->run->local_boot_id));
     reboot_before_init(&r->before, &r->run->cluster, node_of(r));
     say(r, "preparing");
-    if (prepare(r, m, err) < 0)
+    if (prepare(r, err) < 0)
         return fail(r, err);
     say(r, "rebooting");
     if (is_local)
         say_local(r);
-    if (start_reboot(r, m, err) < 0)
+    if (start_reboot(r, err) < 0)
         return fail(r, err);
     return is_local || wait_for_return(r, err) == 0 ? 0 : fail(r, err);
 }
@@ -623,7 +655,8 @@ static int reboot_next_node(struct run *run, struct sw_err *err)
     wait_for_load_balancers(run);
     reboot_init(&r, run, node);
     i = sw_strs_index(&run->pending, r.id);
-    if (reboot_node(&r, run->machines[i], err) < 0)
+    r.machine = run->machines[i];
+    if (reboot_node(&r, err) < 0)
         return err->code;
     machine_free(run->machines[i]);
     strv_remove(&run->pending, i);

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include <fcntl.h>
 #include <ftw.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -25,6 +27,7 @@ static char root[64];
 static struct inventory inventory;
 static Swarm__V1__NodeSoftware *record;
 static time_t boot_s;
+static struct software_pids pids;
 
 /* Replaces the file, as a package manager does. */
 static void put(const char *name, const char *text)
@@ -83,7 +86,7 @@ static long runs(void)
 /* Return: whether there is a new record. */
 static bool check(void)
 {
-    Swarm__V1__NodeSoftware *next = inventory_check(&inventory, root, boot_s);
+    Swarm__V1__NodeSoftware *next = inventory_check(&inventory, root, boot_s, pids);
 
     if (next == NULL)
         return false;
@@ -99,6 +102,7 @@ static int setup(void **state)
     assert_non_null(mkdtemp(root));
     inventory = (struct inventory){ 0 };
     boot_s = time(NULL) - 100;
+    pids.proxy = 0;
     return setenv("PATH", "relative:/usr/local/bin:/usr/bin", 1);
 }
 
@@ -233,6 +237,30 @@ static void the_package_manager_can_ask_for_a_reboot(void **state)
     assert_string_equal(record->reboot_reason, "");
 }
 
+static void a_reboot_is_due_while_a_replaced_library_is_mapped(void **state)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/libssl.so.3", root);
+    SW_CLEANUP(sw_close_ptr) int fd = -1;
+    void *code;
+
+    (void)state;
+    put("/libssl.so.3", "old");
+    fd = open(path, O_RDONLY | O_CLOEXEC);
+    code = mmap(NULL, 1, PROT_READ | PROT_EXEC, MAP_PRIVATE, fd, 0);
+    assert_ptr_not_equal(code, MAP_FAILED);
+    check();
+    assert_string_equal(record->reboot_reason, "");
+    put("/libssl.so.3", "new");
+    assert_true(check());
+    assert_string_equal(record->reboot_reason, "a library was updated after swarmd started");
+    pids.proxy = getpid();
+    assert_true(check());
+    assert_non_null(strstr(record->reboot_reason, "after the HTTPS proxy started"));
+    assert_int_equal(munmap(code, 1), 0);
+    assert_true(check());
+    assert_string_equal(record->reboot_reason, "");
+}
+
 static void other_output_is_no_version(void **state)
 {
     static const char *const texts[] = { "", "restic", "restic dev", "restic .1",
@@ -254,6 +282,7 @@ int main(void)
         T(the_loaded_module_counts_before_the_installed_one),
         T(a_new_kernel_makes_a_reboot_due_until_the_next_boot),
         T(the_package_manager_can_ask_for_a_reboot),
+        T(a_reboot_is_due_while_a_replaced_library_is_mapped),
         T(other_output_is_no_version),
     };
 
