@@ -20,6 +20,9 @@
 #define SW_TASK_REPLICA_PLANNED   "it is being "
 #define SW_TASK_REPLICA_CREATING  SW_TASK_REPLICA_PLANNED "created"
 
+/* Likewise for a wait that only the administrator can end. */
+#define SW_TASK_REPLICA_UNSUPPORTED "no node can hold a copy: "
+
 /* Likewise for a task that was rejected because its node lacks a volume. They follow the volume's name. */
 #define SW_TASK_VOLUME_MISSING " is missing on this node"
 #define SW_TASK_VOLUME_MOVED   " was moved to "

@@ -86,7 +86,7 @@ def test_task_waits_instead_of_using_a_local_volume(lab, tmp_path):
                      "volumes: {data: {driver: replicated, driver_opts: {size: 64M}}}\n")
     deploy = ("stack", "deploy", "--resolve-image", "never", "-c", str(stack), "shop")
     lab.docker(*deploy)
-    wait_error(lab, "shop_db", "waiting for replicated volume shop_data: node1: ")
+    wait_error(lab, "shop_db", "waiting for replicated volume shop_data: no node can hold a copy: node1: ")
     assert "a replicated volume of the task is not available" in swarm(lab, "service", "why", "shop_db").stdout
     tasks = [t["ID"] for t in lab.tasks("shop_db")]
     lab.docker(*deploy)
@@ -107,6 +107,15 @@ def test_task_waits_instead_of_using_a_local_volume(lab, tmp_path):
     assert "shop_data" not in volumes(lab)
 
 
+@pytest.mark.slow
+def test_wait_fails_early_if_no_node_can_hold_a_copy(lab):
+    result = swarm(lab, "service", "create", "--wait", "--wait-timeout", "50s", "--no-resolve-image", "--name", "early",
+                   "--mount", "source=early,target=/data,volume-driver=replicated", "busybox:1", status=1)
+    assert "no node can hold a copy: node1: " in result.stderr and "timed out" not in result.stderr
+    swarm(lab, "service", "rm", "early")
+    swarm(lab, "volume", "rm", "early")
+
+
 def test_volume_commands(lab):
     lab.docker("volume", "create", "-d", "replicated", "-o", "size=1G", "--label", "a=b", "made")
     swarm(lab, "volume", "resize", "made", "2G")
@@ -115,7 +124,7 @@ def test_volume_commands(lab):
     assert "secret" not in json.dumps(volume).lower()
     assert swarm(lab, "volume", "ls", "-q", "-f", "label=a=b", "-f", "driver=replicated").stdout == "made\n"
     assert "three managers" in create(lab, "byname", "source=made")
-    wait_error(lab, "byname", "waiting for replicated volume made: node1: ")
+    wait_error(lab, "byname", "waiting for replicated volume made: no node can hold a copy: node1: ")
     swarm(lab, "volume", "rm", "--force", "absent")
     for command, text in (("create -d replicated -o sise=1G typo", 'invalid option "sise"'),
                           ("create -d replicated -o size=1k tiny", "from 16M"),

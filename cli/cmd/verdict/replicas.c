@@ -21,6 +21,9 @@ enum finding_state replicas_accept(struct replicas *r, const json_t *verdict, in
     const bool lacks_data = has(verdict, "Cause", "without-data");
     /* These failures may end when the orchestrator acts, a moment after a request. */
     const bool may_end = has(verdict, "Cause", "not-restarted") || has(verdict, "Cause", "paused");
+    /* The leader itself has waited before it calls a drain blocked. */
+    const bool is_blocked =
+        has(verdict, "Cause", "blocked") && js_get(verdict, "ServiceID") != NULL;
     json_t *task = js_get(verdict, "FailedTask");
 
     /* A failed task explains most, so it is kept when the leader has deleted it. */
@@ -36,10 +39,10 @@ enum finding_state replicas_accept(struct replicas *r, const json_t *verdict, in
     r->is_waiting = js_bool(verdict, "Waiting");
     r->settle_ns = js_int(verdict, "SettleTime");
     r->route_settle_ns = js_int(verdict, "RouteSettleTime");
-    if (finding_lasts(&r->failed_ns, failed, now_ns, may_end ? r->settle_ns : 0))
+    if (finding_lasts(&r->failed_ns, failed, now_ns, may_end || is_blocked ? r->settle_ns : 0))
         return finding_set(out, FINDING_FAILED, "%s", js_str(verdict, "Reason"));
     return finding_set(out, ready ? FINDING_READY : FINDING_PENDING, "%s",
-                       failed ? "a task has failed" : js_str(verdict, "Reason"));
+                       failed && may_end ? "a task has failed" : js_str(verdict, "Reason"));
 }
 
 bool replicas_match(const struct replicas *r, const json_t *service)

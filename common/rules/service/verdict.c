@@ -50,6 +50,8 @@ static void add_current(struct sw_verdict *v, struct replica *r, const struct sw
     r->is_complete = done;
     if (r->is_up && t->is_without_data)
         v->without_data = t->key;
+    if (!r->is_up && t->is_blocked)
+        v->blocked = t->key;
     if (!r->is_up && (v->waiting == 0 || t->has_error))
         v->waiting = t->key;
     if (runs) {
@@ -170,6 +172,8 @@ void sw_verdict_finish(struct sw_verdict *v, int64_t now_ms)
         set_state(v, SW_VERDICT_NOT_RESTARTED, unreplaced);
     else if (s->is_paused && !s->is_partial)
         set_state(v, SW_VERDICT_PAUSED, 0);
+    else if (v->blocked != 0)
+        set_state(v, SW_VERDICT_BLOCKED, v->blocked);
     else if (v->available < v->desired && v->deadline_ms != 0 && v->deadline_ms <= now_ms)
         set_state(v, SW_VERDICT_UNAVAILABLE, v->waiting);
     else if (has_no_task(v) || lacks_tasks(v) || has_excess_tasks(v) || v->monitor_left_ns > 0 ||
@@ -244,8 +248,8 @@ void sw_verdict_describe(const struct sw_verdict *v, const struct sw_verdict_cau
 const char *sw_verdict_name(enum sw_verdict_state state)
 {
     static const char *const names[] = { "ready",         "pending",  "without-data", "crash-loop",
-                                         "not-restarted", "paused",   "unavailable",  "not-drained",
-                                         "blocked",       "node-down" };
+                                         "not-restarted", "paused",   "unavailable",  "blocked",
+                                         "not-drained",   "node-down" };
 
     return names[state];
 }

@@ -19,6 +19,8 @@
 #define SW_LOOP_WINDOW_MS 300000
 /* The orchestrator acts a moment after a request, so a result must be seen for this long. */
 #define SW_SETTLE_NS SW_NS_PER_S
+/* A node checks every 10 s whether it can hold a replicated volume, and DRBD may just have been installed. */
+#define SW_BLOCKED_SETTLE_NS (12 * SW_NS_PER_S)
 /* The leader knows by then that a port refuses connections: two rounds of agent/https/proxy/probe.c and the
  * grace period of manager/https/policy/failures.h. It is also ample for a route to change its owner. */
 #define SW_ROUTE_SETTLE_NS (10 * SW_NS_PER_S)
@@ -55,6 +57,7 @@ struct sw_verdict_task {
     bool is_outdated; /* it has an earlier specification */
     bool is_recent;   /* it reached its phase in the period that the caller asks about */
     bool has_error, is_without_data;
+    bool is_blocked; /* no node can hold its replicated volume */
     bool node_is_ready, node_is_active;
     int64_t uptime_ns;
     /* Of its replica: in that period, and in SW_LOOP_WINDOW_MS before it. */
@@ -73,9 +76,9 @@ enum sw_verdict_state {
     SW_VERDICT_NOT_RESTARTED,
     SW_VERDICT_PAUSED,
     SW_VERDICT_UNAVAILABLE, /* a replica is past its deadline */
+    SW_VERDICT_BLOCKED,     /* by a volume */
     /* Only of a drain. */
     SW_VERDICT_NOT_DRAINED,
-    SW_VERDICT_BLOCKED,
     SW_VERDICT_NODE_DOWN,
 };
 
@@ -100,7 +103,7 @@ struct sw_verdict { /* set @service and zero the rest; release with sw_verdict_f
     struct sw_map replicas;
     uint64_t expected, complete; /* replicas with the current specification */
     uint64_t leaving, outdated, live;
-    uint64_t without_data;
+    uint64_t without_data, blocked;
     int64_t monitor_left_ns;
 };
 

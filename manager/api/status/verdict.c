@@ -9,6 +9,7 @@
 #include "common/base/time.h"
 #include "common/json/member.h"
 #include "common/rules/service/volume.h"
+#include "common/rules/task_status.h"
 #include "manager/api/codec/task_json.h"
 #include "manager/api/status/sections.h"
 #include "manager/status/problems/diverged.h"
@@ -116,6 +117,7 @@ static void add_task(struct request *r, const struct view_task *t)
         return;
     in.is_outdated = is_outdated(r, t, in.phase == SW_PHASE_FAILED);
     in.is_without_data = is_without_data(r, t);
+    in.is_blocked = status != NULL && strstr(status->err, SW_TASK_REPLICA_UNSUPPORTED) != NULL;
     in.is_recent = state_task_ms(t->t) >= r->since_ms - RECENT_MARGIN_MS;
     /* running_ns is kept across a reboot. It is in the future if the clock has been set back. */
     if (in.phase == SW_PHASE_RUNNING)
@@ -172,6 +174,8 @@ static void set_service_result(struct request *r, const struct view_service *s)
         r->result, json_pack("{s:s,s:{s:I},s:b,s:o*,s:o*}", "ServiceID", s->o->id, "Version",
                              "Index", (json_int_t)r->version, "Waiting", v->waiting != 0, "Task",
                              task, "FailedTask", task_object(a, view_task(a->view, v->failed))));
+    if (v->state == SW_VERDICT_BLOCKED)
+        state_put_int(r->result, "SettleTime", SW_BLOCKED_SETTLE_NS);
     if (v->uptime_ns != INT64_MAX)
         state_put_int(r->result, "Uptime", v->uptime_ns);
 }

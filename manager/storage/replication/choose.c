@@ -245,6 +245,24 @@ static uint64_t rank(const struct review *w, const struct view_node *n,
     return bits << 32 | (UINT32_MAX - load);
 }
 
+bool choose_none_is_supported(const struct review *w)
+{
+    bool found = false;
+
+    sw_list_each(l, view_list(w->r->view, VIEW_NODE))
+    {
+        const uint64_t node = sw_list_entry(l, struct view_object, link)->key;
+        const Swarm__V1__ReplicaReports *reports = replicator_reports(w->r, node);
+
+        if (!choose_allows(w, node))
+            continue;
+        if (reports == NULL || reports->unsupported[0] == '\0')
+            return false;
+        found = true;
+    }
+    return found;
+}
+
 uint64_t choose_node(struct review *w, uint64_t other)
 {
     uint64_t best = 0;

@@ -86,10 +86,12 @@ static void explain_unavailable(const struct review *w, const struct side *prima
 {
     Swarm__V1__ReplicaConfig__State state = w->record->config->state;
 
-    if (state <= REPLICA_STATE(CREATING)) {
-        sw_buf_puts(out, w->why.len > 0 && state == REPLICA_STATE(PENDING)
-                             ? sw_buf_str(&w->why)
-                             : SW_TASK_REPLICA_CREATING);
+    if (state == REPLICA_STATE(PENDING) && w->why.len > 0) {
+        if (!w->record->from_local && choose_none_is_supported(w))
+            sw_buf_puts(out, SW_TASK_REPLICA_UNSUPPORTED);
+        sw_buf_puts(out, sw_buf_str(&w->why));
+    } else if (state <= REPLICA_STATE(CREATING)) {
+        sw_buf_puts(out, SW_TASK_REPLICA_CREATING);
     } else if (!replicated_volume_is_confirmed(w->r->view, w->record)) {
         sw_buf_printf(out, "the swarm was restored, and %s has not reported its copy since",
                       (primary->copy == NULL || primary->copy->image_bytes == 0 ? primary : standby)

@@ -117,6 +117,9 @@ int choose_check_room(const struct review *w, uint64_t node, struct sw_err *err)
  * whose node the constraints allow. One on the primary is preferred.
  * Return: its node, with @name borrowed from the view; 0 if there is none. */
 uint64_t choose_local_data(const struct review *w, const char **name);
+/** choose_none_is_supported() - true if the constraints allow some nodes, and each of them has reported that
+ * it cannot hold any copy. */
+bool choose_none_is_supported(const struct review *w);
 /** choose_node() - the best node for a further copy, beside the one on @other (0: none).
  * Return: its key; 0 if there is none, with the reasons in @w->why. */
 uint64_t choose_node(struct review *w, uint64_t other);

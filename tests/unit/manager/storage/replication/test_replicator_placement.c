@@ -75,6 +75,9 @@ static void nodes_without_drbd_or_space_are_named(void **state)
     assert_string_equal(task(db)->status->err,
                         "waiting for replicated volume data: n0: install drbd-utils; n1: install "
                         "drbd-utils; n2 has less than 10240 MiB of free disk space");
+    w.nodes[2].unsupported = "install drbd-utils";
+    world_run(&w, 5);
+    assert_contains(task(db)->status->err, "data: no node can hold a copy: n0: install drbd-utils");
     w.nodes[1].unsupported = NULL;
     world_run(&w, 5);
     assert_int_equal(runs_on(db), 1);
