@@ -299,6 +299,7 @@ int net_set_identity(struct net *net, const struct net_identity *id, struct sw_e
     net->node_key = id->node_key;
     net->node_id = id->node_id;
     net->identity_new = true;
+    net->data_addr_found = false;
     net_netd_wanted(net);
     net_flush_again(net);
     net_cont_poll(net);

@@ -28,6 +28,7 @@ struct flush_job {
     size_t n_nodes;
     bool identity;
     bool identity_failed; /* result: no table was applied */
+    bool data_addr_found; /* result */
     uint64_t node_key;
     struct sw_ip data_ip;
     uint16_t data_port;
@@ -97,6 +98,7 @@ static void flush_run(struct net_job *j)
         j->result = err.code;
         j->err = err;
     }
+    f->data_addr_found = k->data_addr_here;
     collect_results(f, k, j->result < 0);
     net_problem_kernel(j->net, NULL);
 }
@@ -116,6 +118,7 @@ static void flush_done(struct net_job *j)
     else
         sw_backoff_reset(&net->repair_pause);
     net->identity_new = net->identity_new || f->identity_failed;
+    net->data_addr_found = f->data_addr_found && !net->identity_new;
     if (f->identity_failed || sw_buf_failed(&f->lost))
         net_flush_again(net);
     for (size_t i = 0; i < f->lost.len / sizeof(*lost); i++)

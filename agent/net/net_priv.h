@@ -207,6 +207,7 @@ struct net {
     bool flushing;   /* a flush job is under way */
     bool adopted;    /* net_readopt() was called: the kernel may be changed */
     bool identity_new;
+    bool data_addr_found;  /* on an interface, when the identity was last applied */
     bool saving;           /* a save job is under way */
     bool kernel_problems;  /* net_problem_kernel() has set some; belongs to the running job */
     struct sw_map tables;  /* key -> struct net_table */

@@ -4,7 +4,9 @@
  * If swarmd's rules are removed, they are rebuilt immediately. A change to other software's tables
  * triggers a check of the host's firewall, rate-limited to one every few seconds because some hosts
  * change their rules constantly. iptables-legacy sends no notifications, so the check also runs
- * once a minute. A change of net.ipv4.ip_forward triggers the same check. */
+ * once a minute. A change of net.ipv4.ip_forward triggers the same check.
+ *
+ * It also notices if the data path address appears late, as by DHCP on a second interface. */
 #include <errno.h>
 #include <linux/netconf.h>
 #include <linux/netfilter/nf_tables.h>
@@ -163,12 +165,35 @@ static bool is_for_all_interfaces(struct nlmsghdr *h)
     return a != NULL && nla_get_s32(a) == NETCONFA_IFINDEX_ALL;
 }
 
+static bool adds_data_addr(const struct net *net, struct nlmsghdr *h)
+{
+    const struct nlattr *a = nlmsg_find_attr(h, sizeof(struct ifaddrmsg), IFA_LOCAL);
+
+    if (a == NULL) /* IPv6 has it only on point-to-point links */
+        a = nlmsg_find_attr(h, sizeof(struct ifaddrmsg), IFA_ADDRESS);
+    return h->nlmsg_type == RTM_NEWADDR && a != NULL && nla_len(a) == net->data_ip.len &&
+           memcmp(nla_data(a), net->data_ip.b, net->data_ip.len) == 0;
+}
+
+/* Without its address, the node has assumed NAT: the default MTU, no VXLAN devices, and sockets on all
+ * addresses. */
+static void watch_address(struct net *net, struct nlmsghdr *h)
+{
+    if (net->data_addr == NULL || net->data_addr_found || !adds_data_addr(net, h))
+        return;
+    log_info("data path address has appeared addr=%s", net->data_addr);
+    net->identity_new = true;
+    net_flush_again(net);
+    net->netd.has_udp = false;
+    net_netd_identity(net);
+}
+
 /* Any change of the routing rules may have removed ours or put another rule before them. */
 static void watch_on_routing(uv_poll_t *p, int status, int events)
 {
     union {
         struct nlmsghdr h;
-        char bytes[256]; /* enough for a netconf message; a rule may be truncated */
+        char bytes[256]; /* enough for netconf and addresses; a rule may be truncated */
     } m = { 0 };
     bool rules_changed = status < 0;
 
@@ -180,8 +205,10 @@ static void watch_on_routing(uv_poll_t *p, int status, int events)
 
         if (n < 0 && errno != ENOBUFS)
             break;
-        if (!nlmsg_ok(&m.h, n) ||
-            (m.h.nlmsg_type != RTM_NEWNETCONF && m.h.nlmsg_type != RTM_DELNETCONF))
+        if (nlmsg_ok(&m.h, n) && (m.h.nlmsg_type == RTM_NEWADDR || m.h.nlmsg_type == RTM_DELADDR))
+            watch_address(p->data, &m.h);
+        else if (!nlmsg_ok(&m.h, n) ||
+                 (m.h.nlmsg_type != RTM_NEWNETCONF && m.h.nlmsg_type != RTM_DELNETCONF))
             rules_changed = true;
         else if (is_for_all_interfaces(&m.h))
             watch_soon(p->data);
@@ -284,8 +311,10 @@ void net_watch_start(struct net *net)
     sw_timer_start(&net->guard, WATCH_IDLE_MS);
     net->watch = watch_open(net, watch_socket(NETLINK_NETFILTER, GROUP_BIT(NFNLGRP_NFTABLES)),
                             "nftables", watch_on_readable);
-    net->watch_rules = watch_open(
-        net,
-        watch_socket(NETLINK_ROUTE, GROUP_BIT(RTNLGRP_IPV4_RULE) | GROUP_BIT(RTNLGRP_IPV4_NETCONF)),
-        "the routing rules", watch_on_routing);
+    net->watch_rules = watch_open(net,
+                                  watch_socket(NETLINK_ROUTE, GROUP_BIT(RTNLGRP_IPV4_RULE) |
+                                                                  GROUP_BIT(RTNLGRP_IPV4_NETCONF) |
+                                                                  GROUP_BIT(RTNLGRP_IPV4_IFADDR) |
+                                                                  GROUP_BIT(RTNLGRP_IPV6_IFADDR)),
+                                  "the routing rules", watch_on_routing);
 }

@@ -78,6 +78,42 @@ def test_addresses_of_other_interfaces_are_no_substitute(lab):
 
 
 @pytest.mark.slow
+def test_an_address_that_arrives_late_is_not_taken_for_nat():
+    """As on a provider's private network, which has a smaller MTU and is configured after the boot."""
+    def ip(node, *words):
+        lab.run("exec", node, "--", "ip", *words)
+
+    def start(name, network, node):
+        lab.docker("run", "-d", "--name", name, "--network", network, "busybox:1", "sleep", "900", node=node)
+
+    def ping(name, size):
+        return lab.docker("exec", name, "ping", "-c1", "-W1", "-s", size, f"{name}-peer", check=False).returncode == 0
+
+    lab = make_lab("late", 2, managers=1)
+    try:
+        lab.docker("network", "create", "-d", "overlay", "--attachable", "encrypted")
+        lab.docker("network", "create", "-d", "overlay", "--attachable", "-o", "encrypted=false", "plain")
+        start("early-peer", "encrypted", 2)
+        start("late-peer", "plain", 2)
+        lab.run("kill", 1, "all")
+        ip(1, "addr", "del", lab.ip(1) + "/24", "dev", "eth0")
+        ip(1, "link", "set", "eth0", "mtu", "1450")
+        lab.run("start", 1)
+        wait_for("a leader", lambda: lab.leader([1]), 30)
+        start("early", "encrypted", 1)
+        assert "none of this node's" in lab.log(1)
+
+        ip(1, "addr", "add", lab.ip(1) + "/24", "dev", "eth0")
+        start("late", "plain", 1)
+        assert lab.docker("exec", "late", "cat", "/sys/class/net/eth0/mtu").stdout == "1400\n"
+        wait_for("the unencrypted network", lambda: ping("late", "1372"), 60)
+        wait_for("the largest packets of the earlier container", lambda: ping("early", "1390"), 60)
+        assert set(lab.run("exec", 1, "--", "ss", "-Hlun", "sport = :4789").split()[3::5]) == {lab.ip(1) + ":4789"}
+    finally:
+        lab.down()
+
+
+@pytest.mark.slow
 def test_a_running_manager_follows_its_new_address(lab):
     move(lab, 1, lab.ip(101))
     for via in (1, 2, 3):

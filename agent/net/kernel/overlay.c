@@ -514,11 +514,20 @@ static void overlay_own_macs(struct kern *k, const struct kern_net *n)
                 overlay_own_mac(k, &c->ports[i]);
 }
 
+/* Attached containers keep their MTU if that of the underlay turns out to be smaller. The bridge would drop
+ * their largest packets, whereas swarm-netd splits them. */
+static uint32_t links_mtu(const struct kern *k, const struct kern_net *n, const struct table *t)
+{
+    const bool keeps = n->users > 0 && t->encrypted && n->t != NULL && n->t->encrypted;
+
+    return SW_MAX(overlay_mtu(k, t), keeps ? n->mtu : 0);
+}
+
 static bool overlay_links_changed(const struct kern *k, const struct kern_net *n,
                                   const struct table *t)
 {
     return n->dirty || n->t == NULL || n->t->encrypted != t->encrypted || n->t->vni != t->vni ||
-           n->mtu != overlay_mtu(k, t) || n->port != k->data_port ||
+           n->mtu != links_mtu(k, n, t) || n->port != k->data_port ||
            !sw_ip_equal(n->local, k->data_addr);
 }
 
@@ -530,7 +539,7 @@ int overlay_apply(struct kern *k, struct kern_net *n, const struct table *old,
 
     if (r == 0 && anew) {
         n->dirty = true;
-        n->mtu = overlay_mtu(k, t);
+        n->mtu = links_mtu(k, n, t);
         n->local = k->data_addr;
         n->port = k->data_port;
         r = overlay_bridge(k, n, t, err);
