@@ -4,7 +4,7 @@
 usage: run [OPTION...] [CASE...]
 
   --quick             run a subset that takes a few minutes
-  --system NAME       debian12 (default) or debian13, for the cases that do not choose their systems
+  --system NAME       debian12 (default), debian13 or forky, for the cases that do not choose their systems
   --build DIR         package the programs in this build directory
   --deb FILE          use this package; may be given once for each architecture
   --earlier-deb FILE  use this package of commit 7a342ee, 17b1dbc or 3719a29 instead of building it; may be repeated
@@ -31,7 +31,7 @@ from machine import Failed
 from machines import Machines
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-SYSTEMS = {system.name: system for system in (systems.DEBIAN_12, systems.DEBIAN_13)}
+SYSTEMS = {system.name: system for system in (systems.DEBIAN_12, systems.DEBIAN_13, systems.FORKY)}
 TOOLS = {"qemu-system-x86_64": "qemu-system-x86", "qemu-img": "qemu-utils", "mmdebstrap": "mmdebstrap",
          "mke2fs": "e2fsprogs", "cpio": "cpio", "modprobe": "kmod", "dpkg-scanpackages": "dpkg-dev",
          "busybox": "busybox-static"}

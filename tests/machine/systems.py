@@ -43,6 +43,8 @@ FOR_LAB_TESTS = ("curl", "gcc", "iptables", "libc6-dev", "libcmocka0", "nftables
 
 DEBIAN_12 = System("debian12", "bookworm", "amd64", PC, "ttyS0", TOOLS, FOR_CASES + FOR_EARLIER_PACKAGE, "docker.io")
 DEBIAN_13 = System("debian13", "trixie", "amd64", PC, "ttyS0", TOOLS, (*FOR_CASES, "libfyaml0"), "docker-cli")
+# Debian's testing is the nearest system to Ubuntu 26.04 that a Debian mirror has.
+FORKY = System("forky", "forky", "amd64", PC, "ttyS0", (*TOOLS, "rust-coreutils", "sudo", "sudo-rs"), (), "docker-cli")
 DEBIAN_12_LAB = System("lab12", "bookworm", "amd64", PC, "ttyS0", FOR_LAB_TESTS, (), "docker.io")
 DEBIAN_13_LAB = System("lab", "trixie", "amd64", PC, "ttyS0", FOR_LAB_TESTS, (), "docker-cli")
 LXC_HOST = System("lxc", "trixie", "amd64", PC, "ttyS0", ("apparmor", "curl", "lxc", "lxcfs", "uidmap"))
@@ -75,7 +77,9 @@ def base(system: System, deb: Optional[str]) -> str:
         needed = [*DEPENDS, *RECOMMENDS]
     else:
         needed = needed_by(deb, "Depends") if system is ARM64 else needed_by(deb, "Depends", "Recommends")
-    needed = sorted({*needed, *STATIC_IN_PACKAGE})
+    if system is not FORKY:  # which has other versions of these libraries, and no case that needs them
+        needed += STATIC_IN_PACKAGE
+    needed = sorted(set(needed))
     arguments = [system.codename, system.arch, " ".join([*needed, *system.installed]), system.docker, *system.available]
     folder = f"{CACHE}/{system.name}-{cache_key(arguments)}"
     os.makedirs(CACHE, exist_ok=True)
