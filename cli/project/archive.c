@@ -164,6 +164,17 @@ static bool is_tracked(const struct walk *w, const char *path)
     return json_object_get(w->tree->git.tracked, path) != NULL;
 }
 
+/* For a file that is a volume by itself, Git is not asked, so that "git add" restarts nothing. */
+static uint32_t uid_of(const struct walk *w, const char *path, bool is_dir)
+{
+    const struct project_plan *plan = w->tree->plan;
+    const bool untracked = is_dir ? rule_at(w, path) == RULE_UPLOAD
+                                  : !is_tracked(w, path) || strv_has(&plan->volumes, path);
+
+    return untracked && project_nearest(&plan->volumes, path) != NULL ? SW_PROJECT_UID_UNTRACKED
+                                                                      : 0;
+}
+
 static bool is_mount_point(const struct project_tree *t, const char *path)
 {
     return project_contains_any(path, &t->mount_dirs) ||
@@ -249,6 +260,7 @@ static int put_file(struct walk *w, const char *path, const struct stat *st, str
 {
     const struct tar_entry e = { .type = TAR_FILE,
                                  .mode = mode_of(w, path, st),
+                                 .uid = uid_of(w, path, false),
                                  .size = (uint64_t)st->st_size };
     SW_CLEANUP(sw_close_ptr) int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     size_t size = (size_t)e.size, done = 0;
@@ -279,8 +291,11 @@ static int put_link(struct walk *w, const char *path, struct sw_err *err)
 
     if (readlink(path, target, PATH_MAX) < 0)
         return sw_err_errno(err, errno, "read the link %s", path);
-    return put_header(w, path,
-                      (struct tar_entry){ .type = TAR_SYMLINK, .mode = 0777, .link = target }, err);
+    return put_header(
+        w, path,
+        (struct tar_entry){
+            .type = TAR_SYMLINK, .mode = 0777, .uid = uid_of(w, path, false), .link = target },
+        err);
 }
 
 /* Adds the entry of @dir that leads to @path, if there is one. */
@@ -337,7 +352,8 @@ static int put_mount_point(struct walk *w, const char *path, struct sw_err *err)
 static int put_directory(struct walk *w, const char *dir, const struct stat *st, struct sw_err *err)
 {
     const struct tar_entry e = { .type = TAR_FOLDER,
-                                 .mode = st != NULL ? mode_of(w, dir, st) : 0755 };
+                                 .mode = st != NULL ? mode_of(w, dir, st) : 0755,
+                                 .uid = st != NULL ? uid_of(w, dir, true) : 0 };
     SW_CLEANUP(strv_fini) struct strv children = { 0 };
 
     if (put_header(w, dir, e, err) < 0 ||

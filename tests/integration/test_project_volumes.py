@@ -5,6 +5,8 @@ import io
 import json
 import os
 import pathlib
+import re
+import signal
 import subprocess
 import tarfile
 import time
@@ -14,6 +16,8 @@ import pytest
 from helpers import snapshots
 from helpers.cli import SWARM, swarm
 from helpers.lab import ApiError, make_lab, wait_for
+from helpers.project_folder import commit, write
+from helpers.small_disk import SMALL_DISK
 from helpers.task_files import inside, wait_content
 
 pytestmark = pytest.mark.slow
@@ -81,6 +85,12 @@ def shell(lab, service, script):
     return swarm(lab, "service", "exec", "-T", service, "sh", "-ec", script).stdout.strip()
 
 
+def compose(*mounts):
+    return {"compose.yaml": json.dumps({"services": {"web": {
+        "image": "busybox:1", "command": "sleep 1000", "stop_grace_period": "0s", "volumes": mounts,
+        "deploy": {"update_config": {"monitor": "1ms"}}}}})}
+
+
 def has_problem(lab):
     return "a deploy has replaced files" in json.dumps(lab.api("GET", "/problems"))
 
@@ -134,13 +144,108 @@ def test_deploy_warns_once_of_a_file_that_was_kept_aside(lab, tmp_path):
         (tmp_path / "conf").write_text(text)
         return swarm(lab, "deploy", "shop", cwd=tmp_path).stderr
 
-    (tmp_path / "compose.yaml").write_text(json.dumps({"services": {"web": {
-        "image": "busybox:1", "command": "sleep 1000", "stop_grace_period": "0s", "volumes": ["./conf:/conf"],
-        "deploy": {"update_config": {"monitor": "1ms"}}}}}))
+    write(tmp_path, compose("./conf:/conf"))
     assert "kept aside" not in deploy("1")
     shell(lab, "shop_web", "echo task >/conf")
     assert "WARNING: both the project and a task have changed ./conf. " in deploy("2")
     assert "kept aside" not in deploy("2")
+
+
+def test_uploaded_files_survive_stack_rm_and_a_deploy_from_a_clone(lab, tmp_path):
+    laptop, clone = tmp_path / "laptop", tmp_path / "clone"
+    project = {**compose("./db:/db", "./mixed:/mixed", "./one:/one"), "mixed/conf": "c"}
+    commit(clone, project)
+    commit(laptop, {**project, "mixed/old": "o"})
+    write(laptop, {"db/a": "1", "db/b": "2", "mixed/key": "3", "one": "4"})
+    swarm(lab, "deploy", "--upload", ".", "up", cwd=laptop)
+    shell(lab, "up_web", "printf + | tee -a /db/b /mixed/new /one")
+    swarm(lab, "stack", "rm", "--detach=false", "up")
+    assert "kept aside" not in swarm(lab, "deploy", "up", cwd=clone).stderr
+    assert shell(lab, "up_web", "cat /db/* /mixed/* /one") == "12+c3+4+"
+    assert "no longer has the uploaded file ./mixed/key" in swarm(lab, "deploy", "--upload", "mixed", "up",
+                                                                  cwd=clone).stderr
+
+
+def test_existing_data_is_imported_before_or_after_the_first_deploy(lab, tmp_path):
+    def load(what, where):
+        subprocess.run(f"tar -cf - {what} | {SWARM} -H unix://{lab.sock(1)} volume import {where}", shell=True,
+                       cwd=tmp_path, check=True, timeout=30)
+
+    commit(tmp_path, {**compose("./data:/data", "./app.db:/app.db"), "data/conf": "c"})
+    write(tmp_path, {"data/rows": "1", "data/files/a": "2", "app.db": "3"})
+    os.chown(tmp_path / "data", 70, 70)
+    (tmp_path / "data").chmod(0o700)
+    deploy = ("deploy", "--no-upload", "app.db", "old")
+    names = dict(re.findall(r"^(\S+):.* volume (\S+)$", swarm(lab, *deploy, "--dry-run", cwd=tmp_path).stdout, re.M))
+    load("-C data .", "node2/old.data")
+    load("app.db", "node2/" + names["./app.db"])
+    assert "kept aside" not in swarm(lab, *deploy, cwd=tmp_path).stderr
+    assert shell(lab, "old_web", "cd /data; cat conf rows files/a /app.db; stat -c ' %u %a' .") == "c123 70 700"
+
+    write(tmp_path, compose("./data:/data"))
+    swarm(lab, "deploy", "later", cwd=tmp_path)
+    load("-C data .", "--replace --force later.data")
+    wait_content(lab, "later_web", "/data/rows", "1")
+
+
+def test_write_of_a_predecessor_to_a_replaced_file_is_kept_aside(lab):
+    def version(text):
+        return {**spec("late", mount(lab, "/file", text, "late"), StopGracePeriod=10 ** 10,
+                       script="trap 'printf + >>/file; exit' TERM; touch /ready; sleep 1000 & wait"),
+                "UpdateConfig": {"Order": "start-first"}}
+
+    create(lab, version("1"))
+    wait_content(lab, "late", "/ready", "")
+    update(lab, version("2"))
+    wait_for("the warning", lambda: any("kept aside" in t["Status"]["Message"] for t in lab.running("late")))
+    assert pathlib.Path(lab.api("GET", "/volumes/late", node=2)["Mountpoint"], "kept/1/files").read_text() == "1+"
+
+
+def test_update_continues_after_swarmd_was_killed(lab):
+    def version(text):
+        return spec("killed", mount(lab, "/x", {f"f{n}": text for n in range(3000)}, "killed"))
+
+    create(lab, version("1"))
+    lab.wait_running("killed", 1, 60)
+    shell(lab, "killed", "printf rows >/x/db; printf task >/x/f2999")
+    volume = pathlib.Path(lab.api("GET", "/volumes/killed", node=2)["Mountpoint"])
+    swarmd = int(lab.pid("swarmd", 2))
+    update(lab, version("2"))
+    wait_for("the first change", lambda: (volume / "files/f0").read_text() == "2", 60, every=0.001)
+    os.kill(swarmd, signal.SIGKILL)
+    wait_for("the end of swarmd", lambda: lab.pid("swarmd", 2) is None)
+    last = (volume / "files/f2999").read_text()
+    lab.run("start", 2)
+    wait_content(lab, "killed", "/x/f2999", "2")
+    assert sorted(p.read_text() for p in (volume / "files").iterdir()) == ["2"] * 3000 + ["rows"]
+    assert [p.read_text() for p in volume.glob("kept/*/files/*")] == ["task"]
+    assert os.listdir(volume / ".swarm-project") == ["manifest"]
+    if last != "task":
+        pytest.skip("the update had ended before the signal")
+
+
+def test_update_on_a_full_disk_changes_nothing_and_is_repeated(lab):
+    def version(text, **more):
+        service = spec("full", mount(lab, "/x", {"conf": text, **more}, "full"))
+        service["TaskTemplate"]["RestartPolicy"] = {"Delay": 10 ** 9}
+        return service
+
+    def on_node(script, *args):
+        lab.run("exec", 2, "--", "sh", "-ec", script, "sh", volume, *args)
+
+    volume = lab.api("POST", "/volumes/create", {"Name": "full"}, node=2)["Mountpoint"]
+    on_node(SMALL_DISK, lab.name, "256k")
+    try:
+        create(lab, version("1", old="o"))
+        lab.wait_running("full", 1)
+        shell(lab, "full", "printf rows >/x/db")
+        update(lab, version("2", large="x" * 400_000))
+        wait_for("the error", lambda: "no space left" in json.dumps(lab.tasks("full")).lower())
+        on_node('[ "$(cat "$1"/files/*)" = 1rowso ]; mount -o remount,size=1m "$1"')
+        wait_content(lab, "full", "/x/conf", "2")
+        assert shell(lab, "full", "cd /x; echo *; cat db") == "conf db large\nrows"
+    finally:
+        on_node('umount -l "$1"')
 
 
 def test_running_task_gets_its_files_back_after_a_failed_update(lab):

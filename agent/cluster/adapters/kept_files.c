@@ -39,8 +39,9 @@ void kept_files_review(struct worker *w, const struct volumes *volumes)
     if (found.len == 0)
         problem_clear(KIND, 0);
     else
-        problem_set(KIND, 0, PROBLEM_WARNING,
-                    "a deploy has replaced files that a task had changed; the task's versions are "
-                    "in the directory \"" PROJECT_KEPT "\" of volume %s",
-                    sw_buf_str(&found));
+        problem_set(
+            KIND, 0, PROBLEM_WARNING,
+            "a deploy has replaced files that a task had changed, or removed uploaded ones; "
+            "they are in the directory \"" PROJECT_KEPT "\" of volume %s",
+            sw_buf_str(&found));
 }

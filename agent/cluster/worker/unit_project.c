@@ -104,18 +104,19 @@ static void end(struct installation *in, const struct sw_err *failed)
     }
 }
 
-static void report_kept(const struct installation *in, const struct sw_strs *kept)
+static void report_kept(const struct installation *in, const struct sw_strs *kept,
+                        const char *cause)
 {
     const Swarm__V1__Mount *m = mount_of(in->u, in->index);
     const char *below_root = strstr(kept->v[0], SW_PROJECT_ROOT) + strlen(SW_PROJECT_ROOT);
     SW_CLEANUP(sw_free_ptr) char *more = sw_asprintf(" and %zu more", kept->n - 1);
     SW_CLEANUP(sw_free_ptr)
-    char *text = sw_asprintf(
-        SW_PROJECT_KEPT_NOTICE
-        "both the project and a task have changed %.100s%.100s%s. The task's version is kept "
-        "aside. To read it: swarm volume export %s/%s | tar -xvf - ./" PROJECT_KEPT,
-        sw_project_mount_path(m), below_root, kept->n > 1 ? more : "", in->u->w->hostname,
-        m->source);
+    char *text =
+        sw_asprintf(SW_PROJECT_KEPT_NOTICE
+                    "%s %.100s%.100s%s. The task's version is kept "
+                    "aside. To read it: swarm volume export %s/%s | tar -xvf - ./" PROJECT_KEPT,
+                    cause, sw_project_mount_path(m), below_root, kept->n > 1 ? more : "",
+                    in->u->w->hostname, m->source);
 
     log_warn("files of a task were kept aside volume=%s count=%zu", m->source, kept->n);
     sw_text_repair(text);
@@ -132,7 +133,9 @@ static void on_job_done(void *arg, void *data, const struct sw_err *failed)
     in->work = NULL;
     sw_timer_stop(&in->timer);
     if (job->update.kept.n > 0)
-        report_kept(in, &job->update.kept);
+        report_kept(in, &job->update.kept, "both the project and a task have changed");
+    if (job->update.kept_untracked.n > 0)
+        report_kept(in, &job->update.kept_untracked, "the project no longer has the uploaded file");
     if (job->needs_archive)
         fetch_next(in);
     else

@@ -78,8 +78,8 @@ extern const char *const mounts_default_masked[];
 extern const char *const mounts_default_readonly[];
 
 /** mounts_resolve_subpath() - open @subpath below the directory @volume. Symbolic links are followed
- * if they are relative and stay inside. Return: an O_PATH descriptor; SW_E_NOT_FOUND; SW_E_INVALID
- * if the path leaves the volume; -errno. */
+ * if they are relative and stay inside, but never in the volume of a Compose project.
+ * Return: an O_PATH descriptor; SW_E_NOT_FOUND; SW_E_INVALID if the path breaks these rules; -errno. */
 int mounts_resolve_subpath(int volume, const char *subpath, struct sw_err *err);
 
 /* ---- for mounts_*.c only ---- */

@@ -7,16 +7,31 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/mount.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "agent/sandbox/core/inroot.h"
 #include "agent/sandbox/core/mounts.h"
 #include "common/base/alloc.h"
+#include "common/rules/service/project_files.h"
+
+/* No task sees the root of such a volume, so a link must not give one access to it. */
+static bool is_project_volume(int volume)
+{
+    struct stat st;
+
+    return fstatat(volume, SW_PROJECT_RECORDS, &st, AT_SYMLINK_NOFOLLOW) == 0;
+}
 
 int mounts_resolve_subpath(int volume, const char *subpath, struct sw_err *err)
 {
-    int fd = inroot_open_beneath(volume, subpath, O_PATH);
+    const bool no_links = is_project_volume(volume);
+    const int fd = no_links ? inroot_open_plain(volume, subpath, O_PATH, false)
+                            : inroot_open_beneath(volume, subpath, O_PATH);
 
+    if (fd == -ELOOP && no_links)
+        return sw_err_set(err, SW_E_INVALID, "subpath '%s' of a project volume has a symbolic link",
+                          subpath);
     if (fd == -EXDEV)
         return sw_err_set(err, SW_E_INVALID, "subpath '%s' escapes the volume", subpath);
     if (fd == -ENOENT)

@@ -31,6 +31,8 @@ static struct project_item *add_item(struct project_items *items, const char *pa
     pb_set_string(&it->entry->path, path);
     it->entry->mode = mode;
     it->parent = find_parent(items, path);
+    if (it->parent != NULL)
+        it->parent->has_children = true;
     pb_add(&items->n, &items->v, it);
     sw_strmap_set(&items->by_path, it->entry->path, it);
     return it;
@@ -79,6 +81,7 @@ static int on_entry(void *arg, const struct tar_entry *e, struct sw_err *err)
     if (r->items->n > SW_PROJECT_ENTRIES_MAX + SW_PROJECT_DEPTH_MAX)
         return sw_err_set(err, SW_E_INVALID, "the archive has too many entries");
     it = add_item(r->items, path, e->mode & (ACCESSPERMS | S_ISVTX));
+    it->entry->untracked = e->uid == SW_PROJECT_UID_UNTRACKED;
     if (e->type == TAR_FOLDER) {
         it->entry->mode |= S_IFDIR;
     } else if (e->type == TAR_FILE) {

@@ -11,7 +11,7 @@
 #define DIFFERS 1
 
 struct comparison {
-    struct project_volume volume;
+    const struct project_volume *volume;
     const char *prefix; /* the directory that is being read, with a slash */
     size_t read, matched;
 };
@@ -22,7 +22,7 @@ static int compare_entry(void *arg, int dir, const char *name)
     const char *outer = c->prefix;
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s%s", outer, name);
     SW_CLEANUP(sw_free_ptr) char *inner = sw_asprintf("%s/", path);
-    const Swarm__V1__ProjectEntry *e = sw_strmap_get(&c->volume.by_path, path);
+    const Swarm__V1__ProjectEntry *e = sw_strmap_get(&c->volume->by_path, path);
     PROJECT_FILE(f);
     int r = project_file_open(&f, dir, name);
 
@@ -35,7 +35,7 @@ static int compare_entry(void *arg, int dir, const char *name)
         c->matched++;
     } else if ((!S_ISDIR(f.st.st_mode) && f.st.st_size > 0) ||
                !sw_project_path_is_valid(path, PROJECT_DEPTH_MAX) ||
-               !project_manifest_has_mount_point(&c->volume, path)) {
+               !project_manifest_has_mount_point(c->volume, path)) {
         return DIFFERS;
     }
     c->prefix = inner;
@@ -44,42 +44,61 @@ static int compare_entry(void *arg, int dir, const char *name)
     return r;
 }
 
-static int is_other_file(void *arg, int dir, const char *name)
+static int each_in(int dir, const char *name, int (*visit)(void *arg, int dir, const char *name))
 {
-    (void)arg, (void)dir;
-    return strcmp(name, SW_PROJECT_ROOT) != 0 && strcmp(name, PROJECT_RECORDS) != 0 &&
-           strcmp(name, "lost+found") != 0;
+    SW_CLEANUP(sw_close_ptr) int fd = project_open_dir(dir, name);
+
+    return fd < 0 ? fd : copy_tree_each(fd, visit, NULL);
 }
 
-int project_has_other_files(int root)
+static int compare_previous(void *arg, int dir, const char *name)
 {
-    return copy_tree_each(root, is_other_file, NULL);
+    (void)arg;
+    return project_previous_is_written(dir, name) ? DIFFERS : 0;
+}
+
+static int compare_record(void *arg, int dir, const char *name)
+{
+    (void)arg;
+    return strstr(name, PROJECT_PREVIOUS) == name ? each_in(dir, name, compare_previous) : 0;
+}
+
+static int compare_top_level(void *arg, int dir, const char *name)
+{
+    if (strcmp(name, SW_PROJECT_ROOT) == 0)
+        return compare_entry(arg, dir, name);
+    if (strcmp(name, SW_PROJECT_RECORDS) == 0)
+        return each_in(dir, name, compare_record);
+    return strcmp(name, "lost+found") != 0 ? DIFFERS : 0;
 }
 
 bool project_has_records(const char *volume)
 {
-    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/" PROJECT_RECORDS, volume);
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/" SW_PROJECT_RECORDS, volume);
     struct stat st;
 
     return lstat(path, &st) == 0;
 }
 
-Swarm__V1__MountContent project_compare(const char *volume, size_t *entries)
+Swarm__V1__MountContent project_volume_compare(const struct project_volume *v, size_t *entries)
 {
-    struct comparison c = { .prefix = "" };
-    int r = project_volume_open(&c.volume, volume, LOCK_SH);
+    struct comparison c = { .volume = v, .prefix = "" };
+    const int r = copy_tree_each(v->root, compare_top_level, &c);
     size_t expected = 0;
 
-    if (r == 0)
-        r = project_has_other_files(c.volume.root);
-    if (r == 0)
-        r = compare_entry(&c, c.volume.root, SW_PROJECT_ROOT);
-    for (size_t i = 0; r == 0 && i < c.volume.manifest->n_entries; i++)
-        expected += c.volume.manifest->entries[i]->mode != 0;
-    project_volume_close(&c.volume);
+    for (size_t i = 0; i < v->manifest->n_entries; i++)
+        expected += v->manifest->entries[i]->mode != 0;
     *entries += c.read;
     if (r < 0)
         return SWARM__V1__MOUNT_CONTENT__MOUNT_UNKNOWN;
     return r == 0 && c.matched == expected ? SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY
                                            : SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA;
+}
+
+Swarm__V1__MountContent project_compare(const char *volume, size_t *entries)
+{
+    SW_CLEANUP(project_volume_close) struct project_volume v = { .root = -1 };
+
+    return project_volume_open(&v, volume, LOCK_SH) < 0 ? SWARM__V1__MOUNT_CONTENT__MOUNT_UNKNOWN
+                                                        : project_volume_compare(&v, entries);
 }

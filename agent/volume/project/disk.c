@@ -3,6 +3,7 @@
  * links, and its type is checked before it is opened for reading. */
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <string.h>
 #include <unistd.h>
@@ -17,6 +18,11 @@
 int project_open_dir(int dir, const char *path)
 {
     return inroot_open_plain(dir, path, O_RDONLY | O_DIRECTORY, false);
+}
+
+int project_make_dir(int dir, const char *name)
+{
+    return mkdirat(dir, name, 0700) < 0 && errno != EEXIST ? -errno : project_open_dir(dir, name);
 }
 
 int project_file_open(struct project_file *f, int dir, const char *path)
@@ -73,4 +79,24 @@ bool project_file_matches(const struct project_file *f, const Swarm__V1__Project
     return (uint64_t)f->st.st_size == e->size &&
            project_file_read(f, (size_t)e->size, &content) == 0 &&
            has_digest(sw_buf_str(&content), content.len, e);
+}
+
+char *project_previous_name(const uint8_t *sha256, size_t len)
+{
+    return sw_asprintf("%" PRIx64, sw_hash_bytes(sha256, len));
+}
+
+bool project_previous_is_written(int dir, const char *name)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf content = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr) char *found = NULL;
+    uint8_t digest[SW_SHA256_BYTES];
+    PROJECT_FILE(f);
+
+    if (project_file_open(&f, dir, name) < 0 || !S_ISREG(f.st.st_mode) ||
+        project_file_read(&f, SW_PROJECT_BYTES_MAX, &content) < 0)
+        return true;
+    sw_sha256(sw_buf_str(&content), content.len, digest);
+    found = project_previous_name(digest, sizeof(digest));
+    return strcmp(found, name) != 0;
 }

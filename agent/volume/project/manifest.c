@@ -64,6 +64,7 @@ void project_manifest_set(struct project_volume *v, const Swarm__V1__ProjectEntr
     to->archives = e->archives;
     to->provisional = e->provisional;
     to->uid = e->uid;
+    to->untracked = e->untracked;
 }
 
 bool project_same_content(const Swarm__V1__ProjectEntry *a, const Swarm__V1__ProjectEntry *b)
@@ -103,7 +104,7 @@ static int load(struct project_volume *v)
     SW_CLEANUP(sw_buf_fini) struct sw_buf bytes = SW_BUF_INIT;
     Swarm__V1__ProjectManifest *m;
     PROJECT_FILE(f);
-    int r = project_file_open(&f, v->root, PROJECT_RECORDS "/" MANIFEST);
+    int r = project_file_open(&f, v->root, SW_PROJECT_RECORDS "/" MANIFEST);
 
     if (r == 0 && S_ISREG(f.st.st_mode))
         r = project_file_read(&f, MANIFEST_BYTES_MAX, &bytes);
@@ -115,6 +116,7 @@ static int load(struct project_volume *v)
     v->manifest = m;
     for (size_t i = 0; i < m->n_entries; i++)
         sw_strmap_set(&v->by_path, m->entries[i]->path, m->entries[i]);
+    v->was_interrupted = m->n_pending > 0;
     while (r == 0 && m->n_pending > 0) {
         SW_CLEANUP(pb_free_ptr) Swarm__V1__ProjectEntry *pending = m->pending[--m->n_pending];
 

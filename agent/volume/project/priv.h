@@ -11,6 +11,7 @@
 #include "swarm/v1/project.pb-c.h"
 
 #define PROJECT_DEPTH_MAX (2 * SW_PROJECT_DEPTH_MAX) /* a subpath, and an archive below it */
+#define PROJECT_PREVIOUS  "previous-" /* begins the names of directories in the records */
 
 /* ---- archive.c ---- */
 
@@ -20,10 +21,12 @@ struct project_item {
     char *link;                  /* the target of a symbolic link */
     struct project_item *parent; /* NULL for SW_PROJECT_ROOT */
     bool implied;                /* a directory that only the subpath calls for */
+    bool has_children;
     /* For update.c: */
     bool needed;  /* it must exist, for the mount or for a change below it */
     bool missing; /* it is needed, but a task has removed it; or that is true of its parent */
     bool changed;
+    bool ignored; /* it stands for a file that was not sent, and the volume has that file */
 };
 
 struct project_items { /* parents first; a zeroed struct is empty */
@@ -56,6 +59,12 @@ int project_file_chmod(const struct project_file *f, mode_t mode);
 bool project_file_matches(const struct project_file *f, const Swarm__V1__ProjectEntry *e);
 /** project_open_dir() - open a directory for reading. Return: a descriptor; -errno. */
 int project_open_dir(int dir, const char *path);
+/** project_make_dir() - likewise, but create it if it is missing. */
+int project_make_dir(int dir, const char *name);
+/** project_previous_name() - the name in PROJECT_PREVIOUS of a file with this digest, for sw_free(). */
+char *project_previous_name(const uint8_t *sha256, size_t len);
+/** project_previous_is_written() - whether such a file no longer has the content that it is named after. */
+bool project_previous_is_written(int dir, const char *name);
 
 /* ---- manifest.c ---- */
 
@@ -63,6 +72,7 @@ struct project_volume {
     int root; /* locked */
     Swarm__V1__ProjectManifest *manifest;
     struct sw_map by_path; /* its entries */
+    bool was_interrupted;  /* the last update was, so its changes may not be synced */
 };
 
 /** project_volume_open() - lock the directory @path with LOCK_SH or LOCK_EX, and load its manifest. One that
@@ -84,8 +94,13 @@ bool project_same_content(const Swarm__V1__ProjectEntry *a, const Swarm__V1__Pro
 
 /* ---- compare.c ---- */
 
-/** project_has_other_files() - 1 if @root has an entry besides the project's root and the records; 0;
- * -errno. */
-int project_has_other_files(int root);
+/** project_volume_compare() - as project_compare(). */
+Swarm__V1__MountContent project_volume_compare(const struct project_volume *v, size_t *entries);
+
+/* ---- import.c ---- */
+
+/** project_import() - if the directory @root is an ordinary volume, move its content to SW_PROJECT_ROOT.
+ * With @is_file, its only entry gets that name. */
+int project_import(int root, bool is_file);
 
 #endif

@@ -12,9 +12,7 @@
 #include "common/base/strs.h"
 #include "common/project/mount.h"
 
-/* Directories beside SW_PROJECT_ROOT: */
-#define PROJECT_RECORDS ".swarm-project"
-#define PROJECT_KEPT    "kept"
+#define PROJECT_KEPT "kept" /* a directory beside SW_PROJECT_ROOT */
 
 #define PROJECT_NEEDS_ARCHIVE 1
 
@@ -28,13 +26,15 @@ struct project_update {          /* owns its members; release with project_updat
     bool read_only;
     atomic_bool canceled; /* may be set by another thread */
 
-    struct sw_strs kept; /* the result: where files were kept aside, relative to the volume */
+    /* The result: where files were kept aside, relative to the volume. */
+    struct sw_strs kept;           /* a task had changed them */
+    struct sw_strs kept_untracked; /* the project has deleted them, and Git has no copy */
 };
 
 /** project_update() - bring the subpath to the version. It can be repeated after any failure, also with
- * another version. @u->kept is valid after a failure too.
+ * another version. The result is valid after a failure too.
  * Return: 0; PROJECT_NEEDS_ARCHIVE, and nothing has changed; SW_E_INVALID or SW_E_PROTOCOL for the archive;
- * SW_E_CONFLICT if the volume has another layout; -errno. */
+ * -errno. */
 int project_update(struct project_update *u, struct sw_err *err);
 void project_update_fini(struct project_update *u);
 

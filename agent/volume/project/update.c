@@ -30,6 +30,10 @@
 #define STAGING    "staging"
 #define FSYNCS_MAX 32 /* in one step; beyond that, syncing the file system is faster */
 
+/* Results of make_room(): */
+#define OVERWRITE        1
+#define PREVIOUS_IS_BACK 2
+
 struct update {
     struct project_update *u;
     struct project_volume v;
@@ -38,6 +42,7 @@ struct update {
     int records, staging, kept; /* directories */
     unsigned kept_number;       /* the name of the last */
     unsigned syncs;
+    bool compared, has_data; /* see has_data() */
 };
 
 /* ---- paths and syncs ------------------------------------------------------------------------- */
@@ -67,12 +72,6 @@ static int open_parent(const struct update *x, const char *path)
     SW_CLEANUP(sw_free_ptr) char *dir = parent_of(path);
 
     return project_open_dir(x->v.root, dir);
-}
-
-/* Return: a descriptor; -errno. */
-static int make_dir(int dir, const char *name)
-{
-    return mkdirat(dir, name, 0700) < 0 && errno != EEXIST ? -errno : project_open_dir(dir, name);
 }
 
 static int sync_in_step(struct update *x, int fd)
@@ -131,6 +130,44 @@ static int children_first(const void *a, const void *b)
                   (*(Swarm__V1__ProjectEntry *const *)a)->path);
 }
 
+/* Whether a task had written to the volume. The first call must precede all changes. */
+static bool has_data(struct update *x)
+{
+    size_t entries = 0;
+
+    if (!x->compared)
+        x->has_data =
+            project_volume_compare(&x->v, &entries) != SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY;
+    x->compared = true;
+    return x->has_data;
+}
+
+/* Whether the archive would have @path, which is below the subpath, if that were an untracked file. */
+static bool has_untracked_files_at(const struct update *x, const char *path)
+{
+    SW_CLEANUP(sw_free_ptr) char *dir = sw_strdup(path);
+
+    for (char *slash; (slash = strrchr(dir, '/')) != NULL;) {
+        const struct project_item *it;
+
+        *slash = '\0';
+        it = sw_strmap_get(&x->items.by_path, dir);
+        if (it != NULL)
+            return it->entry->untracked;
+    }
+    return false;
+}
+
+/* For a mounted file that it does not have or must not send, the client sends an empty entry or nothing. */
+static bool stands_for_unsent_file(struct update *x, const struct project_item *it)
+{
+    const Swarm__V1__ProjectEntry *e = it->entry, *base = project_manifest_entry(&x->v, e->path);
+    const bool is_mounted = strcmp(e->path, x->u->subpath) == 0;
+
+    return !e->untracked && e->size == 0 && !it->has_children &&
+           (base->untracked || (is_mounted && (base->mode == 0 || it->implied))) && has_data(x);
+}
+
 static void plan_deletions(struct update *x)
 {
     Swarm__V1__ProjectManifest *m = x->v.manifest;
@@ -140,6 +177,8 @@ static void plan_deletions(struct update *x)
         Swarm__V1__ProjectEntry *e = m->entries[i];
 
         if (!is_in_archive(e, x->u->subpath) || sw_strmap_get(&x->items.by_path, e->path) != NULL)
+            continue;
+        if (e->untracked && has_data(x) && !has_untracked_files_at(x, e->path))
             continue;
         if (S_ISDIR(e->mode) && e->archives != bit) /* another service may have mounted it */
             e->archives &= ~bit;
@@ -177,6 +216,8 @@ static int plan_item(struct update *x, struct project_item *it)
     is_new = (f.st.st_mode & S_IFMT) != (e->mode & S_IFMT);
     it->missing = (it->needed && is_new) || (it->parent != NULL && it->parent->missing);
     it->changed |= it->missing;
+    it->ignored = it->changed && S_ISREG(f.st.st_mode) && stands_for_unsent_file(x, it);
+    it->changed &= !it->ignored;
     if (r < 0 || !it->changed)
         return r;
     if (is_new) {
@@ -190,8 +231,10 @@ static int plan_item(struct update *x, struct project_item *it)
 
 static int plan(struct update *x)
 {
-    int r = 0;
+    int r = project_import(x->v.root, S_ISREG(x->items.v[0]->entry->mode));
 
+    if (x->v.was_interrupted)
+        sync_all_in_step(x);
     drop_versions(x, NULL);
     plan_deletions(x);
     for (size_t i = x->items.n; i-- > 0;)
@@ -234,12 +277,12 @@ static int stage_item(struct update *x, const struct project_item *it, const cha
 
 static int stage(struct update *x)
 {
-    int r = x->records = make_dir(x->v.root, PROJECT_RECORDS);
+    int r = x->records = project_make_dir(x->v.root, SW_PROJECT_RECORDS);
 
     if (r >= 0)
         r = copy_tree_remove(x->records, STAGING);
     if (r >= 0)
-        r = x->staging = make_dir(x->records, STAGING);
+        r = x->staging = project_make_dir(x->records, STAGING);
     if (r >= 0)
         r = each_change(x, stage_item);
     return r < 0 ? r : sync_in_step(x, x->v.root);
@@ -250,7 +293,7 @@ static int stage(struct update *x)
 /* Each update has a directory of its own, so nothing is ever overwritten there. */
 static int make_kept_dir(struct update *x)
 {
-    SW_CLEANUP(sw_close_ptr) int all = make_dir(x->v.root, PROJECT_KEPT);
+    SW_CLEANUP(sw_close_ptr) int all = project_make_dir(x->v.root, PROJECT_KEPT);
 
     while (all >= 0) {
         SW_CLEANUP(sw_free_ptr) char *name = sw_asprintf("%u", ++x->kept_number);
@@ -263,7 +306,9 @@ static int make_kept_dir(struct update *x)
     return all;
 }
 
-static int keep_aside(struct update *x, int dir, const char *path)
+/* Keeps the entry @name of @dir as @path, and adds it to @list. */
+static int keep_as(struct update *x, int dir, const char *name, const char *path,
+                   struct sw_strs *list)
 {
     SW_CLEANUP(sw_free_ptr) char *parent = parent_of(path);
     SW_CLEANUP(sw_close_ptr) int to = -1;
@@ -277,11 +322,16 @@ static int keep_aside(struct update *x, int dir, const char *path)
     to = x->kept < 0 ? x->kept : inroot_mkdirs(x->kept, parent);
     if (to < 0)
         return to;
-    if (renameat2(dir, basename(path), to, basename(path), RENAME_NOREPLACE) < 0)
+    if (renameat2(dir, name, to, basename(path), RENAME_NOREPLACE) < 0)
         return -errno;
-    sw_strs_take(&x->u->kept, sw_asprintf(PROJECT_KEPT "/%u/%s", x->kept_number, path));
+    sw_strs_take(list, sw_asprintf(PROJECT_KEPT "/%u/%s", x->kept_number, path));
     sync_all_in_step(x);
     return 0;
+}
+
+static int keep_aside(struct update *x, int dir, const char *path)
+{
+    return keep_as(x, dir, basename(path), path, &x->u->kept);
 }
 
 static int delete_entry(struct update *x, const Swarm__V1__ProjectEntry *base)
@@ -296,57 +346,90 @@ static int delete_entry(struct update *x, const Swarm__V1__ProjectEntry *base)
         return dir;
     if (!S_ISDIR(base->mode) && !project_file_matches(&f, base))
         return keep_aside(x, dir, base->path);
+    if (!S_ISDIR(base->mode) && base->untracked && has_data(x))
+        return keep_as(x, dir, basename(base->path), base->path, &x->u->kept_untracked);
     /* A directory stays if a task has written to it or has replaced it. */
     if (unlinkat(dir, basename(base->path), S_ISDIR(base->mode) ? AT_REMOVEDIR : 0) < 0)
         return errno == ENOTEMPTY || errno == ENOTDIR ? 0 : -errno;
     return sync_in_step(x, dir);
 }
 
-/* A task that has mounted a single file goes on using that inode when the file is replaced. If the update is
- * rolled back, that inode must return, or what the task writes would be lost. */
-static int swap_previous(struct update *x, int dir, const Swarm__V1__ProjectEntry *base,
-                         const Swarm__V1__ProjectEntry *e, const char *name)
+/* A task that has mounted a single file goes on using that inode when the file is replaced. It is therefore
+ * moved to this directory of the records. Return: for sw_free(). */
+static char *previous_dir(const struct update *x)
 {
-    SW_CLEANUP(sw_free_ptr)
-    char *slot = sw_asprintf("previous-%" PRIx64, sw_hash_bytes(e->path, strlen(e->path)));
-    SW_CLEANUP(sw_free_ptr)
-    char *wanted = sw_asprintf("%" PRIx64, sw_hash_bytes(e->sha256.data, e->sha256.len));
-    SW_CLEANUP(sw_free_ptr)
-    char *replaced = sw_asprintf("%" PRIx64, sw_hash_bytes(base->sha256.data, base->sha256.len));
-    SW_CLEANUP(sw_close_ptr) int before = project_open_dir(x->records, slot);
-    SW_CLEANUP(sw_close_ptr) int after = -1;
-    int r;
-
-    if (before >= 0 && renameat2(before, wanted, x->staging, name, 0) < 0 && errno != ENOENT)
-        return -errno;
-    r = copy_tree_remove(x->records, slot);
-    after = r < 0 ? r : make_dir(x->records, slot);
-    if (after < 0)
-        return after;
-    return renameat2(dir, basename(e->path), after, replaced, 0) < 0 ? -errno : 0;
+    return sw_asprintf(SW_PROJECT_RECORDS "/" PROJECT_PREVIOUS "%" PRIx64,
+                       sw_hash_bytes(x->u->subpath, strlen(x->u->subpath)));
 }
 
-/* Return: the flags with which the new entry is renamed into place; -errno. */
+struct previous_review {
+    struct update *x;
+    const char *wanted; /* only this file may stay; NULL: all that are unchanged do */
+};
+
+static int review_previous(void *arg, int dir, const char *name)
+{
+    const struct previous_review *p = arg;
+
+    if (p->wanted != NULL && strcmp(name, p->wanted) == 0)
+        return 0;
+    if (project_previous_is_written(dir, name))
+        return keep_as(p->x, dir, name, p->x->u->subpath, &p->x->u->kept);
+    return p->wanted != NULL && unlinkat(dir, name, 0) < 0 ? -errno : 0;
+}
+
+static int keep_written_previous(struct update *x)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = previous_dir(x);
+    SW_CLEANUP(sw_close_ptr) int dir = project_open_dir(x->v.root, path);
+
+    if (dir < 0)
+        return dir == -ENOENT ? 0 : dir;
+    return copy_tree_each(dir, review_previous, &(struct previous_review){ x, NULL });
+}
+
+/* Moves the mounted file away. In a rollback, the inode that the older task still uses returns.
+ * Return: 0; PREVIOUS_IS_BACK; -errno. */
+static int swap_previous(struct update *x, int dir, const Swarm__V1__ProjectEntry *base,
+                         const Swarm__V1__ProjectEntry *e)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = previous_dir(x);
+    SW_CLEANUP(sw_free_ptr) char *wanted = project_previous_name(e->sha256.data, e->sha256.len);
+    SW_CLEANUP(sw_free_ptr)
+    char *replaced = project_previous_name(base->sha256.data, base->sha256.len);
+    SW_CLEANUP(sw_close_ptr) int previous = project_make_dir(x->records, basename(path));
+    struct previous_review review = { x, wanted };
+    const int r = previous < 0 ? previous : copy_tree_each(previous, review_previous, &review);
+
+    if (r < 0)
+        return r;
+    if (renameat2(dir, basename(e->path), previous, replaced, RENAME_NOREPLACE) < 0)
+        return -errno;
+    if (renameat2(previous, wanted, dir, basename(e->path), RENAME_NOREPLACE) < 0)
+        return errno == ENOENT ? 0 : -errno;
+    return PREVIOUS_IS_BACK;
+}
+
+/* Return: 0 if the path is free; OVERWRITE; PREVIOUS_IS_BACK; -errno. */
 static int make_room(struct update *x, int dir, const struct project_file *f,
-                     const Swarm__V1__ProjectEntry *e, const char *name)
+                     const Swarm__V1__ProjectEntry *e)
 {
     const Swarm__V1__ProjectEntry *base = project_manifest_entry(&x->v, e->path);
     const bool is_dir = S_ISDIR(f->st.st_mode);
     const bool is_mount_point = base->mode == 0 && (is_dir || f->st.st_size == 0) &&
                                 project_manifest_has_mount_point(&x->v, e->path);
-    int r = 0;
 
     if (f->st.st_mode == 0)
-        return RENAME_NOREPLACE;
+        return 0;
     if (!is_mount_point && !project_file_matches(f, base))
-        r = keep_aside(x, dir, e->path);
-    else if (S_ISREG(base->mode) && S_ISREG(e->mode) && strcmp(e->path, x->u->subpath) == 0)
-        r = swap_previous(x, dir, base, e, name);
-    else if (!is_dir && !S_ISDIR(e->mode))
-        return 0; /* a running task always finds one of the two versions */
-    else if (unlinkat(dir, basename(e->path), is_dir ? AT_REMOVEDIR : 0) < 0)
-        r = errno == ENOTEMPTY ? keep_aside(x, dir, e->path) : -errno;
-    return r < 0 ? r : RENAME_NOREPLACE;
+        return keep_aside(x, dir, e->path);
+    if (S_ISREG(base->mode) && S_ISREG(e->mode) && strcmp(e->path, x->u->subpath) == 0)
+        return swap_previous(x, dir, base, e);
+    if (!is_dir && !S_ISDIR(e->mode))
+        return OVERWRITE; /* a running task always finds one of the two versions */
+    if (unlinkat(dir, basename(e->path), is_dir ? AT_REMOVEDIR : 0) < 0)
+        return errno == ENOTEMPTY ? keep_aside(x, dir, e->path) : -errno;
+    return 0;
 }
 
 /* The mode that a task has set stays, unless the project changes that of a file too. */
@@ -357,11 +440,12 @@ static mode_t merge_modes(mode_t found, mode_t base, mode_t wanted)
     return wanted == base || (S_ISDIR(found) && found != base) ? found : wanted;
 }
 
-static int set_attributes(struct update *x, const char *name, const struct stat *old, mode_t mode)
+static int set_attributes(struct update *x, int dir, const char *name, const struct stat *old,
+                          mode_t mode)
 {
     const bool inherits = (old->st_mode & S_IFMT) == (mode & S_IFMT);
     PROJECT_FILE(f);
-    const int r = project_file_open(&f, x->staging, name);
+    const int r = project_file_open(&f, dir, name);
 
     if (r < 0)
         return r;
@@ -379,7 +463,7 @@ static int put_item(struct update *x, const struct project_item *it, const char 
     PROJECT_FILE(f);
     int r = dir < 0 ? dir : project_file_open(&f, dir, basename(e->path));
     const mode_t mode = merge_modes(f.st.st_mode, base->mode, e->mode);
-    int flags;
+    int room;
 
     if (r < 0)
         return r;
@@ -390,11 +474,16 @@ static int put_item(struct update *x, const struct project_item *it, const char 
         sync_all_in_step(x);
         return project_file_chmod(&f, mode);
     }
-    flags = make_room(x, dir, &f, e, name);
-    r = flags < 0 ? flags : set_attributes(x, name, &f.st, mode);
+    room = make_room(x, dir, &f, e);
+    if (room == PREVIOUS_IS_BACK) {
+        sync_all_in_step(x);
+        return set_attributes(x, dir, basename(e->path), &f.st, mode);
+    }
+    r = room < 0 ? room : set_attributes(x, x->staging, name, &f.st, mode);
     if (r < 0)
         return r;
-    if (renameat2(x->staging, name, dir, basename(e->path), (unsigned)flags) < 0)
+    if (renameat2(x->staging, name, dir, basename(e->path),
+                  room == OVERWRITE ? 0 : RENAME_NOREPLACE) < 0)
         return -errno;
     return sync_in_step(x, dir);
 }
@@ -421,8 +510,10 @@ static int record(struct update *x)
 
     while (m->n_pending > 0)
         pb_free(m->pending[--m->n_pending]);
-    for (size_t i = 0; i < x->items.n; i++)
-        project_manifest_set(&x->v, x->items.v[i]->entry);
+    for (size_t i = 0; i < x->items.n; i++) {
+        if (!x->items.v[i]->ignored)
+            project_manifest_set(&x->v, x->items.v[i]->entry);
+    }
     for (size_t i = 0; i < points->n; i++) {
         if (!project_manifest_has_mount_point(&x->v, points->v[i]))
             pb_add(&m->n_mount_points, &m->mount_points, sw_strdup(points->v[i]));
@@ -471,9 +562,6 @@ static bool is_current(struct update *x)
 
     if (project_file_open(&f, x->v.root, top->path) < 0 || f.st.st_mode == 0)
         return false;
-    /* A fresh clone lacks an untracked file such as a database, which must not become a directory. */
-    if (x->u->version == 0 && S_ISREG(f.st.st_mode))
-        return !project_file_matches(&f, top);
     for (size_t i = 0; !current && i < m->n_versions; i++)
         current = strcmp(m->versions[i]->subpath, top->path) == 0 &&
                   m->versions[i]->version == x->u->version;
@@ -481,17 +569,8 @@ static bool is_current(struct update *x)
         current = project_manifest_has_mount_point(&x->v, x->u->mount_points.v[i]);
     for (size_t i = 0; current && i < m->n_entries; i++)
         current = !needs_new_owner(x, m->entries[i]);
-    return current && (f.st.st_mode & S_IFMT) == (top->mode & S_IFMT);
-}
-
-/* After the import of an ordinary archive, the task would start without that data. */
-static bool has_other_layout(const struct update *x)
-{
-    struct stat st;
-
-    return !project_has_records(x->u->volume) &&
-           fstatat(x->v.root, SW_PROJECT_ROOT, &st, AT_SYMLINK_NOFOLLOW) < 0 &&
-           project_has_other_files(x->v.root) > 0;
+    /* The manifest has no entry for an imported file that the project does not send. */
+    return current && (f.st.st_mode & S_IFMT) == (top->mode != 0 ? top->mode & S_IFMT : S_IFREG);
 }
 
 static void update_fini(struct update *x)
@@ -507,19 +586,19 @@ static void update_fini(struct update *x)
 
 int project_update(struct project_update *u, struct sw_err *err)
 {
-    static int (*const steps[])(struct update *) = { plan,   stage,          end_step, commit,
-                                                     record, take_ownership, end_step };
+    static int (*const steps[])(struct update *) = {
+        plan, stage, end_step, commit, keep_written_previous, record, take_ownership, end_step
+    };
     SW_CLEANUP(update_fini) struct update x = { .u = u, .records = -1, .staging = -1, .kept = -1 };
     int r = project_volume_open(&x.v, u->volume, LOCK_EX);
 
     if (r < 0)
         return sw_err_errno(err, -r, "open the volume");
-    if (is_current(&x))
+    if (is_current(&x)) {
+        /* A full disk must not prevent the start. The file stays in the records, and counts as data. */
+        (void)keep_written_previous(&x);
         return 0;
-    if (has_other_layout(&x))
-        return sw_err_set(err, SW_E_CONFLICT,
-                          "the volume has data, but not in its directory \"" SW_PROJECT_ROOT
-                          "\", which is all that the task would see: move the data there");
+    }
     if (u->version != 0 && u->archive.len == 0)
         return PROJECT_NEEDS_ARCHIVE;
     if (project_items_read(&x.items, u->subpath, &u->archive, err) < 0)
@@ -536,4 +615,5 @@ void project_update_fini(struct project_update *u)
     sw_secret_buf_fini(&u->archive);
     sw_strs_fini(&u->mount_points);
     sw_strs_fini(&u->kept);
+    sw_strs_fini(&u->kept_untracked);
 }

@@ -167,8 +167,8 @@ static int choose_version(struct deploy *d, const struct project_tree *tree, con
             word);
     if (a->n_files == 0 && *label_of(newest, LABEL_TYPE) != '\0')
         compose_warn(&stack_world,
-                     "%s: %s has no files to send, so the deployed ones are removed; --no-upload "
-                     "%s keeps them",
+                     "%s: %s has no files to send, so the deployed ones are removed, except "
+                     "uploaded ones in a volume with data; --no-upload %s keeps them",
                      s->mount->place, s->relative, word);
     js_put(labels, STACK_LABEL, d->stack);
     js_put(labels, SW_LABEL_PROJECT_PATH, s->relative);

@@ -25,9 +25,14 @@
 /* Its value is the path that SW_PROJECT_ROOT stands for, relative to the project, such as "./data". */
 #define SW_LABEL_PROJECT_PATH "swarm.project.path"
 
-#define SW_PROJECT_ROOT  "files"
-#define SW_PROJECT_ENTRY "mount"
-#define SW_PROJECT_PARTS "/.swarm-project/"
+#define SW_PROJECT_ROOT    "files"
+#define SW_PROJECT_RECORDS ".swarm-project"
+#define SW_PROJECT_ENTRY   "mount"
+#define SW_PROJECT_PARTS   "/.swarm-project/"
+
+/* An entry of an archive has this in place of the UID 0 if a clone of the project may lack it. For a
+ * directory, it also means that its untracked files are in the archive. */
+#define SW_PROJECT_UID_UNTRACKED 1u
 
 /* In the message of a task's status, this precedes each warning about files that were kept aside. */
 #define SW_PROJECT_KEPT_NOTICE "; warning: "

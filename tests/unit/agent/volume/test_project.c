@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * The working directory has the volume "v" and an empty directory "outside". An archive is described by words:
- * "/d" is a directory, "/f=text" a file, "/x*text" an executable one, and "/l>target" a link. */
+ * "/d" is a directory, "/f=text" a file, "/x*text" an executable one, and "/l>target" a link.
+ * A word that begins with "?" is untracked. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -16,6 +17,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/sandbox/core/mounts.h"
 #include "agent/volume/project/project.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
@@ -100,9 +102,10 @@ static void pack(const char *words, struct sw_buf *out)
     SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(words);
 
     for (char *w = strtok(copy, " "); w != NULL; w = strtok(NULL, " ")) {
-        const size_t n = strcspn(w, "=*>");
+        const uint32_t uid = *w == '?' ? SW_PROJECT_UID_UNTRACKED : 0;
+        const size_t n = strcspn(w += uid != 0, "=*>");
         SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf(SW_PROJECT_ENTRY "%.*s", (int)n, w);
-        struct tar_entry e = { TAR_FOLDER, path, .mode = w[n] == '=' ? 0644 : 0755 };
+        struct tar_entry e = { TAR_FOLDER, path, .mode = w[n] == '=' ? 0644 : 0755, .uid = uid };
 
         if (w[n] == '>') {
             e.type = TAR_SYMLINK;
@@ -135,7 +138,7 @@ static int update_at(const char *subpath, const char *words)
     if (t.mount_point != NULL)
         sw_strs_add(&u.mount_points, t.mount_point);
     r = project_update(&u, &t.err);
-    t.kept += u.kept.n;
+    t.kept += u.kept.n + u.kept_untracked.n;
     if (u.kept.n > 0)
         (void)snprintf(t.kept_first, sizeof(t.kept_first), "v/%s", u.kept.v[0]);
     return r;
@@ -270,23 +273,112 @@ static void damaged_or_missing_manifest_loses_nothing(void **state)
     (void)state;
     update("/ /a=1 /b=1");
     put("v/files/data", "rows");
-    put("v/" PROJECT_RECORDS "/manifest", "\xff");
+    put("v/" SW_PROJECT_RECORDS "/manifest", "\xff");
     update("/ /a=1 /b=1");
     assert_int_equal(t.kept, 0);
     put("v/files/b", "task");
-    remove_path("v/" PROJECT_RECORDS);
+    remove_path("v/" SW_PROJECT_RECORDS);
     update("/ /a=1 /b=1");
     assert_int_equal(t.kept, 1);
     assert_string_equal(get("v/kept/1/files/b"), "=task");
     assert_string_equal(get("v/files/data"), "=rows");
 }
 
-static void imported_data_outside_the_root_is_refused(void **state)
+static void write_to_a_replaced_single_file_survives_any_update(void **state)
+{
+    static const char *const versions[] = { "=1", "=2", "=3" };
+
+    (void)state;
+    for (unsigned round = 0; round < 3 * 20; round++) {
+        SW_CLEANUP(sw_close_ptr) int mounted = -1;
+        const char *next = versions[round % 3];
+
+        new_volume();
+        update("=1");
+        mounted = open("v/files", O_WRONLY | O_APPEND);
+        update("=2");
+        assert_int_equal(write(mounted, "a", 1), 1);
+        assert_true(has_data());
+        t.kept = 0;
+        t.fail_in = round / 3;
+        (void)update_at("files", next);
+        t.fail_in = 0;
+        update(next);
+        assert_string_equal(get(t.kept > 0 ? t.kept_first : "v/files"), "=1a");
+    }
+}
+
+static void untracked_files_stay_in_a_volume_with_data(void **state)
+{
+    static const char uploaded[] = "?/ /conf=1 ?/db ?/db/a=1 ?/db/b=1 ?/db/empty";
+    static const char *const versions[] = { NULL, "/ /conf=2", uploaded, "/ /db /db/a /db/b=" };
+
+    (void)state;
+    update(uploaded);
+    update(NULL);
+    assert_string_equal(get("v/files/db"), "-");
+    update(uploaded);
+    put("v/files/db/b", "rows");
+    for (size_t i = 0; i < SW_ARRAY_LEN(versions); i++) {
+        update(versions[i]);
+        assert_string_equal(get("v/files/db/a"), "=1");
+        assert_string_equal(get("v/files/db/b"), "=rows");
+        assert_string_equal(get("v/files/db/empty"), "");
+    }
+    assert_string_equal(get("v/files/conf"), "-");
+    assert_int_equal(t.kept, 0);
+    update("?/ ?/db ?/db/b=1");
+    assert_string_equal(get("v/kept/1/files/db/a"), "=1");
+}
+
+static void imported_directory_is_moved_to_the_root_despite_interruptions(void **state)
+{
+    int r = -EIO;
+
+    (void)state;
+    for (unsigned step = 1; r == -EIO; step++) {
+        new_volume();
+        assert_int_equal(chmod("v", 0750), 0);
+        put("v/PG_VERSION", "17");
+        put("v/files", "own");
+        put("v/conf", "1");
+        t.fail_in = step;
+        r = update_at("files", "/ /conf=1");
+        t.fail_in = 0;
+        assert_true(has_data());
+        update("/ /conf=1");
+        assert_string_equal(get("v/files/PG_VERSION"), "=17");
+        assert_string_equal(get("v/files/files"), "=own");
+        assert_int_equal(stat_of("v/files").st_mode, S_IFDIR | 0750);
+    }
+    assert_int_equal(r, 0);
+    assert_int_equal(t.kept, 0);
+}
+
+static void imported_file_stays_if_the_project_does_not_send_it(void **state)
 {
     (void)state;
-    put("v/PG_VERSION", "17");
-    assert_int_equal(update_at("files", NULL), SW_E_CONFLICT);
-    assert_false(project_has_records("v"));
+    put("v/app.db", "rows");
+    update("=");
+    t.offline = true;
+    update("=");
+    update(NULL);
+    assert_string_equal(get("v/files"), "=rows");
+}
+
+static void link_that_replaces_a_subpath_is_not_mounted(void **state)
+{
+    SW_CLEANUP(sw_close_ptr) int volume = open("v", O_PATH);
+
+    (void)state;
+    assert_int_equal(update_at("files/d", NULL), 0);
+    assert_int_equal(close(mounts_resolve_subpath(volume, "files/d", &t.err)), 0);
+    remove_path("v/files/d");
+    assert_int_equal(symlink("..", "v/files/d"), 0);
+    assert_int_equal(mounts_resolve_subpath(volume, "files/d", &t.err), SW_E_INVALID);
+    assert_int_equal(mounts_resolve_subpath(volume, "files/d/files", &t.err), SW_E_INVALID);
+    remove_path("v/" SW_PROJECT_RECORDS);
+    assert_int_equal(close(mounts_resolve_subpath(volume, "files/d", &t.err)), 0);
 }
 
 static void invalid_archives_change_nothing(void **state)
@@ -442,7 +534,7 @@ static void any_version_can_follow_interrupted_updates(void **state)
 static int note_token(const char *path, const struct stat *st, int type, struct FTW *at)
 {
     (void)st, (void)at;
-    if (type == FTW_F && strstr(path, PROJECT_RECORDS) == NULL && get(path)[1] == '#')
+    if (type == FTW_F && strstr(path, SW_PROJECT_RECORDS) == NULL && get(path)[1] == '#')
         t.tokens |= UINT64_C(1) << atoi(get(path) + 2);
     return 0;
 }
@@ -507,7 +599,11 @@ int main(void)
         TEST(modes_and_mount_points_are_not_data),
         TEST(single_file_gets_its_inode_back_in_a_rollback),
         TEST(damaged_or_missing_manifest_loses_nothing),
-        TEST(imported_data_outside_the_root_is_refused),
+        TEST(write_to_a_replaced_single_file_survives_any_update),
+        TEST(untracked_files_stay_in_a_volume_with_data),
+        TEST(imported_directory_is_moved_to_the_root_despite_interruptions),
+        TEST(imported_file_stays_if_the_project_does_not_send_it),
+        TEST(link_that_replaces_a_subpath_is_not_mounted),
         TEST(invalid_archives_change_nothing),
         TEST(link_of_a_task_is_not_followed_at_any_step),
         TEST(update_is_a_three_way_merge),

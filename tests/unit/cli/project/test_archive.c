@@ -50,7 +50,8 @@ static void shell(const char *script)
 static int on_entry(void *text, const struct tar_entry *e, struct sw_err *unused)
 {
     (void)unused;
-    assert_int_equal(e->mtime_s + e->uid + e->gid, 0);
+    assert_int_equal(e->mtime_s + e->gid, 0);
+    assert_in_range(e->uid, 0, 1); /* test_project_volumes.py tests the mark of untracked files */
     sw_buf_printf(text, " .%s%s", e->path + strlen("mount"), e->type == TAR_FOLDER ? "/" : "");
     if (e->type == TAR_SYMLINK)
         sw_buf_printf(text, "->%s", e->link);
