@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/container/layout.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
 #include "tests/sim/system/autoscale.h"
@@ -547,6 +548,21 @@ void ctr_claim(struct ctr *c, const struct ctr_ops *ops, void *arg)
     c->arg = arg;
     if (ops != NULL)
         c->task = ops->pull_task(arg);
+}
+
+int ctr_with_layout(struct ctr *ctr,
+                    int (*visit)(void *arg, const struct container_spec *spec, struct sw_err *err),
+                    void *arg, struct sw_err *err)
+{
+    (void)ctr;
+    (void)visit;
+    (void)arg;
+    return sw_err_set(err, SW_E_UNSUPPORTED, "simulated containers have no file system");
+}
+
+void *ctr_owner_arg(const struct ctr *c, const struct ctr_ops *ops)
+{
+    return c->ops == ops ? c->arg : NULL;
 }
 
 struct ctr *ctr_new(struct ctr_table *t, Swarm__V1__ContainerConfig *spec,
