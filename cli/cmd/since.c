@@ -21,9 +21,8 @@ int since_format(const char *s, int64_t now_ns, char **out, struct sw_err *err)
     else if (sw_timestamp_parse(s, now_ns, &ns))
         *out = text_of(ns);
     else
-        return sw_err_set(
-            err, SW_E_INVALID,
-            "invalid value for \"since\": failed to parse value as time or duration: \"%s\"", s);
+        return sw_err_set(err, SW_E_INVALID, "failed to parse value as time or duration: \"%s\"",
+                          s);
     return 0;
 }
 
@@ -37,7 +36,7 @@ int since_query(struct sw_buf *url, const struct args *args, struct sw_err *err)
         if (!args_set(args, options[i]))
             continue;
         if (since_format(args_str(args, options[i]), sw_now_ns(), &t, err) < 0)
-            return err->code;
+            return sw_err_wrap(err, "invalid value for \"%s\"", options[i]);
         url_query(url, options[i], t);
     }
     return 0;

@@ -216,6 +216,7 @@ def test_service_logs_end_at_the_given_time(lab, web):
     assert logs("--until", first) == b"out\n"
     assert logs("--until", "1h", "--follow") == b""
     assert logs("--until", f"{time.time() + 0.2:.3f}", "--follow") == b"out\nout\n"
+    assert b'invalid value for "until"' in swarm(lab, "service", "logs", "--until", "soon", "web").stderr
 
 
 def test_policy_must_allow_exec_and_cp(lab, web, tmp_path):

@@ -200,6 +200,17 @@ static int build_query(struct sw_buf *url, const struct args *args, struct sw_er
     return 0;
 }
 
+/* An earlier leader accepts "until" and ignores it. It refuses this request, which selects no stream. */
+static int check_until(struct cli *cli, const char *path, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *url = cli_printf("%s?check-until=1", path);
+    const int r = cli_get(cli, url, NULL, err);
+
+    if (r == SW_E_INVALID)
+        return sw_err_set(err, SW_E_UNSUPPORTED, "the leader must be upgraded to support --until");
+    return r;
+}
+
 /* @url has the path, and gets the query. */
 static int print_logs(struct logs *l, struct sw_buf *url, struct sw_err *err)
 {
@@ -208,6 +219,8 @@ static int print_logs(struct logs *l, struct sw_buf *url, struct sw_err *err)
     struct client *c = NULL;
     int r;
 
+    if (args_set(l->args, "until") && check_until(l->cli, sw_buf_str(url), err) < 0)
+        return err->code;
     if (build_query(url, l->args, err) < 0)
         return err->code;
     if (l->tty && !args_bool(l->args, "raw"))

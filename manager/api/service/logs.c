@@ -735,6 +735,10 @@ void api_on_stack_logs(struct http_request *req, void *arg)
         http_reply_error(req, 404, "nothing found in stack: %s", stack);
         return;
     }
+    if (http_query_bool(req, "check-until", false)) {
+        http_reply_empty(req, 204);
+        return;
+    }
     if (docker_log_query(req, &r, &err) < 0) {
         http_reply_err(req, &err);
         return;

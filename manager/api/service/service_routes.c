@@ -506,7 +506,9 @@ static void logs(struct api *a, struct http_request *req, enum view_kind kind)
 
     if (o == NULL)
         return;
-    if (docker_log_query(req, &r, &err) < 0)
+    if (http_query_bool(req, "check-until", false))
+        http_reply_empty(req, 204);
+    else if (docker_log_query(req, &r, &err) < 0)
         http_reply_err(req, &err);
     else
         api_logs(a, req, o, &r);
