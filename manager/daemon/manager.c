@@ -102,7 +102,8 @@ static const char *visualizer_addr(void *arg)
 {
     const struct manager *m = arg;
 
-    return m->visualizer != NULL ? m->file->visualizer_addr : "";
+    return m->visualizer != NULL && visualizer_port(m->visualizer) != 0 ? m->file->visualizer_addr
+                                                                        : "";
 }
 
 static bool has_session(void *arg, uint64_t node)

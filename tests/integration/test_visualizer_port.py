@@ -59,3 +59,11 @@ def test_port_conflict_error_names_the_visualizer_option(lab):
     wait_for("the port closes", lambda: not listeners(lab))
     wait_for_leader(lab)
     lab.docker(*PUBLISH)
+
+
+@pytest.mark.slow
+def test_page_is_forwarded_although_its_port_is_in_use(lab):
+    restart_swarmd(lab, SWARMD_VISUALIZER_ADDR="0.0.0.0:2377")
+    wait_for("the conflict", lambda: "visualizer reachable only with" in lab.log(1))
+    wait_for_leader(lab)
+    lab.api("POST", "/visualizer/forward?check=1")

@@ -303,6 +303,21 @@ static void on_changed(void *arg)
 
 /* ---- life ------------------------------------------------------------------------------------ */
 
+/* The Unix socket is of use even if another program has the TCP port. */
+static int open_listeners(struct visualizer *v, const struct visualizer_options *o,
+                          struct sw_err *err)
+{
+    if (o->socket != NULL && http_server_listen_unix(v->http, o->socket, 0600, (gid_t)-1, err) < 0)
+        return err->code;
+    if (http_server_listen_tcp(v->http, o->address, &v->port, err) == 0)
+        log_info("visualizer listening addr=%s", o->address);
+    else if (o->socket != NULL)
+        log_error("visualizer reachable only with \"swarm visualizer\": %s", err->msg);
+    else
+        return err->code;
+    return 0;
+}
+
 int visualizer_new(struct visualizer **out, const struct visualizer_options *o, struct sw_err *err)
 {
     struct http_router_options router = { .engine = false };
@@ -341,12 +356,9 @@ int visualizer_new(struct visualizer **out, const struct visualizer_options *o, 
     }
     visualizer_configure(v, o->setup);
     if (http_server_new(&v->http, o->loop, v->router, &server, err) < 0 ||
-        http_server_listen_tcp(v->http, o->address, &v->port, err) < 0 ||
-        (o->socket != NULL &&
-         http_server_listen_unix(v->http, o->socket, 0600, (gid_t)-1, err) < 0))
+        open_listeners(v, o, err) < 0)
         goto fail;
     sw_timer_start(&v->beat, BEAT_MS);
-    log_info("visualizer listening addr=%s", o->address);
     *out = v;
     return 0;
 fail:

@@ -39,6 +39,7 @@ struct visualizer_options {
 /**
  * visualizer_new() - listen and serve
  *
+ * With a Unix socket, a failure to listen on the TCP address is only logged.
  * Return: 0; -EADDRINUSE and other errno of bind; SW_E_INVALID; -ENOMEM.
  */
 int visualizer_new(struct visualizer **out, const struct visualizer_options *o, struct sw_err *err);
@@ -74,6 +75,7 @@ void visualizer_set_raft(struct visualizer *v, uint64_t self, uint64_t leader);
 void visualizer_set_unwritable(struct visualizer *v, int64_t since_ms, const char *error);
 /** visualizer_set_usage() - what a node uses; @usage is copied. @v may be NULL. */
 void visualizer_set_usage(struct visualizer *v, const Swarm__V1__NodeUsage *usage);
+/** visualizer_port() - the TCP port; 0 if it listens only on its Unix socket. */
 uint16_t visualizer_port(const struct visualizer *v);
 void visualizer_free(struct visualizer *v); /* NULL is fine */
 
