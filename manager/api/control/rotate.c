@@ -182,9 +182,9 @@ int rotate_content(const struct view *v, const struct view_object *o,
             continue;
         if (to.signal != 0 && templates_variable_uses(v, s->s->spec, o->key))
             return sw_err_set(err, SW_E_PRECONDITION,
-                              "service %s has this secret in a variable, which cannot change in a "
+                              "service %s has this %s in a variable, which cannot change in a "
                               "running task: update without a signal",
-                              s->o->name);
+                              s->o->name, o->kind == VIEW_SECRET ? "secret" : "config");
         if (to.signal != 0 && check_nodes(s, err) < 0)
             return err->code;
         update_service(s, o->key, &to, u->author, x);

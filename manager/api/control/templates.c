@@ -34,7 +34,7 @@ static bool is_named(struct sw_tmpl_value wanted, const char *name,
 
 struct secret_search {
     const Swarm__V1__ContainerSpec *container;
-    bool *used;             /* for each of its secrets; may be NULL */
+    bool *used;             /* for each of its secrets, and then of its configs; may be NULL */
     struct sw_err *missing; /* set for a name that is none of them */
 };
 
@@ -45,6 +45,11 @@ static bool note_secret(const void *arg, const char *function, struct sw_tmpl_va
     bool found = false;
 
     *out = sw_tmpl_string(NULL);
+    if (strcmp(function, "config") == 0 && s->used != NULL) {
+        for (size_t i = 0; i < s->container->n_configs; i++)
+            s->used[s->container->n_secrets + i] |=
+                is_named(name, s->container->configs[i]->name, s->container->configs[i]->file);
+    }
     if (strcmp(function, "secret") != 0)
         return true;
     for (size_t i = 0; i < s->container->n_secrets; i++) {
@@ -270,7 +275,7 @@ void templates_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec, st
 bool templates_variable_uses(const struct view *v, const Swarm__V1__ServiceSpec *spec, uint64_t key)
 {
     const Swarm__V1__ContainerSpec *c = spec->task->container;
-    SW_CLEANUP(sw_free_ptr) bool *used = sw_calloc(c->n_secrets + 1, sizeof(*used));
+    SW_CLEANUP(sw_free_ptr) bool *used = sw_calloc(revision_refs(spec->task) + 1, sizeof(*used));
     struct sw_err ignored;
     const struct secret_search search = { c, used, &ignored };
     struct sw_template t = values_of(spec);
@@ -292,8 +297,8 @@ bool templates_variable_uses(const struct view *v, const Swarm__V1__ServiceSpec 
             (void)check_content(&t, *f.templating, *f.data, &has_actions, &ignored);
         }
     }
-    for (size_t i = 0; i < c->n_secrets; i++) {
-        if (used[i] && c->secrets[i]->key == key)
+    for (size_t i = 0; i < revision_refs(spec->task); i++) {
+        if (used[i] && revision_ref_at(spec->task, i).key == key)
             return true;
     }
     return false;

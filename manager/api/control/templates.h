@@ -34,7 +34,7 @@ int templates_use(const struct view *v, const Swarm__V1__ServiceSpec *spec,
 void templates_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec, struct sw_strs *out);
 
 /** templates_variable_uses() - whether a variable of @spec, whose references are resolved, depends on
- * the secret @key. A name that only the node can compute is not found. */
+ * the secret or config @key. A name that only the node can compute is not found. */
 bool templates_variable_uses(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                              uint64_t key);
 

@@ -111,7 +111,7 @@ static uint64_t create_secret(const char *name, const char *content)
     return view_by_name(f.m.view, VIEW_SECRET, name)->key;
 }
 
-/* The service "app" gets all secrets. */
+/* The service "app" gets all secrets and configs. */
 static int create_with_variable(const char *env)
 {
     Swarm__V1__Service *s = build_service("app", 1);
@@ -125,6 +125,15 @@ static int create_with_variable(const char *env)
         pb_set_string(&ref->id, o->id);
         pb_set_string(&ref->name, o->name);
         pb_add(&c->n_secrets, &c->secrets, ref);
+    }
+    sw_list_each(l, view_list(f.m.view, VIEW_CONFIG))
+    {
+        const struct view_object *o = sw_list_entry(l, struct view_object, link);
+        Swarm__V1__ConfigReference *ref = pb_new(&swarm__v1__config_reference__descriptor);
+
+        pb_set_string(&ref->id, o->id);
+        pb_set_string(&ref->name, o->name);
+        pb_add(&c->n_configs, &c->configs, ref);
     }
     pb_add(&c->n_env, &c->env, sw_strdup(env));
     return decided(create_anonymously(&f.c, spec_of(s), on_done, &outcome, &err));
@@ -169,6 +178,21 @@ static void variable_depends_on_the_secrets_that_its_secret_includes(void **stat
     assert_false(templates_variable_uses(f.m.view, spec, other));
 }
 
+static void variable_depends_on_the_configs_that_its_secret_includes(void **state)
+{
+    const struct view *v = f.m.view;
+    const Swarm__V1__ServiceSpec *spec;
+
+    (void)state;
+    create_secret("url", "db://{{config \"host\"}}");
+    assert_int_equal(create_config("other", "golang", "x"), 0);
+    assert_int_equal(create_config("host", "golang", "y"), 0);
+    assert_int_equal(create_with_variable("A={{secret \"url\"}}"), 0);
+    spec = view_as_service(view_by_name(v, VIEW_SERVICE, "app"))->s->spec;
+    assert_true(templates_variable_uses(v, spec, view_by_name(v, VIEW_CONFIG, "host")->key));
+    assert_false(templates_variable_uses(v, spec, view_by_name(v, VIEW_CONFIG, "other")->key));
+}
+
 static void secret_in_a_variable_needs_level_15_on_workers(void **state)
 {
     const uint64_t node = model_node(&f.m, "n1", 1000000000, 1 << 30);
@@ -192,6 +216,7 @@ int main(void)
         T(service_needs_the_secrets_of_the_branches_that_it_takes),
         T(variable_can_use_only_the_secrets_of_its_service),
         T(variable_depends_on_the_secrets_that_its_secret_includes),
+        T(variable_depends_on_the_configs_that_its_secret_includes),
         T(secret_in_a_variable_needs_level_15_on_workers),
         T(only_more_than_placeholders_raises_the_feature_level),
     };
