@@ -381,6 +381,8 @@ static int start_command(struct archive_export *x, struct sw_err *err)
         return sw_err_set(err, SW_E_CONFLICT, "the container is paused or has stopped");
     if (c->of_task && policy_check_exec(x->o.a->policy, false, err) < 0)
         return err->code;
+    /* This needs no I/O, even on a suspended replicated volume: the container's mount keeps the directory
+     * in the kernel's cache. Network file systems are not backed up. */
     if (stat(x->o.path, &st) < 0)
         return sw_err_errno(err, errno, "stat '%s'", x->o.path);
     x->filter = tar_filter_new(prefix, (struct tar_root){ st.st_uid, st.st_gid, st.st_mode });
