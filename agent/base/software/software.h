@@ -12,8 +12,8 @@
 struct software_monitor; /* opaque */
 struct uv_loop_s;
 
-struct
-    software_pids { /* the servers that have other libraries than swarmd; 0 if one does not run */
+/* The servers that have other libraries than swarmd; 0 if one does not run. */
+struct software_pids {
     pid_t proxy;
     pid_t tls;
 };
