@@ -1,4 +1,4 @@
-# Installs README.md, the manual in docs/, and the pages that keep the names of earlier versions working.
+# Installs README.md, and the manual in docs/.
 # The installed tree has no source, so a link that leaves the manual becomes the path of its target.
 set(docdir share/doc/swarmd)
 
@@ -35,4 +35,4 @@ foreach(folder reference releases)
     endforeach()
 endforeach()
 install(FILES visualizer.png DESTINATION ${docdir}/docs)
-install(FILES ../ADMIN.md ../DATA.md ../ISOLATION.md ../MOVING.md ${CMAKE_SOURCE_DIR}/LICENSE DESTINATION ${docdir})
+install(FILES ${CMAKE_SOURCE_DIR}/LICENSE DESTINATION ${docdir})

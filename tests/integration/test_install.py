@@ -28,10 +28,6 @@ FILES = {
     "lib/sysusers.d/swarm.conf": 0o644,
     "lib/tmpfiles.d/swarm.conf": 0o644,
     "share/doc/swarmd/README.md": 0o644,
-    "share/doc/swarmd/ADMIN.md": 0o644,
-    "share/doc/swarmd/DATA.md": 0o644,
-    "share/doc/swarmd/ISOLATION.md": 0o644,
-    "share/doc/swarmd/MOVING.md": 0o644,
     "share/doc/swarmd/LICENSE": 0o644,
     **{f"share/doc/swarmd/docs/{name}": 0o644 for name in MANUAL},
     **{f"bin/{p}": 0o755 for p in PROGRAMS},
@@ -197,8 +193,7 @@ def test_the_package_holds_what_is_installed(deb):
             assert f"usr/{name}.gz" in found
         elif not name.endswith(("LICENSE", ".md")):
             assert found[f"usr/{name}"] == mode, name
-    for name in ("changelog.gz", "copyright", "README.md.gz", "ADMIN.md.gz", "DATA.md", "ISOLATION.md", "MOVING.md",
-                 *(f"docs/{page}" for page in MANUAL)):
+    for name in ("changelog.gz", "copyright", "README.md.gz", *(f"docs/{page}" for page in MANUAL)):
         assert f"usr/share/doc/swarmd/{name}" in found
     assert_links_work(x / "usr/share/doc/swarmd")
     assert (x / "DEBIAN/conffiles").read_text() == "/etc/needrestart/conf.d/swarmd.conf\n/etc/swarm/swarmd.conf\n"

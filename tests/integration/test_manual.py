@@ -20,13 +20,11 @@ from helpers.registries import Registry
 
 PAGES = [pathlib.Path(TOP, "README.md"), *sorted(pathlib.Path(TOP, "deploy/docs").rglob("*.md"))]
 # To save the time of starting a lab, these short pages run after another page, in its lab.
-SAME_LAB = {pathlib.Path(TOP, "deploy/docs/stacks.md"): ("jobs.md", "secrets.md")}
+SAME_LAB = {pathlib.Path(TOP, "deploy/docs/jobs.md"): ("secrets.md",)}
 OWN_LAB = [page for page in PAGES if page.name != "tutorial.md"  # slow_tutorial.py follows it
            and all(page != first.with_name(name) for first, names in SAME_LAB.items() for name in names)]
-SLOW = [pathlib.Path(TOP, "deploy/docs/projects.md")]
 # Guides that have no example, or whose examples need more than a lab.
-WITHOUT_LAB = ("ci.md", "compatibility.md", "lxc.md", "performance.md", "reference.md", "replicated-volumes.md",
-               "settings.md", "traefik.md", "upgrading.md")
+WITHOUT_LAB = ("ci.md", "lxc.md", "performance.md", "replicated-volumes.md", "traefik.md", "upgrading.md")
 QUERY_SECONDS = 40
 COMMAND_SECONDS = 60
 
@@ -111,7 +109,18 @@ class Reader:
         self.cleanup.callback(Registry(self.lab, str(self.folder), node=int(step.host[4:])).end)
 
 
-@pytest.mark.parametrize("page", [pytest.param(page, marks=pytest.mark.slow) if page in SLOW else page
+def is_slow(page):
+    """Whether the default run leaves out the examples of the page."""
+    return page.parent.name == "reference" or page.name == "projects.md"
+
+
+def test_every_block_is_run_or_skipped_with_a_reason():
+    for page in PAGES:
+        print(page)
+        parse(page.read_text())
+
+
+@pytest.mark.parametrize("page", [pytest.param(page, marks=pytest.mark.slow) if is_slow(page) else page
                                   for page in OWN_LAB], ids=lambda page: str(page.relative_to(TOP)))
 def test_examples_work_as_shown(page, tmp_path, monkeypatch):
     if page.name == "visualizer.md":  # it shows how to open the port
