@@ -23,12 +23,13 @@ int docker_query_time(const struct http_request *req, const char *name, int64_t 
         return sw_err_set(err, SW_E_INVALID, "invalid value for \"%s\": %s", name, text);
     *out = (int64_t)(s * 1e9);
     if (text[strspn(text, "0123456789.")] == '\0') {
+        const char *fraction = strchr(text, '.');
+
         /* A double cannot hold nanosecond precision, which clients need to resume after their last
          * line. */
         *out = sw_int_or(text, 0) * 1000000000;
-        end = strchr(text, '.');
-        if (end != NULL)
-            *out += (int64_t)(strtod(end, NULL) * 1e9 + 0.5);
+        if (fraction != NULL)
+            *out += (int64_t)(strtod(fraction, NULL) * 1e9 + 0.5);
     }
     return 0;
 }

@@ -65,7 +65,7 @@ static int parse_params(struct http_url *u, char *query, struct sw_err *err)
 int http_url_parse(struct http_url *out, const char *target, struct sw_err *err)
 {
     struct http_url u = { 0 };
-    char *query;
+    const char *query;
     int r;
 
     if (strncasecmp(target, "http://", 7) == 0) {

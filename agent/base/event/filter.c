@@ -29,8 +29,7 @@ static bool action_matches(const struct event *e, const struct docker_filters *f
 static const char *without_tag(const char *image, char out[NAME_MAX_BYTES])
 {
     static const char *const familiar[] = { "docker.io/library/", "docker.io/" };
-    const char *slash;
-    char *end;
+    char *slash, *end;
 
     for (size_t i = 0; i < SW_ARRAY_LEN(familiar); i++) {
         if (strncmp(image, familiar[i], strlen(familiar[i])) == 0) {
