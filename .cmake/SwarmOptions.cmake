@@ -29,7 +29,15 @@ set(SWARM_SANITIZE "" CACHE STRING "address,undefined | thread | memory")
 add_compile_options(
     -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wpointer-arith -Wcast-qual
     -Wwrite-strings -Wundef -Wvla -Wformat=2 -Wimplicit-fallthrough -Wswitch-enum
-    -Wnull-dereference -fno-common -D_GNU_SOURCE)
+    -Wnull-dereference -fno-common)
+option(SWARM_GNU_SOURCE "use the extensions of Linux; only the client builds without them" ON)
+if(APPLE)
+    add_compile_options(-D_DARWIN_C_SOURCE)
+elseif(SWARM_GNU_SOURCE)
+    add_compile_options(-D_GNU_SOURCE)
+else() # POSIX, the BSD functions and vasprintf()
+    add_compile_options(-D_XOPEN_SOURCE=700 -D_DEFAULT_SOURCE -D__STDC_WANT_LIB_EXT2__)
+endif()
 if(CMAKE_C_COMPILER_ID MATCHES "Clang")
     # protobuf-c's INIT macros cast away the const of protobuf_c_empty_string. gcc knows that the
     # macro comes from a system header, clang blames the line that uses it. gcc's check is enough.
@@ -49,6 +57,9 @@ if(SWARM_SANITIZE)
     if(SWARM_SANITIZE MATCHES address AND "${CMAKE_C_COMPILER_ID} ${CMAKE_C_COMPILER_VERSION}" MATCHES "^Clang 14")
         add_compile_options(-fsanitize-address-use-after-return=never)
     endif()
+elseif(APPLE) # PIE and _FORTIFY_SOURCE are the default there
+    add_compile_options(-fstack-protector-strong)
+    add_link_options(-Wl,-dead_strip)
 else()
     add_compile_options($<$<NOT:$<CONFIG:Debug>>:-D_FORTIFY_SOURCE=2> -fPIE
                         -fstack-protector-strong -fstack-clash-protection
@@ -76,7 +87,9 @@ set(SWARM_SMALL $<$<CONFIG:RelWithDebInfo,Release>:-Os>)
 add_compile_options(-fmacro-prefix-map=${CMAKE_BINARY_DIR}/= -fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
 
 # ar writes the index itself, so ranlib would only copy each library once more.
-set(CMAKE_C_ARCHIVE_FINISH "")
+if(NOT APPLE)
+    set(CMAKE_C_ARCHIVE_FINISH "")
+endif()
 
 # With CCACHE_BASEDIR, ccache can share results between clones. With -g that also needs CCACHE_NOHASHDIR, at the price
 # that debug information may name the directory of another clone. CCACHE_DEPEND saves a run of the preprocessor for each

@@ -1,6 +1,6 @@
-# swarm_library(name [SUBDIRS dir...] USES lib...)
+# swarm_library(name [SUBDIRS dir...] [NODE_ONLY file...] USES lib...)
 #     a static library of all *.c files in the caller's directory and in SUBDIRS, compiled with
-#     ${SWARM_MODULE_OPTIONS}
+#     ${SWARM_MODULE_OPTIONS}; SWARM_CLIENT_ONLY leaves out the files of NODE_ONLY
 # swarm_program(name SOURCES ... USES ...)
 # swarm_embed(target symbol file)   a text file of the source tree as a C string in the target
 # swarm_printed(file folder program argument...)   a program's output, installed as a file under share/
@@ -28,7 +28,10 @@ if(SWARM_FUZZ)
 endif()
 
 function(swarm_library name)
-    cmake_parse_arguments(A "" "" "USES;EXCLUDE;SUBDIRS" ${ARGN})
+    cmake_parse_arguments(A "" "" "USES;EXCLUDE;SUBDIRS;NODE_ONLY" ${ARGN})
+    if(SWARM_CLIENT_ONLY)
+        list(APPEND A_EXCLUDE ${A_NODE_ONLY})
+    endif()
     set(patterns ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
     foreach(dir ${A_SUBDIRS})
         list(APPEND patterns ${CMAKE_CURRENT_SOURCE_DIR}/${dir}/*.c)
@@ -46,7 +49,7 @@ endfunction()
 
 # deploy/licenses/list finds a program's static libraries in its link map.
 function(swarm_link_map name)
-    if(NOT SWARM_SANITIZE AND NOT swarm_quickstart)
+    if(NOT SWARM_SANITIZE AND NOT swarm_quickstart AND NOT SWARM_CLIENT_ONLY)
         file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/maps)
         target_link_options(${name} PRIVATE -Wl,-Map=${CMAKE_BINARY_DIR}/maps/${name}.map)
     endif()

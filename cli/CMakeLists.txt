@@ -3,7 +3,9 @@ foreach(dir base spec render client adopt doctor status provision yaml schema st
     add_subdirectory(${dir})
 endforeach()
 swarm_program(swarm SOURCES main.c USES cli_cmd)
-add_subdirectory(static)
+if(NOT SWARM_CLIENT_ONLY)
+    add_subdirectory(static)
+endif()
 
 # swarm-manual generates the man pages of "swarm" from the same tables as its help.
 add_executable(swarm-manual manual.c)

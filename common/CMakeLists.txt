@@ -1,9 +1,12 @@
 set(quick base rules crypto rpc)
+set(node_only metrics conf confine http rpc tunnel)
 # In dependency order.
 foreach(dir base rules project template metrics tar yaml log conf confine io crypto http json backup rpc tunnel grpc)
     set(SWARM_MODULE_OPTIONS ${SWARM_SMALL})
     if(dir IN_LIST quick)
         set(SWARM_MODULE_OPTIONS)
     endif()
-    add_subdirectory(${dir})
+    if(NOT (SWARM_CLIENT_ONLY AND dir IN_LIST node_only))
+        add_subdirectory(${dir})
+    endif()
 endforeach()

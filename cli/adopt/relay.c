@@ -9,6 +9,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "cli/client/os.h"
 #include "common/tar/tar.h"
 
 enum { DOWN, UP };
@@ -132,7 +133,7 @@ int relay_run(const struct relay *r, struct sw_err *err)
     pthread_t thread;
     int failed, result;
 
-    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, f.ends) < 0)
+    if (os_socketpair(f.ends) < 0)
         return sw_err_errno(err, errno, "socketpair");
     failed = pthread_create(&thread, NULL, download, &f);
     result =

@@ -10,12 +10,12 @@
 #include <limits.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/sysmacros.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
 #include "cli/buildkit/listing.h"
 #include "cli/buildkit/offer.h"
+#include "cli/client/os.h"
 #include "cli/client/url.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
@@ -69,6 +69,7 @@ struct stat_storage {
     char link[PATH_MAX], names[4096], values[65536];
 };
 
+#ifdef __linux__ /* The attributes of macOS, such as com.apple.quarantine, mean nothing in an image. */
 static void read_xattrs(const char *path, struct packet_stat *p, struct stat_storage *room)
 {
     ssize_t len = llistxattr(path, room->names, sizeof(room->names));
@@ -84,6 +85,7 @@ static void read_xattrs(const char *path, struct packet_stat *p, struct stat_sto
         used += (size_t)n;
     }
 }
+#endif
 
 /* The owner is not sent, because files from a build context belong to root in the image. */
 static int read_stat(const char *root, struct packet_stat *p, struct stat_storage *room,
@@ -101,10 +103,12 @@ static int read_stat(const char *root, struct packet_stat *p, struct stat_storag
     p->link_len = (size_t)n;
     p->mode = st.st_mode;
     p->size = S_ISDIR(st.st_mode) ? 0 : (uint64_t)st.st_size;
-    p->mtime_ns = st.st_mtim.tv_sec * SW_NS_PER_S + st.st_mtim.tv_nsec;
-    p->major = major(st.st_rdev);
-    p->minor = minor(st.st_rdev);
+    p->mtime_ns = OS_MTIME(&st).tv_sec * SW_NS_PER_S + OS_MTIME(&st).tv_nsec;
+    p->major = (unsigned)major(st.st_rdev);
+    p->minor = (unsigned)minor(st.st_rdev);
+#ifdef __linux__
     read_xattrs(path, p, room);
+#endif
     return 0;
 }
 

@@ -190,7 +190,7 @@ int solve_run(struct client *c, const struct solve_request *o, json_t **result, 
 {
     json_auto_t *answer = json_object();
     struct solving s = { .offer = { .loop = &s.loop, .request = o }, .result = answer };
-    sighandler_t before;
+    void (*before)(int);
     struct sw_id id;
     int r = uv_loop_init(&s.loop);
 

@@ -11,6 +11,7 @@
 
 #include "cli/base/text.h"
 #include "cli/render/gojson.h"
+#include "common/base/bytes.h"
 #include "common/base/macro.h"
 #include "common/base/text.h"
 #include "common/io/file.h"
@@ -42,7 +43,7 @@ static json_t *load_file(const char *path)
         fprintf(stderr, "WARNING: no credentials are sent: %s:%d: %s\n", path, SW_MAX(why.line, 1),
                 why.text);
     if (text.len > 0)
-        explicit_bzero(text.data, text.len);
+        sw_explicit_bzero(text.data, text.len);
     return config;
 }
 
@@ -76,7 +77,7 @@ json_t *config_edit(struct sw_err *err)
     if (r < 0 || sw_text_clean(&text, err) < 0)
         return NULL;
     config = json_loadb(sw_buf_str(&text), text.len, 0, &why);
-    explicit_bzero(text.data, text.len); /* the file may contain passwords */
+    sw_explicit_bzero(text.data, text.len); /* the file may contain passwords */
     if (config == NULL)
         (void)sw_err_set(err, SW_E_INVALID, "%s:%d: %s", path, SW_MAX(why.line, 1), why.text);
     if (json_is_array(config)) {
@@ -166,8 +167,8 @@ int config_save(const json_t *config, struct sw_err *err)
     if (r == 0)
         r = sw_file_write(realpath(path, real) != NULL ? real : path, text.data, text.len, 0600,
                           err);
-    explicit_bzero(raw.data, raw.len);
-    explicit_bzero(text.data, text.len);
+    sw_explicit_bzero(raw.data, raw.len);
+    sw_explicit_bzero(text.data, text.len);
     return r;
 }
 

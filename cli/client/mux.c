@@ -6,11 +6,13 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "cli/base/mem.h"
+#include "cli/client/os.h"
 
 #define HEADER_BYTES 8u
 #define DATA_MAX     (64u << 10)  /* bytes in one frame */
@@ -87,6 +89,7 @@ static bool would_block(ssize_t result)
 
 static void add_stream(struct mux *m, uint32_t id, int fd)
 {
+    (void)os_set_flags(fd, O_NONBLOCK);
     m->streams = cli_grow(m->streams, (m->n_streams + 1) * sizeof(*m->streams));
     m->streams[m->n_streams++] = (struct stream){ .id = id, .fd = fd, .window = WINDOW_BYTES };
 }
@@ -126,7 +129,7 @@ static void finish_if_flushed(struct stream *s)
 
 static void write_stream(struct mux *m, struct stream *s)
 {
-    ssize_t n = send(s->fd, s->pending.data, s->pending.len, MSG_DONTWAIT | MSG_NOSIGNAL);
+    ssize_t n = send(s->fd, s->pending.data, s->pending.len, MSG_NOSIGNAL);
     /* After an error, the data is dropped but the socket is still read: a daemon that refuses an
      * upload has sent the reason. */
     size_t done = n >= 0 ? (size_t)n : would_block(n) ? 0 : s->pending.len;
@@ -143,7 +146,7 @@ static void write_stream(struct mux *m, struct stream *s)
 static void read_stream(struct mux *m, struct stream *s)
 {
     char data[DATA_MAX];
-    ssize_t n = recv(s->fd, data, s->window < DATA_MAX ? s->window : DATA_MAX, MSG_DONTWAIT);
+    ssize_t n = recv(s->fd, data, s->window < DATA_MAX ? s->window : DATA_MAX, 0);
 
     if (n > 0 && !s->received_close) {
         s->window -= (size_t)n;
@@ -164,11 +167,19 @@ static struct pollfd stream_events(const struct mux *m, const struct stream *s)
     return (struct pollfd){ .fd = events != 0 || s->sent_eof ? s->fd : -1, .events = events };
 }
 
+/* macOS reports POLLHUP also if the peer has shut down only its sending side. */
+static bool can_send(int fd)
+{
+    const ssize_t n = send(fd, "", 0, MSG_NOSIGNAL);
+
+    return n == 0 || would_block(n);
+}
+
 static void serve_stream(struct mux *m, struct stream *s, const struct pollfd *p)
 {
     if ((p->events & POLLIN) && (p->revents & ~POLLOUT))
         read_stream(m, s);
-    if (s->sent_eof && (p->revents & (POLLHUP | POLLERR))) {
+    if (s->sent_eof && (p->revents & (POLLHUP | POLLERR)) && !can_send(s->fd)) {
         send_header(m, s->id, FRAME_CLOSE, 0);
         close_stream(s);
     } else if ((p->events & POLLOUT) && (p->revents & ~POLLIN)) {

@@ -8,10 +8,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "cli/client/os.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 
@@ -27,16 +27,15 @@ int process_start(struct process *p, const char *const *argv, struct process_opt
                   struct sw_err *err)
 {
     int in[2] = { -1, -1 }, out[2] = { -1, -1 }, errors[2] = { -1, -1 };
-    bool piped = pipe2(in, O_CLOEXEC) == 0 && pipe2(out, O_CLOEXEC) == 0 &&
-                 (o.share_errors || pipe2(errors, O_CLOEXEC) == 0) &&
+    bool piped = os_pipe(in, 0) == 0 && os_pipe(out, 0) == 0 &&
+                 (o.share_errors || (o.errors_terminal && os_terminal_pipe(errors) == 0) ||
+                  os_pipe(errors, 0) == 0) &&
                  fcntl(in[1], F_SETFL, O_NONBLOCK) == 0;
-    pid_t pid = piped ? fork() : -1;
+    struct watchdog watchdog = { 0 };
+    pid_t pid = piped ? watchdog_fork(&watchdog) : -1;
     int r = pid < 0 ? sw_err_errno(err, errno, "start %s", argv[0]) : 0;
 
     if (pid == 0) {
-        (void)prctl(PR_SET_PDEATHSIG, SIGTERM);
-        if (o.no_new_privs)
-            (void)prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
         if (o.no_terminal)
             (void)setsid();
         if (o.variable != NULL)
@@ -51,7 +50,9 @@ int process_start(struct process *p, const char *const *argv, struct process_opt
     sw_close_ptr(&in[0]);
     sw_close_ptr(&out[1]);
     sw_close_ptr(&errors[1]);
-    *p = (struct process){ .pid = SW_MAX(pid, 0), .in = in[1], .out = out[0], .errors = errors[0] };
+    *p = (struct process){
+        .pid = SW_MAX(pid, 0), .in = in[1], .out = out[0], .errors = errors[0], .watchdog = watchdog
+    };
     if (r < 0)
         process_fini(p);
     return r;
@@ -59,7 +60,7 @@ int process_start(struct process *p, const char *const *argv, struct process_opt
 
 static void send_input(struct process *p, const struct sw_buf *input, size_t *sent)
 {
-    sighandler_t before = signal(SIGPIPE, SIG_IGN); /* the child may exit without reading */
+    void (*before)(int) = signal(SIGPIPE, SIG_IGN); /* the child may exit without reading */
     ssize_t n = write(p->in, sw_buf_str(input) + *sent, input->len - *sent);
     bool failed = n < 0 && errno != EAGAIN && errno != EINTR;
 
@@ -94,7 +95,7 @@ static void report_lines(struct sw_buf *text, const struct process_io *io, bool 
         line =
             cli_strndup(sw_buf_str(text), len > 0 && text->data[len - 1] == '\r' ? len - 1 : len);
         sw_buf_consume(text, len + (end != NULL));
-        io->on_error_line(io->arg, line);
+        io->on_error_line(io->arg, line + strspn(line, "\r"));
     }
 }
 
@@ -114,7 +115,7 @@ int process_wait(struct process *p, const struct process_io *io, struct sw_err *
         int wait_ms = p->pid == 0 ? 0 : p->out < 0 && p->errors < 0 ? EXIT_POLL_MS : POLL_MS;
 
         /* After the exit, the pipes are read until they are empty. */
-        if (poll(fds, SW_ARRAY_LEN(fds), wait_ms) == 0 && p->pid == 0) {
+        if (os_poll(fds, SW_ARRAY_LEN(fds), wait_ms) == 0 && p->pid == 0) {
             report_lines(&errors, io, true);
             return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
         }
@@ -130,8 +131,10 @@ int process_wait(struct process *p, const struct process_io *io, struct sw_err *
             return sw_err_set(err, -EFBIG, "the command produced too much output");
         if (io->until != NULL && strstr(sw_buf_str(io->output), io->until) != NULL)
             return PROCESS_RUNNING;
-        if (p->pid > 0 && waitpid(p->pid, &status, WNOHANG) == p->pid)
+        if (p->pid > 0 && waitpid(p->pid, &status, WNOHANG) == p->pid) {
+            watchdog_stop(&p->watchdog);
             p->pid = 0;
+        }
     }
     return sw_err_set(err, SW_E_DEADLINE, "no result within %u seconds", io->timeout_s);
 }
@@ -151,6 +154,7 @@ void process_fini(struct process *p)
         }
         (void)usleep(EXIT_POLL_MS * 1000);
     }
+    watchdog_stop(&p->watchdog);
     p->pid = 0;
 }
 

@@ -9,6 +9,7 @@
 #include <sys/types.h>
 
 #include "cli/base/mem.h"
+#include "cli/client/watchdog.h"
 #include "common/base/err.h"
 
 #define PROCESS_ABSENT  127 /* exit status if the program could not be executed */
@@ -17,19 +18,18 @@
 struct process { /* initialize with PROCESS_INIT */
     pid_t pid;
     int in, out, errors; /* our ends of the pipes */
+    struct watchdog watchdog;
 };
 #define PROCESS_INIT                                                                               \
     {                                                                                              \
-        0, -1, -1, -1                                                                              \
+        .in = -1, .out = -1, .errors = -1                                                          \
     }
 
 struct process_options {
     const char *variable; /* an additional environment variable, "NAME=value"; may be NULL */
     bool no_terminal;     /* it cannot prompt on our terminal, and Ctrl-C does not reach it */
     bool share_errors;    /* it writes to our standard error; on_error_line() is not called */
-    /* Without this, executing a set-group-ID program such as ssh-agent clears the parent-death
-     * signal (prctl(2)). */
-    bool no_new_privs;
+    bool errors_terminal; /* its standard error is a pseudoterminal, if one is available */
 };
 
 struct process_io {

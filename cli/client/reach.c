@@ -7,6 +7,7 @@
 #include "cli/base/text.h"
 #include "cli/client/client_priv.h"
 #include "cli/client/ssh.h"
+#include "common/base/bytes.h"
 
 #define CONNECT_TIMEOUT_MS 15000
 
@@ -63,7 +64,7 @@ int client_parse_host(struct client *c, struct sw_err *err)
         host += 6;
     if (*host != '\0' && strstr(host, "://") == NULL) {
         int n = (int)strcspn(host, "/");
-        const char *colon = memrchr(host, ':', (size_t)n);
+        const char *colon = sw_memrchr(host, ':', (size_t)n);
         bool port = colon != NULL && memchr(colon, ']', (size_t)(host + n - colon)) == NULL;
 
         c->base = cli_printf("%s://%.*s%s", c->tls.on ? "https" : "http", n, host,

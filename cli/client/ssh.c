@@ -25,7 +25,7 @@ int ssh_add_destination(struct strv *argv, const char *authority, struct sw_err 
     }
     if (*host == '[') {
         host++;
-        *strchrnul(host, ']') = '\0';
+        host[strcspn(host, "]")] = '\0';
     }
     if (*host == '\0')
         return sw_err_set(err, SW_E_INVALID, "invalid SSH URL: hostname is empty");

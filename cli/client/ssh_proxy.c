@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/client/ssh_proxy.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -9,18 +8,17 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
-#include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "cli/client/mux.h"
+#include "cli/client/os.h"
 #include "cli/client/ssh.h"
 #include "cli/client/ssh_masters.h"
 #include "cli/client/ssh_session.h"
 #include "common/base/macro.h"
-#include "common/base/parse.h"
 
 #define TEMPLATE        "/tmp/swarm-proxy-XXXXXX" /* $TMPDIR may be too long for a socket's path */
 #define EXIT_WAIT_MS    2000
@@ -65,15 +63,26 @@ static bool is_stopping(const struct server *s)
     return s->watch[WATCH_STOP].revents != 0;
 }
 
-/* Any local user can connect to an abstract socket. Return: a connection of the client, or -1. */
-static int accept_client(const struct server *s)
+/* Any local user can connect to an abstract socket, so it needs the peer credentials of Linux. */
+static bool is_client(const struct ssh_proxy *p, int fd)
 {
-    int fd = accept4(s->watch[WATCH_LISTENER].fd, NULL, NULL, SOCK_CLOEXEC);
+#ifdef _GNU_SOURCE
     struct ucred peer;
     socklen_t len = sizeof(peer);
 
-    if (fd >= 0 &&
-        (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) < 0 || peer.pid != s->proxy->client))
+    return getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) == 0 && peer.pid == p->client;
+#else
+    (void)fd;
+    return p->dir[0] != '\0'; /* it has mode 0700 */
+#endif
+}
+
+/* Return: a connection of the client, or -1. */
+static int accept_client(const struct server *s)
+{
+    int fd = os_set_flags(accept(s->watch[WATCH_LISTENER].fd, NULL, NULL), 0);
+
+    if (fd >= 0 && !is_client(s->proxy, fd))
         sw_close_ptr(&fd);
     return fd;
 }
@@ -100,10 +109,10 @@ static void serve_mux(struct server *s, struct ssh_session *session, int fd)
 /* Removes the children that have exited from the @n in @pids. Return: how many are left. */
 static size_t reap_sessions(const struct server *s, pid_t *pids, size_t n)
 {
-    struct signalfd_siginfo info;
+    char signals[64];
     int status;
 
-    if (read(s->watch[WATCH_CHILDREN].fd, &info, sizeof(info)) < 0)
+    if (read(s->watch[WATCH_CHILDREN].fd, signals, sizeof(signals)) < 0)
         return n;
     for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;) {
         for (size_t i = 0; i < n; i++) {
@@ -121,7 +130,11 @@ static void serve_plain(struct server *s, int fd)
 {
     SW_CLEANUP(sw_free_ptr) pid_t *pids = NULL;
     size_t n = 0;
+    sigset_t child;
 
+    (void)sigemptyset(&child);
+    (void)sigaddset(&child, SIGCHLD);
+    s->watch[WATCH_CHILDREN].fd = os_signals_open(&child);
     s->proxy->shared->logged_in = true;
     for (;; fd = accept_client(s)) {
         if (fd >= 0) {
@@ -131,10 +144,11 @@ static void serve_plain(struct server *s, int fd)
             n += pids[n] > 0;
             sw_close_ptr(&fd);
         }
-        if (poll(s->watch, WATCHES, -1) < 0 || is_stopping(s))
+        if ((poll(s->watch, WATCHES, -1) < 0 && errno != EINTR) || is_stopping(s))
             break;
         n = reap_sessions(s, pids, n);
     }
+    os_signals_close(&child);
     for (size_t i = 0; i < n; i++)
         (void)ssh_stop(pids[i], 0);
 }
@@ -172,36 +186,16 @@ static void serve(struct server *s)
     }
 }
 
-/* Closes what execve(2) would close, except @a and @b: the client's other children must see EOF when
- * it closes their pipes. */
-static void close_inherited(int a, int b)
-{
-    DIR *dir = opendir("/proc/self/fd");
-
-    if (dir == NULL)
-        return;
-    for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
-        int fd = (int)sw_int_or(e->d_name, 0);
-
-        if (fd > 2 && fd != a && fd != b && fd != dirfd(dir) && fcntl(fd, F_GETFD) == FD_CLOEXEC)
-            (void)close(fd);
-    }
-    (void)closedir(dir);
-}
-
 static _Noreturn void run_proxy(const struct ssh_proxy *p, const struct ssh_target *t, int listener)
 {
     struct server s = { .proxy = p, .target = *t };
-    sigset_t child;
 
     (void)close(p->stop_fd);
-    close_inherited(t->cancel_fd, listener);
+    /* The client's other children must see EOF when it closes their pipes. */
+    os_close_inherited(t->cancel_fd, listener);
     (void)signal(SIGCHLD, SIG_DFL);
-    (void)sigemptyset(&child);
-    (void)sigaddset(&child, SIGCHLD);
     s.watch[WATCH_STOP].fd = t->cancel_fd;
     s.watch[WATCH_LISTENER].fd = listener;
-    s.watch[WATCH_CHILDREN].fd = signalfd(-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);
     for (size_t i = 0; i < WATCHES; i++)
         s.watch[i].events = POLLIN;
     serve(&s);
@@ -236,14 +230,14 @@ static bool bind_and_listen(struct ssh_proxy *p, int fd)
 static int start(struct ssh_proxy *p, struct ssh_target *t, struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr)
-    int listener = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    int listener = os_set_flags(socket(AF_UNIX, SOCK_STREAM, 0), O_NONBLOCK);
     int stop[2];
     int r;
 
     p->shared =
         mmap(NULL, sizeof(*p->shared), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (p->shared == MAP_FAILED || listener < 0 || !bind_and_listen(p, listener) ||
-        pipe2(stop, O_CLOEXEC) < 0)
+        os_pipe(stop, 0) < 0)
         return sw_err_errno(err, errno, "create a socket for ssh");
     p->shared->status = SSH_NO_STATUS;
     t->control_path = p->control_path;

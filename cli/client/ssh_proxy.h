@@ -3,8 +3,8 @@
  * login.
  *
  * The proxy logs in at the first connection, and again at the next one if the login has failed or
- * was lost. It accepts only connections from this process. When this process ends, even by SIGKILL,
- * the proxy stops ssh and removes its files. */
+ * was lost. It accepts only connections from this process (on macOS, from this user). When this
+ * process ends, even by SIGKILL, the proxy stops ssh and removes its files. */
 #ifndef SWARM_CLI_CLIENT_SSH_PROXY_H
 #define SWARM_CLI_CLIENT_SSH_PROXY_H
 

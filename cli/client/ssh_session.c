@@ -7,16 +7,16 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "cli/base/text.h"
 #include "cli/client/mux.h"
+#include "cli/client/os.h"
 #include "cli/client/ssh.h"
 #include "cli/client/ssh_masters.h"
+#include "common/base/bytes.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 
@@ -37,7 +37,6 @@ static void set_child_signals(void)
     struct sigaction hangup;
     sigset_t blocked;
 
-    (void)prctl(PR_SET_PDEATHSIG, SIGTERM);
     (void)signal(SIGTERM, SIG_DFL);
     (void)signal(SIGINT, SIG_IGN);
     (void)sigemptyset(&blocked);
@@ -77,8 +76,8 @@ static void start_session(const struct ssh_target *t, const char *option, bool c
 {
     int pair[2] = { -1, -1 };
 
-    s->errors = collect_errors ? memfd_create("ssh-errors", MFD_CLOEXEC) : -1;
-    s->pid = socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) == 0 ? fork() : -1;
+    s->errors = collect_errors ? os_temporary_file() : -1;
+    s->pid = os_socketpair(pair) == 0 ? fork() : -1;
     if (s->pid == 0)
         exec_ssh(t, option, (int[]){ pair[1], pair[1], s->errors >= 0 ? s->errors : 2 });
     if (s->pid < 0)
@@ -159,7 +158,7 @@ static bool read_more(int fd, int cancel_fd, int64_t deadline_ns, struct sw_buf 
 
 static const char *find_response(const struct sw_buf *text)
 {
-    return memmem(sw_buf_str(text), text->len, STATUS_LINE, strlen(STATUS_LINE));
+    return sw_memmem(sw_buf_str(text), text->len, STATUS_LINE, strlen(STATUS_LINE));
 }
 
 /* Runs ssh with an @option that makes it exit without a login. Return: whether it succeeded. */
@@ -340,9 +339,8 @@ pid_t ssh_start_plain(const struct ssh_target *t, int fd, bool new_login)
     int filter[2] = { -1, -1 };
     pid_t pid;
 
-    if (t->prints_text && pipe2(filter, O_CLOEXEC) == 0 && fork() == 0) {
-        (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-        sw_close_ptr(&filter[1]);
+    if (t->prints_text && os_pipe(filter, 0) == 0 && fork() == 0) {
+        os_close_inherited(filter[0], fd); /* so it ends at EOF, when ssh does */
         copy_responses(filter[0], fd);
     }
     pid = fork();

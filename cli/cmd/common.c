@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cli/client/config.h"
@@ -167,9 +168,21 @@ int cmd_write(const char *path, const char *text, struct sw_err *err)
     return output_file_save(path, 0, text, strlen(text), err);
 }
 
+/* Prefers $PWD, so that symbolic links are kept. Return: NULL on failure; release with free(). */
+static char *current_directory(void)
+{
+    const char *pwd = getenv("PWD");
+    struct stat named, actual;
+
+    if (pwd != NULL && *pwd == '/' && stat(pwd, &named) == 0 && stat(".", &actual) == 0 &&
+        named.st_dev == actual.st_dev && named.st_ino == actual.st_ino)
+        return strdup(pwd);
+    return realpath(".", NULL);
+}
+
 char *cmd_absolute(const char *path)
 {
-    char *cwd = *path != '/' ? get_current_dir_name() : NULL; /* uses $PWD, so symlinks are kept */
+    char *cwd = *path != '/' ? current_directory() : NULL;
     SW_CLEANUP(sw_free_ptr) char *joined = cli_printf("%s/%s", cwd != NULL ? cwd : "", path);
 
     free(cwd);

@@ -4,13 +4,15 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <linux/magic.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/vfs.h>
 #include <sys/xattr.h>
 #include <unistd.h>
+#ifdef __APPLE__
+#include <sys/acl.h>
+#endif
 
 #include "cli/base/text.h"
 #include "common/base/fd.h"
@@ -42,17 +44,18 @@ static int open_parent(const char *path, int flags, mode_t mode)
     return open(parent, flags | O_CLOEXEC, mode);
 }
 
-/* Return: N if @path is /proc/PID/fd/N or a symbolic link that leads there, otherwise -1. stat(2)
+/* Return: N if @path is /dev/fd/N, /proc/PID/fd/N or a link to one, otherwise -1. stat(2)
  * cannot tell: with redirected output, /dev/stderr appears to be a regular file. */
 static int descriptor_of(const char *path, unsigned depth)
 {
-    SW_CLEANUP(sw_close_ptr) int parent = open_parent(path, O_PATH, 0);
+    SW_CLEANUP(sw_free_ptr) char *parent = sibling(path, ".");
     SW_CLEANUP(sw_free_ptr) char *next = NULL;
     char target[PATH_MAX] = "";
-    struct statfs fs;
+    char dir[PATH_MAX];
     uint64_t n;
 
-    if (parent >= 0 && fstatfs(parent, &fs) == 0 && fs.f_type == PROC_SUPER_MAGIC)
+    if (realpath(parent, dir) != NULL &&
+        (strcmp(dir, "/dev/fd") == 0 || text_prefix(dir, "/proc/")))
         return sw_uint_parse(last_component(path), INT_MAX, &n) == 0 ? (int)n : -1;
     if (depth == SYMLINKS_MAX || readlink(path, target, sizeof(target) - 1) < 0)
         return -1;
@@ -95,8 +98,12 @@ static int open_exclusive(struct output_file *f, const char *path, mode_t mode)
 
 static int open_temporary(struct output_file *f, mode_t mode)
 {
+#ifdef O_TMPFILE
     const int fd =
         access("/proc/self/fd", X_OK) == 0 ? open_parent(f->path, O_TMPFILE | O_RDWR, mode) : -1;
+#else
+    const int fd = -1;
+#endif
     char name[64];
 
     (void)snprintf(name, sizeof(name), "swarm.part-%ld-%lld", (long)getpid(),
@@ -112,26 +119,41 @@ static void discard(struct output_file *f)
     sw_free(sw_steal(f->temporary));
 }
 
-static bool is_replaceable(const char *path, const struct statx *st)
+static bool has_acl(const char *path)
 {
-    return S_ISREG(st->stx_mode) && st->stx_nlink == 1 &&
-           (st->stx_attributes & STATX_ATTR_MOUNT_ROOT) == 0 && access(path, W_OK) == 0 &&
-           getxattr(path, "system.posix_acl_access", NULL, 0) < 0;
+#ifdef __APPLE__
+    acl_t acl = acl_get_file(path, ACL_TYPE_EXTENDED);
+
+    return acl != NULL && acl_free(acl) == 0;
+#else
+    return getxattr(path, "system.posix_acl_access", NULL, 0) >= 0;
+#endif
+}
+
+static bool is_replaceable(const char *path, const struct stat *st)
+{
+#ifdef STATX_ATTR_MOUNT_ROOT
+    struct statx extended;
+
+    if (statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, 0, &extended) == 0 &&
+        (extended.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0)
+        return false;
+#endif
+    return S_ISREG(st->st_mode) && st->st_nlink == 1 && access(path, W_OK) == 0 && !has_acl(path);
 }
 
 static int open_preserving(struct output_file *f)
 {
-    struct statx st;
+    struct stat st;
 
-    if (statx(AT_FDCWD, f->path, AT_SYMLINK_NOFOLLOW, STATX_BASIC_STATS, &st) < 0)
+    if (lstat(f->path, &st) < 0)
         return errno == ENOENT ? open_temporary(f, 0666) : -1;
     if (is_replaceable(f->path, &st)) {
         SW_CLEANUP(sw_close_ptr) int fd = open_temporary(f, 0600);
 
         if (fd < 0 && errno != EACCES && errno != EPERM)
             return -1;
-        if (fd >= 0 && fchown(fd, st.stx_uid, st.stx_gid) == 0 &&
-            fchmod(fd, st.stx_mode & 0777) == 0)
+        if (fd >= 0 && fchown(fd, st.st_uid, st.st_gid) == 0 && fchmod(fd, st.st_mode & 0777) == 0)
             return sw_steal_fd(&fd);
         discard(f);
     }

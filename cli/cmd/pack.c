@@ -7,9 +7,9 @@
 #include <fts.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "cli/client/os.h"
 #include "common/base/macro.h"
 #include "common/tar/tar.h"
 
@@ -129,8 +129,8 @@ static bool set_type(struct tar_entry *e, const struct stat *st, const char *pat
     case S_IFCHR:
     case S_IFBLK:
         e->type = S_ISCHR(st->st_mode) ? TAR_CHAR : TAR_BLOCK_DEVICE;
-        e->major = major(st->st_rdev);
-        e->minor = minor(st->st_rdev);
+        e->major = (unsigned)major(st->st_rdev);
+        e->minor = (unsigned)minor(st->st_rdev);
         return true;
     default: /* sockets cannot be archived */
         return false;
@@ -156,10 +156,9 @@ static void add(struct pack *p, const FTSENT *f)
 {
     const struct stat *st = f->fts_statp;
     SW_CLEANUP(tar_entry_fini)
-    struct tar_entry e = { .mode = st->st_mode & 07777,
-                           .uid = st->st_uid,
-                           .gid = st->st_gid,
-                           .mtime_s = st->st_mtim.tv_sec };
+    struct tar_entry e = {
+        .mode = st->st_mode & 07777, .uid = st->st_uid, .gid = st->st_gid, .mtime_s = st->st_mtime
+    };
 
     if (f->fts_info == FTS_DP)
         return;

@@ -8,15 +8,21 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
-#include <sys/signalfd.h>
 #include <termios.h>
 #include <unistd.h>
 
 #include "cli/client/config.h"
 #include "cli/client/frames.h"
+#include "cli/client/os.h"
 #include "common/base/fd.h"
 #include "common/base/macro.h"
 #include "common/rules/detach_keys.h"
+
+/* The daemon expects the numbers of Linux (signal(7)). */
+static const struct {
+    int local, remote;
+} forwarded[] = { { SIGHUP, 1 },   { SIGINT, 2 },   { SIGQUIT, 3 },
+                  { SIGUSR1, 10 }, { SIGUSR2, 12 }, { SIGTERM, 15 } };
 
 struct running {
     struct cli *cli;
@@ -80,27 +86,28 @@ static void send_size(struct running *r, unsigned more)
 static void on_signal(struct running *r)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-    struct signalfd_siginfo si;
+    unsigned char signo;
 
-    if (read(r->signals, &si, sizeof(si)) != sizeof(si))
+    if (read(r->signals, &signo, 1) != 1)
         return;
-    if (si.ssi_signo == SIGWINCH) {
+    if (signo == SIGWINCH)
         send_size(r, 0);
-        return;
+    for (size_t i = 0; i < SW_ARRAY_LEN(forwarded); i++) {
+        if (forwarded[i].local != signo)
+            continue;
+        sw_buf_printf(&url, "%s?signal=%d", r->s->kill, forwarded[i].remote);
+        post(r, &url);
     }
-    sw_buf_printf(&url, "%s?signal=%u", r->s->kill, si.ssi_signo);
-    post(r, &url);
 }
 
 static sigset_t watched(const struct terminal *s)
 {
-    static const int forwarded[] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2 };
     sigset_t set;
 
     (void)sigemptyset(&set);
     (void)sigaddset(&set, SIGWINCH);
     for (size_t i = 0; s->kill != NULL && i < SW_ARRAY_LEN(forwarded); i++)
-        (void)sigaddset(&set, forwarded[i]);
+        (void)sigaddset(&set, forwarded[i].local);
     return set;
 }
 
@@ -166,7 +173,7 @@ static int relay(struct running *r, struct sw_err *err)
             { .fd = wants_input ? 0 : -1, .events = POLLIN },
         };
 
-        if (poll(p, SW_ARRAY_LEN(p), -1) < 0)
+        if (os_poll(p, SW_ARRAY_LEN(p), -1) < 0)
             continue;
         if (p[1].revents != 0)
             on_signal(r);
@@ -191,7 +198,7 @@ int terminal_run(struct cli *cli, const struct terminal *s, struct sw_err *err)
     if (sw_detach_keys_parse(&r.keys, s->keys, err) < 0)
         return err->code;
     terminal_hold_signals(s);
-    r.signals = signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
+    r.signals = os_signals_open(&signals);
     (void)fflush(stdout);
     if (raw) {
         struct termios now = was;
@@ -207,7 +214,7 @@ int terminal_run(struct cli *cli, const struct terminal *s, struct sw_err *err)
     result = relay(&r, err);
     if (raw)
         (void)tcsetattr(0, TCSADRAIN, &was);
-    (void)close(r.signals);
+    os_signals_close(&signals);
     client_free(r.other);
     frames_fini(&r.frames);
     sw_buf_fini(&r.typed);

@@ -4,10 +4,10 @@
 #include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "cli/base/text.h"
+#include "cli/client/os.h"
 #include "cli/cmd/pack.h"
 #include "common/base/fd.h"
 #include "common/base/macro.h"

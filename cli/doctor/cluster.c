@@ -5,6 +5,7 @@
  * work with a leader that has no such list. */
 #include <string.h>
 
+#include "cli/base/order.h"
 #include "cli/doctor/judge.h"
 
 /* ---- quorum ---- */
@@ -186,7 +187,7 @@ static const char *newest_version(const json_t *nodes)
 
     json_array_foreach(nodes, i, node)
     {
-        if (strverscmp(version_of(node), newest) > 0)
+        if (natural_compare(version_of(node), newest) > 0)
             newest = version_of(node);
     }
     return newest;

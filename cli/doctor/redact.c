@@ -143,7 +143,7 @@ static bool is_id(const char *key, const char *word)
 static bool is_process(const char *word)
 {
     return (text_prefix(word, "swarmd[") || text_prefix(word, "systemd[")) &&
-           consists_of(strchrnul(word, '['), DIGITS "[]");
+           consists_of(word + strcspn(word, "["), DIGITS "[]");
 }
 
 /* @key: the log key that precedes @word, or "" */

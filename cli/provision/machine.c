@@ -352,13 +352,14 @@ static int log_in(struct machine *m, struct sw_err *err)
                                    .on_error_line = on_error_line,
                                    .arg = &said,
                                    .timeout_s = LOGIN_TIMEOUT_S };
+    /* ssh asks for the touch of a FIDO key only if its standard error is a terminal. */
+    const struct process_options options = { .errors_terminal = isatty(STDERR_FILENO) };
     char uid[16], user[256];
     const char *line;
     int r;
 
     if (command_line(m, true, LOGIN_COMMAND, &argv, err) < 0 ||
-        process_start(&m->master, (const char *const *)argv.v, (struct process_options){ 0 }, err) <
-            0)
+        process_start(&m->master, (const char *const *)argv.v, options, err) < 0)
         return err->code;
     r = process_wait(&m->master, &io, err);
     if (r < 0)

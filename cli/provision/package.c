@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/base/order.h"
 #include "cli/base/text.h"
 
 #define TIMESTAMP_DIGITS 14 /* see deploy/package */
@@ -44,8 +45,8 @@ const char *package_choose(const struct strv *paths, const char *arch, const cha
         if (!package_name_parse(paths->v[i], &n) || strcmp(n.arch, arch) != 0 ||
             (program != NULL && !package_has_program(n.version, program)))
             continue;
-        /* strverscmp(3) orders the versions of .cmake/version as dpkg does. */
-        if (chosen == NULL || strverscmp(n.version, best.version) > 0) {
+        /* This orders the versions of .cmake/version as dpkg does. */
+        if (chosen == NULL || natural_compare(n.version, best.version) > 0) {
             chosen = paths->v[i];
             best = n;
         }

@@ -8,10 +8,11 @@
 #include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "cli/client/os.h"
+#include "cli/client/watchdog.h"
 #include "cli/provision/control_socket.h"
 #include "common/base/macro.h"
 
@@ -23,15 +24,14 @@ struct child {
     pid_t pid; /* 0: this element is free */
     int fd;    /* has its result */
     struct sw_err *result;
+    struct watchdog watchdog;
 };
 
-static _Noreturn void run_child(pid_t parent, parallel_job *job, void *arg, size_t index, int fd)
+static _Noreturn void run_child(parallel_job *job, void *arg, size_t index, int fd)
 {
     struct sw_err err = { 0 };
 
     control_socket_forget_all();
-    if (prctl(PR_SET_PDEATHSIG, SIGTERM) < 0 || getppid() != parent)
-        _exit(1);
     if (job(arg, index, &err) >= 0)
         err.code = 0; /* the job may have handled an error */
     (void)fflush(NULL);
@@ -41,23 +41,23 @@ static _Noreturn void run_child(pid_t parent, parallel_job *job, void *arg, size
 static void start(struct child *c, parallel_job *job, void *arg, size_t index,
                   struct sw_err *result)
 {
-    const pid_t parent = getpid();
+    struct watchdog watchdog = { 0 };
     int fds[2];
     pid_t pid;
 
-    if (pipe2(fds, O_CLOEXEC | O_NONBLOCK) < 0) {
+    if (os_pipe(fds, O_NONBLOCK) < 0) {
         (void)sw_err_errno(result, errno, "create a pipe");
         return;
     }
     (void)fflush(NULL); /* otherwise the child would print it again */
-    pid = fork();
+    pid = watchdog_fork(&watchdog);
     if (pid == 0)
-        run_child(parent, job, arg, index, fds[1]);
+        run_child(job, arg, index, fds[1]);
     if (pid < 0) {
         (void)sw_err_errno(result, errno, "start a process");
         (void)close(fds[0]);
     } else {
-        *c = (struct child){ pid, fds[0], result };
+        *c = (struct child){ pid, fds[0], result, watchdog };
     }
     (void)close(fds[1]);
 }
@@ -66,6 +66,7 @@ static void reap(struct child *c)
 {
     if (c->pid == 0 || waitpid(c->pid, NULL, WNOHANG) == 0)
         return;
+    watchdog_stop(&c->watchdog);
     if (read(c->fd, c->result, sizeof(*c->result)) != (ssize_t)sizeof(*c->result))
         (void)sw_err_set(c->result, SW_E_INTERNAL, "the process for this machine has ended early");
     (void)close(c->fd);

@@ -9,6 +9,7 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "cli/client/os.h"
 #include "common/base/alloc.h"
 #include "common/crypto/secret.h"
 
@@ -28,7 +29,7 @@ static int read_line(int fd, uint8_t cancel, struct sw_buf *out, struct sw_err *
     for (size_t n = 0; n <= PASSWORD_MAX; n++) {
         ssize_t got;
 
-        if (poll(&input, 1, TIMEOUT_MS) == 0)
+        if (os_poll(&input, 1, TIMEOUT_MS) == 0)
             return sw_err_set(err, SW_E_DEADLINE, "timed out waiting for the password");
         got = read(fd, &c, 1);
         if (got < 0)

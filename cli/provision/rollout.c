@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "cli/base/order.h"
+
 static bool is(const json_t *object, const char *path, const char *value)
 {
     return strcmp(js_str(object, path), value) == 0;
@@ -102,7 +104,7 @@ const json_t *rollout_next(const json_t *nodes, const struct strv *pending)
         if (!strv_has(pending, js_str(node, "ID")))
             continue;
         if (next == NULL || rank(node) < rank(next) ||
-            (rank(node) == rank(next) && strverscmp(hostname(node), hostname(next)) < 0))
+            (rank(node) == rank(next) && natural_compare(hostname(node), hostname(next)) < 0))
             next = node;
     }
     return next;

@@ -10,7 +10,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cli/client/os.h"
 #include "cli/provision/package.h"
+#include "common/base/bytes.h"
 #include "common/io/file.h"
 
 #define PACKAGE_MAX  (256u << 20)
@@ -98,7 +100,7 @@ static char *find_file(const struct source_query *q)
     struct stat st;
 
     add_directory(&files, ".", NULL);
-    if (realpath("/proc/self/exe", program) != NULL) {
+    if (os_program_path(program)) {
         /* deploy/package writes build/package/bin/swarm, and the packages into build/package. */
         const char *build = dirname(dirname(program));
         SW_CLEANUP(sw_free_ptr) char *below = cli_printf("%s/package", build);
@@ -133,7 +135,7 @@ static int export_from(const struct source_query *q, const char *destination, st
     if (machine_step(m, MACHINE_WORDS("export"), NULL, &output, err) < 0)
         return sw_err_wrap(err, "get the package from %s", name);
     /* A login script may have printed something before it. */
-    start = memmem(sw_buf_str(&output), output.len, DEB_MAGIC, strlen(DEB_MAGIC));
+    start = sw_memmem(sw_buf_str(&output), output.len, DEB_MAGIC, strlen(DEB_MAGIC));
     if (start == NULL)
         return sw_err_set(err, SW_E_PROTOCOL, "%s sent no package", name);
     sw_buf_add(out, start, output.len - (size_t)(start - output.data));

@@ -7,6 +7,7 @@
 
 #include "cli/base/base64.h"
 #include "cli/stackfile/check.h"
+#include "common/base/bytes.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 
@@ -231,7 +232,7 @@ static int file_object(struct convert *x, const char *section, const char *key, 
             return x->err->code;
         text = base64_encode(data.data, data.len, false);
         if (data.len > 0)
-            explicit_bzero(data.data, data.len);
+            sw_explicit_bzero(data.data, data.len);
         js_set_str(spec, "Data", text);
     }
     if (yn_get(o, "template_driver") != NULL)

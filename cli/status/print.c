@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/base/order.h"
 #include "cli/render/escape.h"
 #include "cli/render/human.h"
 #include "cli/status/status.h"
@@ -449,11 +450,11 @@ static int by_risk(const void *a, const void *b)
 {
     const json_t *x = *(json_t *const *)a, *y = *(json_t *const *)b;
     int64_t x_ns = time_ns(x, "SavedAt") / SW_NS_PER_S, y_ns = time_ns(y, "SavedAt") / SW_NS_PER_S;
-    int order = strverscmp(js_str(x, "Name"), js_str(y, "Name"));
+    int order = natural_compare(js_str(x, "Name"), js_str(y, "Name"));
 
     if (x_ns != y_ns)
         return x_ns < y_ns ? -1 : 1;
-    return order != 0 ? order : strverscmp(js_str(x, "Hostname"), js_str(y, "Hostname"));
+    return order != 0 ? order : natural_compare(js_str(x, "Hostname"), js_str(y, "Hostname"));
 }
 
 /* Appends the @items with @protection to @sorted, the oldest backup first. Return: their number. */

@@ -253,12 +253,26 @@ void yn_append(struct yn *seq, struct yn *value)
     add_item(seq)->value = value;
 }
 
+/* The arguments of qsort_r() differ between systems. */
+static _Thread_local struct {
+    int (*compare)(const void *a, const void *b, void *arg);
+    void *arg;
+} sorting;
+
+static int compare_items(const void *a, const void *b)
+{
+    return sorting.compare(a, b, sorting.arg);
+}
+
 void yn_sort_items(struct yn *map, int (*compare)(const void *a, const void *b, void *arg),
                    void *arg)
 {
     if (!yn_is(map, YN_MAP) || map->n < 2)
         return;
-    qsort_r(map->items, map->n, sizeof(*map->items), compare, arg);
+    sorting.compare = compare;
+    sorting.arg = arg;
+    qsort(map->items, map->n, sizeof(*map->items), compare_items);
+    sorting.arg = NULL;
     index_keys(map, 0);
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/bytes.h"
 #include "common/base/macro.h"
 #include "common/base/text.h"
 #include "common/json/member.h"
@@ -77,13 +78,13 @@ size_t backup_url_userinfo_len(const char *s, size_t len)
 {
     const char *slash = memchr(s, '/', len);
     const size_t authority = slash != NULL ? (size_t)(slash - s) : len;
-    const char *at = memrchr(s, '@', authority);
-    const char *colon = memrchr(s, ':', authority);
+    const char *at = sw_memrchr(s, '@', authority);
+    const char *colon = sw_memrchr(s, ':', authority);
 
     /* What follows the colon is no port, so it is a password with a slash that was not encoded. */
     if (at == NULL && colon != NULL && s[authority - 1] != ']' &&
         (colon + 1 == s + authority || colon + 1 + strspn(colon + 1, "0123456789") < s + authority))
-        at = memrchr(s, '@', len);
+        at = sw_memrchr(s, '@', len);
     return at != NULL ? (size_t)(at - s) + 1 : 0;
 }
 
@@ -92,7 +93,7 @@ static const char *host_and_path(const json_t *key)
 {
     const struct scheme *s = scheme_of(key);
     const char *rest = sw_json_text(key, BACKUP_KEY_REPOSITORY) + strlen(s->prefix);
-    const char *at = memrchr(rest, '@', strcspn(rest, ":"));
+    const char *at = sw_memrchr(rest, '@', strcspn(rest, ":"));
 
     if (s->backend == BACKUP_DIRECTORY)
         return rest;
@@ -259,7 +260,7 @@ static size_t assignment_len(const char *s)
 /* The variables of an env file that a user has commented out must stay so. */
 static bool is_commented_out(const char *text, const char *name)
 {
-    const char *hash = memrchr(text, '#', (size_t)(name - text));
+    const char *hash = sw_memrchr(text, '#', (size_t)(name - text));
 
     return hash != NULL && skip_separators(hash + 1) == name;
 }

@@ -2,16 +2,12 @@
 #include "common/base/alloc.h"
 
 #include <errno.h>
-#include <malloc.h>
 #include <stdarg.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <unistd.h>
-
-#include "common/base/private.h"
 
 /* glibc's calloc() bypasses the per-thread cache of blocks up to this size. */
 #define CACHED_BYTES_MAX 1024
@@ -28,7 +24,11 @@ void sw_allocator_set(const struct sw_allocator *a)
 
 void sw_out_of_memory(void)
 {
+#ifdef _GNU_SOURCE
     fprintf(stderr, "%s: out of memory\n", program_invocation_short_name);
+#else
+    fputs("out of memory\n", stderr);
+#endif
     _exit(1); /* other threads may still use what exit handlers would release */
 }
 
@@ -207,39 +207,4 @@ int sw_steal_fd(int *fd)
 
     *fd = -1;
     return v;
-}
-
-void sw_heap_frugal(void)
-{
-    (void)mallopt(M_ARENA_MAX, 1); /* worker threads allocate little: no heap of their own */
-    /* libc's values, but fixed: it would raise them with the first large block that is freed. */
-    (void)mallopt(M_MMAP_THRESHOLD, 128 * 1024);
-    (void)mallopt(M_TRIM_THRESHOLD, 128 * 1024);
-    /* libc merges all of its fast bins at once, which takes 100 ms after a million frees. */
-    (void)mallopt(M_MXFAST, 0);
-}
-
-static void trim(void)
-{
-    (void)malloc_trim(0);
-}
-
-void sw_heap_trim(void)
-{
-    sw_private_unlocked(trim);
-}
-
-void sw_heap_discard(void *p, size_t len)
-{
-    const size_t step = (size_t)4 << 20; /* other threads cannot map memory during each call */
-    size_t page = (size_t)sysconf(_SC_PAGESIZE);
-    size_t at = (page - (uintptr_t)p % page) % page;
-
-    while (at + page <= len) {
-        size_t n = len - at < step ? (len - at) / page * page : step;
-
-        if (madvise((char *)p + at, n, MADV_DONTNEED) < 0)
-            return; /* locked memory: it is returned when it is freed */
-        at += n;
-    }
 }

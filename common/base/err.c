@@ -26,6 +26,16 @@ int sw_err_set(struct sw_err *err, int code, const char *fmt, ...)
     return code;
 }
 
+/* strerror_r(3) has two signatures. */
+static const char *describe(int errnum, char *buffer, size_t size)
+{
+#if defined(__GLIBC__) && defined(_GNU_SOURCE)
+    return strerror_r(errnum, buffer, size);
+#else
+    return strerror_r(errnum, buffer, size) == 0 ? buffer : "Unknown error";
+#endif
+}
+
 int sw_err_errno(struct sw_err *err, int errnum, const char *fmt, ...)
 {
     char text[SW_ERR_MSG_MAX];
@@ -38,7 +48,7 @@ int sw_err_errno(struct sw_err *err, int errnum, const char *fmt, ...)
     va_end(ap);
     err->code = -errnum;
     (void)snprintf(err->msg, sizeof(err->msg), "%.370s: %s", text,
-                   strerror_r(errnum, reason, sizeof(reason)));
+                   describe(errnum, reason, sizeof(reason)));
     sw_text_repair(err->msg);
     return err->code;
 }

@@ -83,7 +83,12 @@ void sw_random(void *out, size_t n)
     uint8_t *p = out;
 
     while (n > 0) {
+#ifdef _GNU_SOURCE
         ssize_t r = getrandom(p, n, 0);
+#else
+        const size_t len = n < 256 ? n : 256; /* the limit of getentropy(3) */
+        ssize_t r = getentropy(p, len) == 0 ? (ssize_t)len : -1;
+#endif
 
         if (r < 0) {
             assert(errno == EINTR); /* the only failure once the arguments are right */

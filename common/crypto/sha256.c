@@ -4,6 +4,7 @@
 #include <assert.h>
 
 #include <nettle/sha2.h>
+#include <nettle/version.h>
 
 #include "common/crypto/secret.h"
 
@@ -27,7 +28,11 @@ void sw_sha256_add(struct sw_sha256 *s, const void *p, size_t n)
 
 void sw_sha256_final(struct sw_sha256 *s, uint8_t out[SW_SHA256_BYTES])
 {
+#if NETTLE_VERSION_MAJOR >= 4
+    sha256_digest(ctx(s), out);
+#else
     sha256_digest(ctx(s), SW_SHA256_BYTES, out);
+#endif
 }
 
 void sw_sha256(const void *p, size_t n, uint8_t out[SW_SHA256_BYTES])

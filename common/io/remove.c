@@ -23,6 +23,15 @@ struct removal {
 
 static int empty_dir(struct removal *rm, int fd, int depth);
 
+static int rename_directory(int from_dir, const char *from, int to_dir, const char *to)
+{
+#ifdef RENAME_NOREPLACE
+    return renameat2(from_dir, from, to_dir, to, RENAME_NOREPLACE);
+#else
+    return renameat(from_dir, from, to_dir, to); /* replaces at most an empty directory */
+#endif
+}
+
 /* A name at the top that the tree itself does not use. */
 static int move_up(struct removal *rm, int dir, const char *name)
 {
@@ -30,11 +39,11 @@ static int move_up(struct removal *rm, int dir, const char *name)
 
     for (int i = 0; i < REMOVE_NAMES; i++) {
         (void)snprintf(to, sizeof(to), ".removed-%u", rm->moved++);
-        if (renameat2(dir, name, rm->top, to, RENAME_NOREPLACE) == 0) {
+        if (rename_directory(dir, name, rm->top, to) == 0) {
             rm->again = true;
             return 0;
         }
-        if (errno != EEXIST)
+        if (errno != EEXIST && errno != ENOTEMPTY && errno != ENOTDIR)
             return -errno;
     }
     return -EEXIST;

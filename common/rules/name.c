@@ -4,6 +4,8 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "common/base/bytes.h"
+
 static bool alnum(char c)
 {
     return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
@@ -100,7 +102,7 @@ bool sw_name_is_image(const char *s)
         return false;
     if (slash != NULL && is_domain(s, (size_t)(slash - s)))
         p = slash + 1;
-    colon = memrchr(p, ':', (size_t)(end - p));
+    colon = sw_memrchr(p, ':', (size_t)(end - p));
     if (colon != NULL && memchr(colon, '/', (size_t)(end - colon)) == NULL) {
         if (!tag(colon + 1, (size_t)(end - colon - 1)))
             return false;

@@ -134,7 +134,7 @@ static int parse_name(const char *text, char name[SW_ROUTE_NAME_MAX + 1], size_t
     const char *start = scheme_end != NULL ? scheme_end + 3 : text;
     size_t n = strcspn(start, ":/");
     SW_CLEANUP(sw_free_ptr) char *host = sw_strndup(start, n);
-    const char *path = strchrnul(start, '/');
+    const char *path = start + strcspn(start, "/");
     bool has_port = start[n] == ':';
     SW_CLEANUP(sw_free_ptr) char *prefix = NULL;
     size_t path_len;

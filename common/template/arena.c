@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/bytes.h"
 #include "common/base/macro.h"
 
 #define ALIGNMENT       sizeof(uint64_t)
@@ -57,7 +58,7 @@ void sw_tmpl_arena_fini(struct sw_tmpl_arena *a)
         struct sw_tmpl_chunk *c = a->chunk;
 
         a->chunk = c->previous;
-        explicit_bzero(c->bytes, c->len);
+        sw_explicit_bzero(c->bytes, c->len);
         if (a->allocator != NULL)
             a->allocator->free(c, sizeof(*c) + c->cap);
         else

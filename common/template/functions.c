@@ -3,6 +3,7 @@
  * SwarmKit. */
 #include <ctype.h>
 
+#include "common/base/bytes.h"
 #include "common/base/macro.h"
 #include "common/template/tree.h"
 
@@ -157,7 +158,7 @@ static size_t split(struct sw_tmpl_value s, struct sw_tmpl_value separator,
         const char *to = from < end ? from + 1 : NULL;
 
         if (separator.len > 0)
-            to = memmem(from, (size_t)(end - from), separator.bytes, separator.len);
+            to = sw_memmem(from, (size_t)(end - from), separator.bytes, separator.len);
         if (out != NULL)
             out[n] = sw_tmpl_bytes(from, (size_t)((to != NULL ? to : end) - from));
         from = to != NULL ? to + separator.len : NULL;

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/base/bytes.h"
 #include "common/base/macro.h"
 #include "common/base/parse.h"
 #include "common/template/tree.h"
@@ -116,7 +117,7 @@ static bool has_at(const struct parser *p, size_t at, const char *s)
 /* Return: the offset of the next @s from @at on, or the length of the source. */
 static size_t find(const struct parser *p, size_t at, const char *s)
 {
-    const char *found = memmem(p->source.bytes + at, p->source.len - at, s, strlen(s));
+    const char *found = sw_memmem(p->source.bytes + at, p->source.len - at, s, strlen(s));
 
     return found != NULL ? (size_t)(found - p->source.bytes) : p->source.len;
 }

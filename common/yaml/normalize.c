@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/base/buf.h"
+#include "common/base/bytes.h"
 #include "common/base/macro.h"
 #include "common/base/text.h"
 #include "common/yaml/yaml.h"
@@ -246,7 +247,7 @@ static bool continue_plain(struct scanner *s)
 {
     size_t n = strspn(s->p, BLANKS "\n");
     const char *word = s->p + n;
-    const char *line_break = memrchr(s->p, '\n', n);
+    const char *line_break = sw_memrchr(s->p, '\n', n);
 
     if (*word == '#' || ends_plain(s, word))
         return false;

@@ -3,12 +3,14 @@ file(GLOB_RECURSE lists CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*/CMakeLis
 foreach(list ${lists})
     get_filename_component(dir ${list} DIRECTORY)
     file(RELATIVE_PATH rel ${CMAKE_CURRENT_SOURCE_DIR} ${dir})
-    add_subdirectory(${rel})
+    if(NOT SWARM_CLIENT_ONLY OR rel MATCHES "^cli/")
+        add_subdirectory(${rel})
+    endif()
 endforeach()
 
 # Rules of the tree and of what is built; once is enough, so not with sanitizers.
 find_package(Python3 COMPONENTS Interpreter)
-if(Python3_FOUND AND NOT SWARM_SANITIZE)
+if(Python3_FOUND AND NOT SWARM_SANITIZE AND NOT SWARM_CLIENT_ONLY)
     function(swarm_script_test name)
         add_test(NAME ${name} COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${ARGN})
         set_tests_properties(${name} PROPERTIES TIMEOUT 1200 SKIP_RETURN_CODE 77 LABELS tree)

@@ -74,7 +74,7 @@ void build_agents_fini(struct build_agents *agents)
 static int start_agent(struct build_agents *agents, const char *path, struct sw_err *err)
 {
     const char *argv[] = { "ssh-agent", "-D", "-a", path, NULL };
-    const struct process_options o = { .share_errors = true, .no_new_privs = true };
+    const struct process_options o = { .share_errors = true };
     struct pollfd p = { .events = POLLIN };
 
     if (process_start(&agents->processes[agents->n], argv, o, err) < 0)

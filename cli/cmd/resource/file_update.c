@@ -9,6 +9,7 @@
 #include "cli/base/text.h"
 #include "cli/cmd/service/wait.h"
 #include "cli/render/escape.h"
+#include "common/base/bytes.h"
 #include "common/rules/limit.h"
 
 const struct option file_update_options[] = {
@@ -39,7 +40,7 @@ int file_read(const char *kind, const char *path, json_t *spec, struct sw_err *e
     if (r < 0)
         return sw_err_wrap(err, "error reading from %s", strcmp(path, "-") == 0 ? "STDIN" : path);
     text = base64_encode(data.data, data.len, false);
-    explicit_bzero(data.data, data.len);
+    sw_explicit_bzero(data.data, data.len);
     js_set_str(spec, "Data", text);
     return 0;
 }

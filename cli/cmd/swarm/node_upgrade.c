@@ -6,6 +6,7 @@
  * node from a new list, because the leader may change and managers may fail in the meantime. */
 #include <string.h>
 
+#include "cli/base/order.h"
 #include "cli/base/text.h"
 #include "cli/cmd/resource/volume_replicated.h"
 #include "cli/cmd/swarm/node_login.h"
@@ -121,7 +122,7 @@ static int choose_package(struct upgrade *u, struct machine *m, const struct fac
     } else if (check_release(u, m, err) < 0) {
         return err->code;
     }
-    if (strverscmp(version, facts->package) < 0 && !args_bool(u->args, "allow-downgrade"))
+    if (natural_compare(version, facts->package) < 0 && !args_bool(u->args, "allow-downgrade"))
         return sw_err_set(err, SW_E_PRECONDITION,
                           "the package has version %s, which is older than the installed %s: use "
                           "--allow-downgrade",

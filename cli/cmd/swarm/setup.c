@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/base/order.h"
 #include "cli/client/poll.h"
 #include "cli/cmd/names.h"
 #include "cli/provision/destination.h"
@@ -184,7 +185,7 @@ static int install_release(struct setup *s, struct machine *m, const struct setu
 
     if (release_check(&s->release, m, version, err) < 0)
         return err->code;
-    later = strverscmp(version, plan->version) > 0;
+    later = natural_compare(version, plan->version) > 0;
     if (s->release.named || package_has_program(version, plan->version) ||
         (later && plan->or_later))
         return release_install(&s->release, m, version, false, err);

@@ -10,6 +10,7 @@
 #include "cli/cmd/swarm/key_input.h"
 #include "cli/cmd/swarm/swarm.h"
 #include "cli/render/progress.h"
+#include "common/base/bytes.h"
 #include "common/base/text.h"
 #include "common/base/time.h"
 
@@ -92,7 +93,7 @@ int swarm_run_unlock(struct cli *cli, const struct args *args, struct sw_err *er
         js_set_str(body, "UnlockKey", key);
         r = cmd_post(cli, "/swarm/unlock", body, err);
     }
-    explicit_bzero(key, sizeof(key));
+    sw_explicit_bzero(key, sizeof(key));
     if (r < 0 && strstr(err->msg, "invalid key provided") != NULL) {
         struct sw_err why = *err;
 

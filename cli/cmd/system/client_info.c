@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/utsname.h>
 
+#include "cli/client/os.h"
 #include "common/base/version.h"
 
 static const char *machine(void)
@@ -25,7 +26,7 @@ json_t *client_info_version(struct cli *cli)
     js_set_str(c, "Version", sw_version);
     js_set_str(c, "ApiVersion", api);
     js_set_str(c, "DefaultAPIVersion", CLIENT_API_VERSION);
-    js_set_str(c, "Os", "linux");
+    js_set_str(c, "Os", OS_NAME);
     js_set_str(c, "Arch", machine());
     return c;
 }

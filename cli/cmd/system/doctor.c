@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "cli/base/text.h"
+#include "cli/client/os.h"
 #include "cli/client/process.h"
 #include "cli/cmd/common.h"
 #include "cli/cmd/endpoint.h"
@@ -75,7 +76,7 @@ static json_t *startup_checks(void)
     char self[PATH_MAX] = "";
     struct sw_err ignored;
 
-    if (readlink("/proc/self/exe", self, sizeof(self) - 1) <= 0)
+    if (!os_program_path(self))
         return NULL;
     swarmd = cli_printf("%s/swarmd", dirname(self));
     if (access(swarmd, X_OK) < 0 || process_ask((const char *const[]){ swarmd, "--check", NULL },
@@ -88,7 +89,7 @@ static void collect_without_daemon(const struct cli *cli, json_t *facts, const s
 {
     SW_CLEANUP(sw_free_ptr) char *error = cli_strndup(why->msg, strcspn(why->msg, "\n"));
     bool remote = !text_prefix(cli->host, "unix://");
-    char name[HOST_NAME_MAX + 1] = "";
+    char name[_POSIX_HOST_NAME_MAX + 1] = "";
     json_t *node, *items;
 
     js_set_str(facts, "Daemon.Error", error);

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cli/client/os.h"
 #include "cli/client/ssh.h"
 #include "common/base/alloc.h"
 
@@ -45,7 +46,7 @@ void socket_group_exec_dial(const char *path)
         return;
     /* sg would ask anybody else for the group's password. */
     group = group_for_sg(st.st_gid);
-    if (group == NULL || !is_member(group) || realpath("/proc/self/exe", program) == NULL)
+    if (group == NULL || !is_member(group) || !os_program_path(program))
         return;
     sw_buf_puts(&command, "exec ");
     ssh_quote(&command, program);

@@ -7,6 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/base64.h"
+#include "common/base/bytes.h"
 #include "common/base/macro.h"
 #include "common/base/text.h"
 
@@ -44,7 +45,7 @@ static int read_body(struct sw_pem *p, const char *end, struct sw_err *err)
         advance(p, p->rest + (skip > 0 ? skip : 1));
     }
     (void)sw_base64_scan(digits, &p->der);
-    explicit_bzero(digits, n);
+    sw_explicit_bzero(digits, n);
     if (sw_buf_failed(&p->der))
         return sw_err_set(err, -ENOMEM, "out of memory");
     if (p->rest < end || p->der.len == 0)
@@ -74,7 +75,7 @@ int sw_pem_next(struct sw_pem *p, struct sw_err *err)
     if (at == NULL || strncmp(at, last_line, strlen(last_line)) != 0)
         return sw_err_set(err, SW_E_INVALID, "line %u: the %s has no END line", p->line, p->label);
     if (strstr(p->label, "ENCRYPTED") != NULL ||
-        memmem(p->rest, (size_t)(at - p->rest), "Proc-Type:", strlen("Proc-Type:")) != NULL)
+        sw_memmem(p->rest, (size_t)(at - p->rest), "Proc-Type:", strlen("Proc-Type:")) != NULL)
         return sw_err_set(err, SW_E_INVALID,
                           "line %u: the private key is encrypted: decrypt it with "
                           "'openssl pkey -in FILE'",
@@ -100,7 +101,7 @@ void sw_pem_write(struct sw_buf *out, const char *label, const struct sw_buf *de
 void sw_pem_fini(struct sw_pem *p)
 {
     if (p->der.data != NULL)
-        explicit_bzero(p->der.data, p->der.len);
+        sw_explicit_bzero(p->der.data, p->der.len);
     sw_buf_fini(&p->der);
     sw_buf_init(&p->der);
 }

@@ -1,12 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
+#include "cli/client/os.h"
 #include "cli/client/process.h"
 #include "cli/client/ssh.h"
 
@@ -92,6 +96,75 @@ static void quoted_text_reaches_a_shell_unchanged(void **state)
     assert_string_equal(sw_buf_str(&output), text);
 }
 
+/* The child has a session of its own and does not read its input. It inherits @fds[1]. */
+static void child_ends_when_the_process_group_of_its_parent_is_killed(void **state)
+{
+    int fds[2], status;
+    pid_t parent;
+    char byte;
+
+    (void)state;
+    assert_int_equal(pipe(fds), 0);
+    parent = fork();
+    if (parent == 0) {
+        const char *const argv[] = { "sh", "-c", "echo ready; exec sleep 60", NULL };
+        struct sw_buf output = SW_BUF_INIT;
+        const struct process_io io = { .output = &output, .until = "ready", .timeout_s = 30 };
+        struct process p = PROCESS_INIT;
+
+        if (setsid() > 0 &&
+            process_start(&p, argv, (struct process_options){ .no_terminal = true }, &err) == 0 &&
+            process_wait(&p, &io, &err) == PROCESS_RUNNING)
+            (void)kill(0, SIGKILL);
+        _exit(1);
+    }
+    (void)close(fds[1]);
+    assert_int_equal(waitpid(parent, &status, 0), parent);
+    assert_true(WIFSIGNALED(status));
+    assert_int_equal(os_poll(&(struct pollfd){ .fd = fds[0], .events = POLLIN }, 1, 30000), 1);
+    assert_int_equal(read(fds[0], &byte, 1), 0);
+    (void)close(fds[0]);
+}
+
+static void error_output_can_be_a_terminal_and_no_process_is_left(void **state)
+{
+    const char *const argv[] = { "sh", "-c", "test -t 2 && printf '\\rConfirm\\r\\n' >&2", NULL };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf lines = SW_BUF_INIT;
+    SW_CLEANUP(process_fini) struct process p = PROCESS_INIT;
+    const struct process_io io = {
+        .output = &lines, .on_error_line = on_line, .arg = &lines, .timeout_s = 60
+    };
+
+    (void)state;
+    assert_int_equal(
+        process_start(&p, argv, (struct process_options){ .errors_terminal = true }, &err), 0);
+    assert_int_equal(process_wait(&p, &io, &err), 0);
+    assert_string_equal(sw_buf_str(&lines), "[Confirm]");
+    assert_true(waitpid(-1, NULL, WNOHANG) < 0 && errno == ECHILD);
+}
+
+static void pending_and_new_signals_are_read_from_a_descriptor(void **state)
+{
+    unsigned char numbers[4];
+    sigset_t set, previous;
+    int fd;
+
+    (void)state;
+    (void)sigemptyset(&set);
+    (void)sigaddset(&set, SIGUSR1);
+    (void)sigaddset(&set, SIGUSR2);
+    (void)sigprocmask(SIG_BLOCK, &set, &previous);
+    (void)raise(SIGUSR2);
+    fd = os_signals_open(&set);
+    (void)raise(SIGUSR1);
+    assert_int_equal(read(fd, numbers, sizeof(numbers)), 2);
+    assert_int_equal(numbers[0], SIGUSR2);
+    assert_int_equal(numbers[1], SIGUSR1);
+    os_signals_close(&set);
+    assert_true(signal(SIGUSR1, SIG_DFL) == SIG_DFL);
+    (void)sigprocmask(SIG_SETMASK, &previous, NULL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -100,6 +173,9 @@ int main(void)
         cmocka_unit_test(child_that_does_not_finish_hits_the_deadline),
         cmocka_unit_test(helper_gets_input_and_a_variable_and_has_an_output_limit),
         cmocka_unit_test(quoted_text_reaches_a_shell_unchanged),
+        cmocka_unit_test(child_ends_when_the_process_group_of_its_parent_is_killed),
+        cmocka_unit_test(error_output_can_be_a_terminal_and_no_process_is_left),
+        cmocka_unit_test(pending_and_new_signals_are_read_from_a_descriptor),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
