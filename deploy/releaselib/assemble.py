@@ -19,6 +19,13 @@ def _write_client(root: Path, client: Path, origin: Origin) -> None:
     files.write(root / f"client/swarm-linux-{machine}", origin.fill_client(program), 0o755)
 
 
+def write_formula(root: Path, version: str, origin: Origin) -> None:
+    """Adds the Homebrew formula, if `root` has the source archive."""
+    if (archive := root / f"source/swarm_{version}.tar.gz").exists():
+        formula = (TOP / "deploy/packaging/swarm.rb").read_text()
+        files.write(root / "client/swarm.rb", origin.fill_formula(formula, version, files.sha256(archive)))
+
+
 def assemble(root: Path, inputs: list[Path], key: Key, origin: Origin) -> None:
     """Adds `inputs` (packages, tarballs and clients) to `root`, and signs the checksums of all files there."""
     debs = [Deb(path) for path in inputs if path.suffix == ".deb"]
@@ -38,6 +45,7 @@ def assemble(root: Path, inputs: list[Path], key: Key, origin: Origin) -> None:
         elif path.suffix not in (".deb", ".rpm"):
             _write_client(root, path, origin)
     files.write(root / "install", origin.fill_script((TOP / "deploy/install").read_text()), 0o755)
+    write_formula(root, debs[0].version, origin)
     files.write(root / "VERSION", f"{debs[0].version}\n")
     files.write(root / "swarm.gpg", key.public())
     files.write(root / "swarm.asc", key.public(armor=True))

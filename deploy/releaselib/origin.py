@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Writes the base URL and the public key of a release into the install script and the client."""
+"""Writes the base URL and the public key of a release into the install script, the client and its formula."""
 import base64
 import re
 
@@ -30,6 +30,12 @@ class Origin:
             if count != 1:
                 raise ReleaseError(f'the install script must have one line {name}=""')
         return script
+
+    def fill_formula(self, formula: str, version: str, sha256: str) -> str:
+        """Returns the Homebrew formula for the source archive with this version and checksum."""
+        for name, value in (("URL", self.url), ("KEY", self._key), ("VERSION", version), ("SHA256", sha256)):
+            formula = formula.replace(f"@{name}@", value)
+        return formula
 
     def fill_client(self, program: bytes) -> bytes:
         """Returns the client's executable with its placeholder replaced."""

@@ -15,7 +15,9 @@ import pytest
 
 from helpers.releases import TOP, apt_download, assemble, checksums, make_key, run
 from releaselib import convert, libraries, sbom, source
+from releaselib.assemble import write_formula
 from releaselib.deb import Deb
+from releaselib.origin import Origin
 
 BUILD = pathlib.Path(os.environ.get("SWARM_BIN", TOP / "build/bin")).parent
 URL = "https://example.com/swarm"
@@ -66,6 +68,16 @@ def release(work, key, inputs):
 def test_source_archive_has_the_version_and_time_of_its_commit(work, deb):
     assert run(work / "source/.cmake/version") == run(TOP / ".cmake/version")
     assert deb.epoch == int(run("git", "-c", "safe.directory=*", "log", "-1", "--format=%ct", cwd=TOP))
+
+
+def test_formula_names_the_source_archive_and_the_key(tmp_path):
+    (tmp_path / "source").mkdir()
+    (tmp_path / "source/swarm_1.2.tar.gz").write_text("abc")
+    write_formula(tmp_path, "1.2", Origin(URL, b"key"))
+    formula = (tmp_path / "client/swarm.rb").read_text()
+    assert f'url "{URL}/source/swarm_1.2.tar.gz"' in formula and 'sha256 "ba7816bf8f01cfea' in formula
+    path, old, new = re.search(r"""inreplace "(.*)", "(.*)", '(.*)'""", formula).groups()
+    assert (TOP / path).read_text().count(old) == 1 and new == rf"{URL}\na2V5\n"
 
 
 def test_changelog_describes_this_version_number(work, deb):
