@@ -75,11 +75,10 @@ int source_choose_named(const struct strv *files, const char *arch, const char *
     if (path == NULL && !is_supported(arch))
         return unsupported(arch, err);
     if (path == NULL)
-        return sw_err_set(
-            err, SW_E_NOT_FOUND,
-            "the machine needs a package for %s: build it with 'deploy/package --arch "
-            "%s' and put it beside the other one",
-            arch, arch);
+        return sw_err_set(err, SW_E_NOT_FOUND,
+                          "the machine needs a package for %s: build it with 'deploy/package --on "
+                          "USER@HOST' on that machine, and put it beside the other one",
+                          arch);
     *out = path;
     return 0;
 }
@@ -91,6 +90,20 @@ int source_read(const char *path, struct sw_buf *out, struct sw_err *err)
     return r == SW_FILE_ABSENT ? sw_err_errno(err, ENOENT, "package '%s'", path) : r;
 }
 
+/* The packages of "deploy/package --on". */
+static void add_cache(struct strv *files)
+{
+    const char *cache = getenv("XDG_CACHE_HOME"), *home = getenv("HOME");
+    SW_CLEANUP(sw_free_ptr) char *dir = NULL;
+
+    if (cache != NULL && *cache != '\0')
+        dir = cli_printf("%s/swarm/packages", cache);
+    else if (home != NULL)
+        dir = cli_printf("%s/.cache/swarm/packages", home);
+    if (dir != NULL)
+        add_directory(files, dir, NULL);
+}
+
 /* Return: the path, to release with sw_free(); NULL if there is none. */
 static char *find_file(const struct source_query *q)
 {
@@ -100,6 +113,7 @@ static char *find_file(const struct source_query *q)
     struct stat st;
 
     add_directory(&files, ".", NULL);
+    add_cache(&files);
     if (os_program_path(program)) {
         /* deploy/package writes build/package/bin/swarm, and the packages into build/package. */
         const char *build = dirname(dirname(program));
@@ -159,9 +173,9 @@ int source_find(const struct source_query *q, struct sw_buf *out, struct sw_err 
         return r;
     if (!is_supported(q->arch))
         return unsupported(q->arch, err);
-    return sw_err_set(
-        err, SW_E_NOT_FOUND,
-        "found no package swarmd_%s_%s.deb: build it with 'deploy/package --arch %s', "
-        "or name a package with --package or a release directory with --release",
-        q->version, q->arch, q->arch);
+    return sw_err_set(err, SW_E_NOT_FOUND,
+                      "found no package swarmd_%s_%s.deb: in a clone at that commit, build it with "
+                      "'deploy/package --on USER@HOST' on a machine with %s, "
+                      "or name a package with --package or a release directory with --release",
+                      q->version, q->arch, q->arch);
 }

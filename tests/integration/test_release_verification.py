@@ -84,6 +84,7 @@ def test_signed_package_and_client_are_accepted(site, tmp_path):
     done = script(site, "--client", "--bin-dir", tmp_path)
     assert done.returncode == 0, done.stderr
     assert (tmp_path / "swarm").read_bytes() == (site.good / CLIENT).read_bytes()
+    assert f'export PATH="{tmp_path}:$PATH"' in done.stderr
     # It knows its release, so it gets as far as looking for the daemon.
     assert "/nonexistent" in execute(tmp_path / "swarm", "node", "upgrade", "--all").stderr
 

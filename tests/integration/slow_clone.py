@@ -1,0 +1,81 @@
+# SPDX-License-Identifier: Apache-2.0
+"""From a clone of the last commit to the five commands, as in the README.
+
+The machines have this computer's Debian packages. To get results from its ccache, they compile with the options of
+tests/run."""
+import io
+import shutil
+import tarfile
+
+import pytest
+
+from helpers import five_commands, ssh_lab
+from helpers.empty_machines import ARCH, Machines, run
+from helpers.own_names import TOP
+
+lab = ssh_lab.lab  # fixture
+CMAKE = """#!/bin/sh
+[ "$1" != -S ] || set -- "$@" -DSWARM_WERROR=ON -DCMAKE_C_FLAGS_RELWITHDEBINFO=-O2
+exec /usr/bin/cmake "$@"
+"""
+
+
+@pytest.fixture(scope="module")
+def machines(lab, tmp_path_factory):
+    made = Machines(lab, 4, tmp_path_factory.mktemp("share"), timeout=1800)
+    lab.sock = made.socket
+    made.trust(1, 2, 3)
+    run("git", "clone", "--quiet", TOP, made.share / "my clone")
+    (made.share / "cmake").write_text(CMAKE)
+    cache = run("ccache", "--get-config", "cache_dir", text=True).strip()
+    for node in (1, 2, 3, 4):
+        # Both changes of mounts expose parts of the throwaway root, so nothing is written to this computer's.
+        made.sh(node, f"""umount /var/lib/dpkg; mkdir /mnt/base; mount --bind / /mnt/base
+            echo 'cache_dir = /mnt/base{cache}' >/etc/ccache.conf
+            install /mnt/share/cmake /usr/local/bin
+            {five_commands.USE_NAME_SERVER}""")
+    made.client("rm /usr/local/bin/swarm")
+    made.sh(1, """chown ann /home/ann; chown bob /home/bob
+        mkdir /home/ann/.ssh; echo 'printf Welcome' >/home/ann/.ssh/rc""")
+    return made
+
+
+def in_clone(machines, command, status=0):
+    output = machines.client(f"cd '/mnt/share/my clone'; {command}", status)
+    assert machines.client("ls /tmp") == machines.sh(1, "find /home -name 'swarm-build-*'") == ""
+    return output
+
+
+def test_failures_are_explained_and_leave_nothing(lab, machines):
+    assert "cannot copy the source" in in_clone(machines, f"deploy/package --on ann@{lab.ip(1)}:23", 1)
+    assert "password is required" in in_clone(machines, f"deploy/package --on bob@{lab.ip(1)}", 1)
+
+
+def test_client_is_built_and_names_the_command_for_the_package(lab, machines):
+    assert in_clone(machines, "deploy/client").endswith("installed the client as /usr/local/bin/swarm\n")
+    assert "deploy/package --on" in machines.client(f"swarm init ann@{lab.ip(2)}", 1)
+
+
+def test_package_is_built_over_ssh(lab, machines):
+    version = in_clone(machines, ".cmake/version").strip()
+    output = in_clone(machines, f"deploy/package --on ann@{lab.ip(1)}")
+    assert output.splitlines()[-1] == f"/root/.cache/swarm/packages/swarmd_{version}_{ARCH}.deb"
+
+
+def test_five_commands_use_that_package(lab, machines):
+    with five_commands.Scenario(lab, machines.client, machines.share / "project", "/mnt/share/project", 60) as scenario:
+        scenario.start_servers()
+        scenario.write_project(shutil.which("busybox"))
+        assert "using /root/.cache/swarm/packages/" in scenario.init()
+        scenario.use_the_cluster()
+
+
+def test_context_from_bsdtar_with_attributes_of_macos_is_built(machines):
+    text = b"FROM scratch\nCOPY . /\n"
+    entry = tarfile.TarInfo("dockerfile")  # on a file system that ignores case, this name goes unnoticed
+    entry.size, entry.pax_headers = len(text), {"SCHILY.xattr.com.apple.provenance": "x"}
+    with tarfile.open(machines.share / "context.tar", "w") as archive:
+        archive.addfile(entry, io.BytesIO(text))
+    for buildkit in (0, 1):
+        assert "sha256:" in machines.client(
+            f"bsdtar -czf - @/mnt/share/context.tar | DOCKER_BUILDKIT={buildkit} swarm build -q -")

@@ -1,0 +1,68 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The client alone, for macOS and without the extensions of Linux."""
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+
+import pytest
+
+from helpers.own_names import TOP
+from helpers.third_party import BUILD, from_conda
+
+ZIG = "zig"
+LIBRARIES = "libcurl jansson libnghttp2 libsodium libuv yaml nettle openssl protobuf-c".split()
+LAB_TESTS = ["tests/integration/slow_ssh_logins.py", "tests/compat/test_cli_containers.py",
+             "tests/compat/test_swarm_build.py"]
+MACH_O_ARM64 = bytes.fromhex("cffaedfe 0c000001")
+
+
+def run(*command, **env):
+    subprocess.run(command, env=os.environ | env, cwd=TOP, stdin=subprocess.DEVNULL, timeout=1800, check=True)
+
+
+def configure(folder, *options, **env):
+    run("cmake", "-B", folder, "-G", "Ninja", "-DSWARM_CLIENT_ONLY=ON", "-DSWARM_WERROR=ON", "-DCMAKE_BUILD_TYPE=Debug",
+        "-DCMAKE_C_FLAGS_DEBUG=-O0 -g0", *options, **env)
+
+
+def test_client_compiles_and_links_for_macos():
+    zig = from_conda("zig", ZIG) + "/zig"
+    prefix = os.path.dirname(from_conda("macos-libraries", "--platform", "osx-arm64", "--no-deps", *LIBRARIES))
+    folder = pathlib.Path(BUILD, "client-macos")
+    folder.mkdir(exist_ok=True)
+    for name, command in {"cc": "cc -target aarch64-macos.13.0 -fno-sanitize=undefined", "ar": "ar",
+                          "ranlib": "ranlib"}.items():
+        (folder / name).write_text(f'#!/bin/sh\nZIG_GLOBAL_CACHE_DIR="{folder}/cache" exec "{zig}" {command} "$@"\n')
+        (folder / name).chmod(0o755)
+    # The files of pkg-config name a temporary directory, and libraries that only static linking needs.
+    for file in pathlib.Path(prefix, "lib/pkgconfig").glob("*.pc"):
+        lines = file.read_text().replace(f"{prefix}.new", prefix).splitlines(keepends=True)
+        (folder / file.name).write_text("".join(line for line in lines if ".private:" not in line))
+    configure(folder, "-DCMAKE_SYSTEM_NAME=Darwin", "-DCMAKE_SYSTEM_PROCESSOR=arm64", f"-DCMAKE_C_COMPILER={folder}/cc",
+              f"-DCMAKE_AR={folder}/ar", f"-DCMAKE_RANLIB={folder}/ranlib", "-DCMAKE_INSTALL_NAME_TOOL=false",
+              "-DSWARM_CCACHE=OFF", PKG_CONFIG_LIBDIR=str(folder))
+    run("ninja", "--quiet", "-k", "0", "-C", folder, "swarm")
+    assert (folder / "bin/swarm").read_bytes().startswith(MACH_O_ARM64)
+
+
+@pytest.fixture(scope="module")
+def posix_build():
+    folder = pathlib.Path(BUILD, "client-posix")
+    configure(folder, "-DSWARM_GNU_SOURCE=OFF", "-DBUILD_TESTING=ON")
+    run("ninja", "--quiet", "-k", "0", "-C", folder)
+    return folder
+
+
+def test_unit_tests_pass_without_gnu_source(posix_build):
+    run("ctest", "--test-dir", posix_build, "-j", "2", "--output-on-failure", "--no-tests=error")
+
+
+def test_lab_tests_pass_without_gnu_source(posix_build):
+    programs = pathlib.Path(BUILD, "bin-posix")
+    shutil.copytree(f"{BUILD}/bin", programs, dirs_exist_ok=True)
+    shutil.copy(posix_build / "bin/swarm", programs)
+    # Without a writable /tmp, the client needs an abstract socket of Linux.
+    run(sys.executable, "-m", "pytest", "-q", "-n", "3", "--dist", "loadfile", *LAB_TESTS,
+        "-k", "not needs_no_writable_directory", SWARM_BIN=str(programs))
