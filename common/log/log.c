@@ -27,7 +27,7 @@ static bool is_journal(int fd)
     struct stat st;
 
     return stream != NULL && sscanf(stream, "%llu:%llu", &dev, &ino) == 2 && fstat(fd, &st) == 0 &&
-           st.st_dev == dev && st.st_ino == ino;
+           st.st_dev == (dev_t)dev && st.st_ino == ino;
 }
 
 void sw_log_init(const char *name, enum sw_log_level level)

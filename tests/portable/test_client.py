@@ -2,6 +2,7 @@
 """The client alone, for macOS and without the extensions of Linux."""
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -11,8 +12,10 @@ import pytest
 from helpers.own_names import TOP
 from helpers.third_party import BUILD, from_conda
 
-ZIG = "zig"
-LIBRARIES = "libcurl jansson libnghttp2 libsodium libuv yaml nettle openssl protobuf-c".split()
+ZIG = "zig=0.15.2"
+LIBRARIES = ["libcurl", "libnghttp2", "libsodium", "openssl", "yaml"]
+# These are taken from Debian: the module of pkg-config, and its files in /usr/include.
+IMPORTED = {"jansson": "jansson*.h", "libprotobuf-c": "protobuf-c", "libuv": "uv*", "nettle": "nettle"}
 LAB_TESTS = ["tests/integration/slow_ssh_logins.py", "tests/compat/test_cli_containers.py",
              "tests/compat/test_swarm_build.py"]
 MACH_O_ARM64 = bytes.fromhex("cffaedfe 0c000001")
@@ -27,15 +30,36 @@ def configure(folder, *options, **env):
         "-DCMAKE_C_FLAGS_DEBUG=-O0 -g0", *options, **env)
 
 
-def test_client_compiles_and_links_for_macos():
+def write_import_library(folder, module, headers):
+    """Makes a library for macOS that has only the names of the symbols in Debian's."""
+    def output(*command):
+        return subprocess.check_output(command, text=True, timeout=60).strip()
+
+    name = module.removeprefix("lib")
+    include = folder / "include"
+    include.mkdir(exist_ok=True)
+    run("cp", "-rp", *pathlib.Path("/usr/include").glob(headers), include)
+    symbols = output("nm", "--dynamic", "--defined-only", output("gcc", f"-print-file-name=lib{name}.so"))
+    source = "".join(f"void {symbol}(void) {{}}\n" for symbol in re.findall(r" [BDRT] (\w+)", symbols))
+    (folder / f"{name}.c").write_text(source)
+    run(folder / "cc", "-shared", "-o", folder / f"lib{name}.dylib", folder / f"{name}.c")
+    (folder / f"{module}.pc").write_text(
+        f"Name: {module}\nDescription:\nVersion: {output('pkg-config', '--modversion', module)}\n"
+        f"Cflags: -I{include}\nLibs: -L{folder} -l{name}\n")
+
+
+def test_client_compiles_and_links_for_macos(monkeypatch):
+    monkeypatch.setenv("CONDA_OVERRIDE_OSX", "13.0")
     zig = from_conda("zig", ZIG) + "/zig"
-    prefix = os.path.dirname(from_conda("macos-libraries", "--platform", "osx-arm64", "--no-deps", *LIBRARIES))
+    prefix = os.path.dirname(from_conda("macos-libraries", "--platform", "osx-arm64", *LIBRARIES))
     folder = pathlib.Path(BUILD, "client-macos")
     folder.mkdir(exist_ok=True)
     for name, command in {"cc": "cc -target aarch64-macos.13.0 -fno-sanitize=undefined", "ar": "ar",
                           "ranlib": "ranlib"}.items():
         (folder / name).write_text(f'#!/bin/sh\nZIG_GLOBAL_CACHE_DIR="{folder}/cache" exec "{zig}" {command} "$@"\n')
         (folder / name).chmod(0o755)
+    for module, headers in IMPORTED.items():
+        write_import_library(folder, module, headers)
     # The files of pkg-config name a temporary directory, and libraries that only static linking needs.
     for file in pathlib.Path(prefix, "lib/pkgconfig").glob("*.pc"):
         lines = file.read_text().replace(f"{prefix}.new", prefix).splitlines(keepends=True)

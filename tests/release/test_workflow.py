@@ -7,5 +7,5 @@ from helpers.third_party import from_conda
 
 
 def test_actionlint_accepts_the_workflow():
-    actionlint = from_conda("actionlint", "actionlint") + "/actionlint"
+    actionlint = from_conda("actionlint", "actionlint=1.7.12") + "/actionlint"
     subprocess.run([actionlint, ".github/workflows/release.yml"], cwd=TOP, timeout=60, check=True)
