@@ -10,8 +10,10 @@
 #include <limits.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/xattr.h>
 #include <unistd.h>
+#ifdef __linux__
+#include <sys/xattr.h>
+#endif
 
 #include "cli/buildkit/listing.h"
 #include "cli/buildkit/offer.h"

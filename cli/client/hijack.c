@@ -11,6 +11,7 @@
 
 #include "cli/client/client_priv.h"
 #include "cli/render/gojson.h"
+#include "common/base/bytes.h"
 #include "common/base/parse.h"
 
 #define HEAD_MAX (64u << 10)
@@ -105,7 +106,7 @@ static int parse_response(struct hijack *h, bool ended, struct sw_err *err)
 {
     const char *text = sw_buf_str(&h->early);
     const char *end = strstr(text, "\r\n\r\n");
-    const char *length = strcasestr(text, "\r\nContent-Length:");
+    const char *length = sw_strcasestr(text, "\r\nContent-Length:");
     const long status = (long)sw_int_or(text + strcspn(text, " "), 0);
     size_t head;
 

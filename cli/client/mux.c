@@ -282,7 +282,7 @@ int mux_poll(struct mux *m, struct pollfd *others, size_t n_others, int timeout_
         fds[2 + i] = (struct pollfd){ .fd = others[i].fd, .events = others[i].events };
     for (size_t i = 0; i < m->n_streams; i++)
         streams[i] = stream_events(m, &m->streams[i]);
-    if (poll(fds, n, timeout_ms) < 0 && errno != EINTR)
+    if (poll(fds, (nfds_t)n, timeout_ms) < 0 && errno != EINTR)
         return sw_err_errno(err, errno, "poll");
     for (size_t i = 0; i < n_others; i++)
         others[i].revents = fds[2 + i].revents;

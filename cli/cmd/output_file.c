@@ -8,10 +8,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 #ifdef __APPLE__
 #include <sys/acl.h>
+#else
+#include <sys/xattr.h>
 #endif
 
 #include "cli/base/text.h"

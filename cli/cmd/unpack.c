@@ -106,7 +106,7 @@ static void remember(struct unpack *u, const char *name, const struct tar_entry 
         u->cap = u->cap * 2 + 16;
         u->folders = cli_grow(u->folders, u->cap * sizeof(*u->folders));
     }
-    u->folders[u->n++] = (struct folder){ cli_strdup(name), e->mode, e->mtime_s };
+    u->folders[u->n++] = (struct folder){ cli_strdup(name), (mode_t)e->mode, e->mtime_s };
 }
 
 static int make_link(struct unpack *u, int at, const char *name, const struct tar_entry *e,
@@ -130,7 +130,7 @@ static int make(struct unpack *u, int at, const char *name, const struct tar_ent
     switch (e->type) {
     case TAR_FILE:
         u->file = openat(at, name, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
-        return u->file < 0 ? -1 : fchmod(u->file, e->mode);
+        return u->file < 0 ? -1 : fchmod(u->file, (mode_t)e->mode);
     case TAR_FOLDER:
         return mkdirat(at, name, 0700);
     case TAR_SYMLINK:
@@ -138,11 +138,11 @@ static int make(struct unpack *u, int at, const char *name, const struct tar_ent
     case TAR_LINK:
         return make_link(u, at, name, e, err);
     case TAR_FIFO:
-        return mkfifoat(at, name, e->mode);
+        return mkfifoat(at, name, (mode_t)e->mode);
     case TAR_CHAR:
-        return mknodat(at, name, S_IFCHR | e->mode, device);
+        return mknodat(at, name, S_IFCHR | (mode_t)e->mode, device);
     case TAR_BLOCK_DEVICE:
-        return mknodat(at, name, S_IFBLK | e->mode, device);
+        return mknodat(at, name, S_IFBLK | (mode_t)e->mode, device);
     }
     return sw_err_set(err, SW_E_PROTOCOL, "unknown type of archive entry");
 }

@@ -368,6 +368,7 @@ static char *to_project_name(const char *text)
 static int find_name(struct unit *u, const char *given, const struct yn *files, char **out,
                      struct sw_err *err)
 {
+    const char *slash = strrchr(u->dir, '/');
     SW_CLEANUP(yn_free_ptr) struct yn *from_file = NULL;
     const char *text;
 
@@ -379,7 +380,8 @@ static int find_name(struct unit *u, const char *given, const struct yn *files, 
         return err->code;
     text = *given != '\0'                ? given
            : *yn_text(from_file) != '\0' ? yn_text(from_file)
-                                         : basename(u->dir);
+           : slash != NULL               ? slash + 1
+                                         : u->dir;
     *out = to_project_name(text);
     if (**out == '\0' || (*given != '\0' && strcmp(*out, given) != 0))
         return yn_fail(

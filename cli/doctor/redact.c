@@ -8,12 +8,13 @@
 #include "cli/doctor/judge.h"
 #include "common/base/macro.h"
 
-#define REMOVED "***"
-#define SPACES  " \t\r\n"
-#define DIGITS  "0123456789"
-#define HEX     DIGITS "abcdef"
-#define OPENING "(\"'"
-#define CLOSING ")\"'.,:;?"
+#define REMOVED   "***"
+#define SPACES    " \t\r\n"
+#define ERRNO_MAX 133 /* EHWPOISON of Linux; macOS has fewer */
+#define DIGITS    "0123456789"
+#define HEX       DIGITS "abcdef"
+#define OPENING   "(\"'"
+#define CLOSING   ")\"'.,:;?"
 
 #define DENIED_MIN       4 /* bytes; shorter words occur in too many messages */
 #define SMALL_NUMBER_MAX 5 /* digits, as of a port */
@@ -62,7 +63,7 @@ struct redactor *redactor_new(void)
     *r = (struct redactor){ json_object(), json_object(), json_object() };
     add_words(r->words, redact_words, " ", 1);
     add_words(r->words, foreign_words, " ", 1);
-    for (int e = 1; e <= EHWPOISON; e++) {
+    for (int e = 1; e <= ERRNO_MAX; e++) {
         SW_CLEANUP(sw_free_ptr) char *text = text_lower(strerror(e));
 
         add_words(r->words, text, " ", 1);

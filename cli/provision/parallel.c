@@ -4,7 +4,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -18,7 +17,8 @@
 
 #define POLL_US 10000
 
-static_assert(sizeof(struct sw_err) <= PIPE_BUF, "a result is written at once, and never blocks");
+static_assert(sizeof(struct sw_err) <= 4096,
+              "a result fits into an empty pipe, which has at least a page");
 
 struct child {
     pid_t pid; /* 0: this element is free */

@@ -4,6 +4,7 @@
 #define SWARM_COMMON_BASE_BYTES_H
 
 #include <string.h>
+#include <strings.h>
 
 /** sw_memrchr() - Return: the last byte @c among the @n at @p; NULL if there is none. */
 static inline const void *sw_memrchr(const void *p, int c, size_t n)
@@ -27,6 +28,15 @@ static inline const void *sw_memmem(const void *p, size_t n, const void *part, s
             return (const char *)p + at;
     return NULL;
 #endif
+}
+
+/** sw_strcasestr() - strstr(3) that ignores case, for a short @part. */
+static inline const char *sw_strcasestr(const char *s, const char *part)
+{
+    while (strncasecmp(s, part, strlen(part)) != 0)
+        if (*s++ == '\0')
+            return NULL;
+    return s;
 }
 
 /** sw_explicit_bzero() - clear @n bytes, even if they are never read again. @p may be NULL if @n is 0. */

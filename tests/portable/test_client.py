@@ -27,7 +27,7 @@ def run(*command, **env):
 
 def configure(folder, *options, **env):
     run("cmake", "-B", folder, "-G", "Ninja", "-DSWARM_CLIENT_ONLY=ON", "-DSWARM_WERROR=ON", "-DCMAKE_BUILD_TYPE=Debug",
-        "-DCMAKE_C_FLAGS_DEBUG=-O0 -g0", *options, **env)
+        "-DCMAKE_C_FLAGS_DEBUG=-O0 -g0", "-DCMAKE_OPTIMIZE_DEPENDENCIES=ON", *options, **env)
 
 
 def write_import_library(folder, module, headers):

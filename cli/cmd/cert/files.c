@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/cmd/common.h"
+#include "common/base/bytes.h"
 #include "common/base/text.h"
 #include "common/rules/tls/pem.h"
 
@@ -71,11 +72,11 @@ static char *unquote(char *s)
 
 static const char *member_named(const char *name)
 {
-    if (strcasestr(name, "kid") != NULL ||
-        (strcasestr(name, "key") != NULL && strcasestr(name, "id") != NULL))
+    if (sw_strcasestr(name, "kid") != NULL ||
+        (sw_strcasestr(name, "key") != NULL && sw_strcasestr(name, "id") != NULL))
         return "EABKeyID";
-    return strcasestr(name, "mac") != NULL ||
-                   (strcasestr(name, "key") != NULL && strcasestr(name, "eab") != NULL)
+    return sw_strcasestr(name, "mac") != NULL ||
+                   (sw_strcasestr(name, "key") != NULL && sw_strcasestr(name, "eab") != NULL)
                ? "EABKey"
                : NULL;
 }
@@ -88,8 +89,9 @@ static bool read_item(char *item, json_t *found)
     const char *value;
 
     /* A key without a name can end with "=". */
-    if (separator != NULL && (separator[strspn(separator, "=\"' \t")] != '\0' ||
-                              json_object_size(found) == 0 || strcasestr(item, "hmac") != NULL)) {
+    if (separator != NULL &&
+        (separator[strspn(separator, "=\"' \t")] != '\0' || json_object_size(found) == 0 ||
+         sw_strcasestr(item, "hmac") != NULL)) {
         *separator = '\0';
         member = member_named(item);
         item = separator + 1;

@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <termios.h>
+#include <unistd.h>
 
 #include "cli/base/text.h"
 #include "cli/client/config.h"

@@ -27,7 +27,7 @@ static void on_interrupt(int sig)
     interrupted = 1;
 }
 
-struct wait {
+struct waiter {
     struct cli *cli;
     const char *service;
     struct progress progress;
@@ -81,7 +81,7 @@ static char *find_port_conflict(const json_t *service, const json_t *nodes)
     return NULL;
 }
 
-static int get_tasks(struct wait *w, const json_t *service, json_t **out, struct sw_err *err)
+static int get_tasks(struct waiter *w, const json_t *service, json_t **out, struct sw_err *err)
 {
     json_auto_t *filters = json_object();
 
@@ -91,7 +91,7 @@ static int get_tasks(struct wait *w, const json_t *service, json_t **out, struct
 }
 
 /* What the update says of itself. Return: 0 go on, 1 finished, < 0 failed. */
-static int update_verdict(struct wait *w, const json_t *service, struct sw_err *err)
+static int update_verdict(struct waiter *w, const json_t *service, struct sw_err *err)
 {
     const char *state = js_str(service, "UpdateStatus.State");
     const char *message = js_str(service, "UpdateStatus.Message");
@@ -133,7 +133,7 @@ static int update_verdict(struct wait *w, const json_t *service, struct sw_err *
     return 0;
 }
 
-static void say_converged(struct wait *w)
+static void say_converged(struct waiter *w)
 {
     SW_CLEANUP(sw_free_ptr) char *text = cli_printf("Service %s converged", w->service);
 
@@ -143,7 +143,7 @@ static void say_converged(struct wait *w)
 }
 
 /* A job with a schedule has no tasks to wait for. */
-static void say_scheduled(struct wait *w, const json_t *service)
+static void say_scheduled(struct waiter *w, const json_t *service)
 {
     const char *next = js_str(service, "CronStatus.NextRunAt");
     SW_CLEANUP(sw_free_ptr) char *text = cli_printf("job scheduled, next run at %s", next);
@@ -152,7 +152,7 @@ static void say_scheduled(struct wait *w, const json_t *service)
 }
 
 /* After a step: start, show or reset the clock. Return: 1 when a job is complete. */
-static int judge(struct wait *w, const json_t *service)
+static int judge(struct waiter *w, const json_t *service)
 {
     int64_t now = sw_mono_ns();
 
@@ -179,7 +179,8 @@ static int judge(struct wait *w, const json_t *service)
     return 0;
 }
 
-static int check_final_failure(struct wait *w, const struct converge_input *in, struct sw_err *err)
+static int check_final_failure(struct waiter *w, const struct converge_input *in,
+                               struct sw_err *err)
 {
     const json_t *task = w->converged ? NULL : w->converge.not_restarted;
 
@@ -192,7 +193,7 @@ static int check_final_failure(struct wait *w, const struct converge_input *in, 
 }
 
 /* Tasks may fail unseen during an outage, so the monitor time starts again. */
-static int request_failed(struct wait *w, const struct sw_err *err)
+static int request_failed(struct waiter *w, const struct sw_err *err)
 {
     w->converged = false;
     w->since_ns = w->failed_ns = 0;
@@ -200,7 +201,7 @@ static int request_failed(struct wait *w, const struct sw_err *err)
 }
 
 /* Return: 0 go on, 1 finished, POLL_NO_ANSWER, < 0 failed. */
-static int round_of(struct wait *w, struct sw_err *err)
+static int round_of(struct waiter *w, struct sw_err *err)
 {
     json_auto_t *service = NULL;
     json_auto_t *tasks = NULL;
@@ -237,7 +238,7 @@ static int round_of(struct wait *w, struct sw_err *err)
     return judge(w, service);
 }
 
-static void say_interrupted(struct wait *w)
+static void say_interrupted(struct waiter *w)
 {
     SW_CLEANUP(sw_free_ptr) char *words = cli_printf("service ps %s", w->service);
     SW_CLEANUP(sw_free_ptr) char *command = command_say(w->cli, words);
@@ -251,7 +252,7 @@ static void say_interrupted(struct wait *w)
 
 /* As with Docker's client, a rollback that converges is not an error. Only the history says whether
  * it was automatic, and why. */
-static void warn_of_automatic_rollback(const struct wait *w)
+static void warn_of_automatic_rollback(const struct waiter *w)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     json_auto_t *history = NULL;
@@ -271,7 +272,7 @@ static void warn_of_automatic_rollback(const struct wait *w)
 
 static int check(void *arg, struct sw_err *err)
 {
-    struct wait *w = arg;
+    struct waiter *w = arg;
     int r;
 
     if (interrupted) {
@@ -290,7 +291,7 @@ static int wait_until(struct cli *cli, const char *service, bool quiet, bool com
 {
     struct sigaction act = { .sa_handler = on_interrupt };
     struct sigaction old;
-    struct wait w = {
+    struct waiter w = {
         .cli = cli, .service = service, .until_complete = complete, .monitor_ns = MONITOR_NS
     };
     const struct poll_options poll = { .client = cli->client, .check = check, .arg = &w };

@@ -164,8 +164,10 @@ static int write_file(const char *path, struct backup *b, struct sw_err *err)
         output_file_write(&f, b->answer.data, b->answer.len, err) < 0 ||
         output_file_sync(&f, err) < 0)
         return err->code;
-    /* verify what is on disk, not the page cache */
+        /* verify what is on disk, not the page cache */
+#ifdef POSIX_FADV_DONTNEED
     (void)posix_fadvise(f.fd, 0, 0, POSIX_FADV_DONTNEED);
+#endif
     if (lseek(f.fd, 0, SEEK_SET) < 0)
         return sw_err_errno(err, errno, "read %s", path);
     if (read_and_check(f.fd, path, b, err) < 0 ||

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "common/base/bytes.h"
 #include "common/base/macro.h"
 #include "common/base/parse.h"
 #include "common/rules/calendar/date.h"
@@ -147,7 +148,7 @@ int sw_schedule_parse(const char *text, struct sw_schedule *out, struct sw_err *
     for (size_t i = 0; i < SW_ARRAY_LEN(words); i++) {
         if (strcmp(text, words[i].word) == 0)
             text = words[i].meaning;
-        else if (strcasestr(text, words[i].word) != NULL)
+        else if (sw_strcasestr(text, words[i].word) != NULL)
             return sw_err_set(err, SW_E_INVALID, "write \"%s\", not \"%.64s\"", words[i].word,
                               text);
     }
