@@ -4,6 +4,7 @@
 The machines have this computer's Debian packages. To get results from its ccache, they compile with the options of
 tests/run."""
 import io
+import os
 import shutil
 import tarfile
 
@@ -14,9 +15,14 @@ from helpers.empty_machines import ARCH, Machines, run
 from helpers.own_names import TOP
 
 lab = ssh_lab.lab  # fixture
-CMAKE = """#!/bin/sh
-[ "$1" != -S ] || set -- "$@" -DSWARM_WERROR=ON -DCMAKE_C_FLAGS_RELWITHDEBINFO=-O2
-exec /usr/bin/cmake "$@"
+# ccache hashes the locale, and paths relative to the build directory, which is the fourth argument.
+LOCALE = " ".join(f"{name}={value}" for name, value in os.environ.items() if name.startswith(("LANG", "LC_")))
+CMAKE = f"""#!/bin/sh
+if [ "$1" = -S ]; then
+    mkdir -p "$2/build" && ln -sfn . "$4"
+    set -- "$@" -B "$2/build" -DSWARM_WERROR=ON -DCMAKE_C_FLAGS_RELWITHDEBINFO=-O2
+fi
+exec env -u LC_ALL {LOCALE} /usr/bin/cmake "$@"
 """
 
 
