@@ -31,6 +31,9 @@ int account_parse_keys(struct sw_buf *file, char **out, struct sw_err *err)
 
         if (*line == '\0' || *line == '#')
             continue;
+        if (text_prefix(line, "---- BEGIN SSH2 PUBLIC KEY")) /* RFC 4716, as PuTTY saves it */
+            return sw_err_set(err, SW_E_INVALID,
+                              "convert this key to OpenSSH's format with 'ssh-keygen -i -f FILE'");
         if (!text_prefix(line, "ssh-") && !text_prefix(line, "ecdsa-") && !text_prefix(line, "sk-"))
             return sw_err_set(err, SW_E_INVALID,
                               "line %zu is not a public key as in ~/.ssh/id_ed25519.pub", i + 1);

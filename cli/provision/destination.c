@@ -96,12 +96,14 @@ char *destination_to_record(const json_t *node, const char *destination, const c
 {
     SW_CLEANUP(sw_free_ptr) char *labeled = destination_user(destination_label(node));
     SW_CLEANUP(sw_free_ptr) char *first = destination_user(destination_label(self));
-    SW_CLEANUP(sw_free_ptr) char *own = destination_own_user(context, self);
+    SW_CLEANUP(sw_free_ptr) char *ours = destination_user(context);
     SW_CLEANUP(sw_free_ptr) char *user = destination_user(destination);
 
+    if (*first != '\0' && strcmp(ours, first) == 0) /* the first person */
+        return cli_strdup(destination);
     if (*destination_label(node) != '\0')
         return *user != '\0' && strcmp(user, labeled) == 0 ? cli_strdup(destination) : NULL;
-    if (*destination_label(self) != '\0' && *own != '\0' && strcmp(user, own) == 0)
+    if (*destination_label(self) != '\0' && *ours != '\0' && strcmp(user, ours) == 0)
         return destination_with_user(destination, first);
     return cli_strdup(destination);
 }

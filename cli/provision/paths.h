@@ -2,7 +2,7 @@
  * paths.h - which ports to test between machines before they join, and what the results mean. Pure.
  *
  * Nothing listens on a new machine, so a refused connection shows that its port is open. A UDP port is refused
- * by ICMP, which a firewall may drop although the port is open. Only TCP can therefore stop a command. */
+ * by ICMP, which a firewall may drop although the port is open. Of these probes, only TCP is conclusive. */
 #ifndef SWARM_CLI_PROVISION_PATHS_H
 #define SWARM_CLI_PROVISION_PATHS_H
 

@@ -72,6 +72,14 @@ def labels(lab):
     return " ".join(sorted(node["Spec"]["Labels"]["swarm.ssh"] for node in lab.nodes()))
 
 
+def test_a_library_that_the_archive_lacks_is_an_error(lab, machines):
+    machines.sh(1, r"""printf '#!/bin/sh\n/usr/sbin/ldconfig -p | grep -v microhttpd\n' >/usr/local/bin/ldconfig
+        chmod +x /usr/local/bin/ldconfig""")
+    output = machines.client(f"{INIT} ann@{lab.ip(1)}", status=1)
+    machines.sh(1, "rm /usr/local/bin/ldconfig")
+    assert "the archive has no libmicrohttpd12" in output and "nothing was installed" in output
+
+
 @step()
 def test_one_message_has_the_ports_and_the_missing_modules_and_init_works_after_it(lab, machines):
     for node in ALL:
@@ -109,6 +117,23 @@ def test_missing_modules_are_a_warning_and_init_ends_with_dns_records(lab, machi
 
 
 @formed
+def test_a_check_that_fails_does_not_stop_init(lab, machines):
+    machines.sh(2, r"printf '#!/bin/sh\nexit 124\n' >/usr/local/bin/apt-get; chmod +x /usr/local/bin/apt-get")
+    output = machines.client(f"DOCKER_CONFIG=/root/other swarm init --without drbd ann@{lab.ip(2)}")
+    machines.sh(2, "rm /usr/local/bin/apt-get")
+    assert "a check was skipped: apt-get update did not finish" in output
+
+
+@formed
+def test_a_context_whose_user_cannot_become_root_follows_the_labels(lab, machines):
+    for node in (1, 2):
+        machines.sh(node, "useradd --password '*' --groups swarm-users deploy")
+    output = machines.client(f"swarm -H ssh://deploy@{lab.ip(1)}/run/swarm/swarm.sock "
+                             "node install --without drbd,restic node2 node3")
+    assert re.findall(r"connecting to (\w+)@", output) == ["deploy", "ann"] * 2
+
+
+@formed
 def test_init_on_a_terminal_keeps_the_context_of_a_local_docker(lab, machines):
     def selections():
         return machines.client("swarm context show; grep currentContext .docker/config.json | cut -d '\"' -f 4").split()
@@ -141,7 +166,10 @@ def test_a_colleague_gains_and_loses_access(lab, machines):
     install = "node install --without drbd,restic node3"
     assert "connecting to carol@" in machines.client(f"{carol} swarm --context prod {install}")
     assert "connecting to ann@" in machines.client(f"swarm {install}")
-    assert "your own login" in machines.client("swarm node revoke ann node1", status=1)
+    assert "your own login" in machines.client("swarm node revoke --ssh-user root ann node1", status=1)
+    assert "your own login" in machines.client("swarm node revoke --ssh-user carol carol node1", status=1)
+    assert "nothing was revoked" in machines.client("swarm node revoke --all carl", status=1)
+    assert "does not accept" in machines.client("swarm node grant --key carol.pub sudoedit node1", status=1)
     follow(machines, revoke)
     for node in ALL:
         machines.client(f"ssh -oBatchMode=yes carol@{lab.ip(node)} true", status=255)
@@ -178,15 +206,26 @@ def test_reset_lists_the_data_and_deletes_it_only_after_a_confirmation(lab, mach
     machines.sh(1, """mkdir /root/own; echo kept >/root/own/file
         swarm volume create -o type=none -o o=bind -o device=/root/own bound
         swarm run -d -v pgdata:/data -v bound:/bound -v /root/own:/own web:1
-        mkdir '/var/lib/swarm/a 1'; mount --bind /root/own '/var/lib/swarm/a 1'; ln -s /root/own /var/lib/swarm/link""")
+        cd /var/lib/swarm; mkdir backups 'volumes/a 1' /root/own/disk; echo kept >backups/file
+        mount --make-shared /root; mount -t tmpfs none /root/own/disk; echo kept >/root/own/disk/file
+        mount --rbind /root/own 'volumes/a 1'; ln -s /root/own left""")
+    assert "Its swarm continues" in machines.client(f"swarm node reset ann@{lab.ip(1)}", status=1)
     output = machines.client(f"swarm node reset ann@{lab.ip(1)} ann@{lab.ip(2)}", status=1)
     assert "volume pgdata" in output and "loses the quorum" in output and "nothing was deleted" in output
+    assert re.findall("Not deleted: (/.*)", output) == ["/var/lib/swarm/backups"]
     assert "nothing was deleted" in machines.client(f"swarm node reset -f ann@{lab.ip(1)} ann@{lab.ip(2)}:23", status=1)
     machines.sh(3, "systemctl stop swarmd swarm-node; echo 'state-dir = /root' >/etc/swarm/swarmd.conf")
     assert "only /var/lib/swarm can be reset" in machines.client(f"swarm node reset -f {HOSTS}", status=1)
-    machines.sh(3, ": >/etc/swarm/swarmd.conf; touch /var/lib/swarm/volumes/metadata.db")
+    machines.sh(3, ": >/etc/swarm/swarmd.conf; echo SWARMD_STATE_DIR=/root >/etc/default/swarmd")
+    assert "only /var/lib/swarm can be reset" in machines.client(f"swarm node reset ann@{lab.ip(3)}", status=1)
+    machines.sh(3, "rm /etc/default/swarmd; touch /var/lib/swarm/volumes/metadata.db")
     assert "may be Docker's" in machines.client(f"swarm node reset -f {HOSTS}", status=1)
     machines.sh(3, "rm /var/lib/swarm/volumes/metadata.db")
+    machines.sh(3, r"printf '#!/bin/sh\necho nfs\n' >/usr/local/bin/stat; chmod +x /usr/local/bin/stat")
+    assert "other machines may share" in machines.client(f"swarm node reset ann@{lab.ip(3)}", status=1)
+    machines.sh(3, "rm /usr/local/bin/stat")
+    assert "may lose the quorum" in machines.client(f"swarm node reset ann@{lab.ip(3)}", status=1)
+    wait_for("the warning", lambda: "only 1 of 3" in machines.client(f"swarm node reset ann@{lab.ip(1)}", status=1))
     assert machines.sh(1, "swarm volume ls -q").split() == ["bound", "pgdata"]
 
     (command,) = example("install.md", "Starting over")
@@ -194,7 +233,22 @@ def test_reset_lists_the_data_and_deletes_it_only_after_a_confirmation(lab, mach
     for node in ALL:
         assert machines.sh(node, "swarm volume ls -q; swarm ps -aq; swarm images -q; "
                                  "swarm info -f '{{.Swarm.LocalNodeState}}'") == "inactive\n"
-    assert machines.sh(1, "cat /root/own/file") == "kept\n"
+    assert machines.sh(1, "cat /root/own/file /root/own/disk/file /var/lib/swarm/backups/file") == "kept\n" * 3
+
+
+@step(test_reset_lists_the_data_and_deletes_it_only_after_a_confirmation)
+def test_a_closed_data_port_is_an_error_unless_outgoing_packets_open_it(lab, machines):
+    two = f"ann@{lab.ip(1)} ann@{lab.ip(2)}"
+    for node in (1, 2):
+        machines.sh(node, f"nft delete table ip provider; {ONLY_SSH}\n"
+                          "nft insert rule ip provider c ip protocol tcp accept")
+    machines.sh(2, "nft 'table ip acl { chain c { type filter hook input priority -400; udp dport 4789 drop; }; }'")
+    output = machines.client(f"{INIT} {two}", status=1)
+    assert f"  4789/udp of ann@{lab.ip(2)}" in output and "nothing was installed" in output
+    machines.sh(2, "nft delete table ip acl")
+    output = machines.client(f"{INIT} --timeout 30s {two}")
+    assert "WARNING: these ports did not answer" in output and "the data path reaches 1 other node" in output
+    machines.client(f"swarm node reset --force {two}")
 
 
 @step(test_reset_lists_the_data_and_deletes_it_only_after_a_confirmation)

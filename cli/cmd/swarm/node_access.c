@@ -42,10 +42,12 @@ struct change {
     const struct args *args;
     const char *step;
     const char *keys; /* NULL for none */
+    size_t absent;    /* the nodes that have no such account */
 };
 
-static int change_node(const struct change *c, struct setup *s, const char *id, struct sw_err *err)
+static int change_node(struct change *c, struct setup *s, const char *id, struct sw_err *err)
 {
+    SW_CLEANUP(sw_buf_fini) struct sw_buf output = SW_BUF_INIT;
     SW_CLEANUP(machine_free_ptr) struct machine *m = NULL;
     json_auto_t *node = NULL;
     struct facts facts;
@@ -53,14 +55,15 @@ static int change_node(const struct change *c, struct setup *s, const char *id, 
     if (cmd_get(c->cli, "/nodes/", id, &node, err) < 0)
         return sw_err_wrap(err, "%s: error", id);
     if (node_login_open(c->cli, c->args, s, node, &m, &facts, err) < 0 ||
-        machine_step(m, MACHINE_WORDS(c->step, c->args->pos.v[0], machine_user(m)), c->keys, NULL,
-                     err) < 0)
+        machine_step(m, MACHINE_WORDS(c->step, c->args->pos.v[0], machine_user(m)), c->keys,
+                     &output, err) < 0)
         return sw_err_wrap(err, "%s: error", js_str(node, "Description.Hostname"));
+    c->absent += strstr(sw_buf_str(&output), "\naccount=absent") != NULL;
     return 0;
 }
 
 /* A node that is down must not keep the others from being changed. */
-static int change_nodes(const struct change *c, struct sw_err *err)
+static int change_nodes(struct change *c, struct sw_err *err)
 {
     SW_CLEANUP(setup_fini) struct setup s = { 0 };
     SW_CLEANUP(strv_fini) struct strv names = { 0 };
@@ -83,6 +86,8 @@ static int change_nodes(const struct change *c, struct sw_err *err)
     if (failed > 0)
         return sw_err_set(err, SW_E_PRECONDITION, "could not %s access on %zu of %zu nodes",
                           c->step, failed, ids.n);
+    if (c->absent == ids.n)
+        return sw_err_set(err, SW_E_NOT_FOUND, "nothing was revoked: check the user name");
     return 0;
 }
 
@@ -96,7 +101,7 @@ int node_grant_run(struct cli *cli, const struct args *args, struct sw_err *err)
     if (args_set(args, "key") && (cmd_read(args_str(args, "key"), KEY_FILE_MAX, &file, err) < 0 ||
                                   account_parse_keys(&file, &keys, err) < 0))
         return sw_err_wrap(err, "--key");
-    if (change_nodes(&(struct change){ cli, args, "grant", keys }, err) < 0)
+    if (change_nodes(&(struct change){ cli, args, "grant", keys, 0 }, err) < 0)
         return err->code;
     if (!args_bool(args, "all"))
         return 0;
@@ -110,5 +115,17 @@ int node_grant_run(struct cli *cli, const struct args *args, struct sw_err *err)
 
 int node_revoke_run(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    return change_nodes(&(struct change){ cli, args, "revoke", NULL }, err);
+    SW_CLEANUP(sw_free_ptr) char *context = NULL;
+    SW_CLEANUP(sw_free_ptr) char *user = NULL;
+    struct client *client;
+
+    if (cli_client(cli, &client, err) < 0)
+        return err->code;
+    /* A node can only compare the name with the login there, which may be another one. */
+    context = destination_of_url(cli->host);
+    user = destination_user(context);
+    if (*user != '\0' && strcmp(user, args->pos.v[0]) == 0)
+        return sw_err_set(err, SW_E_INVALID, "%s is your own login, whose access cannot be revoked",
+                          user);
+    return change_nodes(&(struct change){ cli, args, "revoke", NULL, 0 }, err);
 }

@@ -53,10 +53,11 @@ static int is_self(struct cli *cli, const json_t *node, struct sw_err *err)
     return strcmp(js_str(node, "ID"), self) == 0;
 }
 
-int node_login_destination(struct cli *cli, const struct args *args, const json_t *node, char **out,
-                           struct sw_err *err)
+int node_login_destinations(struct cli *cli, const struct args *args, const json_t *node,
+                            struct strv *list, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *context = NULL;
+    SW_CLEANUP(sw_free_ptr) char *labeled = NULL;
     SW_CLEANUP(sw_free_ptr) char *own = NULL;
     const char *user = args_str(args, "ssh-user");
     json_auto_t *self = NULL;
@@ -64,10 +65,15 @@ int node_login_destination(struct cli *cli, const struct args *args, const json_
     if (setup_node_in_use(cli, &self, err) < 0)
         return err->code;
     context = destination_of_url(cli->host);
-    if (*user == '\0' && *destination_label(self) != '\0')
-        user = own = destination_own_user(context, self);
-    return destination_of_node(node, user, context,
-                               strcmp(js_str(node, "ID"), js_str(self, "ID")) == 0, out, err);
+    if (destination_of_node(node, user, context,
+                            strcmp(js_str(node, "ID"), js_str(self, "ID")) == 0, &labeled, err) < 0)
+        return err->code;
+    own = destination_own_user(context, self);
+    if (*user == '\0' && *own != '\0' && *destination_label(self) != '\0')
+        strv_take(list, destination_with_user(labeled, own));
+    if (!strv_has(list, labeled))
+        strv_add(list, labeled);
+    return 0;
 }
 
 /* A manager rarely has an SSH key for itself. Return: NULL unless this computer is @node. */
@@ -84,18 +90,30 @@ static struct machine *open_local(struct cli *cli, struct setup *s, const json_t
     return sw_steal(m);
 }
 
+/* @m: may also be set after a failure */
 static int open_node(struct cli *cli, const struct args *args, struct setup *s, const json_t *node,
-                     struct machine **out, struct sw_err *err)
+                     struct machine **m, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *destination = NULL;
+    SW_CLEANUP(strv_fini) struct strv destinations = { 0 };
 
-    *out = open_local(cli, s, node);
-    if (*out == NULL && node_login_destination(cli, args, node, &destination, err) < 0)
+    *m = open_local(cli, s, node);
+    if (*m != NULL) {
+        machine_say(*m, "connecting to this computer");
+        return machine_become_root(*m, err);
+    }
+    if (node_login_destinations(cli, args, node, &destinations, err) < 0)
         return err->code;
-    escape_printf(stdout, "%s: connecting to %s\n", hostname(node),
-                  *out != NULL ? "this computer" : destination);
-    (void)fflush(stdout);
-    return *out != NULL ? 0 : machine_open(out, destination, hostname(node), &s->login, err);
+    for (size_t i = 0; i < destinations.n; i++) {
+        if (i > 0)
+            escape_print_line(stderr, "%s: warning: %s", hostname(node), err->msg);
+        escape_print_line(stdout, "%s: connecting to %s", hostname(node), destinations.v[i]);
+        (void)fflush(stdout);
+        if (machine_open(m, destinations.v[i], hostname(node), &s->login, err) == 0 &&
+            machine_become_root(*m, err) == 0)
+            return 0;
+        machine_free(sw_steal(*m));
+    }
+    return err->code;
 }
 
 int node_login_open(struct cli *cli, const struct args *args, struct setup *s, const json_t *node,
@@ -103,8 +121,7 @@ int node_login_open(struct cli *cli, const struct args *args, struct setup *s, c
 {
     SW_CLEANUP(machine_free_ptr) struct machine *m = NULL;
 
-    if (open_node(cli, args, s, node, &m, err) < 0 || machine_become_root(m, err) < 0 ||
-        machine_facts(m, facts, err) < 0 ||
+    if (open_node(cli, args, s, node, &m, err) < 0 || machine_facts(m, facts, err) < 0 ||
         facts_check_identity(facts, js_str(node, "ID"), hostname(node), err) < 0) {
         fprintf(stderr,
                 "To change where the command logs in, use --ssh-user, or run '%s node update "

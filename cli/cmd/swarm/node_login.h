@@ -12,10 +12,11 @@
 int node_login_select(struct cli *cli, const struct args *args, const struct strv *names,
                       struct strv *ids, struct sw_err *err);
 
-/** node_login_destination() - where to log in to @node with SSH. @out: returned, release with sw_free().
+/** node_login_destinations() - append to @list the SSH destinations to try for @node. The context's own user comes
+ * first. That one may lack sudo, or exist only on some nodes, so the label's user follows.
  * Return: as destination_of_node(); the API's error. */
-int node_login_destination(struct cli *cli, const struct args *args, const json_t *node, char **out,
-                           struct sw_err *err);
+int node_login_destinations(struct cli *cli, const struct args *args, const json_t *node,
+                            struct strv *list, struct sw_err *err);
 
 /** node_login_open() - become root on @node, without SSH if it is this computer, and check that the machine is
  * that node. After a failure it prints how to change the destination.

@@ -83,9 +83,9 @@ struct reboot {
     bool packages_changed;   /* a package manager has run since the node's record was read */
     struct reboot_before before;
     struct progress progress;
-    int64_t renew_ns;  /* monotonic; when the record is due for renewal. 0: it is not renewed */
-    char *destination; /* for the login after the reboot */
-    json_t *autolock;  /* has the UnlockKey; NULL unless the node must be unlocked */
+    int64_t renew_ns; /* monotonic; when the record is due for renewal. 0: it is not renewed */
+    struct strv destinations; /* for the login after the reboot */
+    json_t *autolock;         /* has the UnlockKey; NULL unless the node must be unlocked */
     int (*check)(const struct reboot_cluster *c, const json_t *node, const struct reboot_before *b,
                  struct sw_err *err);
 };
@@ -130,7 +130,7 @@ static void reboot_fini(struct reboot *r)
 {
     sw_free(r->id);
     sw_free(r->name);
-    sw_free(r->destination);
+    strv_fini(&r->destinations);
     json_decref(r->autolock);
     reboot_before_fini(&r->before);
     progress_fini(&r->progress);
@@ -377,20 +377,25 @@ static int read_unlock_key(struct reboot *r, struct sw_err *err)
     if (*js_str(answer, "UnlockKey") == '\0')
         return 0;
     r->autolock = sw_steal(answer);
-    return node_login_destination(r->run->cli, r->run->args, node_of(r), &r->destination, err);
+    return node_login_destinations(r->run->cli, r->run->args, node_of(r), &r->destinations, err);
 }
 
 static int try_unlock(void *arg, struct sw_err *err)
 {
-    SW_CLEANUP(machine_free_ptr) struct machine *m = NULL;
     struct reboot *r = arg;
 
-    if (machine_open(&m, r->destination, r->name, &r->run->setup.login, err) < 0 ||
-        machine_become_root(m, err) < 0 ||
-        machine_step(m, MACHINE_WORDS("reboot-unlock", r->before.boot_id, r->name),
-                     js_str(r->autolock, "UnlockKey"), NULL, err) < 0)
-        return POLL_PENDING;
-    return 0;
+    for (size_t i = 0; i < r->destinations.n; i++) {
+        SW_CLEANUP(machine_free_ptr) struct machine *m = NULL;
+
+        if (machine_open(&m, r->destinations.v[i], r->name, &r->run->setup.login, err) < 0 ||
+            machine_become_root(m, err) < 0)
+            continue;
+        if (machine_step(m, MACHINE_WORDS("reboot-unlock", r->before.boot_id, r->name),
+                         js_str(r->autolock, "UnlockKey"), NULL, err) < 0)
+            break;
+        return 0;
+    }
+    return POLL_PENDING;
 }
 
 /* ---- one node -------------------------------------------------------------------------------- */

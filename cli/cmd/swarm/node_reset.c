@@ -18,7 +18,8 @@ const char node_reset_more[] =
     "then stops all containers there, and deletes the node's identity, its copy of the\n"
     "cluster's state, and its containers, images and volumes. The packages, /etc/swarm\n"
     "and the sources of bind mounts are kept. Afterwards, the machines are ready for\n"
-    "'init' or 'node add'. No other machine is changed.";
+    "'init' or 'node add'. No other machine is changed, so a swarm that continues lists\n"
+    "them until 'node rm'. The operands are SSH destinations; the context is not used.";
 
 struct target {
     struct machine *machine;
@@ -67,32 +68,55 @@ static int examine_all(struct reset *r, struct sw_err *err)
     return 0;
 }
 
+/* Counts the managers whose line begins with @status, and that are not to be reset. @all: also counts the others */
+static size_t count_remaining(const struct reset *r, const char *listing, const char *status,
+                              size_t *all)
+{
+    SW_CLEANUP(strv_fini) struct strv ids = { 0 };
+    size_t n = 0;
+
+    facts_values(listing, status, &ids);
+    for (size_t i = 0; i < ids.n; i++)
+        n += !strv_has(&r->ids, ids.v[i]);
+    *all += ids.n;
+    return n;
+}
+
+static void print_quorum(const struct reset *r, const char *listing)
+{
+    size_t all = 0;
+    const size_t up = count_remaining(r, listing, "Leader=", &all) +
+                      count_remaining(r, listing, "Reachable=", &all);
+    const size_t remaining = up + count_remaining(r, listing, "Unreachable=", &all);
+
+    if (strstr(listing, "\nmanagers=unknown") != NULL || (r->unknown_id && remaining > 0))
+        printf("If its swarm has managers that you have not named, they may lose the quorum.\n");
+    else if (up > all / 2)
+        printf("Its swarm continues, and lists the node until you demote and remove it there.\n");
+    else if (remaining > 0)
+        printf("WARNING: its swarm loses the quorum, because only %zu of %zu managers would be "
+               "reachable. To keep that swarm, first demote those that are down, and then this "
+               "node.\n",
+               up, all);
+    else if (all > 0)
+        printf("No manager of its swarm remains.\n");
+}
+
 static void print_target(const struct reset *r, size_t index)
 {
     const struct target *t = &r->targets[index];
-    SW_CLEANUP(strv_fini) struct strv managers = { 0 };
     SW_CLEANUP(strv_fini) struct strv items = { 0 };
-    size_t remaining = 0;
+    SW_CLEANUP(strv_fini) struct strv kept = { 0 };
 
     facts_values(sw_buf_str(&t->listing), "item=", &items);
-    facts_values(sw_buf_str(&t->listing), "manager=", &managers);
-    printf("\nTo be deleted on %s (%s):%s\n", r->destinations.v[index], t->facts.hostname,
-           items.n == 0 ? " nothing" : "");
+    facts_values(sw_buf_str(&t->listing), "kept=", &kept);
+    escape_printf(stdout, "\nTo be deleted on %s (%s):%s\n", r->destinations.v[index],
+                  t->facts.hostname, items.n == 0 ? " nothing" : "");
     for (size_t i = 0; i < items.n; i++)
         escape_print_line(stdout, "  %s", items.v[i]);
-    for (size_t i = 0; i < managers.n; i++)
-        remaining += !strv_has(&r->ids, managers.v[i]);
-    if (r->unknown_id && remaining > 0)
-        printf("If its swarm has managers that you have not named, they may lose the quorum.\n");
-    else if (remaining > managers.n / 2)
-        printf("Its swarm continues, and lists the node until you %s it there.\n",
-               t->facts.manager ? "demote and remove" : "remove");
-    else if (t->facts.manager && remaining > 0)
-        printf("WARNING: its swarm loses the quorum, because only %zu of %zu managers would "
-               "remain. To keep that swarm, demote this node first.\n",
-               remaining, managers.n);
-    else if (t->facts.manager && managers.n > 0)
-        printf("No manager of its swarm remains.\n");
+    for (size_t i = 0; i < kept.n; i++)
+        escape_print_line(stdout, "Not deleted: %s", kept.v[i]);
+    print_quorum(r, sw_buf_str(&t->listing));
 }
 
 static int reset_machine(void *arg, size_t index, struct sw_err *err)

@@ -19,9 +19,11 @@
 #include "cli/provision/software.h"
 #include "cli/render/escape.h"
 #include "common/base/macro.h"
+#include "common/base/time.h"
 #include "common/io/hostport.h"
 
 #define OTHER_ADDRESSES_MAX 4 /* each can take five seconds */
+#define ECHO_S              6
 
 struct job {
     struct strv words; /* the next step; empty for none */
@@ -82,10 +84,10 @@ static void finish_job(struct job *j)
     (void)fclose(j->file);
 }
 
-static int run_jobs(struct check *c, struct sw_err *err)
+/* A step that fails has no output, and therefore no findings. */
+static void run_jobs(struct check *c)
 {
     SW_CLEANUP(sw_free_ptr) struct sw_err *results = cli_alloc(c->in->n * sizeof(*results));
-    int r = 0;
 
     for (size_t i = 0; i < c->in->n; i++) {
         sw_buf_clear(&c->jobs[i].output);
@@ -96,12 +98,10 @@ static int run_jobs(struct check *c, struct sw_err *err)
     parallel_run(c->in->n, run_job, c, results);
     for (size_t i = 0; i < c->in->n; i++) {
         finish_job(&c->jobs[i]);
-        if (r == 0 && results[i].code != 0) {
-            *err = results[i];
-            r = sw_err_wrap(err, "check %s", c->in->hosts[i].destination);
-        }
+        if (results[i].code != 0)
+            sw_buf_printf(&c->text, "%s: warning: a check was skipped: %s\n",
+                          c->in->hosts[i].destination, results[i].msg);
     }
-    return r;
 }
 
 /* ---- archives ---- */
@@ -117,7 +117,7 @@ static size_t report_lines(struct check *c, size_t host, const char *prefix)
     return lines.n;
 }
 
-static int check_archives(struct check *c, struct sw_err *err)
+static void check_archives(struct check *c)
 {
     for (size_t i = 0; i < c->in->n; i++) {
         struct strv *words = &c->jobs[i].words;
@@ -129,8 +129,7 @@ static int check_archives(struct check *c, struct sw_err *err)
                 strv_take(words, text_lower(software_name(program)));
         }
     }
-    if (run_jobs(c, err) < 0)
-        return err->code;
+    run_jobs(c);
     for (size_t i = 0; i < c->in->n; i++) {
         SW_CLEANUP(strv_fini) struct strv names = { 0 };
         unsigned unavailable = 0;
@@ -143,7 +142,6 @@ static int check_archives(struct check *c, struct sw_err *err)
             (void)software_parse(names.v[k], &unavailable, &ignored);
         c->in->hosts[i].programs &= ~unavailable;
     }
-    return 0;
 }
 
 /* ---- addresses ---- */
@@ -206,8 +204,7 @@ static void list_ends(struct check *c)
 }
 
 /* Asks the leader, or else the other hosts. @advertise: has an element for each host */
-static int find_addresses(struct check *c, const struct strv *advertise, bool of_leader,
-                          struct sw_err *err)
+static void find_addresses(struct check *c, const struct strv *advertise, bool of_leader)
 {
     struct path_end *ends = c->paths.ends;
     struct sw_ip leader = { 0 };
@@ -226,8 +223,7 @@ static int find_addresses(struct check *c, const struct strv *advertise, bool of
         strv_add(words, of_leader ? "init" : "join");
         strv_add(words, of_leader ? machine_address(m) : sw_ip_text(leader).s);
     }
-    if (run_jobs(c, err) < 0)
-        return err->code;
+    run_jobs(c);
     for (size_t i = 0; i < c->in->n; i++) {
         if (ends[i].leader != of_leader)
             continue;
@@ -236,7 +232,6 @@ static int find_addresses(struct check *c, const struct strv *advertise, bool of
         if (!ends[i].member)
             read_address(&ends[i], &c->jobs[i], "address=");
     }
-    return 0;
 }
 
 static void check_member_address(struct check *c, size_t host)
@@ -260,30 +255,62 @@ static void check_member_address(struct check *c, size_t host)
 
 /* ---- paths ---- */
 
-/* Return: the worst enum paths_result; < 0. */
-static int test_paths(struct check *c, const struct strv *advertise, struct sw_err *err)
+static enum paths_result test_paths(struct check *c, const struct strv *advertise)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf unused = SW_BUF_INIT;
-    int worst = PATHS_OPEN;
+    enum paths_result worst = PATHS_OPEN;
 
-    if (find_addresses(c, advertise, true, err) < 0 || find_addresses(c, advertise, false, err) < 0)
-        return err->code;
+    find_addresses(c, advertise, true);
+    find_addresses(c, advertise, false);
     for (size_t i = 0; i < c->in->n; i++) {
         strv_add(&c->jobs[i].words, "probe");
         paths_probes(&c->paths, i, &c->jobs[i].words);
     }
-    if (run_jobs(c, err) < 0)
-        return err->code;
+    run_jobs(c);
     for (size_t i = 0; i < c->in->n; i++) {
         strv_fini(&c->paths.ends[i].blocked);
         facts_values(sw_buf_str(&c->jobs[i].output), "blocked=", &c->paths.ends[i].blocked);
     }
     for (size_t i = 0; i < c->paths.n; i++) {
-        const int result = (int)paths_describe(&c->paths, i, &unused);
+        const enum paths_result result = paths_describe(&c->paths, i, &unused);
 
         worst = SW_MAX(worst, result);
     }
     return worst;
+}
+
+/* A silent UDP port proves nothing, so the machines of a new swarm, on which it is still free, exchange datagrams.
+ * Return: whether one of them certainly reaches no other, and so not even a relay. */
+static bool data_path_fails(struct check *c)
+{
+    const int64_t began_ns = sw_mono_ns();
+    bool silent = false, complete = true;
+
+    for (size_t i = 0; i < c->in->n; i++)
+        silent |= strstr(sw_buf_str(&c->jobs[i].output), "/udp\n") != NULL;
+    if (!silent || c->in->nodes != NULL || c->in->n > PARALLEL_JOBS ||
+        args_set(c->in->args, "availability"))
+        return false;
+    for (size_t i = 0; i < c->in->n; i++) {
+        struct strv *words = &c->jobs[i].words;
+
+        strv_add(words, "udp-echo");
+        strv_take(words, cli_printf("%d", ECHO_S));
+        strv_take(words, cli_printf("%u", c->paths.data_port));
+        for (size_t k = 0; k < c->in->n; k++) {
+            if (k != i)
+                strv_add(words, sw_ip_text(c->paths.ends[k].address).s);
+        }
+    }
+    run_jobs(c);
+    silent = false;
+    for (size_t i = 0; i < c->in->n; i++) {
+        complete &= c->paths.ends[i].address.len > 0 &&
+                    strstr(sw_buf_str(&c->jobs[i].output), "\necho=") != NULL;
+        silent |= strstr(sw_buf_str(&c->jobs[i].output), "\necho=silent") != NULL;
+    }
+    /* Within this time, all have listened together for at least two seconds. */
+    return silent && complete && sw_mono_ns() - began_ns < (2 * ECHO_S - 2) * SW_NS_PER_S;
 }
 
 /* Describes the machine as a node would describe itself to "doctor". */
@@ -321,9 +348,7 @@ static void report_paths(struct check *c, bool join_fails)
 /* Return: whether the ports are open with @advertise, for which the user would give the option @value. */
 static bool suggest(struct check *c, const struct strv *advertise, const char *value)
 {
-    struct sw_err ignored;
-
-    if (test_paths(c, advertise, &ignored) != PATHS_OPEN)
+    if (test_paths(c, advertise) != PATHS_OPEN)
         return false;
     sw_buf_printf(&c->text,
                   "Or use other addresses of the machines, at which the ports are open:\n"
@@ -384,7 +409,7 @@ int precheck_run(const struct precheck *p, struct sw_err *err)
 {
     SW_CLEANUP(check_fini) struct check c = { .in = p };
     SW_CLEANUP(strv_fini) struct strv advertise = { 0 };
-    int r;
+    enum paths_result r;
 
     c.jobs = cli_alloc(p->n * sizeof(*c.jobs));
     c.paths.data_port = p->data_port != 0 ? p->data_port : PATHS_DATA_PORT;
@@ -394,8 +419,10 @@ int precheck_run(const struct precheck *p, struct sw_err *err)
         strv_add(&advertise, p->hosts[i].advertise);
     printf("Checking the package archives%s.\n",
            c.paths.n > 1 ? " and the paths between the machines" : "");
-    if (check_archives(&c, err) < 0 || (r = test_paths(&c, &advertise, err)) < 0)
-        return err->code;
+    check_archives(&c);
+    r = test_paths(&c, &advertise);
+    if (r == PATHS_PARTLY_OPEN && data_path_fails(&c))
+        r = PATHS_JOIN_FAILS;
     for (size_t i = 0; i < p->n; i++)
         check_member_address(&c, i);
     if (r != PATHS_OPEN)

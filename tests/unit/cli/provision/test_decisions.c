@@ -306,6 +306,8 @@ static void labels_keep_the_users_of_the_first_person(void **state)
     assert_recorded("", "root@d", "bob@a", "root@d");
     assert_recorded("", "bob@d", "ann@a", "bob@d");
     assert_recorded("ann@b", "ann@moved", "ann@a", "ann@moved");
+    assert_recorded("root@b", "admin@b", "ann@a", "admin@b");
+    assert_recorded("alias", "other-alias", "ann@a", "other-alias");
 }
 
 /* The ends are the leader, two other managers and two workers, at 10.0.0.1 to 10.0.0.5. */
@@ -365,6 +367,9 @@ static void account_needs_a_plain_name_and_public_keys(void **state)
     assert_string_equal(keys, "ssh-ed25519 AAAA c@pc\nssh-rsa BBBB");
     sw_buf_puts(&file, "\n-----BEGIN");
     assert_fails_with(account_parse_keys(&file, &keys, &err), "line 5 is not a public key");
+    sw_buf_clear(&file);
+    sw_buf_puts(&file, "---- BEGIN SSH2 PUBLIC KEY ----\r\n");
+    assert_fails_with(account_parse_keys(&file, &keys, &err), "ssh-keygen -i");
 }
 
 int main(void)
