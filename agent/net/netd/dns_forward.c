@@ -12,7 +12,11 @@
  *   flight: ASKING server 0 --4 s, refused, SERVFAIL--> ASKING server 1 --> ... --> SERVFAIL
  *              \--- answer that fits: handed to the client with its own id ---/
  *
- * The answer of the last nameserver is passed on whatever it says. */
+ * The answer of the last nameserver is passed on whatever it says.
+ *
+ * The node's name servers are queried from the node's namespace, so that one on its loopback
+ * interface works. Servers given with --dns are queried from the container's namespace. Nothing
+ * is forwarded for a container that is only on internal networks. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>

@@ -1,4 +1,9 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The interval grows by a second for every 256 peers, so a node sends about 256 heartbeats a
+ * second at most. A peer is thus declared silent after 4 seconds in a small cluster, and after
+ * 80 with 5,000 peers. But a peer that is sent data and sends nothing back is probed at once, so
+ * its failure is noticed within 5 seconds in a cluster of any size. */
 #include "agent/net/netd/liveness.h"
 
 unsigned liveness_interval(unsigned peers)

@@ -1,4 +1,15 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Probes have their own security associations. Peers whose signed start key lacks
+ * NETD_SUITE_PATHS are not probed. They get only frames and heartbeats, at their advertised
+ * address.
+ *
+ * An idle peer on a plain route is probed once; with more than 255 peers, only if its first
+ * heartbeat has not arrived by its turn. Each second at most 256 checks or searches begin for
+ * peers with unanswered traffic, and 128 for others.
+ *
+ * Any peer with a direct route can be a relay. During "swarmd --stop-all" and "swarm leave",
+ * answers carry PATH_F_STOPPING, so that the leader does not keep this node's tasks. */
 #include "agent/net/netd/prober.h"
 
 #include <errno.h>

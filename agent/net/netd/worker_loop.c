@@ -1,7 +1,28 @@
 /* SPDX-License-Identifier: Apache-2.0
  * worker_loop.c - one worker's thread: both directions, so that acknowledgements are taken in
  * between data without waking anybody (measured: 10 to 14 % less processor time per byte than a
- * thread for each direction). */
+ * thread for each direction).
+ *
+ * A worker sleeps as soon as it has nothing to do. swarmd gives the process a cgroup with a high
+ * CPU weight, so a worker that wakes up preempts a container. That has a cost when a container
+ * floods small datagrams and no CPU is idle: about half as many arrive as with the default
+ * weight.
+ *
+ * Rejected alternatives. Differences below a tenth are within the noise of the measurement.
+ *
+ * - Polling for 50 us before sleeping, during a transfer: no gain.
+ * - Polling for 50 us after sending a small packet: back-to-back round trips are 15 us shorter
+ *   for 28 % more CPU time. No gain after a pause.
+ * - Sleeping for 100 us to collect small frames: several times larger batches, but a fifth fewer
+ *   datagrams arrive.
+ * - Sealing and sending in two threads, pinning workers to CPUs, or SCHED_BATCH: no gain.
+ * - sched_yield after each turn of the loop: no gain in requests.
+ * - All flows on one worker: for requests, the workers are scheduled 60 % less often and use a
+ *   fifth less CPU time, at the same rate. With sched_yield as well, the rate is a fifth higher.
+ *   But it limits a node to one CPU, and moving active flows to other workers would reorder
+ *   their frames.
+ * - A higher priority for workers: better next to busy containers, but four streams lose a tenth
+ *   and small datagrams a third. */
 #include <errno.h>
 #include <poll.h>
 #include <sys/epoll.h>

@@ -3,7 +3,21 @@
  *
  * Where the network is slower than the containers, something queues up. Below the socket that is
  * bounded by its send buffer: while that is half full, the TAPs are left alone. In the TAPs,
- * backlog.h slows TCP down. */
+ * backlog.h slows TCP down.
+ *
+ * Rejected alternatives:
+ *
+ * - Bypassing the bridge with "tc mirred", or a TAP without a queueing discipline: no gain in
+ *   TCP, UDP or round trip.
+ * - Batching reads of the TAP: not built. It needs io_uring, whose operations seccomp cannot
+ *   filter, or Linux AIO. A TCP stream already yields 56 KB per read.
+ * - Larger UDP_SEGMENT batches: one call already sends a whole super-frame, and is limited to 64
+ *   KB.
+ * - AF_XDP sockets: not built. They have no GSO or GRO, still copy unless the driver supports
+ *   zero-copy, and bypass the node's routing and firewall.
+ * - Reading a TAP right after writing to it, without epoll_wait: no gain in TCP or requests.
+ * - Receiving 2 datagrams per call instead of 8, and checking the send buffer half as often: no
+ *   gain in TCP. */
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/udp.h>

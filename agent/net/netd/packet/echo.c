@@ -1,4 +1,8 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * After a rollback the process is replaced. Skipping counters would not do, because a reused
+ * nonce can reveal the authentication key. If the snapshot's epochs have been retired, no
+ * heartbeat is accepted, and the next session brings new keys anyway. */
 #include "agent/net/netd/packet/echo.h"
 
 #include "agent/net/netd/packet/wire.h"

@@ -1,4 +1,12 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Each packet is sealed separately. Sealing a whole super-frame is faster on a perfect network,
+ * but one lost datagram would then discard about 45 segments: at 0.5 % loss a prototype reached
+ * a third of the throughput. Its fragments could not be authenticated individually either.
+ *
+ * Inner checksums that the container offloaded are never computed, because the AEAD tag protects
+ * the frame. A peer's size limit does not change a container's MTU, and needs neither ICMP nor
+ * IP fragments. */
 #include "agent/net/netd/packet/tx.h"
 
 #include <assert.h>
