@@ -1,5 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0
- * net_problem.c - reports to the managers what does not work in this node's network. */
+ * net_problem.c - reports to the managers what does not work in this node's network.
+ *
+ * These problems prevent new tasks:
+ *
+ * - data-port: the UDP sockets of the data path could not be opened for ten seconds. It prevents
+ *   tasks on overlay networks, if another node can take them.
+ * - netd-down: swarm-netd is unreachable. It prevents tasks on overlay networks.
+ * - network-table, netd-table: swarmd or swarm-netd has rejected a network's table. They prevent
+ *   tasks on that network.
+ * - network-setup: a network's links or entries are still missing after a repair. It prevents
+ *   tasks on that network.
+ * - network-rules: rules are still rejected in a repair. If they are the rules for containers,
+ *   it prevents tasks on overlay networks.
+ * - published-ports: the rules or the gateway link of the routing mesh are still missing after a
+ *   repair. It prevents tasks on the ingress network.
+ *
+ * The problems of kernel limits, of net_ports.c and of net_paths.c prevent none, but the
+ * scheduler avoids a node with data-path. */
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>

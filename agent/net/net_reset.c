@@ -2,7 +2,10 @@
  * net_reset.c - decides when a node counts as unreachable, and runs the jobs of kernel/reset.c.
  *
  * TCP survives a short outage, and a reset cannot be taken back. A node is therefore unreachable only
- * when it has stayed silent for some seconds after swarm-netd reported it. */
+ * when it has stayed silent for some seconds after swarm-netd reported it.
+ *
+ * Its connections are reset only if the managers have also declared it down. That alone would
+ * not be enough either, because a node whose swarmd has stopped still serves. */
 #include "agent/net/net_priv.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  * net_resolver.c - sends swarm-netd the sockets, networks and --link aliases of each container's
- * resolver, and the node's name servers whenever they change. */
+ * resolver, and the node's name servers whenever they change.
+ *
+ * The sockets are opened inside the container's namespace, where 127.0.0.11:53 is redirected to
+ * them (inside_resolver()). */
 #include <string.h>
 
 #include "agent/net/hosts.h"

@@ -3,7 +3,10 @@
  * reachable.
  *
  * table_journal.h describes the files, which hold addresses and names but no secrets. Changes are saved
- * after a short delay, so that a burst costs one write. */
+ * after a short delay, so that a burst costs one write.
+ *
+ * A killed swarmd can therefore restart with a table that is SAVE_DELAY_MS out of date, until it
+ * reaches a manager. */
 #include <dirent.h>
 #include <string.h>
 

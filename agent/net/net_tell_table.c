@@ -2,7 +2,9 @@
  * net_tell_table.c - sends swarm-netd the changes of the networks' tables.
  *
  * Changes go in pieces, and only a few pieces are unanswered at a time. That bounds the work of one
- * turn of the loop in both processes. Changes that arrive meanwhile are merged in the replicas. */
+ * turn of the loop in both processes. Changes that arrive meanwhile are merged in the replicas.
+ *
+ * An earlier version of swarm-netd, which may survive an upgrade, gets whole tables. */
 #include <errno.h>
 #include <string.h>
 

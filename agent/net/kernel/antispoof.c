@@ -13,7 +13,10 @@
  *
  * A restarted swarmd can therefore read the class from the interface. The kernel does not reuse
  * interface indexes, so the set elements of deleted ports are harmless. They are removed in bulk,
- * by rebuilding the table, because each deletion waits for an RCU grace period. */
+ * by rebuilding the table, because each deletion waits for an RCU grace period.
+ *
+ * A router is a container that may route, such as one with NET_ADMIN. It must masquerade what it
+ * forwards to a VIP. */
 #include <errno.h>
 #include <stdio.h>
 

@@ -2,7 +2,11 @@
  * attach.c - a container's interfaces: made, found again, taken away.
  *
  * Every step can be repeated: adopting a container after a restart is attaching it again, with what
- * is already there left alone. Names of links are a function of container and network. */
+ * is already there left alone. Names of links are a function of container and network.
+ *
+ * A detached container's links are set down first and deleted later, because a deletion waits
+ * for RCU grace periods. A link that is down and out of its bridge has no routes, neighbors or
+ * FDB entries, so its address can be reused at once. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>

@@ -4,7 +4,9 @@
  * The bridge floods such frames to its uplink, and the uplink sends a copy to each other node. A
  * bridge never sends a frame back to the port that it came from, and a network has one uplink, so
  * there are no loops. swarm-netd copies and limits the frames of encrypted networks. For a VXLAN
- * device the kernel does both, with the entries and rules that are made here. */
+ * device the kernel does both, with the entries and rules that are made here.
+ *
+ * The ingress network does not flood frames to other nodes. */
 
 #include "agent/net/kernel/kern_priv.h"
 #include "common/base/alloc.h"

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * ip6.c - the IPv6 addresses and routes of a container's interfaces. */
+ * ip6.c - the IPv6 addresses and routes of a container's interfaces.
+ *
+ * Tables list only IPv4 addresses; table_ip6() derives the IPv6 ones. Addresses are added
+ * without duplicate address detection. Egress links get theirs from a unique local /64, and
+ * their gateway is fe80::1. Local networks have an allocator (local_ip6.c), and adoption reads
+ * their addresses from the interfaces. */
 #include "agent/net/kernel/ip6.h"
 
 #include <stdio.h>

@@ -3,7 +3,47 @@
  *
  * A change goes into the network's index first. Then the links and entries of every network are
  * updated, then the rules of the node's and the overlay namespace. What fails is marked dirty and is
- * later rebuilt from the index, so that nothing depends on how far it had got. */
+ * later rebuilt from the index, so that nothing depends on how far it had got.
+ *
+ * Only a new container and a repair read the complete lists of an index. These costs of a change
+ * also grow with the network:
+ *
+ * - The index lists all backends of a changed service, although only the changed ones reach the
+ *   kernel.
+ * - Deleting the connections to a removed backend walks the kernel's conntrack table (flush.c).
+ * - When a round-robin chain is added, the kernel validates all others of its table.
+ *
+ * The nftables tables, by namespace:
+ *
+ *   node       ip swarm                          model/rules_node.c
+ *              ip6 swarm                         model/rules_mesh.c
+ *              ip6 swarm_local                   ip6_rules.c
+ *              inet swarm_vxlan                  guard.c
+ *              inet swarm_pass                   failclosed.c
+ *              netdev swarm_handover_<address>   address/handover.c
+ *   overlay    netdev swarm_refuse_<key>         refuse.c; or else bridge swarm_refuse
+ *              bridge swarm_ports                antispoof.c
+ *              bridge swarm_flood                flood.c
+ *              bridge, ip and ip6 swarm_vips     model/rules_vip.c
+ *              bridge swarm_mesh                 model/rules_mesh.c
+ *   container  ip, ip6 and netdev swarm          model/rules_task.c
+ *              ip swarm_dns, inet swarm_zones    model/rules_task.c
+ *              ip6 swarm_proxy                   proxy.c
+ *              inet swarm_https                  model/rules_https.c; only in the HTTPS proxy
+ *
+ * A node in a user namespace cannot load eBPF programs, and recent kernels do not let its
+ * nftables rules write to packets. It uses these alternatives on every kernel. Other nodes need
+ * not know about them.
+ *
+ * - For the replies of VIPs, the bridge is in promiscuous mode, so every frame is cloned
+ *   (model/rules_vip.c).
+ * - swarm-netd restores the source MAC of a VIP's client, with one lookup per frame. Unencrypted
+ *   networks do not check it.
+ * - Each published task has a route for each node, so a new node visits those tasks
+ *   (routing/return_routes.h).
+ * - No frames are redirected past the ingress bridge.
+ * - The fail-closed filter is classic BPF. A flush of the ruleset does not stop routing, and
+ *   swarmd warns of that. */
 #include "agent/net/kernel/kern.h"
 
 #include <errno.h>

@@ -6,7 +6,12 @@
  * gets its MAC when it is made: changing it later would flush the neighbours.
  *
  * VIPs and this node's endpoints are neighbors too, because the bridge routes the traffic of VIPs
- * (vip.c). The forwarding entry of a VIP is local, and attach.c adds those of containers. */
+ * (vip.c). The forwarding entry of a VIP is local, and attach.c adds those of containers.
+ *
+ * A MAC is derived from the IPv4 address (02:42 and its four bytes), so the two never disagree.
+ *
+ * The namespace is pinned by a bind mount at <state dir>/netns/overlay. That mount must be
+ * visible in the mount namespace of the next swarmd. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>

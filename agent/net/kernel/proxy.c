@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * proxy.c - see proxy.h. */
+ * proxy.c - see proxy.h.
+ *
+ * The proxy connects to the task's IPv4 ingress address from NET_PROXY_SOURCE, which a local
+ * route provides, so it cannot reach a socket on 127.0.0.1. Other nodes see an ordinary IPv6
+ * backend. The sockets and rules are created before the container starts, and the adoption of a
+ * running container leaves them alone. */
 #include "agent/net/kernel/proxy.h"
 
 #include <errno.h>

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  * rules_mesh.c - the routing mesh: published ports in the node's namespace, and the isolation of
- * the ingress network in the overlay namespace. rules_task.c has the return path. */
+ * the ingress network in the overlay namespace. rules_task.c has the return path.
+ *
+ * The IPv6 backends are the tasks on the nodes that have announced IPv6. The chain "https_drain"
+ * precedes the balancer, and is empty unless the node drains (agent/https/health). */
 #include <stdio.h>
 
 #include "agent/net/model/rules.h"

@@ -8,7 +8,12 @@
  *   prerouting      connection mark = packet mark
  *   output          a reply gets RULES_RETURN_MARK, which routes it to a placeholder gateway
  *   postrouting     packet mark = connection mark
- *   netdev egress   replace the placeholder's MAC by the learned one */
+ *   netdev egress   replace the placeholder's MAC by the learned one
+ *
+ * A client that connects to several nodes, such as a load balancer, may use one source port for
+ * two of them at the same time. Both connections would have the same 4-tuple at the task, so TCP
+ * has a conntrack zone for each entry node. UDP has no zones, so that a flow can move to another
+ * node: replies go through the node of its last datagram. */
 #include "agent/net/model/rules.h"
 
 #define N "netdev swarm "

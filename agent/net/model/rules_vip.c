@@ -13,7 +13,21 @@
  *
  * Subnets of different networks may overlap. Each network therefore has a conntrack zone, and a
  * packet mark that is part of its VIPs' keys and selects its routing table. The sets of pairs are
- * shared: a pair that another network has added only causes a needless pass through the IP stack. */
+ * shared: a pair that another network has added only causes a needless pass through the IP stack.
+ *
+ * A frame that is only bridged costs two set lookups. A pair stays in the set for five days
+ * after its last use of a VIP, and its direct traffic has one more hop during that time.
+ *
+ * Rejected alternatives:
+ *
+ * - DNAT in each container, as in earlier versions. Every change must visit every container, and
+ *   a new container needs all services.
+ * - br_netfilter. It tracks all bridged traffic, and loading the module changes the filtering on
+ *   the host's own bridges.
+ * - IPVS, or conntrack in the bridge family. Not every kernel has them, and IPVS needs SNAT to
+ *   get the replies back.
+ * - A tc BPF program. It would need its own connection tracking, reassembly and ICMP
+ *   translation. */
 #include <stdio.h>
 
 #include "agent/net/model/rules.h"

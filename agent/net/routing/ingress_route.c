@@ -1,5 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0
- * ingress_route.c - the address and the routes of the ingress network's gateway link. */
+ * ingress_route.c - the address and the routes of the ingress network's gateway link.
+ *
+ * An ingress subnet may also exist behind the host's router or VPN, so IPv4 uses policy routing:
+ *
+ * - nftables sets one bit of the mark on the packets of connections that the balancer has DNATed
+ *   (model/rules_route.c).
+ * - A routing rule selects a table with the ingress subnets for them (routing/ingress_rules.c).
+ *   net_watch.c notices when it is deleted or another rule precedes it. Until it is restored,
+ *   marked requests that would leave through another interface are dropped.
+ * - A last rule selects that table if the host has no route at all, so such a host can connect
+ *   to tasks. A default route takes precedence, because it is how a cloud machine reaches the
+ *   neighboring subnets.
+ * - The address of swgw is a /32 without a route in the table local. It is only the source for
+ *   SNAT and ARP.
+ *
+ * Earlier versions had these routes in the main table. Adoption deletes them after the marking
+ * rules are installed. */
 #include "agent/net/routing/ingress_route.h"
 
 #include <arpa/inet.h>

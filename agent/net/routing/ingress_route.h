@@ -3,7 +3,7 @@
  *
  * The ingress subnets may also be in use on a network that the host reaches. They are therefore in a
  * routing table of their own, for packets with RULES_ROUTE_MARK, and the address of the gateway link
- * is not a local address. The README of agent/net has the whole scheme.
+ * is not a local address. ingress_route.c has the whole scheme.
  *
  * All functions block, and @nl is an rtnetlink socket of the calling thread's namespace. Those that
  * return int return 0 or -errno. */
