@@ -6,6 +6,7 @@
 #include "agent/cluster/worker/unit_proxy.h"
 #include "common/base/alloc.h"
 #include "common/log/log.h"
+#include "common/rules/service/project_labels.h"
 #include "proto/pb.h"
 
 struct reading {
@@ -91,6 +92,12 @@ static void describe_ctr(struct unit *u, const struct ctr_info *i, struct task_a
         out->found = TASK_FOUND_STARTED;
         out->healthy = i->health == NULL && !i->spec->https_proxy;
     } else if (i->stage == CTR_DEAD && i->exit->interrupted && !has_ended(u)) {
+        if (i->exit->started && !translate_setting(u->old_task, SW_LABEL_AFTER_REBOOT)) {
+            out->found = TASK_FOUND_EXITED;
+            out->exit_code = i->exit->code;
+            out->why = "its node was shut down"; /* so status 0 does not count as completion */
+            return;
+        }
         out->found = TASK_FOUND_INTERRUPTED;
         ctr_reset(u->ctr);
     } else if (i->stage == CTR_DEAD) {

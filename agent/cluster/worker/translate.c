@@ -8,6 +8,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/rules/plugin_name.h"
+#include "common/rules/settings/settings.h"
 #include "proto/pb.h"
 
 struct translation {
@@ -71,6 +72,15 @@ static void add_label(Swarm__V1__ContainerSpec *c, const char *key, const char *
     pb_set_string(&l->key, key);
     pb_set_string(&l->value, value);
     pb_add(&c->n_labels, &c->labels, l);
+}
+
+int64_t translate_setting(const Swarm__V1__AssignedTask *t, const char *key)
+{
+    for (size_t i = 0; i < t->n_service_labels; i++) {
+        if (strcmp(t->service_labels[i]->key, key) == 0)
+            return sw_setting_value(key, t->service_labels[i]->value);
+    }
+    return sw_setting_value(key, NULL);
 }
 
 /* The label is accepted on the service as well as on its containers. */

@@ -155,4 +155,7 @@ void unit_visit(const struct unit *u, void (*visit)(void *arg, const struct work
                 void *arg);
 void worker_unit_gone(struct worker *w); /* a unit was freed */
 
+/** unit_clamp_ulimits() - apply SW_LABEL_CLAMP_ULIMITS to @c, with a notice in the task's status. */
+void unit_clamp_ulimits(struct unit *u, Swarm__V1__ContainerSpec *c);
+
 #endif

@@ -30,6 +30,7 @@ static int make_ctr(struct unit *u, struct sw_err *err)
         pb_free(spec);
         return err->code;
     }
+    unit_clamp_ulimits(u, spec->container);
     volume_wait_add(u, spec);
     u->ctr = ctr_new(u->w->o.ctr_table, spec, &unit_ctr_ops, u);
     return 0;

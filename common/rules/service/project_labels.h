@@ -6,6 +6,12 @@
 /* The names of local volumes, separated by commas. The service need not mount all of them. */
 #define SW_LABEL_VOLUME_GROUP "swarm.volume-group"
 
+/* A node that cannot grant a ulimit lowers it instead of rejecting the task. */
+#define SW_LABEL_CLAMP_ULIMITS "swarm.clamp-ulimits"
+
+/* If false, a task that a shutdown of its node has interrupted fails instead of starting again. */
+#define SW_LABEL_AFTER_REBOOT "swarm.resume-after-reboot"
+
 /* In place of the address of an extra host, it stands for the container's own addresses. */
 #define SW_HOST_SELF "self"
 

@@ -162,6 +162,10 @@
     LABEL("swarm.https", BOOL, NULL,                                                               \
           "Let this worker run the HTTPS proxy and hold its private keys", .places = SW_ON_NODE)   \
     /* containers and nodes */                                                                     \
+    LABEL("swarm.clamp-ulimits", BOOL, "false",                                                    \
+          "Lower a ulimit to the hard limit of a node that cannot raise it", SERVICE(FIRST))       \
+    LABEL("swarm.resume-after-reboot", BOOL, "true",                                               \
+          "Start an interrupted task again, whatever its restart policy is", SERVICE(FIRST))       \
     LABEL("swarm.userns", CHOICE, NULL,                                                            \
           "Run with or without a user namespace, whatever the node's default is",                  \
           .places = SW_ON_CONTAINER | SW_ON_SERVICE, CHOICES("remap", "host"), ANY_CASE,           \
