@@ -76,18 +76,28 @@ static int read_and_record(void *loading, const char *path, struct sw_buf *out, 
 }
 
 /* The variables of staging must not reach the stack of production because a name was forgotten. */
-static int choose_name(const struct composing *x, const char **out, struct sw_err *err)
+static int choose_name(const struct composing *x, const struct compose_world *world,
+                       const char **out, struct sw_err *err)
 {
     const char *name = x->args->pos.n > 0 ? x->args->pos.v[0] : NULL;
 
     if (name != NULL && compose_stack_name(name, err) < 0)
         return err->code;
-    if (name == NULL && args_set(x->args, "env-file")) {
+    if (name == NULL && x->env_files.n > 0) {
+        SW_CLEANUP(strv_fini) struct strv last = { 0 };
+        bool several = x->env_files.n > 1; /* an earlier one is usually that of production */
+
+        if (several &&
+            project_dotenv(world, x->env_files.v[x->env_files.n - 1], true, &last, err) < 0)
+            return err->code;
         name = dotenv_get(&x->variables, "COMPOSE_PROJECT_NAME");
-        if (name == NULL || *name == '\0')
-            return sw_err_set(err, SW_E_INVALID,
-                              "--env-file needs the NAME of the stack, unless the file sets "
-                              "COMPOSE_PROJECT_NAME");
+        if (name == NULL || *name == '\0' ||
+            (several && dotenv_get(&last, "COMPOSE_PROJECT_NAME") == NULL))
+            return sw_err_set(
+                err, SW_E_INVALID,
+                "%s needs the NAME of the stack, unless the %sfile sets COMPOSE_PROJECT_NAME",
+                args_set(x->args, "env-file") ? "--env-file" : "COMPOSE_ENV_FILES",
+                several ? "last " : "");
     }
     *out = name != NULL ? name : "";
     return 0;
@@ -100,7 +110,7 @@ static int load_tree(struct loading *l, struct strv *paths, struct yn **out, str
     struct project_options o = { .for_stack = true, .world = &world };
     SW_CLEANUP(strv_fini) struct strv files = { 0 };
 
-    if (compose_find_files(x, &world, err) < 0 || choose_name(x, &o.name, err) < 0)
+    if (compose_find_files(x, &world, err) < 0 || choose_name(x, &world, &o.name, err) < 0)
         return err->code;
     if (x->files.n == 0)
         return sw_err_set(

@@ -5,9 +5,12 @@
 
 #include "cli/base/text.h"
 #include "cli/cmd/stack/stack_deploy.h"
+#include "common/rules/route.h"
 
-#define MOUNTS  "TaskTemplate.ContainerSpec.Mounts"
-#define SECRETS "TaskTemplate.ContainerSpec.Secrets"
+#define MOUNTS         "TaskTemplate.ContainerSpec.Mounts"
+#define NETWORKS       "TaskTemplate.Networks"
+#define DRIVER_OPTIONS "VolumeOptions.DriverConfig.Options"
+#define SECRETS        "TaskTemplate.ContainerSpec.Secrets"
 
 static const char *stack_of(const json_t *labeled)
 {
@@ -53,6 +56,82 @@ static int report(const struct deploy *d, const char *kind, const char *name, co
     return 0;
 }
 
+/* Volumes with different names can be the same directory or NFS export. */
+static bool mounts_same_device(const json_t *other, const json_t *mount)
+{
+    const json_t *options = js_get(mount, DRIVER_OPTIONS);
+    const json_t *each;
+    size_t i;
+
+    if (strchr(js_str(options, "device"), '/') == NULL || js_bool(mount, "ReadOnly"))
+        return false;
+    json_array_foreach(js_get(other, MOUNTS), i, each)
+    {
+        if (json_equal(js_get(each, DRIVER_OPTIONS), options))
+            return true;
+    }
+    return false;
+}
+
+static void list_routes(const json_t *spec, struct strv *out)
+{
+    const json_t *value;
+    const char *key;
+
+    json_object_foreach(js_get(spec, "Labels"), key, value)
+    {
+        struct sw_route route;
+        struct sw_err ignored;
+
+        if (sw_route_is_label(key) && sw_route_parse(js_text(value), &route, &ignored) == 0)
+            strv_add(out, route.name);
+    }
+}
+
+/* The second service would get the requests as soon as the first is removed or renamed. */
+static int check_routes(const struct deploy *d, const json_t *spec, const json_t *other,
+                        struct sw_err *err)
+{
+    SW_CLEANUP(strv_fini) struct strv wanted = { 0 };
+    SW_CLEANUP(strv_fini) struct strv deployed = { 0 };
+    SW_CLEANUP(strv_fini) struct strv taken = { 0 };
+
+    list_routes(spec, &wanted);
+    list_routes(js_get(json_object_get(d->services, js_str(spec, "Name")), "Spec"), &deployed);
+    list_routes(other, &taken);
+    for (size_t i = 0; i < wanted.n; i++) {
+        if (!strv_has(&taken, wanted.v[i]) || strv_has(&deployed, wanted.v[i]))
+            continue;
+        (void)sw_err_set(err, SW_E_CONFLICT, "the service %s already has the route %s",
+                         js_str(other, "Name"), wanted.v[i]);
+        return stack_place(d, "service", js_str(spec, "Name"), err);
+    }
+    return 0;
+}
+
+/* On a network of both stacks, the application of one can connect to the "db" of the other. */
+static void warn_of_same_name(struct deploy *d, const json_t *spec, const json_t *other)
+{
+    const json_t *each;
+    size_t i;
+
+    json_array_foreach(js_get(spec, NETWORKS), i, each)
+    {
+        const char *name = js_str(each, "Target");
+        json_auto_t *network = NULL;
+        struct sw_err ignored; /* it may not exist yet */
+
+        if (js_len(each, "Aliases") > 0 && *key_of(name, d->stack) == '\0' &&
+            cmd_get(d->cli, "/networks/", name, &network, &ignored) == 0 &&
+            has_item(js_get(other, NETWORKS), "Target", js_str(network, "Id")))
+            compose_warn(
+                &stack_world,
+                "on network %s, the name %s stands for both %s and %s; connect to these full names",
+                name, key_of(js_str(spec, "Name"), d->stack), js_str(spec, "Name"),
+                js_str(other, "Name"));
+    }
+}
+
 /* @other: the specification of a service in another stack. */
 static int check_pair(struct deploy *d, const json_t *spec, const json_t *other,
                       struct strv *warned, struct sw_err *err)
@@ -73,6 +152,10 @@ static int check_pair(struct deploy *d, const json_t *spec, const json_t *other,
             has_item(js_get(other, MOUNTS), "Source", source) &&
             report(d, is_volume ? "volume" : "host path", source, stack_of(other), warned, err) < 0)
             return err->code;
+        if (same_key && mounts_same_device(other, each) &&
+            report(d, "volume device", js_str(each, DRIVER_OPTIONS ".device"), stack_of(other),
+                   warned, err) < 0)
+            return err->code;
     }
     json_array_foreach(js_get(spec, SECRETS), i, each)
     {
@@ -86,7 +169,9 @@ static int check_pair(struct deploy *d, const json_t *spec, const json_t *other,
              report(d, "secret", name, stack_of(other), warned, err) < 0))
             return err->code;
     }
-    return 0;
+    if (same_key)
+        warn_of_same_name(d, spec, other);
+    return check_routes(d, spec, other, err);
 }
 
 /* A deploy would replace the content that the other stack runs with. */
