@@ -118,6 +118,18 @@ static bool must_complete(const struct adapter *a, const char *name)
     return false;
 }
 
+/* Compose also accepts the values of "restart" here. */
+static void adapt_restart_condition(struct yn *policy)
+{
+    const struct yn *given = yn_get(policy, "condition");
+    const char *text = yn_text(given);
+
+    if (strcmp(text, "always") == 0 || strcmp(text, "unless-stopped") == 0)
+        yn_set(policy, "condition", yn_string("any", given));
+    else if (strcmp(text, "no") == 0)
+        yn_set(policy, "condition", yn_string("none", given));
+}
+
 static void adapt_restart(const struct adapter *a, const char *name, struct yn *service)
 {
     const struct yn *restart = yn_get(service, "restart");
@@ -268,6 +280,7 @@ int adapt_project(struct compose *c, const char *dir, const struct compose_world
             return err->code;
         adapt_resources(service);
         adapt_restart(&a, a.services->items[i].key, service);
+        adapt_restart_condition(yn_at(service, "deploy.restart_policy"));
         adapt_container(service);
     }
     omit_unused_secrets(&a);

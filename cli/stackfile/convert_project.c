@@ -6,6 +6,7 @@
 #include "cli/base/text.h"
 #include "cli/spec/hostconfig.h"
 #include "cli/stackfile/convert.h"
+#include "common/rules/service/project_labels.h"
 
 #define CONTAINER "TaskTemplate.ContainerSpec."
 
@@ -67,10 +68,34 @@ static int set_swap(struct convert *x, const struct yn *limit, json_t *resources
     return 0;
 }
 
+/* Lists the targets of the bind mounts for which Compose's default of create_host_path is true: those
+ * with the member "bind", which the loader adds to each short form. */
+static void list_creatable(struct convert *x, const struct yn *mounts, const char *service)
+{
+    for (size_t i = 0; i < yn_count(mounts); i++) {
+        const struct yn *options = yn_get(mounts->items[i].value, "bind");
+
+        if (options != NULL && yn_get(options, "create_host_path") == NULL)
+            js_append_str(js_arr(js_obj(x->result, "creatable"), service),
+                          yn_text(yn_get(mounts->items[i].value, "target")));
+    }
+}
+
+static void set_default_label(json_t *spec, const char *key, const char *value)
+{
+    if (json_object_get(js_get(spec, "Labels"), key) == NULL)
+        js_put(js_obj(spec, "Labels"), key, value);
+}
+
 int convert_project_keys(struct convert *x, const struct yn *service, json_t *spec)
 {
     const struct yn *security = yn_get(service, "security_opt");
 
+    list_creatable(x, yn_get(service, "volumes"), js_str(spec, "Name"));
+    if (yn_count(yn_get(service, "ulimits")) > 0)
+        set_default_label(spec, SW_LABEL_CLAMP_ULIMITS, "true");
+    if (strcmp(js_str(spec, "TaskTemplate.RestartPolicy.Condition"), "none") == 0)
+        set_default_label(spec, SW_LABEL_AFTER_REBOOT, "false");
     if (yn_count(yn_get(service, "group_add")) > 0)
         js_set(spec, CONTAINER "Groups", yn_strings(yn_get(service, "group_add")));
     if (yn_count(yn_get(service, "dns_opt")) > 0)

@@ -1,9 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """The command "swarm deploy": its files, defaults and staging. test_adapt.c has the keys of the file."""
+import os
+import resource
+import subprocess
+
 import pytest
 
 from helpers.cli import swarm
-from helpers.lab import make_lab
+from helpers.earlier import TODAYS
+from helpers.lab import make_lab, wait_for
 
 TASK = """x-task: &task
   image: busybox:1
@@ -107,6 +112,7 @@ configs: {page: {content: $WHO, name: '${PAGE:-}'}}
     said = deploy("--env-file", "staging.env", "staging").stderr
     assert [line for line in said.splitlines() if "is shared" in line] == [
         f"WARNING: {name} is shared with stack live" for name in ("network edge", "volume common", "secret common")]
+    assert "on network edge, the name web stands for both staging_web and live_web" in said
     assert "still get the variables of .env" in said
     assert inside(lab, "staging_child", "echo $BUILT") == "staging\n"
     assert swarm(lab, "run", "--rm", "live-web:live", "sh", "-c", "echo $BUILT").stdout == "production\n"
@@ -120,3 +126,100 @@ def test_external_volume_must_exist_on_some_node(lab, tmp_path, deploy):
     swarm(lab, "run", "--rm", "-v", "old:/data", "busybox:1", "touch", "/data/row", node=2)
     deploy("three")
     assert inside(lab, "three_db", "ls /data") == "row\n"
+
+
+def test_staging_gets_neither_the_name_nor_the_route_of_production(lab, tmp_path, deploy):
+    (tmp_path / ".env").write_text("COMPOSE_PROJECT_NAME=shop\nSITE=shop.test\n")
+    (tmp_path / "trial.env").write_text("SITE=trial.test\n")
+    (tmp_path / "compose.yaml").write_text("""services:
+  web: {image: 'busybox:1', volumes: ['a:/a', 'b:/b'], deploy: {replicas: 0, labels: {swarm.route: '$SITE,port=80'}}}
+volumes:
+  a: {driver_opts: {type: none, o: bind, device: /srv/shop}}
+  b: {name: '${COMPOSE_PROJECT_NAME}-b'}
+""")
+    swarm(lab, "deploy", "--detach", cwd=tmp_path)
+    both = "--env-file", ".env", "--env-file", "trial.env"
+    assert "unless the last file sets" in deploy(*both, fails=True).stderr
+    assert "needs the NAME" in deploy(env={"COMPOSE_ENV_FILES": "trial.env"}, fails=True).stderr
+    assert "shop_web already has the route shop.test" in deploy("trial", fails=True).stderr
+    assert "trial_" not in swarm(lab, "network", "ls").stdout
+    assert deploy("--dry-run", *both, "trial").stderr == "WARNING: volume device /srv/shop is shared with stack shop\n"
+
+
+def test_host_path_is_created_and_anonymous_volumes_are_kept(lab, tmp_path, tmp_path_factory, deploy):
+    path = tmp_path_factory.mktemp("host") / "missing"
+    (tmp_path / "compose.yaml").write_text(TASK + """services:
+  db: {<<: *task, environment: [V], volumes: [/var/data, /tmp, /app/node_modules, '%s:/host']}
+  agent: {<<: *task, environment: [V], volumes: [/data], deploy: {mode: global, update_config: {monitor: 1s}}}
+""" % path)
+    assert f"{path}: not sent" in deploy("four").stdout
+    inside(lab, "four_db", "touch /var/data/row /tmp/row /app/node_modules/row /host/row")
+    assert "No changes." in deploy("four").stdout
+    deploy("four", env={"V": "2"})
+    assert inside(lab, "four_db", "find /var/data /tmp /app /host -name row") == "/var/data/row\n/host/row\n"
+    assert "four_db.var--data.1" in swarm(lab, "volume", "ls", "--all-nodes").stdout
+
+
+def test_tasks_from_stack_deploy_keep_running(lab, tmp_path, tmp_path_factory, deploy):
+    (tmp_path / "data").mkdir()
+    (tmp_path / "compose.yaml").write_text(TASK + """services:
+  db:
+    <<: *task
+    restart: always
+    ports: ['8305:80']
+    ulimits: {nofile: 999}
+    environment: {URL: 'x://:{{secret "key"}}@store'}
+    secrets: [key]
+    configs: [page]
+    volumes: [/anonymous, 'named:/named', './data:/data', '%s:/host', 'slash:/slash/']
+volumes: {named: , slash: }
+secrets: {key: {driver: generate}}
+configs: {page: {file: compose.yaml}}
+""" % tmp_path_factory.mktemp("host"))
+    swarm(lab, "stack", "deploy", "--wait", "-c", "compose.yaml", "five", cwd=tmp_path)
+    before = lab.running("five_db")[0]["ID"]
+    said = deploy("five").stdout
+    assert [task["ID"] for task in lab.running("five_db")] == [before], said
+    deploy("five", "-f", "compose.yaml", "-f", "-", stdin="services: {db: {environment: {V: 2}}}")
+    inside(lab, "five_db", 'test "$V $URL" = "2 x://:$(cat /run/secrets/key)@store"')
+
+
+def test_ulimit_is_lowered_only_if_the_node_cannot_grant_it(lab, tmp_path, deploy):
+    probe = subprocess.run(["prlimit", "--msgqueue=unlimited", "true"], capture_output=True, timeout=10)
+    granted = probe.returncode == 0
+    limit = "unlimited" if granted else str(resource.getrlimit(resource.RLIMIT_MSGQUEUE)[1])
+    (tmp_path / "compose.yaml").write_text(TASK + "services: {db: {<<: *task, ulimits: {msgqueue: -1, nofile: 999}}}")
+    said = deploy("six").stderr
+    assert (f"ulimit msgqueue is lowered to {limit}," in said) != granted and "nofile" not in said, said
+    assert inside(lab, "six_db", "grep msgqueue /proc/1/limits").split()[3:5] == [limit, limit]
+
+
+def test_finished_steps_do_not_run_again_after_a_reboot_or_a_drain(lab, tmp_path, deploy):
+    def runs():
+        return {name: swarm(lab, "service", "logs", "--raw", "seven_" + name).stdout.count("ran")
+                for name in ("seed", "retried", "interrupted")}
+
+    (tmp_path / "compose.yaml").write_text(TASK + """services:
+  seed: {<<: *task, command: echo ran, restart: 'no'}
+  retried: {<<: *task, command: echo ran, restart: on-failure}
+  interrupted: {<<: *task, command: sh -c 'echo ran; sleep 100000', restart: 'no'}
+  server: {<<: *task, restart: on-failure}
+""")
+    swarm(lab, "node", "update", "--availability", "pause", "node1")
+    deploy("seven")
+    lab.run("kill", 2, "swarmd", "TERM")
+    wait_for("swarmd to exit", lambda: lab.pid("swarmd", 2) is None)
+    lab.run("exec", 2, "--", f"{TODAYS}/swarmd", "--stop-all", "--state-dir", f"/var/lib/swarm-lab/{lab.name}/2",
+            "--run-dir", os.path.dirname(lab.sock(2)), "--cgroup-parent", f"swarm-lab-{lab.name}-2")
+    lab.run("kill", 2, "all")
+    lab.run("start", 2)
+    wait_for("the end of the interrupted task", lambda: not lab.running("seven_interrupted"))
+    swarm(lab, "node", "update", "--availability", "active", "node1")
+    swarm(lab, "node", "update", "--availability", "drain", "node2")
+    wait_for("the server on node1", lambda: [lab.number_of(t["NodeID"]) for t in lab.running("seven_server")] == [1])
+    assert "No changes." in swarm(lab, "deploy", "--detach", "seven", cwd=tmp_path).stdout
+    assert runs() == {"seed": 1, "retried": 1, "interrupted": 1}
+    assert [len(lab.tasks("seven_" + name)) for name in runs()] == [1, 1, 1]
+    assert "its node was shut down" in lab.tasks("seven_interrupted")[0]["Status"]["Err"]
+    swarm(lab, "service", "restart", "--detach", "seven_interrupted")
+    lab.wait_running("seven_interrupted", 1)

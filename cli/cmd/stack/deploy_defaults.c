@@ -67,6 +67,7 @@ int deploy_set_defaults(struct deploy *d, struct sw_err *err)
         if (replicas != NULL && js_get(spec, "Mode.Replicated") != NULL &&
             js_get(spec, REPLICAS) == NULL)
             js_set(spec, REPLICAS, json_copy(replicas));
+        deploy_adapt_mounts(d, spec);
         if (needs_wait_label(spec, lost_volume))
             js_put(js_obj(spec, "Labels"), SW_LABEL_LOST_VOLUME, "wait");
     }

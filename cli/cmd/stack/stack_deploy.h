@@ -53,8 +53,11 @@ void stack_pin_image(struct deploy *d, json_t *spec, const json_t *old, const ch
 int deploy_load(struct deploy *d, struct stack_files *files, struct compose *out,
                 struct sw_err *err);
 /** deploy_set_defaults() - unless the files say otherwise, keep the number of replicas and make the
- * services wait for their data. The mounts must be final. */
+ * services wait for their data. Call it after project_files_prepare(). */
 int deploy_set_defaults(struct deploy *d, struct sw_err *err);
+/** deploy_adapt_mounts() - have the missing host paths of @spec created, and name its anonymous volumes
+ * so that the next task gets them too. */
+void deploy_adapt_mounts(const struct deploy *d, json_t *spec);
 /** deploy_check_shared() - warn of what another stack uses too. The mounts must be final.
  * Return: also SW_E_CONFLICT for an object that cannot be shared, and SW_E_NOT_FOUND for a missing
  * external volume. */

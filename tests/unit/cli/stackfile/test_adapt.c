@@ -102,6 +102,10 @@ static void restart_has_the_meaning_of_compose(void **state)
           "{'Condition':'on-failure','MaxAttempts':3}");
     check(WEB("restart: on-failure, scale: 3"), "UpdateConfig", "");
     check(WEB("restart: no, deploy: {mode: replicated-job}"), "UpdateConfig", "");
+    check(WEB("deploy: {restart_policy: {condition: unless-stopped}}"),
+          TASK "RestartPolicy.Condition", "'any'");
+    check(WEB("deploy: {restart_policy: {condition: no}}"), TASK "RestartPolicy.Condition",
+          "'none'");
     check(WEB("tty: true"), TASK "RestartPolicy", "");
     check("services: {a: {image: i, restart: always},\n"
           "  b: {image: i, depends_on: {a: {condition: service_completed_successfully}}}}",

@@ -1,0 +1,155 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * deploy_mounts.c - Compose's meaning of host paths and anonymous volumes. A mount that is already
+ * deployed stays as it is, because its replacement could be empty. */
+#include <string.h>
+
+#include "cli/base/text.h"
+#include "cli/cmd/stack/stack_deploy.h"
+#include "cli/project/plan.h"
+#include "cli/render/escape.h"
+#include "common/base/macro.h"
+#include "common/rules/service/container_path.h"
+#include "common/rules/service/volume.h"
+
+#define CREATES "BindOptions.CreateMountpoint"
+
+static const json_t *deployed_mount(const struct deploy *d, const json_t *spec, const char *target)
+{
+    const json_t *service = json_object_get(d->services, js_str(spec, "Name"));
+    const json_t *old;
+    size_t i;
+
+    json_array_foreach(js_get(service, "Spec." PROJECT_MOUNTS), i, old)
+    {
+        if (sw_container_path_equal(js_str(old, "Target"), target))
+            return old;
+    }
+    return NULL;
+}
+
+/* ---- host paths ------------------------------------------------------------------------------ */
+
+/* A directory in place of one of these would damage the node. */
+static bool is_system_path(const char *path)
+{
+    static const char *const trees[] = { "/dev",          "/etc/localtime", "/etc/machine-id",
+                                         "/etc/timezone", "/proc",          "/run",
+                                         "/sys",          "/var/run" };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(trees); i++) {
+        if (sw_container_path_contains(trees[i], path))
+            return true;
+    }
+    return false;
+}
+
+static bool project_writes_to(const struct deploy *d, const char *path)
+{
+    const json_t *spec, *mount;
+    size_t i, k;
+
+    json_array_foreach(js_get(d->wanted, "services"), i, spec)
+    {
+        json_array_foreach(js_get(spec, PROJECT_MOUNTS), k, mount)
+        {
+            if (deploy_writes_host_path(mount) &&
+                sw_container_path_equal(js_str(mount, "Source"), path))
+                return true;
+        }
+    }
+    return false;
+}
+
+static void create_host_path(const struct deploy *d, const json_t *spec, json_t *mount,
+                             const json_t *old)
+{
+    const char *name = js_str(spec, "Name");
+    const char *source = js_str(mount, "Source");
+    const char *target = js_str(mount, "Target");
+
+    if (!js_array_has(json_object_get(js_get(d->wanted, "creatable"), name), target) ||
+        json_object_get(json_object_get(js_get(d->wanted, "relative"), name), target) != NULL)
+        return;
+    if (old != NULL && strcmp(js_str(old, "Source"), source) == 0) {
+        if (js_bool(old, CREATES))
+            js_set_bool(mount, CREATES, true);
+    } else if (!is_system_path(source) && project_writes_to(d, source)) {
+        js_set_bool(mount, CREATES, true);
+        escape_print_line(
+            stdout, "%s: not sent; service %s gets an empty directory if its node lacks this path",
+            source, name);
+    }
+}
+
+/* ---- anonymous volumes ----------------------------------------------------------------------- */
+
+static bool is_disposable(const json_t *spec, const char *target)
+{
+    const json_t *value;
+    const char *key;
+
+    json_object_foreach(js_get(spec, "Labels"), key, value)
+    {
+        if (sw_mount_label_is_for(key, target) && strcmp(js_text(value), "disposable") == 0)
+            return true;
+    }
+    return false;
+}
+
+/* As in [".:/app", "/app/node_modules"]. A volume that is kept would hide the result of later builds. */
+static bool exposes_built_files(const struct deploy *d, const json_t *spec, const char *target)
+{
+    const char *name = js_str(spec, "Name");
+    const json_t *place;
+    const char *outer;
+
+    json_object_foreach(json_object_get(js_get(d->wanted, "relative"), name), outer, place)
+    {
+        if (sw_container_path_contains(outer, target) && json_object_get(d->builds, name) != NULL)
+            return true;
+    }
+    return text_suffix(target, "/node_modules");
+}
+
+static void name_anonymous_volume(const struct deploy *d, const json_t *spec, json_t *mount,
+                                  const json_t *old)
+{
+    const char *target = js_str(mount, "Target");
+    SW_CLEANUP(sw_free_ptr)
+    char *prefix = project_volume_name(js_str(spec, "Name"), target + (*target == '/'));
+    SW_CLEANUP(sw_free_ptr) char *name = cli_printf("%s.{{.Task.Slot}}", prefix);
+
+    if (js_get(spec, "Mode.ReplicatedJob") != NULL || js_get(spec, "Mode.GlobalJob") != NULL ||
+        is_disposable(spec, target))
+        return;
+    if (strcmp(js_str(old, "Source"), name) != 0) {
+        if ((strcmp(js_str(old, "Type"), "volume") == 0 && *js_str(old, "Source") == '\0') ||
+            js_bool(mount, "ReadOnly") || sw_container_path_is_temporary(target) ||
+            sw_container_path_contains("/dev", target) || exposes_built_files(d, spec, target))
+            return;
+    }
+    js_set_str(mount, "Source", name);
+    js_put(js_obj(mount, "VolumeOptions.Labels"), STACK_LABEL, d->stack);
+}
+
+void deploy_adapt_mounts(const struct deploy *d, json_t *spec)
+{
+    json_t *mount;
+    size_t i;
+
+    json_array_foreach(js_get(spec, PROJECT_MOUNTS), i, mount)
+    {
+        const json_t *old = deployed_mount(d, spec, js_str(mount, "Target"));
+
+        if (strcmp(js_str(mount, "Type"), "bind") == 0)
+            create_host_path(d, spec, mount, old);
+        /* Named volumes and project mounts have options. */
+        else if (strcmp(js_str(mount, "Type"), "volume") == 0 &&
+                 js_get(mount, "VolumeOptions") == NULL)
+            name_anonymous_volume(d, spec, mount, old);
+        /* "stack deploy" keeps a trailing slash, and its removal would replace the tasks. */
+        if (old != NULL && strcmp(js_str(old, "Source"), js_str(mount, "Source")) == 0 &&
+            js_get(mount, "VolumeOptions.Subpath") == NULL)
+            js_set_str(mount, "Target", js_str(old, "Target"));
+    }
+}
