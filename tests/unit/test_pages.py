@@ -7,7 +7,7 @@
 - The target of every relative link exists, and so does the heading that its anchor names.
 - Every source path in backquotes exists. A path may be abbreviated to its last components, and may contain
   wildcards or braces. A module may be named without its ".c".
-- Every message in a "Message" column of the page "Messages" occurs in the source. "..." stands for the
+- Every message in a "Message" column of the page "Problems" occurs in the source. "..." stands for the
   variable parts.
 - The pages and anchors in published_links.txt exist, and the index of the reference lists all its pages.
 - The page "API extensions" has every route that Docker lacks, and no route that the source lacks.
@@ -29,7 +29,7 @@ SOURCE_SUFFIXES = (".c", ".h", ".py", ".proto", ".md", ".cmake", ".js")
 RUNTIME_PATH = re.compile(r"manager/(raft\b.*|visualizer-history|.*\.(pb|sock))")
 PLACEHOLDER = re.compile(r"(?<![A-Za-z])[A-Z]{3,}(?![A-Za-z]|\.md)|_x\.[ch]$")  # as in test_NAME.c or test_x.c
 MANUAL = "deploy/docs"
-MESSAGES = f"{MANUAL}/reference/messages.md"
+MESSAGES = f"{MANUAL}/reference/problems.md"
 API = f"{MANUAL}/reference/api.md"
 INDEX = f"{MANUAL}/reference/README.md"
 UPGRADING = f"{MANUAL}/upgrading.md"
