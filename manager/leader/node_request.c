@@ -1,4 +1,11 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * This helper is not in manager/dispatcher because manager/https and manager/backup are below
+ * that. They get the connections from manager/daemon/manager_conns.c.
+ *
+ * ACME steps and webhooks do not use node_request_retry(). They start a new request for each
+ * attempt, because their pure planners decide when it is due. So do image copies, which choose
+ * another node each time. */
 #include "manager/leader/node_request.h"
 
 #include <assert.h>
