@@ -6,7 +6,10 @@
  * the state machine is always at raft.last_applied.
  *
  * Raft does not store the commit index, so a member that restarts without a quorum would have only its
- * snapshot. What it had applied before is committed, however, and becomes its first backlog. */
+ * snapshot. What it had applied before is committed, however, and becomes its first backlog.
+ *
+ * By default, one step applies 32 KiB of entries, or one larger entry, and seals at most 1 MiB
+ * of proposals. */
 #include "manager/state/consensus/core.h"
 
 #define ENTRY_COST 512 /* bytes added to each entry's length */

@@ -221,7 +221,7 @@ struct consensus_options {
     unsigned election_max_ms;
     unsigned heartbeat_ms;     /* also the tick */
     unsigned snapshot_entries; /* entries behind the last snapshot that trigger one */
-    size_t snapshot_bytes;     /* likewise bytes; a large state raises both (see README.md) */
+    size_t snapshot_bytes;     /* likewise bytes; a large state raises both (see snapshot.c) */
     unsigned trailing_entries; /* kept behind a snapshot for slow followers, up to 4 MiB */
     unsigned inflight_entries; /* of a batch: one is in the log and not yet committed at a time */
     size_t inflight_bytes;

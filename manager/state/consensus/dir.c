@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * dir.c - see dir.h. */
+ * dir.c - see dir.h.
+ *
+ * A member keeps a reserve file, 32 MiB by default, which it releases when a write fails for
+ * lack of space. When less than that amount is free, it says so in its replies. A leader in that
+ * state refuses proposals and transfers the leadership (cons_member_yield()). */
 #include "manager/state/consensus/dir.h"
 
 #include <dirent.h>

@@ -12,7 +12,11 @@
  *   after about four heartbeats.
  * - Its kernel acknowledges the probe: the process is only slow. It gets one more timeout.
  *
- * A wrong conclusion of one follower does no harm, because a quorum must agree in the pre-vote. */
+ * A wrong conclusion of one follower does no harm, because a quorum must agree in the pre-vote.
+ *
+ * The timeout grows by three times the delay, twice the disk latency and twice the round-trip
+ * time. The delay is the recent peak of how late the ticks and messages were. Peaks are halved
+ * every 18 s. */
 #include <inttypes.h>
 
 #include "common/log/log.h"

@@ -1,6 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0
  * guard.c - see guard.h. G2 is in propose.c, G5 in io.c, G6 in io.c and snapshot.c, G7 in dir.c, G8 in
- * propose.c, entry.c and dir.c. */
+ * propose.c, entry.c and dir.c.
+ *
+ * Why the faults matter, and what the remedies rely on:
+ *
+ * - G1: a later leader can still overwrite an entry of an earlier term, even if a quorum has it.
+ * - G3: the leader would count a false acknowledgement towards a quorum.
+ * - G4: a crash can lose the entries that are still being written.
+ * - G5: libraft truncates its log in memory, so that memory and disk can diverge.
+ * - G8: libraft takes the rest of the segment for a torn write.
+ * - G9: if the quorum needs both members, there is never a leader.
+ * - G11: a follower that is asked for a vote forgets its leader if it has not heard from it for
+ *   the election timeout less one heartbeat.
+ * - G12: an append that would truncate the log at the wrong time is dropped, and the leader
+ *   sends it again. */
 #include "manager/state/consensus/guard.h"
 
 #include <string.h>

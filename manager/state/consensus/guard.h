@@ -36,7 +36,7 @@
  *     other, and closing waits for a truncation. A truncation has no completion callback; it has
  *     finished when the append that follows it has.
  *
- * README.md explains each guard, and says which faults remain in libraft 0.22. */
+ * README.md says which faults remain in libraft 0.22. */
 #ifndef SWARM_MANAGER_STATE_CONSENSUS_GUARD_H
 #define SWARM_MANAGER_STATE_CONSENSUS_GUARD_H
 

@@ -1,5 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
- * in.c - see in.h. */
+ * in.c - see in.h.
+ *
+ * Addresses are not part of the membership. Every message carries the sender's address. A member
+ * that gets a pre-vote replies with its leader's address or, without a leader, with those of the
+ * members that have moved. A wrong address is harmless, because the certificate decides who a
+ * peer is. While a member's connection is alive, one from another host is refused, since it may
+ * come from a copy of the machine (peer.c). */
 #include "manager/state/consensus/in.h"
 
 #include <errno.h>

@@ -6,7 +6,9 @@
  *   remove:  REMOVE --committed--> done; the removed one is told
  *
  * One change at a time, in c->change; it enters libraft from the kick. The leader promotes
- * non-voters by itself (cons_member_look), so that a join survives a change of leader. */
+ * non-voters by itself (cons_member_look), so that a join survives a change of leader.
+ *
+ * libraft never tells a member that it was removed, so we do. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>

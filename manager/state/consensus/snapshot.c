@@ -12,7 +12,25 @@
  *   u64 magic | u64 index | u64 chain | u64 plain bytes | u64 parts | u64 removed |
  *   u64 ids[removed] |
  *   parts times { u32 length | sealed bytes of at most PART plain ones } | zeros up to 8
- * Every part's associated data binds it to index, its number and the number of parts. */
+ * Every part's associated data binds it to index, its number and the number of parts.
+ *
+ * libraft keeps all entries after the last snapshot in memory, so the interval follows their
+ * size:
+ *
+ * - A snapshot is taken when those entries are as large as the last snapshot, or 16 MiB if that
+ *   is more. The cost of snapshots per written byte is therefore constant.
+ * - It is also taken after the configured number of entries. That number is multiplied by the
+ *   size of the last snapshot in units of 16 MiB, up to 32,768 entries.
+ * - The configured number of earlier entries is kept for slow members, but at most about 4 MiB
+ *   of them.
+ * - While a large snapshot is being sent, the next one waits until the log has grown twice as
+ *   large as usual.
+ *
+ * A member that returns is probed from the end of its own log. libraft would send it a snapshot
+ * if it was down during the last election.
+ *
+ * libraft writes a snapshot with one system call, which limits it to less than 2 GiB. It reads
+ * the whole file into memory for each member that needs it. */
 #include "manager/state/consensus/snapshot.h"
 
 #include <errno.h>

@@ -1,5 +1,35 @@
 /* SPDX-License-Identifier: Apache-2.0
- * compat.c - start and close the driver (driver.h), and run its jobs. */
+ * compat.c - start and close the driver (driver.h), and run its jobs.
+ *
+ * The disk layer is still libraft's, and manager/state/aio_destroy.c applies to it unchanged.
+ *
+ * What has changed for the guards (guard.h) since 0.15:
+ *
+ * - G1: the core counts replicas only for its own term. The barrier still tells a new leader
+ *   when it is ready.
+ * - G2: the quorum is evaluated at each acknowledged index. Batches still save writes.
+ * - G3: a follower acknowledges only what it has matched with the current leader.
+ * - G4: a member no longer campaigns with unstored entries, but it still answers vote requests.
+ * - G5: the disk layer retries a failed write without end, and tells only its tracer. We watch
+ *   the tracer.
+ * - G6: the faults of 0.15 are fixed. But the core records a change under the index of the first
+ *   entry of its append, and then misses the rollback.
+ * - G8: the disk layer refuses unpadded entries, but still drops a damaged end of the log
+ *   silently.
+ * - G12: the disk layer queues its barriers, and closing waits for a truncation.
+ *
+ * The driver also corrects these faults of 0.22:
+ *
+ * - The core aborts on an entry whose term is lower than the one before. 0.15 writes one when it
+ *   recovers from lost quorum (cache.h).
+ * - A leader takes a follower for unreachable if it was silent for one tick. We count over an
+ *   election timeout (step.c).
+ * - A leader sends a snapshot again at each heartbeat that is rejected during the transfer, and
+ *   aborts on a delayed rejection (send.c).
+ * - A leadership transfer fails if the target still lacks entries at its first acknowledgement
+ *   (send.c).
+ * - A late reply to a pre-vote raises the term of a follower, and repeating a vote erases it
+ *   from the disk for a moment (step.c). */
 #include "manager/state/consensus/compat.h"
 
 #include <stdio.h>
