@@ -1,4 +1,12 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ *   leader --> task's node      draining: the task
+ *   leader --> each member      the change of the table, with acknowledge
+ *   member --> leader           applied, once its kernel and swarm-netd have the change
+ *   leader --> task's node      drained: the task
+ *
+ * The task's node has the same deadline as a round. Without a "draining" message it waits a
+ * fixed 250 ms, which also covers leaders and members of earlier versions. */
 #include "manager/dispatcher/drain.h"
 
 #include "common/base/alloc.h"

@@ -1,4 +1,27 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The full lease is 1.32 times the heartbeat period. If the user raises the period, there are no
+ * short leases. A lease also grows by three times the recent peak of the lateness of the node's
+ * heartbeats, by at most 6.6 s. Between 2,500 and 5,000 nodes, the heartbeat interval grows to 2
+ * s. After an election, the node of the failed leader gets only 2.8 s, plus three times the
+ * delay that Raft measured.
+ *
+ * A lease does not expire while input of its node waits to be processed. It is also extended, by
+ * a minute at most, while a new session waits for the leader's first message, and while a node
+ * has no connection and the leader is too busy to accept one or many other nodes are
+ * reconnecting.
+ *
+ * When a lease expires, the pings of the node's data plane decide:
+ *
+ * - A ping of the last 3.8 s was answered: the node is disconnected until that answer is too
+ *   old.
+ * - Later pings failed, or an answer said that the node is stopping its tasks: it is down.
+ * - The peers have not reported yet: the leader waits for up to 4 s.
+ * - There are other nodes, but none has a session: it is disconnected.
+ * - No peer can be asked for another reason: it is down.
+ *
+ * A new leader gives a disconnected node a grace period of 3.8 s. If the user has raised the
+ * heartbeat period, the full lease replaces the 3.8 s. */
 #include "manager/dispatcher/lease.h"
 
 #include <assert.h>

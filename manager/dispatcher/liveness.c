@@ -1,4 +1,7 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The pings are the sealed probes of "swarm node ping", which cross NAT and relays. A node whose
+ * kernel has stopped acknowledging data on its session is not pinged. */
 #include "manager/dispatcher/liveness.h"
 
 #include "common/base/alloc.h"

@@ -1,4 +1,12 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A new session resumes its tables. The node names the digest of each, which a new leader
+ * recognizes unless the table changed between the node's last update and the election. The
+ * assignment is always sent again, after every table has been copied.
+ *
+ * A node of an earlier version does not set SessionRequest.differences. It gets each changed
+ * table whole (packed.h), built from all tasks in one turn, and its assignment must fit into one
+ * message. */
 #include "manager/dispatcher/outbox.h"
 
 #include <errno.h>

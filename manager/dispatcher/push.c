@@ -1,4 +1,7 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Above 100 nodes and under sustained load, the rate limit may delay a changed task by one
+ * millisecond for each node of the cluster. */
 #include "manager/dispatcher/push.h"
 
 #include <string.h>

@@ -1,4 +1,21 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A feature normally reaches a node by a topic or by a request. These are the exceptions:
+ *
+ * - Tasks, network tables and keys are fields of the session. They are too large to be sent
+ *   whole, and must arrive in a certain order.
+ * - Draining uses fields of the session, because an acknowledgement refers to a position in the
+ *   session's messages.
+ * - The usage of tasks uses fields of the session, because released nodes know no method for it.
+ *   It is accepted for 64 tasks at a time, and never stored.
+ * - Volume moves are a topic that is encoded in fields of its own. Released nodes expect those
+ *   fields, at every feature level.
+ * - HTTPS routes and certificates (manager/https/nodes.h) have a stream of their own, opened by
+ *   SW_TOPIC_PROXY. They are sent as differences, and the node acknowledges each.
+ * - Service logs, relayed images and the HTTP tunnel use a stream on node_conn(). The leader
+ *   passes the data on, and pauses the sender when the receiver is slow.
+ * - The addresses of the managers (manager/leader/announce.h) use a new connection to port 7946,
+ *   because the node has no session. */
 #include "manager/dispatcher/topic.h"
 
 #include "common/base/level.h"

@@ -1,4 +1,11 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The leader believes a node that lists an image, so copies protect against failed nodes, but
+ * not against compromised ones.
+ *
+ * A node refuses a copy if its disk would be fuller than image-gc-threshold, or than 95 %.
+ * Another node is then tried. If all refuse an image that no registry has, one gets the problem
+ * image-copy. If no node has the image, its size is not known in advance. */
 #include "manager/dispatcher/image/copy_queue.h"
 
 #include <string.h>
