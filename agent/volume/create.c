@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
- * create.c - create a volume atomically: build it under a temporary name, then rename it. */
+ * create.c - create a volume atomically: build it under a temporary name, then rename it.
+ *
+ * The files are synced in the background (common/io/syncer.h), and the API replies after that. */
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>

@@ -1,4 +1,10 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Until an identity is synced, as on a full disk, the volume is listed with its previous
+ * identity or none. A failed write is retried every 20 s.
+ *
+ * The list has room for 12 KiB of names, plus their identities. If it is incomplete, the volumes
+ * of tasks come first, and the same description has the problem volume-list. */
 #include "agent/volume/describe.h"
 
 #include <string.h>

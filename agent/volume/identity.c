@@ -2,7 +2,17 @@
  * identity.c - read, create and change the identity of a volume. save.c writes it.
  *
  * The identity is part of the record. A volume without a readable record has it in a separate file,
- * because a new record would override the driver options in its mounts. */
+ * because a new record would override the driver options in its mounts.
+ *
+ * - A volume that is created, or found without an identity, gets a new id. "volume create" also
+ *   sets "requested".
+ * - If _data is missing and is created again, the volume gets a new id.
+ * - An import or a restore sets imported_ns. An existing volume keeps its id.
+ * - A move keeps the identity, and the target sets "move". If the identity has changed during
+ *   the copy, the source closes the connection at the freeze, and the next one carries it.
+ * - A task that starts with a stamp of a higher epoch stores that stamp.
+ * - A task that has started with write access adds its slot to the writers. It does not wait for
+ *   that. */
 #include <errno.h>
 #include <fcntl.h>
 #include <unistd.h>

@@ -1,5 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
- * local.c - the "local" driver: its row, and the validation of options with Docker's messages. */
+ * local.c - the "local" driver: its row, and the validation of options with Docker's messages.
+ *
+ * A volume with driver options (type, device, o), such as an NFS export, is mounted separately
+ * for each container by its shim (agent/sandbox/core/mounts_fs.c), so an unresponsive server
+ * blocks only that container. Its _data stays empty, and it is neither measured nor pruned. The
+ * shim also copies the image's files into a new, empty volume
+ * (agent/sandbox/core/mounts_copy.c). If a crash interrupts that, the volume holds a directory
+ * .swarm-fill until the next container fills it. */
 #include "agent/volume/local.h"
 
 #include <string.h>

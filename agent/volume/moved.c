@@ -3,7 +3,11 @@
  *
  * Managers that were restored from a backup do not know about later moves, and send a task back to
  * the source. The marker distinguishes that case from a volume that the user has removed. It is a
- * file with the target's hostname. Only its existence matters, so its contents are not synced. */
+ * file with the target's hostname. Only its existence matters, so its contents are not synced.
+ *
+ * Only a task that was placed here for the volume's data is rejected. Other tasks and standalone
+ * containers create the volume as usual. A leader below feature level 8 sends no claims but only
+ * TaskVolume.expected, which is checked against this marker. */
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>

@@ -1,4 +1,19 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * When a prune may remove a volume:
+ *
+ * - It has the marker "standalone", and was never imported or moved: also without a leader.
+ * - It lacks the marker, because a task has mounted it, it was needed once, or an earlier
+ *   version created it: while the leader of the present session releases it.
+ * - It has a need.pb from before a restore of the same cluster: only after it was needed and
+ *   released again, because the backup may lack its service.
+ * - It has driver options: never. In a swarm it is dangling only while a leader has answered and
+ *   does not name it.
+ * - It has a need.pb on a node that is in no swarm: never, because the node may join again.
+ *
+ * The marker is written with a new volume, and deleting it works on a full disk. need.pb also
+ * names the service in the warning of volume rm. An anonymous volume is kept only while it has
+ * that file. The tests are in test_need.c. */
 #include "agent/volume/need.h"
 
 #include <string.h>

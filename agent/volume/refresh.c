@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * refresh.c - notice volumes that another program has deleted, replaced or put back. */
+ * refresh.c - notice volumes that another program has deleted, replaced or put back.
+ *
+ * It looks at the disk whenever a volume is about to be used. Every 20 s it also checks that up
+ * to 256 volumes still exist. A volume without its directory or its _data is not reported until
+ * they return. Changes inside _data are not noticed. */
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>

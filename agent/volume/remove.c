@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * remove.c - remove a volume. Its directory is renamed atomically and emptied in the background. */
+ * remove.c - remove a volume. Its directory is renamed atomically and emptied in the background.
+ *
+ * If some container's record is unreadable, removal is refused, because that container might use
+ * the volume. The containers of ended tasks never run again, so they do not prevent it. */
 #include <assert.h>
 #include <string.h>
 

@@ -1,5 +1,30 @@
 /* SPDX-License-Identifier: Apache-2.0
- * volumes.c - load a node's volumes, and ask for their users. */
+ * volumes.c - load a node's volumes, and ask for their users.
+ *
+ * The directory is read into the table at startup. A volume name cannot begin with a dot, so the
+ * other entries are never mistaken for volumes.
+ *
+ *   NAME/_data             the files that containers see
+ *   NAME/volume.pb         the record (VolumeRecord)
+ *   NAME/identity.pb       the identity of a volume that has no readable record
+ *   NAME/revoked-ID        _data was created again, and the record may still have the former id
+ *   NAME/standalone        no service has needed the volume (need.c)
+ *   NAME/need.pb           the service that needs it
+ *   NAME/discarded         the files were deleted to make room for a restore (staging.h)
+ *   NAME/restored          the ID of the last restore (restore.c)
+ *   NAME/restoring         the same while the files are being exchanged, with an inode number
+ *   NAME/.new-.RANDOM      as .new-.RANDOM, if NAME is on a disk of its own (own_disk.c)
+ *   NAME/.kept-KEPT        there, the files that a restore has replaced; KEPT/_data links to them
+ *   .plugins/              the records of the plugins' volumes
+ *   .removed               the ids of the last 64 volumes that a user has removed (removed.c)
+ *   .unsynced              exists while an identity may be only in the page cache (save.c)
+ *   .new-NAME              a volume that is being created
+ *   .new-.RANDOM           the files of an import or restore, or the local copy for a backup
+ *   .move-ID/state.pb      the stage of a move (VolumeMoveState)
+ *   .move-ID/volumes/NAME  on the target of a move, the hidden copy
+ *   .moved-NAME            a move has deleted the volume (moved.c)
+ *   .restored-NAME         from earlier versions: the last restore of a replicated volume
+ *   .gone-...              a volume that is being deleted in the background (common/io/trash.h) */
 #include <dirent.h>
 #include <errno.h>
 #include <string.h>
