@@ -10,7 +10,8 @@
 - Every message in a "Message" column of the page "Problems" occurs in the source. "..." stands for the
   variable parts.
 - The pages and anchors in published_links.txt exist, and the index of the reference lists all its pages.
-- The page "API extensions" has every route that Docker lacks, and no route that the source lacks.
+- The page "API extensions" has every route that Docker lacks, and no route that the source lacks. Internal
+  routes are in the READMEs that it links to.
 - Each numbered rule about volumes, replication, backups and HTTPS ends with "Checked by", and the assertions or
   tests named there exist. A name with "()" is a function of the product that contains an assertion.
 - Only the page "Upgrading" mentions other versions and feature levels, and it has a version for every level."""
@@ -31,6 +32,7 @@ PLACEHOLDER = re.compile(r"(?<![A-Za-z])[A-Z]{3,}(?![A-Za-z]|\.md)|_x\.[ch]$")  
 MANUAL = "deploy/docs"
 MESSAGES = f"{MANUAL}/reference/problems.md"
 API = f"{MANUAL}/reference/api.md"
+INTERNAL_API = ("agent/api/backup/README.md", "manager/backup/cluster_restore/README.md")
 INDEX = f"{MANUAL}/reference/README.md"
 UPGRADING = f"{MANUAL}/upgrading.md"
 RELEASES = f"{MANUAL}/releases/"
@@ -189,7 +191,7 @@ def wrong_routes(top: pathlib.Path) -> Iterator[Fault]:
     source = "".join(path.read_text() for root in ("agent", "manager") for path in (top / root).rglob("*.c"))
     served = routes(r'\{ "([A-Z]+)",\s+"(/[^"]*)",', source)
     docker = DOCKER_ROUTES | routes(r"\n([A-Z]+) (/\S*)", (top / "tests/compat/api-1.51.tsv").read_text())
-    documented = routes(r"`([A-Z]+) (/[^`?]*)", (top / API).read_text())
+    documented = routes(r"`([A-Z]+) (/[^`?]*)", "".join((top / name).read_text() for name in (API, *INTERNAL_API)))
     for route in served - docker - OTHER_ROUTES - documented:
         yield 1, f"the route {route} is not documented"
     for route in documented - served:
