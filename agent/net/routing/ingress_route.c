@@ -11,7 +11,7 @@
  * - A last rule selects that table if the host has no route at all, so such a host can connect
  *   to tasks. A default route takes precedence, because it is how a cloud machine reaches the
  *   neighboring subnets.
- * - The address of swgw is a /32 without a route in the table local. It is only the source for
+ * - The address of swgw is a /32 without a route in the table "local". It is only the source for
  *   SNAT and ARP.
  *
  * Earlier versions had these routes in the main table. Adoption deletes them after the marking
