@@ -1,5 +1,40 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Backups and restores with a slow server, beside restic on the same directory; and how long a service pauses."""
+"""Backups and restores with a slow server, beside restic on the same directory; and how long a service pauses.
+
+The lab has three managers and a worker. The volume is on a manager that does not lead, where restic reads the
+files, and then on the worker, which sends a stream. Each round has new repositories on a REST server that responds
+after 50 ms. `swarm snapshot create` is timed as a whole, with the cluster's state, the manifest and the
+maintenance of the repository. The peer is one `restic backup` of the volume's directory, and `restic restore`
+followed by `sync -f`. The data compresses to about half. A running container mounts each volume.
+
+`changed` follows a rewrite of 1 % of the small files. So does `busy`, while a container also appends to an open
+log. `sent` is what the server has received, and `written` what `swarmd` and its children have written to the disk
+of the volume's node. The benchmark fails after an election, if `sent` exceeds 1.2 times restic's, or if `written`
+exceeds a tenth of the volume. With far fewer files than the default, the cluster's state alone exceeds the bounds.
+
+The worker's `sent` is also measured at the repository, and is far above restic's: the changed files are spread
+evenly, so nearly every chunk of the archive has one. Its bound applies to `sent_tar` instead, which compares the
+same bytes with `restic backup --stdin` of a tar.
+
+PostgreSQL runs on a local volume of the worker, with the tutorial's `swarm.backup.archive` and `wal_keep_size`.
+Three clients of `pgbench` commit 200 transactions a second. The result is the longest transaction during one
+backup, and the peer is that of an equally long time without.
+
+For the pause, a container keeps files of 1 GiB open and appends to a log. In the cases `tables`, it also changes
+128 KiB in each file five times a second. `cold` drops the files from the page cache before the backup. `uncached`
+does so all the time, as if they did not fit in memory. Set `SWARM_LAB_DATA` to a directory on XFS or Btrfs to
+measure reflinks.
+
+Environment variables, with their defaults:
+- BACKUP_PLACES (manager worker): where the volumes are
+- BACKUP_LATENCY_MS (50): the server's delay
+- BACKUP_LARGE_MIB (1024): the size of the large volume. 0 skips this part, as for the next five
+- BACKUP_SMALL_FILES (20000): the number of files, of up to 8 KiB each, in another volume
+- BACKUP_VOLUMES (40): how many volumes of 64 KiB are compared with one
+- BACKUP_PAUSE_MIB (5120): the size of the volume for the pause; twice as much disk space is needed
+- BACKUP_POSTGRES_MIB (2000): the size of the larger database; the smaller has a tenth, and at least about 40 MiB
+- BACKUP_IDLE_SECONDS (30): how long the idle worker is measured, before and after
+- BACKUP_ROUNDS (3): the median is reported"""
 import contextlib
 import itertools
 import json

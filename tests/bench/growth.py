@@ -1,6 +1,26 @@
 # SPDX-License-Identifier: Apache-2.0
 """How the cost of one change depends on the size of the cluster, and many services beside dockerd. README.md
-describes the method and the settings."""
+says what the figures mean.
+
+The metrics cover:
+
+- manager: swarm-manager, in total and divided by the number of nodes
+- task_node: swarmd and swarm-netd of the node that runs the tasks, without shims and containers
+- other_node: the same for the other workers, on average, without the node that joins
+- swarmd_cpu: the part of a node's time that is swarmd's, and thus free of the noise of swarm-netd's heartbeats
+- bytes: the TCP payload between a node and the manager, in both directions
+
+The last part runs on one node, first with swarm and then with dockerd. One client creates 1,000 services in
+sequence, each with 10 tasks that no node can take. Both engines acknowledge a request only after it is in their
+Raft log on disk, and both logs are on the same file system. The times to list do not include decoding the JSON.
+
+Environment variables, with their defaults:
+- GROWTH_NODES (10,60): the nodes of the base cluster and of the large one; 3 to 60
+- GROWTH_SERVICES (10,3000): the same for services
+- GROWTH_PEER_SERVICES (1000): the services of the comparison with dockerd
+- GROWTH_PARTS (services,nodes,dockerd): the parts to run; they take about 1, 2.5 and 0.6 minutes, and the base
+  cluster of the first two 0.6
+- GROWTH_PROFILES: a directory for perf record files of the manager and of two nodes, for each change"""
 from __future__ import annotations
 import collections
 import concurrent.futures

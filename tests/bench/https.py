@@ -1,5 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Benchmarks the HTTPS proxy beside Traefik. Both are services of one node, in front of the same nginx tasks."""
+"""Benchmarks the HTTPS proxy beside Traefik. Both are services of one node, in front of the same nginx tasks.
+
+HTTPS_PARTS selects among these parts. There are HTTPS_ROUNDS (3) rounds of HTTPS_SECONDS (3).
+
+- rates: requests and TLS handshakes a second
+- updates: lost requests in 50 rolling updates
+- hosts: memory and the delay of a change with 1,000 hosts"""
 import json
 import os
 import re

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Benchmarks the routing mesh and a VIP with wrk and Debian's nginx: rates, added latency and CPU time."""
+"""Benchmarks the routing mesh and a VIP with wrk and Debian's nginx: rates, added latency and CPU time.
+
+In each of INGRESS_ROUNDS (30) rounds, every path has a turn of INGRESS_SECONDS (0.25), which wrk rounds up to a
+tenth. The CPU time lacks softirqs on a kernel with CONFIG_IRQ_TIME_ACCOUNTING."""
 import os
 import random
 import re

@@ -1,5 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Moving a volume to another node, beside rsync over SSH between the same nodes; and how long its service pauses."""
+"""Moving a volume to another node, beside rsync over SSH between the same nodes; and how long its service pauses.
+
+Volumes move back and forth between two workers of a lab, whose state directories are on the same file system. The
+source's files are in the page cache. A move is timed from the request until the copy is verified, synced and in
+place. Before each move, `rsync -aHAXS` copies the same files between the same nodes over SSH with its default
+cipher, followed by `sync -f`. `sshd` is unpacked from Debian's package, not installed.
+
+For the pause, a task keeps files of 1 GiB open and changes 128 KiB in each, twice a second and when it is stopped.
+The final pass must therefore read the whole volume. The pause lasts from the task's stop signal to the start of
+its successor.
+
+Environment variables, with their defaults:
+- MOVE_LARGE_MIB (1024): the size of the volume with large files; 0 skips this part, as for the next two
+- MOVE_SMALL_FILES (20000): the number of files, of up to 8 KiB each, in the other volume
+- MOVE_PAUSE_MIB (5120): the size of the volume for the pause; twice as much disk space is needed
+- MOVE_ROUNDS (3): moves of each volume; the median is reported"""
 import contextlib
 import os
 import pathlib

@@ -1,5 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Round trips and throughput between containers on two lab nodes, beside containers that use all processor time."""
+"""Round trips and throughput between containers on two lab nodes, beside containers that use all processor time.
+
+All containers and both swarm-netd processes are below one cgroup parent, because a CPU weight counts only among
+siblings and the nodes share the processors. Each of OVERLAY_BUSY_ROUNDS (15) rounds measures the following, for
+one second each.
+
+- busy_ping_mean, _p99: ICMP echo every 2 ms. The kernel answers and takes the time, so only swarm-netd waits for a
+  processor.
+- busy_rtt_back_to_back_mean, _p99: a TCP request and response of 64 bytes, one after another
+- busy_rtt_mean, _p99: the same with a pause of 2 ms before each request
+- busy_tcp_1_stream: iperf3
+
+The TCP times include the waits of the client and the server, which have the default weight. They need an otherwise
+idle machine."""
 import json
 import os
 import re

@@ -1,5 +1,42 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Three real managers with thousands of simulated agents. README.md describes the method and the settings."""
+"""Three real managers with thousands of simulated agents. README.md says what the figures mean.
+
+Each size gets a new cluster and goes through these phases. The tasks belong to ten services without networks.
+
+- join: The agents join, 64 at a time, until all have a session.
+- create: The services are created. The rate counts from the first request until the API shows all tasks as
+  running.
+- list_tasks: One GET /tasks goes through a follower, and the tasks in the response are counted.
+- scrape: The leader's metrics are fetched 21 times through its swarmd. The first scrape counts all tasks; the
+  later phases include the cost of keeping the counts.
+- snapshot: Autolock is turned on and off. Each change makes every manager take a snapshot.
+- failover: The leader's swarm-manager is killed. The phase ends when all agents have a new session and that
+  manager is back.
+- remove: The services are removed. The rate counts until no agent has a task.
+- idle: For a size without tasks, instead of `create`: the processor time of the managers while the agents only send
+  heartbeats.
+
+Every phase but `idle` also reports:
+
+- the elections and the nodes declared down, from the managers' logs. `failover` needs one election, the others
+none. - the 99th percentile of the latency of `GET /services/NAME`, which is sent every 20 ms to each manager in
+turn, without waiting for earlier requests. In `failover`, the requests to the killed manager are not counted. -
+each manager's processor time and longest event loop turn (`turns.py`). The turn's wall time includes waiting for a
+processor, because the managers and the agents share the machine.
+
+Memory per task is the growth of the resident set during `create`, of the manager where it is largest. If a phase
+fails, what was measured until then is still printed.
+
+Environment variables, with their defaults:
+- SCALE_SIZES (1000:100000,5000:1000000,10000:0): NODES:TASKS for each cluster; 100:10000 takes a few seconds
+- SCALE_PHASES (list_tasks,scrape,snapshot,failover,remove): the phases after `create` or `idle`
+- SCALE_TIMEOUT (600): seconds for each wait; removing a million tasks takes more than 240 on two cores
+- SCALE_IDLE_SECONDS (10): the length of `idle`
+- SCALE_PROFILES: a directory for the managers' logs and one perf record file per phase
+
+To find what made a turn long, look at the samples of a profile just before the time that is printed for it. If the
+wall time is long but the processor time is not, record where the loop thread sleeps: `perf record -g -e cs -c 1
+--switch-events -p PID`."""
 from __future__ import annotations
 import concurrent.futures
 import contextlib
