@@ -4,7 +4,14 @@
  *   sim_cluster [--seed FIRST] [--seeds COUNT] [--steps USER_ACTIONS] [-v]
  *
  * Each seed runs in a child process, so that a failure says how to repeat it and the rest goes on.
- */
+ *
+ * The seed selects whether the leader changes, and these properties:
+ *
+ * - calm: nothing fails and there is one update at a time, so that availability (O7) can be
+ *   checked.
+ * - steady: services do not fail by themselves, so no restart hides something that the loops
+ *   forgot.
+ * - crowded: many other writes happen during a round, so many transactions conflict. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

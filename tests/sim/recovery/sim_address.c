@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  * sim_address.c - the leader's plan and the nodes' elections for one address, on a simulated link.
  *
- * The argument is the number of runs. */
+ * The argument is the number of runs.
+ *
+ * The runs have packet loss, unplugged nodes, lost quorum, moves and drains. There must be one
+ * holder at rest, a new one 1.5 s after a failure, and no gap in a drain. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdint.h>

@@ -2,7 +2,11 @@
  * sim_restore.c - stop a random cluster at a random moment, and restore it on a random number of machines.
  *
  * The simulator keeps its own account of which data is on which disk, and compares each placement
- * with it. The argument is the number of runs. */
+ * with it. The argument is the number of runs.
+ *
+ * Plans are repeated and the leader changes. No task may be assigned before the restore has
+ * finished, to a node without its data, or against a hold. Every task whose data is there must
+ * run. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdint.h>

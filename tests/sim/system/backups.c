@@ -1,4 +1,6 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Runs succeed, fail, or end without a result. */
 #include "tests/sim/system/backups.h"
 
 #include <stdlib.h>

@@ -3,7 +3,11 @@
  *
  * The jobs fire every few seconds, in a zone whose daylight saving time starts and ends during the
  * faults. Besides the usual faults, the leader's clock jumps by minutes. The oracle finds the
- * scheduled times by stepping through the seconds, without the product's calendar. */
+ * scheduled times by stepping through the seconds, without the product's calendar.
+ *
+ * The leader's clock jumps only with an even seed, by up to 150 s. Every scheduled time must get
+ * a record, none may run twice, early or after its deadline, and each slot of a run gets one
+ * task. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0
  * faults.c - injects the faults that the plan allows. Faults overlap, and most are aimed at the
- * leader, so that the next one often strikes during an election or a recovery. */
+ * leader, so that the next one often strikes during an election or a recovery.
+ *
+ * - processes: a manager or agent is killed or paused; a manager is stopped in order, or crashes
+ *   just before or after a write; one node or all managers lose power
+ * - network: partitions in one or both directions, packet loss, reset connections; packets of
+ *   different connections overtake each other
+ * - disks: writes that were pending at a crash are lost, kept or kept in part; a disk is slow,
+ *   nearly full or full
+ * - clocks: the wall clock of a node jumps by up to 40 s in either direction
+ * - nodes: a node fails to apply a change of a table */
 #include "tests/sim/system/cluster.h"
 #include "tests/sim/system/disk.h"
 #include "tests/sim/system/network.h"

@@ -1,5 +1,26 @@
 /* SPDX-License-Identifier: Apache-2.0
- * main.c - sim_system: runs each seed in a child process with a temporary directory. */
+ * main.c - sim_system: runs each seed in a child process with a temporary directory.
+ *
+ * The trace includes every byte that is received. --replay fills newly allocated memory with a
+ * pattern in the second run, so it also fails if uninitialized memory is sent.
+ *
+ * What is replaced at link time, and by what:
+ *
+ * - libuv's loop, timers and work queue; the clocks; the random sources: events in simulated
+ *   time (machine.c, libuv.c)
+ * - TCP: connections with latency, retransmission and flow control (network.c)
+ * - libraft's files: a disk in memory on which writes take time (disk.c)
+ * - agent/container: containers that start, fail and stop after random delays (containers.c)
+ * - agent/volume, agent/storage/move: copies in memory, with the real check of claims
+ *   (volume/copies.c, volume/moves.c)
+ * - agent/cluster/member: the few lines that connect session and worker, promote and demote
+ *   (agent.c, role.c)
+ * - the kernel half of agent/net, and swarm-netd: a record of the tables and keys that they
+ *   would get (tables.c)
+ * - the manager's Unix sockets and HTTP parser: direct calls of its router (client.c)
+ *
+ * wrap.h lists the functions that are redirected. If the product begins to use another function
+ * of libuv, it must be added to libuv.c. */
 #include <errno.h>
 #include <getopt.h>
 #include <inttypes.h>

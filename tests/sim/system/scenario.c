@@ -1,6 +1,30 @@
 /* SPDX-License-Identifier: Apache-2.0
  * scenario.c - a run forms a cluster, and then alternates between a time of faults and a time in
- * which the cluster must come to rest. The seed alone determines all of it. */
+ * which the cluster must come to rest. The seed alone determines all of it.
+ *
+ * The seed chooses 1 to 5 managers, 1 to 12 workers, the latencies, the snapshot interval and
+ * the kinds of fault. A seed that is a multiple of 50 has 110 to 300 workers. It also lowers the
+ * size at which tables are sent in pieces and the size at which a cluster counts as large, so
+ * that small clusters use that code too.
+ *
+ * The checks besides the oracles, by the time at which they run:
+ *
+ * - each applied entry: All managers apply the same entries in the same order and have the same
+ *   state after each, also after loading a snapshot. The entry is on a majority of the disks.
+ *   The oracles see every change.
+ * - each container operation: A node stops no container that should run, starts none twice or
+ *   for another node's task, and gets the right secrets.
+ * - each new session: It is not served by a leader that has been replaced, and its node was not
+ *   removed.
+ * - each table update: It applies to the version that the node has.
+ * - after each round: The clients' history is linearizable (tests/sim/history).
+ * - each change of an autoscaled service: Its count is within its bounds, survives every update,
+ *   changes at most once per window and does not flap. At rest it fits the load. No other
+ *   service is sampled (autoscale.c).
+ * - at rest: Each node's tasks, containers, network tables, keys and node list are what
+ *   check_node.c derives from the committed objects, without the dispatcher's code.
+ * - always: A manager exits only because of its disk and can always start again. The cluster is
+ *   at rest within ten minutes after the faults. */
 #include "tests/sim/system/scenario.h"
 
 #include "tests/sim/system/autoscale.h"
