@@ -164,12 +164,35 @@ static bool is_tracked(const struct walk *w, const char *path)
     return json_object_get(w->tree->git.tracked, path) != NULL;
 }
 
-/* For a file that is a volume by itself, Git is not asked, so that "git add" restarts nothing. */
+static bool is_child(const char *dir, const char *path)
+{
+    const char *rest = project_below(dir, path);
+
+    return rest != NULL && strrchr(rest, '/') == rest;
+}
+
+/* If so, the node takes the absence of an untracked file from @dir for its deletion. */
+static bool is_sent_completely(const struct walk *w, const char *dir)
+{
+    const struct project_tree *t = w->tree;
+
+    for (size_t i = 0; i < t->no_upload.n; i++) {
+        if (is_child(dir, t->no_upload.v[i]) && !strv_has(&t->mount_dirs, t->no_upload.v[i]))
+            return false;
+    }
+    for (size_t i = 0; i < t->files.n; i++) {
+        if (is_child(dir, t->files.v[i]) && access(t->files.v[i], F_OK) < 0)
+            return false;
+    }
+    return rule_at(w, dir) == RULE_UPLOAD;
+}
+
+/* For a file that is mounted by itself, Git is not asked, so that "git add" restarts nothing. */
 static uint32_t uid_of(const struct walk *w, const char *path, bool is_dir)
 {
     const struct project_plan *plan = w->tree->plan;
-    const bool untracked = is_dir ? rule_at(w, path) == RULE_UPLOAD
-                                  : !is_tracked(w, path) || strv_has(&plan->volumes, path);
+    const bool untracked = is_dir ? is_sent_completely(w, path)
+                                  : !is_tracked(w, path) || strv_has(&w->tree->files, path);
 
     return untracked && project_nearest(&plan->volumes, path) != NULL ? SW_PROJECT_UID_UNTRACKED
                                                                       : 0;
@@ -280,6 +303,9 @@ static int put_file(struct walk *w, const char *path, const struct stat *st, str
         return sw_err_errno(err, errno, "read %s", path);
     if (done != size)
         return sw_err_set(err, -EAGAIN, "%s changed while it was read", path);
+    if (path == w->root)
+        w->out->may_be_data = memchr(data, 0, size) != NULL ||
+                              (strv_has(&w->tree->git.listed, path) && !is_tracked(w, path));
     memset(data + size, 0, tar_padding(size));
     sw_buf_commit(&w->out->tar, size + tar_padding(size));
     return 0;

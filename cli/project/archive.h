@@ -26,6 +26,7 @@ struct project_archive { /* {0} is empty */
     size_t n_files;      /* regular files and symbolic links, without mount points */
     bool is_missing;     /* the path does not exist */
     bool is_declined;    /* --no-upload applies to all of it */
+    bool may_be_data;    /* it is a single file that is binary, or untracked in a Git repository */
     bool needs_upload;   /* it has files that are selected only because of --upload */
     struct strv untracked, special; /* what was left out, as relative paths */
 };

@@ -64,24 +64,29 @@ static void add_tracked(struct project_git *g, const char *file, unsigned permis
     }
 }
 
-/* @list has records "MODE OBJECT STAGE\tPATH\0"; see git-ls-files(1). */
-static int add_listed(struct project_git *g, const char *dir, const struct sw_buf *list,
-                      unsigned permissions, struct sw_err *err)
+void project_git_parse(struct project_git *g, const char *dir, const struct sw_buf *list,
+                       unsigned permissions, struct strv *submodules)
 {
     const char *end = sw_buf_str(list) + list->len;
 
     for (const char *record = sw_buf_str(list); record < end; record += strlen(record) + 1) {
         const char *tab = strchr(record, '\t');
         SW_CLEANUP(sw_free_ptr) char *path = project_join(dir, tab != NULL ? tab + 1 : "");
-        SW_CLEANUP(sw_free_ptr) char *marker = NULL;
 
         add_tracked(g, path, permissions);
-        if (!text_prefix(record, SUBMODULE_MODE))
-            continue;
-        marker = project_join(path, ".git");
+        if (text_prefix(record, SUBMODULE_MODE))
+            sw_strs_insert(submodules, path);
+    }
+}
+
+static int list_submodules(struct project_git *g, const struct strv *paths, struct sw_err *err)
+{
+    for (size_t i = 0; i < paths->n; i++) {
+        SW_CLEANUP(sw_free_ptr) char *marker = project_join(paths->v[i], ".git");
+
         if (access(marker, F_OK) < 0)
-            sw_strs_insert(&g->missing, path);
-        else if (project_git_list(g, path, err) < 0)
+            sw_strs_insert(&g->missing, paths->v[i]);
+        else if (project_git_list(g, paths->v[i], err) < 0)
             return err->code;
     }
     return 0;
@@ -98,6 +103,7 @@ int project_git_list(struct project_git *g, const char *path, struct sw_err *err
     const char *const ls[] = { GIT_IN(dir), "ls-files", "-z", "--stage", "--", name, NULL };
     SW_CLEANUP(sw_buf_fini) struct sw_buf git_dir = SW_BUF_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf list = SW_BUF_INIT;
+    SW_CLEANUP(strv_fini) struct strv submodules = { 0 };
     int r;
 
     if (strv_has(&g->listed, path))
@@ -112,7 +118,8 @@ int project_git_list(struct project_git *g, const char *path, struct sw_err *err
     if (r < 0)
         return r;
     strv_add(&g->listed, path);
-    return add_listed(g, dir, &list, checkout_permissions(&git_dir), err);
+    project_git_parse(g, dir, &list, checkout_permissions(&git_dir), &submodules);
+    return list_submodules(g, &submodules, err);
 }
 
 void project_git_fini(struct project_git *g)

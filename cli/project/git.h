@@ -19,6 +19,10 @@ struct project_git { /* {0} is empty */
  * Return: 0, also without Git or a repository; the errors of process_wait(); SW_E_INTERNAL if a
  * repository cannot be read. */
 int project_git_list(struct project_git *g, const char *path, struct sw_err *err);
+/** project_git_parse() - add the records "MODE OBJECT STAGE\tPATH\0" that git-ls-files(1) has printed in
+ * @dir to g->tracked, and the submodules among them to @submodules. Pure. */
+void project_git_parse(struct project_git *g, const char *dir, const struct sw_buf *list,
+                       unsigned permissions, struct strv *submodules);
 void project_git_fini(struct project_git *g);
 
 #endif

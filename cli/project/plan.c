@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "cli/base/text.h"
 #include "cli/stackfile/compose.h"
 #include "common/rules/service/project_files.h"
 
@@ -19,6 +20,8 @@ void project_plan_fini(struct project_plan *p)
     sw_free(p->mounts);
     strv_fini(&p->volumes);
     strv_fini(&p->writable);
+    strv_fini(&p->written);
+    strv_fini(&p->omitted);
     strv_fini(&p->notes);
 }
 
@@ -33,10 +36,9 @@ char *project_target_below(const json_t *outer, const json_t *inner)
 
 /* ---- bind mounts that are kept --------------------------------------------------------------- */
 
-/* Return: the deployed mount with the target of @m, or else one with its source; or NULL. */
-static const json_t *deployed_mount(const json_t *deployed, const struct project_mount *m)
+/* Return: the mount of @service with the target of @m, or else one with its source; or NULL. */
+static const json_t *matching_mount(const json_t *service, const struct project_mount *m)
 {
-    const json_t *service = json_object_get(deployed, js_str(m->spec, "Name"));
     const json_t *old, *same_source = NULL;
     size_t i;
 
@@ -57,11 +59,30 @@ static bool is_bind(const json_t *mount)
     return strcmp(js_str(mount, "Type"), "bind") == 0;
 }
 
+/* Return: the mount that @m replaces; or NULL. If its service was renamed, that is a bind mount of
+ * an omitted service, which may have been deployed from another directory. */
+static const json_t *deployed_mount(const struct project_plan *p, const json_t *deployed,
+                                    const struct project_mount *m)
+{
+    const json_t *old = matching_mount(json_object_get(deployed, js_str(m->spec, "Name")), m);
+    SW_CLEANUP(sw_free_ptr) char *relative = project_relative(p->dir, m->path);
+    SW_CLEANUP(sw_free_ptr) char *suffix = project_join("/", relative);
+
+    for (size_t i = 0; old == NULL && i < p->omitted.n; i++) {
+        const json_t *other = matching_mount(json_object_get(deployed, p->omitted.v[i]), m);
+
+        if (is_bind(other) && !js_bool(other, "ReadOnly") &&
+            (strcmp(suffix, "/") == 0 || text_suffix(js_str(other, "Source"), suffix)))
+            old = other;
+    }
+    return old;
+}
+
 /* Return: the source on the nodes if @m stays a bind mount, for sw_free(); otherwise NULL. */
 static char *kept_source(const struct project_plan *p, const json_t *deployed,
                          const struct project_mount *m)
 {
-    const json_t *old = deployed_mount(deployed, m);
+    const json_t *old = deployed_mount(p, deployed, m);
 
     /* If it was deployed from this directory, the file may name another source by now. */
     if (is_bind(old))
@@ -70,7 +91,7 @@ static char *kept_source(const struct project_plan *p, const json_t *deployed,
     /* A new mount must see what the others have written. */
     for (size_t i = 0; old == NULL && i < p->n_mounts; i++) {
         const char *rest = project_below(p->mounts[i].path, m->path);
-        const json_t *other = rest != NULL ? deployed_mount(deployed, &p->mounts[i]) : NULL;
+        const json_t *other = rest != NULL ? deployed_mount(p, deployed, &p->mounts[i]) : NULL;
 
         if (is_bind(other) && !js_bool(other, "ReadOnly"))
             return project_join(js_str(other, "Source"), rest);
@@ -99,23 +120,53 @@ static void keep_bind_mounts(struct project_plan *p, const json_t *deployed)
                   cli_printf("%s: not sent; service %s keeps the bind mount of %s on its node",
                              relative, js_str(m.spec, "Name"), source));
         if (!js_bool(m.mount, "ReadOnly"))
-            strv_add(&p->writable, m.path);
+            sw_strs_insert(&p->writable, m.path);
         sw_free(m.path);
     }
     p->n_mounts = n;
 }
 
+/* A backup service that mounts the parent of a database's bind mount would copy nothing.
+ * So far, p->writable has only the bind mounts. */
+static void note_binds_below(struct project_plan *p, const struct project_mount *m)
+{
+    SW_CLEANUP(sw_free_ptr) char *outer = project_relative(p->dir, m->path);
+
+    for (size_t i = 0; i < p->writable.n; i++) {
+        SW_CLEANUP(sw_free_ptr) char *inner = project_relative(p->dir, p->writable.v[i]);
+
+        if (project_below(m->path, p->writable.v[i]) != NULL)
+            strv_take(
+                &p->notes,
+                cli_printf("%s: in service %s, it lacks the data of the bind mount %s, unless "
+                           "that service mounts that path too",
+                           outer, js_str(m->spec, "Name"), inner));
+    }
+}
+
 /* ---- volumes --------------------------------------------------------------------------------- */
 
-static void add_existing(const struct project_plan *p, const char *relative, struct strv *existing)
+static bool overlaps_writable_mount(const struct project_plan *p, const char *path)
+{
+    for (const struct project_mount *m = p->mounts; m < p->mounts + p->n_mounts; m++) {
+        if (!js_bool(m->mount, "ReadOnly") &&
+            (project_below(m->path, path) != NULL || project_below(path, m->path) != NULL))
+            return true;
+    }
+    return false;
+}
+
+static void add_written(struct project_plan *p, const char *relative, struct strv *existing)
 {
     SW_CLEANUP(sw_free_ptr) char *path = project_join(p->dir, relative);
 
+    sw_strs_insert(&p->written, path);
     sw_strs_insert(existing, path);
 }
 
-/* Finds the paths of the volumes that may have data. */
-static void find_existing(const struct project_plan *p, json_t *deployed, const json_t *copies,
+/* Finds the paths of the volumes that must stay in use. One without data can get some before its
+ * task has stopped, so it is given up only if all its mounts become read-only. */
+static void find_existing(struct project_plan *p, json_t *deployed, const json_t *copies,
                           struct strv *existing)
 {
     json_auto_t *has_data = json_object();
@@ -131,7 +182,7 @@ static void find_existing(const struct project_plan *p, json_t *deployed, const 
         if (!json_is_true(json_object_get(has_data, js_str(each, "Name"))))
             json_object_set(has_data, js_str(each, "Name"), json_boolean(!js_bool(each, "NoData")));
         if (relative != NULL && !js_bool(each, "NoData"))
-            add_existing(p, relative, existing);
+            add_written(p, relative, existing);
     }
     json_object_foreach(deployed, name, service)
     {
@@ -139,10 +190,15 @@ static void find_existing(const struct project_plan *p, json_t *deployed, const 
         {
             const json_t *label =
                 json_object_get(js_get(each, "VolumeOptions.Labels"), SW_LABEL_PROJECT_PATH);
+            SW_CLEANUP(sw_free_ptr) char *path = project_join(p->dir, js_text(label));
 
-            if (label != NULL && *js_str(each, "Source") != '\0' &&
-                !json_is_false(json_object_get(has_data, js_str(each, "Source"))))
-                add_existing(p, js_text(label), existing);
+            if (label == NULL || *js_str(each, "Source") == '\0')
+                continue;
+            if (!json_is_false(json_object_get(has_data, js_str(each, "Source"))))
+                add_written(p, js_text(label), existing);
+            else if (overlaps_writable_mount(p, path) ||
+                     (strv_has(&p->omitted, name) && !js_bool(each, "ReadOnly")))
+                sw_strs_insert(existing, path);
         }
     }
 }
@@ -249,6 +305,8 @@ void project_plan_apply(struct project_plan *p, json_t *deployed, const json_t *
     SW_CLEANUP(strv_fini) struct strv existing = { 0 };
 
     keep_bind_mounts(p, deployed);
+    for (size_t i = 0; i < p->n_mounts; i++)
+        note_binds_below(p, &p->mounts[i]);
     find_existing(p, deployed, copies, &existing);
     for (size_t i = 0; i < existing.n; i++)
         strv_add(&p->volumes, existing.v[i]);

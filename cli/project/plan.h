@@ -15,13 +15,15 @@ struct project_mount {
     char *path;        /* its source on this machine */
 };
 
-struct project_plan { /* set the first two members, and zero the rest */
+struct project_plan { /* set the first three members, and zero the rest */
     const char *stack;
-    const char *dir; /* of the project */
+    const char *dir;     /* of the project */
+    struct strv omitted; /* owned: the deployed services that are not being deployed again */
     struct project_mount *mounts;
     size_t n_mounts;
     struct strv volumes;  /* the paths that have a named volume */
     struct strv writable; /* those, and other paths that may have local data */
+    struct strv written;  /* the volumes that may have data in the cluster */
     struct strv notes;    /* for the user */
 };
 

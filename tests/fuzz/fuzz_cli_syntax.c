@@ -1,11 +1,12 @@
 // uses: cli_project
 /* SPDX-License-Identifier: Apache-2.0
- * The small syntaxes of service options. */
+ * The small syntaxes of service options, and the output of "git ls-files". */
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
 
 #include "cli/base/text.h"
+#include "cli/project/git.h"
 #include "cli/project/path.h"
 #include "cli/schema/command_line.h"
 #include "cli/spec/imageref.h"
@@ -19,6 +20,16 @@ static const char *lookup(void *arg, const char *name)
 {
     (void)arg;
     return name[0] == 'A' ? "v" : NULL;
+}
+
+static void parse_git_output(const uint8_t *data, size_t size)
+{
+    SW_CLEANUP(project_git_fini) struct project_git git = { 0 };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf list = SW_BUF_INIT;
+    SW_CLEANUP(strv_fini) struct strv submodules = { 0 };
+
+    sw_buf_add(&list, data, size);
+    project_git_parse(&git, "/p", &list, 0644, &submodules);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -50,6 +61,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     text = mounts_clean_path(s);
     sw_free(text);
     sw_free(project_volume_path("s", s));
+    parse_git_output(data, size < 512 ? size : 512);
     (void)command_line_split(s, &vars, &operators, &err);
     if (platform_to_json(s, "amd64", &text, &err) == 0)
         sw_free(text);

@@ -80,6 +80,36 @@ def test_files_that_this_machine_does_not_have_are_not_removed(lab, tmp_path):
     assert os.listdir(file_of(lab, "plain_a", "/conf")) == []
 
 
+def wait_data(lab, volume):
+    wait_for("the report", lambda: [c for c in lab.api("GET", f"/nodes/volumes/copies?name={volume}")
+                                    if not c.get("NoData")])
+
+
+@pytest.mark.parametrize("stack, mounts, volume, options", [
+    ("untracked", [], "db", []),
+    ("tracked", [".:/app"], "__project", []),
+    ("no-git", [".:/app"], "__project", ["--upload", "."])])
+def test_a_local_data_file_does_not_replace_that_of_a_task_unasked(lab, tmp_path, stack, mounts, volume, options):
+    def deploy(*more, **how):
+        return swarm(lab, "deploy", *options, *more, stack, cwd=tmp_path, **how).output
+
+    local = "text" if stack == "untracked" else "binary\0"
+    (write if stack == "no-git" else commit)(tmp_path, compose(a=[*mounts, "./db:/db"]))
+    (commit if stack == "tracked" else write)(tmp_path, {"db": "first"})
+    deploy()
+    file_of(lab, f"{stack}_a", "/db").write_text("rows")
+    wait_data(lab, f"{stack}.{volume}")
+    assert "No changes." in deploy("--dry-run")
+    write(tmp_path, {"db": local})
+    for _ in range(2):
+        assert "--no-upload ./db to keep the cluster's file" in deploy(fails=True)
+        assert "kept aside" not in deploy("--no-upload", "db")
+        assert file_of(lab, f"{stack}_a", "/db").read_text() == "rows"
+        swarm(lab, "stack", "rm", "--detach=false", stack)
+    assert "kept aside" in deploy("--upload", "db")
+    assert file_of(lab, f"{stack}_a", "/db").read_text() == local
+
+
 def test_a_project_just_below_the_limits_arrives(lab, tmp_path):
     large = os.urandom(22 << 20)
     write(tmp_path, {**compose(a=["./d:/d:ro"]), "d/large": large, **{f"d/{i}": "x" for i in range(9998)}})
@@ -100,15 +130,18 @@ def test_two_deploys_at_once_leave_one_complete_version(lab, tmp_path):
     wait_content(lab, "both_a", "/d/f", last * 1_200_000)
 
 
-def test_the_current_and_the_previous_version_are_stored(lab, tmp_path):
+def test_recent_versions_are_stored_up_to_a_size(lab, tmp_path):
     others = set()
-    for version in "1233":
-        write(tmp_path, {**compose(a=["./v:/v:ro", "./v:/again:ro"], b=["./w:/w:ro"]), "v": version, "w": "w"})
+    for content in ("1" * 5_000_000, *"2344"):
+        write(tmp_path, {**compose(a=["./v:/v:ro", "./v:/again:ro"], b=["./w:/w:ro"]), "v": content, "w": "w"})
         assert ".files-" not in swarm(lab, "deploy", "kept", cwd=tmp_path).output
-        wait_content(lab, "kept_a", "/again", version)
+        wait_content(lab, "kept_a", "/again", content)
         others |= wait_content(lab, "kept_b", "/w", "w")
-    assert len(others) == 1 and len(objects(lab, "kept")) == 3
-    assert "not found" in swarm(lab, "service", "rollback", "--detach", "--to", "1", "kept_a", fails=True).stderr
+    assert len(others) == 1 and len(objects(lab, "kept")) == 4
+    history = swarm(lab, "service", "history", "kept_a").stdout
+    assert "files of /v changed" in history and ".files-" not in history
+    refusal = swarm(lab, "service", "rollback", "--detach", "--to", "1", "kept_a", fails=True).stderr
+    assert "the project's files of this version are no longer stored" in refusal
     swarm(lab, "service", "rollback", "--detach", "--to", "2", "kept_a")
     wait_content(lab, "kept_a", "/v", "2")
     swarm(lab, "stack", "rm", "kept")
@@ -120,11 +153,12 @@ def test_data_is_found_after_stack_rm_and_a_change_of_the_mount(lab, tmp_path):
     swarm(lab, "deploy", "again", cwd=tmp_path)
     file_of(lab, "again_a", "/db/rows").write_text("rows")
     swarm(lab, "stack", "rm", "--detach=false", "again")
-    wait_for("the report", lambda: [c for c in lab.api("GET", "/nodes/volumes/copies?name=again.data--db")
-                                    if not c.get("NoData")])
+    wait_data(lab, "again.data--db")
     write(tmp_path, compose(a=["./data:/data"]))
     swarm(lab, "deploy", "again", cwd=tmp_path)
     wait_content(lab, "again_a", "/data/db/rows", "rows")
+    write(tmp_path, compose(a=["./other:/data/db"]))
+    assert "keep the former source of the mount" in swarm(lab, "deploy", "--dry-run", "again", cwd=tmp_path).output
 
 
 def test_a_bind_mount_of_stack_deploy_is_kept(lab, tmp_path):
@@ -135,6 +169,10 @@ def test_a_bind_mount_of_stack_deploy_is_kept(lab, tmp_path):
     output = swarm(lab, "deploy", "bound", cwd=tmp_path / "laptop").output
     assert f"keeps the bind mount of {tmp_path}/server/data" in output
     assert wait_content(lab, "bound_a", "/data/rows", "rows") == tasks, output
+    write(tmp_path / "laptop", compose(renamed=["./data:/data"], backup=[".:/all:ro"]))
+    output = swarm(lab, "deploy", "--prune", "bound", cwd=tmp_path / "laptop").output
+    assert "in service bound_backup, it lacks the data of the bind mount ./data" in output
+    wait_content(lab, "bound_renamed", "/data/rows", "rows")
 
 
 def test_a_data_directory_that_the_user_cannot_read_is_left_out(lab, tmp_path):
@@ -171,12 +209,12 @@ def test_100000_files_are_left_out_or_refused_quickly(lab, tmp_path):
 
 
 def test_a_cluster_with_an_earlier_node_is_refused_before_any_change(tmp_path):
-    if earlier.git("cat-file", "-e", earlier.FOURTH + "^{commit}").returncode != 0:
-        pytest.skip(f"this clone has no history back to {earlier.FOURTH}")
+    if earlier.git("cat-file", "-e", earlier.FIFTH + "^{commit}").returncode != 0:
+        pytest.skip(f"this clone has no history back to {earlier.FIFTH}")
     write(tmp_path, {**compose(a=["./f:/f"]), "f": "1"})
     old = Lab("upload-old")
     programs = own_folder("upload-old")
-    old.env["SWARM_BIN"] = earlier.build(earlier.FOURTH, programs)
+    old.env["SWARM_BIN"] = earlier.build(earlier.FIFTH, programs)
     try:
         old.up(2, managers=1)
         assert "needs a newer version of swarm" in swarm(old, "deploy", "old", cwd=tmp_path, fails=True).stderr

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/cmd/service/service.h"
+#include "cli/cmd/stack/project_files.h"
 #include "common/base/macro.h"
 #include "common/json/spec_diff.h"
 
@@ -84,11 +85,15 @@ static void add_rows(json_t *rows, const json_t *entry, const struct args *args)
 {
     bool one_row = args_set(args, "format") || args_bool(args, "quiet");
     SW_CLEANUP(strv_fini) struct strv lines = { 0 };
+    SW_CLEANUP(strv_fini) struct strv targets = { 0 };
     SW_CLEANUP(sw_buf_fini) struct sw_buf first = SW_BUF_INIT;
     json_t *row = row_of(entry);
     json_t *change;
     size_t i;
 
+    project_files_take_changes(js_get(entry, "Changes"), &targets);
+    for (i = 0; i < targets.n; i++)
+        strv_take(&lines, cli_printf("files of %s changed", targets.v[i]));
     json_array_foreach(js_get(entry, "Changes"), i, change)
         strv_take(&lines, change_text(change, args_bool(args, "no-trunc")));
     if (!one_row && *js_str(entry, "Reason") != '\0')

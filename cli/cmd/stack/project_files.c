@@ -25,9 +25,15 @@ static const char *label_of(const json_t *object, const char *key)
 
 static void find_mounts(const struct deploy *d, struct project_plan *plan)
 {
-    json_t *spec, *mount;
+    json_t *service, *spec, *mount;
+    const char *name;
     size_t i, k;
 
+    json_object_foreach(d->services, name, service)
+    {
+        if (!stack_is_wanted(d, name))
+            strv_add(&plan->omitted, name);
+    }
     json_array_foreach(js_get(d->wanted, "services"), i, spec)
     {
         const json_t *places = json_object_get(js_get(d->wanted, "relative"), js_str(spec, "Name"));
@@ -143,6 +149,18 @@ static bool option_applies(const struct strv *option, const char *path)
     return project_nearest(option, path) != NULL || project_contains_any(path, option);
 }
 
+/* Whether it may be this machine's copy of a file that tasks write, such as app.db or acme.json. */
+static bool may_replace_data(const struct project_plan *plan, const struct source *s)
+{
+    const char *volume = project_nearest(&plan->volumes, s->mount->path);
+
+    for (const struct project_mount *m = s->mount; m < plan->mounts + plan->n_mounts; m++) {
+        if (strcmp(m->path, s->mount->path) == 0 && !js_bool(m->mount, "ReadOnly"))
+            return s->archive.may_be_data && strv_has(&plan->written, volume);
+    }
+    return false;
+}
+
 static int choose_version(struct deploy *d, const struct project_tree *tree, const json_t *versions,
                           struct source *s, struct sw_err *err)
 {
@@ -178,6 +196,11 @@ static int choose_version(struct deploy *d, const struct project_tree *tree, con
         js_put(labels, LABEL_UPLOADED, "true");
     if (parts_find(d, versions, labels, &a->tar, &same, err) < 0)
         return err->code;
+    if (same == NULL && may_replace_data(tree->plan, s) && !strv_has(&tree->upload, s->mount->path))
+        return sw_err_set(err, SW_E_INVALID,
+                          "it could replace what a task has written. Pass --no-upload %s to keep "
+                          "the cluster's file, or --upload %s to send this one",
+                          word, word);
     if (a->tar.len > 0)
         s->version = same != NULL ? json_incref(same) : parts_add(d, labels, &a->tar);
     if (newest != NULL)
@@ -210,10 +233,12 @@ static void print_source(const struct source *s)
                       a->is_missing ? "found here" : "sent");
     else if (a->n_files > 0)
         sw_buf_printf(&line, "%zu file%s", a->n_files, a->n_files > 1 ? "s" : "");
+    else if (a->is_declined)
+        sw_buf_puts(&line, "not sent");
     else
-        sw_buf_puts(&line, a->is_declined ? "not sent" : "no files");
+        sw_buf_puts(&line, a->is_missing ? "not found here" : "no files to send");
     if (*volume != '\0')
-        sw_buf_printf(&line, "; what tasks write is kept in the volume %s", volume);
+        sw_buf_printf(&line, " (volume %s)", volume);
     escape_print_line(stdout, "%s: %s", s->relative, sw_buf_str(&line));
     print_left_out("not tracked by Git", &a->untracked);
     print_left_out("socket, device, FIFO or .git", &a->special);

@@ -14,6 +14,8 @@
 
 #define SECRETS    "TaskTemplate.ContainerSpec.Secrets"
 #define PART_BYTES ((size_t)SW_SECRET_BYTES_MAX - 1024)
+/* For each service, beyond the files before its last change. Every manager has them in memory. */
+#define OLDER_PARTS_MAX 10
 /* A newer part that no service has used may belong to a deploy that is still running. */
 #define ABANDONED_NS (15 * 60 * SW_NS_PER_S)
 
@@ -191,15 +193,15 @@ static void add_names_of_service(json_t *names, const json_t *service)
     add_names(names, js_get(service, "PreviousSpec." SECRETS));
 }
 
-/* A deploy that leaves a service as it is still replaces its PreviousSpec, so the files before the
- * last change are found in the history. */
+/* After two bad deploys, the version that worked is only in the history. */
 static int add_history(struct deploy *d, const json_t *service, json_t *needed, json_t *was_used,
                        struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     json_auto_t *current = json_object();
     json_auto_t *history = NULL;
-    bool found = false;
+    size_t n_older = 0;
+    bool found = false; /* the files before the last change */
 
     add_names(current, js_get(service, "Spec." SECRETS));
     if (json_object_size(current) == 0)
@@ -209,9 +211,16 @@ static int add_history(struct deploy *d, const json_t *service, json_t *needed, 
         return err->code;
     for (size_t i = json_array_size(history); i-- > 0;) {
         json_auto_t *names = json_object();
+        const json_t *value;
+        const char *name;
 
         add_names(names, js_get(json_array_get(history, i), "Spec." SECRETS));
-        json_object_update(found ? was_used : needed, names);
+        json_object_foreach(names, name, value)
+        {
+            if (found && json_object_get(needed, name) == NULL)
+                n_older++;
+        }
+        json_object_update(n_older > OLDER_PARTS_MAX ? was_used : needed, names);
         found |= !json_equal(names, current);
     }
     return 0;

@@ -25,7 +25,7 @@ void parts_refer(json_t *spec, const char *target, const json_t *version);
 
 /** parts_upload() - create the secrets of d->parts, and add them to d->made. */
 int parts_upload(struct deploy *d, struct sw_err *err);
-/** parts_remove_unused() - remove the parts that no live task and no rollback by one change
+/** parts_remove_unused() - remove the parts that no live task and no recent version of a service
  * needs. A failure is only a warning, because the next deploy tries again. */
 void parts_remove_unused(struct deploy *d);
 

@@ -6,6 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/time.h"
+#include "common/project/mount.h"
 #include "common/rules/host_ip.h"
 #include "common/rules/predefined.h"
 #include "manager/api/control/host_ip.h"
@@ -101,6 +102,10 @@ static int resolve_secrets(struct control *c, Swarm__V1__ContainerSpec *s, struc
     for (size_t i = 0; i < s->n_secrets; i++) {
         struct view_object *o = view_by_id(c->view, VIEW_SECRET, s->secrets[i]->id);
 
+        if (o == NULL && sw_project_is_part(s->secrets[i]))
+            return sw_err_set(err, SW_E_INVALID,
+                              "the project's files of this version are no longer stored; run "
+                              "\"swarm deploy\" in a directory that has them");
         if (o == NULL || strcasecmp(o->name, s->secrets[i]->name) != 0)
             return sw_err_set(err, SW_E_INVALID, INVALID "secret not found: %s",
                               s->secrets[i]->name);

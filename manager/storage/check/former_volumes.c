@@ -8,6 +8,7 @@
 #include "manager/storage/check/parts.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/policy.h"
+#include "manager/volume/project.h"
 #include "manager/volume/record.h"
 #include "manager/volume/rename.h"
 #include "manager/volume/replicated/tasks.h"
@@ -143,6 +144,7 @@ static const char *warn_starts_empty(const struct data_change *c, const Swarm__V
                                      const char *owner, struct data_answer *a)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    const Swarm__V1__TaskSpec *was = c->service != NULL ? c->service->s->spec->task : NULL;
     const char *writer = writer_of(c, data);
 
     sw_buf_printf(&text, "service %s starts with the new, empty volume %s at %s, and ",
@@ -153,6 +155,8 @@ static const char *warn_starts_empty(const struct data_change *c, const Swarm__V
                   data->volume, data->hostname);
     if (writer != NULL)
         sw_buf_printf(&text, ", which service %s still uses", writer);
+    else if (volume_mount_is_of_project(m) || volume_is_of_project(was, source))
+        sw_buf_puts(&text, ". To continue with that data, keep the former source of the mount");
     else
         sw_buf_printf(&text,
                       ". To continue with that data, mount %s instead (in a stack file, give the "

@@ -17,7 +17,14 @@ static json_t *deploy(const char *mounts, json_t *deployed, const char *copies_j
     SW_CLEANUP(project_plan_fini) struct project_plan plan = { .stack = "s", .dir = PROJECT_DIR };
     json_auto_t *copies = json_loads(copies_json, 0, NULL);
     json_t *services = add_services(&plan, mounts);
+    const json_t *service;
+    const char *name;
 
+    json_object_foreach(deployed, name, service)
+    {
+        if (json_object_get(services, name) == NULL)
+            strv_add(&plan.omitted, name);
+    }
     project_plan_apply(&plan, deployed, copies);
     return services;
 }
@@ -131,6 +138,17 @@ static void volume_is_dropped_only_if_no_copy_has_data(void **state)
           "/c=s.c:files:ro ");
 }
 
+static void unwritten_volume_stays_while_a_service_can_write_there(void **state)
+{
+    json_auto_t *deployed = deploy("a:d/db:/db,b:d/db:/db:ro", NULL, "[]");
+    const char *copies = "[{\"Name\":\"s.d--db\",\"NoData\":true}]";
+
+    (void)state;
+    check("a:d:/d", deployed, copies, "/d=s.d:files /d/db=s.d--db:files ");
+    check("a:d/db/15:/db", deployed, copies, "/db=s.d--db:files/15 ");
+    check("b:d/db:/db:ro", deployed, copies, "/db=s.d--db:files:ro ");
+}
+
 static void location_of_data_does_not_contain_the_name_of_the_clone(void **state)
 {
     (void)state;
@@ -148,6 +166,9 @@ static void deployed_bind_mount_is_kept_and_shared(void **state)
     (void)state;
     check("a:d:/d/,a:e:/e,b:d/x:/x:ro", from_server, "[]",
           "/d/=/nonexistent/srv/d: /e=s.e:files /x=/nonexistent/srv/d/x::ro ");
+    check("renamed:d:/d,b:d/x:/x", from_server, "[]",
+          "/d=/nonexistent/srv/d: /x=/nonexistent/srv/d/x: ");
+    check("other:e:/d", from_server, "[]", "/d=s.e:files ");
     check("a:d2:/d", from_here, "[]", "/d=" PROJECT_DIR "/d2: ");
     check("a:d:/moved", from_here, "[]", "/moved=" PROJECT_DIR "/d: ");
 }
@@ -161,6 +182,7 @@ int main(void)
         cmocka_unit_test(volume_below_a_mount_is_nested_unless_covered),
         cmocka_unit_test(data_stays_in_its_volume_when_the_file_changes),
         cmocka_unit_test(volume_is_dropped_only_if_no_copy_has_data),
+        cmocka_unit_test(unwritten_volume_stays_while_a_service_can_write_there),
         cmocka_unit_test(location_of_data_does_not_contain_the_name_of_the_clone),
         cmocka_unit_test(deployed_bind_mount_is_kept_and_shared),
     };
