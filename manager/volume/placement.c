@@ -864,6 +864,34 @@ static unsigned group_rank_of(const struct placement *p, const struct volume_nee
            n->is_bound;
 }
 
+/* An imported volume has no record until its own service starts, which may be the last of the group.
+ * Return: true if one of @names is such a volume; @out receives it. */
+static bool find_imported(const struct placement *p, const struct sw_strs *names,
+                          struct volume_need *out)
+{
+    for (size_t i = 0; volume_group_exists(p->service->spec) && i < names->n; i++) {
+        const Swarm__V1__NodeVolume *reported;
+        const struct view_node *node;
+        const uint64_t *holders;
+        struct volume_fit fit;
+
+        if (volume_batch_get(&p->records, names->v[i]) != NULL ||
+            volume_holders_of(&p->tracker->holders, names->v[i], &holders) != 1)
+            continue;
+        node = view_node(p->q->view, holders[0]);
+        reported = local_volume_on(node, names->v[i]);
+        fit = fit_of(p, holders[0]);
+        if (reported == NULL || reported->content == SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY ||
+            !volume_copy_is_valuable(NULL, node, reported->name) || fit.excluded != NULL ||
+            fit.displaced != NULL)
+            continue;
+        *out = (struct volume_need){ .name = reported->name };
+        want(p, out, NULL, holders[0]);
+        return true;
+    }
+    return false;
+}
+
 /* Sends the task to the best copy among the volumes @names. @best receives it. */
 static void join_group(const struct placement *p, const struct sw_strs *names, uint64_t former,
                        struct volume_need *best)
@@ -889,7 +917,7 @@ static void join_group(const struct placement *p, const struct sw_strs *names, u
             }
         }
     }
-    if (best_rank == 0)
+    if (best_rank == 0 && !find_imported(p, names, best))
         return;
     a->verdict = best->verdict = judge(p, best);
     a->node = a->verdict != VOLUME_LEAVE ? best->node : 0;

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Where the tasks of "swarm deploy" run: unwritten relative mounts, shared volumes, and a service's own name."""
 import json
+import subprocess
 
 import pytest
 
-from helpers.cli import swarm
+from helpers.cli import SWARM, swarm
 from helpers.lab import make_lab, wait_for
 from helpers.task_files import inside, wait_content
 
@@ -50,6 +51,21 @@ def status(lab):
 
 def data_of(lab, name):
     return [item["Content"] for item in status(lab)["Data"]["Items"] if name in item["Services"]]
+
+
+@pytest.mark.parametrize("node", [2, 3])
+def test_group_starts_on_the_node_with_its_imported_volume(lab, tmp_path, node):
+    stack = f"import{node}"
+    (tmp_path / "rows").write_text("rows")
+    subprocess.run(f"tar -cf - rows | {SWARM} -H unix://{lab.sock(1)} volume import node{node}/{stack}.db",
+                   shell=True, cwd=tmp_path, check=True, timeout=30)
+    wait_for("the report", lambda: f"{stack}.db" in str(lab.api("GET", f"/nodes/volumes/copies?unrecorded={stack}.")))
+    deploy(lab, tmp_path, stack, {"a": service("./shared:/shared"),
+                                  "b": {**service("./shared:/shared", "./db:/db:ro"), "depends_on": ["a"]}})
+    assert nodes_of(lab, f"{stack}_a", f"{stack}_b") == {node}
+    wait_content(lab, f"{stack}_b", "/db/rows", "rows")
+    swarm(lab, "stack", "rm", "--detach=false", stack)
+    wait_for("its removal", lambda: swarm(lab, "volume", "rm", f"node{node}/{stack}.db", check=False).returncode == 0)
 
 
 @pytest.mark.parametrize("stack,on_stop", [("idle", ":"), ("dump", "echo saved >/data/dump")])

@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include "cli/base/text.h"
-#include "cli/cmd/resource/volume_copy.h"
 #include "cli/cmd/stack/project_parts.h"
 #include "cli/project/archive.h"
 #include "cli/render/escape.h"
@@ -274,13 +273,16 @@ int project_files_prepare(struct deploy *d, struct sw_err *err)
     SW_CLEANUP(project_plan_fini)
     struct project_plan plan = { .stack = d->stack, .dir = d->project_dir };
     SW_CLEANUP(project_tree_fini) struct project_tree tree = { .plan = &plan };
+    /* An imported volume has no record until a task has used it. */
+    SW_CLEANUP(sw_free_ptr)
+    char *url = cli_printf("/nodes/volumes/copies?unrecorded=%s.", d->stack);
     json_auto_t *copies = NULL;
     json_auto_t *deployed = NULL;
 
     find_mounts(d, &plan);
     if (plan.n_mounts == 0)
         return 0;
-    if (volume_copies_get(d->cli, NULL, &copies, err) < 0 && err->code != SW_E_UNSUPPORTED)
+    if (cli_get(d->cli, url, &copies, err) < 0 && err->code != SW_E_NOT_FOUND)
         return err->code;
     project_plan_apply(&plan, d->services, copies);
     for (size_t i = 0; i < plan.notes.n; i++)

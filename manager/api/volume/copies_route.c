@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/api/volume/copies_route.h"
 
+#include <string.h>
+
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "manager/api/api_priv.h"
@@ -61,8 +63,13 @@ static void add_record(struct api_list *l, const Swarm__V1__Volume *record)
 static void add_unrecorded(struct api_list *l, const struct view_node *node)
 {
     const Swarm__V1__NodeDescription *d = node->n->description;
+    const bool is_connected = node_conn(l->a->o.conns, node->o->key) != NULL;
+    const char *prefix = is_connected ? http_query(l->req, "unrecorded") : "";
 
-    for (size_t i = 0; d != NULL && i < d->n_volumes; i++) {
+    for (size_t i = 0; prefix != NULL && d != NULL && i < d->n_volumes; i++) {
+        if (strncmp(d->volumes[i]->name, prefix, strlen(prefix)) != 0 ||
+            (is_connected && d->volumes[i]->content == SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY))
+            continue;
         if (volume_copy_on(volume_record(l->a->view, d->volumes[i]->name), node->o->key) == NULL)
             api_list_add(l, location_json(d->volumes[i]->name, node, d->hostname));
     }
@@ -88,7 +95,7 @@ static int step(struct api_list *l, struct sw_err *err)
         return API_LIST_MORE;
     }
     o = api_list_advance(l, nodes);
-    if (o != NULL && node_conn(l->a->o.conns, o->key) == NULL)
+    if (o != NULL)
         add_unrecorded(l, view_as_node(o));
     return o != NULL ? API_LIST_MORE : API_LIST_END;
 }
