@@ -184,6 +184,18 @@ configs: {page: {file: compose.yaml}}
     inside(lab, "five_db", 'test "$V $URL" = "2 x://:$(cat /run/secrets/key)@store"')
 
 
+@pytest.mark.parametrize("keys, cause", [
+    ("""environment: {A: '{{secret "unlisted"}}'}""", "variable A: the service has no secret"),
+    ("tmpfs: [/x], volumes: ['data:/x']", "duplicate mount point: /x"),
+])
+def test_invalid_service_is_refused_before_another_is_created(lab, tmp_path, deploy, keys, cause):
+    (tmp_path / "compose.yaml").write_text(
+        TASK + "volumes: {data: {}}\nservices: {a: *task, b: {<<: *task, depends_on: [a], %s}}" % keys)
+    r = deploy("invalid", check=False)
+    assert r.returncode == 1 and "services.b" in r.stderr and cause in r.stderr, r.stderr
+    assert "invalid" not in swarm(lab, "stack", "ls").stdout
+
+
 def test_ulimit_is_lowered_only_if_the_node_cannot_grant_it(lab, tmp_path, deploy):
     probe = subprocess.run(["prlimit", "--msgqueue=unlimited", "true"], capture_output=True, timeout=10)
     granted = probe.returncode == 0

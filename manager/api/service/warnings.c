@@ -32,8 +32,8 @@
 #include "proto/pb.h"
 
 #define VISUALIZER_WARNING                                                                         \
-    "The service publishes the port of the visualizer, which it hides on the managers. Publish "   \
-    "another port, or move the visualizer with \"visualizer-addr\" in swarmd.conf."
+    "The service publishes the port of the visualizer, which it hides on the managers. "           \
+    "\"swarm visualizer\" still opens the page."
 /* An update stores three specifications in the 2 MiB of one request, with the rest of the service. */
 #define SPEC_WARNING_BYTES ((size_t)640 << 10)
 #define SSH_PORT           22
@@ -275,21 +275,36 @@ void api_rollback_warn(const struct api *a, struct api_write *w, const struct vi
     api_write_check_data(w, (struct data_change){ .service = s, .next = spec, .rollback = true });
 }
 
+/* Return: why @spec is invalid, to release with sw_free(); NULL if it is valid. */
+static char *find_refusal(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *usable = pb_clone(spec);
+    struct sw_err why;
+
+    unusable_fields_drop(usable, was, NULL);
+    return control_validate_service(usable, was, &why) < 0 ? sw_shown_copy(why.msg) : NULL;
+}
+
 json_t *api_service_preview(const struct api *a, struct data_change change)
 {
     SW_CLEANUP(data_answer_fini) struct data_answer answer = { 0 };
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *next = NULL;
     SW_CLEANUP(sw_free_ptr) char *without_data = NULL;
+    SW_CLEANUP(sw_free_ptr) char *refusal = NULL;
 
     if (change.next != NULL) {
+        const Swarm__V1__ServiceSpec *was;
+
         change.service = service_of(a, change.next);
+        was = change.service != NULL ? change.service->s->spec : NULL;
+        refusal = find_refusal(change.next, was);
         change.next = next = pb_clone(change.next);
-        replicated_mounts_resolve(a->view, next,
-                                  change.service != NULL ? change.service->s->spec : NULL, NULL);
+        replicated_mounts_resolve(a->view, next, was, NULL);
     }
     api_check_data(a, change, &answer);
     if (answer.without_data != NULL)
         without_data = sw_shown_copy(answer.without_data);
-    return json_pack("{s:b,s:o,s:s*}", "EvictsTasks", answer.evicts, "Warnings",
-                     api_warnings_json(&answer.warnings), "WithoutData", without_data);
+    return json_pack("{s:b,s:o,s:s*,s:s*}", "EvictsTasks", answer.evicts, "Warnings",
+                     api_warnings_json(&answer.warnings), "WithoutData", without_data, "Refusal",
+                     refusal);
 }
