@@ -133,8 +133,8 @@ static bool has_replaced(const struct index *x, struct saved successor, struct s
     const bool diverged = is(older->copy_state, "diverged");
     const bool followed = diverged || is(older->copy_state, "current");
 
-    if (is(older->copy_state, "outdated") || !is(older->driver, newer->driver) ||
-        (!diverged && was_there(x, newer, last.backup)))
+    if (is(older->copy_state, "outdated") || is(older->copy_state, "unwritten") ||
+        !is(older->driver, newer->driver) || (!diverged && was_there(x, newer, last.backup)))
         return false;
     /* The restore of a cluster gives each volume a new ID. */
     if (!is(x->h->manifests[last.backup]->cluster_id,

@@ -240,8 +240,11 @@ static void find_last_copies(struct retention_entry *b, struct sw_map *seen)
 
         if (!manifest_has_item(volume) || is_seen(seen, volume))
             continue;
-        volume->last_copy = true;
-        b->n_last_copies++;
+        /* Nodes delete and create such project volumes whenever tasks move. */
+        if (strcmp(volume->copy_state, "unwritten") != 0) {
+            volume->last_copy = true;
+            b->n_last_copies++;
+        }
         if (volume->damaged)
             continue;
         copy = sw_malloc(sizeof(*copy));

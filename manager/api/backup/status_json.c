@@ -172,15 +172,21 @@ static const char *origin_of(bool imported)
     return imported ? COPY_ORIGIN_IMPORTED : COPY_ORIGIN_CREATED;
 }
 
+static const char *copy_state_of(const Swarm__V1__VolumeCopy *copy)
+{
+    if (copy == NULL)
+        return "";
+    /* Only project volumes are meant. Folders are not listed. */
+    return copy->no_data && copy->listed ? "unwritten" : volume_copy_state(copy);
+}
+
 /* @id: owned. It and @origin may be NULL. */
 static json_t *copy_json(const Swarm__V1__VolumeCopy *copy, char *id, const char *origin)
 {
     json_t *j = CODEC_WRITE(known_volume_codec, Swarm__V1__ManifestEntry,
-                            .copy_state = CODEC_TEXT(copy != NULL ? volume_copy_state(copy) : ""),
-                            .copy_id = id, .copy_origin = CODEC_TEXT(origin));
+                            .copy_state = CODEC_TEXT(copy_state_of(copy)), .copy_id = id,
+                            .copy_origin = CODEC_TEXT(origin));
 
-    if (copy != NULL && copy->no_data && copy->listed) /* a project volume, not a folder */
-        (void)json_object_set_new(j, "NoData", json_true());
     sw_free(id);
     return j;
 }

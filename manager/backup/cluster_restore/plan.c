@@ -108,6 +108,9 @@ static void read_manifest(Swarm__V1__Restore *r, const Swarm__V1__Restore *given
             r->volumes[i]->mount == NULL)
             follow_moved_copy(r, r->volumes[i]);
     }
+    /* The state was saved first. A project volume is current in the manifest only if it had data by then. */
+    for (size_t i = 0; i < r->n_volumes; i++)
+        r->volumes[i]->copy->no_data &= !r->volumes[i]->current;
 }
 
 /* ---- nodes ---- */

@@ -458,12 +458,14 @@ static int check_not_stale(const struct plan *p, const char *reference,
         strchr(reference, '/') == NULL ? volume_record(p->v, reference) : NULL;
 
     if (record == NULL ||
-        (!same(entry->copy_state, "outdated") && !same(entry->copy_state, "unused")))
+        (!same(entry->copy_state, "outdated") && !same(entry->copy_state, "unused") &&
+         !same(entry->copy_state, "unwritten")))
         return 0;
     for (size_t i = 0; i < record->n_copies; i++) {
         const Swarm__V1__VolumeCopy *copy = record->copies[i];
 
-        if (copy->n_users + copy->n_departed > 0 && !same(entry->hostname, copy->hostname))
+        if (copy->n_users + copy->n_departed > 0 && !copy->no_data &&
+            !same(entry->hostname, copy->hostname))
             return sw_err_set(
                 err, SW_E_CONFLICT,
                 "backup %s has only the %s copy %s/%s: name that, or %s/%s for the last "

@@ -104,7 +104,9 @@ static void add_failed(const struct node *n, const char *name, const char *error
 
     /* An entry without an error counts as saved, and a node may give any text. */
     operation_set_text(&entry->error, *error != '\0' ? error : "unknown error");
-    if (codec_decode(&known_volume_codec, json_object_get(n->known, name), &known, &absent) == 0)
+    /* The files of the entry are from an earlier backup, so they may have data that is gone now. */
+    if (codec_decode(&known_volume_codec, json_object_get(n->known, name), &known, &absent) == 0 &&
+        strcmp(known->copy_state, "unwritten") != 0)
         pb_set_string(&entry->copy_state, known->copy_state);
     operation_status(n->b->op, shown, entry->error);
     add_volume(n->b, entry);
@@ -217,7 +219,9 @@ static void fail_node(struct node *n, const char *error)
         (void)json_object_set(names, entry->name, json_true());
     json_object_foreach(n->known, name, value)
     {
-        if (json_is_true(json_object_get(value, "NoData")))
+        const char *state = json_string_value(json_object_get(value, "CopyState"));
+
+        if (state != NULL && strcmp(state, "unwritten") == 0)
             (void)json_object_del(names, name);
         else
             (void)json_object_set(names, name, json_true());

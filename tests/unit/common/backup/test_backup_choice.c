@@ -30,7 +30,8 @@ static Swarm__V1__ManifestEntry *new_entry(bool with_item)
 }
 
 /* A copy of the volume "db" is its node, its ID, and letters: the state current, diverged, outdated or
- * unused; i for imported, l for an unknown origin; r for replicated; x for an entry without data; z for damaged data. */
+ * unused, or w for unwritten;
+ * i for imported, l for an unknown origin; r for replicated; x for an entry without data; z for damaged data. */
 static Swarm__V1__ManifestEntry *parse_copy(const char *word)
 {
     static const char *const states[] = { "current", "diverged", "outdated", "unused" };
@@ -48,6 +49,8 @@ static Swarm__V1__ManifestEntry *parse_copy(const char *word)
         if (strchr(word + 2, states[i][0]) != NULL)
             pb_set_string(&e->copy_state, states[i]);
     }
+    if (strchr(word + 2, 'w') != NULL)
+        pb_set_string(&e->copy_state, "unwritten");
     return e;
 }
 
@@ -193,6 +196,13 @@ static void restore_of_a_cluster_names_both_ways_to_the_earlier_data(void **stat
     assert_cluster("A 1Pc 2Qc,A 1Pc", NULL);
 }
 
+static void restore_does_not_miss_an_unwritten_copy(void **state)
+{
+    (void)state;
+    assert_cluster("A 1Sc,A 1Qw,A 2Pw", NULL);
+    assert_cluster("A 1Sw,A 2Pc,A 2Pw", "volume node1/db started empty");
+}
+
 static void restore_of_a_cluster_doubts_an_unrelated_one(void **state)
 {
     (void)state;
@@ -210,6 +220,7 @@ int main(void)
         cmocka_unit_test(restored_cluster_owns_the_backups_up_to_its_origin),
         cmocka_unit_test(restore_of_a_cluster_names_both_ways_to_the_earlier_data),
         cmocka_unit_test(restore_of_a_cluster_doubts_an_unrelated_one),
+        cmocka_unit_test(restore_does_not_miss_an_unwritten_copy),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

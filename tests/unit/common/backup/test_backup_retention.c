@@ -37,6 +37,8 @@ static struct retention_entry parse_backup(const char *word)
     pb_add(&m->n_volumes, &m->volumes, new_item("db"));
     if (strchr(word, 'v') != NULL)
         pb_add(&m->n_volumes, &m->volumes, new_item("wiki"));
+    if (strchr(word, 'u') != NULL)
+        pb_set_string(&m->volumes[m->n_volumes - 1]->copy_state, "unwritten");
     return (struct retention_entry){ .manifest = m, .damaged = strchr(word, 'd') != NULL };
 }
 
@@ -103,6 +105,13 @@ static void manual_backups_displace_no_scheduled_one(void **state)
                      "kk.kk.");
     assert_retention(tier(RETENTION_DAILY, 1, ""), "010200 010103 010101m", "kkk");
     assert_retention((struct retention_policy){ .keep = 1 }, "010200 010100m", "k.");
+}
+
+static void an_unwritten_copy_keeps_no_backup(void **state)
+{
+    (void)state;
+    assert_retention((struct retention_policy){ .keep = 1 }, "010200 010100v", "kr");
+    assert_retention((struct retention_policy){ .keep = 1 }, "010200 010100vu", "k.");
 }
 
 static void a_last_copy_expires_with_the_longest_tier(void **state)
@@ -205,6 +214,7 @@ int main(void)
         cmocka_unit_test(a_period_counts_once_even_if_the_clock_was_wrong_in_between),
         cmocka_unit_test(backups_dated_in_the_future_displace_no_others),
         cmocka_unit_test(a_last_copy_stays_until_the_announced_date),
+        cmocka_unit_test(an_unwritten_copy_keeps_no_backup),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

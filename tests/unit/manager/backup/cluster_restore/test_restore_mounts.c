@@ -464,6 +464,28 @@ static void replicas_share_a_volume_that_is_declared_shared(void **state)
     assert_int_equal(count_running(two_replicas_with_copies(true, "shared")), 2);
 }
 
+static void only_a_project_volume_that_was_saved_with_data_holds_its_replica(void **state)
+{
+    const uint64_t web = create(mounting(build_service("web", 3), "data"), "wait");
+    Swarm__V1__Volume *record;
+    struct txn *x;
+
+    (void)state;
+    run();
+    for (uint64_t slot = 1; slot <= 3; slot++) {
+        save(task(web, slot)->node, "data");
+        manifest->volumes[slot - 1]->current = slot < 3;
+    }
+    record = txn_edit(x = model_begin(&m),
+                      view_object(m.view, volume_record(m.view, "data")->meta->key));
+    for (size_t i = 0; i < record->n_copies; i++)
+        record->copies[i]->no_data = true;
+    model_commit(&m, x);
+    restore(1);
+    assert_waits(web, 2, "was restored as");
+    assert_int_equal(count_running(web), 2);
+}
+
 static void replicas_do_not_share_a_restored_bind_mount(void **state)
 {
     const uint64_t db = start_with_bind(build_service("db", 2), PATH, "backup");
@@ -502,6 +524,7 @@ int main(void)
         T(replica_does_not_share_the_copy_of_another_after_the_release),
         T(replica_whose_copy_is_missing_does_not_share_either),
         T(replicas_share_a_volume_that_is_declared_shared),
+        T(only_a_project_volume_that_was_saved_with_data_holds_its_replica),
         T(replicas_do_not_share_a_restored_bind_mount),
     };
 
