@@ -109,6 +109,39 @@ static void share_constraints(const json_t *group, struct strv *warnings)
     }
 }
 
+/* Return: the name of the first one, or "". */
+static const char *replicated_volume_of(const json_t *spec)
+{
+    const json_t *mount;
+    size_t i;
+
+    json_array_foreach(js_get(spec, "TaskTemplate.ContainerSpec.Mounts"), i, mount)
+    {
+        if (strcmp(js_str(mount, "VolumeOptions.DriverConfig.Name"), "replicated") == 0)
+            return js_str(mount, "Source");
+    }
+    return "";
+}
+
+/* A task runs on the primary of its replicated volume, wherever its group is. */
+static void check_replicated_volumes(const json_t *group, struct strv *warnings)
+{
+    const json_t *first = json_array_get(group, 0);
+
+    for (size_t i = 1; i < json_array_size(group); i++) {
+        const json_t *spec = json_array_get(group, i);
+
+        if (strcmp(replicated_volume_of(first), replicated_volume_of(spec)) == 0)
+            continue;
+        strv_take(warnings,
+                  sw_asprintf(
+                      "services %s and %s are connected by local volumes, but a replicated volume "
+                      "can take one to another node, where it does not see the same files",
+                      js_str(first, "Name"), js_str(spec, "Name")));
+        return;
+    }
+}
+
 void compose_group_volumes(json_t *services, struct strv *warnings)
 {
     const size_t n = json_array_size(services);
@@ -132,6 +165,7 @@ void compose_group_volumes(json_t *services, struct strv *warnings)
                 js_put(js_obj(json_array_get(group, i), "Labels"), SW_LABEL_VOLUME_GROUP, names);
         }
         share_constraints(group, warnings);
+        check_replicated_volumes(group, warnings);
     }
     for (size_t i = 0; i < n; i++)
         strv_fini(&all[i].volumes);

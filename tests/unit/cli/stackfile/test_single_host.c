@@ -73,6 +73,22 @@ static void different_constraints_are_kept_with_a_warning(void **state)
     strv_fini(&warnings);
 }
 
+static void replicated_volume_of_only_some_members_gets_a_warning(void **state)
+{
+    json_auto_t *all = json_array();
+    json_t *a = add_service(all, "a", "v"), *b = add_service(all, "b", "v");
+    struct strv warnings = { 0 };
+
+    (void)state;
+    js_put(js_obj(add_volume(b, "db"), "VolumeOptions.DriverConfig"), "Name", "replicated");
+    compose_group_volumes(all, &warnings);
+    assert_int_equal(warnings.n, 1);
+    js_put(js_obj(add_volume(a, "db"), "VolumeOptions.DriverConfig"), "Name", "replicated");
+    compose_group_volumes(all, &warnings);
+    assert_int_equal(warnings.n, 1);
+    strv_fini(&warnings);
+}
+
 static void own_names_are_added_where_a_health_check_may_use_them(void **state)
 {
     json_auto_t *all = json_array();
@@ -98,6 +114,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(chain_gets_one_group_and_the_constraints_of_its_member),
         cmocka_unit_test(different_constraints_are_kept_with_a_warning),
+        cmocka_unit_test(replicated_volume_of_only_some_members_gets_a_warning),
         cmocka_unit_test(own_names_are_added_where_a_health_check_may_use_them),
     };
 
