@@ -25,6 +25,7 @@
 #include "common/base/time.h"
 #include "common/io/file.h"
 #include "common/log/log.h"
+#include "common/rules/service/project_volume.h"
 #include "proto/pb.h"
 
 Swarm__V1__VolumeIdentity *volume_identity_new(void)
@@ -130,6 +131,7 @@ void volume_identity_load(struct volumes *all, struct local_volume *v)
         return;
     }
     volume_removed_drop(all, v->identity->id);
+    volume_removed_drop(all, SW_REMOVED_UNWRITTEN(v->identity->id));
     v->save.written = true;
     if (all->loading && !all->unsynced)
         v->durable = pb_clone(v->identity);

@@ -12,6 +12,7 @@
 #include "common/base/buf.h"
 #include "common/io/syncer.h"
 #include "common/io/trash.h"
+#include "common/rules/service/project_volume.h"
 
 int volume_discard(struct volumes *all, const char *name, struct sw_err *err)
 {
@@ -55,7 +56,9 @@ int volume_check_unused(const struct volumes *all, const char *name, const char 
     return 0;
 }
 
-static int remove_unchecked(struct volumes *all, const struct local_volume *v, bool by_user,
+enum removal { REMOVAL_BY_USER, REMOVAL_UNWRITTEN, REMOVAL_CONVERTED };
+
+static int remove_unchecked(struct volumes *all, const struct local_volume *v, enum removal why,
                             struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *name = sw_strdup(v->base.name);
@@ -63,16 +66,16 @@ static int remove_unchecked(struct volumes *all, const struct local_volume *v, b
     const uint64_t id = v->identity != NULL ? v->identity->id : 0;
 
     /* Invariants 4 and 6. The containers of a converted volume go on with the replicated one. */
-    assert(!by_user || volume_check_unused(all, name, "", err) == 0);
-    assert(!by_user || volume_check_not_moving(all, name, err) == 0);
+    assert(why == REMOVAL_CONVERTED || volume_check_unused(all, name, "", err) == 0);
+    assert(why == REMOVAL_CONVERTED || volume_check_not_moving(all, name, err) == 0);
     if (volume_discard(all, name, err) < 0)
         return sw_err_wrap(err, "remove %s", name);
     if (elsewhere != NULL)
         own_disk_remove_kept(elsewhere);
     volume_emit(all, "destroy", name, "driver", "local");
     volume_forget(all, name);
-    if (by_user && id != 0)
-        volume_removed_add(all, id);
+    if (why != REMOVAL_CONVERTED && id != 0)
+        volume_removed_add(all, why == REMOVAL_UNWRITTEN ? SW_REMOVED_UNWRITTEN(id) : id);
     volumes_notify(all);
     return 0;
 }
@@ -85,12 +88,28 @@ int local_volume_remove(struct volumes *all, const char *name, bool force, struc
         return force ? 0 : sw_err_set(err, SW_E_NOT_FOUND, "get %s: no such volume", name);
     if (volume_check_not_moving(all, name, err) < 0 || volume_check_unused(all, name, "", err) < 0)
         return sw_err_wrap(err, "remove %s", name);
-    return remove_unchecked(all, v, true, err);
+    return remove_unchecked(all, v, REMOVAL_BY_USER, err);
+}
+
+bool local_volume_is_removable(const struct volumes *all, const char *name)
+{
+    struct sw_err ignored;
+
+    return volume_check_not_moving(all, name, &ignored) == 0 &&
+           volume_check_unused(all, name, "", &ignored) == 0;
+}
+
+void local_volume_remove_unwritten(struct volumes *all, const struct local_volume *v)
+{
+    struct sw_err ignored;
+
+    if (local_volume_is_removable(all, v->base.name))
+        (void)remove_unchecked(all, v, REMOVAL_UNWRITTEN, &ignored);
 }
 
 int volume_remove_converted(struct volumes *all, const char *name, struct sw_err *err)
 {
     const struct local_volume *v = local_volume_find(all, name);
 
-    return v != NULL ? remove_unchecked(all, v, false, err) : 0;
+    return v != NULL ? remove_unchecked(all, v, REMOVAL_CONVERTED, err) : 0;
 }

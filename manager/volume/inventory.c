@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "common/rules/service/project_volume.h"
 #include "manager/view/level.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/edit.h"
@@ -60,16 +61,29 @@ static void lose(const struct volume_batch *b, Swarm__V1__VolumeCopy *copy,
     copy->since_ns = (uint64_t)b->now_ns;
 }
 
-static Swarm__V1__VolumeCopy__Loss loss_on(const struct view_node *node,
-                                           const Swarm__V1__VolumeCopy *copy)
+static bool lists_as_removed(const struct view_node *node, uint64_t entry)
 {
     const Swarm__V1__NodeDescription *d = node->n->description;
 
     for (size_t i = 0; d != NULL && i < d->n_removed_volumes; i++) {
-        if (d->removed_volumes[i] == volume_copy_id(copy))
-            return VOLUME_LOSS(REMOVED_BY_USER);
+        if (d->removed_volumes[i] == entry)
+            return true;
     }
-    return VOLUME_LOSS(MISSING);
+    return false;
+}
+
+static bool was_deleted_unwritten(const struct view_node *node, const Swarm__V1__VolumeCopy *copy)
+{
+    return copy->identity != NULL &&
+           lists_as_removed(node, SW_REMOVED_UNWRITTEN(copy->identity->id));
+}
+
+static Swarm__V1__VolumeCopy__Loss loss_on(const struct view_node *node,
+                                           const Swarm__V1__VolumeCopy *copy)
+{
+    return lists_as_removed(node, volume_copy_id(copy)) || was_deleted_unwritten(node, copy)
+               ? VOLUME_LOSS(REMOVED_BY_USER)
+               : VOLUME_LOSS(MISSING);
 }
 
 /* Just after a restore, a user may choose a node that has not yet reported that its copy was replaced.
@@ -85,15 +99,15 @@ static bool was_chosen_before_report(const struct view *v, const Swarm__V1__Volu
 }
 
 /* A node deletes a project volume that has no data and is not in use. The leader may have missed the report
- * that it was empty, so no task waits for one that was removed on purpose. */
+ * that it was empty. */
 static void note_absence(const struct volume_batch *b, Swarm__V1__Volume *record,
-                         Swarm__V1__VolumeCopy *copy, bool of_project)
+                         Swarm__V1__VolumeCopy *copy)
 {
-    const Swarm__V1__VolumeCopy__Loss loss = loss_on(view_node(b->view, copy->node), copy);
+    const struct view_node *node = view_node(b->view, copy->node);
 
-    copy->no_data |= of_project && loss == VOLUME_LOSS(REMOVED_BY_USER);
+    copy->no_data |= was_deleted_unwritten(node, copy);
     if (!copy->no_data || !volume_project_is_recreated(b->view, record, copy)) {
-        lose(b, copy, loss);
+        lose(b, copy, loss_on(node, copy));
         return;
     }
     /* The slots stay bound, and the entry now stands for the new volume. */
@@ -135,11 +149,11 @@ static void compare_with_node(const struct volume_batch *b, Swarm__V1__Volume *r
         if (level_of_node(node->n) >= SW_LEVEL_DATA &&
             ((copy->listed && local_volume_list_is_complete(node)) ||
              loss_on(node, copy) == VOLUME_LOSS(REMOVED_BY_USER)))
-            note_absence(b, record, copy, of_project);
+            note_absence(b, record, copy);
     } else if (reported->identity != NULL && copy->identity != NULL &&
                reported->identity->id != copy->identity->id &&
                !was_chosen_before_report(b->view, copy, reported->identity)) {
-        note_absence(b, record, copy, of_project);
+        note_absence(b, record, copy);
     } else {
         volume_edit_learn(record, copy, reported, b->now_ns);
     }

@@ -85,7 +85,7 @@ static bool has_only_project_files(const struct placement *p, const char *name,
     if (copy != NULL)
         return copy->no_data && !folder_is_name(name);
     reported = local_volume_on(view_node(p->q->view, node), name);
-    return reported != NULL && reported->content == SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY &&
+    return reported != NULL && volume_project_is_empty(reported) &&
            volume_is_of_project(p->service->spec->task, name);
 }
 
@@ -541,7 +541,7 @@ static bool has_lost_run_elsewhere(const struct placement *p, const struct volum
     for (size_t i = 0; i < n->record->n_copies; i++) {
         const Swarm__V1__VolumeCopy *copy = n->record->copies[i];
 
-        if (copy != bound && copy->node != 0 && !copy->outdated &&
+        if (copy != bound && copy->node != 0 && !copy->outdated && !copy->no_data &&
             volume_writer_epoch(n->record, copy->identity, volume_writer_hash(p->slot)) != 0)
             return true;
     }
@@ -776,6 +776,15 @@ static bool wait_for_reports(const struct placement *p, struct volume_need *n)
     return true;
 }
 
+/* True if the slot's copy @bound (may be NULL) is unwritten. A restored store may have missed that the slot has left
+ * it, and has written elsewhere. */
+static bool needs_no_data(const struct placement *p, const struct volume_need *n,
+                          const Swarm__V1__VolumeCopy *bound)
+{
+    return bound != NULL && has_only_project_files(p, n->name, bound, bound->node) &&
+           !has_lost_run_elsewhere(p, n, bound);
+}
+
 /* Volumes that the slot has used decide before those that are new to it. */
 static void add_needs(const struct placement *p)
 {
@@ -802,8 +811,7 @@ static void add_needs(const struct placement *p)
         const bool joins_group = volume_group_exists(p->service->spec) && !insists(p, n, NULL) &&
                                  volume_has_current_copy(n->record);
 
-        if (n->is_bound ||
-            (bound != NULL && has_only_project_files(p, n->name, bound, bound->node)))
+        if (n->is_bound || needs_no_data(p, n, bound))
             continue;
         if (!choose_by_writers(p, n) && !joins_group)
             choose(p, n);
@@ -847,7 +855,7 @@ static unsigned group_rank_of(const struct placement *p, const struct volume_nee
     bool shared;
 
     if (!volume_group_exists(p->service->spec) &&
-        (has_data || !(n->is_bound || (p->slot.number <= 1 && is_shared(p, n, n->copy)))))
+        !(n->is_bound || (p->slot.number <= 1 && is_shared(p, n, n->copy))))
         return 0;
     fit = fit_of(p, n->node);
     shared = is_shared(p, n, n->copy);
@@ -897,6 +905,7 @@ static void join_group(const struct placement *p, const struct sw_strs *names, u
                        struct volume_need *best)
 {
     struct volume_answer *a = p->answer;
+    const bool has_group = volume_group_exists(p->service->spec);
     unsigned best_rank = 0;
 
     for (size_t i = 0; i < names->n; i++) {
@@ -909,8 +918,10 @@ static void join_group(const struct placement *p, const struct sw_strs *names, u
                                      .is_bound = copy->node == former };
             unsigned rank;
 
+            if (copy->n_users == 0 || !(has_group || copy->no_data))
+                continue;
             want(p, &n, copy, copy->node);
-            rank = copy->n_users > 0 ? group_rank_of(p, &n) : 0;
+            rank = group_rank_of(p, &n);
             if (rank > best_rank) {
                 best_rank = rank;
                 *best = n;
@@ -950,7 +961,8 @@ static void wait_for_last_writes(const struct placement *p, const struct sw_strs
 
         if (copy == NULL || !copy->no_data || copy->n_users == 0)
             continue;
-        settled_ns = volume_project_settled_ns(node, record->name, p->q->task);
+        settled_ns =
+            volume_project_settled_ns(node, record->name, p->q->task, p->tracker->awake_ns);
         if (settled_ns != INT64_MAX && wait_until(p, settled_ns) != VOLUME_WAIT)
             continue;
         fit = fit_of(p, former);

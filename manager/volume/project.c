@@ -80,6 +80,15 @@ bool volume_project_is_unwritten(const struct view *v, const Swarm__V1__TaskSpec
     return volume_is_of_project(spec, name);
 }
 
+/* With "volume create", a user chooses the node on which a waiting task starts without its data. */
+bool volume_project_is_empty(const Swarm__V1__NodeVolume *reported)
+{
+    const Swarm__V1__VolumeIdentity *identity = reported->identity;
+
+    return reported->content == SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY &&
+           (identity == NULL || !identity->requested || identity->n_writers > 0);
+}
+
 void volume_project_update(const struct view *v, const Swarm__V1__Volume *record,
                            Swarm__V1__VolumeCopy *copy)
 {
@@ -94,7 +103,7 @@ void volume_project_update(const struct view *v, const Swarm__V1__Volume *record
         copy->no_data = (copy->no_data || !copy->has_data) && local_volume_list_is_complete(node);
     else if (copy->identity == NULL || reported->identity == NULL ||
              reported->identity->id == copy->identity->id)
-        copy->no_data = reported->content == SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY;
+        copy->no_data = volume_project_is_empty(reported);
 }
 
 /* The statuses of a short task can arrive before the report of a deletion that preceded it. */
@@ -121,7 +130,7 @@ bool volume_project_is_recreated(const struct view *v, const Swarm__V1__Volume *
 }
 
 int64_t volume_project_settled_ns(const struct view_node *node, const char *name,
-                                  const struct view_task *task)
+                                  const struct view_task *task, int64_t awake_ns)
 {
     int64_t last_ns = (int64_t)task->t->meta->created_ns;
     bool has_predecessor = false;
@@ -145,6 +154,7 @@ int64_t volume_project_settled_ns(const struct view_node *node, const char *name
     if (!has_predecessor) /* it was deleted, so the time of its end is not known */
         last_ns +=
             SW_MIN(status_stop_grace_ns(task->service->s->spec->task->container), GRACE_MAX_NS);
+    last_ns = SW_MAX(last_ns, awake_ns);
     return SW_MAX(last_ns, (int64_t)node->n->status->since_ns) + REPORT_NS;
 }
 

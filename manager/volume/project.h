@@ -19,6 +19,8 @@ bool volume_project_has_no_data(const struct view *v, const struct view_node *no
 /** volume_project_is_unwritten() - true if @name is a project volume of @spec, and no recorded copy has data. */
 bool volume_project_is_unwritten(const struct view *v, const Swarm__V1__TaskSpec *spec,
                                  const char *name);
+/** volume_project_is_empty() - true if this report of a project volume lets tasks run elsewhere. */
+bool volume_project_is_empty(const Swarm__V1__NodeVolume *reported);
 /** volume_project_update() - set @copy->no_data of a project volume from the report of its node, which must exist. */
 void volume_project_update(const struct view *v, const Swarm__V1__Volume *record,
                            Swarm__V1__VolumeCopy *copy);
@@ -26,9 +28,10 @@ void volume_project_update(const struct view *v, const Swarm__V1__Volume *record
 bool volume_project_is_recreated(const struct view *v, const Swarm__V1__Volume *record,
                                  const Swarm__V1__VolumeCopy *copy);
 /** volume_project_settled_ns() - the time by which @node will have reported what was written to the volume @name by
- * the predecessors of the pending @task and by other stopped tasks. INT64_MAX if that is not known yet. */
+ * the predecessors of the pending @task and by other stopped tasks. INT64_MAX if that is not known yet.
+ * @awake_ns: since when this leader can receive reports. */
 int64_t volume_project_settled_ns(const struct view_node *node, const char *name,
-                                  const struct view_task *task);
+                                  const struct view_task *task, int64_t awake_ns);
 
 bool volume_group_exists(const Swarm__V1__ServiceSpec *spec);
 /** volume_group_names() - append the volumes of the group of @spec to @out, if it has one. */

@@ -155,7 +155,7 @@ static void note_node(struct volume_tracker *t, const struct view_change *c)
     t->wants_sweep |=
         c->after == NULL || t->slot_records.len > 0 || (t->has_folders && !same_state) ||
         (c->before != NULL &&
-         (was->feature_level != is->feature_level || was->n_problems > is->n_problems));
+         (was->feature_level != is->feature_level || was->n_problems != is->n_problems));
 }
 
 static void note_record(struct volume_tracker *t, const struct view_change *c)

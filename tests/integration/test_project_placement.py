@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Where the tasks of "swarm deploy" run: unwritten relative mounts, shared volumes, and a service's own name."""
 import json
+import os
 import subprocess
+import time
 
 import pytest
 
@@ -84,6 +86,7 @@ def test_drain_keeps_a_chain_together_and_moves_only_data(lab, tmp_path, stack, 
         assert (stack in swarm(lab, "volume", "moves").stdout) == (stack == "dump")
         if stack == "dump":
             wait_content(lab, names[2], "/data/dump", "saved\n")
+            time.sleep(2)  # A moved volume is kept until a round of its node has seen a task with it.
         wait_for("the removal of the copies", lambda: not volumes_on(lab, node, stack), every=0.3)
     finally:
         swarm(lab, "node", "update", "--availability", "active", f"node{node}")
@@ -112,6 +115,31 @@ def test_only_a_written_mount_waits_for_its_node(lab, tmp_path):
     assert wait_for("the problem", diverged, every=0.3) == ["out_late"]
     wait_for("the removal of the unwritten copy", lambda: len(volumes_on(lab, 2, "out")) == 2, every=0.3)
     swarm(lab, "stack", "rm", "out")
+
+
+def test_tasks_wait_for_lost_data_until_the_volume_is_created(lab, tmp_path):
+    deploy(lab, tmp_path, "gone", {"db": service("./data:/data")})
+    (node,) = nodes_of(lab, "gone_db")
+    (volume,) = volumes_on(lab, node, "gone")
+
+    def write():
+        wait_for("no data in the status", lambda: not data_of(lab, "gone_db"), every=0.2)
+        with open(inside(lab.running("gone_db")[0], "/data/rows"), "w"):
+            wait_for("the report of the write", lambda: data_of(lab, "gone_db") == ["data"], 3)
+
+    write()
+    swarm(lab, "service", "scale", "gone_db=0")
+    wait_for("the removal", lambda: lab.docker("volume", "rm", volume, node=node, check=False).returncode == 0)
+    swarm(lab, "service", "scale", "--detach", "gone_db=1")
+    wait_for("the wait", lambda: "no longer has it" in swarm(lab, "service", "ps", "--no-trunc", "gone_db").stdout)
+    lab.docker("volume", "create", volume, node=node)
+    wait_for("the task", lambda: nodes_of(lab, "gone_db") == {node}, every=0.2)
+    write()  # The volume has no label now.
+    os.unlink(inside(lab.running("gone_db")[0], "/data/rows"))
+    swarm(lab, "service", "scale", "gone_db=0")
+    wait_for("the removal of the unwritten copy", lambda: not volumes_on(lab, node, "gone"), every=0.3)
+    swarm(lab, "service", "scale", "gone_db=1")
+    swarm(lab, "stack", "rm", "gone")
 
 
 def test_health_check_reaches_its_own_task_during_an_update(lab, tmp_path):

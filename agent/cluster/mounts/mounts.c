@@ -25,7 +25,7 @@
 #include "common/base/time.h"
 #include "common/crypto/anonymous_volume.h"
 #include "common/io/file.h"
-#include "common/rules/service/project_files.h"
+#include "common/project/mount.h"
 #include "proto/pb.h"
 
 #define ROUND_MIN_MS   1000
@@ -38,6 +38,9 @@
 
 #define START_WAIT_MS 5000  /* for the checksums of a task's paths */
 #define NEW_DATA_MS   60000 /* new data is reported that long, even if its task is deleted */
+
+#define MOVED_KEPT_MS                                                                              \
+    600000 /* an unwritten project volume waits that long for a task after a move */
 
 #define SAVED_BYTES_MAX ((size_t)16 << 20)
 
@@ -74,10 +77,11 @@ static void list_task(void *arg, const struct worker_task *t)
         SW_CLEANUP(sw_free_ptr) char *key = sw_asprintf("/%s", c->mounts[i]->source);
         struct place *p = sw_strmap_get(&m->places, key);
 
-        if (p == NULL || !p->of_project)
+        if (p == NULL || !(p->of_project || sw_project_mount_is_named(c->mounts[i])))
             continue;
-        p->had_task = true;
+        p->of_project = true; /* a volume that a user has created or imported lacks the label */
         p->in_use |= t->status->state <= SWARM__V1__TASK_STATE__TASK_RUNNING;
+        p->had_task |= p->in_use;
         p->listed_tasks += sw_hash_u64(sw_hash_u64(t->assigned->key) + t->status->state);
     }
 }
@@ -113,14 +117,40 @@ static void list_volume(struct task_mounts *m, const struct local_volume *v)
         p->content = MOUNT_CONTENT(UNKNOWN);
         p->added_ms = 0;
         p->had_task = false;
+        p->first_seen_ms = uv_now(m->o.loop);
+        p->of_project = false;
+        p->removable = false;
         scanner_forget(p);
     }
-    p->of_project = false;
     for (size_t i = 0; i < v->record->n_labels; i++)
         p->of_project |= strcmp(v->record->labels[i]->key, SW_LABEL_PROJECT_PATH) == 0;
-    if (p->of_project && m->scanner.watch == NULL)
-        m->scanner.watch = write_watch_new(m->o.loop, on_write, m);
     p->listed = true;
+}
+
+/* A volume that was imported or moved here stays until a task has used it, because that task's claim requires it. */
+static void list_project_volume(struct task_mounts *m, struct place *p)
+{
+    const struct local_volume *v = local_volume_find(m->o.volumes, p->volume);
+    const Swarm__V1__VolumeIdentity *identity = v->identity;
+    const bool was_removable = p->removable;
+    bool awaits_task;
+
+    if (m->scanner.watch == NULL)
+        m->scanner.watch = write_watch_new(m->o.loop, on_write, m);
+    if (p->imported_ns != identity->imported_ns) { /* the watched directories were replaced */
+        p->imported_ns = identity->imported_ns;
+        p->content = MOUNT_CONTENT(UNKNOWN);
+        p->had_task = p->in_use;
+        scanner_forget(p);
+    }
+    awaits_task = !p->had_task &&
+                  (identity->imported_ns != 0 ||
+                   (identity->move != 0 && uv_now(m->o.loop) < p->first_seen_ms + MOVED_KEPT_MS));
+    p->removable = m->had_session && !p->in_use && !v->standalone && !awaits_task &&
+                   local_volume_is_removable(m->o.volumes, p->volume);
+    /* inotify can miss a write, so only a search that begins now may lead to the removal. */
+    if (p->removable && (!was_removable || (p->job == NULL && p->content == MOUNT_CONTENT(EMPTY))))
+        scanner_renew(p);
 }
 
 /* A path outlives its tasks until it was examined after their end, and the leader has had time to get the result. */
@@ -152,6 +182,8 @@ static void update_table(struct task_mounts *m)
         p->tasks = p->listed_tasks;
         if (p->kind == PLACE_HOST_PATH)
             list_host_path(m, p);
+        if (p->of_project && p->listed)
+            list_project_volume(m, p);
         if (p->kept)
             local_volume_set_kept(m->o.volumes, p->volume, !m->left);
         if (p->kept ? local_volume_find(m->o.volumes, p->volume) != NULL : p->listed)
@@ -269,22 +301,19 @@ static void on_round(void *arg)
 }
 
 /* The project's files may include keys, and the next task gets them anew. Nothing may have changed since the round
- * began. A volume from a restore stays until a task has used it, and the removal of one that any container uses fails. */
+ * began. */
 static void remove_unwritten_volumes(struct task_mounts *m)
 {
-    const bool is_current = !m->changed && m->had_session;
+    const bool is_current = !m->changed;
     const struct place *p;
-    struct sw_err ignored;
 
     for (size_t it = 0; is_current && (p = sw_map_next(&m->places, &it)) != NULL;) {
         const struct local_volume *v =
-            p->of_project ? local_volume_find(m->o.volumes, p->volume) : NULL;
+            p->removable ? local_volume_find(m->o.volumes, p->volume) : NULL;
 
-        if (v == NULL || v->identity == NULL || p->in_use || !p->examined || p->job != NULL ||
-            p->content != MOUNT_CONTENT(EMPTY) || v->standalone)
-            continue;
-        if (p->had_task || (v->identity->imported_ns == 0 && !v->identity->requested))
-            (void)local_volume_remove(m->o.volumes, p->volume, false, &ignored);
+        if (v != NULL && v->identity != NULL && v->identity->imported_ns == p->imported_ns &&
+            p->examined && p->job == NULL && p->content == MOUNT_CONTENT(EMPTY))
+            local_volume_remove_unwritten(m->o.volumes, v);
     }
 }
 

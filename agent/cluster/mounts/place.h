@@ -24,8 +24,11 @@ struct place {
 
     /* For a named project volume, which also uses @tasks and @listed_tasks: */
     bool of_project;
-    bool had_task; /* since the start of swarmd */
+    bool had_task;          /* since the start of swarmd */
+    uint64_t first_seen_ms; /* loop time */
     bool in_use;
+    bool removable;        /* at the start of the round, provided that it is empty */
+    uint64_t imported_ns;  /* of the files that @content describes */
     struct sw_map watches; /* the keys are watch descriptors (write_watch.h); empty: it is polled */
 
     /* For a path of the host: */

@@ -167,6 +167,9 @@ void mount_probe_directory(struct mount_probe *p)
 void mount_probe_named(struct mount_probe *p)
 {
     mount_probe_directory(p);
+    /* Even the records are missing: a restore has discarded the files, or their disk is not mounted. */
+    if (p->of_project && p->content == MOUNT_CONTENT(EMPTY))
+        p->content = MOUNT_CONTENT(UNKNOWN);
     /* In this order, because the first update may begin at any time. It creates the records first. */
     if (p->content == MOUNT_CONTENT(HAS_DATA) && project_has_records(p->path))
         p->content = project_compare(p->path, &p->entries);

@@ -18,6 +18,7 @@ struct mount_probe {
     int64_t created_ns;
     int64_t started_ns; /* of its container; 0 if that is not known */
     size_t max_entries; /* to read; the content is unknown if that is not enough */
+    bool of_project;    /* for a named volume */
     /* For a path of the host, as paths in the container: */
     char *target; /* NULL: no checksum is wanted */
     struct sw_strs mount_points;

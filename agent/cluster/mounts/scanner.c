@@ -97,7 +97,7 @@ static uint64_t next_due_ms(const struct scanner *s, const struct place *p, size
         return 0;
     if (is_final(p))
         return UINT64_MAX;
-    if (p->of_project && p->watches.len == 0)
+    if (p->of_project && p->content == MOUNT_CONTENT(EMPTY) && p->watches.len == 0)
         wait_ms = 0;
     if (p->remote || p->content == MOUNT_CONTENT(SPECIAL) || has_changed_data(p))
         wait_ms = SETTLED_MS;
@@ -185,6 +185,7 @@ static struct scan_job *start_job(struct scanner *s, struct place *p)
                            { .path = sw_strdup(p->path),
                              .created_ns = p->mount->created_ns,
                              .started_ns = p->mount->started_ns,
+                             .of_project = p->of_project,
                              .max_entries =
                                  p->kind == PLACE_ANONYMOUS ? ENTRIES_MAX_ANONYMOUS : ENTRIES_MAX },
                            p->of_project ? write_watch_dup(s->watch) : -1,

@@ -13,7 +13,8 @@
 #include "common/rules/service/project_files.h"
 
 #define EVENTS                                                                                     \
-    (IN_CREATE | IN_DELETE | IN_MODIFY | IN_MOVE | IN_ONESHOT | IN_ONLYDIR | IN_DONT_FOLLOW)
+    (IN_CREATE | IN_DELETE | IN_MODIFY | IN_MOVE | IN_ONESHOT | IN_ONLYDIR | IN_DONT_FOLLOW |      \
+     IN_EXCL_UNLINK)
 
 struct write_watch {
     uv_poll_t poll;

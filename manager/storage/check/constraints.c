@@ -4,6 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/project/mount.h"
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/storage/check/parts.h"
 #include "manager/storage/use/use.h"
@@ -185,6 +186,15 @@ static void check_unbound(struct preview *p, const char *volume, const Swarm__V1
                           : LEAVES);
 }
 
+static void warn_own_copies(struct preview *p, const char *volume)
+{
+    (void)check_warn(p->answer,
+                     sw_asprintf("replicas of service %s on different nodes get their own "
+                                 "copies of volume %s. If they need the "
+                                 "same files, run one replica or use network storage",
+                                 p->spec.annotations->name, volume));
+}
+
 /* Only the first replica is placed with the data. A service that has several copies already is not told again. */
 static void check_further_replicas(struct preview *p, const char *volume,
                                    const Swarm__V1__Volume *record)
@@ -215,11 +225,33 @@ static void check_further_replicas(struct preview *p, const char *volume,
                                      "nodes where service %s does not run",
                                      p->spec.annotations->name, volume, other));
     else if (other == NULL && allowed > 1)
-        (void)check_warn(p->answer,
-                         sw_asprintf("replicas of service %s on different nodes get their own "
-                                     "copies of volume %s. If they need the "
-                                     "same files, run one replica or use network storage",
-                                     p->spec.annotations->name, volume));
+        warn_own_copies(p, volume);
+}
+
+/* Most project mounts with files are only read. One without any is there to be written. */
+static bool may_stay_unwritten(const struct preview *p, const char *volume)
+{
+    const Swarm__V1__ContainerSpec *c = p->spec.task->container;
+
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        if (strcmp(c->mounts[i]->source, volume) == 0 && !c->mounts[i]->read_only &&
+            sw_project_part(c, c->mounts[i], 1) == NULL)
+            return false;
+    }
+    return volume_project_is_unwritten(p->view, p->spec.task, volume);
+}
+
+/* There may have been no warning when the replicas were added, because nothing had been written yet. */
+static void check_written_copies(struct preview *p, const Swarm__V1__Volume *record,
+                                 const Swarm__V1__VolumeCopy *bound)
+{
+    const Swarm__V1__VolumeCopy *first =
+        volume_copy_of(record, (struct volume_slot){ p->slot.service, 1 });
+
+    if (first != NULL && first != bound && !(first->no_data && bound->no_data) &&
+        volume_is_of_project(p->spec.task, record->name) &&
+        !local_volume_is_read_only(&p->spec, record->name))
+        warn_own_copies(p, record->name);
 }
 
 /* ---- the service ----------------------------------------------------------------------------- */
@@ -256,10 +288,14 @@ static void check_slots(struct preview *p)
             const Swarm__V1__Volume *record = volume_record(p->view, p->volumes.names[i]);
             const Swarm__V1__VolumeCopy *bound = volume_copy_of(record, p->slot);
 
+            if (bound != NULL && !needs_data)
+                check_written_copies(p, record, bound);
             if (bound != NULL)
                 check_bound(p, record, bound);
             else if (folder_is_name(p->volumes.names[i]) ||
-                     volume_project_is_unwritten(p->view, p->spec.task, p->volumes.names[i]))
+                     (needs_data
+                          ? volume_project_is_unwritten(p->view, p->spec.task, p->volumes.names[i])
+                          : may_stay_unwritten(p, p->volumes.names[i])))
                 continue;
             else if (needs_data && p->is_constrained)
                 check_unbound(p, p->volumes.names[i], record);

@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "manager/storage/check/check.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/node_mounts.h"
 #include "tests/unit/manager/volume/fixture.h"
@@ -308,6 +309,188 @@ static void group_follows_its_first_service_if_a_drain_is_undone(void **state)
     assert_int_equal(runs_on(app, 1), n[1]);
 }
 
+static void task_waits_for_data_that_a_user_has_removed(void **state)
+{
+    uint64_t web = deploy_web(1);
+
+    (void)state;
+    report_data(n[0], "data");
+    scale(web, 0);
+    vanish(n[0], true);
+    scale(web, 1);
+    step(3600);
+    assert_int_equal(task(web, 1)->node, 0);
+}
+
+static void task_waits_for_data_on_a_wiped_disk(void **state)
+{
+    uint64_t web = deploy_web(1);
+
+    (void)state;
+    report_data(n[0], "data");
+    model_report(&m, model_in_slot(&m, web, 1), TASK_STATE(FAILED));
+    change_state(n[0], NODE_STATE(DOWN));
+    vanish(n[0], false);
+    change_state(n[0], NODE_STATE(READY));
+    step(3600);
+    assert_int_equal(task(web, 1)->node, 0);
+}
+
+/* For example, the task has removed its PID file. */
+static void deletion_by_the_node_overrides_an_earlier_report_of_data(void **state)
+{
+    uint64_t web = deploy_web(1);
+    Swarm__V1__NodeDescription *d;
+    struct txn *x;
+
+    (void)state;
+    report_data(n[0], "data");
+    scale(web, 0);
+    d = describe(x = model_begin(&m), n[0]);
+    d->removed_volumes = sw_malloc(sizeof(uint64_t));
+    d->removed_volumes[d->n_removed_volumes++] = ~d->volumes[0]->identity->id;
+    pb_free(d->volumes[--d->n_volumes]);
+    model_commit(&m, x);
+    scale(web, 1);
+    assert_int_not_equal(runs_on(web, 1), 0);
+}
+
+static void copy_that_a_truncated_list_omits_counts_as_data(void **state)
+{
+    Swarm__V1__Service *s = with_files(build_service("web", 1), "data");
+    Swarm__V1__NodeProblem *problem = pb_new(&swarm__v1__node_problem__descriptor);
+    Swarm__V1__NodeDescription *d;
+    struct txn *x;
+    uint64_t web;
+
+    (void)state;
+    web = model_create(&m, VIEW_SERVICE, s);
+    model_run(&m);
+    d = describe(x = model_begin(&m), n[0]);
+    pb_set_string(&problem->kind, "volume-list");
+    pb_add(&d->n_problems, &d->problems, problem);
+    model_commit(&m, x);
+    model_settle(&m);
+    assert_false(volume_copy_on(volume_record(m.view, "data"), n[0])->no_data);
+    change_state(n[0], NODE_STATE(DOWN));
+    assert_int_equal(task(web, 1)->node, 0);
+}
+
+static void new_leader_waits_for_the_report_again(void **state)
+{
+    uint64_t web = deploy_web(1);
+
+    (void)state;
+    drain(n[0]);
+    step(20);
+    model_new_leader(&m);
+    step(10);
+    assert_int_equal(task(web, 1)->node, 0);
+    step(20);
+    assert_int_equal(runs_on(web, 1), n[1]);
+}
+
+/* @node lists a copy with data, to which the first slot of @service has written. */
+static void report_unknown_run(uint64_t node, uint64_t service)
+{
+    struct txn *x = model_begin(&m);
+    Swarm__V1__NodeDescription *d = describe(x, node);
+
+    report_claim(d, task(service, 1)->volume->claims[0]);
+    d->volumes[0]->content = MOUNT_CONTENT(HAS_DATA);
+    model_commit(&m, x);
+    step(1);
+}
+
+static void unreported_data_is_diverged_after_a_rejoin(void **state)
+{
+    uint64_t web = deploy_web(1);
+    uint64_t rejoined;
+    struct txn *x;
+
+    (void)state;
+    change_state(n[0], NODE_STATE(DOWN));
+    txn_delete(x = model_begin(&m), VIEW_NODE, view_node(m.view, n[0])->n);
+    model_commit(&m, x);
+    step(1);
+    rejoined = join("n0");
+    report_unknown_run(rejoined, web);
+    assert_string_equal(state_on(rejoined), "diverged");
+}
+
+static void restored_store_finds_data_that_was_written_after_a_failover(void **state)
+{
+    uint64_t web = deploy_web(1);
+    struct txn *x = model_begin(&m);
+
+    (void)state;
+    edit_cluster(x)->restored_ns = (uint64_t)m.now_ns;
+    for (int i = 0; i < 3; i++)
+        txn_edit_node(x, view_node(m.view, n[i]))->status->restored_ns = (uint64_t)m.now_ns;
+    model_commit(&m, x);
+    model_new_leader(&m);
+    report_unknown_run(n[2], web);
+    model_report(&m, model_in_slot(&m, web, 1), TASK_STATE(FAILED));
+    step(300);
+    step(60);
+    assert_int_equal(runs_on(web, 1), n[2]);
+}
+
+static size_t count_warnings(uint64_t service, const Swarm__V1__ServiceSpec *next)
+{
+    SW_CLEANUP(data_answer_fini) struct data_answer a = { 0 };
+    const struct data_change c = {
+        .view = m.view, .now_ns = m.now_ns, .service = view_service(m.view, service), .next = next
+    };
+
+    data_check(&c, &a);
+    for (size_t i = 0; i < a.warnings.n; i++)
+        assert_non_null(strstr(a.warnings.v[i], "get their own copies of volume data"));
+    return a.warnings.n;
+}
+
+static void replicas_are_warned_of_copies_that_they_write(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *s = with_files(build_service("web", 2), "data");
+    Swarm__V1__SecretReference *part = pb_new(&swarm__v1__secret_reference__descriptor);
+    Swarm__V1__ContainerSpec *c = s->spec->task->container;
+    uint64_t web;
+
+    (void)state;
+    assert_int_equal(count_warnings(0, s->spec), 1);
+    part->file = pb_new(&swarm__v1__file_target__descriptor);
+    pb_set_string(&part->file->name, "/.swarm-project/1-1/data");
+    pb_set_string(&c->mounts[0]->target, "/data");
+    pb_add(&c->n_secrets, &c->secrets, part);
+    assert_int_equal(count_warnings(0, s->spec), 0);
+    web = deploy_web(2);
+    assert_int_equal(count_warnings(web, s->spec), 0);
+    report_data(n[1], "data");
+    step(1);
+    assert_int_equal(count_warnings(web, s->spec), 1);
+}
+
+static void host_ports_constraints_and_jobs_do_not_block_a_group(void **state)
+{
+    Swarm__V1__Service *s = mounting(build_service("web", 2), "data");
+    uint64_t web, apart, job;
+
+    (void)state;
+    (void)deploy(mounting(build_service("db", 1), "data"), "data");
+    build_publish(s, 80, 80, true);
+    web = deploy(s, "data");
+    job = deploy(mounting(build_job("init", 2, 2), "data"), "data");
+    apart = deploy(on_n2(mounting(build_service("apart", 2), "data")), "data");
+    update(web, NULL);
+    step(60);
+    assert_int_equal(runs_on(web, 1), n[0]);
+    assert_int_equal(runs_on(web, 2), n[1]);
+    assert_int_not_equal(runs_on(job, 0), 0);
+    assert_int_not_equal(runs_on(job, 1), 0);
+    assert_int_equal(runs_on(apart, 1), n[2]);
+    assert_int_equal(runs_on(apart, 2), n[2]);
+}
+
 /* ---- random schedules ------------------------------------------------------------------------ */
 
 struct chain { /* a reader of v1, two replicas that write to v2, and a writer of both */
@@ -407,6 +590,15 @@ int main(void)
         T(chain_of_declared_volumes_and_all_replicas_run_together),
         T(service_stays_with_the_data_of_its_group),
         T(group_follows_its_first_service_if_a_drain_is_undone),
+        T(task_waits_for_data_that_a_user_has_removed),
+        T(task_waits_for_data_on_a_wiped_disk),
+        T(deletion_by_the_node_overrides_an_earlier_report_of_data),
+        T(copy_that_a_truncated_list_omits_counts_as_data),
+        T(new_leader_waits_for_the_report_again),
+        T(unreported_data_is_diverged_after_a_rejoin),
+        T(restored_store_finds_data_that_was_written_after_a_failover),
+        T(replicas_are_warned_of_copies_that_they_write),
+        T(host_ports_constraints_and_jobs_do_not_block_a_group),
         cmocka_unit_test(group_ends_on_one_node_with_its_data_after_random_faults),
     };
 

@@ -97,6 +97,18 @@ static void file_that_a_task_has_unpacked_with_an_old_mtime_is_data(void **state
     assert_int_equal(anonymous(100, sw_now_ns() - 30 * SW_NS_PER_S), MOUNT_CONTENT(HAS_DATA));
 }
 
+static void project_volume_whose_files_were_discarded_is_not_empty(void **state)
+{
+    struct mount_probe p = { .path = root, .max_entries = 10 };
+
+    (void)state;
+    mount_probe_named(&p);
+    assert_int_equal(p.content, MOUNT_CONTENT(EMPTY));
+    p.of_project = true;
+    mount_probe_named(&p);
+    assert_int_equal(p.content, MOUNT_CONTENT(UNKNOWN));
+}
+
 static void path_of_the_host_is_empty_special_or_has_data(void **state)
 {
     (void)state;
@@ -216,6 +228,7 @@ int main(void)
         TEST(files_of_the_image_are_not_data_until_they_are_written),
         TEST(file_that_a_task_has_unpacked_with_an_old_mtime_is_data),
         TEST(path_of_the_host_is_empty_special_or_has_data),
+        TEST(project_volume_whose_files_were_discarded_is_not_empty),
         TEST(innermost_mount_decides_whether_a_path_is_remote),
     };
 
