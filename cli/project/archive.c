@@ -103,6 +103,7 @@ int project_tree_read(struct project_tree *t, struct sw_err *err)
         if (!strv_has(&t->files, path))
             strv_add(&t->mount_dirs, path);
     }
+    project_git_read_inodes(&t->git);
     for (size_t i = 0; i < t->plan->n_mounts; i++) {
         if (js_bool(t->plan->mounts[i].mount, "ReadOnly"))
             add_mount_points(t, &t->plan->mounts[i]);
@@ -161,7 +162,7 @@ static enum rule rule_at(const struct walk *w, const char *path)
 
 static bool is_tracked(const struct walk *w, const char *path)
 {
-    return json_object_get(w->tree->git.tracked, path) != NULL;
+    return project_git_find(&w->tree->git, path) != NULL;
 }
 
 static bool is_child(const char *dir, const char *path)
@@ -208,7 +209,7 @@ static bool is_mount_point(const struct project_tree *t, const char *path)
  * data directory. Other modes were set on purpose. */
 static uint32_t mode_of(const struct walk *w, const char *path, const struct stat *st)
 {
-    const json_t *checkout = json_object_get(w->tree->git.tracked, path);
+    const json_t *checkout = project_git_find(&w->tree->git, path);
     uint32_t mode = st->st_mode & 0777;
 
     if ((mode & 0666) == 0664 ||

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/project/git.h"
 
+#include <stdint.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -122,9 +124,61 @@ int project_git_list(struct project_git *g, const char *path, struct sw_err *err
     return list_submodules(g, &submodules, err);
 }
 
+/* Return: for sw_free(); NULL if @path does not exist. */
+static char *inode_key(const char *path)
+{
+    struct stat st;
+
+    if (lstat(path, &st) < 0)
+        return NULL;
+    return cli_printf("%ju:%ju", (uintmax_t)st.st_dev, (uintmax_t)st.st_ino);
+}
+
+void project_git_read_inodes(struct project_git *g)
+{
+    const json_t *permissions;
+    const char *path;
+
+    json_decref(g->inodes);
+    g->inodes = json_object();
+    json_object_foreach(g->tracked, path, permissions)
+    {
+        SW_CLEANUP(sw_free_ptr) char *inode = inode_key(path);
+
+        if (inode != NULL)
+            json_object_set_new(g->inodes, inode, json_string_nocheck(path));
+    }
+}
+
+static bool is_ascii(const char *text)
+{
+    while (*text != '\0' && (unsigned char)*text < 0x80)
+        text++;
+    return *text == '\0';
+}
+
+/* The inode alone would also match hard links, and some file systems have no unique numbers. */
+static bool may_be_same_name(const char *a, const char *b)
+{
+    return strcasecmp(a, b) == 0 || (!is_ascii(a) && !is_ascii(b));
+}
+
+const json_t *project_git_find(const struct project_git *g, const char *path)
+{
+    const json_t *exact = json_object_get(g->tracked, path);
+    SW_CLEANUP(sw_free_ptr) char *inode = exact == NULL ? inode_key(path) : NULL;
+    const char *listed =
+        inode != NULL ? json_string_value(json_object_get(g->inodes, inode)) : NULL;
+
+    if (listed != NULL && may_be_same_name(strrchr(path, '/'), strrchr(listed, '/')))
+        return json_object_get(g->tracked, listed);
+    return exact;
+}
+
 void project_git_fini(struct project_git *g)
 {
     json_decref(g->tracked);
+    json_decref(g->inodes);
     strv_fini(&g->listed);
     strv_fini(&g->missing);
     sw_free(g->failure);

@@ -10,6 +10,7 @@ struct project_git { /* {0} is empty */
     /* The tracked files and their parent directories: absolute path -> the read and write permissions
      * that the umask of its checkout allows. Keys need not be UTF-8. */
     json_t *tracked;
+    json_t *inodes;      /* "DEVICE:INODE" -> the key in @tracked */
     struct strv listed;  /* the paths for which Git has answered */
     struct strv missing; /* the submodules that are not checked out */
     char *failure;       /* Git's first error other than "not a git repository"; or NULL */
@@ -23,6 +24,11 @@ int project_git_list(struct project_git *g, const char *path, struct sw_err *err
  * @dir to g->tracked, and the submodules among them to @submodules. Pure. */
 void project_git_parse(struct project_git *g, const char *dir, const struct sw_buf *list,
                        unsigned permissions, struct strv *submodules);
+/** project_git_read_inodes() - fill @g->inodes, after the last project_git_list(). */
+void project_git_read_inodes(struct project_git *g);
+/** project_git_find() - Return: the value in @g->tracked for the file @path, borrowed; NULL if it is not
+ * tracked. As on macOS, its name may differ from Git's in case or in Unicode normalization. */
+const json_t *project_git_find(const struct project_git *g, const char *path);
 void project_git_fini(struct project_git *g);
 
 #endif

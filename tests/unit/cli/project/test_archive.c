@@ -204,6 +204,15 @@ static void read_only_directory_has_the_mount_points_inside_it(void **state)
     check_refused("a:c/pipe:/p", "FIFO cannot be sent");
 }
 
+/* Hard links give a file two spellings, as the file system of a Mac does. "B" is a different file. */
+static void tracked_file_is_sent_if_its_name_differs_in_case_or_normalization(void **state)
+{
+    (void)state;
+    shell("mkdir d; touch d/a d/b d/\u00e9; " COMMIT
+          "cd d; ln a A; ln a c; touch B; ln \u00e9 e\u0301");
+    check("a:d:/d", "[ ./ ./A ./a ./b ./e\u0301 ./\u00e9 !./d/B !./d/c]");
+}
+
 static void size_and_depth_are_limited(void **state)
 {
     (void)state;
@@ -228,6 +237,8 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(read_only_directory_has_the_mount_points_inside_it, setup,
                                         teardown),
+        cmocka_unit_test_setup_teardown(
+            tracked_file_is_sent_if_its_name_differs_in_case_or_normalization, setup, teardown),
         cmocka_unit_test_setup_teardown(size_and_depth_are_limited, setup, teardown),
     };
 
