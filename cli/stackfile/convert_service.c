@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/base/sort.h"
 #include "cli/base/text.h"
 #include "cli/spec/imageref.h"
 #include "cli/spec/parts.h"
@@ -176,7 +177,7 @@ static int set_refs(struct convert *x, json_t *c, const struct yn *list, const c
                    yn_get(v, "mode") != NULL ? yn_number(yn_get(v, "mode")) : 0444);
         js_set_str(refs[made], secret ? "SecretName" : "ConfigName", name);
     }
-    qsort(refs, made, sizeof(*refs), by_name);
+    sort_stable(refs, made, by_name);
     for (size_t i = 0; i < made; i++)
         json_array_append_new(js_arr(c, secret ? "Secrets" : "Configs"), refs[i]);
     sw_free(refs);
@@ -301,7 +302,7 @@ static int set_networks(struct convert *x, const char *name, const struct yn *s,
         }
         list[made++] = attachment(x, name, key, network, used->items[i].value);
     }
-    qsort(list, made, sizeof(*list), by_target);
+    sort_stable(list, made, by_target);
     for (size_t i = 0; i < made; i++)
         json_array_append_new(js_arr(spec, "TaskTemplate.Networks"), list[i]);
     sw_free(list);
@@ -351,7 +352,7 @@ static void set_endpoint(struct convert *x, const struct yn *s, json_t *spec)
         if (*yn_text(yn_get(p, "host_ip")) != '\0')
             js_set_str(list[i], "HostIP", usable_host_ip(x, p));
     }
-    qsort(list, n, sizeof(*list), by_published);
+    sort_stable(list, n, by_published);
     for (size_t i = 0; i < n; i++)
         json_array_append_new(js_arr(spec, "EndpointSpec.Ports"), list[i]);
     sw_free(list);

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/base/sort.h"
 #include "cli/base/text.h"
 #include "cli/cmd/service/service.h"
 #include "cli/spec/mounts.h"
@@ -126,7 +127,7 @@ static void sort_objects(json_t *list, int (*order)(const void *, const void *))
 
     for (size_t i = 0; i < n; i++)
         v[i] = json_incref(json_array_get(list, i));
-    qsort(v, n, sizeof(*v), order);
+    sort_stable(v, n, order);
     for (size_t i = 0; i < n; i++)
         json_array_set_new(list, i, v[i]);
     sw_free(v);

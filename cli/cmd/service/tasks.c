@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/base/sort.h"
 #include "cli/base/text.h"
 #include "cli/cmd/names.h"
 #include "cli/cmd/natural.h"
@@ -146,7 +147,7 @@ static json_t *by_age(const json_t *tasks)
 
     for (size_t i = 0; i < n; i++)
         v[i] = json_array_get(tasks, i);
-    qsort(v, n, sizeof(*v), newest_first);
+    sort_stable(v, n, newest_first);
     for (size_t i = 0; i < n; i++)
         json_array_append(out, v[i]);
     sw_free(v);
