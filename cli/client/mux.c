@@ -167,7 +167,8 @@ static struct pollfd stream_events(const struct mux *m, const struct stream *s)
     return (struct pollfd){ .fd = events != 0 || s->sent_eof ? s->fd : -1, .events = events };
 }
 
-/* macOS reports POLLHUP also if the peer has shut down only its sending side. */
+/* macOS reports POLLHUP also if the peer has shut down only its sending side, and never for a
+ * socket without requested events. There, a close is found when another event ends the wait. */
 static bool can_send(int fd)
 {
     const ssize_t n = send(fd, "", 0, MSG_NOSIGNAL);
@@ -179,7 +180,7 @@ static void serve_stream(struct mux *m, struct stream *s, const struct pollfd *p
 {
     if ((p->events & POLLIN) && (p->revents & ~POLLOUT))
         read_stream(m, s);
-    if (s->sent_eof && (p->revents & (POLLHUP | POLLERR)) && !can_send(s->fd)) {
+    if (s->sent_eof && !can_send(s->fd)) {
         send_header(m, s->id, FRAME_CLOSE, 0);
         close_stream(s);
     } else if ((p->events & POLLOUT) && (p->revents & ~POLLIN)) {

@@ -96,6 +96,13 @@ void os_close_inherited(int a, int b)
             (void)close(fd);
 }
 
+void os_close_all(int except)
+{
+    for (int fd = highest_descriptor(); fd >= 0; fd--)
+        if (fd != except)
+            (void)close(fd);
+}
+
 int os_poll(struct pollfd *fds, nfds_t n, int timeout_ms)
 {
     struct timeval timeout = { .tv_sec = timeout_ms / 1000,

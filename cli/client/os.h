@@ -35,6 +35,8 @@ int os_terminal_pipe(int fds[2]);
 int os_temporary_file(void);
 /** os_close_inherited() - after fork(2), close what execve(2) would close, except @a and @b. */
 void os_close_inherited(int a, int b);
+/** os_close_all() - close every other descriptor, also the standard ones. */
+void os_close_all(int except);
 
 /** os_poll() - poll(2) that also accepts terminals, which that of macOS does not. EOF and errors
  * may be reported as the requested events. */

@@ -12,10 +12,12 @@
 #include <unistd.h>
 
 #include "cli/client/hijack.h"
+#include "cli/client/os.h"
 #include "cli/render/escape.h"
 #include "common/base/time.h"
 #include "common/io/chunks.h"
 
+#define PROBE_MS   500
 #define RETRY_MS   500
 #define CONNECT_NS (60 * SW_NS_PER_S)
 
@@ -39,18 +41,26 @@ struct connection {
     bool end_delivered;
 };
 
-static void set_flags(int fd)
-{
-    (void)fcntl(fd, F_SETFD, FD_CLOEXEC);
-    (void)fcntl(fd, F_SETFL, O_NONBLOCK);
-}
-
 /* Until the output is complete, any end of the socket is a reset, also that by Ctrl-C. */
 static void set_reset_on_close(int fd, bool on)
 {
     const struct linger value = { .l_onoff = on };
 
     (void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &value, sizeof(value));
+}
+
+/* On macOS, SO_REUSEADDR allows binding 127.0.0.1 while another program listens on all addresses. The
+ * clients of a local database would then reach that of the cluster. */
+static bool has_listener(struct sockaddr_in address)
+{
+    SW_CLEANUP(sw_close_ptr) int fd = os_set_flags(socket(AF_INET, SOCK_STREAM, 0), O_NONBLOCK);
+    socklen_t len = sizeof(address);
+
+    if (fd < 0)
+        return false;
+    if (connect(fd, (struct sockaddr *)&address, len) < 0 && errno == EINPROGRESS)
+        (void)poll(&(struct pollfd){ .fd = fd, .events = POLLOUT }, 1, PROBE_MS);
+    return getpeername(fd, (struct sockaddr *)&address, &len) == 0;
 }
 
 int port_forward_listen(uint16_t *port, struct sw_err *err)
@@ -62,11 +72,13 @@ int port_forward_listen(uint16_t *port, struct sw_err *err)
     socklen_t len = sizeof(address);
     const int on = 1;
 
+    if (*port != 0 && has_listener(address))
+        return sw_err_errno(err, EADDRINUSE, "cannot listen on 127.0.0.1:%u", *port);
     if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) < 0 ||
         bind(fd, (struct sockaddr *)&address, len) < 0 || listen(fd, SOMAXCONN) < 0 ||
         getsockname(fd, (struct sockaddr *)&address, &len) < 0)
         return sw_err_errno(err, errno, "cannot listen on 127.0.0.1:%u", *port);
-    set_flags(fd);
+    (void)os_set_flags(fd, O_NONBLOCK);
     *port = ntohs(address.sin_port);
     return sw_steal_fd(&fd);
 }
@@ -78,7 +90,7 @@ static struct connection *connection_new(int fd, size_t listener)
     struct connection *c = cli_alloc(sizeof(*c));
     const int on = 1;
 
-    set_flags(fd);
+    (void)os_set_flags(fd, O_NONBLOCK);
     set_reset_on_close(fd, true);
     (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
     c->fd = fd;

@@ -14,6 +14,7 @@
 
 #define PROCESS_ABSENT  127 /* exit status if the program could not be executed */
 #define PROCESS_RUNNING 256 /* see process_io.until */
+#define PROCESS_FDS     4   /* descriptors that a running process takes here */
 
 struct process { /* initialize with PROCESS_INIT */
     pid_t pid;

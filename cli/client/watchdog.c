@@ -15,10 +15,7 @@ static _Noreturn void watch(int fd)
     pid_t child;
     char unused;
 
-    os_close_inherited(fd, -1);
-    for (int standard = 0; standard <= STDERR_FILENO; standard++)
-        if (standard != fd)
-            (void)close(standard);
+    os_close_all(fd); /* the sockets of libcurl are not close-on-exec */
     if (read(fd, &child, sizeof(child)) == (ssize_t)sizeof(child) && read(fd, &unused, 1) == 0)
         (void)kill(child, SIGTERM);
     _exit(0);

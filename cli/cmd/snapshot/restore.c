@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "cli/client/poll.h"
+#include "cli/client/process.h"
 #include "cli/cmd/endpoint.h"
 #include "cli/cmd/snapshot/call.h"
 #include "cli/cmd/snapshot/restore_data.h"
@@ -18,7 +19,6 @@
 
 #define JOIN_WAIT_NS (3600 * SW_NS_PER_S) /* for machines that the user joins by hand */
 #define BASE_FDS     64
-#define LOGIN_FDS    3 /* the pipes to its ssh */
 
 static int check_mapping(const char *value, struct sw_err *err)
 {
@@ -283,7 +283,7 @@ static int add_other_hosts(struct restore *r, struct sw_err *err)
 {
     if (r->other_hosts.n == 0)
         return 0;
-    sw_fd_allow(BASE_FDS + LOGIN_FDS * (unsigned)r->other_hosts.n);
+    sw_fd_allow(BASE_FDS + PROCESS_FDS * (unsigned)r->other_hosts.n);
     r->other_machines = cli_alloc(r->other_hosts.n * sizeof(struct machine *));
     return node_add_machines(r->cli, r->args, &r->setup, &r->other_hosts, r->other_machines, err);
 }

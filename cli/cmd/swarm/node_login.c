@@ -4,12 +4,11 @@
 #include <string.h>
 
 #include "cli/base/text.h"
+#include "cli/client/process.h"
 #include "cli/cmd/names.h"
 #include "cli/provision/destination.h"
 #include "cli/render/escape.h"
 #include "common/base/fd.h"
-
-#define FDS_PER_NODE 3 /* the pipes of its ssh process */
 
 static const char *hostname(const json_t *node)
 {
@@ -38,7 +37,7 @@ int node_login_select(struct cli *cli, const struct args *args, const struct str
         if (!strv_has(ids, js_str(node, "ID")))
             strv_add(ids, js_str(node, "ID"));
     }
-    sw_fd_allow((unsigned)(FDS_PER_NODE * ids->n + 64));
+    sw_fd_allow((unsigned)(PROCESS_FDS * ids->n + 64));
     return 0;
 }
 

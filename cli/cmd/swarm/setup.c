@@ -6,6 +6,7 @@
 
 #include "cli/base/order.h"
 #include "cli/client/poll.h"
+#include "cli/client/process.h"
 #include "cli/cmd/names.h"
 #include "cli/provision/destination.h"
 #include "cli/provision/package.h"
@@ -17,7 +18,7 @@
 
 #define DEFAULT_TIMEOUT_NS (120 * SW_NS_PER_S)
 #define LABEL_TIMEOUT_NS   (30 * SW_NS_PER_S)
-#define FDS_PER_HOST       4 /* the pipes of its ssh process, and a temporary file */
+#define FDS_PER_HOST       (PROCESS_FDS + 1) /* its ssh process, and a temporary file */
 #define REQUEST_TIMEOUT_MS 60000
 #define LOGIN_TIMEOUT_MS   300000 /* the user may have to answer ssh's prompts */
 

@@ -24,6 +24,18 @@ struct ends {
     int client, daemon;
 };
 
+int __real_poll(struct pollfd *fds, nfds_t n, int timeout_ms);
+int __wrap_poll(struct pollfd *fds, nfds_t n, int timeout_ms);
+
+/* As on macOS, a descriptor without requested events is not watched. */
+int __wrap_poll(struct pollfd *fds, nfds_t n, int timeout_ms)
+{
+    for (nfds_t i = 0; i < n; i++)
+        if (fds[i].events == 0)
+            fds[i].fd = -1;
+    return __real_poll(fds, n, timeout_ms);
+}
+
 static int make_pair(int *other)
 {
     int pair[2];

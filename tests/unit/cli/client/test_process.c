@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <errno.h>
+#include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -126,6 +127,44 @@ static void child_ends_when_the_process_group_of_its_parent_is_killed(void **sta
     (void)close(fds[0]);
 }
 
+static void watchdog_keeps_no_descriptor_of_its_parent_open(void **state)
+{
+    struct watchdog w = { 0 };
+    int fds[2];
+    pid_t child;
+
+    (void)state;
+    assert_int_equal(pipe(fds), 0);
+    child = watchdog_fork(&w);
+    if (child == 0)
+        _exit(0);
+    (void)close(fds[1]);
+    assert_int_equal(os_poll(&(struct pollfd){ .fd = fds[0], .events = POLLIN }, 1, 30000), 1);
+    watchdog_stop(&w);
+    assert_int_equal(waitpid(child, NULL, 0), child);
+    (void)close(fds[0]);
+}
+
+static int count_descriptors(void)
+{
+    int n = 0;
+
+    for (int fd = 0; fd < 256; fd++)
+        n += fcntl(fd, F_GETFD) >= 0;
+    return n;
+}
+
+static void process_takes_the_documented_number_of_descriptors(void **state)
+{
+    const char *const argv[] = { "cat", NULL };
+    SW_CLEANUP(process_fini) struct process p = PROCESS_INIT;
+    const int before = count_descriptors();
+
+    (void)state;
+    assert_int_equal(process_start(&p, argv, (struct process_options){ 0 }, &err), 0);
+    assert_int_equal(count_descriptors() - before, PROCESS_FDS);
+}
+
 static void error_output_can_be_a_terminal_and_no_process_is_left(void **state)
 {
     const char *const argv[] = { "sh", "-c", "test -t 2 && printf '\\rConfirm\\r\\n' >&2", NULL };
@@ -174,6 +213,8 @@ int main(void)
         cmocka_unit_test(helper_gets_input_and_a_variable_and_has_an_output_limit),
         cmocka_unit_test(quoted_text_reaches_a_shell_unchanged),
         cmocka_unit_test(child_ends_when_the_process_group_of_its_parent_is_killed),
+        cmocka_unit_test(watchdog_keeps_no_descriptor_of_its_parent_open),
+        cmocka_unit_test(process_takes_the_documented_number_of_descriptors),
         cmocka_unit_test(error_output_can_be_a_terminal_and_no_process_is_left),
         cmocka_unit_test(pending_and_new_signals_are_read_from_a_descriptor),
     };
