@@ -7,11 +7,15 @@ tests/machine covers systemd. The programs of openssh-server and sudo are unpack
 does not install a server on this machine."""
 import os
 import pathlib
+import pty
 import re
+import select
 import shlex
 import shutil
 import subprocess
 import tempfile
+
+import pytest
 
 from helpers.own_names import LAB, TOP
 
@@ -192,3 +196,30 @@ class Machines:
     def socket(self, node):
         holder = pathlib.Path(f"/run/swarm-lab/{self.lab.name}/{node}/holder").read_text().strip()
         return f"/proc/{holder}/root/run/swarm/swarm.sock"
+
+
+class Terminal:
+    """A command of the laptop that has a controlling terminal."""
+
+    def __init__(self, machines, script):
+        self.fd, child = pty.openpty()
+        self.text = ""
+        self.process = subprocess.Popen(["setsid", "--ctty", *machines.command(machines.laptop, script)],
+                                        env=machines.lab.env, stdin=child, stdout=child, stderr=child)
+        os.close(child)
+
+    def expect(self, text, answer=None):
+        start = len(self.text)
+        while text not in self.text[start:]:
+            assert select.select([self.fd], [], [], 120)[0], self.text
+            try:
+                self.text += os.read(self.fd, 1).decode(errors="replace")
+            except OSError:
+                pytest.fail(f"the command ended without printing {text!r}:\n{self.text}")
+        if answer is not None:
+            os.write(self.fd, answer.encode() + b"\n")
+
+    def close(self):
+        self.process.wait(timeout=60)
+        os.close(self.fd)
+        return self.process.returncode

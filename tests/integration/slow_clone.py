@@ -11,13 +11,15 @@ import tarfile
 import pytest
 
 from helpers import five_commands, ssh_lab
-from helpers.empty_machines import ARCH, Machines, run
+from helpers.empty_machines import ARCH, PASSWORD, Machines, Terminal, run
+from helpers.lab import wait_for
 from helpers.own_names import TOP
 
 lab = ssh_lab.lab  # fixture
 # ccache hashes the locale, and paths relative to the build directory, which is the fourth argument.
 LOCALE = " ".join(f"{name}={value}" for name, value in os.environ.items() if name.startswith(("LANG", "LC_")))
 CMAKE = f"""#!/bin/sh
+[ ! -e /run/slow-cmake ] || exec flock /run/slow-cmake sh -c 'echo cmake is running; sleep 100; exit 1'
 if [ "$1" = -S ]; then
     mkdir -p "$2/build" && ln -sfn . "$4"
     set -- "$@" -B "$2/build" -DSWARM_WERROR=ON -DCMAKE_C_FLAGS_RELWITHDEBINFO=-O2
@@ -55,6 +57,23 @@ def in_clone(machines, command, status=0):
 def test_failures_are_explained_and_leave_nothing(lab, machines):
     assert "cannot copy the source" in in_clone(machines, f"deploy/package --on ann@{lab.ip(1)}:23", 1)
     assert "password is required" in in_clone(machines, f"deploy/package --on bob@{lab.ip(1)}", 1)
+
+
+@pytest.mark.parametrize("user, end", [("bob", "ctrl-c"), ("bob", "disconnect"), ("root", "disconnect")])
+def test_interrupted_build_ends_and_leaves_nothing(lab, machines, user, end):
+    machines.sh(1, "touch /run/slow-cmake")
+    try:
+        terminal = Terminal(machines, f"'/mnt/share/my clone/deploy/package' --on {user}@{lab.ip(1)}")
+        if user == "bob":
+            terminal.expect("password for bob: ", PASSWORD)
+        terminal.expect("cmake is running", "\x03" if end == "ctrl-c" else None)
+        if end == "disconnect":
+            machines.client("ssh -S /tmp/swarm-build-*/control -Oexit unused")
+        assert terminal.close() != 0 and PASSWORD not in terminal.text
+        machines.sh(1, "flock --timeout 20 /run/slow-cmake true")
+        wait_for("the source to be removed", lambda: "swarm-build-" not in machines.sh(1, "ls /root /home/bob"))
+    finally:
+        machines.sh(1, "rm /run/slow-cmake")
 
 
 def test_client_is_built_and_names_the_command_for_the_package(lab, machines):

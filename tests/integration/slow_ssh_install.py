@@ -5,18 +5,12 @@
 
 node1 to node3 form the swarm. node4 and node5 join it later, and node6 is the laptop."""
 import hashlib
-import os
 import pathlib
-import pty
 import re
-import select
 import shlex
-import subprocess
-
-import pytest
 
 from helpers import ssh_lab
-from helpers.empty_machines import ARCH, PASSWORD, built_version, make_package
+from helpers.empty_machines import ARCH, PASSWORD, Terminal, built_version, make_package
 from helpers.lab import wait_for
 from helpers.own_names import TOP
 from helpers.ssh_lab import nodes
@@ -31,33 +25,6 @@ lock = open("/var/lib/dpkg/lock-frontend", "w")
 fcntl.lockf(lock, fcntl.LOCK_EX)
 print()
 time.sleep(300)"""
-
-
-class Terminal:
-    """A command of the laptop that has a controlling terminal."""
-
-    def __init__(self, machines, script):
-        self.fd, child = pty.openpty()
-        self.text = ""
-        self.process = subprocess.Popen(["setsid", "--ctty", *machines.command(machines.laptop, script)],
-                                        env=machines.lab.env, stdin=child, stdout=child, stderr=child)
-        os.close(child)
-
-    def expect(self, text, answer=None):
-        start = len(self.text)
-        while text not in self.text[start:]:
-            assert select.select([self.fd], [], [], 120)[0], self.text
-            try:
-                self.text += os.read(self.fd, 1).decode(errors="replace")
-            except OSError:
-                pytest.fail(f"the command ended without printing {text!r}:\n{self.text}")
-        if answer is not None:
-            os.write(self.fd, answer.encode() + b"\n")
-
-    def close(self):
-        self.process.wait(timeout=60)
-        os.close(self.fd)
-        return self.process.returncode
 
 
 @step()

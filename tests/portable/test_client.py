@@ -66,8 +66,8 @@ def test_client_compiles_and_links_for_macos(monkeypatch):
         (folder / file.name).write_text("".join(line for line in lines if ".private:" not in line))
     configure(folder, "-DCMAKE_SYSTEM_NAME=Darwin", "-DCMAKE_SYSTEM_PROCESSOR=arm64", f"-DCMAKE_C_COMPILER={folder}/cc",
               f"-DCMAKE_AR={folder}/ar", f"-DCMAKE_RANLIB={folder}/ranlib", "-DCMAKE_INSTALL_NAME_TOOL=false",
-              "-DSWARM_CCACHE=OFF", PKG_CONFIG_LIBDIR=str(folder))
-    run("ninja", "--quiet", "-k", "0", "-C", folder, "swarm")
+              "-DSWARM_CCACHE=OFF", "-DCMAKE_CROSSCOMPILING_EMULATOR=true", PKG_CONFIG_LIBDIR=str(folder))
+    run("ninja", "--quiet", "-k", "0", "-C", folder)  # all targets, as deploy/client builds them
     assert (folder / "bin/swarm").read_bytes().startswith(MACH_O_ARM64)
 
 
