@@ -181,9 +181,10 @@ static void on_operation_progress(void *arg, json_t *line)
     api_lines_progress(((struct operation *)arg)->req, line);
 }
 
-static void on_operation_report(void *arg, Swarm__V1__BackupReport *report)
+static void on_operation_report(void *arg, Swarm__V1__BackupReport *report,
+                                const Swarm__V1__SnapshotDamage *known)
 {
-    backups_report(((struct operation *)arg)->backups, report);
+    backups_report(((struct operation *)arg)->backups, report, known);
 }
 
 static void on_reports_stored(void *arg, json_t *result, const struct sw_err *failed)

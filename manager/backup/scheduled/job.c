@@ -15,9 +15,11 @@ struct backup_job {
     struct node_request request;
     const struct view *view;
     Swarm__V1__SnapshotSchedule *schedule; /* as at the start */
+    Swarm__V1__SnapshotDamage *damage;     /* likewise; may be NULL */
     char *where;                           /* the node, for messages */
     void (*on_progress)(void *arg, json_t *line);
-    void (*on_report)(void *arg, Swarm__V1__BackupReport *report);
+    void (*on_report)(void *arg, Swarm__V1__BackupReport *report,
+                      const Swarm__V1__SnapshotDamage *known);
     void (*done)(void *arg, json_t *result, const struct sw_err *failed);
     void *arg;
 };
@@ -28,6 +30,7 @@ void backup_job_cancel(struct backup_job *job)
         return;
     node_request_cancel(&job->request);
     pb_free(job->schedule);
+    pb_free(job->damage);
     sw_free(job->where);
     sw_free(job);
 }
@@ -59,7 +62,7 @@ static void pass_report(const struct backup_job *job, const json_t *object)
     if (job->on_report != NULL &&
         backup_same_repository(backup_schedule(job->view), job->schedule) &&
         codec_decode(&backup_report_codec, object, &report, &ignored) == 0)
-        job->on_report(job->arg, report);
+        job->on_report(job->arg, report, job->damage);
 }
 
 static void on_line(void *arg, const void *part)
@@ -181,6 +184,8 @@ int backup_job_start(struct backup_job **out, const struct backup_sessions *s,
                                 .on_report = o->on_report,
                                 .done = o->done,
                                 .arg = o->arg };
+    if (backup_status(s->view)->damage != NULL)
+        job->damage = pb_clone(backup_status(s->view)->damage);
     job->where = sw_asprintf("%s%s", view_node_name(node),
                              schedule->node_id[0] != '\0' && node != preferred
                                  ? ", because the manager with the directory is unavailable"

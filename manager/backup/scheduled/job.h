@@ -30,8 +30,10 @@ struct backup_job_options { /* borrowed for the call, except for @arg */
     const struct view_node *node;                /* NULL: chosen as described above */
     /** on_progress() - one line, borrowed. It must not cancel the job. May be NULL. */
     void (*on_progress)(void *arg, json_t *line);
-    /** on_report() - @report is owned, and is about the repository that the schedule still has. May be NULL. */
-    void (*on_report)(void *arg, Swarm__V1__BackupReport *report);
+    /** on_report() - @report is owned, and is about the repository that the schedule still has. @known is
+     * borrowed: the damage that the job was given at its start, or NULL. The callback may be NULL. */
+    void (*on_report)(void *arg, Swarm__V1__BackupReport *report,
+                      const Swarm__V1__SnapshotDamage *known);
     /** done() - called once, when the job is already freed. One of @result and @failed is NULL; both
      * are borrowed. */
     void (*done)(void *arg, json_t *result, const struct sw_err *failed);

@@ -30,6 +30,7 @@ enum state { IDLE, RUNNING, RECORDING };
 struct pending_report {
     struct sw_list link;
     Swarm__V1__BackupReport *report;
+    Swarm__V1__SnapshotDamage *known;
     int64_t until_ns; /* monotonic */
 };
 
@@ -94,6 +95,7 @@ static void drop_report(struct backups *s)
         sw_list_entry(sw_list_pop_front(&s->reports), struct pending_report, link);
 
     pb_free(p->report);
+    pb_free(p->known);
     sw_free(p);
     if (sw_list_empty(&s->reports))
         notify(&s->report_waiters, NULL, NULL);
@@ -106,7 +108,7 @@ static bool store_report(struct backups *s, struct txn *x)
 
     while ((p = first_report(s)) != NULL &&
            (backup_schedule(s->view) == NULL || sw_mono_ns() >= p->until_ns ||
-            !backup_record_report(s->view, p->report, sw_now_ns(), x)))
+            !backup_record_report(s->view, p->report, p->known, sw_now_ns(), x)))
         drop_report(s);
     s->storing_report = p != NULL;
     return s->storing_report;
@@ -215,9 +217,10 @@ static bool is_backup_due(const struct backups *s)
     return due_ns != 0 && due_ns <= now_ns;
 }
 
-static void on_job_report(void *arg, Swarm__V1__BackupReport *report)
+static void on_job_report(void *arg, Swarm__V1__BackupReport *report,
+                          const Swarm__V1__SnapshotDamage *known)
 {
-    backups_report(arg, report);
+    backups_report(arg, report, known);
 }
 
 static void start_run(struct backups *s, bool is_check)
@@ -363,7 +366,8 @@ void backups_request(struct backups *s, struct backup_waiter *w)
     leader_loop_wake(s->loop, 0);
 }
 
-void backups_report(struct backups *s, Swarm__V1__BackupReport *report)
+void backups_report(struct backups *s, Swarm__V1__BackupReport *report,
+                    const Swarm__V1__SnapshotDamage *known)
 {
     struct pending_report *p;
 
@@ -372,7 +376,9 @@ void backups_report(struct backups *s, Swarm__V1__BackupReport *report)
         return;
     }
     p = sw_malloc(sizeof(*p));
-    *p = (struct pending_report){ .report = report, .until_ns = sw_mono_ns() + RECORD_NS };
+    *p = (struct pending_report){ .report = report,
+                                  .known = known != NULL ? pb_clone(known) : NULL,
+                                  .until_ns = sw_mono_ns() + RECORD_NS };
     sw_list_push_back(&s->reports, &p->link);
     leader_loop_wake(s->loop, 0);
 }

@@ -31,8 +31,10 @@ int backups_check_writable(const struct view *v, struct sw_err *err);
 /** backups_request() - make a backup that begins after this call. @w is borrowed until done(),
  * which runs inside this call if no backup can be made. */
 void backups_request(struct backups *s, struct backup_waiter *w);
-/** backups_report() - store @report, which is owned, before the next run starts. */
-void backups_report(struct backups *s, Swarm__V1__BackupReport *report);
+/** backups_report() - store @report, which is owned, before the next run starts.
+ * @known: copied; as for backup_record_report(). */
+void backups_report(struct backups *s, Swarm__V1__BackupReport *report,
+                    const Swarm__V1__SnapshotDamage *known);
 /** backups_await_reports() - call done() of @w, without a result, when the reports so far are stored or
  * cannot be. That may be inside this call. @w is borrowed until then. */
 void backups_await_reports(struct backups *s, struct backup_waiter *w);

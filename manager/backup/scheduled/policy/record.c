@@ -292,17 +292,36 @@ static void set_verification(Swarm__V1__SnapshotStatus *s, const Swarm__V1__Snap
     set_text(&s->verification->result, o->result);
 }
 
+/* "verify" runs beside other jobs. What it has found since a job started is missing from that job's report,
+ * although it is not repaired. */
+static void replace_damage(Swarm__V1__SnapshotStatus *s, const Swarm__V1__SnapshotDamage *reported,
+                           const Swarm__V1__SnapshotDamage *known, int64_t now_ns)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__SnapshotDamage *old = sw_steal(s->damage);
+    Swarm__V1__SnapshotDamage since = SWARM__V1__SNAPSHOT_DAMAGE__INIT;
+
+    add_damage(s, reported, old != NULL ? old->since_ns : now_ns);
+    if (old != NULL && known != NULL)
+        remove_strings(&old->n_verify_items, old->verify_items,
+                       &(struct sw_strs){ .v = known->verify_items, .n = known->n_verify_items });
+    if (old == NULL || old->n_verify_items == 0)
+        return;
+    since.text = old->text;
+    since.needs_repair = old->needs_repair;
+    since.items = since.verify_items = old->verify_items;
+    since.n_items = since.n_verify_items = old->n_verify_items;
+    add_damage(s, &since, old->since_ns);
+    if (s->damage != NULL && since.needs_repair)
+        forget_packs(s->damage);
+}
+
 bool backup_record_report(const struct view *v, const Swarm__V1__BackupReport *report,
-                          int64_t now_ns, struct txn *x)
+                          const Swarm__V1__SnapshotDamage *known, int64_t now_ns, struct txn *x)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__SnapshotStatus *s = pb_clone(backup_status(v));
 
-    if (report->damage != NULL) {
-        const int64_t since_ns = s->damage != NULL ? s->damage->since_ns : now_ns;
-
-        pb_free(sw_steal(s->damage));
-        add_damage(s, report->damage, since_ns);
-    }
+    if (report->damage != NULL)
+        replace_damage(s, report->damage, known, now_ns);
     if (report->verification != NULL)
         set_verification(s, report->verification, now_ns);
     if (report->retention != NULL) {

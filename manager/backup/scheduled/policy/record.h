@@ -22,9 +22,10 @@ void backup_record_run(const struct view *v, const struct backup_outcome *o, str
 /** backup_record_check() - add the outcome of the daily check to @x. @failed: NULL if it has read its part. */
 void backup_record_check(const struct view *v, const struct sw_err *failed, int64_t now_ns,
                          struct txn *x);
-/** backup_record_report() - add what @report says to @x. Return: false if that is stored already. */
+/** backup_record_report() - add what @report says to @x. @known: the damage that was stored when the
+ * reporting job started, or NULL. Return: false if that is stored already. */
 bool backup_record_report(const struct view *v, const Swarm__V1__BackupReport *report,
-                          int64_t now_ns, struct txn *x);
+                          const Swarm__V1__SnapshotDamage *known, int64_t now_ns, struct txn *x);
 /** backup_record_schedule() - store a copy of @s. If it has another repository, the records of earlier
  * runs are replaced by @survey, the result of the operation "setup" or NULL.
  * Return: 0; the errors of level_use(). */

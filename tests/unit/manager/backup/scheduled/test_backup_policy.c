@@ -285,7 +285,8 @@ static void a_check_that_fails_twice_is_a_problem_and_its_part_is_repeated(void 
     assert_int_equal(backup_status(m.view)->check_part, 1);
 }
 
-static const Swarm__V1__SnapshotDamage *report(int64_t now_ns, const char *text)
+static const Swarm__V1__SnapshotDamage *report_of_job(const Swarm__V1__SnapshotDamage *known,
+                                                      int64_t now_ns, const char *text)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__BackupReport *r = NULL;
     json_auto_t *object = json_loads(text, 0, NULL);
@@ -293,15 +294,40 @@ static const Swarm__V1__SnapshotDamage *report(int64_t now_ns, const char *text)
     struct sw_err err;
 
     assert_int_equal(codec_decode(&backup_report_codec, object, &r, &err), 0);
-    if (backup_record_report(m.view, r, now_ns, x))
+    if (backup_record_report(m.view, r, known, now_ns, x))
         model_commit(&m, x);
     else
         txn_free(x);
     return backup_status(m.view)->damage;
 }
 
+static const Swarm__V1__SnapshotDamage *report(int64_t now_ns, const char *text)
+{
+    return report_of_job(backup_status(m.view)->damage, now_ns, text);
+}
+
 #define FOUND                                                                                      \
     "{\"Verification\":{\"Damage\":{\"Text\":\"t\",\"NeedsRepair\":true,\"Items\":[\"a\"]}}}"
+
+static void running_check_does_not_erase_what_verify_finds(void **state)
+{
+#define VERIFIED(item)                                                                             \
+    "{\"Verification\":{\"Damage\":{\"Text\":\"t\",\"NeedsRepair\":true,"                          \
+    "\"Items\":[\"" item "\"],\"VerifyItems\":[\"" item "\"]}}}"
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__SnapshotDamage *known = NULL;
+    const Swarm__V1__SnapshotDamage *d;
+
+    (void)state;
+    known = pb_clone(report(AT(1, 0, 0), VERIFIED("a")));
+    assert_non_null(report_of_job(NULL, AT(1, 1, 0), "{\"Damage\":{}}"));
+    assert_int_equal(report(AT(1, 2, 0), VERIFIED("b"))->n_items, 2);
+    d = report_of_job(known, AT(1, 3, 0), "{\"Damage\":{}}");
+    assert_non_null(d);
+    assert_true(d->needs_repair);
+    assert_int_equal(d->n_items, 1);
+    assert_string_equal(d->items[0], "b");
+    assert_null(report(AT(1, 4, 0), "{\"Damage\":{}}"));
+}
 
 static void damage_is_a_problem_until_a_report_says_that_it_is_gone(void **state)
 {
@@ -401,6 +427,7 @@ int main(void)
             last_copies_of_a_new_schedule_expire_but_not_at_once_after_a_change, setup, teardown),
         DAILY(all_data_is_read_in_four_weeks_whatever_the_cron),
         DAILY(a_check_that_fails_twice_is_a_problem_and_its_part_is_repeated),
+        DAILY(running_check_does_not_erase_what_verify_finds),
         DAILY(damage_is_a_problem_until_a_report_says_that_it_is_gone),
         cmocka_unit_test_setup_teardown(an_older_manager_prevents_a_schedule, setup, teardown),
         DAILY(damage_from_verify_makes_the_repair_read_more_than_the_known_packs),
