@@ -257,6 +257,46 @@ static void check_other_stacks(const struct data_change *c, const char *stack,
     }
 }
 
+/* Return: the stack that has created @record, or NULL. */
+static const char *stack_of(const Swarm__V1__ReplicatedVolume *record)
+{
+    const Swarm__V1__Annotations labelled = { .labels = record->labels,
+                                              .n_labels = record->n_labels };
+
+    return view_label(&labelled, SW_LABEL_STACK);
+}
+
+/* The record of a replicated volume does not name its former users. It may be that of an unrelated
+ * application, so the advice has a condition. */
+static void check_replicated_of_other_stacks(const struct data_change *c, const char *stack,
+                                             const Swarm__V1__Mount *m, struct data_answer *a)
+{
+    const char *volume = suffix_in(stack, m->source);
+
+    if (volume == NULL || m->read_only || check_is_declared(c->next, m->target, false))
+        return;
+    replicated_volume_each(r, c->view)
+    {
+        const char *former = stack_of(replicated_volume_of(c->view, r));
+        const char *suffix = former != NULL ? suffix_in(former, r->name) : NULL;
+
+        if (suffix == NULL || strcmp(suffix, volume) != 0 || holder_of(c->view, r->name) == NULL)
+            continue;
+        if (!is_new(c, m))
+            return;
+        if (writer_of(c, &(struct place){ .volume = r->name }) != NULL)
+            continue;
+        (void)check_warn(
+            a,
+            sw_asprintf("service %s starts with the new, empty volume %s at %s, and no service "
+                        "writes to the replicated volume %s. If stack %s was renamed to %s, give "
+                        "the volume \"name: %s\" in the stack file to continue with that data",
+                        c->next->annotations->name, m->source, m->target, r->name, former, stack,
+                        r->name));
+        return;
+    }
+}
+
 void check_former_volumes(const struct data_change *c, struct data_answer *a)
 {
     const Swarm__V1__ContainerSpec *next = c->next->task->container;
@@ -271,6 +311,11 @@ void check_former_volumes(const struct data_change *c, struct data_answer *a)
         if (rename_runs_same_program(s->s->spec, c->next))
             compare(c, s, a);
     }
-    for (size_t i = 0; stack != NULL && i < next->n_mounts && i < CHECK_MOUNTS_MAX; i++)
+    for (size_t i = 0; stack != NULL && i < next->n_mounts && i < CHECK_MOUNTS_MAX; i++) {
+        const size_t before = a->warnings.n;
+
         check_other_stacks(c, stack, next->mounts[i], a);
+        if (a->warnings.n == before) /* a converted volume can have both records */
+            check_replicated_of_other_stacks(c, stack, next->mounts[i], a);
+    }
 }

@@ -5,6 +5,7 @@
 #include "manager/storage/check/check.h"
 #include "manager/volume/node_mounts.h"
 #include "manager/volume/rename.h"
+#include "manager/volume/replicated/record.h"
 #include "tests/unit/manager/volume/fixture.h"
 
 #define DATA MOUNT_CONTENT(HAS_DATA)
@@ -183,6 +184,30 @@ static void renamed_stack_names_the_volume_of_the_former_one(void **state)
     assert_string_equal(ask_about(with("new_web", "new_data"), ""), "");
     assert_string_equal(ask_about(with("old_db", "old_data"), ""), "");
     deploy(labelled(with("third_db", "old_data"), "swarm.mount./data", "shared"), "");
+    assert_string_equal(ask_about(with("new_db", "new_data"), ""), "");
+}
+
+static void renamed_stack_names_the_unused_replicated_volume(void **state)
+{
+    Swarm__V1__ReplicatedVolume record = SWARM__V1__REPLICATED_VOLUME__INIT;
+    Swarm__V1__ReplicaConfig config = SWARM__V1__REPLICA_CONFIG__INIT;
+    Swarm__V1__Service *old = with("old_db", "old_data");
+    struct txn *x = model_begin(&m);
+
+    (void)state;
+    config.primary = n[0];
+    record.config = &config;
+    record.primary_hostname = (char[]){ "n0" };
+    record.labels = old->spec->annotations->labels;
+    record.n_labels = old->spec->annotations->n_labels;
+    (void)resource_create(x, RESOURCE_REPLICATED_VOLUME, "old_data", &record);
+    model_commit(&m, x);
+    expect(ask_about(with("new_db", "new_data"), ""),
+           "If stack old was renamed to new, give the volume \"name: old_data\"");
+    assert_string_equal(ask_about(with("new_db", "new_logs"), ""), "");
+    assert_string_equal(ask_about(with("new_db", "old_data"), ""), "");
+    assert_string_equal(ask_about(with("old_db", "old_data"), ""), "");
+    (void)model_create(&m, VIEW_SERVICE, old);
     assert_string_equal(ask_about(with("new_db", "new_data"), ""), "");
 }
 
@@ -626,6 +651,7 @@ int main(void)
         T(volume_that_is_named_after_a_renamed_service_is_found),
         T(volume_with_another_writer_is_not_advised),
         T(renamed_stack_names_the_volume_of_the_former_one),
+        T(renamed_stack_names_the_unused_replicated_volume),
         T(service_and_volume_are_renamed_together),
         T(folder_is_named_only_if_its_task_is_taken_off_the_node),
         T(folder_counts_unless_it_is_known_to_have_no_data),
