@@ -52,3 +52,9 @@ def test_equal_copies_succeed(tmp_path, blocks):
 def test_new_differences_fail(tmp_path, earlier, equal):
     r = verify(tmp_path, volume(earlier, True), volume(5, equal))
     assert r.returncode == 1 and "differed in 5 blocks" in r.stderr and "verify --discard data" in r.stderr
+
+
+@pytest.mark.slow
+def test_comparison_that_cannot_start_fails(tmp_path):
+    r = verify(tmp_path, volume(0, True), {**volume(0, True), "Verifying": True, "Primary": {"Error": "no digest"}})
+    assert r.returncode == 1 and "the comparison continues when it can: no digest" in r.stderr

@@ -259,7 +259,12 @@ static const char *verify_failure(const json_t *volume)
 {
     if (is_in(volume, "differing"))
         return js_str(volume, "NextStep");
-    return js_str(volume, js_get(volume, "Unavailable") != NULL ? "Unavailable" : "Degraded");
+    if (js_get(volume, "Unavailable") != NULL)
+        return js_str(volume, "Unavailable");
+    if (js_get(volume, "Degraded") != NULL)
+        return js_str(volume, "Degraded");
+    /* The volume stays protected while its primary fails to start the comparison. */
+    return js_int(volume, "VerifiedPercent") == 0 ? primary_failure(volume) : "";
 }
 
 int volume_verify_run(struct cli *cli, const struct args *args, struct sw_err *err)
