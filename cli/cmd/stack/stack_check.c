@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0
  * stack_check.c - check a stack against the state of the cluster before anything is deployed. */
 #include <string.h>
+#include <strings.h>
 
 #include "cli/base/text.h"
 #include "cli/cmd/stack/stack_deploy.h"
+#include "cli/render/escape.h"
 #include "cli/spec/ports.h"
 #include "common/rules/host_ip.h"
+
+#define SHORT_ID_CHARS 12
 
 int stack_place(const struct deploy *d, const char *kind, const char *name, struct sw_err *err)
 {
@@ -61,6 +65,13 @@ static int check_network(struct deploy *d, const char *name, struct sw_err *err)
             "network \"%s\" is declared as external, but it is not in the right scope: "
             "\"%s\" instead of \"swarm\"",
             name, js_str(network, "Scope"));
+    /* Docker accepts an ID prefix too, but a short one such as "db" was probably meant as a name. */
+    if (r == 0 && strlen(name) < SHORT_ID_CHARS && text_prefix(js_str(network, "Id"), name) &&
+        strcasecmp(js_str(network, "Name"), name) != 0)
+        escape_printf(stderr,
+                      "WARNING: no network is named \"%s\", so the stack uses %s, whose ID begins "
+                      "with that\n",
+                      name, js_str(network, "Name"));
     return r;
 }
 
