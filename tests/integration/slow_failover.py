@@ -125,7 +125,7 @@ def test_dockers_client_deploys_to_a_node_without_docker(lab, machines, laptop):
     deploy = f"{docker} -H ssh://ann@{lab.ip(2)} stack deploy --resolve-image never -c /mnt/share/shop.yml shop"
     (machines.share / "shop.yml").write_text('services: {web: {image: "web:1", ports: ["127.0.0.1:8080:80"]}}')
     assert "ignoring IP-address" in laptop(deploy) and addresses() == [""]
-    (machines.share / "shop.yml").write_text(blocks("access.md", "yaml")[0])
+    (machines.share / "shop.yml").write_text(blocks("reference/access.md", "yaml")[0])
     assert "label" not in laptop(deploy)
     wait_for("the address", lambda: addresses() == ["127.0.0.1"])
     laptop(f"{docker} stack rm shop")

@@ -15,7 +15,7 @@ from helpers.own_names import TOP
 PAGES = [pathlib.Path(TOP, "README.md"), *sorted(pathlib.Path(TOP, "deploy/docs").rglob("*.md"))]
 # To save the time of starting a lab, these short pages run after another page, in its lab.
 SAME_LAB = {pathlib.Path(TOP, "deploy/docs/jobs.md"): ("secrets.md", "sizing.md", "backups.md"),
-            pathlib.Path(TOP, "deploy/docs/images.md"): ("operations.md", "logs.md")}
+            pathlib.Path(TOP, "deploy/docs/images.md"): ("install.md", "access.md", "operations.md", "logs.md")}
 # slow_tutorial.py and slow_postgres_upgrade.py follow these pages.
 OWN_TEST = ("tutorial.md", "postgresql.md")
 OWN_LAB = [page for page in PAGES if page.name not in OWN_TEST
