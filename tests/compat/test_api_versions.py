@@ -153,21 +153,6 @@ def test_subpath_is_resolved_inside_the_volume_at_each_start(lab):
         create(lab, "true", Mounts=subpath("", "site"))
 
 
-def test_cp_refuses_a_directory_that_a_volume_would_hide(lab):
-    def copy(to):
-        return lab.docker("cp", __file__, f"{box}:{to}", check=False).stderr
-
-    box = create(lab, "ls /etc", Mounts=subpath("late", "part", Target="/etc"), Binds=["nested:/etc/sub/nested"])
-    assert "the volume at /etc is not mounted" in copy("/etc/f")
-    assert "the volume at /etc is not mounted" in copy("/etc/sub/f")
-    assert copy("/f") == copy("/etc/sub/nested/f") == ""
-    run(lab, "mkdir /v/part", Binds=["late:/v"])
-    lab.docker("start", "-a", box)
-    assert copy("/etc/copied") == ""
-    assert "copied" in run(lab, "ls /v/part; rm -r /v/part", Binds=["late:/v"])
-    assert "the volume at /etc is not mounted" in copy("/etc/f")
-
-
 def test_tmpfs_volume_is_shared_until_its_last_container_ends(lab):
     lab.docker("volume", "create", "-o", "type=tmpfs", "-o", "device=tmpfs", "memory")
     lab.docker("run", "-d", "--name", "first", "-v", "memory:/a", "-v", "memory:/b:ro", *FOREVER)

@@ -14,7 +14,6 @@
 #include "agent/sandbox/container.h"
 #include "agent/sandbox/core/inroot.h"
 #include "common/base/alloc.h"
-#include "common/base/strs.h"
 
 #define LOOKUP_TIMEOUT_MS 20000
 
@@ -23,7 +22,6 @@ struct lookup {
     enum archive_for what;
     struct ctr_files *files;
     char *path, *name;
-    struct sw_strs volume_targets; /* only for ARCHIVE_INTO a container that is not running */
 };
 
 static void lookup_free(void *data)
@@ -34,7 +32,6 @@ static void lookup_free(void *data)
     ctr_files_free(k->files);
     sw_free(k->path);
     sw_free(k->name);
-    sw_strs_fini(&k->volume_targets);
     sw_free(k);
 }
 
@@ -81,45 +78,6 @@ static int find_file(struct lookup *k, int root, struct sw_err *err)
     return 0;
 }
 
-/* True if nothing is mounted on @target, and @dir is that directory or below it on the same mount. */
-static bool is_in_unmounted(int dir, int target)
-{
-    SW_CLEANUP(sw_close_ptr) int at = openat(dir, ".", O_PATH | O_CLOEXEC);
-    struct statx top, x;
-
-    if (statx(target, "", AT_EMPTY_PATH, STATX_INO, &top) < 0 ||
-        (top.stx_attributes_mask & STATX_ATTR_MOUNT_ROOT) == 0)
-        return false;
-    for (unsigned depth = 0; depth < PATH_MAX / 2; depth++) {
-        SW_CLEANUP(sw_close_ptr) int child = sw_steal_fd(&at);
-
-        if (child < 0 || statx(child, "", AT_EMPTY_PATH, STATX_INO, &x) < 0 ||
-            (x.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0)
-            break;
-        if (x.stx_ino == top.stx_ino && x.stx_dev_major == top.stx_dev_major &&
-            x.stx_dev_minor == top.stx_dev_minor)
-            return true;
-        at = openat(child, "..", O_PATH | O_CLOEXEC);
-    }
-    return false;
-}
-
-/* Until the start, a volume is left out if its subpath is missing or it is a file system of its own. */
-static int check_volumes_mounted(const struct lookup *k, int root, struct sw_err *err)
-{
-    for (size_t i = 0; i < k->volume_targets.n; i++) {
-        const char *target = k->volume_targets.v[i];
-        SW_CLEANUP(sw_close_ptr) int fd = inroot_open(root, target, O_PATH | O_DIRECTORY, 0);
-
-        if (fd >= 0 && is_in_unmounted(k->found.dir, fd))
-            return sw_err_set(err, SW_E_CONFLICT,
-                              "the volume at %s is not mounted, and would hide the files: copy "
-                              "them while the container is running",
-                              target);
-    }
-    return 0;
-}
-
 /* Opens the directory to extract into. */
 static int find_folder(struct lookup *k, const struct ctr_root *root, struct sw_err *err)
 {
@@ -146,7 +104,7 @@ static int find_folder(struct lookup *k, const struct ctr_root *root, struct sw_
             return sw_err_set(err, SW_E_FORBIDDEN, "%s is marked read-only",
                               of_image ? "container rootfs" : "mounted volume");
     }
-    return check_volumes_mounted(k, root->fd, err);
+    return 0;
 }
 
 static int lookup(void *data, struct sw_err *err)
@@ -176,19 +134,6 @@ static int lookup(void *data, struct sw_err *err)
 
 /* ---- the loop -------------------------------------------------------------------------------- */
 
-static void list_volume_targets(const struct ctr *b, struct sw_strs *out)
-{
-    struct ctr_info info;
-
-    ctr_get_info(b, &info);
-    for (size_t i = 0; info.stage != CTR_RUNNING && i < info.spec->container->n_mounts; i++) {
-        const Swarm__V1__Mount *m = info.spec->container->mounts[i];
-
-        if (m->type == SWARM__V1__MOUNT__TYPE__VOLUME)
-            sw_strs_add(out, m->target);
-    }
-}
-
 int archive_stat(struct sw_work **out, struct uv_loop_s *loop, const struct ctr *b,
                  enum archive_for what, const char *path, const char *name,
                  void (*done)(void *arg, void *found, const struct sw_err *err), void *arg,
@@ -208,8 +153,6 @@ int archive_stat(struct sw_work **out, struct uv_loop_s *loop, const struct ctr 
     k->what = what == ARCHIVE_INTO_READ_ONLY ? ARCHIVE_INTO : what;
     k->path = sw_strdup(path != NULL ? path : "");
     k->name = sw_strdup(name);
-    if (k->what == ARCHIVE_INTO)
-        list_volume_targets(b, &k->volume_targets);
     if (what != ARCHIVE_WHOLE && !archive_path_read(&k->found.at, path))
         r = path_error(k, -ENAMETOOLONG, err);
     else
