@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
+ * describe.c - see describe.h.
  *
  * Until an identity is synced, as on a full disk, the volume is listed with its previous
  * identity or none. A failed write is retried every 20 s.

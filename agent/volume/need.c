@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
+ * need.c - see need.h.
  *
  * When a prune may remove a volume:
  *

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
+ * drain.c - see drain.h.
  *
  *   leader --> task's node      draining: the task
  *   leader --> each member      the change of the table, with acknowledge

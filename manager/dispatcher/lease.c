@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
+ * lease.c - see lease.h.
  *
  * The full lease is 1.32 times the heartbeat period. If the user raises the period, there are no
  * short leases. A lease also grows by three times the recent peak of the lateness of the node's

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
+ * liveness.c - see liveness.h.
  *
  * The pings are the sealed probes of "swarm node ping", which cross NAT and relays. A node whose
  * kernel has stopped acknowledging data on its session is not pinged. */

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
+ * outbox.c - see outbox.h.
  *
  * A new session resumes its tables. The node names the digest of each, which a new leader
  * recognizes unless the table changed between the node's last update and the election. The

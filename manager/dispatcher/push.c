@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
+ * push.c - see push.h.
  *
  * Above 100 nodes and under sustained load, the rate limit may delay a changed task by one
  * millisecond for each node of the cluster. */

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
+ * topic.c - see topic.h.
  *
  * A feature normally reaches a node by a topic or by a request. These are the exceptions:
  *

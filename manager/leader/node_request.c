@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
+ * node_request.c - see node_request.h.
  *
  * This helper is not in manager/dispatcher because manager/https and manager/backup are below
  * that. They get the connections from manager/daemon/manager_conns.c.

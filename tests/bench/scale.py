@@ -19,10 +19,11 @@ Each size gets a new cluster and goes through these phases. The tasks belong to 
 Every phase but `idle` also reports:
 
 - the elections and the nodes declared down, from the managers' logs. `failover` needs one election, the others
-none. - the 99th percentile of the latency of `GET /services/NAME`, which is sent every 20 ms to each manager in
-turn, without waiting for earlier requests. In `failover`, the requests to the killed manager are not counted. -
-each manager's processor time and longest event loop turn (`turns.py`). The turn's wall time includes waiting for a
-processor, because the managers and the agents share the machine.
+  none.
+- the 99th percentile of the latency of `GET /services/NAME`, which is sent every 20 ms to each manager in turn,
+  without waiting for earlier requests. In `failover`, the requests to the killed manager are not counted.
+- each manager's processor time and longest event loop turn (`turns.py`). The turn's wall time includes waiting for
+  a processor, because the managers and the agents share the machine.
 
 Memory per task is the growth of the resident set during `create`, of the manager where it is largest. If a phase
 fails, what was measured until then is still printed.

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
+ * liveness.c - see liveness.h.
  *
  * The interval grows by a second for every 256 peers, so a node sends about 256 heartbeats a
  * second at most. A peer is thus declared silent after 4 seconds in a small cluster, and after

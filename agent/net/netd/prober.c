@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
+ * prober.c - see prober.h.
  *
  * Probes have their own security associations. Peers whose signed start key lacks
  * NETD_SUITE_PATHS are not probed. They get only frames and heartbeats, at their advertised

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
+ * copy_queue.c - see copy_queue.h.
  *
  * The leader believes a node that lists an image, so copies protect against failed nodes, but
  * not against compromised ones.

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
+ * backups.c - see backups.h.
  *
  * Runs succeed, fail, or end without a result. */
 #include "tests/sim/system/backups.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
+ * echo.c - see echo.h.
  *
  * After a rollback the process is replaced. Skipping counters would not do, because a reused
  * nonce can reveal the authentication key. If the snapshot's epochs have been retired, no

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
+ * tx.c - see tx.h.
  *
  * Each packet is sealed separately. Sealing a whole super-frame is faster on a perfect network,
  * but one lost datagram would then discard about 45 segments: at 0.5 % loss a prototype reached
