@@ -1,4 +1,14 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * folder.c - see folder.h.
+ *
+ * A folder has no identity, so it is lost only with its node and is not recognized after a
+ * rejoin. no_data says that its node last reported it as unchanged or empty.
+ *
+ * - An *awaited* folder, for which a label asks, is bound, left and chosen like a volume. Its
+ *   claims never have must_exist, so nodes of any version ignore them.
+ * - Any other is *preferred*: the scheduler tries its node first. It has no claim, so the last
+ *   task that has run binds the slot. Only the departure of a service's only replica is
+ *   recorded. */
 #include "manager/volume/folder.h"
 
 #include <string.h>

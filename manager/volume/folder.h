@@ -3,7 +3,7 @@
  *
  * A *folder* is a writable bind mount, or a volume that is bound to a path, unless swarm.mount.PATH declares it
  * disposable or shared. It has a record like a volume's, whose name is the path. It is *awaited* like a volume if the
- * service's own swarm.lost-volume or its backup asks for that, and otherwise only *preferred*. README.md lists the
+ * service's own swarm.lost-volume or its backup asks for that, and otherwise only *preferred*. folder.c lists the
  * differences. Pure. */
 #ifndef SWARM_MANAGER_VOLUME_FOLDER_H
 #define SWARM_MANAGER_VOLUME_FOLDER_H

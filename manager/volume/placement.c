@@ -1,4 +1,15 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * placement.c - see placement.h.
+ *
+ * An unbound first slot needs a current copy if there is one, and otherwise takes an unused one.
+ * Further slots only prefer a copy on a node without a replica. A service that is new to another
+ * service's copy gets its own if it writes and its constraints exclude the node.
+ *
+ * A *follower* is a job, or mounts the volume read-only. It joins the writer that was placed
+ * after it if its own copy has no writer and was left, or is *unwritten* because it was created
+ * for the follower. In a restored cluster a job joins in any case, unless a user has kept the
+ * two apart. Nobody waits for an unwritten copy in which the node has found nothing, unless the
+ * policy is "wait". */
 #include "manager/volume/placement.h"
 
 #include <assert.h>

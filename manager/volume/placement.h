@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * placement.h - the scheduler's question: where must this task run to have its data? README.md has
+ * placement.h - the scheduler's question: where must this task run to have its data? placement.c has
  * the rules. Pure. */
 #ifndef SWARM_MANAGER_VOLUME_PLACEMENT_H
 #define SWARM_MANAGER_VOLUME_PLACEMENT_H

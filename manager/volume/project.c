@@ -1,4 +1,22 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * project.c - see project.h.
+ *
+ * A copy of a project volume has no_data from the assignment of its first task until its node
+ * lists it, and then while the node reports it as empty. A report from a backup does not count.
+ * Such a copy is only preferred, has no must_exist, and is forgotten when it is lost.
+ *
+ * - A slot that leaves it is bound to the next copy at the assignment. The departure is
+ *   recorded, and makes the copy diverged if data is reported there later.
+ * - Unless the node is down, the slot leaves only after its task has ended, and the node has
+ *   then deleted the copy or had 25 seconds to report to this leader.
+ * - A copy that had data is lost like any other, unless its node says that it has deleted it as
+ *   unwritten.
+ * - In a backup, its state is "unwritten". Retention keeps no backup for it, and no restore misses
+ *   it.
+ *
+ * The label swarm.volume-group names volumes. A task that no data of its own ties to a node goes
+ * to a current copy of one of them, to one with data if possible. The client computes the
+ * groups, because the service that connects two others may be created last. */
 #include "manager/volume/project.h"
 
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * project.h - the volumes of "swarm deploy": copies without data, and groups. See README.md. Pure. */
+ * project.h - the volumes of "swarm deploy": copies without data, and groups. See project.c. Pure. */
 #ifndef SWARM_MANAGER_VOLUME_PROJECT_H
 #define SWARM_MANAGER_VOLUME_PROJECT_H
 

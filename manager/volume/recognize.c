@@ -1,4 +1,46 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * recognize.c - see recognize.h.
+ *
+ * What a node may report, and the result.
+ *
+ * After a rejoin:
+ *
+ * - The ID of a copy that is lost, or is on a down node with the same hostname. It takes that
+ *   copy's place, unless both existed side by side. If the former node returns, its copy is
+ *   diverged.
+ *
+ * After a recovery or a reset:
+ *
+ * - An import that was made while the current copy was unavailable. It is offered to the user,
+ *   because any node can report one.
+ * - A volume that was imported or explicitly created where the current copy vanished. It takes
+ *   that copy's place.
+ *
+ * After a restore:
+ *
+ * - A move or a user's stamp that the record does not know. It becomes current. If a task has
+ *   used the recorded copy or was placed on it since the restore, it is diverged instead.
+ * - An unknown stamp of a failover, which may also come from a run that was never reported. It
+ *   is diverged.
+ * - A move or stamp that is unrelated to the only current copy, because the backup is from
+ *   before the first run. It is diverged.
+ *
+ * After a restore that has lost the move of a stale copy:
+ *
+ * - An unknown move of a copy that lacks a run (writers.h) which is recorded for the current
+ *   one. It is diverged.
+ * - The ID of the current copy, with an earlier move and a run that the current copy lacks. The
+ *   stale copy was reported first. This one becomes current, and the stale copy is diverged.
+ * - The ID of the current copy, with an earlier move and another last run. The stale copy has
+ *   been used since. This one is diverged.
+ *
+ * Until the former node of a rejoined machine is down, its copy is not made outdated, and a move
+ * of it is not committed. If that node never reported the copy, this lasts until it is removed.
+ * Both waits end after two minutes. A move is aborted if its source has taken part in a move
+ * that a restored record has yet to learn.
+ *
+ * For 20 seconds after a restore, tasks with local volumes are not placed, so that the nodes can
+ * report first. */
 #include "manager/volume/recognize.h"
 
 #include <string.h>

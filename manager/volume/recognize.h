@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * recognize.h - find data by its identity when it is not where the record says: after a rejoin, an
- * import or a restore. README.md has the rules. Private to this folder. Pure. */
+ * import or a restore. recognize.c has the rules. Private to this folder. Pure. */
 #ifndef SWARM_MANAGER_VOLUME_RECOGNIZE_H
 #define SWARM_MANAGER_VOLUME_RECOGNIZE_H
 

@@ -1,4 +1,19 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * writers.c - see writers.h.
+ *
+ * A node adds the slot and epoch of each task that has started with write access to the copy's
+ * identity. It keeps up to eight, among a service's first 64 slots.
+ *
+ * - An unbound slot needs the copy of its last run. In a restored cluster it is bound even while
+ *   its task is pending. Until a task is placed there, a copy with a later run takes over, and
+ *   constraints do not make it leave unless its policy is "new".
+ * - In a restored cluster, the next task also goes to that copy if its slot is bound to one with
+ *   which no task is known to have run.
+ * - A copy whose writer is bound to another one is diverged, unless a user has chosen a copy
+ *   since (chosen_epoch).
+ * - A slot without such a copy waits for the nodes that have not reported since the restore, and
+ *   with "wait" for a user's request (restored.h). deploy/docs/reference/volumes.md has the
+ *   limits. */
 #include "manager/volume/writers.h"
 
 #include "common/base/alloc.h"
