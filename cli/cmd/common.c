@@ -65,8 +65,8 @@ static int print_table(const struct table *t, const json_t *rows, const char *fo
 
     /* A program gets the exact values of --quiet and --format. JSON has escapes of its own. */
     if (isatty(STDOUT_FILENO) && strstr(format, "json") == NULL)
-        rows = escaped = escape_json((json_t *)(uintptr_t)rows);
-    if (table_print(&out, t, rows, format, quiet, err) < 0)
+        escaped = escape_json((json_t *)(uintptr_t)rows);
+    if (table_print(&out, t, escaped != NULL ? escaped : rows, format, quiet, err) < 0)
         return err->code;
     fwrite(sw_buf_str(&out), 1, out.len, stdout);
     return 0;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * init_remote.c - the first manager of "init HOST..." and "snapshot restore": prepare the machine, and select a
  * context for it. */
+#include <assert.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -231,6 +232,7 @@ int init_remote_finish(struct cli *cli, const struct setup *s, const char *desti
     if (machine_facts(m, &facts, err) < 0 ||
         wait_and_select(cli, destination, &wait, &context, err) < 0)
         return err->code;
+    assert(context != NULL);
     init_remote_print_manager(cli, destination, facts.node, context, true);
     init_remote_warn_of_override();
     return 0;

@@ -8,6 +8,7 @@
  */
 #include "cli/cmd/swarm/precheck.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <string.h>
 
@@ -209,6 +210,7 @@ static void find_addresses(struct check *c, const struct strv *advertise, bool o
     struct path_end *ends = c->paths.ends;
     struct sw_ip leader = { 0 };
 
+    assert(advertise->n == c->in->n);
     for (size_t i = 0; i < c->paths.n; i++)
         leader = ends[i].leader ? ends[i].address : leader;
     for (size_t i = 0; i < c->in->n; i++) {

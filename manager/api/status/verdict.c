@@ -120,7 +120,7 @@ static void add_task(struct request *r, const struct view_task *t)
     in.is_blocked = status != NULL && strstr(status->err, SW_TASK_REPLICA_UNSUPPORTED) != NULL;
     in.is_recent = state_task_ms(t->t) >= r->since_ms - RECENT_MARGIN_MS;
     /* running_ns is kept across a reboot. It is in the future if the clock has been set back. */
-    if (in.phase == SW_PHASE_RUNNING)
+    if (status != NULL && in.phase == SW_PHASE_RUNNING)
         in.uptime_ns = llabs(
             now_ns - (int64_t)(status->interrupted ? status->applied_ns : status->running_ns));
     if (f != NULL)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/storage/backup/helper/list_files.h"
 
+#include <assert.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -171,6 +172,7 @@ int list_files(struct operation *op, json_t **result, struct sw_err *err)
              ? list_directory(op, entry, path, &list, err)
              : list_files_of_tar(op, entry, path, op->request->recursive, &list, err)) < 0)
         return err->code;
+    assert(list != NULL);
     if (*path != '\0' && list->n_files == 0)
         return sw_err_set(err, SW_E_NOT_FOUND, "volume %s has no %s in backup %s", entry->name,
                           path, m->id);
