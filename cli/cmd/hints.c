@@ -182,6 +182,18 @@ static void suggest_copies(struct cli *cli, const char *volume)
     print_and_free(&s);
 }
 
+/* It suggests no command, because the user may not know of the data that this would delete. */
+static void note_copies(struct cli *cli, const char *volume)
+{
+    json_auto_t *copies = NULL;
+    struct sw_err ignored;
+
+    if (volume_copies_get(cli, volume, &copies, &ignored) == 0 && json_array_size(copies) > 0)
+        escape_printf(
+            stderr, "This command sees only one node. 'swarm volume ls --all-nodes' lists %s/%s.\n",
+            js_str(json_array_get(copies, 0), "Hostname"), volume);
+}
+
 /* After a success, only a person gets the note: cron would mail it. */
 static void note_single_node(struct cli *cli, const struct args *args, const char *objects,
                              const char *command)
@@ -226,6 +238,8 @@ void hint_after_command(struct cli *cli, const struct command *group, const stru
         suggest_services(cli, c->name, args->pos.v[0], table == cmd_container);
     if (missing && table == cmd_volume && is_one_of(c, " inspect "))
         suggest_copies(cli, args->pos.v[0]);
+    if (missing && table == cmd_volume && is_one_of(c, " rm "))
+        note_copies(cli, args->pos.v[0]);
     if (table == cmd_container && is_one_of(c, " ls ps "))
         note_single_node(cli, args, "containers", "service ps SERVICE");
     if (table == cmd_volume && is_one_of(c, " inspect ls ") && !args_bool(args, "all-nodes") &&

@@ -105,7 +105,7 @@ def test_a_local_data_file_does_not_replace_that_of_a_task_unasked(lab, tmp_path
         assert "--no-upload ./db to keep the cluster's file" in deploy(fails=True)
         assert "kept aside" not in deploy("--no-upload", "db")
         assert file_of(lab, f"{stack}_a", "/db").read_text() == "rows"
-        swarm(lab, "stack", "rm", "--detach=false", stack)
+        assert f" in volume {stack}.{volume}\n" in swarm(lab, "stack", "rm", "--detach=false", stack).stdout
     assert "kept aside" in deploy("--upload", "db")
     assert file_of(lab, f"{stack}_a", "/db").read_text() == local
 

@@ -205,6 +205,7 @@ def test_volume_inspect_names_the_copy_on_another_node(lab):
     hint = b"Did you mean 'swarm volume inspect node3/elsewhere'?"
     wait_for("the hint", lambda: hint in swarm(lab, "volume", "inspect", "elsewhere").stderr)
     assert swarm(lab, "volume", "inspect", "node3/elsewhere").returncode == 0
+    assert b"lists node3/elsewhere" in swarm(lab, "volume", "rm", "elsewhere").stderr
     lab.api("DELETE", "/services/writer")
 
 

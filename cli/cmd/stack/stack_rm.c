@@ -9,6 +9,7 @@
 #include "cli/cmd/stack/stack_deploy.h"
 #include "cli/render/escape.h"
 #include "common/base/time.h"
+#include "common/rules/service/project_files.h"
 
 #define RETRY_MS     250
 #define RETRY_MAX_NS (60 * SW_NS_PER_S)
@@ -136,6 +137,29 @@ static void print_kept_secrets(struct removal *x, const json_t *services)
     }
 }
 
+/* The Compose file does not name the volumes of its relative mounts, so they are easily forgotten. */
+static void print_kept_volumes(const json_t *services)
+{
+    SW_CLEANUP(strv_fini) struct strv printed = { 0 };
+    const json_t *service, *mount;
+    size_t i, k;
+
+    json_array_foreach(services, i, service)
+    {
+        json_array_foreach(js_get(service, "Spec.TaskTemplate.ContainerSpec.Mounts"), k, mount)
+        {
+            const json_t *path =
+                json_object_get(js_get(mount, "VolumeOptions.Labels"), SW_LABEL_PROJECT_PATH);
+            const char *name = js_str(mount, "Source");
+
+            if (path == NULL || *name == '\0' || strv_has(&printed, name))
+                continue;
+            strv_add(&printed, name);
+            escape_printf(stdout, "Keeping any data of %s in volume %s\n", js_text(path), name);
+        }
+    }
+}
+
 static int remove_stack(struct removal *x, bool wait, struct sw_err *err)
 {
     const struct poll_options poll = {
@@ -161,6 +185,7 @@ static int remove_stack(struct removal *x, bool wait, struct sw_err *err)
     }
     x->failed = x->unavailable = false;
     print_kept_secrets(x, services);
+    print_kept_volumes(services);
     remove_list(x, services, "/services/", "service", "Spec.Name");
     remove_list(x, secrets, "/secrets/", "secret", "Spec.Name");
     remove_list(x, configs, "/configs/", "config", "Spec.Name");
