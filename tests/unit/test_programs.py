@@ -97,8 +97,7 @@ class UnusedFunctions(unittest.TestCase):
 
     # Only tests call these. They use the private state of their module.
     FOR_TESTS = {"api_wait_count", "consensus_is_ready", "consensus_member_promote", "consensus_open", "deflater_free",
-                 "keymem_used", "problem_reset", "sw_aead_provider", "sw_allocator_set", "sw_rpc_server_port",
-                 "visualizer_port"}
+                 "keymem_used", "problem_reset", "sw_aead_provider", "sw_allocator_set", "sw_rpc_server_port"}
 
     COMMENT_OR_LITERAL = re.compile(r"""/\*.*?\*/|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'""", re.S)
     SIGNATURE = re.compile(r"^(?!static|typedef|_Static)(?:\w[\w *]*[ *])?(\w+)\([^;{}]*\)(?:;|\n\{)", re.M)
