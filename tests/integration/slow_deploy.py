@@ -229,7 +229,8 @@ def test_finished_steps_do_not_run_again_after_a_reboot_or_a_drain(lab, tmp_path
     swarm(lab, "node", "update", "--availability", "active", "node1")
     swarm(lab, "node", "update", "--availability", "drain", "node2")
     wait_for("the server on node1", lambda: [lab.number_of(t["NodeID"]) for t in lab.running("seven_server")] == [1])
-    assert "No changes." in swarm(lab, "deploy", "--detach", "seven", cwd=tmp_path).stdout
+    said = swarm(lab, "deploy", "--detach", "seven", cwd=tmp_path).stdout
+    assert "No changes." in said and "Updating" not in said
     assert runs() == {"seed": 1, "retried": 1, "interrupted": 1}
     assert [len(lab.tasks("seven_" + name)) for name in runs()] == [1, 1, 1]
     assert "its node was shut down" in lab.tasks("seven_interrupted")[0]["Status"]["Err"]

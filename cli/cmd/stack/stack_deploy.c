@@ -315,7 +315,8 @@ static int put_service(struct deploy *d, json_t *spec, struct verdict *verdict, 
         expect(d, verdict, js_str(answer, "ID"), spec, NULL, answer);
         return 0;
     }
-    printf("Updating service %s (id: %s)\n", name, js_str(old, "ID"));
+    if (!d->as_project) /* its diff has named the services that really change */
+        printf("Updating service %s (id: %s)\n", name, js_str(old, "ID"));
     fflush(stdout);
     stack_pin_image(d, spec, old, auth);
     if ((js_len(d->wanted, "restart_with") > 0 &&
