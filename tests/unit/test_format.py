@@ -12,7 +12,7 @@ import subprocess
 import sys
 
 TOP = os.path.abspath(sys.argv[2])
-LAST_FORMATTED = "6ff568da"  # has passed this test
+LAST_FORMATTED = "a14b1e7a"  # has passed this test
 
 
 def walk():
