@@ -787,8 +787,8 @@ static bool wait_for_reports(const struct placement *p, struct volume_need *n)
     return true;
 }
 
-/* True if the slot's copy @bound (may be NULL) is unwritten. A restored store may have missed that the slot has left
- * it, and has written elsewhere. */
+/* True if the slot's copy @bound (may be NULL) has only a project's files. A restored store may have missed that the
+ * slot has left it, and has written elsewhere. */
 static bool needs_no_data(const struct placement *p, const struct volume_need *n,
                           const Swarm__V1__VolumeCopy *bound)
 {

@@ -237,7 +237,7 @@ static bool has_new_data(const struct task_mounts *m)
     return false;
 }
 
-/* True if the leader believes that tasks may leave a project volume, and is wrong. */
+/* True if a project volume that was last reported as empty may now have data. */
 static bool has_first_write(const struct task_mounts *m)
 {
     const struct place *p;

@@ -50,6 +50,8 @@ struct project_file {
 };
 #define PROJECT_FILE(name) SW_CLEANUP(project_file_close) struct project_file name = { .fd = -1 }
 
+/** project_file_open() - open @path below @dir without following links. Release @f with project_file_close(), also
+ * after a failure. Return: 0, also if the path does not exist; -errno. */
 int project_file_open(struct project_file *f, int dir, const char *path);
 void project_file_close(struct project_file *f);
 /** project_file_read() - append the content of a regular file to @out. */

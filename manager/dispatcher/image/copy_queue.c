@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  * copy_queue.c - see copy_queue.h.
  *
- * The leader believes a node that lists an image, so copies protect against failed nodes, but
- * not against compromised ones.
+ * The leader does not verify a node's list of images, so copies protect against failed nodes,
+ * but not against compromised ones.
  *
  * A node refuses a copy if its disk would be fuller than image-gc-threshold, or than 95 %.
  * Another node is then tried. If all refuse an image that no registry has, one gets the problem
