@@ -3,7 +3,7 @@
 cmake_minimum_required(VERSION 3.22)
 # Clients check the daemon's version. Testcontainers for Java rejects versions below 1.6, and from 1.10 on cAdvisor
 # expects files that only dockerd has.
-project(swarm VERSION 1.8.0 LANGUAGES C)
+project(swarm VERSION 1.9.0 LANGUAGES C)
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/.cmake)
 include(GNUInstallDirs)
