@@ -5,6 +5,7 @@
 
 #include <setjmp.h>
 #include <sodium.h>
+#include <sqlite3.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -368,5 +369,8 @@ void sim_init(uint64_t seed, bool verbose)
     product_random = sw_hash_u64(2 * seed + 1);
     if (randombytes_set_implementation(&source) < 0 || sodium_init() < 0)
         sim_fail("cannot initialize libsodium");
+    /* There is only one thread, so SQLite's mutexes would only cost time. */
+    if (sqlite3_config(SQLITE_CONFIG_SINGLETHREAD) != SQLITE_OK)
+        sim_fail("cannot configure SQLite");
     sw_log_init("sim", verbose ? SW_LOG_DEBUG : SW_LOG_ERROR);
 }

@@ -4,6 +4,7 @@
 #define SWARM_TESTS_SIM_SYSTEM_WRAP_H
 
 #include <fcntl.h>
+#include <sodium.h>
 #include <stdlib.h>
 #include <sys/file.h>
 #include <sys/random.h>
@@ -32,6 +33,11 @@ WRAP(clock_gettime);
 WRAP(getrandom);
 WRAP(_Exit);
 __attribute__((format(printf, 2, 3))) WRAP(sw_log);
+
+/* crypto.c */
+WRAP(crypto_scalarmult);
+WRAP(crypto_scalarmult_base);
+WRAP(crypto_sign_verify_detached);
 
 /* libuv.c */
 WRAP(sw_work_queue);
