@@ -20,8 +20,8 @@
 #include "common/base/time.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
-#include "manager/view/status.h"
 #include "manager/volume/folder.h"
+#include "manager/volume/group.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/project.h"
@@ -46,15 +46,6 @@ void volume_answer_fini(struct volume_answer *a)
 {
     local_volumes_fini(&a->volumes);
     sw_free(sw_steal(a->needs));
-}
-
-static struct volume_fit fit_of(const struct placement *p, uint64_t node)
-{
-    struct volume_fit fit = { .refusal = "was removed" };
-
-    if (view_node(p->q->view, node) != NULL)
-        p->q->fit(p->q->arg, p->q, node, &fit);
-    return fit;
 }
 
 static bool has_left(const struct placement *p, const Swarm__V1__VolumeCopy *copy)
@@ -149,7 +140,7 @@ static uint64_t rank_of(const struct placement *p, const struct volume_need *n,
     if (is_current && !local_data_is_of_slot(&p->answer->volumes, n->name) && copy->n_users == 1 &&
         volume_users_find(copy->users, 1, p->slot.service) != NULL && has_replica)
         return UINT64_MAX;
-    fit = fit_of(p, node);
+    fit = volume_question_fit(p->q, node);
     /* A task that failed there may have created the volume itself. If another service
      * is on its way there, avoiding the node would split their volume. */
     if (fit.has_failed && !(required && (has_data || is_shared(p, n, copy))))
@@ -204,7 +195,7 @@ static uint64_t choose_last_written(const struct placement *p, struct volume_nee
             continue;
         /* Constraints choose among the copies that other services left, unless they may be outdated. */
         if (slot_hash == 0 && view_cluster(p->q->view)->restored_ns == 0 &&
-            fit_of(p, node).excluded != NULL)
+            volume_question_fit(p->q, node).excluded != NULL)
             continue;
         /* A move or a rejoin keeps the writers, and the former node may still list the volume. */
         if (epoch == best_epoch &&
@@ -393,7 +384,7 @@ static bool undoes_failed_update(const struct placement *p, const struct volume_
         const Swarm__V1__VolumeCopy *copy = n->record->copies[i];
 
         if (has_left(p, copy) && copy->used_ns != 0 && copy->departed_ns >= update->time_ns &&
-            fit_of(p, copy->node).refusal == NULL)
+            volume_question_fit(p->q, copy->node).refusal == NULL)
             return true;
     }
     return false;
@@ -515,7 +506,7 @@ static enum volume_verdict judge(const struct placement *p, struct volume_need *
 {
     const struct view *v = p->q->view;
     const struct view_node *node = view_node(v, n->node);
-    struct volume_fit fit = fit_of(p, n->node);
+    struct volume_fit fit = volume_question_fit(p->q, n->node);
 
     if (waits_after_restore(p)) {
         n->why = "may be out of date, because the swarm has just been restored";
@@ -644,7 +635,7 @@ static uint64_t preferred_node(const struct placement *p, const struct volume_ne
         if (copy == n->copy ||
             !(has_left(p, copy) || is_same || joins || is_successor || may_have_rejoined))
             continue;
-        fit = fit_of(p, copy->node);
+        fit = volume_question_fit(p->q, copy->node);
         if (fit.refusal != NULL ||
             (!has_left(p, copy) &&
              ((fit.has_failed && !joins) || p->q->has_replica(p->q->arg, copy->node))))
@@ -694,7 +685,7 @@ static void wait_if_only_outdated(const struct placement *p, struct volume_need 
 
         if (copy->outdated && copy->has_data &&
             !has_only_project_files(p, n->name, copy, copy->node) &&
-            fit_of(p, copy->node).refusal == NULL)
+            volume_question_fit(p->q, copy->node).refusal == NULL)
             found = copy;
     }
     if (found == NULL)
@@ -743,7 +734,7 @@ static bool can_only_share(const struct placement *p, const struct volume_need *
         const uint64_t node = sw_list_entry(l, struct view_object, link)->key;
         const Swarm__V1__VolumeCopy *copy = volume_copy_on(n->record, node);
 
-        if (fit_of(p, node).refusal != NULL)
+        if (volume_question_fit(p->q, node).refusal != NULL)
             continue;
         if (copy == NULL || copy->n_users == 0)
             return false;
@@ -856,91 +847,17 @@ static uint64_t former_node(const struct placement *p)
     return old != NULL ? old->t->node : 0;
 }
 
-/* Return: how strongly the current copy n->copy attracts a task that has no data of its own; 0: not at all. */
-static unsigned group_rank_of(const struct placement *p, const struct volume_need *n)
-{
-    const struct view_task *old = view_task(p->q->view, p->q->task->t->replaces);
-    const struct view_node *node = view_node(p->q->view, n->node);
-    const bool has_data = !n->copy->no_data;
-    struct volume_fit fit;
-    bool shared;
-
-    if (!volume_group_exists(p->service->spec) &&
-        !(n->is_bound || (p->slot.number <= 1 && is_shared(p, n, n->copy))))
-        return 0;
-    fit = fit_of(p, n->node);
-    shared = is_shared(p, n, n->copy);
-    if (fit.displaced != NULL || (fit.excluded != NULL && !(has_data && n->is_bound)))
-        return 0;
-    if (!has_data && (volume_node_is_down(node) || node_is_drained(node->n)))
-        return 0;
-    if (!has_data && !shared &&
-        (fit.refusal != NULL || (old != NULL && old->t->node == n->node &&
-                                 status_state(old->t) == SWARM__V1__TASK_STATE__TASK_REJECTED)))
-        return 0;
-    /* A drain may be undone when only a part of the group has left. */
-    return 1u + 8u * has_data + 4u * local_volume_is_in_use(node, n->name) + 2u * shared +
-           n->is_bound;
-}
-
-/* An imported volume has no record until its own service starts, which may be the last of the group.
- * Return: true if one of @names is such a volume; @out receives it. */
-static bool find_imported(const struct placement *p, const struct sw_strs *names,
-                          struct volume_need *out)
-{
-    for (size_t i = 0; volume_group_exists(p->service->spec) && i < names->n; i++) {
-        const Swarm__V1__NodeVolume *reported;
-        const struct view_node *node;
-        const uint64_t *holders;
-        struct volume_fit fit;
-
-        if (volume_batch_get(&p->records, names->v[i]) != NULL ||
-            volume_holders_of(&p->tracker->holders, names->v[i], &holders) != 1)
-            continue;
-        node = view_node(p->q->view, holders[0]);
-        reported = local_volume_on(node, names->v[i]);
-        fit = fit_of(p, holders[0]);
-        if (reported == NULL || reported->content == SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY ||
-            !volume_copy_is_valuable(NULL, node, reported->name) || fit.excluded != NULL ||
-            fit.displaced != NULL)
-            continue;
-        *out = (struct volume_need){ .name = reported->name };
-        want(p, out, NULL, holders[0]);
-        return true;
-    }
-    return false;
-}
-
 /* Sends the task to the best copy among the volumes @names. @best receives it. */
 static void join_group(const struct placement *p, const struct sw_strs *names, uint64_t former,
                        struct volume_need *best)
 {
     struct volume_answer *a = p->answer;
-    const bool has_group = volume_group_exists(p->service->spec);
-    unsigned best_rank = 0;
+    const struct volume_group_search search = { p->q, &p->records, &p->tracker->holders, names,
+                                                former };
 
-    for (size_t i = 0; i < names->n; i++) {
-        const Swarm__V1__Volume *record = volume_batch_get(&p->records, names->v[i]);
-
-        for (size_t k = 0; record != NULL && k < record->n_copies; k++) {
-            const Swarm__V1__VolumeCopy *copy = record->copies[k];
-            struct volume_need n = { .name = record->name,
-                                     .record = record,
-                                     .is_bound = copy->node == former };
-            unsigned rank;
-
-            if (copy->n_users == 0 || !(has_group || copy->no_data))
-                continue;
-            want(p, &n, copy, copy->node);
-            rank = group_rank_of(p, &n);
-            if (rank > best_rank) {
-                best_rank = rank;
-                *best = n;
-            }
-        }
-    }
-    if (best_rank == 0 && !find_imported(p, names, best))
+    if (!volume_group_choose(&search, best))
         return;
+    want(p, best, best->copy, best->node);
     a->verdict = best->verdict = judge(p, best);
     a->node = a->verdict != VOLUME_LEAVE ? best->node : 0;
     a->cause = best;
@@ -976,7 +893,7 @@ static void wait_for_last_writes(const struct placement *p, const struct sw_strs
             volume_project_settled_ns(node, record->name, p->q->task, p->tracker->awake_ns);
         if (settled_ns != INT64_MAX && wait_until(p, settled_ns) != VOLUME_WAIT)
             continue;
-        fit = fit_of(p, former);
+        fit = volume_question_fit(p->q, former);
         *n = (struct volume_need){ .name = record->name, .record = record, .why = fit.refusal };
         want(p, n, copy, former);
         /* It may take its predecessor's place after all, unless other data is elsewhere. */

@@ -40,6 +40,16 @@ struct volume_question {
     const void *arg;
 };
 
+/** volume_question_fit() - the result of q->fit() for @node, which may have been removed. */
+static inline struct volume_fit volume_question_fit(const struct volume_question *q, uint64_t node)
+{
+    struct volume_fit fit = { .refusal = "was removed" };
+
+    if (view_node(q->view, node) != NULL)
+        q->fit(q->arg, q, node, &fit);
+    return fit;
+}
+
 enum volume_verdict {
     VOLUME_ANYWHERE, /* it has no data yet */
     VOLUME_LEAVE,    /* anywhere, without its data */

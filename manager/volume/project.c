@@ -12,11 +12,7 @@
  * - A copy that had data is lost like any other, unless its node says that it has deleted it as
  *   unwritten.
  * - In a backup, its state is "unwritten". Retention keeps no backup for it, and no restore misses
- *   it.
- *
- * The label swarm.volume-group names volumes. A task that no data of its own ties to a node goes
- * to a current copy of one of them, to one with data if possible. The client computes the
- * groups, because the service that connects two others may be created last. */
+ *   it. */
 #include "manager/volume/project.h"
 
 #include <string.h>
