@@ -6,9 +6,9 @@
  * service's copy gets its own if it writes and its constraints exclude the node.
  *
  * A *follower* is a job, or mounts the volume read-only. It joins the writer that was placed
- * after it if its own copy has no writer and was left, or is *unwritten* because it was created
+ * after it if its own copy has no writer and was left, or is a *placeholder* that was created
  * for the follower. In a restored cluster a job joins in any case, unless a user has kept the
- * two apart. Nobody waits for an unwritten copy in which the node has found nothing, unless the
+ * two apart. Nobody waits for a placeholder in which the node has found nothing, unless the
  * policy is "wait". */
 #include "manager/volume/placement.h"
 
@@ -151,7 +151,7 @@ static uint64_t rank_of(const struct placement *p, const struct volume_need *n,
         return UINT64_MAX;
     /* A follower that was placed before the writer has only created an empty volume. */
     if (fit.refusal != NULL && is_current && !local_volume_is_follower(p->service->spec, n->name) &&
-        volume_copy_is_unwritten(p->q->view, n->record, copy))
+        volume_copy_is_placeholder(p->q->view, n->record, copy))
         return UINT64_MAX;
     const bool drawbacks[] = {
         /* the worst first */

@@ -271,13 +271,14 @@ bool volume_copy_is_valuable(const Swarm__V1__VolumeCopy *copy, const struct vie
 
 bool volume_copy_was_only_read(const struct view *v, const Swarm__V1__VolumeCopy *copy)
 {
-    /* A restored store may have missed a writer. */
+    /* Despite its name, this field does not mark an unwritten project volume: no_data does.
+     * A restored store may have missed a writer. */
     return copy->unwritten && copy->since_ns > view_cluster(v)->restored_ns &&
            (copy->identity == NULL || copy->identity->imported_ns == 0);
 }
 
-bool volume_copy_is_unwritten(const struct view *v, const Swarm__V1__Volume *record,
-                              const Swarm__V1__VolumeCopy *copy)
+bool volume_copy_is_placeholder(const struct view *v, const Swarm__V1__Volume *record,
+                                const Swarm__V1__VolumeCopy *copy)
 {
     if (copy->identity != NULL && (copy->identity->requested || copy->identity->imported_ns != 0))
         return false;
@@ -305,7 +306,7 @@ bool volume_copy_is_blank(const struct view *v, const Swarm__V1__Volume *record,
         return false;
     reported = local_volume_on(view_node(v, copy->node), record->name);
     if (reported == NULL || reported->content == SWARM__V1__MOUNT_CONTENT__MOUNT_UNKNOWN)
-        return volume_copy_is_unwritten(v, record, copy);
+        return volume_copy_is_placeholder(v, record, copy);
     /* A writer that is bound there may have started since the report. */
     for (size_t i = 0; i < copy->n_users; i++) {
         const struct view_service *s = volume_user_service(v, record, copy->users[i]);

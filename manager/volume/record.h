@@ -56,12 +56,12 @@ bool volume_copy_is_valuable(const Swarm__V1__VolumeCopy *copy, const struct vie
                              const char *name);
 /** volume_copy_was_only_read() - true if it was created for a read-only mount, and no writer is known to have run with it. */
 bool volume_copy_was_only_read(const struct view *v, const Swarm__V1__VolumeCopy *copy);
-/** volume_copy_is_unwritten() - true if only followers (local_volume.h) use it, and nothing has written to it. That
+/** volume_copy_is_placeholder() - true if only followers (local_volume.h) use it, and nothing has written to it. That
  * happens when they are placed before the service that writes. False if a replicated follower is older than ten minutes. */
-bool volume_copy_is_unwritten(const struct view *v, const Swarm__V1__Volume *record,
-                              const Swarm__V1__VolumeCopy *copy);
+bool volume_copy_is_placeholder(const struct view *v, const Swarm__V1__Volume *record,
+                                const Swarm__V1__VolumeCopy *copy);
 /** volume_copy_is_blank() - true if it was only read, and is not worth waiting for: its node has found it empty, or has
- * not looked and it is unwritten. @copy may be NULL. */
+ * not looked and it is a placeholder. @copy may be NULL. */
 bool volume_copy_is_blank(const struct view *v, const Swarm__V1__Volume *record,
                           const Swarm__V1__VolumeCopy *copy);
 /** volume_copy_last_used_ns() - when a task last used it: @now_ns if one does, 0 if none has. The time

@@ -145,7 +145,7 @@ static enum user_rank rank_of(const struct view *v, const Swarm__V1__Volume *rec
 static void rebind_from(const struct view *v, const Swarm__V1__Volume *record,
                         Swarm__V1__VolumeCopy *from, Swarm__V1__VolumeCopy *to, bool to_writer)
 {
-    const bool is_unwritten = to_writer && volume_copy_is_unwritten(v, record, from);
+    const bool is_placeholder = to_writer && volume_copy_is_placeholder(v, record, from);
 
     for (size_t i = from->n_users; i-- > 0;) {
         const struct view_service *s = volume_user_service(v, record, from->users[i]);
@@ -153,7 +153,7 @@ static void rebind_from(const struct view *v, const Swarm__V1__Volume *record,
 
         if (s == NULL || !local_volume_is_follower(s->s->spec, record->name))
             continue;
-        if (is_unwritten) /* further replicas keep such a copy, so that they stay spread */
+        if (is_placeholder) /* further replicas keep such a copy, so that they stay spread */
             follows = mode_is_replicated_job(s->s->spec) ||
                       (from->users[i]->slots[0] == 1 &&
                        volume_users_find(to->users, to->n_users, s->o->name) == NULL);
@@ -167,7 +167,7 @@ static void rebind_from(const struct view *v, const Swarm__V1__Volume *record,
         if (follows)
             volume_edit_bind_user(from, i, to);
     }
-    if (is_unwritten && from->n_users == 0) {
+    if (is_placeholder && from->n_users == 0) {
         from->outdated = true;
         from->has_data = false;
         from->epoch = to->epoch;

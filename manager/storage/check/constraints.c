@@ -172,7 +172,7 @@ static void check_unbound(struct preview *p, const char *volume, const Swarm__V1
     }
     other = other_user(p, record, current);
     if (!local_volume_is_follower(&p->spec, volume) &&
-        volume_copy_is_unwritten(p->view, record, current))
+        volume_copy_is_placeholder(p->view, record, current))
         return;
     if (p->is_renamed && volume_policy_wait_ns(p->view, &p->spec, record, current) != 0)
         warn_excluded(p, volume, current->hostname, WAITS);
