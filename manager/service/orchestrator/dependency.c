@@ -21,6 +21,10 @@
 #define TASK(x) SWARM__V1__TASK_STATE__TASK_##x
 #define REASON  SW_TASK_WAIT_SERVICE
 
+/* The stored statuses with these texts also record what a version has waited for. */
+#define ROLLBACK_EVENT   "be updated after its rollback"
+#define ROLLBACK_FAILURE "was rolled back and must be deployed first"
+
 #define REASON_MAX      (SW_DEPENDENCY_NAME_MAX + 64)
 #define SESSION_POLL_NS (250 * SW_NS_PER_MS)
 
@@ -150,13 +154,34 @@ static const Swarm__V1__SpecHistoryEntry *last_update(const Swarm__V1__Service *
     return NULL;
 }
 
+/* True if the rollback of a dependency has held @s back since @s was last deployed. A deploy clears a
+ * pause, and either repeats the version or adds one. */
+static bool is_held_by_rollback(const struct orch_step *x, const struct svc *s)
+{
+    if (update_attempt_has_failed(s->msg))
+        return strstr(s->msg->update_status->failure, ROLLBACK_FAILURE) != NULL;
+    if (s->msg->repeated_version == s->msg->spec_version)
+        return false;
+    sw_list_each(l, &view_service(x->view, s->key)->tasks)
+    {
+        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+
+        if (t->desired == TASK(READY) && t->spec_version == s->msg->spec_version &&
+            t->status != NULL && strstr(t->status->err, ROLLBACK_EVENT) != NULL)
+            return true;
+    }
+    return false;
+}
+
 /* True if @s has returned to an earlier specification than @dependent was deployed for. A version that
  * is deployed after the rollback may need the undone update too, unless the user has confirmed the
- * restored specification by deploying it. */
+ * restored specification by deploying it. That does not release a version that already waits, because
+ * the same deploy may be about to replace it. */
 static bool is_rolled_back(const struct orch_step *x, const struct svc *s, struct svc *dependent)
 {
     uint64_t at_ns = deployed_ns(x, dependent);
-    bool confirmed = s->msg->repeated_version == s->msg->spec_version;
+    bool confirmed = s->msg->repeated_version == s->msg->spec_version && at_ns != 0 &&
+                     !is_held_by_rollback(x, dependent);
     const Swarm__V1__SpecHistoryEntry *then =
         confirmed ? spec_history_origin(s->msg, at_ns) : last_update(s->msg, at_ns);
     const Swarm__V1__SpecHistoryEntry *now = spec_history_origin(s->msg, UINT64_MAX);
@@ -413,7 +438,7 @@ static const char *awaited_event(const struct dependency *d)
     if (d->state.service == 0)
         return SW_TASK_WAIT_CREATION;
     if (d->state.rolled_back)
-        return "be updated after its rollback";
+        return ROLLBACK_EVENT;
     return d->state.met ? "be updated" : events[d->on.condition];
 }
 
@@ -654,8 +679,7 @@ enum dependency_outcome dependency_outcome(struct orch_step *x, struct svc *s,
         if (!d->state.failed || find_task(x, s, has_started, true) != 0)
             continue;
         (void)snprintf(failure, FAILURE_MAX, "service %s %s", d->on.service,
-                       d->state.rolled_back ? "was rolled back and must be deployed first"
-                                            : "has failed to complete");
+                       d->state.rolled_back ? ROLLBACK_FAILURE : "has failed to complete");
         return DEPENDENCY_FAILED;
     }
     return outcome;

@@ -6,6 +6,7 @@
 #include "manager/view/predicates.h"
 #include "manager/view/rollout.h"
 #include "manager/view/spec_history.h"
+#include "manager/view/update/attempt.h"
 
 #define AVAILABILITY(x) SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_##x
 
@@ -32,6 +33,8 @@ static void store(struct fixture *f, Swarm__V1__Service *s, Swarm__V1__SpecChang
     pb_free(s->previous_spec);
     s->previous_spec = pb_clone(was->s->spec);
     s->spec_version++;
+    if (s->job_status != NULL)
+        s->job_status->last_execution_ns = change.time_ns;
     rollout_record(s, was, &change);
     model_update(&f->m, s);
     f->m.now_ns++;
@@ -53,12 +56,14 @@ static void deploy(struct fixture *f, const char *image)
     set_image(f, web, image, SPEC_ACTION(UPDATE));
 }
 
-/* What an update of the migration without changes stores. */
-static void confirm_migration(struct fixture *f)
+/* What an update without changes stores. */
+static void repeat_update(struct fixture *f, uint64_t key)
 {
     struct txn *x = model_begin(&f->m);
-    Swarm__V1__Service *s = txn_edit_service(x, view_service(f->m.view, migrate));
+    Swarm__V1__Service *s = txn_edit_service(x, view_service(f->m.view, key));
 
+    if (update_attempt_has_failed(s))
+        pb_free(sw_steal(s->update_status));
     s->repeated_version = s->spec_version;
     model_commit(&f->m, x);
     pass(f, 0);
@@ -379,7 +384,8 @@ static void rolled_back_job_counts_only_after_it_is_deployed_again(void **state)
     assert_true(runs(f, 1, "v:1"));
     set_image(f, web, "v:3", SPEC_ACTION(UPDATE));
     assert_true(runs(f, 1, "v:1"));
-    confirm_migration(f);
+    repeat_update(f, migrate);
+    repeat_update(f, web);
     assert_true(runs(f, 1, "v:3"));
 }
 
@@ -511,7 +517,7 @@ static void restart_does_not_start_a_new_service_without_its_migration(void **st
         restart(f);
         assert_int_equal(running(f, web), 0);
     }
-    confirm_migration(f);
+    repeat_update(f, migrate);
     assert_int_equal(running(f, web), 0);
     set_image(f, web, "v:3", SPEC_ACTION(UPDATE));
     assert_true(runs(f, 1, "v:3"));
@@ -580,6 +586,51 @@ static void update_that_arrives_after_the_automatic_rollback_does_not_start(void
     assert_true(runs(f, 1, "v:1"));
     set_image(f, migrate, "v:4", SPEC_ACTION(UPDATE));
     succeed(f, 1, "v:2");
+}
+
+/* @w is updated after the rollback. Then a deploy sends the unchanged migration, but not yet @w. */
+static void begin_deploy_after_rollback(struct fixture *f, Swarm__V1__Service *w)
+{
+    fail_deploy(f, w, retried_migration());
+    set_image(f, migrate, "v:1", SPEC_ACTION(ROLLBACK));
+    end(f, migrate, TASK_STATE(COMPLETE));
+    set_image(f, web, "v:3", SPEC_ACTION(UPDATE));
+    repeat_update(f, migrate);
+    model_new_leader(&f->m);
+    pass(f, 3);
+}
+
+static void old_file_does_not_start_a_version_that_is_newer_than_the_rollback(void **state)
+{
+    struct fixture *f = *state;
+
+    begin_deploy_after_rollback(f, web_of(build_service("web", 2)));
+    assert_true(runs(f, 2, "v:1"));
+    set_image(f, web, "v:1", SPEC_ACTION(UPDATE));
+    scale(f, 3);
+    assert_true(runs(f, 3, "v:1"));
+}
+
+static void update_that_is_not_paused_waits_until_it_is_deployed_again(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__Service *s = web_of(build_service("web", 1));
+
+    s->spec->update->failure_action = ACTION(CONTINUE);
+    begin_deploy_after_rollback(f, s);
+    assert_true(runs(f, 1, "v:1"));
+    repeat_update(f, web);
+    assert_true(runs(f, 1, "v:3"));
+}
+
+static void dependent_job_waits_until_it_is_deployed_again(void **state)
+{
+    struct fixture *f = *state;
+
+    begin_deploy_after_rollback(f, web_of(build_job("web", 1, 1)));
+    assert_int_equal(running(f, web), 0);
+    set_image(f, web, "v:1", SPEC_ACTION(UPDATE));
+    assert_true(runs(f, 1, "v:1"));
 }
 
 /* @web becomes "front", which depends on the migration through two services. Return: the key of "api". */
@@ -717,6 +768,9 @@ int main(void)
         TEST(last_attempt_of_the_migration_rolls_the_update_back),
         TEST(paused_update_continues_when_the_migration_succeeds),
         TEST(update_that_arrives_after_the_automatic_rollback_does_not_start),
+        TEST(old_file_does_not_start_a_version_that_is_newer_than_the_rollback),
+        TEST(update_that_is_not_paused_waits_until_it_is_deployed_again),
+        TEST(dependent_job_waits_until_it_is_deployed_again),
         TEST(indirect_dependent_waits_behind_unchanged_and_rolled_back_services),
         TEST(indirect_dependency_ends_with_the_label_in_between),
         TEST(old_version_survives_random_faults_with_any_update_settings),
