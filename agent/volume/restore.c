@@ -9,7 +9,7 @@
  * Step 1 does everything that needs disk space, and comes first for all the volumes.
  *
  * NOTE marks the restore as done, but cannot be put in place atomically with step 2. So step 1 also writes PENDING,
- * which counts as that note once the inode of the present files is in KEPT. */
+ * which counts as that note once the inode of the present files is in KEPT. Both are synced before step 2. */
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -202,10 +202,14 @@ static int write_pending(const struct volume_restore *r, struct sw_buf *note, st
         return sw_err_errno(err, errno, "stat '%s'", present);
     sw_buf_putc(note, '\0');
     sw_buf_printf(note, "%llu %s/%s", (unsigned long long)st.st_ino, s->kept_data, entry);
-    return volume_write_file(path, note, err);
+    if (volume_write_file(path, note, err) < 0)
+        return err->code;
+    sw_syncer_add(s->all->o.syncer, path);
+    sw_syncer_add(s->all->o.syncer, s->target_dir);
+    return 0;
 }
 
-static int prepare(const struct volume_restore *r, const char *id, struct sw_err *err)
+int volume_prepare_restore(const struct volume_restore *r, const char *id, struct sw_err *err)
 {
     struct volume_staging *s = r->staging;
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/" NOTE, s->dir);
@@ -216,7 +220,10 @@ static int prepare(const struct volume_restore *r, const char *id, struct sw_err
         (exists && keep_present_files(r, err) < 0))
         return err->code;
     sw_buf_printf(&note, "%s %s", id, s->kept != NULL ? s->kept : "");
-    return volume_write_file(path, &note, err) < 0 ? err->code : write_pending(r, &note, err);
+    if (volume_write_file(path, &note, err) < 0)
+        return err->code;
+    sw_syncer_add(s->all->o.syncer, path);
+    return write_pending(r, &note, err);
 }
 
 /* ---- step 2 ---------------------------------------------------------------------------------- */
@@ -265,26 +272,18 @@ static int install(const struct volume_restore *r, struct sw_err *err)
         return err->code;
     if (rename(new_note, note) == 0)
         (void)unlink(pending);
-    sw_syncer_add(s->all->o.syncer, note);
     sw_syncer_add(s->all->o.syncer, s->target_dir);
     return 0;
 }
 
-int volumes_restore(const struct volume_restore *list, size_t n, const char *id, struct sw_err *err)
+int volumes_restore(const struct volume_restore *list, size_t n, struct sw_err *err)
 {
-    struct sw_err ignored;
     int r = 0;
 
-    for (size_t i = 0; r == 0 && i < n; i++)
-        r = prepare(&list[i], id, err);
+    for (size_t i = 0; r == 0 && i < n; i++) /* a move may have begun since step 1 */
+        r = volume_staging_check(list[i].staging, err);
     for (size_t i = 0; r == 0 && i < n; i++)
         r = install(&list[i], err);
-    for (size_t i = 0; i < n; i++) {
-        SW_CLEANUP(sw_free_ptr) char *unused = sw_steal(list[i].staging->kept);
-
-        if (unused != NULL)
-            (void)local_volume_remove(list[i].staging->all, unused, true, &ignored);
-    }
     return r;
 }
 

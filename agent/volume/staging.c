@@ -210,6 +210,8 @@ void volume_staging_free(struct volume_staging *s)
 
     if (s == NULL)
         return;
+    if (s->kept != NULL) /* it still has the staged files */
+        (void)local_volume_remove(s->all, s->kept, true, &err);
     if (s->dir != NULL && s->on_own_disk)
         own_disk_remove(s->dir);
     else if (s->dir != NULL && volume_discard(s->all, strrchr(s->dir, '/') + 1, &err) < 0)
@@ -217,6 +219,7 @@ void volume_staging_free(struct volume_staging *s)
     sw_free(s->name);
     sw_free(s->dir);
     sw_free(s->data);
+    sw_free(s->kept);
     sw_free(s->kept_data);
     sw_free(s->target_dir);
     sw_free(s->target_data);

@@ -75,10 +75,13 @@ struct volume_restore {             /* borrowed */
  * Return: as restore_path_check(); SW_E_CONFLICT for a replicated volume. */
 int volume_check_restore_path(const struct volume_staging *s, const char *path, struct sw_err *err);
 
-/** volumes_restore() - like volume_staging_commit() for @n volumes, but the files that each has are kept as a
+/** volume_prepare_restore() - write what the restore @id needs on the disk, and leave the volume's files unchanged.
+ * Wait for the syncer before volumes_restore(). volume_staging_free() undoes it. Return: as volume_staging_new(). */
+int volume_prepare_restore(const struct volume_restore *r, const char *id, struct sw_err *err);
+
+/** volumes_restore() - like volume_staging_commit() for @n prepared volumes, but the files that each has are kept as a
  * new volume "NAME.replaced-TIME". Return: as volume_staging_new(). */
-int volumes_restore(const struct volume_restore *list, size_t n, const char *id,
-                    struct sw_err *err);
+int volumes_restore(const struct volume_restore *list, size_t n, struct sw_err *err);
 
 /** volume_replaced_by_copy() - the volume that has the files of @name, if its driver replaces them with
  * replace_files(). Return: NULL if the functions above apply. */

@@ -15,7 +15,7 @@ struct volume_staging {
     char *target_dir, *target_data; /* the same of the volume */
     bool on_own_disk;               /* @dir is inside @target_dir */
 
-    /* Inside volumes_restore(): the volume that holds the staged files, and their path; owned, or NULL. */
+    /* Until volumes_restore(): the volume that holds the staged files, and their path; owned, or NULL. */
     char *kept, *kept_data;
 };
 

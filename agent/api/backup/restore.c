@@ -9,8 +9,8 @@
  *
  * A commit goes through the replicated volumes twice, one after the other:
  *
- *   COPYING --all copied, and the local volumes exchanged--> COMPLETING
- *      '--error--> ROLLING_BACK
+ *   COPYING --all copied--> SYNCING --the local volumes exchanged--> COMPLETING
+ *      '-----------------------'--error--> ROLLING_BACK
  *
  * Those of a group stay incomplete in between, so that after a crash no container gets a partly restored group. */
 #include <assert.h>
@@ -23,6 +23,8 @@
 #include "agent/volume/local.h"
 #include "agent/volume/staging.h"
 #include "common/base/alloc.h"
+#include "common/base/time.h"
+#include "common/io/syncer.h"
 #include "common/io/timer.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
@@ -32,6 +34,7 @@
 
 #define BUSY_WAIT_MS 100
 #define BUSY_WAITS   300
+#define SYNC_WAIT_MS 300000
 
 struct staged {
     struct sw_list link;
@@ -43,11 +46,15 @@ struct staged {
 };
 
 struct pass {
-    enum { COPYING, COMPLETING, ROLLING_BACK } kind;
+    enum { COPYING, SYNCING, COMPLETING, ROLLING_BACK } kind;
     size_t next;    /* index into restore.names */
     unsigned waits; /* for that volume */
     bool running;   /* its replacement, which cannot be interrupted */
     struct sw_err error;
+};
+
+struct sync_wait {           /* freed by the syncer's callback, which cannot be canceled */
+    struct restore *restore; /* NULL if it no longer waits */
 };
 
 struct restore {
@@ -64,9 +71,12 @@ struct restore {
     struct stop_users *users;
     struct pass pass;
     struct sw_timer busy_wait;
+    struct sync_wait *sync; /* or NULL */
+    struct sw_timer sync_deadline;
 };
 
 static void continue_commit(void *arg);
+static void on_sync_deadline(void *arg);
 
 static struct restore *find_restore(const struct node_backup *b, const char *id)
 {
@@ -115,15 +125,25 @@ static void end_commit(struct restore *r)
     sw_timer_start(&r->idle, sw_list_empty(&r->staged) ? 0 : BACKUP_IDLE_S * UINT64_C(1000));
 }
 
+static void end_sync_wait(struct restore *r)
+{
+    if (r->sync != NULL)
+        r->sync->restore = NULL;
+    r->sync = NULL;
+    sw_timer_stop(&r->sync_deadline);
+}
+
 static void restore_free(void *arg)
 {
     struct restore *r = arg;
 
     assert(!r->pass.running);
+    end_sync_wait(r);
     end_commit(r);
     sw_list_each_safe(l, &r->staged) staged_free(sw_list_entry(l, struct staged, link));
     sw_timer_fini(&r->idle);
     sw_timer_fini(&r->busy_wait);
+    sw_timer_fini(&r->sync_deadline);
     sw_list_del(&r->link);
     sw_free(r->id);
     sw_free(r);
@@ -161,6 +181,7 @@ static struct restore *open_restore(struct node_backup *b, const char *id)
         sw_list_init(&r->staged);
         sw_timer_init(&r->idle, b->a->loop, on_idle, r);
         sw_timer_init(&r->busy_wait, b->a->loop, continue_commit, r);
+        sw_timer_init(&r->sync_deadline, b->a->loop, on_sync_deadline, r);
         sw_list_push_back(&b->restores, &r->link);
     }
     if (r->req == NULL)
@@ -401,7 +422,52 @@ static int replace_local(const struct restore *r, struct sw_err *err)
         if (!s->replicated)
             local[n_local++] = (struct volume_restore){ s->staging, s->record, s->path };
     }
-    return volumes_restore(local, n_local, r->id, err);
+    return volumes_restore(local, n_local, err);
+}
+
+static void continue_after_sync(struct restore *r, const struct sw_err *failed)
+{
+    end_sync_wait(r);
+    if (failed != NULL)
+        r->pass = (struct pass){ .kind = ROLLING_BACK, .error = *failed };
+    continue_commit(r);
+}
+
+static void on_synced(void *arg, const struct sw_err *failed)
+{
+    SW_CLEANUP(sw_free_ptr) struct sync_wait *w = arg;
+
+    if (w->restore != NULL)
+        continue_after_sync(w->restore, failed);
+}
+
+static void on_sync_deadline(void *arg)
+{
+    continue_after_sync(arg, &(struct sw_err){ SW_E_UNAVAILABLE, "a sync to the disk timed out" });
+}
+
+/* Return: VOLUME_PENDING if the commit continues later; 0 if there is nothing to sync; < 0. */
+static int prepare_local(struct restore *r, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) struct sync_wait *w = sw_malloc(sizeof(*w));
+    struct sw_syncer *syncer = r->b->a->syncer;
+    const int64_t began_ns = sw_mono_ns();
+    int result;
+
+    for (size_t i = 0; i < r->names.n; i++) {
+        const struct staged *s = find_staged(r, r->names.v[i]);
+        const struct volume_restore local = { s->staging, s->record, s->path };
+
+        if (!s->replicated && volume_prepare_restore(&local, r->id, err) < 0)
+            return err->code;
+    }
+    w->restore = r;
+    result = syncer != NULL ? sw_syncer_wait(syncer, began_ns, on_synced, w, err) : SW_SYNCER_CLEAN;
+    if (result != 0)
+        return result < 0 ? result : 0;
+    r->sync = sw_steal(w);
+    sw_timer_start(&r->sync_deadline, SYNC_WAIT_MS);
+    return VOLUME_PENDING;
 }
 
 static void finish_commit(struct restore *r)
@@ -438,13 +504,21 @@ static void continue_commit(void *arg)
     struct pass *p = &r->pass;
     struct sw_err err;
 
-    while (p->next < r->names.n || p->kind == COPYING) {
+    while (p->next < r->names.n || p->kind == COPYING || p->kind == SYNCING) {
         if (p->next < r->names.n) {
             const int result = start_volume(r, find_staged(r, r->names.v[p->next]), &err);
 
             if (result == VOLUME_PENDING)
                 return;
             end_volume(r, result < 0 ? &err : NULL);
+        } else if (p->kind == COPYING) {
+            const int result = prepare_local(r, &err);
+
+            p->kind = SYNCING;
+            if (result == VOLUME_PENDING)
+                return;
+            if (result < 0)
+                *p = (struct pass){ .kind = ROLLING_BACK, .error = err };
         } else if (replace_local(r, &err) < 0) {
             *p = (struct pass){ .kind = ROLLING_BACK, .error = err };
         } else {

@@ -23,7 +23,7 @@ target_link_options(test_volume_drivers PRIVATE
 target_compile_definitions(test_volume_drivers PRIVATE SWARM_UNPACK="$<TARGET_FILE:swarm-unpack>")
 add_dependencies(test_volume_drivers swarm-unpack)
 swarm_test(test_restore_commit  SOURCES volume/test_restore_commit.c ../../manager/api/answer.c USES agent_api)
-target_link_options(test_restore_commit PRIVATE -Wl,--wrap=volume_stage,--wrap=local_copy_room,--wrap=stop_users_new,--wrap=stop_users_free)
+target_link_options(test_restore_commit PRIVATE -Wl,--wrap=volume_stage,--wrap=local_copy_room,--wrap=stop_users_new,--wrap=stop_users_free,--wrap=fdatasync)
 swarm_test(test_backup_way SOURCES volume/test_backup_way.c USES agent_api)
 swarm_test(test_install_files SOURCES volume/test_install_files.c USES agent_api)
 target_link_options(test_install_files PRIVATE -Wl,--wrap=local_copy_room)

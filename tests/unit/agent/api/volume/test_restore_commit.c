@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  * The commit of a restore with the mock replicated volume "db" and the local volume "log". Each has one file. */
+#include <errno.h>
 #include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,6 +23,7 @@
 #include "common/base/alloc.h"
 #include "common/io/file.h"
 #include "common/io/remove.h"
+#include "common/io/syncer.h"
 #include "tests/unit/manager/api/answer.h"
 
 static struct {
@@ -36,6 +39,7 @@ static struct {
     void (*stopped)(void *arg, const struct sw_err *err); /* NULL while the users may run */
     void *stopped_arg;
     struct answer answer;
+    _Atomic(const char *) failing_sync; /* the end of a path, or NULL */
 } t;
 
 static void put(const char *dir, const char *text)
@@ -96,6 +100,20 @@ void __wrap_stop_users_free(struct stop_users *s)
 {
     (void)s;
     t.stopped = NULL;
+}
+
+__typeof__(fdatasync) __wrap_fdatasync;
+int __wrap_fdatasync(int fd)
+{
+    const char *failing = atomic_load(&t.failing_sync);
+    char entry[32], path[256] = "";
+
+    (void)snprintf(entry, sizeof(entry), "/proc/self/fd/%d", fd);
+    if (failing == NULL || readlink(entry, path, sizeof(path) - 1) < 0 ||
+        strstr(path, failing) == NULL)
+        return 0;
+    errno = EIO;
+    return -1;
 }
 
 static bool is_usable(const struct volume_replica *v)
@@ -205,6 +223,8 @@ static int setup(void **state)
     t.api = (struct agent_api){
         .loop = &t.loop, .version = "1", .hostname = "one", .state_dir = t.dir
     };
+    t.failing_sync = NULL;
+    o.syncer = t.api.syncer = sw_syncer_new(&t.loop);
     o.dir = dir = sw_asprintf("%s/volumes", t.dir);
     assert_int_equal(volumes_new(&t.api.volumes, &o, &err), 0);
     assert_int_equal(local_volume_create(t.api.volumes, &wish, &log, &err), 0);
@@ -232,6 +252,7 @@ static int teardown(void **state)
     volumes_free(t.api.volumes);
     (void)uv_run(&t.loop, UV_RUN_DEFAULT);
     node_backup_free(t.backup);
+    sw_syncer_free(t.api.syncer);
     agent_api_fini(&t.api);
     assert_int_equal(uv_loop_close(&t.loop), 0);
     return sw_remove_tree(t.dir, &err);
@@ -263,9 +284,9 @@ static void replicated_volume_is_completed_after_the_rest_of_its_group(void **st
     (void)state;
     begin_commit();
     finish_replacement();
-    assert_string_equal(get(t.log), "backup");
     assert_true(t.marker.incomplete);
     wait_next_replacement();
+    assert_string_equal(get(t.log), "backup");
     finish_replacement();
     expect(200, "\"Kept\":\"db.replaced-");
 }
@@ -339,6 +360,35 @@ static void commit_that_was_killed_before_its_note_names_the_former_files(void *
     repeat_commit_without_note("file");
 }
 
+static void files_are_not_exchanged_unless_the_notes_are_synced(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 2; i++) {
+        t.failing_sync = i == 0 ? "/restoring" : "/restored";
+        t.busy = false;
+        begin_commit();
+        finish_replacement();
+        wait_next_replacement();
+        finish_replacement();
+        expect(500, "Input/output error");
+        assert_string_equal(get(t.log), "present");
+        assert_string_equal(get(t.db), "present");
+        assert_null(volume_restored_by(t.api.volumes, "log", "r"));
+    }
+}
+
+static void stop_during_the_sync_keeps_the_present_files(void **state)
+{
+    (void)state;
+    begin_commit();
+    finish_replacement();
+    node_backup_stop(t.backup);
+    expect(503, "interrupted");
+    assert_string_equal(get(t.log), "present");
+    assert_int_equal(local_volumes_count(t.api.volumes),
+                     2); /* "log", and the former files of "db" */
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -353,6 +403,10 @@ int main(void)
                                         setup, teardown),
         cmocka_unit_test_setup_teardown(
             commit_that_was_killed_before_its_note_names_the_former_files, setup, teardown),
+        cmocka_unit_test_setup_teardown(files_are_not_exchanged_unless_the_notes_are_synced, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(stop_during_the_sync_keeps_the_present_files, setup,
+                                        teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
