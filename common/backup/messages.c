@@ -208,6 +208,7 @@ const struct codec restore_reply_codec =
 
 static const struct codec_field bind_install_fields[] = {
     F_ALWAYS(Swarm__V1__BindInstall, path, "Path", CODEC_STRING),
+    F_LIST(Swarm__V1__BindInstall, exclude, "Exclude", CODEC_STRINGS),
 };
 const struct codec bind_install_codec =
     CODEC("BindInstall", swarm__v1__bind_install__descriptor, bind_install_fields);

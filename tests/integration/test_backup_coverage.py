@@ -49,6 +49,9 @@ def deploy(lab, image):
     saved = "--label=swarm.mount./data=backup"
     serve(lab, "shop", 2, bind(lab.own / "shop"), saved, "--mount=source=log,target=/log",
           "--label=swarm.backup.before=echo flushed >/data/before")
+    write(lab.folder / "plain/a/nested/file", "nested")
+    serve(lab, "nested", 1, bind(lab.folder / "plain/a/nested"), saved,
+          "--label=swarm.backup.before=echo flushed >/data/before", "--label=swarm.backup.after=rm /data/before")
     serve(lab, "plain", 1, bind(lab.folder / "plain"), saved)
     serve(lab, "occupied", 2, bind(lab.own / "occupied"), saved)
     serve(lab, "uploads", 2, bind(lab.own / "uploads"), bind(lab.own / "acme.json", "/acme.json"),
@@ -57,7 +60,7 @@ def deploy(lab, image):
           bind(lab.sock(2), "/var/run/docker.sock"), bind("/proc", "/host/proc"), bind(lab.own / "shop", "/conf,ro"),
           "--mount=target=/unused")
     serve(lab, "db", 1, image=image)
-    for name in "shop", "plain", "occupied", "uploads", "stateless", "db":
+    for name in "shop", "nested", "plain", "occupied", "uploads", "stateless", "db":
         lab.wait_running(name, 1)
 
 
@@ -117,7 +120,7 @@ def test_undecided_bind_mount_is_the_only_one_that_is_named(lab):
 
 def test_requested_bind_mounts_and_anonymous_data_are_saved(lab):
     saved = entries(lab)
-    assert lab.manifest["Complete"] and len(saved) == 5 and {"shop", "occupied", "log", ANONYMOUS} < set(saved)
+    assert lab.manifest["Complete"] and len(saved) == 6 and {"shop", "occupied", "log", ANONYMOUS} < set(saved)
     assert saved["shop"]["Group"] == saved["log"]["Group"]
     assert saved["shop"]["CopyID"] == "bind-" + saved["shop"]["NodeID"] and saved["shop"]["CopyState"] == "current"
     assert [e["Cause"] for e in lab.manifest["Excluded"]] == ["type"]
@@ -204,6 +207,11 @@ def test_restore_puts_bind_mounts_back(lab):
     assert os.listdir(lab.folder / "3/occupied") == ["other"]
     assert [v["Name"].rsplit(".")[-1] for v in lab.api("GET", "/volumes", node=NEW)["Volumes"]
             if "bind" in v["Name"]] == ["occupied"]
+
+
+@step(test_restore_puts_bind_mounts_back)
+def test_nested_bind_mount_is_restored_from_its_own_backup(lab):
+    assert sorted(os.listdir(file_of(lab, "nested", "/data", NEW))) == ["before", "file"]
 
 
 @step(test_restore_puts_bind_mounts_back)

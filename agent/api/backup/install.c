@@ -23,7 +23,8 @@ struct install {
 };
 
 struct paths { /* belongs to the thread */
-    char *from, *to;
+    char *from;
+    Swarm__V1__BindInstall *to;
 };
 
 /* ---- on the thread ---- */
@@ -32,7 +33,11 @@ static int move_files(void *data, struct sw_err *err)
 {
     const struct paths *p = data;
 
-    return install_files(p->from, p->to, err);
+    for (size_t i = 0; i < p->to->n_exclude; i++) {
+        if (install_exclude(p->from, p->to->exclude[i], err) < 0)
+            return err->code;
+    }
+    return install_files(p->from, p->to->path, err);
 }
 
 static void free_paths(void *data)
@@ -40,7 +45,7 @@ static void free_paths(void *data)
     struct paths *p = data;
 
     sw_free(p->from);
-    sw_free(p->to);
+    pb_free(p->to);
     sw_free(p);
 }
 
@@ -118,8 +123,7 @@ static int start(struct install *x, struct sw_err *err)
         check(a, name, body->path, err) < 0)
         return err->code;
     job.data = p = sw_malloc(sizeof(*p));
-    *p = (struct paths){ sw_strdup(local_volume_find(a->volumes, name)->path),
-                         sw_strdup(body->path) };
+    *p = (struct paths){ sw_strdup(local_volume_find(a->volumes, name)->path), sw_steal(body) };
     if (sw_work_start(&x->work, a->loop, &job, err) == 0)
         return 0;
     free_paths(p);

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "agent/api/backup/room.h"
+#include "agent/volume/restore_path.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
 #include "common/io/file.h"
@@ -132,6 +133,16 @@ static int copy_whole(const char *from, const char *to, const char *partial, int
         futimens(dir, (struct timespec[]){ st.st_atim, st.st_mtim }) < 0)
         return sw_err_errno(err, errno, "finish %s", to);
     return 0;
+}
+
+int install_exclude(const char *from, const char *path, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/%s", from, path);
+    struct stat st;
+
+    if (restore_path_check(from, NULL, path, err) < 0)
+        return err->code == SW_E_NOT_FOUND ? 0 : err->code;
+    return lstat(dir, &st) == 0 && S_ISDIR(st.st_mode) ? sw_remove_tree(dir, err) : 0;
 }
 
 /* The rename fails for another file system or a mount point. */

@@ -6,6 +6,7 @@
 #include "cli/cmd/common.h"
 #include "cli/cmd/snapshot/call.h"
 #include "cli/cmd/snapshot/node_files.h"
+#include "cli/project/path.h"
 #include "cli/render/human.h"
 #include "common/backup/messages.h"
 #include "common/backup/request.h"
@@ -204,6 +205,7 @@ json_t *restore_list_volumes(const struct restore_source *s)
 
 struct transfer {
     const struct restore_source *source;
+    const json_t *volumes; /* of the plan */
     size_t number;
     size_t total;
 };
@@ -328,18 +330,41 @@ static int stage_and_commit(const struct restore_source *s, const Swarm__V1__Man
     return cmd_post(s->cli, commit, body, err);
 }
 
+/* The backup of a bind mount includes those below it, but their writers were paused only for their own backups. */
+static void exclude_nested(Swarm__V1__BindInstall *install, const json_t *volumes,
+                           const char *node_id)
+{
+    SW_CLEANUP(sw_free_ptr) char *outer = project_join("/", install->path);
+    const json_t *other;
+    size_t i;
+
+    json_array_foreach(volumes, i, other)
+    {
+        SW_CLEANUP(sw_free_ptr) char *path = project_join("/", js_str(other, "TargetPath"));
+        const char *rest = project_below(outer, path);
+
+        if (rest != NULL && *rest != '\0' && strcmp(js_str(other, "NodeID"), node_id) == 0)
+            pb_add(&install->n_exclude, &install->exclude, cli_strdup(rest + 1));
+    }
+}
+
 /* If the node refuses, the files stay in the volume, and the leader holds the tasks. */
-static int install_bind_mount(struct cli *cli, const json_t *planned, struct sw_err *err)
+static int install_bind_mount(const struct transfer *t, const json_t *planned, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-    json_auto_t *path = CODEC_WRITE(bind_install_codec, Swarm__V1__BindInstall,
-                                    .path = CODEC_TEXT(js_str(planned, "TargetPath")));
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__BindInstall *install = pb_new(&swarm__v1__bind_install__descriptor);
+    struct cli *cli = t->source->cli;
+    json_auto_t *body = NULL;
     json_auto_t *done = json_pack("{s:s,s:s}", "NodeID", js_str(planned, "NodeID"), "Name",
                                   js_str(planned, "Name"));
 
+    pb_set_string(&install->path, js_str(planned, "TargetPath"));
+    exclude_nested(install, t->volumes, js_str(planned, "NodeID"));
+    body = codec_write(&bind_install_codec, install);
     sw_buf_printf(&url, "/nodes/%s", js_str(planned, "Target.NodeID"));
     url_path(&url, "/volumes/", js_str(planned, "TargetName"), "/install");
-    if (cmd_post(cli, sw_buf_str(&url), path, err) == 0)
+    if (cmd_post(cli, sw_buf_str(&url), body, err) == 0)
         return cmd_post(cli, "/restore/installed", done, err);
     if (err->code != SW_E_CONFLICT)
         return err->code;
@@ -371,7 +396,7 @@ static int send_volume(struct transfer *t, const Swarm__V1__ManifestEntry *entry
     say_item(t, entry, done && !bind ? "already restored" : what);
     if (!done && stage_and_commit(t->source, entry, planned, id, err) < 0)
         return err->code;
-    return bind ? install_bind_mount(t->source->cli, planned, err) : 0;
+    return bind ? install_bind_mount(t, planned, err) : 0;
 }
 
 static bool is_planned(const json_t *plan, const char *node, const char *name)
@@ -428,9 +453,38 @@ static int undo_earlier_plans(struct cli *cli, const json_t *plan, struct sw_err
     return 0;
 }
 
+static size_t target_length(const json_t *planned)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = project_join("/", js_str(planned, "TargetPath"));
+
+    return strlen(path);
+}
+
+/* A bind mount needs an empty directory, so it comes before those below it. Return: a new reference. */
+static json_t *order_volumes(const json_t *plan)
+{
+    json_t *ordered = json_array();
+    json_t *planned;
+    size_t i;
+
+    json_array_foreach(json_object_get(plan, "Volumes"), i, planned)
+    {
+        const size_t length = target_length(planned);
+        size_t at = i;
+
+        while (at > 0 && target_length(json_array_get(ordered, at - 1)) > length)
+            at--;
+        json_array_insert(ordered, at, planned);
+    }
+    return ordered;
+}
+
 int restore_send_data(const struct restore_source *s, const json_t *plan, struct sw_err *err)
 {
-    struct transfer t = { .source = s, .total = s->manifest->n_images + js_len(plan, "Volumes") };
+    json_auto_t *volumes = order_volumes(plan);
+    struct transfer t = { .source = s,
+                          .volumes = volumes,
+                          .total = s->manifest->n_images + js_len(plan, "Volumes") };
     const json_t *planned;
     size_t k;
 
@@ -448,7 +502,7 @@ int restore_send_data(const struct restore_source *s, const json_t *plan, struct
         if (send_image(&t, entry, err) < 0)
             return fail_item(entry, err);
     }
-    json_array_foreach(js_get(plan, "Volumes"), k, planned)
+    json_array_foreach(volumes, k, planned)
     {
         const Swarm__V1__ManifestEntry *entry =
             find_volume(s->manifest, js_str(planned, "Name"), js_str(planned, "NodeID"));

@@ -84,6 +84,19 @@ static void symbolic_link_in_any_component_is_refused(void **state)
     shell("rmdir other; grep -q rows volume/dir/table");
 }
 
+static void only_a_directory_inside_the_volume_is_excluded(void **state)
+{
+    (void)state;
+    shell("mkdir -p other/sub; ln -s ../other volume/link");
+    assert_int_equal(install_exclude("volume", "../other", &err), SW_E_INVALID);
+    assert_int_equal(install_exclude("volume", "", &err), SW_E_INVALID);
+    assert_int_equal(install_exclude("volume", "link", &err), 0);
+    assert_int_equal(install_exclude("volume", "link/sub", &err), 0);
+    assert_int_equal(install_exclude("volume", "absent/sub", &err), 0);
+    assert_int_equal(install_exclude("volume", "dir", &err), 0);
+    shell("test -d volume/link/sub; test ! -e volume/dir");
+}
+
 /* With lost+found in the target, the rename fails as it does for a mount point. */
 static void prepare_copy(void)
 {
@@ -132,7 +145,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T(missing_directories_are_created), T(symbolic_link_in_any_component_is_refused),
         T(copy_without_room_is_not_begun),  T(failed_copy_leaves_no_files_and_can_be_repeated),
-        T(interrupted_copy_is_replaced),
+        T(interrupted_copy_is_replaced),    T(only_a_directory_inside_the_volume_is_excluded),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
