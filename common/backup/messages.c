@@ -70,6 +70,7 @@ static const struct codec_field capture_plan_fields[] = {
     F_LIST_ALWAYS(Swarm__V1__CapturePlan, excluded, "Excluded", CODEC_MSGS, &excluded_codec),
     F_LIST_IF(Swarm__V1__CapturePlan, paths, "Paths", CODEC_LABELS, NULL, has_paths),
     F_LIST_IF(Swarm__V1__CapturePlan, ways, "Ways", CODEC_MSGS, &way_codec, has_ways),
+    F_LIST(Swarm__V1__CapturePlan, unwritten, "Unwritten", CODEC_STRINGS),
 };
 const struct codec capture_plan_codec =
     CODEC("CapturePlan", swarm__v1__capture_plan__descriptor, capture_plan_fields);

@@ -301,7 +301,24 @@ def test_other_workers_and_read_only_clients_get_nothing(lab):
     assert [marker.encode() in ask(s, path) for s in (lab.sock(2), read_only, lab.sock(3))] == [True, False, False]
 
 
-def test_moved_and_restored_volumes_get_the_files_of_their_task(lab, tmp_path):
+@pytest.fixture(scope="module")
+def repository(lab, tmp_path_factory):
+    snapshots.schedule(lab, snapshots.quick_repository(tmp_path_factory.mktemp("backups") / "repository"))
+
+
+def test_first_write_during_a_backup_counts_as_data(lab, repository):
+    commands = {"untouched": "true", "dumped": "echo rows >/x/dump"}
+    for name, command in commands.items():
+        create(lab, {**spec(name, mount(lab, "/x", {"conf": "1"}, name)), "Labels": {"swarm.backup.before": command}})
+    node, = {lab.wait_running(name, 1)[0]["NodeID"] for name in commands}
+    wait_for("the report", lambda: all(lab.api("GET", f"/snapshots/nodes/{node}").get(name, {}).get("CopyState")
+                                       == "unwritten" for name in commands))
+    snapshots.create(lab)
+    states = {entry["Name"]: entry.get("CopyState") for entry in snapshots.manifest(lab)["Volumes"]}
+    assert [states[name] for name in commands] == ["unwritten", "current"]
+
+
+def test_moved_and_restored_volumes_get_the_files_of_their_task(lab, repository):
     labels = {"plain": {}, "archived": {"swarm.backup.archive": "tar -C /x/db -c .",
                                         "swarm.backup.archive-dir": "/x/db"}}
 
@@ -309,7 +326,6 @@ def test_moved_and_restored_volumes_get_the_files_of_their_task(lab, tmp_path):
         return {**spec(name, mount(lab, "/x", {"conf": text}, name), mount(lab, "/ro", text), where="!=node1"),
                 "Labels": labels[name]}
 
-    snapshots.schedule(lab, snapshots.quick_repository(tmp_path / "repository"))
     for name in labels:
         create(lab, version(name, "1"))
         lab.wait_running(name, 1)

@@ -70,6 +70,8 @@ static void add_to_plan(void *arg, const struct volume *v)
     } else if (!info.anonymous && !info.standby &&
                volume_find(p->a->volumes, v->name, VOLUME_FOR_FILES) == v) {
         classify(p, v->name, &info);
+        if (task_mounts_is_unwritten(p->a->mounts, v->name))
+            pb_add(&p->reply->n_unwritten, &p->reply->unwritten, sw_strdup(v->name));
     }
 }
 

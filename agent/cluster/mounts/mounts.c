@@ -65,6 +65,13 @@ struct task_mounts {
 
 /* ---- the table ------------------------------------------------------------------------------- */
 
+static struct place *find_named(const struct task_mounts *m, const char *volume)
+{
+    SW_CLEANUP(sw_free_ptr) char *key = sw_asprintf("/%s", volume);
+
+    return sw_strmap_get(&m->places, key);
+}
+
 /* A task counts for its project volumes even before it has a container, because its files are put there first. */
 static void list_task(void *arg, const struct worker_task *t)
 {
@@ -74,8 +81,7 @@ static void list_task(void *arg, const struct worker_task *t)
 
     task_places_list(&m->finder, t);
     for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
-        SW_CLEANUP(sw_free_ptr) char *key = sw_asprintf("/%s", c->mounts[i]->source);
-        struct place *p = sw_strmap_get(&m->places, key);
+        struct place *p = find_named(m, c->mounts[i]->source);
 
         if (p == NULL || !(p->of_project || sw_project_mount_is_named(c->mounts[i])))
             continue;
@@ -390,7 +396,10 @@ void task_mounts_examine(struct task_mounts *m)
         const bool open =
             p->content == MOUNT_CONTENT(EMPTY) || p->content == MOUNT_CONTENT(UNKNOWN);
 
-        if (is_of_task(p) && open && !p->remote && p->due_ms != UINT64_MAX) {
+        if (p->of_project && p->content == MOUNT_CONTENT(EMPTY)) {
+            scanner_forget(p); /* a search that is under way may have missed a write */
+            any = true;
+        } else if (is_of_task(p) && open && !p->remote && p->due_ms != UINT64_MAX) {
             p->due_ms = 0;
             any = true;
         }
@@ -402,6 +411,13 @@ void task_mounts_examine(struct task_mounts *m)
 bool task_mounts_is_examining(const struct task_mounts *m)
 {
     return m != NULL && scanner_is_busy(&m->scanner);
+}
+
+bool task_mounts_is_unwritten(const struct task_mounts *m, const char *volume)
+{
+    const struct place *p = m != NULL ? find_named(m, volume) : NULL;
+
+    return p != NULL && p->of_project && p->examined && p->content == MOUNT_CONTENT(EMPTY);
 }
 
 static bool is_preferred(const struct place *p, const struct place *other)

@@ -54,9 +54,11 @@ struct task_mount {
 };
 
 /** task_mounts_examine() - look now at the mounts of tasks that are not known to hold data, so that a backup
- * misses none. That is done when task_mounts_is_examining() is false. In these four functions, @m may be NULL. */
+ * misses none. That is done when task_mounts_is_examining() is false. In these five functions, @m may be NULL. */
 void task_mounts_examine(struct task_mounts *m);
 bool task_mounts_is_examining(const struct task_mounts *m);
+/** task_mounts_is_unwritten() - true if that has found only a project's files in the named @volume. */
+bool task_mounts_is_unwritten(const struct task_mounts *m, const char *volume);
 /** task_mounts_find() - the mount that has the @name in a backup. Of a slot's anonymous volumes, it is the newest
  * that is not empty. Return: false if there is none. */
 bool task_mounts_find(const struct task_mounts *m, const char *name, struct task_mount *out);

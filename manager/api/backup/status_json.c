@@ -187,6 +187,8 @@ static json_t *copy_json(const Swarm__V1__VolumeCopy *copy, char *id, const char
                             .copy_state = CODEC_TEXT(copy_state_of(copy)), .copy_id = id,
                             .copy_origin = CODEC_TEXT(origin));
 
+    if (copy != NULL && copy->no_data && copy->listed)
+        (void)json_object_set_new(j, "StateIfWritten", json_string(volume_copy_state(copy)));
     sw_free(id);
     return j;
 }

@@ -308,6 +308,41 @@ static void on_saved(void *node, const struct saved_group *g)
         add_volume(n->b, pb_clone(saved->volumes[i]));
 }
 
+/* Return: an object with the names of the node's project volumes that have no data now. Empty after an error. */
+static json_t *get_unwritten(const struct node *n)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/nodes/%s/captures/plan", n->id);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__CapturePlan *plan = NULL;
+    json_auto_t *reply = NULL;
+    json_t *names = json_object();
+    struct sw_err ignored;
+
+    if (engine_call(n->b->op, "GET", path, NULL, &reply, &ignored) < 0 ||
+        codec_decode(&capture_plan_codec, reply, &plan, &ignored) < 0)
+        return names;
+    for (size_t i = 0; i < plan->n_unwritten; i++)
+        (void)json_object_set(names, plan->unwritten[i], json_true());
+    return names;
+}
+
+/* The leader's state is from before the volumes were read, so the entries from @first on may have a first write. */
+static void confirm_unwritten(const struct node *n, size_t first)
+{
+    json_auto_t *unwritten = NULL;
+
+    for (size_t i = first; i < n->b->manifest->n_volumes; i++) {
+        Swarm__V1__ManifestEntry *entry = n->b->manifest->volumes[i];
+
+        if (entry->error[0] != '\0' || strcmp(entry->copy_state, "unwritten") != 0)
+            continue;
+        if (unwritten == NULL)
+            unwritten = get_unwritten(n);
+        if (json_object_get(unwritten, entry->name) == NULL)
+            pb_set_string(&entry->copy_state,
+                          sw_json_text(json_object_get(n->known, entry->name), "StateIfWritten"));
+    }
+}
+
 static int save_node(struct backup *b, const json_t *object, bool second_pass, struct sw_err *err)
 {
     SW_CLEANUP(node_fini) struct node n = node_for(b, object);
@@ -323,6 +358,7 @@ static int save_node(struct backup *b, const json_t *object, bool second_pass, s
                                       .warn = on_warning,
                                       .arg = &n };
     SW_CLEANUP(pb_free_ptr) Swarm__V1__CapturePlan *plan = NULL;
+    const size_t first = b->manifest->n_volumes;
     struct sw_err failure;
 
     if (engine_call(b->op, "GET", path, NULL, &n.known, err) < 0 && err->code != SW_E_NOT_FOUND)
@@ -335,7 +371,10 @@ static int save_node(struct backup *b, const json_t *object, bool second_pass, s
     }
     for (size_t i = 0; i < plan->n_groups; i++)
         take_unlisted(&n, plan->groups[i]);
-    return groups_save(&o, plan, err);
+    if (groups_save(&o, plan, err) < 0)
+        return err->code;
+    confirm_unwritten(&n, first);
+    return 0;
 }
 
 static bool is_same_copy(const Swarm__V1__ManifestEntry *entry, const char *copy_id)
