@@ -3,7 +3,6 @@
 import json
 import os
 import subprocess
-import time
 
 import pytest
 
@@ -86,7 +85,6 @@ def test_drain_keeps_a_chain_together_and_moves_only_data(lab, tmp_path, stack, 
         assert (stack in swarm(lab, "volume", "moves").stdout) == (stack == "dump")
         if stack == "dump":
             wait_content(lab, names[2], "/data/dump", "saved\n")
-            time.sleep(2)  # A moved volume is kept until a round of its node has seen a task with it.
         wait_for("the removal of the copies", lambda: not volumes_on(lab, node, stack), every=0.3)
     finally:
         swarm(lab, "node", "update", "--availability", "active", f"node{node}")

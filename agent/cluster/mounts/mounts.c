@@ -109,13 +109,14 @@ static void on_write(void *arg, int wd)
     }
 }
 
-static void list_volume(struct task_mounts *m, const struct local_volume *v)
+/* Return: its place; NULL if it is not examined. */
+static struct place *list_volume(struct task_mounts *m, const struct local_volume *v)
 {
     SW_CLEANUP(sw_free_ptr) char *key = sw_asprintf("/%s", v->base.name);
     struct place *p = sw_strmap_get(&m->places, key);
 
     if (m->left || v->identity == NULL || v->missing)
-        return;
+        return NULL;
     if (p == NULL)
         p = place_add(&m->places, PLACE_NAMED, key, v->path, v->base.name);
     if (p->mount->created_ns != v->record->created_ns) { /* it was removed and created again */
@@ -131,6 +132,7 @@ static void list_volume(struct task_mounts *m, const struct local_volume *v)
     for (size_t i = 0; i < v->record->n_labels; i++)
         p->of_project |= strcmp(v->record->labels[i]->key, SW_LABEL_PROJECT_PATH) == 0;
     p->listed = true;
+    return p;
 }
 
 /* A volume that was imported or moved here stays until a task has used it, because that task's claim requires it. */
@@ -179,7 +181,7 @@ static void update_table(struct task_mounts *m)
         p->in_use = false;
     }
     for (size_t i = 0; i < local_volumes_count(m->o.volumes); i++)
-        list_volume(m, local_volumes_at(m->o.volumes, i));
+        (void)list_volume(m, local_volumes_at(m->o.volumes, i));
     worker_each(m->worker, list_task, m);
     task_places_trim_cache(&m->finder);
     for (size_t it = 0; (p = sw_map_next(&m->places, &it)) != NULL;) {
@@ -364,6 +366,24 @@ void task_mounts_start(struct task_mounts *m, struct worker *w)
     task_mounts_refresh(m);
 }
 
+/* The task may have ended by the next round, and a moved volume would then keep waiting for one. */
+static void note_project_volumes(struct task_mounts *m, const Swarm__V1__TaskSpec *spec)
+{
+    const Swarm__V1__ContainerSpec *c = spec != NULL ? spec->container : NULL;
+
+    for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
+        const struct local_volume *v = sw_project_mount_is_named(c->mounts[i])
+                                           ? local_volume_find(m->o.volumes, c->mounts[i]->source)
+                                           : NULL;
+        struct place *p = v != NULL ? list_volume(m, v) : NULL;
+
+        if (p == NULL)
+            continue;
+        p->of_project = p->in_use = p->had_task = true;
+        list_project_volume(m, p);
+    }
+}
+
 bool task_mounts_may_start(struct task_mounts *m, const struct worker_task *t, uint64_t waited_ms)
 {
     const bool timed_out = waited_ms >= START_WAIT_MS;
@@ -372,6 +392,7 @@ bool task_mounts_may_start(struct task_mounts *m, const struct worker_task *t, u
     if (m->worker == NULL && !timed_out) /* the earlier tasks are not known yet */
         return false;
     may_start = task_places_may_start(&m->finder, t, timed_out);
+    note_project_volumes(m, t->assigned->spec);
     path_changes_save(&m->changes);
     task_mounts_refresh(m);
     return may_start;
