@@ -146,10 +146,10 @@ static void note_binds_below(struct project_plan *p, const struct project_mount 
 
 /* ---- volumes --------------------------------------------------------------------------------- */
 
-static bool overlaps_writable_mount(const struct project_plan *p, const char *path)
+static bool overlaps_mount(const struct project_plan *p, const char *path, bool read_only)
 {
     for (const struct project_mount *m = p->mounts; m < p->mounts + p->n_mounts; m++) {
-        if (!js_bool(m->mount, "ReadOnly") &&
+        if (js_bool(m->mount, "ReadOnly") == read_only &&
             (project_below(m->path, path) != NULL || project_below(path, m->path) != NULL))
             return true;
     }
@@ -164,10 +164,19 @@ static void add_written(struct project_plan *p, const char *relative, struct str
     sw_strs_insert(existing, path);
 }
 
+static bool may_have_earlier_tasks(const json_t *service)
+{
+    const char *state = js_str(service, "UpdateStatus.State");
+
+    return *state != '\0' && strcmp(state, "completed") != 0 &&
+           strcmp(state, "rollback_completed") != 0;
+}
+
 /* Finds the paths of the volumes that must stay in use. One without data can get some before its
- * task has stopped, so it is given up only if all its mounts become read-only. */
+ * task has stopped, so it is given up only when its deployed mounts are read-only too. Until then, it is in
+ * @stopping if no new task can write to it. */
 static void find_existing(struct project_plan *p, json_t *deployed, const json_t *copies,
-                          struct strv *existing)
+                          struct strv *existing, struct strv *stopping)
 {
     json_auto_t *has_data = json_object();
     const json_t *service, *each;
@@ -196,11 +205,26 @@ static void find_existing(struct project_plan *p, json_t *deployed, const json_t
                 continue;
             if (!json_is_false(json_object_get(has_data, js_str(each, "Source"))))
                 add_written(p, js_text(label), existing);
-            else if (overlaps_writable_mount(p, path) ||
+            else if (overlaps_mount(p, path, false) ||
                      (strv_has(&p->omitted, name) && !js_bool(each, "ReadOnly")))
                 sw_strs_insert(existing, path);
+            else if (!js_bool(each, "ReadOnly") || may_have_earlier_tasks(service))
+                sw_strs_insert(stopping, path);
         }
     }
+}
+
+/* It is not in p->writable, so the same files are sent as without the volume. */
+static void keep_until_stopped(struct project_plan *p, const char *path)
+{
+    SW_CLEANUP(sw_free_ptr) char *relative = project_relative(p->dir, path);
+
+    if (strv_has(&p->volumes, path) || !overlaps_mount(p, path, true))
+        return;
+    sw_strs_insert(&p->volumes, path);
+    strv_take(&p->notes, cli_printf("%s: keeps its volume until the next deploy, because a task "
+                                    "may write there when it stops",
+                                    relative));
 }
 
 /* The volume of ".." cannot have "./data": its Subpath would contain the name of the project's
@@ -303,11 +327,12 @@ static void rewrite(const struct project_plan *p, const struct project_mount *m)
 void project_plan_apply(struct project_plan *p, json_t *deployed, const json_t *copies)
 {
     SW_CLEANUP(strv_fini) struct strv existing = { 0 };
+    SW_CLEANUP(strv_fini) struct strv stopping = { 0 };
 
     keep_bind_mounts(p, deployed);
     for (size_t i = 0; i < p->n_mounts; i++)
         note_binds_below(p, &p->mounts[i]);
-    find_existing(p, deployed, copies, &existing);
+    find_existing(p, deployed, copies, &existing, &stopping);
     for (size_t i = 0; i < existing.n; i++)
         strv_add(&p->volumes, existing.v[i]);
     for (size_t i = 0; i < p->n_mounts; i++) {
@@ -318,6 +343,8 @@ void project_plan_apply(struct project_plan *p, json_t *deployed, const json_t *
     }
     for (size_t i = 0; i < p->volumes.n; i++)
         strv_add(&p->writable, p->volumes.v[i]);
+    for (size_t i = 0; i < stopping.n; i++)
+        keep_until_stopped(p, stopping.v[i]);
     for (size_t i = 0, n = p->n_mounts; i < n; i++)
         add_nested(p, p->mounts[i]);
     for (size_t i = 0; i < p->n_mounts; i++)

@@ -22,7 +22,7 @@ struct project_plan { /* set the first three members, and zero the rest */
     struct project_mount *mounts;
     size_t n_mounts;
     struct strv volumes;  /* the paths that have a named volume */
-    struct strv writable; /* those, and other paths that may have local data */
+    struct strv writable; /* the paths that may have local data */
     struct strv written;  /* the volumes that may have data in the cluster */
     struct strv notes;    /* for the user */
 };

@@ -92,6 +92,26 @@ def test_drain_keeps_a_chain_together_and_moves_only_data(lab, tmp_path, stack, 
     wait_for("only data to remain", lambda: len(volumes_on(lab, 5 - node, stack)) == (stack == "dump"), every=0.3)
 
 
+def test_mount_that_becomes_read_only_keeps_what_its_task_writes_when_it_stops(lab, tmp_path):
+    def deploy_with(suffix):
+        deploy(lab, tmp_path, "ro", {"db": service("./db:/data" + suffix, on_stop="echo saved >/data/dump"),
+                                     "web": service("./web:/data" + suffix)})
+
+    for name in "db", "web":
+        (tmp_path / name).mkdir()
+    deploy_with("")
+    wait_for("no data in the status", lambda: not data_of(lab, "ro_db") + data_of(lab, "ro_web"), every=0.2)
+    (tmp_path / "web/untracked").write_text("page")
+    for _ in range(2):
+        deploy_with(":ro")
+        wait_content(lab, "ro_db", "/data/dump", "saved\n")
+        wait_content(lab, "ro_web", "/data/untracked", "page")
+    wait_for("only data to remain", lambda: volumes_on(lab, 2, "ro.") + volumes_on(lab, 3, "ro.") == ["ro.db"])
+    (node,) = nodes_of(lab, "ro_db")
+    swarm(lab, "stack", "rm", "--detach=false", "ro")
+    wait_for("its removal", lambda: swarm(lab, "volume", "rm", f"node{node}/ro.db", check=False).returncode == 0)
+
+
 def test_only_a_written_mount_waits_for_its_node(lab, tmp_path):
     swarm(lab, "node", "update", "--availability", "pause", "node3")
     deploy(lab, tmp_path, "out", {name: service(f"./{name}:/data") for name in ("web", "db", "late")})

@@ -130,10 +130,16 @@ static void data_stays_in_its_volume_when_the_file_changes(void **state)
 
 static void volume_is_dropped_only_if_no_copy_has_data(void **state)
 {
-    json_auto_t *deployed = deploy("a:c:/c", NULL, "[]");
+    const char *unwritten = "[{\"Name\":\"s.c\",\"NoData\":true}]";
+    json_auto_t *writable = deploy("a:c:/c", NULL, "[]");
+    json_auto_t *deployed = deploy("a:c:/c:ro", writable, unwritten);
 
     (void)state;
-    check("a:c:/c:ro", deployed, "[{\"Name\":\"s.c\",\"NoData\":true}]", "/c=:files:ro ");
+    check("a:c:/c:ro", writable, unwritten, "/c=s.c:files:ro ");
+    js_set_str(json_object_get(deployed, "a"), "UpdateStatus.State", "updating");
+    check("a:c:/c:ro", deployed, unwritten, "/c=s.c:files:ro ");
+    js_set_str(json_object_get(deployed, "a"), "UpdateStatus.State", "completed");
+    check("a:c:/c:ro", deployed, unwritten, "/c=:files:ro ");
     check("a:c:/c:ro", deployed, "[{\"Name\":\"s.c\"},{\"Name\":\"s.c\",\"NoData\":true}]",
           "/c=s.c:files:ro ");
 }
