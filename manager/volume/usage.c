@@ -91,6 +91,31 @@ bool volume_usage_is_overruled(const struct view *v, const struct view_task *t,
     return false;
 }
 
+uint64_t volume_usage_failed_node(const struct view *v, const struct view_task *t)
+{
+    const Swarm__V1__TaskVolume *placed = t->t->volume;
+
+    /* The reason is stored only in the note, which is about the first volume that was left. */
+    if (placed == NULL || !placed->left || t->service == NULL || local_volume_task_has_run(t->t) ||
+        strstr(placed->note, ", which is down") == NULL)
+        return 0;
+    for (size_t i = 0; i < placed->n_claims; i++) {
+        const char *name = placed->claims[i]->name;
+        const Swarm__V1__VolumeCopy *bound;
+
+        if (!placed->claims[i]->left)
+            continue;
+        bound = volume_copy_of(volume_record(v, name),
+                               (struct volume_slot){ t->service->o->name, t->t->slot });
+        /* A slot whose copy has no data may have wanted another one, whose node is still down. */
+        if (bound == NULL || (bound->no_data && !folder_is_name(name)) ||
+            (!bound->has_data && view_cluster(v)->restored_ns != 0))
+            return 0;
+        return bound->node != t->t->node ? bound->node : 0;
+    }
+    return 0;
+}
+
 bool volume_usage_may_overrule(const Swarm__V1__Volume *before, const Swarm__V1__Volume *after,
                                size_t i)
 {

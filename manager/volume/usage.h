@@ -17,6 +17,9 @@ size_t volume_usage_apply(struct volume_batch *b, const struct volume_holders *h
  * made current. It must then be replaced. @record is set to that volume, borrowed. */
 bool volume_usage_is_overruled(const struct view *v, const struct view_task *t,
                                const Swarm__V1__Volume **record);
+/** volume_usage_failed_node() - the key of the node with the data of @t, if @t was placed elsewhere because that
+ * node was down, and is not known to have run. Otherwise 0. */
+uint64_t volume_usage_failed_node(const struct view *v, const struct view_task *t);
 /** volume_usage_may_overrule() - true if the change of a record from @before to @after may overrule tasks
  * that use copy number @i of @before. */
 bool volume_usage_may_overrule(const Swarm__V1__Volume *before, const Swarm__V1__Volume *after,

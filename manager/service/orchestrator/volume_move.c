@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * volume_move.c - stops the tasks whose volumes are about to be moved, or whose copy is no longer
- * the current one (manager/volume).
+ * the current one (manager/volume), or that need not start without their data after all.
  *
  * The replacement is created in the same transaction, and the scheduler holds it until the volumes
  * can be used again. It is not a restart: no restart policy, delay or limit applies. */
@@ -30,13 +30,25 @@ void volume_move_watch_drain(struct slot_eval *v)
     }
 }
 
+static void stop_with_note(struct slot_eval *v, struct entry *e, const char *note, uint64_t move)
+{
+    Swarm__V1__Task *t = txn_edit_task(v->x->txn, e->vt);
+
+    if (t->volume == NULL)
+        t->volume = pb_new(&swarm__v1__task_volume__descriptor);
+    pb_set_string(&t->volume->note, note);
+    t->volume->left = false;
+    t->volume->stopped_by_move = move;
+    t->desired = SWARM__V1__TASK_STATE__TASK_SHUTDOWN;
+    e->t = t;
+}
+
 /* Return: true if @e was told to stop. */
 static bool stop_if_needed(struct slot_eval *v, struct entry *e)
 {
     const Swarm__V1__VolumeMove *move = moving_volume_of_task(v->x->view, e->vt);
     SW_CLEANUP(sw_free_ptr) char *note = NULL;
     const Swarm__V1__Volume *record;
-    Swarm__V1__Task *t;
 
     if (move != NULL && !moving_volume_stops_tasks(move))
         move = NULL;
@@ -50,14 +62,53 @@ static bool stop_if_needed(struct slot_eval *v, struct entry *e)
         note = replicated_task_stop_reason(v->x->view, e->vt);
     if (note == NULL)
         return false;
-    t = txn_edit_task(v->x->txn, e->vt);
-    if (t->volume == NULL)
-        t->volume = pb_new(&swarm__v1__task_volume__descriptor);
-    pb_set_string(&t->volume->note, note);
-    t->volume->left = false;
-    t->volume->stopped_by_move = move != NULL ? move->id : 0;
-    t->desired = SWARM__V1__TASK_STATE__TASK_SHUTDOWN;
-    e->t = t;
+    stop_with_note(v, e, note, move != NULL ? move->id : 0);
+    return true;
+}
+
+/* Return: the earlier task on the node with the data that @e is about to leave, if that node is back; or NULL. */
+static const struct entry *returned_predecessor(const struct slot_eval *v, const struct entry *e)
+{
+    const uint64_t node = task_is_live(e->t) ? volume_usage_failed_node(v->x->view, e->vt) : 0;
+
+    /* The earlier task cannot continue once it has lost its lease or its replicated volume. */
+    if (node == 0 || e->t->lease != NULL || replicated_mounts_any(view_task_spec(e->vt, NULL)))
+        return NULL;
+    for (const struct entry *old = v->e; old < e; old++) {
+        if (old->t->node == node && task_is_live(old->t) && !old->unfit &&
+            !slot_node_lost(v->x, old->t) && node_is_ready(old->vt->node->n))
+            return old;
+    }
+    return NULL;
+}
+
+/* slot.c drops a replacement only for a running task of the same specification. One without the data must be
+ * dropped in an update too, which then needs another task. Return: true if that was created. */
+static bool cancel_failover(struct slot_eval *v)
+{
+    struct task_plan plan = { .slot = v->slot->id,
+                              .desired = SWARM__V1__TASK_STATE__TASK_READY,
+                              .moved = true };
+    bool has_clean = false;
+
+    for (struct entry *e = v->e; e < v->e + v->n; e++) {
+        const struct entry *old = returned_predecessor(v, e);
+
+        if (old == NULL) {
+            has_clean |= e->clean && task_is_live(e->t);
+            continue;
+        }
+        stop_with_note(v, e, "stopped because the node with its data has returned", 0);
+        if (e->clean) {
+            plan.replaces = old->vt->o->key;
+            plan.by_update = update_waits_for(v, e);
+        }
+    }
+    if (plan.replaces == 0 || has_clean)
+        return false;
+    task_create(v->x, v->svc, &plan);
+    v->created = true;
+    v->slot->class = SLOT_LIVE;
     return true;
 }
 
@@ -83,7 +134,7 @@ bool volume_move_evaluate(struct slot_eval *v)
             stopped = e;
     }
     if (stopped == NULL || replaced)
-        return false;
+        return cancel_failover(v);
     stopped->leaves = true; /* so it keeps its version while a failed update is paused */
     plan.replaces = stopped->vt->o->key;
     plan.spec_version = replicated_task_is_converted(v->x->view, stopped->vt)

@@ -195,6 +195,66 @@ static void unlisted_copy_is_lost_only_if_a_task_is_rejected_for_lacking_it(void
     assert_non_null(strstr(task(db, 1)->status->err, "no longer has it"));
 }
 
+/* Updates db while n0 is down. n0 returns when the new task has reached @reached on n1. */
+static uint64_t return_during_update(Swarm__V1__Service *s, Swarm__V1__TaskState reached)
+{
+    uint64_t db = create(s, "1m");
+
+    set_state(n[0], NODE_STATE(DOWN));
+    s = model_edit(&m, db);
+    build_image(s, "next");
+    model_update(&m, s);
+    model_advance(&m, MODEL_S(70));
+    assert_int_equal(task(db, 1)->node, n[1]);
+    model_report(&m, model_in_slot(&m, db, 1), reached);
+    model_settle(&m);
+    set_state(n[0], NODE_STATE(READY));
+    pass(60);
+    assert_int_equal(task(db, 1)->spec_version, view_service(m.view, db)->s->spec_version);
+    assert_int_equal(status_state(task(db, 1)), TASK_STATE(RUNNING));
+    assert_int_equal(view_service(m.view, db)->s->update_status->state,
+                     SWARM__V1__UPDATE_STATUS__STATE__COMPLETED);
+    return db;
+}
+
+static void update_uses_the_data_if_its_node_returns_before_the_new_task_starts(void **state)
+{
+    uint64_t db = return_during_update(build_service("db", 1), TASK_STATE(PREPARING));
+
+    (void)state;
+    assert_int_equal(task(db, 1)->node, n[0]);
+    assert_true(task(db, 1)->by_update);
+    assert_string_equal(state_on(n[0]), "current");
+    assert_string_equal(state_on(n[1]), "none");
+}
+
+static void update_continues_on_the_returned_node_without_a_restart_policy(void **state)
+{
+    Swarm__V1__Service *s = build_service("db", 1);
+
+    (void)state;
+    build_restart(s, SWARM__V1__RESTART_POLICY__CONDITION__NONE, 0, 0, 0);
+    assert_int_equal(task(return_during_update(s, TASK_STATE(PREPARING)), 1)->node, n[0]);
+}
+
+static void copy_of_a_new_task_that_was_starting_when_the_node_returned_is_diverged(void **state)
+{
+    uint64_t db = return_during_update(build_service("db", 1), TASK_STATE(STARTING));
+
+    (void)state;
+    assert_int_equal(task(db, 1)->node, n[0]);
+    assert_string_equal(state_on(n[1]), "diverged");
+}
+
+static void new_task_that_runs_stays_when_the_node_returns(void **state)
+{
+    uint64_t db = return_during_update(build_service("db", 1), TASK_STATE(RUNNING));
+
+    (void)state;
+    assert_int_equal(task(db, 1)->node, n[1]);
+    assert_string_equal(state_on(n[0]), "diverged");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -210,6 +270,10 @@ int main(void)
         T(unreported_first_task_still_counts_after_its_replacement_was_rejected),
         T(copy_is_not_diverged_if_its_node_reports_that_the_first_task_never_ran),
         T(unlisted_copy_is_lost_only_if_a_task_is_rejected_for_lacking_it),
+        T(update_uses_the_data_if_its_node_returns_before_the_new_task_starts),
+        T(update_continues_on_the_returned_node_without_a_restart_policy),
+        T(copy_of_a_new_task_that_was_starting_when_the_node_returned_is_diverged),
+        T(new_task_that_runs_stays_when_the_node_returns),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
