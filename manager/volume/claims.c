@@ -193,6 +193,25 @@ void volume_answer_defer(const struct volume_answer *a, struct volume_tracker *t
     }
 }
 
+void volume_answer_bind(const struct volume_answer *a, struct volume_tracker *t,
+                        const struct view_task *task)
+{
+    if (task->service == NULL || task->service->s->n_renamed_from > 0)
+        return; /* placement.c makes it wait, even if a drain would leave the data */
+    /* The stopping task may still have the port or the memory that this one needs. */
+    if ((a->verdict != VOLUME_GO && a->verdict != VOLUME_CROWDED) ||
+        task->t->slot > VOLUME_SLOTS_MAX)
+        return;
+    for (const struct volume_need *n = a->needs; n < a->needs + a->volumes.n; n++) {
+        const struct volume_slot slot = { task->service->o->name, task->t->slot };
+
+        if (n->node == a->node && n->must_exist && n->copy != NULL && n->copy->has_data &&
+            n->copy->n_users > 0 && volume_copy_of(n->record, slot) == NULL)
+            volume_edit_bind(NULL, volume_copy_on(volume_batch_edit(&t->batch, n->name), n->node),
+                             slot);
+    }
+}
+
 void volume_answer_apply(const struct volume_answer *a, struct volume_tracker *t,
                          const struct view_task *task, Swarm__V1__Task *edit)
 {

@@ -104,6 +104,10 @@ void volume_answer_explain(const struct volume_answer *a, struct sw_buf *out);
  * in @a are no longer valid (claims.c). */
 void volume_answer_defer(const struct volume_answer *a, struct volume_tracker *t,
                          const struct view_task *task);
+/** volume_answer_bind() - @task waits until another task has stopped. Bind its slot in @t to the current copies that it
+ * needs, so that a label which excludes their node meanwhile counts as a drain. This ends the validity of @a (claims.c). */
+void volume_answer_bind(const struct volume_answer *a, struct volume_tracker *t,
+                        const struct view_task *task);
 /** volume_answer_apply() - give @edit, which is @task with a node just assigned, its claims and its note,
  * and record them in @t. This ends the validity of @a (claims.c). */
 void volume_answer_apply(const struct volume_answer *a, struct volume_tracker *t,

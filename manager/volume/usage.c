@@ -386,6 +386,46 @@ static void on_run(struct usage *u)
     }
 }
 
+static bool has_data_of(const Swarm__V1__VolumeCopy *copy, struct volume_slot slot)
+{
+    return volume_users_have(copy->users, copy->n_users, slot) ||
+           volume_users_have(copy->departed, copy->n_departed, slot);
+}
+
+static void depart_copies_of(const struct usage *u, struct volume_slot former)
+{
+    for (size_t i = 0; i < u->record->n_copies; i++) {
+        if (has_data_of(u->record->copies[i], former))
+            volume_edit_depart(u->record->copies[i], u->slot, u->now_ns);
+    }
+}
+
+/* The copies of a removed service may have diverged. A later service that writes to one of them lacks the
+ * data in the others. It may or may not be the same one under another name, so the user has to choose. */
+static void inherit_divergence(const struct usage *u)
+{
+    const Swarm__V1__Service *s = u->service->s;
+
+    if (local_volume_is_follower(s->spec, u->record->name) ||
+        (u->is_preferred && mode_replicas(s->spec) != 1) ||
+        u->record->chosen_epoch >= s->meta->created_ns / SW_NS_PER_MS ||
+        !volume_users_have(u->here->users, u->here->n_users, u->slot))
+        return;
+    for (size_t i = 0; i < u->record->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *left = u->record->copies[i];
+
+        if (left->departed_ns > s->meta->created_ns && s->n_renamed_from == 0)
+            continue; /* both services ran at the same time */
+        for (size_t k = 0; k < left->n_departed; k++) {
+            const struct volume_slot former = { left->departed[k]->service, u->slot.number };
+
+            if (view_by_name(u->view, VIEW_SERVICE, former.service) == NULL &&
+                has_data_of(u->here, former))
+                depart_copies_of(u, former);
+        }
+    }
+}
+
 static void note_time(const struct usage *u)
 {
     const Swarm__V1__TaskStatus *status = u->task->status;
@@ -494,6 +534,8 @@ static void apply(struct usage *u)
         u->record->epoch = SW_MAX(u->record->epoch, u->claim.epoch);
     if (has_run)
         note_time(u);
+    if (has_run && u->service != NULL)
+        inherit_divergence(u);
     if (has_run && !may_bind && u->service != NULL && u->bound != NULL)
         note_overruled_run(u);
     if (!u->read_only)

@@ -199,8 +199,18 @@ static void try_preassigned(struct attempt *a, const struct view_task *vt)
     wait_because(a, vt, sw_buf_str(&why));
 }
 
+static void bind_to_data(struct attempt *a, const struct view_task *vt)
+{
+    SW_CLEANUP(volume_answer_fini) struct volume_answer answer = { 0 };
+
+    if (volume_tracker_is_behind(&a->s->volumes))
+        return;
+    volume_affinity_find(&a->s->volumes, &a->f, vt, a->now_ns, &answer);
+    volume_answer_bind(&answer, &a->s->volumes, vt);
+}
+
 /* Return: true if the task has to wait, whichever node has room. Otherwise @primary is the node of its replicated
- * volumes, or 0. */
+ * volumes, or 0. A task that waits for a stopping one is bound to its data meanwhile. */
 static bool is_held(struct attempt *a, const struct view_task *vt, uint64_t *primary,
                     struct sw_buf *why)
 {
@@ -214,8 +224,11 @@ static bool is_held(struct attempt *a, const struct view_task *vt, uint64_t *pri
     if ((replicated_mounts_any(a->spec->task) || local_volume_any(a->spec->task)) &&
         !replicated_task_node(v, vt, primary, why))
         return true;
-    return current(a, vt)->node == 0 &&
-           stopping_writers_check(&a->s->writers, &a->f, vt, a->now_ns, why);
+    if (current(a, vt)->node != 0 ||
+        !stopping_writers_check(&a->s->writers, &a->f, vt, a->now_ns, why))
+        return false;
+    bind_to_data(a, vt);
+    return true;
 }
 
 /* No other node can run the task, so a primary takes it even while it is drained or about to reboot. */

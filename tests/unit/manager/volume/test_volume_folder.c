@@ -773,6 +773,86 @@ static void unrelated_users_of_a_path_keep_their_own_folders(void **state)
     assert_int_equal(task(job, 0)->node, n[0]);
 }
 
+/* A deploy with --prune removes the old service first, so the new one has no renamed_from. */
+static uint64_t rename_with_prune(uint64_t old, const char *name)
+{
+    model_delete(&m, old);
+    run();
+    return create(build_service(name, 1), "5s");
+}
+
+static void fail_over_from_n0(void)
+{
+    set_state(n[0], NODE_STATE(DOWN));
+    pass(120);
+    set_state(n[0], NODE_STATE(READY));
+}
+
+static void newer_copy_is_reported_when_a_rename_with_prune_is_undone(void **state)
+{
+    uint64_t key = rename_with_prune(database("5s"), "renamed");
+
+    (void)state;
+    fail_over_from_n0();
+    key = rename_with_prune(key, "db");
+    assert_non_null(strstr(problem_of(key), "on n0, without the data on n1"));
+    assert_string_equal(use(n[1], NULL), "");
+    assert_int_equal(task(key, 1)->node, n[1]);
+    assert_string_equal(problem_of(key), "");
+}
+
+static void diverged_copy_is_still_reported_after_a_rename(void **state)
+{
+    uint64_t key = database("5s");
+
+    (void)state;
+    fail_over_from_n0();
+    key = rename_with_prune(key, "renamed");
+    assert_non_null(strstr(problem_of(key), "on n1, without the data on n0"));
+    assert_string_equal(use(n[1], NULL), "");
+    model_new_leader(&m);
+    run();
+    assert_string_equal(problem_of(key), "");
+}
+
+static void label_change_while_the_former_service_stops_keeps_the_slot_with_its_folder(void **state)
+{
+    Swarm__V1__Service *next = binding(build_service("renamed", 1), PATH, "5s");
+    uint64_t key;
+
+    (void)state;
+    build_constraint(next, "node.labels.disk!=none");
+    build_label(next, "swarm.drain-volume", "move");
+    model_delete(&m, folder_db("5s"));
+    key = model_create(&m, VIEW_SERVICE, next);
+    model_settle(&m);
+    assert_non_null(strstr(task(key, 1)->status->err, "is still stopping"));
+    model_node_label(&m, n[0], "disk", "none");
+    run();
+    pass(120);
+    assert_int_equal(task(key, 1)->node, 0);
+    assert_non_null(strstr(task(key, 1)->status->err, "it is on n0"));
+    model_node_label(&m, n[0], "disk", "ssd");
+    run();
+    assert_int_equal(task(key, 1)->node, n[0]);
+}
+
+static void label_change_while_the_former_service_stops_keeps_the_slot_with_its_volume(void **state)
+{
+    Swarm__V1__Service *next = mounting(build_service("renamed", 1), "data");
+    uint64_t key;
+
+    (void)state;
+    build_constraint(next, "node.labels.disk!=none");
+    build_label(next, "swarm.drain-volume", "move");
+    model_delete(&m, database(NULL));
+    key = model_create(&m, VIEW_SERVICE, next);
+    model_settle(&m);
+    model_node_label(&m, n[0], "disk", "none");
+    run();
+    assert_int_equal(task(key, 1)->node, n[0]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -813,6 +893,10 @@ int main(void)
         T(node_template_causes_no_check_of_all_records),
         T(folder_that_was_copied_and_chosen_is_data_although_unchanged),
         T(unrelated_users_of_a_path_keep_their_own_folders),
+        T(newer_copy_is_reported_when_a_rename_with_prune_is_undone),
+        T(diverged_copy_is_still_reported_after_a_rename),
+        T(label_change_while_the_former_service_stops_keeps_the_slot_with_its_folder),
+        T(label_change_while_the_former_service_stops_keeps_the_slot_with_its_volume),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
