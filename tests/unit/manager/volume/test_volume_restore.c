@@ -829,6 +829,21 @@ static void job_joins_a_service_whose_first_run_the_restore_has_lost(void **stat
     assert_int_equal(task(job, 0)->node, n[2]);
 }
 
+static void new_leader_asks_for_a_choice_of_the_volume_that_was_created_before(void **state)
+{
+    uint64_t db;
+
+    (void)state;
+    restore();
+    pass(60);
+    report(n[1], "data", IDENTITY(.id = 7, .requested = true));
+    model_new_leader(&m);
+    db = database("wait");
+    assert_non_null(strstr(task(db, 1)->status->err, "run \"swarm volume use\""));
+    assert_string_equal(use(n[1], NULL), "");
+    assert_int_equal(task(db, 1)->node, n[1]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -883,6 +898,7 @@ int main(void)
         T(constraint_chooses_among_the_copies_of_a_removed_service),
         T(newer_copy_that_is_reported_after_a_run_on_the_stale_one_is_diverged),
         T(job_joins_a_service_whose_first_run_the_restore_has_lost),
+        T(new_leader_asks_for_a_choice_of_the_volume_that_was_created_before),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
