@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * adapt.h - rewrites a loaded Compose project as a stack file with the same meaning, for
- * "swarm deploy". Pure. deploy/docs/reference/projects.md lists what becomes of each key. */
+ * "swarm deploy". Pure. deploy/docs/reference/projects.md lists the keys that differ. */
 #ifndef SWARM_CLI_STACKFILE_ADAPT_H
 #define SWARM_CLI_STACKFILE_ADAPT_H
 
