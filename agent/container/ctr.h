@@ -350,8 +350,10 @@ int ctr_files_new(struct ctr_files **out, const struct ctr *ctr, struct sw_err *
  * @ctr is running. Call it right after ctr_files_new(). Return: 0; -errno. */
 int ctr_files_allow_writes(struct ctr_files *f, const struct ctr *ctr, struct sw_err *err);
 /** ctr_files_open() - open the root directory, once. Call it on a thread other than the loop's,
- * because a mounted file server may hang. Return: 0; -errno. */
-int ctr_files_open(struct ctr_files *f, struct ctr_root *out, struct sw_err *err);
+ * because a mounted file server may hang. @into: the path, without "..", of the directory that will be
+ * written to, or NULL; if it is in a volume's subpath that is missing, that is created.
+ * Return: 0; -errno. */
+int ctr_files_open(struct ctr_files *f, const char *into, struct ctr_root *out, struct sw_err *err);
 void ctr_files_free(struct ctr_files *f); /* on any thread */
 
 struct changes;

@@ -1,12 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0
  * root.c - access to the root file system of a running or stopped container, for cp, export and
  * diff. */
+#include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include <uv.h>
 
 #include "agent/container/changes.h"
 #include "agent/container/ctr_priv.h"
 #include "agent/container/spec/spec.h"
+#include "agent/sandbox/core/inroot.h"
+#include "agent/sandbox/core/mounts.h"
 #include "agent/sandbox/core/user.h"
 #include "agent/sandbox/isolation.h"
 #include "agent/sandbox/root_writable.h"
@@ -14,6 +18,7 @@
 #include "common/base/alloc.h"
 #include "common/io/file.h"
 #include "common/io/work.h"
+#include "common/rules/service/container_path.h"
 #include "proto/pb.h"
 
 struct built { /* the sandbox's specification, rebuilt from the configuration and the image */
@@ -91,6 +96,7 @@ struct ctr_files {
     int root; /* of a running container, or -1 */
     struct container_isolation isolation;
     bool writes_allowed;
+    bool started; /* @root is that of a sandbox whose command has been started */
 };
 
 void ctr_files_free(struct ctr_files *f)
@@ -109,6 +115,7 @@ int ctr_files_new(struct ctr_files **out, const struct ctr *ctr, struct sw_err *
     int r;
 
     f->root = -1;
+    f->started = !stopped && ctr->stage != CTR_PREPARED;
     r = build(ctr, &f->built, err);
     if (r == 0 && stopped) /* it may never have been started */
         r = sw_dir_make(f->built.bundle, 0700, err);
@@ -134,7 +141,7 @@ int ctr_files_allow_writes(struct ctr_files *f, const struct ctr *ctr, struct sw
     int clone;
 
     /* A container that was created but not started already has its mounts. */
-    if (!spec_container(f->built.spec)->read_only || (f->root >= 0 && ctr->stage != CTR_PREPARED))
+    if (!spec_container(f->built.spec)->read_only || f->started)
         return 0;
     if (f->root >= 0) {
         clone = container_root_writable(container_pid(ctr->container), err);
@@ -147,10 +154,97 @@ int ctr_files_allow_writes(struct ctr_files *f, const struct ctr *ctr, struct sw
     return 0;
 }
 
-int ctr_files_open(struct ctr_files *f, struct ctr_root *out, struct sw_err *err)
+/* Until the start, a volume is left out if its subpath is missing. Files that are copied to its target
+ * would go to the container's layer, where the mount hides them later. */
+static bool is_left_out(int root, const struct container_mount *m)
+{
+    SW_CLEANUP(sw_close_ptr) int target = -1;
+    struct statx st;
+
+    if (m->type != CONTAINER_MOUNT_BIND || m->subpath == NULL || m->read_only)
+        return false;
+    target = inroot_open(root, m->target, O_PATH, 0);
+    return target < 0 || (statx(target, "", AT_EMPTY_PATH, 0, &st) == 0 &&
+                          (st.stx_attributes & STATX_ATTR_MOUNT_ROOT) == 0);
+}
+
+/* Return: the innermost mount that contains @path; NULL if there is none, or no such directory. */
+static const struct container_mount *mount_of(const struct container_spec *s, int root,
+                                              const char *path)
+{
+    SW_CLEANUP(sw_close_ptr) int dir = inroot_open(root, path, O_PATH | O_DIRECTORY, 0);
+    const struct container_mount *found = NULL;
+
+    for (size_t i = 0; dir >= 0 && i < s->mounts_len; i++) {
+        const struct container_mount *m = &s->mounts[i];
+
+        if (sw_container_path_contains(m->target, path) &&
+            (found == NULL || sw_container_path_contains(found->target, m->target)))
+            found = m;
+    }
+    return found;
+}
+
+/* Return: 1 if the subpath exists now; 0 if not; -errno if it cannot be created. */
+static int find_subpath(const struct container_mount *m, bool create, struct sw_err *err)
+{
+    SW_CLEANUP(sw_close_ptr) int volume = open(m->source, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    struct sw_err ignored; /* the start reports it */
+    SW_CLEANUP(sw_close_ptr) int fd = -1;
+
+    if (volume >= 0)
+        fd = mounts_resolve_subpath(volume, m->subpath, &ignored);
+    if (fd != SW_E_NOT_FOUND || !create)
+        return fd >= 0;
+    fd = inroot_mkdirs(volume, m->subpath);
+    return fd >= 0 ? 1 : sw_err_errno(err, -fd, "create subpath '%s' of the volume", m->subpath);
+}
+
+/* container_root_mount() cannot provide these. */
+static bool has_sandbox_only_mounts(const struct container_spec *s)
+{
+    for (size_t i = 0; i < s->mounts_len; i++) {
+        if (s->mounts[i].type == CONTAINER_MOUNT_FS || s->mounts[i].type == CONTAINER_MOUNT_IMAGE)
+            return true;
+    }
+    return false;
+}
+
+/* Replaces @root and @lease with a new mount if they lack a subpath that exists by now. This is done
+ * for any path, because a sandbox's overlay does not notice what another mount has changed. */
+static int add_subpaths(const struct ctr_files *f, const char *into, int *root, int *lease,
+                        struct sw_err *err)
 {
     const struct container_spec *s = spec_container(f->built.spec);
-    int lease = -1;
+    const struct container_mount *written = into != NULL ? mount_of(s, *root, into) : NULL;
+    bool outdated = false;
+
+    for (size_t i = 0; i < s->mounts_len; i++) {
+        const struct container_mount *m = &s->mounts[i];
+        const int r = is_left_out(*root, m) ? find_subpath(m, m == written, err) : 0;
+
+        if (r < 0)
+            return r;
+        outdated |= r > 0;
+    }
+    if (!outdated)
+        return 0;
+    sw_close_ptr(root);
+    sw_close_ptr(lease);
+    *root = container_root_mount(s, &f->isolation.ids, lease, err);
+    if (*root < 0)
+        return *root;
+    if (written != NULL) /* only the image may have had it; the caller reports if it is missing */
+        sw_close_ptr(&(int){ inroot_mkdirs(*root, into) });
+    return 0;
+}
+
+int ctr_files_open(struct ctr_files *f, const char *into, struct ctr_root *out, struct sw_err *err)
+{
+    const struct container_spec *s = spec_container(f->built.spec);
+    const bool can_remount = f->root < 0 || (!f->started && !has_sandbox_only_mounts(s));
+    SW_CLEANUP(sw_close_ptr) int lease = -1;
+    SW_CLEANUP(sw_close_ptr)
     int fd = f->root >= 0 ? sw_steal_fd(&f->root)
                           : container_root_mount(s, &f->isolation.ids, &lease, err);
     struct sw_err unknown;
@@ -158,11 +252,13 @@ int ctr_files_open(struct ctr_files *f, struct ctr_root *out, struct sw_err *err
 
     if (fd < 0)
         return fd;
-    *out = (struct ctr_root){ .fd = fd,
-                              .lease = lease,
+    if (can_remount && add_subpaths(f, into, &fd, &lease, err) < 0)
+        return err->code;
+    *out = (struct ctr_root){ .fd = sw_steal_fd(&fd),
+                              .lease = sw_steal_fd(&lease),
                               .read_only = s->read_only && !f->writes_allowed,
                               .ids = f->isolation.ids };
-    if (user_resolve(fd, s->user != NULL ? s->user : "", NULL, 0, &u, &unknown) == 0) {
+    if (user_resolve(out->fd, s->user != NULL ? s->user : "", NULL, 0, &u, &unknown) == 0) {
         out->uid = u.uid;
         out->gid = u.gid;
     }

@@ -153,6 +153,28 @@ def test_subpath_is_resolved_inside_the_volume_at_each_start(lab):
         create(lab, "true", Mounts=subpath("", "site"))
 
 
+def test_cp_creates_the_missing_subpath_that_it_writes_to(lab):
+    box = create(lab, "ls /etc/first /etc/passwd /outside /later", Mounts=subpath("missing", "a/b", Target="/etc"))
+    lab.docker("cp", __file__, box + ":/outside")
+    assert run(lab, "ls -A /v", Binds=["missing:/v"]) == ""
+    lab.docker("cp", __file__, box + ":/etc/first")
+    lab.docker("cp", __file__, box + ":/later")
+    lab.docker("start", "-a", box)
+    assert run(lab, "stat -c %a /v/a; rm /v/a/b/first; rm -r /v/a", Binds=["missing:/v"]) == "755\n"
+    lab.docker("cp", __file__, box + ":/etc/second")
+    assert run(lab, "ls /v/a/b/second", Binds=["missing:/v"]) == "/v/a/b/second\n"
+
+
+def test_cp_uses_a_subpath_that_is_newer_than_the_container(lab, tmp_path):
+    (tmp_path / "v").mkdir()
+    (tmp_path / "v/f").write_text("copied\n")
+    box = create(lab, "cat /v/f", Mounts=subpath("newer", "part"))
+    run(lab, "mkdir /v/part", Binds=["newer:/v"])
+    lab.docker("cp", str(tmp_path / "v"), box + ":/")
+    assert "copied" in lab.docker("cp", box + ":/v/f", "-").stdout
+    assert lab.docker("start", "-a", box).stdout == "copied\n"
+
+
 def test_tmpfs_volume_is_shared_until_its_last_container_ends(lab):
     lab.docker("volume", "create", "-o", "type=tmpfs", "-o", "device=tmpfs", "memory")
     lab.docker("run", "-d", "--name", "first", "-v", "memory:/a", "-v", "memory:/b:ro", *FOREVER)

@@ -78,21 +78,16 @@ static int find_file(struct lookup *k, int root, struct sw_err *err)
     return 0;
 }
 
-/* Opens the directory to extract into. */
-static int find_folder(struct lookup *k, const struct ctr_root *root, struct sw_err *err)
+/* Opens the directory to extract into. A symlink to a directory is accepted. */
+static int find_folder(struct lookup *k, const struct ctr_root *root, const char *path,
+                       struct sw_err *err)
 {
-    struct archive_path *p = &k->found.at;
     struct statvfs fs = { 0 };
     struct stat at;
     struct stat top;
     int dir;
 
-    if (strcmp(p->name, ".") != 0) { /* a symlink to a directory is accepted */
-        size_t len = strlen(p->folder);
-
-        (void)snprintf(p->folder + len, sizeof(p->folder) - len, "/%s", p->name);
-    }
-    dir = k->found.dir = inroot_open(root->fd, p->folder, O_PATH | O_DIRECTORY, 0);
+    dir = k->found.dir = inroot_open(root->fd, path, O_PATH | O_DIRECTORY, 0);
     if (dir == -ENOTDIR)
         return sw_err_set(err, SW_E_INVALID, "extraction point is not a directory");
     if (dir < 0)
@@ -111,7 +106,8 @@ static int lookup(void *data, struct sw_err *err)
 {
     struct lookup *k = data;
     struct ctr_root root = { .fd = -1 };
-    int r = ctr_files_open(k->files, &root, err);
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s", k->found.at.folder, k->found.at.name);
+    int r = ctr_files_open(k->files, k->what == ARCHIVE_INTO ? path : NULL, &root, err);
 
     if (r < 0)
         return r;
@@ -125,7 +121,7 @@ static int lookup(void *data, struct sw_err *err)
     }
     if (k->what == ARCHIVE_INTO) {
         k->found.root = root.fd;
-        return find_folder(k, &root, err);
+        return find_folder(k, &root, path, err);
     }
     r = find_file(k, root.fd, err);
     (void)close(root.fd);
