@@ -71,6 +71,7 @@ void agent_api_fini(struct agent_api *a)
     http_router_free(sw_steal(a->router));
     http_router_free(sw_steal(a->task_router));
     sw_free(sw_steal(a->task_routes));
+    sw_free(sw_steal(a->closed_execs));
     http_router_free(sw_steal(a->read_only_router));
     http_router_free(sw_steal(a->leader_events_router));
     execs_free(sw_steal(a->execs));

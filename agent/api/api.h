@@ -74,6 +74,7 @@ struct agent_api {
     struct execs *execs;
     struct http_router *task_router; /* for requests from the leader; see task/access.h */
     struct task_route *task_routes;
+    struct closed_execs *closed_execs;
     struct http_router *read_only_router;     /* see read_only/read_only.h */
     struct http_router *leader_events_router; /* for the requests of read_only/events.c */
 };

@@ -14,6 +14,7 @@
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/macro.h"
+#include "common/base/time.h"
 #include "common/http/client.h"
 
 #define WHOLE_MAX ((int64_t)128 << 10)
@@ -40,6 +41,9 @@ struct proxy {
     char *content_type;
     unsigned json_stall_s;
     bool paused;
+    int64_t hijacked_ns; /* 0 unless the connection is hijacked */
+    void (*on_hijack_end)(void *arg, const struct http_request *req, int64_t since_ns);
+    void *arg;
 };
 
 static void proxy_free(struct proxy *p)
@@ -95,6 +99,7 @@ static void on_head(struct http_call *c, const struct http_call_head *head, void
         http_set_stall_timeout(p->req, p->json_stall_s);
     if (head->hijacked) {
         p->phase = PROXY_STREAM;
+        p->hijacked_ns = sw_mono_ns();
         http_hijack(p->req, p->content_type == NULL ? "application/vnd.docker.raw-stream"
                                                     : p->content_type);
         http_on_drain(p->req, on_drained, p);
@@ -147,6 +152,8 @@ static void on_end(struct http_call *c, const struct sw_err *err, void *arg)
 
     (void)c;
     p->call = NULL;
+    if (p->hijacked_ns != 0 && p->on_hijack_end != NULL)
+        p->on_hijack_end(p->arg, p->req, p->hijacked_ns);
     if (p->phase == PROXY_STREAM) {
         if (err != NULL && !http_is_gone(p->req))
             http_abort(p->req);
@@ -276,6 +283,8 @@ void http_proxy(struct http_request *req, struct uv_loop_s *loop,
     p->loop = loop;
     p->to = opt->to;
     p->json_stall_s = opt->json_stall_s;
+    p->on_hijack_end = opt->on_hijack_end;
+    p->arg = opt->arg;
     p->to.socket_path = sw_strdup(opt->to.socket_path);
     if (p->to.socket_path == NULL || proxy_headers(p, opt) < 0) {
         proxy_free(p);

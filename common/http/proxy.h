@@ -20,6 +20,10 @@ struct http_proxy_options {
     /* Ask for an upgrade even if the client did not, because only a 101 shows that the daemon has
      * hijacked the connection. The client then gets a bare 200. */
     bool upgrade;
+    /** on_hijack_end() - the daemon has closed a connection that it hijacked at @since_ns of the
+     * monotonic clock. Called before the client learns of that. May be NULL. */
+    void (*on_hijack_end)(void *arg, const struct http_request *req, int64_t since_ns);
+    void *arg; /* borrowed until the request is finished */
 };
 
 /** http_proxy() - takes the request over and finishes it. @opt is copied. 503: nobody listens, and

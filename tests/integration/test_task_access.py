@@ -271,6 +271,27 @@ def test_task_is_replaced_after_stop_and_rm_and_its_container_can_be_pruned(lab)
     lab.api("DELETE", "/services/cycle")
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("how, inspects_late", [("KILL", False), ("TERM", False), ("KILL", True)])
+def test_exec_fails_when_the_local_manager_restarts(lab, web, how, inspects_late):
+    name = container_id(web[0])
+    with running(lab, "docker", "exec", name, "sh", "-c", "echo ready; sleep 1000", stdin=subprocess.DEVNULL,
+                 stdout=subprocess.PIPE, stderr=subprocess.PIPE) as client:
+        expect(client.stdout.fileno(), b"ready")
+        if inspects_late:
+            client.send_signal(signal.SIGSTOP)
+        old = lab.pid("swarm-manager", FOLLOWER)
+        os.kill(old, signal.Signals["SIG" + how])
+        wait_for("the manager's exit", lambda: not os.path.exists(f"/proc/{old}"))
+        wait_for("an exec through the next manager",
+                 lambda: lab.docker("exec", name, "sh", "-c", "exit 7", node=FOLLOWER, check=False).returncode == 7)
+        client.send_signal(signal.SIGCONT)
+        assert client.wait(30) != 0
+        assert not inspects_late or b"the command may still be running" in client.stderr.read()
+    for exec_id in lab.api("GET", f"/containers/{name}/json", node=FOLLOWER)["ExecIDs"]:
+        assert lab.api("GET", f"/exec/{exec_id}/json", node=FOLLOWER)["Running"]
+
+
 def test_exec_fails_when_the_node_is_lost(lab):
     """The last test, because the other services lose their tasks with the node."""
     name = container_id(start_service(lab, "lost")[0])

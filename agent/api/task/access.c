@@ -33,6 +33,7 @@ int task_access_init(struct agent_api *a, struct sw_err *err)
     int r;
 
     a->task_routes = sw_calloc(SW_ARRAY_LEN(rows), sizeof(*a->task_routes));
+    a->closed_execs = sw_calloc(1, sizeof(*a->closed_execs));
     r = http_router_new(&a->task_router, &options, err);
     for (size_t i = 0; r == 0 && i < SW_ARRAY_LEN(rows); i++) {
         struct task_route *t = &a->task_routes[i];

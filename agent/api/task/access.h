@@ -10,6 +10,17 @@
 
 #include "agent/api/api_priv.h"
 
+#define CLOSED_EXECS_MAX 256
+
+/* A ring of the latest remote execs whose stream the manager has closed, until they are inspected. */
+struct closed_execs {
+    struct closed_exec {
+        char id[65];        /* "" if the entry is free */
+        int64_t started_ns; /* monotonic */
+    } v[CLOSED_EXECS_MAX];
+    size_t next;
+};
+
 /* The argument of the two handlers below. */
 struct task_route {
     struct agent_api *a;

@@ -2,32 +2,94 @@
  * forward.c - on a manager, passes a client's request for a task on another node to the manager
  * process. Local containers take precedence. If the manager knows no such task or cannot be asked,
  * the ordinary handler runs and replies that there is no such container. */
+#include <stdio.h>
 #include <string.h>
 
 #include "agent/api/task/access.h"
+#include "agent/cluster/member/member.h"
 #include "common/base/alloc.h"
 
 #define SHORT_ID_CHARS    12
 #define LOOKUP_MAX_BYTES  4096
 #define TASK_NAME_CHARSET "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
+#define MANAGER_LOST_TEXT                                                                          \
+    "lost the connection to this node's manager: the output may be incomplete, and the command "   \
+    "may still be running"
 
 struct lookup {
     struct http_request *req;
     const struct task_route *route;
 };
 
+/* ---- execs that lost their manager ----------------------------------------------------------- */
+
+/* A client takes the end of an exec's stream for the end of its process, and asks for the exit code.
+ * The manager refuses that inspect if the stream broke (manager/api/service/task_access.c), but only
+ * the process that carried the stream knows that. So no later process may answer the first inspect. */
+static void on_exec_closed(void *arg, const struct http_request *req, int64_t since_ns)
+{
+    struct closed_execs *all = arg;
+    struct closed_exec *x = &all->v[all->next];
+
+    (void)snprintf(x->id, sizeof(x->id), "%s", http_arg(req, "id"));
+    x->started_ns = since_ns;
+    all->next = (all->next + 1) % CLOSED_EXECS_MAX;
+}
+
+/* Return: when the stream began, if @req is the first inspect after its end; otherwise 0. */
+static int64_t take_closed_exec(struct closed_execs *all, const struct http_request *req)
+{
+    const char *id = http_arg(req, "id");
+
+    if (strcmp(http_method(req), "GET") != 0)
+        return 0;
+    for (size_t i = 0; i < CLOSED_EXECS_MAX; i++) {
+        if (strcmp(all->v[i].id, id) == 0) {
+            all->v[i].id[0] = '\0';
+            return all->v[i].started_ns;
+        }
+    }
+    return 0;
+}
+
+static bool refuse_next_manager(void *arg, struct sw_err *err)
+{
+    (void)arg;
+    (void)sw_err_set(err, SW_E_UNAVAILABLE, MANAGER_LOST_TEXT);
+    return false;
+}
+
+static bool has_manager_restarted(const struct agent_api *a, int64_t since_ns)
+{
+    struct member_facts f;
+
+    member_facts(a->member, &f);
+    return f.manager_spawned_ns > since_ns;
+}
+
+/* ---- passing a request on -------------------------------------------------------------------- */
+
 static void forward(struct http_request *req, const struct agent_api *a, const char *task_id)
 {
     const struct http_header task = { DOCKER_TASK_HEADER, task_id };
-    struct http_proxy_options o = {
-        .add = &task, .n_add = 1, .upgrade = strcmp(strrchr(http_path(req), '/'), "/start") == 0
-    };
+    const bool starts_exec = strcmp(strrchr(http_path(req), '/'), "/start") == 0;
+    const int64_t stream_ns = take_closed_exec(a->closed_execs, req);
+    struct http_proxy_options o = { .add = &task,
+                                    .n_add = 1,
+                                    .upgrade = starts_exec,
+                                    .on_hijack_end = starts_exec ? on_exec_closed : NULL,
+                                    .arg = a->closed_execs };
     struct sw_err err;
 
-    if (api_manager(a, &o.to, &err))
-        http_proxy(req, a->loop, &o);
-    else
+    if (!api_manager(a, &o.to, &err)) {
         http_reply_err(req, &err);
+    } else if (stream_ns != 0 && has_manager_restarted(a, stream_ns)) {
+        http_reply_error(req, 503, MANAGER_LOST_TEXT);
+    } else {
+        if (stream_ns != 0)
+            o.to.is_coming = refuse_next_manager;
+        http_proxy(req, a->loop, &o);
+    }
 }
 
 static void on_lookup_done(int status, const char *body, size_t len, const struct sw_err *err,

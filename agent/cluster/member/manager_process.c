@@ -415,6 +415,7 @@ static void on_down(struct sw_rpc_conn *conn, const struct sw_err *err, void *ar
             return;
         }
         p->was_running = false;
+        p->spawned_ns = sw_mono_ns();
         if (manager_spawn(p, on_process_exit, &local) < 0) {
             p->wanted = p->done == NULL;
             report(p, NULL, &local);
@@ -551,6 +552,11 @@ void manager_process_set_identity(struct manager_process *p)
 struct sw_rpc_conn *manager_process_conn(const struct manager_process *p)
 {
     return p->conn;
+}
+
+int64_t manager_process_spawned_ns(const struct manager_process *p)
+{
+    return p->spawned_ns;
 }
 
 bool manager_process_is_wanted(const struct manager_process *p)

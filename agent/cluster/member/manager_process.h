@@ -96,6 +96,8 @@ bool manager_process_is_locked(const struct manager_process *p);
 struct sw_rpc_conn *manager_process_conn(const struct manager_process *p);
 /** manager_process_is_wanted() - true between manager_process_start() and manager_process_end(). */
 bool manager_process_is_wanted(const struct manager_process *p);
+/** manager_process_spawned_ns() - the monotonic time at which this swarmd last started a process, or 0. */
+int64_t manager_process_spawned_ns(const struct manager_process *p);
 /** manager_process_trouble() - why the last start failed; the code is 0 if it did not. Borrowed. */
 const struct sw_err *manager_process_trouble(const struct manager_process *p);
 

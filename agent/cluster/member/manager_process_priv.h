@@ -20,6 +20,7 @@ struct manager_process {
     struct manager_process_options o;
     bool wanted;
     struct sw_helper *child; /* NULL if there is no process, or an earlier swarmd started it */
+    int64_t spawned_ns;      /* monotonic */
     int started_pid;         /* as last passed to on_started() */
     int exit_pidfd;          /* pidfd of a signalled process whose exit is awaited; < 0: none */
     bool leaving;            /* that process is outdated and transfers leadership before it exits */

@@ -216,6 +216,7 @@ void member_facts(const struct member *m, struct member_facts *out)
     }
     out->manager_socket =
         out->manager && !out->duplicate && !lock_is_confirmed(m) ? m->manager_socket : NULL;
+    out->manager_spawned_ns = out->manager ? manager_process_spawned_ns(m->manager) : 0;
 }
 
 bool member_manager_is_expected(const struct member *m, struct sw_err *err)

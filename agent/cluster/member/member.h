@@ -160,6 +160,7 @@ struct member_facts {
     size_t n_managers;
     int64_t cert_not_before_ns, cert_not_after_ns; /* since 1970; 0 while the identity is locked */
     const char *manager_socket; /* the manager's API socket; NULL on a worker or if locked */
+    int64_t manager_spawned_ns; /* see manager_process_spawned_ns() */
 };
 void member_facts(const struct member *m, struct member_facts *out);
 /** member_manager_is_expected() - true if the manager, whose socket does not answer, is expected to
