@@ -10,7 +10,8 @@
  *
  * After a failure or a crash, the next container that mounts the volume discards "partial" or
  * finishes step 3. Nothing outside STAGING is ever removed or replaced. Locks make containers that
- * start at the same time wait until the volume is filled. */
+ * start at the same time wait until the volume is filled. They are on STAGING and in it, because an
+ * application may lock the volume's own directory for as long as it runs. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -26,6 +27,11 @@
 
 #define STAGING   ".swarm-fill"
 #define DIR_FLAGS (O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
+
+#define LOCK_WAIT_MS    (10 * 60 * 1000) /* enough for another container to copy tens of gigabytes */
+#define LOCK_POLL_MS    20
+#define FILL_TRIES      100 /* each further try follows a failed copy of another container */
+#define STAGING_REMOVED 1
 
 static int is_content(void *arg, int dir, const char *name)
 {
@@ -57,17 +63,33 @@ static int make_dir(int parent, const char *name)
     return fd >= 0 ? fd : -errno;
 }
 
-/* On NFS, a lock on a directory is local to the node; only one on a file excludes other nodes. A
- * file server may not support locks at all. Return: the descriptor that holds the lock, or < 0. */
-static int lock_staging(int staging)
+/* A file server may not support locks at all, so other errors are ignored. Return: 0; -ETIME. */
+static int wait_for_lock(int fd)
 {
-    int fd;
+    for (int ms = 0; flock(fd, LOCK_EX | LOCK_NB) < 0 && errno == EWOULDBLOCK; ms += LOCK_POLL_MS) {
+        if (ms >= LOCK_WAIT_MS)
+            return -ETIME;
+        (void)usleep(LOCK_POLL_MS * 1000);
+    }
+    return 0;
+}
 
+/* On NFS, a lock on a directory is local to the node; only one on a file excludes other nodes.
+ * @file: receives the descriptor of that file, if it can be opened.
+ * Return: 0; STAGING_REMOVED if the previous holder of the lock has removed @staging; -ETIME. */
+static int lock_staging(int volume, int staging, int *file)
+{
+    struct stat locked, current;
+
+    if (wait_for_lock(staging) < 0)
+        return -ETIME;
+    if (fstat(staging, &locked) < 0 ||
+        fstatat(volume, STAGING, &current, AT_SYMLINK_NOFOLLOW) < 0 ||
+        locked.st_ino != current.st_ino)
+        return STAGING_REMOVED;
     (void)mknodat(staging, "lock", S_IFREG | 0600, 0);
-    fd = inroot_open_regular(staging, "lock", O_RDWR);
-    if (fd >= 0)
-        (void)flock(fd, LOCK_EX);
-    return fd;
+    *file = inroot_open_regular(staging, "lock", O_RDWR);
+    return *file >= 0 ? wait_for_lock(*file) : 0;
 }
 
 static int discard_partial(int staging)
@@ -109,17 +131,23 @@ static int publish(int volume, int staging)
     return r == 0 && complete >= 0 && fsync(volume) < 0 && errno != EINVAL ? -errno : r;
 }
 
-/* @from: -1 only cleans up after an earlier attempt. @failed: see copy_tree(). */
+/* @from: -1 only cleans up after an earlier attempt. @failed: see copy_tree().
+ * Return: 0; STAGING_REMOVED if another container has finished or failed meanwhile; -errno. */
 static int fill_through_staging(int from, int volume, char *failed)
 {
     SW_CLEANUP(sw_close_ptr) int staging = make_dir(volume, STAGING);
-    SW_CLEANUP(sw_close_ptr) int lock = staging >= 0 ? lock_staging(staging) : -1;
+    SW_CLEANUP(sw_close_ptr) int lock = -1;
     bool staged = false;
     struct stat st;
     int r;
 
+    if (staging == -ENOENT)
+        return STAGING_REMOVED;
     if (staging < 0) /* a file with that name is the user's, so the volume is not empty */
         return staging == -ENOTDIR ? 0 : staging;
+    r = lock_staging(volume, staging, &lock);
+    if (r != 0)
+        return r;
     r = discard_partial(staging);
     if (r == -ESTALE && !is_empty(volume))
         return 0; /* another node has finished while we waited for the lock */
@@ -139,12 +167,27 @@ static int fill_through_staging(int from, int volume, char *failed)
     return r;
 }
 
+/* Like fill_through_staging(), but creates the staging directory only if there is something to copy. */
+static int fill(int from, int volume, char *failed)
+{
+    /* The order of the tests matters: the staging directory exists from before the first entry appears
+     * until after the last. */
+    const bool was_empty = is_empty(volume);
+
+    if (exists(volume, STAGING))
+        return fill_through_staging(from, volume, failed);
+    if (from < 0 || !was_empty)
+        return 0;
+    return is_empty(from) ? copy_tree_attributes(from, volume)
+                          : fill_through_staging(from, volume, failed);
+}
+
 int mounts_copy_up(int from, int to, struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr) int source = from >= 0 ? openat(from, ".", DIR_FLAGS) : -1;
     SW_CLEANUP(sw_close_ptr) int volume = -1;
     char failed[COPY_TREE_FAILED_BYTES] = "";
-    int r = 0;
+    int r = STAGING_REMOVED;
 
     if (from >= 0 && source < 0)
         return sw_err_errno(err, errno, "copy");
@@ -153,16 +196,15 @@ int mounts_copy_up(int from, int to, struct sw_err *err)
     volume = openat(to, ".", DIR_FLAGS);
     if (volume < 0)
         return sw_err_errno(err, errno, "copy");
-    /* A container may hold a lock on a volume that is in use. The order of the tests matters: the
-     * staging directory exists from before the first entry appears until after the last. */
-    if (!is_empty(volume) && !exists(volume, STAGING))
-        return 0;
-    (void)flock(volume, LOCK_EX); /* released by close */
-    if (exists(volume, STAGING))
-        r = fill_through_staging(source, volume, failed);
-    else if (source >= 0 && is_empty(volume))
-        r = is_empty(source) ? copy_tree_attributes(source, volume)
-                             : fill_through_staging(source, volume, failed);
+    for (int i = 0; i < FILL_TRIES && r == STAGING_REMOVED; i++)
+        r = fill(source, volume, failed);
+    if (r == STAGING_REMOVED)
+        r = -ENOENT;
+    if (r == -ETIME)
+        return sw_err_set(
+            err, r,
+            "another container has been filling it for %d minutes, or has locked " STAGING " in it",
+            LOCK_WAIT_MS / 60000);
     if (r >= 0 || r == -EROFS)
         return 0;
     return sw_err_errno(err, -r, "copy %s from the image (the volume option nocopy disables this)",

@@ -8,6 +8,7 @@
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/file.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -22,7 +23,19 @@ static struct {
     char dir[64];
     int image, volume;
     struct sw_err err;
+    int lock;
+    void (*on_sleep)(void); /* replaces usleep() */
 } f;
+
+int __real_usleep(useconds_t us);
+int __wrap_usleep(useconds_t us);
+int __wrap_usleep(useconds_t us)
+{
+    if (f.on_sleep == NULL)
+        return __real_usleep(us);
+    f.on_sleep();
+    return 0;
+}
 
 /* Runs @script in the directory that holds "image" and "volume". */
 static void sh(const char *script)
@@ -48,6 +61,7 @@ static int setup(void **state)
     (void)snprintf(f.dir, sizeof(f.dir), "/tmp/swarm-fill-XXXXXX");
     assert_non_null(mkdtemp(f.dir));
     sh("mkdir -p volume image/data/sub; cd image/data; echo a >a; echo z >z; seq 50000 >sub/big");
+    f.on_sleep = NULL;
     f.image = open_dir("image");
     f.volume = open_dir("volume");
     return 0;
@@ -141,6 +155,76 @@ static void interrupted_move_is_finished_by_any_container(void **state)
     sh("diff -r image/data volume");
 }
 
+static void lock(const char *name)
+{
+    f.lock = openat(f.volume, name, O_RDONLY | O_CLOEXEC);
+    assert_int_equal(flock(f.lock, LOCK_EX | LOCK_NB), 0);
+}
+
+static void keep_lock(void)
+{
+}
+
+static void lock_of_an_application_does_not_delay_the_copy(void **state)
+{
+    (void)state;
+    f.on_sleep = keep_lock;
+    lock(".");
+    sh("mkdir -m 710 image/empty");
+    fill("/empty");
+    sh("test $(stat -c %a volume) = 710");
+    fill("/data");
+    sh("diff -r image/data volume");
+    (void)close(f.lock);
+}
+
+static void wait_for_another_copy_has_a_deadline(void **state)
+{
+    (void)state;
+    f.on_sleep = keep_lock;
+    sh("mkdir -p volume/.swarm-fill/partial; : >volume/.swarm-fill/lock");
+    for (int on_this_node = 0; on_this_node < 2; on_this_node++) {
+        lock(on_this_node ? ".swarm-fill" : ".swarm-fill/lock");
+        assert_int_equal(mounts_fill(f.image, "/data", f.volume, &f.err), -ETIME);
+        sh("test -d volume/.swarm-fill/partial");
+        (void)close(f.lock);
+    }
+}
+
+static void fail_other_copy(void)
+{
+    sh("rmdir volume/.swarm-fill");
+    (void)close(f.lock);
+}
+
+static void waiting_container_copies_after_the_other_has_failed(void **state)
+{
+    (void)state;
+    f.on_sleep = fail_other_copy;
+    sh("mkdir volume/.swarm-fill");
+    lock(".swarm-fill");
+    fill("/data");
+    sh("diff -r image/data volume");
+}
+
+static void containers_that_start_together_see_all_files(void **state)
+{
+    int status;
+
+    (void)state;
+    for (int i = 0; i < 16; i++) {
+        if (fork() == 0)
+            _exit(mounts_fill(f.image, "/data", f.volume, &f.err) < 0 ||
+                  faccessat(f.volume, "a", F_OK, 0) < 0 || faccessat(f.volume, "z", F_OK, 0) < 0 ||
+                  faccessat(f.volume, "sub/big", F_OK, 0) < 0);
+    }
+    for (int i = 0; i < 16; i++) {
+        assert_true(wait(&status) > 0);
+        assert_int_equal(status, 0);
+    }
+    sh("diff -r image/data volume");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -150,6 +234,10 @@ int main(void)
         T(copy_is_repeated_after_a_crash),
         T(files_written_after_a_crash_are_kept),
         T(interrupted_move_is_finished_by_any_container),
+        T(lock_of_an_application_does_not_delay_the_copy),
+        T(wait_for_another_copy_has_a_deadline),
+        T(waiting_container_copies_after_the_other_has_failed),
+        T(containers_that_start_together_see_all_files),
 #undef T
     };
 
