@@ -35,6 +35,7 @@ enum fault { /* as in faults.py */
              IO_ERROR,        /* a write fails once with EIO */
              FULL_DISK,       /* the disk is really filled just before a write */
              SLOW_SYNC, /* every sync begins late, so a reply that does not wait for it comes first */
+             HANGING_ACCESS, /* access() for writing blocks until the fault is disarmed */
 };
 
 static struct control {
@@ -227,6 +228,17 @@ WRITE(int, renameat, (int c, const char *a, int d, const char *b), d, b, SYS_ren
 WRITE(int, renameat2, (int c, const char *a, int d, const char *b, unsigned f), d, b, SYS_renameat2,
       c, a, d, b, f)
 /* clang-format on */
+
+int access(const char *path, int mode)
+{
+    if (control != NULL && control->fault == HANGING_ACCESS && mode == W_OK &&
+        is_on_disk(-1, path)) {
+        control->count++;
+        while (control->fault == HANGING_ACCESS)
+            (void)usleep(10000);
+    }
+    return (int)syscall(SYS_faccessat, AT_FDCWD, path, mode);
+}
 
 static int open_file(int dir, const char *path, int flags, va_list more)
 {

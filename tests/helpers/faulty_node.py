@@ -33,6 +33,7 @@ class Fault(enum.IntEnum):
     IO_ERROR = 3
     FULL_DISK = 4
     SLOW_SYNC = 5
+    HANGING_ACCESS = 6
 
 
 def read(path: str) -> str:
@@ -146,6 +147,10 @@ class FaultyNode(Lab):
         self.wait_until_idle()
         self.control[:] = CONTROL.pack(Fault.NONE, nth, 0, b"")
         self.control[:4] = struct.pack("i", fault)
+
+    def calls(self) -> int:
+        """The number of calls since arm()."""
+        return int(CONTROL.unpack(self.control)[2])
 
     def disarm(self) -> tuple[int, str]:
         """Returns the number of calls since arm(), and the name of the nth, which is empty if there were fewer."""

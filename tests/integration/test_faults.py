@@ -6,7 +6,7 @@ import pytest
 
 from faults import CONNECTION_ERRORS, CONTAINER, Trials, clear, faulty_node
 from helpers.faulty_node import Fault, thread_states
-from helpers.lab import ApiError
+from helpers.lab import ApiError, wait_for
 
 
 @pytest.fixture(scope="module")
@@ -52,6 +52,16 @@ def test_description_of_a_container_is_complete_or_refused_when_an_allocation_fa
             complete = node.api("GET", path)
         else:
             assert not hung, node.last_fault()
+
+
+@pytest.mark.slow
+def test_node_responds_while_the_check_of_its_state_directory_hangs(node):
+    node.arm(Fault.HANGING_ACCESS, 0)
+    try:
+        wait_for("the check", node.calls)
+        assert node.api("GET", "/_ping", timeout=10) == b"OK"
+    finally:
+        node.disarm()
 
 
 def test_running_container_survives_when_swarmd_runs_out_of_memory(node):

@@ -22,6 +22,7 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/io/timer.h"
+#include "common/io/work.h"
 
 #define TICK_MS     1000
 #define CHECK_TICKS 5
@@ -32,28 +33,65 @@ struct health {
     struct health_options o;
     struct sw_timer timer;
     struct disk_monitor *disks;
+    struct sw_work *probing; /* see check_writable() */
     uint64_t ticks;
     uint64_t runtime_due; /* the first tick at which the runtime may be checked again */
     bool task_failed;     /* since the runtime was last checked */
     bool check_now;
 };
 
+static void publish(void *arg)
+{
+    const struct health *h = arg;
+
+    if (problem_publish(sw_mono_ns(), sw_now_ns()))
+        h->o.on_change(h->o.arg);
+}
+
 /* The directory of the containers may be a file system of its own. */
-static void check_writable(const struct health *h)
+static int probe_writable(void *state_dir, struct sw_err *err)
 {
     static const char *const below[] = { "", "/containers" };
 
     for (size_t i = 0; i < SW_ARRAY_LEN(below); i++) {
         char dir[PATH_MAX];
 
-        (void)snprintf(dir, sizeof(dir), "%s%s", h->o.state_dir, below[i]);
-        if (access(dir, W_OK) < 0 && (errno != ENOENT || i == 0)) {
-            problem_set("disk-unwritable", 0, PROBLEM_TASKS, "cannot write to %s: %s", dir,
-                        strerror(errno));
-            return;
-        }
+        (void)snprintf(dir, sizeof(dir), "%s%s", (const char *)state_dir, below[i]);
+        if (access(dir, W_OK) < 0 && (errno != ENOENT || i == 0))
+            return sw_err_set(err, -errno, "cannot write to %s: %s", dir, strerror(errno));
     }
-    problem_clear("disk-unwritable", 0);
+    return 0;
+}
+
+static void on_probed(void *arg, void *state_dir, const struct sw_err *err)
+{
+    struct health *h = arg;
+
+    (void)state_dir;
+    h->probing = NULL;
+    if (err != NULL)
+        problem_set("disk-unwritable", 0, PROBLEM_TASKS, "%s", err->msg);
+    else
+        problem_clear("disk-unwritable", 0);
+    publish(h);
+}
+
+/* A probe that hangs is not repeated. The disk monitor reports a file system that does not respond,
+ * and a lack of threads. */
+static void check_writable(struct health *h)
+{
+    struct sw_work_ops ops = { .work = probe_writable,
+                               .done = on_probed,
+                               .free = sw_free,
+                               .arg = h,
+                               .what = "check the state directory" };
+    struct sw_err ignored;
+
+    if (h->probing != NULL)
+        return;
+    ops.data = sw_strdup(h->o.state_dir);
+    if (sw_work_start(&h->probing, h->o.loop, &ops, &ignored) < 0)
+        sw_free(ops.data);
 }
 
 /* Return: false if no file can be opened, so that other checks would fail for that reason. */
@@ -111,14 +149,6 @@ static void check(struct health *h)
         return;
     volume_options_review(h->o.worker, h->o.volumes);
     kept_files_review(h->o.worker, h->o.volumes);
-}
-
-static void publish(void *arg)
-{
-    const struct health *h = arg;
-
-    if (problem_publish(sw_mono_ns(), sw_now_ns()))
-        h->o.on_change(h->o.arg);
 }
 
 static void on_tick(void *arg)
@@ -186,6 +216,7 @@ void health_free(struct health *h)
     if (h == NULL)
         return;
     sw_timer_fini(&h->timer);
+    sw_work_abandon(h->probing);
     disk_monitor_free(h->disks);
     sw_free(h);
 }

@@ -36,8 +36,8 @@ struct health_options { /* all borrowed */
     void *arg;
 };
 
-/** health_new() - run the checks once, without calling on_change(), and then periodically. Release
- * it with health_free(). */
+/** health_new() - start the checks now, and then periodically. on_change() is not called from inside
+ * this call. Release the result with health_free(). */
 struct health *health_new(const struct health_options *o);
 void health_free(struct health *h);
 /** health_task_failed() - a task has failed or was rejected, perhaps through a fault of the node.
