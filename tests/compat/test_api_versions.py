@@ -169,7 +169,7 @@ def test_cp_uses_a_subpath_that_is_newer_than_the_container(lab, tmp_path):
     (tmp_path / "v").mkdir()
     (tmp_path / "v/f").write_text("copied\n")
     box = create(lab, "cat /v/f", Mounts=subpath("newer", "part"))
-    run(lab, "mkdir /v/part", Binds=["newer:/v"])
+    run(lab, "mkdir /v/part; touch /v/part/other", Binds=["newer:/v"])
     lab.docker("cp", str(tmp_path / "v"), box + ":/")
     assert "copied" in lab.docker("cp", box + ":/v/f", "-").stdout
     assert lab.docker("start", "-a", box).stdout == "copied\n"
