@@ -14,6 +14,7 @@
 #include "agent/sandbox/core/inroot.h"
 #include "agent/sandbox/core/mounts.h"
 #include "agent/sandbox/core/rootfs.h"
+#include "agent/sandbox/spec_parts.h"
 #include "common/base/alloc.h"
 
 struct open_job {
@@ -86,14 +87,23 @@ static int fill_one(int root, const struct container_mount *m, const struct user
     return to < 0 ? to : mounts_fill(root, m->target, to, err);
 }
 
+/* Parents come before children, as in the sandbox. */
 static int each_bind(struct open_job *job, int root,
                      int (*act)(int root, const struct container_mount *m,
                                 const struct userns *users, struct sw_err *err))
 {
+    size_t left = job->n_mounts;
+
     job->result = 0;
-    for (size_t i = 0; i < job->n_mounts && job->result == 0; i++)
-        if (job->mounts[i].type == CONTAINER_MOUNT_BIND)
-            job->result = act(root, &job->mounts[i], job->users, job->err);
+    for (size_t depth = 0; left > 0 && job->result == 0; depth++) {
+        for (size_t i = 0; i < job->n_mounts && job->result == 0; i++) {
+            if (spec_path_depth(job->mounts[i].target) != depth)
+                continue;
+            left--;
+            if (job->mounts[i].type == CONTAINER_MOUNT_BIND)
+                job->result = act(root, &job->mounts[i], job->users, job->err);
+        }
+    }
     return job->result;
 }
 

@@ -36,7 +36,7 @@ static int check_id(const char *id, struct sw_err *err)
     return 0;
 }
 
-static size_t depth(const char *path)
+size_t spec_path_depth(const char *path)
 {
     size_t n = 0;
 
@@ -49,7 +49,8 @@ static size_t depth(const char *path)
 static void sort_mounts(Swarm__V1__ShimMount **m, size_t n)
 {
     for (size_t i = 1; i < n; i++)
-        for (size_t j = i; j > 0 && depth(m[j]->target) < depth(m[j - 1]->target); j--) {
+        for (size_t j = i;
+             j > 0 && spec_path_depth(m[j]->target) < spec_path_depth(m[j - 1]->target); j--) {
             Swarm__V1__ShimMount *t = m[j];
 
             m[j] = m[j - 1];
@@ -67,7 +68,7 @@ static int put_mount(struct spec_scratch *s, const struct container_mount *in,
                           "path must be absolute",
                           in->type == CONTAINER_MOUNT_TMPFS ? "tmpfs" : "bind",
                           spec_text(in->target));
-    if (depth(in->target) == 0)
+    if (spec_path_depth(in->target) == 0)
         return sw_err_set(err, SW_E_INVALID, "invalid specification: destination can't be '/'");
     out->target = spec_text(in->target);
     out->read_only = in->read_only;
@@ -122,7 +123,7 @@ static int put_files(struct spec_scratch *s, const struct container_spec *spec,
         Swarm__V1__ShimMount *out = m->mounts[m->n_mounts];
         const char *target = spec->files[i].target;
 
-        if (target == NULL || *target == '\0' || (*target == '/' && depth(target) == 0))
+        if (target == NULL || *target == '\0' || (*target == '/' && spec_path_depth(target) == 0))
             return sw_err_set(err, SW_E_INVALID, "invalid target of a file: '%s'",
                               spec_text(target));
         swarm__v1__shim_mount__init(out);

@@ -33,4 +33,7 @@ int spec_put_devices(struct spec_scratch *s, const struct container_spec *spec,
 int spec_put_resources(struct spec_scratch *s, const struct container_resources *in,
                        Swarm__V1__ShimResources *out, struct sw_err *err);
 
+/** spec_path_depth() - the number of components of the absolute @path, by which mounts are ordered. */
+size_t spec_path_depth(const char *path);
+
 #endif

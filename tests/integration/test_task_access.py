@@ -249,6 +249,16 @@ def test_standalone_containers_and_lifecycle_requests_stay_local(lab, web):
             lab.api(method, path, node=FOLLOWER)
 
 
+def test_cp_reads_the_inner_of_two_volumes_of_a_task_that_has_ended(lab):
+    mounts = [{"Type": "volume", "Source": "inner", "Target": "/v/inner"},
+              {"Type": "volume", "Source": "outer", "Target": "/v"}]
+    lab.create("nested", RestartPolicy={"Condition": "none"},
+               ContainerSpec={"Image": "busybox:1", "Mounts": mounts, "Command": ["sh", "-c", "echo kept >/v/inner/f"]})
+    task, = wait_for("its end", lambda: [t for t in lab.tasks("nested") if t["Status"]["State"] == "complete"])
+    assert "kept" in lab.docker("cp", container_id(task) + ":/v/inner/f", "-").stdout
+    lab.api("DELETE", "/services/nested")
+
+
 def test_task_is_replaced_after_stop_and_rm_and_its_container_can_be_pruned(lab):
     def replacement(old):
         return wait_for("a new task", lambda: [t for t in lab.running("cycle") if t["ID"] != old["ID"]])[0]
