@@ -236,7 +236,8 @@ static int rotate_key(struct cli *cli, struct output_file *out, struct sw_err *e
         "the cluster.\n\n"
         "The old key still has the server's credentials: replace them too. restic's master key\n"
         "is unchanged, so whoever has already used the old key can decrypt any backup here that\n"
-        "they obtain, also a later one. Only a new repository prevents that.\n");
+        "they obtain, also a later one. Only a new repository prevents that, and only if you\n"
+        "give it a new RESTIC_PASSWORD.\n");
     if (write_key(cli, out, err) < 0)
         return sw_err_wrap(err, "the new key was not saved (run \"swarm snapshot key\")");
     return 0;
