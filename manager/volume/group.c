@@ -1,8 +1,12 @@
-/* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/volume/group.h"
-
+/* SPDX-License-Identifier: Apache-2.0
+ * group.c - choose a copy for a task that no data of its own ties to a node.
+ *
+ * The label swarm.volume-group names volumes. The task goes to a current copy of one of them, to one
+ * with data if possible. Without the label, only its own unwritten project volumes count. The client
+ * computes the groups, because the service that connects two others may be created last. */
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
+#include "manager/volume/placement.h"
 #include "manager/volume/project.h"
 
 static const Swarm__V1__ServiceSpec *spec_of(const struct volume_group_search *s)

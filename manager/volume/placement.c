@@ -21,7 +21,6 @@
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
-#include "manager/volume/group.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/project.h"

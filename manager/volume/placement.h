@@ -113,4 +113,16 @@ void volume_answer_bind(const struct volume_answer *a, struct volume_tracker *t,
 void volume_answer_apply(const struct volume_answer *a, struct volume_tracker *t,
                          const struct view_task *task, Swarm__V1__Task *edit);
 
+struct volume_group_search { /* all borrowed */
+    const struct volume_question *q;
+    const struct volume_batch *records;
+    const struct volume_holders *holders;
+    const struct sw_strs *names; /* the volumes of the group and of the task */
+    uint64_t former;             /* the node on which the slot has last used them, or 0 */
+};
+
+/** volume_group_choose() - set name, record, copy, node and is_bound of @best. The caller decides whether the
+ * task can go there now (group.c). Return: false if there is no such copy; @best is then unchanged. */
+bool volume_group_choose(const struct volume_group_search *s, struct volume_need *best);
+
 #endif
