@@ -194,8 +194,12 @@ static bool tasks_show_success(const struct view_service *s, uint64_t now_ns)
 
         if (!status_wanted(t->t))
             continue;
-        if (t->t->spec_version != compared && !has_current_spec(t))
+        if (t->t->spec_version != compared && !has_current_spec(t)) {
+            /* No update replaces such a task until its node returns. */
+            if (mode_is_global(s->s->spec) && t->node != NULL && node_is_down(t->node->n))
+                continue;
             return false;
+        }
         if (t->t->by_update && !passed_monitoring(s->s, t->t, now_ns))
             return false;
         compared = t->t->spec_version;
