@@ -165,6 +165,16 @@ def test_cp_creates_the_missing_subpath_that_it_writes_to(lab):
     assert run(lab, "ls /v/a/b/second", Binds=["missing:/v"]) == "/v/a/b/second\n"
 
 
+def test_cp_creates_a_subpath_with_a_user_namespace_and_a_read_only_root(lab):
+    box = lab.api("POST", V + "/containers/create", {
+        "Image": "busybox:1", "Cmd": ["sh", "-c", "touch /etc/new && stat -c %u /etc && ls /etc/copied"],
+        "Labels": {"swarm.userns": "remap"},
+        "HostConfig": {"ReadonlyRootfs": True, "Mounts": subpath("remapped", "a/b", Target="/etc")}})["Id"]
+    lab.docker("cp", __file__, box + ":/etc/copied")
+    assert "read-only" in lab.docker("cp", __file__, box + ":/outside", check=False).stderr
+    assert lab.docker("start", "-a", box).stdout == "0\n/etc/copied\n"
+
+
 def test_cp_uses_a_subpath_that_is_newer_than_the_container(lab, tmp_path):
     (tmp_path / "v").mkdir()
     (tmp_path / "v/f").write_text("copied\n")

@@ -155,6 +155,15 @@ static void interrupted_move_is_finished_by_any_container(void **state)
     sh("diff -r image/data volume");
 }
 
+/* initdb refuses a directory with any entry. */
+static void lock_file_of_a_killed_copy_is_removed_if_there_is_nothing_to_copy(void **state)
+{
+    (void)state;
+    sh("mkdir image/empty volume/.swarm-fill; : >volume/.swarm-fill/lock");
+    fill("/empty");
+    sh("test -z \"$(ls -A volume)\"");
+}
+
 static void lock(const char *name)
 {
     f.lock = openat(f.volume, name, O_RDONLY | O_CLOEXEC);
@@ -234,6 +243,7 @@ int main(void)
         T(copy_is_repeated_after_a_crash),
         T(files_written_after_a_crash_are_kept),
         T(interrupted_move_is_finished_by_any_container),
+        T(lock_file_of_a_killed_copy_is_removed_if_there_is_nothing_to_copy),
         T(lock_of_an_application_does_not_delay_the_copy),
         T(wait_for_another_copy_has_a_deadline),
         T(waiting_container_copies_after_the_other_has_failed),
