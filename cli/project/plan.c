@@ -21,6 +21,7 @@ void project_plan_fini(struct project_plan *p)
     strv_fini(&p->volumes);
     strv_fini(&p->writable);
     strv_fini(&p->written);
+    strv_fini(&p->files_only);
     strv_fini(&p->omitted);
     strv_fini(&p->notes);
 }
@@ -146,10 +147,10 @@ static void note_binds_below(struct project_plan *p, const struct project_mount 
 
 /* ---- volumes --------------------------------------------------------------------------------- */
 
-static bool overlaps_mount(const struct project_plan *p, const char *path, bool read_only)
+static bool overlaps_writable_mount(const struct project_plan *p, const char *path)
 {
     for (const struct project_mount *m = p->mounts; m < p->mounts + p->n_mounts; m++) {
-        if (js_bool(m->mount, "ReadOnly") == read_only &&
+        if (!js_bool(m->mount, "ReadOnly") &&
             (project_below(m->path, path) != NULL || project_below(path, m->path) != NULL))
             return true;
     }
@@ -164,19 +165,10 @@ static void add_written(struct project_plan *p, const char *relative, struct str
     sw_strs_insert(existing, path);
 }
 
-static bool may_have_earlier_tasks(const json_t *service)
-{
-    const char *state = js_str(service, "UpdateStatus.State");
-
-    return *state != '\0' && strcmp(state, "completed") != 0 &&
-           strcmp(state, "rollback_completed") != 0;
-}
-
-/* Finds the paths of the volumes that must stay in use. One without data can get some before its
- * task has stopped, so it is given up only when its deployed mounts are read-only too. Until then, it is in
- * @stopping if no new task can write to it. */
+/* Finds the paths of the volumes that must stay in use. The other deployed ones are @read_only: they have no data
+ * and no new task writes to them, but an old task may do so when it stops. */
 static void find_existing(struct project_plan *p, json_t *deployed, const json_t *copies,
-                          struct strv *existing, struct strv *stopping)
+                          struct strv *existing, struct strv *read_only)
 {
     json_auto_t *has_data = json_object();
     const json_t *service, *each;
@@ -200,31 +192,19 @@ static void find_existing(struct project_plan *p, json_t *deployed, const json_t
             const json_t *label =
                 json_object_get(js_get(each, "VolumeOptions.Labels"), SW_LABEL_PROJECT_PATH);
             SW_CLEANUP(sw_free_ptr) char *path = project_join(p->dir, js_text(label));
+            const json_t *written = json_object_get(has_data, js_str(each, "Source"));
 
             if (label == NULL || *js_str(each, "Source") == '\0')
                 continue;
-            if (!json_is_false(json_object_get(has_data, js_str(each, "Source"))))
+            if (written != NULL ? json_is_true(written) : !js_bool(each, "ReadOnly"))
                 add_written(p, js_text(label), existing);
-            else if (overlaps_mount(p, path, false) ||
+            else if (overlaps_writable_mount(p, path) ||
                      (strv_has(&p->omitted, name) && !js_bool(each, "ReadOnly")))
                 sw_strs_insert(existing, path);
-            else if (!js_bool(each, "ReadOnly") || may_have_earlier_tasks(service))
-                sw_strs_insert(stopping, path);
+            else
+                sw_strs_insert(read_only, path);
         }
     }
-}
-
-/* It is not in p->writable, so the same files are sent as without the volume. */
-static void keep_until_stopped(struct project_plan *p, const char *path)
-{
-    SW_CLEANUP(sw_free_ptr) char *relative = project_relative(p->dir, path);
-
-    if (strv_has(&p->volumes, path) || !overlaps_mount(p, path, true))
-        return;
-    sw_strs_insert(&p->volumes, path);
-    strv_take(&p->notes, cli_printf("%s: keeps its volume until the next deploy, because a task "
-                                    "may write there when it stops",
-                                    relative));
 }
 
 /* The volume of ".." cannot have "./data": its Subpath would contain the name of the project's
@@ -324,27 +304,38 @@ static void rewrite(const struct project_plan *p, const struct project_mount *m)
     js_put(labels, SW_LABEL_PROJECT_PATH, relative);
 }
 
+/* A volume that has only become read-only gets the same files and placement as a mount without a volume. */
+static void classify_volume(struct project_plan *p, const struct strv *existing, const char *path)
+{
+    SW_CLEANUP(sw_free_ptr) char *relative = project_relative(p->dir, path);
+
+    if (project_nearest(existing, path) != NULL || overlaps_writable_mount(p, path))
+        strv_add(&p->writable, path);
+    else
+        strv_take(&p->files_only, project_volume_name(p->stack, relative));
+}
+
 void project_plan_apply(struct project_plan *p, json_t *deployed, const json_t *copies)
 {
     SW_CLEANUP(strv_fini) struct strv existing = { 0 };
-    SW_CLEANUP(strv_fini) struct strv stopping = { 0 };
+    SW_CLEANUP(strv_fini) struct strv candidates = { 0 };
 
     keep_bind_mounts(p, deployed);
     for (size_t i = 0; i < p->n_mounts; i++)
         note_binds_below(p, &p->mounts[i]);
-    find_existing(p, deployed, copies, &existing, &stopping);
-    for (size_t i = 0; i < existing.n; i++)
+    find_existing(p, deployed, copies, &existing, &candidates);
+    for (size_t i = 0; i < existing.n; i++) {
         strv_add(&p->volumes, existing.v[i]);
+        sw_strs_insert(&candidates, existing.v[i]);
+    }
     for (size_t i = 0; i < p->n_mounts; i++) {
-        const char *volume = choose_volume(p, &existing, p->mounts[i].path);
+        const char *volume = choose_volume(p, &candidates, p->mounts[i].path);
 
         if (volume != NULL)
             sw_strs_insert(&p->volumes, volume);
     }
     for (size_t i = 0; i < p->volumes.n; i++)
-        strv_add(&p->writable, p->volumes.v[i]);
-    for (size_t i = 0; i < stopping.n; i++)
-        keep_until_stopped(p, stopping.v[i]);
+        classify_volume(p, &existing, p->volumes.v[i]);
     for (size_t i = 0, n = p->n_mounts; i < n; i++)
         add_nested(p, p->mounts[i]);
     for (size_t i = 0; i < p->n_mounts; i++)

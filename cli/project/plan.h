@@ -21,10 +21,11 @@ struct project_plan { /* set the first three members, and zero the rest */
     struct strv omitted; /* owned: the deployed services that are not being deployed again */
     struct project_mount *mounts;
     size_t n_mounts;
-    struct strv volumes;  /* the paths that have a named volume */
-    struct strv writable; /* the paths that may have local data */
-    struct strv written;  /* the volumes that may have data in the cluster */
-    struct strv notes;    /* for the user */
+    struct strv volumes;    /* the paths that have a named volume */
+    struct strv writable;   /* the paths that may have local data */
+    struct strv written;    /* the volumes that may have data in the cluster */
+    struct strv files_only; /* the names of the volumes without data and without a writer */
+    struct strv notes;      /* for the user */
 };
 
 /** project_plan_add() - add a bind mount to the plan. @m.path is owned. */

@@ -38,7 +38,7 @@ static bool is_followed_local_volume(const json_t *spec, const json_t *mount)
            (use == NULL || strcmp(use, "disposable") != 0);
 }
 
-static void read_member(struct member *m, json_t *spec)
+static void read_member(struct member *m, json_t *spec, const struct strv *ignored)
 {
     const json_t *mounts = js_get(spec, "TaskTemplate.ContainerSpec.Mounts");
 
@@ -49,7 +49,7 @@ static void read_member(struct member *m, json_t *spec)
     for (size_t i = 0; i < json_array_size(mounts); i++) {
         const json_t *mount = json_array_get(mounts, i);
 
-        if (!is_followed_local_volume(spec, mount))
+        if (!is_followed_local_volume(spec, mount) || strv_has(ignored, js_str(mount, "Source")))
             continue;
         sw_strs_insert(&m->volumes, js_str(mount, "Source"));
         m->writes_declared |=
@@ -142,13 +142,13 @@ static void check_replicated_volumes(const json_t *group, struct strv *warnings)
     }
 }
 
-void compose_group_volumes(json_t *services, struct strv *warnings)
+void compose_group_volumes(json_t *services, const struct strv *ignored, struct strv *warnings)
 {
     const size_t n = json_array_size(services);
     SW_CLEANUP(sw_free_ptr) struct member *all = sw_calloc(n + 1, sizeof(*all));
 
     for (size_t i = 0; i < n; i++)
-        read_member(&all[i], json_array_get(services, i));
+        read_member(&all[i], json_array_get(services, i), ignored);
     for (struct member *m = all; m < all + n; m++) {
         SW_CLEANUP(strv_fini) struct strv volumes = { 0 };
         SW_CLEANUP(sw_free_ptr) char *names = NULL;

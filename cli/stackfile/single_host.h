@@ -6,8 +6,9 @@
 #include "cli/base/js.h"
 
 /** compose_group_volumes() - give the @services (an array of specifications) that are connected by local volumes
- * one volume group and the same constraints. Lines for the user are appended to @warnings. */
-void compose_group_volumes(json_t *services, struct strv *warnings);
+ * one volume group and the same constraints. The volumes named in @ignored do not count.
+ * Lines for the user are appended to @warnings. */
+void compose_group_volumes(json_t *services, const struct strv *ignored, struct strv *warnings);
 
 /** compose_add_own_names() - make the aliases of each of the @services resolve to the task itself inside its
  * containers, if a health check may use them. A task is behind its service's address only once it is healthy. */

@@ -95,20 +95,22 @@ def test_drain_keeps_a_chain_together_and_moves_only_data(lab, tmp_path, stack, 
 def test_mount_that_becomes_read_only_keeps_what_its_task_writes_when_it_stops(lab, tmp_path):
     def deploy_with(suffix):
         deploy(lab, tmp_path, "ro", {"db": service("./db:/data" + suffix, on_stop="echo saved >/data/dump"),
-                                     "web": service("./web:/data" + suffix)})
+                                     "web": service("./web:/data" + suffix), "api": service("./web:/data" + suffix)})
+        return {name: lab.api("GET", f"/services/ro_{name}")["Spec"] for name in ("db", "web", "api")}
 
     for name in "db", "web":
         (tmp_path / name).mkdir()
-    deploy_with("")
+    assert "swarm.volume-group" in deploy_with("")["web"]["Labels"]
     wait_for("no data in the status", lambda: not data_of(lab, "ro_db") + data_of(lab, "ro_web"), every=0.2)
     (tmp_path / "web/untracked").write_text("page")
-    for _ in range(2):
-        deploy_with(":ro")
-        wait_content(lab, "ro_db", "/data/dump", "saved\n")
-        wait_content(lab, "ro_web", "/data/untracked", "page")
-    wait_for("only data to remain", lambda: volumes_on(lab, 2, "ro.") + volumes_on(lab, 3, "ro.") == ["ro.db"])
+    specs = deploy_with(":ro")
+    assert "swarm.volume-group" not in specs["web"]["Labels"]
+    assert deploy_with(":ro") == specs
+    wait_content(lab, "ro_db", "/data/dump", "saved\n")
+    wait_content(lab, "ro_web", "/data/untracked", "page")
     (node,) = nodes_of(lab, "ro_db")
     swarm(lab, "stack", "rm", "--detach=false", "ro")
+    wait_for("only data to remain", lambda: volumes_on(lab, 2, "ro.") + volumes_on(lab, 3, "ro.") == ["ro.db"])
     wait_for("its removal", lambda: swarm(lab, "volume", "rm", f"node{node}/ro.db", check=False).returncode == 0)
 
 

@@ -72,7 +72,7 @@ int deploy_set_defaults(struct deploy *d, struct sw_err *err)
             js_put(js_obj(spec, "Labels"), SW_LABEL_LOST_VOLUME, "wait");
     }
     compose_add_own_names(js_get(d->wanted, "services"));
-    compose_group_volumes(js_get(d->wanted, "services"), &warnings);
+    compose_group_volumes(js_get(d->wanted, "services"), &d->files_only, &warnings);
     for (i = 0; i < warnings.n; i++)
         compose_warn(&stack_world, "%s", warnings.v[i]);
     return 0;

@@ -285,6 +285,8 @@ int project_files_prepare(struct deploy *d, struct sw_err *err)
     if (cli_get(d->cli, url, &copies, err) < 0 && err->code != SW_E_NOT_FOUND)
         return err->code;
     project_plan_apply(&plan, d->services, copies);
+    for (size_t i = 0; i < plan.files_only.n; i++)
+        strv_add(&d->files_only, plan.files_only.v[i]);
     for (size_t i = 0; i < plan.notes.n; i++)
         escape_print_line(stdout, "%s", plan.notes.v[i]);
     if (plan.n_mounts == 0)

@@ -29,6 +29,7 @@ struct deploy {
 
     json_t *parts;                 /* the secrets to create for the project's files, or NULL */
     struct strv inactive_writable; /* see struct project_options */
+    struct strv files_only;        /* see struct project_plan */
 };
 
 /* Functions that take @err return 0 or an error of the client, unless they say otherwise. */

@@ -205,6 +205,7 @@ static void deploy_fini(struct deploy *d)
     strv_fini(&d->made);
     json_decref(d->parts);
     strv_fini(&d->inactive_writable);
+    strv_fini(&d->files_only);
 }
 
 int stack_with_deploy(struct cli *cli, const struct args *args, enum file_format format,

@@ -128,7 +128,19 @@ static void data_stays_in_its_volume_when_the_file_changes(void **state)
     }
 }
 
-static void volume_is_dropped_only_if_no_copy_has_data(void **state)
+static bool has_only_files(json_t *deployed, const char *copies_json)
+{
+    SW_CLEANUP(project_plan_fini) struct project_plan plan = { .stack = "s", .dir = PROJECT_DIR };
+    json_auto_t *copies = json_loads(copies_json, 0, NULL);
+    json_t *services = add_services(&plan, "a:c:/c:ro");
+
+    project_plan_apply(&plan, deployed, copies);
+    json_decref(services);
+    assert_int_equal(plan.writable.n + plan.files_only.n, 1);
+    return strv_has(&plan.files_only, "s.c");
+}
+
+static void mount_that_becomes_read_only_keeps_its_volume(void **state)
 {
     const char *unwritten = "[{\"Name\":\"s.c\",\"NoData\":true}]";
     json_auto_t *writable = deploy("a:c:/c", NULL, "[]");
@@ -136,10 +148,13 @@ static void volume_is_dropped_only_if_no_copy_has_data(void **state)
 
     (void)state;
     check("a:c:/c:ro", writable, unwritten, "/c=s.c:files:ro ");
-    js_set_str(json_object_get(deployed, "a"), "UpdateStatus.State", "updating");
     check("a:c:/c:ro", deployed, unwritten, "/c=s.c:files:ro ");
-    js_set_str(json_object_get(deployed, "a"), "UpdateStatus.State", "completed");
-    check("a:c:/c:ro", deployed, unwritten, "/c=:files:ro ");
+    check("a:.:/p:ro", deployed, unwritten, "/p=:files:ro ");
+    assert_true(has_only_files(writable, unwritten));
+    assert_true(has_only_files(deployed, unwritten));
+    assert_true(has_only_files(deployed, "[]")); /* the service is stopped */
+    assert_false(has_only_files(writable, "[]"));
+    assert_false(has_only_files(deployed, "[{\"Name\":\"s.c\"}]"));
     check("a:c:/c:ro", deployed, "[{\"Name\":\"s.c\"},{\"Name\":\"s.c\",\"NoData\":true}]",
           "/c=s.c:files:ro ");
 }
@@ -187,7 +202,7 @@ int main(void)
         cmocka_unit_test(outermost_writable_path_is_the_volume_for_all),
         cmocka_unit_test(volume_below_a_mount_is_nested_unless_covered),
         cmocka_unit_test(data_stays_in_its_volume_when_the_file_changes),
-        cmocka_unit_test(volume_is_dropped_only_if_no_copy_has_data),
+        cmocka_unit_test(mount_that_becomes_read_only_keeps_its_volume),
         cmocka_unit_test(unwritten_volume_stays_while_a_service_can_write_there),
         cmocka_unit_test(location_of_data_does_not_contain_the_name_of_the_clone),
         cmocka_unit_test(deployed_bind_mount_is_kept_and_shared),

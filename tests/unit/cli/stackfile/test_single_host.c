@@ -48,7 +48,7 @@ static void chain_gets_one_group_and_the_constraints_of_its_member(void **state)
     js_put(js_obj(add_volume(files, "conf"), "VolumeOptions.Labels"), "swarm.project.path",
            "./conf");
     js_append_str(js_arr(b, CONSTRAINTS), "node.role==manager");
-    compose_group_volumes(all, &warnings);
+    compose_group_volumes(all, &(struct strv){ 0 }, &warnings);
     assert_string_equal(group_of(a), "v1,v2");
     assert_string_equal(group_of(b), "v1,v2");
     assert_string_equal(group_of(alone), "v3");
@@ -67,7 +67,7 @@ static void different_constraints_are_kept_with_a_warning(void **state)
     (void)state;
     js_append_str(js_arr(a, CONSTRAINTS), "node.hostname==n1");
     js_append_str(js_arr(b, CONSTRAINTS), "node.hostname==n2");
-    compose_group_volumes(all, &warnings);
+    compose_group_volumes(all, &(struct strv){ 0 }, &warnings);
     assert_false(js_array_has(js_get(b, CONSTRAINTS), "node.hostname==n1"));
     assert_int_equal(warnings.n, 1);
     strv_fini(&warnings);
@@ -81,10 +81,10 @@ static void replicated_volume_of_only_some_members_gets_a_warning(void **state)
 
     (void)state;
     js_put(js_obj(add_volume(b, "db"), "VolumeOptions.DriverConfig"), "Name", "replicated");
-    compose_group_volumes(all, &warnings);
+    compose_group_volumes(all, &(struct strv){ 0 }, &warnings);
     assert_int_equal(warnings.n, 1);
     js_put(js_obj(add_volume(a, "db"), "VolumeOptions.DriverConfig"), "Name", "replicated");
-    compose_group_volumes(all, &warnings);
+    compose_group_volumes(all, &(struct strv){ 0 }, &warnings);
     assert_int_equal(warnings.n, 1);
     strv_fini(&warnings);
 }
