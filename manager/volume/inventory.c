@@ -263,7 +263,7 @@ void volume_inventory_update(struct volume_batch *b, const struct volume_holders
     add_reported(b, h, record);
     volume_recognize(b->view, record, b->now_ns);
     volume_writers_reconcile(b->view, record, b->now_ns);
-    volume_usage_rebind_followers(b->view, record);
+    volume_usage_rebind_followers(b->view, record, b->now_ns);
     for (size_t i = record->n_copies; i-- > 0;) {
         if (!tidy(b->view, b->now_ns, record, record->copies[i]))
             volume_edit_remove_copy(record, i);

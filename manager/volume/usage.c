@@ -199,7 +199,39 @@ static void rebind_from(const struct view *v, const Swarm__V1__Volume *record,
     }
 }
 
-void volume_usage_rebind_followers(const struct view *v, Swarm__V1__Volume *record)
+/* A writer whose runs a restore has lost is bound only when it gets a task, and it may have no replicas. Until then,
+ * jobs leave a copy that nobody has written to, supplied or chosen for the copy with the last run. */
+static void rebind_to_lost_run(const struct view *v, Swarm__V1__Volume *record, int64_t now_ns)
+{
+    Swarm__V1__VolumeCopy *to = NULL;
+    uint64_t last = 0;
+
+    for (size_t i = 0; i < record->n_copies; i++) {
+        Swarm__V1__VolumeCopy *copy = record->copies[i];
+        const uint64_t epoch = volume_writer_epoch(record, copy->identity, 0);
+
+        if (epoch > last && copy->node != 0 && !copy->outdated && !copy->no_data) {
+            to = copy;
+            last = epoch;
+        }
+    }
+    if (to == NULL || to->n_users > 0 || to->used_ns != 0)
+        return;
+    for (size_t i = 0; i < record->n_copies; i++) {
+        Swarm__V1__VolumeCopy *from = record->copies[i];
+        const Swarm__V1__VolumeIdentity *identity = from->identity;
+
+        if (identity != NULL && identity->n_writers == 0 && !identity->requested &&
+            identity->imported_ns == 0 && from->stamp == NULL)
+            rebind_from(v, record, from, to, true);
+    }
+    if (to->n_users > 0) {
+        to->has_data = true;
+        volume_edit_new_epoch(record, to, now_ns);
+    }
+}
+
+void volume_usage_rebind_followers(const struct view *v, Swarm__V1__Volume *record, int64_t now_ns)
 {
     Swarm__V1__VolumeCopy *to = NULL;
     enum user_rank best = RANK_READER;
@@ -212,6 +244,8 @@ void volume_usage_rebind_followers(const struct view *v, Swarm__V1__Volume *reco
             best = rank;
         }
     }
+    if (to == NULL && view_cluster(v)->restored_ns != 0)
+        rebind_to_lost_run(v, record, now_ns);
     /* A follower with a later epoch has left that copy because it cannot run there. */
     for (size_t i = 0; to != NULL && i < record->n_copies; i++) {
         Swarm__V1__VolumeCopy *from = record->copies[i];

@@ -27,6 +27,6 @@ bool volume_usage_may_overrule(const Swarm__V1__Volume *before, const Swarm__V1_
 
 /** volume_usage_rebind_followers() - a follower has no copy of its own while a writer is bound: bind it to the copy of the
  * writer that was placed last. Without a writer, jobs follow the read-only replicas. @record is being edited. */
-void volume_usage_rebind_followers(const struct view *v, Swarm__V1__Volume *record);
+void volume_usage_rebind_followers(const struct view *v, Swarm__V1__Volume *record, int64_t now_ns);
 
 #endif

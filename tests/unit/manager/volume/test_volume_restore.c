@@ -844,6 +844,23 @@ static void new_leader_asks_for_a_choice_of_the_volume_that_was_created_before(v
     assert_int_equal(task(db, 1)->node, n[1]);
 }
 
+static void job_finds_the_lost_run_of_a_service_without_tasks(void **state)
+{
+    uint64_t job = create(build_job("backup", 1, 1), NULL);
+
+    (void)state;
+    assert_int_equal(task(job, 0)->node, n[0]);
+    model_report(&m, model_in_slot(&m, job, 0), TASK_STATE(COMPLETE));
+    report(n[0], "data", IDENTITY(.id = n[0]));
+    restore();
+    report_written(n[2], 1, 5);
+    pass(30);
+    model_update(&m, model_edit(&m, job));
+    run();
+    assert_int_equal(task(job, 0)->node, n[2]);
+    assert_int_equal(task(database(NULL), 1)->node, n[2]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -898,6 +915,7 @@ int main(void)
         T(constraint_chooses_among_the_copies_of_a_removed_service),
         T(newer_copy_that_is_reported_after_a_run_on_the_stale_one_is_diverged),
         T(job_joins_a_service_whose_first_run_the_restore_has_lost),
+        T(job_finds_the_lost_run_of_a_service_without_tasks),
         T(new_leader_asks_for_a_choice_of_the_volume_that_was_created_before),
     };
 
