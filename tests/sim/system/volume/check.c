@@ -603,6 +603,16 @@ static void check_pending(const struct data_service *d, const struct view_task *
                  t->o->key, d->name, t->t->status->err);
 }
 
+/* True if the operator has chosen another copy than @c since the task of @u was assigned. */
+static bool was_replaced_since(const struct use *u, const struct copy *c)
+{
+    for (const struct use *p = uses; p != NULL && p->task != u->task; p = p->older) {
+        if (p->task == 0 && concerns(p, u))
+            return !c->has_write[p->write];
+    }
+    return false;
+}
+
 static void check_task_at_rest(const struct data_service *d, const struct view_task *t)
 {
     bool runs = status_state(t->t) == STATE(RUNNING);
@@ -619,7 +629,8 @@ static void check_task_at_rest(const struct data_service *d, const struct view_t
 
         if (c != NULL && !d->is_job)
             check_copy(&u, c);
-        if (c != NULL)
+        /* After a restore, the last run that the store knows may be from before a choice and further runs. */
+        if (c != NULL && (runs || !was_replaced_since(&u, c)))
             check_problem(&u, c);
     }
 }
