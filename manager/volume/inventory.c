@@ -118,11 +118,22 @@ static void note_absence(const struct volume_batch *b, Swarm__V1__Volume *record
     volume_project_update(b->view, record, copy);
 }
 
+/* True if a node's list may not show what @move has done to @copy. Otherwise the list is recorded, because tasks
+ * write to the copy while a move waits for its other node. */
+static bool lags_behind(const Swarm__V1__VolumeMove *move, const Swarm__V1__VolumeCopy *copy,
+                        const Swarm__V1__NodeVolume *reported)
+{
+    return moving_volume_holds_tasks(move) || reported == NULL || reported->identity == NULL ||
+           copy->identity == NULL || reported->identity->id != copy->identity->id ||
+           reported->identity->move != copy->identity->move;
+}
+
 static void compare_with_node(const struct volume_batch *b, Swarm__V1__Volume *record,
                               Swarm__V1__VolumeCopy *copy, bool of_project)
 {
     const struct view_node *node = view_node(b->view, copy->node);
     const Swarm__V1__NodeVolume *reported = local_volume_on(node, record->name);
+    const Swarm__V1__VolumeMove *move = moving_volume_find(b->view, record->name, copy->node);
 
     if (node == NULL) {
         copy->has_data |=
@@ -142,8 +153,8 @@ static void compare_with_node(const struct volume_batch *b, Swarm__V1__Volume *r
     if (volume_node_is_down(node) &&
         node->n->status->since_ns > view_cluster(b->view)->restored_ns + VOLUME_RESTORE_SETTLED_NS)
         copy->used_ns = (uint64_t)volume_copy_last_used_ns(b->view, record, copy, b->now_ns);
-    if (moving_volume_find(b->view, record->name, copy->node) != NULL)
-        return; /* the node's list lags behind the move */
+    if (move != NULL && lags_behind(move, copy, reported))
+        return;
     if (reported == NULL) {
         /* An earlier node does not say whether a user has removed the volume. */
         if (level_of_node(node->n) >= SW_LEVEL_DATA &&

@@ -404,6 +404,23 @@ static void move_is_learned_from_the_unlisted_target_of_an_unfinished_move(void 
     assert_string_equal(state_on(n[2]), "current");
 }
 
+static void run_on_the_target_of_an_unfinished_move_is_recorded(void **state)
+{
+    struct txn *x;
+
+    (void)state;
+    (void)restored_database();
+    start_move(n[0], n[1]);
+    x = model_begin(&m);
+    transfer_commit(m.view, view_cluster(m.view)->volume_moves[0], m.now_ns, x);
+    edit_cluster(x)->volume_moves[0]->stage = SWARM__V1__VOLUME_MOVE__STAGE__CLEANING;
+    model_commit(&m, x);
+    report_moved(n[1], 1, 1, 4);
+    report_moved(n[2], 5, 1, 2);
+    assert_string_equal(state_on(n[1]), "current");
+    assert_string_equal(state_on(n[2]), "diverged");
+}
+
 static void restored_constraint_does_not_take_a_task_from_its_moved_volume(void **state)
 {
     uint64_t db = create(on_n2(build_service("db", 1)), NULL);
@@ -887,6 +904,7 @@ int main(void)
         T(stamped_copy_that_the_backup_lacks_is_diverged_if_it_is_reported_late),
         T(constraint_does_not_bypass_a_stamped_copy_that_the_backup_lacks),
         T(move_is_learned_from_the_unlisted_target_of_an_unfinished_move),
+        T(run_on_the_target_of_an_unfinished_move_is_recorded),
         T(restored_constraint_does_not_take_a_task_from_its_moved_volume),
         T(task_of_the_backup_on_a_dead_node_does_not_count_as_a_later_use),
         T(move_is_not_attributed_to_a_lost_copy_without_an_identity),
