@@ -517,7 +517,7 @@ static enum volume_verdict judge(const struct placement *p, struct volume_need *
     }
     /* A service does not take a copy along that it has never used. */
     if (fit.refusal != NULL && (n->is_bound || fit.excluded == NULL) &&
-        p->q->awaits_move(p->q->arg, p->q, node, &p->answer->volumes, &n->why))
+        p->q->awaits_move(p->q->arg, p->q, &p->records, node, &p->answer->volumes, &n->why))
         return judge_awaiting_move(p, n, node);
     if (fit.excluded != NULL)
         return judge_excluded(p, n, &fit);

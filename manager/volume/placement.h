@@ -34,8 +34,8 @@ struct volume_question {
     /** awaits_move() - true if the task has to leave @node, but may run there until @volumes are moved.
      * @refusal is then set as volume_fit.refusal_if_active is, but for a restart without the constraints. */
     bool (*awaits_move)(const void *arg, const struct volume_question *q,
-                        const struct view_node *node, const struct local_volumes *volumes,
-                        const char **refusal);
+                        const struct volume_batch *records, const struct view_node *node,
+                        const struct local_volumes *volumes, const char **refusal);
     bool (*has_replica)(const void *arg, uint64_t node);
     const void *arg;
 };

@@ -100,15 +100,15 @@ static bool is_restart_on(const struct view_node *node, const struct view_task *
 }
 
 static bool awaits_move(const void *arg, const struct volume_question *q,
-                        const struct view_node *node, const struct local_volumes *volumes,
-                        const char **refusal)
+                        const struct volume_batch *records, const struct view_node *node,
+                        const struct local_volumes *volumes, const char **refusal)
 {
     const struct filter_run *f = arg;
     const struct view_service *s = q->task->service;
 
     if (replicated_mounts_any(f->spec->task) && is_tied_elsewhere(q, node->o->key))
         return false;
-    if (!volume_drain_awaits(q->view, node, NULL, s, volumes))
+    if (!volume_drain_awaits(records, node, NULL, s, volumes))
         return false;
     *refusal = node_is_paused(node->n)
                    ? filter_types[FILTER_READY].phrase

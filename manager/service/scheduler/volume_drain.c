@@ -33,10 +33,11 @@ bool volume_drain_applies(const struct view_node *node, const Swarm__V1__Node *n
            (copy == NULL || volume_users_find(copy->users, copy->n_users, s->o->name) != NULL);
 }
 
-bool volume_drain_wants(const struct view *v, const struct view_node *node,
-                        const Swarm__V1__Node *next, const struct view_service *s, const char *name)
+static bool wants_move(const struct volume_batch *b, const struct view_node *node,
+                       const Swarm__V1__Node *next, const struct view_service *s, const char *name)
 {
-    const Swarm__V1__Volume *record = volume_record(v, name);
+    const struct view *v = b->view;
+    const Swarm__V1__Volume *record = volume_batch_get(b, name);
     const Swarm__V1__VolumeCopy *copy = volume_copy_on(record, node->o->key);
     const Swarm__V1__NodeVolume *there;
 
@@ -55,23 +56,28 @@ bool volume_drain_wants(const struct view *v, const struct view_node *node,
     return there == NULL || !there->mounted; /* NFS and the like are not moved */
 }
 
-bool volume_drain_awaits(const struct view *v, const struct view_node *node,
+bool volume_drain_wants(const struct view *v, const struct view_node *node,
+                        const Swarm__V1__Node *next, const struct view_service *s, const char *name)
+{
+    return wants_move(&(struct volume_batch){ .view = v }, node, next, s, name);
+}
+
+bool volume_drain_awaits(const struct volume_batch *b, const struct view_node *node,
                          const Swarm__V1__Node *next, const struct view_service *s,
                          const struct local_volumes *volumes)
 {
     for (size_t i = 0; i < volumes->n; i++) {
-        const Swarm__V1__Volume *record = volume_record(v, volumes->names[i]);
+        const Swarm__V1__Volume *record = volume_batch_get(b, volumes->names[i]);
         const Swarm__V1__VolumeCopy *copy = volume_copy_on(record, node->o->key);
 
         if (!volume_drain_applies(node, next, s, copy))
             continue;
-        if (volume_drain_wants(v, node, next, s, volumes->names[i]))
+        if (wants_move(b, node, next, s, volumes->names[i]))
             return true;
         for (size_t k = 0; copy != NULL && k < copy->n_users; k++) {
-            const struct view_service *other = volume_user_service(v, record, copy->users[k]);
+            const struct view_service *other = volume_user_service(b->view, record, copy->users[k]);
 
-            if (other != NULL && other != s &&
-                volume_drain_wants(v, node, next, other, record->name))
+            if (other != NULL && other != s && wants_move(b, node, next, other, record->name))
                 return true;
         }
     }
@@ -92,5 +98,6 @@ bool volume_drain_keeps_task(const struct view *v, const struct view_task *t)
         !local_data_any(t->service->s, view_task_spec(t, NULL)))
         return false;
     local_data_of(t, &volumes);
-    return volume_drain_awaits(v, t->node, NULL, t->service, &volumes);
+    return volume_drain_awaits(&(struct volume_batch){ .view = v }, t->node, NULL, t->service,
+                               &volumes);
 }

@@ -9,6 +9,7 @@
 #ifndef SWARM_MANAGER_SERVICE_SCHEDULER_VOLUME_DRAIN_H
 #define SWARM_MANAGER_SERVICE_SCHEDULER_VOLUME_DRAIN_H
 
+#include "manager/volume/batch.h"
 #include "manager/volume/record.h"
 
 /** volume_drain_allows() - true if @node meets the constraints of @spec, or if they are invalid. False for NULL. */
@@ -24,8 +25,9 @@ bool volume_drain_wants(const struct view *v, const struct view_node *node,
                         const char *name);
 
 /** volume_drain_awaits() - true if @s has to leave @node, but one of its @volumes is to be moved first,
- * for its own sake or that of another service. Until then its tasks may run there. */
-bool volume_drain_awaits(const struct view *v, const struct view_node *node,
+ * for its own sake or that of another service. Until then its tasks may run there.
+ * @b: the view, and the changes to its records that are not committed yet. */
+bool volume_drain_awaits(const struct volume_batch *b, const struct view_node *node,
                          const Swarm__V1__Node *next, const struct view_service *s,
                          const struct local_volumes *volumes);
 

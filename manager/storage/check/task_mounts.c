@@ -79,7 +79,8 @@ static bool is_evicted(const struct data_change *c, const struct view_service *s
     local_volumes_of_slot(&spec, s->o->id, 1, &volumes);
     return volume_policy_follows(&spec) && !volume_drain_applies(node, NULL, s, NULL) &&
            volume_drain_applies(node, &next, &then, NULL) &&
-           !volume_drain_awaits(c->view, node, &next, &then, &volumes);
+           !volume_drain_awaits(&(struct volume_batch){ .view = c->view }, node, &next, &then,
+                                &volumes);
 }
 
 static bool only_names(const Swarm__V1__ServiceSpec *spec, const char *volume)

@@ -86,7 +86,8 @@ static enum drain_outcome outcome_of(struct forecast *f, const struct volume_vis
     if (moving_volume_find(q->view, at->record->name, at->copy->node) != NULL)
         return DRAIN_MOVES;
     local_data_of_slot(spec, at->service->o->id, at->user->slots[0], &volumes);
-    if (volume_drain_awaits(q->view, q->node, &f->next, at->service, &volumes))
+    if (volume_drain_awaits(&(struct volume_batch){ .view = q->view }, q->node, &f->next,
+                            at->service, &volumes))
         return outcome_of_move(f, at->record->name, why);
     if (blocks_role_swap(q, at)) {
         (void)sw_err_set(why, SW_E_PRECONDITION,

@@ -30,6 +30,26 @@ static uint64_t rejoin_n0(void)
     return again;
 }
 
+static void task_waits_for_the_move_from_a_rejoined_node_that_is_excluded(void **state)
+{
+    Swarm__V1__Service *s = build_service("db", 1);
+    uint64_t db, again;
+
+    (void)state;
+    build_label(s, "swarm.drain-volume", "move");
+    db = create(s, NULL);
+    again = rejoin_n0();
+    scale(db, 0);
+    constrain(db, "node.hostname==n2", false);
+    scale(db, 1);
+    assert_int_equal(task(db, 1)->node, 0);
+    model_node_remove(&m, n[0]);
+    model_new_leader(&m); /* it examines the task in the step that recognizes the copy */
+    run();
+    assert_int_equal(task(db, 1)->node, 0);
+    assert_string_equal(state_on(again), "current");
+}
+
 static void rejoined_node_is_recognized_while_another_copy_is_moved(void **state)
 {
     uint64_t db = database(NULL);
@@ -236,6 +256,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         T(rejoined_node_is_recognized_and_other_copies_are_not),
+        T(task_waits_for_the_move_from_a_rejoined_node_that_is_excluded),
         T(rejoined_node_is_recognized_while_another_copy_is_moved),
         T(rejoined_node_is_recognized_before_its_move_is_committed),
         T(rejoined_node_is_recognized_after_a_decision_for_another_replica),
