@@ -158,7 +158,9 @@ static bool reconcile_slot(const struct view *v, Swarm__V1__Volume *record,
 {
     const uint32_t hash = volume_writer_hash(slot);
 
-    if (volume_writers_is_tentative(v, bound, slot) && last_written(record, bound, hash) != bound &&
+    /* A slot leaves a chosen copy only by a failover, which must be recorded as a divergence. */
+    if (volume_writers_is_tentative(v, bound, slot) && !volume_copy_is_chosen(record, bound) &&
+        last_written(record, bound, hash) != bound &&
         !local_volume_is_in_use(view_node(v, bound->node), record->name)) {
         volume_writers_bind(record, last_written(record, bound, hash), slot, now_ns);
         return false;

@@ -861,6 +861,18 @@ static void new_leader_asks_for_a_choice_of_the_volume_that_was_created_before(v
     assert_int_equal(task(db, 1)->node, n[1]);
 }
 
+static void reported_run_does_not_silently_replace_a_chosen_copy(void **state)
+{
+    (void)state;
+    scale(restored_database(), 0);
+    report_written(n[1], 1, 5);
+    assert_string_equal(use(n[1], NULL), "");
+    pass(30);
+    report_written(n[2], 1, m.now_ns / 1000000);
+    assert_string_equal(state_on(n[1]), "current");
+    assert_string_equal(state_on(n[2]), "diverged");
+}
+
 static void job_finds_the_lost_run_of_a_service_without_tasks(void **state)
 {
     uint64_t job = create(build_job("backup", 1, 1), NULL);
@@ -933,6 +945,7 @@ int main(void)
         T(constraint_chooses_among_the_copies_of_a_removed_service),
         T(newer_copy_that_is_reported_after_a_run_on_the_stale_one_is_diverged),
         T(job_joins_a_service_whose_first_run_the_restore_has_lost),
+        T(reported_run_does_not_silently_replace_a_chosen_copy),
         T(job_finds_the_lost_run_of_a_service_without_tasks),
         T(new_leader_asks_for_a_choice_of_the_volume_that_was_created_before),
     };
