@@ -39,6 +39,7 @@ void oracle_free(struct oracle *o)
     sw_map_fini(&o->full);
     sw_map_fini(&o->moves);
     sw_map_fini(&o->reaped);
+    sw_map_fini(&o->deleted);
     sw_map_fini(&o->failed_moves);
     sw_map_fini(&o->version_images);
     sw_free(o);
@@ -140,9 +141,17 @@ bool oracle_awaits_move(const struct oracle *o, const struct view_task *vt)
     return false;
 }
 
-/* True if the service of @vt has had another task on its node. */
-static bool has_earlier_task(const struct view_task *vt)
+static uint64_t service_and_node(const Swarm__V1__Task *t)
 {
+    return t->service << 32 | t->node;
+}
+
+/* True if the service of @vt had another task on its node before this entry. */
+static bool has_earlier_task(const struct oracle *o, const struct view_task *vt)
+{
+    if ((uintptr_t)sw_map_get(&o->deleted, service_and_node(vt->t)) ==
+        (uintptr_t)view_index(o->w->m.view))
+        return true;
     sw_list_each(l, &vt->node->tasks)
     {
         const struct view_task *other = sw_list_entry(l, struct view_task, of_node);
@@ -200,7 +209,7 @@ static void check_assignment(struct oracle *o, const struct view_task *vt)
     if (constraint_parse(spec->placement->constraints, spec->placement->n_constraints, &set,
                          &err) == 0) {
         if (!constraint_match(&set, vn->n) && !o->w->tasks_stay_with_data &&
-            !(oracle_awaits_move(o, vt) && has_earlier_task(vt)))
+            !(oracle_awaits_move(o, vt) && has_earlier_task(o, vt)))
             oracle_fail(o->w, "13.2: task %lu assigned against its constraints", ul(vt->o->key));
         constraint_fini(&set);
     }
@@ -372,6 +381,8 @@ static void record_deletion(struct oracle *o, const Swarm__V1__Task *t)
 {
     const struct view_service *vs = view_service(o->w->m.view, t->service);
 
+    if (vs != NULL)
+        sw_map_set(&o->deleted, service_and_node(t), (void *)(uintptr_t)view_index(o->w->m.view));
     if (vs != NULL && update_attempt_created(vs->s, t) && status_ended(t) &&
         status_state(t) != TASK_STATE(SHUTDOWN))
         sw_map_set(&o->reaped, t->service, (void *)(uintptr_t)view_index(o->w->m.view));

@@ -27,6 +27,7 @@ struct oracle {
     struct sw_map moves; /* service -> its moves since the faults and actions ended */
     struct sw_map failed_moves; /* service -> its moves that may have counted as failed */
     struct sw_map reaped; /* service -> view_index() when a failed task of its update was deleted */
+    struct sw_map deleted; /* service and node -> view_index() when a task there was deleted */
     struct sw_map version_images; /* oracle_rollout.c: service and version -> hash of the image */
 };
 
