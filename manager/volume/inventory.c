@@ -55,6 +55,8 @@ Swarm__V1__Volume *volume_inventory_open(struct volume_batch *b, const struct vo
 static void lose(const struct volume_batch *b, Swarm__V1__VolumeCopy *copy,
                  Swarm__V1__VolumeCopy__Loss loss)
 {
+    /* The new since_ns no longer shows that the entry is from a backup, which may lack a writer. */
+    copy->unwritten = volume_copy_was_only_read(b->view, copy);
     copy->loss = loss;
     copy->former_node = copy->node;
     copy->node = 0;

@@ -873,6 +873,20 @@ static void reported_run_does_not_silently_replace_a_chosen_copy(void **state)
     assert_string_equal(state_on(n[2]), "diverged");
 }
 
+static void reader_waits_for_a_restored_copy_whose_node_is_removed(void **state)
+{
+    uint64_t service = model_create(&m, VIEW_SERVICE, reader());
+
+    (void)state;
+    run();
+    assert_int_equal(task(service, 1)->node, n[0]);
+    restore();
+    model_advance(&m, MODEL_S(1));
+    model_node_remove(&m, n[0]);
+    run();
+    assert_int_equal(task(service, 1)->node, 0);
+}
+
 static void job_finds_the_lost_run_of_a_service_without_tasks(void **state)
 {
     uint64_t job = create(build_job("backup", 1, 1), NULL);
@@ -946,6 +960,7 @@ int main(void)
         T(newer_copy_that_is_reported_after_a_run_on_the_stale_one_is_diverged),
         T(job_joins_a_service_whose_first_run_the_restore_has_lost),
         T(reported_run_does_not_silently_replace_a_chosen_copy),
+        T(reader_waits_for_a_restored_copy_whose_node_is_removed),
         T(job_finds_the_lost_run_of_a_service_without_tasks),
         T(new_leader_asks_for_a_choice_of_the_volume_that_was_created_before),
     };
