@@ -10,6 +10,7 @@
 #include "manager/state/store/memfile.h"
 #include "manager/state/store/rows.h"
 #include "manager/state/store/store_private.h"
+#include "manager/view/resource/check.h"
 #include "proto/pb.h"
 
 static void finalize_ptr(sqlite3_stmt **stmt)
@@ -64,6 +65,10 @@ static int load_objects(struct store *s, sqlite3 *from, enum view_kind kind, str
 
         if (rows_decode(kind, stmt, &msg, err) < 0)
             return err->code;
+        if (kind == VIEW_RESOURCE && resource_check_payload(msg, err) < 0) {
+            pb_free(msg);
+            return err->code;
+        }
         if (kind == VIEW_TASK && s->drops_tasks) {
             pb_free(msg);
         } else if (view_load(s->view, kind, msg) < 0) {

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "manager/view/resource/check.h"
 #include "manager/view/view_private.h"
 #include "proto/pb.h"
 
@@ -58,6 +59,11 @@ int view_check_resource(const struct view *v, const Swarm__V1__Transaction *txn,
     r = c->resource;
     if (r->type > RESOURCE_TYPE_MAX || r->meta->key >> KEY_BITS != 0)
         return sw_err_set(err, SW_E_INVALID, "resource with an invalid type or key");
+    if (resource_check_payload(r, err) < 0) {
+        if (err->code == -ENOMEM) /* the other managers do not refuse this transaction */
+            sw_out_of_memory();
+        return err->code;
+    }
     stored = resource_find(v, r->type, r->name);
     if (c->action != SWARM__V1__CHANGE__ACTION__CREATE) {
         if (stored == NULL || stored->meta->key != r->meta->key)

@@ -22,6 +22,7 @@ const Swarm__V1__ReplicatedVolume *replicated_volume_of(const struct view *v,
     const Swarm__V1__ReplicatedVolume *record =
         resource_payload(v, r, &swarm__v1__replicated_volume__descriptor);
 
+    /* resource_check_payload() has refused any other transaction or snapshot. */
     assert(r == NULL || (record != NULL && record->config != NULL));
     return record;
 }

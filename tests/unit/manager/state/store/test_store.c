@@ -12,6 +12,7 @@
 #include "manager/view/resource/resource.h"
 #include "manager/view/txn.h"
 #include "proto/pb.h"
+#include "swarm/v1/replication.pb-c.h"
 #include "tests/unit/manager/state/store/take_snapshot.h"
 
 struct fixture {
@@ -279,6 +280,32 @@ static void duplicate_resources_and_stale_writes_are_refused(void **state)
     assert_int_equal(resource_value(f, 1, ""), 2);
 }
 
+static void malformed_record_of_a_replicated_volume_is_refused(void **state)
+{
+    Swarm__V1__ReplicatedVolume record = SWARM__V1__REPLICATED_VOLUME__INIT;
+    Swarm__V1__ReplicaConfig config = SWARM__V1__REPLICA_CONFIG__INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf snap = SW_BUF_INIT;
+    struct fixture *f = *state;
+    char id[] = "0123456789abcdef";
+    uint8_t *stored_id;
+
+    (void)resource_create(begin(f), RESOURCE_REPLICATED_VOLUME, "data", &record);
+    assert_int_equal(commit(f), SW_E_CORRUPT);
+    record.id = id;
+    record.config = &config;
+    (void)resource_create(begin(f), RESOURCE_REPLICATED_VOLUME, "data", &record);
+    assert_int_equal(commit(f), 0);
+    assert_int_equal(take_snapshot(f->store, &snap, &f->err), 0);
+    assert_int_equal(store_check(snap.data, snap.len, &f->err), 0);
+    stored_id = memmem(snap.data, snap.len, id, strlen(id));
+    assert_non_null(stored_id);
+    stored_id[-1] = 127; /* its length, which now exceeds the payload */
+    assert_int_equal(store_check(snap.data, snap.len, &f->err), SW_E_CORRUPT);
+    assert_int_equal(store_restore(f->store, snap.data, snap.len, &f->err), SW_E_CORRUPT);
+    assert_non_null(strstr(f->err.msg, "the record of replicated volume 'data' is malformed"));
+    assert_non_null(resource_find(f->view, RESOURCE_REPLICATED_VOLUME, "data"));
+}
+
 static void bytes_that_are_no_snapshot_are_refused(void **state)
 {
     struct fixture *f = *state;
@@ -355,6 +382,7 @@ int main(void)
         T(image_names_are_restored_and_old_snapshots_get_the_table),
         T(resources_are_indexed_by_type_and_name_after_a_restore),
         T(duplicate_resources_and_stale_writes_are_refused),
+        T(malformed_record_of_a_replicated_volume_is_refused),
         T(bytes_that_are_no_snapshot_are_refused),
         T(a_malformed_entry_is_refused_and_the_log_goes_on),
         T(tasks_outlive_their_service),
