@@ -143,7 +143,10 @@ static const char *obstacle(const struct review *w, const struct replica_input *
         return "has failed before";
     if (choose_check(w, c.standby, &ignored) < 0) /* the volume would be moved back */
         return "is drained, paused or ruled out by the placement of a service";
-    if (choose_local_data(w, &local) == c.primary)
+    /* A hanging disk counts as a failed one, so swarm.lost-volume decides about the local volume. After the
+     * other faults the node can be a standby, and failback.c would return the volume to it at once. */
+    if ((in->primary == NULL || !in->primary->disk_hangs) &&
+        choose_local_data(w, &local) == c.primary)
         return "lacks a local volume of the tasks";
     return NULL;
 }

@@ -75,6 +75,44 @@ static void failover_from_a_node_that_is_up_waits_for_a_local_volume(void **stat
     assert_int_equal(runs_on(db), 1);
 }
 
+static void report_hang(int node, const Swarm__V1__ReplicaOrder *order, Swarm__V1__ReplicaReport *r)
+{
+    (void)order;
+    r->disk_hangs = w.nodes[node].stuck == REPLICA_ACCEPT;
+}
+
+static uint64_t deploy_db_whose_disk_hangs(void)
+{
+    uint64_t db = deploy_db_with_a_local_volume();
+
+    w.edit_report = report_hang;
+    w.nodes[0].stuck = REPLICA_ACCEPT;
+    world_run(&w, 30);
+    assert_volume("data", "single n1 n0");
+    assert_contains(task(db)->status->err, "is no longer the primary");
+    return db;
+}
+
+static void hanging_disk_fails_over_after_the_wait_for_a_local_volume(void **state)
+{
+    uint64_t db = deploy_db_whose_disk_hangs();
+
+    (void)state;
+    world_run(&w, LOST_VOLUME_S);
+    assert_int_equal(runs_on(db), 1);
+}
+
+static void volume_returns_to_the_local_volume_if_the_disk_answers_again(void **state)
+{
+    uint64_t db = deploy_db_whose_disk_hangs();
+
+    (void)state;
+    w.nodes[0].stuck = REPLICA_WAIT;
+    world_run(&w, 30);
+    assert_volume("data", "protected n0 n1");
+    assert_int_equal(runs_on(db), 0);
+}
+
 static void group_follows_a_failover_of_one_volume_despite_a_local_volume(void **state)
 {
     uint64_t db = deploy_db_with_a_local_volume();
@@ -394,6 +432,8 @@ int main(void)
         TEST(volume_returns_to_the_node_of_the_local_volume),
         TEST(volume_does_not_return_once_the_task_has_left_its_local_volume),
         TEST(failover_from_a_node_that_is_up_waits_for_a_local_volume),
+        TEST(hanging_disk_fails_over_after_the_wait_for_a_local_volume),
+        TEST(volume_returns_to_the_local_volume_if_the_disk_answers_again),
         TEST(group_follows_a_failover_of_one_volume_despite_a_local_volume),
         TEST(promotion_leaves_local_volumes_like_a_failover),
         TEST(drain_leaves_a_local_volume_only_if_the_label_allows_it),
