@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  * device.h - configure one DRBD 8.4 device with drbdsetup(8) and drbdmeta(8).
  *
- * These functions block, but not on a suspended device, except for drbd_resize(). They return 0 or
- * an error of program_run() or image.h. */
+ * These functions block, but not on a suspended device, except for those that resize or verify, which
+ * also need the file system to be mounted. They return 0 or an error of program_run() or image.h. */
 #ifndef SWARM_AGENT_STORAGE_REPLICATION_DRBD_DEVICE_H
 #define SWARM_AGENT_STORAGE_REPLICATION_DRBD_DEVICE_H
 
@@ -13,6 +13,13 @@
 #include "common/base/err.h"
 
 #define DRBD_MAJOR 147
+
+/* Below drbd_device.run_dir. Containers get a subdirectory, so that they do not see lost+found and
+ * nothing exists at its path while the file system is not mounted. */
+#define DRBD_MOUNT_POINT "mnt"
+#define DRBD_FILES       DRBD_MOUNT_POINT "/_data"
+
+#define DRBD_FS_PROGRAM_S (24 * 3600) /* the work of the programs grows with the volume */
 
 struct drbd_device {
     char resource[32];

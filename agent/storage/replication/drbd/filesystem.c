@@ -97,6 +97,17 @@ static int mount_device(const struct drbd_device *d, struct sw_err *err)
                err);
 }
 
+/* Does for the tools of ext4 what nobarrier does for a mount: the kernel sends no flushes to a device without
+ * a write cache. Since Linux 6.11, DRBD resets this setting when it connects or grows, and changing it can
+ * wait for a suspended device. Source: Linux, block/blk-core.c, submit_bio_noacct(). */
+static int disable_flushes(const struct drbd_device *d, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *script = sw_asprintf("echo write through >/sys/block/drbd%u/queue/write_cache", d->minor);
+
+    return run(PROGRAM_ARGS("sh", "-c", script), err);
+}
+
 /* Reads the superblock from the image, which does not block. Source: Linux, fs/ext4/ext4.h. */
 static uint64_t file_system_bytes(const struct drbd_device *d)
 {
@@ -131,7 +142,8 @@ int drbd_fs_mount(const struct drbd_device *d, bool repair, struct drbd_fs_mount
     struct sw_err ignored;
     uint64_t errors;
 
-    if (drbd_fs_unmount(d, err) < 0 || check(d, repair, err) < 0 || mount_device(d, err) < 0)
+    if (drbd_fs_unmount(d, err) < 0 || disable_flushes(d, err) < 0 || check(d, repair, err) < 0 ||
+        mount_device(d, err) < 0)
         return err->code;
     errors = count_errors(d);
     if (drbd_root_read(d, &root, err) < 0) {
@@ -165,6 +177,8 @@ int drbd_fs_grow(const struct drbd_device *d, uint64_t bytes, struct sw_err *err
     SW_CLEANUP(sw_free_ptr) char *device = device_path(d);
     SW_CLEANUP(sw_free_ptr) char *size = sw_asprintf("%lluK", (unsigned long long)bytes / 1024);
 
+    if (disable_flushes(d, err) < 0)
+        return err->code;
     return run(PROGRAM_ARGS("resize2fs", device, size), err);
 }
 
@@ -209,7 +223,8 @@ int drbd_fs_format(const struct drbd_device *d, uint64_t bytes, const char *from
 {
     SW_CLEANUP(sw_free_ptr) char *files = path_of(d, DRBD_FILES);
 
-    if (drbd_fs_unmount(d, err) < 0 || make_file_system(d, bytes, err) < 0)
+    if (drbd_fs_unmount(d, err) < 0 || disable_flushes(d, err) < 0 ||
+        make_file_system(d, bytes, err) < 0)
         return err->code;
     if (from == NULL)
         return 0;
