@@ -4,6 +4,7 @@
 #include <sys/statvfs.h>
 #include <uv.h>
 
+#include "agent/base/problem/problem.h"
 #include "agent/container/ctr.h"
 #include "agent/storage/replication/drbd/filesystem.h"
 #include "agent/storage/replication/drbd/metadata.h"
@@ -14,7 +15,8 @@
 #define FREE_STEP_BYTES ((uint64_t)16 << 20)
 #define USAGE_STEPS     200
 /* Some steps fail once or twice in normal operation, such as an unmount while a container exits. */
-#define SILENT_FAILURES 2
+#define SILENT_FAILURES  2
+#define PROBLEM_FAILURES 8 /* about half a minute of retries */
 
 /* ---- the machine ---- */
 
@@ -134,6 +136,10 @@ static void set_proofs(const struct volume_copy *c, const struct drbd_status *s,
         r->verified = s->verifying ? 0 : c->note.verify;
         r->marked_blocks = s->marked_kib * 1024 / DRBD_BLOCK_BYTES;
     }
+    /* Rule 17: only a comparison marks blocks of a standby that has stayed attached and up to date. */
+    if (r->status == SWARM__V1__REPLICA_REPORT__STATUS__READY && !s->primary &&
+        s->disk == REPLICA_DISK_UP_TO_DATE && r->paired != 0 && c->note.connection == r->paired)
+        r->marked_blocks = s->marked_kib * 1024 / DRBD_BLOCK_BYTES;
 }
 
 /* Finds what needs the administrator, although no step fails. */
@@ -204,6 +210,30 @@ void copy_update_report(struct volume_copy *c, const struct drbd_status *s,
     c->report = stored != NULL || failing ? pb_clone(&r) : NULL;
 }
 
+/* The leader opens a problem only for a failure that makes the volume unavailable or degraded. */
+static void update_step_problem(struct replication *all)
+{
+    sw_list_each(l, &all->copies)
+    {
+        const struct volume_copy *c = copy_of(l);
+        const struct copy_failure *f = &c->failure;
+
+        if (f->step == REPLICA_WAIT || f->count < PROBLEM_FAILURES || c->report == NULL ||
+            c->report->status != SWARM__V1__REPLICA_REPORT__STATUS__READY)
+            continue;
+        problem_set("replication-step", 0, PROBLEM_WARNING,
+                    "the step \"%s\" of replicated volume %.80s keeps failing%s: %s",
+                    replica_step_name(f->step), c->report->name,
+                    f->step == REPLICA_REMOUNT
+                        ? ", so losing the standby can make it hang until a reboot; "
+                          "\"swarm volume move\" mounts it again"
+                        : "",
+                    f->err.msg);
+        return;
+    }
+    problem_clear("replication-step", 0);
+}
+
 void replication_report(struct replication *all)
 {
     SW_CLEANUP(pb_free_ptr)
@@ -225,6 +255,7 @@ void replication_report(struct replication *all)
         pb_set_string(&reports->unsupported, err.msg);
     reports->free_bytes = all->free_bytes;
     kernels_update_problem(&all->kernel_without_drbd, reports->n_copies > 0);
+    update_step_problem(all);
     if (pb_equal(reports, all->sent))
         return;
     all->o.report(all->o.arg, reports);

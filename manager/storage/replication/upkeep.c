@@ -34,12 +34,18 @@ static void note_comparing(struct review *w)
     w->unsettled = true;
 }
 
+static bool was_compared_recently(const struct review *w)
+{
+    return w->record->verified_ns != 0 &&
+           w->r->now_ns < (int64_t)w->record->verified_ns + INTERVAL_NS;
+}
+
 /* A node has one scheduled comparison at a time. */
 static bool is_due(struct review *w)
 {
     const Swarm__V1__ReplicaConfig *c = w->record->config;
 
-    if (w->r->now_ns < (int64_t)w->record->verified_ns + INTERVAL_NS && w->record->verified_ns != 0)
+    if (was_compared_recently(w))
         return false;
     w->unsettled = true;
     return !is_comparing(w->r, c->primary) && !is_comparing(w->r, c->standby);
@@ -99,6 +105,12 @@ void upkeep_plan(struct review *w, struct replica_input *in)
     if (in->primary_down || (in->primary != NULL && (in->primary->repaired == w->record->repair ||
                                                      !in->primary->mount_fails)))
         w->record->repair = 0;
+    /* The marks of a comparison that has ended were already judged. */
+    if (c.state == REPLICA_STATE(SINGLE) && in->standby != NULL &&
+        in->standby->marked_blocks != 0) {
+        in->wants_verify = w->record->verify_requested || !c.proven || !was_compared_recently(w);
+        w->volume->marked_blocks = in->standby->marked_blocks;
+    }
     if (!replicated_volume_is_paired(w->record))
         return;
     if (in->primary != NULL && in->primary->marked_blocks != 0)
@@ -121,7 +133,7 @@ void upkeep_note_transition(struct review *w, const Swarm__V1__ReplicaConfig *be
     if (c->verify != 0)
         note_comparing(w);
     /* Also if the connection has ended the comparison, the marked blocks are overwritten. */
-    if (was.verify != 0 && c->verify == 0 && c->keep != 0)
+    if ((was.verify != 0 || was.keep == 0) && c->verify == 0 && c->keep != 0)
         record_difference(w, c->keep, SW_MAX(w->volume->marked_blocks, (uint64_t)1));
     if (has_ended || before->state == REPLICA_STATE(CREATING)) {
         w->record->verified_ns = (uint64_t)w->r->now_ns;

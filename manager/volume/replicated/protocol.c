@@ -146,6 +146,14 @@ static bool exclude_standby(Swarm__V1__ReplicaConfig *c)
     return true;
 }
 
+/* Rule 17. */
+static bool keep_marked_blocks(Swarm__V1__ReplicaConfig *c)
+{
+    c->keep = ++c->epoch;
+    c->doubted = true;
+    return true;
+}
+
 static bool pending(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
 {
     if (in->wanted_primary == 0)
@@ -157,6 +165,9 @@ static bool pending(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
 
 static bool creating(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
 {
+    /* Rule 18: it would pair a second time, without the writes of the first. */
+    if (has_lost_position(c, in->primary) || has_lost_position(c, in->standby))
+        return enter(c, REPLICA_STATE(PENDING));
     if (replica_status(c, in->primary) == REPLICA_STATUS(READY))
         return enter(c, c->standby != 0 ? REPLICA_STATE(PROTECTED) : REPLICA_STATE(SINGLE));
     if (in->primary_down || in->standby_down || in->timed_out ||
@@ -193,6 +204,10 @@ static bool single(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
     if (in->standby_down || !in->may_pair ||
         replica_status(c, in->standby) != REPLICA_STATUS(READY))
         return false;
+    /* Rule 17: the connection has ended a comparison before the primary had reported these marks. */
+    if (in->wants_verify && in->standby->marked_blocks != 0 && c->keep == 0 && c->recreate == 0 &&
+        !c->accept_outdated)
+        return keep_marked_blocks(c);
     if (c->recreate == 0 && !may_sync_partly(c, in)) {
         c->recreate = ++c->epoch;
         c->keep_image = replica_can_compare(in) && !in->recreate_standby;
@@ -249,11 +264,8 @@ static bool compare_copies(Swarm__V1__ReplicaConfig *c, const struct replica_inp
         c->epoch++;
         return true;
     }
-    if (marked && c->keep == 0) {
-        c->keep = ++c->epoch;
-        c->doubted = true;
-        return true;
-    }
+    if (marked && c->keep == 0)
+        return keep_marked_blocks(c);
     if (!replica_is_compared(c, in->primary) || (c->keep != 0 && !in->may_repair))
         return false;
     c->proven = true;

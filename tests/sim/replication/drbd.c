@@ -113,6 +113,9 @@ void drbd_report(const struct drbd *d, int n, Swarm__V1__ReplicaReport *r)
         r->verified = k->verifying ? 0 : k->verify;
         r->marked_blocks = (uint64_t)__builtin_popcount(f->bitmap);
     }
+    if (r->status == SWARM__V1__REPLICA_REPORT__STATUS__READY && !k->primary &&
+        k->disk == REPLICA_DISK_UP_TO_DATE && f->paired != 0 && k->connection == f->paired)
+        r->marked_blocks = (uint64_t)__builtin_popcount(f->bitmap);
     if (r->status == SWARM__V1__REPLICA_REPORT__STATUS__EXAMINED) {
         r->generation = f->uuids.current;
         r->parent = f->uuids.bitmap;

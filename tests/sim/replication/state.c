@@ -141,7 +141,8 @@ static bool rejoins_overlay(const struct state *s, int n)
         return false;
     if (c->state == REPLICA_STATE(SYNCING))
         return c->primary != n + 1 || s->agents[n].set_back_pairing != c->pairing;
-    return c->state == REPLICA_STATE(SINGLE) || c->state == REPLICA_STATE(RECOVERING);
+    return c->state == REPLICA_STATE(CREATING) || c->state == REPLICA_STATE(SINGLE) ||
+           c->state == REPLICA_STATE(RECOVERING);
 }
 
 static bool send_report(struct state *s, int n)
@@ -264,7 +265,7 @@ static bool set_back(struct state *s, int unused)
     Swarm__V1__ReplicaReport before = { 0 };
 
     (void)unused;
-    if (n < 0 || s->config.state <= REPLICA_STATE(CREATING))
+    if (n < 0 || (s->config.state <= REPLICA_STATE(CREATING) && !s->drbd.with_memory))
         return false;
     if (s->loses_reports &&
         (!state_is_healthy(s) ||
@@ -444,7 +445,8 @@ static bool lead(struct state *s, int input)
                                                    : standby,
         .may_pair = true,
         .recreate_standby = input == RECREATE || s->drbd.refused,
-        .wants_verify = input == VERIFY,
+        .wants_verify =
+            input == VERIFY || (c.state == REPLICA_STATE(SINGLE) && !s->leader_is_older),
         .may_repair = true,
         .wants_switch = (input == SWITCH) != (c.state == REPLICA_STATE(SWITCHING)),
     };

@@ -284,6 +284,9 @@ static struct replica_decision protected_copy(const Swarm__V1__ReplicaOrder *o,
             return run(f->in_use ? REPLICA_WAIT : REPLICA_UNMOUNT);
         return f->primary ? run(REPLICA_DEMOTE) : d;
     }
+    /* Rule 5: if it was set back in CREATING, the leader may have acted on its report of a former connection. */
+    if (is_primary(o) && !f->mounted && !f->sealed)
+        return run(REPLICA_SEAL);
     /* Without --force, DRBD refuses the promotion if the connection has broken since. */
     if (is_primary(o))
         d = f->primary ? serve(o, f) : promote(false);

@@ -120,6 +120,26 @@ static void report_of_a_diverged_copy_with_the_same_epoch_is_ignored(void **stat
     assert_int_equal(c.min_closed, 0);
 }
 
+static void creation_begins_again_if_a_copy_was_set_back(void **state)
+{
+    (void)state;
+    for (int n = 0; n < 2; n++) {
+        Swarm__V1__ReplicaConfig c = SWARM__V1__REPLICA_CONFIG__INIT;
+        Swarm__V1__ReplicaReport r[2] = { SWARM__V1__REPLICA_REPORT__INIT,
+                                          SWARM__V1__REPLICA_REPORT__INIT };
+        const struct replica_input in = { .primary = &r[0], .standby = &r[1] };
+
+        c.state = REPLICA_STATE(CREATING);
+        c.epoch = c.pairing = r[n].set_back_pairing = 7;
+        c.primary = 1;
+        c.standby = 2;
+        r[0].accepted = r[1].accepted = &c;
+        r[0].status = REPLICA_STATUS(READY);
+        assert_true(replica_advance(&c, &in));
+        assert_int_equal(c.state, REPLICA_STATE(PENDING));
+    }
+}
+
 static void leader_accepts_any_configuration_and_reports(void **state)
 {
     int n = 0;
@@ -281,6 +301,7 @@ static void loop_accepts_any_record_and_reports(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(creation_begins_again_if_a_copy_was_set_back),
         cmocka_unit_test(leader_accepts_any_configuration_and_reports),
         cmocka_unit_test(report_of_a_diverged_copy_with_the_same_epoch_is_ignored),
         cmocka_unit_test(node_accepts_any_order_and_facts),

@@ -111,6 +111,20 @@ static void standby_that_lost_power_is_compared_in_full(void **state)
     assert_true(created(1) > before);
 }
 
+static void primary_seals_its_connection_before_it_mounts(void **state)
+{
+    struct drbd_kernel *k = &w.volumes[0].drbd.kernel[0];
+
+    (void)state;
+    k->sealed = k->primary = k->mounted = k->in_use = false; /* it has paired a second time */
+    w.nodes[0].stuck = REPLICA_SEAL;
+    world_run(&w, 5);
+    assert_false(k->mounted);
+    w.nodes[0].stuck = REPLICA_WAIT;
+    world_run(&w, 5);
+    assert_true(k->sealed && k->mounted);
+}
+
 static void standby_that_stayed_up_gets_only_the_changes(void **state)
 {
     const uint32_t before = created(1);
@@ -319,12 +333,35 @@ static void blocks_that_were_being_written_are_no_difference(void **state)
     (void)state;
     verify_with_marks(2);
     world_run(&w, 30);
+    w.volumes[0].drbd.files[1].bitmap = 1 << BLOCK_ONCE; /* it stays after the disconnect */
     faults.samples[0][0] = faults.samples[1][1] = 0;
     world_run(&w, 10);
     assert_state("protected n0 n1");
     assert_false(record("data")->verify_requested);
     assert_int_equal(record("data")->differing_ns, 0);
     assert_int_equal(w.volumes[0].drbd.files[1].kept, 0);
+}
+
+static void marks_that_the_primary_has_not_reported_are_kept_after_a_disconnect(void **state)
+{
+    struct drbd *d = &w.volumes[0].drbd;
+
+    (void)state;
+    faults.is_slow = true;
+    assert_int_equal(request(REPLICATOR_VERIFY, "data", -1, 0), 0);
+    world_run(&w, 5);
+    d->files[0].bitmap = d->files[1].bitmap = 1 << BLOCK_ONCE;
+    world_isolate(&w, 1, true);
+    (void)drbd_progress(d, 0);
+    world_run(&w, 10);
+    assert_state("single n0 n1");
+    assert_int_equal(record("data")->differing_blocks, 0);
+    faults.is_slow = false;
+    world_isolate(&w, 1, false);
+    world_run(&w, 20);
+    assert_state("protected n0 n1");
+    assert_int_equal(record("data")->differing_blocks, 1);
+    assert_int_equal(d->files[1].kept, record("data")->kept);
 }
 
 static void repair_waits_for_room_to_keep_the_blocks(void **state)
@@ -682,6 +719,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         DEPLOYED(standby_that_lost_power_is_compared_in_full),
+        DEPLOYED(primary_seals_its_connection_before_it_mounts),
         DEPLOYED(standby_that_stayed_up_gets_only_the_changes),
         DEPLOYED(single_primary_that_was_set_back_waits_for_a_promotion),
         DEPLOYED(rolled_back_standby_is_compared_in_full_also_by_a_new_leader),
@@ -695,6 +733,7 @@ int main(void)
         DEPLOYED(node_has_one_scheduled_comparison_at_a_time),
         DEPLOYED(difference_is_kept_repaired_and_reported_until_it_is_discarded),
         DEPLOYED(blocks_that_were_being_written_are_no_difference),
+        DEPLOYED(marks_that_the_primary_has_not_reported_are_kept_after_a_disconnect),
         DEPLOYED(repair_waits_for_room_to_keep_the_blocks),
         DEPLOYED(damaged_primary_repairs_no_standby),
         DEPLOYED(unverified_standby_that_is_far_ahead_is_not_overwritten),
