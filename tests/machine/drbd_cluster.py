@@ -182,6 +182,15 @@ class Cluster:
         self.lab("start", "1")
         self.wait_ready()
 
+    def version(self, name: str) -> str:
+        """Returns the version that a node has reported."""
+        return str(self.get(f"/nodes/{name}")["Description"]["Engine"]["EngineVersion"])
+
+    def upgrade_node(self, node: Node) -> None:
+        """Upgrades a VM, after upgrade_manager(). It has the earlier package again after a power cut."""
+        node.sh("dpkg -i /files/swarmd.deb", 600)
+        wait_for(f"{node.name} is upgraded", lambda: self.version(node.name) == self.version("node1"))
+
     def skew_manager(self, seconds: int) -> None:
         """Restarts the lab's manager with a wall clock that is ahead."""
         library = f"{self.machines.folder}/skew.so"

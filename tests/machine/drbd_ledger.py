@@ -41,6 +41,10 @@ def is_stored(number: int, contents: dict[str, bytes]) -> bool:
     return len(data) > offset and NUMBER.unpack_from(data, offset)[0] >= number
 
 
+def container(node: Node) -> str:
+    return node.sh(f"swarm ps -q -f name=^{SERVICE} | grep .")
+
+
 class Ledger:
     """Each VM has a client, which commits up to four times a second while that VM runs the task."""
 

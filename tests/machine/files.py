@@ -11,6 +11,8 @@ import tarfile
 import tempfile
 from typing import Optional
 
+from helpers.earlier import cached_release
+
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 EARLIER = "7a342ee"  # the commit from whose package an upgrade is tested
 FIRST = "2f81214"  # its package was named "swarm"
@@ -51,6 +53,18 @@ class Packages:
         source = self._build(commit)
         self.earlier_debs.append(run(f"{source}/deploy/package", "--build", f"{source}/build").split()[-1])
         return self.earlier_debs[-1]
+
+    def with_programs_of(self, commit: str) -> str:
+        """Returns today's amd64 package with the programs and the version of a commit, which are compiled only once."""
+        programs, deb = cached_release(commit), f"{self.folder}/{commit}.deb"
+        version = run(f"{programs}/swarmd", "--config", "/dev/null", "--version").split()[1]
+        with tempfile.TemporaryDirectory(dir=self.folder) as folder:
+            root = f"{folder}/root"
+            run("dpkg-deb", "-R", self.current("amd64"), root)
+            shutil.copytree(programs, f"{root}/usr/bin", dirs_exist_ok=True)
+            run("sed", "-i", f"s/^Version:.*/Version: {version}/", f"{root}/DEBIAN/control")
+            run("dpkg-deb", "--root-owner-group", "-Znone", "-b", root, deb)
+        return deb
 
     def first(self) -> str:
         """Builds the amd64 package of the commit FIRST, which installs only on Debian 12."""

@@ -13,7 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from drbd_cluster import BLOCK, run_scenarios
 from drbd_host import THIRD, host, wait_for
-from drbd_ledger import APPEND, METHODS, OVERWRITE, SERVICE, VOLUME, ledger
+from drbd_ledger import APPEND, METHODS, OVERWRITE, SERVICE, VOLUME, container, ledger
 from drbd_node import IMAGES, STATE
 from helpers.lab import UnixHTTP
 from helpers.remedies import command, find, label, problem_text
@@ -29,8 +29,26 @@ def scenario(function):
     return function
 
 
-def container(node):
-    return node.sh(f"swarm ps -q -f name=^{SERVICE} | grep .")
+def wrap(node, program, script):
+    """Runs a shell script before each call of a program, until the VM is switched off."""
+    node.sh(f"""set -e; path=$(command -v {program}); mkdir -p /opt/real; cp -n $path /opt/real
+cat >$path.new <<'END'
+#!/bin/sh
+{script}
+exec /opt/real/{program} "$@"
+END
+chmod +x $path.new; mv $path.new $path""")
+
+
+@contextlib.contextmanager
+def delayed(node, program, word, trigger):
+    """trigger() leads to a call of a program with that word in its arguments. It waits until the block has ended."""
+    wrap(node, program, f'case "$*" in *{word}*) test ! -p /run/delay || {{ : >/run/called; cat /run/delay; }}; esac')
+    node.sh("rm -f /run/called; mkfifo /run/delay")
+    trigger()
+    node.until("test -e /run/called")
+    yield
+    node.sh(": >/run/delay; rm /run/delay")
 
 
 def findings(c, name=VOLUME):
@@ -115,6 +133,66 @@ def standby_is_lost_during_fdatasync(c, db):
     primary.sh("systemctl stop writes")
     primary.sh("pgrep -x xargs && ! journalctl -u syncs | grep 'sync:' && systemctl kill --signal=KILL syncs")
     primary.until("! pgrep -x sync", 30)
+
+
+@scenario
+def standby_is_lost_during_mke2fs_and_e2fsck(c, db):
+    """These call fsync() on the device. Further calls before they start make sure that one is in progress."""
+    def lose_standby():
+        primary = wait_for("the calls", lambda: next((n for n in c.nodes if n.run("pgrep -x xargs")[0] == 0), None))
+        primary.sh(f"systemd-run --unit=writes sh -c 'while dd if=/dev/zero of={STATE}/other bs=4k count=1000 "
+                   "oflag=direct conv=notrunc; do :; done'")
+        primary.data.flush_seconds = 0.05
+        epoch = c.volume(VOLUME)["Epoch"]
+        c.partition(tuple(n.address for n in c.nodes), overlay=True)
+        c.wait_volume(VOLUME, "has lost its standby", lambda v: v["Epoch"] > epoch)
+        primary.data.flush_seconds = 0
+        c.each(lambda n: n.sh("rm /run/syncs"))
+        primary.sh("systemctl stop writes; pkill -x xargs; pkill -x sync; true")
+        primary.until("! pgrep -x sync", 30)
+        c.partition()
+
+    def add_syncs(program):
+        for node in c.nodes:
+            node.sh("touch /run/syncs")
+            wrap(node, program, "test ! -e /run/syncs || yes /dev/drbd[0-9]* | xargs -P 4 sync 2>/dev/null")
+
+    add_syncs("mke2fs")
+    c.swarm("volume", "create", "-d", "replicated", "-o", "size=16M", VOLUME)
+    lose_standby()
+    primary, _ = db.deploy("16M")
+    add_syncs("e2fsck")
+    raise_file_system_error(primary)
+    lose_standby()
+
+
+@scenario
+def standby_is_lost_before_resize_and_verify(c, db):
+    """Both commands of drbdsetup wait for pending writes, and meanwhile block the one that resumes those."""
+    primary, standby = db.deploy("16M")
+    for program, word, args in (("drbdsetup", "verify-alg", ("verify", "--detach", VOLUME)),
+                                ("fsfreeze", "--freeze", ("resize", "--detach", VOLUME, "32M"))):
+        with delayed(primary, program, word, lambda: c.swarm("volume", *args)):
+            c.isolate(standby)
+            time.sleep(0.5)  # for the client's next commit
+        c.wait_state(VOLUME, "single", primary, 60)
+        db.wait_commits(primary, seconds=60)
+        c.partition()
+        c.wait_state(VOLUME)
+        verify(c, 0)
+    assert c.volume(VOLUME)["Capacity"] > 16 << 20
+
+
+@scenario
+def failing_remount_is_a_problem(c, db):
+    """The appended bytes clear the field nobarrier of the note, as for a mount of 1.7.0."""
+    primary, standby = db.deploy("16M")
+    wrap(primary, "mount", 'case "$*" in *remount*) echo refused; exit 32; esac')
+    primary.sh(f"printf '\\x68\\x00' >>/run/swarm/replicated/{db.volume_id}/note.pb; systemctl restart swarmd")
+    text = problem(c, "node-warning", "swarm volume move")
+    assert VOLUME in text and "mount failed: refused" in text, text
+    c.swarm("volume", "move", VOLUME, standby.name, seconds=300)
+    wait_for("the end of the problem", lambda: VOLUME not in problem_text(c.get("/problems"), "node-warning"), 60)
 
 
 @scenario

@@ -2,11 +2,10 @@
 """The package of commit 3719a29 calls a volume protected although its standby was set back to a snapshot. After the
 upgrade, the volume is not called protected until its copies have been compared and are equal. It stays mounted, and
 gains the option nobarrier."""
-from drbd_ledger import SERVICE, VOLUME, ledger
+from drbd_ledger import VOLUME, container, ledger
 from machine import same
 
 EARLIER = "3719a29"
-CONTAINER = f"swarm ps -q -f name=^{SERVICE} | grep ."
 
 
 def make_standby_stale(c, db, primary, standby):
@@ -33,17 +32,17 @@ def case(machines):
         c = db.c
         primary, standby = db.deploy("16M")
         make_standby_stale(c, db, primary, standby)
-        container, options = primary.sh(CONTAINER), mount_options(primary)
+        task, options = container(primary), mount_options(primary)
         assert {"barrier", "nodev"} <= options, options
 
         c.upgrade_manager()
         c.wait_state(VOLUME, "unverified", seconds=60)
         for node in standby, primary:
             assert c.volume(VOLUME)["State"] != "protected"
-            node.sh("dpkg -i /files/swarmd.deb", 600)
+            c.upgrade_node(node)
         c.wait_state(VOLUME, primary=primary, seconds=400)
         c.compare_copies(VOLUME)
-        same(primary.sh(CONTAINER), container)
+        same(container(primary), task)
         same(mount_options(primary), options - {"barrier"} | {"nobarrier"})
 
         db.check()
