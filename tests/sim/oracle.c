@@ -162,6 +162,23 @@ static bool has_earlier_task(const struct oracle *o, const struct view_task *vt)
     return false;
 }
 
+static uint64_t max_replicas(const struct view_task *vt)
+{
+    const Swarm__V1__TaskSpec *spec = view_task_spec(vt, NULL);
+
+    return spec != NULL && spec->placement != NULL && spec->placement->max_replicas != 0
+               ? spec->placement->max_replicas
+               : UINT64_MAX;
+}
+
+/* The changes of an entry are not in the order of the scheduler's decisions. That matters if the limits differ. */
+static bool may_be_placed_after(const struct view_task *other, const struct view_task *vt)
+{
+    return status_state(other->t) == TASK_STATE(ASSIGNED) &&
+           other->t->meta->version == vt->t->meta->version &&
+           max_replicas(other) > max_replicas(vt);
+}
+
 static void check_assignment(struct oracle *o, const struct view_task *vt)
 {
     const struct view_node *vn = vt->node;
@@ -184,7 +201,8 @@ static void check_assignment(struct oracle *o, const struct view_task *vt)
 
         if (!on_node(other->t) || is_replaced_in_place(vn, other))
             continue;
-        if (other->t->service == vt->t->service && status_wanted(other->t))
+        if (other->t->service == vt->t->service && status_wanted(other->t) &&
+            !may_be_placed_after(other, vt))
             same++;
         cpu += r != NULL ? r->nano_cpus : 0;
         mem += r != NULL ? r->memory_bytes : 0;
@@ -203,7 +221,7 @@ static void check_assignment(struct oracle *o, const struct view_task *vt)
                     ul(vn->o->key));
     if (spec->placement == NULL)
         return;
-    if (spec->placement->max_replicas != 0 && same > spec->placement->max_replicas)
+    if (same > max_replicas(vt))
         oracle_fail(o->w, "13.2: %u tasks of service %lu on node %lu", same, ul(vt->t->service),
                     ul(vn->o->key));
     if (constraint_parse(spec->placement->constraints, spec->placement->n_constraints, &set,
