@@ -302,6 +302,10 @@ static bool may_have_run_unbound(const struct usage *u)
     if (u->bound != NULL || u->here == NULL || u->read_only || u->claim.name[0] == '\0' ||
         u->claim.left)
         return false;
+    /* The source of a move keeps its entry for a while, but the task cannot have found that data. */
+    if (u->here->outdated && u->here->identity != NULL &&
+        u->here->last_move > u->here->identity->move)
+        return false;
     /* After a restore, the nodes' lists of writers are newer than the task. */
     return u->here->has_data && (u->is_replaced || !status_wanted(u->task)) &&
            !status_ended(u->task) &&

@@ -50,6 +50,27 @@ static void task_waits_for_the_move_from_a_rejoined_node_that_is_excluded(void *
     assert_string_equal(state_on(again), "current");
 }
 
+static void new_replica_is_not_bound_to_the_source_of_a_move(void **state)
+{
+    uint64_t db = database("wait");
+    struct txn *x;
+
+    (void)state;
+    set_state(n[2], NODE_STATE(DOWN));
+    start_move(n[0], n[1]);
+    x = model_begin(&m);
+    transfer_commit(m.view, view_cluster(m.view)->volume_moves[0], m.now_ns, x);
+    edit_cluster(x)->volume_moves[0]->stage = SWARM__V1__VOLUME_MOVE__STAGE__CLEANING;
+    model_commit(&m, x);
+    run();
+    model_scale(&m, db, 2);
+    model_settle(&m);
+    assert_int_equal(task(db, 2)->node, n[0]);
+    model_scale(&m, db, 1);
+    model_settle(&m);
+    assert_string_equal(state_on(n[0]), "outdated");
+}
+
 static void rejoined_node_is_recognized_while_another_copy_is_moved(void **state)
 {
     uint64_t db = database(NULL);
@@ -257,6 +278,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T(rejoined_node_is_recognized_and_other_copies_are_not),
         T(task_waits_for_the_move_from_a_rejoined_node_that_is_excluded),
+        T(new_replica_is_not_bound_to_the_source_of_a_move),
         T(rejoined_node_is_recognized_while_another_copy_is_moved),
         T(rejoined_node_is_recognized_before_its_move_is_committed),
         T(rejoined_node_is_recognized_after_a_decision_for_another_replica),
