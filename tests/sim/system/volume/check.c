@@ -161,13 +161,15 @@ static bool races_with_rejoin(const struct use *u)
     return false;
 }
 
-/* True if a start-first update was undone before it had stopped the task that @t replaces. */
+/* True if an update was undone before it had stopped the task that @t replaces. */
 static bool is_withdrawn(const struct view_task *t)
 {
     const struct view_task *old = view_task(cluster.committed, t->t->replaces);
 
-    return !status_wanted(t->t) && old != NULL && old->t->spec_version != t->t->spec_version &&
-           status_wanted(old->t) && status_state(old->t) == STATE(RUNNING);
+    while (old != NULL && old->t->spec_version == t->t->spec_version) /* an earlier attempt */
+        old = view_task(cluster.committed, old->t->replaces);
+    return !status_wanted(t->t) && old != NULL && status_wanted(old->t) &&
+           status_state(old->t) == STATE(RUNNING);
 }
 
 /* A task that was placed before a decision may be committed after it. The decision then overrules it too. */
