@@ -281,15 +281,21 @@ static void check_all_run(void)
     }
 }
 
-/* A request may meet another change of its object, so each is sent more than once. */
+/* A request may meet another change of its object, so each is sent more than once. A removal whose outcome is
+ * unknown is repeated only after uncertain_ns(). */
 static void undo_restrictions(void)
 {
-    for (int attempt = 0; attempt < 4; attempt++, sim_run(SIM_S(10))) {
+    bool renaming = false;
+
+    for (int attempt = 0; attempt < (renaming ? 12 : 4); attempt++, sim_run(SIM_S(10))) {
+        renaming = false;
         for (unsigned i = 0; i < cluster.n_nodes; i++)
             update_node(cluster.nodes[i], "active", "ssd");
         for (struct app *a = apps; a < apps + APPS; a++) {
-            if (app_service(a, 0) != NULL && app_service(a, 1) != NULL)
+            if (app_service(a, 0) != NULL && app_service(a, 1) != NULL) {
+                renaming = true;
                 continue_rename(a);
+            }
         }
     }
 }
