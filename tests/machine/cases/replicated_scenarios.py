@@ -530,6 +530,24 @@ def verify_repairs_a_corrupt_standby(c, db):
 
 
 @scenario
+def marks_that_no_leader_has_seen_are_kept(c, db):
+    primary, standby = db.deploy("16M")
+    blocks = corrupt_standby(db, primary, standby)
+    with delayed(primary, "drbdsetup", "verify-alg", lambda: c.swarm("volume", "verify", "--detach", VOLUME)):
+        c.lab("kill", "1", "all")
+    standby.until(f"grep -w oos:{len(blocks) * BLOCK // 1024} /proc/drbd")
+    c.isolate(standby)
+    primary.wait_frozen()
+    c.lab("start", "1")
+    c.wait_state(VOLUME, "single", primary)
+    c.partition()
+    c.wait_state(VOLUME)
+    same(c.volume(VOLUME).get("DifferingBlocks"), len(blocks))
+    image = standby.sh(f"ls {IMAGES}/{db.volume_id}/kept/*.img")
+    assert all(is_corrupt(standby, image, block) for block in blocks)
+
+
+@scenario
 def resize_during_verify(c, db):
     primary, standby = db.deploy("16M")
     before = c.volume(VOLUME)["Capacity"]
