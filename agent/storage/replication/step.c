@@ -241,6 +241,8 @@ static const struct {
     [REPLICA_DISCONNECT] = { "disconnect", disconnect },
     [REPLICA_CLOSE] = { "close", close_pairing },
     [REPLICA_EXAMINE] = { "examine", examine },
+    [REPLICA_VERIFY] = { "verify", verify },
+    [REPLICA_STOP_VERIFY] = { "stop-verify", stop_verify },
     [REPLICA_KEEP] = { "keep-blocks", keep },
     [REPLICA_DISCARD] = { "discard-blocks", discard },
     [REPLICA_RESUME] = { "resume", resume },
@@ -256,8 +258,6 @@ static const struct {
     [REPLICA_UNMOUNT] = { "unmount", unmount },
     [REPLICA_RESIZE] = { "resize", resize },
     [REPLICA_COPY_OUT] = { "copy-out", copy_out },
-    [REPLICA_VERIFY] = { "verify", verify },
-    [REPLICA_STOP_VERIFY] = { "stop-verify", stop_verify },
 };
 static_assert(SW_ARRAY_LEN(steps) == REPLICA_STEPS, "one row per step");
 

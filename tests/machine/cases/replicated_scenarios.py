@@ -167,23 +167,6 @@ def standby_is_lost_during_mke2fs_and_e2fsck(c, db):
 
 
 @scenario
-def standby_is_lost_before_resize_and_verify(c, db):
-    """Both commands of drbdsetup wait for pending writes, and meanwhile block the one that resumes those."""
-    primary, standby = db.deploy("16M")
-    for program, word, args in (("drbdsetup", "verify-alg", ("verify", "--detach", VOLUME)),
-                                ("fsfreeze", "--freeze", ("resize", "--detach", VOLUME, "32M"))):
-        with delayed(primary, program, word, lambda: c.swarm("volume", *args)):
-            c.isolate(standby)
-            time.sleep(0.5)  # for the client's next commit
-        c.wait_state(VOLUME, "single", primary, 60)
-        db.wait_commits(primary, seconds=60)
-        c.partition()
-        c.wait_state(VOLUME)
-        verify(c, 0)
-    assert c.volume(VOLUME)["Capacity"] > 16 << 20
-
-
-@scenario
 def failing_remount_is_a_problem(c, db):
     """The appended bytes clear the field nobarrier of the note, as for a mount of 1.7.0."""
     primary, standby = db.deploy("16M")

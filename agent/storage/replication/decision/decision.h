@@ -75,8 +75,10 @@ enum replica_step {
     REPLICA_DISCONNECT, /* with --force */
     REPLICA_CLOSE,      /* store `paired` as `closed` */
     REPLICA_EXAMINE,    /* the same, and read DRBD's generation identifiers */
-    REPLICA_KEEP,       /* copy the marked blocks to a file */
-    REPLICA_DISCARD,    /* delete those files */
+    REPLICA_VERIFY, /* begin to compare all blocks; those that differ are marked in both bitmaps */
+    REPLICA_STOP_VERIFY, /* first clear `verify` */
+    REPLICA_KEEP,        /* copy the marked blocks to a file */
+    REPLICA_DISCARD,     /* delete those files */
     REPLICA_RESUME,
     REPLICA_PROMOTE,
     REPLICA_DEMOTE,
@@ -92,8 +94,6 @@ enum replica_step {
     REPLICA_UNMOUNT,
     REPLICA_RESIZE,   /* the device and the file system, to ReplicaOrder.usable_bytes */
     REPLICA_COPY_OUT, /* into a new local volume */
-    REPLICA_VERIFY, /* begin to compare all blocks; those that differ are marked in both bitmaps */
-    REPLICA_STOP_VERIFY, /* first clear `verify` */
     REPLICA_STEPS
 };
 

@@ -2,12 +2,9 @@
 #include "agent/storage/replication/drbd/device.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <linux/magic.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <sys/sysmacros.h>
 #include <sys/utsname.h>
 #include <sys/vfs.h>
 #include <unistd.h>
@@ -66,32 +63,6 @@ int drbd_setup(const struct drbd_device *d, const char *command, const char *opt
     const struct word minor = minor_of(d);
 
     return run(d, PROGRAM_ARGS("drbdsetup", command, minor.s, option), err);
-}
-
-/* "resize" and "verify" wait for the pending requests while they hold the lock that "resume-io" needs. With a
- * write for a lost standby, that is a deadlock. So the file system is frozen first, which waits without that
- * lock. The shell unfreezes it even if swarmd has ended, and its input prevents an unmount meanwhile.
- * Source: Linux, drivers/block/drbd/drbd_nl.c, drbd_suspend_io(). */
-static int setup_without_writes(const struct drbd_device *d, const char *command,
-                                const char *option, struct sw_err *err)
-{
-    static const char script[] = "trap '' HUP INT PIPE TERM; PATH=$PATH:/usr/local/sbin\n"
-                                 "fsfreeze --freeze /dev/stdin || exit\n"
-                                 "drbdsetup \"$@\"; status=$?\n"
-                                 "fsfreeze --unfreeze /dev/stdin && exit $status";
-    SW_CLEANUP(sw_free_ptr) char *at = sw_asprintf("%s/" DRBD_MOUNT_POINT, d->run_dir);
-    SW_CLEANUP(sw_close_ptr) int root = open(at, O_PATH | O_CLOEXEC);
-    const struct word minor = minor_of(d);
-    struct stat st;
-
-    if (root < 0 || fstat(root, &st) < 0)
-        return sw_err_errno(err, errno, "open '%s'", at);
-    if (st.st_dev != makedev(DRBD_MAJOR, d->minor))
-        return sw_err_set(err, SW_E_PRECONDITION, "the volume is not mounted");
-    if (program_run(PROGRAM_ARGS("sh", "-c", script, "sh", command, minor.s, option), root,
-                    DRBD_FS_PROGRAM_S, 0, err) < 0)
-        return sw_err_wrap(err, "drbdsetup %s", command);
-    return 0;
 }
 
 /* ---- requirements ---- */
@@ -250,11 +221,9 @@ int drbd_down(const struct drbd_device *d, struct sw_err *err)
 int drbd_resize(const struct drbd_device *d, bool alone, struct sw_err *err)
 {
     const struct word minor = minor_of(d);
+    const char *option = alone ? "--assume-peer-has-space" : "--assume-clean";
 
-    if (!alone)
-        return setup_without_writes(d, "resize", "--assume-clean", err);
-    return program_run(PROGRAM_ARGS("drbdsetup", "resize", minor.s, "--assume-peer-has-space"), -1,
-                       COMMAND_S, 0, err);
+    return program_run(PROGRAM_ARGS("drbdsetup", "resize", minor.s, option), -1, COMMAND_S, 0, err);
 }
 
 /* ---- the connection ---- */
@@ -308,13 +277,13 @@ int drbd_verify(const struct drbd_device *d, struct sw_err *err)
 {
     if (change_connection(d, "net-options", "--verify-alg=sha256", err) < 0)
         return err->code;
-    return setup_without_writes(d, "verify", "--start=0", err);
+    return drbd_setup(d, "verify", "--start=0", err);
 }
 
 /* A running comparison takes the new last sector. If it has just ended, this compares one block. */
 int drbd_verify_stop(const struct drbd_device *d, struct sw_err *err)
 {
-    return setup_without_writes(d, "verify", "--stop=0", err);
+    return drbd_setup(d, "verify", "--stop=0", err);
 }
 
 static bool is_standalone(const struct drbd_device *d)

@@ -1,8 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
  * device.h - configure one DRBD 8.4 device with drbdsetup(8) and drbdmeta(8).
  *
- * These functions block, but not on a suspended device, except for those that resize or verify, which
- * also need the file system to be mounted. They return 0 or an error of program_run() or image.h. */
+ * These functions block, but not on a suspended device, except for drbd_resize(). They return 0 or
+ * an error of program_run() or image.h.
+ *
+ * "resize" and "verify" wait for pending writes with the lock that "resume-io" needs, so they can deadlock
+ * if DRBD has not yet noticed a lost standby. Running them under fsfreeze(8) would pause all writes for a
+ * sync, and a killed process or an I/O error could leave the file system frozen.
+ * Source: Linux, drivers/block/drbd/drbd_nl.c, drbd_suspend_io(). */
 #ifndef SWARM_AGENT_STORAGE_REPLICATION_DRBD_DEVICE_H
 #define SWARM_AGENT_STORAGE_REPLICATION_DRBD_DEVICE_H
 
@@ -13,13 +18,6 @@
 #include "common/base/err.h"
 
 #define DRBD_MAJOR 147
-
-/* Below drbd_device.run_dir. Containers get a subdirectory, so that they do not see lost+found and
- * nothing exists at its path while the file system is not mounted. */
-#define DRBD_MOUNT_POINT "mnt"
-#define DRBD_FILES       DRBD_MOUNT_POINT "/_data"
-
-#define DRBD_FS_PROGRAM_S (24 * 3600) /* the work of the programs grows with the volume */
 
 struct drbd_device {
     char resource[32];

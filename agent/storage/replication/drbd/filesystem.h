@@ -9,6 +9,13 @@
 
 #include "agent/storage/replication/drbd/device.h"
 
+/* Below drbd_device.run_dir. Containers get a subdirectory, so that they do not see lost+found and
+ * nothing exists at its path while the file system is not mounted. */
+#define DRBD_MOUNT_POINT "mnt"
+#define DRBD_FILES       DRBD_MOUNT_POINT "/_data"
+
+#define DRBD_FS_PROGRAM_S (24 * 3600) /* the work of the programs grows with the volume */
+
 struct drbd_fs_usage {
     uint64_t used_bytes, total_bytes;
     unsigned inodes_percent;
