@@ -306,6 +306,25 @@ static void malformed_record_of_a_replicated_volume_is_refused(void **state)
     assert_non_null(resource_find(f->view, RESOURCE_REPLICATED_VOLUME, "data"));
 }
 
+static void replicated_volume_with_an_unknown_state_and_field_is_accepted(void **state)
+{
+    /* config { field 1000: 1 }, field 1000: 1 */
+    static const uint8_t bytes[] = { 0x12, 3, 0xc0, 0x3e, 1, 0xc0, 0x3e, 1 };
+    const ProtobufCMessageDescriptor *desc = &swarm__v1__replicated_volume__descriptor;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicatedVolume *record = NULL;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf snap = SW_BUF_INIT;
+    struct fixture *f = *state;
+
+    assert_int_equal(pb_unpack(desc, bytes, sizeof(bytes), &record, &f->err), 0);
+    assert_int_equal(record->base.n_unknown_fields, 1);
+    record->config->state = (Swarm__V1__ReplicaConfig__State)99;
+    (void)resource_create(begin(f), RESOURCE_REPLICATED_VOLUME, "data", record);
+    assert_int_equal(commit(f), 0);
+    assert_int_equal(take_snapshot(f->store, &snap, &f->err), 0);
+    assert_int_equal(store_restore(f->store, snap.data, snap.len, &f->err), 0);
+    assert_true(pb_equal(resource_get(f->view, RESOURCE_REPLICATED_VOLUME, "data", desc), record));
+}
+
 static void bytes_that_are_no_snapshot_are_refused(void **state)
 {
     struct fixture *f = *state;
@@ -383,6 +402,7 @@ int main(void)
         T(resources_are_indexed_by_type_and_name_after_a_restore),
         T(duplicate_resources_and_stale_writes_are_refused),
         T(malformed_record_of_a_replicated_volume_is_refused),
+        T(replicated_volume_with_an_unknown_state_and_field_is_accepted),
         T(bytes_that_are_no_snapshot_are_refused),
         T(a_malformed_entry_is_refused_and_the_log_goes_on),
         T(tasks_outlive_their_service),
