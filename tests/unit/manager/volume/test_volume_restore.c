@@ -887,15 +887,36 @@ static void reader_waits_for_a_restored_copy_whose_node_is_removed(void **state)
     assert_int_equal(task(service, 1)->node, 0);
 }
 
-static void job_finds_the_lost_run_of_a_service_without_tasks(void **state)
+/* Return: a job that had run on n0 at the time of the backup, before anything had written to its volume. */
+static uint64_t restored_job(void)
 {
     uint64_t job = create(build_job("backup", 1, 1), NULL);
 
-    (void)state;
     assert_int_equal(task(job, 0)->node, n[0]);
     model_report(&m, model_in_slot(&m, job, 0), TASK_STATE(COMPLETE));
     report(n[0], "data", IDENTITY(.id = n[0]));
     restore();
+    return job;
+}
+
+static void job_finds_the_last_lost_run_if_an_earlier_one_is_reported_first(void **state)
+{
+    uint64_t job = restored_job();
+
+    (void)state;
+    report_written(n[1], 1, 5);
+    report_written(n[2], 1, 7);
+    pass(30);
+    model_update(&m, model_edit(&m, job));
+    run();
+    assert_int_equal(task(job, 0)->node, n[2]);
+}
+
+static void job_finds_the_lost_run_of_a_service_without_tasks(void **state)
+{
+    uint64_t job = restored_job();
+
+    (void)state;
     report_written(n[2], 1, 5);
     pass(30);
     model_update(&m, model_edit(&m, job));
@@ -961,6 +982,7 @@ int main(void)
         T(job_joins_a_service_whose_first_run_the_restore_has_lost),
         T(reported_run_does_not_silently_replace_a_chosen_copy),
         T(reader_waits_for_a_restored_copy_whose_node_is_removed),
+        T(job_finds_the_last_lost_run_if_an_earlier_one_is_reported_first),
         T(job_finds_the_lost_run_of_a_service_without_tasks),
         T(new_leader_asks_for_a_choice_of_the_volume_that_was_created_before),
     };
