@@ -75,15 +75,17 @@ bool oracle_condition_is_met(const struct view *v, const struct sw_dependency *d
     return slots.len >= needed;
 }
 
-/* True if the dependency was rolled back. The unit tests have the exact rule. */
+/* True if the dependency was rolled back after its last update. The unit tests have the exact rule. */
 static bool was_rolled_back(const struct view *v, const struct sw_dependency *d)
 {
     const struct view_object *o = view_by_name(v, VIEW_SERVICE, d->service);
     const Swarm__V1__Service *s = o != NULL ? o->msg : NULL;
 
-    for (size_t i = 0; s != NULL && i < s->n_spec_history; i++) {
+    for (size_t i = s != NULL ? s->n_spec_history : 0; i-- > 0;) {
         const Swarm__V1__SpecChange *c = s->spec_history[i]->change;
 
+        if (c->action == SWARM__V1__SPEC_CHANGE__ACTION__UPDATE)
+            return false;
         if (c->restored != 0)
             return true;
     }
