@@ -30,6 +30,22 @@ struct move {
     const struct view_node *source, *target; /* NULL if it was removed */
 };
 
+/* True if the tasks now use other copies than the target's, as after its machine has rejoined as a new node. */
+static bool target_was_replaced(const struct move *m)
+{
+    bool outdated = false;
+
+    for (size_t i = 0; i < m->record->n_volumes; i++) {
+        const Swarm__V1__VolumeCopy *copy =
+            volume_copy_on(volume_record(m->s->view, m->record->volumes[i]), m->record->target);
+
+        if (copy != NULL && copy->n_users > 0)
+            return false;
+        outdated |= copy != NULL && copy->outdated;
+    }
+    return outdated;
+}
+
 /* Rules 2 to 4, and the last column of the table of stages. */
 static void assert_stage_is_reached(const struct move *m, Swarm__V1__VolumeMove__Stage stage)
 {
@@ -43,7 +59,7 @@ static void assert_stage_is_reached(const struct move *m, Swarm__V1__VolumeMove_
     if (stage == MOVE_STAGE(CLEANING))
         assert(m->target != NULL && target->reached == MOVE_STEP(INSTALL));
     if (stage == MOVE_STAGE(COMPLETE) && m->record->stage == MOVE_STAGE(CLEANING))
-        assert(m->target == NULL || !volume_node_is_down(m->target));
+        assert(m->target == NULL || !volume_node_is_down(m->target) || target_was_replaced(m));
     if (stage == MOVE_STAGE(DISCARDING))
         assert(m->source == NULL || source->reached == MOVE_STEP(RELEASE));
     if (stage == MOVE_STAGE(ABORTED))
@@ -374,7 +390,7 @@ static void on_cleaning(const struct move *m)
 {
     if ((m->source == NULL || m->target == NULL ||
          m->reports->source.reached == MOVE_STEP(REMOVE)) &&
-        may_end(m, m->target))
+        (may_end(m, m->target) || (volume_node_is_down(m->target) && target_was_replaced(m))))
         (void)enter(m, MOVE_STAGE(COMPLETE));
 }
 

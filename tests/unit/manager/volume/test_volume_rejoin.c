@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * Recognizing a copy after a rejoin or an import. */
 #include "manager/storage/move/transfer.h"
+#include "manager/storage/move/volume_move.h"
 #include "tests/unit/manager/volume/fixture.h"
 
 static void rejoined_node_is_recognized_and_other_copies_are_not(void **state)
@@ -69,6 +70,40 @@ static void new_replica_is_not_bound_to_the_source_of_a_move(void **state)
     model_scale(&m, db, 1);
     model_settle(&m);
     assert_string_equal(state_on(n[0]), "outdated");
+}
+
+/* Return: the stage of the move after n0 has reported that it has removed its copy. */
+static Swarm__V1__VolumeMove__Stage stage_after_removal(void)
+{
+    Swarm__V1__VolumeMoveReport removed = SWARM__V1__VOLUME_MOVE_REPORT__INIT;
+    struct volume_moves *moves = volume_moves_new(m.sched);
+    struct txn *x = model_begin(&m);
+
+    removed.id = 1;
+    removed.reached = SWARM__V1__VOLUME_MOVE_ORDER__STEP__REMOVE;
+    assert_true(volume_moves_report(moves, m.view, n[0], &removed));
+    (void)volume_moves_step(moves, m.view, m.now_ns, x);
+    model_commit(&m, x);
+    volume_moves_free(moves);
+    return view_cluster(m.view)->volume_moves[0]->stage;
+}
+
+static void move_ends_when_its_target_has_rejoined(void **state)
+{
+    struct txn *x;
+
+    (void)state;
+    scale(database("wait"), 0);
+    start_move(n[0], n[1]);
+    x = model_begin(&m);
+    transfer_commit(m.view, view_cluster(m.view)->volume_moves[0], m.now_ns, x);
+    edit_cluster(x)->volume_moves[0]->stage = SWARM__V1__VOLUME_MOVE__STAGE__CLEANING;
+    model_commit(&m, x);
+    set_state(n[1], NODE_STATE(DOWN));
+    assert_int_equal(stage_after_removal(), SWARM__V1__VOLUME_MOVE__STAGE__CLEANING);
+    report(join("n1"), "data", IDENTITY(.id = 101, .move = 1));
+    run();
+    assert_int_equal(stage_after_removal(), SWARM__V1__VOLUME_MOVE__STAGE__COMPLETE);
 }
 
 static void rejoined_node_is_recognized_while_another_copy_is_moved(void **state)
@@ -279,6 +314,7 @@ int main(void)
         T(rejoined_node_is_recognized_and_other_copies_are_not),
         T(task_waits_for_the_move_from_a_rejoined_node_that_is_excluded),
         T(new_replica_is_not_bound_to_the_source_of_a_move),
+        T(move_ends_when_its_target_has_rejoined),
         T(rejoined_node_is_recognized_while_another_copy_is_moved),
         T(rejoined_node_is_recognized_before_its_move_is_committed),
         T(rejoined_node_is_recognized_after_a_decision_for_another_replica),
