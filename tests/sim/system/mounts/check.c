@@ -29,6 +29,7 @@ static struct write writes[WRITES_MAX];
 static unsigned n_writes;
 static int64_t last_down_ns;     /* when any node was last seen as down */
 static int64_t last_excluded_ns; /* likewise with a label that the constraints exclude */
+static struct sw_map down_until; /* node -> view_next_key() when it was last seen as down */
 
 static bool is_wanted(const struct view *v, uint64_t task)
 {
@@ -60,9 +61,10 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
     const Swarm__V1__Node *was = c->kind == VIEW_NODE ? c->before : NULL;
 
     (void)arg;
-    (void)v;
-    if (was != NULL && was->status->state == SWARM__V1__NODE_STATE__NODE_DOWN)
+    if (was != NULL && was->status->state == SWARM__V1__NODE_STATE__NODE_DOWN) {
         last_down_ns = sim.now_ns;
+        sw_map_set(&down_until, c->key, (void *)(uintptr_t)view_next_key(v));
+    }
 }
 
 void mounts_check_observe(void)
@@ -151,12 +153,22 @@ static void send_description(void *arg)
         session_describe(n->session);
 }
 
+/* True if the task of @now was created before the node of @missing returned and restarted its own task. The
+ * managers then stop the replacement, but its node may not hear of that in time. */
+static bool races_with_return(const struct write *now, const struct write *missing)
+{
+    const struct view_task *old = view_task(cluster.committed, missing->task);
+
+    return old != NULL && now->task < (uintptr_t)sw_map_get(&down_until, old->t->node);
+}
+
 /* The managers cannot tell whether the constraints of a new service were meant to exclude that node. */
 static bool may_leave(const struct write *now, const struct write *missing)
 {
     if (now->app->policy != NULL && strcmp(now->app->policy, "wait") == 0)
         return false;
     return last_down_ns >= missing->time_ns || missing->is_dropped ||
+           races_with_return(now, missing) ||
            (missing->task < now->app->renamed_at && last_excluded_ns >= missing->time_ns);
 }
 
