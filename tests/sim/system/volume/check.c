@@ -181,6 +181,25 @@ static void extend_concurrent_decisions(const struct use *u)
     }
 }
 
+static bool has_written_before(const struct use *u, const struct copy *only);
+static void check_copy(const struct use *use, const struct copy *c);
+
+/* The managers cannot tell whether a task has run that is stopped while it starts, so its slot may continue
+ * with its copy. That copy is checked as for a start, and gets a marker. */
+static void record_interrupted_start(const struct view_task *t)
+{
+    for (struct use *u = uses; u != NULL; u = u->older) {
+        struct copy *c = u->task == t->o->key ? copy_find(u->node, u->volume) : NULL;
+
+        if (c == NULL || u->node_key != t->t->node || u->write != 0 || u->is_repeated ||
+            !has_written_before(u, NULL))
+            continue;
+        check_copy(u, c);
+        write_to(c, u);
+        is_marker[u->write] = true;
+    }
+}
+
 static void record_task(const struct data_service *d, const struct view_task *t,
                         const Swarm__V1__Task *before)
 {
@@ -204,6 +223,8 @@ static void record_task(const struct data_service *d, const struct view_task *t,
         if (u->task == t->o->key)
             u->confirmed_index = 0;
     }
+    if (!status_wanted(t->t) && status_state(t->t) == STATE(STARTING))
+        record_interrupted_start(t);
     if (!status_wanted(t->t) || status_state(t->t) != STATE(RUNNING))
         return;
     for (struct use *u = uses; u != NULL; u = u->older) {
@@ -505,7 +526,7 @@ static void check_problem(const struct use *u, const struct copy *c)
             decided_ns = SW_MAX(decided_ns, p->end_ns);
     }
     for (const struct use *p = uses; p != NULL && p->begin_ns > decided_ns; p = p->older) {
-        if (concerns(p, u) && !c->has_write[p->write] &&
+        if (concerns(p, u) && !c->has_write[p->write] && !is_marker[p->write] &&
             !volume_check_has_problem("volume", u->service->name))
             sim_fail("V2: volume %s on %s lacks the writes of task %" PRIu64
                      ", and %s has no problem",
