@@ -13,7 +13,9 @@
  * - G11: a follower that is asked for a vote forgets its leader if it has not heard from it for
  *   the election timeout less one heartbeat.
  * - G12: an append that would truncate the log at the wrong time is dropped, and the leader
- *   sends it again. */
+ *   sends it again.
+ * - G13: if the quorum needs that member, there is never a leader to send it the entry. Its vote is
+ *   safe, because the candidate's configuration decides whose votes count (Ongaro's dissertation, 4.1). */
 #include "manager/state/consensus/guard.h"
 
 #include <string.h>
@@ -278,6 +280,27 @@ void cons_guard_forget_leader(struct consensus *c)
         return;
     c->raft.follower_state.current_leader.id = 0;
     cons_guard_hit(c, 11);
+}
+
+void cons_guard_recv(struct consensus *c, struct raft_message *m)
+{
+    struct raft_configuration *conf = &c->raft.configuration;
+    const unsigned self = cons_conf_find(conf, c->o.member);
+    int role;
+
+    if (m->type != RAFT_IO_REQUEST_VOTE || !cons_guard_on(c, 13) || self == conf->n ||
+        conf->servers[self].role == RAFT_VOTER) {
+        c->recv(&c->io, m);
+        return;
+    }
+    cons_guard_hit(c, 13);
+    /* Without an election timer, it would never notice that its leader has stepped down. */
+    if (c->raft.state == RAFT_FOLLOWER && c->raft.follower_state.current_leader.id == m->server_id)
+        c->raft.follower_state.current_leader.id = 0;
+    role = conf->servers[self].role;
+    conf->servers[self].role = RAFT_VOTER;
+    c->recv(&c->io, m); /* this message does not change the configuration */
+    conf->servers[self].role = role;
 }
 
 void cons_guard_draw(struct consensus *c)

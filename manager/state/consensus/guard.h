@@ -35,6 +35,8 @@
  *     truncation that a worker thread is still using. So truncation and snapshots exclude each
  *     other, and closing waits for a truncation. A truncation has no completion callback; it has
  *     finished when the append that follows it has.
+ * G13 A member refuses its vote until it has stored its own promotion, but the others count it as
+ *     soon as they have that entry. It is made a voter while it answers a request for its vote.
  *
  * README.md says which faults remain in libraft 0.22. */
 #ifndef SWARM_MANAGER_STATE_CONSENSUS_GUARD_H
@@ -49,7 +51,7 @@
 
 struct consensus;
 
-#define CONS_GUARDS   12
+#define CONS_GUARDS   13
 #define CONS_HELD_MAX 256 /* messages; more are dropped, senders repeat them */
 
 struct cons_held { /* a message waiting for its guard */
@@ -97,6 +99,8 @@ void cons_guard_skip_committed(struct consensus *c, struct raft_append_entries *
 bool cons_guard_may_tick(struct consensus *c);
 /** cons_guard_forget_leader() - G11: a vote is asked for. */
 void cons_guard_forget_leader(struct consensus *c);
+/** cons_guard_recv() - G13: pass @m to libraft, which owns its entries, snapshot and configuration afterwards. */
+void cons_guard_recv(struct consensus *c, struct raft_message *m);
 /** cons_guard_draw() - G11: there is a new leader. */
 void cons_guard_draw(struct consensus *c);
 /** cons_guard_is_cutting() - G12: true if a truncation of the log may be in progress. */

@@ -62,7 +62,7 @@ void cons_in_recv(struct consensus *c, struct raft_message *m)
         on_rejected(c, m);
     m->server_address = cons_out_address(c, m->server_id);
     c->guard.receiving = m->server_id;
-    c->recv(&c->io, m); /* owns entries, snapshot and configuration from here on */
+    cons_guard_recv(c, m);
     c->guard.receiving = 0;
     c->guard.ack_cap = UINT64_MAX;
     cons_react(c);

@@ -101,11 +101,48 @@ static void the_next_leader_promotes_before_anything_else(void **state)
     sim_fini(&s);
 }
 
+static bool promotion_is_lost(struct sim *s, struct sim_msg *m, const struct cons_frame *f)
+{
+    (void)f;
+    return m->from != 0 || voters(s, 0) == 1;
+}
+
+/* @disable: the guards that are off in the new member. Return: the number of voters that it knows at the end. */
+static unsigned voters_after_lost_promotion(unsigned disable)
+{
+    struct sim s;
+    unsigned n;
+
+    begin(&s, 1, 3);
+    s.filter = promotion_is_lost;
+    s.node[sim_add(&s)].disable = disable;
+    sim_open(&s, 1);
+    add(&s, 1);
+    sim_pass(&s, 100 * SIM_TICK);
+    assert_int_equal(voters(&s, 0), 2);
+    assert_int_equal(voters(&s, 1), 1);
+    assert_int_not_equal(raft_state(&s.node[0].c->raft), RAFT_LEADER);
+    s.filter = NULL;
+    sim_pass(&s, 200 * SIM_TICK);
+    n = voters(&s, 1);
+    sim_fini(&s);
+    return n;
+}
+
+static void member_that_has_missed_its_promotion_votes(void **state)
+{
+    (void)state;
+    assert_int_equal(voters_after_lost_promotion(0), 2);
+    if (CONS_LIBRAFT_0_15)
+        assert_int_equal(voters_after_lost_promotion(SW_BIT(13)), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_new_member_votes_without_waiting_for_the_clock),
         cmocka_unit_test(the_next_leader_promotes_before_anything_else),
+        cmocka_unit_test(member_that_has_missed_its_promotion_votes),
     };
 
     sw_log_init("test_promotion", getenv("V") != NULL ? SW_LOG_DEBUG : SW_LOG_ERROR);
