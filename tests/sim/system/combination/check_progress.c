@@ -56,7 +56,9 @@ static void check_update(const struct view_service *s)
 static void check_task(const struct view_task *t)
 {
     const struct view_service *s = t->service;
-    const bool recent = age_ns(t->t->meta->created_ns) < START_NS;
+    /* A task may have been pending for long, until another one failed and made room. */
+    const bool recent =
+        age_ns(on_node(t->t) ? t->t->status->applied_ns : t->t->meta->created_ns) < START_NS;
 
     if (!is_live(t))
         return;
