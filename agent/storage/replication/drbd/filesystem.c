@@ -211,8 +211,10 @@ static int make_file_system(const struct drbd_device *d, uint64_t bytes, struct 
 
     if (sw_dir_make(files, 0755, err) < 0)
         return err->code;
-    return run(PROGRAM_ARGS("mke2fs", "-q", "-F", "-t", "ext4", "-b", "4096", "-I", "256", "-m",
-                            "0", "-O", features, "-E",
+    /* If the device had just been removed, mke2fs would create a regular file in /dev, which would hide every
+     * later device of that name. An open device cannot be removed. The child opens it, because closing can block. */
+    return run(PROGRAM_ARGS("sh", "-c", "exec mke2fs \"$@\" 3<\"$0\"", device, "-q", "-F", "-t",
+                            "ext4", "-b", "4096", "-I", "256", "-m", "0", "-O", features, "-E",
                             "nodiscard,lazy_itable_init=1,lazy_journal_init=1", "-d", root, device,
                             size),
                err);
