@@ -246,6 +246,7 @@ void volume_usage_rebind_followers(const struct view *v, Swarm__V1__Volume *reco
 
         if (rank > best || (rank == best && (to == NULL || record->copies[i]->epoch > to->epoch))) {
             to = record->copies[i];
+            assert(to != NULL);
             best = rank;
         }
     }
