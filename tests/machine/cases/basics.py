@@ -17,8 +17,9 @@ def case(machines):
     assert m.answers(8081) == "hello\n"
     m.until("docker service ls --format '{{.Name}} {{.Replicas}}' | grep -x 'first_web 2/2'")
     assert "<html" in m.sh("curl -sS http://127.0.0.1:8080/").lower()
-    for program in ("swarmd", "swarm-manager"):  # the systemd unit allows them to lock their keys in memory
-        m.sh(f"grep -E '^VmLck:[[:space:]]+[0-9]{{5,}} kB' /proc/$(pgrep -ox {program})/status")
+    # The unit allows them to lock their keys in memory. swarmd unlocks it during the heap trim after a task starts.
+    for program in ("swarmd", "swarm-manager"):
+        m.until(f"grep -E '^VmLck:[[:space:]]+[0-9]{{5,}} kB' /proc/$(pgrep -ox {program})/status", 10)
     # The unit protects swarmd from the OOM killer. No process of a container may inherit that.
     assert m.sh("cat /proc/$(pgrep -ox swarmd)/oom_score_adj") == "-500"
     assert m.sh("docker exec $(docker ps -lq) cat /proc/1/oom_score_adj /proc/self/oom_score_adj") == "0\n0"
