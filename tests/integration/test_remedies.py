@@ -2,7 +2,7 @@
 """Each test provokes a message about data, takes a command or a label from its text, obeys it and checks the data.
 
 Every task appends the name of its node to /data/log, so that file shows which copy a task has.
-machine/cases/replicated_scenarios.py has the remedies that need DRBD."""
+machine/cases/replicated_remedies.py has the remedies that need DRBD."""
 import json
 import pathlib
 import re
