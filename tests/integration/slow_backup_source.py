@@ -173,6 +173,8 @@ def test_only_busy_files_are_copied_and_read_again(tmp_path):
             serve(lab, *DEBIAN, "busybox:1", "/usr/bin/python3", "-c", MAPPED)
             snapshots.schedule(lab, server.url)
             time.sleep(max(0, photo.stat().st_ctime + 63 - time.time()))  # until it no longer counts as busy
+            # The container's mapped file counts as busy only if it was written back within that time.
+            subprocess.run(["sync", photo.with_name("mapped")], check=True, timeout=60)
             assert saved() == ("partial-copy", b"1")
             os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
             assert saved() == ("partial-copy", b"1")
