@@ -5,6 +5,7 @@
 
 #include "manager/status/problems/object_state.h"
 #include "manager/view/cron_job.h"
+#include "manager/view/job/cron_history.h"
 
 /* A leader below feature level 9 records only the message. */
 static bool is_due_to_stop(const Swarm__V1__CronRun *run)
@@ -67,7 +68,7 @@ int64_t runs_skipped_ms(const Swarm__V1__Service *s, struct sw_buf *why)
         sw_buf_puts(why, run->message);
         return run->scheduled_s * 1000;
     }
-    if (job.settings.overlap != SW_CRON_WAIT || !runs_is_active(s, s->job_status->iteration))
+    if (job.settings.overlap != SW_CRON_WAIT || cron_history_running(s->cron) == 0)
         return 0;
     /* A firing that waits has no record. It is lost as soon as the next one is due. */
     sw_buf_puts(why, "the previous run had not ended");

@@ -676,6 +676,23 @@ static void hung_run_is_a_problem_with_each_overlap_policy_until_a_stop(void **s
     }
 }
 
+static void wait_for_an_older_overlapping_run_is_a_problem(void **state)
+{
+    uint64_t job = start_scheduled("swarm.cron.overlap", "allow");
+    Swarm__V1__Service *s;
+
+    (void)state;
+    pass(60);
+    end_run(job, TASK_STATE(COMPLETE));
+    s = model_edit(&m, job);
+    build_label(s, "swarm.cron.overlap", "wait");
+    model_update(&m, s);
+    pass(119);
+    assert_int_equal(count("problems"), 0);
+    pass(1);
+    only_problem("skipped");
+}
+
 static void outage_is_a_problem_only_if_no_run_makes_up_for_it(void **state)
 {
     uint64_t job = start_scheduled("swarm.cron.deadline", "10s");
@@ -777,6 +794,8 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(hung_run_is_a_problem_with_each_overlap_policy_until_a_stop,
                                         setup, teardown),
+        cmocka_unit_test_setup_teardown(wait_for_an_older_overlapping_run_is_a_problem, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(outage_is_a_problem_only_if_no_run_makes_up_for_it, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(global_job_that_hangs_on_one_node_has_one_problem, setup,
