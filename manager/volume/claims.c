@@ -259,7 +259,7 @@ void volume_answer_apply(const struct volume_answer *a, struct volume_tracker *t
             placed->note = sw_asprintf("started with an outdated copy of %s %s",
                                        folder_noun(n->name), n->name);
     }
-    (void)volume_usage_apply(&t->batch, &t->holders, task, edit, false);
+    (void)volume_usage_apply(&t->batch, &t->holders, NULL, task, edit, false);
     for (size_t i = 0; i < placed->n_claims; i++) {
         if (!local_volume_is_read_only(task->service->s->spec, placed->claims[i]->name))
             note_use_after_restore(&t->batch, placed->claims[i]->name, edit->node);

@@ -306,7 +306,7 @@ static void apply_tasks(struct volume_tracker *t, const struct txn *x)
         } else if (vt != NULL && !(is_pending && local_volume_task_has_run(vt->t))) {
             const Swarm__V1__Task *edited = txn_peek(x, vt->o->key);
 
-            n += volume_usage_apply(&t->batch, &t->holders, vt, edited != NULL ? edited : vt->t,
+            n += volume_usage_apply(&t->batch, &t->holders, x, vt, edited != NULL ? edited : vt->t,
                                     is_pending) /
                  COPIES_PER_ITEM;
             keys_push(&t->proposed.tasks, key);

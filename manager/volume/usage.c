@@ -24,6 +24,7 @@
 
 struct usage { /* of one volume by one task */
     const struct view *view;
+    const struct txn *txn; /* or NULL */
     int64_t now_ns;
     const struct view_service *service;
     const struct view_node *node;
@@ -328,8 +329,13 @@ static bool stays_in_use(const struct usage *u)
     sw_list_each(l, &node->tasks)
     {
         const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_node)->t;
+        const Swarm__V1__Task *edited;
 
-        if (t->service == u->task->service && t->slot == u->task->slot && task_is_live(t))
+        if (t->service != u->task->service || t->slot != u->task->slot)
+            continue;
+        /* Scaling down stops both tasks of a start-first update in one step. */
+        edited = u->txn != NULL ? txn_peek(u->txn, t->meta->key) : NULL;
+        if (task_is_live(edited != NULL ? edited : t))
             return true;
     }
     return false;
@@ -593,10 +599,12 @@ static void apply(struct usage *u)
 }
 
 size_t volume_usage_apply(struct volume_batch *b, const struct volume_holders *h,
-                          const struct view_task *vt, const Swarm__V1__Task *t, bool is_replaced)
+                          const struct txn *x, const struct view_task *vt, const Swarm__V1__Task *t,
+                          bool is_replaced)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
     struct usage u = { .view = b->view,
+                       .txn = x,
                        .now_ns = b->now_ns,
                        .service = vt->service,
                        .node = view_node(b->view, t->node),

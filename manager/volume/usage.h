@@ -9,9 +9,11 @@
 #include "manager/volume/inventory.h"
 
 /** volume_usage_apply() - record what @vt, whose present message is @t, implies. It is idempotent.
+ * @x: the changes of this step to other tasks; may be NULL if @t is wanted.
  * @is_replaced: its successor is pending. Return: the number of copies that were examined. */
 size_t volume_usage_apply(struct volume_batch *b, const struct volume_holders *h,
-                          const struct view_task *vt, const Swarm__V1__Task *t, bool is_replaced);
+                          const struct txn *x, const struct view_task *vt, const Swarm__V1__Task *t,
+                          bool is_replaced);
 
 /** volume_usage_is_overruled() - true if @t was placed before another copy of one of its volumes was
  * made current. It must then be replaced. @record is set to that volume, borrowed. */
