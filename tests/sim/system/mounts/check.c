@@ -153,13 +153,18 @@ static void send_description(void *arg)
         session_describe(n->session);
 }
 
-/* True if the task of @now was created before the node of @missing returned and restarted its own task. The
- * managers then stop the replacement, but its node may not hear of that in time. */
+/* True if the task of @missing was replaced while its node was down, by that of @now or by one that the slot has kept.
+ * The node restarts the old task when it returns, and either node may hear too late that its task is to stop. */
 static bool races_with_return(const struct write *now, const struct write *missing)
 {
-    const struct view_task *old = view_task(cluster.committed, missing->task);
+    const uint64_t returned =
+        (uintptr_t)sw_map_get(&down_until, node_object(missing->node)->o->key);
 
-    return old != NULL && now->task < (uintptr_t)sw_map_get(&down_until, old->t->node);
+    for (const struct write *w = writes; w < writes + n_writes; w++) {
+        if (w->replaces == missing->task && w->task < returned && !w->is_dropped)
+            return true;
+    }
+    return now->task < returned;
 }
 
 /* The managers cannot tell whether the constraints of a new service were meant to exclude that node. */
