@@ -942,7 +942,7 @@ def test_failing_backup_gets_a_longer_pause_or_an_archive_command(lab: Lab, back
     if name == "longer":  # with two volumes, that label alone has no effect
         update(lab, name, "--label-add", find(r"longer than (\S+) allows", said) + "=5m")
         key = find(r"name the directory with ([\w.-]+)", failure("name the directory"))
-        assert f"with several volumes, also {key}" in said and "-c fast" in said
+        assert f"several volumes, also {key}" in said and "-c fast" in said
         update(lab, name, f"--label-add={key}=/data")
     swarm(lab, *command(said, "snapshot create"))
     wait_resolved(lab, "backup-failing")
