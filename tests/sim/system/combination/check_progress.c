@@ -28,13 +28,13 @@ static bool awaits_update(const struct view_task *t)
     return true;
 }
 
-/* A slot that was pending before the update is no reason to wait. */
+/* A slot that was pending before the update is no reason to wait, but its unmet dependency is. */
 static bool holds_update(const struct view_task *t)
 {
     const struct view_task *old = view_task(cluster.committed, t->t->replaces);
 
     return is_blocked(t) && has_current_image(t) &&
-           (!fits_nowhere(t) || (old != NULL && status_state(old->t) > TASK_STATE(PENDING)));
+           (awaits_dependency(t) || (old != NULL && status_state(old->t) > TASK_STATE(PENDING)));
 }
 
 static void check_update(const struct view_service *s)

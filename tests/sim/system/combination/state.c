@@ -192,10 +192,14 @@ bool fits_nowhere(const struct view_task *t)
     return true;
 }
 
+bool awaits_dependency(const struct view_task *t)
+{
+    return is_live(t) && (oracle_may_wait(cluster.committed, t) || t->t->restart_wait[0] != '\0');
+}
+
 bool is_blocked(const struct view_task *t)
 {
-    return fits_nowhere(t) ||
-           (is_live(t) && (oracle_may_wait(cluster.committed, t) || t->t->restart_wait[0] != '\0'));
+    return fits_nowhere(t) || awaits_dependency(t);
 }
 
 /* ---- diagnosis ------------------------------------------------------------------------------- */
