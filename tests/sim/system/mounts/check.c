@@ -153,7 +153,18 @@ static void send_description(void *arg)
         session_describe(n->session);
 }
 
-/* True if the task of @missing was replaced while its node was down, by that of @now or by one that the slot has kept.
+static bool sees_write(const struct write *now, const struct write *w)
+{
+    for (const struct app_place *p = now->app->places; p < now->app->places + APP_PLACES; p++) {
+        const struct copy *c = copy_of(p, now);
+
+        if (c != NULL ? !c->has_write[w - writes] : is_folder(p) && w->node != now->node)
+            return false;
+    }
+    return true;
+}
+
+/* True if the task of @missing was replaced while its node was down, by that of @now or by one whose data it has.
  * The node restarts the old task when it returns, and either node may hear too late that its task is to stop. */
 static bool races_with_return(const struct write *now, const struct write *missing)
 {
@@ -161,7 +172,8 @@ static bool races_with_return(const struct write *now, const struct write *missi
         (uintptr_t)sw_map_get(&down_until, node_object(missing->node)->o->key);
 
     for (const struct write *w = writes; w < writes + n_writes; w++) {
-        if (w->replaces == missing->task && w->task < returned && !w->is_dropped)
+        if (w->replaces == missing->task && w->task < returned && !w->is_dropped &&
+            sees_write(now, w))
             return true;
     }
     return now->task < returned;
