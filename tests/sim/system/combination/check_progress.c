@@ -28,7 +28,7 @@ static bool awaits_update(const struct view_task *t)
     return true;
 }
 
-/* A slot that was pending before the update is no reason to wait, but its unmet dependency is. */
+/* A slot that was pending before the update delays it only by waiting for a dependency. */
 static bool holds_update(const struct view_task *t)
 {
     const struct view_task *old = view_task(cluster.committed, t->t->replaces);
