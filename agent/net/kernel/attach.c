@@ -395,7 +395,7 @@ static void cont_unpublish(struct kern *k, const struct kern_cont *c)
     if (!c->attached)
         return; /* it may have failed because another container has these ports */
     egress_ports_text(&b, c, false);
-    if (b.len > 0 && !k->node_dirty && kern_nft(k, k->nft, &b, &err) < 0) {
+    if (!k->node_dirty && kern_nft(k, k->nft, &b, &err) < 0) {
         log_warn("published ports not removed container=%.12s error=%s", c->id, err.msg);
         k->node_dirty = true;
     }

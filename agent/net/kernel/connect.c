@@ -172,7 +172,7 @@ static void republish(struct kern *k, const struct kern_cont *c, const struct sw
         return;
     sw_buf_add(&b, old->data, old->len);
     egress_ports_text(&b, c, true);
-    if (b.len == 0 || kern_nft(k, k->nft, &b, &err) == 0)
+    if (kern_nft(k, k->nft, &b, &err) == 0)
         return;
     log_warn("cannot redirect published ports container=%.12s error=%s", c->id, err.msg);
     k->node_dirty = true;

@@ -175,7 +175,7 @@ static bool guard_update(struct kern *k, const struct inside_delta *d, size_t n)
         guard_add_remotes(k, d[i].new, &b);
     for (size_t i = 0; i < n; i++)
         guard_remove_remotes(k, d[i].old, &b);
-    return (b.len == 0 && !sw_buf_failed(&b)) || kern_nft(k, k->nft, &b, &err) == 0;
+    return kern_nft(k, k->nft, &b, &err) == 0;
 }
 
 int guard_apply(struct kern *k, const struct inside_delta *d, size_t n_d, struct sw_err *err)

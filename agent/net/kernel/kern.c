@@ -66,8 +66,11 @@
 
 int kern_nft(struct kern *k, struct nft_ctx *c, const struct sw_buf *text, struct sw_err *err)
 {
-    int r = nft_run(c, text, err);
+    int r;
 
+    if (text->len == 0 && !sw_buf_failed(text))
+        return 0;
+    r = nft_run(c, text, err);
     k->nft_runs++;
     k->nft_failures += r < 0;
     return r;

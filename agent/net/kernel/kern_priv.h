@@ -356,6 +356,7 @@ void kern_cont_forget(struct kern *k, bool egress_too);
 
 /* kern.c */
 void kern_net_release(struct kern *k, struct kern_net *n); /* drop one reference */
+/* Does nothing for an empty @text, but fails if it is empty because an allocation has failed. */
 int kern_nft(struct kern *k, struct nft_ctx *c, const struct sw_buf *text, struct sw_err *err);
 
 #endif

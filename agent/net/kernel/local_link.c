@@ -181,8 +181,6 @@ void local_admit(struct kern *k, const struct table *t, bool add)
     if (k->node_dirty || k->node_hold)
         return; /* all rules are about to be rebuilt */
     local_text(&b, t, add);
-    if (b.len == 0)
-        return;
     if (kern_nft(k, k->nft, &b, &err) == 0)
         return;
     log_warn("cannot change the rules of a network network=%s error=%s", t->local->name, err.msg);
