@@ -170,6 +170,7 @@ static void republish(struct kern *k, const struct kern_cont *c, const struct sw
 
     if (k->node_dirty || k->node_hold)
         return;
+    b.failed = sw_buf_failed(old);
     sw_buf_add(&b, old->data, old->len);
     egress_ports_text(&b, c, true);
     if (kern_nft(k, k->nft, &b, &err) == 0)
