@@ -170,12 +170,13 @@ static void a_terminal_is_one(void **state)
     struct box *b = box_needed(state);
     struct container_stream *s;
     struct container_spec spec;
-    struct client c = { .await = "hi 3" };
+    struct client c = { .await = "console\r\n" };
     const char *argv[4];
 
     box_sh(b, &spec, argv,
            "tty; stty size; echo $TERM; test -c /dev/console && echo console; "
-           "read x; echo $x $((1+2)); sleep 0.1; stty size; exit 4");
+           "read x; echo $x $((1+2)); "
+           "while [ \"$(stty size)\" = '24 80' ]; do sleep 0.01; done; stty size; exit 4");
     spec.tty = true;
     spec.open_stdin = true;
     spec.tty_rows = 24;
@@ -184,14 +185,14 @@ static void a_terminal_is_one(void **state)
     assert_true(box_until(b, &b->created));
     s = attach(b, &c, true, false);
     assert_int_equal(container_start(b->c, &b->err), 0);
+    assert_true(box_until(b, &c.seen)); /* earlier input would be echoed between the lines */
     assert_int_equal(container_stream_write(s, "hi\n", 3, &b->err), 0);
-    assert_true(box_until(b, &c.seen));
     assert_int_equal(container_resize(b->c, 30, 100, &b->err), 0);
     assert_true(box_until(b, &b->exited));
     assert_int_equal(b->exit.code, 4);
     assert_true(box_until(b, &c.ended));
     assert_non_null(strstr(sw_buf_str(&c.out), "/dev/pts/0\r\n24 80\r\nxterm\r\nconsole\r\n"));
-    assert_non_null(strstr(sw_buf_str(&c.out), "30 100\r\n"));
+    assert_non_null(strstr(sw_buf_str(&c.out), "hi 3\r\n30 100\r\n"));
     container_stream_close(s);
     client_fini(&c);
 }
@@ -432,10 +433,11 @@ static void exec_with_a_terminal(void **state)
         .argv = argv, .tty = true, .in = true, .tty_rows = 25, .tty_cols = 90
     };
     struct container_exec *x;
-    struct client c = { 0 };
+    struct client c = { .await = "xterm\r\n" };
 
     start_sleeper(b);
     x = run(b, &c, &o);
+    assert_true(box_until(b, &c.seen)); /* earlier input would be echoed between the lines */
     assert_int_equal(container_exec_write(x, "word\n", 5, &b->err), 0);
     assert_true(box_until(b, &c.exited));
     assert_int_equal(c.code, 7);
