@@ -255,6 +255,28 @@ static void new_task_that_runs_stays_when_the_node_returns(void **state)
     assert_string_equal(state_on(n[0]), "diverged");
 }
 
+static void scaling_down_during_a_start_first_update_keeps_the_other_new_task(void **state)
+{
+    uint64_t db = create(on_n2(build_service("db", 2)), "new");
+    Swarm__V1__Service *s = model_edit(&m, db);
+    uint64_t kept;
+
+    (void)state;
+    build_update(s, 2, 0, 0)->order = SWARM__V1__UPDATE_CONFIG__ORDER__START_FIRST;
+    sw_free(s->spec->task->placement->constraints[0]);
+    s->spec->task->placement->constraints[0] = sw_strdup("node.hostname==n1");
+    model_update(&m, s);
+    model_settle(&m);
+    assert_int_equal(task(db, 1)->node, n[1]);
+    assert_int_equal(task(db, 2)->node, n[1]);
+    kept = model_in_slot(&m, db, 1);
+    model_report(&m, model_in_slot(&m, db, 2), TASK_STATE(RUNNING));
+    scale(db, 1); /* in the same step as that report */
+    assert_int_equal(model_in_slot(&m, db, 1), kept);
+    assert_int_equal(status_state(task(db, 1)), TASK_STATE(RUNNING));
+    assert_string_equal(state_on(n[1]), "current");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -274,6 +296,7 @@ int main(void)
         T(update_continues_on_the_returned_node_without_a_restart_policy),
         T(copy_of_a_new_task_that_was_starting_when_the_node_returned_is_diverged),
         T(new_task_that_runs_stays_when_the_node_returns),
+        T(scaling_down_during_a_start_first_update_keeps_the_other_new_task),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
