@@ -3,6 +3,7 @@
  * and idle services reach their minimum (C7). */
 #include <string.h>
 
+#include "common/rules/service/autoscale.h"
 #include "tests/sim/system/combination/check.h"
 #include "tests/sim/system/combination/state.h"
 
@@ -79,11 +80,27 @@ static bool reports_usage(const struct view_task *t)
     return is_serving(t) && !is_bad_image(task_image(t));
 }
 
+static bool lacks_sample(const struct view_task *t)
+{
+    return is_live(t) && t->node != NULL && !reports_usage(t);
+}
+
+/* Replicas without a sample count as at their target, which can keep the total within the tolerance. */
+static bool has_enough_samples(const struct view_service *s)
+{
+    const uint64_t replicas = s->s->spec->replicated->replicas;
+    const uint64_t sampled = count_tasks(s, reports_usage);
+    const uint64_t waiting = count_tasks(s, lacks_sample);
+    const uint64_t at_target = sampled < replicas ? SW_MIN(waiting, replicas - sampled) : 0;
+
+    return sampled > 0 && at_target * 100 < replicas * (100 - SW_AUTOSCALE_TOLERANCE);
+}
+
 static void check_minimum(const struct view_service *s)
 {
     const uint64_t min = label_number(s->s, "swarm.autoscale.min");
 
-    if (min != 0 && !awaits_promotion(s->s) && count_tasks(s, reports_usage) > 0 &&
+    if (min != 0 && !awaits_promotion(s->s) && has_enough_samples(s) &&
         s->s->spec->replicated->replicas != min)
         sim_fail("C7: %s is idle and has %lu replicas, not %lu", s->o->name,
                  ul(s->s->spec->replicated->replicas), ul(min));
