@@ -11,6 +11,7 @@ target_link_options(test_agent_api PRIVATE
 swarm_test(test_agent_containers SOURCES container/test_agent_containers.c ../../manager/api/answer.c USES agent_api)
 target_link_options(test_agent_containers PRIVATE -Wl,--wrap=inspect_summary,--wrap=container_view_each,--wrap=container_view_standalone)
 swarm_test(test_agent_events SOURCES test_events.c USES agent_api agent_event)
+target_link_options(test_agent_events PRIVATE -Wl,--wrap=sw_now_ns)
 swarm_test(test_agent_exec SOURCES container/test_agent_exec.c ../../manager/api/answer.c USES agent_api)
 target_link_options(test_agent_exec PRIVATE -Wl,--wrap=api_container_find)
 swarm_test(test_ps SOURCES container/test_ps.c USES agent_api)

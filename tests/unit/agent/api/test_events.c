@@ -24,8 +24,15 @@ static struct {
     enum http_end how;
     int status;
     struct sw_buf got;
-    size_t unsent; /* the backlog that the fake connection reports */
+    size_t unsent;  /* the backlog that the fake connection reports */
+    int64_t now_ns; /* 0: the real time */
 } t;
+
+__typeof__(sw_now_ns) __real_sw_now_ns, __wrap_sw_now_ns;
+int64_t __wrap_sw_now_ns(void)
+{
+    return t.now_ns != 0 ? t.now_ns : __real_sw_now_ns();
+}
 
 /* ---- the client ------------------------------------------------------------------------------ */
 
@@ -216,6 +223,7 @@ static void response_starts_at_once_and_ends_at_until(void **state)
     char query[64];
 
     (void)state;
+    t.now_ns = sw_now_ns(); /* "until" must not pass before the event */
     (void)snprintf(query, sizeof(query), "?until=%.3f", (double)sw_now_ns() / 1e9 + 0.2);
     ask(query);
     assert_int_equal(t.status, 200);

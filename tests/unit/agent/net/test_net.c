@@ -351,8 +351,8 @@ static void everything_goes_on_while_swarmd_is_dead_and_after_its_return(void **
     f->b.ep[1].serving = false;
     f->b.ep[2].serving = true;
     apply(f);
-    usleep(200000);
-    assert_true(lab_reaches(f->c[0], VIP, 80, l2, NULL));
+    usleep(200000); /* an attempt that is too early costs a timeout */
+    assert_true(reaches_soon(f->c[0], VIP, 80, l2));
     assert_true(lab_echo(a, b));
     close(a);
     close(b);

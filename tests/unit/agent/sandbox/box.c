@@ -302,20 +302,21 @@ int box_create(struct box *b, const struct container_spec *spec)
     return container_create(&b->c, b->host, spec, events_of(b), &b->err);
 }
 
-static void on_deadline(uv_timer_t *t)
+static void on_tick(uv_timer_t *t)
 {
-    *(bool *)t->data = true;
+    *(uint64_t *)t->data += uv_timer_get_repeat(t);
 }
 
 bool box_until(struct box *b, const bool *flag)
 {
-    bool late = false;
+    uint64_t waited_ms = 0;
     uv_timer_t t;
 
     (void)uv_timer_init(&b->loop, &t);
-    t.data = &late;
-    (void)uv_timer_start(&t, on_deadline, BOX_WAIT_MS, 0);
-    while (!*flag && !late)
+    t.data = &waited_ms;
+    /* UV_RUN_ONCE still blocks after a timer has set the flag, so wake it regularly. */
+    (void)uv_timer_start(&t, on_tick, 20, 20);
+    while (!*flag && waited_ms < BOX_WAIT_MS)
         (void)uv_run(&b->loop, UV_RUN_ONCE);
     uv_close((uv_handle_t *)&t, NULL);
     (void)uv_run(&b->loop, UV_RUN_NOWAIT);
@@ -354,6 +355,14 @@ int box_run(struct box *b, const struct container_spec *spec)
         fail_msg("container does not end");
     box_read_log(b);
     return b->failed ? b->fail_code : b->exit.code;
+}
+
+void box_continue(struct box *b)
+{
+    char root[32];
+
+    (void)snprintf(root, sizeof(root), "/proc/%d/root", (int)b->pid);
+    write_file(root, "tmp/continue", "");
 }
 
 struct reading {

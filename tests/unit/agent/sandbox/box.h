@@ -53,6 +53,10 @@ void box_start(struct box *b, const struct container_spec *spec);
 int box_run(struct box *b, const struct container_spec *spec);
 /** box_until() - run the loop until *@flag. Return: false after 20 s. */
 bool box_until(struct box *b, const bool *flag);
+/* A shell command that waits for the next box_continue(). */
+#define BOX_WAIT "until rm /tmp/continue 2>/dev/null; do sleep 0.01; done"
+/** box_continue() - let the running container's script pass one BOX_WAIT. */
+void box_continue(struct box *b);
 void box_read_log(struct box *b);
 /** box_forget() - free the handle and remove the container, so that another can be made. */
 void box_forget(struct box *b);

@@ -50,18 +50,29 @@ static void a_running_container_is_found_again(void **state)
     assert_string_equal(box_out(b), "before");
 }
 
+static bool wait_for_exit(int pidfd)
+{
+    bool exited = poll(&(struct pollfd){ .fd = pidfd, .events = POLLIN }, 1, 20000) == 1;
+
+    (void)close(pidfd);
+    return exited;
+}
+
 static void an_end_in_our_absence_is_told(void **state)
 {
     struct box *b = box_needed(state);
     struct container_events ev;
     struct container_spec spec;
     const char *argv[4];
+    int shim;
 
-    box_sh(b, &spec, argv, "sleep 0.3; echo late; exit 5");
+    box_sh(b, &spec, argv, BOX_WAIT "; echo late; exit 5");
     box_start(b, &spec);
+    shim = sw_process_open(container_shim_pid(b->c));
     container_free(b->c);
     b->created = b->started = false;
-    (void)usleep(800000);
+    box_continue(b);
+    assert_true(wait_for_exit(shim));
     adopt_events(b, &ev);
     assert_int_equal(container_adopt(&b->c, b->host, b->id, b->bundle, &ev, &b->err), 0);
     assert_false(b->exited); /* never from inside the call */
@@ -82,7 +93,7 @@ static void a_container_outlives_the_process_that_made_it(void **state)
     pid_t child;
     int status;
 
-    box_sh(b, &spec, argv, "sleep 0.5; echo survived; exit 6");
+    box_sh(b, &spec, argv, BOX_WAIT "; echo survived; exit 6");
     child = fork();
     if (child == 0) {
         (void)uv_loop_fork(&b->loop);
@@ -94,6 +105,7 @@ static void a_container_outlives_the_process_that_made_it(void **state)
     adopt_events(b, &ev);
     assert_int_equal(container_adopt(&b->c, b->host, b->id, b->bundle, &ev, &b->err), 0);
     assert_true(box_until(b, &b->started));
+    box_continue(b);
     assert_true(box_until(b, &b->exited));
     assert_int_equal(b->exit.code, 6);
     box_read_log(b);
@@ -119,18 +131,16 @@ static void a_killed_shim_takes_its_container_along(void **state)
     struct box *b = box_needed(state);
     const char *const argv[] = { "sleep", "1000", NULL };
     struct container_spec spec;
-    pid_t pid;
+    int process;
 
     box_spec(b, &spec, argv);
     spec.user = "nobody"; /* a change of user would take the parent death signal away */
     box_start(b, &spec);
-    pid = b->pid;
-    assert_int_equal(kill(parent_of(pid), SIGKILL), 0);
+    process = sw_process_open(b->pid);
+    assert_int_equal(kill(parent_of(b->pid), SIGKILL), 0);
     assert_true(box_until(b, &b->exited));
     assert_int_equal(b->exit.code, CONTAINER_EXIT_LOST);
-    for (int i = 0; i < 200 && kill(pid, 0) == 0; i++)
-        (void)usleep(10000);
-    assert_int_equal(kill(pid, 0), -1);
+    assert_true(wait_for_exit(process));
 }
 
 static void a_lost_shim_is_noticed_by_adopt(void **state)
@@ -342,14 +352,6 @@ static void start_until_output(struct box *b, const char *script)
         (void)usleep(10000);
         box_read_log(b);
     }
-}
-
-static bool wait_for_exit(int pidfd)
-{
-    bool exited = poll(&(struct pollfd){ .fd = pidfd, .events = POLLIN }, 1, 20000) == 1;
-
-    (void)close(pidfd);
-    return exited;
 }
 
 static void expired_lease_sends_the_stop_signal_without_swarmd(void **state)

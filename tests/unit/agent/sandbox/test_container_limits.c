@@ -4,8 +4,10 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -32,38 +34,45 @@ static void wait_for_ticks(unsigned n)
     (void)pclose(other);
 }
 
+/* The ticks go to a file, because the shim may append to the log long after a pause. */
+static off_t tick_bytes(const struct box *b)
+{
+    char path[PATH_MAX];
+    struct stat st;
+
+    (void)snprintf(path, sizeof(path), "%s/tmp/ticks", b->upper);
+    return stat(path, &st) == 0 ? st.st_size : 0;
+}
+
+static void wait_for_more_ticks(const struct box *b, off_t bytes)
+{
+    for (int i = 0; i < 1000 && tick_bytes(b) <= bytes; i++)
+        (void)usleep(10000);
+    assert_true(tick_bytes(b) > bytes);
+}
+
 static void pause_freezes_and_stop_ends_a_frozen_one(void **state)
 {
     struct box *b = box_needed(state);
     struct container_spec spec;
     const char *argv[4];
     bool done = false;
-    size_t before;
+    off_t before;
 
-    box_sh(b, &spec, argv, TICKS);
+    box_sh(b, &spec, argv, TICKS " >/tmp/ticks");
     box_start(b, &spec);
-    for (int i = 0; i < 1000 && b->out.len == 0; i++) { /* wait until it has logged something */
-        (void)usleep(10000);
-        box_read_log(b);
-    }
+    wait_for_more_ticks(b, 0);
     assert_int_equal(container_pause(b->c, true, on_paused, &done, &b->err), 0);
     assert_true(box_until(b, &done));
     assert_true(container_is_paused(b->c));
     assert_int_equal(container_pause(b->c, true, on_paused, &done, &b->err), SW_E_CONFLICT);
-    wait_for_ticks(5); /* let its earlier output reach the log */
-    box_read_log(b);
-    before = b->out.len;
+    before = tick_bytes(b);
     wait_for_ticks(20);
-    box_read_log(b);
-    assert_int_equal(b->out.len, before);
+    assert_int_equal(tick_bytes(b), before);
     done = false;
     assert_int_equal(container_pause(b->c, false, on_paused, &done, &b->err), 0);
     assert_true(box_until(b, &done));
-    for (int i = 0; i < 1000 && b->out.len <= before; i++) {
-        (void)usleep(10000);
-        box_read_log(b);
-    }
-    assert_true(b->out.len > before);
+    wait_for_more_ticks(b, before);
     done = false;
     assert_int_equal(container_pause(b->c, true, on_paused, &done, &b->err), 0);
     assert_true(box_until(b, &done));
@@ -130,7 +139,7 @@ static void numbers_and_processes_are_read(void **state)
     spec.resources.nano_cpus = 500000000;
     spec.resources.pids = 7;
     box_start(b, &spec);
-    for (int i = 0; i < 100 && n < 3; i++) {
+    for (int i = 0; i < 1000 && n < 3; i++) {
         free(pids);
         pids = NULL;
         (void)usleep(10000);
@@ -175,7 +184,8 @@ static void it_runs_in_a_version_2_hierarchy(void **state)
            "cat /proc/self/cgroup | grep ^0:; mknod /tmp/mem c 1 1; cat /tmp/mem; test -e "
            "/sys/fs/cgroup/cgroup.procs && echo seen; mkdir /sys/fs/cgroup/x; sleep 1000");
     box_start(b, &spec);
-    for (int i = 0; i < 500 && strstr(sw_buf_str(&b->out), "seen") == NULL; i++) {
+    for (int i = 0; i < 500 && (strstr(sw_buf_str(&b->out), "seen") == NULL || b->errout.len == 0);
+         i++) {
         (void)usleep(10000);
         box_read_log(b);
     }

@@ -307,15 +307,20 @@ static void following_sees_new_lines_and_the_end(void **state)
 {
     struct box *b = box_needed(state);
     const struct container_log_options o = { .out = true, .err = true, .tail = -1, .follow = true };
-    struct reader r = { .await = "o:two\n" };
+    struct reader r = { .await = "o:one\n" };
     struct container_spec spec;
     const char *argv[4];
 
-    box_sh(b, &spec, argv, "echo one; sleep 0.2; echo two; sleep 0.2; echo three; exit 1");
+    box_sh(b, &spec, argv, "echo one; " BOX_WAIT "; echo two; " BOX_WAIT "; echo three; exit 1");
     box_start(b, &spec);
     reader_open(b, &r, &o);
     assert_true(box_until(b, &r.seen));
+    r.await = "o:two\n";
+    r.seen = false;
+    box_continue(b);
+    assert_true(box_until(b, &r.seen));
     assert_false(b->exited);
+    box_continue(b);
     assert_true(box_until(b, &r.end));
     assert_true(box_until(b, &b->exited));
     container_log_close(r.log);
@@ -331,14 +336,22 @@ static void following_goes_on_through_rotation(void **state)
     struct container_spec spec;
     const char *argv[4];
     size_t lines = 0;
+    char last[16];
 
-    box_sh(b, &spec, argv, "for i in 1 2 3 4 5 6 7 8; do seq 1 500; sleep 0.05; done");
+    box_sh(b, &spec, argv, "for i in 1 2 3 4 5 6 7 8; do seq 1 499; echo p$i; " BOX_WAIT "; done");
     spec.log_bytes = 4096; /* each part fills one file */
     spec.log_files = 5;
     assert_int_equal(box_create(b, &spec), 0);
     assert_true(box_until(b, &b->created));
     reader_open(b, &r, &o); /* before the first line */
     assert_int_equal(container_start(b->c, &b->err), 0);
+    r.await = last;
+    for (int part = 1; part <= 8; part++) { /* a reader that is five files behind loses lines */
+        (void)snprintf(last, sizeof(last), "o:p%d\n", part);
+        r.seen = false;
+        assert_true(box_until(b, &r.seen));
+        box_continue(b);
+    }
     assert_true(box_until(b, &r.end));
     container_log_close(r.log);
     for (size_t i = 0; i < r.got.len; i++)

@@ -185,6 +185,8 @@ static void messages_in_the_making_share_one_budget(void **state)
         assert_true(p->conn[1]->rx_partial <= CONN_PARTIAL_MAX);
     }
     run_for(&p->w, 10);
+    for (int i = 0; i < 10000 && p->conn[1]->rx_partial > 0; i++)
+        run_for(&p->w, 1);
     for (size_t i = 0; i < SW_ARRAY_LEN(e); i++) {
         lost += e[i].closed;
         if (e[i].closed > 0)

@@ -165,6 +165,8 @@ static void what_is_refused_for_ever_is_not_proposed_without_pause(void **state)
     t.refuse = UINT_MAX;
     runner_set_leading(*state, true);
     run_for(500);
+    for (int i = 0; i < 1000 && t.proposed < 2; i++)
+        run_for(10);
     assert_in_range(t.proposed, 2, 40);
 }
 

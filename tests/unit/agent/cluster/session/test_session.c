@@ -61,6 +61,15 @@ int __wrap_sw_rpc_dial(struct sw_rpc_conn **out, const struct sw_rpc_dial *d, st
     return __real_sw_rpc_dial(out, d, err);
 }
 
+static int64_t frozen_ns; /* 0: the clock runs */
+
+int64_t __real_sw_mono_ns(void);
+int64_t __wrap_sw_mono_ns(void);
+int64_t __wrap_sw_mono_ns(void)
+{
+    return frozen_ns != 0 ? frozen_ns : __real_sw_mono_ns();
+}
+
 /* ---- a manager ---- */
 
 static void take(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
@@ -274,6 +283,7 @@ static int part(void **state)
 {
     struct meeting *t = *state;
 
+    frozen_ns = 0;
     session_free(t->s);
     for (unsigned i = 0; i < MANAGERS; i++)
         sw_rpc_server_free(t->m[i].server);
@@ -584,6 +594,7 @@ static void announcement_is_ignored_just_after_losing_the_leader(void **state)
 
     up(t);
     run_for(&t->w, FAITH_MS + 1);
+    frozen_ns = __real_sw_mono_ns();
     sw_rpc_stream_cancel(t->m[0].stream);
     t->m[0].stream = NULL;
     run_until(&t->w, &t->downs, 1);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * test_kern.c - the kernel half against real namespaces: two nodes, containers, a client. */
 #include <errno.h>
+#include <poll.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -260,7 +261,7 @@ static void a_connection_to_an_endpoint_that_is_gone_is_reset(void **state)
     f->b.ep[1].serving = true;
     f->b.t.n_endpoints = 2;
     apply(f);
-    usleep(100000);
+    assert_int_equal(poll(&(struct pollfd){ .fd = a, .events = POLLIN }, 1, 10000), 1);
     assert_int_equal(recv(a, &c, 1, 0), -1);
     assert_int_equal(errno, ECONNRESET);
     close(a);

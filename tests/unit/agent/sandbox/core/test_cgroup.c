@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/sched.h>
+#include <poll.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -418,7 +419,9 @@ static void join_and_leave_for_real(const char *root)
     struct cgroup cg;
     int status;
     pid_t pid;
-    int n;
+    pid_t *pids = NULL;
+    size_t n = 0;
+    int joined[2];
 
     if (cgroup_init(&cg, root, own_parent("/sub"), ID, &err) != 0)
         skip();            /* the cgroup hierarchy is not mounted */
@@ -430,26 +433,21 @@ static void join_and_leave_for_real(const char *root)
         fail_msg("%s", err.msg);
     }
     assert_true(cgroup_exists(&cg));
+    assert_int_equal(pipe(joined), 0);
     pid = fork_into(&cg);
     if (pid == 0) {
         if (cgroup_join(&cg, &err) != 0)
             _exit(1);
+        (void)close(joined[1]);
         for (;;)
             (void)pause();
     }
-    for (int i = 0; i < 500; i++) {
-        pid_t *pids = NULL;
-        size_t len = 0;
-
-        (void)usleep(2000);
-        assert_int_equal(cgroup_pids(&cg, &pids, &len, &err), 0);
-        n = (int)len;
-        free(pids);
-        if (n == 1)
-            break;
-    }
+    (void)close(joined[1]);
+    assert_int_equal(poll(&(struct pollfd){ .fd = joined[0] }, 1, 20000), 1);
+    (void)close(joined[0]);
+    assert_int_equal(cgroup_pids(&cg, &pids, &n, &err), 0);
+    free(pids);
     assert_int_equal(n, 1);
-    (void)usleep(20000); /* it may still be on its way through the hierarchies */
     assert_int_equal(cgroup_remove(&cg), -EBUSY);
     assert_int_equal(cgroup_freeze(&cg, true, &err) >= 0, 1);
     assert_int_equal(cgroup_kill(&cg), 1);
