@@ -261,6 +261,7 @@ static void on_transport_bytes(void *arg, uint8_t *bytes, size_t n)
     struct sw_rpc_conn *c = arg;
 
     c->heard_ms = rpc_conn_now_ms(c);
+    c->has_received = true;
     c->pinged_ms = 0;
     c->last_look = false;
     if (!rpc_intake_defer_bytes(c, bytes, n))

@@ -94,6 +94,7 @@ struct sw_rpc_conn {
     uint64_t heard_ms;   /* last byte from the peer */
     uint64_t pinged_ms;  /* last ping, 0 = none since heard */
     bool last_look;      /* the answer to the ping is overdue: one more turn */
+    bool has_received;   /* any byte */
     uint64_t up_ms;
 
     struct dial *dial;            /* dialer, until connected */

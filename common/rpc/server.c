@@ -128,7 +128,7 @@ static void log_refusal(struct sw_rpc_server *s, const struct sw_rpc_conn *c,
         s->logged = 0;
     }
     /* Who connects and leaves without a word is usually a health check. */
-    if (c->heard_ms != c->started_ms && s->logged++ < REFUSALS_LOGGED)
+    if (c->has_received && s->logged++ < REFUSALS_LOGGED)
         log_info("peer refused address=%s reason=\"%s\"", c->peer.address, why->msg);
     else
         log_debug("peer refused address=%s reason=\"%s\"", c->peer.address, why->msg);
@@ -178,7 +178,7 @@ void sw_rpc_token_failed(struct sw_rpc_conn *c, const struct sw_err *error)
  * than one in the middle of its handshake. */
 static uint64_t patience_ms(const struct sw_rpc_conn *c)
 {
-    return c->heard_ms == c->started_ms ? SILENT_MS : SLOW_MS;
+    return c->has_received ? SLOW_MS : SILENT_MS;
 }
 
 static unsigned handshake_slots(const struct sw_rpc_server *s)

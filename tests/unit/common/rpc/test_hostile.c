@@ -111,6 +111,23 @@ static void half_open_connections_are_bounded_and_the_oldest_goes(void **state)
     sw_rpc_conn_close(c);
 }
 
+static void handshake_that_began_before_the_accept_gets_the_longer_deadline(void **state)
+{
+    struct fixture *f = *state;
+    const struct sw_rpc_limits limits = { .half_open = 1 };
+    const uint64_t start = uv_hrtime();
+    int fd[2];
+
+    f->server = world_listen(&f->w, &(struct sw_rpc_listen){ .limits = &limits }, &f->at_server,
+                             f->address);
+    fd[0] = raw_client(f, "", 1); /* half of a record's length */
+    fd[1] = raw_client(f, NULL, 0);
+    wait_closed(f, fd[0]);
+    assert_true((uv_hrtime() - start) / 1000000 >= 1000);
+    (void)close(fd[0]);
+    (void)close(fd[1]);
+}
+
 static void server_is_behind_only_if_a_member_had_to_wait_for_a_slot(void **state)
 {
     struct fixture *f = *state;
@@ -399,6 +416,7 @@ int main(void)
         T(a_silent_peer_is_dropped_after_the_handshake_time),
         T(a_stranger_to_the_protocol_is_dropped_at_once),
         T(half_open_connections_are_bounded_and_the_oldest_goes),
+        T(handshake_that_began_before_the_accept_gets_the_longer_deadline),
         T(server_is_behind_only_if_a_member_had_to_wait_for_a_slot),
         T(a_herd_of_honest_nodes_gets_in_without_a_loss),
         T(an_idle_connection_is_kept_alive_by_pings),
