@@ -345,6 +345,7 @@ static void following_goes_on_through_rotation(void **state)
     assert_true(box_until(b, &b->created));
     reader_open(b, &r, &o); /* before the first line */
     assert_int_equal(container_start(b->c, &b->err), 0);
+    assert_true(box_until(b, &b->started));
     r.await = last;
     for (int part = 1; part <= 8; part++) { /* a reader that is five files behind loses lines */
         (void)snprintf(last, sizeof(last), "o:p%d\n", part);
