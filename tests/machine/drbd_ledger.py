@@ -30,6 +30,9 @@ class Commit(NamedTuple):
     acknowledged: float  # time.monotonic()
     seconds: float
 
+    def overlaps(self, start: float, end: float) -> bool:
+        return self.acknowledged >= start and self.acknowledged - self.seconds <= end
+
 
 def is_stored(number: int, contents: dict[str, bytes]) -> bool:
     """A later number may have replaced it, except in the log."""
@@ -51,6 +54,7 @@ class Ledger:
     def __init__(self, c: Cluster) -> None:
         self.c, self.volume_id = c, ""
         self.commits: list[Commit] = []
+        self._unchecked: list[tuple[float, float]] = []
         self._numbers = itertools.count(1)
         self._clients: dict[Node, threading.Thread] = {}
         self._paused, self._closed = threading.Event(), threading.Event()
@@ -102,6 +106,13 @@ class Ledger:
         finally:
             self._paused.clear()
 
+    @contextlib.contextmanager
+    def unchecked(self) -> Iterator[None]:
+        """lost() ignores the commits that are in progress meanwhile."""
+        start = time.monotonic()
+        yield
+        self._unchecked.append((start, time.monotonic()))
+
     def wait_commits(self, node: Optional[Node] = None, count: int = 8, seconds: float = 180) -> list[Commit]:
         """Waits for further commits, on one node or on any, and returns them."""
         def enough() -> Optional[list[Commit]]:
@@ -126,7 +137,8 @@ class Ledger:
 
     def lost(self, node: Node) -> list[int]:
         """Returns the acknowledged commits that a node's copy would lack after a power cut."""
-        numbers = [commit.number for commit in self.commits]  # before the disk is read
+        numbers = [commit.number for commit in self.commits  # before the disk is read
+                   if not any(commit.overlaps(*period) for period in self._unchecked)]
         image, folder, contents = self.checked_image(node), f"{node.disk}.files", {}
         os.mkdir(folder)
         try:

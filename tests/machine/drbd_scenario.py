@@ -74,15 +74,19 @@ def corrupt_standby(db: Ledger, primary: Node, standby: Node) -> list[int]:
     return blocks
 
 
-def raise_file_system_error(primary: Node) -> None:
-    primary.sh(f"echo test >/sys/fs/ext4/{os.path.basename(primary.device(VOLUME))}/trigger_fs_error")
+def raise_file_system_error(db: Ledger, primary: Node) -> None:
+    """On any disk, a concurrent fdatasync() can succeed although ext4 has discarded its transaction:
+    jbd2_complete_transaction() does not check for an aborted journal if it need not wait."""
+    device = os.path.basename(primary.device(VOLUME))
+    with db.unchecked():
+        primary.sh(f"echo test >/sys/fs/ext4/{device}/trigger_fs_error")
 
 
-def damage_file_system(c: Cluster, primary: Node) -> None:
+def damage_file_system(db: Ledger, primary: Node) -> None:
     """Gives a file the blocks of the group descriptors, which "e2fsck -p" refuses to repair."""
     at, device = primary.mount_point(VOLUME), primary.device(VOLUME)
     primary.sh(f"""set -e; echo one >{at}/_data/one; echo two >{at}/_data/two; fsfreeze --freeze {at}
 debugfs -w -R 'sif /_data/one block[0] 0' {device}; debugfs -w -R 'sif /_data/two block[5] 1' {device}
 fsfreeze --unfreeze {at}""")
-    raise_file_system_error(primary)
-    c.wait_state(VOLUME, "damaged")
+    raise_file_system_error(db, primary)
+    db.c.wait_state(VOLUME, "damaged")

@@ -295,7 +295,7 @@ def remedy_restores_a_damaged_volume(c, db):
     primary, _ = db.deploy("16M")
     with db.paused():
         back_up(c, VOLUME)
-        damage_file_system(c, primary)
+        damage_file_system(db, primary)
         further, = c.add_nodes("ext4")
         said = problem(c, "volume-unavailable", "needs a further node")
         said = succeeded(c.attempt(*command(said, "volume restore", NODE=further.name), seconds=300))

@@ -129,7 +129,7 @@ def standby_is_lost_during_mke2fs_and_e2fsck(c, db):
     lose_standby()
     primary, _ = db.deploy("16M")
     add_syncs("e2fsck")
-    raise_file_system_error(primary)
+    raise_file_system_error(db, primary)
     lose_standby()
 
 
@@ -513,7 +513,7 @@ def resize_during_verify(c, db):
 def file_system_error(c, db):
     primary, _ = db.deploy("16M")
     task = container(primary)
-    raise_file_system_error(primary)
+    raise_file_system_error(db, primary)
     c.wait_volume(VOLUME, "reports the incident", lambda v: v.get("Incident"), 120)
     wait_for("a new task", lambda: container(primary) != task)
     # Overwrites may succeed on a file system that is in error.
@@ -523,7 +523,7 @@ def file_system_error(c, db):
 @scenario
 def damaged_file_system(c, db):
     primary, _ = db.deploy("16M")
-    damage_file_system(c, primary)
+    damage_file_system(db, primary)
     assert "volume repair" in c.volume(VOLUME)["NextStep"]
     wait_for("the problem", lambda: findings(c), 60)
     c.swarm(*command(problem(c, "volume-unavailable", "damaged"), "volume repair"), seconds=300)
@@ -534,7 +534,7 @@ def damaged_file_system(c, db):
 def damaged_primary_repairs_no_standby(c, db):
     primary, standby = db.deploy("16M")
     blocks = corrupt_standby(db, primary, standby)
-    damage_file_system(c, primary)
+    damage_file_system(db, primary)
     with contextlib.suppress(subprocess.TimeoutExpired):  # it may wait for the repair of the file system
         assert c.attempt("volume", "verify", VOLUME, seconds=70)[0] != 0
     keeps_its_roles(c, 15)

@@ -91,7 +91,9 @@ static int mount_device(const struct drbd_device *d, struct sw_err *err)
      * nobarrier: DRBD never completes a flush without data that the disk finishes while the device is
      * suspended, because "resume-io" finds only the requests in its transfer log. No flush is needed:
      * each write is durable when it completes; see set_synchronous() in image.c.
-     * Source: Linux, drivers/block/drbd/drbd_req.c, RQ_COMPLETION_SUSP. */
+     * Source: Linux, drivers/block/drbd/drbd_req.c, RQ_COMPLETION_SUSP.
+     * errors=remount-ro: aborting the journal can lose a write that is being synced, but continuing
+     * with corrupt metadata can overwrite any file. */
     return run(PROGRAM_ARGS("mount", "-t", "ext4", "-o",
                             "nodev,noinit_itable,nobarrier,errors=remount-ro", device, at),
                err);
