@@ -560,6 +560,20 @@ static unsigned running(const struct view_service *vs)
     return n;
 }
 
+static unsigned running_slots(const struct view_service *vs)
+{
+    SW_CLEANUP(sw_map_fini) struct sw_map slots = { 0 };
+
+    sw_list_each(l, &vs->tasks)
+    {
+        struct view_task *vt = sw_list_entry(l, struct view_task, of_service);
+
+        if (status_state(vt->t) == TASK_STATE(RUNNING))
+            sw_map_set(&slots, vt->t->slot, vt);
+    }
+    return (unsigned)slots.len;
+}
+
 /* If the old and the new task did not fit side by side, start-first falls back to stop-first. */
 static bool any_in_place(const struct view_service *vs)
 {
@@ -584,7 +598,8 @@ static void check_availability(struct oracle *o, const struct view_service *vs)
         return;
     replicas = s->spec->replicated->replicas;
     if (running(vs) >= replicas) {
-        (void)sw_map_put(&o->full, vs->o->key, o);
+        if (sw_map_get(&o->full, vs->o->key) == NULL && running_slots(vs) >= replicas)
+            (void)sw_map_put(&o->full, vs->o->key, o);
         return;
     }
     if (sw_map_get(&o->full, vs->o->key) == NULL)
