@@ -37,6 +37,7 @@ struct use {
     int64_t begin_ns, end_ns; /* it was committed in this interval */
     uint64_t decided_index;   /* the last entry that the leader knew when it placed the task */
     uint64_t confirmed_index; /* or 0 */
+    uint64_t last_move;       /* last_move_elsewhere() when it was assigned */
     bool is_orphaned;
     bool is_repeated; /* after a restore, the task was assigned to the same node again */
     struct permission may_leave;
@@ -161,6 +162,23 @@ static bool races_with_rejoin(const struct use *u)
     return false;
 }
 
+/* Return: the ID of the last committed move of the volume from a host that @u may leave to a third one, or 0. */
+static uint64_t last_move_elsewhere(const struct use *u)
+{
+    const Swarm__V1__VolumeMove *move;
+    uint64_t id = 0;
+
+    for (size_t i = 0; (move = moving_volume_at(cluster.committed, i)) != NULL; i++) {
+        const struct view_node *source = view_node(cluster.committed, move->source);
+
+        if (move->committed_key != 0 && moving_volume_includes(move, u->volume) && source != NULL &&
+            move->source != u->node_key && move->target != u->node_key &&
+            (u->may_leave.always & SW_BIT(policy_host_of(source)->host.index)) != 0)
+            id = move->id;
+    }
+    return id;
+}
+
 /* True if an update was undone before it had stopped the task that @t replaces. */
 static bool is_withdrawn(const struct view_task *t)
 {
@@ -215,6 +233,7 @@ static void record_task(const struct data_service *d, const struct view_task *t,
         u->node_key = t->t->node;
         u->decided_index = cluster.decided_index;
         u->may_leave = policy_permission(d, view_task_spec(t, NULL));
+        u->last_move = last_move_elsewhere(u);
         extend_concurrent_decisions(u);
     }
     for (struct use *u = uses; status_state(t->t) == STATE(ORPHANED) && u != NULL; u = u->older)
@@ -229,7 +248,8 @@ static void record_task(const struct data_service *d, const struct view_task *t,
         return;
     for (struct use *u = uses; u != NULL; u = u->older) {
         if (u->task == t->o->key && t->node != NULL && u->node == policy_host_of(t->node) &&
-            u->confirmed_index == 0 && !races_with_rejoin(u))
+            u->confirmed_index == 0 && !races_with_rejoin(u) &&
+            last_move_elsewhere(u) <= u->last_move)
             u->confirmed_index = t->t->meta->version;
     }
 }
