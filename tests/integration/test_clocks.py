@@ -58,3 +58,16 @@ def test_cluster_recovers_after_the_leaders_clock_was_ahead(cluster):
     wait_for("both are there", lambda: ready(lab) == {"node1", "node2"}, 60)
     lab.create("new", replicas=2)
     lab.wait_running("new", 2, 60)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("cluster", [(1, 1)], indirect=True)
+def test_waiting_task_is_a_problem_after_the_leaders_clock_was_set_back(cluster):
+    lab, clocks = cluster
+    lab.run("kill", 1, "all")
+    clocks.start(1, 7200)
+    wait_for("it is ready", lambda: ready(lab) == {"node1"}, 60)
+    clocks.set(1, 0)
+    lab.docker("service", "create", "--detach", "--no-resolve-image", "--constraint", "node.labels.absent==1",
+               "busybox:1")
+    wait_for("the problem", lambda: "replicas-waiting" in str(lab.api("GET", "/problems")), 30)

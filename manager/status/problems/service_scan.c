@@ -316,7 +316,7 @@ void service_scan_task(struct service_scan *s, const struct view_task *task)
      * problem. A global task has a node even before it is assigned. */
     if (waits_has_reason(t) &&
         (status_state(t) < STATE(ASSIGNED) || r == NULL || r->in_loop == 0) &&
-        problem_has_come(waits_since_ms(t) + waits_limit_ms(s->view, t), s->now_ms, &s->due_ms)) {
+        problem_has_come(waits_due_ms(s->view, t, s->now_ms), s->now_ms, &s->due_ms)) {
         group_add(s, &s->waiting, t, NULL, waits_since_ms(t), waits_since_ms(t));
         s->waits_for_down_node |= waits_for_down_node(t);
     }

@@ -58,7 +58,7 @@ static bool is_for_stopped_service(const struct view *v, const char *reason)
     return o != NULL && view_as_service(o)->s->stopped_ns != 0;
 }
 
-int64_t waits_limit_ms(const struct view *v, const Swarm__V1__Task *t)
+static int64_t wait_limit_ms(const struct view *v, const Swarm__V1__Task *t)
 {
     const struct view_task *old = t->in_place ? view_task(v, t->replaces) : NULL;
 
@@ -73,6 +73,16 @@ int64_t waits_limit_ms(const struct view *v, const Swarm__V1__Task *t)
             return reasons[i].limit_ms;
     }
     return WAITS_DEFAULT_MS;
+}
+
+int64_t waits_due_ms(const struct view *v, const Swarm__V1__Task *t, int64_t now_ms)
+{
+    const int64_t limit_ms = wait_limit_ms(v, t);
+
+    /* The leader's clock was set back, so the duration is unknown. A planned wait may just have begun. */
+    if (limit_ms == WAITS_DEFAULT_MS && waits_since_ms(t) > now_ms + MINUTE_MS)
+        return now_ms;
+    return waits_since_ms(t) + limit_ms;
 }
 
 bool waits_for_down_node(const Swarm__V1__Task *t)

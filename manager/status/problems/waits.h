@@ -14,8 +14,8 @@
 bool waits_has_reason(const Swarm__V1__Task *t);
 /** waits_since_ms() - when the wait of such a task began, in ms since 1970. */
 int64_t waits_since_ms(const Swarm__V1__Task *t);
-/** waits_limit_ms() - how long such a task may wait before it is a problem. */
-int64_t waits_limit_ms(const struct view *v, const Swarm__V1__Task *t);
+/** waits_due_ms() - when such a task becomes a problem. Both times are in ms since 1970. */
+int64_t waits_due_ms(const struct view *v, const Swarm__V1__Task *t, int64_t now_ms);
 /** waits_for_down_node() - true if such a task waits for its data, which is on a node that is down. */
 bool waits_for_down_node(const Swarm__V1__Task *t);
 

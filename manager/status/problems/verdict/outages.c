@@ -28,10 +28,14 @@ static bool has_run(const Swarm__V1__Task *t)
 static int64_t expected_ms(const struct failures *f, const Swarm__V1__Task *t)
 {
     const struct failed_replica *r = failures_of(f, t);
+    const bool follows_failure = r != NULL && r->task == t->replaces;
+    const int64_t at_ms =
+        state_ms(SW_MAX(t->meta->created_ns, follows_failure ? 0 : t->start_after_ns));
 
-    if (r != NULL && r->task == t->replaces)
-        return state_ms(t->meta->created_ns);
-    return state_ms(SW_MAX(t->meta->created_ns, t->start_after_ns));
+    /* After the leader's clock was set back, new tasks have times in the future, but reports do not. */
+    if (status_state(t) == STATE(FAILED) || status_state(t) == STATE(REJECTED))
+        return SW_MIN(at_ms, state_task_ms(t));
+    return at_ms;
 }
 
 void outages_note(struct failures *f, const struct view_service *s, const Swarm__V1__Task *before,

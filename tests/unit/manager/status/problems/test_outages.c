@@ -216,6 +216,48 @@ static void time_while_stopped_does_not_count(void **state)
     assert_int_equal(world.messages, 0);
 }
 
+static void create_while_the_clock_is_ahead(Swarm__V1__Service *s)
+{
+    world.nodes_obey = false;
+    world.m.now_ns += MODEL_S(7200);
+    service = model_create(&world.m, VIEW_SERVICE, s);
+    model_settle(&world.m);
+    world.m.now_ns -= MODEL_S(7200);
+    outlets_new_leader();
+}
+
+static void failure_of_a_task_from_the_future_begins_an_outage(void **state)
+{
+    struct sw_verdict_task in = { 0 };
+    uint64_t first;
+
+    (void)state;
+    create_while_the_clock_is_ahead(build_service("web", 1));
+    outlets_pass(1);
+    first = model_in_slot(&world.m, service, 1);
+    model_report(&world.m, first, TASK_STATE(FAILED));
+    world.m.now_ns += MODEL_S(7200);
+    model_settle(&world.m);
+    assert_int_not_equal(model_in_slot(&world.m, service, 1), first);
+    outages_set_times(problem_monitor_failures(world.monitor),
+                      view_task(world.m.view, model_in_slot(&world.m, service, 1)), &in);
+    assert_int_equal(in.unavailable_ms,
+                     model_task(&world.m, first)->status->applied_ns / MODEL_MS(1));
+}
+
+static void task_from_the_future_that_fits_nowhere_is_a_problem(void **state)
+{
+    Swarm__V1__Service *s = build_service("web", 1);
+
+    (void)state;
+    build_constraint(s, "node.labels.absent==1");
+    create_while_the_clock_is_ahead(s);
+    outlets_pass(300);
+    assert_int_equal(outlets_showing("replicas-waiting"), OUTLET_ALL);
+    outlets_pass(7200);
+    assert_int_equal(world.messages, 1);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, outlets_setup, outlets_teardown)
 
 int main(void)
@@ -231,6 +273,8 @@ int main(void)
         TEST(completed_service_is_not_down_and_may_run_again),
         TEST(time_without_an_eligible_node_does_not_count),
         TEST(time_while_stopped_does_not_count),
+        TEST(failure_of_a_task_from_the_future_begins_an_outage),
+        TEST(task_from_the_future_that_fits_nowhere_is_a_problem),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
