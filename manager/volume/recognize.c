@@ -68,15 +68,18 @@ static uint64_t epoch_of(const Swarm__V1__VolumeStamp *stamp)
 }
 
 /* The move decides what becomes of such a copy, also if its node has been removed. That ends when the source
- * has released the volume or the target has installed it, although the move may then wait for a long time. */
+ * has released the volume or the target has installed it, although the move may then wait for a long time.
+ * For the target, it also ends with an abort. */
 static bool is_being_moved(const struct view *v, const Swarm__V1__Volume *record,
                            const Swarm__V1__VolumeCopy *copy)
 {
     const Swarm__V1__VolumeMove *move =
         moving_volume_find(v, record->name, copy->node != 0 ? copy->node : copy->former_node);
 
-    return move != NULL && move->stage != MOVE_STAGE(DISCARDING) &&
-           !(move->stage == MOVE_STAGE(CLEANING) && move->target == copy->node);
+    if (move == NULL || move->stage == MOVE_STAGE(DISCARDING))
+        return false;
+    return move->target != copy->node ||
+           (move->stage != MOVE_STAGE(CLEANING) && move->stage != MOVE_STAGE(ABORTING));
 }
 
 /* ---- changes that a restored store has missed ------------------------------------------------ */

@@ -38,6 +38,9 @@ void transfer_commit(const struct view *v, const Swarm__V1__VolumeMove *move, in
         Swarm__V1__VolumeCopy *from = volume_edit_add_copy(record, source, now_ns);
         Swarm__V1__VolumeCopy *to = volume_edit_add_copy(record, target, now_ns);
 
+        /* Slots that were only assigned to the target must not take this data for their own. */
+        while (!to->has_data && to->n_users > 0)
+            volume_edit_remove_user(to->users, &to->n_users, 0);
         from->last_move = move->id;
         volume_edit_hand_over(record, from, to, now_ns);
         to->listed = false;

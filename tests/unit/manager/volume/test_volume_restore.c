@@ -404,6 +404,44 @@ static void move_is_learned_from_the_unlisted_target_of_an_unfinished_move(void 
     assert_string_equal(state_on(n[2]), "current");
 }
 
+static void slot_that_never_ran_on_the_target_is_not_bound_to_the_moved_data(void **state)
+{
+    const struct volume_slot second = { "db", 2 };
+    uint64_t db = database(NULL);
+    struct txn *x;
+
+    (void)state;
+    start_move(n[0], n[1]);
+    model_scale(&m, db, 2);
+    model_settle(&m);
+    assert_int_equal(volume_copy_of(volume_record(m.view, "data"), second)->node, n[1]);
+    x = model_begin(&m);
+    transfer_commit(m.view, view_cluster(m.view)->volume_moves[0], m.now_ns, x);
+    model_commit(&m, x);
+    assert_null(volume_copy_of(volume_record(m.view, "data"), second));
+    run();
+    assert_int_equal(volume_copy_of(volume_record(m.view, "data"), second)->node, n[1]);
+}
+
+/* The source is n0 after a rejoin. It has left again, and so never releases the volume. */
+static void move_is_learned_from_its_target_while_it_is_being_aborted(void **state)
+{
+    uint64_t source;
+    struct txn *x;
+
+    (void)state;
+    (void)restored_database();
+    source = join("n0");
+    report(source, "data", IDENTITY(.id = 101));
+    start_move(source, n[1]);
+    x = model_begin(&m);
+    edit_cluster(x)->volume_moves[0]->stage = SWARM__V1__VOLUME_MOVE__STAGE__ABORTING;
+    model_commit(&m, x);
+    report(n[1], "data", IDENTITY(.id = 101, .move = 1));
+    model_settle(&m);
+    assert_string_equal(state_on(n[1]), "current");
+}
+
 static void run_on_the_target_of_an_unfinished_move_is_recorded(void **state)
 {
     struct txn *x;
@@ -951,6 +989,8 @@ int main(void)
         T(stamped_copy_that_the_backup_lacks_is_diverged_if_it_is_reported_late),
         T(constraint_does_not_bypass_a_stamped_copy_that_the_backup_lacks),
         T(move_is_learned_from_the_unlisted_target_of_an_unfinished_move),
+        T(slot_that_never_ran_on_the_target_is_not_bound_to_the_moved_data),
+        T(move_is_learned_from_its_target_while_it_is_being_aborted),
         T(run_on_the_target_of_an_unfinished_move_is_recorded),
         T(restored_constraint_does_not_take_a_task_from_its_moved_volume),
         T(task_of_the_backup_on_a_dead_node_does_not_count_as_a_later_use),
