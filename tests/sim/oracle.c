@@ -328,6 +328,18 @@ static void record_running(struct oracle *o, const struct view_task *vt)
     }
 }
 
+/* The autoscaler removes slots and adds them again without a new version of the specification. */
+static void forget_removed_slot(struct oracle *o, const struct view_task *vt)
+{
+    if (vt->t->desired != TASK_STATE(REMOVE) || vt->service == NULL ||
+        vt->service->s->autoscale_status == NULL)
+        return;
+    for (size_t i = 0; i < o->n_restarts; i++) {
+        if (same_slot(&o->restarts[i], vt) && o->restarts[i].task <= vt->o->key)
+            o->restarts[i].counts = false;
+    }
+}
+
 /* A replacement that never got to a node and is not wanted any more was none. */
 static void forget_restart(struct oracle *o, uint64_t task)
 {
@@ -637,6 +649,7 @@ void oracle_change(struct oracle *o, const struct view_change *c)
             record_failure(o, vt);
         if (c->before != NULL) {
             record_running(o, vt);
+            forget_removed_slot(o, vt);
             oracle_turn(o, vt, c->before);
             check_monotone(o, c->before, c->after);
             if (status_state(c->before) < TASK_STATE(ASSIGNED) &&
