@@ -376,8 +376,9 @@ static void check_failure_ratio(struct oracle *o, const Swarm__V1__Service *befo
     const struct view_service *vs = view_service(o->w->m.view, after->meta->key);
     bool rolling = update_state(before) == SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_STARTED;
     const Swarm__V1__UpdateConfig *c = rolling ? before->spec->rollback : before->spec->update;
+    SW_CLEANUP(sw_map_fini) struct sw_map slots = { 0 };
     int64_t monitor = monitor_of(c);
-    unsigned made = 0;
+    unsigned made;
     unsigned failed = 0;
 
     if (oracle_rollout_explains(after))
@@ -396,9 +397,11 @@ static void check_failure_ratio(struct oracle *o, const Swarm__V1__Service *befo
             continue;
         early = ended_early(t, monitor);
         failed += early;
-        if (!t->moved) /* otherwise its slot has been counted */
-            made += early || t->spec_version == before->spec_version; /* others may be outdated */
+        /* Other tasks may be outdated. */
+        if (!t->moved && (early || t->spec_version == before->spec_version))
+            sw_map_set(&slots, t->slot != 0 ? t->slot : t->node, o);
     }
+    made = (unsigned)slots.len;
     if (failed == 0)
         oracle_fail(o->w, "O8: service %lu acts on failures, but none happened",
                     ul(after->meta->key));
