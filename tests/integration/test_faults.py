@@ -42,7 +42,10 @@ def test_description_of_a_container_is_complete_or_refused_when_an_allocation_fa
         try:
             assert node.api("GET", path, timeout=30) == complete, node.last_fault()
         except ApiError as e:
-            assert e.status == 500, node.last_fault()
+            if e.status == 503:  # the fault has hit background work, before the request was accepted
+                node.swarmd.wait(30)
+            else:
+                assert e.status == 500, node.last_fault()
         except CONNECTION_ERRORS as e:
             hung = isinstance(e, TimeoutError)
         node.disarm()
@@ -70,7 +73,7 @@ def test_running_container_survives_when_swarmd_runs_out_of_memory(node):
     node.api("POST", "/containers/app/start")
     before = node.api("GET", "/containers/app/json")["State"]
     node.arm(Fault.JSON_ALLOCATION, 1)
-    with pytest.raises(CONNECTION_ERRORS):
+    with pytest.raises((ApiError, *CONNECTION_ERRORS)):  # 503 if background work allocates first
         node.api("GET", "/containers/app/json")
     assert node.swarmd.wait(30) == 1 and node.has_ended()
     assert thread_states(before["Pid"]) & set("RS")
