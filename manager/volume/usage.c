@@ -433,6 +433,10 @@ static void on_run(struct usage *u)
         left->has_data |= left->listed;
         volume_edit_depart(left, u->slot, u->now_ns);
         depart_former_names(u, left);
+        /* A follower that has joined that copy since the placement must follow too. */
+        if (left->epoch >= u->here->epoch &&
+            !local_volume_is_follower(u->service->s->spec, u->record->name))
+            volume_edit_new_epoch(u->record, u->here, u->now_ns);
     }
 }
 

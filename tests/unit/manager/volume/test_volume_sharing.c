@@ -102,6 +102,25 @@ static void end_of_a_run_on_the_former_copy_does_not_bind_the_job_to_it(void **s
     assert_string_equal(state_on(n[0]), "diverged");
 }
 
+static void job_that_joins_a_copy_while_a_new_writer_leaves_it_follows_the_writer(void **state)
+{
+    uint64_t job;
+
+    (void)state;
+    model_delete(&m, create(build_service("old", 1), NULL));
+    run();
+    (void)model_create(&m, VIEW_SERVICE, mounting(on_n2(build_service("db", 1)), "data"));
+    model_settle(&m);
+    job = model_create(&m, VIEW_SERVICE, mounting(build_job("backup", 1, 1), "data"));
+    model_settle(&m);
+    assert_int_equal(task(job, 0)->node, n[0]);
+    run();
+    model_report(&m, model_in_slot(&m, job, 0), TASK_STATE(COMPLETE));
+    model_update(&m, model_edit(&m, job));
+    run();
+    assert_int_equal(task(job, 0)->node, n[2]);
+}
+
 static void task_that_fails_over_to_a_current_copy_does_not_create_it(void **state)
 {
     uint64_t db = database("new");
@@ -353,6 +372,7 @@ int main(void)
         T(read_only_job_that_ran_first_follows_the_database),
         T(writing_job_that_ran_first_follows_and_its_copy_is_diverged),
         T(end_of_a_run_on_the_former_copy_does_not_bind_the_job_to_it),
+        T(job_that_joins_a_copy_while_a_new_writer_leaves_it_follows_the_writer),
         T(task_that_fails_over_to_a_current_copy_does_not_create_it),
         T(rejected_task_stays_with_the_service_that_shares_its_new_volume),
         T(job_does_not_run_empty_while_the_database_cannot_leave),
