@@ -27,7 +27,7 @@ struct usage { /* of one volume by one task */
     const struct txn *txn; /* or NULL */
     int64_t now_ns;
     const struct view_service *service;
-    const struct view_node *node;
+    const struct view_node *node; /* NULL if it was removed just after the task had run */
     const Swarm__V1__Task *task;
     struct volume_slot slot;
     bool read_only;
@@ -410,7 +410,8 @@ static void on_run(struct usage *u)
 {
     Swarm__V1__VolumeCopy *left = u->claim.left ? left_copy(u) : NULL;
 
-    u->here = volume_edit_add_copy(u->record, u->node, u->now_ns);
+    if (u->here == NULL)
+        u->here = volume_edit_add_copy(u->record, u->node, u->now_ns);
     u->here->has_data = true;
     u->record->epoch = SW_MAX(u->record->epoch, u->claim.epoch);
     if (u->bound != NULL && !status_wanted(u->task) && stays_in_use(u)) {
@@ -617,7 +618,8 @@ size_t volume_usage_apply(struct volume_batch *b, const struct volume_holders *h
                        .slot = { vt->service != NULL ? vt->service->o->name : "", t->slot } };
     size_t n_copies = 0;
 
-    if (u.node == NULL || t->slot > VOLUME_SLOTS_MAX ||
+    if ((u.node == NULL && (t->node == 0 || !local_volume_task_has_run(t))) ||
+        t->slot > VOLUME_SLOTS_MAX ||
         (u.service != NULL && !volume_policy_follows(u.service->s->spec)))
         return 0;
     local_data_of(vt, &volumes);
@@ -629,7 +631,7 @@ size_t volume_usage_apply(struct volume_batch *b, const struct volume_holders *h
         if (volume_copy_on(known, t->node) == NULL) {
             const Swarm__V1__NodeVolume *reported = local_volume_on(u.node, volumes.names[i]);
 
-            if ((reported != NULL && reported->mounted) ||
+            if (u.node == NULL || (reported != NULL && reported->mounted) ||
                 folder_is_exempt(u.node, volumes.names[i]))
                 continue;
         }

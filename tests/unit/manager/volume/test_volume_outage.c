@@ -147,6 +147,20 @@ static void first_task_may_have_written_before_its_node_was_removed(void **state
     assert_int_equal(task(db, 1)->node, again);
 }
 
+static void failover_is_recorded_if_its_node_is_removed_before_the_next_step(void **state)
+{
+    uint64_t db = database(NULL);
+
+    (void)state;
+    set_state(n[0], NODE_STATE(DOWN));
+    model_advance(&m, MODEL_S(610));
+    assert_int_equal(task(db, 1)->node, n[1]);
+    model_report(&m, model_in_slot(&m, db, 1), TASK_STATE(RUNNING));
+    model_node_remove(&m, n[1]);
+    model_settle(&m);
+    assert_string_equal(state_on(n[0]), "diverged");
+}
+
 static void unreported_first_task_still_counts_after_its_replacement_was_rejected(void **state)
 {
     uint64_t db = unreported_database("new");
@@ -289,6 +303,7 @@ int main(void)
         T(cluster_default_applies_to_services_without_the_label),
         T(scaling_down_in_an_outage_keeps_the_slot_with_the_data),
         T(first_task_may_have_written_before_its_node_was_removed),
+        T(failover_is_recorded_if_its_node_is_removed_before_the_next_step),
         T(unreported_first_task_still_counts_after_its_replacement_was_rejected),
         T(copy_is_not_diverged_if_its_node_reports_that_the_first_task_never_ran),
         T(unlisted_copy_is_lost_only_if_a_task_is_rejected_for_lacking_it),
