@@ -39,6 +39,7 @@ struct use {
     uint64_t confirmed_index; /* or 0 */
     uint64_t last_move;       /* last_move_elsewhere() when it was assigned */
     bool is_orphaned;
+    bool is_interrupted; /* the task was stopped while it started */
     bool is_repeated; /* after a restore, the task was assigned to the same node again */
     struct permission may_leave;
 };
@@ -209,6 +210,7 @@ static void record_interrupted_start(const struct view_task *t)
     for (struct use *u = uses; u != NULL; u = u->older) {
         struct copy *c = u->task == t->o->key ? copy_find(u->node, u->volume) : NULL;
 
+        u->is_interrupted |= c != NULL;
         if (c == NULL || u->node_key != t->t->node || u->write != 0 || u->is_repeated ||
             !has_written_before(u, NULL))
             continue;
@@ -407,12 +409,17 @@ static bool is_unknown_to_backup(const struct use *p)
 }
 
 /* True if the managers knew of no run of @owner when they placed @sharer, and had assigned one of the
- * two to @node before. */
+ * two to @node before. Also if they had to assume that @sharer had run there. */
 static bool was_expected_on(const struct use *owner, const struct use *sharer,
                             const struct node *node)
 {
     bool found = false;
 
+    for (const struct use *p = owner->older; p != NULL; p = p->older) {
+        if (p->service == sharer->service && p->node == node && p->is_interrupted &&
+            !p->service->read_only)
+            return true;
+    }
     for (const struct use *p = owner->older; p != NULL; p = p->older) {
         found |= p->service == sharer->service && p->task != sharer->task && p->node == node;
         if (p->task == 0 || p->service != owner->service)
