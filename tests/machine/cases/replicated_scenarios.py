@@ -377,14 +377,20 @@ def resync(c, db, primary, standby, mib):
     return seconds, commits
 
 
+def typical_seconds(commits):
+    """ledger.c has two fast and two slow ways to commit. The median of all would lie anywhere between them."""
+    return statistics.geometric_mean(
+        statistics.median(commit.seconds for commit in commits if commit.number % 4 == method) for method in range(4))
+
+
 def resync_during_commits(c, db, primary, standby, mib):
     """Checks the latency of the commits. Returns the seconds of the resync, and the share of the time that commits
     took before it."""
     usual = db.wait_commits(count=40)
     seconds, commits = resync(c, db, primary, standby, mib)
     assert len(commits) >= 20, f"{len(commits)} commits in {seconds:.0f} s"
-    before, during = (statistics.median(commit.seconds for commit in some) for some in (usual, commits))
-    print(f"{mib} MiB in {seconds:.0f} s; median commit {during * 1000:.0f} ms, and {before * 1000:.0f} ms before")
+    before, during = typical_seconds(usual), typical_seconds(commits)
+    print(f"{mib} MiB in {seconds:.0f} s; typical commit {during * 1000:.0f} ms, and {before * 1000:.0f} ms before")
     assert during <= 3 * before
     return seconds, sum(commit.seconds for commit in usual[1:]) / (usual[-1].acknowledged - usual[0].acknowledged)
 
