@@ -223,15 +223,17 @@ static void record_interrupted_start(const struct view_task *t)
 static void record_task(const struct data_service *d, const struct view_task *t,
                         const Swarm__V1__Task *before)
 {
-    bool is_assigned = t->node != NULL && (before == NULL || before->node == 0);
+    const bool is_assigned = t->t->node != 0 && (before == NULL || before->node == 0);
+    /* The node's removal may have been committed first. */
+    const struct node *host = t->node != NULL ? policy_host_of(t->node) : NULL;
 
     for (struct use *u = uses; is_assigned && t->t->meta->key < cluster.restored_key && u != NULL;
          u = u->older)
-        u->is_repeated |= u->task == t->o->key && u->node == policy_host_of(t->node);
+        u->is_repeated |= u->task == t->o->key && u->node == host;
     for (size_t i = 0; is_assigned && i < count_volumes(d); i++) {
         struct use *u = add_use(use_by(d, t, i));
 
-        u->node = policy_host_of(t->node);
+        u->node = host;
         u->node_key = t->t->node;
         u->decided_index = cluster.decided_index;
         u->may_leave = policy_permission(d, view_task_spec(t, NULL));
@@ -249,9 +251,8 @@ static void record_task(const struct data_service *d, const struct view_task *t,
     if (!status_wanted(t->t) || status_state(t->t) != STATE(RUNNING))
         return;
     for (struct use *u = uses; u != NULL; u = u->older) {
-        if (u->task == t->o->key && t->node != NULL && u->node == policy_host_of(t->node) &&
-            u->confirmed_index == 0 && !races_with_rejoin(u) &&
-            last_move_elsewhere(u) <= u->last_move)
+        if (u->task == t->o->key && host != NULL && u->node == host && u->confirmed_index == 0 &&
+            !races_with_rejoin(u) && last_move_elsewhere(u) <= u->last_move)
             u->confirmed_index = t->t->meta->version;
     }
 }
