@@ -453,23 +453,39 @@ static bool is_on(unsigned write, host_set hosts)
     return false;
 }
 
+/* True if @p has left the host of an earlier task of its slot, and was not known to run when @u was placed. */
+static bool is_unconfirmed_failover(const struct use *p, const struct use *u)
+{
+    if (p->confirmed_index != 0 && p->confirmed_index <= u->decided_index)
+        return false;
+    for (const struct use *q = p->older; q != NULL; q = q->older) {
+        if (q->service == p->service && q->slot == p->slot && q->node != NULL &&
+            q->node != p->node && (p->may_leave.always & SW_BIT(q->node->host.index)) != 0)
+            return true;
+    }
+    return false;
+}
+
 static void check_copy(const struct use *use, const struct copy *c)
 {
     const struct use u = owner_of(use);
     const struct predecessors before = predecessors_of(&u);
     bool allowed = (u.service != use->service && was_expected_on(&u, use, c->node)) ||
                    (u.may_leave.if_separated && has_separated_volumes(u.service));
+    size_t n_failovers = 0;
 
     if (before.n == 0 || !has_written_before(&u, NULL))
         return;
     for (size_t i = 0; i < before.n; i++) {
         if (c->has_write[before.v[i]->write])
             return;
+        n_failovers += is_unconfirmed_failover(before.v[i], &u);
         allowed |= may_do_without(&u, c, before.v[i]->write) ||
                    (is_unknown_to_backup(before.v[i]) &&
                     is_on(before.v[i]->write, u.may_leave.if_unknown));
     }
-    if (!allowed)
+    /* Such failovers do not bind the slot, so it may continue as before them: without data. */
+    if (!allowed && n_failovers < before.n)
         sim_fail("V1: task %" PRIu64 " of %s runs on %s with an empty or stale copy of volume %s "
                  "(last used by task %" PRIu64 ")",
                  u.task, use->service->name, c->node->host.name, c->name, before.v[0]->task);
