@@ -302,6 +302,12 @@ static void on_assigned(struct usage *u)
     }
 }
 
+/* The source of a move keeps its entry for a while, but a later task does not find that data. */
+static bool was_moved_away(const Swarm__V1__VolumeCopy *copy)
+{
+    return copy->outdated && copy->identity != NULL && copy->last_move > copy->identity->move;
+}
+
 /* A new slot that need not have the data on its node is left unbound, so that it can go elsewhere after a rejection.
  * That ends if its task is replaced or stopped before the node has reported the outcome. */
 static bool may_have_run_unbound(const struct usage *u)
@@ -309,9 +315,7 @@ static bool may_have_run_unbound(const struct usage *u)
     if (u->bound != NULL || u->here == NULL || u->read_only || u->claim.name[0] == '\0' ||
         u->claim.left)
         return false;
-    /* The source of a move keeps its entry for a while, but the task cannot have found that data. */
-    if (u->here->outdated && u->here->identity != NULL &&
-        u->here->last_move > u->here->identity->move)
+    if (was_moved_away(u->here))
         return false;
     /* After a restore, the nodes' lists of writers are newer than the task. */
     return u->here->has_data && (u->is_replaced || !status_wanted(u->task)) &&
@@ -412,6 +416,10 @@ static void on_run(struct usage *u)
 
     if (u->here == NULL)
         u->here = volume_edit_add_copy(u->record, u->node, u->now_ns);
+    if (was_moved_away(u->here)) { /* the entry now stands for the task's volume */
+        pb_free(sw_steal(u->here->identity));
+        u->here->listed = false;
+    }
     u->here->has_data = true;
     u->record->epoch = SW_MAX(u->record->epoch, u->claim.epoch);
     if (u->bound != NULL && !status_wanted(u->task) && stays_in_use(u)) {

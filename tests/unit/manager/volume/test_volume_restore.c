@@ -442,6 +442,29 @@ static void move_is_learned_from_its_target_while_it_is_being_aborted(void **sta
     assert_string_equal(state_on(n[1]), "current");
 }
 
+static void new_replica_on_the_source_of_an_unfinished_move_keeps_its_volume(void **state)
+{
+    uint64_t db = database(NULL);
+    struct txn *x;
+
+    (void)state;
+    set_state(n[2], NODE_STATE(DOWN));
+    start_move(n[0], n[1]);
+    x = model_begin(&m);
+    transfer_commit(m.view, view_cluster(m.view)->volume_moves[0], m.now_ns, x);
+    edit_cluster(x)->volume_moves[0]->stage = SWARM__V1__VOLUME_MOVE__STAGE__CLEANING;
+    model_commit(&m, x);
+    run();
+    vanish(n[0], false);
+    scale(db, 2);
+    assert_int_equal(task(db, 2)->node, n[0]);
+    x = model_begin(&m);
+    edit_cluster(x)->volume_moves[0]->stage = SWARM__V1__VOLUME_MOVE__STAGE__COMPLETE;
+    model_commit(&m, x);
+    run();
+    assert_string_equal(state_on(n[0]), "current");
+}
+
 static void run_on_the_target_of_an_unfinished_move_is_recorded(void **state)
 {
     struct txn *x;
@@ -991,6 +1014,7 @@ int main(void)
         T(move_is_learned_from_the_unlisted_target_of_an_unfinished_move),
         T(slot_that_never_ran_on_the_target_is_not_bound_to_the_moved_data),
         T(move_is_learned_from_its_target_while_it_is_being_aborted),
+        T(new_replica_on_the_source_of_an_unfinished_move_keeps_its_volume),
         T(run_on_the_target_of_an_unfinished_move_is_recorded),
         T(restored_constraint_does_not_take_a_task_from_its_moved_volume),
         T(task_of_the_backup_on_a_dead_node_does_not_count_as_a_later_use),
