@@ -37,6 +37,7 @@ struct use {
     int64_t begin_ns, end_ns; /* it was committed in this interval */
     uint64_t decided_index;   /* the last entry that the leader knew when it placed the task */
     uint64_t confirmed_index; /* or 0 */
+    uint64_t ended_index;     /* or 0 */
     uint64_t last_move;       /* last_move_elsewhere() when it was assigned */
     bool is_orphaned;
     bool is_interrupted; /* the task was stopped while it started */
@@ -240,8 +241,11 @@ static void record_task(const struct data_service *d, const struct view_task *t,
         u->last_move = last_move_elsewhere(u);
         extend_concurrent_decisions(u);
     }
-    for (struct use *u = uses; status_state(t->t) == STATE(ORPHANED) && u != NULL; u = u->older)
-        u->is_orphaned |= u->task == t->o->key;
+    for (struct use *u = uses; status_ended(t->t) && u != NULL; u = u->older) {
+        u->is_orphaned |= u->task == t->o->key && status_state(t->t) == STATE(ORPHANED);
+        if (u->task == t->o->key && u->ended_index == 0)
+            u->ended_index = t->t->meta->version;
+    }
     for (struct use *u = is_withdrawn(t) ? uses : NULL; u != NULL; u = u->older) {
         if (u->task == t->o->key)
             u->confirmed_index = 0;
@@ -417,8 +421,9 @@ static bool was_expected_on(const struct use *owner, const struct use *sharer,
     bool found = false;
 
     for (const struct use *p = owner->older; p != NULL; p = p->older) {
-        if (p->service == sharer->service && p->node == node && p->is_interrupted &&
-            !p->service->read_only)
+        if (p->service == sharer->service && p->node == node && !p->service->read_only &&
+            p->task != sharer->task &&
+            (p->is_interrupted || p->ended_index == 0 || p->ended_index > sharer->decided_index))
             return true;
     }
     for (const struct use *p = owner->older; p != NULL; p = p->older) {
