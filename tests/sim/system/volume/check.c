@@ -235,6 +235,7 @@ static void record_task(const struct data_service *d, const struct view_task *t,
         struct use *u = add_use(use_by(d, t, i));
 
         u->node = host;
+        u->is_orphaned = host == NULL;
         u->node_key = t->t->node;
         u->decided_index = cluster.decided_index;
         u->may_leave = policy_permission(d, view_task_spec(t, NULL));
