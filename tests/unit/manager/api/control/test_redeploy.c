@@ -328,6 +328,23 @@ static void version_that_failed_is_never_the_target(void **state)
     }
 }
 
+static void paused_version_is_the_target_only_if_its_restarted_tasks_keep_running(void **state)
+{
+    (void)state;
+    for (unsigned recovers = 0; recovers < 2; recovers++) {
+        create(build_service("web", 2), ACTION(PAUSE));
+        deploy("new");
+        for (unsigned i = 0; i < 40 && running("new") < 2; i++)
+            run_for(1);
+        model_report(&f.m, model_in_slot(&f.m, web, 2), TASK_STATE(FAILED));
+        run_for(recovers ? 30 : 3);
+        assert_int_equal(stored()->update_status->state, STATE(PAUSED));
+        deploy("bad");
+        assert_string_equal(update_attempt_target(stored())->task->container->image,
+                            recovers ? "new" : "good");
+    }
+}
+
 static void repeated_rollbacks_keep_the_target(void **state)
 {
     (void)state;
@@ -739,6 +756,7 @@ int main(void)
         T(scaling_labels_and_constraints_do_not_hide_a_failing_update),
         T(paused_update_is_tried_again_in_the_slot_that_failed),
         T(version_that_failed_is_never_the_target),
+        T(paused_version_is_the_target_only_if_its_restarted_tasks_keep_running),
         T(repeated_rollbacks_keep_the_target),
         T(update_that_fails_during_a_rollback_returns_to_the_restored_version),
         T(interrupted_rollback_to_a_bad_version_keeps_the_target),
