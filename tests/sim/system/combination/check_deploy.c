@@ -112,6 +112,13 @@ static bool serves_completely(const struct view_service *s)
            (!is_replicated(s->s) || n == s->s->spec->replicated->replicas);
 }
 
+/* The other slots may have failed with a restart policy that leaves them empty. */
+static bool has_only_canaries(const struct view_service *s)
+{
+    return awaits_promotion(s->s) &&
+           count_tasks(s, serves_current_image) == count_tasks(s, is_live);
+}
+
 static void record_images(const struct view_service *s)
 {
     struct record *r = record_of(s->o->key);
@@ -132,7 +139,8 @@ static void record_images(const struct view_service *s)
         r->serving_ns = sim.now_ns;
     }
     if (count_tasks(s, serves_current_image) > 0 &&
-        (ended || serves_completely(s) || update_state(s->s) == UPDATE(ROLLBACK_STARTED)))
+        (ended || serves_completely(s) || has_only_canaries(s) ||
+         update_state(s->s) == UPDATE(ROLLBACK_STARTED)))
         (void)json_object_set(r->candidates, image, json_true());
 }
 
