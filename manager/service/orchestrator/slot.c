@@ -227,10 +227,11 @@ struct live {
     struct entry *newest; /* live or not, but neither removed nor abandoned */
 };
 
-/* True if @later is left from an update that was rolled back before it had replaced @e. */
+/* True if @later is left from an update that was rolled back or superseded before it had replaced @e. */
 static bool is_abandoned(const struct entry *later, const struct entry *e)
 {
-    return e->clean && status_wanted(e->vt->t) && !later->clean && !status_wanted(later->vt->t);
+    return (e->clean || later->t->spec_version > e->t->spec_version) && status_wanted(e->vt->t) &&
+           !later->clean && !status_wanted(later->vt->t);
 }
 
 static struct live survey(struct slot_eval *v)

@@ -225,6 +225,27 @@ static void canary_during_a_rollback_does_not_reach_a_restarted_task(void **stat
     assert_ends(STATE(PAUSED), "new", 1);
 }
 
+static void restart_during_a_canary_does_not_get_the_version_of_a_failed_update(void **state)
+{
+    uint64_t rejected[2];
+
+    (void)state;
+    create(build_service("web", 2), ACTION(PAUSE));
+    file->spec->update->parallelism = 2;
+    deploy("missing");
+    model_settle(&f.m);
+    for (unsigned i = 0; i < 2; i++)
+        rejected[i] = model_in_slot(&f.m, web, i + 1);
+    for (unsigned i = 0; i < 2; i++)
+        model_report(&f.m, rejected[i], TASK_STATE(REJECTED));
+    build_label(file, "swarm.update.pause-after", "1");
+    deploy("new");
+    assert_ends(STATE(PAUSED), "good", 1);
+    for (uint64_t slot = 1; slot <= 2; slot++)
+        model_report(&f.m, model_in_slot(&f.m, web, slot), TASK_STATE(FAILED));
+    assert_ends(STATE(PAUSED), "good", 1);
+}
+
 static void second_bad_deploy_at_any_moment_is_rolled_back(void **state)
 {
     (void)state;
@@ -751,6 +772,7 @@ int main(void)
         T(repeated_deploy_changes_nothing_during_a_canary_update_and_rollback),
         T(new_credentials_and_omitted_platforms_keep_the_canary),
         T(canary_during_a_rollback_does_not_reach_a_restarted_task),
+        T(restart_during_a_canary_does_not_get_the_version_of_a_failed_update),
         T(second_bad_deploy_at_any_moment_is_rolled_back),
         T(deploy_that_races_with_an_automatic_rollback_succeeds_if_it_is_repeated),
         T(scaling_labels_and_constraints_do_not_hide_a_failing_update),
