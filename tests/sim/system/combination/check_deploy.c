@@ -16,6 +16,7 @@
 struct record {
     char *proven;       /* the last one that has certainly worked; NULL if none has */
     json_t *candidates; /* as keys: that one, and later ones that may have worked */
+    json_t *served;     /* as keys: all with which a task has served */
     char *serving;      /* the one with which all replicas serve now, or NULL */
     int64_t serving_ns; /* since when */
     uint64_t retried;   /* the last version with which a failed update was tried again */
@@ -30,6 +31,7 @@ static struct record *record_of(uint64_t service)
     if (r == NULL) {
         r = sim_alloc(sizeof(*r));
         r->candidates = json_object();
+        r->served = json_object();
         sw_map_set(&records, service, r);
     }
     return r;
@@ -125,6 +127,7 @@ static void record_images(const struct view_service *s)
     const char *image = service_image(s->s);
     const bool ended = !is_updating(s->s) && !is_paused_by_failure(s->s) && !awaits_promotion(s->s);
     const bool works = ended && !is_bad_image(image) && serves_completely(s);
+    const bool serves = count_tasks(s, serves_current_image) > 0;
 
     if (r->serving != NULL && sim.now_ns - r->serving_ns >= PROVEN_NS) {
         sw_free(r->proven);
@@ -138,9 +141,11 @@ static void record_images(const struct view_service *s)
         r->serving = sw_strdup(image);
         r->serving_ns = sim.now_ns;
     }
-    if (count_tasks(s, serves_current_image) > 0 &&
-        (ended || serves_completely(s) || has_only_canaries(s) ||
-         update_state(s->s) == UPDATE(ROLLBACK_STARTED)))
+    if (serves)
+        (void)json_object_set(r->served, image, json_true());
+    if ((serves && (ended || serves_completely(s) || has_only_canaries(s))) ||
+        (update_state(s->s) == UPDATE(ROLLBACK_STARTED) &&
+         (serves || (!is_bad_image(image) && json_object_get(r->served, image) != NULL))))
         (void)json_object_set(r->candidates, image, json_true());
 }
 
