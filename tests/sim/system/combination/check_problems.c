@@ -15,6 +15,7 @@
 #define LOOP_NS         SIM_S(300)
 #define PLANNED_WAIT_NS SIM_S(600)
 #define OUTAGE_NS       SIM_S(600)
+#define WEBHOOK_NS      SIM_S(600)
 #define SLOW_LOOP_NS    SIM_S(3600)
 #define CLOCK_JUMP_NS   SIM_S(70)
 #define DEPENDENCY_NS   SIM_S(60) /* if the dependency is stopped */
@@ -313,6 +314,12 @@ void check_problems(void)
             explained += compare(&in, s->o->key, s->o->name, service_kinds[i].kind,
                                  s->s->stopped_ns != 0 ? FORBIDDEN : service_kinds[i].expect(s));
     }
+    /* The webhook of this scenario is never reached. */
+    for (size_t i = 0; sim.now_ns > WEBHOOK_NS - CLOCK_JUMP_NS && i < in.n_found; i++)
+        explained += strcmp(in.found[i]->kind, "webhook-failing") == 0;
+    for (size_t i = 0; explained != in.n_found && i < in.n_found; i++)
+        sim_note("problem \"%s\" of %s: %s", in.found[i]->kind, in.found[i]->name,
+                 in.found[i]->error);
     if (explained != in.n_found)
         sim_fail("C8: %zu problems are of an unexpected kind or object", in.n_found - explained);
 }
