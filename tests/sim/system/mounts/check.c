@@ -179,13 +179,25 @@ static bool races_with_return(const struct write *now, const struct write *missi
     return now->task < returned;
 }
 
+/* True if @now continues with the data of a later task than that of @missing, which had written first. A task that has
+ * not started is replaced even if its node is only disconnected, and may start when that connects again. */
+static bool has_started_late(const struct write *now, const struct write *missing)
+{
+    for (const struct write *w = writes; w < missing && w->task != missing->task; w++) {
+        if (w->app == missing->app && w->slot == missing->slot && w->task > missing->task &&
+            sees_write(now, w))
+            return true;
+    }
+    return false;
+}
+
 /* The managers cannot tell whether the constraints of a new service were meant to exclude that node. */
 static bool may_leave(const struct write *now, const struct write *missing)
 {
     if (now->app->policy != NULL && strcmp(now->app->policy, "wait") == 0)
         return false;
     return last_down_ns >= missing->time_ns || missing->is_dropped ||
-           races_with_return(now, missing) ||
+           races_with_return(now, missing) || has_started_late(now, missing) ||
            (missing->task < now->app->renamed_at && last_excluded_ns >= missing->time_ns);
 }
 
