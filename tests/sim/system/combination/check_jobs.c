@@ -96,18 +96,6 @@ static void check_single_run(const struct view_service *s)
         sim_fail("C6: the job %s lacks completions", s->o->name);
 }
 
-static bool dependencies_are_met(const struct view_service *s)
-{
-    struct sw_dependencies all;
-
-    oracle_dependencies(s, &all);
-    for (size_t i = 0; i < all.n; i++) {
-        if (!oracle_condition_is_met(cluster.committed, &all.v[i], true))
-            return false;
-    }
-    return true;
-}
-
 /* True if the task of a new run of a replicated job would be blocked like @t. */
 static bool blocks_any_run(const struct view_task *t)
 {

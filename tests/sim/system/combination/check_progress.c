@@ -34,6 +34,11 @@ static bool holds_update(const struct view_task *t)
 {
     const struct view_task *old = view_task(cluster.committed, t->t->replaces);
 
+    /* A canary on a node that is down gets no replacement of its version while a dependency is unmet. */
+    if (t->t->by_update && status_wanted(t->t) && has_current_image(t) && t->node != NULL &&
+        t->node->n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN &&
+        !dependencies_are_met(t->service))
+        return true;
     return is_blocked(t) && has_current_image(t) &&
            (awaits_dependency(t) || (old != NULL && status_state(old->t) > TASK_STATE(PENDING)));
 }

@@ -192,6 +192,18 @@ bool fits_nowhere(const struct view_task *t)
     return true;
 }
 
+bool dependencies_are_met(const struct view_service *s)
+{
+    struct sw_dependencies all;
+
+    oracle_dependencies(s, &all);
+    for (size_t i = 0; i < all.n; i++) {
+        if (!oracle_condition_is_met(cluster.committed, &all.v[i], true))
+            return false;
+    }
+    return true;
+}
+
 bool awaits_dependency(const struct view_task *t)
 {
     return is_live(t) && (oracle_may_wait(cluster.committed, t) || t->t->restart_wait[0] != '\0');

@@ -50,6 +50,7 @@ bool in_same_slot(const struct view_task *a, const struct view_task *b);
 bool node_fits(const struct node *n, const struct view_service *s, const Swarm__V1__TaskSpec *spec);
 /** fits_nowhere() - @t is live and pending, and no node could take it. */
 bool fits_nowhere(const struct view_task *t);
+bool dependencies_are_met(const struct view_service *s);
 /** awaits_dependency() - @t is live and waits for a dependency that is not met. */
 bool awaits_dependency(const struct view_task *t);
 /** is_blocked() - @t fits nowhere, or waits for a dependency. */
