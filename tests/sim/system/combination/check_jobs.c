@@ -96,9 +96,11 @@ static void check_single_run(const struct view_service *s)
         sim_fail("C6: the job %s lacks completions", s->o->name);
 }
 
-/* True if the task of a new run of a replicated job would be blocked like @t. */
+/* True if the task of a new run would be blocked like @t. */
 static bool blocks_any_run(const struct view_task *t)
 {
+    if (is_live(t) && t->t->restart_wait[0] != '\0' && !dependencies_are_met(t->service))
+        return true;
     return !is_global_job(t->service->s) && is_blocked(t) &&
            pb_equal(view_task_spec(t, NULL), t->service->s->spec->task);
 }
