@@ -640,9 +640,14 @@ void dependency_keep_version(struct slot_eval *v)
     if (old == NULL || !can_start_again(v, old->vt) ||
         !(stays(v, old) || restart_is_return(v, old) || restart_is_allowed(v, old)))
         return;
-    /* A waiting task may hold the port or the memory that the old version needs. */
+    /* A waiting task may hold the port or the memory that the old version needs. One that was stopped while it
+     * waited would later be restarted, although another slot may have become the canary. */
     for (struct entry *e = v->e; e < v->e + v->n; e++) {
-        if (e->t->desired == TASK(READY) && e->t->spec_version != old->t->spec_version)
+        const bool has_waited = e > old && e->t->by_update && !status_wanted(e->t) &&
+                                !has_started(e->t) && !has_failed(e->t);
+
+        if ((e->t->desired == TASK(READY) || has_waited) &&
+            e->t->spec_version != old->t->spec_version)
             slot_desire(v->x, e, TASK(REMOVE));
     }
     v->kept = old;

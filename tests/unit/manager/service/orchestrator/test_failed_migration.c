@@ -198,6 +198,34 @@ static void set_history_limit(struct fixture *f, int limit)
     model_commit(&f->m, x);
 }
 
+static void slot_that_kept_its_version_does_not_become_a_second_canary(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__Service *w = web_of(build_service("web", 2));
+    const Swarm__V1__Task *waiting;
+    uint64_t old_node;
+
+    build_label(w, "swarm.update.pause-after", "1");
+    w->spec->update->parallelism = 2;
+    start(f, w, retried_migration());
+    for (uint64_t slot = 1; slot <= 2; slot++)
+        model_node_availability(&f->m, model_task(&f->m, model_in_slot(&f->m, web, slot))->node,
+                                AVAILABILITY(PAUSE));
+    deploy(f, "v:2");
+    waiting = task_in(f, web, TASK_STATE(READY));
+    old_node = model_task(&f->m, waiting->replaces)->node;
+    assert_int_not_equal(waiting->node, old_node);
+    model_node_availability(&f->m, waiting->node, AVAILABILITY(DRAIN));
+    pass(f, 0);
+    sw_list_each(l, view_list(f->m.view, VIEW_NODE)) model_node_availability(
+        &f->m, sw_list_entry(l, struct view_object, link)->key, AVAILABILITY(PAUSE));
+    model_node_state(&f->m, old_node, NODE_STATE(DOWN));
+    pass(f, 1);
+    model_node_state(&f->m, old_node, NODE_STATE(READY));
+    pass(f, 1);
+    assert_int_equal(model_count(&f->m, web, TASK_STATE(READY), TASK_STATE(NEW)), 1);
+}
+
 static void crashed_task_keeps_its_version_until_a_retry_succeeds(void **state)
 {
     struct fixture *f = *state;
@@ -744,6 +772,7 @@ static void old_version_survives_random_faults_with_any_update_settings(void **s
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(slot_that_kept_its_version_does_not_become_a_second_canary),
         TEST(crashed_task_keeps_its_version_until_a_retry_succeeds),
         TEST(restart_needs_no_task_history_and_no_free_port),
         TEST(restart_policy_of_the_old_version_applies),
