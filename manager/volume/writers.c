@@ -118,6 +118,8 @@ static Swarm__V1__VolumeCopy *last_written(const Swarm__V1__Volume *record,
 static bool may_be_stale(const struct view *v, const Swarm__V1__VolumeCopy *copy,
                          const Swarm__V1__VolumeCopy *other)
 {
+    if (copy->identity != NULL && copy->identity->move == other->identity->move)
+        return false; /* last_move may be a move from @copy that was undone */
     return view_cluster(v)->restored_ns != 0 && volume_copy_id(copy) == volume_copy_id(other) &&
            other->n_users + other->n_departed == 0 && copy->last_move > other->identity->move;
 }

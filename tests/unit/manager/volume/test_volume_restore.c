@@ -465,6 +465,24 @@ static void new_replica_on_the_source_of_an_unfinished_move_keeps_its_volume(voi
     assert_string_equal(state_on(n[0]), "current");
 }
 
+static void source_of_an_undone_move_is_recognized_after_a_rejoin(void **state)
+{
+    uint64_t again;
+    struct txn *x;
+
+    (void)state;
+    (void)restored_database();
+    report_moved(n[0], 0, 1, 4);
+    x = model_begin(&m);
+    volume_copy_on(txn_edit(x, view_object(m.view, volume_record(m.view, "data")->meta->key)), n[0])
+        ->last_move = 1;
+    model_commit(&m, x);
+    again = join("n0");
+    report_moved(again, 0, 1, 4);
+    set_state(n[0], NODE_STATE(DOWN));
+    assert_string_equal(state_on(again), "current");
+}
+
 static void run_on_the_target_of_an_unfinished_move_is_recorded(void **state)
 {
     struct txn *x;
@@ -1015,6 +1033,7 @@ int main(void)
         T(slot_that_never_ran_on_the_target_is_not_bound_to_the_moved_data),
         T(move_is_learned_from_its_target_while_it_is_being_aborted),
         T(new_replica_on_the_source_of_an_unfinished_move_keeps_its_volume),
+        T(source_of_an_undone_move_is_recognized_after_a_rejoin),
         T(run_on_the_target_of_an_unfinished_move_is_recorded),
         T(restored_constraint_does_not_take_a_task_from_its_moved_volume),
         T(task_of_the_backup_on_a_dead_node_does_not_count_as_a_later_use),
