@@ -201,7 +201,8 @@ static bool tasks_show_success(const struct view_service *s, uint64_t now_ns)
             return false;
         }
         /* After a failed update, one task may run for a while although the others keep failing. */
-        if ((t->t->by_update || (t->t->replaces != 0 && update_attempt_has_failed(s->s))) &&
+        if ((t->t->by_update ||
+             (t->t->replaces != 0 && !t->t->moved && update_attempt_has_failed(s->s))) &&
             !passed_monitoring(s->s, t->t, now_ns))
             return false;
         compared = t->t->spec_version;

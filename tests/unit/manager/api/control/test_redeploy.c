@@ -359,6 +359,11 @@ static void paused_version_is_the_target_only_if_its_restarted_tasks_keep_runnin
             run_for(1);
         model_report(&f.m, model_in_slot(&f.m, web, 2), TASK_STATE(FAILED));
         run_for(recovers ? 30 : 3);
+        if (recovers) { /* a drain is no failure */
+            model_node_availability(&f.m, model_task(&f.m, model_in_slot(&f.m, web, 2))->node,
+                                    SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN);
+            run_for(1);
+        }
         assert_int_equal(stored()->update_status->state, STATE(PAUSED));
         deploy("bad");
         assert_string_equal(update_attempt_target(stored())->task->container->image,
