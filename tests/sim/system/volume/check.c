@@ -302,6 +302,10 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
     (void)arg;
     if (c->kind == VIEW_VOLUME)
         note_record(c->after);
+    for (struct use *u = uses; c->kind == VIEW_TASK && t == NULL && u != NULL; u = u->older) {
+        if (u->task == c->key && u->ended_index == 0)
+            u->ended_index = view_index(v);
+    }
     for (size_t i = 0; t != NULL && t->service != NULL && i < DATA_SERVICES; i++) {
         if (strcmp(t->service->o->name, data_services[i].name) == 0)
             record_task(&data_services[i], t, c->before);
@@ -414,6 +418,12 @@ static bool is_unknown_to_backup(const struct use *p)
     return p->begin_ns < cluster.restored_ns;
 }
 
+/* True if the managers could not rule out a run of @p, which has not written, when they placed @u. */
+static bool may_have_run(const struct use *p, const struct use *u)
+{
+    return p->is_interrupted || p->ended_index == 0 || p->ended_index > u->decided_index;
+}
+
 /* True if the managers knew of no run of @owner when they placed @sharer, and had assigned one of the
  * two to @node before. Also if they had to assume that @sharer had run there. */
 static bool was_expected_on(const struct use *owner, const struct use *sharer,
@@ -423,8 +433,7 @@ static bool was_expected_on(const struct use *owner, const struct use *sharer,
 
     for (const struct use *p = owner->older; p != NULL; p = p->older) {
         if (p->service == sharer->service && p->node == node && !p->service->read_only &&
-            p->task != sharer->task &&
-            (p->is_interrupted || p->ended_index == 0 || p->ended_index > sharer->decided_index))
+            p->task != sharer->task && may_have_run(p, sharer))
             return true;
     }
     for (const struct use *p = owner->older; p != NULL; p = p->older) {
@@ -459,15 +468,18 @@ static bool is_on(unsigned write, host_set hosts)
     return false;
 }
 
-/* True if @p has left the host of an earlier task of its slot, and was not known to run when @u was placed. */
+/* True if @p has left the host of an earlier task of its slot, and was not known to run when @u was placed.
+ * @u must then respect that earlier task. */
 static bool is_unconfirmed_failover(const struct use *p, const struct use *u)
 {
     if (p->confirmed_index != 0 && p->confirmed_index <= u->decided_index)
         return false;
     for (const struct use *q = p->older; q != NULL; q = q->older) {
-        if (q->service == p->service && q->slot == p->slot && q->node != NULL &&
-            q->node != p->node && (p->may_leave.always & SW_BIT(q->node->host.index)) != 0)
-            return true;
+        const host_set host = q->node != NULL ? SW_BIT(q->node->host.index) : 0;
+
+        if (q->service == p->service && q->slot == p->slot && q->node != p->node &&
+            may_have_run(q, p) && (p->may_leave.always & host) != 0)
+            return !may_have_run(q, u) || u->node == q->node || (u->may_leave.always & host) != 0;
     }
     return false;
 }
