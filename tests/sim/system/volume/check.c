@@ -53,6 +53,7 @@ struct predecessors {
 static struct use *uses; /* newest first */
 static bool is_marker[WRITES_MAX];
 static unsigned n_writes;
+static int64_t first_task_ns[DATA_SERVICES]; /* since a restore */
 
 /* ---- recording ------------------------------------------------------------------------------- */
 
@@ -228,6 +229,8 @@ static void record_task(const struct data_service *d, const struct view_task *t,
     /* The node's removal may have been committed first. */
     const struct node *host = t->node != NULL ? policy_host_of(t->node) : NULL;
 
+    if (first_task_ns[d - data_services] < cluster.restored_ns)
+        first_task_ns[d - data_services] = sim.now_ns;
     for (struct use *u = uses; is_assigned && t->t->meta->key < cluster.restored_key && u != NULL;
          u = u->older)
         u->is_repeated |= u->task == t->o->key && u->node == host;
@@ -447,7 +450,22 @@ static bool was_expected_on(const struct use *owner, const struct use *sharer,
     return found;
 }
 
-/* True if a restore has lost the move of only one of the two volumes of @d. */
+/* True if the operator has moved one of the two volumes of @d while no restored task connected them, and no
+ * host has both. */
+static bool was_moved_apart(const struct data_service *d)
+{
+    bool moved = false;
+
+    for (const struct copy *c = copies; count_volumes(d) == 2 && c != NULL; c = c->next) {
+        if (copy_find(c->node, d->volumes[0]) != NULL && copy_find(c->node, d->volumes[1]) != NULL)
+            return false;
+        moved |= mounts(d, c->name) && c->deleted_ns > cluster.restored_ns &&
+                 c->deleted_ns < first_task_ns[d - data_services];
+    }
+    return moved;
+}
+
+/* True if a restore has lost the move of only one of the two volumes of @d, or has permitted it. */
 static bool has_separated_volumes(const struct data_service *d)
 {
     for (const struct copy *c = copies; count_volumes(d) == 2 && c != NULL; c = c->next) {
@@ -456,7 +474,7 @@ static bool has_separated_volumes(const struct data_service *d)
             copy_find(c->node, d->volumes[strcmp(c->name, d->volumes[0]) == 0]) != NULL)
             return true;
     }
-    return false;
+    return was_moved_apart(d);
 }
 
 static bool is_on(unsigned write, host_set hosts)
