@@ -125,8 +125,11 @@ static void note_absence(const struct volume_batch *b, Swarm__V1__Volume *record
 static bool lags_behind(const Swarm__V1__VolumeMove *move, const Swarm__V1__VolumeCopy *copy,
                         const Swarm__V1__NodeVolume *reported)
 {
-    return moving_volume_holds_tasks(move) || reported == NULL || reported->identity == NULL ||
-           copy->identity == NULL || reported->identity->id != copy->identity->id ||
+    if (moving_volume_holds_tasks(move) || reported == NULL || reported->identity == NULL)
+        return true;
+    if (copy->identity == NULL)
+        return move->committed_key != 0;
+    return reported->identity->id != copy->identity->id ||
            reported->identity->move != copy->identity->move;
 }
 

@@ -483,6 +483,20 @@ static void source_of_an_undone_move_is_recognized_after_a_rejoin(void **state)
     assert_string_equal(state_on(again), "current");
 }
 
+static void earlier_copy_on_the_target_of_an_uncommitted_move_is_recorded(void **state)
+{
+    uint64_t db = database(NULL);
+
+    (void)state;
+    start_move(n[0], n[1]);
+    model_scale(&m, db, 2);
+    model_settle(&m);
+    assert_int_equal(task(db, 2)->node, n[1]);
+    report(n[1], "data", IDENTITY(.id = 7));
+    model_settle(&m);
+    assert_int_equal(volume_copy_id(volume_copy_on(volume_record(m.view, "data"), n[1])), 7);
+}
+
 static void run_on_the_target_of_an_unfinished_move_is_recorded(void **state)
 {
     struct txn *x;
@@ -1034,6 +1048,7 @@ int main(void)
         T(move_is_learned_from_its_target_while_it_is_being_aborted),
         T(new_replica_on_the_source_of_an_unfinished_move_keeps_its_volume),
         T(source_of_an_undone_move_is_recognized_after_a_rejoin),
+        T(earlier_copy_on_the_target_of_an_uncommitted_move_is_recorded),
         T(run_on_the_target_of_an_unfinished_move_is_recorded),
         T(restored_constraint_does_not_take_a_task_from_its_moved_volume),
         T(task_of_the_backup_on_a_dead_node_does_not_count_as_a_later_use),
