@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "common/base/alloc.h"
 #include "common/log/log.h"
 #include "manager/state/consensus/core.h"
 
@@ -22,7 +23,11 @@ static void lead_barrier_done(struct raft_barrier *req, int status)
 static void became_leader(struct consensus *c)
 {
     const struct cons_conf *last = cons_history_last(&c->history);
+    struct raft_transfer *transfer = sw_steal(c->raft.transfer);
 
+    /* libraft 0.15 keeps a transfer of an earlier term until it expires, and would refuse the barrier. */
+    if (transfer != NULL)
+        transfer->cb(transfer);
     c->leading = true;
     c->lead_term = c->raft.current_term;
     c->lead_barrier_ok = false;

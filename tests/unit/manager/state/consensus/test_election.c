@@ -118,10 +118,40 @@ static void leader_with_a_full_disk_transfers_leadership(void **state)
     sim_fini(&s);
 }
 
+static void ignore_result(void *arg, int status, uint64_t index, int result)
+{
+    (void)arg;
+    (void)status;
+    (void)index;
+    (void)result;
+}
+
+/* Member 0 never hears from member 1, so it does not learn that its transfer has succeeded. */
+static void member_is_elected_again_before_its_transfer_has_expired(void **state)
+{
+    struct sw_err err;
+    struct sim s;
+
+    (void)state;
+    begin(&s, 0);
+    s.cut[1][0] = true;
+    for (unsigned i = 0; i < 3; i++) {
+        const unsigned next = (i + 1) % 3;
+
+        assert_int_equal(
+            consensus_transfer(s.node[i].c, s.node[next].id, ignore_result, NULL, &err), 0);
+        sim_pass(&s, 2 * SIM_TICK);
+        assert_false(s.node[next].fatal);
+        assert_true(consensus_is_ready(s.node[next].c));
+    }
+    sim_fini(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_first_to_miss_the_leader_is_elected),
+        cmocka_unit_test(member_is_elected_again_before_its_transfer_has_expired),
         cmocka_unit_test(patience_is_drawn_anew_for_each_leader),
         cmocka_unit_test(a_leader_that_others_hear_stays),
         cmocka_unit_test(leader_with_a_full_disk_transfers_leadership),
