@@ -124,6 +124,9 @@ static void record_decision(const struct choice *c, int64_t now_ns)
     c->target->has_data = true;
     c->target->outdated = false;
     c->target->unwritten = false;
+    /* The record may be new. If the move were recognized later, its outdated source would pass on that state. */
+    if (c->target->identity != NULL && !volume_has_current_copy(c->record))
+        c->target->last_move = SW_MAX(c->target->last_move, c->target->identity->move);
     stamp.lineage = c->lineage != 0 ? c->lineage : volume_copy_lineage(c->target);
     stamp.epoch = c->target->epoch;
     for (size_t i = 0; i < c->record->n_copies; i++) {

@@ -497,6 +497,22 @@ static void earlier_copy_on_the_target_of_an_uncommitted_move_is_recorded(void *
     assert_int_equal(volume_copy_id(volume_copy_on(volume_record(m.view, "data"), n[1])), 7);
 }
 
+static void chosen_target_of_a_missed_move_does_not_become_outdated(void **state)
+{
+    uint64_t again;
+
+    (void)state;
+    restore();
+    report_moved(n[0], 0, 1, 4);
+    report_moved(n[1], 5, 1, 4);
+    again = join("n1");
+    report_moved(again, 5, 1, 4);
+    assert_string_equal(use(again, NULL), "");
+    run();
+    assert_string_equal(state_on(again), "unused");
+    assert_string_equal(state_on(n[0]), "outdated");
+}
+
 static void run_on_the_target_of_an_unfinished_move_is_recorded(void **state)
 {
     struct txn *x;
@@ -1049,6 +1065,7 @@ int main(void)
         T(new_replica_on_the_source_of_an_unfinished_move_keeps_its_volume),
         T(source_of_an_undone_move_is_recognized_after_a_rejoin),
         T(earlier_copy_on_the_target_of_an_uncommitted_move_is_recorded),
+        T(chosen_target_of_a_missed_move_does_not_become_outdated),
         T(run_on_the_target_of_an_unfinished_move_is_recorded),
         T(restored_constraint_does_not_take_a_task_from_its_moved_volume),
         T(task_of_the_backup_on_a_dead_node_does_not_count_as_a_later_use),
