@@ -698,6 +698,19 @@ static void wait_if_only_outdated(const struct placement *p, struct volume_need 
     p->answer->cause = n;
 }
 
+/* True if the last "volume use" chose not the wanted copy, but one with which another replica runs. */
+static bool was_chosen_for_other_replica(const struct placement *p, const struct volume_need *n)
+{
+    for (size_t i = 0; i < n->record->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *copy = n->record->copies[i];
+
+        if (copy != n->copy && volume_copy_is_chosen(n->record, copy) &&
+            view_node(p->q->view, copy->node) != NULL && p->q->has_replica(p->q->arg, copy->node))
+            return true;
+    }
+    return false;
+}
+
 /* True if the copy that an unbound slot wants is right, whatever other nodes may report after a restore. */
 static bool is_confirmed(const struct placement *p, const struct volume_need *n)
 {
@@ -708,7 +721,8 @@ static bool is_confirmed(const struct placement *p, const struct volume_need *n)
         return true;
     if (n->hostname == NULL) /* also after "volume use", which was then meant for another replica */
         return false;
-    if (n->record != NULL && n->record->chosen_epoch > restored_ns / SW_NS_PER_MS)
+    if (n->record != NULL && n->record->chosen_epoch > restored_ns / SW_NS_PER_MS &&
+        !was_chosen_for_other_replica(p, n))
         return true;
     if (n->copy != NULL && n->copy->n_users > 0 &&
         ((n->copy->has_data && n->copy->since_ns < restored_ns) ||

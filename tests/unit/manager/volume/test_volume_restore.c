@@ -708,6 +708,29 @@ static void further_replica_that_can_only_share_a_copy_does_not_wait(void **stat
     assert_int_equal(task(db, 2)->node, n[2]);
 }
 
+static void choice_of_another_replicas_copy_does_not_start_a_task_on_a_third(void **state)
+{
+    Swarm__V1__VolumeWriter writer = SWARM__V1__VOLUME_WRITER__INIT;
+    Swarm__V1__VolumeWriter *writers[] = { &writer };
+    uint64_t db;
+
+    (void)state;
+    restore_without(n[2], NULL);
+    writer.epoch = 4;
+    writer.slot_hash = volume_writer_hash((struct volume_slot){ "db", 2 });
+    report(n[0], "data", IDENTITY(.id = 7, .n_writers = 1, .writers = writers));
+    writer.slot_hash = volume_writer_hash((struct volume_slot){ "db", 3 });
+    report(n[1], "data", IDENTITY(.id = 8, .n_writers = 1, .writers = writers));
+    db = create(build_service("db", 3), "wait");
+    pass(60);
+    scale(db, 2);
+    assert_int_equal(task(db, 2)->node, n[0]);
+    assert_int_equal(task(db, 1)->node, 0);
+    assert_string_equal(use(n[0], NULL), "");
+    run();
+    assert_int_equal(task(db, 1)->node, 0);
+}
+
 static void unused_volume_from_before_the_restore_must_be_chosen(void **state)
 {
     uint64_t db;
@@ -1078,6 +1101,7 @@ int main(void)
         T(removal_of_the_node_ends_the_wait_for_its_report),
         T(machine_that_joined_after_the_backup_is_awaited),
         T(further_replica_that_can_only_share_a_copy_does_not_wait),
+        T(choice_of_another_replicas_copy_does_not_start_a_task_on_a_third),
         T(unused_volume_from_before_the_restore_must_be_chosen),
         T(task_that_was_starting_in_the_backup_creates_no_volume),
         T(removed_manager_is_awaited_until_the_volume_is_created),
