@@ -41,7 +41,7 @@ struct use {
     uint64_t last_move;       /* last_move_elsewhere() when it was assigned */
     bool is_orphaned;
     bool is_interrupted; /* the task was stopped while it started */
-    bool is_repeated; /* after a restore, the task was assigned to the same node again */
+    bool is_repeated;    /* after a restore, the task was assigned to the same node again */
     struct permission may_leave;
 };
 
