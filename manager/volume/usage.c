@@ -361,6 +361,14 @@ static bool is_last_run(const struct usage *u)
     return true;
 }
 
+/* True if the task had an earlier volume than u->here. Its status alone cannot show that: it is stamped by the
+ * wall clock, whereas entries and epochs use the clock of the loops, which does not follow a step back. */
+static bool predates_copy(const struct usage *u)
+{
+    return u->task->status->applied_ns < u->here->since_ns &&
+           u->claim.epoch < u->here->since_ns / SW_NS_PER_MS;
+}
+
 /* A new leader sees the task history again, in which a volume may have been removed or replaced since. */
 static bool is_evidence(const struct usage *u)
 {
@@ -379,8 +387,7 @@ static bool is_evidence(const struct usage *u)
         u->read_only)
         return false; /* it has no data there, and later placements know better */
     if (has_claim)
-        return u->task->status->applied_ns >= u->here->since_ns ||
-               u->claim.epoch > u->record->epoch;
+        return !predates_copy(u) || u->claim.epoch > u->record->epoch;
     return u->bound == NULL && (u->here->n_users > 0 || !volume_has_current_copy(u->record));
 }
 
@@ -500,7 +507,7 @@ static void note_time(const struct usage *u)
     uint64_t mark_ns =
         SW_MAX(restored_ns, u->service != NULL ? u->service->s->meta->created_ns : 0);
 
-    if (status_ended(u->task) && status->applied_ns < u->here->since_ns && u->here != u->bound)
+    if (status_ended(u->task) && predates_copy(u) && u->here != u->bound)
         return;
     u->here->has_data |= !u->here->outdated;
     /* The time is otherwise found in the task history, which a task that is removed does not enter. */
@@ -547,8 +554,7 @@ static void note_writer(const struct usage *u, bool has_run)
 static void note_overruled_run(const struct usage *u)
 {
     if (u->claim.left && u->claim.name[0] != '\0' && !u->read_only &&
-        !mode_is_replicated_job(u->service->s->spec) && !u->here->outdated &&
-        u->task->status->applied_ns >= u->here->since_ns &&
+        !mode_is_replicated_job(u->service->s->spec) && !u->here->outdated && !predates_copy(u) &&
         !volume_writers_is_superseded(u->record, u->bound, u->claim.epoch))
         volume_edit_depart(u->here, u->slot, u->now_ns);
 }

@@ -161,6 +161,25 @@ static void failover_is_recorded_if_its_node_is_removed_before_the_next_step(voi
     assert_string_equal(state_on(n[0]), "diverged");
 }
 
+static void failover_that_is_scaled_away_is_recorded_after_the_clock_was_set_back(void **state)
+{
+    uint64_t db = database(NULL);
+    uint64_t failover;
+
+    (void)state;
+    set_state(n[0], NODE_STATE(DOWN));
+    model_advance(&m, MODEL_S(610));
+    failover = model_in_slot(&m, db, 1);
+    model_scale(&m, db, 0);
+    model_settle(&m);
+    m.now_ns -= MODEL_S(30); /* a status gets the wall clock, which the loops do not follow back */
+    model_report(&m, failover, TASK_STATE(RUNNING));
+    m.now_ns += MODEL_S(30);
+    model_settle(&m);
+    assert_string_equal(state_on(n[0]), "diverged");
+    assert_string_equal(state_on(n[1]), "current");
+}
+
 static void unreported_first_task_still_counts_after_its_replacement_was_rejected(void **state)
 {
     uint64_t db = unreported_database("new");
@@ -304,6 +323,7 @@ int main(void)
         T(scaling_down_in_an_outage_keeps_the_slot_with_the_data),
         T(first_task_may_have_written_before_its_node_was_removed),
         T(failover_is_recorded_if_its_node_is_removed_before_the_next_step),
+        T(failover_that_is_scaled_away_is_recorded_after_the_clock_was_set_back),
         T(unreported_first_task_still_counts_after_its_replacement_was_rejected),
         T(copy_is_not_diverged_if_its_node_reports_that_the_first_task_never_ran),
         T(unlisted_copy_is_lost_only_if_a_task_is_rejected_for_lacking_it),
