@@ -268,6 +268,21 @@ static bool is_created_for_reader(const struct usage *u)
            local_volume_list_is_complete(u->node);
 }
 
+/* The source of a move keeps its entry for a while, but a later task does not find that data. */
+static bool was_moved_away(const Swarm__V1__VolumeCopy *copy)
+{
+    return copy->outdated && copy->identity != NULL && copy->last_move > copy->identity->move;
+}
+
+/* True if a slot without data is bound to u->here before its task has run. */
+static bool binds_at_assignment(const struct usage *u)
+{
+    if (u->claim.must_exist)
+        return true;
+    return !was_moved_away(u->here) &&
+           (!u->here->has_data || u->here->unwritten || (u->slot.number == 1 && u->here->outdated));
+}
+
 /* A slot that leaves its data stays bound to it until the task runs, since the task may be rejected or
  * the node may return. Other slots are bound at once, so that services which share a new volume meet. */
 static void on_assigned(struct usage *u)
@@ -290,9 +305,7 @@ static void on_assigned(struct usage *u)
         /* The departure counts only if the node reports data there after all. */
         if (u->bound != NULL && !u->read_only)
             volume_edit_depart(u->bound, u->slot, u->now_ns);
-    } else if ((u->bound == NULL || !u->bound->has_data) &&
-               (u->claim.must_exist || !u->here->has_data || u->here->unwritten ||
-                (u->slot.number == 1 && u->here->outdated))) {
+    } else if ((u->bound == NULL || !u->bound->has_data) && binds_at_assignment(u)) {
         volume_edit_bind(u->bound, u->here, u->slot);
         u->here->has_data |= u->claim.must_exist;
         u->here->epoch = SW_MAX(u->here->epoch, u->claim.epoch);
@@ -300,12 +313,6 @@ static void on_assigned(struct usage *u)
     } else if (u->bound != NULL && u->bound->unwritten) {
         u->here->unwritten |= is_created_for_reader(u);
     }
-}
-
-/* The source of a move keeps its entry for a while, but a later task does not find that data. */
-static bool was_moved_away(const Swarm__V1__VolumeCopy *copy)
-{
-    return copy->outdated && copy->identity != NULL && copy->last_move > copy->identity->move;
 }
 
 /* A new slot that need not have the data on its node is left unbound, so that it can go elsewhere after a rejection.

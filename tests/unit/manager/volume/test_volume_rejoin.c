@@ -51,18 +51,24 @@ static void task_waits_for_the_move_from_a_rejoined_node_that_is_excluded(void *
     assert_string_equal(state_on(again), "current");
 }
 
+static void set_stage(Swarm__V1__VolumeMove__Stage stage)
+{
+    struct txn *x = model_begin(&m);
+
+    if (stage == SWARM__V1__VOLUME_MOVE__STAGE__CLEANING)
+        transfer_commit(m.view, view_cluster(m.view)->volume_moves[0], m.now_ns, x);
+    edit_cluster(x)->volume_moves[0]->stage = stage;
+    model_commit(&m, x);
+}
+
 static void new_replica_is_not_bound_to_the_source_of_a_move(void **state)
 {
     uint64_t db = database("wait");
-    struct txn *x;
 
     (void)state;
     set_state(n[2], NODE_STATE(DOWN));
     start_move(n[0], n[1]);
-    x = model_begin(&m);
-    transfer_commit(m.view, view_cluster(m.view)->volume_moves[0], m.now_ns, x);
-    edit_cluster(x)->volume_moves[0]->stage = SWARM__V1__VOLUME_MOVE__STAGE__CLEANING;
-    model_commit(&m, x);
+    set_stage(SWARM__V1__VOLUME_MOVE__STAGE__CLEANING);
     run();
     model_scale(&m, db, 2);
     model_settle(&m);
@@ -70,6 +76,29 @@ static void new_replica_is_not_bound_to_the_source_of_a_move(void **state)
     model_scale(&m, db, 1);
     model_settle(&m);
     assert_string_equal(state_on(n[0]), "outdated");
+}
+
+static void new_service_on_the_source_of_a_move_does_not_wait_for_the_removed_copy(void **state)
+{
+    Swarm__V1__Service *s = mounting(build_service("other", 1), "data");
+    uint64_t other;
+
+    (void)state;
+    (void)database("wait");
+    start_move(n[0], n[1]);
+    set_stage(SWARM__V1__VOLUME_MOVE__STAGE__CLEANING);
+    run();
+    vanish(n[0], false);
+    build_constraint(s, "node.hostname==n0");
+    build_label(s, "swarm.lost-volume", "wait");
+    other = model_create(&m, VIEW_SERVICE, s);
+    model_settle(&m);
+    assert_int_equal(task(other, 1)->node, n[0]);
+    model_report(&m, model_in_slot(&m, other, 1), TASK_STATE(REJECTED));
+    set_stage(SWARM__V1__VOLUME_MOVE__STAGE__COMPLETE);
+    run();
+    assert_int_equal(status_state(task(other, 1)), TASK_STATE(RUNNING));
+    assert_string_equal(state_on(n[0]), "current");
 }
 
 /* Return: the stage of the move after n0 has reported that it has removed its copy. */
@@ -314,6 +343,7 @@ int main(void)
         T(rejoined_node_is_recognized_and_other_copies_are_not),
         T(task_waits_for_the_move_from_a_rejoined_node_that_is_excluded),
         T(new_replica_is_not_bound_to_the_source_of_a_move),
+        T(new_service_on_the_source_of_a_move_does_not_wait_for_the_removed_copy),
         T(move_ends_when_its_target_has_rejoined),
         T(rejoined_node_is_recognized_while_another_copy_is_moved),
         T(rejoined_node_is_recognized_before_its_move_is_committed),
