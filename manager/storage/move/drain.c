@@ -201,7 +201,7 @@ static void update_reason(struct node_search *n, const struct target_attempts *e
     if (strcmp(refusal->error, why) == 0 && !earlier->is_refusal_outdated)
         return;
     if (d->reasons_ns == s->now_ns || s->now_ns - d->reasons_ns >= REASON_INTERVAL_NS) {
-        record_set_error(s->view, refusal, why, s->now_ns, s->txn);
+        record_renew_refusal(s->view, refusal, why, earlier->updated_ns, s->now_ns, s->txn);
         d->reasons_ns = s->now_ns;
     }
     retry_at(d, d->reasons_ns + REASON_INTERVAL_NS);
@@ -250,6 +250,7 @@ static bool try_group(struct node_search *n, char *name)
     move = record_add(&plan, r == 0 ? target : NULL, s->now_ns, s->txn);
     move->for_drain = true;
     move->drain_version = plan.source->n->spec_base;
+    move->seen_update_ns = earlier.updated_ns;
     move->earlier_failures = earlier.failure != NULL ? earlier.failure->earlier_failures + 1 : 0;
     if (r < 0) {
         move->stage = MOVE_STAGE(ABORTED);

@@ -166,8 +166,8 @@ Swarm__V1__VolumeMove *record_set_stage(const struct view *v, const Swarm__V1__V
     return copy;
 }
 
-void record_set_error(const struct view *v, const Swarm__V1__VolumeMove *move, const char *why,
-                      int64_t now_ns, struct txn *x)
+void record_renew_refusal(const struct view *v, const Swarm__V1__VolumeMove *move, const char *why,
+                          uint64_t seen_update_ns, int64_t now_ns, struct txn *x)
 {
     Swarm__V1__Cluster *c = edit_cluster(v, x);
 
@@ -175,6 +175,7 @@ void record_set_error(const struct view *v, const Swarm__V1__VolumeMove *move, c
         if (c->volume_moves[i]->id != move->id)
             continue;
         pb_set_string(&c->volume_moves[i]->error, why);
+        c->volume_moves[i]->seen_update_ns = seen_update_ns;
         c->volume_moves[i]->stage_ns = (uint64_t)now_ns;
     }
 }

@@ -19,9 +19,9 @@ Swarm__V1__VolumeMove *record_set_stage(const struct view *v, const Swarm__V1__V
                                         Swarm__V1__VolumeMove__Stage stage, int64_t now_ns,
                                         struct txn *x);
 
-/** record_set_error() - renew the stored refusal @move with the reason @why (copied), unless @x drops the move. */
-void record_set_error(const struct view *v, const Swarm__V1__VolumeMove *move, const char *why,
-                      int64_t now_ns, struct txn *x);
+/** record_renew_refusal() - give the stored refusal @move the reason @why (copied), unless @x drops the move. */
+void record_renew_refusal(const struct view *v, const Swarm__V1__VolumeMove *move, const char *why,
+                          uint64_t seen_update_ns, int64_t now_ns, struct txn *x);
 
 /** record_abort() - record_set_stage() to ABORTING, with the reason @why (copied). */
 Swarm__V1__VolumeMove *record_abort(const struct view *v, const Swarm__V1__VolumeMove *move,

@@ -36,17 +36,18 @@ static uint64_t last_update_ns(const struct move_plan *p)
 
 struct target_attempts target_find_attempts(const struct move_plan *p)
 {
-    const uint64_t updated_ns = last_update_ns(p);
+    struct target_attempts a = { .updated_ns = last_update_ns(p) };
     const Swarm__V1__VolumeMove *move;
-    struct target_attempts a = { 0 };
 
     for (size_t i = 0; (move = moving_volume_at(p->view, i)) != NULL; i++) {
         if (!is_failed_attempt(p, move))
             continue;
         a.refusal = move->target == 0 ? move : NULL;
-        a.is_refusal_outdated = move->stage_ns < updated_ns;
+        /* An update has the time of its request, so an attempt with a later time may not have seen it. */
+        a.is_refusal_outdated = move->seen_update_ns < a.updated_ns;
         /* The update itself may have aborted a move that began before it. */
-        if (move->target != 0 && (move->canceled ? move->stage_ns : move->started_ns) >= updated_ns)
+        if (move->target != 0 &&
+            (move->canceled ? move->stage_ns : move->seen_update_ns) >= a.updated_ns)
             a.failure = move;
     }
     return a;

@@ -25,6 +25,7 @@ struct target_attempts {
     const Swarm__V1__VolumeMove *failure; /* the last move that had a target; or NULL */
     const Swarm__V1__VolumeMove *refusal; /* a later one that found none; or NULL */
     bool is_refusal_outdated;             /* a service has been updated since */
+    uint64_t updated_ns;                  /* the services' last update, for seen_update_ns */
 };
 
 /** target_find_attempts() - what the present drain has tried in vain for volumes of @p; borrowed from the view. */

@@ -1015,14 +1015,18 @@ static void volume_of_a_service_without_tasks_leaves_an_excluded_node(void **sta
 
 /* ---- what blocks a move ---------------------------------------------------------------------- */
 
-static void update(Swarm__V1__Service *s)
+static void commit_update(Swarm__V1__Service *s, int64_t requested_ns)
 {
     Swarm__V1__SpecChange change = SWARM__V1__SPEC_CHANGE__INIT;
 
-    w.m.now_ns++;
-    change.time_ns = (uint64_t)w.m.now_ns;
+    change.time_ns = (uint64_t)requested_ns;
     spec_history_record(s, view_service(w.m.view, s->meta->key)->s, &change);
     model_update(&w.m, s);
+}
+
+static void update(Swarm__V1__Service *s)
+{
+    commit_update(s, ++w.m.now_ns);
 }
 
 static void touch(uint64_t service)
@@ -1137,6 +1141,52 @@ static void lack_of_room_is_reported_again_after_an_update_of_the_service(void *
     wait_s(10);
     assert_non_null(strstr(blocked_by(db), "service db cannot run on n1"));
     assert_int_equal(view_cluster(w.m.view)->n_volume_moves, 1);
+}
+
+static void remove_constraints(uint64_t service, int64_t requested_ns)
+{
+    Swarm__V1__Service *s = model_edit(&w.m, service);
+
+    pb_free(sw_steal(s->spec->task->placement));
+    commit_update(s, requested_ns);
+}
+
+static void refusal_between_the_request_and_the_commit_of_an_update_is_outdated(void **state)
+{
+    Swarm__V1__Service *s = build_service("db", 1);
+    int64_t requested_ns;
+    uint64_t db;
+
+    (void)state;
+    build_label(s, "swarm.drain-volume", "move");
+    build_constraint(s, "node.hostname==n0");
+    db = create_on_n0(s, "a");
+    requested_ns = w.m.now_ns;
+    set_availability(0, AVAILABILITY(DRAIN));
+    wait_s(2);
+    assert_int_equal(world_last_move(&w)->stage, MOVE_STAGE(ABORTED));
+    remove_constraints(db, requested_ns);
+    assert_blocked(db, "");
+    until_stage(MOVE_STAGE(COMPLETE));
+}
+
+static void move_that_began_before_the_commit_of_an_update_is_repeated_at_once(void **state)
+{
+    const uint64_t db = database("move");
+    const int64_t requested_ns = w.m.now_ns;
+    Swarm__V1__Service *s;
+
+    (void)state;
+    set_availability(0, AVAILABILITY(DRAIN));
+    until_stage(MOVE_STAGE(FINISHING));
+    w.nodes[1].error = "input/output error";
+    until_stage(MOVE_STAGE(ABORTED));
+    s = model_edit(&w.m, db);
+    build_label(s, "touched", "yes");
+    commit_update(s, requested_ns);
+    assert_blocked(db, "");
+    until_stage(MOVE_STAGE(COMPLETE));
+    assert_runs_on(db, 2);
 }
 
 /* The model nodes do not know these volumes, so a test that uses them must not call ticks(). */
@@ -1606,6 +1656,8 @@ int main(void)
         TEST(drain_moves_volumes_that_the_node_cannot_list),
         TEST(canceled_move_is_repeated_after_an_update_of_the_service),
         TEST(lack_of_room_is_reported_again_after_an_update_of_the_service),
+        TEST(refusal_between_the_request_and_the_commit_of_an_update_is_outdated),
+        TEST(move_that_began_before_the_commit_of_an_update_is_repeated_at_once),
         TEST(forecast_of_too_many_volumes_is_unknown),
         TEST(drain_reaches_a_service_after_many_blocked_volumes),
         TEST(new_constraint_and_its_rollback_move_the_volume),
