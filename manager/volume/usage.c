@@ -225,10 +225,10 @@ static void rebind_to_lost_run(const struct view *v, Swarm__V1__Volume *record, 
         if (identity == NULL || identity->requested || identity->imported_ns != 0 ||
             from->stamp != NULL || volume_writers_is_superseded(record, from, last))
             continue;
-        /* Nodes report in any order, so the jobs may have just been bound to an earlier run. */
-        if (identity->n_writers == 0 || (from->used_ns == 0 && to->n_departed == 0 &&
-                                         volume_writer_epoch(NULL, identity, 0) < last &&
-                                         volume_writers_include(to->identity, identity)))
+        /* Nodes report in any order, so the jobs may have been bound to an earlier run. */
+        if (identity->n_writers == 0 ||
+            (to->n_departed == 0 && volume_writer_epoch(NULL, identity, 0) < last &&
+             volume_writers_include(to->identity, identity)))
             rebind_from(v, record, from, to, true);
     }
     if (to->n_users > 0) {

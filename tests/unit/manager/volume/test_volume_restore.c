@@ -1044,6 +1044,23 @@ static void job_finds_the_last_lost_run_if_an_earlier_one_is_reported_first(void
     assert_int_equal(task(job, 0)->node, n[2]);
 }
 
+static void job_that_has_read_an_earlier_lost_run_follows_the_last_one(void **state)
+{
+    uint64_t job = restored_job();
+
+    (void)state;
+    report_written(n[1], 1, 5);
+    pass(30);
+    model_update(&m, model_edit(&m, job));
+    run();
+    assert_int_equal(task(job, 0)->node, n[1]);
+    model_report(&m, model_in_slot(&m, job, 0), TASK_STATE(COMPLETE));
+    report_written(n[2], 1, 7);
+    model_update(&m, model_edit(&m, job));
+    run();
+    assert_int_equal(task(job, 0)->node, n[2]);
+}
+
 static void job_finds_the_lost_run_of_a_service_without_tasks(void **state)
 {
     uint64_t job = restored_job();
@@ -1122,6 +1139,7 @@ int main(void)
         T(reported_run_does_not_silently_replace_a_chosen_copy),
         T(reader_waits_for_a_restored_copy_whose_node_is_removed),
         T(job_finds_the_last_lost_run_if_an_earlier_one_is_reported_first),
+        T(job_that_has_read_an_earlier_lost_run_follows_the_last_one),
         T(job_finds_the_lost_run_of_a_service_without_tasks),
         T(new_leader_asks_for_a_choice_of_the_volume_that_was_created_before),
     };
