@@ -103,18 +103,10 @@ static bool insists(const struct placement *p, const struct volume_need *n,
             (p->service->spec->replicated_job->max_concurrent == 1 || is_shared(p, n, copy)));
 }
 
-static const Swarm__V1__VolumeIdentity *identity_on(const struct placement *p, const char *name,
-                                                    uint64_t node)
-{
-    const Swarm__V1__NodeVolume *reported = local_volume_on(view_node(p->q->view, node), name);
-
-    return reported != NULL ? reported->identity : NULL;
-}
-
 /* Without a current copy, as after a restore, one that has replaced another is probably the latest. */
 static bool has_replaced_another(const struct placement *p, const char *name, uint64_t node)
 {
-    const Swarm__V1__VolumeIdentity *identity = identity_on(p, name, node);
+    const Swarm__V1__VolumeIdentity *identity = volume_writers_identity_on(p->q->view, name, node);
 
     return identity != NULL && (identity->move != 0 || identity->stamp != NULL);
 }
@@ -184,7 +176,7 @@ static uint64_t choose_last_written(const struct placement *p, struct volume_nee
         const Swarm__V1__VolumeCopy *copy = recorded ? n->record->copies[i] : NULL;
         uint64_t node = recorded ? copy->node : holders[i];
         const Swarm__V1__VolumeIdentity *identity =
-            recorded ? copy->identity : identity_on(p, n->name, node);
+            recorded ? copy->identity : volume_writers_identity_on(p->q->view, n->name, node);
         uint64_t epoch =
             volume_writer_epoch(slot_hash == 0 ? n->record : NULL, identity, slot_hash);
 
@@ -208,22 +200,11 @@ static uint64_t choose_last_written(const struct placement *p, struct volume_nee
     return best_epoch;
 }
 
-static bool was_written_by_service(const struct placement *p,
-                                   const Swarm__V1__VolumeIdentity *identity)
-{
-    for (struct volume_slot s = { p->slot.service, 1 }; s.number <= VOLUME_WRITER_SLOT_MAX;
-         s.number++) {
-        if (volume_writer_epoch(NULL, identity, volume_writer_hash(s)) != 0)
-            return true;
-    }
-    return false;
-}
-
 static bool is_of_other_replica(const struct placement *p, const Swarm__V1__VolumeCopy *copy)
 {
     return volume_writer_epoch(NULL, copy->identity, volume_writer_hash(p->slot)) == 0 &&
            (volume_users_find(copy->users, copy->n_users, p->slot.service) != NULL ||
-            was_written_by_service(p, copy->identity));
+            volume_writers_have_service(copy->identity, p->slot.service));
 }
 
 /* A "volume use" cannot switch a slot that is not bound, so the choice of @chosen (may be NULL) is applied
@@ -307,15 +288,6 @@ static enum volume_verdict wait_until(const struct placement *p, int64_t end_ns)
     return VOLUME_WAIT;
 }
 
-/* True if the task only reads the wanted copy, whose writer has had no task since a restore. */
-static bool has_unbound_writer(const struct placement *p, const struct volume_need *n)
-{
-    return view_cluster(p->q->view)->restored_ns != 0 &&
-           local_volume_is_read_only(p->service->spec, n->name) &&
-           (n->copy == NULL || n->copy->n_users + n->copy->n_departed == (n->is_bound ? 1 : 0)) &&
-           volume_writer_epoch(NULL, identity_on(p, n->name, n->node), 0) != 0;
-}
-
 /* @since_ns: when an outage began that may end by itself; negative if a user has caused it. */
 static enum volume_verdict judge_unavailable(const struct placement *p, struct volume_need *n,
                                              const char *why, int64_t since_ns)
@@ -326,7 +298,7 @@ static enum volume_verdict judge_unavailable(const struct placement *p, struct v
         return VOLUME_WAIT;
     /* A backup job must not report success on an empty volume. It leaves when the service does. */
     if (p->is_job && view_label(p->service->spec->annotations, SW_LABEL_LOST_VOLUME) == NULL &&
-        (is_shared(p, n, n->copy) || has_unbound_writer(p, n))) {
+        (is_shared(p, n, n->copy) || volume_restored_has_unbound_writer(p->q, n))) {
         n->wait_ns = 0;
         return VOLUME_WAIT;
     }
@@ -389,35 +361,6 @@ static bool undoes_failed_update(const struct placement *p, const struct volume_
     return false;
 }
 
-/* True if a restored store has learned of @copy from its node, and the service has had no task there yet.
- * The backup then has the constraints for the former node. */
-static bool was_found_after_restore(const struct placement *p, const Swarm__V1__VolumeCopy *copy)
-{
-    const struct view *v = p->q->view;
-
-    if (!volume_recognize_predates_restore(v, copy) ||
-        copy->epoch < view_cluster(v)->restored_ns / SW_NS_PER_MS)
-        return false;
-    sw_list_each(l, &view_node(v, copy->node)->tasks)
-    {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
-
-        if (t->service == p->q->task->service &&
-            t->t->meta->created_ns >= view_cluster(v)->restored_ns)
-            return false;
-    }
-    return true;
-}
-
-static bool was_last_written_before_restore(const struct placement *p, const struct volume_need *n)
-{
-    uint64_t restored_ns = view_cluster(p->q->view)->restored_ns;
-    uint64_t epoch =
-        volume_writer_epoch(NULL, identity_on(p, n->name, n->node), volume_writer_hash(p->slot));
-
-    return n->was_written && restored_ns != 0 && epoch <= restored_ns / SW_NS_PER_MS;
-}
-
 /* The node may be up with a failed disk. The wait then begins with the task that the failover has caused. */
 static enum volume_verdict judge_failed_over(const struct placement *p, struct volume_need *n,
                                              const struct volume_fit *fit)
@@ -448,7 +391,7 @@ static enum volume_verdict judge_excluded(const struct placement *p, struct volu
     if (fit->is_apart && wait_ns != 0 && n->must_exist && !p->is_job)
         return VOLUME_WAIT;
     /* The backup may have the constraints from before the run that it lacks. */
-    if (wait_ns != 0 && was_last_written_before_restore(p, n))
+    if (wait_ns != 0 && volume_restored_has_lost_run(p->q, n))
         return VOLUME_WAIT;
     /* A label may have excluded the node while the service waited for the one with its former name. */
     if (wait_ns != 0 && !n->is_bound && n->must_exist && p->service->n_renamed_from > 0)
@@ -456,7 +399,7 @@ static enum volume_verdict judge_excluded(const struct placement *p, struct volu
     if (!n->is_bound || wait_ns == 0)
         return VOLUME_LEAVE;
     /* Nobody has asked for these constraints now. */
-    return fit->allowed_later || was_found_after_restore(p, n->copy) ||
+    return fit->allowed_later || volume_restored_was_found(p->q, n->copy) ||
                    (p->service->constraints_restored && !undoes_failed_update(p, n))
                ? VOLUME_WAIT
                : VOLUME_LEAVE;
@@ -532,23 +475,6 @@ static enum volume_verdict judge(const struct placement *p, struct volume_need *
 
 /* ---- all volumes of the task ----------------------------------------------------------------- */
 
-/* True if a node has reported a run of the slot that a restore has lost, on another copy than @bound. */
-static bool has_lost_run_elsewhere(const struct placement *p, const struct volume_need *n,
-                                   const Swarm__V1__VolumeCopy *bound)
-{
-    if (view_cluster(p->q->view)->restored_ns == 0 ||
-        local_volume_is_follower(p->service->spec, n->name))
-        return false;
-    for (size_t i = 0; i < n->record->n_copies; i++) {
-        const Swarm__V1__VolumeCopy *copy = n->record->copies[i];
-
-        if (copy != bound && copy->node != 0 && !copy->outdated && !copy->no_data &&
-            volume_writer_epoch(n->record, copy->identity, volume_writer_hash(p->slot)) != 0)
-            return true;
-    }
-    return false;
-}
-
 /* The first task with a volume may have started without the leader knowing. A slot therefore keeps a copy
  * without data, until its node has reported the end of its tasks or the slot's data is found. */
 static bool holds_slot(const struct placement *p, const struct volume_need *n,
@@ -559,7 +485,7 @@ static bool holds_slot(const struct placement *p, const struct volume_need *n,
     if (copy->has_data)
         return true;
     return (volume_node_is_down(node) || volume_node_has_slot(node, p->q->task->t)) &&
-           !has_lost_run_elsewhere(p, n, copy);
+           !volume_restored_has_run_elsewhere(p->q, n, copy);
 }
 
 /* A job does not stay with the copy of a replica that no longer exists. */
@@ -698,94 +624,19 @@ static void wait_if_only_outdated(const struct placement *p, struct volume_need 
     p->answer->cause = n;
 }
 
-/* True if the last "volume use" chose not the wanted copy, but one with which another replica runs. */
-static bool was_chosen_for_other_replica(const struct placement *p, const struct volume_need *n)
-{
-    for (size_t i = 0; i < n->record->n_copies; i++) {
-        const Swarm__V1__VolumeCopy *copy = n->record->copies[i];
-
-        if (copy != n->copy && volume_copy_is_chosen(n->record, copy) &&
-            view_node(p->q->view, copy->node) != NULL && p->q->has_replica(p->q->arg, copy->node))
-            return true;
-    }
-    return false;
-}
-
-/* True if the copy that an unbound slot wants is right, whatever other nodes may report after a restore. */
-static bool is_confirmed(const struct placement *p, const struct volume_need *n)
-{
-    const Swarm__V1__VolumeIdentity *identity = identity_on(p, n->name, n->node);
-    uint64_t restored_ns = view_cluster(p->q->view)->restored_ns;
-
-    if (n->was_written)
-        return true;
-    if (n->hostname == NULL) /* also after "volume use", which was then meant for another replica */
-        return false;
-    if (n->record != NULL && n->record->chosen_epoch > restored_ns / SW_NS_PER_MS &&
-        !was_chosen_for_other_replica(p, n))
-        return true;
-    if (n->copy != NULL && n->copy->n_users > 0 &&
-        ((n->copy->has_data && n->copy->since_ns < restored_ns) ||
-         local_volume_is_follower(p->service->spec, n->name)))
-        return true;
-    /* If another replica has used it, the user did not create it for this one. */
-    return identity != NULL &&
-           (sw_map_get(&p->tracker->requested, identity->id) != NULL ||
-            identity->imported_ns > restored_ns) &&
-           !was_written_by_service(p, identity);
-}
-
-/* True if a further replica can only share the copy of another one, so that no volume would be created. */
-static bool can_only_share(const struct placement *p, const struct volume_need *n)
-{
-    bool found = false;
-
-    if (n->hostname != NULL || insists(p, n, NULL))
-        return false;
-    sw_list_each(l, view_list(p->q->view, VIEW_NODE))
-    {
-        const uint64_t node = sw_list_entry(l, struct view_object, link)->key;
-        const Swarm__V1__VolumeCopy *copy = volume_copy_on(n->record, node);
-
-        if (volume_question_fit(p->q, node).refusal != NULL)
-            continue;
-        if (copy == NULL || copy->n_users == 0)
-            return false;
-        found = true;
-    }
-    return found;
-}
-
-/* The slot may have run after the backup was taken, on a machine that has not reported since the restore
- * or that the backup does not know. Return: true if the task waits for that. */
+/* Return: true if the task waits for the machines that have not reported since a restore. */
 static bool wait_for_reports(const struct placement *p, struct volume_need *n)
 {
-    const struct view *v = p->q->view;
-    const struct view_node *node = view_node(v, p->tracker->unreported.node);
-    int64_t wait_ns = volume_policy_wait_ns(v, p->service->spec, NULL, NULL);
+    const int64_t restored_ns = (int64_t)view_cluster(p->q->view)->restored_ns;
+    struct volume_need awaited;
 
-    /* Nodes create and delete project volumes all the time, so no request is needed for one. */
-    if (node == NULL && volume_is_of_project(p->service->spec->task, n->name))
+    if (!volume_restored_awaits_report(p->tracker, p->q, n, insists(p, n, NULL), &awaited) ||
+        waits_after_restore(p))
         return false;
-    if ((node == NULL && !volume_restored_needs_request(v, p->q->task)) || wait_ns == 0 ||
-        waits_after_restore(p) || is_confirmed(p, n) || (node == NULL && can_only_share(p, n)))
+    if (awaited.wait_ns != SW_LOST_VOLUME_WAIT &&
+        wait_until(p, restored_ns + awaited.wait_ns) != VOLUME_WAIT)
         return false;
-    if (wait_ns != SW_LOST_VOLUME_WAIT &&
-        wait_until(p, (int64_t)view_cluster(v)->restored_ns + wait_ns) != VOLUME_WAIT)
-        return false;
-    *n = (struct volume_need){
-        .name = n->name,
-        .record = n->record,
-        .hostname = node != NULL ? view_node_name(node)
-                                 : volume_unreported_manager(&p->tracker->unreported, v),
-        .is_unreported = true,
-        .verdict = VOLUME_WAIT,
-        .why = node != NULL ? "has not connected since the restore"
-                            : "has not rejoined since the restore",
-        .wait_ns = wait_ns,
-        .advice = n->hostname != NULL ? "to start with another copy, run \"swarm volume use\""
-                                      : "to start empty, run \"swarm volume create\" on a node",
-    };
+    *n = awaited;
     p->answer->verdict = VOLUME_WAIT;
     p->answer->cause = n;
     return true;
@@ -797,7 +648,7 @@ static bool needs_no_data(const struct placement *p, const struct volume_need *n
                           const Swarm__V1__VolumeCopy *bound)
 {
     return bound != NULL && has_only_project_files(p, n->name, bound, bound->node) &&
-           !has_lost_run_elsewhere(p, n, bound);
+           !volume_restored_has_run_elsewhere(p->q, n, bound);
 }
 
 /* Volumes that the slot has used decide before those that are new to it. */

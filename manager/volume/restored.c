@@ -4,12 +4,17 @@
 #include <string.h>
 
 #include "common/base/time.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/batch.h"
 #include "manager/volume/edit.h"
 #include "manager/volume/folder.h"
+#include "manager/volume/placement.h"
 #include "manager/volume/policy.h"
+#include "manager/volume/project.h"
+#include "manager/volume/recognize.h"
 #include "manager/volume/record.h"
+#include "manager/volume/writers.h"
 #include "proto/pb.h"
 
 /* Machines that joined after the backup must be joined again by hand, which can take days. */
@@ -192,4 +197,156 @@ void volume_restored_require_volumes(const struct view *v, struct txn *x)
                 txn_edit_task(x, t)->volume->claims[i]->must_exist = true;
         }
     }
+}
+
+/* ---- the placement of a task ----------------------------------------------------------------- */
+
+static struct volume_slot slot_of(const struct volume_question *q)
+{
+    return (struct volume_slot){ q->task->service->o->name, q->task->t->slot };
+}
+
+bool volume_restored_has_unbound_writer(const struct volume_question *q,
+                                        const struct volume_need *n)
+{
+    return view_cluster(q->view)->restored_ns != 0 &&
+           local_volume_is_read_only(q->task->service->s->spec, n->name) &&
+           (n->copy == NULL || n->copy->n_users + n->copy->n_departed == (n->is_bound ? 1 : 0)) &&
+           volume_writer_epoch(NULL, volume_writers_identity_on(q->view, n->name, n->node), 0) != 0;
+}
+
+bool volume_restored_was_found(const struct volume_question *q, const Swarm__V1__VolumeCopy *copy)
+{
+    const struct view *v = q->view;
+
+    if (!volume_recognize_predates_restore(v, copy) ||
+        copy->epoch < view_cluster(v)->restored_ns / SW_NS_PER_MS)
+        return false;
+    sw_list_each(l, &view_node(v, copy->node)->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
+
+        if (t->service == q->task->service &&
+            t->t->meta->created_ns >= view_cluster(v)->restored_ns)
+            return false;
+    }
+    return true;
+}
+
+bool volume_restored_has_lost_run(const struct volume_question *q, const struct volume_need *n)
+{
+    uint64_t restored_ns = view_cluster(q->view)->restored_ns;
+    uint64_t epoch =
+        volume_writer_epoch(NULL, volume_writers_identity_on(q->view, n->name, n->node),
+                            volume_writer_hash(slot_of(q)));
+
+    return n->was_written && restored_ns != 0 && epoch <= restored_ns / SW_NS_PER_MS;
+}
+
+bool volume_restored_has_run_elsewhere(const struct volume_question *q, const struct volume_need *n,
+                                       const Swarm__V1__VolumeCopy *bound)
+{
+    if (view_cluster(q->view)->restored_ns == 0 ||
+        local_volume_is_follower(q->task->service->s->spec, n->name))
+        return false;
+    for (size_t i = 0; i < n->record->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *copy = n->record->copies[i];
+
+        if (copy != bound && copy->node != 0 && !copy->outdated && !copy->no_data &&
+            volume_writer_epoch(n->record, copy->identity, volume_writer_hash(slot_of(q))) != 0)
+            return true;
+    }
+    return false;
+}
+
+/* True if the last "volume use" chose not the wanted copy, but one with which another replica runs. */
+static bool was_chosen_for_other_replica(const struct volume_question *q,
+                                         const struct volume_need *n)
+{
+    for (size_t i = 0; i < n->record->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *copy = n->record->copies[i];
+
+        if (copy != n->copy && volume_copy_is_chosen(n->record, copy) &&
+            view_node(q->view, copy->node) != NULL && q->has_replica(q->arg, copy->node))
+            return true;
+    }
+    return false;
+}
+
+/* True if the copy that an unbound slot wants is right, whatever other nodes may report after a restore. */
+static bool is_confirmed(const struct volume_tracker *t, const struct volume_question *q,
+                         const struct volume_need *n)
+{
+    const Swarm__V1__VolumeIdentity *identity =
+        volume_writers_identity_on(q->view, n->name, n->node);
+    uint64_t restored_ns = view_cluster(q->view)->restored_ns;
+
+    if (n->was_written)
+        return true;
+    if (n->hostname == NULL) /* also after "volume use", which was then meant for another replica */
+        return false;
+    if (n->record != NULL && n->record->chosen_epoch > restored_ns / SW_NS_PER_MS &&
+        !was_chosen_for_other_replica(q, n))
+        return true;
+    if (n->copy != NULL && n->copy->n_users > 0 &&
+        ((n->copy->has_data && n->copy->since_ns < restored_ns) ||
+         local_volume_is_follower(q->task->service->s->spec, n->name)))
+        return true;
+    /* If another replica has used it, the user did not create it for this one. */
+    return identity != NULL &&
+           (sw_map_get(&t->requested, identity->id) != NULL ||
+            identity->imported_ns > restored_ns) &&
+           !volume_writers_have_service(identity, slot_of(q).service);
+}
+
+/* True if a further replica can only share the copy of another one, so that no volume would be created. */
+static bool can_only_share(const struct volume_question *q, const struct volume_need *n)
+{
+    bool found = false;
+
+    if (n->hostname != NULL)
+        return false;
+    sw_list_each(l, view_list(q->view, VIEW_NODE))
+    {
+        const uint64_t node = sw_list_entry(l, struct view_object, link)->key;
+        const Swarm__V1__VolumeCopy *copy = volume_copy_on(n->record, node);
+
+        if (volume_question_fit(q, node).refusal != NULL)
+            continue;
+        if (copy == NULL || copy->n_users == 0)
+            return false;
+        found = true;
+    }
+    return found;
+}
+
+bool volume_restored_awaits_report(const struct volume_tracker *t, const struct volume_question *q,
+                                   const struct volume_need *n, bool is_required,
+                                   struct volume_need *out)
+{
+    const struct view *v = q->view;
+    const Swarm__V1__ServiceSpec *spec = q->task->service->s->spec;
+    const struct view_node *node = view_node(v, t->unreported.node);
+    int64_t wait_ns = volume_policy_wait_ns(v, spec, NULL, NULL);
+
+    /* Nodes create and delete project volumes all the time, so no request is needed for one. */
+    if (node == NULL && volume_is_of_project(spec->task, n->name))
+        return false;
+    if ((node == NULL && !volume_restored_needs_request(v, q->task)) || wait_ns == 0 ||
+        is_confirmed(t, q, n) || (node == NULL && !is_required && can_only_share(q, n)))
+        return false;
+    *out = (struct volume_need){
+        .name = n->name,
+        .record = n->record,
+        .hostname =
+            node != NULL ? view_node_name(node) : volume_unreported_manager(&t->unreported, v),
+        .is_unreported = true,
+        .verdict = VOLUME_WAIT,
+        .why = node != NULL ? "has not connected since the restore"
+                            : "has not rejoined since the restore",
+        .wait_ns = wait_ns,
+        .advice = n->hostname != NULL ? "to start with another copy, run \"swarm volume use\""
+                                      : "to start empty, run \"swarm volume create\" on a node",
+    };
+    return true;
 }

@@ -26,4 +26,33 @@ bool volume_restored_needs_request(const struct view *v, const struct view_task 
  * reads all tasks. */
 void volume_restored_require_volumes(const struct view *v, struct txn *x);
 
+/* For placement.c. @n is the need of q->task for one of its volumes (placement.h). */
+struct volume_need;
+struct volume_question;
+struct volume_tracker;
+
+/** volume_restored_has_unbound_writer() - true if the task only reads the wanted copy, whose writer has had no
+ * task since a restore. */
+bool volume_restored_has_unbound_writer(const struct volume_question *q,
+                                        const struct volume_need *n);
+/** volume_restored_was_found() - true if a restored store has learned of @copy from its node, and the service has
+ * had no task there yet. The backup then has the constraints for the former node. */
+bool volume_restored_was_found(const struct volume_question *q, const Swarm__V1__VolumeCopy *copy);
+/** volume_restored_has_lost_run() - true if the slot's last run with the wanted copy was before a restore, and
+ * only the node's list of writers shows it. */
+bool volume_restored_has_lost_run(const struct volume_question *q, const struct volume_need *n);
+/** volume_restored_has_run_elsewhere() - true if a node has reported a run of the slot that a restore has lost, on
+ * another copy than @bound. */
+bool volume_restored_has_run_elsewhere(const struct volume_question *q, const struct volume_need *n,
+                                       const Swarm__V1__VolumeCopy *bound);
+/**
+ * volume_restored_awaits_report() - whether an unbound slot may have run after the backup was taken, on a machine
+ * that has not reported since the restore or that the backup does not know
+ * @is_required: the slot must have the existing data, so that it cannot just share the copy of another replica
+ * @out:         if so, the need with which the task waits for out->wait_ns from the restore; borrows like @n
+ */
+bool volume_restored_awaits_report(const struct volume_tracker *t, const struct volume_question *q,
+                                   const struct volume_need *n, bool is_required,
+                                   struct volume_need *out);
+
 #endif

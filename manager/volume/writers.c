@@ -36,6 +36,14 @@ uint32_t volume_writer_hash(struct volume_slot slot)
     return hash != 0 ? hash : 1;
 }
 
+const Swarm__V1__VolumeIdentity *volume_writers_identity_on(const struct view *v, const char *name,
+                                                            uint64_t node)
+{
+    const Swarm__V1__NodeVolume *reported = local_volume_on(view_node(v, node), name);
+
+    return reported != NULL ? reported->identity : NULL;
+}
+
 uint64_t volume_writer_epoch(const Swarm__V1__Volume *record,
                              const Swarm__V1__VolumeIdentity *identity, uint32_t slot_hash)
 {
@@ -46,6 +54,15 @@ uint64_t volume_writer_epoch(const Swarm__V1__Volume *record,
             epoch = SW_MAX(epoch, identity->writers[i]->epoch);
     }
     return record != NULL && epoch < record->chosen_epoch ? 0 : epoch;
+}
+
+bool volume_writers_have_service(const Swarm__V1__VolumeIdentity *identity, const char *service)
+{
+    for (struct volume_slot s = { service, 1 }; s.number <= VOLUME_WRITER_SLOT_MAX; s.number++) {
+        if (volume_writer_epoch(NULL, identity, volume_writer_hash(s)) != 0)
+            return true;
+    }
+    return false;
 }
 
 /* A node replaces only the oldest entry of a full list. */

@@ -13,10 +13,16 @@
 
 /** volume_writer_hash() - the VolumeWriter.slot_hash of @slot. Never 0. */
 uint32_t volume_writer_hash(struct volume_slot slot);
+/** volume_writers_identity_on() - the identity that the node with the key @node reports for the volume @name,
+ * or NULL. */
+const Swarm__V1__VolumeIdentity *volume_writers_identity_on(const struct view *v, const char *name,
+                                                            uint64_t node);
 /** volume_writer_epoch() - the epoch of the last run with @identity by the slot with @slot_hash, or by any slot
  * if that is 0. @record and @identity may be NULL. Return: 0 if there was none since the last "volume use". */
 uint64_t volume_writer_epoch(const Swarm__V1__Volume *record,
                              const Swarm__V1__VolumeIdentity *identity, uint32_t slot_hash);
+/** volume_writers_have_service() - true if a replica of @service has written to @identity, which may be NULL. */
+bool volume_writers_have_service(const Swarm__V1__VolumeIdentity *identity, const char *service);
 /** volume_writers_include() - false if @identity is known to lack a run that @part has. */
 bool volume_writers_include(const Swarm__V1__VolumeIdentity *identity,
                             const Swarm__V1__VolumeIdentity *part);
