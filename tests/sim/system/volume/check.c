@@ -151,15 +151,17 @@ static bool concerns(const struct use *p, const struct use *u)
            (p->task == 0 || (p->service == u->service && p->slot == u->slot));
 }
 
-/* True if another host with the volume has rejoined since the task of @u was created. */
+/* True if another host with the volume has rejoined since the task of @u was created. The managers know
+ * that before the host gets their response. */
 static bool races_with_rejoin(const struct use *u)
 {
-    for (const struct copy *c = copies; c != NULL; c = c->next) {
-        const struct view_node *n = node_object(c->node);
+    sw_list_each(l, view_list(cluster.committed, VIEW_NODE))
+    {
+        const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
+        const struct node *host = policy_host_of(n);
 
-        if (c->node != u->node && c->deleted_ns == 0 && strcmp(c->name, u->volume) == 0 &&
-            n != NULL && n->o->key > u->task &&
-            (u->may_leave.always & SW_BIT(c->node->host.index)) != 0)
+        if (n->o->key > u->task && host != u->node && copy_find(host, u->volume) != NULL &&
+            (u->may_leave.always & SW_BIT(host->host.index)) != 0)
             return true;
     }
     return false;
