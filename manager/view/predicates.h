@@ -53,6 +53,16 @@ static inline bool task_is_live(const Swarm__V1__Task *t)
     return t != NULL && status_wanted(t) && !status_ended(t);
 }
 
+/** task_ended_by_itself() - false if @t has not ended, was told to stop, or ended because its node
+ * or machine stopped. */
+static inline bool task_ended_by_itself(const Swarm__V1__Task *t)
+{
+    Swarm__V1__TaskState s = status_state(t);
+
+    return s == SWARM__V1__TASK_STATE__TASK_COMPLETE || s == SWARM__V1__TASK_STATE__TASK_FAILED ||
+           s == SWARM__V1__TASK_STATE__TASK_REJECTED;
+}
+
 /* ---- nodes ----------------------------------------------------------------------------------- */
 
 /** view_node_msg() - the message of @node, or NULL. */

@@ -7,6 +7,7 @@
 #include "common/base/time.h"
 #include "manager/service/orchestrator/step.h"
 #include "manager/view/exclusive.h"
+#include "manager/view/predicates.h"
 
 #define BACKOFF_MIN_NS (100 * SW_NS_PER_MS) /* a restart delay of 0 could not be doubled */
 
@@ -56,19 +57,11 @@ static uint64_t restarts_so_far(const struct slot_eval *v, const struct entry *l
     return n;
 }
 
-bool restart_ended_by_itself(const Swarm__V1__Task *t)
-{
-    Swarm__V1__TaskState s = status_state(t);
-
-    return s == SWARM__V1__TASK_STATE__TASK_COMPLETE || s == SWARM__V1__TASK_STATE__TASK_FAILED ||
-           s == SWARM__V1__TASK_STATE__TASK_REJECTED;
-}
-
 /* An exclusive task without a lease has been stopped, even if its node cannot report that. The task of
  * a job may have completed first, so only the report counts for it. */
 static bool lost_its_lease(const struct entry *e, bool job)
 {
-    if (restart_ended_by_itself(e->t) || !exclusive_task(e->vt))
+    if (task_ended_by_itself(e->t) || !exclusive_task(e->vt))
         return false;
     return e->t->status->lease_expired || (!job && e->t->lease == NULL);
 }
@@ -83,7 +76,7 @@ bool restart_is_allowed(const struct slot_eval *v, const struct entry *newest)
         return lost_its_lease(newest, job);
     if (completed && (job || p->condition == SWARM__V1__RESTART_POLICY__CONDITION__ON_FAILURE))
         return false;
-    return p->max_attempts == 0 || !restart_ended_by_itself(newest->t) ||
+    return p->max_attempts == 0 || !task_ended_by_itself(newest->t) ||
            restarts_so_far(v, newest, p->window_ns) < p->max_attempts;
 }
 
@@ -108,7 +101,7 @@ static int64_t delay_of(const struct slot_eval *v, const struct entry *e)
 {
     const Swarm__V1__RestartPolicy *p = policy_of(e);
 
-    if (!restart_ended_by_itself(e->t) || slot_node_lost(v->x, e->t))
+    if (!task_ended_by_itself(e->t) || slot_node_lost(v->x, e->t))
         return 0;
     return back_off(v, e->t, p->delay_ns != NULL ? p->delay_ns->value : ORCH_RESTART_DELAY_NS);
 }
@@ -125,7 +118,7 @@ static bool all_over(const struct slot_eval *v)
 bool restart_is_return(const struct slot_eval *v, const struct entry *newest)
 {
     return (v->svc->mode == SVC_GLOBAL || v->svc->mode == SVC_GLOBAL_JOB) &&
-           !restart_ended_by_itself(newest->t);
+           !task_ended_by_itself(newest->t);
 }
 
 void restart_or_end(struct slot_eval *v, const struct entry *newest, const struct entry *beside)
@@ -141,7 +134,7 @@ void restart_or_end(struct slot_eval *v, const struct entry *newest, const struc
         .start_after_ns = delay > 0 ? step_later(v->x->now_ns, delay) : 0,
         .desired =
             delay > 0 || !all_over(v) ? SWARM__V1__TASK_STATE__TASK_READY : slot_running(v->svc),
-        .moved = !restart_ended_by_itself(newest->t),
+        .moved = !task_ended_by_itself(newest->t),
     };
 
     if (returning ? !slot_is_over(v->x, newest->t) : !restart_is_allowed(v, newest))

@@ -123,9 +123,6 @@ bool restart_is_allowed(const struct slot_eval *v, const struct entry *newest);
  * or was orphaned. It is recreated when the node returns and the old task has stopped. That is not a
  * restart and counts towards no limit. */
 bool restart_is_return(const struct slot_eval *v, const struct entry *newest);
-/** restart_ended_by_itself() - false if @t has not ended, was told to stop, or ended because its node
- * or machine stopped. */
-bool restart_ended_by_itself(const Swarm__V1__Task *t);
 
 /* ---- succeed.c ------------------------------------------------------------------------------- */
 /** succeed_may_stop() - true if @next has progressed far enough for @old to be stopped. */

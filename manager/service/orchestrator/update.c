@@ -265,7 +265,7 @@ void update_measure(struct slot_eval *v)
 
         if (!v->e[i].clean || !update_attempt_created(v->msg, t))
             continue;
-        replaceable = !restart_ended_by_itself(t) && update_waits_for(v, &v->e[i]);
+        replaceable = !task_ended_by_itself(t) && update_waits_for(v, &v->e[i]);
         if (last == NULL || status_wanted(t) || !status_wanted(last))
             last = t; /* a replacement is dropped if the node of the first task returns */
         if (!ended_early(t, monitor))
@@ -746,7 +746,7 @@ static bool revert_canary(struct orch_step *x, struct slot *slot, uint64_t versi
         if (relation_is_clean(x, slot->svc, old->vt) &&
             (status_wanted(old->t) || update_attempt_created(slot->svc->msg, old->t)))
             return false; /* the specification has reached a node; see is_current() */
-        if (old->vt->o->key == canary->t->replaces && restart_ended_by_itself(old->t))
+        if (old->vt->o->key == canary->t->replaces && task_ended_by_itself(old->t))
             return false; /* the new task would bypass the restart policy */
     }
     plan.slot = canary->t->slot;
