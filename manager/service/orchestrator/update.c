@@ -632,21 +632,16 @@ static void pause_for_promotion(struct orch_step *x, struct svc *s)
         edit->update_status->awaits_promotion = true;
 }
 
-/* False if the update has created no task, or if scaling or a drain has stopped all of them before the
- * end of their monitoring period. */
-static bool has_run_a_task(const struct orch_step *x, struct svc *s)
+/* False if the update has created no task, or if all of them have failed, stopped or lost their node. */
+static bool has_serving_task(const struct orch_step *x, struct svc *s)
 {
-    uint64_t monitor_ns = (uint64_t)update_attempt_monitor_ns(update_config(s));
     const struct view_service *vs = view_service(x->view, s->key);
 
     sw_list_each(l, &vs->tasks)
     {
         const struct view_task *vt = sw_list_entry(l, struct view_task, of_service);
-        const Swarm__V1__Task *t = vt->t;
 
-        if (!update_attempt_created(s->msg, t) || t->status == NULL || t->status->running_ns == 0)
-            continue;
-        if ((status_wanted(t) || t->status->applied_ns >= t->status->running_ns + monitor_ns) &&
+        if (update_attempt_created(s->msg, vt->t) && slot_task_serves(x, vt->t) &&
             relation_is_clean(x, s, vt))
             return true;
     }
@@ -674,8 +669,8 @@ static void finish(struct orch_step *x, struct svc *s)
     (void)snprintf(message, sizeof(message), "%s completed%s", rolling ? "rollback" : "update",
                    s->in_place ? in_place : "");
     edit = set_status(x, s, rolling ? STATE(ROLLBACK_COMPLETED) : STATE(COMPLETED), message);
-    /* An update that has replaced no task does not show that its specification works. */
-    if (edit != NULL && s->n_touched > 0 && !exceeds_failure_ratio(s) && has_run_a_task(x, s))
+    /* Completion alone does not show that the specification works. */
+    if (edit != NULL && !exceeds_failure_ratio(s) && has_serving_task(x, s))
         pb_free(sw_steal(edit->update_attempt));
 }
 

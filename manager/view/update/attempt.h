@@ -3,7 +3,8 @@
  * (Service.update_attempt): where it began, and the last specification that worked. Pure.
  *
  * A specification has worked if the service was created with it, if the update to it completed
- * within the failure ratio, or if all tasks have it and one has run for the monitoring period.
+ * within the failure ratio while one of its tasks ran, or if all tasks have it and one has run for
+ * the monitoring period.
  * "service rollback" does not use this; as in Docker, it returns to Service.previous_spec.
  *
  * Returned pointers are borrowed from the arguments. */

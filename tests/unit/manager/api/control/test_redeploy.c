@@ -552,6 +552,22 @@ static void version_whose_task_was_drained_during_its_monitoring_is_not_the_targ
     assert_string_equal(update_attempt_target(stored())->task->container->image, "good");
 }
 
+static void version_whose_tasks_have_all_failed_at_its_completion_is_not_the_target(void **state)
+{
+    (void)state;
+    create(build_service("web", 2), ACTION(ROLLBACK));
+    build_restart(file, SWARM__V1__RESTART_POLICY__CONDITION__NONE, 0, 0, 0);
+    file->spec->update->max_failure_ratio = 0.5;
+    deploy("new");
+    for (unsigned i = 0; i < 40 && running("new") < 2; i++)
+        run_for(1);
+    for (uint64_t slot = 1; slot <= 2; slot++) /* only the second one is still being monitored */
+        model_report(&f.m, model_in_slot(&f.m, web, slot), TASK_STATE(FAILED));
+    assert_ends(STATE(COMPLETED), "new", 0);
+    deploy("bad");
+    assert_string_equal(update_attempt_target(stored())->task->container->image, "good");
+}
+
 static void version_that_ran_without_an_update_is_the_target(void **state)
 {
     (void)state;
@@ -796,6 +812,7 @@ int main(void)
         T(version_whose_last_task_was_stopped_before_it_ran_is_not_the_target),
         T(time_that_a_task_takes_to_stop_does_not_count_as_monitoring),
         T(version_whose_task_was_drained_during_its_monitoring_is_not_the_target),
+        T(version_whose_tasks_have_all_failed_at_its_completion_is_not_the_target),
         T(version_that_ran_without_an_update_is_the_target),
         T(target_gets_the_newest_content_if_an_older_leader_deleted_its_own),
         T(target_keeps_its_secret_and_the_content),
