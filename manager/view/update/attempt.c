@@ -155,13 +155,15 @@ static uint64_t stopped_at_ns(const Swarm__V1__Service *s, const Swarm__V1__Task
 }
 
 /* True if a task ran for the monitoring period while all tasks had the current specification, and was
- * then stopped, as by a drain or "service stop". The tasks of an update count only if each of them has
- * run for that period. */
+ * then stopped, as by a drain or "service stop". A task of an update counts only if none of the others
+ * has failed, and only from when those had stopped that ran for less than that period. */
 static bool stopped_task_shows_success(const struct view_service *s)
 {
-    uint64_t since_ns = other_specs_ended_ns(s);
-    bool update_passed = false;
-    bool update_interrupted = false;
+    const int64_t monitor_ns = update_attempt_monitor_ns(s->s->spec->update);
+    const uint64_t since_ns = other_specs_ended_ns(s);
+    uint64_t update_since_ns = since_ns;
+    uint64_t update_until_ns = 0;
+    bool update_failed = false;
 
     sw_list_each(l, &s->tasks)
     {
@@ -171,15 +173,17 @@ static bool stopped_task_shows_success(const struct view_service *s)
         if (status_wanted(t->t))
             continue;
         until_ns = stopped_at_ns(s->s, t->t);
-        if (until_ns == 0 || !passed_monitoring(s->s, t->t, until_ns)) {
-            update_interrupted |= t->t->by_update && has_current_spec(t);
-        } else if ((int64_t)(until_ns - since_ns) > update_attempt_monitor_ns(s->s->spec->update)) {
-            if (!t->t->by_update)
+        if (until_ns != 0 && passed_monitoring(s->s, t->t, until_ns)) {
+            if (t->t->by_update)
+                update_until_ns = SW_MAX(update_until_ns, until_ns);
+            else if ((int64_t)(until_ns - since_ns) > monitor_ns)
                 return true;
-            update_passed = true;
+        } else if (t->t->by_update && has_current_spec(t)) {
+            update_since_ns = SW_MAX(update_since_ns, t->t->meta->updated_ns);
+            update_failed |= task_ended_by_itself(t->t);
         }
     }
-    return update_passed && !update_interrupted;
+    return !update_failed && (int64_t)(update_until_ns - update_since_ns) > monitor_ns;
 }
 
 /* For a specification whose update did not complete or was not needed, as in a stopped service. */

@@ -121,6 +121,24 @@ static void add_node(const char *name)
     model_commit(&f.m, x);
 }
 
+static uint64_t node(const char *name)
+{
+    sw_list_each(l, view_list(f.m.view, VIEW_NODE))
+    {
+        const struct view_object *o = sw_list_entry(l, struct view_object, link);
+
+        if (strcmp(view_node(f.m.view, o->key)->n->description->hostname, name) == 0)
+            return o->key;
+    }
+    fail_msg("there is no node %s", name);
+    return 0;
+}
+
+static void drain(const char *name)
+{
+    model_node_availability(&f.m, node(name), SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN);
+}
+
 static int setup(void **state)
 {
     fake_setup(state);
@@ -568,6 +586,29 @@ static void version_whose_tasks_have_all_failed_at_its_completion_is_not_the_tar
     assert_string_equal(update_attempt_target(stored())->task->container->image, "good");
 }
 
+static void version_that_kept_running_after_one_task_was_drained_is_the_target(void **state)
+{
+    (void)state;
+    create(build_global("web"), ACTION(ROLLBACK));
+    file->spec->update->parallelism = 2;
+    deploy("new");
+    model_settle(&f.m);
+    model_node_state(&f.m, node("n1"), NODE_STATE(DOWN));
+    model_node_state(&f.m, node("n2"), NODE_STATE(DOWN));
+    model_advance(&f.m, MODEL_S(10));
+    test_clock_pass(10000);
+    assert_int_equal(stored()->update_status->state, STATE(COMPLETED));
+    model_node_state(&f.m, node("n1"), NODE_STATE(READY));
+    model_node_state(&f.m, node("n2"), NODE_STATE(READY));
+    model_run(&f.m);
+    drain("n2");
+    assert_ends(STATE(COMPLETED), "new", 1);
+    drain("n1");
+    run_for(3);
+    deploy("bad");
+    assert_string_equal(update_attempt_target(stored())->task->container->image, "new");
+}
+
 static void version_that_ran_without_an_update_is_the_target(void **state)
 {
     (void)state;
@@ -813,6 +854,7 @@ int main(void)
         T(time_that_a_task_takes_to_stop_does_not_count_as_monitoring),
         T(version_whose_task_was_drained_during_its_monitoring_is_not_the_target),
         T(version_whose_tasks_have_all_failed_at_its_completion_is_not_the_target),
+        T(version_that_kept_running_after_one_task_was_drained_is_the_target),
         T(version_that_ran_without_an_update_is_the_target),
         T(target_gets_the_newest_content_if_an_older_leader_deleted_its_own),
         T(target_keeps_its_secret_and_the_content),
