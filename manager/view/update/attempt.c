@@ -3,6 +3,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/base/map.h"
 #include "common/base/time.h"
 #include "manager/view/predicates.h"
 #include "manager/view/spec_compare.h"
@@ -186,12 +187,38 @@ static bool stopped_task_shows_success(const struct view_service *s)
     return !update_failed && (int64_t)(update_until_ns - update_since_ns) > monitor_ns;
 }
 
+/* True if the newest task of some slot has ended by itself, and so has not been restarted. */
+static bool has_failed_slot(const struct view_service *s)
+{
+    SW_CLEANUP(sw_map_fini) struct sw_map newest = { 0 };
+    const struct view_task *last;
+    size_t it = 0;
+
+    sw_list_each(l, &s->tasks)
+    {
+        struct view_task *t = sw_list_entry(l, struct view_task, of_service);
+        uint64_t slot = t->t->slot != 0 ? t->t->slot : t->t->node;
+
+        last = sw_map_get(&newest, slot);
+        if (t->t->desired < SWARM__V1__TASK_STATE__TASK_REMOVE &&
+            (last == NULL || last->o->key < t->o->key))
+            sw_map_set(&newest, slot, t);
+    }
+    while ((last = sw_map_next(&newest, &it)) != NULL) {
+        if (task_ended_by_itself(last->t))
+            return true;
+    }
+    return false;
+}
+
 /* For a specification whose update did not complete or was not needed, as in a stopped service. */
 static bool tasks_show_success(const struct view_service *s, uint64_t now_ns)
 {
     uint64_t compared = s->s->spec_version;
     bool passed = false;
 
+    if (update_attempt_has_failed(s->s) && has_failed_slot(s))
+        return false;
     sw_list_each(l, &s->tasks)
     {
         const struct view_task *t = sw_list_entry(l, struct view_task, of_service);

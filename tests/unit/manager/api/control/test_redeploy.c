@@ -389,6 +389,24 @@ static void paused_version_is_the_target_only_if_its_restarted_tasks_keep_runnin
     }
 }
 
+static void paused_version_is_not_the_target_if_a_failed_replica_is_not_restarted(void **state)
+{
+    (void)state;
+    for (unsigned global = 0; global < 2; global++) {
+        create(global ? build_global("web") : build_service("web", 2), ACTION(PAUSE));
+        build_restart(file, SWARM__V1__RESTART_POLICY__CONDITION__NONE, 0, 0, 0);
+        file->spec->update->parallelism = 2;
+        deploy("new");
+        model_run(&f.m);
+        model_report(&f.m,
+                     global ? model_on_node(&f.m, web, node("n2")) : model_in_slot(&f.m, web, 2),
+                     TASK_STATE(FAILED));
+        assert_ends(STATE(PAUSED), "new", 1);
+        deploy("bad");
+        assert_string_equal(update_attempt_target(stored())->task->container->image, "good");
+    }
+}
+
 static void repeated_rollbacks_keep_the_target(void **state)
 {
     (void)state;
@@ -841,6 +859,7 @@ int main(void)
         T(paused_update_is_tried_again_in_the_slot_that_failed),
         T(version_that_failed_is_never_the_target),
         T(paused_version_is_the_target_only_if_its_restarted_tasks_keep_running),
+        T(paused_version_is_not_the_target_if_a_failed_replica_is_not_restarted),
         T(repeated_rollbacks_keep_the_target),
         T(update_that_fails_during_a_rollback_returns_to_the_restored_version),
         T(interrupted_rollback_to_a_bad_version_keeps_the_target),
