@@ -227,11 +227,21 @@ struct live {
     struct entry *newest; /* live or not, but neither removed nor abandoned */
 };
 
-/* True if @later is left from an update that was rolled back or superseded before it had replaced @e. */
-static bool is_abandoned(const struct entry *later, const struct entry *e)
+/* True if @e is still wanted, or is a global task that was stopped only after @later had failed to start. */
+static bool has_outlasted(const struct slot_eval *v, const struct entry *e,
+                          const struct entry *later)
 {
-    return (e->clean || later->t->spec_version > e->t->spec_version) && status_wanted(e->vt->t) &&
-           !later->clean && !status_wanted(later->vt->t);
+    return status_wanted(e->vt->t) ||
+           (restart_is_return(v, e) && e->t->meta->version > later->t->meta->version &&
+            (later->t->status == NULL || later->t->status->running_ns == 0));
+}
+
+/* True if @later is left from an update that was rolled back or superseded before it had replaced @e. */
+static bool is_abandoned(const struct slot_eval *v, const struct entry *later,
+                         const struct entry *e)
+{
+    return (e->clean || later->t->spec_version > e->t->spec_version) && !later->clean &&
+           !status_wanted(later->vt->t) && has_outlasted(v, e, later);
 }
 
 static struct live survey(struct slot_eval *v)
@@ -244,7 +254,7 @@ static struct live survey(struct slot_eval *v)
 
         if (is_removed(e))
             continue;
-        if (l.newest == NULL || !is_abandoned(e, l.newest))
+        if (l.newest == NULL || !is_abandoned(v, e, l.newest))
             l.newest = e;
         if (!slot_judge(v, e))
             continue;
@@ -262,7 +272,7 @@ static bool has_failed_successor(const struct slot_eval *v, const struct entry *
     for (const struct entry *next = e + 1; next < v->e + v->n; next++) {
         Swarm__V1__TaskState state = status_state(next->t);
 
-        if (is_abandoned(next, e))
+        if (is_abandoned(v, next, e))
             continue;
         if (state == SWARM__V1__TASK_STATE__TASK_FAILED ||
             state == SWARM__V1__TASK_STATE__TASK_REJECTED)

@@ -264,6 +264,35 @@ static void restart_during_a_canary_does_not_get_the_version_of_a_failed_update(
     assert_ends(STATE(PAUSED), "good", 1);
 }
 
+static void global_task_returns_from_a_drain_with_its_own_version_during_a_canary(void **state)
+{
+    (void)state;
+    for (unsigned restarts = 0; restarts < 2; restarts++) {
+        const char *other;
+        uint64_t rejected[2];
+
+        create(build_global("web"), ACTION(PAUSE));
+        if (!restarts)
+            build_restart(file, SWARM__V1__RESTART_POLICY__CONDITION__NONE, 0, 0, 0);
+        file->spec->update->parallelism = 2;
+        deploy("missing");
+        model_settle(&f.m);
+        rejected[0] = model_on_node(&f.m, web, node("n1"));
+        rejected[1] = model_on_node(&f.m, web, node("n2"));
+        for (unsigned i = 0; i < 2; i++)
+            model_report(&f.m, rejected[i], TASK_STATE(REJECTED));
+        build_label(file, "swarm.update.pause-after", "1");
+        deploy("new");
+        assert_ends(STATE(PAUSED), "good", 1);
+        other = model_task(&f.m, model_on_node(&f.m, web, node("n1")))->by_update ? "n2" : "n1";
+        drain(other);
+        assert_ends(STATE(PAUSED), "good", 0);
+        model_node_availability(&f.m, node(other),
+                                SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE);
+        assert_ends(STATE(PAUSED), "good", 1);
+    }
+}
+
 static void second_bad_deploy_at_any_moment_is_rolled_back(void **state)
 {
     (void)state;
@@ -853,6 +882,7 @@ int main(void)
         T(new_credentials_and_omitted_platforms_keep_the_canary),
         T(canary_during_a_rollback_does_not_reach_a_restarted_task),
         T(restart_during_a_canary_does_not_get_the_version_of_a_failed_update),
+        T(global_task_returns_from_a_drain_with_its_own_version_during_a_canary),
         T(second_bad_deploy_at_any_moment_is_rolled_back),
         T(deploy_that_races_with_an_automatic_rollback_succeeds_if_it_is_repeated),
         T(scaling_labels_and_constraints_do_not_hide_a_failing_update),
