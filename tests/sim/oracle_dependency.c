@@ -32,7 +32,7 @@ static bool meets(const Swarm__V1__Task *t, enum sw_condition c)
     if (c == SW_CONDITION_STARTED)
         return oracle_has_started(t);
     if (c == SW_CONDITION_HEALTHY)
-        return status_state(t) == TASK_STATE(RUNNING) && status_wanted(t);
+        return status_current_state(t) == TASK_STATE(RUNNING) && status_wanted(t);
     return status_state(t) == TASK_STATE(COMPLETE) && t->desired < TASK_STATE(REMOVE);
 }
 
