@@ -73,8 +73,11 @@ static bool takes_a_replica(const struct view *v, const struct view_task *vt)
         return true;
     if (old == NULL || status_state(old->t) < TASK_STATE(ASSIGNED) || !may_stay(old))
         return false;
-    return !status_ended(old->t) || (status_state(old->t) == TASK_STATE(SHUTDOWN) &&
-                                     status_state(vt->t) >= TASK_STATE(READY));
+    if (status_ended(old->t))
+        return status_state(old->t) == TASK_STATE(SHUTDOWN) &&
+               status_state(vt->t) >= TASK_STATE(READY);
+    /* If the new task has no node, something else has told the old one to stop, such as a drain. */
+    return status_wanted(old->t) || status_state(vt->t) >= TASK_STATE(ASSIGNED);
 }
 
 void oracle_parallelism(struct oracle *o, const struct view_task *created)
