@@ -419,6 +419,12 @@ static void record_deletion(struct oracle *o, const Swarm__V1__Task *t)
     if (vs != NULL && update_attempt_created(vs->s, t) && status_ended(t) &&
         status_state(t) != TASK_STATE(SHUTDOWN))
         sw_map_set(&o->reaped, t->service, (void *)(uintptr_t)view_index(o->w->m.view));
+    if (vs == NULL || vs->s->autoscale_status == NULL || t->desired != TASK_STATE(REMOVE))
+        return;
+    for (size_t i = 0; i < o->n_made; i++) {
+        if (o->made[i].task == t->meta->key)
+            o->made[i].removed_index = view_index(o->w->m.view);
+    }
 }
 
 static void record_made(struct oracle *o, const Swarm__V1__Task *t)
@@ -430,7 +436,8 @@ static void record_made(struct oracle *o, const Swarm__V1__Task *t)
         o->made = sw_realloc(o->made, o->cap_made * sizeof(*o->made));
         assert(o->made != NULL);
     }
-    o->made[o->n_made++] = (struct made){ t->meta->key, t->service, t->slot, t->spec_version, 0 };
+    o->made[o->n_made++] =
+        (struct made){ t->meta->key, t->service, t->slot, t->spec_version, 0, 0 };
 }
 
 static void record_failure(struct oracle *o, const struct view_task *vt)
@@ -481,7 +488,7 @@ static bool has_second_task(const struct view_service *vs, const Swarm__V1__Task
     return false;
 }
 
-/* All that failed must have been counted, also what is deleted since. */
+/* All that failed must have been counted, also what is deleted since, unless its slot was removed. */
 static void check_completed(struct oracle *o, const Swarm__V1__Service *before,
                             const Swarm__V1__Service *s)
 {
@@ -511,7 +518,8 @@ static void check_completed(struct oracle *o, const Swarm__V1__Service *before,
     for (size_t i = 0; i < o->n_made; i++) {
         const struct made *m = &o->made[i];
 
-        if (m->service != s->meta->key || m->version != s->spec_version)
+        if (m->service != s->meta->key || m->version != s->spec_version ||
+            (m->removed_index != 0 && m->removed_index < view_index(o->w->m.view)))
             continue;
         made++;
         failed += m->failed_index != 0 &&

@@ -15,6 +15,8 @@ struct restart { /* a replacement made by the restart supervisor */
 struct made { /* a task of a rolling update */
     uint64_t task, service, slot, version;
     uint64_t failed_index; /* of the entry that recorded its failure, or 0 */
+    uint64_t
+        removed_index; /* of the entry that deleted it after the autoscaler's scale-down, or 0 */
 };
 
 struct oracle {
