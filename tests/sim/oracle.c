@@ -47,6 +47,12 @@ void oracle_free(struct oracle *o)
 
 /* ---- O1 -------------------------------------------------------------------------------------- */
 
+/* A leader does not wait for a time that one with a wrong clock must have written. */
+static bool is_far_ahead(const struct oracle *o, uint64_t at_ns)
+{
+    return (int64_t)at_ns > o->w->m.now_ns + MODEL_S(60);
+}
+
 static void check_monotone(struct oracle *o, const Swarm__V1__Task *a, const Swarm__V1__Task *b)
 {
     unsigned long key = ul(a->meta->key);
@@ -62,7 +68,7 @@ static void check_monotone(struct oracle *o, const Swarm__V1__Task *a, const Swa
     if (a->spec_version != b->spec_version || a->slot != b->slot || a->service != b->service)
         oracle_fail(o->w, "O1: task %lu changed what it is", key);
     if (b->desired == TASK_STATE(RUNNING) && a->desired == TASK_STATE(READY) &&
-        (int64_t)b->start_after_ns > o->w->m.now_ns)
+        (int64_t)b->start_after_ns > o->w->m.now_ns && !is_far_ahead(o, b->meta->created_ns))
         oracle_fail(o->w, "11.6: task %lu started before its delay was over", key);
 }
 
@@ -506,7 +512,8 @@ static void check_completed(struct oracle *o, const Swarm__V1__Service *before,
         if (status_state(t) == TASK_STATE(FAILED) && has_second_task(vs, t))
             continue; /* that one is monitored instead; the failure is checked below */
         if (t->by_update && t->spec_version == s->spec_version && t->status->running_ns != 0 &&
-            (int64_t)t->status->running_ns + monitor_of(c) > o->w->m.now_ns)
+            (int64_t)t->status->running_ns + monitor_of(c) > o->w->m.now_ns &&
+            !is_far_ahead(o, t->status->running_ns))
             oracle_fail(
                 o->w,
                 "12.7: update of service %lu completed before task %lu was monitored for %lu ms",
