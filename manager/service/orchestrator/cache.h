@@ -43,6 +43,7 @@ enum relation { /* of a task's specification to its service's current one */
 enum slot_progress { /* of a slot's task of the current specification; see update.c */
                      PROGRESS_NONE,     /* there is no such task */
                      PROGRESS_UNPLACED, /* no node can take it, and no other task runs in the slot */
+                     PROGRESS_ADDED,    /* the same, but it is no canary; see has_tried_current() */
                      PROGRESS_KEPT,     /* an outdated task starts first; see slot_eval.kept */
                      PROGRESS_STARTING,
                      PROGRESS_STARTED, /* it runs, or is being restarted */

@@ -40,7 +40,8 @@ static int64_t all_started_ns(struct orch_step *x, const struct svc *s)
     int64_t latest_ns = 1;
 
     if (s->n_class[SLOT_LIVE] + s->n_class[SLOT_ENDED] < wanted ||
-        s->n_progress[PROGRESS_STARTING] > 0 || s->n_progress[PROGRESS_UNPLACED] > 0)
+        s->n_progress[PROGRESS_STARTING] > 0 || s->n_progress[PROGRESS_UNPLACED] > 0 ||
+        s->n_progress[PROGRESS_ADDED] > 0)
         return 0;
     sw_list_each(l, &s->slots)
     {

@@ -228,7 +228,7 @@ static enum slot_progress progress_of(const struct slot_eval *v)
         if (!e->clean || !status_wanted(t) || slot_node_dead(v->x, t))
             continue;
         if (v->slot->unplaced)
-            return PROGRESS_UNPLACED;
+            return v->slot->current ? PROGRESS_UNPLACED : PROGRESS_ADDED;
         return restart || status_state(t) >= SWARM__V1__TASK_STATE__TASK_RUNNING
                    ? PROGRESS_STARTED
                    : PROGRESS_STARTING;
@@ -588,11 +588,15 @@ static void start_slot(struct orch_step *x, struct slot *slot)
 }
 
 /* True if the new task of some slot is not running yet, whoever created it. Tasks without a node
- * are waited for only until another one has shown that the specification can run. */
+ * are waited for only until another one has shown that the specification can run. A pause for a
+ * promotion waits only for those that are canaries. */
 static bool is_unfinished(const struct svc *s)
 {
+    bool unplaced = s->n_progress[PROGRESS_UNPLACED] > 0 ||
+                    (s->n_progress[PROGRESS_ADDED] > 0 && s->n_outdated == 0);
+
     if (s->n_progress[PROGRESS_STARTING] > 0 || s->n_progress[PROGRESS_KEPT] > 0 ||
-        (s->n_progress[PROGRESS_UNPLACED] > 0 && s->n_progress[PROGRESS_STARTED] == 0))
+        (unplaced && s->n_progress[PROGRESS_STARTED] == 0))
         return true;
     return !sw_list_empty(&s->busy) &&
            sw_list_entry(s->busy.next, struct slot, busy)->busy_until_ns == ORCH_BUSY;
@@ -772,8 +776,7 @@ static void move_pending_canary(struct orch_step *x, struct svc *s)
         struct slot *slot = sw_list_entry(l, struct slot, order);
 
         step_spend(x, 1);
-        if (slot->current && slot->progress == PROGRESS_UNPLACED &&
-            revert_canary(x, slot, version)) {
+        if (slot->progress == PROGRESS_UNPLACED && revert_canary(x, slot, version)) {
             start_slot(x, target);
             return;
         }

@@ -293,6 +293,26 @@ static void global_task_returns_from_a_drain_with_its_own_version_during_a_canar
     }
 }
 
+static void replica_without_a_node_from_scaling_does_not_prevent_a_promotion(void **state)
+{
+    (void)state;
+    create(build_service("web", 2), ACTION(PAUSE));
+    build_restart(file, SWARM__V1__RESTART_POLICY__CONDITION__NONE, 0, 0, 0);
+    build_label(file, "swarm.update.pause-after", "1");
+    deploy("new");
+    assert_ends(STATE(PAUSED), "new", 1);
+    for (uint64_t slot = 1; slot <= 2; slot++) {
+        if (model_task(&f.m, model_in_slot(&f.m, web, slot))->by_update)
+            model_report(&f.m, model_in_slot(&f.m, web, slot), TASK_STATE(FAILED));
+    }
+    model_node_availability(&f.m, node("n1"), SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE);
+    model_node_availability(&f.m, node("n2"), SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE);
+    file->spec->replicated->replicas = 3;
+    deploy("new");
+    assert_ends(STATE(PAUSED), "good", 1);
+    act(CONTROL_SERVICE_PROMOTE);
+}
+
 static void second_bad_deploy_at_any_moment_is_rolled_back(void **state)
 {
     (void)state;
@@ -883,6 +903,7 @@ int main(void)
         T(canary_during_a_rollback_does_not_reach_a_restarted_task),
         T(restart_during_a_canary_does_not_get_the_version_of_a_failed_update),
         T(global_task_returns_from_a_drain_with_its_own_version_during_a_canary),
+        T(replica_without_a_node_from_scaling_does_not_prevent_a_promotion),
         T(second_bad_deploy_at_any_moment_is_rolled_back),
         T(deploy_that_races_with_an_automatic_rollback_succeeds_if_it_is_repeated),
         T(scaling_labels_and_constraints_do_not_hide_a_failing_update),
