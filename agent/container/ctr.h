@@ -28,6 +28,7 @@
 struct event_log;
 struct image_store;
 struct net;
+struct servers;
 struct sqlite3;
 struct sw_syncer;
 struct volumes;
@@ -343,9 +344,21 @@ struct ctr_root {
 /* Access to the root file system of a running or stopped container. A stopped container must not be
  * started while its files are open. */
 struct ctr_files;
-/** ctr_files_new() - @out: returned; release with ctr_files_free(). Return: 0; SW_E_NOT_FOUND if
- * the image has been removed; -errno. */
-int ctr_files_new(struct ctr_files **out, const struct ctr *ctr, struct sw_err *err);
+/** ctr_files_find_servers() - volume_servers_find() for the volumes that ctr_files_new() mounts for @path. */
+int ctr_files_find_servers(struct servers **out, const struct ctr *ctr, const char *path,
+                           void (*done)(void *arg, const struct sw_err *err), void *arg,
+                           struct sw_err *err);
+/**
+ * ctr_files_new() - prepare the access
+ * @out:     returned; release with ctr_files_free()
+ * @path:    what will be copied, normalized; copied. If a standalone container is stopped, its volumes
+ *           with a type such as nfs are mounted only above and below this path. NULL: none of them is.
+ * @servers: the result of ctr_files_find_servers(); borrowed for the call
+ *
+ * Return: 0; SW_E_NOT_FOUND if the image has been removed; -errno.
+ */
+int ctr_files_new(struct ctr_files **out, const struct ctr *ctr, const char *path,
+                  const struct servers *servers, struct sw_err *err);
 /** ctr_files_allow_writes() - let @f write to the root of @ctr even if that is read-only, unless
  * @ctr is running. Call it right after ctr_files_new(). Return: 0; -errno. */
 int ctr_files_allow_writes(struct ctr_files *f, const struct ctr *ctr, struct sw_err *err);

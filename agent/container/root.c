@@ -65,12 +65,14 @@ static bool is_stopped(const struct ctr *ctr)
     return ctr->container == NULL || container_pid(ctr->container) == 0;
 }
 
-static int build(const struct ctr *ctr, struct built *m, struct sw_err *err)
+static int build(const struct ctr *ctr, const struct servers *servers, struct built *m,
+                 struct sw_err *err)
 {
     struct spec_input in = { .node_hostname = ctr->table->hostname,
                              .container_id = ctr->id,
                              .volumes = ctr->table->o.volumes,
-                             .images = ctr->table->o.images };
+                             .images = ctr->table->o.images,
+                             .servers = servers };
     const char *image = ctr->record->image;
     int r;
 
@@ -93,11 +95,41 @@ static int build(const struct ctr *ctr, struct built *m, struct sw_err *err)
 
 struct ctr_files {
     struct built built;
-    int root; /* of a running container, or -1 */
+    char *path; /* for is_reached() */
+    int root;   /* of a running container, or -1 */
     struct container_isolation isolation;
     bool writes_allowed;
     bool started; /* @root is that of a sandbox whose command has been started */
 };
+
+/* The device of a task that has ended may be in use on another node. */
+static bool may_mount_devices(const struct ctr *ctr)
+{
+    return is_stopped(ctr) && ctr_spec(ctr)->owner[0] == '\0';
+}
+
+/* A file server that is down must not prevent the copying of other files. @path may be NULL. */
+static bool is_reached(const char *target, const char *path)
+{
+    return path != NULL &&
+           (sw_container_path_contains(target, path) || sw_container_path_contains(path, target));
+}
+
+int ctr_files_find_servers(struct servers **out, const struct ctr *ctr, const char *path,
+                           void (*done)(void *arg, const struct sw_err *err), void *arg,
+                           struct sw_err *err)
+{
+    const Swarm__V1__ContainerSpec *all = ctr_spec(ctr)->container;
+    SW_CLEANUP(sw_free_ptr)
+    Swarm__V1__Mount **mounts = sw_calloc(all->n_mounts + 1, sizeof(Swarm__V1__Mount *));
+    Swarm__V1__ContainerSpec reached = { .mounts = mounts };
+
+    for (size_t i = 0; may_mount_devices(ctr) && i < all->n_mounts; i++) {
+        if (is_reached(all->mounts[i]->target, path))
+            mounts[reached.n_mounts++] = all->mounts[i];
+    }
+    return volume_servers_find(out, ctr->table->o.loop, &reached, done, arg, err);
+}
 
 void ctr_files_free(struct ctr_files *f)
 {
@@ -105,10 +137,12 @@ void ctr_files_free(struct ctr_files *f)
         return;
     container_root_close(&f->root, 1);
     built_fini(&f->built);
+    sw_free(f->path);
     sw_free(f);
 }
 
-int ctr_files_new(struct ctr_files **out, const struct ctr *ctr, struct sw_err *err)
+int ctr_files_new(struct ctr_files **out, const struct ctr *ctr, const char *path,
+                  const struct servers *servers, struct sw_err *err)
 {
     struct ctr_files *f = sw_calloc(1, sizeof(*f));
     bool stopped = is_stopped(ctr);
@@ -116,7 +150,8 @@ int ctr_files_new(struct ctr_files **out, const struct ctr *ctr, struct sw_err *
 
     f->root = -1;
     f->started = !stopped && ctr->stage != CTR_PREPARED;
-    r = build(ctr, &f->built, err);
+    f->path = path != NULL && may_mount_devices(ctr) ? sw_strdup(path) : NULL;
+    r = build(ctr, servers, &f->built, err);
     if (r == 0 && stopped) /* it may never have been started */
         r = sw_dir_make(f->built.bundle, 0700, err);
     if (r == 0 && stopped)
@@ -200,7 +235,27 @@ static int find_subpath(const struct container_mount *m, bool create, struct sw_
     return fd >= 0 ? 1 : sw_err_errno(err, -fd, "create subpath '%s' of the volume", m->subpath);
 }
 
-/* container_root_mount() cannot provide these. */
+/* A tmpfs volume is left out, because a new mount of it would be another, empty file system. */
+static int mount_root(const struct ctr_files *f, int *lease, struct sw_err *err)
+{
+    const struct container_spec *all = spec_container(f->built.spec);
+    SW_CLEANUP(sw_free_ptr)
+    struct container_mount *mounts = sw_calloc(all->mounts_len + 1, sizeof(*mounts));
+    struct container_spec s = *all;
+
+    s.mounts = mounts;
+    s.mounts_len = 0;
+    for (size_t i = 0; i < all->mounts_len; i++) {
+        const struct container_mount *m = &all->mounts[i];
+
+        if (m->type != CONTAINER_MOUNT_FS ||
+            (is_reached(m->target, f->path) && !spec_fs_is_in_memory(m->fs_type)))
+            mounts[s.mounts_len++] = *m;
+    }
+    return container_root_mount(&s, &f->isolation.ids, lease, err);
+}
+
+/* mount_root() cannot provide these for a container that has a sandbox. */
 static bool has_sandbox_only_mounts(const struct container_spec *s)
 {
     for (size_t i = 0; i < s->mounts_len; i++) {
@@ -231,7 +286,7 @@ static int add_subpaths(const struct ctr_files *f, const char *into, int *root, 
         return 0;
     sw_close_ptr(root);
     sw_close_ptr(lease);
-    *root = container_root_mount(s, &f->isolation.ids, lease, err);
+    *root = mount_root(f, lease, err);
     if (*root < 0)
         return *root;
     if (written != NULL) /* only the image may have had it; the caller reports if it is missing */
@@ -245,8 +300,7 @@ int ctr_files_open(struct ctr_files *f, const char *into, struct ctr_root *out, 
     const bool can_remount = f->root < 0 || (!f->started && !has_sandbox_only_mounts(s));
     SW_CLEANUP(sw_close_ptr) int lease = -1;
     SW_CLEANUP(sw_close_ptr)
-    int fd = f->root >= 0 ? sw_steal_fd(&f->root)
-                          : container_root_mount(s, &f->isolation.ids, &lease, err);
+    int fd = f->root >= 0 ? sw_steal_fd(&f->root) : mount_root(f, &lease, err);
     struct sw_err unknown;
     struct user u;
 
@@ -299,7 +353,7 @@ int ctr_changes(const struct ctr *ctr,
                 void *arg, struct sw_err *err)
 {
     struct comparison *c = sw_calloc(1, sizeof(*c));
-    int r = build(ctr, &c->built, err);
+    int r = build(ctr, NULL, &c->built, err);
 
     if (r < 0) {
         built_fini(&c->built);

@@ -658,9 +658,9 @@ int container_root_open(struct container *c, struct sw_err *err);
  * container_root_mount() - like container_root_open(), for a container that is not running
  * @lease: returned on success; a descriptor that must stay open while the root is in use
  *
- * The layers and bind mounts are mounted detached and disappear with the returned descriptor. May
- * be called on any thread. It can block on an unresponsive file server, so do not call it on the
- * event loop.
+ * The layers, bind mounts and file systems are mounted detached and disappear with the returned
+ * descriptor. May be called on any thread. It can block on an unresponsive file server, so do not
+ * call it on the event loop.
  */
 int container_root_mount(const struct container_spec *spec, const struct userns_map *ids,
                          int *lease, struct sw_err *err);

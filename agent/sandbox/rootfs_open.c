@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <sched.h>
+#include <stdio.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -17,9 +18,15 @@
 #include "agent/sandbox/spec_parts.h"
 #include "common/base/alloc.h"
 
+struct file_system {
+    int fd; /* its root; -1 for a mount of another type */
+    char path[32];
+};
+
 struct open_job {
     const struct rootfs_options *opts;
-    const struct container_mount *mounts;
+    struct container_mount *mounts;   /* a shallow copy */
+    struct file_system *file_systems; /* one for each of @mounts */
     size_t n_mounts;
     const struct userns *users;
     const char *scratch;
@@ -87,6 +94,26 @@ static int fill_one(int root, const struct container_mount *m, const struct user
     return to < 0 ? to : mounts_fill(root, m->target, to, err);
 }
 
+/* Mounts the file system of @m, and turns @m into a bind mount of it. */
+static int open_file_system(struct container_mount *m, struct file_system *fs,
+                            const struct userns *users, struct sw_err *err)
+{
+    fs->fd = mounts_new_volume(m->fs_type, m->source, spec_text(m->fs_options), err);
+    if (fs->fd < 0)
+        return sw_err_wrap(err, "mount %s volume '%s' for '%s'", m->fs_type, m->source, m->target);
+    /* Network file systems do not support idmapped mounts; they see the node's IDs. */
+    (void)userns_map_mount(users, fs->fd, "", &(struct sw_err){ 0 });
+    /* Before Linux 6.15, only an attached mount can be cloned. Paths do not enter one that is on
+     * top of the root directory, so it hides nothing. */
+    if (move_mount(fs->fd, "", AT_FDCWD, "/", MOVE_MOUNT_F_EMPTY_PATH) < 0)
+        return sw_err_errno(err, errno, "mount %s", m->target);
+    (void)snprintf(fs->path, sizeof(fs->path), "/proc/self/fd/%d", fs->fd);
+    m->type = CONTAINER_MOUNT_BIND;
+    m->source = fs->path;
+    m->non_recursive = true; /* the next file system is attached on top of this one */
+    return 0;
+}
+
 /* Parents come before children, as in the sandbox. */
 static int each_bind(struct open_job *job, int root,
                      int (*act)(int root, const struct container_mount *m,
@@ -117,7 +144,13 @@ static void *open_run(void *arg)
         job->result = sw_err_errno(job->err, errno, "leave the mount namespace");
         return NULL;
     }
-    job->result = userns_create_as_root(job->users, job->err);
+    for (size_t i = 0; i < job->n_mounts && job->result == 0; i++) {
+        if (job->mounts[i].type == CONTAINER_MOUNT_FS)
+            job->result =
+                open_file_system(&job->mounts[i], &job->file_systems[i], job->users, job->err);
+    }
+    if (job->result == 0)
+        job->result = userns_create_as_root(job->users, job->err);
     if (job->result < 0)
         return NULL;
     root = rootfs_mount(job->opts, job->scratch, job->err);
@@ -139,17 +172,27 @@ int rootfs_open(const struct rootfs_options *opts, const struct container_mount 
                 const char *scratch, struct sw_err *err)
 {
     static const struct userns none = USERNS_INIT;
+    SW_CLEANUP(sw_free_ptr) struct container_mount *copies = sw_calloc(n + 1, sizeof(*copies));
+    SW_CLEANUP(sw_free_ptr) struct file_system *fs = sw_calloc(n + 1, sizeof(*fs));
     struct open_job job = { .opts = opts,
-                            .mounts = mounts,
+                            .mounts = copies,
+                            .file_systems = fs,
                             .n_mounts = n,
                             .users = opts->users != NULL ? opts->users : &none,
                             .scratch = scratch,
                             .err = err };
     pthread_t thread;
-    int r = pthread_create(&thread, NULL, open_run, &job);
+    int r;
 
+    for (size_t i = 0; i < n; i++) {
+        copies[i] = mounts[i];
+        fs[i].fd = -1;
+    }
+    r = pthread_create(&thread, NULL, open_run, &job);
     if (r != 0)
         return sw_err_errno(err, r, "start a thread");
     (void)pthread_join(thread, NULL);
+    for (size_t i = 0; i < n; i++)
+        sw_close_ptr(&fs[i].fd);
     return job.result;
 }

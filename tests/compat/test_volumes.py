@@ -84,6 +84,43 @@ def test_volume_options_apply_to_every_mount(lab):
     remove(lab, "quick", "fast")
 
 
+def overlay_volume(lab, name, directory):
+    """Creates a volume with a type, and returns the directory that gets its files."""
+    for part in "lower", "upper", "work":
+        (directory / name / part).mkdir(parents=True)
+    options = ",".join(f"{part}dir={directory / name / part}" for part in ("lower", "upper", "work"))
+    lab.docker("volume", "create", "-o", "type=overlay", "-o", "device=overlay", "-o", "o=" + options, name)
+    return directory / name / "upper"
+
+
+def test_cp_reaches_the_volumes_with_a_type_of_a_stopped_container(lab, tmp_path):
+    first, second = overlay_volume(lab, "first", tmp_path), overlay_volume(lab, "second", tmp_path)
+    overlay_volume(lab, "third", tmp_path)
+    lab.docker("run", "--name", "stopped", "-v", "first:/a", "-v", "second:/b", "-v", "third:/c:ro", "files:1",
+               "sh", "-c", "echo written >/a/old; cat /a/new /b/new; true")
+    assert "written" in lab.docker("cp", "stopped:/a/old", "-").stdout
+    assert "read-only" in lab.docker("cp", __file__, "stopped:/c/new", check=False).stderr
+    for part in "a", "b":
+        (tmp_path / "tree" / part).mkdir(parents=True)
+        (tmp_path / "tree" / part / "new").write_text(part)
+    lab.docker("cp", f"{tmp_path}/tree/.", "stopped:/")
+    assert [(first / "new").read_text(), (second / "new").read_text()] == ["a", "b"]
+    assert lab.docker("start", "-a", "stopped").stdout == "ab"
+    lab.docker("rm", "stopped")
+    lab.docker("volume", "rm", "first", "second", "third")
+
+
+def test_cp_fails_only_for_the_path_of_a_volume_that_cannot_be_mounted(lab, tmp_path):
+    overlay_volume(lab, "broken", tmp_path)
+    lab.docker("run", "--name", "broken", "-v", "broken:/v", "files:1", "ls")
+    (tmp_path / "broken/lower").rmdir()
+    assert "mount overlay volume" in lab.docker("cp", __file__, "broken:/v/new", check=False).stderr
+    assert "one" in lab.docker("cp", "broken:/data/of-image", "-").stdout
+    lab.docker("export", "broken", "-o", str(tmp_path / "all.tar"))
+    lab.docker("rm", "broken")
+    lab.docker("volume", "rm", "broken")
+
+
 def test_mount_error_masks_the_password(lab):
     lab.docker("volume", "create", "-o", "type=tmpfs", "-o", "device=tmpfs", "-o", "o=size=1m,password=sesame", "odd")
     said = lab.docker("run", "--name", "odd", "-v", "odd:/d", "files:1", "ls", check=False).stderr

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * archive.c - docker cp in both directions, docker export and docker diff.
  *
- *   [mount the volumes of plugins ->] resolve the path (archive_stat.h)
+ *   [mount the volumes of plugins ->] [look up file servers ->] resolve the path (archive_stat.h)
  *       -> stream the tar (agent/container/copy.h) -> reply
  *
  * A file system mounted in a container may hang, so no step accesses it on the loop thread. */
@@ -14,6 +14,7 @@
 #include "agent/container/changes.h"
 #include "agent/container/copy.h"
 #include "agent/container/ctr.h"
+#include "agent/container/volume_servers.h"
 #include "agent/image/unpack/unpack.h"
 #include "agent/volume/mounts.h"
 #include "common/base/alloc.h"
@@ -28,12 +29,14 @@ struct transfer {
     struct http_request *req;
     const struct agent_api *node;
     enum archive_for what;
+    char *container; /* its id */
+    char *reached;   /* the normalized path; NULL for an export, or if it is too long */
+    struct servers *servers;
     struct sw_work *stat_job; /* NULL once the path is resolved */
     struct copy *copy;
     int lease; /* taken from struct archive_found */
 
     /* Only for a stopped container with volumes of plugins. */
-    char *container; /* its id */
     Swarm__V1__ContainerSpec *mounted;
     char mount_owner[VOLUME_RANDOM_BYTES];
     struct volume_request *mounting;
@@ -45,6 +48,8 @@ static void transfer_free(struct transfer *t)
     if (t->mounted != NULL)
         (void)volumes_unmount(t->node->volumes, t->mounted, t->mount_owner, 0, NULL, NULL);
     pb_free(t->mounted);
+    volume_servers_free(t->servers);
+    sw_free(t->reached);
     sw_free(t->container);
     sw_free(t);
 }
@@ -57,7 +62,7 @@ static void on_gone(struct http_request *req, void *arg)
         volume_request_cancel(t->mounting);
     else if (t->stat_job != NULL)
         sw_work_abandon(t->stat_job);
-    else
+    else if (t->copy != NULL)
         copy_cancel(t->copy);
     http_abort(req);
     transfer_free(t);
@@ -242,15 +247,43 @@ static void on_found(void *arg, void *data, const struct sw_err *err)
 
 static void resolve_path(struct transfer *t, const struct ctr *b)
 {
-    enum archive_for what = t->what;
+    struct archive_query q = { .what = t->what,
+                               .path = http_query(t->req, "path"),
+                               .name = http_arg(t->req, "id"),
+                               .reached = t->reached,
+                               .servers = t->servers };
     struct sw_err err;
 
     /* Docker has no such parameter. With it, compose writes secrets before the first start. */
-    if (what == ARCHIVE_INTO && http_query_bool(t->req, "allowReadOnlyRootfs", false))
-        what = ARCHIVE_INTO_READ_ONLY;
-    if (archive_stat(&t->stat_job, t->node->loop, b, what, http_query(t->req, "path"),
-                     http_arg(t->req, "id"), on_found, t, &err) < 0)
+    if (q.what == ARCHIVE_INTO && http_query_bool(t->req, "allowReadOnlyRootfs", false))
+        q.what = ARCHIVE_INTO_READ_ONLY;
+    if (archive_stat(&t->stat_job, t->node->loop, b, &q, on_found, t, &err) < 0)
         refuse(t, &err);
+}
+
+static void on_servers(void *arg, const struct sw_err *failed)
+{
+    struct transfer *t = arg;
+    struct sw_err err;
+    const struct ctr *b = failed == NULL ? find_ctr(t->node, t->container, &err) : NULL;
+
+    if (b == NULL)
+        refuse(t, failed != NULL ? failed : &err);
+    else
+        resolve_path(t, b);
+}
+
+static void find_servers(struct transfer *t, const struct ctr *b)
+{
+    char path[PATH_MAX];
+    struct sw_err err;
+
+    if (t->what != ARCHIVE_WHOLE && archive_path_clean(http_query(t->req, "path"), path))
+        t->reached = sw_strdup(path);
+    if (ctr_files_find_servers(&t->servers, b, t->reached, on_servers, t, &err) < 0)
+        refuse(t, &err);
+    else if (t->servers == NULL)
+        resolve_path(t, b);
 }
 
 static void on_mounted(void *arg, const struct sw_err *failed)
@@ -263,7 +296,7 @@ static void on_mounted(void *arg, const struct sw_err *failed)
     if (b == NULL)
         refuse(t, failed != NULL ? failed : &err);
     else
-        resolve_path(t, b);
+        find_servers(t, b);
 }
 
 /* Return: true if on_mounted() continues. */
@@ -275,7 +308,6 @@ static bool mount_plugin_volumes(struct transfer *t, const struct ctr *b)
     if (t->what == ARCHIVE_WHOLE || i.stage == CTR_RUNNING || i.stage == CTR_PREPARED ||
         !volumes_need_mount(i.spec->container))
         return false;
-    t->container = sw_strdup(i.id);
     t->mounted = pb_clone(i.spec->container);
     /* The volume of a task that has ended may have been removed. It is left out, like a local one. */
     for (size_t k = 0; i.spec->owner[0] != '\0' && k < t->mounted->n_mounts; k++) {
@@ -295,13 +327,18 @@ static void begin(struct http_request *req, const struct agent_api *n, const cha
     struct transfer *t = sw_calloc(1, sizeof(*t));
     struct sw_err err;
     const struct ctr *b = find_ctr(n, name, &err);
+    struct ctr_info i;
 
     *t = (struct transfer){ .req = req, .node = n, .what = what, .lease = -1 };
     http_on_close(req, on_gone, t);
-    if (b == NULL)
+    if (b == NULL) {
         refuse(t, &err);
-    else if (!mount_plugin_volumes(t, b))
-        resolve_path(t, b);
+        return;
+    }
+    ctr_get_info(b, &i);
+    t->container = sw_strdup(i.id);
+    if (!mount_plugin_volumes(t, b))
+        find_servers(t, b);
 }
 
 static void on_export(struct http_request *req, void *arg)

@@ -12,8 +12,7 @@
 #include "common/base/text.h"
 #include "common/base/time.h"
 
-/* Normalizes a path lexically: "/a/../b//./c" becomes "/b/c". The root stays "/". */
-static bool clean(const char *path, char out[PATH_MAX])
+bool archive_path_clean(const char *path, char out[PATH_MAX])
 {
     size_t len = 0;
 
@@ -62,7 +61,7 @@ bool archive_path_read(struct archive_path *out, const char *path)
     bool dot = ends_with_dot(path);
     const char *name;
 
-    if (!clean(path, out->folder))
+    if (!archive_path_clean(path, out->folder))
         return false;
     name = strrchr(out->folder, '/') + 1;
     (void)snprintf(out->as, sizeof(out->as), "%s", dot ? "." : name);

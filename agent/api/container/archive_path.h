@@ -14,6 +14,10 @@ struct archive_path {
     char as[NAME_MAX + 1];   /* its name in the archive: "b"; "." for "/a/b/."; "" for "/" */
 };
 
+/** archive_path_clean() - normalize @path lexically: "/a/../b//./c" becomes "/b/c", and the root stays "/".
+ * Return: false if it is too long. */
+bool archive_path_clean(const char *path, char out[PATH_MAX]);
+
 /** archive_path_read() - split the client's @path. A relative path starts at "/", and ".." is
  * resolved lexically. Does no I/O. Return: false if the path is too long. */
 bool archive_path_read(struct archive_path *out, const char *path);

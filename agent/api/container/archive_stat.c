@@ -131,7 +131,7 @@ static int lookup(void *data, struct sw_err *err)
 /* ---- the loop -------------------------------------------------------------------------------- */
 
 int archive_stat(struct sw_work **out, struct uv_loop_s *loop, const struct ctr *b,
-                 enum archive_for what, const char *path, const char *name,
+                 const struct archive_query *q,
                  void (*done)(void *arg, void *found, const struct sw_err *err), void *arg,
                  struct sw_err *err)
 {
@@ -146,14 +146,14 @@ int archive_stat(struct sw_work **out, struct uv_loop_s *loop, const struct ctr 
     int r;
 
     k->found.dir = k->found.root = k->found.lease = -1;
-    k->what = what == ARCHIVE_INTO_READ_ONLY ? ARCHIVE_INTO : what;
-    k->path = sw_strdup(path != NULL ? path : "");
-    k->name = sw_strdup(name);
-    if (what != ARCHIVE_WHOLE && !archive_path_read(&k->found.at, path))
+    k->what = q->what == ARCHIVE_INTO_READ_ONLY ? ARCHIVE_INTO : q->what;
+    k->path = sw_strdup(q->path != NULL ? q->path : "");
+    k->name = sw_strdup(q->name);
+    if (q->what != ARCHIVE_WHOLE && !archive_path_read(&k->found.at, q->path))
         r = path_error(k, -ENAMETOOLONG, err);
     else
-        r = ctr_files_new(&k->files, b, err);
-    if (r == 0 && what == ARCHIVE_INTO_READ_ONLY)
+        r = ctr_files_new(&k->files, b, q->reached, q->servers, err);
+    if (r == 0 && q->what == ARCHIVE_INTO_READ_ONLY)
         r = ctr_files_allow_writes(k->files, b, err);
     if (r == 0)
         r = sw_work_start(out, loop, &job, err);

@@ -9,12 +9,21 @@
 #include "common/io/work.h"
 
 struct ctr;
+struct servers;
 
 enum archive_for {
     ARCHIVE_FROM,
     ARCHIVE_INTO,
     ARCHIVE_INTO_READ_ONLY, /* like ARCHIVE_INTO, with ctr_files_allow_writes() */
     ARCHIVE_WHOLE
+};
+
+struct archive_query {
+    enum archive_for what;
+    const char *path;              /* as sent by the client; unused for ARCHIVE_WHOLE */
+    const char *name;              /* the client's name for the container, for error messages */
+    const char *reached;           /* the path for ctr_files_new() */
+    const struct servers *servers; /* likewise */
 };
 
 struct archive_found {
@@ -29,16 +38,15 @@ struct archive_found {
 };
 
 /**
- * archive_stat() - resolve @path in the container's file system
- * @path: as sent by the client; unused for ARCHIVE_WHOLE
- * @name: the client's name for the container, for error messages
+ * archive_stat() - resolve a path in the container's file system
+ * @q:    borrowed for the call
  * @done: called once, on the loop. @found is a borrowed struct archive_found, or NULL with @err:
  *        SW_E_NOT_FOUND, SW_E_FORBIDDEN, SW_E_DEADLINE and others
  *
  * Return: 0; < 0: @done is not called.
  */
 int archive_stat(struct sw_work **out, struct uv_loop_s *loop, const struct ctr *b,
-                 enum archive_for what, const char *path, const char *name,
+                 const struct archive_query *q,
                  void (*done)(void *arg, void *found, const struct sw_err *err), void *arg,
                  struct sw_err *err);
 

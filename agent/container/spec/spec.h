@@ -51,4 +51,7 @@ size_t spec_volumes(const struct spec *s, const char *const **dirs);
 /** spec_network() - HOST or NONE for those network modes, and OVERLAY for any other. */
 Swarm__V1__NetworkAttachment__Kind spec_network(const Swarm__V1__ContainerConfig *b);
 
+/** spec_fs_is_in_memory() - true if mounting @fs_type twice gives two separate file systems, as with tmpfs. */
+bool spec_fs_is_in_memory(const char *fs_type);
+
 #endif

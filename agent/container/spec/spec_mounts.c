@@ -70,8 +70,7 @@ static char *anonymous_volumes_dir(const struct spec_input *in, const Swarm__V1_
                : sw_asprintf("%s/volumes", in->bundle);
 }
 
-/* Mounting these twice gives two separate file systems. */
-static bool is_in_memory(const char *fs_type)
+bool spec_fs_is_in_memory(const char *fs_type)
 {
     return strcmp(fs_type, "tmpfs") == 0 || strcmp(fs_type, "ramfs") == 0;
 }
@@ -91,7 +90,7 @@ static int mount_local_volume(struct spec *s, const struct spec_input *in,
         name = anonymous_name(s, in, out->target);
     if (sw_name_volume(name, err) < 0)
         return sw_err_wrap(err, "create %s", name);
-    if (volumes != own && is_in_memory(data_mount_option(m, "type"))) {
+    if (volumes != own && spec_fs_is_in_memory(data_mount_option(m, "type"))) {
         sw_strs_take(&s->volumes, sw_asprintf("%s/%s/_data", volumes, name));
         out->share_lock = spec_keep(s, sw_asprintf("%s/%s/mount.lock", volumes, name));
     }

@@ -31,6 +31,11 @@ struct mounts {
     const struct userns *users;
 };
 
+/** mounts_new_volume() - a detached mount of the file system of @type on @device. @options: as for mount(8).
+ * Blocks while a file server does not respond. Return: the descriptor; SW_E_INVALID; -errno. */
+int mounts_new_volume(const char *type, const char *device, const char *options,
+                      struct sw_err *err);
+
 /**
  * mounts_open_fs() - create detached mounts for the volumes that specify a file system type
  * @out: returned, also on failure; release with mounts_close_fs(). It has one descriptor per mount

@@ -67,10 +67,10 @@ static int mount_error(const struct mounts_opt *opts, int errnum, struct sw_err 
     return sw_user_ns_explain(SW_USER_NS_MOUNT, err);
 }
 
-static int mount_fs(const Swarm__V1__ShimMount *mt, struct sw_err *err)
+int mounts_new_volume(const char *type, const char *device, const char *options, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *copy = sw_try_strdup(mt->options);
-    struct mounts_opt opts[OPTIONS_MAX + 2] = { { "source", mt->source } };
+    SW_CLEANUP(sw_free_ptr) char *copy = sw_try_strdup(options);
+    struct mounts_opt opts[OPTIONS_MAX + 2] = { { "source", device } };
     unsigned attrs = 0;
     char *rest = copy;
     size_t n = 1;
@@ -88,17 +88,17 @@ static int mount_fs(const Swarm__V1__ShimMount *mt, struct sw_err *err)
             return sw_err_set(err, SW_E_INVALID, "more than %d options", OPTIONS_MAX);
         opts[n++] = (struct mounts_opt){ one, value };
     }
-    fd = copy != NULL ? mounts_new_fs(mt->fs_type, opts, attrs) : -ENOMEM;
+    fd = copy != NULL ? mounts_new_fs(type, opts, attrs) : -ENOMEM;
     if (fd == -ENODEV)
         return sw_err_set(err, SW_E_INVALID, "the kernel of this node has no file system \"%s\"",
-                          mt->fs_type);
+                          type);
     return fd < 0 ? mount_error(opts + 1, -fd, err) : fd;
 }
 
 static int open_one(const Swarm__V1__ShimSpec *spec, const Swarm__V1__ShimMount *mt,
                     struct sw_err *err)
 {
-    int fd = mount_fs(mt, err);
+    int fd = mounts_new_volume(mt->fs_type, mt->source, mt->options, err);
 
     if (fd >= 0 && mt->share_lock[0] != '\0') {
         SW_CLEANUP(sw_close_ptr) int fresh = fd;

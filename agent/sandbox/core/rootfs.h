@@ -37,7 +37,7 @@ struct container_mount;
 
 /**
  * rootfs_open() - the same, detached: no mount is visible anywhere, closing it unmounts
- * @mounts:  the bind mounts among them are mounted too, if their source exists
+ * @mounts:  the file systems among them are mounted too, and the bind mounts whose source exists
  * @scratch: an existing directory to mount on, in a mount namespace that only lives in this call
  *
  * Runs a thread of its own, as mount namespaces are per thread. Only for containers at rest: two
