@@ -55,6 +55,7 @@ def test_nodes_move_from_a_silent_leader_to_the_new_one(lab):
     """Without the search they would wait for the idle timeout of the connection, and log that instead."""
     for _ in range(3):  # on a busy machine, the election can take longer than that timeout
         leader = healthy_leader(lab)
+        wait_for_sessions(lab)
         lost = lab.log(WORKER).count("session lost")
         lab.run("partition", leader)
         try:
