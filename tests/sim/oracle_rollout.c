@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
+#include "manager/view/spec_compare.h"
 #include "proto/pb.h"
 #include "tests/sim/oracle.h"
 
@@ -59,6 +60,19 @@ static bool is_unpromoted(const Swarm__V1__Service *s)
            update_state(s) != UPDATE(COMPLETED) && update_state(s) != UPDATE(ROLLBACK_COMPLETED);
 }
 
+/* True if @vt replaces a task that lost its node, in a slot that the update had reached before the
+ * current version, which may have added the limit. */
+static bool was_updated_earlier(const struct view_task *vt)
+{
+    const struct view_task *old = vt;
+
+    while (old != NULL && old->t->moved && old->t->spec_version == vt->t->spec_version)
+        old = newest_in_slot(old, old->o->key);
+    return old != NULL && old->t->by_update && old->t->spec_version != vt->t->spec_version &&
+           view_task_spec(old, NULL) != NULL &&
+           spec_same_task(view_task_spec(old, NULL), vt->service->s->spec->task);
+}
+
 static void check_first_tasks(struct oracle *o, const struct view_service *vs)
 {
     int64_t limit = setting(vs->s, "swarm.update.pause-after");
@@ -69,7 +83,7 @@ static void check_first_tasks(struct oracle *o, const struct view_service *vs)
         const struct view_task *vt = sw_list_entry(l, struct view_task, of_service);
 
         n += vt->t->by_update && vt->t->spec_version == vs->s->spec_version &&
-             newest_in_slot(vt, UINT64_MAX) == vt;
+             newest_in_slot(vt, UINT64_MAX) == vt && !was_updated_earlier(vt);
     }
     if (n > limit)
         oracle_fail(o->w, "promotion: service %lu has updated %ld tasks, %ld allowed",
