@@ -43,6 +43,13 @@ static bool holds_update(const struct view_task *t)
            (awaits_dependency(t) || (old != NULL && status_state(old->t) > TASK_STATE(PENDING)));
 }
 
+/* While a dependency is unmet, a slot gets its waiting task only when the old version runs again. */
+static bool restarts_old_version(const struct view_task *t)
+{
+    return will_fail(t) && !is_serving(t) && !has_current_image(t) &&
+           !dependencies_are_met(t->service);
+}
+
 static void check_update(const struct view_service *s)
 {
     const unsigned remaining = count_tasks(s, awaits_update);
@@ -51,7 +58,8 @@ static void check_update(const struct view_service *s)
         return;
     if (update_state(s->s) == UPDATE(UPDATING) && label_number(s->s, "swarm.update.deadline") != 0)
         sim_fail("C4: the update of %s does not end at its deadline", s->o->name);
-    if (is_updating(s->s) && count_tasks(s, is_blocked) == 0)
+    if (is_updating(s->s) && count_tasks(s, is_blocked) == 0 &&
+        count_tasks(s, restarts_old_version) == 0)
         sim_fail("C4: the update of %s does not end", s->o->name);
     if (remaining > 0 && count_tasks(s, holds_update) == 0)
         sim_fail("C4: %u running tasks of %s are not updated", remaining, s->o->name);
