@@ -94,18 +94,21 @@ static int fill_one(int root, const struct container_mount *m, const struct user
     return to < 0 ? to : mounts_fill(root, m->target, to, err);
 }
 
-/* Mounts the file system of @m, and turns @m into a bind mount of it. */
-static int open_file_system(struct container_mount *m, struct file_system *fs,
-                            const struct userns *users, struct sw_err *err)
+/* Mounts the file system of mount number @i, and turns that into a bind mount of it. */
+static int open_file_system(const struct open_job *job, size_t i, struct sw_err *err)
 {
+    SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s-volumes", job->opts->work);
+    struct container_mount *m = &job->mounts[i];
+    struct file_system *fs = &job->file_systems[i];
+
     fs->fd = mounts_new_volume(m->fs_type, m->source, spec_text(m->fs_options), err);
     if (fs->fd < 0)
         return sw_err_wrap(err, "mount %s volume '%s' for '%s'", m->fs_type, m->source, m->target);
     /* Network file systems do not support idmapped mounts; they see the node's IDs. */
-    (void)userns_map_mount(users, fs->fd, "", &(struct sw_err){ 0 });
-    /* Before Linux 6.15, only an attached mount can be cloned. Paths do not enter one that is on
-     * top of the root directory, so it hides nothing. */
-    if (move_mount(fs->fd, "", AT_FDCWD, "/", MOVE_MOUNT_F_EMPTY_PATH) < 0)
+    (void)userns_map_mount(job->users, fs->fd, "", &(struct sw_err){ 0 });
+    /* Before Linux 6.15, only an attached mount can be cloned. */
+    if ((mkdir(dir, 0700) < 0 && errno != EEXIST) ||
+        move_mount(fs->fd, "", AT_FDCWD, dir, MOVE_MOUNT_F_EMPTY_PATH) < 0)
         return sw_err_errno(err, errno, "mount %s", m->target);
     (void)snprintf(fs->path, sizeof(fs->path), "/proc/self/fd/%d", fs->fd);
     m->type = CONTAINER_MOUNT_BIND;
@@ -146,8 +149,7 @@ static void *open_run(void *arg)
     }
     for (size_t i = 0; i < job->n_mounts && job->result == 0; i++) {
         if (job->mounts[i].type == CONTAINER_MOUNT_FS)
-            job->result =
-                open_file_system(&job->mounts[i], &job->file_systems[i], job->users, job->err);
+            job->result = open_file_system(job, i, job->err);
     }
     if (job->result == 0)
         job->result = userns_create_as_root(job->users, job->err);

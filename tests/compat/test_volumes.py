@@ -110,6 +110,33 @@ def test_cp_reaches_the_volumes_with_a_type_of_a_stopped_container(lab, tmp_path
     lab.docker("volume", "rm", "first", "second", "third")
 
 
+def test_volume_with_a_type_hides_no_path_of_the_node_during_cp(lab, tmp_path):
+    overlay_volume(lab, "outer", tmp_path)
+    (tmp_path / "inner").mkdir()
+    (tmp_path / "link").symlink_to("../" * len(tmp_path.parts) + str(tmp_path / "inner"))
+    lab.docker("run", "--name", "nested", "-v", "outer:/v", "-v", f"{tmp_path}/link:/v/inner", "files:1", "ls")
+    lab.docker("cp", __file__, "nested:/v/inner/new")
+    assert (tmp_path / "inner/new").exists()
+    lab.docker("rm", "nested")
+    lab.docker("volume", "rm", "outer")
+
+
+def test_cp_reaches_the_subpath_of_a_volume_with_a_type_in_a_user_namespace(lab, tmp_path):
+    files = overlay_volume(lab, "parts", tmp_path)
+    (files / "part").mkdir()
+    (files / "part").chmod(0o777)
+    mount = {"Type": "volume", "Source": "parts", "Target": "/v", "VolumeOptions": {"Subpath": "part"}}
+    box = lab.api("POST", "/v1.51/containers/create", {
+        "Image": "files:1", "Cmd": ["ls", "/v"], "Labels": {"swarm.userns": "remap"},
+        "HostConfig": {"Mounts": [mount]}})["Id"]
+    assert lab.docker("start", "-a", box).stdout == ""
+    lab.docker("cp", __file__, box + ":/v/new")
+    assert (files / "part/new").exists()
+    assert lab.docker("start", "-a", box).stdout == "new\n"
+    lab.docker("rm", box)
+    lab.docker("volume", "rm", "parts")
+
+
 def test_cp_fails_only_for_the_path_of_a_volume_that_cannot_be_mounted(lab, tmp_path):
     overlay_volume(lab, "broken", tmp_path)
     lab.docker("run", "--name", "broken", "-v", "broken:/v", "files:1", "ls")
