@@ -114,7 +114,7 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
     const char *service = t != NULL && t->service != NULL ? t->service->o->name : NULL;
 
     (void)arg;
-    if (c->kind != VIEW_TASK && c->kind != VIEW_SERVICE)
+    if (c->kind != VIEW_TASK && c->kind != VIEW_SERVICE && c->kind != VIEW_NODE)
         return;
     changes++;
     for (struct dependent *d = dependents; d < dependents + n_dependents; d++) {
