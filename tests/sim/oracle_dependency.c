@@ -125,12 +125,11 @@ bool oracle_may_wait(const struct view *v, const struct view_task *t)
     return oracle_awaits_completion(v, t->service->s);
 }
 
-bool oracle_may_wait_after_reboot(const struct view *v, const struct view_task *t)
+static bool has_unhealthy_dependency(const struct view *v, const struct view_task *t)
 {
     struct sw_dependencies all;
 
-    if (t->service == NULL || status_state(t->t) != TASK_STATE(RUNNING) ||
-        status_current_state(t->t) != TASK_STATE(STARTING))
+    if (t->service == NULL)
         return false;
     oracle_dependencies(t->service, &all);
     for (size_t i = 0; i < all.n; i++) {
@@ -140,4 +139,16 @@ bool oracle_may_wait_after_reboot(const struct view *v, const struct view_task *
             return true;
     }
     return false;
+}
+
+bool oracle_may_wait_after_reboot(const struct view *v, const struct view_task *t)
+{
+    return status_state(t->t) == TASK_STATE(RUNNING) &&
+           status_current_state(t->t) == TASK_STATE(STARTING) && has_unhealthy_dependency(v, t);
+}
+
+bool oracle_may_delay_first_start(const struct view *v, const struct view_task *t)
+{
+    return status_state(t->t) < TASK_STATE(RUNNING) && t->t->restart_wait[0] != '\0' &&
+           has_unhealthy_dependency(v, t);
 }

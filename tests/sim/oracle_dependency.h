@@ -30,4 +30,8 @@ bool oracle_may_wait(const struct view *v, const struct view_task *t);
  * started it again. */
 bool oracle_may_wait_after_reboot(const struct view *v, const struct view_task *t);
 
+/** oracle_may_delay_first_start() - the same for a task that was told to start, but whose node
+ * rebooted before it reported the task as running. */
+bool oracle_may_delay_first_start(const struct view *v, const struct view_task *t);
+
 #endif

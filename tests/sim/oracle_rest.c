@@ -169,7 +169,8 @@ static void check_wanted_task(struct oracle *o, const struct view_service *vs,
             oracle_fail(o->w, "O2: task %lu is pending and does not say why", key);
         if (strstr(vt->t->status->err, "no free address") != NULL && !any_network_is_full(o))
             oracle_fail(o->w, "16.1: task %lu waits for an address though there are some", key);
-    } else if (s == TASK_STATE(READY) && oracle_may_wait(o->w->m.view, vt)) {
+    } else if ((s == TASK_STATE(READY) && oracle_may_wait(o->w->m.view, vt)) ||
+               oracle_may_delay_first_start(o->w->m.view, vt)) {
         if (vt->t->status->err[0] == '\0')
             oracle_fail(o->w, "O2: task %lu waits for a dependency and does not say so", key);
     } else {
