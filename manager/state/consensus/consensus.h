@@ -451,7 +451,7 @@ struct consensus_status {
     bool read_only;          /* the file system is */
     unsigned n_members;
     unsigned n_voters;
-    uint64_t guard_hits[13]; /* [n - 1]: how often guard Gn stepped in */
+    uint64_t guard_hits[14]; /* [n - 1]: how often guard Gn stepped in */
 };
 
 void consensus_status(const struct consensus *c, struct consensus_status *out);

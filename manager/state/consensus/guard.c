@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * guard.c - see guard.h. G2 is in propose.c, G5 in io.c, G6 in io.c and snapshot.c, G7 in dir.c, G8 in
+ * guard.c - see guard.h. G2 is in propose.c, G5 and G14 in io.c, G6 in io.c and snapshot.c, G7 in dir.c, G8 in
  * propose.c, entry.c and dir.c.
  *
  * Why the faults matter, and what the remedies rely on:
@@ -15,7 +15,9 @@
  * - G12: an append that would truncate the log at the wrong time is dropped, and the leader
  *   sends it again.
  * - G13: if the quorum needs that member, there is never a leader to send it the entry. Its vote is
- *   safe, because the candidate's configuration decides whose votes count (Ongaro's dissertation, 4.1). */
+ *   safe, because the candidate's configuration decides whose votes count (Ongaro's dissertation, 4.1).
+ * - G14: a leader sends entries before it has stored them. After a crash it would write others with
+ *   the same index and term, and a member that is not a voter yet would keep and apply the lost ones. */
 #include "manager/state/consensus/guard.h"
 
 #include <string.h>

@@ -37,6 +37,8 @@
  *     finished when the append that follows it has.
  * G13 A member refuses its vote until it has stored its own promotion, but the others count it as
  *     soon as they have that entry. It is made a voter while it answers a request for its vote.
+ * G14 The only voter becomes the leader at its start, in the term that it had before. It is given a
+ *     new term first.
  *
  * README.md says which faults remain in libraft 0.22. */
 #ifndef SWARM_MANAGER_STATE_CONSENSUS_GUARD_H
@@ -51,7 +53,7 @@
 
 struct consensus;
 
-#define CONS_GUARDS   13
+#define CONS_GUARDS   14
 #define CONS_HELD_MAX 256 /* messages; more are dropped, senders repeat them */
 
 struct cons_held { /* a message waiting for its guard */

@@ -149,6 +149,23 @@ static int note_loaded(struct consensus *c, const struct raft_snapshot *snapshot
     return r;
 }
 
+/* G14. Its own vote is a quorum, so this is all that an election would do. */
+static int begin_term_if_only_voter(struct consensus *c, struct cons_stored *s)
+{
+    const struct cons_conf *last = cons_history_last(&c->history);
+    unsigned i;
+
+    if (!cons_guard_on(c, 14) || last == NULL || cons_conf_voters(&last->c) != 1)
+        return 0;
+    i = cons_conf_find(&last->c, c->o.member);
+    if (i == last->c.n || last->c.servers[i].role != RAFT_VOTER)
+        return 0;
+    cons_guard_hit(c, 14);
+    s->term++;
+    s->voted_for = 0;
+    return checked(c, c->disk->set_term(c->disk, s->term), "store the raft term");
+}
+
 static int io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
                    struct raft_snapshot **snapshot, raft_index *start, struct raft_entry *entries[],
                    size_t *n)
@@ -164,6 +181,8 @@ static int io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
         return r;
     }
     r = note_loaded(c, s.snapshot, s.start, s.entries, s.n);
+    if (r == 0)
+        r = begin_term_if_only_voter(c, &s);
     if (r != 0) {
         cons_stored_fini(&s); /* libraft forgets what a failed load() returned */
         return r;

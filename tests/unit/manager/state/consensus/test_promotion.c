@@ -137,12 +137,59 @@ static void member_that_has_missed_its_promotion_votes(void **state)
         assert_int_equal(voters_after_lost_promotion(SW_BIT(13)), 1);
 }
 
+static bool answers_are_lost(struct sim *s, struct sim_msg *m, const struct cons_frame *f)
+{
+    (void)s;
+    (void)f;
+    return m->from == 0;
+}
+
+/* The only voter sends an entry to a joining member, and loses it in a power failure.
+ * @disable: the guards that are off in that voter. Return: true if both apply the same entries afterwards. */
+static bool agree_after_only_voter_lost_an_entry(unsigned disable)
+{
+    struct sim s;
+    bool agree;
+
+    begin(&s, 1, 3);
+    sim_open(&s, sim_add(&s));
+    s.filter = answers_are_lost; /* so that it is not promoted */
+    add(&s, 1);
+    s.node[0].disk.paused = true;
+    assert_int_equal(sim_propose(&s, 0, "lost", NULL), 0);
+    s.filter = NULL;
+    sim_pass(&s, 5 * SIM_TICK);
+    assert_true(memdisk_last(&s.node[1].disk) > memdisk_last(&s.node[0].disk));
+    sim_crash(&s, 0);
+    s.node[0].disk.paused = false;
+    s.node[0].disable = disable;
+    sim_isolate(&s, 1, true);
+    sim_open(&s, 0);
+    sim_pass(&s, SIM_TICK);
+    assert_int_equal(sim_propose(&s, 0, "kept", NULL), 0);
+    sim_settle(&s);
+    sim_isolate(&s, 1, false);
+    sim_pass(&s, 50 * SIM_TICK);
+    agree = !s.node[1].fatal && !sim_has_applied(&s, 1, "lost") && sim_has_applied(&s, 1, "kept");
+    sim_fini(&s);
+    return agree;
+}
+
+static void joining_member_drops_an_entry_that_the_only_voter_has_lost(void **state)
+{
+    (void)state;
+    assert_true(agree_after_only_voter_lost_an_entry(0));
+    if (CONS_LIBRAFT_0_15)
+        assert_false(agree_after_only_voter_lost_an_entry(SW_BIT(14)));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_new_member_votes_without_waiting_for_the_clock),
         cmocka_unit_test(the_next_leader_promotes_before_anything_else),
         cmocka_unit_test(member_that_has_missed_its_promotion_votes),
+        cmocka_unit_test(joining_member_drops_an_entry_that_the_only_voter_has_lost),
     };
 
     sw_log_init("test_promotion", getenv("V") != NULL ? SW_LOG_DEBUG : SW_LOG_ERROR);
