@@ -78,7 +78,7 @@ def expected(slot):
 
 def printed(lab, slot):
     """Returns the lines that the task in that slot printed."""
-    task = next(t for t in lab.running("user") if t["Slot"] == slot)
+    task = wait_for("the task", lambda: [t for t in lab.running("user") if t["Slot"] == slot])[0]
     lines = lab.docker("service", "logs", "--raw", task["ID"]).stdout.splitlines()
     return [line for line in lines if "Read-only" not in line]
 

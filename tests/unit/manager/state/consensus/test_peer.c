@@ -381,6 +381,15 @@ static void another_leads_and_the_first_comes_back(void **state)
     }
 }
 
+static bool has_stored_snapshot(struct cluster *cl, void *arg)
+{
+    struct consensus_status st;
+
+    (void)arg;
+    consensus_status(cl->n[0].c, &st);
+    return st.snapshot_index > 0;
+}
+
 static void a_snapshot_reaches_a_late_member(void **state)
 {
     struct fixture *f = *state;
@@ -392,7 +401,8 @@ static void a_snapshot_reaches_a_late_member(void **state)
     memset(big, 'b', sizeof(big));
     for (int i = 0; i < 300; i++)
         assert_int_equal(cluster_propose(&f->cl, 0, big, i < 60 ? sizeof(big) : 10, NULL), 0);
-    assert_true(f->cl.n[0].m.snapshots >= 1);
+    /* Until then the leader still has the entries, and sends those. */
+    assert_true(cluster_until(&f->cl, has_stored_snapshot, NULL, 20000));
     open_member(f, 2, false);
     assert_true(cluster_until(&f->cl, is_voter, &t, 20000));
     assert_true(cluster_converged(&f->cl, 10000));
