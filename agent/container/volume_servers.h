@@ -29,8 +29,8 @@ char *volume_servers_options(const Swarm__V1__Mount *m, const char *address);
  * volume_servers_find() - look up the servers of all volumes of @c
  * @out:  returned; release with volume_servers_free() at any time. NULL if there is nothing to look
  *        up
- * @done: called once on the loop, but not after volume_servers_free(); @err names the server that
- *        was not found or timed out
+ * @done: called once on the loop, but not after volume_servers_free(); @err has the code 0, or
+ *        names the server that was not found or timed out
  *
  * Return: 0; UV_E*.
  */

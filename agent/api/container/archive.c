@@ -261,14 +261,14 @@ static void resolve_path(struct transfer *t, const struct ctr *b)
         refuse(t, &err);
 }
 
-static void on_servers(void *arg, const struct sw_err *failed)
+static void on_servers(void *arg, const struct sw_err *result)
 {
     struct transfer *t = arg;
-    struct sw_err err;
-    const struct ctr *b = failed == NULL ? find_ctr(t->node, t->container, &err) : NULL;
+    struct sw_err err = *result;
+    const struct ctr *b = err.code == 0 ? find_ctr(t->node, t->container, &err) : NULL;
 
     if (b == NULL)
-        refuse(t, failed != NULL ? failed : &err);
+        refuse(t, &err);
     else
         resolve_path(t, b);
 }
