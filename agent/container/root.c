@@ -108,7 +108,8 @@ static bool may_mount_devices(const struct ctr *ctr)
     return is_stopped(ctr) && ctr_spec(ctr)->owner[0] == '\0';
 }
 
-/* A file server that is down must not prevent the copying of other files. @path may be NULL. */
+/* True if a copy of @path, which may be NULL, can include files below @target. Other volumes are
+ * not mounted, since their file server may be down. */
 static bool is_reached(const char *target, const char *path)
 {
     return path != NULL &&

@@ -149,7 +149,7 @@ static int note_loaded(struct consensus *c, const struct raft_snapshot *snapshot
     return r;
 }
 
-/* G14. Its own vote is a quorum, so this is all that an election would do. */
+/* G14. The only voter needs no other vote, so a stored new term is equivalent to an election. */
 static int begin_term_if_only_voter(struct consensus *c, struct cons_stored *s)
 {
     const struct cons_conf *last = cons_history_last(&c->history);
