@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "manager/view/update/attempt.h"
 #include "manager/view/update/creation.h"
 #include "proto/pb.h"
 #include "tests/sim/system/combination/check.h"
@@ -121,6 +122,19 @@ static bool has_only_canaries(const struct view_service *s)
            count_tasks(s, serves_current_image) == count_tasks(s, is_live);
 }
 
+/* A bad image fails only after a while, so its task may be stopped before it shows that. */
+static bool runs_or_has_passed_monitoring(const struct view_task *t)
+{
+    const Swarm__V1__Service *s = t->service->s;
+    const Swarm__V1__TaskStatus *status = t->t->status;
+    const int64_t monitor_ns = update_attempt_monitor_ns(s->spec->update);
+
+    if (status == NULL || status->running_ns == 0 || status->state == TASK_STATE(FAILED) ||
+        strcmp(task_image(t), service_image(s)) != 0)
+        return false;
+    return !status_ended(t->t) || (int64_t)(status->applied_ns - status->running_ns) >= monitor_ns;
+}
+
 static void record_images(const struct view_service *s)
 {
     struct record *r = record_of(s->o->key);
@@ -145,7 +159,8 @@ static void record_images(const struct view_service *s)
         (void)json_object_set(r->served, image, json_true());
     if ((serves && (ended || serves_completely(s) || has_only_canaries(s))) ||
         (update_state(s->s) == UPDATE(ROLLBACK_STARTED) &&
-         (serves || (!is_bad_image(image) && json_object_get(r->served, image) != NULL))))
+         (count_tasks(s, runs_or_has_passed_monitoring) > 0 ||
+          (!is_bad_image(image) && json_object_get(r->served, image) != NULL))))
         (void)json_object_set(r->candidates, image, json_true());
 }
 
