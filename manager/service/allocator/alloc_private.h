@@ -95,6 +95,8 @@ struct allocator {
     struct waiters waiting_ports;  /* for a published port */
     struct sw_map waits;           /* who is in which list of waiters */
     struct sw_map service_waiters; /* service -> struct keys: tasks that wait for its endpoint */
+    struct sw_map replacements;    /* live task -> key of its replacement, which lacks an address */
+    struct keys due_replacements;  /* those whose predecessor has ended */
     struct claim *claims;
     size_t n_claims, cap_claims;
     bool networks_changed, ports_freed;

@@ -263,18 +263,27 @@ static void do_nodes(struct alloc_step *s)
     }
 }
 
-static void do_tasks(struct alloc_step *s)
+/* Return: what is left of the budget. */
+static size_t do_queued_tasks(struct alloc_step *s, struct keys *queue)
 {
     size_t budget = ALLOC_TASKS_PER_STEP;
-    const struct view_task *draft;
     uint64_t key;
 
-    for (; budget > 0 && keys_pop(&s->a->dirty_tasks, &key); budget--) {
+    s->service = 0; /* services may have been allocated since the last call */
+    for (; budget > 0 && keys_pop(queue, &key); budget--) {
         const struct view_task *vt = view_task(s->view, key);
 
         if (vt != NULL && !txn_is_deleted(s->txn, key))
             alloc_task(s, vt);
     }
+    return budget;
+}
+
+static void do_tasks(struct alloc_step *s)
+{
+    const size_t budget = do_queued_tasks(s, &s->a->dirty_tasks);
+    const struct view_task *draft;
+
     /* A draft that stays NEW becomes dirty when it is created. */
     for (size_t i = 0; i < budget && (draft = txn_draft_at(s->txn, i)) != NULL; i++)
         alloc_draft(s, draft);
@@ -284,7 +293,7 @@ static bool has_work(const struct allocator *a)
 {
     return a->stale || a->dirty_nets.n > 0 || a->dirty_services.n > 0 || a->dirty_nodes.n > 0 ||
            a->dirty_tasks.n > 0 || a->freed_nets.n > 0 || a->pressed || a->networks_changed ||
-           a->waiting.due > 0 || a->waiting_ports.due > 0;
+           a->waiting.due > 0 || a->waiting_ports.due > 0 || a->due_replacements.n > 0;
 }
 
 int64_t allocator_step(struct allocator *a, const struct view *v, int64_t now_ns, struct txn *txn)
@@ -295,6 +304,7 @@ int64_t allocator_step(struct allocator *a, const struct view *v, int64_t now_ns
         return now_ns;
     a->step++;
     alloc_settle_claims(a, v);
+    (void)do_queued_tasks(&s, &a->due_replacements);
     wake_waiting(&s);
     alloc_look_at_idle(&s);
     do_networks(&s);

@@ -221,6 +221,14 @@ static bool same_holding(const Swarm__V1__Task *a, const Swarm__V1__Task *b)
            (status_state(a) < limit) == (status_state(b) < limit);
 }
 
+static void wake_replacement(struct allocator *a, uint64_t ended)
+{
+    const uint64_t key = (uintptr_t)sw_map_del(&a->replacements, ended);
+
+    if (key != 0)
+        keys_push(&a->due_replacements, key);
+}
+
 static void note_task(struct allocator *a, const Swarm__V1__Task *before,
                       const Swarm__V1__Task *after)
 {
@@ -228,6 +236,8 @@ static void note_task(struct allocator *a, const Swarm__V1__Task *before,
         hold_task(a, before, false);
         hold_task(a, after, true);
     }
+    if (before != NULL && (after == NULL || status_ended(after)))
+        wake_replacement(a, before->meta->key);
     if (after != NULL && status_state(after) == SWARM__V1__TASK_STATE__TASK_NEW &&
         status_wanted(after) && before == NULL)
         keys_push(&a->dirty_tasks, after->meta->key);
@@ -443,6 +453,8 @@ void alloc_cache_clear(struct allocator *a)
         sw_free(tasks);
     }
     sw_map_fini(&a->service_waiters);
+    sw_map_fini(&a->replacements);
+    keys_fini(&a->due_replacements);
     sw_map_fini(&a->nets);
     sw_map_fini(&a->nodes);
     sw_map_fini(&a->vnis);

@@ -154,6 +154,14 @@ static bool service_is_allocated(struct alloc_step *s, const struct view_service
     return s->service_ok;
 }
 
+static void wait_for_predecessor(struct alloc_step *s, const struct view_task *vt)
+{
+    const struct view_task *old = view_task(s->view, vt->t->replaces);
+
+    if (old != NULL && !status_ended(old->t))
+        sw_map_set(&s->a->replacements, old->o->key, (void *)(uintptr_t)vt->o->key);
+}
+
 void alloc_task(struct alloc_step *s, const struct view_task *vt)
 {
     const Swarm__V1__Task *cur = alloc_current(s, vt->o);
@@ -173,6 +181,7 @@ void alloc_task(struct alloc_step *s, const struct view_task *vt)
     r = attach_all(s, vt, &got, &why);
     if (r < 1) {
         attachments_free(s, &got);
+        wait_for_predecessor(s, vt);
         s->a->stale |= r < 0;
         if (r == 0)
             tell_why(s, vt, sw_buf_str(&why));

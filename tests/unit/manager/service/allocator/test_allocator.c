@@ -250,6 +250,37 @@ static void a_full_network_says_so_and_goes_on_when_something_is_freed(void **st
     assert_int_equal(model_count(&f->m, web, TASK_STATE(RUNNING), TASK_STATE(RUNNING)), 3);
 }
 
+static void replacement_gets_the_address_of_its_predecessor_before_earlier_waiters(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t a = model_network(&f->m, "a", "192.168.7.0/29");
+    Swarm__V1__Service *s = build_service("web", 2);
+    uint64_t web, other;
+
+    build_network(s, a);
+    web = create(f, s);
+    s = build_service("other", 1);
+    build_network(s, a);
+    s->spec->endpoint = pb_new(&swarm__v1__endpoint_spec__descriptor);
+    s->spec->endpoint->mode = SWARM__V1__ENDPOINT_SPEC__MODE__DNSRR;
+    other = create(f, s); /* gateway, VIP, node, three tasks */
+    model_scale(&f->m, other, 3);
+    model_run(&f->m);
+    assert_int_equal(model_count(&f->m, other, TASK_STATE(RUNNING), TASK_STATE(PENDING)), 1);
+
+    s = model_edit(&f->m, web);
+    build_image(s, "new");
+    model_update(&f->m, s);
+    model_run(&f->m);
+    for (uint64_t slot = 1; slot <= 2; slot++) {
+        const Swarm__V1__Task *t = model_task(&f->m, model_in_slot(&f->m, web, slot));
+
+        assert_int_equal(t->spec_version, svc(f, web)->spec_version);
+        assert_int_equal(status_state(t), TASK_STATE(RUNNING));
+    }
+    assert_int_equal(model_count(&f->m, other, TASK_STATE(RUNNING), TASK_STATE(PENDING)), 1);
+}
+
 static void a_vip_is_kept_over_updates_and_leaders(void **state)
 {
     struct fixture *f = *state;
@@ -484,6 +515,7 @@ int main(void)
         T(an_overlapping_subnet_is_refused_with_the_reason),
         T(addresses_run_on_and_are_not_used_again_at_once),
         T(a_full_network_says_so_and_goes_on_when_something_is_freed),
+        T(replacement_gets_the_address_of_its_predecessor_before_earlier_waiters),
         T(a_vip_is_kept_over_updates_and_leaders),
         T(dnsrr_services_have_no_vip),
         T(publishing_puts_service_and_tasks_on_ingress),
