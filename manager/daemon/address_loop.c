@@ -130,6 +130,7 @@ static void *orders(void *arg, uint64_t node)
 static void mark_nodes(struct dispatcher *d, const Swarm__V1__FloatingAddress *a)
 {
     dispatcher_mark_topic(d, SW_TOPIC_FLOATING_ADDRESSES, a->holder);
+    dispatcher_mark_topic(d, SW_TOPIC_FLOATING_ADDRESSES, a->former_holder);
     for (size_t i = 0; i < a->n_standbys; i++)
         dispatcher_mark_topic(d, SW_TOPIC_FLOATING_ADDRESSES, a->standbys[i]);
     for (size_t i = 0; i < a->n_failures; i++)

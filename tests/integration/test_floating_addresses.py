@@ -40,21 +40,34 @@ def wait_ready(lab):
     wait_for("all nodes", lambda: all(n["Status"]["State"] == "ready" for n in lab.nodes()), 60)
 
 
+def connect_error(lab, address):
+    """None if the first SYN is answered."""
+    try:
+        connection = connect(lab, address, timeout=0.9)
+    except OSError as e:
+        return f"{time.strftime('%X')} {address}: {e}"
+    # Wait for httpd. Its listen backlog is 9, so it would otherwise drop SYNs if it is not scheduled for 0.1 s.
+    with contextlib.suppress(OSError):
+        connection.settimeout(5)
+        is_served(connection)
+    return None
+
+
 @contextlib.contextmanager
 def always_answers(lab):
     done, results = threading.Event(), []
 
-    def connect():
+    def keep_connecting():
         while not done.wait(0.02):
-            results.extend(answers(lab, address, timeout=0.9) for address in BOTH)
-    thread = threading.Thread(target=connect)
+            results.extend(connect_error(lab, address) for address in BOTH)
+    thread = threading.Thread(target=keep_connecting)
     thread.start()
     try:
         yield
     finally:
         done.set()
         thread.join()
-    assert results and all(results)
+    assert set(results) == {None}
 
 
 def stop_swarmd(lab, node):
@@ -94,14 +107,19 @@ def test_planned_move_and_restart_of_swarmd_lose_no_connect(lab):
         lab.run("start", 2)
         wait_ready(lab)
         wait_held(lab, 2)
-        swarm(lab, "node", "update", "--availability", "drain", "node2")
+        lab.run("kill", 3, "swarmd", "STOP")  # the new holder is busy
+        try:
+            swarm(lab, "node", "update", "--availability", "drain", "node2")
+            time.sleep(1.5)
+        finally:
+            lab.run("kill", 3, "swarmd", "CONT")
         wait_held(lab, 3)
     swarm(lab, "node", "update", "--availability", "active", "node2")
 
 
-def connect(lab, address):
+def connect(lab, address, timeout=5):
     with Netns(name=f"swl-{lab.name}-client"):
-        return socket.create_connection((address, PORT), 5)
+        return socket.create_connection((address, PORT), timeout)
 
 
 def is_served(connection):

@@ -121,8 +121,8 @@ static void announce(struct address_candidate *c)
         c->election.announcements--;
 }
 
-/* Our announcements have replaced the other holder in the neighbors' caches. It may not repeat its own,
- * because its swarmd is stopped or it is not a node. */
+/* The neighbors' caches have our MAC address. The other holder may announce its own late or never,
+ * because its swarmd is busy or stopped, or it is not a node. */
 static void announce_other_holder(const struct address_candidate *c)
 {
     struct address_interface other = c->interface;
@@ -140,7 +140,7 @@ static enum address_service service_of(const struct address_candidate *c)
 
 static void probe(struct address_candidate *c)
 {
-    const bool was_holder = c->election.holds && c->election.handover == 0;
+    const bool was_holder = c->election.holds;
     struct election_probe result = { .connected = c->o.is_connected(c->o.arg),
                                      .service = service_of(c) };
 
@@ -198,6 +198,12 @@ static void step_hook(struct address_candidate *c)
         on_hook_done(c, &err);
 }
 
+static void extend_handover_for_hook(struct address_candidate *c)
+{
+    if (has_hook(c) && c->election.handover > 0)
+        c->election.handover = HOOK_HANDOVER_TICKS;
+}
+
 /* ---- the interface ---- */
 
 static void run_job(void *arg)
@@ -244,7 +250,10 @@ static void on_job_done(void *arg)
         close_socket(c);
     c->interface = j->interface;
     c->failure = j->err;
-    c->election.holds |= !c->inspected && c->interface.present;
+    if (!c->inspected && c->interface.present) {
+        election_adopt(&c->election, c->order);
+        extend_handover_for_hook(c);
+    }
     c->inspected = true;
     if (c->failure.code != 0)
         election_withdraw(&c->election);
@@ -337,13 +346,13 @@ void address_candidate_assign(struct address_candidate *c, const Swarm__V1__Addr
     } else {
         c->order->role = ADDRESS_ROLE(CHECK);
         c->order->epoch = 0;
+        c->order->moving = false;
     }
     c->assigned = true;
     c->rebooted = false;
     c->retired = order == NULL;
     election_order(&c->election, c->order);
-    if (has_hook(c) && c->election.handover > 0)
-        c->election.handover = HOOK_HANDOVER_TICKS;
+    extend_handover_for_hook(c);
     pb_free(sw_steal(c->reported));
     advance(c);
 }

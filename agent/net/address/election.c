@@ -6,7 +6,8 @@
 #define HOLDER_MISSES   2
 #define MISSES_PER_RANK 4
 #define ANNOUNCEMENTS   3
-#define HANDOVER_TICKS  4
+#define HANDOVER_TICKS  40 /* the leader replaces a new holder that is down by then */
+#define RELEASE_TICKS   4
 #define BLOCKED_ANSWERS 8
 #define LAST_RANKS      4 /* added to the rank of a standby that cannot serve; there are no more */
 #define ACCEPTED_TICKS  8
@@ -40,6 +41,15 @@ void election_order(struct election *e, const Swarm__V1__AddressOrder *order)
     } else if (is_new && e->handover == 0) {
         e->handover = HANDOVER_TICKS;
     }
+    if (!order->moving)
+        e->handover = SW_MIN(e->handover, (unsigned)RELEASE_TICKS);
+}
+
+void election_adopt(struct election *e, const Swarm__V1__AddressOrder *order)
+{
+    e->holds = true;
+    if (order->role == ADDRESS_ROLE(CHECK) && order->moving)
+        e->handover = HANDOVER_TICKS;
 }
 
 /* How many answers of another holder make this one yield. Two holders always differ by at least two,

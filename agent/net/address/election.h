@@ -38,6 +38,8 @@ struct election_probe {
 
 /** election_order() - the leader has sent @order. Stored orders are not passed here. */
 void election_order(struct election *e, const Swarm__V1__AddressOrder *order);
+/** election_adopt() - the address was already on the interface when swarmd started. */
+void election_adopt(struct election *e, const Swarm__V1__AddressOrder *order);
 /** election_tick() - apply the result of one probe. For an order with a hook, nothing is probed. */
 void election_tick(struct election *e, const Swarm__V1__AddressOrder *order,
                    struct election_probe probe);

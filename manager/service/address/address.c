@@ -119,6 +119,8 @@ bool address_is_affected(const struct view_change *c)
 
 void address_set_holder(Swarm__V1__FloatingAddress *a, uint64_t node, int64_t now_ns)
 {
+    if (a->confirmed)
+        a->former_holder = a->holder;
     a->holder = node;
     /* From the clock, so that neither a restored store nor an address that is added again reuses one. */
     a->epoch = SW_MAX(a->epoch + 1, (uint64_t)(now_ns / SW_NS_PER_MS));
@@ -185,6 +187,8 @@ void address_apply_report(Swarm__V1__FloatingAddress *a, uint64_t node,
         a->since_ns = (uint64_t)now_ns;
     a->confirmed = report->holds;
     a->was_confirmed |= report->holds;
+    if (report->holds)
+        a->former_holder = 0;
     pb_set_string(&a->occupant, is_mac ? report->occupant : "");
 }
 
@@ -335,7 +339,7 @@ Swarm__V1__AddressOrders *address_orders(const struct view *v, uint64_t node)
         const Swarm__V1__FloatingAddress *a = address_record(v, r);
         Swarm__V1__AddressOrder *order;
 
-        if (!address_involves(a, node) || is_foreign(a))
+        if ((!address_involves(a, node) && node != a->former_holder) || is_foreign(a))
             continue;
         if (all == NULL)
             all = pb_new(&swarm__v1__address_orders__descriptor);
@@ -349,10 +353,11 @@ Swarm__V1__AddressOrders *address_orders(const struct view *v, uint64_t node)
         order->role = order->rank > 0 ? ROLE(STANDBY) : ROLE(CHECK);
         order->confirmed = a->confirmed;
         order->standbys = (uint32_t)a->n_standbys;
+        order->moving = a->was_confirmed && !a->confirmed && a->occupant[0] == '\0';
         if (node != a->holder)
             continue;
         order->role = ROLE(HOLDER);
-        order->preempt = a->was_confirmed && !a->confirmed && a->occupant[0] == '\0';
+        order->preempt = order->moving;
     }
     return all;
 }

@@ -36,7 +36,7 @@ uint64_t address_better_node(const struct view *v, const char *address,
 /** address_is_affected() - true if @c may change the result of address_plan(). */
 bool address_is_affected(const struct view_change *c);
 
-/** address_involves() - true if @node gets an order for @a. */
+/** address_involves() - true if @node is the holder or a standby of @a, or has failed as one. */
 bool address_involves(const Swarm__V1__FloatingAddress *a, uint64_t node);
 /** address_orders() - the orders for @node, to release with pb_free(); NULL if it has none. */
 Swarm__V1__AddressOrders *address_orders(const struct view *v, uint64_t node);

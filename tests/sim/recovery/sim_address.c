@@ -4,7 +4,8 @@
  * The argument is the number of runs.
  *
  * The runs have packet loss, unplugged nodes, lost quorum, moves and drains. There must be one
- * holder at rest, a new one 1.5 s after a failure, and no gap in a drain. */
+ * holder at rest, a new one 1.5 s after a failure, and no gap in a drain, even if the new
+ * holder is busy. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdint.h>
@@ -35,6 +36,7 @@ static struct node {
     uint64_t mac;
     int64_t phase_ms;
     int64_t heard_ms;
+    int64_t busy_until_ms; /* only its kernel answers before then */
     bool unplugged;
     bool cannot_serve;
     Swarm__V1__AddressOrder *order;
@@ -114,7 +116,8 @@ static void lead(void)
 
         if (view_node(m.view, n->key)->n->status->state != state)
             model_node_state(&m, n->key, state);
-        if (is_connected(n) && (model_below(&m, 2) == 0 || now_ms - n->heard_ms >= 200))
+        if (is_connected(n) && now_ms >= n->busy_until_ms &&
+            (model_below(&m, 2) == 0 || now_ms - n->heard_ms >= 200))
             exchange(n, a);
     }
     address_plan(m.view, resource()->meta->key, ADDRESS, a, m.now_ns);
@@ -133,7 +136,7 @@ static void pass(int64_t ms)
         if (has_quorum)
             lead();
         for (struct node *n = nodes; n < nodes + n_nodes; n++) {
-            if (now_ms % ELECTION_TICK_MS == n->phase_ms)
+            if (now_ms % ELECTION_TICK_MS == n->phase_ms && now_ms >= n->busy_until_ms)
                 tick(n);
         }
     }
@@ -245,16 +248,6 @@ static void check_failover(struct node *first)
     CHECK(sole_holder() == second && neighbor_cache == second);
 }
 
-static void check_drain(const struct node *first)
-{
-    model_node_availability(&m, first->key, SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN);
-    for (int i = 0; i < 1500 / STEP_MS; i++) {
-        pass(STEP_MS);
-        CHECK(neighbor_cache->election.holds);
-    }
-    CHECK(sole_holder() == neighbor_cache && neighbor_cache != first);
-}
-
 static struct node *node_of(uint64_t key)
 {
     struct node *n = nodes;
@@ -262,6 +255,27 @@ static struct node *node_of(uint64_t key)
     while (n->key != key)
         n++;
     return n;
+}
+
+static void restart_swarmd(struct node *n)
+{
+    n->election = (struct election){ .epoch = n->order->epoch };
+    election_adopt(&n->election, n->order);
+}
+
+static void check_drain(struct node *first)
+{
+    struct node *next = node_of(address_record(m.view, resource())->standbys[0]);
+
+    next->busy_until_ms = now_ms + model_below(&m, 4000);
+    model_node_availability(&m, first->key, SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN);
+    while (now_ms < next->busy_until_ms + 1500) {
+        if (first->election.holds && first->order->moving && model_below(&m, 50) == 0)
+            restart_swarmd(first);
+        pass(STEP_MS);
+        CHECK(neighbor_cache->election.holds);
+    }
+    CHECK(sole_holder() == neighbor_cache && neighbor_cache == next);
 }
 
 /* Only the last standby can serve, and then the former holder instead. */
