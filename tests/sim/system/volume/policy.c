@@ -74,7 +74,7 @@ static void record_node(struct state *s, const Swarm__V1__Node *n)
         s->drained |= SW_BIT(host);
     if (n->status->state != SWARM__V1__NODE_STATE__NODE_DOWN)
         s->up |= SW_BIT(host);
-    else if (s->down_since_ns[host] == 0)
+    else if (s->down_since_ns[host] == 0 || (int64_t)n->status->since_ns < s->down_since_ns[host])
         s->down_since_ns[host] = (int64_t)n->status->since_ns;
     /* After a restore, an earlier node of the host may be declared down later than this one. */
     if (n->meta->key == s->latest_node[host] &&
