@@ -488,6 +488,20 @@ static bool is_on(unsigned write, host_set hosts)
     return false;
 }
 
+/* True if a task before @u was permitted to do without the run @lost, which a restore has lost, and its node was
+ * removed before it started. For the managers it was the slot's first task, and may have written. */
+static bool was_left_for_removed_node(const struct use *lost, const struct use *u)
+{
+    for (const struct use *p = u->older; p != lost; p = p->older) {
+        if (p->service == u->service && p->slot == u->slot && p->node != lost->node &&
+            p->begin_ns > cluster.restored_ns && p->write == 0 && p->is_orphaned &&
+            p->ended_index != 0 && p->ended_index <= u->decided_index &&
+            is_on(lost->write, p->may_leave.if_unknown & u->may_leave.if_left))
+            return true;
+    }
+    return false;
+}
+
 /* True if @p has left the host of an earlier task of its slot, and was not known to run when @u was placed.
  * @u must then respect that earlier task. */
 static bool is_unconfirmed_failover(const struct use *p, const struct use *u)
@@ -520,7 +534,8 @@ static void check_copy(const struct use *use, const struct copy *c)
         n_failovers += is_unconfirmed_failover(before.v[i], &u);
         allowed |= may_do_without(&u, c, before.v[i]->write) ||
                    (is_unknown_to_backup(before.v[i]) &&
-                    is_on(before.v[i]->write, u.may_leave.if_unknown));
+                    (is_on(before.v[i]->write, u.may_leave.if_unknown) ||
+                     was_left_for_removed_node(before.v[i], &u)));
     }
     /* Such failovers do not bind the slot, so it may continue as before them: without data. */
     if (!allowed && n_failovers < before.n)

@@ -21,7 +21,8 @@ struct service_state {
 struct state {
     const struct state *previous;
     uint64_t index;
-    host_set reported; /* its latest node has had a session since the restore */
+    host_set reported;  /* its latest node has had a session since the restore */
+    host_set available; /* its latest node is ready and active */
     host_set members, up, drained, managers; /* after a rejoin: by any node of the host */
     int64_t down_since_ns[HOSTS_MAX];
     uint64_t latest_node[HOSTS_MAX];
@@ -68,6 +69,10 @@ static void record_node(struct state *s, const Swarm__V1__Node *n)
         s->members |= SW_BIT(host);
     if (n->meta->key == s->latest_node[host] && n->status->restored_ns != 0)
         s->reported |= SW_BIT(host);
+    if (n->meta->key == s->latest_node[host] &&
+        n->status->state == SWARM__V1__NODE_STATE__NODE_READY &&
+        n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE)
+        s->available |= SW_BIT(host);
     if (n->role == SWARM__V1__NODE_ROLE__MANAGER)
         s->managers |= SW_BIT(host);
     if (n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN)
@@ -164,6 +169,7 @@ struct permission policy_permission(const struct data_service *d, const Swarm__V
     }
     if (service->wait_ns == 0 || (service->leaves_in_drain && !service->is_restored))
         p.always |= p.excluded;
+    p.if_left = ~s->available | p.excluded; /* otherwise the task returns to that copy */
     p.if_separated = service->wait_ns == 0;
     p.to_return = service->leaves_in_drain ? p.excluded : 0;
     p.if_missing = cluster.restored_ns != 0 && sim.now_ns - cluster.restored_ns >= service->wait_ns;

@@ -17,6 +17,7 @@ struct permission { /* the hosts whose data a task may do without */
     bool if_missing;     /* also a host that no longer has the copy */
     bool if_separated;   /* also a host that lacks its other volume */
     host_set if_unknown; /* if a restore has lost all runs of the slot */
+    host_set if_left;    /* if the slot has left it for a node that was then removed */
 };
 
 /** policy_record() - record the committed state. Return: SW_BIT() of each enum data_service_id that
