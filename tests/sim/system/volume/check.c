@@ -53,7 +53,7 @@ struct predecessors {
 static struct use *uses; /* newest first */
 static bool is_marker[WRITES_MAX];
 static unsigned n_writes;
-static int64_t first_task_ns[DATA_SERVICES]; /* since a restore */
+static int64_t taskless_move_ns[DATA_SERVICES]; /* the last move of a volume while it had no task */
 
 /* ---- recording ------------------------------------------------------------------------------- */
 
@@ -231,8 +231,6 @@ static void record_task(const struct data_service *d, const struct view_task *t,
     /* The node's removal may have been committed first. */
     const struct node *host = t->node != NULL ? policy_host_of(t->node) : NULL;
 
-    if (first_task_ns[d - data_services] < cluster.restored_ns)
-        first_task_ns[d - data_services] = sim.now_ns;
     for (struct use *u = uses; is_assigned && t->t->meta->key < cluster.restored_key && u != NULL;
          u = u->older)
         u->is_repeated |= u->task == t->o->key && u->node == host;
@@ -317,6 +315,32 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
     }
 }
 
+/* True if the restored managers have no task of @d, and have assigned none since the restore. */
+static bool is_taskless_since_restore(const struct data_service *d)
+{
+    const struct view_service *s = data_service_object(d);
+
+    for (const struct use *u = uses; u != NULL && u->begin_ns > cluster.restored_ns; u = u->older) {
+        if (u->task != 0 && u->service == d)
+            return false;
+    }
+    return cluster.restored_ns != 0 && (s == NULL || sw_list_empty(&s->tasks));
+}
+
+static void record_taskless_moves(const struct data_service *d)
+{
+    const Swarm__V1__VolumeMove *move;
+
+    for (size_t i = 0;
+         count_volumes(d) == 2 && (move = moving_volume_at(cluster.committed, i)) != NULL; i++) {
+        if (moving_volume_is_active(move) &&
+            moving_volume_includes(move, d->volumes[0]) !=
+                moving_volume_includes(move, d->volumes[1]) &&
+            is_taskless_since_restore(d))
+            taskless_move_ns[d - data_services] = sim.now_ns;
+    }
+}
+
 /* A new constraint may choose a copy on a node that it allows. */
 static void on_commit(void *arg, const struct view *v)
 {
@@ -327,6 +351,7 @@ static void on_commit(void *arg, const struct view *v)
     for (size_t i = 0; i < DATA_SERVICES; i++) {
         const struct data_service *d = &data_services[i];
 
+        record_taskless_moves(d);
         for (struct copy *c = copies; (constrained & SW_BIT(i)) != 0 && c != NULL; c = c->next) {
             host_set excluded = policy_excluded(data_service_object(d)->s->spec->task);
 
@@ -456,15 +481,11 @@ static bool was_expected_on(const struct use *owner, const struct use *sharer,
  * host has both. */
 static bool was_moved_apart(const struct data_service *d)
 {
-    bool moved = false;
-
     for (const struct copy *c = copies; count_volumes(d) == 2 && c != NULL; c = c->next) {
         if (copy_find(c->node, d->volumes[0]) != NULL && copy_find(c->node, d->volumes[1]) != NULL)
             return false;
-        moved |= mounts(d, c->name) && c->deleted_ns > cluster.restored_ns &&
-                 c->deleted_ns < first_task_ns[d - data_services];
     }
-    return moved;
+    return taskless_move_ns[d - data_services] > cluster.restored_ns;
 }
 
 /* True if a restore has lost the move of only one of the two volumes of @d, or has permitted it. */
