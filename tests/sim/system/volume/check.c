@@ -315,13 +315,15 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
     }
 }
 
-/* True if the restored managers have no task of @d, and have assigned none since the restore. */
+/* True if the restored managers have no task of @d, know no run of it, and have assigned none since the restore. */
 static bool is_taskless_since_restore(const struct data_service *d)
 {
     const struct view_service *s = data_service_object(d);
 
-    for (const struct use *u = uses; u != NULL && u->begin_ns > cluster.restored_ns; u = u->older) {
-        if (u->task != 0 && u->service == d)
+    for (const struct use *u = uses; u != NULL; u = u->older) {
+        if (u->task != 0 && u->service == d &&
+            (u->begin_ns > cluster.restored_ns ||
+             (u->begin_ns <= cluster.backup_ns && u->confirmed_index != 0)))
             return false;
     }
     return cluster.restored_ns != 0 && (s == NULL || sw_list_empty(&s->tasks));
@@ -333,7 +335,7 @@ static void record_taskless_moves(const struct data_service *d)
 
     for (size_t i = 0;
          count_volumes(d) == 2 && (move = moving_volume_at(cluster.committed, i)) != NULL; i++) {
-        if (moving_volume_is_active(move) &&
+        if (moving_volume_is_active(move) && move->committed_key != 0 &&
             moving_volume_includes(move, d->volumes[0]) !=
                 moving_volume_includes(move, d->volumes[1]) &&
             is_taskless_since_restore(d))
