@@ -8,7 +8,7 @@
  *   its task is pending. Until a task is placed there, a copy with a later run takes over, and
  *   constraints do not make it leave unless its policy is "new".
  * - In a restored cluster, the next task also goes to that copy if its slot is bound to one with
- *   which no task is known to have run.
+ *   which no task is known to have run, or with which only other slots have run.
  * - A copy whose writer is bound to another one is diverged, unless a user has chosen a copy
  *   since (chosen_epoch).
  * - A slot without such a copy waits for the nodes that have not reported since the restore, and
@@ -18,6 +18,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "manager/view/status.h"
 #include "manager/volume/edit.h"
 #include "proto/pb_limits.h"
 
@@ -131,6 +132,52 @@ static Swarm__V1__VolumeCopy *last_written(const Swarm__V1__Volume *record,
     return last;
 }
 
+/* True if slot @number of @s has tasks on @node, which has reported for each that it ended without running. */
+static bool has_only_failed_starts(const struct view_node *node, const struct view_service *s,
+                                   uint64_t number)
+{
+    bool found = false;
+
+    sw_list_each(l, &node->tasks)
+    {
+        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_node)->t;
+
+        if (t->service != s->o->key || t->slot != number)
+            continue;
+        if (!status_ended(t) || status_state(t) == SWARM__V1__TASK_STATE__TASK_ORPHANED ||
+            local_volume_task_has_run(t))
+            return false;
+        found = true;
+    }
+    return found;
+}
+
+bool volume_writers_undo_join(const struct view *v, Swarm__V1__Volume *record,
+                              Swarm__V1__VolumeCopy *bound, struct volume_slot slot, int64_t now_ns)
+{
+    const uint32_t hash = volume_writer_hash(slot);
+    const size_t n_writers = bound->identity != NULL ? bound->identity->n_writers : 0;
+    const struct view_node *node = view_node(v, bound->node);
+    const struct view_service *s;
+    Swarm__V1__VolumeCopy *own;
+
+    /* The task history is pruned and writers are reported late, so both must show that it has not run. A node
+     * of an earlier version lists no writers, and a full list may have dropped the slot. */
+    if (view_cluster(v)->restored_ns == 0 || node == NULL || n_writers == 0 ||
+        n_writers >= VOLUME_WRITERS_MAX || volume_writer_epoch(NULL, bound->identity, hash) != 0)
+        return false;
+    own = last_written(record, bound, hash);
+    s = view_as_service(view_by_name(v, VIEW_SERVICE, slot.service));
+    if (own == bound || own->used_ns != 0 || own->no_data || s == NULL ||
+        local_volume_is_follower(s->s->spec, record->name) ||
+        volume_writers_is_superseded(record, bound,
+                                     volume_writer_epoch(NULL, own->identity, hash)) ||
+        !has_only_failed_starts(node, s, slot.number))
+        return false;
+    volume_writers_bind(record, own, slot, now_ns);
+    return true;
+}
+
 /* True if @copy has come from a later move than @other. After a restore, its source may have been a stale copy. */
 static bool may_be_stale(const struct view *v, const Swarm__V1__VolumeCopy *copy,
                          const Swarm__V1__VolumeCopy *other)
@@ -184,6 +231,8 @@ static bool reconcile_slot(const struct view *v, Swarm__V1__Volume *record,
         volume_writers_bind(record, last_written(record, bound, hash), slot, now_ns);
         return false;
     }
+    if (volume_writers_undo_join(v, record, bound, slot, now_ns))
+        return false;
     if (volume_writer_epoch(NULL, bound->identity, hash) != 0) {
         bound->has_data = true;
         bound->unwritten = false;

@@ -962,6 +962,79 @@ static void newer_copy_that_is_reported_after_a_run_on_the_stale_one_is_diverged
     assert_string_equal(state_on(n[1]), "diverged");
 }
 
+static void report_writer(uint64_t node, uint64_t id, const char *service, uint64_t epoch)
+{
+    Swarm__V1__VolumeWriter writer = SWARM__V1__VOLUME_WRITER__INIT;
+    Swarm__V1__VolumeWriter *writers[] = { &writer };
+
+    writer.slot_hash = volume_writer_hash((struct volume_slot){ service, 1 });
+    writer.epoch = epoch;
+    report(node, "data", IDENTITY(.id = id, .n_writers = 1, .writers = writers));
+    model_settle(&m);
+}
+
+/* Return: the service "db". Its task is assigned to the copy that "app" uses on n0, and has no status yet. */
+static uint64_t database_assigned_to_shared_copy(void)
+{
+    uint64_t app;
+    uint64_t db;
+
+    restore();
+    pass(60);
+    app = create(build_service("app", 1), "new");
+    report_writer(n[0], 101, "app", task(app, 1)->volume->claims[0]->epoch);
+    db = model_create(&m, VIEW_SERVICE, mounting(build_service("db", 1), "data"));
+    model_settle(&m);
+    assert_int_equal(task(db, 1)->node, n[0]);
+    return db;
+}
+
+static void slot_returns_to_its_lost_run_if_it_never_started_with_a_shared_copy(void **state)
+{
+    uint64_t db = database_assigned_to_shared_copy();
+
+    (void)state;
+    report_writer(n[2], 7, "db", 5);
+    assert_string_equal(state_on(n[2]), "diverged");
+    for (int i = 0; i < 2; i++) { /* a failed start there does not send it back */
+        model_report(&m, model_in_slot(&m, db, 1), TASK_STATE(REJECTED));
+        model_settle(&m);
+        assert_int_equal(task(db, 1)->node, n[2]);
+    }
+    pass(30);
+    assert_int_equal(task(db, 1)->volume->claims[0]->id, 7);
+    assert_string_equal(state_on(n[2]), "current");
+}
+
+static void slot_that_waits_for_a_shared_copy_returns_to_its_lost_run(void **state)
+{
+    uint64_t db = database_assigned_to_shared_copy();
+
+    (void)state;
+    model_report(&m, model_in_slot(&m, db, 1), TASK_STATE(REJECTED));
+    model_node_state(&m, n[0], NODE_STATE(DISCONNECTED));
+    model_settle(&m);
+    assert_int_equal(task(db, 1)->node, 0);
+    report_writer(n[2], 7, "db", 5);
+    pass(2);
+    assert_int_equal(task(db, 1)->node, n[2]);
+}
+
+static void slot_keeps_a_shared_copy_that_does_not_list_its_run_yet(void **state)
+{
+    uint64_t db = database_assigned_to_shared_copy();
+
+    (void)state;
+    report_writer(n[2], 7, "db", 5);
+    model_report(&m, model_in_slot(&m, db, 1), TASK_STATE(RUNNING));
+    model_report(&m, model_in_slot(&m, db, 1), TASK_STATE(FAILED));
+    model_settle(&m);
+    model_report(&m, model_in_slot(&m, db, 1), TASK_STATE(REJECTED));
+    pass(30);
+    assert_int_equal(task(db, 1)->node, n[0]);
+    assert_string_equal(state_on(n[2]), "diverged");
+}
+
 static void job_joins_a_service_whose_first_run_the_restore_has_lost(void **state)
 {
     uint64_t job = create(build_job("backup", 1, 1), NULL);
@@ -1135,6 +1208,9 @@ int main(void)
         T(constraint_applies_to_a_copy_that_was_written_after_the_restore),
         T(constraint_chooses_among_the_copies_of_a_removed_service),
         T(newer_copy_that_is_reported_after_a_run_on_the_stale_one_is_diverged),
+        T(slot_returns_to_its_lost_run_if_it_never_started_with_a_shared_copy),
+        T(slot_that_waits_for_a_shared_copy_returns_to_its_lost_run),
+        T(slot_keeps_a_shared_copy_that_does_not_list_its_run_yet),
         T(job_joins_a_service_whose_first_run_the_restore_has_lost),
         T(reported_run_does_not_silently_replace_a_chosen_copy),
         T(reader_waits_for_a_restored_copy_whose_node_is_removed),
