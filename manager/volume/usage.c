@@ -622,8 +622,6 @@ static void apply(struct usage *u)
     if (was_rejected_as_missing(u->task) && u->claim.must_exist && u->claim.epoch == u->here->epoch)
         u->here->listed = true;
     assert_binding_follows_task(u, &was, has_run);
-    if (!has_run && status_ended(u->task) && volume_copy_of(u->record, u->slot) == u->here)
-        (void)volume_writers_undo_join(u->view, u->record, u->here, u->slot, u->now_ns);
 }
 
 size_t volume_usage_apply(struct volume_batch *b, const struct volume_holders *h,

@@ -20,6 +20,7 @@
 #include "common/base/macro.h"
 #include "manager/view/status.h"
 #include "manager/volume/edit.h"
+#include "manager/volume/project.h"
 #include "proto/pb_limits.h"
 
 #define FNV_OFFSET 2166136261u
@@ -152,30 +153,32 @@ static bool has_only_failed_starts(const struct view_node *node, const struct vi
     return found;
 }
 
-bool volume_writers_undo_join(const struct view *v, Swarm__V1__Volume *record,
-                              Swarm__V1__VolumeCopy *bound, struct volume_slot slot, int64_t now_ns)
+/* True if @slot was assigned to @bound, the copy of another writer, before a node reported a run that a restore has
+ * lost, and has certainly not run with @bound. */
+static bool has_only_tried_to_join(const struct view *v, const Swarm__V1__Volume *record,
+                                   Swarm__V1__VolumeCopy *bound, struct volume_slot slot)
 {
     const uint32_t hash = volume_writer_hash(slot);
-    const size_t n_writers = bound->identity != NULL ? bound->identity->n_writers : 0;
+    const Swarm__V1__VolumeIdentity *identity = bound->identity;
     const struct view_node *node = view_node(v, bound->node);
+    const Swarm__V1__VolumeCopy *own;
     const struct view_service *s;
-    Swarm__V1__VolumeCopy *own;
 
     /* The task history is pruned and writers are reported late, so both must show that it has not run. A node
      * of an earlier version lists no writers, and a full list may have dropped the slot. */
-    if (view_cluster(v)->restored_ns == 0 || node == NULL || n_writers == 0 ||
-        n_writers >= VOLUME_WRITERS_MAX || volume_writer_epoch(NULL, bound->identity, hash) != 0)
+    if (view_cluster(v)->restored_ns == 0 || node == NULL || identity == NULL ||
+        identity->n_writers == 0 || identity->n_writers >= VOLUME_WRITERS_MAX ||
+        volume_writer_epoch(NULL, identity, hash) != 0)
         return false;
     own = last_written(record, bound, hash);
-    s = view_as_service(view_by_name(v, VIEW_SERVICE, slot.service));
-    if (own == bound || own->used_ns != 0 || own->no_data || s == NULL ||
-        local_volume_is_follower(s->s->spec, record->name) ||
-        volume_writers_is_superseded(record, bound,
-                                     volume_writer_epoch(NULL, own->identity, hash)) ||
-        !has_only_failed_starts(node, s, slot.number))
+    if (own == bound || own->used_ns != 0 || identity->requested || identity->imported_ns != 0 ||
+        volume_writers_is_superseded(record, bound, volume_writer_epoch(NULL, own->identity, hash)))
         return false;
-    volume_writers_bind(record, own, slot, now_ns);
-    return true;
+    s = view_as_service(view_by_name(v, VIEW_SERVICE, slot.service));
+    /* It may have run under a former name, and the services of a project stay together. */
+    return s != NULL && s->s->n_renamed_from == 0 && !volume_record_is_of_project(v, record) &&
+           !local_volume_is_follower(s->s->spec, record->name) &&
+           has_only_failed_starts(node, s, slot.number);
 }
 
 /* True if @copy has come from a later move than @other. After a restore, its source may have been a stale copy. */
@@ -225,14 +228,13 @@ static bool reconcile_slot(const struct view *v, Swarm__V1__Volume *record,
     const uint32_t hash = volume_writer_hash(slot);
 
     /* A slot leaves a chosen copy only by a failover, which must be recorded as a divergence. */
-    if (volume_writers_is_tentative(v, bound, slot) && !volume_copy_is_chosen(record, bound) &&
-        last_written(record, bound, hash) != bound &&
-        !local_volume_is_in_use(view_node(v, bound->node), record->name)) {
+    if ((volume_writers_is_tentative(v, bound, slot) && !volume_copy_is_chosen(record, bound) &&
+         last_written(record, bound, hash) != bound &&
+         !local_volume_is_in_use(view_node(v, bound->node), record->name)) ||
+        has_only_tried_to_join(v, record, bound, slot)) {
         volume_writers_bind(record, last_written(record, bound, hash), slot, now_ns);
         return false;
     }
-    if (volume_writers_undo_join(v, record, bound, slot, now_ns))
-        return false;
     if (volume_writer_epoch(NULL, bound->identity, hash) != 0) {
         bound->has_data = true;
         bound->unwritten = false;

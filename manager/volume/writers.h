@@ -37,12 +37,6 @@ void volume_writers_bind(Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *copy,
  * task has been placed there since. A copy with a later run then takes its place. */
 bool volume_writers_is_tentative(const struct view *v, const Swarm__V1__VolumeCopy *bound,
                                  struct volume_slot slot);
-/** volume_writers_undo_join() - if @slot was assigned to @bound, the copy of another writer, before a node reported
- * a run of it that a restore has lost, and has certainly not run with @bound, bind it to the copy of that run.
- * Return: true in that case, which invalidates the users of @bound. */
-bool volume_writers_undo_join(const struct view *v, Swarm__V1__Volume *record,
-                              Swarm__V1__VolumeCopy *bound, struct volume_slot slot,
-                              int64_t now_ns);
 /** volume_writers_reconcile() - mark the copies of @record, which is being edited, as diverged if one of
  * their writers is bound to another copy. */
 void volume_writers_reconcile(const struct view *v, Swarm__V1__Volume *record, int64_t now_ns);

@@ -1020,6 +1020,22 @@ static void slot_that_waits_for_a_shared_copy_returns_to_its_lost_run(void **sta
     assert_int_equal(task(db, 1)->node, n[2]);
 }
 
+static void slot_keeps_a_shared_copy_that_a_user_has_imported(void **state)
+{
+    uint64_t db = database_assigned_to_shared_copy();
+    struct txn *x = model_begin(&m);
+    Swarm__V1__NodeDescription *d = describe(x, n[0]);
+
+    (void)state;
+    d->volumes[d->n_volumes - 1]->identity->imported_ns = m.now_ns;
+    model_commit(&m, x);
+    report_writer(n[2], 7, "db", 5);
+    model_report(&m, model_in_slot(&m, db, 1), TASK_STATE(REJECTED));
+    pass(30);
+    assert_int_equal(task(db, 1)->node, n[0]);
+    assert_string_equal(state_on(n[2]), "diverged");
+}
+
 static void slot_keeps_a_shared_copy_that_does_not_list_its_run_yet(void **state)
 {
     uint64_t db = database_assigned_to_shared_copy();
@@ -1210,6 +1226,7 @@ int main(void)
         T(newer_copy_that_is_reported_after_a_run_on_the_stale_one_is_diverged),
         T(slot_returns_to_its_lost_run_if_it_never_started_with_a_shared_copy),
         T(slot_that_waits_for_a_shared_copy_returns_to_its_lost_run),
+        T(slot_keeps_a_shared_copy_that_a_user_has_imported),
         T(slot_keeps_a_shared_copy_that_does_not_list_its_run_yet),
         T(job_joins_a_service_whose_first_run_the_restore_has_lost),
         T(reported_run_does_not_silently_replace_a_chosen_copy),
