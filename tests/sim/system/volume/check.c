@@ -167,7 +167,40 @@ static bool races_with_rejoin(const struct use *u)
     return false;
 }
 
-/* Return: the ID of the last committed move of the volume from a host that @u may leave to a third one, or 0. */
+/* True if the managers could not rule out a run of @p, which has not written, when they placed @u. */
+static bool may_have_run(const struct use *p, const struct use *u)
+{
+    return p->is_interrupted || p->ended_index == 0 || p->ended_index > u->decided_index;
+}
+
+/* True if @u was placed away from a host with a write of its slot, which its policy permitted. */
+static bool has_left_a_host(const struct use *u)
+{
+    for (const struct use *p = u->older; p != NULL; p = p->older) {
+        if (p->task != 0 && concerns(p, u) && p->node != u->node &&
+            (u->may_leave.always & SW_BIT(p->node->host.index)) != 0)
+            return true;
+    }
+    return false;
+}
+
+/* Return: the hosts whose copy may be the current one until the run of @u is reported: those that it may leave,
+ * and those of earlier failovers of its slot whose outcome was unknown when it was placed. */
+static host_set hosts_before(const struct use *u)
+{
+    host_set hosts = u->may_leave.always;
+
+    for (const struct use *p = u->older; p != NULL; p = p->older) {
+        if (p->service == u->service && p->slot == u->slot && p->node != NULL &&
+            may_have_run(p, u) &&
+            (p->confirmed_index == 0 || p->confirmed_index > u->decided_index) &&
+            has_left_a_host(p))
+            hosts |= SW_BIT(p->node->host.index);
+    }
+    return hosts;
+}
+
+/* Return: the ID of the last committed move of the volume from such a host to a third one, or 0. */
 static uint64_t last_move_elsewhere(const struct use *u)
 {
     const Swarm__V1__VolumeMove *move;
@@ -178,7 +211,7 @@ static uint64_t last_move_elsewhere(const struct use *u)
 
         if (move->committed_key != 0 && moving_volume_includes(move, u->volume) && source != NULL &&
             move->source != u->node_key && move->target != u->node_key &&
-            (u->may_leave.always & SW_BIT(policy_host_of(source)->host.index)) != 0)
+            (hosts_before(u) & SW_BIT(policy_host_of(source)->host.index)) != 0)
             id = move->id;
     }
     return id;
@@ -448,12 +481,6 @@ static bool is_unknown_to_backup(const struct use *p)
             return false;
     }
     return p->begin_ns < cluster.restored_ns;
-}
-
-/* True if the managers could not rule out a run of @p, which has not written, when they placed @u. */
-static bool may_have_run(const struct use *p, const struct use *u)
-{
-    return p->is_interrupted || p->ended_index == 0 || p->ended_index > u->decided_index;
 }
 
 /* True if the managers knew of no run of @owner when they placed @sharer, and had assigned one of the
