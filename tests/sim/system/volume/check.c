@@ -190,11 +190,12 @@ static host_set hosts_before(const struct use *u)
 {
     host_set hosts = u->may_leave.always;
 
-    for (const struct use *p = u->older; p != NULL; p = p->older) {
-        if (p->service == u->service && p->slot == u->slot && p->node != NULL &&
-            may_have_run(p, u) &&
-            (p->confirmed_index == 0 || p->confirmed_index > u->decided_index) &&
-            has_left_a_host(p))
+    for (const struct use *p = has_left_a_host(u) ? u->older : NULL; p != NULL; p = p->older) {
+        if (p->service != u->service || p->slot != u->slot || p->node == NULL)
+            continue;
+        if (p->confirmed_index != 0 && p->confirmed_index <= u->decided_index)
+            break;
+        if (may_have_run(p, u) && has_left_a_host(p))
             hosts |= SW_BIT(p->node->host.index);
     }
     return hosts;
