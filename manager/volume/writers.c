@@ -18,9 +18,11 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/edit.h"
 #include "manager/volume/project.h"
+#include "manager/volume/restored.h"
 #include "proto/pb_limits.h"
 
 #define FNV_OFFSET 2166136261u
@@ -133,11 +135,15 @@ static Swarm__V1__VolumeCopy *last_written(const Swarm__V1__Volume *record,
     return last;
 }
 
-/* True if slot @number of @s has tasks on @node, which has reported for each that it ended without running. */
-static bool has_only_failed_starts(const struct view_node *node, const struct view_service *s,
-                                   uint64_t number)
+/* True if the statuses of the tasks show that slot @number of @s has not run with @copy, which is on a node. */
+static bool has_never_started(const struct view *v, const Swarm__V1__VolumeCopy *copy,
+                              const struct view_service *s, uint64_t number)
 {
-    bool found = false;
+    const struct view_node *node = view_node(v, copy->node);
+    const uint64_t restored_ns = view_cluster(v)->restored_ns;
+    /* Without a task of the slot, it is enough that a connected node has reported no run at all. */
+    bool is_shown = copy->used_ns <= restored_ns && node_is_ready(node->n) &&
+                    node->n->status->restored_ns == restored_ns;
 
     sw_list_each(l, &node->tasks)
     {
@@ -148,37 +154,66 @@ static bool has_only_failed_starts(const struct view_node *node, const struct vi
         if (!status_ended(t) || status_state(t) == SWARM__V1__TASK_STATE__TASK_ORPHANED ||
             local_volume_task_has_run(t))
             return false;
-        found = true;
+        is_shown = true;
     }
-    return found;
+    return is_shown;
 }
 
-/* True if @slot was assigned to @bound, the copy of another writer, before a node reported a run that a restore has
- * lost, and has certainly not run with @bound. */
-static bool has_only_tried_to_join(const struct view *v, const Swarm__V1__Volume *record,
+/* True if a user has supplied the data of @copy, or if @own has replaced it, which recognize.c handles. */
+static bool is_decided_otherwise(const struct view *v, const Swarm__V1__VolumeCopy *copy,
+                                 const Swarm__V1__VolumeCopy *own)
+{
+    return copy->identity->requested || copy->identity->imported_ns != 0 ||
+           volume_restored_is_unused(v, copy) ||
+           (own->identity->stamp != NULL &&
+            own->identity->stamp->lineage == volume_copy_lineage(copy));
+}
+
+/* True if @slot was bound to @bound before a node reported a run that a restore has lost, and has certainly not run
+ * with it. @bound then has the data of other slots, or is a new volume that was moved. */
+static bool has_only_been_assigned(const struct view *v, const Swarm__V1__Volume *record,
                                    Swarm__V1__VolumeCopy *bound, struct volume_slot slot)
 {
     const uint32_t hash = volume_writer_hash(slot);
     const Swarm__V1__VolumeIdentity *identity = bound->identity;
-    const struct view_node *node = view_node(v, bound->node);
     const Swarm__V1__VolumeCopy *own;
     const struct view_service *s;
 
-    /* The task history is pruned and writers are reported late, so both must show that it has not run. A node
-     * of an earlier version lists no writers, and a full list may have dropped the slot. */
-    if (view_cluster(v)->restored_ns == 0 || node == NULL || identity == NULL ||
-        identity->n_writers == 0 || identity->n_writers >= VOLUME_WRITERS_MAX ||
-        volume_writer_epoch(NULL, identity, hash) != 0)
+    /* The task history is pruned and writers are reported late, so both must show that it has not run. A full
+     * list may have dropped the slot. */
+    if (view_cluster(v)->restored_ns == 0 || !bound->has_data ||
+        view_node(v, bound->node) == NULL || identity == NULL ||
+        identity->n_writers >= VOLUME_WRITERS_MAX || volume_writer_epoch(NULL, identity, hash) != 0)
         return false;
     own = last_written(record, bound, hash);
-    if (own == bound || own->used_ns != 0 || identity->requested || identity->imported_ns != 0 ||
+    if (own == bound || own->used_ns != 0 || is_decided_otherwise(v, bound, own) ||
         volume_writers_is_superseded(record, bound, volume_writer_epoch(NULL, own->identity, hash)))
+        return false;
+    /* A node of an earlier version lists no writers. */
+    if (identity->n_writers == 0 && (bound->since_ns < view_cluster(v)->restored_ns ||
+                                     bound->used_ns > view_cluster(v)->restored_ns))
         return false;
     s = view_as_service(view_by_name(v, VIEW_SERVICE, slot.service));
     /* It may have run under a former name, and the services of a project stay together. */
     return s != NULL && s->s->n_renamed_from == 0 && !volume_record_is_of_project(v, record) &&
            !local_volume_is_follower(s->s->spec, record->name) &&
-           has_only_failed_starts(node, s, slot.number);
+           has_never_started(v, bound, s, slot.number);
+}
+
+/* Nothing diverges, so readers and jobs must be taken along if nobody has written to @bound. */
+static void return_to_lost_run(const struct view *v, Swarm__V1__Volume *record,
+                               Swarm__V1__VolumeCopy *bound, struct volume_slot slot,
+                               int64_t now_ns)
+{
+    Swarm__V1__VolumeCopy *own = last_written(record, bound, volume_writer_hash(slot));
+
+    volume_writers_bind(record, own, slot, now_ns);
+    for (size_t i = bound->identity->n_writers == 0 ? bound->n_users : 0; i-- > 0;) {
+        const struct view_service *s = volume_user_service(v, record, bound->users[i]);
+
+        if (s != NULL && local_volume_is_follower(s->s->spec, record->name))
+            volume_edit_bind_user(bound, i, own);
+    }
 }
 
 /* True if @copy has come from a later move than @other. After a restore, its source may have been a stale copy. */
@@ -227,11 +262,14 @@ static bool reconcile_slot(const struct view *v, Swarm__V1__Volume *record,
 {
     const uint32_t hash = volume_writer_hash(slot);
 
+    if (has_only_been_assigned(v, record, bound, slot)) {
+        return_to_lost_run(v, record, bound, slot, now_ns);
+        return false;
+    }
     /* A slot leaves a chosen copy only by a failover, which must be recorded as a divergence. */
-    if ((volume_writers_is_tentative(v, bound, slot) && !volume_copy_is_chosen(record, bound) &&
-         last_written(record, bound, hash) != bound &&
-         !local_volume_is_in_use(view_node(v, bound->node), record->name)) ||
-        has_only_tried_to_join(v, record, bound, slot)) {
+    if (volume_writers_is_tentative(v, bound, slot) && !volume_copy_is_chosen(record, bound) &&
+        last_written(record, bound, hash) != bound &&
+        !local_volume_is_in_use(view_node(v, bound->node), record->name)) {
         volume_writers_bind(record, last_written(record, bound, hash), slot, now_ns);
         return false;
     }

@@ -1020,6 +1020,42 @@ static void slot_that_waits_for_a_shared_copy_returns_to_its_lost_run(void **sta
     assert_int_equal(task(db, 1)->node, n[2]);
 }
 
+static void slot_returns_to_its_lost_run_if_its_new_volume_was_moved_before_a_start(void **state)
+{
+    const struct volume_slot first = { "db", 1 };
+    struct txn *x;
+    uint64_t web;
+    uint64_t db;
+
+    (void)state;
+    restore();
+    pass(60);
+    db = model_create(&m, VIEW_SERVICE, mounting(build_service("db", 1), "data"));
+    model_settle(&m);
+    web = model_create(&m, VIEW_SERVICE, reader());
+    model_settle(&m);
+    assert_int_equal(task(web, 1)->node, n[0]);
+    report(n[0], "data", IDENTITY(.id = 101));
+    start_move(n[0], n[1]);
+    model_report(&m, model_in_slot(&m, db, 1), TASK_STATE(SHUTDOWN));
+    model_report(&m, model_in_slot(&m, web, 1), TASK_STATE(SHUTDOWN));
+    model_scale(&m, db, 0);
+    model_scale(&m, web, 0);
+    x = model_begin(&m);
+    transfer_commit(m.view, view_cluster(m.view)->volume_moves[0], m.now_ns, x);
+    edit_cluster(x)->volume_moves[0]->stage = SWARM__V1__VOLUME_MOVE__STAGE__COMPLETE;
+    model_commit(&m, x);
+    report(n[1], "data", IDENTITY(.id = 101, .move = 1));
+    model_settle(&m);
+    assert_int_equal(volume_copy_of(volume_record(m.view, "data"), first)->node, n[1]);
+    report_writer(n[2], 7, "db", 5);
+    scale(db, 1);
+    assert_int_equal(task(db, 1)->node, n[2]);
+    assert_string_equal(state_on(n[2]), "current");
+    scale(web, 1);
+    assert_int_equal(task(web, 1)->node, n[2]);
+}
+
 static void slot_keeps_a_shared_copy_that_a_user_has_imported(void **state)
 {
     uint64_t db = database_assigned_to_shared_copy();
@@ -1226,6 +1262,7 @@ int main(void)
         T(newer_copy_that_is_reported_after_a_run_on_the_stale_one_is_diverged),
         T(slot_returns_to_its_lost_run_if_it_never_started_with_a_shared_copy),
         T(slot_that_waits_for_a_shared_copy_returns_to_its_lost_run),
+        T(slot_returns_to_its_lost_run_if_its_new_volume_was_moved_before_a_start),
         T(slot_keeps_a_shared_copy_that_a_user_has_imported),
         T(slot_keeps_a_shared_copy_that_does_not_list_its_run_yet),
         T(job_joins_a_service_whose_first_run_the_restore_has_lost),
