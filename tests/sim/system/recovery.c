@@ -50,7 +50,16 @@ bool recovery_remove_former_nodes(void)
 
         if (!is_former(view_as_node(o)))
             continue;
-        client_call(client_any_manager(), NULL, NULL, NULL, "DELETE", "/nodes/%s?force=1", o->id);
+        /* A recovery on a full disk leaves a lost manager listed, and "node rm" asks for its demotion. */
+        if (cluster.healed &&
+            view_as_node(o)->n->spec->desired_role == SWARM__V1__NODE_ROLE__MANAGER)
+            client_call(client_any_manager(),
+                        json_pack("{s:s,s:s}", "Role", "worker", "Availability", "drain"), NULL,
+                        NULL, "POST", "/nodes/%s/update?version=%llu", o->id,
+                        (unsigned long long)view_as_node(o)->n->meta->version);
+        else
+            client_call(client_any_manager(), NULL, NULL, NULL, "DELETE", "/nodes/%s?force=1",
+                        o->id);
         found = true;
     }
     return found;

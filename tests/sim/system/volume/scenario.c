@@ -6,7 +6,8 @@
 #include "tests/sim/system/volume/check.h"
 #include "tests/sim/system/volume/workload.h"
 
-#define ROUNDS 2
+#define REMOVAL_ATTEMPTS 20
+#define ROUNDS           2
 
 static void act_for(int64_t ns)
 {
@@ -47,9 +48,12 @@ static void run_round(bool restores)
     }
     faults_heal();
     /* Tasks must find the data of a node that has rejoined, even while its former entry exists. */
-    do
+    scenario_settle_with(check_at_rest);
+    for (int attempts = 1; recovery_remove_former_nodes(); attempts++) {
+        if (attempts > REMOVAL_ATTEMPTS)
+            sim_fail("a former node cannot be removed");
         scenario_settle_with(check_at_rest);
-    while (recovery_remove_former_nodes());
+    }
     scenario_settle();
 }
 
