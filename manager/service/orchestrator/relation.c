@@ -51,6 +51,12 @@ bool relation_is_clean(const struct orch_step *x, struct svc *s, const struct vi
     return v->relation == RELATION_CLEAN;
 }
 
+/* The cache does not count the tasks of this step, which may have been created just before a rollback. */
+static bool may_have_tasks(struct svc *s, uint64_t version)
+{
+    return version == s->msg->spec_version || cache_version(s, version) != NULL;
+}
+
 /* A few unused entries are let be: each write of a service makes a client's concurrent update fail.
  * They go with the next write, or when they become many. A large service drops them at once,
  * because they could make its next update too large to store. */
@@ -64,7 +70,7 @@ void relation_prune_history(struct orch_step *x, struct svc *s)
     size_t n = 0;
 
     for (size_t i = 0; i < cur->n_history; i++)
-        unused += cache_version(s, cur->history[i]->spec_version) == NULL;
+        unused += !may_have_tasks(s, cur->history[i]->spec_version);
     if (vs == NULL || unused == 0 ||
         (edited == NULL && unused < 4 &&
          protobuf_c_message_get_packed_size(&cur->base) < LARGE_SERVICE_BYTES))
@@ -73,7 +79,7 @@ void relation_prune_history(struct orch_step *x, struct svc *s)
     if (edit == NULL)
         return;
     for (size_t i = 0; i < edit->n_history; i++) {
-        if (cache_version(s, edit->history[i]->spec_version) != NULL)
+        if (may_have_tasks(s, edit->history[i]->spec_version))
             edit->history[n++] = edit->history[i];
         else
             pb_free(edit->history[i]);
