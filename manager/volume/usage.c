@@ -216,7 +216,9 @@ static void rebind_to_lost_run(const struct view *v, Swarm__V1__Volume *record, 
             last = epoch;
         }
     }
-    if (to == NULL || to->n_users > 0 || to->used_ns != 0)
+    /* The run is not lost if the status of its task is still to come. */
+    if (to == NULL || to->n_users > 0 || to->used_ns != 0 ||
+        local_volume_is_in_use(view_node(v, to->node), record->name))
         return;
     for (size_t i = 0; i < record->n_copies; i++) {
         Swarm__V1__VolumeCopy *from = record->copies[i];

@@ -1156,6 +1156,25 @@ static uint64_t restored_job(void)
     return job;
 }
 
+static void run_whose_status_is_still_to_come_is_not_taken_for_a_lost_one(void **state)
+{
+    uint64_t job = create(build_job("dump", 1, 1), "new");
+
+    (void)state;
+    model_report(&m, model_in_slot(&m, job, 0), TASK_STATE(COMPLETE));
+    report_writer(n[0], 101, "dump", 5);
+    restore();
+    pass(30);
+    model_update(&m, on_n2(model_edit(&m, job)));
+    model_settle(&m);
+    assert_int_equal(task(job, 0)->node, n[2]);
+    assert_string_equal(state_on(n[0]), "current");
+    report_writer(n[2], 7, "dump", task(job, 0)->volume->claims[0]->epoch);
+    assert_string_equal(state_on(n[0]), "current");
+    run();
+    assert_string_equal(state_on(n[0]), "diverged");
+}
+
 static void job_finds_the_last_lost_run_if_an_earlier_one_is_reported_first(void **state)
 {
     uint64_t job = restored_job();
@@ -1268,6 +1287,7 @@ int main(void)
         T(job_joins_a_service_whose_first_run_the_restore_has_lost),
         T(reported_run_does_not_silently_replace_a_chosen_copy),
         T(reader_waits_for_a_restored_copy_whose_node_is_removed),
+        T(run_whose_status_is_still_to_come_is_not_taken_for_a_lost_one),
         T(job_finds_the_last_lost_run_if_an_earlier_one_is_reported_first),
         T(job_that_has_read_an_earlier_lost_run_follows_the_last_one),
         T(job_finds_the_lost_run_of_a_service_without_tasks),
