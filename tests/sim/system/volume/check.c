@@ -569,11 +569,41 @@ static bool is_unconfirmed_failover(const struct use *p, const struct use *u)
     return false;
 }
 
+/* True if @p was permitted to do without a copy that another host had when it was placed. */
+static bool has_left_a_copy(const struct use *p)
+{
+    for (const struct copy *c = copies; c != NULL; c = c->next) {
+        if (strcmp(c->name, p->volume) == 0 && c->node != p->node &&
+            (c->deleted_ns == 0 || c->deleted_ns > p->begin_ns) &&
+            (p->may_leave.always & SW_BIT(c->node->host.index)) != 0)
+            return true;
+    }
+    return false;
+}
+
+/* True if the only task of @owner that has written was such a failover, and not known to run when its reader was
+ * placed. The managers then knew of no data that the reader could follow. */
+static bool precedes_first_run(const struct use *owner)
+{
+    size_t n = 0;
+
+    for (const struct use *p = owner->older; p != NULL; p = p->older) {
+        if (p->task == 0 || !concerns(p, owner))
+            continue;
+        if ((p->confirmed_index != 0 && p->confirmed_index <= owner->decided_index) ||
+            p->begin_ns < cluster.restored_ns || !has_left_a_copy(p))
+            return false;
+        n++;
+    }
+    return n == 1;
+}
+
 static void check_copy(const struct use *use, const struct copy *c)
 {
     const struct use u = owner_of(use);
     const struct predecessors before = predecessors_of(&u);
     bool allowed = (u.service != use->service && was_expected_on(&u, use, c->node)) ||
+                   (use->service->read_only && precedes_first_run(&u)) ||
                    (u.may_leave.if_separated && has_separated_volumes(u.service));
     size_t n_failovers = 0;
 
