@@ -259,15 +259,13 @@ bool volume_restored_has_run_elsewhere(const struct volume_question *q, const st
     return false;
 }
 
-/* True if the last "volume use" chose not the wanted copy, but one with which another replica runs. */
-static bool was_chosen_for_other_replica(const struct volume_question *q,
-                                         const struct volume_need *n)
+/* True if the last "volume use" chose not the wanted copy but another one, as for another replica. */
+static bool was_another_chosen(const struct volume_need *n)
 {
     for (size_t i = 0; i < n->record->n_copies; i++) {
         const Swarm__V1__VolumeCopy *copy = n->record->copies[i];
 
-        if (copy != n->copy && volume_copy_is_chosen(n->record, copy) &&
-            view_node(q->view, copy->node) != NULL && q->has_replica(q->arg, copy->node))
+        if (copy != n->copy && volume_copy_is_chosen(n->record, copy))
             return true;
     }
     return false;
@@ -286,7 +284,7 @@ static bool is_confirmed(const struct volume_tracker *t, const struct volume_que
     if (n->hostname == NULL) /* also after "volume use", which was then meant for another replica */
         return false;
     if (n->record != NULL && n->record->chosen_epoch > restored_ns / SW_NS_PER_MS &&
-        !was_chosen_for_other_replica(q, n))
+        !was_another_chosen(n))
         return true;
     if (n->copy != NULL && n->copy->n_users > 0 &&
         ((n->copy->has_data && n->copy->since_ns < restored_ns) ||

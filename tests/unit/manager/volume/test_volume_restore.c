@@ -890,6 +890,22 @@ static void choice_for_one_replica_does_not_take_the_data_of_another(void **stat
     assert_int_equal(task(db, 2)->node, n[1]);
 }
 
+static void choice_does_not_start_a_replica_on_another_copy(void **state)
+{
+    uint64_t db;
+
+    (void)state;
+    restore_without(n[2], NULL);
+    report_written(n[0], 2, 5);
+    report_written(n[1], 3, 6);
+    db = create(build_service("db", 3), "wait");
+    assert_string_equal(use(n[1], NULL), "");
+    pass(30);
+    assert_int_equal(task(db, 2)->node, n[0]);
+    assert_int_equal(task(db, 3)->node, n[1]);
+    assert_int_not_equal(task(db, 1)->node, n[0]);
+}
+
 static void move_from_before_the_restore_does_not_overrule_a_choice(void **state)
 {
     uint64_t db = restored_database();
@@ -1273,6 +1289,7 @@ int main(void)
         T(constraint_does_not_bypass_the_first_copy),
         T(pending_slot_keeps_its_latest_copy_when_that_node_is_removed),
         T(choice_for_one_replica_does_not_take_the_data_of_another),
+        T(choice_does_not_start_a_replica_on_another_copy),
         T(move_from_before_the_restore_does_not_overrule_a_choice),
         T(rejoin_ends_the_wait_for_the_former_node),
         T(created_copy_of_another_replica_does_not_end_the_wait),
