@@ -37,6 +37,7 @@ struct use {
     int64_t begin_ns, end_ns; /* it was committed in this interval */
     uint64_t decided_index;   /* the last entry that the leader knew when it placed the task */
     uint64_t confirmed_index; /* or 0 */
+    uint64_t answered_index;  /* of a decision that succeeded, even if it binds no slot; or 0 */
     uint64_t ended_index;     /* or 0 */
     uint64_t last_move;       /* last_move_elsewhere() when it was assigned */
     bool is_orphaned;
@@ -140,6 +141,8 @@ void volume_check_use_answered(void *arg, int status, json_t *body)
         u->end_ns = sim.now_ns + (status == 200 ? 0 : UNANSWERED_NS);
         if (status >= 400 && status < 500)
             u->write = 0;
+        if (status == 200 && u->begin_ns > cluster.restored_ns)
+            u->answered_index = view_index(cluster.committed);
         if (status == 200 && is_binding && u->begin_ns > cluster.restored_ns)
             u->confirmed_index = view_index(cluster.committed);
     }
@@ -233,7 +236,7 @@ static bool is_withdrawn(const struct view_task *t)
 static void extend_concurrent_decisions(const struct use *u)
 {
     for (struct use *p = u->older; p != NULL; p = p->older) {
-        if (p->task == 0 && concerns(p, u) && p->confirmed_index > u->decided_index)
+        if (p->task == 0 && concerns(p, u) && p->answered_index > u->decided_index)
             p->end_ns = SW_MAX(p->end_ns, u->begin_ns);
     }
 }
@@ -384,6 +387,12 @@ static void on_commit(void *arg, const struct view *v)
 
     (void)arg;
     (void)v;
+    /* The leader may have decided a move before it knew of a run that is committed earlier. */
+    for (struct use *u = uses; u != NULL; u = u->older) {
+        if (u->task != 0 && u->confirmed_index > cluster.decided_index &&
+            last_move_elsewhere(u) > u->last_move)
+            u->confirmed_index = 0;
+    }
     for (size_t i = 0; i < DATA_SERVICES; i++) {
         const struct data_service *d = &data_services[i];
 
@@ -409,6 +418,8 @@ void volume_check_observe(void)
     for (struct use *u = uses; u != NULL; u = u->older) {
         if (u->confirmed_index > index)
             u->confirmed_index = 0;
+        if (u->answered_index > index)
+            u->answered_index = 0;
         u->decided_index = SW_MIN(u->decided_index, index);
     }
 }
