@@ -558,14 +558,27 @@ static void note_writer(const struct usage *u, bool has_run)
     volume_edit_accept(u->here, u->slot);
 }
 
+/* True if a task of a restored store has started on the source of a move that the store had missed. */
+static bool runs_on_moved_copy(const struct usage *u)
+{
+    const uint64_t restored_ns = view_cluster(u->view)->restored_ns;
+
+    return u->here->outdated && status_state(u->task) == SWARM__V1__TASK_STATE__TASK_RUNNING &&
+           u->task->meta->created_ns < restored_ns && u->task->status->applied_ns > restored_ns;
+}
+
 /* A rejoin or a move can overrule a failover whose task has already run. Unlike a user's choice, that does
  * not give up what the task wrote. */
 static void note_overruled_run(const struct usage *u)
 {
-    if (u->claim.left && u->claim.name[0] != '\0' && !u->read_only &&
-        !mode_is_replicated_job(u->service->s->spec) && !u->here->outdated && !predates_copy(u) &&
-        !volume_writers_is_superseded(u->record, u->bound, u->claim.epoch))
+    const bool is_failover =
+        u->claim.left && !mode_is_replicated_job(u->service->s->spec) && !u->here->outdated;
+
+    if ((is_failover || runs_on_moved_copy(u)) && u->claim.name[0] != '\0' && !u->read_only &&
+        !predates_copy(u) && !volume_writers_is_superseded(u->record, u->bound, u->claim.epoch)) {
+        u->here->has_data = true;
         volume_edit_depart(u->here, u->slot, u->now_ns);
+    }
 }
 
 /* The reason is reported only as text. */

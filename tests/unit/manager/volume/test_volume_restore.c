@@ -890,6 +890,27 @@ static void choice_for_one_replica_does_not_take_the_data_of_another(void **stat
     assert_int_equal(task(db, 2)->node, n[1]);
 }
 
+static void restored_task_that_starts_on_the_source_of_a_missed_move_diverges_it(void **state)
+{
+    uint64_t db = database(NULL);
+    uint64_t next;
+
+    (void)state;
+    model_report(&m, model_in_slot(&m, db, 1), TASK_STATE(FAILED));
+    model_advance(&m, MODEL_S(10));
+    next = model_in_slot(&m, db, 1);
+    model_advance(&m, MODEL_S(1));
+    restore();
+    model_advance(&m, MODEL_S(1));
+    report(n[2], "data", IDENTITY(.id = 101, .move = 5));
+    model_settle(&m);
+    assert_string_equal(state_on(n[0]), "outdated");
+    model_report(&m, next, TASK_STATE(RUNNING));
+    model_settle(&m);
+    assert_string_equal(state_on(n[0]), "diverged");
+    assert_string_equal(state_on(n[2]), "current");
+}
+
 static void choice_does_not_start_a_replica_on_another_copy(void **state)
 {
     uint64_t db;
@@ -1289,6 +1310,7 @@ int main(void)
         T(constraint_does_not_bypass_the_first_copy),
         T(pending_slot_keeps_its_latest_copy_when_that_node_is_removed),
         T(choice_for_one_replica_does_not_take_the_data_of_another),
+        T(restored_task_that_starts_on_the_source_of_a_missed_move_diverges_it),
         T(choice_does_not_start_a_replica_on_another_copy),
         T(move_from_before_the_restore_does_not_overrule_a_choice),
         T(rejoin_ends_the_wait_for_the_former_node),
