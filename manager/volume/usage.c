@@ -200,6 +200,21 @@ static void rebind_from(const struct view *v, const Swarm__V1__Volume *record,
     }
 }
 
+/* True if a task on @node (may be NULL) that has not ended would be listed as a writer of the volume @name. */
+static bool has_unended_writer(const struct view_node *node, const char *name)
+{
+    if (node == NULL)
+        return false;
+    sw_list_each(l, &node->tasks)
+    {
+        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_node)->t;
+
+        if (!status_ended(t) && claim_of(t, name).slot_hash != 0)
+            return true;
+    }
+    return false;
+}
+
 /* A writer whose runs a restore has lost is bound only when it gets a task, and it may have no replicas. Until then,
  * jobs leave a copy that nobody has written to, supplied or chosen for the copy with the last run. */
 static void rebind_to_lost_run(const struct view *v, Swarm__V1__Volume *record, int64_t now_ns)
@@ -218,7 +233,7 @@ static void rebind_to_lost_run(const struct view *v, Swarm__V1__Volume *record, 
     }
     /* The run is not lost if the status of its task is still to come. */
     if (to == NULL || to->n_users > 0 || to->used_ns != 0 ||
-        local_volume_is_in_use(view_node(v, to->node), record->name))
+        has_unended_writer(view_node(v, to->node), record->name))
         return;
     for (size_t i = 0; i < record->n_copies; i++) {
         Swarm__V1__VolumeCopy *from = record->copies[i];

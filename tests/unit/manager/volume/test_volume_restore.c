@@ -911,6 +911,22 @@ static void restored_task_that_starts_on_the_source_of_a_missed_move_diverges_it
     assert_string_equal(state_on(n[2]), "current");
 }
 
+static void choice_among_two_shared_copies_ends_the_wait_of_a_new_service(void **state)
+{
+    uint64_t db;
+
+    (void)state;
+    restore_without(n[1], NULL);
+    pass(30);
+    constrain(create(build_service("app", 1), "new"), "node.hostname==n0", false);
+    (void)create(on_n2(build_service("other", 1)), "new");
+    db = database("wait");
+    assert_int_equal(task(db, 1)->node, 0);
+    assert_string_equal(use(n[2], NULL), "");
+    pass(30);
+    assert_int_equal(task(db, 1)->node, n[2]);
+}
+
 static void choice_does_not_start_a_replica_on_another_copy(void **state)
 {
     uint64_t db;
@@ -1311,6 +1327,7 @@ int main(void)
         T(pending_slot_keeps_its_latest_copy_when_that_node_is_removed),
         T(choice_for_one_replica_does_not_take_the_data_of_another),
         T(restored_task_that_starts_on_the_source_of_a_missed_move_diverges_it),
+        T(choice_among_two_shared_copies_ends_the_wait_of_a_new_service),
         T(choice_does_not_start_a_replica_on_another_copy),
         T(move_from_before_the_restore_does_not_overrule_a_choice),
         T(rejoin_ends_the_wait_for_the_former_node),
