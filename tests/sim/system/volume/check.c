@@ -769,6 +769,18 @@ static bool may_exist_on_removed_node(const char *volume)
     return false;
 }
 
+/* True if the backup has an assignment of the slot of @u, which has never written, to a node that is gone now. A
+ * later task may have run there, for all that the restored managers know. */
+static bool may_have_run_after_backup(const struct use *u)
+{
+    for (const struct use *p = u->older; cluster.restored_ns != 0 && p != NULL; p = p->older) {
+        if (p->service == u->service && p->slot == u->slot && p->begin_ns <= cluster.backup_ns &&
+            view_node(cluster.committed, p->node_key) == NULL)
+            return !has_written_before(u, NULL);
+    }
+    return false;
+}
+
 /* A move waits until such a node is removed. */
 static bool is_moved_by_former_node(const char *volume)
 {
@@ -801,7 +813,8 @@ static void check_pending(const struct data_service *d, const struct view_task *
         const struct use u = use_by(d, t, i);
 
         if (may_exist_on_former_node(u.volume) || may_exist_on_removed_node(u.volume) ||
-            is_moved_by_former_node(u.volume) || has_separated_volumes(d))
+            may_have_run_after_backup(&u) || is_moved_by_former_node(u.volume) ||
+            has_separated_volumes(d))
             return;
         needed |= hosts_with_data(&u);
         has_written |= has_written_before(&u, NULL);
