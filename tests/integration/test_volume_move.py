@@ -94,7 +94,7 @@ def node2_drained(lab, name):
 
 
 def wait_refusal(lab, text):
-    wait_for(text, lambda: any(text in m["Error"] for m in moves(lab)))
+    return wait_for(text, lambda: next((m["Error"] for m in moves(lab) if text in m["Error"]), None))
 
 
 def test_empty_copy_on_the_target_is_replaced(lab):
@@ -109,8 +109,13 @@ def test_copy_with_a_file_blocks_a_move_until_it_is_removed(lab):
     swarm(lab, "run", "--rm", "--pull", "never", "--network", "none", "-v", "taken:/data", "busybox:1",
           "touch", "/data/mine")
     with node2_drained(lab, "taken"):
-        wait_refusal(lab, 'if you do not need its data, run "swarm volume rm node1/taken"')
+        refusal = wait_refusal(lab, "already has a volume named taken")
         swarm(lab, "volume", "rm", "node1/taken")
+        # If node1 has reported the volume before the file existed, the move begins and node1 itself refuses it.
+        if "update the node or the service to try again" in refusal:
+            swarm(lab, "service", "update", "--detach", "--label-add", "attempt=2", "taken")
+        else:
+            assert 'if you do not need its data, run "swarm volume rm node1/taken"' in refusal
         wait_content(lab, "taken", "/data/log", "node2\nnode1\n")
 
 
