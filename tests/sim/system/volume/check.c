@@ -774,8 +774,8 @@ static bool may_exist_on_removed_node(const char *volume)
 static bool may_have_run_after_backup(const struct use *u)
 {
     for (const struct use *p = u->older; cluster.restored_ns != 0 && p != NULL; p = p->older) {
-        if (p->service == u->service && p->slot == u->slot && p->begin_ns <= cluster.backup_ns &&
-            view_node(cluster.committed, p->node_key) == NULL)
+        if (p->task != 0 && p->service == u->service && p->slot == u->slot &&
+            p->begin_ns <= cluster.backup_ns && view_node(cluster.committed, p->node_key) == NULL)
             return !has_written_before(u, NULL);
     }
     return false;
