@@ -509,6 +509,9 @@ constrained_copy(const struct use *u, const Swarm__V1__Volume *record, struct vo
             return NULL;
         found = copy;
     }
+    /* A move may have deleted an outdated copy, which only a connected node can report. */
+    if (found != NULL && found->outdated && !node_is_ready(view_node(v, found->node)->n))
+        return NULL;
     /* The constraint of a backup job or a proxy must not take a database off its data. */
     if (found != NULL && !volume_copy_is_unavailable(v, bound) &&
         volume_copy_has_replicas(v, record, bound, slot.service) &&

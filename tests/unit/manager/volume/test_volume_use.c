@@ -86,6 +86,36 @@ static void broad_constraint_does_not_choose_a_stray_copy(void **state)
     assert_int_equal(task(db, 1)->node, 0);
 }
 
+static void constraint_does_not_choose_an_outdated_copy_on_a_node_that_is_down(void **state)
+{
+    uint64_t db = database("wait");
+
+    (void)state;
+    report(n[2], "data", IDENTITY(.id = 7));
+    assert_string_equal(use(n[2], NULL), "");
+    run();
+    set_state(n[0], NODE_STATE(DOWN));
+    constrain(db, "node.hostname==n0", false);
+    assert_string_equal(state_on(n[0]), "outdated");
+    assert_string_equal(state_on(n[2]), "current");
+}
+
+static void constraint_that_allows_two_outdated_copies_chooses_none_if_one_is_down(void **state)
+{
+    uint64_t db = database("wait");
+
+    (void)state;
+    report(n[1], "data", IDENTITY(.id = 6));
+    report(n[2], "data", IDENTITY(.id = 7));
+    run();
+    assert_string_equal(use(n[2], NULL), "");
+    run();
+    set_state(n[0], NODE_STATE(DOWN));
+    constrain(db, "node.hostname!=n2", false);
+    assert_string_equal(state_on(n[1]), "outdated");
+    assert_string_equal(state_on(n[2]), "current");
+}
+
 static void constraint_does_not_bypass_an_import(void **state)
 {
     uint64_t db;
@@ -191,6 +221,8 @@ int main(void)
         T(choice_needs_all_volumes_of_the_task),
         T(choice_leaves_other_replicas_alone),
         T(broad_constraint_does_not_choose_a_stray_copy),
+        T(constraint_does_not_choose_an_outdated_copy_on_a_node_that_is_down),
+        T(constraint_that_allows_two_outdated_copies_chooses_none_if_one_is_down),
         T(constraint_does_not_bypass_an_import),
         T(accepting_the_failover_of_one_service_leaves_the_other_with_its_data),
         T(outdated_copy_is_not_used_after_the_current_one_was_removed),
