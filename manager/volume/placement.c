@@ -31,6 +31,8 @@
 /* A new leader does not know for how long the cluster was off, so it waits up to this long itself. */
 #define NEW_LEADER_WAIT_NS (600 * SW_NS_PER_S)
 
+#define ADVICE_NEW "to start without the data, set " SW_LABEL_LOST_VOLUME "=new until it runs"
+
 struct placement {
     const struct volume_tracker *tracker;
     struct volume_batch records; /* a shallow copy of the tracker's */
@@ -418,7 +420,7 @@ static enum volume_verdict judge_awaiting_move(const struct placement *p, struct
     if (volume_node_is_down(node) && volume_copy_is_blank(p->q->view, n->record, n->copy))
         return judge_down(p, n, node);
     if (volume_node_is_down(node))
-        n->advice = "to start without the data, set " SW_LABEL_LOST_VOLUME "=new until it runs";
+        n->advice = ADVICE_NEW;
     return n->why != NULL ? VOLUME_CROWDED : VOLUME_GO;
 }
 
@@ -643,6 +645,29 @@ static bool wait_for_reports(const struct placement *p, struct volume_need *n)
     return true;
 }
 
+/* True if the task will not use the copy that was selected for its unbound slot. No report identifies a folder. */
+static bool does_without(const struct volume_need *n)
+{
+    return n->hostname != NULL && n->verdict <= VOLUME_LEAVE && !n->is_bound && !n->was_written &&
+           !folder_is_name(n->name);
+}
+
+/* Such a copy is no reason to end the wait for reports. Creating or choosing another would not change the selection. */
+static void wait_without_copies(const struct placement *p)
+{
+    struct volume_answer *a = p->answer;
+
+    for (struct volume_need *n = a->needs; n < a->needs + a->volumes.n; n++) {
+        struct volume_need none = { .name = n->name, .record = n->record };
+
+        if (a->verdict <= VOLUME_LEAVE && does_without(n) && wait_for_reports(p, &none)) {
+            *n = none;
+            n->advice = ADVICE_NEW;
+            a->cause = n;
+        }
+    }
+}
+
 /* True if the slot's copy @bound (may be NULL) has only a project's files. A restored store may have missed that the
  * slot has left it, and has written elsewhere. */
 static bool needs_no_data(const struct placement *p, const struct volume_need *n,
@@ -694,6 +719,7 @@ static void add_needs(const struct placement *p)
             p->answer->cause = n;
         }
     }
+    wait_without_copies(p);
 }
 
 /* ---- project volumes and groups -------------------------------------------------------------- */

@@ -103,6 +103,22 @@ bool volume_writers_is_superseded(const Swarm__V1__Volume *record,
            (bound->identity != NULL && is_choice_after(bound->identity->stamp, epoch));
 }
 
+static uint64_t reported_lineage(const Swarm__V1__VolumeCopy *copy)
+{
+    return copy->stamp == NULL && copy->identity != NULL && copy->identity->stamp != NULL
+               ? copy->identity->stamp->lineage
+               : volume_copy_lineage(copy);
+}
+
+/* True if a user has given up the run with @epoch on @other. A choice that only a stamp shows has replaced the copies of
+ * one lineage. Replicas on other copies have continued with their earlier epochs. */
+static bool was_given_up(const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *bound,
+                         const Swarm__V1__VolumeCopy *other, uint64_t epoch)
+{
+    return volume_writers_is_superseded(record, bound, epoch) &&
+           (epoch < record->chosen_epoch || reported_lineage(bound) == reported_lineage(other));
+}
+
 void volume_writers_bind(Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *copy,
                          struct volume_slot slot, int64_t now_ns)
 {
@@ -187,7 +203,7 @@ static bool has_only_been_assigned(const struct view *v, const Swarm__V1__Volume
         return false;
     own = last_written(record, bound, hash);
     if (own == bound || own->used_ns != 0 || is_decided_otherwise(v, bound, own) ||
-        volume_writers_is_superseded(record, bound, volume_writer_epoch(NULL, own->identity, hash)))
+        was_given_up(record, bound, own, volume_writer_epoch(NULL, own->identity, hash)))
         return false;
     /* A node of an earlier version lists no writers. */
     if (identity->n_writers == 0 && (bound->since_ns < view_cluster(v)->restored_ns ||
@@ -283,7 +299,7 @@ static bool reconcile_slot(const struct view *v, Swarm__V1__Volume *record,
 
         if (epoch == 0 || other == bound || other->loss > VOLUME_LOSS(NODE_REMOVED) ||
             (other->outdated && epoch <= other->epoch) ||
-            volume_writers_is_superseded(record, bound, epoch) ||
+            was_given_up(record, bound, other, epoch) ||
             (is_recorded(record, volume_copy_id(other), slot) && !may_be_stale(v, bound, other)) ||
             is_decided_by_tasks(v, record, other, slot))
             continue;

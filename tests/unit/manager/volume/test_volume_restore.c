@@ -808,6 +808,28 @@ static void first_copy_that_is_reported_after_the_wait_is_diverged(void **state)
     assert_string_equal(state_on(n[2]), "outdated");
 }
 
+static void lost_choice_for_one_replica_does_not_give_up_the_late_copy_of_another(void **state)
+{
+    Swarm__V1__VolumeStamp choice = SWARM__V1__VOLUME_STAMP__INIT;
+    Swarm__V1__VolumeWriter writer = SWARM__V1__VOLUME_WRITER__INIT;
+    Swarm__V1__VolumeWriter *writers[] = { &writer };
+    Swarm__V1__Service *s = build_service("db", 2);
+    uint64_t db;
+
+    (void)state;
+    restore_without(n[2], NULL);
+    choice.lineage = 7;
+    choice.epoch = writer.epoch = 9;
+    writer.slot_hash = volume_writer_hash((struct volume_slot){ "db", 1 });
+    report(n[0], "data", IDENTITY(.id = 7, .stamp = &choice, .n_writers = 1, .writers = writers));
+    build_constraint(s, "node.hostname==n0");
+    db = create(s, "new");
+    pass(30);
+    assert_int_equal(task(db, 2)->node, n[0]);
+    report_written(n[2], 2, 5);
+    assert_string_equal(state_on(n[2]), "diverged");
+}
+
 static void update_returns_to_a_late_copy_if_no_task_has_started_without_it(void **state)
 {
     Swarm__V1__VolumeWriter writer = SWARM__V1__VOLUME_WRITER__INIT;
@@ -925,6 +947,93 @@ static void choice_among_two_shared_copies_ends_the_wait_of_a_new_service(void *
     assert_string_equal(use(n[2], NULL), "");
     pass(30);
     assert_int_equal(task(db, 1)->node, n[2]);
+}
+
+/* Return: a new service that waits for the report of n1. Its constraint excludes n2, where another service runs. */
+static uint64_t database_apart_from_shared_copy(void)
+{
+    uint64_t db = create(build_service("db", 0), "wait");
+
+    constrain(db, "node.hostname!=n2", false);
+    scale(db, 1);
+    pass(60);
+    assert_non_null(strstr(task(db, 1)->status->err, "may be on n1, which has not connected"));
+    return db;
+}
+
+static void choice_of_an_excluded_copy_does_not_start_a_new_service_empty(void **state)
+{
+    Swarm__V1__ServiceSpec *spec;
+    struct txn *x;
+    uint64_t db;
+
+    (void)state;
+    restore_without(n[1], NULL);
+    (void)create(on_n2(build_service("other", 1)), "new");
+    pass(30);
+    db = database_apart_from_shared_copy();
+    assert_string_equal(use(n[2], NULL), "");
+    pass(30);
+    assert_int_equal(task(db, 1)->node, 0);
+    assert_non_null(strstr(task(db, 1)->status->err, "set swarm.lost-volume=new until it runs"));
+    x = model_begin(&m);
+    spec = txn_edit_service(x, view_service(m.view, db))->spec;
+    pb_set_string(&spec->annotations->labels[0]->value, "new");
+    model_commit(&m, x);
+    pass(30);
+    assert_int_equal(task(db, 1)->node, n[0]);
+}
+
+static void second_volume_from_the_backup_ends_the_wait_for_an_excluded_one(void **state)
+{
+    Swarm__V1__Service *third = mounting(build_service("third", 1), "files");
+    Swarm__V1__Service *s = mounting(mounting(build_service("db", 1), "data"), "files");
+    uint64_t db;
+
+    (void)state;
+    (void)create(on_n2(build_service("other", 1)), NULL);
+    build_constraint(third, "node.hostname==n0");
+    (void)model_create(&m, VIEW_SERVICE, third);
+    run();
+    pass(30);
+    restore_without(n[1], NULL);
+    build_constraint(s, "node.hostname!=n2");
+    db = model_create(&m, VIEW_SERVICE, s);
+    pass(60);
+    assert_int_equal(task(db, 1)->node, n[0]);
+}
+
+static void excluded_copy_from_the_backup_does_not_start_a_new_service_empty(void **state)
+{
+    uint64_t db;
+
+    (void)state;
+    (void)create(on_n2(build_service("other", 1)), NULL);
+    pass(30);
+    restore_without(n[1], NULL);
+    db = database_apart_from_shared_copy();
+    report_written(n[1], 1, 5);
+    assert_int_equal(task(db, 1)->node, n[1]);
+}
+
+static void shared_copy_on_a_drained_node_does_not_end_the_wait_for_reports(void **state)
+{
+    Swarm__V1__Service *other = on_n2(build_service("other", 1));
+    Swarm__V1__Service *s = build_service("db", 1);
+    uint64_t db;
+
+    (void)state;
+    build_label(other, "swarm.drain-volume", "leave");
+    (void)create(other, NULL);
+    pass(30);
+    restore_without(n[1], NULL);
+    model_node_availability(&m, n[2], SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN);
+    build_label(s, "swarm.drain-volume", "leave");
+    db = create(s, NULL);
+    pass(500);
+    assert_int_equal(task(db, 1)->node, 0);
+    pass(100);
+    assert_int_equal(task(db, 1)->node, n[0]);
 }
 
 static void choice_does_not_start_a_replica_on_another_copy(void **state)
@@ -1321,6 +1430,7 @@ int main(void)
         T(removed_manager_is_awaited_until_the_volume_is_created),
         T(restore_does_not_delay_new_services_a_week_later),
         T(first_copy_that_is_reported_after_the_wait_is_diverged),
+        T(lost_choice_for_one_replica_does_not_give_up_the_late_copy_of_another),
         T(update_returns_to_a_late_copy_if_no_task_has_started_without_it),
         T(replicas_that_the_backup_lacks_get_their_own_latest_copies),
         T(constraint_does_not_bypass_the_first_copy),
@@ -1328,6 +1438,10 @@ int main(void)
         T(choice_for_one_replica_does_not_take_the_data_of_another),
         T(restored_task_that_starts_on_the_source_of_a_missed_move_diverges_it),
         T(choice_among_two_shared_copies_ends_the_wait_of_a_new_service),
+        T(choice_of_an_excluded_copy_does_not_start_a_new_service_empty),
+        T(second_volume_from_the_backup_ends_the_wait_for_an_excluded_one),
+        T(excluded_copy_from_the_backup_does_not_start_a_new_service_empty),
+        T(shared_copy_on_a_drained_node_does_not_end_the_wait_for_reports),
         T(choice_does_not_start_a_replica_on_another_copy),
         T(move_from_before_the_restore_does_not_overrule_a_choice),
         T(rejoin_ends_the_wait_for_the_former_node),
