@@ -268,6 +268,32 @@ static bool is_only_a_reason(struct model *m, const Swarm__V1__Change *c)
            c->task->status->err[0] != '\0';
 }
 
+/* Pending tasks are tried again when something is freed, but not when more is reserved. The amount in their
+ * message is an upper bound, so it stays true. */
+static bool is_only_a_smaller_amount(struct model *m, const Swarm__V1__Change *c)
+{
+    static const char bound[] = "; at most ";
+    const Swarm__V1__Task *t;
+    const char *was, *is;
+    char *was_end, *is_end;
+
+    if (c->object_case != SWARM__V1__CHANGE__OBJECT_TASK ||
+        c->action != SWARM__V1__CHANGE__ACTION__UPDATE ||
+        status_state(c->task) != TASK_STATE(PENDING))
+        return false;
+    t = model_task(m, c->task->meta->key);
+    if (t == NULL || t->desired != c->task->desired || t->node != c->task->node)
+        return false;
+    was = strstr(t->status->err, bound);
+    if (was == NULL)
+        return false;
+    was += strlen(bound);
+    if (strncmp(t->status->err, c->task->status->err, (size_t)(was - t->status->err)) != 0)
+        return false;
+    is = c->task->status->err + (was - t->status->err);
+    return strtod(is, &is_end) < strtod(was, &was_end) && strcmp(is_end, was_end) == 0;
+}
+
 /* A new leader begins a timed wait for a volume again, which changes the message of a task that no node can take. */
 static bool is_only_a_restarted_wait(struct model *m, const Swarm__V1__Change *c)
 {
@@ -305,7 +331,8 @@ static size_t take_stock(struct model *m, struct txn *x, const char *whose)
     while (txn_take(x, &t) == 0) {
         for (size_t i = 0; i < t->n_changes; i++) {
             if (is_only_a_reason(m, t->changes[i]) || is_only_a_time_of_use(m, t->changes[i]) ||
-                is_only_a_restarted_wait(m, t->changes[i]))
+                is_only_a_restarted_wait(m, t->changes[i]) ||
+                is_only_a_smaller_amount(m, t->changes[i]))
                 continue;
             n++;
             if (m->silent)
