@@ -12,6 +12,7 @@
 #include "common/base/time.h"
 #include "common/log/log.h"
 #include "common/rules/task_status.h"
+#include "proto/data_mount.h"
 
 struct written_volume { /* in worker.volumes while it has mounts */
     char *name;
@@ -45,13 +46,13 @@ static bool is_writable(const Swarm__V1__Mount *m)
            m->source[0] != '\0' && !m->read_only;
 }
 
-/* Unrelated services often bind the same path, such as the API socket, so the name of a bind mount
- * includes the service's. Release it with sw_free(). */
+/* Unrelated services often bind the same system path, such as the API socket, so its name includes
+ * the service's. Release it with sw_free(). */
 static char *name_of(const struct unit *u, const Swarm__V1__Mount *m)
 {
     const Swarm__V1__AssignedTask *t = u->task != NULL ? task_assigned(u->task) : u->old_task;
 
-    return m->type == SWARM__V1__MOUNT__TYPE__BIND
+    return m->type == SWARM__V1__MOUNT__TYPE__BIND && data_mount_is_system_path(m->source)
                ? sw_asprintf("%s of service %s", m->source, t->service_name)
                : sw_strdup(m->source);
 }

@@ -299,28 +299,42 @@ static void services_that_alternate_on_a_volume_wait_for_each_other(void **state
     assert_true(is_running(&next_blue));
 }
 
-static void add_binding_task(struct test_task *t, uint64_t key, uint64_t service, char *name)
+static void add_binding_task(struct test_task *t, uint64_t key, char *name, const char *path)
 {
-    task_init(t, key, service, 1);
+    task_init(t, key, 100 * key, 1);
     t->assigned.service_name = name;
     t->mount.type = SWARM__V1__MOUNT__TYPE__BIND;
-    (void)snprintf(t->volume, sizeof(t->volume), "/srv/db");
+    (void)snprintf(t->volume, sizeof(t->volume), "%s", path);
     assign(t, STATE(RUNNING));
 }
 
-static void bind_mount_is_waited_for_by_a_service_of_the_same_name(void **state)
+static void renamed_service_waits_for_its_bind_mount(void **state)
+{
+    struct world *w = *state;
+    struct test_task old, next;
+
+    add_binding_task(&old, 1, TEXT("db"), "/srv/db");
+    assign(&old, STATE(REMOVE));
+    add_binding_task(&next, 2, TEXT("postgres"), "/srv/db");
+    assert_false(is_running(&next));
+    assert_string_equal(w->why, "waiting for volume /srv/db: task task1 is still stopping");
+    exit_task(&old);
+    assert_true(is_running(&next));
+}
+
+static void system_path_is_waited_for_only_by_a_service_of_the_same_name(void **state)
 {
     struct world *w = *state;
     struct test_task old, other, next;
 
-    add_binding_task(&old, 1, 100, TEXT("db"));
+    add_binding_task(&old, 1, TEXT("db"), "/tmp");
     assign(&old, STATE(REMOVE));
-    add_binding_task(&other, 2, 200, TEXT("monitor"));
+    add_binding_task(&other, 2, TEXT("monitor"), "/tmp");
     assert_true(is_running(&other));
-    add_binding_task(&next, 3, 300, TEXT("db"));
+    add_binding_task(&next, 3, TEXT("db"), "/tmp");
     assert_false(is_running(&next));
     assert_string_equal(w->why,
-                        "waiting for volume /srv/db of service db: task task1 is still stopping");
+                        "waiting for volume /tmp of service db: task task1 is still stopping");
     exit_task(&old);
     assert_true(is_running(&next));
 }
@@ -340,7 +354,8 @@ int main(void)
         WORLD_CASE(start_first_updates_do_not_wait),
         WORLD_CASE(services_that_share_a_volume_are_updated_independently),
         WORLD_CASE(services_that_alternate_on_a_volume_wait_for_each_other),
-        WORLD_CASE(bind_mount_is_waited_for_by_a_service_of_the_same_name),
+        WORLD_CASE(renamed_service_waits_for_its_bind_mount),
+        WORLD_CASE(system_path_is_waited_for_only_by_a_service_of_the_same_name),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
