@@ -31,7 +31,9 @@
 /* A new leader does not know for how long the cluster was off, so it waits up to this long itself. */
 #define NEW_LEADER_WAIT_NS (600 * SW_NS_PER_S)
 
-#define ADVICE_NEW "to start without the data, set " SW_LABEL_LOST_VOLUME "=new until it runs"
+#define ADVICE_NEW                                                                                 \
+    "to start without the data, set " SW_LABEL_LOST_VOLUME "=new until it runs; "                  \
+    "meanwhile, no replica of the service waits for its data"
 
 struct placement {
     const struct volume_tracker *tracker;

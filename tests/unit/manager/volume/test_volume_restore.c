@@ -975,7 +975,8 @@ static void choice_of_an_excluded_copy_does_not_start_a_new_service_empty(void *
     assert_string_equal(use(n[2], NULL), "");
     pass(30);
     assert_int_equal(task(db, 1)->node, 0);
-    assert_non_null(strstr(task(db, 1)->status->err, "set swarm.lost-volume=new until it runs"));
+    assert_non_null(strstr(task(db, 1)->status->err,
+                           "set swarm.lost-volume=new until it runs; meanwhile, no replica"));
     x = model_begin(&m);
     spec = txn_edit_service(x, view_service(m.view, db))->spec;
     pb_set_string(&spec->annotations->labels[0]->value, "new");
