@@ -12,6 +12,7 @@
 #include "tests/sim/system/scenario.h"
 
 #define PAUSE_NS SIM_S(5)
+#define RETRY_NS SIM_S(90) /* until then, the election timeout is longer because of the pause */
 #define ATTEMPTS 10
 
 static bool is_opening(const struct node *n, const struct node *manager)
@@ -67,6 +68,8 @@ void scenario_replaced_leader(void)
     for (int i = 0; cluster.count.sessions_at_old_leader == 0; i++) {
         if (i == ATTEMPTS)
             sim_fail("no request has reached a replaced leader, so the scenario checks nothing");
+        if (i > 0)
+            sim_run(RETRY_NS);
         attempt(cluster.nodes[cluster.n_nodes - 1], i);
     }
     scenario_settle();

@@ -27,19 +27,26 @@ struct command {
 
 static struct file files[SERVICES_MAX];
 static size_t n_files;
+static uintptr_t acknowledged_revision; /* the latest of any file */
 
 static const struct view_service *service_of(const struct file *f)
 {
     return view_as_service(view_by_name(cluster.committed, VIEW_SERVICE, spec_name(f->spec)));
 }
 
+static const char *revision_of(const struct file *f)
+{
+    return json_string_value(json_object_get(json_object_get(f->spec, "Labels"), SPEC_REVISION));
+}
+
 /* ---- requests -------------------------------------------------------------------------------- */
 
-static void on_deployed(void *arg, int status, json_t *body)
+static void on_deployed(void *revision, int status, json_t *body)
 {
     const char *message = json_string_value(json_object_get(body, "message"));
 
-    (void)arg;
+    if (status == 200)
+        acknowledged_revision = SW_MAX(acknowledged_revision, (uintptr_t)revision);
     cluster.count.updates += status == 200;
     if (status == 400 && strstr(message, "does not have a previous spec") == NULL)
         sim_fail("a valid specification is refused: %s", message);
@@ -51,13 +58,14 @@ static void send_file(const struct command *c)
     const struct view_service *s = service_of(c->file);
     json_t *spec = json_incref(c->file->spec);
     char *text = json_dumps(spec, JSON_COMPACT);
+    const uintptr_t revision = strtoul(revision_of(c->file), NULL, 10);
 
     sim_note("deploy%s %s", c->argument, text);
     free(text);
     if (s == NULL)
         client_call(client_any_manager(), spec, on_deployed, NULL, "POST", "/services/create");
     else
-        client_call(client_any_manager(), spec, on_deployed, NULL, "POST",
+        client_call(client_any_manager(), spec, on_deployed, (void *)revision, "POST",
                     "/services/%s/update?version=%" PRIu64 "%s", s->o->name, s->s->meta->version,
                     c->argument);
 }
@@ -171,12 +179,13 @@ static void attempt(const struct command *c, unsigned earlier_attempts)
     sim_run(SIM_MS(500));
 }
 
+/* The service may no longer have the revision: a failed dependency rolls an update back at once. */
 static bool is_deployed(const struct file *f)
 {
     const struct view_service *s = service_of(f);
-    json_t *revision = json_object_get(json_object_get(f->spec, "Labels"), SPEC_REVISION);
 
-    return s != NULL && label_is(s->s, SPEC_REVISION, json_string_value(revision));
+    return s != NULL && (label_is(s->s, SPEC_REVISION, revision_of(f)) ||
+                         strtoul(revision_of(f), NULL, 10) == acknowledged_revision);
 }
 
 static void deploy(struct file *f)

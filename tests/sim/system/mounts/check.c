@@ -23,6 +23,8 @@ struct write {
     uint64_t left_at;  /* app.renamed_at when a task first started without it */
     uint64_t replaces; /* the task whose write this one started without, or 0 */
     bool is_dropped;   /* its task was shut down, and the one that it was to replace continued */
+    bool is_reported;  /* its task is known to have started */
+    uint64_t unreported_until; /* view_next_key() when it last was not */
 };
 
 static struct write writes[WRITES_MAX];
@@ -38,9 +40,20 @@ static bool is_wanted(const struct view *v, uint64_t task)
     return t != NULL && status_wanted(t->t) && !status_ended(t->t);
 }
 
+static void note_report(struct write *w, const struct view *v)
+{
+    const struct view_task *t = view_task(v, w->task);
+
+    w->is_reported |= t == NULL || status_state(t->t) >= SWARM__V1__TASK_STATE__TASK_RUNNING;
+    if (!w->is_reported)
+        w->unreported_until = view_next_key(v);
+}
+
 static void on_commit(void *arg, const struct view *v)
 {
     (void)arg;
+    for (struct write *w = writes; w < writes + n_writes; w++)
+        note_report(w, v);
     /* A replacement can start after the failed node has returned, before it is told to stop. */
     for (struct write *w = writes; w < writes + n_writes; w++)
         w->is_dropped |= w->replaces != 0 && is_wanted(v, w->replaces) && !is_wanted(v, w->task);
@@ -191,6 +204,22 @@ static bool has_started_late(const struct write *now, const struct write *missin
     return false;
 }
 
+/* True if a task has returned to the data that the task of @missing had left, and was created before the start of that task
+ * was reported. It is that of @now, or one whose data it has. */
+static bool returns_before_report(const struct write *now, const struct write *missing)
+{
+    bool has_old_data = false;
+    bool is_early = now->task < missing->unreported_until;
+
+    for (const struct write *w = writes; w < writes + n_writes; w++) {
+        if (w->app != missing->app || w->slot != missing->slot || !sees_write(now, w))
+            continue;
+        has_old_data |= w->task == missing->replaces;
+        is_early |= w->task > missing->task && w->task < missing->unreported_until;
+    }
+    return has_old_data && is_early;
+}
+
 /* The managers cannot tell whether the constraints of a new service were meant to exclude that node. */
 static bool may_leave(const struct write *now, const struct write *missing)
 {
@@ -198,6 +227,7 @@ static bool may_leave(const struct write *now, const struct write *missing)
         return false;
     return last_down_ns >= missing->time_ns || missing->is_dropped ||
            races_with_return(now, missing) || has_started_late(now, missing) ||
+           returns_before_report(now, missing) ||
            (missing->task < now->app->renamed_at && last_excluded_ns >= missing->time_ns);
 }
 
@@ -227,6 +257,7 @@ void mounts_check_start(const struct node *n, const Swarm__V1__ContainerConfig *
             copy_of(p, &now)->has_write[n_writes] = true;
     }
     now.replaces = missing != NULL ? missing->task : 0;
+    note_report(&now, cluster.committed);
     writes[n_writes++] = now;
     (void)sim_post(n->agent, sim_spread(SIM_MS(100), SIM_S(3)), send_description, n->agent->owner);
 }
