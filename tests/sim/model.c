@@ -268,6 +268,38 @@ static bool is_only_a_reason(struct model *m, const Swarm__V1__Change *c)
            c->task->status->err[0] != '\0';
 }
 
+/* Reads a number such as "1.5" or "512MiB", and advances @text past it. */
+static double read_amount(const char **text)
+{
+    static const char prefixes[] = "KMGTPE";
+    char *end;
+    double amount = strtod(*text, &end);
+    const char *prefix = *end != '\0' ? strchr(prefixes, *end) : NULL;
+
+    for (const char *p = prefixes; prefix != NULL && p <= prefix; p++)
+        amount *= 1024;
+    *text = end + strcspn(end, " ");
+    return amount;
+}
+
+/* Both are lists such as "2 CPU, 1GiB memory free", of the same resources. */
+static bool has_no_larger_amount(const char *is, const char *was)
+{
+    for (;;) {
+        size_t len;
+
+        if (read_amount(&is) > read_amount(&was))
+            return false;
+        len = strcspn(was, ",");
+        if (strncmp(is, was, len + 1) != 0)
+            return false;
+        if (was[len] == '\0')
+            return true;
+        is += len + 1;
+        was += len + 1;
+    }
+}
+
 /* Pending tasks are tried again when something is freed, but not when more is reserved. The amount in their
  * message is an upper bound, so it stays true. */
 static bool is_only_a_smaller_amount(struct model *m, const Swarm__V1__Change *c)
@@ -275,7 +307,6 @@ static bool is_only_a_smaller_amount(struct model *m, const Swarm__V1__Change *c
     static const char bound[] = "; at most ";
     const Swarm__V1__Task *t;
     const char *was, *is;
-    char *was_end, *is_end;
 
     if (c->object_case != SWARM__V1__CHANGE__OBJECT_TASK ||
         c->action != SWARM__V1__CHANGE__ACTION__UPDATE ||
@@ -291,7 +322,7 @@ static bool is_only_a_smaller_amount(struct model *m, const Swarm__V1__Change *c
     if (strncmp(t->status->err, c->task->status->err, (size_t)(was - t->status->err)) != 0)
         return false;
     is = c->task->status->err + (was - t->status->err);
-    return strtod(is, &is_end) < strtod(was, &was_end) && strcmp(is_end, was_end) == 0;
+    return strcmp(is, was) != 0 && has_no_larger_amount(is, was);
 }
 
 /* A new leader begins a timed wait for a volume again, which changes the message of a task that no node can take. */

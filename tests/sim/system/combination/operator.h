@@ -12,8 +12,8 @@ void operator_start(void);
 void operator_act(void);
 /** operator_set_availability() - returns when the change is committed. Needs a working cluster. */
 void operator_set_availability(const struct node *n, bool active);
-/** operator_repair() - give every service a good image and start it; returns when that is
- * committed. Needs a working cluster. */
+/** operator_repair() - start every service and deploy a good image; returns when that is
+ * committed, although it may be rolled back. Needs a working cluster. */
 void operator_repair(void);
 /** operator_promote_all() - promote each update that awaits it. */
 void operator_promote_all(void);

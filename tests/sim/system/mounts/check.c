@@ -205,14 +205,18 @@ static bool has_started_late(const struct write *now, const struct write *missin
 }
 
 /* True if a task has returned to the data that the task of @missing had left, and was created before the start of that task
- * was reported. It is that of @now, or one whose data it has. */
+ * was reported. It is that of @now, or one whose data it has. @missing must be the first write since that data was left. */
 static bool returns_before_report(const struct write *now, const struct write *missing)
 {
     bool has_old_data = false;
     bool is_early = now->task < missing->unreported_until;
 
     for (const struct write *w = writes; w < writes + n_writes; w++) {
-        if (w->app != missing->app || w->slot != missing->slot || !sees_write(now, w))
+        if (w->app != missing->app || w->slot != missing->slot)
+            continue;
+        if (!sees_write(now, w) && w->task > missing->replaces && w->task < missing->task)
+            return false;
+        if (!sees_write(now, w))
             continue;
         has_old_data |= w->task == missing->replaces;
         is_early |= w->task > missing->task && w->task < missing->unreported_until;
