@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/rules/image_ref.h"
 #include "common/rules/label.h"
+#include "common/rules/program.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/shared_mount.h"
 #include "proto/pb.h"
@@ -26,36 +26,9 @@ const struct view_service *rename_next_dropped(const struct view *v, const char 
     return NULL;
 }
 
-char *rename_image_name(const char *image)
-{
-    const char *name = sw_image_name_familiar(image);
-    char *copy = sw_strndup(name, strcspn(name, "@"));
-    char *colon = strrchr(copy, ':');
-
-    if (colon != NULL && strchr(colon, '/') == NULL) /* otherwise it precedes a port */
-        *colon = '\0';
-    return copy;
-}
-
-static bool has_same_words(char *const *a, size_t n_a, char *const *b, size_t n_b)
-{
-    for (size_t i = 0; i < n_a && n_a == n_b; i++) {
-        if (strcmp(a[i], b[i]) != 0)
-            return false;
-    }
-    return n_a == n_b;
-}
-
 bool rename_runs_same_program(const Swarm__V1__ServiceSpec *a, const Swarm__V1__ServiceSpec *b)
 {
-    const Swarm__V1__ContainerSpec *x = a->task->container;
-    const Swarm__V1__ContainerSpec *y = b->task->container;
-    SW_CLEANUP(sw_free_ptr) char *x_image = rename_image_name(x->image);
-    SW_CLEANUP(sw_free_ptr) char *y_image = rename_image_name(y->image);
-
-    return strcmp(x_image, y_image) == 0 &&
-           has_same_words(x->command, x->n_command, y->command, y->n_command) &&
-           has_same_words(x->args, x->n_args, y->args, y->n_args);
+    return sw_program_is_same(SW_PROGRAM_OF(a->task->container), SW_PROGRAM_OF(b->task->container));
 }
 
 static void add_key(Swarm__V1__Service *s, uint64_t key)

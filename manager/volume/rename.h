@@ -47,8 +47,6 @@ bool rename_holds(const struct view *v, const Swarm__V1__Service *s, struct sw_b
 
 /** rename_runs_same_program() - true if both have the same command and image name, whatever the tag. */
 bool rename_runs_same_program(const Swarm__V1__ServiceSpec *a, const Swarm__V1__ServiceSpec *b);
-/** rename_image_name() - @image without tag and digest, and as short as it can be; for sw_free(). */
-char *rename_image_name(const char *image);
 
 /** rename_next_dropped() - iterate over the existing services of a @dropped list, from *@rest = @dropped.
  * Return: NULL at the end. */

@@ -6,11 +6,13 @@
 #include "agent/cluster/worker/volume_wait.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "agent/cluster/worker/unit.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
+#include "common/rules/program.h"
 #include "common/rules/task_status.h"
 #include "proto/data_mount.h"
 
@@ -211,13 +213,26 @@ static int64_t last_use_ns(const struct written_volume *v, uint64_t service)
     return last_ns;
 }
 
+/* True if @a and @b belong to one service, which may have been created again or renamed. */
+static bool is_same_service(const struct unit *a, const struct unit *b)
+{
+    const Swarm__V1__ContainerSpec *x = unit_container(a);
+    const Swarm__V1__ContainerSpec *y = unit_container(b);
+
+    return strcmp(task_assigned(a->task)->service_name, task_assigned(b->task)->service_name) ==
+               0 ||
+           sw_program_is_same(SW_PROGRAM_OF(x), SW_PROGRAM_OF(y));
+}
+
 static bool must_wait_for(const struct volume_user *user, const struct volume_user *other,
-                          int64_t last_ns)
+                          const struct written_volume *v, int64_t last_ns)
 {
     const Swarm__V1__AssignedTask *a = task_assigned(user->unit->task);
     const Swarm__V1__AssignedTask *b = task_assigned(other->unit->task);
 
     if (other->stop_seq > user->start_seq || last_ns == IN_USE_NOW)
+        return false;
+    if (v->name[0] == '/' && !is_same_service(user->unit, other->unit))
         return false;
     if (a->service == b->service && a->slot == b->slot)
         return true;
@@ -237,7 +252,7 @@ static struct volume_user *find_blocker(const struct volume_user *user,
     for (struct sw_list *l = v->stopping.prev; l != &v->stopping; l = l->prev) {
         struct volume_user *other = sw_list_entry(l, struct volume_mount, stopping)->user;
 
-        if (must_wait_for(user, other, last_ns))
+        if (must_wait_for(user, other, v, last_ns))
             return other;
     }
     return NULL;

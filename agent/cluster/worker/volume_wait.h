@@ -4,8 +4,9 @@
  * The managers order the tasks of one slot. They do not relate a removed service to a new one, and
  * they cannot see the processes of a node that was unreachable, so the node makes the final check.
  *
- * 1. Only named volumes and paths that both tasks mount read-write are considered. A system path
- *    (proto/data_mount.h) counts only between tasks whose services have the same name.
+ * 1. Only named volumes that both tasks mount read-write are considered. A bind mount counts as
+ *    such a volume between tasks whose services have the same name. Unless it is a system path, it
+ *    also does between tasks that run the same program, as after a rename.
  * 2. A task waits only for tasks that were already stopping when it became ready to start. Those
  *    wait for nothing, so there is no deadlock.
  * 3. It waits until the other container has exited, and at most until that task's stop grace period

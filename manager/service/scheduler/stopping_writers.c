@@ -7,10 +7,10 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/rules/program.h"
 #include "common/rules/task_status.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
-#include "manager/volume/rename.h"
 #include "proto/data_mount.h"
 
 struct source { /* in by_source while it has mounts */
@@ -65,7 +65,7 @@ static char *program_key(const Swarm__V1__Mount *m, const Swarm__V1__ContainerSp
 
     if (data_mount_kind(m) != DATA_MOUNT_BIND || is_template(m))
         return NULL;
-    image = rename_image_name(c->image);
+    image = sw_program_image_name(c->image);
     return sw_asprintf("image %s %s", image, m->source);
 }
 

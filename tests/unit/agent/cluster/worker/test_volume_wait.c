@@ -299,12 +299,17 @@ static void services_that_alternate_on_a_volume_wait_for_each_other(void **state
     assert_true(is_running(&next_blue));
 }
 
-static void add_binding_task(struct test_task *t, uint64_t key, char *name, const char *path)
+static void init_binding_task(struct test_task *t, uint64_t key, char *name, const char *path)
 {
     task_init(t, key, 100 * key, 1);
     t->assigned.service_name = name;
     t->mount.type = SWARM__V1__MOUNT__TYPE__BIND;
     (void)snprintf(t->volume, sizeof(t->volume), "%s", path);
+}
+
+static void add_binding_task(struct test_task *t, uint64_t key, char *name, const char *path)
+{
+    init_binding_task(t, key, name, path);
     assign(t, STATE(RUNNING));
 }
 
@@ -320,6 +325,24 @@ static void renamed_service_waits_for_its_bind_mount(void **state)
     assert_string_equal(w->why, "waiting for volume /srv/db: task task1 is still stopping");
     exit_task(&old);
     assert_true(is_running(&next));
+}
+
+static void other_program_does_not_wait_for_a_bind_mount(void **state)
+{
+    struct test_task worker, web, monitor;
+
+    (void)state;
+    add_binding_task(&worker, 1, TEXT("worker"), "/srv/media");
+    assign(&worker, STATE(REMOVE));
+    init_binding_task(&web, 2, TEXT("web"), "/srv/media");
+    web.container.args = (char *[]){ TEXT("serve") };
+    web.container.n_args = 1;
+    assign(&web, STATE(RUNNING));
+    assert_true(is_running(&web));
+    init_binding_task(&monitor, 3, TEXT("monitor"), "/srv/media");
+    monitor.container.image = TEXT("monitor:1");
+    assign(&monitor, STATE(RUNNING));
+    assert_true(is_running(&monitor));
 }
 
 static void system_path_is_waited_for_only_by_a_service_of_the_same_name(void **state)
@@ -355,6 +378,7 @@ int main(void)
         WORLD_CASE(services_that_share_a_volume_are_updated_independently),
         WORLD_CASE(services_that_alternate_on_a_volume_wait_for_each_other),
         WORLD_CASE(renamed_service_waits_for_its_bind_mount),
+        WORLD_CASE(other_program_does_not_wait_for_a_bind_mount),
         WORLD_CASE(system_path_is_waited_for_only_by_a_service_of_the_same_name),
     };
 
