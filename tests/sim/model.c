@@ -300,9 +300,17 @@ static bool has_no_larger_amount(const char *is, const char *was)
     }
 }
 
-/* Pending tasks are tried again when something is freed, but not when more is reserved. The amount in their
- * message is an upper bound, so it stays true. */
-static bool is_only_a_smaller_amount(struct model *m, const Swarm__V1__Change *c)
+static long count_full_nodes(const char *message)
+{
+    static const char reason[] = "insufficient resources on ";
+    const char *found = strstr(message, reason);
+
+    return found != NULL ? strtol(found + strlen(reason), NULL, 10) : 0;
+}
+
+/* Pending tasks are tried again when something is freed, but not when more is reserved. Their message stays true:
+ * a node that is now full also fails the later filter that it names, and the amount is an upper bound. */
+static bool is_only_a_further_reservation(struct model *m, const Swarm__V1__Change *c)
 {
     static const char bound[] = "; at most ";
     const Swarm__V1__Task *t;
@@ -315,6 +323,9 @@ static bool is_only_a_smaller_amount(struct model *m, const Swarm__V1__Change *c
     t = model_task(m, c->task->meta->key);
     if (t == NULL || t->desired != c->task->desired || t->node != c->task->node)
         return false;
+    if (strstr(t->status->err, "no suitable node (") != NULL &&
+        count_full_nodes(c->task->status->err) > count_full_nodes(t->status->err))
+        return true;
     was = strstr(t->status->err, bound);
     if (was == NULL)
         return false;
@@ -363,7 +374,7 @@ static size_t take_stock(struct model *m, struct txn *x, const char *whose)
         for (size_t i = 0; i < t->n_changes; i++) {
             if (is_only_a_reason(m, t->changes[i]) || is_only_a_time_of_use(m, t->changes[i]) ||
                 is_only_a_restarted_wait(m, t->changes[i]) ||
-                is_only_a_smaller_amount(m, t->changes[i]))
+                is_only_a_further_reservation(m, t->changes[i]))
                 continue;
             n++;
             if (m->silent)
