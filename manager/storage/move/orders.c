@@ -73,6 +73,7 @@ static void add_order(Swarm__V1__VolumeMoveOrders *orders, const struct view *v,
 
     order.id = move->id;
     order.step = is_source ? steps[move->stage].source : steps[move->stage].target;
+    order.was_frozen = order.step == MOVE_STEP(FREEZE) && move->stage != MOVE_STAGE(STOPPING);
     order.volumes = move->volumes;
     order.n_volumes = move->n_volumes;
     order.peer_key = is_source ? move->target : move->source;

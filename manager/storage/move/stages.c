@@ -51,7 +51,7 @@ static void assert_stage_is_reached(const struct move *m, Swarm__V1__VolumeMove_
 {
     const struct node_report *source = &m->reports->source, *target = &m->reports->target;
 
-    if (stage == MOVE_STAGE(FINISHING))
+    if (stage == MOVE_STAGE(FINISHING) || stage == MOVE_STAGE(COMMITTED))
         assert(source->reached == MOVE_STEP(FREEZE));
     if (stage == MOVE_STAGE(COMMITTED))
         assert(target->reached == MOVE_STEP(FINISH) && !volume_node_is_down(m->target) &&
@@ -253,9 +253,11 @@ static void assert_all_volumes_are_committed(const struct move *m)
     }
 }
 
+/* The source must confirm to each leader that its volumes are still frozen. */
 static void on_finishing(const struct move *m)
 {
-    if (m->reports->target.reached != MOVE_STEP(FINISH) ||
+    if (m->reports->source.reached != MOVE_STEP(FREEZE) ||
+        m->reports->target.reached != MOVE_STEP(FINISH) ||
         !transfer_is_possible(m->s->view, m->record, m->s->txn) ||
         stages_blocking_task(m->s->view, m->record) != NULL || !is_still_possible(m))
         return;

@@ -39,6 +39,7 @@ struct node {
     Swarm__V1__VolumeMoveOrder__Step reached;
     char error[SW_ERR_MSG_MAX];
     char waiting[SW_ERR_MSG_MAX];
+    bool was_frozen; /* for its orders */
 };
 
 struct fixture {
@@ -178,6 +179,7 @@ static void order(struct node *n, Swarm__V1__VolumeMoveOrder__Step step)
     image.digest = TEXT("sha256:ab");
     one.id = MOVE_ID;
     one.step = step;
+    one.was_frozen = n->was_frozen && step == STEP(FREEZE);
     one.n_volumes = 2;
     one.volumes = (char *[]){ TEXT("data"), TEXT("wal") };
     one.peer_id = (ProtobufCBinaryData){ SW_ID_BYTES, peer->id.b };
@@ -417,6 +419,24 @@ static void abort_leaves_only_the_source(void **state)
     }
 }
 
+static void released_volumes_are_kept_if_a_restore_has_lost_the_abort(void **state)
+{
+    struct node *n = &((struct fixture *)*state)->source;
+
+    reach(n, STEP(FREEZE));
+    n->was_frozen = true;
+    restart(n);
+    reach(n, STEP(FREEZE));
+    reach(n, STEP(RELEASE));
+    put(n, 'b');
+    order(n, STEP(FREEZE));
+    RUN_UNTIL(n->f, n->error[0] != '\0');
+    assert_string_equal(n->error,
+                        "this move was already aborted, and the volumes may have changed since");
+    reach(n, STEP(REMOVE));
+    assert_has(n, 'b');
+}
+
 static void passes_continue_while_the_leader_waits(void **state)
 {
     struct fixture *f = *state;
@@ -616,6 +636,7 @@ int main(void)
         T(restart_after_each_step_keeps_the_names_reserved),
         T(source_remembers_the_move_until_it_has_the_volume_again),
         T(abort_leaves_only_the_source),
+        T(released_volumes_are_kept_if_a_restore_has_lost_the_abort),
         T(passes_continue_while_the_leader_waits),
         T(abort_interrupts_a_running_copy),
         T(install_is_completed_after_a_crash_between_two_renames),

@@ -417,6 +417,24 @@ static void restored_move_ends_if_the_volume_was_moved_again(void **state)
     assert_runs_on(db, 2);
 }
 
+/* The target has not heard of the abort, and still has its final copy. */
+static void restored_move_is_aborted_if_its_source_was_released(void **state)
+{
+    uint64_t db = database(NULL);
+
+    (void)state;
+    move_until(0, 1, MOVE_STAGE(FINISHING));
+    world_new_leader(&w);
+    w.nodes[0].slow = true;
+    ticks(5);
+    assert_int_equal(world_last_move(&w)->stage, MOVE_STAGE(FINISHING));
+    w.nodes[0].copies[0].frozen_by = 0;
+    w.nodes[0].slow = false;
+    until_stage(MOVE_STAGE(ABORTED));
+    assert_runs_on(db, 0);
+    assert_only_copy_on(0, 0);
+}
+
 static void report_of_a_third_node_is_ignored(void **state)
 {
     Swarm__V1__VolumeMoveReport report = SWARM__V1__VOLUME_MOVE_REPORT__INIT;
@@ -1627,6 +1645,7 @@ int main(void)
         TEST(stall_is_measured_from_the_last_progress),
         TEST(restored_move_ends_if_only_the_target_has_the_volume),
         TEST(restored_move_ends_if_the_volume_was_moved_again),
+        TEST(restored_move_is_aborted_if_its_source_was_released),
         TEST(report_of_a_third_node_is_ignored),
         TEST(removing_the_target_before_it_has_installed_returns_the_task),
         TEST(source_keeps_its_old_copy_if_the_target_was_removed),
