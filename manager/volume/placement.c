@@ -20,6 +20,7 @@
 #include "common/base/time.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
+#include "manager/view/status.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/policy.h"
@@ -546,6 +547,15 @@ static void add_need(const struct placement *p, struct volume_need *n)
         a->node = n->node;
 }
 
+/* True if @node has a task of the service, unless it has the one that is being replaced. */
+static bool has_other_slot(const struct placement *p, uint64_t node)
+{
+    const struct view_task *old = view_task(p->q->view, p->q->task->t->replaces);
+
+    return p->q->has_replica(p->q->arg, node) &&
+           (old == NULL || old->t->node != node || !status_wanted(old->t));
+}
+
 /* A task that leaves its data prefers an earlier copy of its own, one with the same ID, or the node to which
  * another service has gone with the same volume. */
 static uint64_t preferred_node(const struct placement *p, const struct volume_need *n)
@@ -567,8 +577,7 @@ static uint64_t preferred_node(const struct placement *p, const struct volume_ne
             continue;
         fit = volume_question_fit(p->q, copy->node);
         if (fit.refusal != NULL ||
-            (!has_left(p, copy) &&
-             ((fit.has_failed && !joins) || p->q->has_replica(p->q->arg, copy->node))))
+            (!has_left(p, copy) && ((fit.has_failed && !joins) || has_other_slot(p, copy->node))))
             continue;
         if (found == 0 || !is_successor)
             found = copy->node;

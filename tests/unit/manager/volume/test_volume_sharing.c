@@ -337,6 +337,30 @@ static void service_that_has_never_run_stays_with_the_other_after_its_node_was_r
     assert_int_equal(task(app, 1)->node, task(db, 1)->node);
 }
 
+static void update_of_a_service_that_has_never_run_stays_with_the_other(void **state)
+{
+    Swarm__V1__Service *s = mounting(build_service("app", 1), "data");
+    uint64_t app, first;
+
+    (void)state;
+    build_label(s, "swarm.lost-volume", "new");
+    app = model_create(&m, VIEW_SERVICE, s);
+    model_settle(&m);
+    model_node_state(&m, n[0], NODE_STATE(DOWN));
+    scale(app, 0);
+    (void)create(on_n2(build_service("db", 1)), "new");
+    model_scale(&m, app, 1);
+    model_settle(&m);
+    first = model_in_slot(&m, app, 1);
+    assert_int_equal(model_task(&m, first)->node, n[2]);
+    s = model_edit(&m, app);
+    s->spec->task->force_update++;
+    model_update(&m, s);
+    model_settle(&m);
+    assert_int_not_equal(model_in_slot(&m, app, 1), first);
+    assert_int_equal(task(app, 1)->node, n[2]);
+}
+
 static void removed_writer_keeps_the_copy_that_another_service_has_left(void **state)
 {
     uint64_t first = database("new");
@@ -390,6 +414,7 @@ int main(void)
         T(copy_on_which_only_the_read_only_job_has_run_is_not_diverged),
         T(new_user_with_the_policy_new_also_waits_for_a_disconnected_node),
         T(service_that_has_never_run_stays_with_the_other_after_its_node_was_removed),
+        T(update_of_a_service_that_has_never_run_stays_with_the_other),
         T(removed_writer_keeps_the_copy_that_another_service_has_left),
         T(job_that_is_created_again_after_a_failover_follows_the_database),
     };
