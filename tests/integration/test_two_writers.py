@@ -81,3 +81,28 @@ def test_new_server_starts_after_the_removed_one_has_shut_down(lab, source, seco
         assert "database system was shut down at" in swarm(lab, "service", "logs", service).stderr
         swarm(lab, "stack", "rm", source)
         wait_for("the end of the server", lambda: not pathlib.Path(inside(new, "/")).exists())
+
+
+def test_same_program_under_another_name_waits_for_its_folder(lab):
+    """The old service still exists, so only the node relates the two."""
+    def create(name, script):
+        swarm(lab, "service", "create", "--detach", "--no-resolve-image", "--name", name, "--stop-grace-period", "5m",
+              "--constraint", "node.hostname==node1", "--mount", f"type=bind,source={folder},target=/data",
+              "busybox:1", "sh", "-c", script)
+
+    writer = "trap : TERM; echo start >>/data/log; until rm /data/exit; do sleep 0.1; done 2>/dev/null; echo end >>/data/log"
+    with tempfile.TemporaryDirectory() as folder:
+        log, exit_now = pathlib.Path(folder, "log"), pathlib.Path(folder, "exit")
+        create("files", writer)
+        wait_for("the first writer", log.exists)
+        swarm(lab, "service", "scale", "--detach", "files=0")
+        create("archive", writer)
+        wait_for("the reason", lambda: [t for t in lab.tasks("archive") if "is still stopping" in str(t["Status"])])
+        create("other", "trap exit TERM; sleep 1000 & wait")
+        lab.wait_running("other", 1)
+        exit_now.touch()
+        wait_for("the second writer", lambda: len(log.read_text().split()) == 3)
+        assert log.read_text().split() == ["start", "end", "start"]
+        swarm(lab, "service", "rm", "files", "archive", "other")
+        exit_now.touch()
+        wait_for("its end", lambda: len(log.read_text().split()) == 4)

@@ -337,8 +337,8 @@ void check_outages(void)
 
 static bool is_healthy(const struct view_service *s)
 {
-    return s == NULL ||
-           (!is_updating(s->s) && count_tasks(s, is_live) == count_tasks(s, is_serving));
+    return s == NULL || (!is_updating(s->s) && !awaits_promotion(s->s) &&
+                         count_tasks(s, is_live) == count_tasks(s, is_serving));
 }
 
 void check_alerts(void)
