@@ -81,9 +81,11 @@ static bool passes_checks(struct move *m)
     r = o->check_policy(o->arg, &err);
     for (size_t i = 0; r == 0 && i < m->order->n_volumes; i++)
         r = check_volume(o, m->order->volumes[i], &err);
-    if (r == 0 && m->order->was_frozen)
+    if (r == 0 && m->order->was_frozen) {
+        m->reached = STEP(RELEASE);
         r = sw_err_set(&err, SW_E_CONFLICT,
-                       "this move was already aborted, and the volumes may have changed since");
+                       "this move has already ended, and the volumes may have changed since");
+    }
     if (r < 0)
         move_fail(m, &err);
     return r == 0;

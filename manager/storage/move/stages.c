@@ -232,9 +232,11 @@ static void on_copying(const struct move *m)
     enter(m, MOVE_STAGE(STOPPING))->copied_bytes = m->reports->largest_pass_bytes;
 }
 
+/* After a restore, the target may have a final copy from before an abort. COPY makes it repeat the final pass. */
 static void on_stopping(const struct move *m)
 {
     if (m->reports->source.reached == MOVE_STEP(FREEZE) &&
+        m->reports->target.reached == MOVE_STEP(COPY) &&
         stages_blocking_task(m->s->view, m->record) == NULL)
         (void)enter(m, MOVE_STAGE(FINISHING));
 }
@@ -321,25 +323,33 @@ static bool has_already_ended(const struct move *m)
     return m->reports->target.error[0] != '\0' && only_target_has_volumes(m);
 }
 
-/* No task has run on a target that is removed in this stage, so the source's copy is current. */
+/* No task has run on a target that is removed in this stage, so the source's copy is current. If the source has
+ * released its volumes, a restore has lost the end of the move. Undoing it leads to the state of an earlier backup. */
 static void on_committed(const struct move *m)
 {
     const Swarm__V1__VolumeMove *move = m->record;
-    struct sw_err why;
+    const bool is_released = m->source != NULL && m->reports->source.reached == MOVE_STEP(RELEASE);
+    struct sw_err why = { 0 };
     bool can_undo;
 
-    if (m->target != NULL) {
-        if (m->reports->target.reached == MOVE_STEP(INSTALL))
-            (void)enter(m, MOVE_STAGE(CLEANING));
-        else if (has_already_ended(m))
-            (void)enter(m, MOVE_STAGE(COMPLETE)); /* without CLEANING, which deletes volumes */
+    if (m->target != NULL && m->reports->target.reached == MOVE_STEP(INSTALL)) {
+        (void)enter(m, MOVE_STAGE(CLEANING));
         return;
     }
+    if (m->target != NULL && has_already_ended(m)) {
+        (void)enter(m, MOVE_STAGE(COMPLETE)); /* without CLEANING, which deletes volumes */
+        return;
+    }
+    if (m->target != NULL && !is_released)
+        return;
     can_undo = transfer_is_possible(m->s->view, move, m->s->txn);
     /* Without either node, a volume may have no record any more. */
     if (!can_undo && (m->source != NULL || txn_len(m->s->txn) > 0))
         return;
-    (void)sw_err_set(&why, SW_E_UNAVAILABLE, "node %s was removed", move->target_hostname);
+    if (m->target == NULL)
+        (void)sw_err_set(&why, SW_E_UNAVAILABLE, "node %s was removed", move->target_hostname);
+    else
+        (void)check_node(m->source, move->source_hostname, &m->reports->source, &why);
     abort_move(m, why.msg);
     if (can_undo)
         transfer_undo(m->s->view, move, m->s->now_ns, m->s->txn);

@@ -13,7 +13,7 @@ bool transfer_is_possible(const struct view *v, const Swarm__V1__VolumeMove *mov
 /** transfer_commit() - record in @x, without a txn_mark(), that the target has the volumes. Both nodes must exist. */
 void transfer_commit(const struct view *v, const Swarm__V1__VolumeMove *move, int64_t now_ns,
                      struct txn *x);
-/** transfer_undo() - likewise, give them back to the source because the target was removed. */
+/** transfer_undo() - likewise, give them back to the source because the target was removed, or the source has released them. */
 void transfer_undo(const struct view *v, const Swarm__V1__VolumeMove *move, int64_t now_ns,
                    struct txn *x);
 

@@ -60,8 +60,10 @@ static int serve(struct move *m, struct sw_err *err)
 
     if (r != 0 || m->order->step == STEP(SERVE))
         return r;
-    if (m->order->was_frozen && m->stage != FROZEN)
-        return sw_err_set(err, SW_E_CONFLICT, "this move was already aborted");
+    if (m->order->was_frozen && m->stage != FROZEN) {
+        m->reached = STEP(RELEASE);
+        return sw_err_set(err, SW_E_CONFLICT, "this move has already ended");
+    }
     m->stage = FROZEN;
     for (size_t i = 0; i < m->order->n_volumes; i++) {
         if (containers_mount(m->node->containers, m->order->volumes[i]))

@@ -429,10 +429,12 @@ static void released_volumes_are_kept_if_a_restore_has_lost_the_abort(void **sta
     reach(n, STEP(FREEZE));
     reach(n, STEP(RELEASE));
     put(n, 'b');
+    restart(n);
     order(n, STEP(FREEZE));
     RUN_UNTIL(n->f, n->error[0] != '\0');
     assert_string_equal(n->error,
-                        "this move was already aborted, and the volumes may have changed since");
+                        "this move has already ended, and the volumes may have changed since");
+    assert_int_equal(n->reached, STEP(RELEASE));
     reach(n, STEP(REMOVE));
     assert_has(n, 'b');
 }

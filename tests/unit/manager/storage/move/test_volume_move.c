@@ -435,6 +435,36 @@ static void restored_move_is_aborted_if_its_source_was_released(void **state)
     assert_only_copy_on(0, 0);
 }
 
+static void restored_commit_is_undone_if_its_source_was_released(void **state)
+{
+    uint64_t db = database(NULL);
+
+    (void)state;
+    move_until(0, 1, MOVE_STAGE(COMMITTED));
+    world_kill(&w, &w.nodes[1]);
+    w.nodes[0].copies[0].frozen_by = 0;
+    until_stage(MOVE_STAGE(DISCARDING));
+    world_restart(&w, &w.nodes[1]);
+    until_stage(MOVE_STAGE(ABORTED));
+    assert_string_equal(world_last_move(&w)->error, "n0: this move has already ended");
+    assert_runs_on(db, 0);
+    assert_only_copy_on(0, 0);
+}
+
+/* It may have a final copy from before an abort that a restore has lost. */
+static void target_confirms_its_step_to_a_new_leader_before_the_final_pass(void **state)
+{
+    (void)state;
+    (void)database(NULL);
+    move_until(0, 1, MOVE_STAGE(STOPPING));
+    world_new_leader(&w);
+    w.nodes[1].slow = true;
+    ticks(20);
+    assert_int_equal(world_last_move(&w)->stage, MOVE_STAGE(STOPPING));
+    w.nodes[1].slow = false;
+    until_stage(MOVE_STAGE(COMPLETE));
+}
+
 static void report_of_a_third_node_is_ignored(void **state)
 {
     Swarm__V1__VolumeMoveReport report = SWARM__V1__VOLUME_MOVE_REPORT__INIT;
@@ -1646,6 +1676,8 @@ int main(void)
         TEST(restored_move_ends_if_only_the_target_has_the_volume),
         TEST(restored_move_ends_if_the_volume_was_moved_again),
         TEST(restored_move_is_aborted_if_its_source_was_released),
+        TEST(restored_commit_is_undone_if_its_source_was_released),
+        TEST(target_confirms_its_step_to_a_new_leader_before_the_final_pass),
         TEST(report_of_a_third_node_is_ignored),
         TEST(removing_the_target_before_it_has_installed_returns_the_task),
         TEST(source_keeps_its_old_copy_if_the_target_was_removed),

@@ -248,10 +248,12 @@ void world_carry_out(struct world *w, struct node *n)
         bool done = true;
 
         report.id = o->id;
-        if (n->error != NULL && o->step != MOVE_STEP(RELEASE) && o->step != MOVE_STEP(DISCARD))
+        if (n->error != NULL && o->step != MOVE_STEP(RELEASE) && o->step != MOVE_STEP(DISCARD)) {
             report.error = error = sw_strdup(n->error);
-        else if (o->was_frozen && n->copies[index_of(o->volumes[0])].frozen_by != o->id)
-            report.error = error = sw_strdup("this move was already aborted");
+        } else if (o->was_frozen && n->copies[index_of(o->volumes[0])].frozen_by != o->id) {
+            report.error = error = sw_strdup("this move has already ended");
+            report.reached = MOVE_STEP(RELEASE);
+        }
         for (size_t k = 0; error == NULL && k < o->n_volumes; k++)
             done &= carry_out(w, n, o, index_of(o->volumes[k]));
         if (error == NULL)
