@@ -308,6 +308,16 @@ static long count_full_nodes(const char *message)
     return found != NULL ? strtol(found + strlen(reason), NULL, 10) : 0;
 }
 
+/* This filter precedes that for resources. */
+static long count_unavailable_nodes(const char *message)
+{
+    const char *found = strstr(message, " not available for new tasks");
+
+    while (found != NULL && found > message && found[-1] != '(' && found[-1] != ';')
+        found--;
+    return found != NULL ? strtol(found, NULL, 10) : 0;
+}
+
 /* Pending tasks are tried again when something is freed, but not when more is reserved. Their message stays true:
  * a node that is now full also fails the later filter that it names, and the amount is an upper bound. */
 static bool is_only_a_further_reservation(struct model *m, const Swarm__V1__Change *c)
@@ -324,7 +334,8 @@ static bool is_only_a_further_reservation(struct model *m, const Swarm__V1__Chan
     if (t == NULL || t->desired != c->task->desired || t->node != c->task->node)
         return false;
     if (strstr(t->status->err, "no suitable node (") != NULL &&
-        count_full_nodes(c->task->status->err) > count_full_nodes(t->status->err))
+        count_full_nodes(c->task->status->err) > count_full_nodes(t->status->err) &&
+        count_unavailable_nodes(c->task->status->err) == count_unavailable_nodes(t->status->err))
         return true;
     was = strstr(t->status->err, bound);
     if (was == NULL)

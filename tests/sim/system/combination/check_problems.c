@@ -335,10 +335,12 @@ void check_outages(void)
     }
 }
 
-static bool is_healthy(const struct view_service *s)
+/* The leader holds the alert "paused" for a canary, because earlier releases announced it under that name. */
+static bool is_healthy(const struct view_service *s, const char *kind)
 {
-    return s == NULL || (!is_updating(s->s) && !awaits_promotion(s->s) &&
-                         count_tasks(s, is_live) == count_tasks(s, is_serving));
+    return s == NULL ||
+           (!is_updating(s->s) && !(awaits_promotion(s->s) && strcmp(kind, "paused") == 0) &&
+            count_tasks(s, is_live) == count_tasks(s, is_serving));
 }
 
 void check_alerts(void)
@@ -356,7 +358,7 @@ void check_alerts(void)
         const Swarm__V1__AlertProblem *p = sent.found[i];
 
         if (p->ended_ms == 0 && find(&open, p->key, NULL) == NULL &&
-            is_healthy(view_service(cluster.committed, p->key)))
+            is_healthy(view_service(cluster.committed, p->key), p->kind))
             sim_fail("C8: the alert \"%s\" of %s is not resolved", p->kind, p->name);
     }
 }

@@ -550,14 +550,17 @@ static bool is_on(unsigned write, host_set hosts)
     return false;
 }
 
-/* True if a task before @u was permitted to do without the run @lost, which a restore has lost, and its node was
- * removed before it started. For the managers it was the slot's first task, and may have written. */
-static bool was_left_for_removed_node(const struct use *lost, const struct use *u)
+/* True if a task before @u was permitted to do without the run @lost, which a restore has lost, and did not start. For the
+ * managers it was the slot's first task, and may have written: its node was removed, or is that of @u and had not reported yet. */
+static bool was_left_by_unreported_task(const struct use *lost, const struct use *u)
 {
     for (const struct use *p = u->older; p != lost; p = p->older) {
-        if (p->service == u->service && p->slot == u->slot && p->node != lost->node &&
-            p->begin_ns > cluster.restored_ns && p->write == 0 && p->is_orphaned &&
-            p->ended_index != 0 && p->ended_index <= u->decided_index &&
+        if (p->service != u->service || p->slot != u->slot || p->node == lost->node ||
+            p->begin_ns <= cluster.restored_ns || p->write != 0)
+            continue;
+        if (p->node == u->node && may_have_run(p, u) && is_on(lost->write, p->may_leave.if_unknown))
+            return true;
+        if (p->is_orphaned && p->ended_index != 0 && p->ended_index <= u->decided_index &&
             is_on(lost->write, p->may_leave.if_unknown & u->may_leave.if_left))
             return true;
     }
@@ -627,7 +630,7 @@ static void check_copy(const struct use *use, const struct copy *c)
         allowed |= may_do_without(&u, c, before.v[i]->write) ||
                    (is_unknown_to_backup(before.v[i]) &&
                     (is_on(before.v[i]->write, u.may_leave.if_unknown) ||
-                     was_left_for_removed_node(before.v[i], &u)));
+                     was_left_by_unreported_task(before.v[i], &u)));
     }
     /* Such failovers do not bind the slot, so it may continue as before them: without data. */
     if (!allowed && n_failovers < before.n)
