@@ -518,12 +518,25 @@ static bool was_expected_on(const struct use *owner, const struct use *sharer,
     return found;
 }
 
+/* @c may be NULL. */
+static bool is_written(const struct copy *c)
+{
+    for (unsigned i = 1; c != NULL && i <= n_writes; i++) {
+        if (c->has_write[i])
+            return true;
+    }
+    return false;
+}
+
 /* True if the operator has moved one of the two volumes of @d while no restored task connected them, and no
- * host has both. */
+ * host has both. An empty copy, as a task that leaves one of them creates it, does not count beside a written one. */
 static bool was_moved_apart(const struct data_service *d)
 {
     for (const struct copy *c = copies; count_volumes(d) == 2 && c != NULL; c = c->next) {
-        if (copy_find(c->node, d->volumes[0]) != NULL && copy_find(c->node, d->volumes[1]) != NULL)
+        const struct copy *first = copy_find(c->node, d->volumes[0]);
+        const struct copy *second = copy_find(c->node, d->volumes[1]);
+
+        if (first != NULL && second != NULL && is_written(first) == is_written(second))
             return false;
     }
     return taskless_move_ns[d - data_services] > cluster.restored_ns;
