@@ -189,8 +189,7 @@ void volume_restored_require_volumes(const struct view *v, struct txn *x)
         const struct view_task *t = view_as_task(sw_list_entry(l, struct view_object, link));
         const Swarm__V1__TaskVolume *placed = t->t->volume;
 
-        if (placed == NULL || status_state(t->t) >= SWARM__V1__TASK_STATE__TASK_RUNNING ||
-            !waits(v, t))
+        if (placed == NULL || status_state(t->t) >= SWARM__V1__TASK_STATE__TASK_RUNNING)
             continue;
         for (size_t i = 0; i < placed->n_claims; i++) {
             if (!placed->claims[i]->must_exist && !folder_is_name(placed->claims[i]->name))
