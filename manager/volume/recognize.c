@@ -369,11 +369,13 @@ static bool has_rejoined_as(const Swarm__V1__VolumeCopy *copy, const Swarm__V1__
            has_appeared_since(copy, other, since_ns);
 }
 
-/* True if a task that was placed without @copy may have created @other, whose node must exist.
- * Only the node of the last such task is recorded as the successor. */
-static bool may_be_new(const struct view *v, const Swarm__V1__Volume *record,
-                       const Swarm__V1__VolumeCopy *copy, const Swarm__V1__VolumeCopy *other)
+/* True if the ID of @other is that of a third copy, or a task that was placed without @copy may have created it.
+ * Its node must exist. Only the node of the last such task is recorded as the successor. */
+static bool may_be_other_data(const struct view *v, const Swarm__V1__Volume *record,
+                              const Swarm__V1__VolumeCopy *copy, const Swarm__V1__VolumeCopy *other)
 {
+    if (volume_copy_id(other) != 0 && is_recorded_elsewhere(record, other))
+        return true;
     sw_list_each(l, &view_node(v, other->node)->tasks)
     {
         const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
@@ -407,7 +409,7 @@ static Swarm__V1__VolumeCopy *find_replacement(const struct view *v,
             continue;
         other->candidate |= has_appeared_since(copy, other, since_ns);
         if (other->candidate && is_same_data(copy, other) &&
-            (copy->identity != NULL || !may_be_new(v, record, copy, other)) &&
+            (copy->identity != NULL || !may_be_other_data(v, record, copy, other)) &&
             (copy->node == 0 || strcmp(copy->hostname, other->hostname) == 0))
             return other;
         if (other->node == copy->former_node && (identity->requested || identity->imported_ns != 0))

@@ -147,6 +147,24 @@ static void first_task_may_have_written_before_its_node_was_removed(void **state
     assert_int_equal(task(db, 1)->node, again);
 }
 
+static void hostname_does_not_identify_a_copy_that_has_the_id_of_another(void **state)
+{
+    uint64_t db = unreported_database("wait");
+    uint64_t other, again;
+
+    (void)state;
+    model_node_remove(&m, n[0]);
+    other = create(on_n2(build_service("other", 1)), "new");
+    assert_int_equal(task(other, 1)->node, n[2]);
+    model_node_remove(&m, n[2]);
+    run();
+    again = join("n0");
+    report(again, "data", IDENTITY(.id = 101));
+    run();
+    assert_int_equal(task(db, 1)->node, 0);
+    assert_string_equal(state_on(again), "current");
+}
+
 static void failover_is_recorded_if_its_node_is_removed_before_the_next_step(void **state)
 {
     uint64_t db = database(NULL);
@@ -322,6 +340,7 @@ int main(void)
         T(cluster_default_applies_to_services_without_the_label),
         T(scaling_down_in_an_outage_keeps_the_slot_with_the_data),
         T(first_task_may_have_written_before_its_node_was_removed),
+        T(hostname_does_not_identify_a_copy_that_has_the_id_of_another),
         T(failover_is_recorded_if_its_node_is_removed_before_the_next_step),
         T(failover_that_is_scaled_away_is_recorded_after_the_clock_was_set_back),
         T(unreported_first_task_still_counts_after_its_replacement_was_rejected),
