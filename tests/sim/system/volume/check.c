@@ -43,6 +43,7 @@ struct use {
     bool is_orphaned;
     bool is_interrupted; /* the task was stopped while it started */
     bool is_repeated;    /* after a restore, the task was assigned to the same node again */
+    bool is_excluded;    /* a decision for a host that the service's constraints exclude */
     struct permission may_leave;
 };
 
@@ -107,7 +108,10 @@ static void write_to(struct copy *c, struct use *u)
 static void add_decision(const struct data_service *d, struct copy *c, int64_t end_ns)
 {
     struct use *u = add_use((struct use){ .service = d, .begin_ns = sim.now_ns, .end_ns = end_ns });
+    const struct view_service *s = data_service_object(d);
 
+    u->is_excluded =
+        s != NULL && (policy_excluded(s->s->spec->task) & SW_BIT(c->node->host.index)) != 0;
     sim_note("the operator chooses volume %s on %s", c->name, c->node->host.name);
     (void)snprintf(u->volume, sizeof(u->volume), "%s", c->name);
     write_to(c, u);
@@ -625,13 +629,24 @@ static bool precedes_first_run(const struct use *owner)
     return n == 1;
 }
 
+/* True if the operator has chosen @c although the constraints of the writer exclude it, which only switches the others. */
+static bool was_chosen_without_writer(const struct use *u, const struct copy *c)
+{
+    for (const struct use *p = u->older; p != NULL; p = p->older) {
+        if (p->task == 0 && p->is_excluded && concerns(p, u) && c->has_write[p->write])
+            return true;
+    }
+    return false;
+}
+
 static void check_copy(const struct use *use, const struct copy *c)
 {
     const struct use u = owner_of(use);
     const struct predecessors before = predecessors_of(&u);
-    bool allowed = (u.service != use->service && was_expected_on(&u, use, c->node)) ||
-                   (use->service->read_only && precedes_first_run(&u)) ||
-                   (u.may_leave.if_separated && has_separated_volumes(u.service));
+    bool allowed =
+        (u.service != use->service && was_expected_on(&u, use, c->node)) ||
+        (use->service->read_only && (precedes_first_run(&u) || was_chosen_without_writer(&u, c))) ||
+        (u.may_leave.if_separated && has_separated_volumes(u.service));
     size_t n_failovers = 0;
 
     if (before.n == 0 || !has_written_before(&u, NULL))
