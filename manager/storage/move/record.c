@@ -15,7 +15,7 @@ static const unsigned next_stages[] = {
     [MOVE_STAGE(COPYING)] = TO(STOPPING) | TO(ABORTING),
     [MOVE_STAGE(STOPPING)] = TO(FINISHING) | TO(ABORTING),
     [MOVE_STAGE(FINISHING)] = TO(COMMITTED) | TO(ABORTING),
-    /* ABORTING only if the target was removed, and COMPLETE only after a restore */
+    /* COMPLETE only after a restore; ABORTING then, or if the target was removed */
     [MOVE_STAGE(COMMITTED)] = TO(CLEANING) | TO(ABORTING) | TO(COMPLETE),
     [MOVE_STAGE(CLEANING)] = TO(COMPLETE),
     [MOVE_STAGE(COMPLETE)] = 0,

@@ -79,6 +79,14 @@ static Swarm__V1__VolumeCopy *source_copy(const struct view *v, const Swarm__V1_
     return lost;
 }
 
+/* A restore has lost what became of the move, so only the target's own report can tell whether it has a copy. */
+static void forget_commit(Swarm__V1__VolumeCopy *target)
+{
+    target->last_move = 0;
+    if (!target->listed)
+        pb_free(sw_steal(target->identity));
+}
+
 void transfer_undo(const struct view *v, const Swarm__V1__VolumeMove *move, int64_t now_ns,
                    struct txn *x)
 {
@@ -98,5 +106,7 @@ void transfer_undo(const struct view *v, const Swarm__V1__VolumeMove *move, int6
          * lost the end of the move. It is then recognized like the target of any unknown move. */
         if (to->node == 0 || move->started_ns < view_cluster(v)->restored_ns)
             to->last_move = 0;
+        if (view_node(v, move->target) != NULL && volume_copy_on(record, move->target) != NULL)
+            forget_commit(volume_copy_on(record, move->target));
     }
 }

@@ -451,6 +451,38 @@ static void restored_commit_is_undone_if_its_source_was_released(void **state)
     assert_only_copy_on(0, 0);
 }
 
+/* The move had completed, and the source has got another volume of that name since. */
+static void target_is_recognized_after_a_restored_commit_was_undone(void **state)
+{
+    Swarm__V1__VolumeIdentity identity = SWARM__V1__VOLUME_IDENTITY__INIT;
+    Swarm__V1__Volume *record;
+    struct txn *x;
+
+    (void)state;
+    (void)database(NULL);
+    move_until(0, 1, MOVE_STAGE(COMMITTED));
+    w.nodes[1].slow = true;
+    w.nodes[0].copies[0].frozen_by = 0;
+    x = model_begin(&w.m);
+    ((Swarm__V1__Cluster *)txn_edit(x, view_object(w.m.view, view_cluster(w.m.view)->meta->key)))
+        ->restored_ns = (uint64_t)w.m.now_ns;
+    record = txn_edit(x, view_object(w.m.view, volume_record(w.m.view, "a")->meta->key));
+    identity.id = 7;
+    volume_copy_on(record, w.nodes[0].key)->identity = pb_clone(&identity);
+    identity.move = world_last_move(&w)->id;
+    volume_copy_on(record, w.nodes[1].key)->identity = pb_clone(&identity);
+    model_commit(&w.m, x);
+    until_stage(MOVE_STAGE(DISCARDING));
+    assert_true(volume_copy_on(volume_record(w.m.view, "a"), w.nodes[0].key)->n_users > 0);
+    x = model_begin(&w.m);
+    record = txn_edit(x, view_object(w.m.view, volume_record(w.m.view, "a")->meta->key));
+    assert_null(volume_copy_on(record, w.nodes[1].key)->identity);
+    volume_copy_on(record, w.nodes[1].key)->identity = pb_clone(&identity);
+    model_commit(&w.m, x);
+    model_settle(&w.m);
+    assert_true(volume_copy_on(volume_record(w.m.view, "a"), w.nodes[1].key)->n_users > 0);
+}
+
 /* It may have a final copy from before an abort that a restore has lost. */
 static void target_confirms_its_step_to_a_new_leader_before_the_final_pass(void **state)
 {
@@ -1677,6 +1709,7 @@ int main(void)
         TEST(restored_move_ends_if_the_volume_was_moved_again),
         TEST(restored_move_is_aborted_if_its_source_was_released),
         TEST(restored_commit_is_undone_if_its_source_was_released),
+        TEST(target_is_recognized_after_a_restored_commit_was_undone),
         TEST(target_confirms_its_step_to_a_new_leader_before_the_final_pass),
         TEST(report_of_a_third_node_is_ignored),
         TEST(removing_the_target_before_it_has_installed_returns_the_task),
