@@ -633,8 +633,12 @@ static bool precedes_first_run(const struct use *owner)
 static bool was_chosen_without_writer(const struct use *u, const struct copy *c)
 {
     for (const struct use *p = u->older; p != NULL; p = p->older) {
-        if (p->task == 0 && p->is_excluded && concerns(p, u) && c->has_write[p->write])
+        if (p->task != 0 || !concerns(p, u))
+            continue;
+        if (p->is_excluded && c->has_write[p->write])
             return true;
+        if (p->answered_index != 0 && p->answered_index <= u->decided_index)
+            break;
     }
     return false;
 }
