@@ -95,7 +95,7 @@ static bool claims_differ(const Swarm__V1__TaskVolume *a, const Swarm__V1__TaskV
 {
     const size_t n = a != NULL ? a->n_claims : 0;
 
-    if (n != (b != NULL ? b->n_claims : 0))
+    if (n != (b != NULL ? b->n_claims : 0) || (n > 0 && strcmp(a->expected, b->expected) != 0))
         return true;
     for (size_t i = 0; i < n; i++) {
         if (!pb_equal(a->claims[i], b->claims[i]))

@@ -192,8 +192,14 @@ void volume_restored_require_volumes(const struct view *v, struct txn *x)
         if (placed == NULL || status_state(t->t) >= SWARM__V1__TASK_STATE__TASK_RUNNING)
             continue;
         for (size_t i = 0; i < placed->n_claims; i++) {
-            if (!placed->claims[i]->must_exist && !folder_is_name(placed->claims[i]->name))
-                txn_edit_task(x, t)->volume->claims[i]->must_exist = true;
+            Swarm__V1__TaskVolume *edit;
+
+            if (placed->claims[i]->must_exist || folder_is_name(placed->claims[i]->name))
+                continue;
+            edit = txn_edit_task(x, t)->volume;
+            edit->claims[i]->must_exist = waits(v, t);
+            if (edit->expected[0] == '\0') /* the volumes of a task move together */
+                pb_set_string(&edit->expected, placed->claims[i]->name);
         }
     }
 }

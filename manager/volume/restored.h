@@ -22,7 +22,8 @@ bool volume_restored_is_unused(const struct view *v, const Swarm__V1__VolumeCopy
  * the store or within a week after it. No volume is then created for it unless a user asks for that. */
 bool volume_restored_needs_request(const struct view *v, const struct view_task *t);
 /** volume_restored_require_volumes() - the store is being restored. Make the nodes reject those tasks
- * that were about to create a volume, which may have left the node since. It reads all tasks. */
+ * that were about to create a volume: with the policy "wait" if it does not exist, and otherwise if it has
+ * been moved away. It reads all tasks. */
 void volume_restored_require_volumes(const struct view *v, struct txn *x);
 
 /* For placement.c. @n is the need of q->task for one of its volumes (placement.h). */

@@ -42,12 +42,12 @@ static int check_claims(const struct unit *u, struct sw_err *err)
     const struct worker_options *o = &u->w->o;
     const Swarm__V1__AssignedTask *t = task_assigned(u->task);
 
-    if (t->n_volume_claims == 0 && t->expected_volume[0] != '\0' && o->check_volume != NULL)
-        return o->check_volume(o->arg, t->expected_volume, err);
     for (size_t i = 0; o->check_claim != NULL && i < t->n_volume_claims; i++) {
         if (o->check_claim(o->arg, t->volume_claims[i], err) < 0)
             return err->code;
     }
+    if (t->expected_volume[0] != '\0' && o->check_volume != NULL)
+        return o->check_volume(o->arg, t->expected_volume, err);
     return 0;
 }
 

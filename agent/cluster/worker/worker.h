@@ -41,7 +41,7 @@ struct worker_options {
                        void (*done)(void *done_arg, const Swarm__V1__ContentReply *reply,
                                     const struct sw_err *err),
                        void *done_arg, struct sw_err *err);
-    /** check_volume() - a leader that sends no claims has placed a task here for the data of the volume @name. May be NULL.
+    /** check_volume() - the task must not start if the volume @name has been moved away. May be NULL.
      * Return: 0; < 0 to reject the task. */
     int (*check_volume)(void *arg, const char *name, struct sw_err *err);
     /** check_claim() - compare @claim (borrowed) with the node's volume, as volume_claim_check() of

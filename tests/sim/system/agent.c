@@ -392,6 +392,7 @@ static void agent_main(void *arg)
                                       .report = report,
                                       .leader = leader_conn,
                                       .ask_content = ask_content,
+                                      .check_volume = copies_check_not_moved,
                                       .check_claim = copies_check_claim,
                                       .store_stamp = copies_store_stamp,
                                       .store_writer = copies_store_writer,

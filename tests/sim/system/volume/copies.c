@@ -114,6 +114,15 @@ int copies_provide(const struct node *n, const Swarm__V1__ContainerSpec *spec, s
     return 0;
 }
 
+int copies_check_not_moved(void *node, const char *name, struct sw_err *err)
+{
+    const struct copy *c = newest(node, name);
+
+    return c != NULL && c->deleted_ns != 0 && c->moved_to != NULL
+               ? volume_claim_refuse_moved(name, c->moved_to, err)
+               : 0;
+}
+
 int copies_check_claim(void *node, const Swarm__V1__VolumeClaim *claim, struct sw_err *err)
 {
     const struct copy *c = newest(node, claim->name);

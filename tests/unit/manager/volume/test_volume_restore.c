@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * What a restored store learns from the nodes. */
-#include "common/rules/task_status.h"
 #include "manager/storage/move/transfer.h"
 #include "manager/volume/recognize.h"
 #include "manager/volume/restored.h"
@@ -770,10 +769,9 @@ static void task_that_was_starting_in_the_backup_creates_no_volume(void **state)
     assert_true(task(db, 1)->node == 0 || task(db, 1)->volume->claims[0]->must_exist);
 }
 
-static void starting_task_without_the_label_is_placed_again_after_a_restore(void **state)
+static void starting_task_without_the_label_is_rejected_only_if_its_volume_has_moved(void **state)
 {
     uint64_t db = model_create(&m, VIEW_SERVICE, mounting(build_service("db", 1), "data"));
-    Swarm__V1__Task *rejected;
     struct txn *x;
 
     (void)state;
@@ -781,17 +779,8 @@ static void starting_task_without_the_label_is_placed_again_after_a_restore(void
     x = model_begin(&m);
     volume_restored_require_volumes(m.view, x);
     model_commit(&m, x);
-    assert_true(task(db, 1)->volume->claims[0]->must_exist);
-    model_advance(&m, MODEL_S(1));
-    restore();
-    x = model_begin(&m);
-    rejected = txn_edit_task(x, view_task(m.view, model_in_slot(&m, db, 1)));
-    rejected->status->state = TASK_STATE(REJECTED);
-    pb_set_string(&rejected->status->err, "volume data" SW_TASK_VOLUME_MISSING);
-    model_commit(&m, x);
-    pass(30);
-    pass(30);
-    assert_int_equal(task(db, 1)->status->state, TASK_STATE(RUNNING));
+    assert_false(task(db, 1)->volume->claims[0]->must_exist);
+    assert_string_equal(task(db, 1)->volume->expected, "data");
 }
 
 static void removed_manager_is_awaited_until_the_volume_is_created(void **state)
@@ -1453,7 +1442,7 @@ int main(void)
         T(choice_of_another_replicas_copy_does_not_start_a_task_on_a_third),
         T(unused_volume_from_before_the_restore_must_be_chosen),
         T(task_that_was_starting_in_the_backup_creates_no_volume),
-        T(starting_task_without_the_label_is_placed_again_after_a_restore),
+        T(starting_task_without_the_label_is_rejected_only_if_its_volume_has_moved),
         T(removed_manager_is_awaited_until_the_volume_is_created),
         T(restore_does_not_delay_new_services_a_week_later),
         T(first_copy_that_is_reported_after_the_wait_is_diverged),
