@@ -270,6 +270,8 @@ void volume_inventory_update(struct volume_batch *b, const struct volume_holders
         return;
     record = volume_batch_edit(b, name);
     of_project = volume_record_is_of_project(b->view, record);
+    /* A rejoin gives a new epoch to a copy that a writer may have left in this step. */
+    volume_usage_rebind_followers(b->view, record, b->now_ns);
     if (move != NULL && view_node(b->view, move->source) != NULL)
         (void)volume_edit_add_copy(record, view_node(b->view, move->source), b->now_ns);
     for (size_t i = 0; i < record->n_copies; i++) {

@@ -121,6 +121,27 @@ static void job_that_joins_a_copy_while_a_new_writer_leaves_it_follows_the_write
     assert_int_equal(task(job, 0)->node, n[2]);
 }
 
+static void job_follows_a_failover_that_is_reported_together_with_a_rejoin(void **state)
+{
+    uint64_t db = database("new");
+    uint64_t job = create(build_job("backup", 1, 1), NULL);
+    uint64_t node;
+
+    (void)state;
+    model_report(&m, model_in_slot(&m, job, 0), TASK_STATE(COMPLETE));
+    model_node_remove(&m, n[0]);
+    model_advance(&m, MODEL_S(10));
+    node = task(db, 1)->node;
+    model_advance(&m, MODEL_S(1));
+    model_report(&m, model_in_slot(&m, db, 1), TASK_STATE(RUNNING));
+    report(join("n0"), "data", IDENTITY(.id = 101));
+    run();
+    model_update(&m, model_edit(&m, job));
+    run();
+    assert_int_equal(task(db, 1)->node, node);
+    assert_int_equal(task(job, 0)->node, node);
+}
+
 static void task_that_fails_over_to_a_current_copy_does_not_create_it(void **state)
 {
     uint64_t db = database("new");
@@ -397,6 +418,7 @@ int main(void)
         T(writing_job_that_ran_first_follows_and_its_copy_is_diverged),
         T(end_of_a_run_on_the_former_copy_does_not_bind_the_job_to_it),
         T(job_that_joins_a_copy_while_a_new_writer_leaves_it_follows_the_writer),
+        T(job_follows_a_failover_that_is_reported_together_with_a_rejoin),
         T(task_that_fails_over_to_a_current_copy_does_not_create_it),
         T(rejected_task_stays_with_the_service_that_shares_its_new_volume),
         T(job_does_not_run_empty_while_the_database_cannot_leave),
