@@ -470,10 +470,20 @@ static struct predecessors predecessors_of(const struct use *u)
     return found;
 }
 
+/* True if an earlier task of the slot has written to @c, or was stopped while it started there. */
+static bool is_earlier_copy(const struct use *u, const struct copy *c)
+{
+    for (const struct use *p = u->older; p != NULL; p = p->older) {
+        if (p->is_interrupted && p->service == u->service && p->slot == u->slot &&
+            p->node == c->node)
+            return true;
+    }
+    return has_written_before(u, c);
+}
+
 static bool may_do_without(const struct use *u, const struct copy *own, unsigned write)
 {
-    host_set allowed =
-        u->may_leave.always | (has_written_before(u, own) ? u->may_leave.to_return : 0);
+    host_set allowed = u->may_leave.always | (is_earlier_copy(u, own) ? u->may_leave.to_return : 0);
 
     for (const struct copy *c = copies; c != NULL; c = c->next) {
         bool missed_by_backup =
