@@ -147,7 +147,7 @@ void volume_check_use_answered(void *arg, int status, json_t *body)
             u->write = 0;
         if (status == 200 && u->begin_ns > cluster.restored_ns)
             u->answered_index = view_index(cluster.committed);
-        if (status == 200 && is_binding && u->begin_ns > cluster.restored_ns)
+        if (status == 200 && is_binding && !u->is_excluded && u->begin_ns > cluster.restored_ns)
             u->confirmed_index = view_index(cluster.committed);
     }
 }
