@@ -90,7 +90,8 @@ def test_same_program_under_another_name_waits_for_its_folder(lab):
               "--constraint", "node.hostname==node1", "--mount", f"type=bind,source={folder},target=/data",
               "busybox:1", "sh", "-c", script)
 
-    writer = "trap : TERM; echo start >>/data/log; until rm /data/exit; do sleep 0.1; done 2>/dev/null; echo end >>/data/log"
+    writer = ("trap : TERM; echo start >>/data/log; until rm /data/exit; do sleep 0.1; done 2>/dev/null; "
+              "echo end >>/data/log")
     with tempfile.TemporaryDirectory() as folder:
         log, exit_now = pathlib.Path(folder, "log"), pathlib.Path(folder, "exit")
         create("files", writer)
