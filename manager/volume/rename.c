@@ -5,7 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/rules/label.h"
-#include "common/rules/program.h"
+#include "common/rules/service/program.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/shared_mount.h"
 #include "proto/pb.h"

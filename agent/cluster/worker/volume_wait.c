@@ -12,7 +12,7 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
-#include "common/rules/program.h"
+#include "common/rules/service/program.h"
 #include "common/rules/task_status.h"
 #include "proto/data_mount.h"
 

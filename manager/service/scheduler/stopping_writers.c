@@ -7,7 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
-#include "common/rules/program.h"
+#include "common/rules/service/program.h"
 #include "common/rules/task_status.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"

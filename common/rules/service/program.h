@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  * program.h - whether two containers run the same program, as a service does before and after a rename. The leader
  * and the node agent must agree on that. Pure. */
-#ifndef SWARM_COMMON_RULES_PROGRAM_H
-#define SWARM_COMMON_RULES_PROGRAM_H
+#ifndef SWARM_COMMON_RULES_SERVICE_PROGRAM_H
+#define SWARM_COMMON_RULES_SERVICE_PROGRAM_H
 
 #include <stdbool.h>
 #include <stddef.h>

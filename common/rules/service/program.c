@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "common/rules/program.h"
+#include "common/rules/service/program.h"
 
 #include <string.h>
 
