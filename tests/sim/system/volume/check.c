@@ -40,10 +40,11 @@ struct use {
     uint64_t answered_index;  /* of a decision that succeeded, even if it binds no slot; or 0 */
     uint64_t ended_index;     /* or 0 */
     uint64_t last_move;       /* last_move_elsewhere() when it was assigned */
+    const struct copy *interrupted_on; /* if the task was stopped while it started */
     bool is_orphaned;
-    bool is_interrupted; /* the task was stopped while it started */
-    bool is_repeated;    /* after a restore, the task was assigned to the same node again */
-    bool is_excluded;    /* a decision for a host that the service's constraints exclude */
+    bool is_for_reader; /* owner_of() has made it from the use of a read-only service */
+    bool is_repeated;   /* after a restore, the task was assigned to the same node again */
+    bool is_excluded;   /* a decision for a host that the service's constraints exclude */
     struct permission may_leave;
 };
 
@@ -147,7 +148,7 @@ void volume_check_use_answered(void *arg, int status, json_t *body)
             u->write = 0;
         if (status == 200 && u->begin_ns > cluster.restored_ns)
             u->answered_index = view_index(cluster.committed);
-        if (status == 200 && is_binding && !u->is_excluded && u->begin_ns > cluster.restored_ns)
+        if (status == 200 && is_binding && u->begin_ns > cluster.restored_ns)
             u->confirmed_index = view_index(cluster.committed);
     }
 }
@@ -177,7 +178,7 @@ static bool races_with_rejoin(const struct use *u)
 /* True if the managers could not rule out a run of @p, which has not written, when they placed @u. */
 static bool may_have_run(const struct use *p, const struct use *u)
 {
-    return p->is_interrupted || p->ended_index == 0 || p->ended_index > u->decided_index;
+    return p->interrupted_on != NULL || p->ended_index == 0 || p->ended_index > u->decided_index;
 }
 
 /* True if @u was placed away from a host with a write of its slot, which its policy permitted. */
@@ -255,7 +256,8 @@ static void record_interrupted_start(const struct view_task *t)
     for (struct use *u = uses; u != NULL; u = u->older) {
         struct copy *c = u->task == t->o->key ? copy_find(u->node, u->volume) : NULL;
 
-        u->is_interrupted |= c != NULL;
+        if (u->interrupted_on == NULL)
+            u->interrupted_on = c;
         if (c == NULL || u->node_key != t->t->node || u->write != 0 || u->is_repeated ||
             !has_written_before(u, NULL))
             continue;
@@ -447,6 +449,7 @@ static struct use owner_of(const struct use *u)
     if (u->service->shares_with != NULL && !has_written_before(u, NULL)) {
         owner.service = u->service->shares_with;
         owner.slot = 1;
+        owner.is_for_reader = u->service->read_only;
         owner.may_leave.always |= u->may_leave.excluded; /* it gets its own copy */
         if (!u->service->read_only) /* it may have waited for a copy that the other one has left */
             owner.decided_index = 0;
@@ -464,6 +467,8 @@ static struct predecessors predecessors_of(const struct use *u)
         if (!concerns(p, u) || p->end_ns < since_ns)
             continue;
         found.v[found.n++] = p;
+        if (p->is_excluded && !u->is_for_reader)
+            continue;
         if (since_ns == 0 && p->confirmed_index != 0 && p->confirmed_index <= u->decided_index)
             since_ns = p->begin_ns;
     }
@@ -474,8 +479,7 @@ static struct predecessors predecessors_of(const struct use *u)
 static bool is_earlier_copy(const struct use *u, const struct copy *c)
 {
     for (const struct use *p = u->older; p != NULL; p = p->older) {
-        if (p->is_interrupted && p->service == u->service && p->slot == u->slot &&
-            p->node == c->node)
+        if (p->interrupted_on == c && p->service == u->service && p->slot == u->slot)
             return true;
     }
     return has_written_before(u, c);
