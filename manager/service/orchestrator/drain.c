@@ -46,11 +46,22 @@ static int64_t start_deadline(const struct slot_eval *v, const struct entry *nex
     return step_is_ahead(v->x, since_ns) ? 0 : step_later((int64_t)since_ns, wait_ns);
 }
 
-/* A task that lacks only an address gets that of its predecessor. */
-static bool may_start(const struct entry *next)
+/* False if an update has created @next in a slot that had no address either. */
+static bool inherits_address(const struct slot_eval *v, const struct entry *next)
 {
-    return next != NULL &&
-           (!succeed_is_stuck(next) || status_state(next->t) < SWARM__V1__TASK_STATE__TASK_PENDING);
+    for (const struct entry *old = v->e; old < next; old++) {
+        if (old->t->node != 0 && (old->vt->o->key == next->t->replaces || !status_ended(old->t)))
+            return true;
+    }
+    return !next->t->by_update || next->t->in_place;
+}
+
+/* A task that lacks only an address gets that of its predecessor. */
+static bool may_start(const struct slot_eval *v, const struct entry *next)
+{
+    return next != NULL && (!succeed_is_stuck(next) ||
+                            (status_state(next->t) < SWARM__V1__TASK_STATE__TASK_PENDING &&
+                             inherits_address(v, next)));
 }
 
 static bool is_first_attempt(const struct entry *next)
@@ -104,7 +115,7 @@ static void wait_until(struct slot_eval *v, enum drain_stage stage, int64_t unti
 
 void drain_measure(struct slot_eval *v, const struct entry *next)
 {
-    bool replaced = v->created || may_start(next);
+    bool replaced = v->created || may_start(v, next);
     const struct entry *leaving = NULL;
 
     for (uint32_t i = 0; i < v->n; i++) {

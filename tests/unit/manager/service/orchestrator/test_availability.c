@@ -167,6 +167,40 @@ static void drain_and_update_share_the_parallelism(void **state)
     }
 }
 
+static void drain_and_update_pass_replicas_that_have_no_address(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t network = model_network(&f->m, "small", "192.168.7.0/28");
+
+    for (unsigned i = 0; i < 48; i++) {
+        Swarm__V1__Service *s = build_service("web", 24);
+        unsigned serving;
+        uint64_t web;
+
+        set_nodes(f, "aaaa");
+        build_update(s, 1, 0, MODEL_S(1));
+        build_network(s, network);
+        web = model_create(&f->m, VIEW_SERVICE, s);
+        model_run(&f->m);
+        serving = running(f, web);
+        assert_in_range(serving, 8, 12);
+        for (unsigned k = 0; k < 2; k++) {
+            if (k == i % 2)
+                set_nodes(f, "adaa");
+            else
+                change_image(f, web, "nginx:2");
+            /* Without a change of leader, which may give a freed address to another waiter. */
+            for (unsigned seconds = k == 0 ? i / 2 * 2 : 120; seconds > 0; seconds--)
+                assert_true(run_for(f, web, 1) >= serving - 1);
+        }
+        assert_int_equal(on_drained_nodes(f, web), 0);
+        assert_int_equal(fresh(f, web, TASK_STATE(NEW)), 24);
+        assert_int_equal(update_state(f, web), UPDATE(COMPLETED));
+        model_delete(&f->m, web);
+        model_run(&f->m);
+    }
+}
+
 static void drain_does_not_spread_a_failed_update(void **state)
 {
     struct fixture *f = *state;
@@ -439,6 +473,7 @@ int main(void)
         T(drain_ends_although_no_replacement_starts),
         T(drain_waits_for_restarts_of_a_replacement_but_not_for_ever),
         T(drain_and_update_share_the_parallelism),
+        T(drain_and_update_pass_replicas_that_have_no_address),
         T(drain_does_not_spread_a_failed_update),
         T(drain_ignores_the_failed_task_of_an_update_that_was_rolled_back),
         T(update_and_canary_pass_a_slot_without_a_node),
