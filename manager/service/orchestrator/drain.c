@@ -46,11 +46,13 @@ static int64_t start_deadline(const struct slot_eval *v, const struct entry *nex
     return step_is_ahead(v->x, since_ns) ? 0 : step_later((int64_t)since_ns, wait_ns);
 }
 
-/* False if an update has created @next in a slot that had no address either. */
+/* False if an update has created @next in a slot that has not had an address recently. */
 static bool inherits_address(const struct slot_eval *v, const struct entry *next)
 {
     for (const struct entry *old = v->e; old < next; old++) {
-        if (old->t->node != 0 && (old->vt->o->key == next->t->replaces || !status_ended(old->t)))
+        int64_t until_ns = step_later((int64_t)old->t->meta->updated_ns, ORCH_DRAIN_WAIT_NS);
+
+        if (old->t->node != 0 && (!status_ended(old->t) || until_ns > v->x->now_ns))
             return true;
     }
     return !next->t->by_update || next->t->in_place;

@@ -201,6 +201,37 @@ static void drain_and_update_pass_replicas_that_have_no_address(void **state)
     }
 }
 
+static void update_during_a_stop_respects_the_parallelism_in_a_full_network(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t network = model_network(&f->m, "small", "192.168.7.0/28");
+
+    for (unsigned i = 0; i < 2; i++) {
+        Swarm__V1__Service *s = build_service("web", 12);
+        unsigned serving;
+        uint64_t web;
+
+        set_nodes(f, "aaaa");
+        build_update(s, 1, 0, MODEL_S(1));
+        build_network(s, network);
+        web = model_create(&f->m, VIEW_SERVICE, s);
+        model_run(&f->m);
+        serving = running(f, web);
+        if (i == 0)
+            change_image(f, web, "nginx:2");
+        else
+            set_nodes(f, "daaa");
+        model_advance(&f->m, MODEL_S(1));
+        assert_int_equal(running(f, web), serving - 1);
+        change_image(f, web, "nginx:3");
+        model_advance(&f->m, MODEL_S(1));
+        for (unsigned seconds = 0; seconds < 60; seconds++)
+            assert_in_range(run_for(f, web, 1), serving - 1, 12);
+        model_delete(&f->m, web);
+        model_run(&f->m);
+    }
+}
+
 static void drain_does_not_spread_a_failed_update(void **state)
 {
     struct fixture *f = *state;
@@ -474,6 +505,7 @@ int main(void)
         T(drain_waits_for_restarts_of_a_replacement_but_not_for_ever),
         T(drain_and_update_share_the_parallelism),
         T(drain_and_update_pass_replicas_that_have_no_address),
+        T(update_during_a_stop_respects_the_parallelism_in_a_full_network),
         T(drain_does_not_spread_a_failed_update),
         T(drain_ignores_the_failed_task_of_an_update_that_was_rolled_back),
         T(update_and_canary_pass_a_slot_without_a_node),
