@@ -204,7 +204,7 @@ static void prune(void)
         if (containers_mount(n->containers, c->name) || moves_reserve(n, c->name))
             continue;
         mounts_check_prune(c);
-        copy_delete(c, NULL);
+        copy_delete(c, NULL, sim.now_ns);
         cluster.count.volumes_pruned++;
     }
 }

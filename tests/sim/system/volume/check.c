@@ -485,13 +485,18 @@ static bool is_earlier_copy(const struct use *u, const struct copy *c)
     return has_written_before(u, c);
 }
 
+/* True if a restore has lost the deletion of @c. A node may complete it just after the restore. */
+static bool is_deletion_lost(const struct copy *c)
+{
+    return c->deleted_ns > cluster.backup_ns && c->ordered_ns < cluster.restored_ns;
+}
+
 static bool may_do_without(const struct use *u, const struct copy *own, unsigned write)
 {
     host_set allowed = u->may_leave.always | (is_earlier_copy(u, own) ? u->may_leave.to_return : 0);
 
     for (const struct copy *c = copies; c != NULL; c = c->next) {
-        bool missed_by_backup =
-            c->deleted_ns > cluster.backup_ns && c->deleted_ns < cluster.restored_ns;
+        bool missed_by_backup = is_deletion_lost(c);
 
         if (!c->has_write[write] ||
             (c->deleted_ns != 0 && c->deleted_ns < u->begin_ns && !missed_by_backup))
@@ -564,8 +569,7 @@ static bool was_moved_apart(const struct data_service *d)
 static bool has_separated_volumes(const struct data_service *d)
 {
     for (const struct copy *c = copies; count_volumes(d) == 2 && c != NULL; c = c->next) {
-        if (mounts(d, c->name) && c->deleted_ns > cluster.backup_ns &&
-            c->deleted_ns < cluster.restored_ns &&
+        if (mounts(d, c->name) && is_deletion_lost(c) &&
             copy_find(c->node, d->volumes[strcmp(c->name, d->volumes[0]) == 0]) != NULL)
             return true;
     }

@@ -61,10 +61,11 @@ void copy_install(struct copy *c, const struct node *n)
     report_later(n);
 }
 
-void copy_delete(struct copy *c, const char *target)
+void copy_delete(struct copy *c, const char *target, int64_t ordered_ns)
 {
     sim_note("volume %s is deleted", c->name);
     c->deleted_ns = sim.now_ns;
+    c->ordered_ns = ordered_ns;
     c->moved_to = target != NULL ? sw_strdup(target) : NULL;
     report_later(c->node);
 }

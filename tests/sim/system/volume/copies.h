@@ -18,6 +18,7 @@ struct copy {
     Swarm__V1__VolumeIdentity *identity;
     bool has_write[WRITES_MAX];
     int64_t deleted_ns;   /* 0 while it exists */
+    int64_t ordered_ns;   /* when the node was told to delete it */
     const char *moved_to; /* hostname, if a move has deleted it */
 };
 
@@ -29,7 +30,7 @@ struct copy *copy_find(const struct node *n, const char *name);
 struct copy *copy_clone(const struct copy *c);
 void copy_install(struct copy *c, const struct node *n);
 /** copy_delete() - delete @c after its move to the node with the hostname @target, or NULL for a prune. */
-void copy_delete(struct copy *c, const char *target);
+void copy_delete(struct copy *c, const char *target, int64_t ordered_ns);
 
 /** copies_describe() - add the volumes of @n to @d. */
 void copies_describe(const struct node *n, Swarm__V1__NodeDescription *d);

@@ -18,6 +18,7 @@ struct move { /* the part of one node */
     struct move *next;
     const struct node *node;
     Swarm__V1__VolumeMoveOrder *order;
+    int64_t ordered_ns;
     enum stage stage;
     struct copy *hidden[VOLUMES_MAX];
     const struct process *agent; /* the remaining members are lost with this process */
@@ -80,7 +81,7 @@ static void remove_volumes(const struct move *m)
         if (c == NULL)
             continue;
         volume_check_deletion(c);
-        copy_delete(c, m->order->peer_hostname);
+        copy_delete(c, m->order->peer_hostname, m->ordered_ns);
         cluster.count.volumes_moved++;
     }
 }
@@ -203,6 +204,7 @@ static void assign(const struct node *n, const Swarm__V1__VolumeMoveOrder *order
     }
     pb_free(m->order);
     m->order = pb_clone(order);
+    m->ordered_ns = sim.now_ns;
     schedule(m);
 }
 
