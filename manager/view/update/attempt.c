@@ -46,6 +46,18 @@ bool update_attempt_created(const Swarm__V1__Service *s, const Swarm__V1__Task *
     return t->by_update && t->spec_version >= attempt_of(s).first_version;
 }
 
+/* A repeated deploy clears the status only if the update has completed, or in order to retry it. */
+static bool was_cleared_after_completion(const Swarm__V1__Service *s)
+{
+    return s->repeated_version == s->spec_version && attempt_of(s).retried_ns == 0;
+}
+
+bool update_attempt_resumes(const Swarm__V1__Service *s)
+{
+    return state_of(s) == STATE(UNKNOWN) && attempt_of(s).first_version != s->spec_version &&
+           !was_cleared_after_completion(s);
+}
+
 bool update_attempt_has_failed(const Swarm__V1__Service *s)
 {
     return (state_of(s) == STATE(PAUSED) || state_of(s) == STATE(ROLLBACK_PAUSED)) &&
@@ -305,7 +317,7 @@ static bool is_retry(const Swarm__V1__Service *edit, const Swarm__V1__Service *w
 static bool continues(const Swarm__V1__Service *was, bool same_tasks)
 {
     if (state_of(was) == STATE(UNKNOWN)) /* the orchestrator may not have begun */
-        return attempt_of(was).unverified;
+        return attempt_of(was).unverified && !was_cleared_after_completion(was);
     return state_of(was) == STATE(UPDATING) ||
            (same_tasks && state_of(was) == STATE(ROLLBACK_STARTED));
 }

@@ -41,6 +41,9 @@ bool update_attempt_created(const Swarm__V1__Service *s, const Swarm__V1__Task *
  * passed its monitoring period by then. It is replaced even if its specification is current. */
 bool update_attempt_retries(const Swarm__V1__Service *s, const Swarm__V1__Task *t);
 
+/** update_attempt_resumes() - true if a change has cleared the status of @s before its update had ended. */
+bool update_attempt_resumes(const Swarm__V1__Service *s);
+
 /** update_attempt_has_failed() - true if the update or rollback of @s is paused by a failure. */
 bool update_attempt_has_failed(const Swarm__V1__Service *s);
 

@@ -852,6 +852,41 @@ static void repeated_deploy_is_not_completed_while_a_replica_fails(void **state)
     }
 }
 
+static void set_availability(const char *name, Swarm__V1__NodeAvailability availability)
+{
+    model_node_availability(&f.m, node(name), availability);
+}
+
+/* The update cannot confirm the version, because its own task is drained before it completes. */
+static void repeated_deploy_does_not_resume_a_completed_update(void **state)
+{
+    (void)state;
+    for (unsigned is_relabelled = 0; is_relabelled < 2; is_relabelled++) {
+        drain("n2");
+        create(build_service("web", 1), ACTION(ROLLBACK));
+        deploy("new");
+        run_for(3);
+        build_label(file, "revision", "1");
+        deploy("new");
+        set_availability("n2", SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE);
+        drain("n1");
+        assert_ends(STATE(COMPLETED), "new", 1);
+        assert_non_null(stored()->update_attempt);
+        drain("n2");
+        run_for(3);
+        deploy("new");
+        if (is_relabelled) {
+            build_label(file, "revision", "2");
+            deploy("new");
+        }
+        run_for(3);
+        assert_null(stored()->update_status);
+        deploy("bad");
+        set_availability("n1", SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE);
+        assert_ends(STATE(ROLLBACK_COMPLETED), "new", 1);
+    }
+}
+
 static void target_keeps_its_network(void **state)
 {
     Swarm__V1__Service *s = build_service("web", 1);
@@ -935,6 +970,7 @@ int main(void)
         T(rollback_succeeds_after_a_deploy_that_changed_nothing),
         T(update_pauses_if_its_target_is_the_failing_version),
         T(repeated_deploy_is_not_completed_while_a_replica_fails),
+        T(repeated_deploy_does_not_resume_a_completed_update),
         T(target_keeps_its_network),
         T(record_left_by_an_older_leader_does_not_decide_the_target),
     };
