@@ -439,8 +439,10 @@ Swarm__V1__Service *control_respecify(struct txn *x, const struct view_service *
     bool runs_again = (mode_is_job(next) && s->s->cron == NULL) || update_attempt_has_failed(s->s);
 
     copy->spec_base = s->s->meta->version;
-    if (rollback || !keeps_status(s, next, repeated))
+    if (rollback || !keeps_status(s, next, repeated)) {
+        update_attempt_close(copy);
         pb_free(sw_steal(copy->update_status));
+    }
     set_first_status(copy, rollback);
     /* As in Docker, a rollback succeeds after any update. */
     if (repeated && copy->previous_spec == NULL) {

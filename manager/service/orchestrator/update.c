@@ -788,7 +788,8 @@ void update_step(struct orch_step *x, struct svc *s)
     update_state state = state_of(s);
     bool active = update_is_active(s);
     /* A change of the placement clears the status, but may keep tasks that are being monitored. */
-    bool resumes = s->n_touched > 0 && update_attempt_resumes(s->msg);
+    bool resumes = state == STATE(UNKNOWN) && s->n_touched > 0 && s->msg->update_attempt != NULL &&
+                   s->msg->update_attempt->first_version != s->msg->update_attempt->spec_version;
 
     if (s->mode != SVC_REPLICATED && s->mode != SVC_GLOBAL) {
         /* A job has no rolling update: its next run uses the restored specification. */

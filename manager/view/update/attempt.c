@@ -46,18 +46,6 @@ bool update_attempt_created(const Swarm__V1__Service *s, const Swarm__V1__Task *
     return t->by_update && t->spec_version >= attempt_of(s).first_version;
 }
 
-/* A repeated deploy clears the status only if the update has completed, or in order to retry it. */
-static bool was_cleared_after_completion(const Swarm__V1__Service *s)
-{
-    return s->repeated_version == s->spec_version && attempt_of(s).retried_ns == 0;
-}
-
-bool update_attempt_resumes(const Swarm__V1__Service *s)
-{
-    return state_of(s) == STATE(UNKNOWN) && attempt_of(s).first_version != s->spec_version &&
-           !was_cleared_after_completion(s);
-}
-
 bool update_attempt_has_failed(const Swarm__V1__Service *s)
 {
     return (state_of(s) == STATE(PAUSED) || state_of(s) == STATE(ROLLBACK_PAUSED)) &&
@@ -316,8 +304,12 @@ static bool is_retry(const Swarm__V1__Service *edit, const Swarm__V1__Service *w
 /* True if the tasks that the update of @was has created still count after a change. */
 static bool continues(const Swarm__V1__Service *was, bool same_tasks)
 {
+    const Swarm__V1__UpdateAttempt a = attempt_of(was);
+    const bool may_have_completed = was->repeated_version == was->spec_version &&
+                                    a.first_version == was->spec_version && a.retried_ns == 0;
+
     if (state_of(was) == STATE(UNKNOWN)) /* the orchestrator may not have begun */
-        return attempt_of(was).unverified && !was_cleared_after_completion(was);
+        return a.unverified && !may_have_completed;
     return state_of(was) == STATE(UPDATING) ||
            (same_tasks && state_of(was) == STATE(ROLLBACK_STARTED));
 }
@@ -361,6 +353,16 @@ void update_attempt_keep_previous(Swarm__V1__Service *edit, const Swarm__V1__Ser
     pb_free(edit->previous_spec);
     edit->previous_spec = was->previous_spec != NULL ? pb_clone(was->previous_spec) : NULL;
     edit->previous_spec_version = was->previous_spec_version;
+}
+
+void update_attempt_close(Swarm__V1__Service *edit)
+{
+    Swarm__V1__UpdateAttempt *a = edit->update_attempt;
+
+    if (a == NULL || a->spec_version != edit->spec_version || state_of(edit) != STATE(COMPLETED))
+        return;
+    a->first_version = edit->spec_version;
+    a->retried_ns = 0;
 }
 
 void update_attempt_abandon(Swarm__V1__Service *edit)

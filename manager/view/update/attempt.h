@@ -27,6 +27,10 @@ void update_attempt_record(Swarm__V1__Service *edit, const struct view_service *
  * its target. */
 void update_attempt_keep_previous(Swarm__V1__Service *edit, const Swarm__V1__Service *was);
 
+/** update_attempt_close() - call it before a request clears the status of @edit. A completed update
+ * could otherwise be resumed. The rollback target is kept. */
+void update_attempt_close(Swarm__V1__Service *edit);
+
 /** update_attempt_abandon() - call it after spec_version of @edit has been incremented to end its
  * update. The rollback target is kept. */
 void update_attempt_abandon(Swarm__V1__Service *edit);
@@ -40,9 +44,6 @@ bool update_attempt_created(const Swarm__V1__Service *s, const Swarm__V1__Task *
 /** update_attempt_retries() - true if a failed update of @s is being tried again, and @t had not
  * passed its monitoring period by then. It is replaced even if its specification is current. */
 bool update_attempt_retries(const Swarm__V1__Service *s, const Swarm__V1__Task *t);
-
-/** update_attempt_resumes() - true if a change has cleared the status of @s before its update had ended. */
-bool update_attempt_resumes(const Swarm__V1__Service *s);
 
 /** update_attempt_has_failed() - true if the update or rollback of @s is paused by a failure. */
 bool update_attempt_has_failed(const Swarm__V1__Service *s);

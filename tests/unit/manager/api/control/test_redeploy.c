@@ -887,6 +887,20 @@ static void repeated_deploy_does_not_resume_a_completed_update(void **state)
     }
 }
 
+static void repeated_change_of_the_placement_does_not_hide_a_failing_update(void **state)
+{
+    (void)state;
+    create(build_service("web", 1), ACTION(ROLLBACK));
+    deploy("bad");
+    for (unsigned second = 0; second < 10 && running("bad") == 0; second++)
+        run_for(1);
+    build_constraint(file, "node.hostname!=n3");
+    deploy("bad");
+    deploy("bad"); /* before the orchestrator has resumed the update */
+    assert_null(stored()->update_status);
+    assert_ends(STATE(ROLLBACK_COMPLETED), "good", 1);
+}
+
 static void target_keeps_its_network(void **state)
 {
     Swarm__V1__Service *s = build_service("web", 1);
@@ -971,6 +985,7 @@ int main(void)
         T(update_pauses_if_its_target_is_the_failing_version),
         T(repeated_deploy_is_not_completed_while_a_replica_fails),
         T(repeated_deploy_does_not_resume_a_completed_update),
+        T(repeated_change_of_the_placement_does_not_hide_a_failing_update),
         T(target_keeps_its_network),
         T(record_left_by_an_older_leader_does_not_decide_the_target),
     };
