@@ -359,7 +359,8 @@ void update_attempt_close(Swarm__V1__Service *edit)
 {
     Swarm__V1__UpdateAttempt *a = edit->update_attempt;
 
-    if (a == NULL || a->spec_version != edit->spec_version || state_of(edit) != STATE(COMPLETED))
+    if (a == NULL || a->spec_version != edit->spec_version ||
+        (state_of(edit) != STATE(COMPLETED) && state_of(edit) != STATE(ROLLBACK_COMPLETED)))
         return;
     a->first_version = edit->spec_version;
     a->retried_ns = 0;

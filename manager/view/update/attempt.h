@@ -28,7 +28,7 @@ void update_attempt_record(Swarm__V1__Service *edit, const struct view_service *
 void update_attempt_keep_previous(Swarm__V1__Service *edit, const Swarm__V1__Service *was);
 
 /** update_attempt_close() - call it before a request clears the status of @edit. A completed update
- * could otherwise be resumed. The rollback target is kept. */
+ * or rollback could otherwise be resumed. The rollback target is kept. */
 void update_attempt_close(Swarm__V1__Service *edit);
 
 /** update_attempt_abandon() - call it after spec_version of @edit has been incremented to end its

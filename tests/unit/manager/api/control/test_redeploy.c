@@ -887,6 +887,28 @@ static void repeated_deploy_does_not_resume_a_completed_update(void **state)
     }
 }
 
+static void repeated_deploy_does_not_resume_a_completed_rollback(void **state)
+{
+    (void)state;
+    drain("n2");
+    create(build_service("web", 1), ACTION(ROLLBACK));
+    deploy("new");
+    assert_ends(STATE(COMPLETED), "new", 1);
+    roll_back();
+    run_for(3);
+    build_label(file, "revision", "1");
+    deploy("good");
+    set_availability("n2", SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE);
+    drain("n1");
+    assert_ends(STATE(ROLLBACK_COMPLETED), "good", 1);
+    assert_non_null(stored()->update_attempt);
+    drain("n2");
+    run_for(3);
+    deploy("good");
+    run_for(3);
+    assert_null(stored()->update_status);
+}
+
 static void repeated_change_of_the_placement_does_not_hide_a_failing_update(void **state)
 {
     (void)state;
@@ -985,6 +1007,7 @@ int main(void)
         T(update_pauses_if_its_target_is_the_failing_version),
         T(repeated_deploy_is_not_completed_while_a_replica_fails),
         T(repeated_deploy_does_not_resume_a_completed_update),
+        T(repeated_deploy_does_not_resume_a_completed_rollback),
         T(repeated_change_of_the_placement_does_not_hide_a_failing_update),
         T(target_keeps_its_network),
         T(record_left_by_an_older_leader_does_not_decide_the_target),
