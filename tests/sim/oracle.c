@@ -469,15 +469,29 @@ static void record_failure(struct oracle *o, const struct view_task *vt)
     }
 }
 
-/* True if the update of @s created @vt before a change that replaces no task, such as scaling. */
+/* True if the update of @s created @vt before a change that keeps it, such as scaling or a change of the placement.
+ * A rejection may have been due to the former placement. */
 static bool is_carried_over(const Swarm__V1__Service *s, const struct view_task *vt)
 {
     const Swarm__V1__EndpointSpec *endpoint = NULL;
     const Swarm__V1__TaskSpec *spec = view_task_spec(vt, &endpoint);
 
-    return vt->t->spec_version != s->spec_version && update_attempt_created(s, vt->t) &&
-           spec != NULL && spec_same_task(spec, s->spec->task) &&
-           spec_same_endpoint(endpoint, s->spec->endpoint);
+    if (vt->t->spec_version == s->spec_version || !update_attempt_created(s, vt->t) ||
+        spec == NULL || !spec_same_endpoint(endpoint, s->spec->endpoint))
+        return false;
+    return status_state(vt->t) == TASK_STATE(REJECTED)
+               ? spec_same_task(spec, s->spec->task)
+               : spec_same_but_placement(spec, s->spec->task);
+}
+
+static bool was_slot_updated_again(const struct oracle *o, const Swarm__V1__Service *s,
+                                   uint64_t slot)
+{
+    for (const struct made *m = o->made; m < o->made + o->n_made; m++) {
+        if (m->service == s->meta->key && m->version == s->spec_version && m->slot == slot)
+            return true;
+    }
+    return false;
 }
 
 /* True if the update has put a second task into the slot of @t, because the node of one was down. */
@@ -538,7 +552,7 @@ static void check_completed(struct oracle *o, const Swarm__V1__Service *before,
 
         if (!is_carried_over(before, vt))
             continue;
-        made++;
+        made += !was_slot_updated_again(o, s, vt->t->slot);
         failed += ended_early(vt->t, monitor_of(c)) &&
                   (o->w->decided_index == 0 || vt->t->meta->version <= o->w->decided_index);
     }
