@@ -19,7 +19,8 @@
  * After a restore:
  *
  * - A move or a user's stamp that the record does not know. It becomes current. If a task has
- *   used the recorded copy or was placed on it since the restore, it is diverged instead.
+ *   used the recorded copy or was placed on it since the restore, it is diverged instead. That
+ *   is undone if no task has run there and the source of the move reports that it lacks the volume.
  * - An unknown stamp of a failover, which may also come from a run that was never reported. It
  *   is diverged.
  * - A move or stamp that is unrelated to the only current copy, because the backup is from
@@ -190,6 +191,20 @@ static bool takes_over(const struct view *v, const Swarm__V1__Volume *record,
            !identity_of(other)->stamp->failover;
 }
 
+static void take_over(Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *copy,
+                      Swarm__V1__VolumeCopy *other, int64_t now_ns)
+{
+    const Swarm__V1__VolumeStamp *stamp = identity_of(other)->stamp;
+    const uint64_t epoch = copy->epoch;
+
+    volume_edit_hand_over(record, copy, other, now_ns);
+    if (epoch_of(stamp) > epoch_of(other->stamp))
+        volume_edit_set_stamp(other, stamp);
+    copy->epoch = epoch; /* its node may yet report a later stamp */
+    if (other->n_users == 0)
+        other->epoch = epoch;
+}
+
 /* The disk of @other may say that it has replaced a current copy. */
 static void catch_up(const struct view *v, Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *other,
                      int64_t now_ns)
@@ -213,14 +228,7 @@ static void catch_up(const struct view *v, Swarm__V1__Volume *record, Swarm__V1_
             !(moved || was_replaced_by(copy, other)))
             continue;
         if (takes_over(v, record, copy, other, now_ns)) {
-            uint64_t epoch = copy->epoch;
-
-            volume_edit_hand_over(record, copy, other, now_ns);
-            if (epoch_of(stamp) > epoch_of(other->stamp))
-                volume_edit_set_stamp(other, stamp);
-            copy->epoch = epoch; /* its node may yet report a later stamp */
-            if (other->n_users == 0)
-                other->epoch = epoch;
+            take_over(record, copy, other, now_ns);
         } else if (copy->n_users > 0 &&
                    (moved || !local_volume_is_in_use(view_node(v, other->node), record->name))) {
             /* A stamp may be that of a task whose status is still to come. A move is examined only once. */
@@ -229,6 +237,32 @@ static void catch_up(const struct view *v, Swarm__V1__Volume *record, Swarm__V1_
         if (moved)
             other->last_move = identity_of(other)->move;
     }
+}
+
+/* The target of a missed move is diverged if a task was placed on the source before either node had reported.
+ * If the source turns out to lack the volume, the order of their reports must not matter. */
+static void check_missing_source(const struct view *v, Swarm__V1__Volume *record,
+                                 Swarm__V1__VolumeCopy *copy, int64_t now_ns)
+{
+    const uint64_t restored_ns = view_cluster(v)->restored_ns;
+    uint64_t move = SW_MAX(copy->last_move, identity_of(copy)->move);
+    Swarm__V1__VolumeCopy *target = NULL;
+
+    if (copy->loss != VOLUME_LOSS(MISSING) || copy->n_users == 0 || restored_ns == 0 ||
+        copy->used_ns > restored_ns || is_being_moved(v, record, copy))
+        return;
+    for (size_t i = 0; i < record->n_copies; i++) {
+        Swarm__V1__VolumeCopy *other = record->copies[i];
+
+        if (other->n_departed > 0 && identity_of(other)->move > move &&
+            volume_copy_id(other) == volume_copy_id(copy)) {
+            target = other;
+            move = identity_of(other)->move;
+        }
+    }
+    if (target != NULL && target->node != 0 && !is_being_moved(v, record, target) &&
+        volume_writers_include(identity_of(target), identity_of(copy)))
+        take_over(record, copy, target, now_ns);
 }
 
 /* True if a slot of @copy has had a run with @other that @copy lacks, and no user has given that up. */
@@ -529,6 +563,9 @@ void volume_recognize(const struct view *v, Swarm__V1__Volume *record, int64_t n
         if (other != NULL && !is_being_moved(v, record, copy))
             replace(record, copy, other, now_ns);
     }
+    /* Only now, because a volume that a user has supplied on the source takes precedence. */
+    for (size_t i = 0; i < record->n_copies; i++)
+        check_missing_source(v, record, record->copies[i], now_ns);
     for (size_t i = 0; unavailable == 0 && i < record->n_copies; i++)
         record->copies[i]->candidate = false;
 }

@@ -527,7 +527,7 @@ static void note_time(const struct usage *u)
     uint64_t started_ns = status->running_ns != 0 ? status->running_ns : status->applied_ns;
     uint64_t at_ns =
         status_ended(u->task) && started_ns >= restored_ns ? status->applied_ns : started_ns;
-    /* Other decisions compare the last use with these two times. */
+    /* Other decisions compare the last use with these two times. A mere assignment stores the first (claims.c). */
     uint64_t mark_ns =
         SW_MAX(restored_ns, u->service != NULL ? u->service->s->meta->created_ns : 0);
 
@@ -539,7 +539,7 @@ static void note_time(const struct usage *u)
         u->record->n_copies <= SMALL_RECORD_COPIES)
         u->here->used_ns = SW_MAX(u->here->used_ns, at_ns);
     if (at_ns > u->here->used_ns + u->record->n_copies * (uint64_t)USED_RESOLUTION_NS ||
-        u->here->used_ns == 0 || (u->here->used_ns < mark_ns && at_ns >= mark_ns))
+        u->here->used_ns == 0 || (u->here->used_ns <= mark_ns && at_ns >= mark_ns))
         u->here->used_ns = at_ns;
 }
 

@@ -87,6 +87,58 @@ static void restored_store_learns_of_a_move(void **state)
     assert_int_equal(task(db, 1)->node, n[2]);
 }
 
+/* Return: a restored service whose task is assigned to n0, after which n2 has reported a missed move. */
+static uint64_t restored_database_on_source(void)
+{
+    uint64_t db = restored_database();
+
+    model_advance(&m, MODEL_S(30));
+    assert_int_equal(task(db, 1)->node, n[0]);
+    report(n[2], "data", IDENTITY(.id = 101, .move = 5));
+    model_settle(&m);
+    assert_string_equal(state_on(n[2]), "diverged");
+    return db;
+}
+
+static void move_is_learned_if_its_source_reports_after_a_task_was_placed_there(void **state)
+{
+    uint64_t db = restored_database_on_source();
+
+    (void)state;
+    vanish(n[0], false);
+    model_report(&m, model_in_slot(&m, db, 1), TASK_STATE(REJECTED));
+    pass(30);
+    assert_int_equal(task(db, 1)->node, n[2]);
+    assert_string_equal(state_on(n[2]), "current");
+}
+
+static void import_on_the_source_of_a_missed_move_takes_precedence(void **state)
+{
+    uint64_t db = restored_database_on_source();
+
+    (void)state;
+    vanish(n[0], false);
+    report(n[0], "data", IDENTITY(.id = 7, .imported_ns = (uint64_t)m.now_ns));
+    model_report(&m, model_in_slot(&m, db, 1), TASK_STATE(REJECTED));
+    pass(30);
+    assert_int_equal(task(db, 1)->node, n[0]);
+    assert_string_equal(state_on(n[2]), "diverged");
+}
+
+static void target_stays_diverged_if_the_source_vanishes_after_a_task_has_run(void **state)
+{
+    uint64_t db = restored_database_on_source();
+
+    (void)state;
+    model_report(&m, model_in_slot(&m, db, 1), TASK_STATE(RUNNING));
+    run();
+    model_report(&m, model_in_slot(&m, db, 1), TASK_STATE(FAILED));
+    vanish(n[0], false);
+    pass(30);
+    assert_int_equal(task(db, 1)->node, 0);
+    assert_string_equal(state_on(n[2]), "diverged");
+}
+
 /* Reports a copy with the ID 101 whose only writer is @slot of the service "db". */
 static void report_moved(uint64_t node, uint64_t move, uint64_t slot, uint64_t epoch)
 {
@@ -1400,6 +1452,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T(task_waits_for_a_manager_that_a_restore_has_removed),
         T(restored_store_learns_of_a_move),
+        T(move_is_learned_if_its_source_reports_after_a_task_was_placed_there),
+        T(import_on_the_source_of_a_missed_move_takes_precedence),
+        T(target_stays_diverged_if_the_source_vanishes_after_a_task_has_run),
         T(missed_move_of_a_stale_copy_does_not_make_it_current),
         T(later_run_of_another_slot_does_not_make_a_stale_copy_current),
         T(task_waits_for_the_moved_copy_that_has_its_last_run),
