@@ -706,6 +706,10 @@ static void add_needs(const struct placement *p)
             want(p, n, bound, bound->node);
             n->must_exist |= bound->since_ns < view_cluster(p->q->view)->restored_ns &&
                              volume_restored_needs_request(p->q->view, p->q->task);
+            if (p->tracker->unreported.node != 0 && p->answer->verdict <= VOLUME_LEAVE &&
+                volume_writers_is_only_assigned(p->q->view, n->record, bound, p->slot) &&
+                wait_for_reports(p, n))
+                return;
             add_need(p, n);
         }
     }

@@ -285,10 +285,20 @@ static bool is_created_for_reader(const struct usage *u)
            local_volume_list_is_complete(u->node);
 }
 
-/* The source of a move keeps its entry for a while, but a later task does not find that data. */
-static bool was_moved_away(const Swarm__V1__VolumeCopy *copy)
+/* The source of a move keeps its entry until the move ends, but a later task does not find that data. If a
+ * restore has lost the commit of the move, only the node's list shows this. */
+static bool was_moved_away(const struct usage *u)
 {
-    return copy->outdated && copy->identity != NULL && copy->last_move > copy->identity->move;
+    const Swarm__V1__VolumeCopy *copy = u->here;
+    const Swarm__V1__NodeVolume *reported = local_volume_on(u->node, u->record->name);
+
+    if (!copy->outdated || copy->identity == NULL)
+        return false;
+    if (copy->last_move > copy->identity->move)
+        return true;
+    if (reported == NULL)
+        return u->node != NULL && local_volume_list_is_complete(u->node);
+    return reported->identity != NULL && reported->identity->id != copy->identity->id;
 }
 
 /* True if a slot without data is bound to u->here before its task has run. */
@@ -296,7 +306,7 @@ static bool binds_at_assignment(const struct usage *u)
 {
     if (u->claim.must_exist)
         return true;
-    return !was_moved_away(u->here) &&
+    return !was_moved_away(u) &&
            (!u->here->has_data || u->here->unwritten || (u->slot.number == 1 && u->here->outdated));
 }
 
@@ -339,7 +349,7 @@ static bool may_have_run_unbound(const struct usage *u)
     if (u->bound != NULL || u->here == NULL || u->read_only || u->claim.name[0] == '\0' ||
         u->claim.left)
         return false;
-    if (was_moved_away(u->here))
+    if (was_moved_away(u))
         return false;
     /* After a restore, the nodes' lists of writers are newer than the task. */
     return u->here->has_data && (u->is_replaced || !status_wanted(u->task)) &&
@@ -447,7 +457,7 @@ static void on_run(struct usage *u)
 
     if (u->here == NULL)
         u->here = volume_edit_add_copy(u->record, u->node, u->now_ns);
-    if (was_moved_away(u->here)) { /* the entry now stands for the task's volume */
+    if (was_moved_away(u)) { /* the entry now stands for the task's volume */
         pb_free(sw_steal(u->here->identity));
         u->here->listed = false;
     }

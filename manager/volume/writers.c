@@ -11,13 +11,14 @@
  *   which no task is known to have run, or with which only other slots have run.
  * - A copy whose writer is bound to another one is diverged, unless a user has chosen a copy
  *   since (chosen_epoch).
- * - A slot without such a copy waits for the nodes that have not reported since the restore, and
- *   with "wait" for a user's request (restored.h). deploy/docs/reference/volumes.md has the
- *   limits. */
+ * - A slot without such a copy waits for the nodes that have not reported since the restore, even
+ *   if it has been assigned to another one. An unbound one with "wait" also needs a user's request
+ *   (restored.h). deploy/docs/reference/volumes.md has the limits. */
 #include "manager/volume/writers.h"
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "manager/view/level.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/edit.h"
@@ -175,45 +176,53 @@ static bool has_never_started(const struct view *v, const Swarm__V1__VolumeCopy 
     return is_shown;
 }
 
-/* True if a user has supplied the data of @copy, or if @own has replaced it, which recognize.c handles. */
-static bool is_decided_otherwise(const struct view *v, const Swarm__V1__VolumeCopy *copy,
-                                 const Swarm__V1__VolumeCopy *own)
+/* A node of an earlier version lists no writers. The copy may also have been moved from one. */
+static bool may_lack_writers(const struct view *v, const Swarm__V1__VolumeCopy *copy)
 {
-    return copy->identity->requested || copy->identity->imported_ns != 0 ||
-           volume_restored_is_unused(v, copy) ||
-           (own->identity->stamp != NULL &&
-            own->identity->stamp->lineage == volume_copy_lineage(copy));
+    const uint64_t restored_ns = view_cluster(v)->restored_ns;
+
+    return copy->identity->n_writers == 0 &&
+           (copy->since_ns < restored_ns ||
+            (copy->used_ns > restored_ns &&
+             (copy->identity->move != 0 ||
+              level_of_node(view_node(v, copy->node)->n) < SW_LEVEL_AVAILABILITY)));
 }
 
-/* True if @slot was bound to @bound before a node reported a run that a restore has lost, and has certainly not run
- * with it. @bound then has the data of other slots, or is a new volume that was moved. */
-static bool has_only_been_assigned(const struct view *v, const Swarm__V1__Volume *record,
-                                   Swarm__V1__VolumeCopy *bound, struct volume_slot slot)
+bool volume_writers_is_only_assigned(const struct view *v, const Swarm__V1__Volume *record,
+                                     const Swarm__V1__VolumeCopy *bound, struct volume_slot slot)
 {
-    const uint32_t hash = volume_writer_hash(slot);
     const Swarm__V1__VolumeIdentity *identity = bound->identity;
-    const Swarm__V1__VolumeCopy *own;
     const struct view_service *s;
 
     /* The task history is pruned and writers are reported late, so both must show that it has not run. A full
      * list may have dropped the slot. */
     if (view_cluster(v)->restored_ns == 0 || !bound->has_data ||
         view_node(v, bound->node) == NULL || identity == NULL ||
-        identity->n_writers >= VOLUME_WRITERS_MAX || volume_writer_epoch(NULL, identity, hash) != 0)
+        identity->n_writers >= VOLUME_WRITERS_MAX || may_lack_writers(v, bound) ||
+        volume_writer_epoch(NULL, identity, volume_writer_hash(slot)) != 0)
         return false;
-    own = last_written(record, bound, hash);
-    if (own == bound || own->used_ns != 0 || is_decided_otherwise(v, bound, own) ||
-        was_given_up(record, bound, own, volume_writer_epoch(NULL, own->identity, hash)))
-        return false;
-    /* A node of an earlier version lists no writers. */
-    if (identity->n_writers == 0 && (bound->since_ns < view_cluster(v)->restored_ns ||
-                                     bound->used_ns > view_cluster(v)->restored_ns))
+    if (identity->requested || identity->imported_ns != 0 || volume_restored_is_unused(v, bound))
         return false;
     s = view_as_service(view_by_name(v, VIEW_SERVICE, slot.service));
     /* It may have run under a former name, and the services of a project stay together. */
     return s != NULL && s->s->n_renamed_from == 0 && !volume_record_is_of_project(v, record) &&
            !local_volume_is_follower(s->s->spec, record->name) &&
            has_never_started(v, bound, s, slot.number);
+}
+
+/* True if @slot was only assigned to @bound before a node reported a run that a restore has lost. If that copy has
+ * replaced @bound, recognize.c handles it. */
+static bool belongs_to_lost_run(const struct view *v, const Swarm__V1__Volume *record,
+                                Swarm__V1__VolumeCopy *bound, struct volume_slot slot)
+{
+    const uint32_t hash = volume_writer_hash(slot);
+    const Swarm__V1__VolumeCopy *own = last_written(record, bound, hash);
+
+    return own != bound && own->used_ns == 0 &&
+           (own->identity->stamp == NULL ||
+            own->identity->stamp->lineage != volume_copy_lineage(bound)) &&
+           !was_given_up(record, bound, own, volume_writer_epoch(NULL, own->identity, hash)) &&
+           volume_writers_is_only_assigned(v, record, bound, slot);
 }
 
 /* Nothing diverges, so readers and jobs must be taken along if nobody has written to @bound. */
@@ -224,7 +233,9 @@ static void return_to_lost_run(const struct view *v, Swarm__V1__Volume *record,
     Swarm__V1__VolumeCopy *own = last_written(record, bound, volume_writer_hash(slot));
 
     volume_writers_bind(record, own, slot, now_ns);
-    for (size_t i = bound->identity->n_writers == 0 ? bound->n_users : 0; i-- > 0;) {
+    if (bound->identity->n_writers > 0 || volume_copy_has_writer(v, record, bound))
+        return;
+    for (size_t i = bound->n_users; i-- > 0;) {
         const struct view_service *s = volume_user_service(v, record, bound->users[i]);
 
         if (s != NULL && local_volume_is_follower(s->s->spec, record->name))
@@ -278,7 +289,7 @@ static bool reconcile_slot(const struct view *v, Swarm__V1__Volume *record,
 {
     const uint32_t hash = volume_writer_hash(slot);
 
-    if (has_only_been_assigned(v, record, bound, slot)) {
+    if (view_cluster(v)->restored_ns != 0 && belongs_to_lost_run(v, record, bound, slot)) {
         return_to_lost_run(v, record, bound, slot, now_ns);
         return false;
     }

@@ -37,6 +37,10 @@ void volume_writers_bind(Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *copy,
  * task has been placed there since. A copy with a later run then takes its place. */
 bool volume_writers_is_tentative(const struct view *v, const Swarm__V1__VolumeCopy *bound,
                                  struct volume_slot slot);
+/** volume_writers_is_only_assigned() - true if the cluster was restored, and @slot has certainly not run with its copy
+ * @bound, which no user has supplied. Only other slots have then used that copy. It reads the tasks of the node. */
+bool volume_writers_is_only_assigned(const struct view *v, const Swarm__V1__Volume *record,
+                                     const Swarm__V1__VolumeCopy *bound, struct volume_slot slot);
 /** volume_writers_reconcile() - mark the copies of @record, which is being edited, as diverged if one of
  * their writers is bound to another copy. */
 void volume_writers_reconcile(const struct view *v, Swarm__V1__Volume *record, int64_t now_ns);

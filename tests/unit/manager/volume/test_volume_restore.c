@@ -517,6 +517,32 @@ static void new_replica_on_the_source_of_an_unfinished_move_keeps_its_volume(voi
     assert_string_equal(state_on(n[0]), "current");
 }
 
+static void new_replica_on_the_source_of_a_move_whose_commit_was_lost_keeps_its_volume(void **state)
+{
+    uint64_t db = database(NULL);
+    struct txn *x;
+
+    (void)state;
+    restore();
+    model_report(&m, model_in_slot(&m, db, 1), TASK_STATE(SHUTDOWN));
+    set_state(n[2], NODE_STATE(DOWN));
+    start_move(n[0], n[1]);
+    vanish(n[0], false);
+    x = model_begin(&m);
+    edit_cluster(x)->volume_moves[0]->stage = SWARM__V1__VOLUME_MOVE__STAGE__DISCARDING;
+    model_commit(&m, x);
+    report(n[1], "data", IDENTITY(.id = 101, .move = 1));
+    pass(30);
+    assert_string_equal(state_on(n[0]), "outdated");
+    scale(db, 2);
+    assert_int_equal(task(db, 2)->node, n[0]);
+    x = model_begin(&m);
+    edit_cluster(x)->volume_moves[0]->stage = SWARM__V1__VOLUME_MOVE__STAGE__ABORTED;
+    model_commit(&m, x);
+    run();
+    assert_string_equal(state_on(n[0]), "current");
+}
+
 static void source_of_an_undone_move_is_recognized_after_a_rejoin(void **state)
 {
     uint64_t again;
@@ -1285,6 +1311,42 @@ static void slot_returns_to_its_lost_run_if_its_new_volume_was_moved_before_a_st
     assert_int_equal(task(web, 1)->node, n[2]);
 }
 
+static void slot_that_never_started_beside_a_reader_waits_for_its_lost_run(void **state)
+{
+    struct txn *x = model_begin(&m);
+    Swarm__V1__Service *s = mounting(build_service("db", 1), "data");
+    uint64_t web;
+    uint64_t db;
+
+    (void)state;
+    describe(x, n[0])->feature_level = SW_LEVEL_AVAILABILITY;
+    model_commit(&m, x);
+    restore_without(n[2], NULL);
+    pass(60);
+    report(n[0], "data", IDENTITY(.id = 101));
+    build_label(s, "swarm.lost-volume", "new");
+    db = model_create(&m, VIEW_SERVICE, s);
+    model_settle(&m);
+    s = reader();
+    build_label(s, "swarm.lost-volume", "new");
+    web = model_create(&m, VIEW_SERVICE, s);
+    model_settle(&m);
+    assert_int_equal(task(web, 1)->node, n[0]);
+    model_report(&m, model_in_slot(&m, web, 1), TASK_STATE(RUNNING));
+    x = model_begin(&m);
+    pb_set_string(
+        &txn_edit_service(x, view_service(m.view, db))->spec->annotations->labels[0]->value,
+        "wait");
+    model_commit(&m, x);
+    model_report(&m, model_in_slot(&m, db, 1), TASK_STATE(REJECTED));
+    pass(30);
+    assert_int_equal(task(db, 1)->node, 0);
+    report_writer(n[2], 7, "db", 5);
+    connect_node(n[2]);
+    run();
+    assert_int_equal(task(db, 1)->node, n[2]);
+}
+
 static void slot_keeps_a_shared_copy_that_a_user_has_imported(void **state)
 {
     uint64_t db = database_assigned_to_shared_copy();
@@ -1479,6 +1541,7 @@ int main(void)
         T(slot_that_never_ran_on_the_target_is_not_bound_to_the_moved_data),
         T(move_is_learned_from_its_target_while_it_is_being_aborted),
         T(new_replica_on_the_source_of_an_unfinished_move_keeps_its_volume),
+        T(new_replica_on_the_source_of_a_move_whose_commit_was_lost_keeps_its_volume),
         T(source_of_an_undone_move_is_recognized_after_a_rejoin),
         T(earlier_copy_on_the_target_of_an_uncommitted_move_is_recorded),
         T(chosen_target_of_a_missed_move_does_not_become_outdated),
@@ -1523,6 +1586,7 @@ int main(void)
         T(slot_returns_to_its_lost_run_if_it_never_started_with_a_shared_copy),
         T(slot_that_waits_for_a_shared_copy_returns_to_its_lost_run),
         T(slot_returns_to_its_lost_run_if_its_new_volume_was_moved_before_a_start),
+        T(slot_that_never_started_beside_a_reader_waits_for_its_lost_run),
         T(slot_keeps_a_shared_copy_that_a_user_has_imported),
         T(slot_keeps_a_shared_copy_that_does_not_list_its_run_yet),
         T(job_joins_a_service_whose_first_run_the_restore_has_lost),
