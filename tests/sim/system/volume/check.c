@@ -602,6 +602,18 @@ static bool was_left_by_unreported_task(const struct use *lost, const struct use
     return false;
 }
 
+/* True if the backup has a task of the slot whose node was removed before it reported the outcome. For the restored
+ * managers that node has the data, and the run @lost is a failover. @u may leave that node if it cannot return to @lost. */
+static bool leaves_orphaned_task(const struct use *lost, const struct use *u)
+{
+    for (const struct use *p = lost->older; p != NULL; p = p->older) {
+        if (p->service == u->service && p->slot == u->slot && p->is_orphaned && p->write == 0 &&
+            p->begin_ns <= cluster.backup_ns)
+            return u->may_leave.if_missing && is_on(lost->write, u->may_leave.if_left);
+    }
+    return false;
+}
+
 /* True if @p has left the host of an earlier task of its slot, and was not known to run when @u was placed.
  * @u must then respect that earlier task. */
 static bool is_unconfirmed_failover(const struct use *p, const struct use *u)
@@ -680,7 +692,8 @@ static void check_copy(const struct use *use, const struct copy *c)
         allowed |= may_do_without(&u, c, before.v[i]->write) ||
                    (is_unknown_to_backup(before.v[i]) &&
                     (is_on(before.v[i]->write, u.may_leave.if_unknown) ||
-                     was_left_by_unreported_task(before.v[i], &u)));
+                     was_left_by_unreported_task(before.v[i], &u) ||
+                     leaves_orphaned_task(before.v[i], &u)));
     }
     /* Such failovers do not bind the slot, so it may continue as before them: without data. */
     if (!allowed && n_failovers < before.n)
