@@ -23,6 +23,7 @@ struct write {
     uint64_t left_at;  /* app.renamed_at when a task first started without it */
     uint64_t replaces; /* the task whose write this one started without, or 0 */
     bool is_dropped;   /* its task was shut down, and the one that it was to replace continued */
+    bool is_failover;  /* its task has a note that it starts without its data */
     bool is_reported;  /* its task is known to have started */
     uint64_t unreported_until; /* view_next_key() when it last was not */
 };
@@ -44,6 +45,7 @@ static void note_report(struct write *w, const struct view *v)
 {
     const struct view_task *t = view_task(v, w->task);
 
+    w->is_failover |= t != NULL && t->t->volume != NULL && t->t->volume->left;
     w->is_reported |= t == NULL || status_state(t->t) >= SWARM__V1__TASK_STATE__TASK_RUNNING;
     if (!w->is_reported)
         w->unreported_until = view_next_key(v);
@@ -205,10 +207,11 @@ static bool has_started_late(const struct write *now, const struct write *missin
 }
 
 /* True if a task has returned to the data that the task of @missing had left, and was created before the start of that task
- * was reported. It is that of @now, or one whose data it has. @missing must be the first write since that data was left. */
+ * was reported. It is that of @now, or one whose data it has. @missing must be the first write since that data was left.
+ * If the copy that was left has no write of the slot, any other one is as good. */
 static bool returns_before_report(const struct write *now, const struct write *missing)
 {
-    bool has_old_data = false;
+    bool has_old_data = missing->is_failover && missing->replaces == 0;
     bool is_early = now->task < missing->unreported_until;
 
     for (const struct write *w = writes; w < writes + n_writes; w++) {
