@@ -403,6 +403,9 @@ static void check_failure_ratio(struct oracle *o, const Swarm__V1__Service *befo
             continue;
         early = ended_early(t, monitor);
         failed += early;
+        if (!early && t->desired == TASK_STATE(REMOVE) &&
+            (t->status == NULL || t->status->running_ns == 0))
+            continue; /* it was scaled away before it had an outcome */
         /* Other tasks may be outdated. */
         if (!t->moved && (early || t->spec_version == before->spec_version))
             sw_map_set(&slots, t->slot != 0 ? t->slot : t->node, o);

@@ -273,7 +273,9 @@ void update_measure(struct slot_eval *v)
         slot->failures++;
         v->svc->failed_task = SW_MAX(v->svc->failed_task, t->meta->key);
     }
-    if (last == NULL)
+    /* A slot that was scaled away before its task had an outcome must not lower the ratio of failures. */
+    if (last == NULL || (slot->class == SLOT_VACANT && slot->failures == 0 &&
+                         (last->status == NULL || last->status->running_ns == 0)))
         return;
     slot->touched = true;
     slot->done_ns = v->created && replaceable ? 0 : done_at(v->x, last);

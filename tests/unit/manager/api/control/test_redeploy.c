@@ -114,7 +114,7 @@ static void create(Swarm__V1__Service *s, Swarm__V1__UpdateConfig__FailureAction
 
 static void add_node(const char *name)
 {
-    uint64_t key = model_node(&f.m, name, 1, 1);
+    uint64_t key = model_node(&f.m, name, 1000000000, 1);
     struct txn *x = model_begin(&f.m);
 
     txn_edit_node(x, view_node(f.m.view, key))->description->feature_level = SW_LEVEL_OWN;
@@ -544,6 +544,29 @@ static void version_whose_task_was_scaled_away_before_it_ran_is_not_the_target(v
     model_advance(&f.m, MODEL_S(10));
     assert_int_equal(stored()->update_status->state, STATE(COMPLETED));
     assert_string_equal(update_attempt_target(stored())->task->container->image, "good");
+}
+
+static void replicas_that_are_scaled_away_while_pending_do_not_hide_failures(void **state)
+{
+    (void)state;
+    create(build_service("web", 6), ACTION(PAUSE));
+    build_update(file, 0, 0, MODEL_S(1))->max_failure_ratio = 0.5;
+    build_reserve(file, 1000000000, 0); /* one task fits on each node */
+    build_restart(file, SWARM__V1__RESTART_POLICY__CONDITION__ANY, MODEL_S(600), 0, 0);
+    deploy("new");
+    run_for(0);
+    for (uint64_t slot = 1; slot <= 6; slot++) {
+        const struct view_task *t = view_task(f.m.view, model_in_slot(&f.m, web, slot));
+
+        if (t->t->node != 0)
+            model_report(&f.m, t->o->key, TASK_STATE(REJECTED));
+    }
+    model_advance(&f.m, MODEL_S(10));
+    assert_int_equal(stored()->update_status->state, STATE(UPDATING));
+    file->spec->replicated->replicas = 2;
+    deploy("new");
+    run_for(0);
+    assert_int_equal(stored()->update_status->state, STATE(PAUSED));
 }
 
 static void version_whose_tasks_were_stopped_is_the_target_if_they_ran_long_enough(void **state)
@@ -989,6 +1012,7 @@ int main(void)
         T(missing_image_is_rolled_back_each_time_that_it_is_deployed),
         T(rollback_of_scaling_does_not_make_a_bad_version_the_target),
         T(version_whose_task_was_scaled_away_before_it_ran_is_not_the_target),
+        T(replicas_that_are_scaled_away_while_pending_do_not_hide_failures),
         T(version_whose_tasks_were_stopped_is_the_target_if_they_ran_long_enough),
         T(stopped_version_is_the_target_after_a_rollback_that_was_undone),
         T(version_whose_last_task_was_stopped_before_it_ran_is_not_the_target),
