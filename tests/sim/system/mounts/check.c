@@ -208,10 +208,11 @@ static bool has_started_late(const struct write *now, const struct write *missin
 
 /* True if a task has returned to the data that the task of @missing had left, and was created before the start of that task
  * was reported. It is that of @now, or one whose data it has. @missing must be the first write since that data was left.
- * If the copy that was left has no write of the slot, any other one is as good. */
+ * If it was a chosen copy that has no write of the slot, any other one is as good. */
 static bool returns_before_report(const struct write *now, const struct write *missing)
 {
-    bool has_old_data = missing->is_failover && missing->replaces == 0;
+    bool has_old_data =
+        missing->is_failover && missing->replaces == 0 && missing->app->chosen_before != 0;
     bool is_early = now->task < missing->unreported_until;
 
     for (const struct write *w = writes; w < writes + n_writes; w++) {

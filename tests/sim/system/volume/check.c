@@ -606,9 +606,9 @@ static bool was_left_by_unreported_task(const struct use *lost, const struct use
  * managers that node has the data, and the run @lost is a failover. @u may leave that node if it cannot return to @lost. */
 static bool leaves_orphaned_task(const struct use *lost, const struct use *u)
 {
-    for (const struct use *p = lost->older; p != NULL; p = p->older) {
+    for (const struct use *p = lost->older; lost->task != 0 && p != NULL; p = p->older) {
         if (p->service == u->service && p->slot == u->slot && p->is_orphaned && p->write == 0 &&
-            p->begin_ns <= cluster.backup_ns)
+            p->begin_ns <= cluster.backup_ns && view_node(cluster.committed, p->node_key) == NULL)
             return u->may_leave.if_missing && is_on(lost->write, u->may_leave.if_left);
     }
     return false;
