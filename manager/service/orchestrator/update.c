@@ -249,6 +249,13 @@ void update_enqueue(struct slot_eval *v, const struct entry *newest)
         sw_list_push_back(&v->svc->outdated, &v->slot->outdated);
 }
 
+/* Such a slot must not lower the ratio of failures. That of a global service is also vacant while its node is away. */
+static bool was_removed_without_outcome(const struct slot *slot, const Swarm__V1__Task *last)
+{
+    return slot->class == SLOT_VACANT && last->desired >= SWARM__V1__TASK_STATE__TASK_REMOVE &&
+           slot->failures == 0 && (last->status == NULL || last->status->running_ns == 0);
+}
+
 void update_measure(struct slot_eval *v)
 {
     const Swarm__V1__UpdateConfig *c = update_config(v->svc);
@@ -273,9 +280,7 @@ void update_measure(struct slot_eval *v)
         slot->failures++;
         v->svc->failed_task = SW_MAX(v->svc->failed_task, t->meta->key);
     }
-    /* A slot that was scaled away before its task had an outcome must not lower the ratio of failures. */
-    if (last == NULL || (slot->class == SLOT_VACANT && slot->failures == 0 &&
-                         (last->status == NULL || last->status->running_ns == 0)))
+    if (last == NULL || was_removed_without_outcome(slot, last))
         return;
     slot->touched = true;
     slot->done_ns = v->created && replaceable ? 0 : done_at(v->x, last);

@@ -569,6 +569,24 @@ static void replicas_that_are_scaled_away_while_pending_do_not_hide_failures(voi
     assert_int_equal(stored()->update_status->state, STATE(PAUSED));
 }
 
+static void global_update_waits_for_a_starting_task_whose_node_is_disconnected(void **state)
+{
+    const struct view_task *newest;
+    size_t n_tasks;
+
+    (void)state;
+    create(build_global("web"), ACTION(PAUSE));
+    deploy("new");
+    run_for(0);
+    newest = sw_list_entry(view_service(f.m.view, web)->tasks.prev, struct view_task, of_service);
+    assert_true(newest->t->by_update);
+    model_report(&f.m, newest->o->key, TASK_STATE(STARTING));
+    n_tasks = view_service(f.m.view, web)->n_tasks;
+    model_node_state(&f.m, newest->t->node, NODE_STATE(DISCONNECTED));
+    model_advance(&f.m, MODEL_S(10));
+    assert_int_equal(view_service(f.m.view, web)->n_tasks, n_tasks);
+}
+
 static void version_whose_tasks_were_stopped_is_the_target_if_they_ran_long_enough(void **state)
 {
     (void)state;
@@ -1013,6 +1031,7 @@ int main(void)
         T(rollback_of_scaling_does_not_make_a_bad_version_the_target),
         T(version_whose_task_was_scaled_away_before_it_ran_is_not_the_target),
         T(replicas_that_are_scaled_away_while_pending_do_not_hide_failures),
+        T(global_update_waits_for_a_starting_task_whose_node_is_disconnected),
         T(version_whose_tasks_were_stopped_is_the_target_if_they_ran_long_enough),
         T(stopped_version_is_the_target_after_a_rollback_that_was_undone),
         T(version_whose_last_task_was_stopped_before_it_ran_is_not_the_target),
