@@ -614,6 +614,19 @@ static bool leaves_orphaned_task(const struct use *lost, const struct use *u)
     return false;
 }
 
+/* True if @sharer counts as having a copy of its own, because a node without the other service's @write was removed
+ * before it reported the outcome of a task. It may leave that copy, and joins the other service only if it can. */
+static bool leaves_own_copy(const struct use *sharer, unsigned write)
+{
+    for (const struct use *p = sharer->older; p != NULL; p = p->older) {
+        if (p->service == sharer->service && p->is_orphaned && p->node != NULL &&
+            view_node(cluster.committed, p->node_key) == NULL &&
+            !is_on(write, SW_BIT(p->node->host.index)))
+            return is_on(write, sharer->may_leave.if_left);
+    }
+    return false;
+}
+
 /* True if @p has left the host of an earlier task of its slot, and was not known to run when @u was placed.
  * @u must then respect that earlier task. */
 static bool is_unconfirmed_failover(const struct use *p, const struct use *u)
@@ -689,6 +702,7 @@ static void check_copy(const struct use *use, const struct copy *c)
         if (c->has_write[before.v[i]->write])
             return;
         n_failovers += is_unconfirmed_failover(before.v[i], &u);
+        allowed |= u.service != use->service && leaves_own_copy(use, before.v[i]->write);
         allowed |= may_do_without(&u, c, before.v[i]->write) ||
                    (is_unknown_to_backup(before.v[i]) &&
                     (is_on(before.v[i]->write, u.may_leave.if_unknown) ||
