@@ -359,10 +359,14 @@ void update_attempt_close(Swarm__V1__Service *edit)
 {
     Swarm__V1__UpdateAttempt *a = edit->update_attempt;
 
-    if (a == NULL || a->spec_version != edit->spec_version ||
-        (state_of(edit) != STATE(COMPLETED) && state_of(edit) != STATE(ROLLBACK_COMPLETED)))
+    if (state_of(edit) != STATE(COMPLETED) && state_of(edit) != STATE(ROLLBACK_COMPLETED))
         return;
-    a->first_version = edit->spec_version;
+    /* Without a record, the version would be unverified again while a node that has returned is updated. */
+    if (a == NULL || a->spec_version != edit->spec_version) {
+        pb_free(a);
+        a = edit->update_attempt = pb_new(&swarm__v1__update_attempt__descriptor);
+    }
+    a->spec_version = a->first_version = edit->spec_version;
     a->retried_ns = 0;
 }
 

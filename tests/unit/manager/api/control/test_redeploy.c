@@ -950,6 +950,26 @@ static void repeated_deploy_does_not_resume_a_completed_rollback(void **state)
     assert_null(stored()->update_status);
 }
 
+static void version_stays_the_target_while_a_node_that_was_down_is_updated(void **state)
+{
+    (void)state;
+    create(build_global("web"), ACTION(ROLLBACK));
+    model_node_state(&f.m, node("n2"), NODE_STATE(DOWN));
+    deploy("new");
+    assert_ends(STATE(COMPLETED), "new", 1);
+    drain("n1");
+    run_for(3);
+    set_availability("n1", SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE);
+    run_for(0);
+    deploy("new"); /* while the task on n1 starts */
+    assert_null(stored()->update_status);
+    model_node_state(&f.m, node("n2"), NODE_STATE(READY));
+    run_for(1);
+    assert_int_equal(stored()->update_status->state, STATE(UPDATING));
+    deploy("bad");
+    assert_ends(STATE(ROLLBACK_COMPLETED), "new", 2);
+}
+
 static void repeated_change_of_the_placement_does_not_hide_a_failing_update(void **state)
 {
     (void)state;
@@ -1051,6 +1071,7 @@ int main(void)
         T(repeated_deploy_is_not_completed_while_a_replica_fails),
         T(repeated_deploy_does_not_resume_a_completed_update),
         T(repeated_deploy_does_not_resume_a_completed_rollback),
+        T(version_stays_the_target_while_a_node_that_was_down_is_updated),
         T(repeated_change_of_the_placement_does_not_hide_a_failing_update),
         T(target_keeps_its_network),
         T(record_left_by_an_older_leader_does_not_decide_the_target),
