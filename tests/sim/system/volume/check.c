@@ -620,6 +620,8 @@ static bool leaves_own_copy(const struct use *sharer, unsigned write)
 {
     for (const struct use *p = sharer->older; p != NULL; p = p->older) {
         if (p->service == sharer->service && p->is_orphaned && p->node != NULL &&
+            p->ended_index != 0 && p->ended_index <= sharer->decided_index &&
+            (p->begin_ns <= cluster.backup_ns || p->begin_ns > cluster.restored_ns) &&
             view_node(cluster.committed, p->node_key) == NULL &&
             !is_on(write, SW_BIT(p->node->host.index)))
             return is_on(write, sharer->may_leave.if_left);
