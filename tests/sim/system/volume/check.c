@@ -586,14 +586,16 @@ static bool is_on(unsigned write, host_set hosts)
 }
 
 /* True if a task before @u was permitted to do without the run @lost, which a restore has lost, and did not start. For the
- * managers it was the slot's first task, and may have written: its node was removed, or is that of @u and had not reported yet. */
+ * managers it was the slot's first task, and may have written: its node was removed, or is that of @u and had not reported yet.
+ * A task that has stayed there for this reason may have written too. */
 static bool was_left_by_unreported_task(const struct use *lost, const struct use *u)
 {
     for (const struct use *p = u->older; p != lost; p = p->older) {
         if (p->service != u->service || p->slot != u->slot || p->node == lost->node ||
             p->begin_ns <= cluster.restored_ns || p->write != 0)
             continue;
-        if (p->node == u->node && may_have_run(p, u) && is_on(lost->write, p->may_leave.if_unknown))
+        if (p->node == u->node && may_have_run(p, u) &&
+            (is_on(lost->write, p->may_leave.if_unknown) || was_left_by_unreported_task(lost, p)))
             return true;
         if (p->is_orphaned && p->ended_index != 0 && p->ended_index <= u->decided_index &&
             is_on(lost->write, p->may_leave.if_unknown & u->may_leave.if_left))
