@@ -40,6 +40,7 @@ struct use {
     uint64_t answered_index;  /* of a decision that succeeded, even if it binds no slot; or 0 */
     uint64_t ended_index;     /* or 0 */
     uint64_t last_move;       /* last_move_elsewhere() when it was assigned */
+    host_set rejoining;       /* hosts_with_former_node() then */
     const struct copy *interrupted_on; /* if the task was stopped while it started */
     bool is_orphaned;
     bool is_for_reader; /* owner_of() has made it from the use of a read-only service */
@@ -159,16 +160,35 @@ static bool concerns(const struct use *p, const struct use *u)
            (p->task == 0 || (p->service == u->service && p->slot == u->slot));
 }
 
-/* True if another host with the volume has rejoined since the task of @u was created. The managers know
- * that before the host gets their response. */
+/* Return: the hosts with an earlier node that is not down. The managers keep a copy with that node until it is. */
+static host_set hosts_with_former_node(void)
+{
+    host_set hosts = 0;
+
+    sw_list_each(l, view_list(cluster.committed, VIEW_NODE))
+    {
+        const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
+
+        if (node_object(policy_host_of(n)) != n &&
+            n->n->status->state != SWARM__V1__NODE_STATE__NODE_DOWN)
+            hosts |= SW_BIT(policy_host_of(n)->host.index);
+    }
+    return hosts;
+}
+
+/* True if another host with the volume has rejoined since the task of @u was created, or has lost its earlier node
+ * since. The managers know of a rejoin before the host gets their response. */
 static bool races_with_rejoin(const struct use *u)
 {
+    const host_set recognized = u->rejoining & ~hosts_with_former_node();
+
     sw_list_each(l, view_list(cluster.committed, VIEW_NODE))
     {
         const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
         const struct node *host = policy_host_of(n);
 
-        if (n->o->key > u->task && host != u->node && copy_find(host, u->volume) != NULL &&
+        if ((n->o->key > u->task || (recognized & SW_BIT(host->host.index)) != 0) &&
+            host != u->node && copy_find(host, u->volume) != NULL &&
             (u->may_leave.always & SW_BIT(host->host.index)) != 0)
             return true;
     }
@@ -286,6 +306,7 @@ static void record_task(const struct data_service *d, const struct view_task *t,
         u->decided_index = cluster.decided_index;
         u->may_leave = policy_permission(d, view_task_spec(t, NULL));
         u->last_move = last_move_elsewhere(u);
+        u->rejoining = hosts_with_former_node();
         extend_concurrent_decisions(u);
     }
     for (struct use *u = uses; status_ended(t->t) && u != NULL; u = u->older) {
