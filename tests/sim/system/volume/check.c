@@ -267,6 +267,7 @@ static void extend_concurrent_decisions(const struct use *u)
 }
 
 static bool has_written_before(const struct use *u, const struct copy *only);
+static bool races_with_lost_run(const struct use *u);
 static void check_copy(const struct use *use, const struct copy *c);
 
 /* The managers cannot tell whether a task has run that is stopped while it starts, so its slot may continue
@@ -324,7 +325,8 @@ static void record_task(const struct data_service *d, const struct view_task *t,
         return;
     for (struct use *u = uses; u != NULL; u = u->older) {
         if (u->task == t->o->key && host != NULL && u->node == host && u->confirmed_index == 0 &&
-            !races_with_rejoin(u) && last_move_elsewhere(u) <= u->last_move)
+            !races_with_rejoin(u) && !races_with_lost_run(u) &&
+            last_move_elsewhere(u) <= u->last_move)
             u->confirmed_index = t->t->meta->version;
     }
 }
@@ -621,6 +623,18 @@ static bool was_left_by_unreported_task(const struct use *lost, const struct use
         if (p->is_orphaned && p->ended_index != 0 && p->ended_index <= u->decided_index &&
             is_on(lost->write, p->may_leave.if_unknown & u->may_leave.if_left))
             return true;
+    }
+    return false;
+}
+
+/* True if the job of @u has stayed with such a task although the host of a lost run had reported. The managers take
+ * it back to that run as soon as its own node reports a copy without writers, which may be before they know of @u. */
+static bool races_with_lost_run(const struct use *u)
+{
+    for (const struct use *p = u->older; u->service->is_job && p != NULL; p = p->older) {
+        if (p->task != 0 && concerns(p, u))
+            return is_unknown_to_backup(p) && !is_on(p->write, u->may_leave.if_unknown) &&
+                   was_left_by_unreported_task(p, u);
     }
     return false;
 }
