@@ -218,10 +218,18 @@ static bool is_first_live(const struct view_task *t)
     return is_first(t, is_live);
 }
 
+/* The orchestrator has yet to see that @t has ended. */
+static bool awaits_restart(const struct view_task *t)
+{
+    return status_wanted(t->t) && status_ended(t->t);
+}
+
 static bool lacks_tasks(const struct view_service *s)
 {
     if (s->s->job_status != NULL || s->s->stopped_ns != 0)
         return false;
+    if (!is_replicated(s->s) && count_tasks(s, awaits_restart) > 0)
+        return true;
     return count_tasks(s, is_first_serving) <
            (is_replicated(s->s) ? s->s->spec->replicated->replicas : count_tasks(s, is_first_live));
 }
