@@ -218,10 +218,11 @@ static bool is_first_live(const struct view_task *t)
     return is_first(t, is_live);
 }
 
-/* The orchestrator has yet to see that @t has ended. */
+/* The orchestrator has yet to see that @t has ended. It leaves the tasks of a node that is down as they are. */
 static bool awaits_restart(const struct view_task *t)
 {
-    return status_wanted(t->t) && status_ended(t->t);
+    return status_wanted(t->t) && status_ended(t->t) &&
+           (t->node == NULL || t->node->n->status->state != NODE_STATE(DOWN));
 }
 
 static bool lacks_tasks(const struct view_service *s)

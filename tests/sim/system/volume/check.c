@@ -43,9 +43,10 @@ struct use {
     host_set rejoining;       /* hosts_with_former_node() then */
     const struct copy *interrupted_on; /* if the task was stopped while it started */
     bool is_orphaned;
-    bool is_for_reader; /* owner_of() has made it from the use of a read-only service */
-    bool is_repeated;   /* after a restore, the task was assigned to the same node again */
-    bool is_excluded;   /* a decision for a host that the service's constraints exclude */
+    bool was_listed_empty; /* its node has reported the copy without writers */
+    bool is_for_reader;    /* owner_of() has made it from the use of a read-only service */
+    bool is_repeated;      /* after a restore, the task was assigned to the same node again */
+    bool is_excluded;      /* a decision for a host that the service's constraints exclude */
     struct permission may_leave;
 };
 
@@ -176,8 +177,8 @@ static host_set hosts_with_former_node(void)
     return hosts;
 }
 
-/* True if another host with the volume has rejoined since the task of @u was created, or has lost its earlier node
- * since. The managers know of a rejoin before the host gets their response. */
+/* True if another host with the volume has rejoined since the task of @u was created, or its earlier node has gone
+ * down or been removed since. The managers know of a rejoin before the host gets their response. */
 static bool races_with_rejoin(const struct use *u)
 {
     const host_set recognized = u->rejoining & ~hosts_with_former_node();
@@ -187,7 +188,8 @@ static bool races_with_rejoin(const struct use *u)
         const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
         const struct node *host = policy_host_of(n);
 
-        if ((n->o->key > u->task || (recognized & SW_BIT(host->host.index)) != 0) &&
+        if ((n->o->key > u->task ||
+             (node_object(host) == n && (recognized & SW_BIT(host->host.index)) != 0)) &&
             host != u->node && copy_find(host, u->volume) != NULL &&
             (u->may_leave.always & SW_BIT(host->host.index)) != 0)
             return true;
@@ -410,6 +412,14 @@ static void record_taskless_moves(const struct data_service *d)
 }
 
 /* A new constraint may choose a copy on a node that it allows. */
+static bool is_listed_empty(const struct use *u)
+{
+    const struct view_node *n = view_node(cluster.committed, u->node_key);
+    const Swarm__V1__NodeVolume *listed = n != NULL ? local_volume_on(n, u->volume) : NULL;
+
+    return listed != NULL && listed->identity != NULL && listed->identity->n_writers == 0;
+}
+
 static void on_commit(void *arg, const struct view *v)
 {
     unsigned constrained = policy_record();
@@ -421,6 +431,8 @@ static void on_commit(void *arg, const struct view *v)
         if (u->task != 0 && u->confirmed_index > cluster.decided_index &&
             last_move_elsewhere(u) > u->last_move)
             u->confirmed_index = 0;
+        if (u->task != 0 && u->service->is_job && u->confirmed_index == 0)
+            u->was_listed_empty |= is_listed_empty(u);
     }
     for (size_t i = 0; i < DATA_SERVICES; i++) {
         const struct data_service *d = &data_services[i];
@@ -608,33 +620,45 @@ static bool is_on(unsigned write, host_set hosts)
     return false;
 }
 
-/* True if a task before @u was permitted to do without the run @lost, which a restore has lost, and did not start. For the
- * managers it was the slot's first task, and may have written: its node was removed, or is that of @u and had not reported yet.
- * A task that has stayed there for this reason may have written too. */
-static bool was_left_by_unreported_task(const struct use *lost, const struct use *u)
+/* True if @p is a task of the slot of @u, was placed after the restore away from the run @lost, and did not start. */
+static bool is_unstarted_after(const struct use *lost, const struct use *p, const struct use *u)
+{
+    return p->service == u->service && p->slot == u->slot && p->node != lost->node &&
+           p->begin_ns > cluster.restored_ns && p->write == 0;
+}
+
+/* True if a task before @u on the same node was permitted to do without the run @lost, which a restore has lost, and had not
+ * reported yet. For the managers it may have written, and so may each unreported task that has followed it there. */
+static bool follows_unreported_task(const struct use *lost, const struct use *u)
 {
     for (const struct use *p = u->older; p != lost; p = p->older) {
-        if (p->service != u->service || p->slot != u->slot || p->node == lost->node ||
-            p->begin_ns <= cluster.restored_ns || p->write != 0)
-            continue;
-        if (p->node == u->node && may_have_run(p, u) &&
-            (is_on(lost->write, p->may_leave.if_unknown) || was_left_by_unreported_task(lost, p)))
-            return true;
-        if (p->is_orphaned && p->ended_index != 0 && p->ended_index <= u->decided_index &&
-            is_on(lost->write, p->may_leave.if_unknown & u->may_leave.if_left))
+        if (is_unstarted_after(lost, p, u) && p->node == u->node && may_have_run(p, u) &&
+            (is_on(lost->write, p->may_leave.if_unknown) || follows_unreported_task(lost, p)))
             return true;
     }
     return false;
 }
 
-/* True if the job of @u has stayed with such a task although the host of a lost run had reported. The managers take
+/* Like follows_unreported_task(), but also true if the node of the permitted task was removed before it had reported. */
+static bool was_left_by_unreported_task(const struct use *lost, const struct use *u)
+{
+    for (const struct use *p = u->older; p != lost; p = p->older) {
+        if (is_unstarted_after(lost, p, u) && p->is_orphaned && p->ended_index != 0 &&
+            p->ended_index <= u->decided_index &&
+            is_on(lost->write, p->may_leave.if_unknown & u->may_leave.if_left))
+            return true;
+    }
+    return follows_unreported_task(lost, u);
+}
+
+/* True if the job of @u has stayed with an unreported task although the host of a lost run had reported. The managers take
  * it back to that run as soon as its own node reports a copy without writers, which may be before they know of @u. */
 static bool races_with_lost_run(const struct use *u)
 {
     for (const struct use *p = u->older; u->service->is_job && p != NULL; p = p->older) {
         if (p->task != 0 && concerns(p, u))
-            return is_unknown_to_backup(p) && !is_on(p->write, u->may_leave.if_unknown) &&
-                   was_left_by_unreported_task(p, u);
+            return u->was_listed_empty && is_unknown_to_backup(p) &&
+                   !is_on(p->write, u->may_leave.if_unknown) && follows_unreported_task(p, u);
     }
     return false;
 }
