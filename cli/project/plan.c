@@ -236,6 +236,7 @@ static const char *choose_volume(const struct project_plan *p, const struct strv
             continue;
         if (!can_contain(p, outer, path))
             outer = path;
+        /* NOLINTNEXTLINE(clang-analyzer-core.NonNullParamChecker): path is never NULL */
         if (volume == NULL || strlen(outer) < strlen(volume))
             volume = outer;
     }

@@ -141,6 +141,7 @@ static struct archive_command *command_of(const struct writer *w, const char *na
     if (why != NULL && *problem == NULL)
         *problem = sw_asprintf("the label " SW_LABEL_BACKUP_ARCHIVE " of %.100s has no effect: %s",
                                w->name, why);
+    /* NOLINTNEXTLINE(clang-analyzer-core.NonNullParamChecker): check_match() refuses NULL */
     if (why != NULL || strcmp(m.name, name) != 0)
         return NULL;
     c = sw_malloc(sizeof(*c));

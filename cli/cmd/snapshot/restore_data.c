@@ -423,6 +423,7 @@ static int remove_unplanned(struct cli *cli, const json_t *plan, const char *nod
     if (get_restore(cli, path, &status, err) <
         0) /* nothing was restored on a node whose policy refuses it */
         return err->code == SW_E_PERMISSION || err->code == SW_E_FORBIDDEN ? 0 : err->code;
+    /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): err->code is negative on failure */
     for (size_t i = 0; i < status->n_committed; i++) {
         SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
 

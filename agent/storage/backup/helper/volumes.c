@@ -369,6 +369,7 @@ static int save_node(struct backup *b, const json_t *object, bool second_pass, s
         fail_node(&n, failure.msg);
         return operation_tick(b->op, err);
     }
+    /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): err->code is negative on failure */
     for (size_t i = 0; i < plan->n_groups; i++)
         take_unlisted(&n, plan->groups[i]);
     if (groups_save(&o, plan, err) < 0)
