@@ -11,7 +11,8 @@ import time
 
 from drbd_host import THIRD, wait_for
 from drbd_ledger import VOLUME, ledger
-from machine import Failed
+from helpers.remedies import command
+from machine import Failed, same
 
 OVERLAP_MAX = 4  # faults without a recovery; the leader waits longer after each sync that is interrupted
 SNAPSHOTS = 3  # kept of each disk
@@ -27,6 +28,7 @@ class Schedule:
         self.excluded = None  # the node that the service's constraint excludes
         self.snapshots = {node: [] for node in self.c.nodes}  # path, and the number of commits before it
         self.has_memory_snapshot = set()
+        self.may_have_interrupted_resync = False  # by a fault since the last recovery
         self.compared_epoch, self.comparisons = 0, 0
 
     # Checks
@@ -189,13 +191,25 @@ class Schedule:
             self.c.swarm("node", "update", "--label-rm", "excluded", self.excluded.name)
             self.excluded = None
 
+    def promote_if_advised(self, volume):
+        """If both nodes restart at the end of a resync, the volume can wait for the user (rule 16 of the protocol).
+        The advice for a primary whose disk is intact applies, because only that of a protected volume is set back."""
+        advice = volume.get("NextStep", "")
+        if self.may_have_interrupted_resync and advice.startswith("neither copy is known to be the better one"):
+            arguments = command(advice, "volume promote")
+            same(arguments[-1], f"{volume['Primary']['Hostname']}/{VOLUME}")
+            print("the primary has missed the end of a resync, and is promoted", flush=True)
+            self.c.swarm(*arguments)
+
     def recover(self):
         def recovered():
             volume = self.observe()
+            self.promote_if_advised(volume)
             if volume["Epoch"] != self.compared_epoch or "MovingTo" in volume or not self.is_still_protected(volume):
                 raise Failed(str(volume))
             return True
         wait_for("the recovery", recovered, 400)
+        self.may_have_interrupted_resync = False
 
     def continue_after(self, before, until):
         def has_reacted(volume):
@@ -223,6 +237,7 @@ class Schedule:
         for number in range(1, count + 1):
             self.take_snapshots(number)
             before, description = self.inject()
+            self.may_have_interrupted_resync |= before["State"] in ("single", "syncing")
             overlapping += 1
             until = self.random.choice(("nothing", "resync", "resync", "recovery"))
             if overlapping == OVERLAP_MAX or number == count:

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the commands that messages about replicated volumes advise, as integration/test_remedies.py does for others."""
+import time
 from concurrent.futures import ThreadPoolExecutor
 
-from drbd_host import wait_for
+from drbd_host import THIRD, wait_for
 from drbd_ledger import SERVICE, VOLUME, container
 from drbd_node import IMAGES, STATE
 from drbd_scenario import Scenarios, corrupt_standby, damage_file_system, findings, problem, snapshot_before_commits
@@ -399,6 +400,44 @@ def remedies_promote_if_neither_copy_is_known_to_be_better(c, db):
     snapshot = snapshot_before_commits(db, primary)
     cut_power_while_unverified()
     primary.data.set_back(snapshot)
+    assert db.lost(primary)
+    c.boot()
+    promote(c, standby, "; otherwise")
+
+
+@scenario
+def remedies_promote_if_the_primary_has_missed_the_end_of_a_resync(c, db):
+    """The primary's disk is set back to the middle of a resync that the leader has not seen end. Without commits since
+    then, that equals a power cut of both nodes while the last blocks are in flight."""
+    def snapshot_during_resync():
+        standby.cut_power()
+        c.wait_state(VOLUME, "single", primary)
+        db.write_random(primary, 6)
+        c.boot()
+        primary.until("grep cs:SyncSource /proc/drbd", 120)
+        primary.data.snapshot(snapshot)
+        c.partition((primary.address, THIRD))
+        standby.until("grep ds:UpToDate/UpToDate /proc/drbd", 120)
+
+    def set_primary_back():
+        time.sleep(2)  # the standby stores its position once a second
+        assert c.volume(VOLUME)["State"] != "protected"
+        cut_power_at_once(primary, standby)
+        primary.data.set_back(snapshot)
+        c.partition()
+
+    primary, standby = db.deploy("16M")
+    snapshot = f"{primary.disk}.snapshot"
+    with db.paused():
+        snapshot_during_resync()
+        set_primary_back()
+    c.boot()
+    promote(c, primary, f"if the disk of {primary.name} has neither failed nor been set back")
+    assert db.check() == (primary, standby)
+
+    snapshot_during_resync()
+    db.wait_commits(primary)
+    set_primary_back()
     assert db.lost(primary)
     c.boot()
     promote(c, standby, "; otherwise")
