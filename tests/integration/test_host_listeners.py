@@ -30,6 +30,13 @@ def expect(lab, node, address, port, who):
     wait_for(f"{who} on {address} port {port}", lambda: ask(lab, node, address, port) == who, 90)
 
 
+def wait_until_saved(lab, service):
+    """A port that the saved table lacks is new after a restart. A real machine then waits for its servers to start, but
+    a lab's node has the uptime of its host."""
+    wait_for("the saved table", lambda: subprocess.run(
+        ["grep", "-rq", service, f"/var/lib/swarm-lab/{lab.name}/1/net"], timeout=30).returncode == 0)
+
+
 def reboot(lab):
     lab.run("kill", 1, "all")
     lab.run("exec", 1, "--", "nft", "flush ruleset")
@@ -48,8 +55,7 @@ def test_ports_stay_with_their_owners_through_an_upgrade_and_reboots(lab, commit
         publish(lab, "old", 8101)
         lab.wait_running("old", 1)
         expect(lab, 1, lab.ip(1), 8101, owner)
-        wait_for("the saved table", lambda: subprocess.run(
-            ["grep", "-rq", "old", f"/var/lib/swarm-lab/{lab.name}/1/net"], timeout=30).returncode == 0)
+        wait_until_saved(lab, "old")
         lab.run("kill", 1, "swarmd")
         lab.env["SWARM_BIN"] = earlier.TODAYS
         lab.run("start", 1)
@@ -58,6 +64,7 @@ def test_ports_stay_with_their_owners_through_an_upgrade_and_reboots(lab, commit
             publish(lab, "new", 8102)
             expect(lab, 1, "127.0.0.1", 8102, "task")
             assert [ask(lab, 1, lab.ip(1), port) for port in (8101, 8102)] == [owner, "host"]
+            wait_until_saved(lab, "new")
         reboot(lab)
         expect(lab, 1, lab.ip(1), 8102, "task")
         with HostListener(lab, 1, lab.ip(1), 8102):

@@ -202,6 +202,7 @@ def test_lists_of_one_node_say_so_only_on_a_terminal(lab):
 def test_volume_inspect_names_the_copy_on_another_node(lab):
     swarm(lab, "service", "create", "-d", "--no-resolve-image", "--name", "writer", "--init", "--constraint",
           "node.hostname==node3", "--mount", "src=elsewhere,dst=/data", "busybox:1", "sleep", "100000", check=True)
+    lab.wait_running("writer", 1)  # the managers list the volume before the node has created it
     hint = b"Did you mean 'swarm volume inspect node3/elsewhere'?"
     wait_for("the hint", lambda: hint in swarm(lab, "volume", "inspect", "elsewhere").stderr)
     assert swarm(lab, "volume", "inspect", "node3/elsewhere").returncode == 0
