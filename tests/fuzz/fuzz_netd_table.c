@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Tables and keys as they come from managers: a NetdRequest with any content. */
+ * Tables and keys as they come from managers: a NetdRequest with any content that
+ * pb_unpack() accepts, because swarmd decodes them before it passes them on. */
 // uses: agent_netd
 #include <stdlib.h>
 
 #include "agent/net/netd/dns/names.h"
 #include "agent/net/netd/keyring.h"
 #include "agent/net/netd/owners.h"
+#include "proto/pb.h"
 #include "swarm/v1/netd.pb-c.h"
 #include "tests/unit/agent/net/netd/networks.h"
 
@@ -56,13 +58,13 @@ static void change_peers(struct netd_keyring *k, const Swarm__V1__NetdChangePeer
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const struct netd_keyring_hooks hooks = { NULL, on_retire, on_no_key };
-    Swarm__V1__NetdRequest *m = swarm__v1__netd_request__unpack(NULL, size, data);
+    Swarm__V1__NetdRequest *m = NULL;
     struct netd_keyring *k = NULL;
     struct dns_names *d = NULL;
     uint8_t key[32];
     struct sw_err err;
 
-    if (m == NULL)
+    if (pb_unpack(&swarm__v1__netd_request__descriptor, data, size, &m, &err) < 0)
         return 0;
     if (sw_aead_init(&err) < 0)
         abort();
@@ -86,6 +88,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         change_peers(k, m->change_peers);
         netd_keyring_free(k);
     }
-    swarm__v1__netd_request__free_unpacked(m, NULL);
+    pb_free(m);
     return 0;
 }
