@@ -324,7 +324,7 @@ static bool refuse_for_earlier_leader(struct api *a, struct http_request *req)
     struct sw_err err, ignored;
 
     on_managers.workers = false;
-    if (a->o.is_leader(a->o.arg) || level_check(a->view, &on_managers, &err) == 0 ||
+    if (level_check(a->view, &on_managers, &err) == 0 ||
         read_spec(a, req, NULL, &spec, &warnings, &ignored) < 0 ||
         (host_ip_resolve(spec, NULL, &err) == 0 && !host_ip_is_used(spec)))
         return false;
@@ -343,7 +343,7 @@ static bool refuse_settings_for_earlier_leader(struct api *a, struct http_reques
     const struct view_object *o;
     struct sw_err err;
 
-    if (a->o.is_leader(a->o.arg) || level_check(a->view, &feature, &err) == 0 ||
+    if (level_check(a->view, &feature, &err) == 0 ||
         read_spec(a, req, NULL, &spec, &warnings, &err) < 0)
         return false;
     o = view_by_name(a->view, VIEW_SERVICE, service_labels(spec).service);
@@ -356,6 +356,18 @@ static bool refuse_settings_for_earlier_leader(struct api *a, struct http_reques
     return true;
 }
 
+/* api_enter() for a request with a service's specification. Just after its start, a follower's view
+ * lacks the managers, and would pass both checks. */
+static bool enter_with_spec(struct api *a, struct http_request *req)
+{
+    if (a->o.is_leader(a->o.arg))
+        return api_enter(a, req);
+    if (a->o.has_leader(a->o.arg) && (http_refuse(req) || !api_await_state(a, req)))
+        return false;
+    return !refuse_for_earlier_leader(a, req) && !refuse_settings_for_earlier_leader(a, req) &&
+           api_enter(a, req);
+}
+
 static void create(struct http_request *req, void *arg)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
@@ -365,8 +377,7 @@ static void create(struct http_request *req, void *arg)
     struct api_write *w;
     struct sw_err err;
 
-    if (refuse_for_earlier_leader(a, req) || refuse_settings_for_earlier_leader(a, req) ||
-        !api_enter(a, req))
+    if (!enter_with_spec(a, req))
         return;
     if (read_spec(a, req, NULL, &spec, &warnings, &err) < 0) {
         http_reply_err(req, &err);
@@ -397,8 +408,7 @@ static void update(struct http_request *req, void *arg)
     struct sw_err err;
     int r;
 
-    if (refuse_for_earlier_leader(a, req) || refuse_settings_for_earlier_leader(a, req) ||
-        !api_enter(a, req))
+    if (!enter_with_spec(a, req))
         return;
     api_report_name_of_id(a, req, VIEW_SERVICE);
     u.what = http_arg(req, "id");

@@ -23,6 +23,8 @@ static struct {
     uv_loop_t loop;
     struct http_router *router;
     struct api *api;
+    bool follower;
+    bool loading;
 } t;
 
 static bool yes(void *arg)
@@ -31,14 +33,29 @@ static bool yes(void *arg)
     return true;
 }
 
+static bool leads(void *arg)
+{
+    (void)arg;
+    return !t.follower;
+}
+
+static bool is_loaded(void *arg)
+{
+    (void)arg;
+    return !t.loading;
+}
+
 static int setup(void **state)
 {
     struct http_router_options ro = { .engine = true };
-    struct api_options o = {
-        .loop = &t.loop, .control = &f.c, .is_leader = yes, .has_leader = yes
-    };
+    struct api_options o = { .loop = &t.loop,
+                             .control = &f.c,
+                             .is_leader = leads,
+                             .has_leader = yes,
+                             .is_loaded = is_loaded };
     struct sw_err err;
 
+    t.follower = t.loading = false;
     (void)fake_setup(state);
     assert_int_equal(uv_loop_init(&t.loop), 0);
     assert_int_equal(http_router_new(&t.router, &ro, &err), 0);
@@ -380,6 +397,30 @@ static void schedule_is_refused_if_an_earlier_leader_would_run_the_job_at_once(v
          400, "(feature level 9) on every manager");
 }
 
+/* The follower has no connection to the leader here, so it must not try to forward the requests. */
+static void follower_loads_its_view_before_it_checks_for_an_earlier_leader(void **state)
+{
+    static const char *const targets[] = { "/services/create", "/services/dump/update?version=1" };
+    struct answer a[SW_ARRAY_LEN(targets)];
+
+    (void)state;
+    t.follower = t.loading = true;
+    for (size_t i = 0; i < SW_ARRAY_LEN(targets); i++) {
+        answer_ask(&a[i], t.router, "POST", targets[i],
+                   "{\"Name\":\"dump\",\"Labels\":{\"swarm.cron\":\"@daily\"},"
+                   "\"Mode\":{\"GlobalJob\":{}},"
+                   "\"TaskTemplate\":{\"ContainerSpec\":{\"Image\":\"a\"}}}");
+        assert_non_null(a[i].req);
+    }
+    set_level(a_manager(), SW_LEVEL_FIRST);
+    t.loading = false;
+    for (size_t i = 0; i < SW_ARRAY_LEN(targets); i++) {
+        for (int n = 0; n < 100 && a[i].req != NULL; n++)
+            (void)uv_run(&t.loop, UV_RUN_ONCE);
+        answer_is(&a[i], 400, "(feature level 6) on every manager");
+    }
+}
+
 static void manual_run_is_refused_until_the_managers_are_upgraded(void **state)
 {
     uint64_t manager = a_manager();
@@ -636,6 +677,7 @@ int main(void)
         T(unusable_values_are_dropped_with_a_warning),
         T(labels_that_an_earlier_manager_accepts_get_a_warning),
         T(schedule_is_refused_if_an_earlier_leader_would_run_the_job_at_once),
+        T(follower_loads_its_view_before_it_checks_for_an_earlier_leader),
         T(manual_run_is_refused_until_the_managers_are_upgraded),
         T(external_plugin_volume_gets_a_warning_with_an_earlier_manager),
         T(many_mounts_get_a_warning),
