@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the commands that messages about replicated volumes advise, as integration/test_remedies.py does for others."""
-import time
 from concurrent.futures import ThreadPoolExecutor
 
 from drbd_host import THIRD, wait_for
@@ -418,9 +417,10 @@ def remedies_promote_if_the_primary_has_missed_the_end_of_a_resync(c, db):
         primary.data.snapshot(snapshot)
         c.partition((primary.address, THIRD))
         standby.until("grep ds:UpToDate/UpToDate /proc/drbd", 120)
+        positions = f"od -An -v -j8 -w8 -tu8 {IMAGES}/{db.volume_id}/position"  # in KiB
+        standby.until(f"test $({positions} | sort -n | tail -n1) -ge {6 << 10}")
 
     def set_primary_back():
-        time.sleep(2)  # the standby stores its position once a second
         assert c.volume(VOLUME)["State"] != "protected"
         cut_power_at_once(primary, standby)
         primary.data.set_back(snapshot)
