@@ -360,9 +360,9 @@ static bool refuse_settings_for_earlier_leader(struct api *a, struct http_reques
  * lacks the managers, and would pass both checks. */
 static bool enter_with_spec(struct api *a, struct http_request *req)
 {
-    if (a->o.is_leader(a->o.arg))
+    if (a->o.is_leader(a->o.arg) || !a->o.has_leader(a->o.arg))
         return api_enter(a, req);
-    if (a->o.has_leader(a->o.arg) && (http_refuse(req) || !api_await_state(a, req)))
+    if (http_refuse(req) || !api_await_state(a, req))
         return false;
     return !refuse_for_earlier_leader(a, req) && !refuse_settings_for_earlier_leader(a, req) &&
            api_enter(a, req);

@@ -24,13 +24,14 @@ static struct {
     struct http_router *router;
     struct api *api;
     bool follower;
+    bool leaderless;
     bool loading;
 } t;
 
-static bool yes(void *arg)
+static bool has_leader(void *arg)
 {
     (void)arg;
-    return true;
+    return !t.leaderless;
 }
 
 static bool leads(void *arg)
@@ -51,11 +52,11 @@ static int setup(void **state)
     struct api_options o = { .loop = &t.loop,
                              .control = &f.c,
                              .is_leader = leads,
-                             .has_leader = yes,
+                             .has_leader = has_leader,
                              .is_loaded = is_loaded };
     struct sw_err err;
 
-    t.follower = t.loading = false;
+    t.follower = t.leaderless = t.loading = false;
     (void)fake_setup(state);
     assert_int_equal(uv_loop_init(&t.loop), 0);
     assert_int_equal(http_router_new(&t.router, &ro, &err), 0);
@@ -421,6 +422,22 @@ static void follower_loads_its_view_before_it_checks_for_an_earlier_leader(void 
     }
 }
 
+static void follower_without_a_leader_does_not_judge_levels_by_its_incomplete_view(void **state)
+{
+    struct answer a;
+
+    (void)state;
+    t.follower = t.leaderless = t.loading = true;
+    set_level(a_manager(), SW_LEVEL_FIRST);
+    answer_ask(&a, t.router, "POST", "/services/create",
+               "{\"Name\":\"dump\",\"Labels\":{\"swarm.cron\":\"@daily\"},"
+               "\"Mode\":{\"GlobalJob\":{}},"
+               "\"TaskTemplate\":{\"ContainerSpec\":{\"Image\":\"a\"}}}");
+    assert_non_null(a.req);
+    api_stop(t.api);
+    answer_is(&a, 503, "does not have a leader");
+}
+
 static void manual_run_is_refused_until_the_managers_are_upgraded(void **state)
 {
     uint64_t manager = a_manager();
@@ -678,6 +695,7 @@ int main(void)
         T(labels_that_an_earlier_manager_accepts_get_a_warning),
         T(schedule_is_refused_if_an_earlier_leader_would_run_the_job_at_once),
         T(follower_loads_its_view_before_it_checks_for_an_earlier_leader),
+        T(follower_without_a_leader_does_not_judge_levels_by_its_incomplete_view),
         T(manual_run_is_refused_until_the_managers_are_upgraded),
         T(external_plugin_volume_gets_a_warning_with_an_earlier_manager),
         T(many_mounts_get_a_warning),
