@@ -97,8 +97,12 @@ static void explain_unavailable(const struct review *w, const struct side *prima
                       (primary->copy == NULL || primary->copy->image_bytes == 0 ? primary : standby)
                           ->hostname);
     } else if (state == REPLICA_STATE(RECOVERING)) {
-        sw_buf_printf(out, "%s and %s must compare their copies", primary->hostname,
-                      standby->hostname);
+        const bool compared = primary->status == REPLICA_STATUS(EXAMINED) &&
+                              standby->status == REPLICA_STATUS(EXAMINED);
+
+        sw_buf_printf(out, "%s and %s %s", primary->hostname, standby->hostname,
+                      compared ? "have compared their copies, and one must be promoted"
+                               : "must compare their copies");
     } else if (w->record->damaged) {
         sw_buf_puts(out, w->record->repair != 0
                              ? "its file system is damaged, and is being repaired"

@@ -392,6 +392,8 @@ def remedies_promote_if_neither_copy_is_known_to_be_better(c, db):
     cut_power_while_unverified()
     c.boot()
     primary.sh(f"chattr -i {position}")
+    next_step(c, "they may differ, so first save the image")
+    why(c, SERVICE, "have compared their copies, and one must be promoted")
     promote(c, primary, f"if the disk of {primary.name} has neither failed nor been set back")
     assert db.check() == (primary, standby)
     primary.sh(f"! grep -c corrupt {primary.mount_point(VOLUME)}/_data/random")
