@@ -2,6 +2,9 @@
  * root.c - access to the root file system of a running or stopped container, for cp, export and
  * diff. */
 #include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <uv.h>
@@ -236,7 +239,12 @@ static int find_subpath(const struct container_mount *m, bool create, struct sw_
     return fd >= 0 ? 1 : sw_err_errno(err, -fd, "create subpath '%s' of the volume", m->subpath);
 }
 
-/* A tmpfs volume is left out, because a new mount of it would be another, empty file system. */
+/* A new mount of a tmpfs volume would be another, empty file system. */
+static bool is_file_system_with_data(const struct container_mount *m)
+{
+    return m->type == CONTAINER_MOUNT_FS && !spec_fs_is_in_memory(m->fs_type);
+}
+
 static int mount_root(const struct ctr_files *f, int *lease, struct sw_err *err)
 {
     const struct container_spec *all = spec_container(f->built.spec);
@@ -250,10 +258,47 @@ static int mount_root(const struct ctr_files *f, int *lease, struct sw_err *err)
         const struct container_mount *m = &all->mounts[i];
 
         if (m->type != CONTAINER_MOUNT_FS ||
-            (is_reached(m->target, f->path) && !spec_fs_is_in_memory(m->fs_type)))
+            (is_file_system_with_data(m) && is_reached(m->target, f->path)))
             mounts[s.mounts_len++] = *m;
     }
     return container_root_mount(&s, &f->isolation.ids, lease, err);
+}
+
+/* Return: a copy of @path in which the symbolic links of the part that exists are resolved. */
+static char *follow_links(int root, const char *path)
+{
+    SW_CLEANUP(sw_free_ptr) char *existing = sw_strdup(path);
+    SW_CLEANUP(sw_close_ptr) int fd = -1;
+    char self[32], real[PATH_MAX];
+    char *slash;
+    ssize_t n;
+
+    while ((fd = inroot_open(root, existing, O_PATH, 0)) < 0 &&
+           (slash = strrchr(existing, '/')) != NULL)
+        *slash = '\0';
+    (void)snprintf(self, sizeof(self), "/proc/self/fd/%d", fd);
+    n = fd >= 0 ? readlink(self, real, sizeof(real)) : -1;
+    return n > 0 ? sw_asprintf("%.*s%s", (int)n, real, path + strlen(existing)) : sw_strdup(path);
+}
+
+/* mount_root() has to choose the volumes before it can read the container's symbolic links. */
+static bool lacks_linked_volume(const struct ctr_files *f, int root)
+{
+    const struct container_spec *s = spec_container(f->built.spec);
+
+    for (size_t i = 0; f->path != NULL && i < s->mounts_len; i++) {
+        const struct container_mount *m = &s->mounts[i];
+        SW_CLEANUP(sw_free_ptr) char *target = NULL;
+        SW_CLEANUP(sw_free_ptr) char *path = NULL;
+
+        if (!is_file_system_with_data(m) || is_reached(m->target, f->path))
+            continue;
+        target = follow_links(root, m->target);
+        path = follow_links(root, f->path);
+        if (is_reached(target, path))
+            return true;
+    }
+    return false;
 }
 
 /* mount_root() cannot provide these for a container that has a sandbox. */
@@ -307,6 +352,8 @@ int ctr_files_open(struct ctr_files *f, const char *into, struct ctr_root *out, 
 
     if (fd < 0)
         return fd;
+    if (lacks_linked_volume(f, fd))
+        return CTR_FILES_LACK_VOLUME;
     if (can_remount && add_subpaths(f, into, &fd, &lease, err) < 0)
         return err->code;
     *out = (struct ctr_root){ .fd = sw_steal_fd(&fd),

@@ -137,6 +137,25 @@ def test_cp_reaches_the_subpath_of_a_volume_with_a_type_in_a_user_namespace(lab,
     lab.docker("volume", "rm", "parts")
 
 
+def test_cp_follows_symbolic_links_to_the_volumes_with_a_type_of_a_stopped_container(lab, tmp_path):
+    """The links are in the path of the copy, or in the target of the mount. Others need no volume."""
+    lab.docker("run", "--name", "linking", "files:1", "sh", "-c", "mkdir /real; ln -s a /to-a; ln -s /real /to-real")
+    lab.docker("commit", "linking", "linked:1")
+    first, second = overlay_volume(lab, "in-path", tmp_path), overlay_volume(lab, "in-target", tmp_path)
+    lab.docker("run", "--name", "linked", "-v", "in-path:/a", "-v", "in-target:/to-real/b", "linked:1",
+               "sh", "-c", "mkdir /a/sub; echo written >/a/sub/old; mkdir /other; ln -s other /to-other")
+    assert "written" in lab.docker("cp", "linked:/to-a/sub/old", "-").stdout
+    lab.docker("cp", __file__, "linked:/to-a/new")
+    lab.docker("cp", __file__, "linked:/real/b/new")
+    assert (first / "new").exists() and (second / "new").exists()
+    (tmp_path / "in-path/lower").rmdir()
+    lab.docker("cp", __file__, "linked:/to-other/new")
+    assert "mount overlay volume" in lab.docker("cp", __file__, "linked:/to-a/newer", check=False).stderr
+    lab.docker("rm", "linking", "linked")
+    lab.docker("rmi", "linked:1")
+    lab.docker("volume", "rm", "in-path", "in-target")
+
+
 def test_cp_fails_only_for_the_path_of_a_volume_that_cannot_be_mounted(lab, tmp_path):
     overlay_volume(lab, "broken", tmp_path)
     lab.docker("run", "--name", "broken", "-v", "broken:/v", "files:1", "ls")

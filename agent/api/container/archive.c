@@ -30,7 +30,7 @@ struct transfer {
     const struct agent_api *node;
     enum archive_for what;
     char *container; /* its id */
-    char *reached;   /* the normalized path; NULL for an export, or if it is too long */
+    char *reached;   /* for ctr_files_new(); NULL for an export, or if it is too long */
     struct servers *servers;
     struct sw_work *stat_job; /* NULL once the path is resolved */
     struct copy *copy;
@@ -220,6 +220,8 @@ static void emit_event(const struct transfer *t)
         ctr_emit_event(b, actions[t->what], NULL, 0);
 }
 
+static void find_servers(struct transfer *t, const char *reached);
+
 static void on_found(void *arg, void *data, const struct sw_err *err)
 {
     struct archive_found *f = data;
@@ -228,6 +230,10 @@ static void on_found(void *arg, void *data, const struct sw_err *err)
     t->stat_job = NULL;
     if (err != NULL) {
         refuse(t, err);
+        return;
+    }
+    if (f->lacks_volume) {
+        find_servers(t, "/");
         return;
     }
     if (t->what == ARCHIVE_FROM)
@@ -273,14 +279,17 @@ static void on_servers(void *arg, const struct sw_err *result)
         resolve_path(t, b);
 }
 
-static void find_servers(struct transfer *t, const struct ctr *b)
+/* @reached: the path for which volumes are mounted; NULL for an export. */
+static void find_servers(struct transfer *t, const char *reached)
 {
-    char path[PATH_MAX];
     struct sw_err err;
+    const struct ctr *b = find_ctr(t->node, t->container, &err);
+    char path[PATH_MAX];
 
-    if (t->what != ARCHIVE_WHOLE && archive_path_clean(http_query(t->req, "path"), path))
-        t->reached = sw_strdup(path);
-    if (ctr_files_find_servers(&t->servers, b, t->reached, on_servers, t, &err) < 0)
+    volume_servers_free(sw_steal(t->servers));
+    sw_free(t->reached);
+    t->reached = reached != NULL && archive_path_clean(reached, path) ? sw_strdup(path) : NULL;
+    if (b == NULL || ctr_files_find_servers(&t->servers, b, t->reached, on_servers, t, &err) < 0)
         refuse(t, &err);
     else if (t->servers == NULL)
         resolve_path(t, b);
@@ -289,14 +298,12 @@ static void find_servers(struct transfer *t, const struct ctr *b)
 static void on_mounted(void *arg, const struct sw_err *failed)
 {
     struct transfer *t = arg;
-    struct sw_err err;
-    const struct ctr *b = failed == NULL ? find_ctr(t->node, t->container, &err) : NULL;
 
     t->mounting = NULL;
-    if (b == NULL)
-        refuse(t, failed != NULL ? failed : &err);
+    if (failed != NULL)
+        refuse(t, failed);
     else
-        find_servers(t, b);
+        find_servers(t, http_query(t->req, "path"));
 }
 
 /* Return: true if on_mounted() continues. */
@@ -338,7 +345,7 @@ static void begin(struct http_request *req, const struct agent_api *n, const cha
     ctr_get_info(b, &i);
     t->container = sw_strdup(i.id);
     if (!mount_plugin_volumes(t, b))
-        find_servers(t, b);
+        find_servers(t, what != ARCHIVE_WHOLE ? http_query(req, "path") : NULL);
 }
 
 static void on_export(struct http_request *req, void *arg)

@@ -109,8 +109,9 @@ static int lookup(void *data, struct sw_err *err)
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s", k->found.at.folder, k->found.at.name);
     int r = ctr_files_open(k->files, k->what == ARCHIVE_INTO ? path : NULL, &root, err);
 
-    if (r < 0)
-        return r;
+    k->found.lacks_volume = r == CTR_FILES_LACK_VOLUME;
+    if (r != 0)
+        return r < 0 ? r : 0;
     k->found.lease = root.lease;
     k->found.uid = root.uid;
     k->found.gid = root.gid;
