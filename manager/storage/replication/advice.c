@@ -73,12 +73,12 @@ static void advise_on_unavailable(const struct review *w, const struct replica_i
         sw_buf_printf(out, "give %s its latest disk back, or ", hostname);
         add_last_resort(w, awaits_standby ? c->primary : c->standby, out);
     } else if (status == REPLICA_STATUS(EXAMINED)) {
-        sw_buf_puts(out, "neither copy is known to be the better one; ");
-        if (replica_in_effect(c).doubted)
-            sw_buf_puts(out, "they may differ, so first save the image of the one that will be "
-                             "overwritten (replicated/*/data.img in its node's data directory); ");
-        sw_buf_printf(out, "if the disk of %s has neither failed nor been set back, ",
-                      record->primary_hostname);
+        sw_buf_printf(
+            out,
+            "neither copy is known to be the better one, so first save the one that you give up "
+            "(replicated/%s/data.img in its node's state directory); if the disk of %s has "
+            "neither failed nor been set back, ",
+            record->id, record->primary_hostname);
         add_last_resort(w, c->primary, out);
         sw_buf_puts(out, "; otherwise ");
         add_last_resort(w, c->standby, out);

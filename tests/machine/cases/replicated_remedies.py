@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the commands that messages about replicated volumes advise, as integration/test_remedies.py does for others."""
+import re
 from concurrent.futures import ThreadPoolExecutor
 
 from drbd_host import THIRD, wait_for
@@ -392,7 +393,8 @@ def remedies_promote_if_neither_copy_is_known_to_be_better(c, db):
     cut_power_while_unverified()
     c.boot()
     primary.sh(f"chattr -i {position}")
-    next_step(c, "they may differ, so first save the image")
+    image = re.search(r"\((\S+) in its node's state directory", next_step(c, "first save the one that you give up"))
+    standby.sh(f"test -s {STATE}/{image[1]}")
     why(c, SERVICE, "have compared their copies, and one must be promoted")
     promote(c, primary, f"if the disk of {primary.name} has neither failed nor been set back")
     assert db.check() == (primary, standby)

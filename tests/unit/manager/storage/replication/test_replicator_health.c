@@ -406,7 +406,8 @@ static void unverified_standby_that_is_far_ahead_is_not_overwritten(void **state
     assert_int_equal(created(1), before);
     assert_string_equal(record("data")->unavailable,
                         "n0 and n1 have compared their copies, and one must be promoted");
-    assert_contains(record("data")->next_step, "they may differ, so first save the image");
+    assert_contains(record("data")->next_step, "first save the one that you give up");
+    assert_contains(record("data")->next_step, record("data")->id);
     assert_contains(record("data")->next_step, "swarm volume promote --accept-data-loss n1/data");
 }
 
