@@ -365,10 +365,12 @@ int ctr_files_allow_writes(struct ctr_files *f, const struct ctr *ctr, struct sw
 /** ctr_files_open() - open the root directory, once. Call it on a thread other than the loop's,
  * because a mounted file server may hang. @into: the path, without "..", of the directory that will be
  * written to, or NULL; if it is in a volume's subpath that is missing, that is created.
- * Return: 0; -errno; CTR_FILES_LACK_VOLUME, without @out, if a symbolic link leads from the path of
- * ctr_files_new() to a volume that is not mounted for it. That never happens for the path "/". */
-#define CTR_FILES_LACK_VOLUME 1
+ * Return: 0; -errno. */
 int ctr_files_open(struct ctr_files *f, const char *into, struct ctr_root *out, struct sw_err *err);
+/** ctr_files_lack_volume() - true if, because of symbolic links, a copy of the entry @name of @dir may
+ * need a volume that was not mounted for the path of ctr_files_new(). Never true if that path was "/".
+ * @root: from ctr_files_open(), on whose thread this is called. */
+bool ctr_files_lack_volume(const struct ctr_files *f, int root, const char *dir, const char *name);
 void ctr_files_free(struct ctr_files *f); /* on any thread */
 
 struct changes;

@@ -264,43 +264,6 @@ static int mount_root(const struct ctr_files *f, int *lease, struct sw_err *err)
     return container_root_mount(&s, &f->isolation.ids, lease, err);
 }
 
-/* Return: a copy of @path in which the symbolic links of the part that exists are resolved. */
-static char *follow_links(int root, const char *path)
-{
-    SW_CLEANUP(sw_free_ptr) char *existing = sw_strdup(path);
-    SW_CLEANUP(sw_close_ptr) int fd = -1;
-    char self[32], real[PATH_MAX];
-    char *slash;
-    ssize_t n;
-
-    while ((fd = inroot_open(root, existing, O_PATH, 0)) < 0 &&
-           (slash = strrchr(existing, '/')) != NULL)
-        *slash = '\0';
-    (void)snprintf(self, sizeof(self), "/proc/self/fd/%d", fd);
-    n = fd >= 0 ? readlink(self, real, sizeof(real)) : -1;
-    return n > 0 ? sw_asprintf("%.*s%s", (int)n, real, path + strlen(existing)) : sw_strdup(path);
-}
-
-/* mount_root() has to choose the volumes before it can read the container's symbolic links. */
-static bool lacks_linked_volume(const struct ctr_files *f, int root)
-{
-    const struct container_spec *s = spec_container(f->built.spec);
-
-    for (size_t i = 0; f->path != NULL && i < s->mounts_len; i++) {
-        const struct container_mount *m = &s->mounts[i];
-        SW_CLEANUP(sw_free_ptr) char *target = NULL;
-        SW_CLEANUP(sw_free_ptr) char *path = NULL;
-
-        if (!is_file_system_with_data(m) || is_reached(m->target, f->path))
-            continue;
-        target = follow_links(root, m->target);
-        path = follow_links(root, f->path);
-        if (is_reached(target, path))
-            return true;
-    }
-    return false;
-}
-
 /* mount_root() cannot provide these for a container that has a sandbox. */
 static bool has_sandbox_only_mounts(const struct container_spec *s)
 {
@@ -352,8 +315,6 @@ int ctr_files_open(struct ctr_files *f, const char *into, struct ctr_root *out, 
 
     if (fd < 0)
         return fd;
-    if (lacks_linked_volume(f, fd))
-        return CTR_FILES_LACK_VOLUME;
     if (can_remount && add_subpaths(f, into, &fd, &lease, err) < 0)
         return err->code;
     *out = (struct ctr_root){ .fd = sw_steal_fd(&fd),
@@ -365,6 +326,51 @@ int ctr_files_open(struct ctr_files *f, const char *into, struct ctr_root *out, 
         out->gid = u.gid;
     }
     return 0;
+}
+
+/* Return: a copy of @path in which the symbolic links of the part that exists are resolved; NULL if
+ * one of them is dangling. */
+static char *follow_links(int root, const char *path)
+{
+    SW_CLEANUP(sw_free_ptr) char *existing = sw_strdup(path);
+    SW_CLEANUP(sw_close_ptr) int fd = -1;
+    char self[32], real[PATH_MAX];
+    char *slash;
+    ssize_t n;
+
+    while ((fd = inroot_open(root, existing, O_PATH, 0)) < 0 &&
+           (slash = strrchr(existing, '/')) != NULL) {
+        fd = inroot_open(root, existing, O_PATH | O_NOFOLLOW, 0);
+        if (fd >= 0)
+            return NULL;
+        *slash = '\0';
+    }
+    (void)snprintf(self, sizeof(self), "/proc/self/fd/%d", fd);
+    n = fd >= 0 ? readlink(self, real, sizeof(real)) : -1;
+    return n > 0 ? sw_asprintf("%.*s%s", (int)n, real, path + strlen(existing)) : sw_strdup(path);
+}
+
+bool ctr_files_lack_volume(const struct ctr_files *f, int root, const char *dir, const char *name)
+{
+    const struct container_spec *s = spec_container(f->built.spec);
+
+    for (size_t i = 0; f->path != NULL && i < s->mounts_len; i++) {
+        const struct container_mount *m = &s->mounts[i];
+        SW_CLEANUP(sw_free_ptr) char *real_dir = NULL;
+        SW_CLEANUP(sw_free_ptr) char *target = NULL;
+        SW_CLEANUP(sw_free_ptr) char *path = NULL;
+
+        if (!is_file_system_with_data(m) || is_reached(m->target, f->path))
+            continue;
+        real_dir = follow_links(root, dir);
+        target = follow_links(root, m->target);
+        if (real_dir == NULL || target == NULL)
+            return true; /* the link may name a directory that only the volume has */
+        path = sw_asprintf("%s/%s", real_dir, strcmp(name, ".") != 0 ? name : "");
+        if (is_reached(target, path))
+            return true;
+    }
+    return false;
 }
 
 /* ---- docker diff ----------------------------------------------------------------------------- */

@@ -143,13 +143,16 @@ def test_cp_follows_symbolic_links_to_the_volumes_with_a_type_of_a_stopped_conta
     lab.docker("commit", "linking", "linked:1")
     first, second = overlay_volume(lab, "in-path", tmp_path), overlay_volume(lab, "in-target", tmp_path)
     lab.docker("run", "--name", "linked", "-v", "in-path:/a", "-v", "in-target:/to-real/b", "linked:1",
-               "sh", "-c", "mkdir /a/sub; echo written >/a/sub/old; mkdir /other; ln -s other /to-other")
-    assert "written" in lab.docker("cp", "linked:/to-a/sub/old", "-").stdout
+               "sh", "-c", "mkdir /a/sub /other; echo written >/a/sub/old; ln -s a/sub /to-sub; ln -s other /to-other")
+    for path in "/to-a/sub/old", "/to-a/.", "/to-sub/old":
+        assert "written" in lab.docker("cp", f"linked:{path}", "-").stdout
+    lab.docker("cp", __file__, "linked:/to-sub/new")
     lab.docker("cp", __file__, "linked:/to-a/new")
     lab.docker("cp", __file__, "linked:/real/b/new")
-    assert (first / "new").exists() and (second / "new").exists()
+    assert (first / "new").exists() and (first / "sub/new").exists() and (second / "new").exists()
     (tmp_path / "in-path/lower").rmdir()
     lab.docker("cp", __file__, "linked:/to-other/new")
+    assert "a/sub" in lab.docker("cp", "linked:/to-sub", "-").stdout  # only the link
     assert "mount overlay volume" in lab.docker("cp", __file__, "linked:/to-a/newer", check=False).stderr
     lab.docker("rm", "linking", "linked")
     lab.docker("rmi", "linked:1")

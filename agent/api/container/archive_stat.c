@@ -109,9 +109,8 @@ static int lookup(void *data, struct sw_err *err)
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s", k->found.at.folder, k->found.at.name);
     int r = ctr_files_open(k->files, k->what == ARCHIVE_INTO ? path : NULL, &root, err);
 
-    k->found.lacks_volume = r == CTR_FILES_LACK_VOLUME;
-    if (r != 0)
-        return r < 0 ? r : 0;
+    if (r < 0)
+        return r;
     k->found.lease = root.lease;
     k->found.uid = root.uid;
     k->found.gid = root.gid;
@@ -120,9 +119,13 @@ static int lookup(void *data, struct sw_err *err)
         k->found.dir = root.fd;
         return 0;
     }
-    if (k->what == ARCHIVE_INTO) {
+    k->found.lacks_volume =
+        k->what == ARCHIVE_INTO
+            ? ctr_files_lack_volume(k->files, root.fd, path, ".")
+            : ctr_files_lack_volume(k->files, root.fd, k->found.at.folder, k->found.at.name);
+    if (k->what == ARCHIVE_INTO || k->found.lacks_volume) {
         k->found.root = root.fd;
-        return find_folder(k, &root, path, err);
+        return k->found.lacks_volume ? 0 : find_folder(k, &root, path, err);
     }
     r = find_file(k, root.fd, err);
     (void)close(root.fd);

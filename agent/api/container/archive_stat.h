@@ -27,7 +27,7 @@ struct archive_query {
 };
 
 struct archive_found {
-    bool lacks_volume;      /* see CTR_FILES_LACK_VOLUME; nothing else is set then */
+    bool lacks_volume;      /* see ctr_files_lack_volume(); the path was not resolved then */
     int dir;                /* the directory; closed unless the callback takes it */
     int root;               /* ARCHIVE_INTO: the container's root; closed likewise */
     int lease;              /* hold it while the files are in use; closed likewise; -1 if none */
