@@ -12,6 +12,7 @@
 #include "manager/status/why/text.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
+#include "manager/volume/replicated/tasks.h"
 
 #define STATE(x) SWARM__V1__TASK_STATE__TASK_##x
 
@@ -72,6 +73,7 @@ static const char *reason_of(const struct view *v, const struct view_task *t, in
                              struct sw_buf *text)
 {
     const Swarm__V1__TaskStatus *s = status_of(t->t);
+    uint64_t primary;
 
     if (has_failed(t->t))
         return s->err;
@@ -81,6 +83,10 @@ static const char *reason_of(const struct view *v, const struct view_task *t, in
         return "its node is down";
     if (s->err[0] != '\0')
         return s->err;
+    /* After a reboot, a task stays on its node and waits there for its replicated volumes. */
+    if (status_current_state(t->t) == STATE(STARTING) && s->probe == NULL &&
+        !replicated_task_node(v, t, &primary, text))
+        return sw_buf_str(text);
     if (status_current_state(t->t) != STATE(RUNNING))
         return why_not_running(v, t->t, now_ns);
     if (s->stopping)
