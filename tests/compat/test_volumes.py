@@ -143,14 +143,18 @@ def test_cp_follows_symbolic_links_to_the_volumes_with_a_type_of_a_stopped_conta
     lab.docker("commit", "linking", "linked:1")
     first, second = overlay_volume(lab, "in-path", tmp_path), overlay_volume(lab, "in-target", tmp_path)
     lab.docker("run", "--name", "linked", "-v", "in-path:/a", "-v", "in-target:/to-real/b", "linked:1",
-               "sh", "-c", "mkdir /a/sub /other; echo written >/a/sub/old; ln -s a/sub /to-sub; ln -s other /to-other")
+               "sh", "-c", "mkdir /a/sub /other; echo written >/a/sub/old; ln -s a/sub /to-sub; ln -s other /to-other; "
+               "ln -s sub /a/latest; ln -s /a/latest /other/current")
     for path in "/to-a/sub/old", "/to-a/.", "/to-sub/old":
         assert "written" in lab.docker("cp", f"linked:{path}", "-").stdout
     lab.docker("cp", __file__, "linked:/to-sub/new")
     lab.docker("cp", __file__, "linked:/to-a/new")
     lab.docker("cp", __file__, "linked:/real/b/new")
     assert (first / "new").exists() and (first / "sub/new").exists() and (second / "new").exists()
+    lab.docker("cp", __file__, "linked:/other/current")  # two links in a row
+    assert (first / "latest").is_symlink() and (first / "sub/test_volumes.py").exists()
     (tmp_path / "in-path/lower").rmdir()
+    assert "mount overlay volume" in lab.docker("cp", __file__, "linked:/other/current", check=False).stderr
     lab.docker("cp", __file__, "linked:/to-other/new")
     assert "a/sub" in lab.docker("cp", "linked:/to-sub", "-").stdout  # only the link
     assert "mount overlay volume" in lab.docker("cp", __file__, "linked:/to-a/newer", check=False).stderr

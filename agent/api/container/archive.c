@@ -34,7 +34,8 @@ struct transfer {
     struct servers *servers;
     struct sw_work *stat_job; /* NULL once the path is resolved */
     struct copy *copy;
-    int lease; /* taken from struct archive_found */
+    int lease;     /* taken from struct archive_found */
+    bool has_stat; /* HEAD: the answer's header is set, and a further lookup only improves it */
 
     /* Only for a stopped container with volumes of plugins. */
     Swarm__V1__ContainerSpec *mounted;
@@ -70,7 +71,11 @@ static void on_gone(struct http_request *req, void *arg)
 
 static void refuse(struct transfer *t, const struct sw_err *err)
 {
-    http_reply_err(t->req, err);
+    /* After a failed HEAD, Docker's client assumes that the path is free, and replaces the link. */
+    if (t->has_stat)
+        http_reply_empty(t->req, 200);
+    else
+        http_reply_err(t->req, err);
     transfer_free(t);
 }
 
@@ -238,6 +243,11 @@ static void on_found(void *arg, void *data, const struct sw_err *err)
     }
     if (t->what == ARCHIVE_FROM)
         set_stat_header(t->req, archive_path_stat(f->at.as, &f->st, f->target));
+    if (http_is_head(t->req) && f->link_lacks_volume) { /* clients follow only one link */
+        t->has_stat = true;
+        find_servers(t, "/");
+        return;
+    }
     if (http_is_head(t->req)) {
         http_reply_empty(t->req, 200);
         transfer_free(t);

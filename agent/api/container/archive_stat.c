@@ -128,6 +128,8 @@ static int lookup(void *data, struct sw_err *err)
         return k->found.lacks_volume ? 0 : find_folder(k, &root, path, err);
     }
     r = find_file(k, root.fd, err);
+    if (r == 0 && S_ISLNK(k->found.st.st_mode))
+        k->found.link_lacks_volume = ctr_files_lack_volume(k->files, root.fd, path, ".");
     (void)close(root.fd);
     return r;
 }

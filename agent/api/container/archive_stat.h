@@ -28,6 +28,7 @@ struct archive_query {
 
 struct archive_found {
     bool lacks_volume;      /* see ctr_files_lack_volume(); the path was not resolved then */
+    bool link_lacks_volume; /* the same for what the entry links to; @target may be a link then */
     int dir;                /* the directory; closed unless the callback takes it */
     int root;               /* ARCHIVE_INTO: the container's root; closed likewise */
     int lease;              /* hold it while the files are in use; closed likewise; -1 if none */
