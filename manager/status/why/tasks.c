@@ -84,7 +84,7 @@ static const char *reason_of(const struct view *v, const struct view_task *t, in
     if (s->err[0] != '\0')
         return s->err;
     /* After a reboot, a task stays on its node and waits there for its replicated volumes. */
-    if (status_current_state(t->t) == STATE(STARTING) && s->probe == NULL &&
+    if (status_current_state(t->t) == STATE(STARTING) && s->pid == 0 &&
         !replicated_task_node(v, t, &primary, text))
         return sw_buf_str(text);
     if (status_current_state(t->t) != STATE(RUNNING))

@@ -288,6 +288,38 @@ static void replica_that_has_succeeded_is_reported_as_completed(void **state)
                         "after a failure");
 }
 
+static const char *reason_while_starting(uint64_t service, int pid)
+{
+    struct txn *x = model_begin(&m);
+    Swarm__V1__Task *t = txn_edit_task(x, view_task(m.view, model_in_slot(&m, service, 1)));
+
+    t->node = n[0];
+    assert_int_equal(status_write(t, TASK_STATE(STARTING), m.now_ns, "starting", ""), 0);
+    t->status->pid = pid;
+    model_commit(&m, x);
+    ask(service, true);
+    return string(element("Tasks", 0), "Reason");
+}
+
+static void starting_task_waits_for_its_replicated_volume_until_it_has_a_process(void **state)
+{
+    Swarm__V1__Service *s = build_service("db", 1);
+    Swarm__V1__ContainerSpec *c = s->spec->task->container;
+    Swarm__V1__Mount *mount = pb_new(&swarm__v1__mount__descriptor);
+    uint64_t db;
+
+    (void)state;
+    mount->type = SWARM__V1__MOUNT__TYPE__VOLUME;
+    mount->replicated = true;
+    pb_set_string(&mount->source, "data");
+    pb_set_string(&mount->target, "/data");
+    pb_add(&c->n_mounts, &c->mounts, mount);
+    db = create(s);
+    assert_non_null(strstr(reason_while_starting(db, 0), "waiting for replicated volume data: "));
+    assert_string_equal(reason_while_starting(db, 42),
+                        "waiting for its process or its health check");
+}
+
 static void report_follows_changes_between_its_steps(void **state)
 {
     struct why_options o = { .service = create(build_service("web", 2500)), .max_nodes = 1 };
@@ -431,6 +463,7 @@ int main(void)
         T(failed_task_has_its_exit_output_and_probe),
         T(most_recent_reasons_are_kept),
         T(replica_that_has_succeeded_is_reported_as_completed),
+        T(starting_task_waits_for_its_replicated_volume_until_it_has_a_process),
         T(report_follows_changes_between_its_steps),
     };
 
