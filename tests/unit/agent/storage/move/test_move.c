@@ -297,13 +297,18 @@ static int teardown(void **state)
 {
     struct fixture *f = *state;
 
+    /* stop() abandons the threads of a move, which would then create their folders again. */
+    order(&f->source, STEP(NONE));
+    order(&f->target, STEP(NONE));
+    RUN_UNTIL(f, move_find(f->source.moves, MOVE_ID) == NULL &&
+                     move_find(f->target.moves, MOVE_ID) == NULL);
     stop(&f->source);
     stop(&f->target);
     sw_timer_fini(&f->tick);
     (void)uv_run(&f->loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&f->loop), 0);
-    (void)sw_remove_tree(f->source.dir, &f->err);
-    (void)sw_remove_tree(f->target.dir, &f->err);
+    assert_int_equal(sw_remove_tree(f->source.dir, &f->err), 0);
+    assert_int_equal(sw_remove_tree(f->target.dir, &f->err), 0);
     test_free(f);
     return 0;
 }
