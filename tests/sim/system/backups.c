@@ -129,6 +129,8 @@ static void check_backups_resume(void)
         change_schedule(json_pack("{s:b}", "Suspended", false));
         sim_run(SIM_S(PERIOD_S));
     }
+    /* Count from halfway between two firings: a run needs a varying time to reach its node. */
+    sim_run(SIM_S(PERIOD_S) * 3 / 2 - host_wall_ns(&manager_leader()->host) % SIM_S(PERIOD_S));
     before = n_runs;
     sim_run(SIM_S(5 * PERIOD_S));
     if (n_runs - before != 5)
