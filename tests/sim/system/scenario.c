@@ -24,9 +24,12 @@
  * - at rest: Each node's tasks, containers, network tables, keys and node list are what
  *   check_node.c derives from the committed objects, without the dispatcher's code.
  * - always: A manager exits only because of its disk and can always start again. The cluster is
- *   at rest within ten minutes after the faults. */
+ *   at rest within ten minutes after the faults, or after the last step of a drain whose
+ *   replacements wait for a dependency. */
 #include "tests/sim/system/scenario.h"
 
+#include "manager/view/status.h"
+#include "tests/sim/oracle_dependency.h"
 #include "tests/sim/system/autoscale.h"
 #include "tests/sim/system/cluster.h"
 #include "tests/sim/system/data_plane.h"
@@ -104,15 +107,33 @@ static void check_at_rest(void)
     autoscale_check_at_rest();
 }
 
+/* Counts the tasks that still serve although they must leave their nodes, and whose replacements
+ * wait for a dependency. A drain stops them in batches, and waits five minutes for each. */
+static size_t count_slowly_drained(const struct view *v)
+{
+    size_t n = 0;
+
+    sw_list_each(l, view_list(v, VIEW_TASK))
+    {
+        const struct view_task *next = view_as_task(sw_list_entry(l, struct view_object, link));
+        const struct view_task *old = next->t->moved ? view_task(v, next->t->replaces) : NULL;
+
+        n += old != NULL && status_wanted(old->t) && oracle_may_wait(v, next);
+    }
+    return n;
+}
+
 /* Restart delays and monitor periods make a cluster look quiet before it is, so a check that fails
  * is repeated until the deadline. Nothing reconnects meanwhile, so a wrong table stays wrong. */
 void scenario_settle_with(void (*check)(void))
 {
     const int64_t start_ns = sim.now_ns;
     const char *failure = "liveness: the leader does not stop writing";
+    int64_t deadline_ns = start_ns + REST_NS;
     int64_t pause_ns = SIM_S(1);
+    size_t fewest = SIZE_MAX;
 
-    while (sim.now_ns < start_ns + REST_NS) {
+    while (sim.now_ns < deadline_ns) {
         sim_run(pause_ns);
         if (sim.now_ns - SW_MAX(cluster.committed_ns, start_ns) < QUIET_NS)
             continue;
@@ -120,6 +141,9 @@ void scenario_settle_with(void (*check)(void))
         if (failure == NULL)
             return;
         sim_note("not at rest: %s", failure);
+        if (fewest != SIZE_MAX && count_slowly_drained(cluster.committed) < fewest)
+            deadline_ns = sim.now_ns + REST_NS;
+        fewest = SW_MIN(fewest, count_slowly_drained(cluster.committed));
         pause_ns = SW_MIN(2 * pause_ns, SIM_S(30));
     }
     if (sim.now_ns - cluster.committed_ns >= QUIET_NS)
