@@ -119,6 +119,10 @@ class Cluster:
             raise Refused(f"swarm {args}: status {r.returncode}: {message}")
         return r.stdout.decode(errors="replace")
 
+    def prune_containers(self, node):
+        """Spares the tasks of stacks. As with Docker, a prune would leave their anonymous volumes on the node."""
+        self.swarm("container", "prune", "--force", "--filter=label!=com.docker.stack.namespace", node=node)
+
     def attempt(self, *args, **options):
         """For commands that may be refused without any fault. Returns whether it has succeeded."""
         with contextlib.suppress(Refused):

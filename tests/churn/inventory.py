@@ -105,7 +105,7 @@ def network(name, netns):
 
 
 def take(c, node):
-    c.swarm("container", "prune", "--force", node=node)  # the task history of the permanent services
+    c.prune_containers(node)  # the task history of the permanent services
     return dict([*processes(c, node), *cgroups(c, node), *storage(c, node), *network("host", f"{c.proc(node)}/ns/net"),
                  *network("overlay", f"{c.proc(node)}/root{c.state_dir(node)}/netns/overlay")])
 

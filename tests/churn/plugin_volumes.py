@@ -66,7 +66,7 @@ def remove_temporary(c):
     for node in NODES:
         if has_container(c, node):
             c.swarm("rm", "--force", "--volumes", CONTAINER, node=node)
-        c.swarm("container", "prune", "--force", node=node)  # a fault may have interrupted "run --rm"
+        c.prune_containers(node)  # a fault may have interrupted "run --rm"
         names = [v["Name"] for v in c.get("/volumes", node)["Volumes"] if v["Driver"] == DRIVER]
         if names and not c.attempt("volume", "rm", *names, node=node):
             yield f"node{node}: volume rm fails for one of {names}"
