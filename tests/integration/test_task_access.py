@@ -185,9 +185,9 @@ def test_container_commands_name_the_service_command(lab, web):
         assert (r.returncode, r.stdout) == (1, b"")
         assert r.stderr.decode().endswith(f"No such container: web\nDid you mean 'swarm service {verb} web'?\n")
     assert b"Did you mean" not in swarm(lab, "logs", "nothing").stderr
-    lab.create("book_db", replicas=0)
-    assert b"'swarm service logs book_db'" in swarm(lab, "service", "logs", "db").stderr
-    lab.api("DELETE", "/services/book_db")
+    lab.create("book_main-db", replicas=0)  # "db" could be the prefix of a random ID
+    assert b"'swarm service logs book_main-db'" in swarm(lab, "service", "logs", "main-db").stderr
+    lab.api("DELETE", "/services/book_main-db")
 
 
 def test_lists_of_one_node_say_so_only_on_a_terminal(lab):
