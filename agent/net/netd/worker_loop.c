@@ -71,11 +71,11 @@ static int wait_room(struct netd_worker *w, struct epoll_event *ev)
 
 /* Sequentially consistent on both sides: either publish() sees that this worker is online, or this
  * worker sees the new table. */
-static const struct vtep_table *go_online(struct netd_worker *w)
+static void go_online(struct netd_worker *w)
 {
     atomic_store(&w->seen, atomic_load(&w->ws->gen));
     w->table = atomic_load(&w->ws->table);
-    return w->table;
+    netd_receiver_release(w, w->table);
 }
 
 static void go_offline(struct netd_worker *w)
@@ -83,12 +83,26 @@ static void go_offline(struct netd_worker *w)
     atomic_store_explicit(&w->seen, 0, memory_order_release);
 }
 
-static void handle(struct netd_worker *w, const struct vtep_table *t, uint32_t what)
+/* Peers may use a key as soon as the table with it is published, so the table must not be older than
+ * the packets. It would be if this thread was preempted, or busy with a TAP, since its turn began. */
+static void receive(struct netd_worker *w)
 {
+    unsigned n = netd_receiver_read(w);
+
+    if (atomic_load(&w->ws->table) != w->table) {
+        vtep_tx_flush(&w->sender.tx); /* the runs point into the old table */
+        go_online(w);
+    }
+    netd_receiver_deliver(w, w->table, n);
+}
+
+static void handle(struct netd_worker *w, uint32_t what)
+{
+    const struct vtep_table *t = w->table;
     uint64_t count;
 
     if (what == WORKER_UDP) {
-        netd_receiver_step(w, t);
+        receive(w);
     } else if (what == WORKER_WAKE) {
         (void)!read(w->wake, &count, sizeof(count));
         netd_sender_beat(w, t);
@@ -104,12 +118,10 @@ void *netd_worker_main(void *arg)
 
     while (!atomic_load_explicit(&w->ws->stop, memory_order_relaxed)) {
         int n = w->sender.full ? wait_room(w, ev) : wait_events(w, ev);
-        const struct vtep_table *t = go_online(w);
 
-        if (t != NULL)
-            netd_receiver_release(w, t);
-        for (int i = 0; t != NULL && i < n; i++)
-            handle(w, t, ev[i].data.u32);
+        go_online(w);
+        for (int i = 0; i < n; i++)
+            handle(w, ev[i].data.u32);
         netd_sender_flush(w);
         go_offline(w);
     }

@@ -88,10 +88,12 @@ void netd_sender_flush(struct netd_worker *w);
 
 int netd_receiver_init(struct netd_worker *w, struct sw_err *err);
 void netd_receiver_fini(struct netd_worker *w);
-/** netd_receiver_step() - one batch from the socket into the TAPs. */
-void netd_receiver_step(struct netd_worker *w, const struct vtep_table *t);
+/** netd_receiver_read() - read one batch from the socket. Return: the number of datagrams. */
+unsigned netd_receiver_read(struct netd_worker *w);
+/** netd_receiver_deliver() - open the @n datagrams of that batch, and write their frames to the TAPs. */
+void netd_receiver_deliver(struct netd_worker *w, const struct vtep_table *t, unsigned n);
 /** netd_receiver_release() - deliver or drop held frames (packet/hold.h) if @t is new or their time
- * is over. It begins each turn of the loop. */
+ * is over. Call it before any other use of a new table, so that frames keep their order. */
 void netd_receiver_release(struct netd_worker *w, const struct vtep_table *t);
 bool netd_receiver_is_holding(const struct netd_worker *w);
 

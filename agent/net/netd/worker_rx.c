@@ -121,16 +121,22 @@ static size_t gro_size(struct msghdr *m)
     return size > 0 ? (size_t)size : 0;
 }
 
-void netd_receiver_step(struct netd_worker *w, const struct vtep_table *t)
+unsigned netd_receiver_read(struct netd_worker *w)
+{
+    int fd = atomic_load_explicit(&w->udp_in, memory_order_acquire);
+    int n = fd >= 0 ? recvmmsg(fd, w->receiver->msgs, BATCH, MSG_DONTWAIT, NULL) : -1;
+
+    return n > 0 ? (unsigned)n : 0;
+}
+
+void netd_receiver_deliver(struct netd_worker *w, const struct vtep_table *t, unsigned n)
 {
     struct netd_receiver *r = w->receiver;
-    int fd = atomic_load_explicit(&w->udp_in, memory_order_acquire);
-    int n = fd >= 0 ? recvmmsg(fd, r->msgs, BATCH, MSG_DONTWAIT, NULL) : -1;
 
     r->table = t;
     r->rx.now_ns = sw_mono_ns();
     r->rx.merge.uso = atomic_load_explicit(&w->ws->uso, memory_order_relaxed);
-    for (int i = 0; i < n; i++) {
+    for (unsigned i = 0; i < n; i++) {
         struct msghdr *m = &r->msgs[i].msg_hdr;
 
         r->source = &r->sources[i];
