@@ -5,6 +5,7 @@
  * receives from its own socket of the shared port and writes queue w. One thread does both. All it
  * needs to know is in the published table. While it waits for packets it is *offline*: it holds no
  * pointer into any table. When it wakes it notes the table's generation, then loads the pointer.
+ * It loads the pointer again after each read, so it may use later tables too.
  * Garbage tagged with a generation is freed when every worker is offline or has noted that
  * generation (quiescent-state reclamation): the packet path has neither locks nor reference counts.
  *

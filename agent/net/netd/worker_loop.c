@@ -75,7 +75,7 @@ static void go_online(struct netd_worker *w)
 {
     atomic_store(&w->seen, atomic_load(&w->ws->gen));
     w->table = atomic_load(&w->ws->table);
-    netd_receiver_release(w, w->table);
+    netd_receiver_release(w);
 }
 
 static void go_offline(struct netd_worker *w)
@@ -83,31 +83,29 @@ static void go_offline(struct netd_worker *w)
     atomic_store_explicit(&w->seen, 0, memory_order_release);
 }
 
-/* Peers may use a key as soon as the table with it is published, so the table must not be older than
- * the packets. It would be if this thread was preempted, or busy with a TAP, since its turn began. */
-static void receive(struct netd_worker *w)
+bool netd_worker_update_table(struct netd_worker *w)
 {
-    unsigned n = netd_receiver_read(w);
+    const struct vtep_table *t = atomic_load(&w->ws->table);
 
-    if (atomic_load(&w->ws->table) != w->table) {
-        vtep_tx_flush(&w->sender.tx); /* the runs point into the old table */
-        go_online(w);
-    }
-    netd_receiver_deliver(w, w->table, n);
+    if (t == w->table)
+        return false;
+    vtep_tx_flush(&w->sender.tx); /* or later frames to the same peer could overtake these */
+    w->table = t;
+    netd_receiver_release(w);
+    return true;
 }
 
 static void handle(struct netd_worker *w, uint32_t what)
 {
-    const struct vtep_table *t = w->table;
     uint64_t count;
 
     if (what == WORKER_UDP) {
-        receive(w);
+        netd_receiver_step(w);
     } else if (what == WORKER_WAKE) {
         (void)!read(w->wake, &count, sizeof(count));
-        netd_sender_beat(w, t);
-    } else if (what < t->n_slots && t->slots[what].net != NULL) {
-        netd_sender_drain(w, t, &t->slots[what]);
+        netd_sender_beat(w, w->table);
+    } else if (what < w->table->n_slots && w->table->slots[what].net != NULL) {
+        netd_sender_drain(w, what);
     }
 }
 

@@ -75,12 +75,21 @@ struct netd_workers {
 };
 
 void *netd_worker_main(void *arg); /* of struct netd_worker */
+/**
+ * netd_worker_update_table() - switch to the newest table; call it after each read of packets
+ *
+ * Peers and containers use a key or an address as soon as its table is published, so the table must
+ * not be older than the packets. It would be if the thread was preempted since its turn began. The
+ * former table stays valid until the turn ends.
+ *
+ * Return: true if @w->table has changed.
+ */
+bool netd_worker_update_table(struct netd_worker *w);
 
 int netd_sender_init(struct netd_worker *w, struct sw_err *err);
 void netd_sender_fini(struct netd_worker *w);
-/** netd_sender_drain() - frames that wait in one TAP queue. */
-void netd_sender_drain(struct netd_worker *w, const struct vtep_table *t,
-                       const struct vtep_slot *slot);
+/** netd_sender_drain() - frames that wait in the TAP queue of the network in slot @index. */
+void netd_sender_drain(struct netd_worker *w, unsigned index);
 /** netd_sender_beat() - send the heartbeats that are due. */
 void netd_sender_beat(struct netd_worker *w, const struct vtep_table *t);
 /** netd_sender_flush() - ends each turn of the loop, whether or not a TAP had its turn. */
@@ -88,13 +97,11 @@ void netd_sender_flush(struct netd_worker *w);
 
 int netd_receiver_init(struct netd_worker *w, struct sw_err *err);
 void netd_receiver_fini(struct netd_worker *w);
-/** netd_receiver_read() - read one batch from the socket. Return: the number of datagrams. */
-unsigned netd_receiver_read(struct netd_worker *w);
-/** netd_receiver_deliver() - open the @n datagrams of that batch, and write their frames to the TAPs. */
-void netd_receiver_deliver(struct netd_worker *w, const struct vtep_table *t, unsigned n);
-/** netd_receiver_release() - deliver or drop held frames (packet/hold.h) if @t is new or their time
- * is over. Call it before any other use of a new table, so that frames keep their order. */
-void netd_receiver_release(struct netd_worker *w, const struct vtep_table *t);
+/** netd_receiver_step() - one batch from the socket into the TAPs. */
+void netd_receiver_step(struct netd_worker *w);
+/** netd_receiver_release() - deliver or drop held frames (packet/hold.h) if the table is new or their
+ * time is over. Call it before any other use of a new table, so that frames keep their order. */
+void netd_receiver_release(struct netd_worker *w);
 bool netd_receiver_is_holding(const struct netd_worker *w);
 
 /** netd_inbox_slot() - where to put a path message for the control thread, which

@@ -32,8 +32,10 @@ struct rarely_used { /* mapped, so that it takes no memory until it is needed */
 
 struct netd_receiver {
     struct netd_worker *w;
-    const struct vtep_table *table;
-    uint64_t released; /* the generation of the table that the held frames were last checked with */
+    struct { /* the table that the held frames were last checked with; it may have been freed */
+        uintptr_t table;
+        uint64_t gen;
+    } released;
     int64_t burst_start_ns;
     unsigned burst_datagrams;
     struct vtep_rx rx;
@@ -73,7 +75,7 @@ static void write_tap(void *ctx, int slot, const uint8_t *p, size_t n)
     unsigned queue = vtep_steer(&r->w->ws->steer, p + VTEP_VNET_LEN, &m->f, r->w->index,
                                 r->w->ws->n, r->rx.now_ns);
 
-    if (write(r->table->slots[slot].taps[queue], p, n) < 0)
+    if (write(r->w->table->slots[slot].taps[queue], p, n) < 0)
         vtep_count(&r->w->drops.n[VTEP_TAP_FULL], 1);
     else if (m->f.proto != VTEP_L4_TCP)
         yield_after_burst(r, m->segs);
@@ -107,7 +109,7 @@ static void on_relay(void *ctx, uint64_t node, const uint8_t *pkt, size_t n)
 {
     struct netd_receiver *r = ctx;
 
-    vtep_tx_relay(&r->w->sender.tx, r->table, node, pkt, n);
+    vtep_tx_relay(&r->w->sender.tx, r->w->table, node, pkt, n);
 }
 
 static size_t gro_size(struct msghdr *m)
@@ -121,29 +123,23 @@ static size_t gro_size(struct msghdr *m)
     return size > 0 ? (size_t)size : 0;
 }
 
-unsigned netd_receiver_read(struct netd_worker *w)
-{
-    int fd = atomic_load_explicit(&w->udp_in, memory_order_acquire);
-    int n = fd >= 0 ? recvmmsg(fd, w->receiver->msgs, BATCH, MSG_DONTWAIT, NULL) : -1;
-
-    return n > 0 ? (unsigned)n : 0;
-}
-
-void netd_receiver_deliver(struct netd_worker *w, const struct vtep_table *t, unsigned n)
+void netd_receiver_step(struct netd_worker *w)
 {
     struct netd_receiver *r = w->receiver;
+    int fd = atomic_load_explicit(&w->udp_in, memory_order_acquire);
+    int n = fd >= 0 ? recvmmsg(fd, r->msgs, BATCH, MSG_DONTWAIT, NULL) : -1;
 
-    r->table = t;
+    (void)netd_worker_update_table(w);
     r->rx.now_ns = sw_mono_ns();
     r->rx.merge.uso = atomic_load_explicit(&w->ws->uso, memory_order_relaxed);
-    for (unsigned i = 0; i < n; i++) {
+    for (int i = 0; i < n; i++) {
         struct msghdr *m = &r->msgs[i].msg_hdr;
 
         r->source = &r->sources[i];
         if ((m->msg_flags & MSG_TRUNC) != 0)
             vtep_count(&w->drops.n[VTEP_MALFORMED], 1);
         else
-            vtep_rx_datagram(&r->rx, t, r->iov[i].iov_base, r->msgs[i].msg_len, gro_size(m));
+            vtep_rx_datagram(&r->rx, w->table, r->iov[i].iov_base, r->msgs[i].msg_len, gro_size(m));
         m->msg_controllen = sizeof(r->control[0]);
         m->msg_namelen = sizeof(r->sources[0]);
     }
@@ -155,18 +151,21 @@ bool netd_receiver_is_holding(const struct netd_worker *w)
     return w->receiver->rx.hold.n > 0;
 }
 
-void netd_receiver_release(struct netd_worker *w, const struct vtep_table *t)
+/* Neither the address nor the generation alone shows that a table is new: an address can be used
+ * again, and the generation is incremented only after the table has been published. */
+void netd_receiver_release(struct netd_worker *w)
 {
     struct netd_receiver *r = w->receiver;
     uint64_t gen = atomic_load_explicit(&w->seen, memory_order_relaxed);
 
     if (!netd_receiver_is_holding(w))
         return;
-    r->table = t;
     r->rx.now_ns = sw_mono_ns();
-    if (gen != r->released || vtep_hold_has_expired(&r->rx.hold, r->rx.now_ns))
-        vtep_rx_release(&r->rx, t);
-    r->released = gen;
+    if ((uintptr_t)w->table != r->released.table || gen != r->released.gen ||
+        vtep_hold_has_expired(&r->rx.hold, r->rx.now_ns))
+        vtep_rx_release(&r->rx, w->table);
+    r->released.table = (uintptr_t)w->table;
+    r->released.gen = gen;
 }
 
 int netd_receiver_init(struct netd_worker *w, struct sw_err *err)

@@ -225,9 +225,17 @@ static bool has_room(struct netd_worker *w)
     return socket_has_room(w, atomic_load_explicit(&w->udp_out, memory_order_acquire));
 }
 
-void netd_sender_drain(struct netd_worker *w, const struct vtep_table *t,
-                       const struct vtep_slot *slot)
+/* Return: slot @index of @t; NULL if it no longer has the network of @old. The counters belong to the
+ * network, so their address identifies it. */
+static const struct vtep_slot *same_network(const struct vtep_table *t, unsigned index,
+                                            const struct vtep_slot *old)
 {
+    return index < t->n_slots && t->slots[index].count == old->count ? &t->slots[index] : NULL;
+}
+
+void netd_sender_drain(struct netd_worker *w, unsigned index)
+{
+    const struct vtep_slot *slot = &w->table->slots[index];
     struct netd_sender *s = &w->sender;
     uint8_t *p = s->frame + VTEP_HEADROOM;
     size_t bytes = 0;
@@ -246,10 +254,14 @@ void netd_sender_drain(struct netd_worker *w, const struct vtep_table *t,
         n = read(slot->taps[w->index], p, VTEP_VNET_LEN + VTEP_FRAME_MAX + 1);
         if (n < (ssize_t)VTEP_VNET_LEN)
             return;
+        if (netd_worker_update_table(w))
+            slot = same_network(w->table, index, slot);
+        if (slot == NULL)
+            return;
         bytes += (size_t)n;
         s->unlooked += (size_t)n + BYTES_EACH;
         memcpy(&vnet, p, sizeof(vnet));
-        vtep_tx_frame(&s->tx, t, slot, &vnet, p + VTEP_VNET_LEN, (size_t)n - VTEP_VNET_LEN);
+        vtep_tx_frame(&s->tx, w->table, slot, &vnet, p + VTEP_VNET_LEN, (size_t)n - VTEP_VNET_LEN);
     }
     s->left = true;
 }

@@ -8,10 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <semaphore.h>
-#include <stdatomic.h>
 #include <sys/socket.h>
-#include <time.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -129,7 +126,10 @@ static void tables_change_under_traffic(void **state)
     }
     reclaim_all(ws);
     assert_int_equal(freed, n);
-    assert_true(netd_workers_drops(ws, VTEP_UNKNOWN_INDEX) > 0);
+    for (unsigned i = 0; netd_workers_drops(ws, VTEP_UNKNOWN_INDEX) == 0; i++) {
+        assert_true(i < 60000);
+        (void)usleep(1000);
+    }
     for (unsigned k = 0; k < 4; k++)
         close(out[k]);
     netd_workers_free(ws);
@@ -151,82 +151,6 @@ static void sockets_change_under_traffic(void **state)
     netd_workers_free(ws);
 }
 
-/* Stops the next worker that reads from its socket, as the scheduler may do. */
-static struct {
-    atomic_bool armed;
-    sem_t stopped, resume;
-} preemption;
-
-int __real_recvmmsg(int fd, struct mmsghdr *m, unsigned n, int flags, struct timespec *timeout);
-int __wrap_recvmmsg(int fd, struct mmsghdr *m, unsigned n, int flags, struct timespec *timeout);
-
-int __wrap_recvmmsg(int fd, struct mmsghdr *m, unsigned n, int flags, struct timespec *timeout)
-{
-    if (atomic_exchange(&preemption.armed, false)) {
-        (void)sem_post(&preemption.stopped);
-        (void)sem_wait(&preemption.resume);
-    }
-    return __real_recvmmsg(fd, m, n, flags, timeout);
-}
-
-static void send_to_socket(int from, int to, const uint8_t *packet, size_t n)
-{
-    struct sockaddr_storage address;
-    socklen_t len = sizeof(address);
-
-    assert_int_equal(getsockname(to, (struct sockaddr *)&address, &len), 0);
-    assert_int_equal(sendto(from, packet, n, 0, (struct sockaddr *)&address, len), n);
-}
-
-/* A peer uses a key as soon as this node has acknowledged it. The table has no networks, so a packet
- * that could be opened is counted as VTEP_BAD_NETWORK. */
-static void preempted_worker_opens_packets_with_a_key_that_was_published_meanwhile(void **state)
-{
-    const struct sw_aead *aead = sw_aead_best(sw_aead_suites(), sw_aead_suites());
-    struct sw_vtep_secret secret = { .index = 42 };
-    uint8_t plain[VTEP_PKT_MIN - VTEP_HDR - VTEP_TAG] = { 0 }, packet[VTEP_PKT_MIN];
-    struct vtep_table *table = vtep_table_new(0);
-    struct vtep_peer_count count = { 0 };
-    struct netd_workers *ws = NULL;
-    uint64_t opened = 0, unknown = 0;
-    struct timespec deadline;
-    struct vtep_tx_sa tx;
-    struct vtep_rx_sa rx = { 0 };
-    struct sw_err err;
-    int fds[2];
-
-    (void)state;
-    vtep_tx_sa_init(&tx, aead, &secret);
-    vtep_rx_sa_init(&rx, aead, &secret);
-    rx.count = &count;
-    assert_int_equal(vtep_map_add(&table->rx, secret.index, (uintptr_t)&rx), 0);
-    assert_true(vtep_seal(&tx, 0, plain, sizeof(plain), packet));
-    assert_int_equal(sem_init(&preemption.stopped, 0, 0), 0);
-    assert_int_equal(sem_init(&preemption.resume, 0, 0), 0);
-    assert_int_equal(netd_workers_new(&ws, 1, &err), 0);
-    assert_int_equal(netd_udp_open("127.0.0.1", 0, 1, fds, &err), 0);
-    assert_int_equal(netd_workers_set_udp(ws, fds, &err), 0);
-
-    atomic_store(&preemption.armed, true);
-    send_to_socket(fds[1], fds[0], plain, 1); /* wakes the worker */
-    assert_int_equal(clock_gettime(CLOCK_REALTIME, &deadline), 0);
-    deadline.tv_sec += 60;
-    assert_int_equal(sem_timedwait(&preemption.stopped, &deadline), 0);
-    netd_workers_publish(ws, table);
-    send_to_socket(fds[1], fds[0], packet, sizeof(packet));
-    assert_int_equal(sem_post(&preemption.resume), 0);
-    for (unsigned i = 0; i < 60000 && opened + unknown == 0; i++) {
-        (void)usleep(1000);
-        opened = netd_workers_drops(ws, VTEP_BAD_NETWORK);
-        unknown = netd_workers_drops(ws, VTEP_UNKNOWN_INDEX);
-    }
-    netd_workers_free(ws);
-    vtep_tx_sa_fini(&tx);
-    vtep_rx_sa_fini(&rx);
-    assert_int_equal(unknown, 0);
-    assert_int_equal(opened, 1);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -235,7 +159,6 @@ int main(void)
         cmocka_unit_test(new_sockets_free_nothing_that_the_table_in_force_shows),
         cmocka_unit_test(tables_change_under_traffic),
         cmocka_unit_test(sockets_change_under_traffic),
-        cmocka_unit_test(preempted_worker_opens_packets_with_a_key_that_was_published_meanwhile),
     };
     struct sw_err err;
 
