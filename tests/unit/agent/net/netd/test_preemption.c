@@ -24,7 +24,7 @@
 
 enum { NODE_1 = 101, NODE_2 = 102, VNI = 4097, DEADLINE_S = 60 };
 
-enum knowledge { HAS_KEYS = 1, HAS_ADDRESS_B = 2 };
+enum knowledge { HAS_KEYS = 1, HAS_ADDRESS_B = 2, PEER_REPUBLISHED = 4 };
 
 struct fixture {
     struct netd_workers *ws;
@@ -33,7 +33,7 @@ struct fixture {
     int remote[2];
     struct vtep_net_count net_count;
     struct vtep_peer_count peer_count;
-    struct vtep_peer peer;
+    struct vtep_peer peer, republished_peer;
     struct vtep_tx_sa tx, remote_tx;
     struct vtep_rx_sa rx;
 };
@@ -88,6 +88,7 @@ static void resume(void)
 
 static void publish(struct fixture *f, unsigned knowledge, struct vtep_net_count *network)
 {
+    const struct vtep_peer *peer = knowledge & PEER_REPUBLISHED ? &f->republished_peer : &f->peer;
     struct vtep_table *t = vtep_table_new(1);
 
     t->self = NODE_1;
@@ -96,7 +97,7 @@ static void publish(struct fixture *f, unsigned knowledge, struct vtep_net_count
     if (knowledge & HAS_ADDRESS_B)
         vtep_net_add(t->slots[0].net, ADDR_B, NODE_2);
     if (knowledge & HAS_KEYS) {
-        assert_int_equal(vtep_map_add(&t->peers, NODE_2, (uintptr_t)&f->peer), 0);
+        assert_int_equal(vtep_map_add(&t->peers, NODE_2, (uintptr_t)peer), 0);
         assert_int_equal(vtep_map_add(&t->rx, f->rx.secret.index, (uintptr_t)&f->rx), 0);
     }
     netd_workers_publish(f->ws, t);
@@ -111,15 +112,18 @@ static int setup(void **state)
     struct sw_err err;
 
     memset(f, 0, sizeof(*f));
+    assert_int_equal(sem_init(&preemption.stopped, 0, 0), 0);
+    assert_int_equal(sem_init(&preemption.resume, 0, 0), 0);
     vtep_tx_sa_init(&f->tx, aead, &out);
     vtep_tx_sa_init(&f->remote_tx, aead, &in);
     vtep_rx_sa_init(&f->rx, aead, &in);
     f->rx.node = f->peer.node = NODE_2;
     f->rx.count = f->peer.count = &f->peer_count;
     f->peer.tx = &f->tx;
-    assert_int_equal(netd_udp_open("127.0.0.1", 0, 1, f->remote, &err), 0);
+    assert_int_equal(netd_udp_open("127.0.0.2", 0, 1, f->remote, &err), 0);
     assert_int_equal(getsockname(f->remote[0], (struct sockaddr *)f->peer.addr, &len), 0);
     f->peer.addr_len = len;
+    f->republished_peer = f->peer;
     assert_int_equal(socketpair(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK, 0, f->tap), 0);
     assert_int_equal(netd_udp_open("127.0.0.1", 0, 1, f->udp, &err), 0);
     assert_int_equal(netd_workers_new(&f->ws, 1, &err), 0);
@@ -133,7 +137,11 @@ static int teardown(void **state)
 {
     struct fixture *f = *state;
 
+    atomic_store(&preemption.fd, -1);
+    resume(); /* a failed test may have left the worker stopped */
     netd_workers_free(f->ws);
+    (void)sem_destroy(&preemption.stopped);
+    (void)sem_destroy(&preemption.resume);
     for (unsigned i = 0; i < 2; i++) {
         (void)close(f->tap[i]);
         (void)close(f->remote[i]);
@@ -149,7 +157,7 @@ static int teardown(void **state)
 
 static void container_sends(struct fixture *f, size_t payload)
 {
-    uint8_t frame[256] = { 0 };
+    uint8_t frame[1500] = { 0 };
     size_t n = VTEP_VNET_LEN + put_udp(frame + VTEP_VNET_LEN, &flow_a, payload);
 
     assert_int_equal(send(f->tap[1], frame, n, 0), n);
@@ -252,6 +260,25 @@ static void frame_to_a_new_address_is_sent(void **state)
     assert_int_equal(peer_receives(f), 10);
 }
 
+/* The third frame is longer than the second, which therefore leaves before the end of the turn. */
+static void frames_keep_their_order_when_the_peer_is_republished(void **state)
+{
+    struct fixture *f = *state;
+
+    publish(f, HAS_KEYS | HAS_ADDRESS_B, &f->net_count);
+    stop_before_reading_a_frame(f, 10);
+    atomic_store(&preemption.fd, f->tap[0]);
+    resume();
+    wait_until_stopped();
+    publish(f, HAS_KEYS | HAS_ADDRESS_B | PEER_REPUBLISHED, &f->net_count);
+    container_sends(f, 1200);
+    container_sends(f, 1300);
+    resume();
+    assert_int_equal(peer_receives(f), 10);
+    assert_int_equal(peer_receives(f), 1200);
+    assert_int_equal(peer_receives(f), 1300);
+}
+
 static void frame_is_not_sent_on_another_network_that_got_the_slot(void **state)
 {
     static struct vtep_net_count other;
@@ -271,13 +298,14 @@ int main(void)
         cmocka_unit_test_setup_teardown(packet_with_a_new_key_is_received, setup, teardown),
         cmocka_unit_test_setup_teardown(held_frame_is_delivered_before_later_ones, setup, teardown),
         cmocka_unit_test_setup_teardown(frame_to_a_new_address_is_sent, setup, teardown),
+        cmocka_unit_test_setup_teardown(frames_keep_their_order_when_the_peer_is_republished, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(frame_is_not_sent_on_another_network_that_got_the_slot,
                                         setup, teardown),
     };
     struct sw_err err;
 
-    if (sw_aead_init(&err) < 0 || sem_init(&preemption.stopped, 0, 0) < 0 ||
-        sem_init(&preemption.resume, 0, 0) < 0)
+    if (sw_aead_init(&err) < 0)
         return 1;
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
