@@ -273,7 +273,14 @@ def test_last_hour_survives_a_kill_of_the_manager(lab, chrome):
     show(chrome, 1)
     wait_for("the gap", lambda: chrome.js("return document.querySelector('#slider .gap') !== null"))
     chrome.focus("#slider")
-    for _ in after["spans"] * 2:
-        if "recorded nothing" not in chrome.js("return slider.ariaValueText"):
+
+    def select_the_gap():
+        """The slider treats the last half second as now, and the gap may be that recent."""
+        chrome.key("End")
+        for _ in after["spans"]:
             chrome.key("PageDown")
-    assert "This manager recorded nothing" in chrome.js("return slider.ariaValueText")
+            if "This manager recorded nothing" in chrome.js("return slider.ariaValueText"):
+                return True
+        return False
+
+    wait_for("the gap is selected", select_the_gap)
