@@ -161,31 +161,11 @@ int deploy_load(struct deploy *d, struct stack_files *files, struct compose *out
 
 /* ---- the command ----------------------------------------------------------------------------- */
 
-/* Without this, an invalid service would be refused only after those before it had changed. */
-static int validate_services(const struct deploy *d, struct sw_err *err)
-{
-    const json_t *spec;
-    size_t i;
-
-    json_array_foreach(js_get(d->wanted, "services"), i, spec)
-    {
-        json_auto_t *preview = stack_preview(d, js_str(spec, "Name"), spec);
-
-        if (js_get(preview, "Refusal") != NULL) {
-            (void)sw_err_set(err, SW_E_INVALID, "%s", js_str(preview, "Refusal"));
-            return stack_place(d, "service", js_str(spec, "Name"), err);
-        }
-    }
-    return 0;
-}
-
 static int run(struct deploy *d, struct sw_err *err)
 {
     json_auto_t *notices = NULL;
     int r;
 
-    if (validate_services(d, err) < 0)
-        return err->code;
     deploy_print_ports(d);
     if (args_bool(d->args, "dry-run"))
         return stack_diff(d, err);

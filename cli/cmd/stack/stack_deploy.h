@@ -26,6 +26,7 @@ struct deploy {
     struct strv pinned;    /* the services that stack_pin_image() has been called for */
     struct strv ids;       /* IDs of the deployed services, to wait for */
     struct strv made;      /* API paths of the other objects that this run created */
+    struct strv refusals;  /* of stack_refuse() */
 
     json_t *parts;                 /* the secrets to create for the project's files, or NULL */
     struct strv inactive_writable; /* see struct project_options */
@@ -35,9 +36,12 @@ struct deploy {
 /* Functions that take @err return 0 or an error of the client, unless they say otherwise. */
 
 /** stack_with_deploy() - load the files, check them against the cluster without changing it, and call
- * @run. Return: the first error, or the result of @run. */
+ * @run. Return: the first error; 1 if refusals have been printed; or the result of @run. */
 int stack_with_deploy(struct cli *cli, const struct args *args, enum file_format format,
                       int (*run)(struct deploy *d, struct sw_err *err), struct sw_err *err);
+/** stack_refuse() - record why the deploy must not run, and go on checking. stack_with_deploy() prints all
+ * reasons together, before anything is changed. The text has the cause, and then an indented line for each remedy. */
+void stack_refuse(struct deploy *d, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 /** stack_diff() - print what stack_apply() would do. Return: also the status for --exit-code. */
 int stack_diff(struct deploy *d, struct sw_err *err);
 /** stack_apply() - after stack_build(), change the cluster and wait. Return: also an exit status. */

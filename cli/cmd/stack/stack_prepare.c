@@ -6,11 +6,24 @@
 #include "cli/base/text.h"
 #include "cli/cmd/stack/project_files.h"
 #include "cli/cmd/stack/stack_deploy.h"
+#include "cli/render/escape.h"
 #include "cli/spec/job_mode.h"
 #include "cli/stackfile/adapt.h"
 #include "cli/stackfile/dependencies.h"
 #include "common/base/macro.h"
 #include "common/rules/service/cron.h"
+
+void stack_refuse(struct deploy *d, const char *fmt, ...)
+{
+    char text[4096];
+    va_list ap;
+
+    va_start(ap, fmt);
+    (void)vsnprintf(text, sizeof(text), fmt, ap);
+    va_end(ap);
+    if (!strv_has(&d->refusals, text))
+        strv_add(&d->refusals, text);
+}
 
 static int check_manager(struct deploy *d, struct sw_err *err)
 {
@@ -144,8 +157,7 @@ static int convert(struct deploy *d, struct compose *c, struct stack_files *file
     return build ? stack_read_builds(d, c, files, err) : 0;
 }
 
-/* Docker's client leaves these errors to the manager, so "docker" only warns.
- * Return: 0; 1 if errors have been printed; an error of the client. */
+/* Docker's client leaves these errors to the manager, so "docker" only warns. */
 static int report_conflicts(struct deploy *d, struct sw_err *err)
 {
     SW_CLEANUP(stack_conflicts_fini) struct stack_conflicts found = { 0 };
@@ -154,9 +166,32 @@ static int report_conflicts(struct deploy *d, struct sw_err *err)
         return err->code;
     for (size_t i = 0; i < found.warnings.n; i++)
         compose_warn(&stack_world, "%s", found.warnings.v[i]);
-    for (size_t i = 0; i < found.errors.n; i++)
-        fprintf(stderr, "%s%s\n", d->as_docker ? "WARNING: " : "", found.errors.v[i]);
-    return found.errors.n > 0 && !d->as_docker;
+    for (size_t i = 0; i < found.errors.n; i++) {
+        if (d->as_docker)
+            compose_warn(&stack_world, "%s", found.errors.v[i]);
+        else
+            stack_refuse(d, "%s", found.errors.v[i]);
+    }
+    return 0;
+}
+
+/* Without this, an invalid service would be refused only after those before it had changed. */
+static void validate_services(struct deploy *d)
+{
+    const json_t *spec;
+    size_t i;
+
+    json_array_foreach(js_get(d->wanted, "services"), i, spec)
+    {
+        json_auto_t *preview = stack_preview(d, js_str(spec, "Name"), spec);
+        struct sw_err why;
+
+        if (js_get(preview, "Refusal") == NULL)
+            continue;
+        (void)sw_err_set(&why, SW_E_INVALID, "%s", js_str(preview, "Refusal"));
+        (void)stack_place(d, "service", js_str(spec, "Name"), &why);
+        stack_refuse(d, "%s", why.msg);
+    }
 }
 
 static void imply_job_modes(struct deploy *d)
@@ -186,7 +221,11 @@ static int check_cluster(struct deploy *d, struct sw_err *err)
     if (d->as_project && (project_files_prepare(d, err) < 0 || deploy_set_defaults(d, err) < 0 ||
                           deploy_check_shared(d, err) < 0))
         return err->code;
-    return report_conflicts(d, err);
+    if (report_conflicts(d, err) < 0)
+        return err->code;
+    if (d->as_project)
+        validate_services(d);
+    return 0;
 }
 
 static void deploy_fini(struct deploy *d)
@@ -203,6 +242,7 @@ static void deploy_fini(struct deploy *d)
     strv_fini(&d->pinned);
     strv_fini(&d->ids);
     strv_fini(&d->made);
+    strv_fini(&d->refusals);
     json_decref(d->parts);
     strv_fini(&d->inactive_writable);
     strv_fini(&d->files_only);
@@ -232,5 +272,9 @@ int stack_with_deploy(struct cli *cli, const struct args *args, enum file_format
     stack_unload(&files, &c);
     if (r == 0)
         r = check_cluster(&d, err);
-    return r == 0 ? run(&d, err) : r;
+    for (size_t i = 0; i < d.refusals.n; i++)
+        escape_printf(stderr, "%s\n", d.refusals.v[i]);
+    if (r < 0)
+        return r;
+    return d.refusals.n > 0 ? 1 : run(&d, err);
 }
