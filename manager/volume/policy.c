@@ -72,7 +72,7 @@ bool volume_policy_drain_moves(const struct view *v, const Swarm__V1__ServiceSpe
         return false;
     if (value != NULL)
         return sw_setting_value(SW_LABEL_DRAIN_VOLUME, value) != 0;
-    return initial_defaults_drain_moves(v) && volume_policy_wait_ns(v, spec, NULL, NULL) != 0;
+    return volume_policy_wait_ns(v, spec, NULL, NULL) != 0;
 }
 
 bool volume_policy_drain_moves_copy(const struct view *v, const Swarm__V1__ServiceSpec *spec,

@@ -176,15 +176,16 @@ static void rebind_from(const struct view *v, const Swarm__V1__Volume *record,
     for (size_t i = from->n_users; i-- > 0;) {
         const struct view_service *s = volume_user_service(v, record, from->users[i]);
         bool follows = from->n_departed > 0;
+        const char *label;
 
         if (s == NULL || !local_volume_is_follower(s->s->spec, record->name))
             continue;
+        label = view_label(s->s->spec->annotations, SW_LABEL_LOST_VOLUME);
         if (is_placeholder) /* further replicas keep such a copy, so that they stay spread */
             follows = mode_is_replicated_job(s->s->spec) ||
                       (from->users[i]->slots[0] == 1 &&
                        volume_users_find(to->users, to->n_users, s->o->name) == NULL);
-        else if (sw_lost_volume_ns(view_label(s->s->spec->annotations, SW_LABEL_LOST_VOLUME)) ==
-                 SW_LOST_VOLUME_WAIT)
+        else if (label != NULL && sw_lost_volume_ns(label) == SW_LOST_VOLUME_WAIT)
             follows = false;
         else if (mode_is_replicated_job(s->s->spec) && view_cluster(v)->restored_ns != 0 &&
                  !folder_is_name(record->name))

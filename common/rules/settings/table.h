@@ -68,7 +68,7 @@
          SERVICE(SERVICES), GROUP(update), RANGE(1, UINT32_MAX))                                   \
     /* exclusive tasks; the scheduler avoids workers that do not support them */                   \
     FLAG("swarm.exclusive", BOOL, NULL, "exclusive", NULL,                                         \
-         "Never run two tasks of a replica at once, even during a network partition",              \
+         "Never run two tasks of a replica at once (default for one replica on network storage)",  \
          SERVICE(DATA), .safe_value = "true", .if_invalid = "the tasks are exclusive")             \
     FLAG("swarm.exclusive.lease", DURATION, "1m", "exclusive-lease", "duration",                   \
          "How long an exclusive task may run without contact with the managers",                   \
@@ -109,12 +109,12 @@
     /* local volumes */                                                                            \
     LABEL("swarm.follow-volume", BOOL, "true",                                                     \
           "Run a task on the node that has its local volumes", SERVICE(FIRST))                     \
-    LABEL("swarm.lost-volume", TEXT, "10m",                                                        \
+    LABEL("swarm.lost-volume", TEXT, "wait",                                                       \
           "How long a task waits for the node with its data (\"new\", \"wait\" or a duration)",    \
           SERVICE(ROTATION), .level_rule = SW_LEVEL_RULE_DERIVED, .check = sw_lost_volume_check,   \
           .safe_value = "wait", .if_invalid = "tasks wait for their volumes")                      \
-    LABEL("swarm.drain-volume", BOOL, "leave",                                                     \
-          "What a drain does with local volumes; new clusters default to \"move\"",                \
+    LABEL("swarm.drain-volume", BOOL, "move",                                                      \
+          "What a drain does with local volumes",                                                  \
           SERVICE(OPERATIONS), CHOICES("leave", "move"), .check = sw_drain_volume_check)           \
     LABEL("swarm.volume-group", LIST, NULL,                                                        \
           "Run all tasks on the node that has these local volumes", SERVICE(FIRST))                \
