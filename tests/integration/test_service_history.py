@@ -72,9 +72,14 @@ def test_label_and_deadline_leave_the_task_of_a_stack_running(lab):
     before = {t["ID"] for t in lab.tasks("shop_db")}
     lab.docker("service", "update", "--label-add", "team=shop", "shop_db")  # it sorts the mounts
     assert {t["ID"] for t in lab.tasks("shop_db")} == before
-    warned = swarm(lab, "service", "update", "--quiet", "--reserve-cpu", "100000", "shop_db")
-    assert "WARNING: the last change of shop_db was undone: update rolled back due to its deadline" in warned.stderr
+    failed = swarm(lab, "service", "update", "--quiet", "--reserve-cpu", "100000", "shop_db", check=False)
+    assert failed.returncode == 1 and "the change was undone: update rolled back due to its deadline" in failed.stderr
     wait_for_update(lab, "shop_db", "rollback_completed")
+    swarm(lab, "service", "update", "--quiet", "shop_db")  # changes nothing, so that rollback is not its own
+    too_large = (STACK % "1s").replace("deploy:\n", "deploy:\n      resources: {reservations: {cpus: '100000'}}\n")
+    failed = swarm(lab, "stack", "deploy", "--detach=false", "--quiet", "--resolve-image", "never", "-c", "-", "shop",
+                   stdin=too_large, check=False)
+    assert failed.returncode == 1 and "shop_db: the change was undone" in failed.stderr
     assert [t["ID"] for t in lab.wait_running("shop_db", 1)] == [task]
     history = swarm(lab, "service", "history", "shop_db").stdout
     assert "(update rolled back due to its deadline of 1s)" in history and "(automatic)" in history

@@ -14,7 +14,7 @@
 #define STOP_SLACK_NS (60 * SW_NS_PER_S)
 #define STOP_GRACE_NS (10 * SW_NS_PER_S)
 
-typedef int wait_function(struct cli *cli, const char *service, bool quiet, struct sw_err *err);
+typedef int wait_function(struct cli *cli, const struct wait_request *request, struct sw_err *err);
 
 static bool is_unreachable(const json_t *nodes, const char *id)
 {
@@ -93,12 +93,12 @@ static int check_stopped(void *arg, struct sw_err *err)
     return POLL_PENDING;
 }
 
-static int wait_stopped(struct cli *cli, const char *name, bool quiet, struct sw_err *err)
+static int wait_stopped(struct cli *cli, const struct wait_request *request, struct sw_err *err)
 {
+    const char *name = request->service;
     struct stopping s = { .cli = cli, .name = name, .since_ns = sw_mono_ns() };
     const struct poll_options poll = { .client = cli->client, .check = check_stopped, .arg = &s };
 
-    (void)quiet;
     if (poll_until(&poll, err) < 0)
         return err->code;
     if (s.left.unreachable > 0)
@@ -131,6 +131,7 @@ static int act(struct cli *cli, const struct args *args, const char *verb, wait_
 {
     SW_CLEANUP(strv_fini) struct strv accepted = { 0 };
     SW_CLEANUP(verdict_fini) struct verdict verdict = { 0 };
+    json_auto_t *were = json_array(); /* for each accepted name, the service before the request */
     struct sw_err err;
     int status = 0;
 
@@ -145,7 +146,7 @@ static int act(struct cli *cli, const struct args *args, const char *verb, wait_
         struct client *c = NULL;
 
         url_path(&url, "/services/", args->pos.v[i], verb);
-        if ((verdict_is_requested(args) &&
+        if ((!args_bool(args, "detach") &&
              cmd_get(cli, "/services/", args->pos.v[i], &before, &err) < 0) ||
             cli_client(cli, &c, &err) < 0 ||
             client_call(c, "POST", sw_buf_str(&url), NULL, &answer, &err) < 0) {
@@ -158,6 +159,7 @@ static int act(struct cli *cli, const struct args *args, const char *verb, wait_
         printf("%s\n", args->pos.v[i]);
         fflush(stdout);
         strv_add(&accepted, args->pos.v[i]);
+        json_array_append(were, before);
         verdict_expect(&verdict, cli, args,
                        &(struct verdict_request){
                            .id = js_str(before, "ID"), .name = args->pos.v[i], .before = before });
@@ -165,7 +167,10 @@ static int act(struct cli *cli, const struct args *args, const char *verb, wait_
     if (verdict_is_requested(args))
         return verdict_wait(&verdict, cli, args) | status;
     for (size_t i = 0; i < accepted.n && !args_bool(args, "detach"); i++) {
-        if (wait(cli, accepted.v[i], args_bool(args, "quiet"), &err) < 0) {
+        const struct wait_request request = { accepted.v[i], json_array_get(were, i),
+                                              args_bool(args, "quiet"), false };
+
+        if (wait(cli, &request, &err) < 0) {
             fflush(stdout);
             escape_printf(stderr, "%s: %s\n", accepted.v[i], err.msg);
             status = 1;
@@ -183,17 +188,17 @@ int service_run_stop(struct cli *cli, const struct args *args, struct sw_err *er
 int service_run_start(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     (void)err;
-    return act(cli, args, "/start", wait_service);
+    return act(cli, args, "/start", wait_change);
 }
 
 int service_run_restart(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     (void)err;
-    return act(cli, args, "/restart", wait_service);
+    return act(cli, args, "/restart", wait_change);
 }
 
 int service_run_promote(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     (void)err;
-    return act(cli, args, "/promote", wait_service);
+    return act(cli, args, "/promote", wait_change);
 }

@@ -113,14 +113,17 @@ static void expect(struct verdict *v, struct cli *cli, const struct args *args,
                                               .is_rollback = is_rollback });
 }
 
+/* @before: see struct wait_request. */
 static int wait_as_requested(struct verdict *v, struct cli *cli, const struct args *args,
-                             struct sw_err *err)
+                             const json_t *before, struct sw_err *err)
 {
+    const struct wait_request request = { args->pos.v[0], before, args_bool(args, "quiet"), false };
+
     if (verdict_is_requested(args))
         return verdict_wait(v, cli, args);
     if (args_bool(args, "detach"))
         return 0;
-    return wait_service(cli, args->pos.v[0], args_bool(args, "quiet"), err);
+    return wait_change(cli, &request, err);
 }
 
 static int check_rollback(const struct args *args, struct sw_err *err)
@@ -175,8 +178,8 @@ static int new_command(json_t *spec, const struct args *args, struct sw_err *err
 }
 
 /* Read, change, write: once. @unresolved: the image the registry knows nothing of, returned, or
- * NULL. */
-static int update_once(struct cli *cli, const struct args *args, char **unresolved,
+ * NULL. @was: returned, the service before a successful request. */
+static int update_once(struct cli *cli, const struct args *args, char **unresolved, json_t **was,
                        struct verdict *verdict, struct sw_err *err)
 {
     const char *name = args->pos.v[0];
@@ -211,6 +214,7 @@ static int update_once(struct cli *cli, const struct args *args, char **unresolv
     if (post_update(cli, service, auth, sw_buf_str(&extra), &answer, err) < 0)
         return err->code;
     expect(verdict, cli, args, before, answer, args_bool(args, "rollback"));
+    *was = json_incref(before);
     return 0;
 }
 
@@ -218,6 +222,7 @@ int service_run_update(struct cli *cli, const struct args *args, struct sw_err *
 {
     const char *name = args->pos.v[0];
     SW_CLEANUP(sw_free_ptr) char *unresolved = NULL;
+    json_auto_t *before = NULL;
     SW_CLEANUP(verdict_fini) struct verdict verdict = { 0 };
     unsigned tries = 0;
     int r;
@@ -225,7 +230,7 @@ int service_run_update(struct cli *cli, const struct args *args, struct sw_err *
     if (verdict_check_options(args, err) < 0)
         return err->code;
     do
-        r = update_once(cli, args, &unresolved, &verdict, err);
+        r = update_once(cli, args, &unresolved, &before, &verdict, err);
     while (cmd_lost_race(r, err, &tries));
     if (r < 0)
         return r;
@@ -233,7 +238,7 @@ int service_run_update(struct cli *cli, const struct args *args, struct sw_err *
         service_warn_unresolved(unresolved);
     printf("%s\n", name);
     fflush(stdout);
-    return wait_as_requested(&verdict, cli, args, err);
+    return wait_as_requested(&verdict, cli, args, args_bool(args, "rollback") ? NULL : before, err);
 }
 
 static int rollback_to(struct cli *cli, const char *name, uint64_t version, struct sw_err *err)
@@ -284,7 +289,7 @@ int service_run_rollback(struct cli *cli, const struct args *args, struct sw_err
         return r;
     printf("%s\n", args->pos.v[0]);
     fflush(stdout);
-    return wait_as_requested(&verdict, cli, args, err);
+    return wait_as_requested(&verdict, cli, args, NULL, err);
 }
 
 static bool is_autoscaled(const json_t *spec)

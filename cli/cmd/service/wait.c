@@ -8,6 +8,7 @@
 #include <signal.h>
 #include <string.h>
 
+#include "cli/base/text.h"
 #include "cli/client/poll.h"
 #include "cli/cmd/common.h"
 #include "cli/cmd/service/converge.h"
@@ -30,10 +31,12 @@ static void on_interrupt(int sig)
 struct waiter {
     struct cli *cli;
     const char *service;
+    const json_t *before; /* see struct wait_request */
     struct progress progress;
     struct converge converge;
     bool until_complete;
     bool rollback;
+    bool undone; /* by a rollback that began after the request */
     bool converged;
     bool finished;
     bool saw_update; /* the state has been other than "completed" */
@@ -90,6 +93,11 @@ static int get_tasks(struct waiter *w, const json_t *service, json_t **out, stru
     return cmd_list(w->cli, "/tasks", filters, out, err);
 }
 
+static bool is_rolled_back(const json_t *service)
+{
+    return text_prefix(js_str(service, "UpdateStatus.State"), "rollback");
+}
+
 /* What the update says of itself. Return: 0 go on, 1 finished, < 0 failed. */
 static int update_verdict(struct waiter *w, const json_t *service, struct sw_err *err)
 {
@@ -111,6 +119,10 @@ static int update_verdict(struct waiter *w, const json_t *service, struct sw_err
     }
     /* A request that changes nothing keeps the state of an earlier update. */
     w->saw_update |= strcmp(state, "completed") != 0;
+    w->undone =
+        w->before != NULL && is_rolled_back(service) &&
+        !(is_rolled_back(w->before) && json_equal(js_get(service, "UpdateStatus.StartedAt"),
+                                                  js_get(w->before, "UpdateStatus.StartedAt")));
     if (strcmp(state, "updating") == 0) {
         w->rollback = false;
     } else if (strcmp(state, "completed") == 0) {
@@ -250,24 +262,18 @@ static void say_interrupted(struct waiter *w)
     progress_message(&w->progress, "", hint);
 }
 
-/* As with Docker's client, a rollback that converges is not an error. Only the history says whether
- * it was automatic, and why. */
-static void warn_of_automatic_rollback(const struct waiter *w)
+/* Only the history says why the change was undone. Docker's daemon has none. */
+static int explain_rollback(struct cli *cli, const char *service, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     json_auto_t *history = NULL;
-    struct sw_err ignored;
-    const json_t *last;
+    const char *reason;
 
-    url_path(&url, "/services/", w->service, "/history");
-    if (cmd_list(w->cli, sw_buf_str(&url), NULL, &history, &ignored) < 0)
-        return;
-    last = json_array_get(history, json_array_size(history) - 1);
-    if (!js_bool(last, "Automatic"))
-        return;
-    fflush(stdout);
-    escape_printf(stderr, "WARNING: the last change of %s was undone: %s\n",
-                  js_str(last, "Spec.Name"), js_str(last, "Reason"));
+    url_path(&url, "/services/", service, "/history");
+    (void)cmd_list(cli, sw_buf_str(&url), NULL, &history, err);
+    reason = js_str(json_array_get(history, json_array_size(history) - 1), "Reason");
+    return sw_err_set(err, SW_E_INTERNAL, "the change was undone: %s",
+                      *reason != '\0' ? reason : "the service was rolled back");
 }
 
 static int check(void *arg, struct sw_err *err)
@@ -286,26 +292,27 @@ static int check(void *arg, struct sw_err *err)
     return r == 0 ? POLL_PENDING : r;
 }
 
-static int wait_until(struct cli *cli, const char *service, bool quiet, bool complete,
-                      struct sw_err *err)
+int wait_change(struct cli *cli, const struct wait_request *request, struct sw_err *err)
 {
     struct sigaction act = { .sa_handler = on_interrupt };
     struct sigaction old;
-    struct waiter w = {
-        .cli = cli, .service = service, .until_complete = complete, .monitor_ns = MONITOR_NS
-    };
+    struct waiter w = { .cli = cli,
+                        .service = request->service,
+                        .before = request->before,
+                        .until_complete = request->until_complete,
+                        .monitor_ns = MONITOR_NS };
     const struct poll_options poll = { .client = cli->client, .check = check, .arg = &w };
     int r;
 
-    progress_init(&w.progress, stdout, quiet);
+    progress_init(&w.progress, stdout, request->quiet);
     w.progress.once = strcmp(cli->program, "swarm") == 0; /* docker repeats itself in a log */
     interrupted = 0;
     sigaction(SIGINT, &act, &old);
     r = poll_until(&poll, err);
     sigaction(SIGINT, &old, NULL);
     progress_fini(&w.progress);
-    if (w.finished && w.rollback)
-        warn_of_automatic_rollback(&w);
+    if (w.finished && w.undone)
+        r = explain_rollback(cli, w.service, err);
     converge_fini(&w.converge);
     sw_free(w.last_word);
     if (w.port_conflict != NULL)
@@ -316,10 +323,5 @@ static int wait_until(struct cli *cli, const char *service, bool quiet, bool com
 
 int wait_service(struct cli *cli, const char *service, bool quiet, struct sw_err *err)
 {
-    return wait_until(cli, service, quiet, false, err);
-}
-
-int wait_service_completed(struct cli *cli, const char *service, bool quiet, struct sw_err *err)
-{
-    return wait_until(cli, service, quiet, true, err);
+    return wait_change(cli, &(struct wait_request){ .service = service, .quiet = quiet }, err);
 }

@@ -5,14 +5,19 @@
 
 #include "cli/cmd/command.h"
 
-/** wait_service() - polls until the service is as asked and stayed so for its monitor time.
+struct wait_request {
+    const char *service;
+    const json_t *before; /* the service before the change; NULL if a rollback would not undo it */
+    bool quiet;
+    bool until_complete; /* if it runs once, until its tasks have exited with status 0 */
+};
+
+/** wait_change() - polls until the service is as asked and stayed so for its monitor time.
  * An interrupt ends the waiting, not the service: a hint is printed and 0 returned.
- * After an automatic rollback, a warning is printed even with @quiet, and 0 is returned.
- * Return: 0; SW_E_INTERNAL "service update paused: ...", "service rollback paused: ..."; errors of the
- * requests. */
+ * Return: 0; SW_E_INTERNAL "service update paused: ...", "service rollback paused: ...", "the change was
+ * undone: ..."; errors of the requests. */
+int wait_change(struct cli *cli, const struct wait_request *request, struct sw_err *err);
+/** wait_service() - wait_change() after a request that no rollback undoes, such as scaling. */
 int wait_service(struct cli *cli, const char *service, bool quiet, struct sw_err *err);
-/** wait_service_completed() - like wait_service(), but if the service runs once, wait until its tasks
- * have exited with status 0, even if its update has completed. */
-int wait_service_completed(struct cli *cli, const char *service, bool quiet, struct sw_err *err);
 
 #endif

@@ -13,6 +13,7 @@
 #include "cli/cmd/service/wait.h"
 #include "cli/cmd/stack/project_parts.h"
 #include "cli/cmd/stack/stack_deploy.h"
+#include "cli/render/escape.h"
 #include "cli/spec/imageref.h"
 #include "cli/spec/ports.h"
 #include "cli/stackfile/dependencies.h"
@@ -378,12 +379,13 @@ static int wait_all(struct deploy *d, struct sw_err *err)
         const json_t *spec = json_array_get(services, i);
         const char *name = js_str(spec, "Name");
         const char *service = strcmp(d->cli->program, "swarm") == 0 ? name : d->ids.v[i];
-        bool completes = compose_must_complete(services, name);
+        const struct wait_request request = { service, json_object_get(d->services, name), quiet,
+                                              compose_must_complete(services, name) };
 
         if (check_dependencies(d, spec, &failed, err) < 0 ||
-            (completes ? wait_service_completed : wait_service)(d->cli, service, quiet, err) < 0) {
+            wait_change(d->cli, &request, err) < 0) {
             fflush(stdout);
-            fprintf(stderr, "%s: %s\n", service, err->msg);
+            escape_printf(stderr, "%s: %s\n", service, err->msg);
             strv_add(&failed, name);
         }
     }
