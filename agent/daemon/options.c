@@ -335,7 +335,9 @@ static const struct sw_opt rows[] = {
     { .name = "drop-link-local",
       .type = SW_OPT_FLAG,
       .at = offsetof(struct options, a.drop_link_local),
-      .help = "Block containers from 169.254.0.0/16, where clouds have their metadata service" },
+      .def = "true",
+      .help = "Reject connections from containers to 169.254.0.0/16 and the other addresses of "
+              "clouds' metadata services, except for DNS (default: true)" },
     { .name = "link-local-iscsi",
       .type = SW_OPT_CHOICE,
       .at = offsetof(struct options, link_local_iscsi),
@@ -344,8 +346,7 @@ static const struct sw_opt rows[] = {
       .choices = (const char *const[]){ "auto", "drop", "allow", NULL },
       .help =
           "Connections from containers to 3260/tcp in 169.254.0.0/16, where some clouds have the "
-          "machine's disks; auto drops them unless the node was upgraded from a version "
-          "without this option" },
+          "machine's disks; auto is the same as drop" },
     { .name = "ip-forward-no-drop",
       .type = SW_OPT_FLAG,
       .at = offsetof(struct options, ip_forward_no_drop),
@@ -391,6 +392,11 @@ const struct sw_conf options_conf = {
     .said_at = offsetof(struct options, said),
 };
 
+static bool is_set(const struct options *o, const char *name)
+{
+    return sw_conf_said(&options_conf, sw_conf_find(&options_conf, name), o);
+}
+
 static int settle_containers(struct options *o, struct sw_err *err)
 {
     static const char *const cdi_dirs[] = { "/etc/cdi", "/var/run/cdi" };
@@ -423,6 +429,9 @@ static int settle_networks(struct options *o, struct sw_err *err)
     *d = (struct net_defaults){ .bridge_mtu = (uint32_t)o->mtu,
                                 .iscsi = (enum net_iscsi)o->link_local_iscsi,
                                 .forward_no_drop = o->ip_forward_no_drop };
+    /* "allow" is an exception from the default of drop-link-local, but not from an explicit "true". */
+    if (o->a.drop_link_local && is_set(o, "drop-link-local"))
+        d->iscsi = NET_ISCSI_DROP;
     if (sw_hostport_parse(o->a.visualizer_addr, 0, &page, &ignored) == 0)
         d->page_port = page.port;
     if (o->mtu != 0 && o->mtu < MTU_MIN)

@@ -151,20 +151,6 @@ static int net_copy_options(struct net *net, const struct net_options *o, struct
     return 0;
 }
 
-/* A file records that the installation began with a version that drops iSCSI. Every version creates
- * the directory "sandbox" at its first start, after the network. */
-static int net_settle_iscsi(const struct net *net, enum net_iscsi *policy, struct sw_err *err)
-{
-    SW_CLEANUP(sw_free_ptr) char *record = sw_asprintf("%s/drop-iscsi", net->state_dir);
-    SW_CLEANUP(sw_free_ptr) char *sandbox = sw_asprintf("%s/sandbox", net->state_dir);
-
-    if (access(sandbox, F_OK) != 0 && sw_file_write(record, "", 0, 0600, err) < 0)
-        return err->code;
-    if (*policy == NET_ISCSI_AUTO)
-        *policy = access(record, F_OK) == 0 ? NET_ISCSI_DROP : NET_ISCSI_ALLOW;
-    return 0;
-}
-
 /* The stored tables are loaded first, so that a new bridge avoids the subnets of local networks. */
 static int net_load_kern(struct net *net, struct kern_options o, struct sw_err *err)
 {
@@ -210,8 +196,6 @@ int net_new(struct net **out, struct uv_loop_s *loop, const struct net_options *
         net_timers(net);
     if (r == 0)
         r = sw_dir_make(o->state_dir, 0700, err);
-    if (r == 0)
-        r = net_settle_iscsi(net, &k.defaults.iscsi, err);
     if (r == 0)
         r = net_load_kern(net, k, err);
     if (r == 0) {

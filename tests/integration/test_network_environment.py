@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Published ports and a node's environment: a LAN that uses the default ingress subnet, firewall reloads and dead
 peers. The lab has two managers on the LAN 10.0.0.0/24."""
-import os
 
 import pytest
 
@@ -103,17 +102,6 @@ def test_dead_node_gets_no_connections_even_without_quorum(lab, web):
     wait_for("ten answers in a row", lambda: all(lab.get(1, PORT, seconds=1) for _ in range(10)))
     lab.run("start", 2)
     wait_for("node 2 is heard", lambda: "node answers again " + named in lab.log(1))
-
-
-def test_iscsi_is_dropped_by_default_only_on_a_new_installation(lab):
-    def drops():
-        return "jump iscsi" in lab.run("exec", 1, "--", "nft", "list chain ip swarm forward")
-
-    assert drops()
-    lab.run("kill", 1, "swarmd")
-    os.remove(f"{os.environ.get('SWARM_LAB_DATA', '/var/lib/swarm-lab')}/{lab.name}/1/drop-iscsi")  # as if upgraded
-    lab.run("start", 1)
-    wait_for("rules without the chain", lambda: not drops())
 
 
 def test_ports_work_if_a_local_network_overlaps_the_ingress_subnet():

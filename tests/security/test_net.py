@@ -520,14 +520,25 @@ def test_bridge_names_with_wildcards_are_rejected(lab, name):
     assert "invalid bridge name" in r.stderr
 
 
-def test_drop_link_local_option_adds_the_rules(lab):
-    def rules(table, address):
-        return [x.strip() for x in sh(lab, "nft", "-s", f"list chain {table} forward").splitlines() if address in x]
-    assert rules("ip swarm", "169.254") == rules("ip6 swarm_local", "fd00:ec2") == []
-    lab.env["SWARMD_DROP_LINK_LOCAL"] = "true"
-    restart(lab)
-    four, six = rules("ip swarm", "169.254"), rules("ip6 swarm_local", "fd00:ec2::254")
-    assert [x.split()[:5] for x in four] == [["iifname", link, "ip", "daddr", "169.254.0.0/16"]
-                                             for link in ('"swe*"', "@legs")]
-    assert any('iifname "own0"' in x for x in six) and all(x.endswith(" drop") for x in four + six)
+def test_metadata_services_are_rejected_unless_an_option_allows_them(lab):
+    """Only reads the rules. test_kern_host.c tries them against a mock."""
+    def rules(table, chain, word=""):
+        lines = sh(lab, "nft", "-s", f"list chain {table} {chain}").splitlines()[2:-2]
+        return [x.strip() for x in lines if word in x]
+
+    def verdicts(**options):
+        if options:
+            lab.env.update(options)
+            restart(lab)
+        return [x.split()[-1] for x in rules("ip swarm", "metadata")]  # iSCSI, DNS, other TCP, the rest
+
+    four, six = rules("ip swarm", "forward", "169.254.0.0/16"), rules("ip6 swarm_local", "forward", "fd00:ec2::254")
+    assert [x.split()[:2] for x in four] == [["iifname", '"swe*"'], ["iifname", "@legs"]]
+    assert any('iifname "own0"' in x for x in six) and all(x.endswith(" jump metadata") for x in four + six)
+    assert verdicts() == ["reset", "return", "reset", "reject"]
+    assert rules("ip6 swarm_local", "metadata") == rules("ip swarm", "metadata")[1:]
+    assert verdicts(SWARMD_LINK_LOCAL_ISCSI="allow") == ["return", "return", "reset", "reject"]
+    assert verdicts(SWARMD_DROP_LINK_LOCAL="true") == ["reset", "return", "reset", "reject"]
+    assert verdicts(SWARMD_DROP_LINK_LOCAL="false", SWARMD_LINK_LOCAL_ISCSI="auto") == ["reset"]
+    assert rules("ip6 swarm_local", "forward", "metadata") == []
     assert reaches(*lab.on["bridge"])

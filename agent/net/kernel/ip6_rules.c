@@ -8,9 +8,10 @@
 #define T      "ip6 swarm_local "
 #define EGRESS KERN_EGRESS_PREFIX "*"
 #define L4     "meta l4proto { tcp, udp, sctp } "
-/* The IPv6 addresses of the metadata services of Amazon and Google. Link-local IPv6 addresses need
+/* The metadata services of Scaleway, Oracle, Amazon, Akamai and Google. Link-local IPv6 addresses need
  * no rule because they are never forwarded. */
-#define METADATA "{ fd00:ec2::254, fd20:ce::254 }"
+#define METADATA                                                                                   \
+    "{ fd00:42::42, fd00:c1::a9fe:a9fe, fd00:ec2::254, fd00:a9fe:a9fe::1, fd20:ce::254 }"
 
 static bool has_gateway_link(const struct kern_net *n)
 {
@@ -25,8 +26,10 @@ static void text_base(struct sw_buf *b)
                    "add set " T "direct_ports { type ipv6_addr . inet_proto . inet_service ; }\n"
                    "add chain " T "guard { type filter hook prerouting priority -300 ; }\n"
                    "add chain " T "forward { type filter hook forward priority 0 ; }\n"
+                   "add chain " T "metadata\n"
                    "add chain " T "post { type nat hook postrouting priority 99 ; }\n"
                    "add rule " T "forward ct state established,related accept\n");
+    rules_metadata_reject(b, "ip6 swarm_local");
 }
 
 /* The rules for the containers behind @link, which may be a wildcard. */
@@ -38,10 +41,8 @@ static void text_filters(struct sw_buf *b, const struct kern *k, const char *lin
                   "add rule " T "forward oifname \"%s\" drop\n",
                   link, link);
     if (k->drop_link_local)
-        sw_buf_printf(b,
-                      "add rule " T "forward iifname \"%s\" ip6 daddr " METADATA
-                      " th dport != 53 counter drop\n",
-                      link);
+        sw_buf_printf(
+            b, "add rule " T "forward iifname \"%s\" ip6 daddr " METADATA " jump metadata\n", link);
 }
 
 static void text_masquerade(struct sw_buf *b, struct sw_prefix subnet, const char *link)

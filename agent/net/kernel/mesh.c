@@ -227,7 +227,7 @@ static void mesh_everything(struct kern *k, struct sw_buf *b)
                                .bridge_len = k->bridge_len,
                                .default_bridge = egress_default_bridge_range(k),
                                .drop_link_local = k->drop_link_local,
-                               .drop_iscsi = k->defaults.iscsi == NET_ISCSI_DROP,
+                               .drop_iscsi = k->defaults.iscsi != NET_ISCSI_ALLOW,
                                .leg_input =
                                    k->replication.n > 0 ? KERN_REPLICATION_LISTENERS : NULL,
                                .https_proxy = has_https_proxy(k),

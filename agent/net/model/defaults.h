@@ -17,7 +17,7 @@ struct net_pool { /* @count consecutive subnets with prefix length @len */
     uint8_t len;
 };
 
-/* --link-local-iscsi. net_new() replaces NET_ISCSI_AUTO by one of the others. */
+/* --link-local-iscsi. NET_ISCSI_AUTO means NET_ISCSI_DROP. */
 enum net_iscsi { NET_ISCSI_AUTO, NET_ISCSI_DROP, NET_ISCSI_ALLOW };
 
 struct net_defaults {       /* all zero: nothing is configured */

@@ -121,6 +121,8 @@ struct rules_node {
  * earlier rules did not accept, except frames that a bridge of the host passes between its own
  * ports. */
 void rules_forward_drop(struct sw_buf *b, const char *table);
+/** rules_metadata_reject() - append rules that reject all but DNS to chain "metadata" of @table. */
+void rules_metadata_reject(struct sw_buf *b, const char *table);
 /** rules_node_base() - everything that does not depend on services and containers. Unless @fresh,
  * the existing table is deleted first. The caller adds mesh and host ports in the same
  * transaction. */

@@ -51,29 +51,33 @@ static void node_objects(struct sw_buf *b)
                    "add chain " T "input { type filter hook input priority 0 ; }\n");
 }
 
-/* Block access to link-local addresses, and thus to cloud metadata services. DNS is exempt because
- * some clouds run their name server on the metadata address. */
-static void node_link_local(struct sw_buf *b, const struct rules_node *n)
+/* The SDKs of clouds try the metadata service for credentials, and would wait for a dropped packet. */
+void rules_metadata_reject(struct sw_buf *b, const char *table)
 {
-    static const char rest[] =
-        "ip daddr 169.254.0.0/16 meta l4proto . th dport != { tcp . 53, udp . 53 } counter drop";
-
     sw_buf_printf(b,
-                  "add rule " T "forward iifname \"%s*\" %s\n"
-                  "add rule " T "forward iifname @legs %s\n",
-                  n->egress, rest, rest);
+                  "add rule %s metadata meta l4proto { tcp, udp } th dport 53 return\n"
+                  "add rule %s metadata meta l4proto tcp counter reject with tcp reset\n"
+                  "add rule %s metadata counter reject\n",
+                  table, table, table);
 }
 
-/* Oracle Cloud attaches disks by iSCSI without authentication. Its images restrict that port to root
+/* Clouds have their metadata service on a link-local address, except for Alibaba Cloud and for Azure's
+ * WireServer. Some run their name server on the same address.
+ *
+ * Oracle Cloud attaches disks by iSCSI without authentication. Its images restrict that port to root
  * in the OUTPUT chain, which forwarded packets do not pass. */
-static void node_iscsi(struct sw_buf *b, const struct rules_node *n)
+static void node_metadata(struct sw_buf *b, const struct rules_node *n)
 {
+    static const char to[] = "ip daddr { 100.100.100.200, 168.63.129.16, 169.254.0.0/16 }";
+
     sw_buf_printf(b,
-                  "add chain " T "iscsi\n"
-                  "add rule " T "iscsi iifname \"%s*\" ip daddr 169.254.0.0/16 counter drop\n"
-                  "add rule " T "iscsi iifname @legs ip daddr 169.254.0.0/16 counter drop\n"
-                  "add rule " T "forward tcp dport 3260 jump iscsi\n",
-                  n->egress);
+                  "add chain " T "metadata\n"
+                  "add rule " T "forward iifname \"%s*\" %s jump metadata\n"
+                  "add rule " T "forward iifname @legs %s jump metadata\n"
+                  "add rule " T "metadata tcp dport 3260 %s\n",
+                  n->egress, to, to, n->drop_iscsi ? "counter reject with tcp reset" : "return");
+    if (n->drop_link_local)
+        rules_metadata_reject(b, "ip swarm");
 }
 
 /* With br_netfilter, bridged frames traverse the forward hook with the bridge as both input and
@@ -137,10 +141,7 @@ static void node_filters(struct sw_buf *b, const struct rules_node *n)
     if (n->https_proxy)
         sw_buf_puts(b, "add chain " T "https\n"
                        "add rule " T "forward jump https\n");
-    if (n->drop_link_local)
-        node_link_local(b, n);
-    if (n->drop_iscsi)
-        node_iscsi(b, n);
+    node_metadata(b, n);
     sw_buf_printf(b,
                   "add rule " T "forward oifname \"%s*\" ip saddr %s ip daddr %s accept\n"
                   "add rule " T "forward oifname \"%s*\" drop\n"

@@ -143,19 +143,45 @@ static void containers_cannot_reach_iscsi_on_link_local_addresses(void **state)
     int other = lab_listen(f->lab.client, 0, 3261);
 
     assert_int_equal(lab_run(f->lab.client, "ip address add 169.254.77.2/32 dev u0"), 0);
-    f->lab.nodes[0].k->defaults.iscsi = NET_ISCSI_DROP;
     f->lab.nodes[1].k->defaults.iscsi = NET_ISCSI_ALLOW;
     for (unsigned i = 0; i < LAB_NODES; i++)
         assert_int_equal(lab_run(f->lab.nodes[i].ns, "ip route add 169.254.77.2 dev u0"), 0);
     mesh_network(f);
     attach(f, 0, 0, 0, 0);
-    assert_false(lab_reaches(f->c[0], target, 3260, iscsi, NULL));
+    assert_int_equal(lab_connect(f->c[0], target, 3260), -ECONNREFUSED);
     assert_true(lab_reaches(f->c[0], target, 3261, other, NULL));
     assert_true(lab_reaches(f->c[0], CLIENT, 3260, iscsi, NULL));
     assert_true(lab_reaches(f->lab.nodes[0].ns, target, 3260, iscsi, NULL));
     assert_true(lab_reaches(f->c[1], target, 3260, iscsi, NULL));
     close(iscsi);
     close(other);
+}
+
+/* The mock has an address that no cloud uses, in the client's namespace. */
+static void containers_are_refused_by_a_metadata_service_but_not_by_its_dns(void **state)
+{
+    const uint32_t mock = IP(169, 254, 77, 2);
+    struct fixture *f = *state;
+    SW_CLEANUP(sw_close_ptr) int http = lab_listen(f->lab.client, 0, 80);
+    SW_CLEANUP(sw_close_ptr) int iscsi = lab_listen(f->lab.client, 0, 3260);
+    SW_CLEANUP(sw_close_ptr) int dns = lab_listen(f->lab.client, 0, 53);
+    SW_CLEANUP(sw_close_ptr) int dns_udp = -1;
+    SW_CLEANUP(sw_close_ptr) int resolver = -1;
+
+    assert_int_equal(lab_run(f->lab.client, "ip address add 169.254.77.2/32 dev u0"), 0);
+    assert_int_equal(lab_run(f->lab.nodes[0].ns, "ip route add 169.254.77.2 dev u0"), 0);
+    f->lab.nodes[0].k->drop_link_local = true;
+    f->lab.nodes[0].k->defaults.iscsi = NET_ISCSI_ALLOW;
+    mesh_network(f);
+    attach(f, 0, 0, 0, 0);
+    assert_int_equal(lab_connect(f->c[0], mock, 80), -ECONNREFUSED);
+    assert_true(lab_reaches(f->lab.nodes[0].ns, mock, 80, http, NULL));
+    assert_true(lab_reaches(f->c[0], CLIENT, 80, http, NULL));
+    assert_true(lab_reaches(f->c[0], mock, 3260, iscsi, NULL));
+    assert_true(lab_reaches(f->c[0], mock, 53, dns, NULL));
+    dns_udp = lab_udp(f->lab.client, mock, 53);
+    resolver = lab_udp(f->c[0], 0, 0);
+    assert_true(lab_udp_echo(resolver, mock, 53, dns_udp, NODE1));
 }
 
 static void unencrypted_overlay_behind_nat_refuses_containers(void **state)
@@ -340,6 +366,7 @@ int main(void)
         T(foreign_drop_chain_is_reported_until_it_accepts_our_links),
         T(flushed_rules_are_detected_and_rebuilt),
         T(containers_cannot_reach_iscsi_on_link_local_addresses),
+        T(containers_are_refused_by_a_metadata_service_but_not_by_its_dns),
         T(unencrypted_overlay_behind_nat_refuses_containers),
         T(reused_ingress_address_keeps_a_neighbor_entry_only_if_remote),
         T(nodes_of_a_removed_network_lose_vxlan_access),

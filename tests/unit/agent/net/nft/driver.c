@@ -280,9 +280,10 @@ static void generate_all_rules(void **state)
                                                  "ip addr add fd00::1/64 dev u0 nodad"),
                      0);
     lab_kern_start(&f->lab, 0);
-    f->lab.nodes[0].k->defaults.iscsi = NET_ISCSI_DROP;
+    f->lab.nodes[0].k->defaults.iscsi = NET_ISCSI_ALLOW;
     overlay(f, MESH, IP(10, 0, 0, 0));
     ip6_proxy(f);
+    f->lab.nodes[0].k->defaults.iscsi = NET_ISCSI_DROP;
     f->lab.nodes[0].k->drop_link_local = f->lab.nodes[0].k->node_dirty = true;
     check(f, kern_repair(lab_in(&f->lab, 0), &f->err));
     host_listeners(f);
