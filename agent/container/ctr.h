@@ -306,6 +306,7 @@ struct ctr_info { /* pointers are borrowed until the next loop iteration */
     /* "starting", "healthy" or "unhealthy", kept after the exit; NULL without a health check */
     const char *health;
     unsigned health_failures;       /* in a row */
+    bool writes_data;               /* it can write to a volume or folder; set only with @health */
     const struct ctr_probe *probes; /* the latest results, oldest first */
     size_t n_probes;
 };

@@ -22,6 +22,8 @@
 #include "common/base/buf.h"
 #include "common/base/text.h"
 #include "common/base/time.h"
+#include "common/rules/service/container_path.h"
+#include "proto/data_mount.h"
 
 #define DEFAULT_INTERVAL_NS (30 * SW_NS_PER_S)
 #define DEFAULT_TIMEOUT_NS  (30 * SW_NS_PER_S)
@@ -41,6 +43,7 @@ struct ctr_health {
     bool output_cut;
     bool succeeded; /* at least once */
     bool stopped;   /* the timers are released, and only the results are kept */
+    bool writes_data;
     unsigned failures;
     int64_t began_ns;
     int64_t interval_ns, timeout_ns, start_period_ns, start_interval_ns;
@@ -66,6 +69,7 @@ void ctr_health_get_info(const struct ctr *ctr, struct ctr_info *out)
         return;
     out->health = status(h);
     out->health_failures = h->failures;
+    out->writes_data = h->writes_data;
     out->probes = h->log;
     out->n_probes = h->n_log;
 }
@@ -280,6 +284,24 @@ static void configure(struct ctr_health *h, const struct probe_config *c)
     h->retries = c->retries > 0 ? (unsigned)c->retries : DEFAULT_RETRIES;
 }
 
+/* @image: NULL if it has been removed, in which case it may have had a VOLUME. */
+static bool writes_data(const Swarm__V1__ContainerSpec *c, const struct image_config *image)
+{
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        if (!c->mounts[i]->read_only && data_mount_kind(c->mounts[i]) != DATA_MOUNT_NONE)
+            return true;
+    }
+    for (size_t i = 0; image != NULL && i < image->n_volumes; i++) {
+        bool is_data = !sw_container_path_is_temporary(image->volumes[i]);
+
+        for (size_t k = 0; k < c->n_mounts; k++) /* a mount replaces the image's volume */
+            is_data &= !sw_container_path_equal(c->mounts[k]->target, image->volumes[i]);
+        if (is_data)
+            return true;
+    }
+    return image == NULL;
+}
+
 /* Merges the container's health check with the image's. @image: NULL if it has been removed. */
 static void begin(struct ctr *ctr, const struct image_config *image)
 {
@@ -296,6 +318,7 @@ static void begin(struct ctr *ctr, const struct image_config *image)
     sw_timer_init(&h->next, ctr->table->o.loop, on_next, h);
     sw_timer_init(&h->timeout, ctr->table->o.loop, on_timeout, h);
     h->ctr = ctr;
+    h->writes_data = writes_data(ctr_spec(ctr)->container, image);
     configure(h, &c);
     h->began_ns = sw_mono_ns();
     ctr->health = h;

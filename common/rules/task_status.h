@@ -5,6 +5,9 @@
 
 /* The error of a task that was stopped because of its health check. */
 #define SW_TASK_UNHEALTHY "task: unhealthy container"
+/* The error of a task that is not stopped for it; see rule 7 of agent/cluster/task/README.md. */
+#define SW_TASK_NOT_HEALTHY_YET                                                                    \
+    "not healthy yet, but left running because it may be importing or recovering data"
 
 /* Parts of the errors by which the managers recognize that a task's wait is planned. They must not
  * change, because they are stored, and nodes of earlier releases send them. */

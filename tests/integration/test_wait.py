@@ -116,6 +116,25 @@ def test_timeout_names_what_is_missing(lab):
     assert lab.service("web")["Spec"]["Mode"]["Replicated"]["Replicas"] == 1
 
 
+def test_import_outlasts_its_health_check_and_a_task_without_data_does_not(lab):
+    check = ("--health-cmd", "cat /tmp/ready", "--health-interval", "200ms", "--health-retries", "1")
+    assert "unhealthy container" in create(lab, "web", "--wait", *check, *SLEEP, status=1)
+    text = create(lab, "db", "--wait-timeout", "4s", "--mount", "source=dump,target=/data", "--constraint",
+                  "node.hostname==node1", "--update-failure-action", "rollback", *check, *SLEEP, status=1)
+    assert text.startswith("db: timed out after 4s: 0 of 1 tasks running")
+    task, = lab.tasks("db")
+    for command in ("service", "ps", "--no-trunc", "db"), ("service", "why", "db"), ("status",):
+        wait_for(command, lambda: "not healthy yet" in swarm(lab, *command, check=False).stdout)
+    with waiting(lab, "service", "update", "--wait", "db", until="not healthy yet") as client:
+        swarm(lab, "exec", task["Status"]["ContainerStatus"]["ContainerID"], "touch", "/tmp/ready")
+        assert result(client)[0] == 0
+    assert [(t["ID"], t["Status"].get("Err")) for t in lab.tasks("db")] == [(task["ID"], None)]
+    # An update is not rolled back during a migration, and the next one replaces a task that never becomes healthy.
+    with waiting(lab, "service", "update", "--wait", "--env-add", "A=1", "db", until="not healthy yet"):
+        assert lab.service("db")["UpdateStatus"]["State"] == "updating"
+    swarm(lab, "service", "update", "--wait", "--health-cmd", "true", "db")
+
+
 def test_leader_serves_the_verdict(lab):
     def verdict(query=""):
         return lab.api("GET", "/services/web/verdict" + query)

@@ -396,12 +396,20 @@ void task_on_started(struct task *t, int result, const char *container_id, int p
 
 void task_on_health(struct task *t, enum task_health health)
 {
+    /* Unlike t->healthy, the status survives a restart of swarmd. */
+    const bool was_healthy = t->healthy || (t->status->state == STATE(RUNNING) && !t->again);
+
     if (t->phase != STARTED)
         return;
-    if (health == TASK_HEALTHY)
+    if (health == TASK_HEALTHY) {
         t->healthy = true;
-    else
+    } else if (health == TASK_UNHEALTHY || was_healthy) {
         t->unhealthy = true;
+    } else if (strcmp(t->status->err, SW_TASK_NOT_HEALTHY_YET) != 0) {
+        task_on_warning(t, SW_TASK_NOT_HEALTHY_YET);
+        pb_free(t->status->probe);
+        t->status->probe = t->probe != NULL ? pb_clone(t->probe) : NULL;
+    }
 }
 
 static Swarm__V1__TaskProbe *probe_new(int64_t end_ns, int exit_code, const char *output)

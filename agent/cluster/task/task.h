@@ -48,7 +48,11 @@ struct task; /* opaque */
 #define TASK_PROBE_QUIET_NS  (10 * 1000000000ll)
 #define TASK_PROBE_REPORT_NS (30 * 1000000000ll)
 
-enum task_health { TASK_HEALTHY, TASK_UNHEALTHY };
+enum task_health {
+    TASK_HEALTHY,
+    TASK_UNHEALTHY,
+    TASK_UNHEALTHY_WITH_DATA, /* ends the task only if its process has been healthy before */
+};
 
 /* What is left of a task when the agent starts again. */
 enum task_found {

@@ -171,8 +171,13 @@ static void on_ended(void *arg, const struct container_exit *exit)
 static void on_health(void *arg, bool healthy)
 {
     struct unit *u = arg;
+    struct ctr_info i;
 
-    task_on_health(u->task, healthy ? TASK_HEALTHY : TASK_UNHEALTHY);
+    ctr_get_info(u->ctr, &i);
+    if (healthy)
+        task_on_health(u->task, TASK_HEALTHY);
+    else
+        task_on_health(u->task, i.writes_data ? TASK_UNHEALTHY_WITH_DATA : TASK_UNHEALTHY);
     unit_run(u);
 }
 

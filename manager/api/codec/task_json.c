@@ -236,7 +236,8 @@ static void put_error(struct task_json *j, struct sw_buf *out, const Swarm__V1__
     SW_CLEANUP(sw_buf_fini) struct sw_buf unhealthy = SW_BUF_INIT;
     const char *error = t->status != NULL ? t->status->err : "";
 
-    if (t->status != NULL && t->status->probe != NULL && strcmp(error, SW_TASK_UNHEALTHY) == 0) {
+    if (t->status != NULL && t->status->probe != NULL &&
+        (strcmp(error, SW_TASK_UNHEALTHY) == 0 || strcmp(error, SW_TASK_NOT_HEALTHY_YET) == 0)) {
         sw_buf_puts(&unhealthy, error);
         describe_probe(t->status->probe, &unhealthy);
         error = sw_buf_str(&unhealthy);

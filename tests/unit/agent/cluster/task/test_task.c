@@ -585,6 +585,30 @@ static void interrupted_task_is_restarting_until_healthy_even_if_swarmd_restarts
     assert_restarting(f, false);
 }
 
+static void crash_recovery_after_a_reboot_is_not_stopped_for_its_health(void **state)
+{
+    struct fixture *f = *state;
+
+    begin_after_reboot(f);
+    desire(f, STATE(RUNNING));
+    prepared(f);
+    started(f, false);
+    (void)task_on_probe(f->t, f->now + 1, 2, "recovering");
+    task_on_health(f->t, TASK_UNHEALTHY_WITH_DATA);
+    (void)step(f);
+    assert_string_equal(f->orders, "ps");
+    assert_restarting(f, true);
+    assert_non_null(strstr(f->err, "not healthy yet"));
+    assert_string_equal(task_status(f->t)->probe->output, "recovering");
+    task_on_health(f->t, TASK_HEALTHY);
+    (void)step(f);
+    assert_restarting(f, false);
+    assert_string_equal(f->err, "");
+    task_on_health(f->t, TASK_UNHEALTHY_WITH_DATA);
+    (void)step(f);
+    assert_string_equal(f->orders, "psk");
+}
+
 static void interrupted_task_waits_until_the_managers_clear_restart_wait(void **state)
 {
     struct fixture *f = *state;
@@ -640,6 +664,7 @@ int main(void)
         T(without_records_an_ended_task_is_only_removed),
         T(interrupted_task_runs_again_as_the_same_task),
         T(interrupted_task_is_restarting_until_healthy_even_if_swarmd_restarts),
+        T(crash_recovery_after_a_reboot_is_not_stopped_for_its_health),
         T(interrupted_task_waits_until_the_managers_clear_restart_wait),
         T(interrupted_task_that_was_replaced_stays_stopped),
         T(interrupted_task_starts_without_managers_after_a_timeout),

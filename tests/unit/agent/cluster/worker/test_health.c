@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * Health checks, and how their results change the state of a task. */
+#include <stdio.h>
 #include <string.h>
 
 #include "tests/unit/agent/cluster/worker/world.h"
@@ -30,6 +31,15 @@ static void probe(struct world *w, uint64_t pause_ms, int code)
     test_clock_pass(1);
     world_expect_calls(w, "probe check, ");
     world_probe(w, code, "said\n");
+}
+
+static void restart_agent(struct world *w)
+{
+    world_end(w);
+    w->calls[0] = w->states[0] = '\0';
+    world_begin(w);
+    world_settle(w);
+    world_expect_calls(w, "readopt, ");
 }
 
 static void a_task_runs_once_it_is_healthy(void **state)
@@ -185,11 +195,67 @@ static void the_check_goes_on_after_a_restart_of_the_agent(void **state)
 
     (void)world_run(w);
     probe(w, 2000, 0);
-    world_end(w);
-    w->calls[0] = w->states[0] = '\0';
-    world_begin(w);
+    restart_agent(w);
+    probe(w, 2000, 1);
+    probe(w, 2000, 1);
+    world_expect_calls(w, "stop 0 10000, ");
+}
+
+#define LEFT_RUNNING                                                                               \
+    "not healthy yet, but left running because it may be importing or recovering data"
+
+static struct world *begin_with_folder(void **state, const char *source, bool read_only)
+{
+    static Swarm__V1__Mount mount;
+    static Swarm__V1__Mount *mounts[] = { &mount };
+    static char path[32], target[] = "/data";
+    struct world *w = begin(state);
+
+    (void)snprintf(path, sizeof(path), "%s", source);
+    mount = (Swarm__V1__Mount)SWARM__V1__MOUNT__INIT;
+    mount.source = path;
+    mount.target = target;
+    mount.read_only = read_only;
+    w->container.mounts = mounts;
+    w->container.n_mounts = 1;
+    (void)world_run(w);
+    return w;
+}
+
+static void task_with_data_is_stopped_only_after_it_has_been_healthy(void **state)
+{
+    struct world *w = begin_with_folder(state, "/srv/db", false);
+
+    for (unsigned i = 0; i < 4; i++)
+        probe(w, 2000, 1);
+    assert_string_equal(w->why, LEFT_RUNNING);
+    restart_agent(w);
+    for (unsigned i = 0; i < 4; i++)
+        probe(w, 2000, 1);
     world_settle(w);
-    world_expect_calls(w, "readopt, ");
+    w->states[0] = '\0';
+    probe(w, 2000, 0);
+    world_expect_states(w, "RUNNING, ");
+    assert_string_equal(w->why, "");
+    restart_agent(w);
+    probe(w, 2000, 1);
+    probe(w, 2000, 1);
+    world_expect_calls(w, "stop 0 10000, ");
+}
+
+static void read_only_folder_does_not_keep_an_unhealthy_task(void **state)
+{
+    struct world *w = begin_with_folder(state, "/srv/db", true);
+
+    probe(w, 2000, 1);
+    probe(w, 2000, 1);
+    world_expect_calls(w, "stop 0 10000, ");
+}
+
+static void socket_does_not_keep_an_unhealthy_task(void **state)
+{
+    struct world *w = begin_with_folder(state, "/srv/app.sock", false);
+
     probe(w, 2000, 1);
     probe(w, 2000, 1);
     world_expect_calls(w, "stop 0 10000, ");
@@ -267,6 +333,9 @@ int main(void)
         WORLD_CASE(last_five_results_are_kept),
         WORLD_CASE(stopping_container_is_not_probed),
         WORLD_CASE(the_check_goes_on_after_a_restart_of_the_agent),
+        WORLD_CASE(task_with_data_is_stopped_only_after_it_has_been_healthy),
+        WORLD_CASE(read_only_folder_does_not_keep_an_unhealthy_task),
+        WORLD_CASE(socket_does_not_keep_an_unhealthy_task),
         WORLD_CASE(paused_container_is_not_probed),
         WORLD_CASE(probe_that_a_pause_interrupted_is_not_counted),
         WORLD_CASE(pause_extends_the_start_period),
