@@ -1,1 +1,1 @@
-swarm_library(cli_stackfile USES cli_schema swarm_json swarm_rules)
+swarm_library(cli_stackfile USES cli_schema swarm_json swarm_rules swarm_template)

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  * adapt.c - the keys of a project that are refused, and those for a service's container, resources
  * and restarts. A key that needs no action stays in the tree, where the conversion ignores it. */
+#include <ctype.h>
 #include <string.h>
+#include <strings.h>
 
 #include "cli/base/text.h"
 #include "cli/stackfile/adapt_priv.h"
@@ -155,14 +157,30 @@ static void adapt_restart(const struct adapter *a, const char *name, struct yn *
 
 /* ---- the container --------------------------------------------------------------------------- */
 
+static bool is_in_word(char c)
+{
+    return isalnum((unsigned char)c) || c == '_';
+}
+
+/* @text begins with "{{". The word "secret" in an action counts in any case and syntax, so that the manager
+ * refuses a wrong call, whose text would otherwise be the password. */
 static bool is_service_template(const char *text)
 {
-    static const char *const words[] = { ".Service.", ".Node.",   ".Task.",
-                                         "secret \"", "secret `", "\"{{\"" };
+    static const char *const words[] = { ".Service.", ".Node.", ".Task.", "\"{{\"" };
+    bool in_action = false;
 
     for (size_t i = 0; i < SW_ARRAY_LEN(words); i++) {
         if (strstr(text, words[i]) != NULL)
             return true;
+    }
+    for (const char *p = text; *p != '\0'; p++) {
+        in_action = text_prefix(p, "{{") || (in_action && !text_prefix(p, "}}"));
+        if (in_action && !is_in_word(*p) && strncasecmp(p + 1, "secret", strlen("secret")) == 0) {
+            const char *end = p + 1 + strlen("secret");
+
+            if (!is_in_word(*end == 's' ? end[1] : *end))
+                return true;
+        }
     }
     return false;
 }

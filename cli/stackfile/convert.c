@@ -10,6 +10,7 @@
 #include "common/base/bytes.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
+#include "common/template/service.h"
 
 static void put_key(json_t *o, const char *key, json_t *value)
 {
@@ -215,6 +216,7 @@ static int file_object(struct convert *x, const char *section, const char *key, 
     SW_CLEANUP(sw_buf_fini) struct sw_buf data = SW_BUF_INIT;
     SW_CLEANUP(sw_free_ptr) char *text = NULL;
     json_auto_t *spec = json_object();
+    struct sw_err why;
 
     js_set_str(spec, "Name", name);
     json_object_set_new(spec, "Labels", convert_labels(x, yn_get(o, "labels")));
@@ -230,6 +232,9 @@ static int file_object(struct convert *x, const char *section, const char *key, 
             return x->err->code;
         if (check_data(x, o, strcmp(section, "secrets") == 0, name, data.len) < 0)
             return x->err->code;
+        if (sw_template_check_driver(yn_text(yn_get(o, "template_driver")),
+                                     sw_tmpl_bytes(data.data, data.len), &why) < 0)
+            return yn_fail(o, x->err, "%s: %s", name, why.msg);
         text = base64_encode(data.data, data.len, false);
         if (data.len > 0)
             sw_explicit_bzero(data.data, data.len);

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "common/base/alloc.h"
+#include "common/base/bytes.h"
 #include "common/base/macro.h"
 
 #define LABELS ".Service.Labels"
@@ -209,7 +210,7 @@ static int fill_field(const char *text, const struct sw_template *t, struct sw_t
     return r;
 }
 
-/* The error becomes part of a task's status, so it must not contain the value of a variable. */
+/* The error reaches a task's status or the log of a deploy, so it must not contain the value of a variable. */
 static int name_template(const char *text, struct sw_err *err)
 {
     size_t name_len = strcspn(text, "={");
@@ -272,7 +273,7 @@ int sw_template_check(const char *text, const struct sw_template *t, bool *has_a
     SW_CLEANUP(sw_template_result_fini) struct sw_template_result result = { 0 };
 
     if (strstr(text, "{{") != NULL && fill_field(text, t, &result, err) < 0)
-        return sw_err_wrap(err, "template \"%.200s\"", text);
+        return name_template(text, err);
     *has_actions |= result.has_actions;
     return 0;
 }
@@ -305,4 +306,32 @@ int sw_template_fill_variable(const char *variable, const struct sw_template *t,
 {
     return fill_field(strchr(variable, '=') + 1, t, out, err) < 0 ? name_template(variable, err)
                                                                   : 0;
+}
+
+bool sw_template_calls_secret(struct sw_tmpl_value text)
+{
+    const char *open;
+
+    while (text.len > 0 && (open = sw_memmem(text.bytes, text.len, "{{", 2)) != NULL) {
+        text = sw_tmpl_bytes(open + 2, text.len - (size_t)(open + 2 - text.bytes));
+        while (remove_prefix(&text, " ") || remove_prefix(&text, "-"))
+            ;
+        if (!remove_prefix(&text, "secret"))
+            continue;
+        while (remove_prefix(&text, " "))
+            ;
+        if (remove_prefix(&text, "\"") || remove_prefix(&text, "'") || remove_prefix(&text, "`"))
+            return true;
+    }
+    return false;
+}
+
+int sw_template_check_driver(const char *driver, struct sw_tmpl_value content, struct sw_err *err)
+{
+    if (*driver != '\0' || !sw_template_calls_secret(content))
+        return 0;
+    return sw_err_set(
+        err, SW_E_INVALID,
+        "{{secret ...}} is expanded only with a template driver: add "
+        "\"template_driver: golang\" or --template-driver golang. " SW_TEMPLATE_OF_OTHERS);
 }

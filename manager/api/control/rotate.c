@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/crypto/secret.h"
+#include "common/template/service.h"
 #include "manager/api/control/submit.h"
 #include "manager/api/control/templates.h"
 #include "manager/view/level.h"
@@ -165,7 +166,11 @@ int rotate_content(const struct view *v, const struct view_object *o,
     to.number = revision_held(o);
     to.signal = u->signal;
     if (control_data_is_new(o, u)) {
-        if (templates_use_content(v, u->templating, u->data, x, err) < 0 ||
+        /* A secret can be any file, such as an archive of a project with its Compose file. */
+        if ((o->kind == VIEW_CONFIG &&
+             sw_template_check_driver(u->templating, sw_tmpl_bytes(u->data.data, u->data.len),
+                                      err) < 0) ||
+            templates_use_content(v, u->templating, u->data, x, err) < 0 ||
             level_use(v, &feature, x, err) < 0)
             return err->code;
         replace(o, u, x);

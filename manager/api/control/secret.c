@@ -10,6 +10,7 @@
 #include "common/rules/limit.h"
 #include "common/rules/name.h"
 #include "common/rules/service/generated_secret.h"
+#include "common/template/service.h"
 #include "manager/api/control/rollback.h"
 #include "manager/api/control/rotate.h"
 #include "manager/api/control/submit.h"
@@ -113,6 +114,9 @@ int control_config_create(struct control *c, Swarm__V1__ConfigSpec *spec, contro
     }
     s->spec = spec;
     r = check_new(c, VIEW_CONFIG, spec->annotations, spec->data.len, err);
+    if (r == 0)
+        r = sw_template_check_driver(spec->templating,
+                                     sw_tmpl_bytes(spec->data.data, spec->data.len), err);
     return r < 0 ? r : control_create(c, VIEW_CONFIG, sw_steal(s), done, arg, err);
 }
 

@@ -66,6 +66,15 @@ static bool note_secret(const void *arg, const char *function, struct sw_tmpl_va
     return true;
 }
 
+static int add_advice(struct sw_err *err)
+{
+    const struct sw_err cause = *err;
+
+    return sw_err_set(
+        err, cause.code,
+        "%.400s. Write {{secret \"NAME\"}} for a secret, or {{\"{{\"}} for two braces", cause.msg);
+}
+
 static int check_secret_variable(const Swarm__V1__ServiceSpec *spec, const char *variable,
                                  bool *used, struct sw_err *err)
 {
@@ -78,8 +87,10 @@ static int check_secret_variable(const Swarm__V1__ServiceSpec *spec, const char 
         (void)sw_err_set(&missing, SW_E_INVALID, "the service has no secrets");
     t.call = note_secret;
     t.call_arg = &search;
-    if (sw_template_fill_variable(variable, &t, &result, err) < 0)
-        return sw_err_wrap(err, INVALID "expanding env failed");
+    if (sw_template_fill_variable(variable, &t, &result, err) < 0) {
+        (void)sw_err_wrap(err, INVALID "expanding env failed");
+        return add_advice(err);
+    }
     if (missing.code == 0)
         return 0;
     return sw_err_set(err, SW_E_INVALID,
@@ -107,6 +118,12 @@ static int check_field(const struct sw_template *t, const char *text, const char
                : 0;
 }
 
+static int check_variable(const struct sw_template *t, const char *variable, bool *has_actions,
+                          struct sw_err *err)
+{
+    return check_field(t, variable, "env", has_actions, err) < 0 ? add_advice(err) : 0;
+}
+
 static int check_fields(const Swarm__V1__ServiceSpec *spec, bool *has_actions, struct sw_err *err)
 {
     const Swarm__V1__ContainerSpec *c = spec->task->container;
@@ -115,7 +132,7 @@ static int check_fields(const Swarm__V1__ServiceSpec *spec, bool *has_actions, s
 
     for (size_t i = 0; r == 0 && i < c->n_env; i++)
         r = sw_template_has_secret(c->env[i]) ? check_secret_variable(spec, c->env[i], NULL, err)
-                                              : check_field(&t, c->env[i], "env", has_actions, err);
+                                              : check_variable(&t, c->env[i], has_actions, err);
     for (size_t i = 0; r == 0 && i < c->n_mounts; i++) {
         r = check_field(&t, c->mounts[i]->source, "mount source", has_actions, err);
         if (r == 0)
@@ -150,6 +167,28 @@ int templates_check_fields(const Swarm__V1__ServiceSpec *spec, struct sw_err *er
         return sw_err_set(err, SW_E_INVALID, INVALID "at most %d variables can have secrets",
                           SECRET_VARIABLES_MAX);
     return check_fields(spec, &has_actions, err);
+}
+
+static bool any_calls_secret(char *const *words, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (sw_template_calls_secret(sw_tmpl_string(words[i])))
+            return true;
+    }
+    return false;
+}
+
+int templates_check_commands(const Swarm__V1__ServiceSpec *spec, struct sw_err *err)
+{
+    const Swarm__V1__ContainerSpec *c = spec->task->container;
+
+    if (!any_calls_secret(c->command, c->n_command) && !any_calls_secret(c->args, c->n_args) &&
+        (c->health == NULL || !any_calls_secret(c->health->test, c->health->n_test)))
+        return 0;
+    return sw_err_set(err, SW_E_INVALID,
+                      INVALID
+                      "{{secret ...}} is not expanded in a command: put it into a variable, "
+                      "and read that with sh -c. " SW_TEMPLATE_OF_OTHERS);
 }
 
 /* ---- contents -------------------------------------------------------------------------------- */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  * templates.h - check templates when they are submitted, so that a mistake is reported to the user
  * and not by every task. What only a task or its node knows is evaluated as unknown
- * (common/template/README.md). The content of a secret or config is never refused, because earlier
- * releases accepted any. */
+ * (common/template/README.md). A template in the content of a secret or config is not refused, because
+ * its result depends on the service. */
 #ifndef SWARM_MANAGER_API_CONTROL_TEMPLATES_H
 #define SWARM_MANAGER_API_CONTROL_TEMPLATES_H
 
@@ -12,6 +12,10 @@
 /** templates_check_fields() - check the hostname, environment, mounts and log tag of @spec.
  * Return: 0; SW_E_INVALID; -ENOMEM. */
 int templates_check_fields(const Swarm__V1__ServiceSpec *spec, struct sw_err *err);
+
+/** templates_check_commands() - refuse a call of "secret" in the command or health check of @spec, which are no
+ * templates. Return: 0; SW_E_INVALID. */
+int templates_check_commands(const Swarm__V1__ServiceSpec *spec, struct sw_err *err);
 
 /** templates_use_content() - raise the feature level in @x if earlier nodes cannot expand @data,
  * the new content of a secret or config with the template driver @driver.

@@ -313,9 +313,10 @@ static int check_log(const Swarm__V1__ServiceSpec *s, struct sw_err *err)
 
 /* The order matters: clients expect a particular error when several parts are invalid. */
 static int (*const parts[])(const Swarm__V1__ServiceSpec *s, struct sw_err *err) = {
-    check_endpoint, check_mode,   check_limits,    check_reservations,     check_task,
-    check_image,    check_mounts, check_container, templates_check_fields, check_update,
-    check_log,
+    check_endpoint,     check_mode,      check_limits,
+    check_reservations, check_task,      check_image,
+    check_mounts,       check_container, templates_check_fields,
+    check_update,       check_log,       templates_check_commands,
 };
 
 int control_validate_service(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was,

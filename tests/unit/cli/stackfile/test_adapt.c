@@ -128,6 +128,12 @@ static void settings_of_the_container_are_kept(void **state)
     (void)state;
     check(WEB("environment: {A: true, B: '{{.Name}}', C: '{{.Task.Slot}}'}"), CONTAINER "Env",
           "['A=true','B={{\\'{{\\'}}.Name}}','C={{.Task.Slot}}']");
+    /* The manager expands or refuses these. */
+    check(WEB("environment: {A: '{{secret  `a`}}', B: '{{ Secret a }}', C: '{{secrets.a}}'}"),
+          CONTAINER "Env", "['A={{secret  `a`}}','B={{ Secret a }}','C={{secrets.a}}']");
+    check(WEB("environment: {A: '{{.clientSecret}} secret `a`', B: '{{secret_key}}'}"),
+          CONTAINER "Env",
+          "['A={{\\'{{\\'}}.clientSecret}} secret `a`','B={{\\'{{\\'}}secret_key}}']");
     check(WEB("entrypoint: ''"), CONTAINER "Command", "['']");
     check(WEB("group_add: [44]"), CONTAINER "Groups", "['44']");
     check(WEB("dns_opt: [use-vc]"), CONTAINER "DNSConfig", "{'Options':['use-vc']}");

@@ -111,6 +111,28 @@ static uint64_t create_secret(const char *name, const char *content)
     return view_by_name(f.m.view, VIEW_SECRET, name)->key;
 }
 
+static void config_that_calls_secret_needs_a_template_driver(void **state)
+{
+    (void)state;
+    assert_int_equal(create_config("a", "", "password={{- secret  'db'}}"), SW_E_INVALID);
+    assert_non_null(strstr(err.msg, "template_driver: golang"));
+    assert_int_equal(
+        create_config("a", "", "{{with secret \"db\"}} {{(secret \"db\")}} {{secret}}"), 0);
+    assert_int_equal(create_config("b", "golang", "password={{secret \"db\"}}"), 0);
+}
+
+static void secret_in_a_command_is_refused_unless_it_is_stored(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = spec_of(build_service("app", 1));
+    Swarm__V1__ContainerSpec *c = spec->task->container;
+
+    (void)state;
+    pb_add(&c->n_args, &c->args, sw_strdup("--requirepass={{secret \"db\"}}"));
+    assert_int_equal(control_validate_service(spec, NULL, &err), SW_E_INVALID);
+    assert_non_null(strstr(err.msg, "is not expanded in a command"));
+    assert_int_equal(control_validate_service(spec, spec, &err), 0);
+}
+
 /* The service "app" gets all secrets and configs. */
 static int create_with_variable(const char *env)
 {
@@ -147,6 +169,8 @@ static void variable_can_use_only_the_secrets_of_its_service(void **state)
         { "A={{if .Task.ID}}{{secret \"b\"}}{{end}}", "has no secret" },
         { "A={{secret \"a\" | nope}}", "function \"nope\" not defined" },
         { "A={{secret \"a\"}}{{config \"a\"}}", "function \"config\" not defined" },
+        { "A={{ secret pw }}", "Write {{secret \"NAME\"}} for a secret" },
+        { "A={{Secret \"a\"}}", "Write {{secret \"NAME\"}} for a secret" },
         { "{{secret \"a\"}}=1", "function \"secret\" not defined" },
         { "/A={{secret \"a\"}}", "function \"secret\" not defined" },
     };
@@ -213,6 +237,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T(invalid_content_is_accepted_and_its_service_gets_a_warning),
         T(content_without_a_template_driver_is_not_checked),
+        T(config_that_calls_secret_needs_a_template_driver),
+        T(secret_in_a_command_is_refused_unless_it_is_stored),
         T(service_needs_the_secrets_of_the_branches_that_it_takes),
         T(variable_can_use_only_the_secrets_of_its_service),
         T(variable_depends_on_the_secrets_that_its_secret_includes),

@@ -81,7 +81,8 @@ static void placeholders(void **state)
         { BOX("\"Hostname\":\"{{.Foo}}\""), SW_E_INVALID,
           ARG "expanding hostname failed: template \"{{.Foo}}\": no value for \".Foo\"" },
         { BOX("\"Env\":[\"A={{.Node.ID\"]"), SW_E_INVALID,
-          ARG "expanding env failed: template \"A={{.Node.ID\": unclosed action" },
+          ARG "expanding env failed: template in the value of A: unclosed action. Write {{secret "
+              "\"NAME\"}} for a secret, or {{\"{{\"}} for two braces" },
         { BOX("\"Env\":[\"A={{index (split .Node.Hostname \\\"-\\\") 3}}\"]"), 0, NULL },
         { BOX("\"Hostname\":\"{{if eq .Task.Slot 1}}a{{end}}\""), SW_E_INVALID,
           ARG "expanding hostname failed: template \"{{if eq .Task.Slot 1}}a{{end}}\": "
