@@ -77,13 +77,21 @@ static int add_route(struct cli *cli, json_t *spec, const char *text, struct sw_
 {
     json_t *labels = js_obj(spec, "Labels");
     char unused[sizeof(SW_LABEL_ROUTE ".4294967295")] = SW_LABEL_ROUTE;
-    struct sw_route route;
+    struct sw_route route, old;
+    struct sw_err ignored;
     const char *key;
 
     if (sw_route_parse(text, &route, err) < 0 ||
         check_unused(cli, js_str(spec, "Name"), route.name, err) < 0)
         return err->code;
     key = find_label(labels, route.name);
+    if (key != NULL && sw_route_parse(js_text(json_object_get(labels, key)), &old, &ignored) == 0 &&
+        ((old.auth[0] != '\0' && route.auth[0] == '\0') || (old.n_allow > 0 && route.n_allow == 0)))
+        return sw_err_set(
+            err, SW_E_INVALID,
+            "the route %s would lose its option auth or allow. Repeat that option, or "
+            "add \"--route-rm %s\" to drop it",
+            route.name, route.name);
     for (unsigned n = 2; json_object_get(labels, unused) != NULL; n++)
         (void)snprintf(unused, sizeof(unused), SW_LABEL_ROUTE ".%u", n);
     js_put(labels, key != NULL ? key : unused, text);
