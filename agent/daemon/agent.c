@@ -373,7 +373,10 @@ static int build_member(struct agent *a, struct sw_err *err)
     const struct visualizer_options visualizer = { .output = a->o.visualizer_output,
                                                    .hosts = a->o.visualizer_hosts.items,
                                                    .n_hosts = a->o.visualizer_hosts.n,
-                                                   .password_file = a->o.visualizer_password_file };
+                                                   .password_file = a->o.visualizer_password_file,
+                                                   .groups = { a->o.socket_group,
+                                                               a->o.read_only_socket_group },
+                                                   .cgroup_parent = a->o.cgroup_parent };
     const struct member_options o = { .loop = a->loop,
                                       .state_dir = a->o.state_dir,
                                       .run_dir = a->o.run_dir,

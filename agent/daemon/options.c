@@ -116,7 +116,8 @@ static const struct sw_opt rows[] = {
       .at = offsetof(struct options, a.visualizer_addr),
       .arg = "ADDR",
       .def = "127.0.0.1:8080",
-      .help = "Listening address of the visualizer on managers, '' to disable it" },
+      .help = "Listening address of the visualizer on managers, '' to disable it. On loopback and "
+              "without a password, it serves only users of the API sockets" },
     { .name = "visualizer-host",
       .type = SW_OPT_LIST,
       .at = offsetof(struct options, a.visualizer_hosts),

@@ -8,14 +8,18 @@
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <signal.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
+
+#include <openssl/crypto.h>
 
 #include "cli/client/hijack.h"
 #include "cli/client/os.h"
 #include "cli/render/escape.h"
 #include "common/base/time.h"
 #include "common/io/chunks.h"
+#include "common/io/tcp_owner.h"
 
 #define PROBE_MS   500
 #define RETRY_MS   500
@@ -33,6 +37,7 @@ struct connection {
     size_t listener;
     struct hijack *remote; /* NULL between attempts */
     bool established;
+    bool knows_secret;
     bool ready; /* it has made progress, and TLS may hold data that poll(2) does not see */
     int64_t retry_ns, deadline_ns; /* monotonic; until it is established */
     struct buffer up, down;
@@ -140,7 +145,21 @@ static enum step after_socket_error(void)
     return errno == EAGAIN || errno == EINTR ? STEP_BLOCKED : STEP_ENDED;
 }
 
-static enum step upload(struct connection *c)
+/* A browser writes the head of a request at once, and sends the next one after the response.
+ * Return: the new length of @data; 0 if it does not begin with such a request. */
+static size_t remove_secret(const char *secret, uint8_t *data, size_t len)
+{
+    uint8_t *path = memchr(data, ' ', len);
+    const size_t n = strlen(secret);
+    const size_t rest = path != NULL ? len - (size_t)(++path - data) : 0;
+
+    if (rest <= n || CRYPTO_memcmp(path, secret, n) != 0 || path[n] != '/')
+        return 0;
+    memmove(path, path + n, rest - n);
+    return len - n;
+}
+
+static enum step upload(const struct port_forward *o, struct connection *c)
 {
     struct buffer *b = &c->up;
     ssize_t n = 0;
@@ -152,6 +171,14 @@ static enum step upload(struct connection *c)
             n = read(c->fd, b->data + SW_CHUNK_HEADER, sizeof(b->data) - SW_CHUNK_HEADER);
         if (n < 0)
             return after_socket_error();
+        if (n > 0 && o->secret_path != NULL) {
+            const size_t len = remove_secret(o->secret_path, b->data + SW_CHUNK_HEADER, (size_t)n);
+
+            c->knows_secret |= len > 0;
+            if (!c->knows_secret)
+                return STEP_ENDED;
+            n = len > 0 ? (ssize_t)len : n;
+        }
         c->ends_sent += n == 0;
         sw_chunk_header(b->data, (uint32_t)n);
         b->at = 0;
@@ -190,9 +217,9 @@ static enum step download(struct connection *c)
     return STEP_PROGRESS;
 }
 
-static enum step relay(struct connection *c)
+static enum step relay(const struct port_forward *o, struct connection *c)
 {
-    const enum step up = upload(c);
+    const enum step up = upload(o, c);
     const enum step down = download(c);
 
     return up > down ? up : down;
@@ -236,6 +263,16 @@ static int wait_for_events(struct loop *l)
     return poll(l->fds, n, ready ? 0 : RETRY_MS);
 }
 
+/* A peer without an open socket on this machine cannot be another user who reads the answer. Under
+ * WSL it is the browser of Windows. */
+static bool is_other_user(int fd)
+{
+    struct sw_tcp_owner o;
+    const int r = sw_tcp_owner(fd, &o);
+
+    return r < 0 ? r != -ENOENT : o.uid != 0 && o.uid != getuid();
+}
+
 /* One for each listener, so that established connections are served between two TLS handshakes. */
 static void accept_connections(struct loop *l)
 {
@@ -245,7 +282,9 @@ static void accept_connections(struct loop *l)
         if (l->fds[i].revents == 0)
             continue;
         fd = accept(l->o->listeners[i], NULL, NULL);
-        if (fd >= 0)
+        if (fd >= 0 && l->o->own_user && is_other_user(fd))
+            (void)close(fd);
+        else if (fd >= 0)
             l->connections[l->n++] = connection_new(fd, i);
         else if (errno == EMFILE || errno == ENFILE)
             l->accept_ns = sw_mono_ns() + RETRY_MS * SW_NS_PER_MS;
@@ -264,7 +303,7 @@ static void serve_connections(struct loop *l)
         if (!c->established)
             step = establish(l->o, c);
         else if (c->ready || p[0].revents != 0 || p[1].revents != 0)
-            step = relay(c);
+            step = relay(l->o, c);
         c->ready = step == STEP_PROGRESS;
         if (step == STEP_ENDED)
             connection_free(c);

@@ -22,6 +22,10 @@ struct port_forward { /* everything is borrowed */
      * Return: 0; < 0, which counts as a failure of that request. */
     int (*path)(void *arg, size_t index, struct sw_buf *out, struct sw_err *err);
     void *arg;
+    bool own_user; /* refuse the connections of other users than this one and root */
+    /* NULL, or a secret first segment of the path, such as "/0a1b". A connection must begin with an
+     * HTTP request that has it, and it is removed from each request. */
+    const char *secret_path;
 };
 
 /** port_forward_listen() - listen on 127.0.0.1. If *@port is 0, it is set to a free port.

@@ -78,6 +78,7 @@ static void identify_tcp(int fd, struct http_peer *out)
     socklen_t len = sizeof(a);
 
     out->kind = HTTP_PEER_TCP;
+    out->fd = fd;
     if (getpeername(fd, &a.any, &len) == 0)
         (void)inet_ntop(a.any.sa_family,
                         a.any.sa_family == AF_INET6 ? (const void *)&a.v6.sin6_addr

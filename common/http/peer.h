@@ -24,6 +24,7 @@ struct http_peer {
     enum http_peer_kind kind;
     pid_t pid; /* UNIX: the process that connected; 0 if it is outside our PID namespace */
     uid_t uid; /* UNIX: its effective user at that time */
+    int fd;    /* TCP: the socket; borrowed until the loop runs again */
     char address[HTTP_PEER_ADDRESS_MAX]; /* TCP and TLS: the IP address */
     char name[HTTP_PEER_NAME_MAX];       /* TLS: the certificate's common name; any bytes but NUL */
 };

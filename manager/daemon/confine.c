@@ -29,6 +29,7 @@ static const struct sw_calls calls[] = {
     { .names = "socket", .when = { SW_ARG_IS(0, AF_INET) } },
     { .names = "socket", .when = { SW_ARG_IS(0, AF_INET6) } },
     { .names = "socket", .when = { SW_ARG_IS(0, AF_NETLINK), SW_ARG_IS(2, NETLINK_ROUTE) } },
+    { .names = "socket", .when = { SW_ARG_IS(0, AF_NETLINK), SW_ARG_IS(2, NETLINK_SOCK_DIAG) } },
     { .names = "ioctl", .when = { SW_ARG_IS(1, FIONBIO) } },
     { .names = "ioctl", .when = { SW_ARG_IS(1, FIONREAD) } },
     { .names = "ioctl", .when = { SW_ARG_IS(1, FIOCLEX) } },

@@ -3,8 +3,10 @@
 
 #include <errno.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/base/macro.h"
 #include "common/base/text.h"
 #include "common/crypto/secret.h"
 #include "common/io/file.h"
@@ -14,6 +16,8 @@
 #define DIGITS     "0123456789"
 #define NAME_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ.-_" DIGITS
 #define SEPARATORS ", \t"
+#define CGROUPS    "/sys/fs/cgroup"
+#define HYBRID_V2  CGROUPS "/unified"
 
 static int add_hosts(Swarm__V1__VisualizerSetup *s, const char *list, struct sw_err *err)
 {
@@ -83,6 +87,13 @@ int visualizer_setup_new(Swarm__V1__VisualizerSetup **out, const struct visualiz
     Swarm__V1__VisualizerSetup *s = pb_new(&swarm__v1__visualizer_setup__descriptor);
 
     s->output = o->output;
+    for (size_t i = 0; i < SW_ARRAY_LEN(o->groups); i++) {
+        if (o->groups[i] != NULL && o->groups[i][0] != '\0')
+            pb_add(&s->n_groups, &s->groups, sw_strdup(o->groups[i]));
+    }
+    if (o->cgroup_parent != NULL)
+        s->container_cgroups = sw_asprintf(
+            "%s/%s", access(HYBRID_V2, F_OK) == 0 ? HYBRID_V2 : CGROUPS, o->cgroup_parent);
     for (size_t i = 0; i < o->n_hosts; i++) {
         if (add_hosts(s, o->hosts[i], err) < 0)
             return err->code;

@@ -18,6 +18,8 @@ struct visualizer_options { /* all borrowed */
     const char *const *hosts; /* each is a comma-separated list of names; ports are ignored */
     size_t n_hosts;
     const char *password_file; /* NULL or "": no password */
+    const char *groups[2];     /* of the API sockets; NULL or "": none */
+    const char *cgroup_parent; /* of containers; may be NULL */
 };
 
 /**

@@ -11,8 +11,10 @@
 #include "cli/cmd/service/task_select.h"
 #include "cli/render/escape.h"
 #include "common/base/fd.h"
+#include "common/base/id.h"
 #include "common/base/parse.h"
 #include "common/base/time.h"
+#include "common/io/tcp_owner.h"
 
 #define REQUEST_MS  15000
 #define DESCRIPTORS (8 * PORT_FORWARD_CONNECTIONS) /* libcurl has several for each connection */
@@ -179,11 +181,21 @@ int visualizer_run(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     SW_CLEANUP(forward_fini) struct forward f = { .relay.path = visualizer_path, .cli = cli };
     SW_CLEANUP(sw_free_ptr) char *url = NULL;
+    struct sw_tcp_owner owner;
+    uint8_t random[16];
+    char secret[2 + 2 * sizeof(random)] = "/";
 
     if ((args_set(args, "port") && parse_port(args_str(args, "port"), 0, &f.local[0], err) < 0) ||
         add_listener(&f, err) < 0 || check_access(&f, err) < 0)
         return err->code;
-    url = cli_printf("http://127.0.0.1:%u/", f.local[0]);
+    /* A secret in the URL is the second choice, because the browser's arguments are public. */
+    f.relay.own_user = sw_tcp_owner(f.relay.listeners[0], &owner) == 0;
+    if (!f.relay.own_user) {
+        sw_random(random, sizeof(random));
+        sw_hex(random, sizeof(random), secret + 1);
+        f.relay.secret_path = secret;
+    }
+    url = cli_printf("http://127.0.0.1:%u%s/", f.local[0], f.relay.own_user ? "" : secret);
     printf("The visualizer is at %s\n", url);
     fflush(stdout);
     fputs("Press Ctrl-C to stop.\n", stderr);

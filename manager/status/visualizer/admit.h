@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * admit.h - access control for the visualizer. Pure.
  *
- * Without a password, anybody who can reach the port may view the visualizer. A web site that such
+ * Without a password, access follows from the connection alone (local_users.h). A web site that such
  * a user visits must not gain the same access. It could point its own name at our address (DNS
  * rebinding), which the Host header reveals, or open the event stream from its own page, which
  * Sec-Fetch-Site reveals (W3C Fetch Metadata).

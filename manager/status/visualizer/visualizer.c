@@ -13,6 +13,7 @@
 #include "common/base/time.h"
 #include "common/http/docker.h"
 #include "common/http/server.h"
+#include "common/io/hostport.h"
 #include "common/io/timer.h"
 #include "common/io/turn_queue.h"
 #include "common/log/log.h"
@@ -21,6 +22,7 @@
 #include "manager/status/visualizer/feed.h"
 #include "manager/status/visualizer/history_file.h"
 #include "manager/status/visualizer/hub.h"
+#include "manager/status/visualizer/local_users.h"
 #include "manager/status/visualizer/page.h"
 #include "manager/status/why/why.h"
 #include "proto/pb.h"
@@ -53,6 +55,7 @@ struct visualizer {
     unsigned judge_slices; /* likewise for the search for problems */
     int64_t judge_rest_ms; /* the pause after the last search lasts until then */
     struct downloads downloads;
+    struct local_users local_users;
     struct why *why;
     struct sw_timer poll; /* runs while somebody watches */
     void (*on_poll)(void *arg);
@@ -60,6 +63,7 @@ struct visualizer {
     void *poll_arg; /* of both callbacks */
     int64_t pushed_ms;
     bool unjudged; /* a change is waiting for the judge timer */
+    bool on_loopback;
     uint16_t port;
 };
 
@@ -95,8 +99,8 @@ static void refuse(struct http_request *req, int status, const char *text)
     http_reply(req, status, "text/plain; charset=utf-8", text, strlen(text));
 }
 
-/* Every request comes through here first. Return: false: answered. */
-static bool admit(const struct visualizer *v, struct http_request *req)
+/* Every request comes through here first. Return: false if it is answered or put aside. */
+static bool admit(struct visualizer *v, struct http_request *req)
 {
     security(req);
     if (!admit_host(http_header(req, "Host"), v->view, v->setup->hosts, v->setup->n_hosts)) {
@@ -114,11 +118,12 @@ static bool admit(const struct visualizer *v, struct http_request *req)
         refuse(req, 401, "a password is required; any user name is accepted\n");
         return false;
     }
-    return true;
+    return !v->on_loopback || v->setup->password[0] != '\0' ||
+           local_users_admit(&v->local_users, req, v->setup);
 }
 
 /* Like admit(), for requests that read the view. */
-static bool admit_reading(const struct visualizer *v, struct http_request *req)
+static bool admit_reading(struct visualizer *v, struct http_request *req)
 {
     if (!admit(v, req))
         return false;
@@ -303,6 +308,19 @@ static void on_changed(void *arg)
 
 /* ---- life ------------------------------------------------------------------------------------ */
 
+static bool is_loopback(const char *address)
+{
+    struct sw_hostport at;
+    struct sw_err ignored;
+    struct sw_ip ip;
+
+    if (sw_hostport_parse(address, 0, &at, &ignored) < 0)
+        return true;
+    if (!sw_ip_parse(at.host, &ip))
+        return strcmp(at.host, "localhost") == 0;
+    return ip.len == 4 ? ip.b[0] == 127 : strcmp(sw_ip_text(ip).s, "::1") == 0;
+}
+
 /* The Unix socket is of use even if another program has the TCP port. */
 static int open_listeners(struct visualizer *v, const struct visualizer_options *o,
                           struct sw_err *err)
@@ -334,6 +352,9 @@ int visualizer_new(struct visualizer **out, const struct visualizer_options *o, 
     v->poll_arg = o->arg;
     v->loop = o->loop;
     v->view = o->view;
+    v->on_loopback = is_loopback(o->address);
+    v->local_users.loop = o->loop;
+    sw_list_init(&v->local_users.waiting);
     sw_timer_init(&v->push, o->loop, on_push, v);
     sw_timer_init(&v->beat, o->loop, on_beat, v);
     sw_timer_init(&v->judge, o->loop, on_judge, v);
@@ -431,6 +452,7 @@ void visualizer_free(struct visualizer *v)
     sw_timer_fini(&v->poll);
     sw_turn_fini(&v->push_more);
     sw_turn_fini(&v->judge_more);
+    local_users_fini(&v->local_users);
     downloads_fini(&v->downloads);
     why_free(sw_steal(v->why));
     hub_free(sw_steal(v->hub));
