@@ -200,14 +200,14 @@ def test_rejected_stack_deploy_leaves_nothing_behind(pair, text, place, words):
 
 
 @pytest.mark.parametrize("length", (8, 12))
-def test_external_network_that_is_a_short_id_prefix_gets_a_warning(pair, length):
+def test_external_network_that_is_a_short_id_prefix_is_refused(pair, length):
     prefix = pair.run("docker", "network", "inspect", "-f", "{{.Id}}", "on1").stdout[:length]
     with open(os.path.join(pair.folder, "prefix.yml"), "w") as f:  # the missing secret prevents the deploy
         f.write("services: {web: {image: 'busybox:1', networks: [n], secrets: [s]}}\nsecrets: {s: {external: true}}\n"
                 "networks: {n: {external: true, name: '%s'}}\n" % prefix)
     r = pair.run(SWARM, "stack", "deploy", "--resolve-image", "never", "-c", "prefix.yml", "demo")
     assert "secret not found" in r.stderr
-    assert r.stderr.count(f'no network is named "{prefix}", so the stack uses on1') == (length < 12)
+    assert r.stderr.count(f'network "{prefix}" is declared as external, but could not') == (length < 12)
 
 
 def test_swarm_reads_variables_from_dotenv_and_docker_does_not(pair):

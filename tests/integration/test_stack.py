@@ -264,13 +264,29 @@ remove  service shop_old
     for old, new, message in (("internal: false", "internal: true", "networks.back: network shop_back exists and "
                                "cannot be changed (Internal: false -> true)"),
                               ("10.77.", "10.78.", "networks.front: network shop_front exists and cannot be changed"),
-                              ("size=1m", "size=2m", "volumes.data: volume shop_data exists with other driver_opts")):
-        r = stack(lab, "deploy" if "internal" in old else "diff", "shop", text.replace(old, new))
-        assert message in r.stderr, r.stderr
+                              ("size=1m", "size=2m", "with other driver options, which cannot be changed\n  To go on")):
+        r = stack(lab, "deploy" if "internal" in old else "diff", "shop", text.replace(old, new), check=False)
+        assert r.returncode == 1 and message in r.stderr, r.stderr
     assert lab.service("shop_web")["Spec"] == spec
     stack(lab, "deploy", "shop", text.replace("internal: false", "internal: true, name: shop_private"))
     assert lab.api("GET", "/networks/shop_private")["Internal"]
     swarm(lab, "stack", "rm", "shop")
+
+
+def test_all_refusals_come_together_before_anything_changes(lab):
+    r = stack(lab, "deploy", "wrong", """services:
+  fine: {image: "busybox:1"}
+  one: {image: "busybox:1", networks: [a, b], secrets: [key], ports: ["7946:80"]}
+  two: {image: "busybox:1", hostname: "{{.Nothing}}", volumes: ["disk:/data"]}
+networks: {a: {external: true, name: absent-a}, b: {external: true, name: absent-b}}
+secrets: {key: {external: true}}
+volumes: {disk: {driver_opts: {type: nfs}}}
+""", check=False)
+    causes = ['"absent-a"', '"absent-b"', "secret not found: key", "services.one: port '7946'", '"device"', "Nothing"]
+    lines = r.stderr.splitlines()
+    assert (r.returncode, r.stdout, len(lines)) == (1, "", len(causes)), r.stderr
+    assert all(cause in line for cause, line in zip(causes, lines)), r.stderr
+    assert "wrong" not in swarm(lab, "network", "ls").stdout
 
 
 def test_build_replaces_tasks_only_if_the_image_changed(lab, tmp_path):

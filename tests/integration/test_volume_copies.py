@@ -241,15 +241,18 @@ def test_volume_that_is_not_shared_gets_a_warning(lab: Lab) -> None:
     assert "apart from service first" in create(lab, "second", "unplaced", "--replicas", "0", "--constraint", ON_2)
 
 
-def test_other_options_for_an_existing_volume_get_a_warning(lab: Lab) -> None:
+def test_other_options_for_an_existing_volume_are_refused(lab: Lab) -> None:
     mount = "scratch,volume-opt=type=tmpfs,volume-opt=device=tmpfs,volume-opt=o=size="
     assert create(lab, "scratch", mount + "1m", "--constraint", ON_2) == ""
     wait_reported(lab, "node2/scratch")
     assert update(lab, "scratch", "--replicas", "0") == ""
     for changed in (mount + "2m", "scratch"):
-        assert "volume scratch exists on node2 with other driver options" in update(
-            lab, "scratch", "--mount-add", f"target=/data,source={changed}")
-    update(lab, "scratch", "--replicas", "1", "--mount-add", f"target=/data,source={mount}2m")
+        said = swarm(lab, "service", "update", "--detach", "--mount-add", f"target=/data,source={changed}", "scratch",
+                     fails=True).stderr
+        assert "volume scratch exists on node2 with other driver options" in said
+    # The leader knows the options of a volume only from the services that mount it.
+    lab.docker("service", "rm", "scratch")
+    create(lab, "scratch", mount + "2m", "--constraint", ON_2)
     wait_for("the problem",
              lambda: "volume scratch keeps the driver options" in json.dumps(lab.api("GET", "/problems")))
     lab.docker("service", "rm", "scratch")

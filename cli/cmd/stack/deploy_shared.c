@@ -38,22 +38,20 @@ static bool has_item(const json_t *list, const char *member, const char *value)
 }
 
 /* @warned: the objects that have been reported. */
-static int report(const struct deploy *d, const char *kind, const char *name, const char *other,
-                  struct strv *warned, struct sw_err *err)
+static void report(struct deploy *d, const char *kind, const char *name, const char *other,
+                   struct strv *warned)
 {
     SW_CLEANUP(sw_free_ptr) char *object = cli_printf("%s %s", kind, name);
 
     /* The key b_c of stack a and the key c of stack a_b. An existing stack must remain deployable. */
     if (*key_of(name, d->stack) != '\0' && *key_of(name, other) != '\0' &&
         json_object_size(d->services) == 0)
-        return sw_err_set(
-            err, SW_E_CONFLICT,
-            "%s is also the name of one in stack %s; choose another name for this stack", object,
-            other);
-    if (!strv_has(warned, object))
+        stack_refuse(d,
+                     "%s is also the name of one in stack %s; choose another name for this stack",
+                     object, other);
+    else if (!strv_has(warned, object))
         compose_warn(&stack_world, "%s is shared with stack %s", object, other);
     strv_add(warned, object);
-    return 0;
 }
 
 /* Volumes with different names can be the same directory or NFS export. */
@@ -89,8 +87,7 @@ static void list_routes(const json_t *spec, struct strv *out)
 }
 
 /* The second service would get the requests as soon as the first is removed or renamed. */
-static int check_routes(const struct deploy *d, const json_t *spec, const json_t *other,
-                        struct sw_err *err)
+static void check_routes(struct deploy *d, const json_t *spec, const json_t *other)
 {
     SW_CLEANUP(strv_fini) struct strv wanted = { 0 };
     SW_CLEANUP(strv_fini) struct strv deployed = { 0 };
@@ -100,13 +97,11 @@ static int check_routes(const struct deploy *d, const json_t *spec, const json_t
     list_routes(js_get(json_object_get(d->services, js_str(spec, "Name")), "Spec"), &deployed);
     list_routes(other, &taken);
     for (size_t i = 0; i < wanted.n; i++) {
-        if (!strv_has(&taken, wanted.v[i]) || strv_has(&deployed, wanted.v[i]))
-            continue;
-        (void)sw_err_set(err, SW_E_CONFLICT, "the service %s already has the route %s",
-                         js_str(other, "Name"), wanted.v[i]);
-        return stack_place(d, "service", js_str(spec, "Name"), err);
+        if (strv_has(&taken, wanted.v[i]) && !strv_has(&deployed, wanted.v[i]))
+            stack_refuse_at(d, "service", js_str(spec, "Name"),
+                            "the service %s already has the route %s", js_str(other, "Name"),
+                            wanted.v[i]);
     }
-    return 0;
 }
 
 /* On a network of both stacks, the application of one can connect to the "db" of the other. */
@@ -149,13 +144,11 @@ static int check_pair(struct deploy *d, const json_t *spec, const json_t *other,
 
         if (*source != '\0' && strstr(source, ".Service.") == NULL &&
             (is_volume || (same_key && deploy_writes_host_path(each))) &&
-            has_item(js_get(other, MOUNTS), "Source", source) &&
-            report(d, is_volume ? "volume" : "host path", source, stack_of(other), warned, err) < 0)
-            return err->code;
-        if (same_key && mounts_same_device(other, each) &&
+            has_item(js_get(other, MOUNTS), "Source", source))
+            report(d, is_volume ? "volume" : "host path", source, stack_of(other), warned);
+        if (same_key && mounts_same_device(other, each))
             report(d, "volume device", js_str(each, DRIVER_OPTIONS ".device"), stack_of(other),
-                   warned, err) < 0)
-            return err->code;
+                   warned);
     }
     json_array_foreach(js_get(spec, SECRETS), i, each)
     {
@@ -164,14 +157,15 @@ static int check_pair(struct deploy *d, const json_t *spec, const json_t *other,
 
         if (!has_item(js_get(other, SECRETS), "SecretName", name))
             continue;
-        if (cmd_get(d->cli, "/secrets/", name, &secret, err) < 0 ||
-            (stack_is_generated(js_get(secret, "Spec")) &&
-             report(d, "secret", name, stack_of(other), warned, err) < 0))
+        if (cmd_get(d->cli, "/secrets/", name, &secret, err) < 0)
             return err->code;
+        if (stack_is_generated(js_get(secret, "Spec")))
+            report(d, "secret", name, stack_of(other), warned);
     }
     if (same_key)
         warn_of_same_name(d, spec, other);
-    return check_routes(d, spec, other, err);
+    check_routes(d, spec, other);
+    return 0;
 }
 
 /* A deploy would replace the content that the other stack runs with. */
@@ -189,13 +183,11 @@ static int check_file_objects(struct deploy *d, const char *kind, struct sw_err 
     {
         const json_t *spec = js_get(stored, "Spec");
 
-        if (!is_foreign(d, spec) || !has_item(wanted, "Name", js_str(spec, "Name")))
-            continue;
-        (void)sw_err_set(
-            err, SW_E_CONFLICT,
-            "%s %s belongs to stack %s; give it another name, or declare it as external", kind,
-            js_str(spec, "Name"), stack_of(spec));
-        return stack_place(d, kind, js_str(spec, "Name"), err);
+        if (is_foreign(d, spec) && has_item(wanted, "Name", js_str(spec, "Name")))
+            stack_refuse_at(
+                d, kind, js_str(spec, "Name"),
+                "%s %s belongs to stack %s; give it another name, or declare it as external", kind,
+                js_str(spec, "Name"), stack_of(spec));
     }
     return 0;
 }
@@ -217,7 +209,13 @@ static int use_existing_networks(struct deploy *d, struct sw_err *err)
         if (strcmp(js_str(network, "Name"), name) != 0 ||
             strcmp(js_str(network, "Scope"), "swarm") != 0)
             continue;
-        if (is_foreign(d, network))
+        if (js_bool(json_array_get(wanted, i), "Internal") && !js_bool(network, "Internal"))
+            stack_refuse_at(d, "network", name,
+                            "network %s exists and is not internal\n"
+                            "  For an internal network of this stack, remove its \"name\".\n"
+                            "  To join the existing network, remove \"internal\".",
+                            name);
+        else if (is_foreign(d, network))
             compose_warn(&stack_world, "network %s is shared with stack %s", name,
                          stack_of(network));
         json_array_remove(wanted, i);
@@ -244,7 +242,7 @@ static bool is_missing_volume(struct deploy *d, const char *name)
 }
 
 /* A node would create it, and the service would start without the data that the file expects. */
-static int check_external_volumes(struct deploy *d, const json_t *spec, struct sw_err *err)
+static void check_external_volumes(struct deploy *d, const json_t *spec)
 {
     const json_t *old = json_object_get(d->services, js_str(spec, "Name"));
     const json_t *mount;
@@ -259,13 +257,11 @@ static int check_external_volumes(struct deploy *d, const json_t *spec, struct s
         if (!is_external || strstr(name, "{{") != NULL ||
             has_item(js_get(old, "Spec." MOUNTS), "Source", name) || !is_missing_volume(d, name))
             continue;
-        (void)sw_err_set(err, SW_E_NOT_FOUND,
-                         "external volume %s was not found in the cluster; import it, or create an "
-                         "empty one with \"swarm volume create\"",
-                         name);
-        return stack_place(d, "volume", name, err);
+        stack_refuse_at(d, "volume", name,
+                        "external volume %s was not found in the cluster; import it, or create an "
+                        "empty one with \"swarm volume create\"",
+                        name);
     }
-    return 0;
 }
 
 int deploy_check_shared(struct deploy *d, struct sw_err *err)
@@ -278,11 +274,7 @@ int deploy_check_shared(struct deploy *d, struct sw_err *err)
     if (check_file_objects(d, "secret", err) < 0 || check_file_objects(d, "config", err) < 0 ||
         use_existing_networks(d, err) < 0 || cli_get(d->cli, "/services", &all, err) < 0)
         return err->code;
-    json_array_foreach(js_get(d->wanted, "services"), k, spec)
-    {
-        if (check_external_volumes(d, spec, err) < 0)
-            return err->code;
-    }
+    json_array_foreach(js_get(d->wanted, "services"), k, spec) check_external_volumes(d, spec);
     json_array_foreach(all, i, service)
     {
         const json_t *other = js_get(service, "Spec");

@@ -5,7 +5,6 @@
 
 #include "cli/base/text.h"
 #include "cli/cmd/stack/stack_deploy.h"
-#include "cli/render/escape.h"
 #include "cli/spec/ports.h"
 #include "common/rules/host_ip.h"
 
@@ -30,14 +29,16 @@ int stack_fail(const struct deploy *d, const char *kind, const char *name, const
 
 /* Node-local predefined networks are accepted unless the daemon says that services cannot use
  * them. */
-static int check_builtin(struct deploy *d, const char *name, struct sw_err *err)
+static void check_builtin(struct deploy *d, const char *name)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     json_auto_t *network = NULL;
+    struct sw_err why;
 
     url_path(&url, "/networks/", name, "");
     url_query(&url, "scope", "swarm");
-    return cli_get(d->cli, sw_buf_str(&url), &network, err) == SW_E_UNSUPPORTED ? err->code : 0;
+    if (cli_get(d->cli, sw_buf_str(&url), &network, &why) == SW_E_UNSUPPORTED)
+        stack_refuse_at(d, "network", name, "%s", why.msg);
 }
 
 static int check_network(struct deploy *d, const char *name, struct sw_err *err)
@@ -49,30 +50,27 @@ static int check_network(struct deploy *d, const char *name, struct sw_err *err)
     if (text_prefix(name, "container:"))
         return 0;
     for (size_t k = 0; k < 4; k++) {
-        if (strcmp(name, builtin[k]) == 0)
-            return check_builtin(d, name, err);
+        if (strcmp(name, builtin[k]) == 0) {
+            check_builtin(d, name);
+            return 0;
+        }
     }
     r = cmd_get(d->cli, "/networks/", name, &network, err);
-    if (r == SW_E_NOT_FOUND)
-        return sw_err_set(
-            err, SW_E_NOT_FOUND,
-            "network \"%s\" is declared as external, but could not be found. You need "
-            "to create a swarm-scoped network before the stack is deployed",
-            name);
-    if (r == 0 && strcmp(js_str(network, "Scope"), "swarm") != 0)
-        return sw_err_set(
-            err, SW_E_INVALID,
-            "network \"%s\" is declared as external, but it is not in the right scope: "
-            "\"%s\" instead of \"swarm\"",
-            name, js_str(network, "Scope"));
-    /* Docker accepts an ID prefix too, but a short one such as "db" was probably meant as a name. */
-    if (r == 0 && strlen(name) < SHORT_ID_CHARS && text_prefix(js_str(network, "Id"), name) &&
-        strcasecmp(js_str(network, "Name"), name) != 0)
-        escape_printf(stderr,
-                      "WARNING: no network is named \"%s\", so the stack uses %s, whose ID begins "
-                      "with that\n",
-                      name, js_str(network, "Name"));
-    return r;
+    if (r < 0 && r != SW_E_NOT_FOUND)
+        return r;
+    /* A short name such as "db" can be the beginning of the ID of an unrelated network. */
+    if (r < 0 || (strlen(name) < SHORT_ID_CHARS && text_prefix(js_str(network, "Id"), name) &&
+                  strcasecmp(js_str(network, "Name"), name) != 0))
+        stack_refuse_at(d, "network", name,
+                        "network \"%s\" is declared as external, but could not be found. You need "
+                        "to create a swarm-scoped network before the stack is deployed",
+                        name);
+    else if (strcmp(js_str(network, "Scope"), "swarm") != 0)
+        stack_refuse_at(d, "network", name,
+                        "network \"%s\" is declared as external, but it is not in the right scope: "
+                        "\"%s\" instead of \"swarm\"",
+                        name, js_str(network, "Scope"));
+    return 0;
 }
 
 /* Checks that the secrets or configs of a service exist, unless this deployment creates them. */
@@ -96,8 +94,8 @@ static int check_refs(struct deploy *d, const json_t *refs, const char *kind, st
         }
         r = made ? 0 : cmd_get(d->cli, secret ? "/secrets/" : "/configs/", name, &object, err);
         if (r == SW_E_NOT_FOUND)
-            (void)sw_err_set(err, r, "%s not found: %s", kind, name);
-        if (r < 0)
+            stack_refuse_at(d, kind, name, "%s not found: %s", kind, name);
+        else if (r < 0)
             return stack_place(d, kind, name, err);
     }
     return 0;
@@ -126,7 +124,7 @@ static bool publishes(const json_t *other, const json_t *spec, const json_t *por
     return false;
 }
 
-static int check_ports(struct deploy *d, const json_t *all, const json_t *spec, struct sw_err *err)
+static void check_ports(struct deploy *d, const json_t *all, const json_t *spec)
 {
     size_t i, k;
     json_t *port, *other;
@@ -140,12 +138,11 @@ static int check_ports(struct deploy *d, const json_t *all, const json_t *spec, 
             if (js_int(port, "PublishedPort") == 0 || json_object_get(d->services, name) != NULL ||
                 !publishes(other, spec, port))
                 continue;
-            (void)sw_err_set(err, SW_E_INVALID, "port '%lld' is already in use by service '%s'",
-                             (long long)js_int(port, "PublishedPort"), name);
-            return stack_place(d, "service", js_str(spec, "Name"), err);
+            stack_refuse_at(d, "service", js_str(spec, "Name"),
+                            "port '%lld' is already in use by service '%s'",
+                            (long long)js_int(port, "PublishedPort"), name);
         }
     }
-    return 0;
 }
 
 int stack_check(struct deploy *d, struct sw_err *err)
@@ -167,9 +164,9 @@ int stack_check(struct deploy *d, struct sw_err *err)
         const json_t *container = js_get(each, "TaskTemplate.ContainerSpec");
 
         if (check_refs(d, js_get(container, "Secrets"), "secret", err) < 0 ||
-            check_refs(d, js_get(container, "Configs"), "config", err) < 0 ||
-            check_ports(d, all, each, err) < 0)
+            check_refs(d, js_get(container, "Configs"), "config", err) < 0)
             return err->code;
+        check_ports(d, all, each);
     }
     return 0;
 }

@@ -3,6 +3,7 @@
  * and keys that change an existing service although the file may be the same. */
 #include <string.h>
 
+#include "cli/base/text.h"
 #include "cli/cmd/stack/stack_deploy.h"
 #include "cli/spec/labels.h"
 #include "cli/spec/ports.h"
@@ -18,22 +19,41 @@ static bool differ(const json_t *a, const json_t *b)
     return json_array_size(changes) > 0;
 }
 
-/* @text: owned. */
-static void report(struct deploy *d, struct strv *to, const char *kind, const char *name,
-                   char *text)
+/* Docker's client does not compare the objects, so "docker" only warns. @text: owned. */
+static void report(struct deploy *d, bool refuse, const char *kind, const char *name, char *text)
 {
     SW_CLEANUP(sw_free_ptr) char *key = cli_printf("%s %s", kind, name);
     const char *place = js_text(json_object_get(js_get(d->wanted, "places"), key));
 
-    strv_take(to, cli_printf("%s%s%s %s", place, *place != '\0' ? ": " : "", key, text));
+    if (refuse && !d->as_docker)
+        stack_refuse_at(d, kind, name, "%s %s", key, text);
+    else
+        compose_warn(&stack_world, "%s%s%s %.*s", place, *place != '\0' ? ": " : "", key,
+                     (int)strcspn(text, "\n"), text);
     sw_free(text);
 }
 
-static void check_network(struct deploy *d, const json_t *wanted, struct stack_conflicts *out)
+/* The value for the key "name" of a network that replaces @name. A literal one would make all stacks
+ * of a project share the network. Release with sw_free(). */
+static char *next_network_name(const struct deploy *d, const char *name)
+{
+    size_t len = strlen(d->stack);
+    bool scoped = d->as_project && text_prefix(name, d->stack) && name[len] == '_';
+
+    for (unsigned n = 2;; n++) {
+        SW_CLEANUP(sw_free_ptr) char *next = cli_printf("%s-%u", name, n);
+
+        if (json_object_get(d->networks, next) == NULL)
+            return scoped ? cli_printf("${COMPOSE_PROJECT_NAME}%s", next + len) : sw_steal(next);
+    }
+}
+
+static void check_network(struct deploy *d, const json_t *wanted)
 {
     const char *name = js_str(wanted, "Name");
     const json_t *existing = json_object_get(d->networks, name);
     json_auto_t *changes = existing != NULL ? compare_network(existing, wanted) : NULL;
+    SW_CLEANUP(sw_free_ptr) char *next = next_network_name(d, name);
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     const json_t *change;
     size_t i;
@@ -43,13 +63,18 @@ static void check_network(struct deploy *d, const json_t *wanted, struct stack_c
         sw_buf_puts(&text, i > 0 ? "; " : "");
         spec_diff_format(&text, change);
     }
+    /* "stack rm" is no remedy: it deletes anonymous volumes and the files that only the cluster has. */
     if (text.len > 0)
-        report(d, &out->warnings, "network", name,
-               cli_printf("exists and cannot be changed (%s). Give it another \"name\" to move the "
-                          "services to a new network, or remove the stack and deploy it again",
-                          sw_buf_str(&text)));
+        report(d, true, "network", name,
+               cli_printf("exists and cannot be changed (%s)\n"
+                          "  To move the services to a new network with these settings, give it "
+                          "name: \"%s\"%s.\n"
+                          "  To keep the network, write its present settings in the file.",
+                          sw_buf_str(&text), next,
+                          js_len(wanted, "IPAM.Config") > 0 ? ", and a subnet that is not in use"
+                                                            : ""));
     else if (existing != NULL && differ(js_get(existing, "Labels"), js_get(wanted, "Labels")))
-        report(d, &out->warnings, "network", name, cli_strdup("exists and keeps its labels"));
+        report(d, false, "network", name, cli_strdup("exists and keeps its labels"));
 }
 
 /* Return: the VolumeOptions with which an existing service of the stack declares the volume. */
@@ -76,40 +101,39 @@ static bool is_replicated(const json_t *volume_options)
     return strcmp(js_str(volume_options, "DriverConfig.Name"), "replicated") == 0;
 }
 
-/* Each node has its own volume. Only the one on this manager can be inspected, so the others are
- * assumed to have the options of the deployed services. The options are not shown, because they may
- * contain a password. */
-static int check_volume(struct deploy *d, const json_t *mount, struct stack_conflicts *out,
-                        struct sw_err *err)
+/* The leader refuses a change of a deployed volume. It does not know the options of one that no service
+ * mounts, but those on this manager can be inspected. They are not shown, because they may contain a
+ * password. */
+static int check_volume(struct deploy *d, const json_t *mount, struct sw_err *err)
 {
     const char *name = js_str(mount, "Source");
     const json_t *options = js_get(mount, "VolumeOptions.DriverConfig.Options");
     const json_t *deployed = deployed_volume(d, name);
     json_auto_t *local = NULL;
     int r = cmd_get(d->cli, "/volumes/", name, &local, err);
-    /* A volume of the first release has no record of its labels and options. */
-    bool known = r == 0 && js_len(local, "Labels") + js_len(local, "Options") > 0;
-    bool local_differs = known && differ(js_get(local, "Options"), options);
-    bool changed = deployed != NULL ? differ(js_get(deployed, "DriverConfig.Options"), options)
-                                    : json_object_size(options) > 0 && local_differs;
+    /* A replicated volume can be converted and resized, and the manager says when that is needed. */
+    bool differs = json_object_size(options) > 0 && js_len(local, "Options") > 0 &&
+                   differ(js_get(local, "Options"), options) &&
+                   !is_replicated(js_get(mount, "VolumeOptions")) && !is_replicated(deployed);
 
     if (r < 0 && r != SW_E_NOT_FOUND)
         return r;
-    /* Such a volume can be converted and resized, and the manager says when that is needed. */
-    if (is_replicated(js_get(mount, "VolumeOptions")) || is_replicated(deployed))
-        changed = local_differs = false;
-    if (changed && (!known || local_differs))
-        report(d, &out->warnings, "volume", name,
-               cli_strdup("exists with other driver_opts and cannot be changed. Give it another "
-                          "\"name\", or remove the stack and then the volume on every node that "
-                          "has it. In both cases, its files are not copied to the new volume"));
-    else if (local_differs && json_object_size(options) > 0)
+    if (differs && deployed == NULL)
         report(
-            d, &out->warnings, "volume", name,
+            d, true, "volume", name,
+            cli_printf(
+                "exists with other driver_opts, which cannot be changed\n"
+                "  To go on using it, write the options that \"swarm volume inspect %s\" shows.\n"
+                "  To use the new options, give it another \"name\". The old volume keeps its "
+                "files, which are not copied.",
+                name));
+    else if (differs && !differ(js_get(deployed, "DriverConfig.Options"), options))
+        report(
+            d, false, "volume", name,
             cli_strdup("has other driver_opts on this node, and keeps them until it is removed"));
     else if (deployed != NULL &&
              differ(js_get(deployed, "Labels"), js_get(mount, "VolumeOptions.Labels")))
-        report(d, &out->warnings, "volume", name, cli_strdup("keeps its labels where it exists"));
+        report(d, false, "volume", name, cli_strdup("keeps its labels where it exists"));
     return 0;
 }
 
@@ -137,8 +161,7 @@ static bool reserves_gpus(const json_t *spec)
 }
 
 /* Docker's client and earlier releases ignore these keys. */
-static void check_first_effect(struct deploy *d, const json_t *spec, const json_t *stored,
-                               struct stack_conflicts *out)
+static void check_first_effect(struct deploy *d, const json_t *spec, const json_t *stored)
 {
     SW_CLEANUP(labels_fini) struct sw_labels next = labels_of(spec);
     SW_CLEANUP(labels_fini) struct sw_labels was = labels_of(stored);
@@ -156,22 +179,22 @@ static void check_first_effect(struct deploy *d, const json_t *spec, const json_
         js_len(stored, "EndpointSpec.Ports") > 0)
         sw_strs_add(&keys, "a host address in \"ports\"");
     for (size_t i = 0; i < keys.n; i++)
-        report(d, &out->warnings, "service", js_str(spec, "Name"),
+        report(d, false, "service", js_str(spec, "Name"),
                sw_asprintf("has run without %s, which takes effect with this deploy", keys.v[i]));
 }
 
 /* @volumes: the names that have been checked. */
 static int check_service(struct deploy *d, const json_t *spec, struct strv *volumes,
-                         struct stack_conflicts *out, struct sw_err *err)
+                         struct sw_err *err)
 {
     const json_t *stored = js_get(json_object_get(d->services, js_str(spec, "Name")), "Spec");
     const json_t *mount;
     size_t i;
 
     if (stored != NULL)
-        check_first_effect(d, spec, stored, out);
+        check_first_effect(d, spec, stored);
     if (stored != NULL && strcmp(mode_of(stored), mode_of(spec)) != 0)
-        report(d, &out->errors, "service", js_str(spec, "Name"),
+        report(d, true, "service", js_str(spec, "Name"),
                cli_printf("is %s: service mode change is not allowed. Remove the service first",
                           mode_of(stored)));
     json_array_foreach(js_get(spec, MOUNTS), i, mount)
@@ -181,29 +204,23 @@ static int check_service(struct deploy *d, const json_t *spec, struct strv *volu
             strv_has(volumes, js_str(mount, "Source")))
             continue;
         strv_add(volumes, js_str(mount, "Source"));
-        if (check_volume(d, mount, out, err) < 0)
+        if (check_volume(d, mount, err) < 0)
             return err->code;
     }
     return 0;
 }
 
-int stack_find_conflicts(struct deploy *d, struct stack_conflicts *out, struct sw_err *err)
+int stack_check_conflicts(struct deploy *d, struct sw_err *err)
 {
     SW_CLEANUP(strv_fini) struct strv volumes = { 0 };
     const json_t *each;
     size_t i;
 
-    json_array_foreach(js_get(d->wanted, "networks"), i, each) check_network(d, each, out);
+    json_array_foreach(js_get(d->wanted, "networks"), i, each) check_network(d, each);
     json_array_foreach(js_get(d->wanted, "services"), i, each)
     {
-        if (check_service(d, each, &volumes, out, err) < 0)
+        if (check_service(d, each, &volumes, err) < 0)
             return err->code;
     }
     return 0;
-}
-
-void stack_conflicts_fini(struct stack_conflicts *c)
-{
-    strv_fini(&c->errors);
-    strv_fini(&c->warnings);
 }

@@ -42,6 +42,9 @@ int stack_with_deploy(struct cli *cli, const struct args *args, enum file_format
 /** stack_refuse() - record why the deploy must not run, and go on checking. stack_with_deploy() prints all
  * reasons together, before anything is changed. The text has the cause, and then an indented line for each remedy. */
 void stack_refuse(struct deploy *d, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+/** stack_refuse_at() - likewise, after the position of the object @name of @kind in the files. */
+void stack_refuse_at(struct deploy *d, const char *kind, const char *name, const char *fmt, ...)
+    __attribute__((format(printf, 4, 5)));
 /** stack_diff() - print what stack_apply() would do. Return: also the status for --exit-code. */
 int stack_diff(struct deploy *d, struct sw_err *err);
 /** stack_apply() - after stack_build(), change the cluster and wait. Return: also an exit status. */
@@ -63,9 +66,8 @@ int deploy_set_defaults(struct deploy *d, struct sw_err *err);
 /** deploy_adapt_mounts() - have the missing host paths of @spec created, and name its anonymous volumes
  * so that the next task gets them too. */
 void deploy_adapt_mounts(const struct deploy *d, json_t *spec);
-/** deploy_check_shared() - warn of what another stack uses too. The mounts must be final.
- * Return: also SW_E_CONFLICT for an object that cannot be shared, and SW_E_NOT_FOUND for a missing
- * external volume. */
+/** deploy_check_shared() - warn of what another stack uses too. The mounts must be final. It refuses
+ * an object that cannot be shared, and a missing external volume. */
 int deploy_check_shared(struct deploy *d, struct sw_err *err);
 /** deploy_print_ports() - name the ports that become reachable from other machines. */
 void deploy_print_ports(const struct deploy *d);
@@ -74,7 +76,7 @@ bool deploy_writes_host_path(const json_t *mount);
 
 /* ---- stack_check.c --------------------------------------------------------------------------- */
 
-/** stack_check() - find the errors that depend on the cluster's state: missing external networks,
+/** stack_check() - refuse what depends on the cluster's state: missing external networks,
  * secrets and configs, and published ports that are already in use. */
 int stack_check(struct deploy *d, struct sw_err *err);
 /** stack_fail() - wrap @err as "<file position>: failed to <verb> <kind> <name>: <daemon's
@@ -88,15 +90,9 @@ int stack_place(const struct deploy *d, const char *kind, const char *name, stru
 
 /* ---- stack_conflicts.c ----------------------------------------------------------------------- */
 
-struct stack_conflicts {  /* messages; release with stack_conflicts_fini() */
-    struct strv errors;   /* the managers would refuse the change */
-    struct strv warnings; /* the deploy can continue */
-};
-
-/** stack_find_conflicts() - add the changes of networks, volumes and service modes that cannot be
- * applied to @out, and the keys that take effect in an existing service for the first time. */
-int stack_find_conflicts(struct deploy *d, struct stack_conflicts *out, struct sw_err *err);
-void stack_conflicts_fini(struct stack_conflicts *c);
+/** stack_check_conflicts() - refuse the changes of networks, volumes and service modes that cannot be
+ * applied, and warn of the keys that take effect in an existing service for the first time. */
+int stack_check_conflicts(struct deploy *d, struct sw_err *err);
 
 /* ---- stack_changes.c ------------------------------------------------------------------------- */
 
@@ -131,8 +127,7 @@ char *stack_describe_generated(const json_t *spec);
 /** stack_generated_difference() - a sentence on the options of @spec that the existing secret @stored
  * does not have. Return: release with sw_free(); NULL if there are none. */
 char *stack_generated_difference(const json_t *spec, const json_t *stored);
-/** stack_check_generated() - compare the secrets of the files with the stored generated ones.
- * Return: 0; SW_E_INVALID if the files have other content for one; the API's error. */
+/** stack_check_generated() - refuse other content for a generated secret that exists. */
 int stack_check_generated(struct deploy *d, struct sw_err *err);
 /** stack_put_generated() - create the secret unless it exists, or else update its labels. Options
  * that differ only cause a warning. @spec is borrowed.

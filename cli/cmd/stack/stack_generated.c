@@ -94,10 +94,8 @@ int stack_check_generated(struct deploy *d, struct sw_err *err)
                 continue;
             if (stack_compare_file(d, "secrets", spec, &stored, &content, err) < 0)
                 return stack_fail(d, "secret", name, "compare", err);
-            if (content != STACK_CONTENT_CHANGED)
-                continue;
-            (void)sw_err_set(err, SW_E_INVALID, SW_GENERATE_NOT_REPLACED, name);
-            return stack_place(d, "secret", name, err);
+            if (content == STACK_CONTENT_CHANGED)
+                stack_refuse_at(d, "secret", name, SW_GENERATE_NOT_REPLACED, name);
         }
     }
     return 0;

@@ -13,9 +13,11 @@
 #include "common/base/macro.h"
 #include "common/rules/service/cron.h"
 
+#define REFUSAL_BYTES_MAX 16384
+
 void stack_refuse(struct deploy *d, const char *fmt, ...)
 {
-    char text[4096];
+    char text[REFUSAL_BYTES_MAX];
     va_list ap;
 
     va_start(ap, fmt);
@@ -23,6 +25,20 @@ void stack_refuse(struct deploy *d, const char *fmt, ...)
     va_end(ap);
     if (!strv_has(&d->refusals, text))
         strv_add(&d->refusals, text);
+}
+
+void stack_refuse_at(struct deploy *d, const char *kind, const char *name, const char *fmt, ...)
+{
+    SW_CLEANUP(sw_free_ptr) char *key = cli_printf("%s %s", kind, name);
+    const char *place =
+        d->as_docker ? "" : js_text(json_object_get(js_get(d->wanted, "places"), key));
+    char text[REFUSAL_BYTES_MAX];
+    va_list ap;
+
+    va_start(ap, fmt);
+    (void)vsnprintf(text, sizeof(text), fmt, ap);
+    va_end(ap);
+    stack_refuse(d, "%s%s%s", place, *place != '\0' ? ": " : "", text);
 }
 
 static int check_manager(struct deploy *d, struct sw_err *err)
@@ -157,40 +173,22 @@ static int convert(struct deploy *d, struct compose *c, struct stack_files *file
     return build ? stack_read_builds(d, c, files, err) : 0;
 }
 
-/* Docker's client leaves these errors to the manager, so "docker" only warns. */
-static int report_conflicts(struct deploy *d, struct sw_err *err)
-{
-    SW_CLEANUP(stack_conflicts_fini) struct stack_conflicts found = { 0 };
-
-    if (stack_find_conflicts(d, &found, err) < 0)
-        return err->code;
-    for (size_t i = 0; i < found.warnings.n; i++)
-        compose_warn(&stack_world, "%s", found.warnings.v[i]);
-    for (size_t i = 0; i < found.errors.n; i++) {
-        if (d->as_docker)
-            compose_warn(&stack_world, "%s", found.errors.v[i]);
-        else
-            stack_refuse(d, "%s", found.errors.v[i]);
-    }
-    return 0;
-}
-
 /* Without this, an invalid service would be refused only after those before it had changed. */
-static void validate_services(struct deploy *d)
+static void validate_service(struct deploy *d, const json_t *spec)
 {
-    const json_t *spec;
-    size_t i;
+    const char *name = js_str(spec, "Name");
+    json_auto_t *preview = stack_preview(d, name, spec);
 
-    json_array_foreach(js_get(d->wanted, "services"), i, spec)
-    {
-        json_auto_t *preview = stack_preview(d, js_str(spec, "Name"), spec);
-        struct sw_err why;
+    /* An indented line is a remedy, and belongs to the refusal before it. */
+    for (const char *at = js_str(preview, "Refusal"); *at != '\0';) {
+        size_t n;
 
-        if (js_get(preview, "Refusal") == NULL)
-            continue;
-        (void)sw_err_set(&why, SW_E_INVALID, "%s", js_str(preview, "Refusal"));
-        (void)stack_place(d, "service", js_str(spec, "Name"), &why);
-        stack_refuse(d, "%s", why.msg);
+        if (text_prefix(at, "rpc error: ") && strstr(at, " desc = ") != NULL)
+            at = strstr(at, " desc = ") + strlen(" desc = ");
+        for (n = strcspn(at, "\n"); text_prefix(at + n, "\n ");)
+            n += 1 + strcspn(at + n + 1, "\n");
+        stack_refuse_at(d, "service", name, "%.*s", (int)n, at);
+        at += n + (at[n] != '\0');
     }
 }
 
@@ -221,10 +219,11 @@ static int check_cluster(struct deploy *d, struct sw_err *err)
     if (d->as_project && (project_files_prepare(d, err) < 0 || deploy_set_defaults(d, err) < 0 ||
                           deploy_check_shared(d, err) < 0))
         return err->code;
-    if (report_conflicts(d, err) < 0)
+    if (stack_check_conflicts(d, err) < 0)
         return err->code;
-    if (d->as_project)
-        validate_services(d);
+    /* Scripts for Docker's client expect the error of the request that creates the service. */
+    for (size_t i = 0; !d->as_docker && i < js_len(d->wanted, "services"); i++)
+        validate_service(d, json_array_get(js_get(d->wanted, "services"), i));
     return 0;
 }
 
@@ -272,6 +271,7 @@ int stack_with_deploy(struct cli *cli, const struct args *args, enum file_format
     stack_unload(&files, &c);
     if (r == 0)
         r = check_cluster(&d, err);
+    fflush(stdout);
     for (size_t i = 0; i < d.refusals.n; i++)
         escape_printf(stderr, "%s\n", d.refusals.v[i]);
     if (r < 0)

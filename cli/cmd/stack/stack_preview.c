@@ -28,6 +28,7 @@ json_t *stack_preview(const struct deploy *d, const char *name, const json_t *sp
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     json_t *preview = NULL;
     struct sw_err err;
+    int r;
 
     if (spec == NULL)
         url_path(&url, "/services/", name, "/preview-removal");
@@ -36,10 +37,11 @@ json_t *stack_preview(const struct deploy *d, const char *name, const json_t *sp
     stack_name_dropped(d, spec, &url);
     if (args_bool(d->args, "prune"))
         url_query(&url, "prune", "1");
-    /* An earlier release does not have the routes. */
-    if (client_call(d->client, spec != NULL ? "POST" : "GET", sw_buf_str(&url), spec, &preview,
-                    &err) < 0 &&
-        err.code != SW_E_NOT_FOUND)
+    r = client_call(d->client, spec != NULL ? "POST" : "GET", sw_buf_str(&url), spec, &preview,
+                    &err);
+    if (r == SW_E_INVALID || r == SW_E_UNSUPPORTED) /* the specification cannot be decoded */
+        return json_pack("{s:s}", "Refusal", cli_error(d->cli, &err));
+    if (r < 0 && r != SW_E_NOT_FOUND) /* an earlier release does not have the routes */
         escape_printf(stderr, "cannot check the placement of service %s: %s\n", name, err.msg);
     return preview;
 }

@@ -16,12 +16,14 @@
 #include "manager/api/control/names.h"
 #include "manager/api/control/network_settings.h"
 #include "manager/api/control/port_index.h"
+#include "manager/api/control/refusals.h"
 #include "manager/api/control/replicated/mounts.h"
 #include "manager/api/control/rollback.h"
 #include "manager/api/control/rotate.h"
 #include "manager/api/control/submit.h"
 #include "manager/api/control/templates.h"
 #include "manager/api/control/unusable_fields.h"
+#include "manager/api/control/volume_warnings.h"
 #include "manager/https/policy/labels.h"
 #include "manager/https/policy/proxy_service.h"
 #include "manager/service/autoscaler/policy.h"
@@ -232,6 +234,16 @@ void control_fini(struct control *c)
     port_index_free(sw_steal(c->ports));
 }
 
+static int check_ingress(const struct control *c, const Swarm__V1__ServiceSpec *spec,
+                         struct sw_err *err)
+{
+    if (!control_needs_ingress(spec) || control_ingress(c->view) != NULL)
+        return 0;
+    return sw_err_set(err, SW_E_PRECONDITION,
+                      "rpc error: code = FailedPrecondition desc = service needs ingress network, "
+                      "but no ingress network is present");
+}
+
 /* @was is the current specification of service @self, or NULL for a new service. */
 static int check(struct control *c, Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was,
                  uint64_t self, struct sw_err *err)
@@ -251,10 +263,10 @@ static int check(struct control *c, Swarm__V1__ServiceSpec *spec, const Swarm__V
     route_labels_resolve(c->view, spec, was);
     if (r == 0)
         r = check_exclusive_network(c, spec, err);
-    if (r == 0 && control_needs_ingress(spec) && control_ingress(c->view) == NULL)
-        r = sw_err_set(err, SW_E_PRECONDITION,
-                       "rpc error: code = FailedPrecondition desc = service needs ingress network, "
-                       "but no ingress network is present");
+    if (r == 0)
+        r = check_ingress(c, spec, err);
+    if (r == 0)
+        r = volume_check_options(c->view, spec, was, err);
     if (r == 0)
         r = control_check_ports(c, spec->endpoint, self, err);
     if (r == 0)
@@ -581,6 +593,31 @@ Swarm__V1__ServiceSpec *control_service_completed(struct control *c, const struc
     struct sw_err ignored;
 
     return complete_update(c, s->s, s->o->key, next, &ignored) == 0 ? sw_steal(next) : NULL;
+}
+
+void control_service_refusals(struct control *c, const struct view_service *s,
+                              const Swarm__V1__ServiceSpec *given, struct sw_strs *out)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = pb_clone(given);
+    const Swarm__V1__ServiceSpec *was = s != NULL ? s->s->spec : NULL;
+    struct sw_err why;
+
+    if (was != NULL)
+        mount_options_inherit(spec, was);
+    if (host_ip_resolve(spec, was, &why) < 0)
+        sw_strs_add(out, why.msg);
+    unusable_fields_drop(spec, was, NULL);
+    control_list_invalid(spec, was, out);
+    replicated_mounts_resolve(c->view, spec, was, NULL);
+    if (check_ingress(c, spec, &why) < 0)
+        sw_strs_add(out, why.msg);
+    if (volume_check_options(c->view, spec, was, &why) < 0)
+        sw_strs_add(out, why.msg);
+    if (spec->endpoint == NULL || spec->endpoint->n_ports == 0)
+        return;
+    port_index_update(&c->ports, c->view);
+    if (check_own_ports(c, spec->endpoint, s != NULL ? s->o->key : 0, &why) < 0)
+        sw_strs_add(out, why.msg);
 }
 
 static int complete_rollback(struct control *c, const struct view_service *vs,

@@ -13,7 +13,7 @@
 #include "common/rules/log_driver.h"
 #include "common/rules/name.h"
 #include "common/rules/plugin_name.h"
-#include "manager/api/control/control.h"
+#include "manager/api/control/refusals.h"
 #include "manager/api/control/templates.h"
 #include "manager/service/scheduler/constraint.h"
 #include "manager/view/predicates.h"
@@ -319,8 +319,9 @@ static int (*const parts[])(const Swarm__V1__ServiceSpec *s, struct sw_err *err)
     check_update,       check_log,       templates_check_commands,
 };
 
-int control_validate_service(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was,
-                             struct sw_err *err)
+/* @all: receives the error of each part; NULL to stop at the first. */
+static int validate(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was,
+                    struct sw_strs *all, struct sw_err *err)
 {
     if (spec->annotations == NULL || spec->annotations->name[0] == '\0')
         return sw_err_set(err, SW_E_INVALID, INVALID "meta: name must be provided");
@@ -331,10 +332,27 @@ int control_validate_service(const Swarm__V1__ServiceSpec *spec, const Swarm__V1
     for (size_t i = 0; i < SW_ARRAY_LEN(parts); i++) {
         struct sw_err before = { 0 };
 
-        if (parts[i](spec, err) == 0)
+        if (parts[i](spec, err) == 0 ||
+            (was != NULL && parts[i](was, &before) < 0 && strcmp(before.msg, err->msg) == 0))
             continue;
-        if (was == NULL || parts[i](was, &before) == 0 || strcmp(before.msg, err->msg) != 0)
+        if (all == NULL)
             return err->code;
+        sw_strs_add(all, err->msg);
     }
     return 0;
+}
+
+int control_validate_service(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was,
+                             struct sw_err *err)
+{
+    return validate(spec, was, NULL, err);
+}
+
+void control_list_invalid(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was,
+                          struct sw_strs *out)
+{
+    struct sw_err why;
+
+    if (validate(spec, was, out, &why) < 0)
+        sw_strs_add(out, why.msg);
 }

@@ -10,6 +10,7 @@
 #include "manager/view/level.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/record.h"
+#include "proto/data_mount.h"
 
 #define MOUNTS_MAX 32
 
@@ -77,6 +78,63 @@ static void check_mount(const struct view *v, const Swarm__V1__Mount *m, struct 
                                       "keeps them: use another name, which does not bring its data "
                                       "along, or export the data and remove the volume",
                                       m->source, first, n > 1 ? " and other nodes" : ""));
+}
+
+/* The volume may have been created with those options: by a service that the same deploy has updated
+ * before this one, or before a change that is being undone. */
+static bool is_declared_so(const struct view *v, const Swarm__V1__Mount *m)
+{
+    sw_list_each(l, view_list(v, VIEW_SERVICE))
+    {
+        const Swarm__V1__Service *s = sw_list_entry(l, struct view_object, link)->msg;
+        const Swarm__V1__Mount *current = find_mount(s->spec, m->source);
+        const Swarm__V1__Mount *previous = find_mount(s->previous_spec, m->source);
+
+        if ((current != NULL && has_same_options(m, current)) ||
+            (previous != NULL && has_same_options(m, previous)))
+            return true;
+    }
+    return false;
+}
+
+int volume_check_options(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                         const Swarm__V1__ServiceSpec *was, struct sw_err *err)
+{
+    const Swarm__V1__ContainerSpec *c = spec->task->container;
+
+    for (size_t i = 0, checked = 0; i < c->n_mounts && i < SW_MOUNTS_MAX && checked < MOUNTS_MAX;
+         i++) {
+        const Swarm__V1__Mount *m = c->mounts[i];
+        const Swarm__V1__Mount *old = find_mount(was, m->source);
+        bool has_device =
+            !sw_driver_is_plugin(m->volume_driver) && data_mount_option(m, "device")[0] != '\0';
+        bool changed =
+            old != NULL && old->n_volume_driver_opts > 0 && strcmp(old->target, m->target) == 0;
+
+        if (m->type != SWARM__V1__MOUNT__TYPE__VOLUME || m->source[0] == '\0' || m->replicated ||
+            (!changed && !has_device) ||
+            (old != NULL && (old->replicated || has_same_options(m, old))))
+            continue;
+        checked++;
+        changed = changed && !is_declared_so(v, m);
+        sw_list_each(l, view_list(v, VIEW_NODE))
+        {
+            const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
+            const Swarm__V1__NodeVolume *reported = local_volume_on(node, m->source);
+
+            if (reported == NULL ||
+                !(reported->mounted || reported->driver[0] != '\0' ? changed : has_device))
+                continue;
+            return sw_err_set(
+                err, SW_E_INVALID,
+                "volume %.128s exists on %.64s with other driver options, which cannot be changed\n"
+                "  To go on using it, undo the change of its options.\n"
+                "  To use the new options, give the volume another name. The old volume "
+                "keeps its files, which are not copied.",
+                m->source, view_node_name(node));
+        }
+    }
+    return 0;
 }
 
 static void check_plugin(const struct view *v, const char *driver, struct sw_strs *out)

@@ -1,14 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0
- * volume_warnings.h - warnings about the drivers and driver options of a service's volumes. Pure. */
+ * volume_warnings.h - refusals and warnings about the drivers and driver options of a service's volumes. Pure. */
 #ifndef SWARM_MANAGER_API_CONTROL_VOLUME_WARNINGS_H
 #define SWARM_MANAGER_API_CONTROL_VOLUME_WARNINGS_H
 
 #include "common/base/strs.h"
 #include "manager/view/view.h"
 
-/** volume_warn_options() - add a line to @out for each new or changed mount of @spec whose volume
- * exists with other driver options. @was: the specification that it replaces, or NULL. Both have a
- * container. At most 32 such mounts are compared with the nodes and services. */
+/** volume_check_options() - refuse driver options that a volume on a node cannot take: changed ones in a
+ * mount of @was, or a device for a volume that is a directory. @was: the specification that @spec
+ * replaces, or NULL. Both have a container. At most 32 mounts are compared with the nodes and services.
+ * Return: 0; SW_E_INVALID. */
+int volume_check_options(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                         const Swarm__V1__ServiceSpec *was, struct sw_err *err);
+
+/** volume_warn_options() - likewise add a line to @out for each new or changed mount whose volume may
+ * have other driver options, as those of other services suggest. */
 void volume_warn_options(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                          const Swarm__V1__ServiceSpec *was, struct sw_strs *out);
 

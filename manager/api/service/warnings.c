@@ -13,6 +13,7 @@
 #include "common/rules/shown_text.h"
 #include "manager/api/control/host_ip.h"
 #include "manager/api/control/label_settings.h"
+#include "manager/api/control/refusals.h"
 #include "manager/api/control/replicated/mounts.h"
 #include "manager/api/control/templates.h"
 #include "manager/api/control/unusable_fields.h"
@@ -275,14 +276,18 @@ void api_rollback_warn(const struct api *a, struct api_write *w, const struct vi
     api_write_check_data(w, (struct data_change){ .service = s, .next = spec, .rollback = true });
 }
 
-/* Return: why @spec is invalid, to release with sw_free(); NULL if it is valid. */
-static char *find_refusal(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was)
+/* Return: one line for each refusal, followed by its indented remedies, to release with sw_free();
+ * NULL if there is none. */
+static char *find_refusals(const struct api *a, const struct view_service *s,
+                           const Swarm__V1__ServiceSpec *spec)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *usable = pb_clone(spec);
-    struct sw_err why;
+    SW_CLEANUP(sw_strs_fini) struct sw_strs all = { 0 };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
 
-    unusable_fields_drop(usable, was, NULL);
-    return control_validate_service(usable, was, &why) < 0 ? sw_shown_copy(why.msg) : NULL;
+    control_service_refusals(a->control, s, spec, &all);
+    for (size_t i = 0; i < all.n; i++)
+        sw_buf_printf(&text, "%s%s", i > 0 ? "\n" : "", all.v[i]);
+    return all.n > 0 ? sw_strdup(sw_buf_str(&text)) : NULL;
 }
 
 json_t *api_service_preview(const struct api *a, struct data_change change)
@@ -297,7 +302,7 @@ json_t *api_service_preview(const struct api *a, struct data_change change)
 
         change.service = service_of(a, change.next);
         was = change.service != NULL ? change.service->s->spec : NULL;
-        refusal = find_refusal(change.next, was);
+        refusal = find_refusals(a, change.service, change.next);
         change.next = next = pb_clone(change.next);
         replicated_mounts_resolve(a->view, next, was, NULL);
     }

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * refusals.h - all reasons against a service specification, for the preview of a deploy. A request
+ * that creates or updates the service fails with the first of them. */
+#ifndef SWARM_MANAGER_API_CONTROL_REFUSALS_H
+#define SWARM_MANAGER_API_CONTROL_REFUSALS_H
+
+#include "common/base/strs.h"
+#include "manager/api/control/control.h"
+
+/** control_list_invalid() - like control_validate_service(), but append the error of each invalid part
+ * to @out. */
+void control_list_invalid(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was,
+                          struct sw_strs *out);
+/** control_service_refusals() - append to @out each reason why @given could not replace the
+ * specification of @s, or create a service if @s is NULL. Networks, secrets and the ports of other
+ * services are not checked, because the same deploy may change them first. */
+void control_service_refusals(struct control *c, const struct view_service *s,
+                              const Swarm__V1__ServiceSpec *given, struct sw_strs *out);
+
+#endif
