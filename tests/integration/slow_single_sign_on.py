@@ -90,4 +90,4 @@ def test_traefik_asks_for_a_login_and_sees_the_client(https, tmp_path):
     assert https.expect("other.example.com", 404).text == "404 page not found"
     assert https.expect("wiki.example.com/admin", 302, headers=forged).headers["Checked"] == checked
     assert "bypasses Traefik's middleware \"sso\"" in https.swarm(
-        "service", "update", "--detach", "--route-add", "wiki.example.com", "sso_wiki")
+        "service", "update", "--detach", "--route-add", "wiki.example.com", "sso_wiki", ok=False)

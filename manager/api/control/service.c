@@ -22,7 +22,6 @@
 #include "manager/api/control/rotate.h"
 #include "manager/api/control/submit.h"
 #include "manager/api/control/templates.h"
-#include "manager/api/control/unusable_fields.h"
 #include "manager/api/control/volume_warnings.h"
 #include "manager/https/policy/labels.h"
 #include "manager/https/policy/proxy_service.h"
@@ -250,8 +249,6 @@ static int check(struct control *c, Swarm__V1__ServiceSpec *spec, const Swarm__V
 {
     int r;
 
-    if (spec->task != NULL && spec->task->container != NULL)
-        unusable_fields_drop(spec, was, NULL);
     r = control_validate_service(spec, was, err);
     if (r < 0)
         return r;
@@ -606,7 +603,6 @@ void control_service_refusals(struct control *c, const struct view_service *s,
         mount_options_inherit(spec, was);
     if (host_ip_resolve(spec, was, &why) < 0)
         sw_strs_add(out, why.msg);
-    unusable_fields_drop(spec, was, NULL);
     control_list_invalid(spec, was, out);
     replicated_mounts_resolve(c->view, spec, was, NULL);
     if (check_ingress(c, spec, &why) < 0)

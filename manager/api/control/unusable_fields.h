@@ -1,16 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
- * unusable_fields.h - values in a service that cannot be applied, but with which earlier releases ran
- * its tasks. They are removed with a warning instead of being refused. Pure. */
+ * unusable_fields.h - values in a service that no node could apply. Pure. */
 #ifndef SWARM_MANAGER_API_CONTROL_UNUSABLE_FIELDS_H
 #define SWARM_MANAGER_API_CONTROL_UNUSABLE_FIELDS_H
 
-#include "common/base/strs.h"
 #include "manager/view/view.h"
 
-/** unusable_fields_drop() - remove these values from @spec, which has a container.
- * @was: the current specification, or NULL. If it has the same ones they are kept, so that an
- * unrelated update does not replace the tasks. @warnings: appended to; may be NULL. */
-void unusable_fields_drop(Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was,
-                          struct sw_strs *warnings);
+/** unusable_fields_check() - refuse such a value in @spec, which has a container. Return: 0; SW_E_INVALID. */
+int unusable_fields_check(const Swarm__V1__ServiceSpec *spec, struct sw_err *err);
 
 #endif

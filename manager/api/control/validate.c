@@ -15,6 +15,8 @@
 #include "common/rules/plugin_name.h"
 #include "manager/api/control/refusals.h"
 #include "manager/api/control/templates.h"
+#include "manager/api/control/unusable_fields.h"
+#include "manager/https/policy/traefik.h"
 #include "manager/service/scheduler/constraint.h"
 #include "manager/view/predicates.h"
 #include "proto/data_mount.h"
@@ -313,10 +315,11 @@ static int check_log(const Swarm__V1__ServiceSpec *s, struct sw_err *err)
 
 /* The order matters: clients expect a particular error when several parts are invalid. */
 static int (*const parts[])(const Swarm__V1__ServiceSpec *s, struct sw_err *err) = {
-    check_endpoint,     check_mode,      check_limits,
-    check_reservations, check_task,      check_image,
-    check_mounts,       check_container, templates_check_fields,
-    check_update,       check_log,       templates_check_commands,
+    check_endpoint,        check_mode,      check_limits,
+    check_reservations,    check_task,      check_image,
+    check_mounts,          check_container, templates_check_fields,
+    check_update,          check_log,       templates_check_commands,
+    unusable_fields_check, traefik_check,
 };
 
 /* @all: receives the error of each part; NULL to stop at the first. */

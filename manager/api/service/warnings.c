@@ -16,14 +16,12 @@
 #include "manager/api/control/refusals.h"
 #include "manager/api/control/replicated/mounts.h"
 #include "manager/api/control/templates.h"
-#include "manager/api/control/unusable_fields.h"
 #include "manager/api/control/volume_warnings.h"
 #include "manager/api/service/volume_names.h"
 #include "manager/https/policy/labels.h"
 #include "manager/service/autoscaler/policy.h"
 #include "manager/service/exclusive/labels.h"
 #include "manager/service/scheduler/constraint.h"
-#include "manager/service/scheduler/preference.h"
 #include "manager/storage/check/check.h"
 #include "manager/view/cron_job.h"
 #include "manager/view/predicates.h"
@@ -207,9 +205,6 @@ void api_service_warn(const struct api *a, struct api_write *w, const struct api
         warn_of_port_conflict(a->view, was->annotations->name, &found);
     if (autoscale_overrides_count(was, spec))
         sw_strs_add(&found, AUTOSCALE_WARNING);
-    if (spec->task->placement != NULL && spec->task->placement->n_spread > PLACE_PREFERENCES_MAX)
-        sw_strs_take(&found, sw_asprintf("Only the first %d placement preferences are used.",
-                                         PLACE_PREFERENCES_MAX));
     if (spec->task->container->n_mounts > SW_MOUNTS_MAX)
         sw_strs_take(&found,
                      sw_asprintf("With more than %d mounts, tasks may be slow to start or fail.",
@@ -217,7 +212,6 @@ void api_service_warn(const struct api *a, struct api_write *w, const struct api
     warn_of_size(spec, &found);
     for (size_t i = 0; i < r->ignored->n; i++)
         sw_strs_add(&found, r->ignored->v[i]);
-    unusable_fields_drop(spec, was, &found);
     exclusive_warn(a->view, spec, &found);
     host_ip_warn(a->view, spec, was, &found);
     label_settings_drop_cycles(a->view, spec, was, &found);

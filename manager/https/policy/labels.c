@@ -10,7 +10,6 @@
 #include "manager/https/policy/auth.h"
 #include "manager/https/policy/proxy_service.h"
 #include "manager/https/policy/redirects.h"
-#include "manager/https/policy/traefik.h"
 #include "manager/view/https/settings.h"
 #include "manager/view/predicates.h"
 #include "manager/view/rollout.h"
@@ -350,19 +349,6 @@ static void warn_of_changes(const struct view *v, const Swarm__V1__ServiceSpec *
     }
 }
 
-static void warn_of_traefik(const struct view *v, const Swarm__V1__ServiceSpec *spec,
-                            struct sw_strs *out)
-{
-    struct route_label l = { 0 };
-
-    if (!traefik_has_labels(spec))
-        return;
-    while (route_label_next(v, spec, &l)) {
-        if (l.invalid.code == 0)
-            add_warning(out, traefik_warning(spec, &l.route));
-    }
-}
-
 void route_labels_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                        const Swarm__V1__ServiceSpec *was, struct sw_strs *out)
 {
@@ -373,7 +359,6 @@ void route_labels_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec,
 
     if (!route_labels_exist(spec) || spec->annotations == NULL)
         return;
-    warn_of_traefik(v, spec, out);
     if (https_settings(v) == NULL) {
         sw_strs_add(out, "Routes have no effect until you run \"swarm https enable\".");
         return;

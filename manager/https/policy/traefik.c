@@ -112,33 +112,53 @@ static bool runs_traefik(const Swarm__V1__ServiceSpec *spec)
     return strcspn(name, ":@") == strlen("traefik") && matches("traefik*", name);
 }
 
-bool traefik_has_labels(const Swarm__V1__ServiceSpec *spec)
+static bool has_labels(const Swarm__V1__Annotations *a)
 {
-    for (size_t i = 0; i < spec->annotations->n_labels; i++) {
-        if (matches("traefik.*", spec->annotations->labels[i]->key))
+    for (size_t i = 0; i < a->n_labels; i++) {
+        if (matches("traefik.*", a->labels[i]->key))
             return true;
     }
     return false;
 }
 
-char *traefik_warning(const Swarm__V1__ServiceSpec *spec, const struct sw_route *route)
+static int check_route(const Swarm__V1__Annotations *a, const struct sw_route *route,
+                       struct sw_err *err)
 {
     static const char *const advice[] = {
-        [LOGIN] = "so it requires no login: add the option auth",
-        [ADDRESS] = "so it admits every address: add the option allow",
-        [UNKNOWN] = "which may protect the service: if it does, add the option auth or allow",
+        [LOGIN] = "so it would require no login: add the option auth",
+        [ADDRESS] = "so it would admit every address: add the option allow",
+        [UNKNOWN] = "which may protect the service: add the option auth or allow "
+                    "(allow=0.0.0.0/0,allow=::/0 admits everybody)",
     };
-    struct finding f;
-    char *text;
+    const struct finding f = find(a, route);
+    SW_CLEANUP(sw_free_ptr) char *what = f.what;
 
-    if (route->redirect[0] != '\0' || runs_traefik(spec))
-        return NULL;
-    f = find(spec->annotations, route);
     if (f.protection == NONE)
-        return NULL;
-    text = sw_asprintf("The route %s bypasses Traefik's middleware \"%s\", %s, or move the route "
-                       "to Traefik's service.",
-                       route->name, f.what, advice[f.protection]);
-    sw_free(f.what);
-    return text;
+        return 0;
+    return sw_err_set(
+        err, SW_E_INVALID,
+        "the route %.150s bypasses Traefik's middleware \"%s\", %s, or move the route "
+        "to Traefik's service",
+        route->name, what, advice[f.protection]);
+}
+
+int traefik_check(const Swarm__V1__ServiceSpec *spec, struct sw_err *err)
+{
+    const Swarm__V1__Annotations *a = spec->annotations;
+    const Swarm__V1__Annotations container = { .n_labels = spec->task->container->n_labels,
+                                               .labels = spec->task->container->labels };
+    struct sw_route route;
+    struct sw_err ignored;
+
+    /* A service can have thousands of routes, and the check of each reads all labels. */
+    if (runs_traefik(spec) || !(has_labels(a) || has_labels(&container)))
+        return 0;
+    for (size_t i = 0; i < a->n_labels; i++) {
+        if (sw_route_is_label(a->labels[i]->key) &&
+            sw_route_parse(a->labels[i]->value, &route, &ignored) == 0 &&
+            route.redirect[0] == '\0' &&
+            (check_route(a, &route, err) < 0 || check_route(&container, &route, err) < 0))
+            return err->code;
+    }
+    return 0;
 }

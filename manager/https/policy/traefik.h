@@ -1,15 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
- * traefik.h - notice that Traefik's labels give a service a protection that its route lacks. Pure. */
+ * traefik.h - refuse a route that lacks a protection which Traefik's labels give its service. Pure. */
 #ifndef SWARM_MANAGER_HTTPS_POLICY_TRAEFIK_H
 #define SWARM_MANAGER_HTTPS_POLICY_TRAEFIK_H
 
 #include "common/rules/route.h"
 #include "swarm/v1/objects.pb-c.h"
 
-/** traefik_has_labels() - true if @spec has a service label for Traefik. */
-bool traefik_has_labels(const Swarm__V1__ServiceSpec *spec);
-/** traefik_warning() - the warning for @route, which is a valid route of @spec.
- * Return: a text for sw_free(); NULL if there is none. */
-char *traefik_warning(const Swarm__V1__ServiceSpec *spec, const struct sw_route *route);
+/** traefik_check() - compare the routes of @spec with its service and container labels.
+ * Return: 0; SW_E_INVALID. */
+int traefik_check(const Swarm__V1__ServiceSpec *spec, struct sw_err *err);
 
 #endif

@@ -323,7 +323,7 @@ static void changing_a_stored_unsupported_field_is_reported(void **state)
 }
 
 /* Single quotes in @json stand for double ones. */
-static void create(const char *path, const char *json, const char *warning)
+static void ask(const char *path, const char *json, int status, const char *text)
 {
     SW_CLEANUP(sw_free_ptr) char *body = sw_strdup(json);
     struct answer a;
@@ -333,7 +333,12 @@ static void create(const char *path, const char *json, const char *warning)
     answer_ask(&a, t.router, "POST", path, body);
     if (a.req != NULL)
         decide();
-    answer_is(&a, 201, warning);
+    answer_is(&a, status, text);
+}
+
+static void create(const char *path, const char *json, const char *warning)
+{
+    ask(path, json, 201, warning);
 }
 
 /* @container, @task: more members, each after a comma. Return: what has been stored. */
@@ -468,7 +473,38 @@ static void project_mount_needs_every_node_to_be_upgraded(void **state)
     assert_int_equal(level_of_cluster(f.m.view), SW_LEVEL_PROJECTS);
 }
 
-static void unusable_values_are_dropped_with_a_warning(void **state)
+static void unusable_values_are_refused(void **state)
+{
+    static const char *const cases[][3] = {
+        /* members of the container, members of the task, the refusal */
+        { "", ",'Resources':{'SwapBytes':5}", "requires a memory limit: 5" },
+        { "",
+          ",'Resources':{'Reservations':{'GenericResources':[{'DiscreteResourceSpec':{'Kind':'gpu',"
+          "'Value':-2}}]}}",
+          "must not be negative" },
+        { "",
+          ",'Networks':[{'Target':'n','DriverOpts':{'com.docker.network.endpoint.ifname':'a/b'}}]",
+          "invalid interface name" },
+        { "", ",'LogDriver':{'Name':'local','Options':{'gelf-address':'z'}}", "gelf-address" },
+        { ",'Hostname':'h\\n'", "", "host name" },
+        { ",'Hosts':['::1\\ta\\nb']", "", "extra host" },
+        { ",'Mounts':[{'Type':'volume','Target':'/v','VolumeOptions':{'Subpath':'s'}}]", "",
+          "Subpath needs a named volume" },
+        { ",'Mounts':[{'Type':'volume','Target':'/v','TmpfsOptions':{'Options':[['exec']]}}]", "",
+          "needs the type tmpfs" },
+    };
+
+    (void)state;
+    for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++) {
+        SW_CLEANUP(sw_free_ptr)
+        char *body = sw_asprintf("{'Name':'a','TaskTemplate':{'ContainerSpec':{'Image':'a'%s}%s}}",
+                                 cases[i][0], cases[i][1]);
+
+        ask("/services/create", body, 400, cases[i][2]);
+    }
+}
+
+static void unsupported_fields_are_dropped_with_a_warning(void **state)
 {
     const Swarm__V1__TaskSpec *s;
 
@@ -477,34 +513,8 @@ static void unusable_values_are_dropped_with_a_warning(void **state)
            "{'Name':'n','Driver':'overlay','IPAM':{'Config':[{'Subnet':'10.8.0.0/24',"
            "'IPRange':'10.8.0.0/23'}]}}",
            "not a subnet of 10.8.0.0/24; it is ignored");
-    s = create_service("a", "", ",'Resources':{'SwapBytes':5}", "memory limit: 5; it is ignored");
-    assert_null(s->resources->swap_bytes);
-    s = create_service("b", "",
-                       ",'Resources':{'Reservations':{'GenericResources':["
-                       "{'DiscreteResourceSpec':{'Kind':'gpu','Value':-2}}]}}",
-                       "must not be negative");
-    assert_int_equal(s->resources->reservations->n_generic, 0);
-    s = create_service("c", "",
-                       ",'Networks':[{'Target':'n','DriverOpts':{'own':'1',"
-                       "'com.docker.network.endpoint.ifname':'a/b'}}]",
-                       "invalid interface name");
-    assert_int_equal(s->networks[0]->n_driver_opts, 1);
-    assert_string_equal(s->networks[0]->driver_opts[0]->key, "own");
-    s = create_service("d", ",'Hostname':'h\\n','Hosts':['\\nx','::1\\ta\\nb']", "",
-                       "the rest is ignored");
-    assert_string_equal(s->container->hostname, "h");
-    assert_int_equal(s->container->n_hosts, 1);
-    assert_string_equal(s->container->hosts[0], "::1\ta");
-    s = create_service("e",
-                       ",'Mounts':[{'Type':'volume','Target':'/v','VolumeOptions':{'Subpath':'s'},"
-                       "'TmpfsOptions':{'Options':[['exec']]}}]",
-                       "", "Subpath needs a named volume");
-    assert_false(s->container->mounts[0]->subpath_enabled);
-    assert_string_equal(s->container->mounts[0]->tmpfs_options, "");
-    s = create_service(
-        "f", "",
-        ",'LogDriver':{'Name':'local','Options':{'x':'y','gelf-address':'z','max-file':'2'}}",
-        "LogDriver.Options.x is ignored");
+    s = create_service("f", "", ",'LogDriver':{'Name':'local','Options':{'x':'y','max-file':'2'}}",
+                       "LogDriver.Options.x is ignored");
     assert_int_equal(s->log_driver->n_options, 1);
     s = create_service("g",
                        ",'Mounts':[{'Type':'volume','Target':'/v','ImageOptions':{'Subpath':'s'}}]",
@@ -691,7 +701,8 @@ int main(void)
         T(project_mount_needs_every_node_to_be_upgraded),
         T(new_volume_plugin_raises_the_feature_level),
         T(changing_a_stored_unsupported_field_is_reported),
-        T(unusable_values_are_dropped_with_a_warning),
+        T(unusable_values_are_refused),
+        T(unsupported_fields_are_dropped_with_a_warning),
         T(labels_that_an_earlier_manager_accepts_get_a_warning),
         T(schedule_is_refused_if_an_earlier_leader_would_run_the_job_at_once),
         T(follower_loads_its_view_before_it_checks_for_an_earlier_leader),

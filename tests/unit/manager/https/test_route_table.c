@@ -16,6 +16,7 @@
 #include "manager/https/policy/labels.h"
 #include "manager/https/policy/proxy_service.h"
 #include "manager/https/policy/status.h"
+#include "manager/https/policy/traefik.h"
 #include "manager/view/https/settings.h"
 #include "manager/view/rollout.h"
 #include "manager/view/update/attempt.h"
@@ -469,15 +470,16 @@ static void a_route_that_was_just_removed_is_not_reported_as_taken(void **state)
     }
 }
 
-static void a_route_that_bypasses_a_protection_of_traefik_gets_a_warning(void **state)
+static void a_route_that_bypasses_a_protection_of_traefik_is_refused(void **state)
 {
     static const char *const cases[][4] = {
-        /* the route, the router's middlewares, the type of "m", the warning */
-        { "a.test", "m", "forwardAuth.address", "\"m\", so it requires no login" },
-        { "a.test,allow=::1", NULL, "forwardauth.address", "requires no login" },
-        { "a.test", "zip@file, m@swarm", "ipallowlist.sourcerange", "admits every address" },
+        /* the route, the router's middlewares, the type of "m", the refusal */
+        { "a.test", "m", "forwardAuth.address", "\"m\", so it would require no login" },
+        { "a.test,allow=::1", NULL, "forwardauth.address", "require no login" },
+        { "a.test", "zip@file, m@swarm", "ipallowlist.sourcerange", "admit every address" },
         { "a.test", "m,sso@file", "compress", "\"sso@file\", which may protect" },
         { "a.test,allow=::1", "m", "ipallowlist.sourcerange", NULL },
+        { "a.test,allow=0.0.0.0/0,allow=::/0", "m,sso@file", "compress", NULL },
         { "a.test", "m", "stripprefix.prefixes", NULL },
         { "a.test,redirect=b.test", "m", "forwardauth.address", NULL },
     };
@@ -486,12 +488,14 @@ static void a_route_that_bypasses_a_protection_of_traefik_gets_a_warning(void **
     for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++) {
         SW_CLEANUP(sw_free_ptr)
         char *key = sw_asprintf("traefik.http.middlewares.m.%s", cases[i][2]);
-        Swarm__V1__Service *s = build_service("s", 2);
+        SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *s = build_service("s", 2);
+        struct sw_err why;
 
         build_label(s, "swarm.route", cases[i][0]);
         build_label(s, "traefik.http.routers.r.middlewares", cases[i][1]);
         build_label(s, key, "value");
-        check_warning(s, NULL, cases[i][3]);
+        assert_int_equal(traefik_check(s->spec, &why), cases[i][3] != NULL ? SW_E_INVALID : 0);
+        assert_true(cases[i][3] == NULL || strstr(why.msg, cases[i][3]) != NULL);
     }
 }
 
@@ -957,7 +961,7 @@ int main(void)
         TEST(a_change_that_old_tasks_may_not_expect_gets_a_warning),
         TEST(an_invalid_label_does_not_lose_its_protection),
         TEST(a_route_that_was_just_removed_is_not_reported_as_taken),
-        TEST(a_route_that_bypasses_a_protection_of_traefik_gets_a_warning),
+        TEST(a_route_that_bypasses_a_protection_of_traefik_is_refused),
         TEST(a_key_is_sent_only_while_a_route_needs_it),
         TEST(the_default_certificate_is_always_sent_and_added_ones_for_any_host),
         TEST(an_invalid_route_gets_renewals_but_no_first_certificate),

@@ -193,7 +193,7 @@ static void placement(void **state)
           NULL },
         { TASK("\"Placement\":{\"Preferences\":[" SPREAD_5 "," SPREAD_5 "," SPREAD_5 "," SPREAD
                "]}"),
-          0, NULL },
+          SW_E_INVALID, "a service can have at most 15 placement preferences" },
     };
 
     (void)state;
