@@ -116,6 +116,7 @@ void project_tree_fini(struct project_tree *t)
     strv_fini(&t->upload);
     strv_fini(&t->no_upload);
     strv_fini(&t->files);
+    strv_fini(&t->unsent);
     strv_fini(&t->sources);
     strv_fini(&t->mount_dirs);
     strv_fini(&t->mount_files);
@@ -139,20 +140,29 @@ static bool is_never_sent(const struct project_tree *t, const char *path)
     return strcmp(name, ".git") == 0 || strstr(relative, "/.git/") != NULL;
 }
 
-static enum rule rule_at(const struct walk *w, const char *path)
+bool project_is_declined(const struct project_tree *t, const char *path)
 {
-    const struct project_tree *t = w->tree;
     const char *yes = project_nearest(&t->upload, path);
     const char *no = project_nearest(&t->no_upload, path);
 
+    return no != NULL && (yes == NULL || strlen(no) >= strlen(yes));
+}
+
+static enum rule rule_at(const struct walk *w, const char *path)
+{
+    const struct project_tree *t = w->tree;
+    const char *no = project_nearest(&t->no_upload, path);
+
+    if (project_nearest(&t->unsent, path) != NULL)
+        return RULE_NONE;
     /* "--no-upload ." is about the writable directories, not about each mount below it. */
     if (!w->is_external &&
         (no == NULL || project_nearest(&t->sources, no) != project_nearest(&t->sources, path)) &&
         (strv_has(&t->files, path) || project_nearest(&t->plan->writable, path) == NULL))
         return RULE_ALL;
-    if (no != NULL && (yes == NULL || strlen(no) >= strlen(yes)))
+    if (project_is_declined(t, path))
         return RULE_NONE;
-    if (yes != NULL)
+    if (project_nearest(&t->upload, path) != NULL)
         return RULE_UPLOAD;
     /* For a link to a single file, Git has answered about the link and not about the file. */
     if (strv_has(&t->files, path) || project_nearest(&t->git.listed, path) == NULL)
@@ -289,6 +299,7 @@ static int put_file(struct walk *w, const char *path, const struct stat *st, str
     SW_CLEANUP(sw_close_ptr) int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     size_t size = (size_t)e.size, done = 0;
     uint8_t *data;
+    bool is_binary;
     ssize_t n;
 
     if (fd < 0)
@@ -304,9 +315,14 @@ static int put_file(struct walk *w, const char *path, const struct stat *st, str
         return sw_err_errno(err, errno, "read %s", path);
     if (done != size)
         return sw_err_set(err, -EAGAIN, "%s changed while it was read", path);
+    is_binary = memchr(data, 0, size) != NULL;
     if (path == w->root)
-        w->out->may_be_data = memchr(data, 0, size) != NULL ||
-                              (strv_has(&w->tree->git.listed, path) && !is_tracked(w, path));
+        w->out->may_be_data =
+            is_binary || (strv_has(&w->tree->git.listed, path) && !is_tracked(w, path));
+    if (strv_has(&w->tree->upload, path))
+        w->out->names_binary |= is_binary;
+    else
+        w->out->may_have_database |= is_binary && !sw_project_is_asset(path);
     memset(data + size, 0, tar_padding(size));
     sw_buf_commit(&w->out->tar, size + tar_padding(size));
     return 0;
@@ -390,6 +406,8 @@ static int put_directory(struct walk *w, const char *dir, const struct stat *st,
         add_child(dir, w->tree->mount_dirs.v[i], &children);
     for (size_t i = 0; i < w->tree->mount_files.n; i++)
         add_child(dir, w->tree->mount_files.v[i], &children);
+    for (size_t i = 0; i < w->tree->unsent.n; i++)
+        add_child(dir, w->tree->unsent.v[i], &children);
     strv_sort(&children);
     for (size_t i = 0; i < children.n; i++) {
         if ((i == 0 || strcmp(children.v[i], children.v[i - 1]) != 0) &&
@@ -404,7 +422,15 @@ static int put_mount_point(struct walk *w, const char *path, struct sw_err *err)
 {
     if (strv_has(&w->tree->mount_files, path))
         return put_header(w, path, (struct tar_entry){ .type = TAR_FILE, .mode = 0644 }, err);
-    return is_mount_point(w->tree, path) ? put_directory(w, path, NULL, err) : 0;
+    if (is_mount_point(w->tree, path))
+        return put_directory(w, path, NULL, err);
+    if (!strv_has(&w->tree->unsent, path))
+        return project_contains_any(path, &w->tree->unsent) ? put_directory(w, path, NULL, err) : 0;
+    strv_take(&w->out->unsent, project_relative(w->tree->plan->dir, path));
+    w->out->may_have_database = true;
+    return put_header(
+        w, path, (struct tar_entry){ .type = TAR_FILE, .mode = 0644, .uid = SW_PROJECT_UID_UNSENT },
+        err);
 }
 
 static int put_selected(struct walk *w, const char *path, const struct stat *st, struct sw_err *err)
@@ -461,11 +487,14 @@ int project_archive_make(struct project_tree *t, const char *path, struct projec
 {
     SW_CLEANUP(sw_free_ptr) char *inside = resolve_inside(t->plan->dir, path);
     struct walk w = { .tree = t, .out = out, .root = path, .is_external = inside == NULL };
+    const size_t n_entries = t->n_entries;
 
     if (is_never_sent(t, path))
         strv_take(&out->special, project_relative(t->plan->dir, path));
-    if (visit(&w, path, err) < 0)
+    if (visit(&w, path, err) < 0) {
+        t->n_entries = n_entries; /* the caller goes on with the next path */
         return err->code;
+    }
     out->is_declined = rule_at(&w, path) == RULE_NONE && out->n_files == 0;
     /* Without an entry, the container would get a directory in place of the file. */
     if (out->is_declined && out->tar.len == 0 &&
@@ -485,4 +514,5 @@ void project_archive_fini(struct project_archive *a)
     sw_buf_fini(&a->tar);
     strv_fini(&a->untracked);
     strv_fini(&a->special);
+    strv_fini(&a->unsent);
 }

@@ -14,6 +14,8 @@ struct project_tree {
     const struct project_plan *plan;
     struct strv upload, no_upload; /* the options with these names */
     struct strv files; /* mounted single files; the caller adds those that only the cluster has */
+    struct strv
+        unsent; /* paths inside mounts whose deployed files stay; see SW_PROJECT_UID_UNSENT */
 
     struct project_git git;
     struct strv sources;                 /* the mounted paths, sorted */
@@ -28,7 +30,10 @@ struct project_archive { /* {0} is empty */
     bool is_declined;    /* --no-upload applies to all of it */
     bool may_be_data;    /* it is a single file that is binary, or untracked in a Git repository */
     bool needs_upload;   /* it has files that are selected only because of --upload */
-    struct strv untracked, special; /* what was left out, as relative paths */
+    bool names_binary;   /* --upload names one of its binary files */
+    bool
+        may_have_database; /* it has another binary file that is no picture or the like, or @unsent */
+    struct strv untracked, special, unsent; /* what was left out, as relative paths */
 };
 
 /** project_resolve() - @source without symbolic links if it then lies in the project's directory @dir,
@@ -38,6 +43,9 @@ char *project_resolve(const char *dir, const char *source);
 /** project_tree_read() - examine the mounts of t->plan. Return: 0; as project_git_list(). */
 int project_tree_read(struct project_tree *t, struct sw_err *err);
 void project_tree_fini(struct project_tree *t);
+
+/** project_is_declined() - whether --no-upload applies to @path, unless a mount below that option has it. */
+bool project_is_declined(const struct project_tree *t, const char *path);
 
 /** project_archive_make() - pack @path, one of t->sources. Release @out also after a failure.
  * Return: 0; SW_E_INVALID if the user has to decide or a limit is exceeded; -errno. */

@@ -12,7 +12,7 @@ from helpers import earlier
 from helpers.cli import SWARM, swarm
 from helpers.lab import Lab, make_lab, wait_for
 from helpers.own_names import own_folder
-from helpers.project_folder import commit, write
+from helpers.project_folder import commit, git, write
 from helpers.task_files import inside, wait_content
 
 pytestmark = pytest.mark.slow
@@ -76,7 +76,7 @@ def test_files_that_this_machine_does_not_have_are_not_removed(lab, tmp_path):
     assert "./key: not found here, so the deployed files stay" in deploy("--no-upload", "conf")
     assert wait_content(lab, "plain_a", "/key", "k") == tasks
     (tmp_path / "conf/a").unlink()
-    assert "the deployed ones are removed" in deploy("--upload", "conf")
+    deploy("--upload", "conf")
     assert os.listdir(file_of(lab, "plain_a", "/conf")) == []
 
 
@@ -108,6 +108,59 @@ def test_a_local_data_file_does_not_replace_that_of_a_task_unasked(lab, tmp_path
         assert f" in volume {stack}.{volume}\n" in swarm(lab, "stack", "rm", "--detach=false", stack).stdout
     assert "kept aside" in deploy("--upload", "db")
     assert file_of(lab, f"{stack}_a", "/db").read_text() == local
+
+
+@pytest.mark.parametrize("stack, mount, folder, written", [
+    ("rows", "./data:/app", "data/", "app.db"),
+    ("wal", ".:/app", "", "app.db-wal")])
+def test_a_tracked_database_replaces_that_of_the_tasks_only_by_name(lab, tmp_path, stack, mount, folder, written):
+    def deploy(*options, **how):
+        return swarm(lab, "deploy", *options, stack, cwd=tmp_path, **how).output
+
+    def app(name):
+        return file_of(lab, f"{stack}_a", f"/app/{name}")
+
+    database, picture = f"./{folder}app.db", f"{folder}logo.png"
+    commit(tmp_path, {**compose(a=[mount]), database: "\0seed", picture: "\0first"})
+    deploy()
+    app(written).write_text("\0rows")
+    write(tmp_path, {picture: "\0second"})
+    deploy()
+    assert app("logo.png").read_text() == "\0second"
+
+    write(tmp_path, {database: "\0local"})
+    before = objects(lab, stack)
+    for options in (["--dry-run"], ["--upload", "."], []):
+        assert f"Pass --no-upload {database} to keep" in deploy(*options, fails=True)
+    assert objects(lab, stack) == before
+    assert "WARNING" not in deploy("--no-upload", database)
+    write(tmp_path, {database: "\0local again"})
+    assert "No changes." in deploy("--dry-run")
+    assert app(written).read_text() == "\0rows" and app("app.db").exists()
+
+    assert "kept aside" in deploy("--upload", database)
+    assert app("app.db").read_text() == "\0local again" and not app("app.db-wal").exists()
+    volume, = (v["Mountpoint"] for v in lab.api("GET", "/volumes")["Volumes"] if v["Name"].startswith(stack + "."))
+    assert pathlib.Path(volume, "kept/1/files", written).read_text() == "\0rows"
+    assert "No changes." in deploy("--dry-run")
+
+    app("app.db").write_text("\0later rows")
+    swarm(lab, "service", "rollback", "--to", "2", f"{stack}_a")
+    assert app("app.db").read_text() == "\0later rows"
+    git(tmp_path, "rm", "-qf", database)
+    assert f"Pass --no-upload {database} to keep" in deploy(fails=True)
+    deploy("--no-upload", database)
+    assert app("app.db").read_text() == "\0later rows"
+    swarm(lab, "stack", "rm", stack)
+
+
+def test_an_empty_directory_removes_deployed_files_only_on_request(lab, tmp_path):
+    write(tmp_path, {**compose(a=["./keys:/keys:ro"]), "keys/.gitkeep": "", "keys/key": "k"})
+    swarm(lab, "deploy", "emptied", cwd=tmp_path)
+    (tmp_path / "keys/key").unlink()
+    assert "Pass --no-upload ./keys to keep them" in swarm(lab, "deploy", "emptied", cwd=tmp_path, fails=True).stderr
+    swarm(lab, "deploy", "--upload", "keys", "emptied", cwd=tmp_path)
+    assert os.listdir(file_of(lab, "emptied_a", "/keys")) == []
 
 
 def test_a_project_just_below_the_limits_arrives(lab, tmp_path):

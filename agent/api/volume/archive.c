@@ -5,6 +5,7 @@
 
 #include "agent/api/volume/volumes.h"
 #include "agent/container/policy.h"
+#include "common/rules/service/project_files.h"
 
 static void run_if_allowed(struct http_request *req, struct agent_api *a, http_handler *handler)
 {
@@ -37,6 +38,16 @@ static void on_leader_delete(struct http_request *req, void *arg)
     run_if_allowed(req, arg, volume_on_delete);
 }
 
+static void on_leader_check_project(struct http_request *req, void *arg)
+{
+    run_if_allowed(req, arg, volume_on_check_project);
+}
+
+static void on_leader_permit_replacing(struct http_request *req, void *arg)
+{
+    run_if_allowed(req, arg, volume_on_permit_replacing);
+}
+
 int volume_archive_add_routes(struct agent_api *a, struct sw_err *err)
 {
     static const struct http_route from_clients[] = {
@@ -48,6 +59,10 @@ int volume_archive_add_routes(struct agent_api *a, struct sw_err *err)
         { "DELETE", "/nodes/{id}/volumes/{name}", on_leader_delete, HTTP_BODY_WHOLE, 0 },
         { "POST", "/nodes/{id}/volumes/{name}/export", on_leader_export, HTTP_BODY_WHOLE, 0 },
         { "POST", "/nodes/{id}/volumes/{name}/import", on_leader_import, HTTP_BODY_STREAM, 0 },
+        { "POST", "/nodes/{id}/volumes/{name}/check-project", on_leader_check_project,
+          HTTP_BODY_WHOLE, SW_PROJECT_BYTES_MAX },
+        { "POST", "/nodes/{id}/volumes/{name}/permit-replacing", on_leader_permit_replacing,
+          HTTP_BODY_WHOLE, 0 },
     };
 
     if (http_router_add(a->router, from_clients, SW_ARRAY_LEN(from_clients), a, err) < 0)

@@ -15,6 +15,12 @@ http_handler volume_on_export;
  * use. */
 http_handler volume_on_import;
 
+/** volume_on_check_project() - respond with the files with data that the archive in the body would change, if it
+ * were applied to the subpath in the parameter "path". */
+http_handler volume_on_check_project;
+/** volume_on_permit_replacing() - project_permit_replacing() for the parameter "path". */
+http_handler volume_on_permit_replacing;
+
 /** Decides whether a transfer may go on. Return: 0; < 0 fails it. */
 typedef int volume_transfer_check(const struct http_request *req, void *arg, struct sw_err *err);
 

@@ -82,6 +82,7 @@ static int on_entry(void *arg, const struct tar_entry *e, struct sw_err *err)
         return sw_err_set(err, SW_E_INVALID, "the archive has too many entries");
     it = add_item(r->items, path, e->mode & (ACCESSPERMS | S_ISVTX));
     it->entry->untracked = e->uid == SW_PROJECT_UID_UNTRACKED;
+    it->unsent = e->uid == SW_PROJECT_UID_UNSENT && e->type == TAR_FILE;
     if (e->type == TAR_FOLDER) {
         it->entry->mode |= S_IFDIR;
     } else if (e->type == TAR_FILE) {

@@ -147,6 +147,7 @@ void project_volume_close(struct project_volume *v)
     sw_close_ptr(&v->root);
     sw_map_fini(&v->by_path);
     pb_free(v->manifest);
+    sw_free(v->searched);
 }
 
 int project_manifest_save(const struct project_volume *v, int records)

@@ -22,11 +22,12 @@ struct project_item {
     struct project_item *parent; /* NULL for SW_PROJECT_ROOT */
     bool implied;                /* a directory that only the subpath calls for */
     bool has_children;
+    bool unsent; /* see SW_PROJECT_UID_UNSENT */
     /* For update.c: */
     bool needed;  /* it must exist, for the mount or for a change below it */
     bool missing; /* it is needed, but a task has removed it; or that is true of its parent */
     bool changed;
-    bool ignored; /* it stands for a file that was not sent, and the volume has that file */
+    bool ignored; /* it stands for a file that was not sent, or the volume has data there */
 };
 
 struct project_items { /* parents first; a zeroed struct is empty */
@@ -75,6 +76,8 @@ struct project_volume {
     Swarm__V1__ProjectManifest *manifest;
     struct sw_map by_path; /* its entries */
     bool was_interrupted;  /* the last update was, so its changes may not be synced */
+    char *searched;        /* for data.c: the last directory that it has read, with a slash */
+    bool has_database;     /* and what it has found */
 };
 
 /** project_volume_open() - lock the directory @path with LOCK_SH or LOCK_EX, and load its manifest. One that
@@ -98,6 +101,18 @@ bool project_same_content(const Swarm__V1__ProjectEntry *a, const Swarm__V1__Pro
 
 /** project_volume_compare() - as project_compare(). */
 Swarm__V1__MountContent project_volume_compare(const struct project_volume *v, size_t *entries);
+
+/* ---- data.c ---- */
+
+extern const char *const project_journal_suffixes[]; /* ends with NULL */
+
+/** project_holds_data() - whether changing @path to @next, or deleting it if that is NULL, could destroy a database. */
+bool project_holds_data(struct project_volume *v, const char *path,
+                        const struct project_item *next);
+/** project_may_replace() - whether project_permit_replacing() applies to @path. */
+bool project_may_replace(const struct project_volume *v, const char *path);
+/** project_permission_name() - the file that records this, for sw_free(). */
+char *project_permission_name(const char *path);
 
 /* ---- import.c ---- */
 

@@ -24,11 +24,14 @@ struct project_update {          /* owns its members; release with project_updat
     struct sw_strs mount_points; /* of the container, relative to the volume */
     uint32_t uid, gid;           /* of the container's user */
     bool read_only;
+    bool check_only;      /* change nothing, ignore permissions to replace, and only fill @data */
     atomic_bool canceled; /* may be set by another thread */
 
     /* The result: where files were kept aside, relative to the volume. */
     struct sw_strs kept;           /* a task had changed them */
     struct sw_strs kept_untracked; /* the project has deleted them, and Git has no copy */
+    /* The files that were not changed as the archive says, because they hold the data of tasks. */
+    struct sw_strs data;
 };
 
 /** project_update() - bring the subpath to the version. It can be repeated after any failure, also with
@@ -37,6 +40,9 @@ struct project_update {          /* owns its members; release with project_updat
  * -errno. */
 int project_update(struct project_update *u, struct sw_err *err);
 void project_update_fini(struct project_update *u);
+/** project_permit_replacing() - let the next update that changes @path in the directory @volume do so although it
+ * holds data. Return: 0; -errno. */
+int project_permit_replacing(const char *volume, const char *path, struct sw_err *err);
 
 /** project_has_records() - whether project_update() has been used on the directory @volume. */
 bool project_has_records(const char *volume);

@@ -43,6 +43,7 @@ struct update {
     unsigned kept_number;       /* the name of the last */
     unsigned syncs;
     bool compared, has_data; /* see has_data() */
+    struct sw_strs replaced; /* the files with data that the user has named */
 };
 
 /* ---- paths and syncs ------------------------------------------------------------------------- */
@@ -142,8 +143,8 @@ static bool has_data(struct update *x)
     return x->has_data;
 }
 
-/* Whether the archive would have @path, which is below the subpath, if that were an untracked file. */
-static bool has_untracked_files_at(const struct update *x, const char *path)
+/* The nearest item above @path; NULL if there is none. */
+static const struct project_item *item_above(const struct update *x, const char *path)
 {
     SW_CLEANUP(sw_free_ptr) char *dir = sw_strdup(path);
 
@@ -153,9 +154,21 @@ static bool has_untracked_files_at(const struct update *x, const char *path)
         *slash = '\0';
         it = sw_strmap_get(&x->items.by_path, dir);
         if (it != NULL)
-            return it->entry->untracked;
+            return it;
     }
-    return false;
+    return NULL;
+}
+
+/* Whether @path must stay as it is, although the project changes it to @next or deletes it. */
+static bool is_protected(struct update *x, const char *path, const struct project_item *next)
+{
+    bool permitted;
+
+    if (!project_holds_data(&x->v, path, next))
+        return false;
+    permitted = !x->u->check_only && project_may_replace(&x->v, path);
+    sw_strs_add(permitted ? &x->replaced : &x->u->data, path);
+    return !permitted;
 }
 
 /* For a mounted file that it does not have or must not send, the client sends an empty entry or nothing. */
@@ -175,10 +188,15 @@ static void plan_deletions(struct update *x)
 
     for (size_t i = 0; i < m->n_entries; i++) {
         Swarm__V1__ProjectEntry *e = m->entries[i];
+        const struct project_item *above;
 
         if (!is_in_archive(e, x->u->subpath) || sw_strmap_get(&x->items.by_path, e->path) != NULL)
             continue;
-        if (e->untracked && has_data(x) && !has_untracked_files_at(x, e->path))
+        /* An untracked directory of the archive has all its untracked files. */
+        above = item_above(x, e->path);
+        if (e->untracked && has_data(x) && (above == NULL || !above->entry->untracked))
+            continue;
+        if ((above != NULL && above->unsent) || is_protected(x, e->path, NULL))
             continue;
         if (S_ISDIR(e->mode) && e->archives != bit) /* another service may have mounted it */
             e->archives &= ~bit;
@@ -200,7 +218,7 @@ static void compare_with_base(struct update *x, struct project_item *it)
     e->archives = base->archives | archive_bit(x->u->subpath);
     e->provisional = base->provisional;
     e->uid = base->uid;
-    it->changed = e->mode != base->mode || !project_same_content(e, base);
+    it->changed = !it->unsent && (e->mode != base->mode || !project_same_content(e, base));
     it->needed |= strcmp(e->path, x->u->subpath) == 0;
     if (it->parent != NULL)
         it->parent->needed |= it->needed || it->changed;
@@ -216,7 +234,9 @@ static int plan_item(struct update *x, struct project_item *it)
     is_new = (f.st.st_mode & S_IFMT) != (e->mode & S_IFMT);
     it->missing = (it->needed && is_new) || (it->parent != NULL && it->parent->missing);
     it->changed |= it->missing;
-    it->ignored = it->changed && S_ISREG(f.st.st_mode) && stands_for_unsent_file(x, it);
+    it->ignored = it->unsent ||
+                  (it->changed && S_ISREG(f.st.st_mode) && stands_for_unsent_file(x, it)) ||
+                  (it->changed && !it->has_children && is_protected(x, e->path, it));
     it->changed &= !it->ignored;
     if (r < 0 || !it->changed)
         return r;
@@ -231,7 +251,7 @@ static int plan_item(struct update *x, struct project_item *it)
 
 static int plan(struct update *x)
 {
-    int r = project_import(x->v.root, S_ISREG(x->items.v[0]->entry->mode));
+    int r = x->u->check_only ? 0 : project_import(x->v.root, S_ISREG(x->items.v[0]->entry->mode));
 
     if (x->v.was_interrupted)
         sync_all_in_step(x);
@@ -329,8 +349,20 @@ static int keep_as(struct update *x, int dir, const char *name, const char *path
     return 0;
 }
 
+/* The journal of a database would corrupt the file that takes its place, so it is moved first. */
 static int keep_aside(struct update *x, int dir, const char *path)
 {
+    SW_CLEANUP(sw_strs_fini) struct sw_strs journals = { 0 };
+
+    for (const char *const *s = project_journal_suffixes; *s != NULL; s++) {
+        SW_CLEANUP(sw_free_ptr) char *journal = sw_asprintf("%s%s", path, *s);
+        const int r = sw_strs_has(&x->replaced, path)
+                          ? keep_as(x, dir, basename(journal), journal, &journals)
+                          : 0;
+
+        if (r < 0 && r != -ENOENT)
+            return r;
+    }
     return keep_as(x, dir, basename(path), path, &x->u->kept);
 }
 
@@ -344,7 +376,8 @@ static int delete_entry(struct update *x, const Swarm__V1__ProjectEntry *base)
         return r;
     if (dir < 0)
         return dir;
-    if (!S_ISDIR(base->mode) && !project_file_matches(&f, base))
+    if (!S_ISDIR(base->mode) &&
+        (!project_file_matches(&f, base) || sw_strs_has(&x->replaced, base->path)))
         return keep_aside(x, dir, base->path);
     if (!S_ISDIR(base->mode) && base->untracked && has_data(x))
         return keep_as(x, dir, basename(base->path), base->path, &x->u->kept_untracked);
@@ -421,7 +454,7 @@ static int make_room(struct update *x, int dir, const struct project_file *f,
 
     if (f->st.st_mode == 0)
         return 0;
-    if (!is_mount_point && !project_file_matches(f, base))
+    if ((!is_mount_point && !project_file_matches(f, base)) || sw_strs_has(&x->replaced, e->path))
         return keep_aside(x, dir, e->path);
     if (S_ISREG(base->mode) && S_ISREG(e->mode) && strcmp(e->path, x->u->subpath) == 0)
         return swap_previous(x, dir, base, e);
@@ -518,6 +551,11 @@ static int record(struct update *x)
         if (!project_manifest_has_mount_point(&x->v, points->v[i]))
             pb_add(&m->n_mount_points, &m->mount_points, sw_strdup(points->v[i]));
     }
+    for (size_t i = 0; i < x->replaced.n; i++) {
+        SW_CLEANUP(sw_free_ptr) char *permission = project_permission_name(x->replaced.v[i]);
+
+        (void)unlinkat(x->records, basename(permission), 0);
+    }
     pb_set_string(&version->subpath, x->u->subpath);
     version->version = x->u->version;
     pb_add(&m->n_versions, &m->versions, version);
@@ -580,6 +618,7 @@ static void update_fini(struct update *x)
     sw_close_ptr(&x->kept);
     sw_close_ptr(&x->staging);
     sw_close_ptr(&x->records);
+    sw_strs_fini(&x->replaced);
     project_items_fini(&x->items);
     project_volume_close(&x->v);
 }
@@ -590,11 +629,11 @@ int project_update(struct project_update *u, struct sw_err *err)
         plan, stage, end_step, commit, keep_written_previous, record, take_ownership, end_step
     };
     SW_CLEANUP(update_fini) struct update x = { .u = u, .records = -1, .staging = -1, .kept = -1 };
-    int r = project_volume_open(&x.v, u->volume, LOCK_EX);
+    int r = project_volume_open(&x.v, u->volume, u->check_only ? LOCK_SH : LOCK_EX);
 
     if (r < 0)
         return sw_err_errno(err, -r, "open the volume");
-    if (is_current(&x)) {
+    if (!u->check_only && is_current(&x)) {
         /* A full disk must not prevent the start. The file stays in the records, and counts as data. */
         (void)keep_written_previous(&x);
         return 0;
@@ -603,7 +642,7 @@ int project_update(struct project_update *u, struct sw_err *err)
         return PROJECT_NEEDS_ARCHIVE;
     if (project_items_read(&x.items, u->subpath, &u->archive, err) < 0)
         return err->code;
-    for (size_t i = 0; r == 0 && i < SW_ARRAY_LEN(steps); i++)
+    for (size_t i = 0; r == 0 && i < (u->check_only ? 1 : SW_ARRAY_LEN(steps)); i++)
         r = u->canceled ? -ECANCELED : steps[i](&x);
     return r < 0 ? sw_err_errno(err, -r, "write to the volume") : 0;
 }
@@ -616,4 +655,5 @@ void project_update_fini(struct project_update *u)
     sw_strs_fini(&u->mount_points);
     sw_strs_fini(&u->kept);
     sw_strs_fini(&u->kept_untracked);
+    sw_strs_fini(&u->data);
 }

@@ -2,9 +2,11 @@
 #include "cli/cmd/stack/project_files.h"
 
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cli/base/text.h"
+#include "cli/cmd/stack/project_data.h"
 #include "cli/cmd/stack/project_parts.h"
 #include "cli/project/archive.h"
 #include "cli/render/escape.h"
@@ -14,6 +16,7 @@
 /* Labels of parts, for a later deploy from a machine that does not have the same files. */
 #define LABEL_TYPE     "swarm.project.type" /* "file" or "directory"; absent if it has no files */
 #define LABEL_UPLOADED "swarm.project.uploaded"
+#define LABEL_UNSENT   "swarm.project.unsent" /* project_archive.unsent, one path a line */
 
 #define NAMED_MAX 5 /* of the paths that are left out of one mount */
 
@@ -85,8 +88,8 @@ static int check_level(struct deploy *d, const struct project_plan *plan, struct
         m->place);
 }
 
-static int read_option(const struct deploy *d, const struct project_tree *tree, const char *option,
-                       struct strv *paths, struct sw_err *err)
+static void read_option(struct deploy *d, const struct project_tree *tree, const char *option,
+                        struct strv *paths)
 {
     const struct strv *given = args_list(d->args, option);
 
@@ -98,15 +101,46 @@ static int read_option(const struct deploy *d, const struct project_tree *tree, 
         /* An unset variable of a script must not mean the whole project. */
         if (*given->v[i] == '\0' || (project_nearest(&tree->sources, path) == NULL &&
                                      !project_contains_any(path, &tree->sources)))
-            return sw_err_set(err, SW_E_INVALID,
-                              "--%s \"%s\": no service mounts this path of the project", option,
-                              given->v[i]);
-        strv_take(paths, sw_steal(path));
+            stack_refuse(d, "--%s \"%s\": no service mounts this path of the project", option,
+                         given->v[i]);
+        else
+            strv_take(paths, sw_steal(path));
     }
-    return 0;
 }
 
-static int read_tree(const struct deploy *d, json_t *deployed, struct project_tree *tree,
+/* Without an entry for a path inside a mount, the node would delete the tracked files that it has there. The
+ * choice lasts until --upload names the path, because the file of this machine goes on differing. */
+static void find_unsent(json_t *deployed, struct project_tree *t)
+{
+    const json_t *versions;
+    const char *relative;
+
+    for (size_t i = 0; i < t->no_upload.n; i++) {
+        const char *path = t->no_upload.v[i];
+        const char *volume = project_nearest(&t->plan->volumes, path);
+        struct stat st;
+
+        if (volume != NULL && strv_has(&t->plan->written, volume) &&
+            !project_contains_any(path, &t->sources) && !project_contains_any(path, &t->upload) &&
+            (project_git_find(&t->git, path) != NULL || stat(path, &st) < 0 ||
+             !S_ISDIR(st.st_mode)))
+            strv_add(&t->unsent, path);
+    }
+    json_object_foreach(deployed, relative, versions)
+    {
+        SW_CLEANUP(strv_fini) struct strv lines = { 0 };
+
+        text_split(label_of(json_array_get(versions, 0), LABEL_UNSENT), '\n', &lines);
+        for (size_t i = 0; i < lines.n && *lines.v[i] != '\0'; i++) {
+            SW_CLEANUP(sw_free_ptr) char *path = project_join(t->plan->dir, lines.v[i]);
+
+            if (!project_contains_any(path, &t->upload) && !project_contains_any(path, &t->sources))
+                strv_take(&t->unsent, sw_steal(path));
+        }
+    }
+}
+
+static int read_tree(struct deploy *d, json_t *deployed, struct project_tree *tree,
                      struct sw_err *err)
 {
     const json_t *versions;
@@ -120,15 +154,19 @@ static int read_tree(const struct deploy *d, json_t *deployed, struct project_tr
             access(path, F_OK) < 0)
             strv_add(&tree->files, path);
     }
-    if (project_tree_read(tree, err) < 0 || read_option(d, tree, "upload", &tree->upload, err) < 0)
+    if (project_tree_read(tree, err) < 0)
         return err->code;
-    return read_option(d, tree, "no-upload", &tree->no_upload, err);
+    read_option(d, tree, "upload", &tree->upload);
+    read_option(d, tree, "no-upload", &tree->no_upload);
+    find_unsent(deployed, tree);
+    return 0;
 }
 
 /* ---- one mounted path ------------------------------------------------------------------------ */
 
 struct source {
     const struct project_mount *mount; /* the first one */
+    const json_t *copies;              /* as for project_plan_apply() */
     char *relative;
     struct project_archive archive;
     json_t *version;   /* NULL if it has no archive */
@@ -165,6 +203,10 @@ static int choose_version(struct deploy *d, const struct project_tree *tree, con
 {
     const struct project_archive *a = &s->archive;
     SW_CLEANUP(sw_free_ptr) char *word = project_shell_word(s->relative);
+    SW_CLEANUP(sw_free_ptr) char *unsent = strv_join(&a->unsent, "\n");
+    char *path = s->mount->path;
+    const bool has_option =
+        option_applies(&tree->upload, path) || option_applies(&tree->no_upload, path);
     json_auto_t *labels = json_object();
     json_t *newest = json_array_get(versions, 0), *same = NULL;
 
@@ -174,32 +216,36 @@ static int choose_version(struct deploy *d, const struct project_tree *tree, con
         s->version = json_incref(newest);
         return 0;
     }
-    if (*label_of(newest, LABEL_UPLOADED) != '\0' &&
-        !option_applies(&tree->upload, s->mount->path) &&
-        !option_applies(&tree->no_upload, s->mount->path))
-        return sw_err_set(
-            err, SW_E_INVALID,
-            "it has untracked files that were sent with --upload. Repeat that option to send "
-            "them as they are here, or pass --no-upload %s to keep the deployed files",
-            word);
-    if (a->n_files == 0 && *label_of(newest, LABEL_TYPE) != '\0')
-        compose_warn(&stack_world,
-                     "%s: %s has no files to send, so the deployed ones are removed, except "
-                     "uploaded ones in a volume with data; --no-upload %s keeps them",
+    if (*label_of(newest, LABEL_UPLOADED) != '\0' && !has_option)
+        stack_refuse(d,
+                     "%s: %s has untracked files that were sent with --upload\n"
+                     "  Repeat that option to send them as they are here.\n"
+                     "  Pass --no-upload %s to keep the deployed files.",
                      s->mount->place, s->relative, word);
+    /* In a volume, the files are tracked ones that were deleted, and the node protects those with data. */
+    else if (a->n_files == 0 && *label_of(newest, LABEL_TYPE) != '\0' && !has_option &&
+             (project_nearest(&tree->plan->writable, path) == NULL ||
+              project_nearest(&tree->git.listed, path) == NULL))
+        stack_refuse(d,
+                     "%s: %s is empty here, but files were deployed from it\n"
+                     "  Pass --no-upload %s to keep them.\n  Pass --upload %s to remove them.",
+                     s->mount->place, s->relative, word, word);
     js_put(labels, STACK_LABEL, d->stack);
     js_put(labels, SW_LABEL_PROJECT_PATH, s->relative);
     if (a->n_files > 0)
         js_put(labels, LABEL_TYPE, strv_has(&tree->files, s->mount->path) ? "file" : "directory");
     if (a->needs_upload)
         js_put(labels, LABEL_UPLOADED, "true");
+    if (*unsent != '\0')
+        js_put(labels, LABEL_UNSENT, unsent);
     if (parts_find(d, versions, labels, &a->tar, &same, err) < 0)
         return err->code;
-    if (same == NULL && may_replace_data(tree->plan, s) && !strv_has(&tree->upload, s->mount->path))
-        return sw_err_set(err, SW_E_INVALID,
-                          "it could replace what a task has written. Pass --no-upload %s to keep "
-                          "the cluster's file, or --upload %s to send this one",
-                          word, word);
+    if (same == NULL && may_replace_data(tree->plan, s) && !strv_has(&tree->upload, path))
+        project_data_refuse(d, &(struct strv){ .v = &path, .n = 1 });
+    /* A node may have left the file as it was when it got this version. */
+    else if ((same == NULL || a->names_binary) && (a->tar.len > 0 || newest != NULL) &&
+             project_data_check(d, tree, s->copies, s->mount, a))
+        same = NULL;
     if (a->tar.len > 0)
         s->version = same != NULL ? json_incref(same) : parts_add(d, labels, &a->tar);
     if (newest != NULL)
@@ -240,6 +286,7 @@ static void print_source(const struct source *s)
         sw_buf_printf(&line, " (volume %s)", volume);
     escape_print_line(stdout, "%s: %s", s->relative, sw_buf_str(&line));
     print_left_out("not tracked by Git", &a->untracked);
+    print_left_out("the cluster's data, until --upload names it", &a->unsent);
     print_left_out("socket, device, FIFO or .git", &a->special);
     fflush(stdout);
     if (a->is_missing && !s->is_kept && *volume == '\0')
@@ -249,16 +296,23 @@ static void print_source(const struct source *s)
 }
 
 static int prepare_source(struct deploy *d, struct project_tree *tree, const json_t *deployed,
-                          const char *path, struct sw_err *err)
+                          const json_t *copies, const char *path, struct sw_err *err)
 {
     const struct project_plan *plan = tree->plan;
     SW_CLEANUP(source_fini)
-    struct source s = { .mount = plan->mounts, .relative = project_relative(plan->dir, path) };
+    struct source s = { .mount = plan->mounts,
+                        .copies = copies,
+                        .relative = project_relative(plan->dir, path) };
+    int r;
 
     while (strcmp(s.mount->path, path) != 0)
         s.mount++;
-    if (project_archive_make(tree, path, &s.archive, err) < 0 ||
-        choose_version(d, tree, json_object_get(deployed, s.relative), &s, err) < 0)
+    r = project_archive_make(tree, path, &s.archive, err);
+    if (r == SW_E_INVALID) {
+        stack_refuse(d, "%s: %s: %s", s.mount->place, s.relative, err->msg);
+        return 0;
+    }
+    if (r < 0 || choose_version(d, tree, json_object_get(deployed, s.relative), &s, err) < 0)
         return sw_err_wrap(err, "%s: %s", s.mount->place, s.relative);
     print_source(&s);
     for (const struct project_mount *m = s.mount; m < plan->mounts + plan->n_mounts; m++) {
@@ -302,7 +356,7 @@ int project_files_prepare(struct deploy *d, struct sw_err *err)
             strv_add(&plan.writable, path);
     }
     for (size_t i = 0; i < tree.sources.n; i++) {
-        if (prepare_source(d, &tree, deployed, tree.sources.v[i], err) < 0)
+        if (prepare_source(d, &tree, deployed, copies, tree.sources.v[i], err) < 0)
             return err->code;
     }
     return 0;

@@ -6,6 +6,7 @@
 #include "cli/base/base64.h"
 #include "cli/base/text.h"
 #include "cli/cmd/service/service.h"
+#include "cli/cmd/stack/project_data.h"
 #include "common/base/id.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
@@ -184,7 +185,7 @@ int parts_upload(struct deploy *d, struct sw_err *err)
                 js_text(json_object_get(js_get(spec, "Labels"), SW_LABEL_PROJECT_PATH)));
         strv_take(&d->made, cli_printf("/secrets/%s", js_str(spec, "Name")));
     }
-    return 0;
+    return project_data_permit(d, err);
 }
 
 static void add_names_of_service(json_t *names, const json_t *service)

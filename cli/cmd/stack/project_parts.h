@@ -23,7 +23,7 @@ json_t *parts_add(struct deploy *d, json_t *labels, const struct sw_buf *tar);
 /** parts_refer() - give the mount of the service @spec at @target the files of @version, if any. */
 void parts_refer(json_t *spec, const char *target, const json_t *version);
 
-/** parts_upload() - create the secrets of d->parts, and add them to d->made. */
+/** parts_upload() - create the secrets of d->parts, add them to d->made, and call project_data_permit(). */
 int parts_upload(struct deploy *d, struct sw_err *err);
 /** parts_remove_unused() - remove the parts that no live task and no recent version of a service
  * needs. A failure is only a warning, because the next deploy tries again. */

@@ -22,6 +22,8 @@
 #ifndef SWARM_COMMON_RULES_SERVICE_PROJECT_FILES_H
 #define SWARM_COMMON_RULES_SERVICE_PROJECT_FILES_H
 
+#include <stdbool.h>
+
 /* Its value is the path that SW_PROJECT_ROOT stands for, relative to the project, such as "./data". */
 #define SW_LABEL_PROJECT_PATH "swarm.project.path"
 
@@ -33,6 +35,8 @@
 /* An entry of an archive has this in place of the UID 0 if a clone of the project may lack it. For a
  * directory, it also means that its untracked files are in the archive. */
 #define SW_PROJECT_UID_UNTRACKED 1u
+/* An empty file with this UID means that the node leaves whatever it has at and below that path. */
+#define SW_PROJECT_UID_UNSENT 2u
 
 /* In the message of a task's status, this precedes each warning about files that were kept aside. */
 #define SW_PROJECT_KEPT_NOTICE "; warning: "
@@ -41,5 +45,9 @@
 #define SW_PROJECT_BYTES_MAX   (32u << 20)
 #define SW_PROJECT_ENTRIES_MAX 10000u
 #define SW_PROJECT_DEPTH_MAX   32u
+
+/** sw_project_is_asset() - whether the name is that of a picture, font, program or the like, which is
+ * binary but no part of a database. */
+bool sw_project_is_asset(const char *path);
 
 #endif

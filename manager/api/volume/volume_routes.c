@@ -272,5 +272,7 @@ const struct http_route api_volume_routes[] = {
     { "DELETE", "/nodes/{id}/volumes/{name}", on_remove, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/volumes/{name}/export", on_transfer, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/volumes/{name}/import", on_transfer, HTTP_BODY_STREAM, 0 },
+    { "POST", "/nodes/{id}/volumes/{name}/check-project", on_transfer, HTTP_BODY_STREAM, 0 },
+    { "POST", "/nodes/{id}/volumes/{name}/permit-replacing", on_transfer, HTTP_BODY_WHOLE, 0 },
 };
 const size_t api_volume_routes_n = SW_ARRAY_LEN(api_volume_routes);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * The working directory has the volume "v" and an empty directory "outside". An archive is described by words:
  * "/d" is a directory, "/f=text" a file, "/x*text" an executable one, and "/l>target" a link.
- * A word that begins with "?" is untracked. */
+ * A word that begins with "?" is untracked, and one with "!" is not sent. "~" stands for a zero byte. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -31,9 +31,9 @@ static struct {
     unsigned link_in; /* the same, until a task replaces files/d with a link */
     unsigned seed;
     uint32_t uid;
-    bool read_only, offline;
+    bool read_only, offline, check_only;
     const char *mount_point;
-    size_t kept;
+    size_t kept, data;
     char kept_first[128];
     uint64_t tokens; /* see find_tokens() */
     struct sw_err err;
@@ -96,13 +96,23 @@ static int teardown(void **state)
     return sw_remove_tree(t.dir, &t.err);
 }
 
+static void replace_bytes(char *text, size_t n, char from, char to)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (text[i] == from)
+            text[i] = to;
+    }
+}
+
 static void pack(const char *words, struct sw_buf *out)
 {
     static const char zeros[TAR_BLOCK];
     SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(words);
 
     for (char *w = strtok(copy, " "); w != NULL; w = strtok(NULL, " ")) {
-        const uint32_t uid = *w == '?' ? SW_PROJECT_UID_UNTRACKED : 0;
+        const uint32_t uid = *w == '?'   ? SW_PROJECT_UID_UNTRACKED
+                             : *w == '!' ? SW_PROJECT_UID_UNSENT
+                                         : 0;
         const size_t n = strcspn(w += uid != 0, "=*>");
         SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf(SW_PROJECT_ENTRY "%.*s", (int)n, w);
         struct tar_entry e = { TAR_FOLDER, path, .mode = w[n] == '=' ? 0644 : 0755, .uid = uid };
@@ -115,6 +125,7 @@ static void pack(const char *words, struct sw_buf *out)
             e.size = strlen(w + n + 1);
         }
         tar_put(out, &e);
+        replace_bytes(w + n + 1, e.size, '~', '\0');
         sw_buf_add(out, w + n + 1, e.size);
         sw_buf_add(out, zeros, tar_padding(e.size));
     }
@@ -130,7 +141,8 @@ static int update_at(const char *subpath, const char *words)
                                 .version = words != NULL ? sw_hash_bytes(words, strlen(words)) : 0,
                                 .uid = t.uid,
                                 .gid = getgid(),
-                                .read_only = t.read_only };
+                                .read_only = t.read_only,
+                                .check_only = t.check_only };
     int r;
 
     if (words != NULL && !t.offline)
@@ -139,6 +151,7 @@ static int update_at(const char *subpath, const char *words)
         sw_strs_add(&u.mount_points, t.mount_point);
     r = project_update(&u, &t.err);
     t.kept += u.kept.n + u.kept_untracked.n;
+    t.data = u.data.n;
     if (u.kept.n > 0)
         (void)snprintf(t.kept_first, sizeof(t.kept_first), "v/%s", u.kept.v[0]);
     return r;
@@ -153,8 +166,10 @@ static void update(const char *words)
 static void put(const char *path, const char *text)
 {
     SW_CLEANUP(sw_close_ptr) int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW, 0644);
+    SW_CLEANUP(sw_free_ptr) char *bytes = sw_strdup(text);
 
-    assert_int_equal(write(fd, text, strlen(text)), strlen(text));
+    replace_bytes(bytes, strlen(text), '~', '\0');
+    assert_int_equal(write(fd, bytes, strlen(text)), strlen(text));
 }
 
 static struct stat stat_of(const char *path)
@@ -171,12 +186,15 @@ static const char *get(const char *path)
     static char text[64];
     SW_CLEANUP(sw_close_ptr) int fd = open(path, O_RDONLY | O_NOFOLLOW);
     const mode_t mode = stat_of(path).st_mode;
+    ssize_t n;
 
     if (mode == 0 || S_ISDIR(mode))
         return mode == 0 ? "-" : "";
     memset(text, 0, sizeof(text));
     text[0] = S_ISLNK(mode) ? '>' : (mode & S_IXUSR) != 0 ? '*' : '=';
-    assert_true((S_ISLNK(mode) ? readlink(path, text + 1, 62) : read(fd, text + 1, 62)) >= 0);
+    n = S_ISLNK(mode) ? readlink(path, text + 1, 62) : read(fd, text + 1, 62);
+    assert_true(n >= 0);
+    replace_bytes(text + 1, (size_t)n, '\0', '~');
     return text;
 }
 
@@ -329,6 +347,74 @@ static void untracked_files_stay_in_a_volume_with_data(void **state)
     assert_int_equal(t.kept, 0);
     update("?/ ?/db ?/db/b=1");
     assert_string_equal(get("v/kept/1/files/db/a"), "=1");
+}
+
+static void written_binary_file_is_neither_replaced_nor_deleted(void **state)
+{
+    static const char *const versions[] = { "/ /db=~2", "/ /db=", "/ /db>other", "/", NULL };
+
+    (void)state;
+    update("/ /db=~1");
+    put("v/files/db", "~rows");
+    put("v/files/untracked", "~rows");
+    for (size_t i = 0; i < SW_ARRAY_LEN(versions); i++) {
+        update(versions[i]);
+        assert_int_equal(t.data, 1);
+        assert_string_equal(get("v/files/db"), "=~rows");
+    }
+    update("/ /db=~1 /untracked=~1 /untracked-wal=~1");
+    assert_int_equal(t.data, 2);
+    assert_string_equal(get("v/files/untracked"), "=~rows");
+    assert_string_equal(get("v/files/untracked-wal"), "-");
+    assert_int_equal(t.kept, 0);
+}
+
+static void journal_protects_its_database_but_no_other_kind_of_file(void **state)
+{
+    (void)state;
+    update("/ /conf=1 /d /d/other=~1 /db=~1 /logo.png=~1");
+    put("v/files/db-wal", "rows");
+    put("v/files/d/log", "text");
+    update("/ /conf=2 /d /d/other=~2 /db=~2 /logo.png=~2 /new=~2");
+    assert_int_equal(t.data, 1);
+    assert_string_equal(get("v/files/db"), "=~1");
+    assert_string_equal(get("v/files/conf"), "=2");
+    assert_string_equal(get("v/files/d/other"), "=~2");
+    assert_string_equal(get("v/files/logo.png"), "=~2");
+    assert_string_equal(get("v/files/new"), "=~2");
+}
+
+static void permission_replaces_a_database_and_its_journal_once(void **state)
+{
+    (void)state;
+    update("/ /db=~1");
+    put("v/files/db-wal", "rows");
+    assert_int_equal(project_permit_replacing("v", "files/db", &t.err), 0);
+    t.check_only = true;
+    update("/ /db=~2 /new=1");
+    assert_int_equal(t.data, 1);
+    assert_string_equal(get("v/files/new"), "-");
+    t.check_only = false;
+    update("/ /db=~2");
+    assert_string_equal(get("v/files/db"), "=~2");
+    assert_string_equal(get("v/files/db-wal"), "-");
+    assert_string_equal(get("v/kept/1/files/db"), "=~1");
+    assert_string_equal(get("v/kept/1/files/db-wal"), "=rows");
+    put("v/files/db", "~more");
+    update("/ /db=~1");
+    assert_string_equal(get("v/files/db"), "=~more");
+}
+
+static void unsent_path_stays_as_it_is(void **state)
+{
+    (void)state;
+    update("/ /d /d/a=1 /db=~1 /old=1");
+    update("/ !/d= !/db= !/none=");
+    assert_string_equal(get("v/files/d/a"), "=1");
+    assert_string_equal(get("v/files/db"), "=~1");
+    assert_string_equal(get("v/files/none"), "-");
+    assert_string_equal(get("v/files/old"), "-");
+    assert_false(has_data());
 }
 
 static void imported_directory_is_moved_to_the_root_despite_interruptions(void **state)
@@ -601,6 +687,10 @@ int main(void)
         TEST(damaged_or_missing_manifest_loses_nothing),
         TEST(write_to_a_replaced_single_file_survives_any_update),
         TEST(untracked_files_stay_in_a_volume_with_data),
+        TEST(written_binary_file_is_neither_replaced_nor_deleted),
+        TEST(journal_protects_its_database_but_no_other_kind_of_file),
+        TEST(permission_replaces_a_database_and_its_journal_once),
+        TEST(unsent_path_stays_as_it_is),
         TEST(imported_directory_is_moved_to_the_root_despite_interruptions),
         TEST(imported_file_stays_if_the_project_does_not_send_it),
         TEST(link_that_replaces_a_subpath_is_not_mounted),

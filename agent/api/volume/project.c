@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * project.c - the requests of "swarm deploy" about files of a project that hold the data of tasks. */
+#include <string.h>
+
+#include "agent/api/volume/archive.h"
+#include "agent/volume/local.h"
+#include "agent/volume/project/project.h"
+#include "common/base/text.h"
+#include "common/io/work.h"
+
+#define DEADLINE_MS 60000
+
+struct job {
+    struct project_update update; /* without check_only, its subpath may be replaced */
+    struct sw_work *work;
+};
+
+static int run(void *data, struct sw_err *err)
+{
+    struct project_update *u = &((struct job *)data)->update;
+
+    return u->check_only ? project_update(u, err)
+                         : project_permit_replacing(u->volume, u->subpath, err);
+}
+
+static void free_job(void *data)
+{
+    project_update_fini(&((struct job *)data)->update);
+    sw_free(data);
+}
+
+static void on_done(void *req, void *data, const struct sw_err *failed)
+{
+    const struct job *job = data;
+    json_t *paths;
+
+    if (failed != NULL) {
+        http_reply_err(req, failed);
+        return;
+    }
+    paths = json_array();
+    for (size_t i = 0; i < job->update.data.n; i++) {
+        sw_text_repair(job->update.data.v[i]);
+        (void)json_array_append_new(paths, json_string(job->update.data.v[i]));
+    }
+    http_reply_json(req, 200, paths);
+}
+
+static void on_close(struct http_request *req, void *job)
+{
+    sw_work_abandon(((struct job *)job)->work);
+    http_reply_empty(req, 503);
+}
+
+static void start(struct http_request *req, const struct agent_api *a, bool check_only)
+{
+    const struct local_volume *v = local_volume_find(a->volumes, http_arg(req, "name"));
+    const char *path = http_query(req, "path");
+    struct sw_work_ops ops = { run, on_done, free_job, NULL, req, DEADLINE_MS, "read a volume" };
+    struct sw_err err;
+    struct job *job;
+    size_t len;
+    const char *archive = http_body(req, &len);
+
+    if (path == NULL ||
+        !sw_project_path_is_valid(path, (check_only ? 1 : 2) * SW_PROJECT_DEPTH_MAX)) {
+        http_reply_error(req, 400, "path must be " SW_PROJECT_ROOT " or lie below it");
+        return;
+    }
+    if (v == NULL) {
+        http_reply_error(req, 409, "node %s does not have this volume", a->hostname);
+        return;
+    }
+    ops.data = job = sw_calloc(1, sizeof(*job));
+    job->update.volume = sw_strdup(v->path);
+    job->update.subpath = sw_strdup(path);
+    job->update.check_only = check_only;
+    sw_buf_add(&job->update.archive, archive, len);
+    if (sw_buf_failed(&job->update.archive)) {
+        (void)sw_err_set(&err, SW_E_UNAVAILABLE, "out of memory");
+    } else if (sw_work_start(&job->work, a->loop, &ops, &err) == 0) {
+        http_on_close(req, on_close, job);
+        return;
+    }
+    free_job(job);
+    http_reply_err(req, &err);
+}
+
+void volume_on_check_project(struct http_request *req, void *arg)
+{
+    start(req, arg, true);
+}
+
+void volume_on_permit_replacing(struct http_request *req, void *arg)
+{
+    start(req, arg, false);
+}

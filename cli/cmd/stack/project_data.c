@@ -1,0 +1,150 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/cmd/stack/project_data.h"
+
+#include <string.h>
+
+#include "cli/base/text.h"
+#include "common/base/macro.h"
+#include "common/rules/service/project_files.h"
+
+#define NAMED_MAX 20 /* files in one refusal */
+
+struct exchange {
+    const struct sw_buf *tar;
+    size_t sent;
+    struct sw_buf answer;
+};
+
+static ssize_t on_upload(void *arg, char *out, size_t room)
+{
+    struct exchange *x = arg;
+    const size_t n = SW_MIN(room, x->tar->len - x->sent);
+
+    memcpy(out, sw_buf_str(x->tar) + x->sent, n);
+    x->sent += n;
+    return (ssize_t)n;
+}
+
+static int on_data(void *arg, const char *data, size_t n, struct sw_err *err)
+{
+    (void)err;
+    sw_buf_add(&((struct exchange *)arg)->answer, data, n);
+    return 0;
+}
+
+static char *url_of(const json_t *copy, const char *action, const char *path)
+{
+    struct sw_buf url = SW_BUF_INIT;
+
+    url_path(&url, "/nodes/", js_str(copy, "NodeID"), "");
+    url_path(&url, "/volumes/", js_str(copy, "Name"), action);
+    url_query(&url, "path", path);
+    return cli_take(&url);
+}
+
+/* @out: the paths in the volume. */
+static int ask_node(struct deploy *d, const json_t *copy, const struct project_mount *m,
+                    const struct sw_buf *tar, json_t **out, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *url = url_of(copy, "/check-project", js_str(m->mount, "VolumeOptions.Subpath"));
+    struct exchange x = { tar, 0, SW_BUF_INIT };
+    const struct client_stream request = { .method = "POST",
+                                           .path = url,
+                                           .upload_fd = -1,
+                                           .on_upload = on_upload,
+                                           .content_type = "application/x-tar",
+                                           .on_data = on_data,
+                                           .arg = &x };
+    const int r = client_stream(d->client, &request, err);
+
+    *out = r == 0 ? json_loads(sw_buf_str(&x.answer), 0, NULL) : NULL;
+    sw_buf_fini(&x.answer);
+    return r;
+}
+
+static char *options_for(const struct deploy *d, const char *option, const struct strv *paths)
+{
+    struct sw_buf text = SW_BUF_INIT;
+
+    for (size_t i = 0; i < SW_MIN(paths->n, NAMED_MAX); i++) {
+        SW_CLEANUP(sw_free_ptr) char *relative = project_relative(d->project_dir, paths->v[i]);
+        SW_CLEANUP(sw_free_ptr) char *word = project_shell_word(relative);
+
+        sw_buf_printf(&text, " --%s %s", option, word);
+    }
+    return cli_take(&text);
+}
+
+void project_data_refuse(struct deploy *d, const struct strv *paths)
+{
+    SW_CLEANUP(sw_free_ptr) char *first = project_relative(d->project_dir, paths->v[0]);
+    SW_CLEANUP(sw_free_ptr) char *more = cli_printf(" and %zu more", paths->n - 1);
+    SW_CLEANUP(sw_free_ptr) char *keep = options_for(d, "no-upload", paths);
+    SW_CLEANUP(sw_free_ptr) char *replace = options_for(d, "upload", paths);
+
+    stack_refuse(d,
+                 "%s%s: the deploy would replace or delete data that tasks have written\n"
+                 "  Pass%s to keep the cluster's file%s.\n"
+                 "  Pass%s to apply this machine's version, and move the cluster's aside.",
+                 first, paths->n > 1 ? more : "", keep, paths->n > 1 ? "s" : "", replace);
+}
+
+bool project_data_check(struct deploy *d, const struct project_tree *t, const json_t *copies,
+                        const struct project_mount *m, const struct project_archive *a)
+{
+    const char *root = project_nearest(&t->plan->volumes, m->path);
+    const size_t n_permits = js_len(d->wanted, "permits");
+    SW_CLEANUP(strv_fini) struct strv refused = { 0 };
+    const json_t *copy, *each;
+    size_t i, k;
+
+    json_array_foreach(copies, i, copy)
+    {
+        const char *state = js_str(copy, "State");
+        json_auto_t *paths = NULL;
+        struct sw_err why;
+        int r;
+
+        /* NoData is no reason to skip a copy, because the node's report may be on its way. */
+        if (strcmp(js_str(copy, "Name"), js_str(m->mount, "Source")) != 0 ||
+            (*state != '\0' && strcmp(state, "current") != 0 && strcmp(state, "unused") != 0))
+            continue;
+        r = ask_node(d, copy, m, &a->tar, &paths, &why);
+        /* After any other failure, the node still protects the data when it applies the archive. */
+        if (r == SW_E_NOT_FOUND && a->may_have_database && !js_bool(copy, "NoData"))
+            stack_refuse(d,
+                         "%s: node %s is too old to tell whether this mount would replace data\n"
+                         "  Run \"swarm node upgrade\" first.",
+                         m->place, js_str(copy, "Hostname"));
+        else if (r < 0 && r != SW_E_NOT_FOUND && a->names_binary && !js_bool(copy, "NoData"))
+            stack_refuse(d, "%s: --upload cannot replace data: %s", m->place, why.msg);
+        json_array_foreach(paths, k, each)
+        {
+            const char *rest = project_below(SW_PROJECT_ROOT, js_text(each));
+            SW_CLEANUP(sw_free_ptr) char *path = project_join(root, rest != NULL ? rest : "");
+            SW_CLEANUP(sw_free_ptr) char *url = url_of(copy, "/permit-replacing", js_text(each));
+
+            if (strv_has(&t->upload, path))
+                js_append_str(js_arr(d->wanted, "permits"), url);
+            else if (!project_is_declined(t, path))
+                sw_strs_insert(&refused, path);
+        }
+    }
+    if (refused.n > 0)
+        project_data_refuse(d, &refused);
+    return js_len(d->wanted, "permits") > n_permits;
+}
+
+int project_data_permit(struct deploy *d, struct sw_err *err)
+{
+    const json_t *url;
+    size_t i;
+
+    json_array_foreach(js_get(d->wanted, "permits"), i, url)
+    {
+        if (client_call(d->client, "POST", js_text(url), NULL, NULL, err) < 0)
+            return sw_err_wrap(err, "--upload cannot replace data");
+    }
+    return 0;
+}
