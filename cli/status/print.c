@@ -671,14 +671,6 @@ static struct unprotected print_summary(const struct page *p)
     print_backups(p, js_get(r, "Backups"));
     if (js_get(r, "Alerts") != NULL) /* an earlier leader does not say */
         print_alerts(p, js_get(r, "Alerts"));
-    if (js_int(r, "Services.LostVolumeUnset") > 0 && js_int(r, "Nodes.Total") > 1)
-        print_text(p, "Outages",
-                   "of ten minutes start tasks without their volumes; to make the tasks wait for "
-                   "their nodes instead, run \"swarm update --lost-volume wait\"",
-                   TEXT_LINES);
-    if (js_bool(r, "Data.DrainLeavesVolumes"))
-        print_text(p, "Drains", "leave volumes behind; run \"swarm update --drain-volume move\"",
-                   TEXT_LINES);
     return print_data(p, js_get(r, "Data.Items"));
 }
 

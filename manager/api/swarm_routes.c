@@ -10,7 +10,6 @@
 #include "manager/api/status/route.h"
 #include "manager/leader/rotation.h"
 #include "manager/trust/ca/ca.h"
-#include "manager/view/cluster/initial_defaults.h"
 #include "manager/view/level.h"
 #include "manager/view/node_index.h"
 #include "proto/pb.h"
@@ -39,16 +38,12 @@ static json_t *pool_json(const Swarm__V1__Cluster *c)
 static json_t *swarm_json(const struct api *a, bool tokens)
 {
     const Swarm__V1__Cluster *c = view_cluster(a->view);
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__ClusterSpec *spec = pb_clone(c->spec);
     json_t *o = api_head(view_object(a->view, c->meta->key));
     char worker[SW_TOKEN_CHARS + 1] = "";
     char manager[SW_TOKEN_CHARS + 1] = "";
     struct sw_err err;
 
-    initial_defaults_set(spec, false);
-    (void)json_object_set_new(o, "Spec", codec_write(&codec_cluster_spec, spec));
-    if (initial_defaults_drain_moves(a->view)) /* an extension */
-        (void)json_object_set_new(o, "InitialDrainVolume", json_string("move"));
+    (void)json_object_set_new(o, "Spec", codec_write(&codec_cluster_spec, c->spec));
     (void)json_object_set_new(o, "TLSInfo", api_tls_json(a->view, NULL));
     (void)json_object_set_new(o, "RootRotationInProgress", json_boolean(rotation_is_on(c)));
     (void)json_object_set_new(o, "DefaultAddrPool", pool_json(c));

@@ -536,8 +536,9 @@ static void add_need(const struct placement *p, struct volume_need *n)
     n->verdict = judge(p, n);
     if (is_apart && (n->verdict == VOLUME_GO || n->verdict == VOLUME_CROWDED))
         n->verdict = judge_apart(p, n);
-    if (n->verdict == VOLUME_WAIT && n->wait_ns != SW_LOST_VOLUME_WAIT &&
-        volume_copy_is_blank(p->q->view, n->record, n->copy))
+    if (n->verdict == VOLUME_WAIT && volume_copy_is_blank(p->q->view, n->record, n->copy) &&
+        (n->wait_ns != SW_LOST_VOLUME_WAIT ||
+         !volume_policy_awaits_blank(p->q->view, p->service->spec, n->record, n->copy)))
         n->verdict = VOLUME_ANYWHERE;
     if (n->verdict <= a->verdict)
         return;

@@ -2,7 +2,6 @@
 #include "manager/volume/policy.h"
 
 #include "common/base/macro.h"
-#include "manager/view/cluster/initial_defaults.h"
 #include "manager/view/level.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
@@ -34,8 +33,9 @@ bool volume_policy_follows(const Swarm__V1__ServiceSpec *spec)
            (label == NULL || sw_setting_value(SW_LABEL_FOLLOW_VOLUME, label));
 }
 
-int64_t volume_policy_wait_ns(const struct view *v, const Swarm__V1__ServiceSpec *spec,
-                              const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy)
+static int64_t wait_ns_or(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                          const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy,
+                          int64_t default_ns)
 {
     const char *label = view_label(spec->annotations, SW_LABEL_LOST_VOLUME);
     int64_t wait_ns;
@@ -45,7 +45,8 @@ int64_t volume_policy_wait_ns(const struct view *v, const Swarm__V1__ServiceSpec
         return SW_LOST_VOLUME_WAIT;
     if (label != NULL)
         return sw_lost_volume_ns(label);
-    wait_ns = sw_lost_volume_ns(cluster_default(v, SW_LABEL_LOST_VOLUME));
+    label = cluster_default(v, SW_LABEL_LOST_VOLUME);
+    wait_ns = label != NULL ? sw_lost_volume_ns(label) : default_ns;
     for (size_t i = 0; copy != NULL && i < copy->n_users; i++) {
         const struct view_service *s = volume_user_service(v, record, copy->users[i]);
 
@@ -56,9 +57,16 @@ int64_t volume_policy_wait_ns(const struct view *v, const Swarm__V1__ServiceSpec
     return wait_ns;
 }
 
-bool volume_policy_has_drain_default(const struct view *v)
+int64_t volume_policy_wait_ns(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                              const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy)
 {
-    return initial_defaults_drain_moves(v) || cluster_default(v, SW_LABEL_DRAIN_VOLUME) != NULL;
+    return wait_ns_or(v, spec, record, copy, sw_lost_volume_ns(NULL));
+}
+
+bool volume_policy_awaits_blank(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                                const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy)
+{
+    return wait_ns_or(v, spec, record, copy, 0) == SW_LOST_VOLUME_WAIT;
 }
 
 bool volume_policy_drain_moves(const struct view *v, const Swarm__V1__ServiceSpec *spec)

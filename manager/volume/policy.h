@@ -21,15 +21,16 @@ bool volume_policy_follows(const Swarm__V1__ServiceSpec *spec);
  */
 int64_t volume_policy_wait_ns(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                               const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy);
+/** volume_policy_awaits_blank() - true if the task waits for @copy even if volume_copy_is_blank(). The default
+ * alone does not make it wait, because there is no data to lose. */
+bool volume_policy_awaits_blank(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                                const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy);
 
 /** volume_policy_defaults_changed() - true if the two versions of the cluster object may have different defaults. Either may be NULL. */
 bool volume_policy_defaults_changed(const Swarm__V1__Cluster *before,
                                     const Swarm__V1__Cluster *after);
-/** volume_policy_has_drain_default() - false if an earlier version has created the cluster, and no user has
- * set its default for swarm.drain-volume. */
-bool volume_policy_has_drain_default(const struct view *v);
-/** volume_policy_drain_moves() - true if a drain moves the volumes of @spec. The default with which a cluster
- * was created does not apply with swarm.lost-volume=new. */
+/** volume_policy_drain_moves() - true if a drain moves the volumes of @spec. That is the default, unless
+ * swarm.lost-volume is "new". */
 bool volume_policy_drain_moves(const struct view *v, const Swarm__V1__ServiceSpec *spec);
 /** volume_policy_drain_moves_copy() - likewise for @copy of @record; both may be NULL. A follower without the
  * label has the setting of the service that writes, and needs no copy that nobody has written. */

@@ -38,7 +38,6 @@ def init_and_add_two_managers(lab, machines):
     output = client(f"swarm init --data-path-addr {lab.ip(1)} ann@{lab.ip(1)}")
     assert re.search(rf"^Swarm initialized: ann@{lab.ip(1)} \(\w+\) is a manager\.$", output, re.M), output
     assert 'The current context is now "192.168.150.1".' in output and "Not protected yet:" in output
-    assert lab.api("GET", "/swarm")["Spec"]["Labels"] == {"swarm.lost-volume": "wait"}
     for i in (2, 3):
         output = client(f"swarm node add --manager ann@{lab.ip(i)}")
         assert re.search(rf"^Node node{i} \(\w+\) is a manager of the swarm\.$", output, re.M), output

@@ -63,15 +63,13 @@ volumes: {data: }
     assert deploy().stderr == ""
     assert inside(lab, "one_web", "echo $FORMAT $DEBUG") == "{{.Name}} {{{x}}} true\n"
     inside(lab, "one_web", "for name in sql one-db My.db; do wget -q --spider http://$name/hosts; done")
-    assert lab.service("one_My-db")["Spec"]["Labels"]["swarm.lost-volume"] == "wait"
+    assert "swarm.lost-volume" not in lab.service("one_My-db")["Spec"]["Labels"]
     swarm(lab, "service", "scale", "--detach", "one_web=2")
     said = deploy().stdout
     assert "No changes." in said and "public" not in said, said
     assert lab.service("one_web")["Spec"]["Mode"]["Replicated"]["Replicas"] == 2
     assert "1 to restart" in deploy(env={"ROW": "2"}).stdout
     assert sorted(swarm(lab, "service", "logs", "--raw", "one_seed").stdout.split()) == ["1", "2"]
-    swarm(lab, "update", "--lost-volume", "10m")
-    assert "swarm.lost-volume" in deploy("--dry-run").stdout
 
 
 def test_moved_tag_is_followed_only_with_pull(lab, tmp_path, deploy):

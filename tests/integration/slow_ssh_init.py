@@ -127,7 +127,7 @@ def test_machines_are_installed_at_once_and_a_failure_creates_no_swarm(lab, mach
 def test_two_machines_get_one_manager(lab, machines):
     output = init(machines, 1, 2)
     assert "Swarm initialized with 1 manager and 1 worker." in output and roles(lab) == ["manager", "worker"]
-    assert lab.api("GET", "/swarm")["Spec"]["Labels"] == {"swarm.lost-volume": "wait"}
+    assert not lab.api("GET", "/swarm")["Spec"]["Labels"]
     summary = output.partition("Not protected yet:")[2]
     for text in ("three managers", "node1: drbd-utils is not installed", "swarm node install --all", "https enable",
                  "Nothing is backed up", "alert add"):
@@ -157,12 +157,9 @@ def test_a_repeated_command_completes_the_swarm_after_a_failed_join(lab, machine
 
 @step(test_a_repeated_command_completes_the_swarm_after_a_failed_join)
 def test_one_host_that_is_a_manager_keeps_the_settings_of_its_swarm(lab, machines):
-    machines.client("swarm update --lost-volume ''")
     output = init(machines, 1, options="--without drbd")
     assert "No swarm was created" in output and "Swarm initialized" not in output
-    assert not lab.api("GET", "/swarm")["Spec"]["Labels"]
-    assert "swarm update --lost-volume wait" in output.partition("Not protected yet:")[2]
-    machines.client("swarm update --lost-volume 1h")
+    assert lab.api("GET", "/swarm")["Spec"]["Labels"] == {"swarm.lost-volume": "1h"}
 
 
 @step(test_a_repeated_command_completes_the_swarm_after_a_failed_join)

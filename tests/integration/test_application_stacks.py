@@ -53,7 +53,6 @@ def lab(folder: pathlib.Path) -> Iterator[Lab]:
             (folder / "Dockerfile").write_text("FROM busybox:1\nCOPY run /bin/\nSTOPSIGNAL SIGKILL\n" + "".join(
                 f"VOLUME {path}\n" for path in volumes) + f"CMD {json.dumps(['run', *files])}\n")
             swarm(lab, "build", "-q", "-t", f"{name}:1", folder)
-        swarm(lab, "update", "--lost-volume", "wait")  # as "swarm init" with hosts does
         yield lab
 
 

@@ -955,7 +955,6 @@ def test_failing_backup_gets_a_longer_pause_or_an_archive_command(lab: Lab, back
 def test_task_of_a_lost_node_continues_with_an_export_or_without_data(lab: Lab, tmp_path: pathlib.Path) -> None:
     for name in "saved", "unsaved":
         start_on_node2(lab, name, f"source={name},")
-    swarm(lab, *command(" ".join(swarm(lab, "status", check=False).stdout.split()), "update --lost-volume"))
     swarm(lab, "volume", "export", "-o", tmp_path / "saved.tar", "saved")
     lab.run("kill", 2, "all")
     said = why(lab, "saved", "from an export")

@@ -284,8 +284,6 @@ def test_defaults_of_the_cluster_are_validated_and_kept(lab: Lab) -> None:
     wait_for("the defaults", lambda: "Lost Volume: 30m\n   Drain Volume: move\n" in swarm(lab, "info").stdout)
     swarm(lab, "update", "--lost-volume", "", "--drain-volume", "")
     assert not lab.api("GET", "/swarm")["Spec"]["Labels"]
-    assert lab.api("GET", "/swarm")["InitialDrainVolume"] == "move"
-    wait_for("the initial default", lambda: "Limit: 4\n   Drain Volume: move\n" in swarm(lab, "info").stdout)
 
 
 def test_list_suggests_removing_the_former_entry_of_a_rejoined_node(lab: Lab) -> None:
@@ -298,7 +296,6 @@ def test_list_suggests_removing_the_former_entry_of_a_rejoined_node(lab: Lab) ->
 
 
 def test_import_replaces_the_copy_of_a_removed_node(lab: Lab, tmp_path: pathlib.Path) -> None:
-    swarm(lab, "update", "--lost-volume", "wait")
     start_on_node2(lab, "ledger")
     lab.docker("volume", "create", "standalone", node=2)
     wait_reported(lab, "node2/standalone")

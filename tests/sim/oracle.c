@@ -9,7 +9,6 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "manager/service/scheduler/constraint.h"
-#include "manager/view/cluster/initial_defaults.h"
 #include "manager/view/exclusive.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/update/attempt.h"
@@ -136,8 +135,9 @@ bool oracle_awaits_move(const struct oracle *o, const struct view_task *vt)
         bool just_changed = s->meta->version == vt->t->meta->version &&
                             update_state(s) == SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_STARTED &&
                             first_mount(s->spec->task)[0] != '\0';
+        const char *lost = view_label(s->spec->annotations, "swarm.lost-volume");
         bool by_default =
-            initial_defaults_drain_moves(o->w->m.view) && local_volume_any(s->spec->task);
+            local_volume_any(s->spec->task) && (lost == NULL || strcmp(lost, "new") != 0);
 
         if ((just_changed || by_default ||
              view_label(s->spec->annotations, "swarm.drain-volume") != NULL) &&

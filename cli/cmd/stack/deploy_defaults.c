@@ -24,9 +24,13 @@ bool deploy_writes_host_path(const json_t *mount)
            !text_suffix(js_str(mount, "Source"), ".sock");
 }
 
-/* @by_default: the cluster's setting, or NULL. Unlike the label, it does not cover bind mounts. */
-static bool needs_wait_label(const json_t *spec, const char *by_default)
+/* Only a service's own label makes it wait for a folder. A service that has the label keeps it while it
+ * equals the default, because any change of the specification runs a job again.
+ * @by_default: the cluster's setting, or NULL. */
+static bool needs_wait_label(const json_t *spec, const json_t *stored, const char *by_default)
 {
+    const json_t *had = json_object_get(js_get(stored, "Labels"), SW_LABEL_LOST_VOLUME);
+    const bool keeps = by_default == NULL && strcmp(js_text(had), "wait") == 0;
     const json_t *labels = js_get(spec, "Labels");
     const json_t *follows = json_object_get(labels, SW_LABEL_FOLLOW_VOLUME);
     const json_t *mount;
@@ -42,7 +46,7 @@ static bool needs_wait_label(const json_t *spec, const char *by_default)
         bool is_named =
             strcmp(js_str(mount, "Type"), "volume") == 0 && *js_str(mount, "Source") != '\0';
 
-        if (deploy_writes_host_path(mount) || (is_named && by_default == NULL))
+        if (deploy_writes_host_path(mount) || (is_named && keeps))
             return true;
     }
     return false;
@@ -68,7 +72,7 @@ int deploy_set_defaults(struct deploy *d, struct sw_err *err)
             js_get(spec, REPLICAS) == NULL)
             js_set(spec, REPLICAS, json_copy(replicas));
         deploy_adapt_mounts(d, spec);
-        if (needs_wait_label(spec, lost_volume))
+        if (needs_wait_label(spec, stored_spec(d, spec), lost_volume))
             js_put(js_obj(spec, "Labels"), SW_LABEL_LOST_VOLUME, "wait");
     }
     compose_add_own_names(js_get(d->wanted, "services"));

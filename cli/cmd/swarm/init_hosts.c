@@ -23,14 +23,13 @@
 #include "common/base/time.h"
 #include "common/base/version.h"
 #include "common/io/hostport.h"
-#include "common/rules/service/volume.h"
 
 #define MANAGERS 3
 
 const char init_hosts_more[] =
     "With hosts, it logs in by SSH and checks all of them before it changes any. It\n"
-    "installs swarmd, HAProxy, restic and DRBD on all at once, and creates the swarm\n"
-    "with lost-volume=wait. The first three become managers (one, if there are fewer)\n"
+    "installs swarmd, HAProxy, restic and DRBD on all at once, and creates the swarm.\n"
+    "The first three become managers (one, if there are fewer)\n"
     "and the others workers. It then creates a context for the swarm and selects it.\n"
     "The user must be root or be allowed to use sudo, and is added to the group\n"
     "swarm-users. After a failure, the command can be repeated.\n"
@@ -341,28 +340,6 @@ static int create_swarm(const struct init *in, const struct strv *forwarded, str
     return machine_step(m, (const char *const *)words.v, NULL, NULL, err);
 }
 
-/* A failure is only a warning, because the machine may have had a swarmd that lacks this setting. */
-static void keep_tasks_with_their_volumes(struct cli *cli)
-{
-    unsigned tries = 0;
-    struct sw_err err;
-    int r;
-
-    do {
-        json_auto_t *cluster = NULL;
-
-        r = swarm_inspect(cli, &cluster, &err);
-        if (r == 0)
-            r = swarm_set_volume_default(cli, cluster, SW_LABEL_LOST_VOLUME, "wait", &err);
-        if (r == 0)
-            r = swarm_update(cli, cluster, "", &err);
-    } while (cmd_lost_race(r, &err, &tries));
-    if (r == 0)
-        printf("Set lost-volume=wait: a task waits for the node that has its volume.\n");
-    else
-        escape_print_line(stderr, "WARNING: could not set lost-volume=wait: %s", err.msg);
-}
-
 /* @context: returned */
 static int form_swarm(struct init *in, const struct strv *forwarded, char **context,
                       struct sw_err *err)
@@ -375,8 +352,6 @@ static int form_swarm(struct init *in, const struct strv *forwarded, char **cont
     /* The key is shown at once, because a failure below must not leave a locked swarm without it. */
     if (args_bool(in->args, "autolock") && swarm_say_unlock_key(in->cli, err) < 0)
         return err->code;
-    if (!first->member)
-        keep_tasks_with_their_volumes(in->cli);
     for (size_t i = 1; i < in->destinations.n; i++) {
         SW_CLEANUP(strv_fini) struct strv options = { 0 };
         const struct node_join how = { in->destinations.v[i], in->hosts[i].machine,

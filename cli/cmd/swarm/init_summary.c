@@ -11,7 +11,6 @@
 #include "cli/provision/resolve.h"
 #include "cli/render/escape.h"
 #include "common/rules/node/software.h"
-#include "common/rules/service/volume.h"
 
 #define NODE_LINES_MAX 10
 
@@ -49,18 +48,6 @@ static void print_programs(const json_t *nodes)
 static void print_unknown(const char *what, const struct sw_err *err)
 {
     escape_print_line(stdout, "- Could not find out whether %s: %s", what, err->msg);
-}
-
-static void print_lost_volume(struct cli *cli)
-{
-    json_auto_t *cluster = NULL;
-    struct sw_err err;
-
-    if (swarm_inspect(cli, &cluster, &err) < 0)
-        print_unknown("tasks wait for their volumes", &err);
-    else if (json_object_get(js_get(cluster, "Spec.Labels"), SW_LABEL_LOST_VOLUME) == NULL)
-        printf("- If a node stays down, its tasks start elsewhere without their volumes.\n"
-               "    swarm update --lost-volume wait\n");
 }
 
 static void print_https(struct cli *cli)
@@ -148,7 +135,6 @@ void init_summary_print(struct cli *cli, const json_t *nodes)
     printf("\nNot protected yet:\n");
     print_managers(nodes);
     print_programs(nodes);
-    print_lost_volume(cli);
     print_https(cli);
     print_backups(cli);
     print_alerts(cli);

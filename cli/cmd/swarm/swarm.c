@@ -282,14 +282,17 @@ static int run_leave(struct cli *cli, const struct args *args, struct sw_err *er
     return 0;
 }
 
-int swarm_set_volume_default(struct cli *cli, json_t *cluster, const char *key, const char *value,
-                             struct sw_err *err)
+/* Sets the cluster's label @key from the option of the same name. An empty value removes it. */
+static int set_volume_default(struct cli *cli, json_t *cluster, const struct args *args,
+                              const char *key, struct sw_err *err)
 {
     const char *option = key + strlen("swarm.");
-    const struct sw_label label = { key, value };
+    const struct sw_label label = { key, args_str(args, option) };
     json_auto_t *copies = NULL;
     struct sw_label_err invalid;
 
+    if (!args_set(args, option))
+        return 0;
     if (*label.value == '\0') {
         json_object_del(js_get(cluster, "Spec.Labels"), key);
         return 0;
@@ -301,17 +304,6 @@ int swarm_set_volume_default(struct cli *cli, json_t *cluster, const char *key, 
         return sw_err_wrap(err, "--%s", option);
     js_put(js_obj(cluster, "Spec.Labels"), key, label.value);
     return 0;
-}
-
-/* Sets the cluster's label @key from the option of the same name. */
-static int set_volume_default(struct cli *cli, json_t *cluster, const struct args *args,
-                              const char *key, struct sw_err *err)
-{
-    const char *option = key + strlen("swarm.");
-
-    if (!args_set(args, option))
-        return 0;
-    return swarm_set_volume_default(cli, cluster, key, args_str(args, option), err);
 }
 
 static int run_update(struct cli *cli, const struct args *args, struct sw_err *err)
@@ -375,9 +367,10 @@ static const struct option update_options[] = {
       "How long keys of the overlay networks are used, at least 10s (ns|us|ms|s|m|h)", "12h0m0s",
       NULL, false },
     { "drain-volume", 0, OPT_STRING, NULL,
-      "Default for what a drain does with local volumes (\"leave\", \"move\")", NULL, NULL, false },
+      "Default for what a drain does with local volumes (\"leave\", \"move\")", "move", NULL,
+      false },
     { "lost-volume", 0, OPT_STRING, NULL,
-      "Default for how long a task waits for its data (\"new\", \"wait\" or a duration)", "10m",
+      "Default for how long a task waits for its data (\"new\", \"wait\" or a duration)", "wait",
       NULL, false },
     { "rotate-data-keys", 0, OPT_BOOL, NULL, "Replace the keys of the overlay networks now", NULL,
       NULL, false },

@@ -29,10 +29,6 @@ int swarm_inspect(struct cli *cli, json_t **out, struct sw_err *err);
 /** swarm_update() - POST the spec of @cluster back. @rotate: "", "Worker", "Manager" (tokens),
  * "Key" (unlock key) or "DataKeys" (of the overlay). */
 int swarm_update(struct cli *cli, const json_t *cluster, const char *rotate, struct sw_err *err);
-/** swarm_set_volume_default() - set the label @key in the spec of @cluster, or remove it if @value is "".
- * Return: 0; SW_E_INVALID; the API's error if the leader is too old for it. */
-int swarm_set_volume_default(struct cli *cli, json_t *cluster, const char *key, const char *value,
-                             struct sw_err *err);
 /** swarm_say_join() - the command that joins as @role ("worker", "manager") via manager @node. */
 int swarm_say_join(struct cli *cli, const char *node, bool worker, bool manager,
                    struct sw_err *err);

@@ -98,8 +98,6 @@ static void cluster(json_t *c)
                js_text(json_object_get(js_get(spec, "Labels"), SW_LABEL_LOST_VOLUME)));
     js_set_str(c, "DrainVolume",
                js_text(json_object_get(js_get(spec, "Labels"), SW_LABEL_DRAIN_VOLUME)));
-    if (*js_str(c, "DrainVolume") == '\0')
-        js_set_str(c, "DrainVolume", js_str(c, "Swarm.Cluster.InitialDrainVolume"));
     js_set_int(raft, "SnapshotInterval", js_int(spec, "Raft.SnapshotInterval"));
     js_set_int(raft, "KeepOldSnapshots", js_int(spec, "Raft.KeepOldSnapshots"));
     js_set_int(raft, "HeartbeatTick", js_int(spec, "Raft.HeartbeatTick"));

@@ -7,7 +7,6 @@
 #include "common/crypto/token.h"
 #include "manager/api/control/submit.h"
 #include "manager/api/control/volume_defaults.h"
-#include "manager/view/cluster/initial_defaults.h"
 #include "manager/view/level.h"
 #include "proto/pb.h"
 
@@ -109,8 +108,6 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
         (u->rotate_manager_token && rotate(&copy->root_ca->manager_token_secret) < 0) ||
         (u->spec != NULL && take_spec(copy, u->spec) < 0))
         return sw_err_set(err, -ENOMEM, "out of memory");
-    if (u->spec != NULL)
-        initial_defaults_set(copy->spec, initial_defaults_drain_moves(c->view));
     copy->rotate_epoch |= u->rotate_data_keys;
     copy->spec_base = cur->meta->version;
     return 0;

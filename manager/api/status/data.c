@@ -5,7 +5,6 @@
 #include "manager/status/why/text.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
-#include "manager/volume/policy.h"
 #include "manager/volume/record.h"
 
 #define WORK_OF_PLACE (4 * API_WORK_OBJECT)
@@ -89,21 +88,6 @@ static void on_gap(void *arg, const struct view_node *node, enum data_places_gap
                                 why_hostname(node));
 }
 
-/* A user who has chosen "leave" gets no advice. */
-static bool drain_leaves_volumes(const struct view *v)
-{
-    if (volume_policy_has_drain_default(v))
-        return false;
-    sw_list_each(l, view_list(v, VIEW_VOLUME))
-    {
-        const Swarm__V1__Volume *record = sw_list_entry(l, struct view_object, link)->msg;
-
-        if (!folder_is_name(record->name))
-            return true;
-    }
-    return false;
-}
-
 bool status_data_step(struct status_data *s, struct api_list *l)
 {
     const struct data_places_visitor visitor = { on_place, on_gap, &(struct writing){ s, l } };
@@ -118,9 +102,8 @@ bool status_data_step(struct status_data *s, struct api_list *l)
     examined = data_places_step(&s->places, l->a->view, &visitor);
     l->work += examined * WORK_OF_PLACE;
     if (examined == 0)
-        status_close_list(l, json_pack("{s:O,s:O,s:o*}", "IncompleteNodes", s->incomplete,
-                                       "UnreportedNodes", s->unreported, "DrainLeavesVolumes",
-                                       drain_leaves_volumes(l->a->view) ? json_true() : NULL));
+        status_close_list(l, json_pack("{s:O,s:O}", "IncompleteNodes", s->incomplete,
+                                       "UnreportedNodes", s->unreported));
     return examined > 0;
 }
 

@@ -29,7 +29,7 @@ void status_nodes_fini(struct status_nodes *s);
 struct status_services {
     struct view_cursor tasks; /* open while the tasks of a service are being counted */
     struct sw_verdict verdict;
-    int total, converged, stopped, jobs, lost_volume_unset;
+    int total, converged, stopped, jobs;
     json_t *stacks; /* a set of names; NULL before the first step */
 };
 

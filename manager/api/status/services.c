@@ -4,8 +4,6 @@
 #include "manager/api/status/sections.h"
 #include "manager/status/problems/verdict/input.h"
 #include "manager/view/predicates.h"
-#include "manager/volume/local_volume.h"
-#include "manager/volume/policy.h"
 
 #define UPDATE(x) SWARM__V1__UPDATE_STATUS__STATE__##x
 
@@ -33,18 +31,6 @@ static void count_service(struct status_services *s, const struct view_service *
     s->total++;
     if (stack_of(v) != NULL)
         (void)json_object_set_new_nocheck(s->stacks, stack_of(v), json_true());
-}
-
-/* True if nobody has chosen how long the tasks of @spec wait for the node with their volumes. */
-static bool lacks_lost_volume_setting(const struct view *v, const Swarm__V1__ServiceSpec *spec)
-{
-    SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
-
-    if (view_label(view_annotations(VIEW_CLUSTER, view_cluster(v)), SW_LABEL_LOST_VOLUME) != NULL ||
-        view_label(spec->annotations, SW_LABEL_LOST_VOLUME) != NULL || !volume_policy_follows(spec))
-        return false;
-    local_volumes_of_slot(spec, NULL, 1, &volumes);
-    return volumes.n > 0;
 }
 
 static void end_service(struct status_services *s, struct api_list *l, const struct view_service *v)
@@ -94,7 +80,6 @@ static void begin_service(struct status_services *s, const struct view *view,
         s->jobs += v->s->stopped_ns == 0;
         return;
     }
-    s->lost_volume_unset += lacks_lost_volume_setting(view, v->s->spec);
     sw_verdict_fini(&s->verdict);
     s->verdict.service = verdict_input_service(v->s);
     view_cursor_open_tasks(&s->tasks, view, v->o->key);
@@ -117,10 +102,8 @@ bool status_services_step(struct status_services *s, struct api_list *l)
         begin_service(s, l->a->view, v);
         return true;
     }
-    status_close_list(
-        l, json_pack("{s:i,s:i,s:i,s:i,s:o*}", "Total", s->total, "Converged", s->converged,
-                     "Stopped", s->stopped, "Jobs", s->jobs, "LostVolumeUnset",
-                     s->lost_volume_unset > 0 ? json_integer(s->lost_volume_unset) : NULL));
+    status_close_list(l, json_pack("{s:i,s:i,s:i,s:i}", "Total", s->total, "Converged",
+                                   s->converged, "Stopped", s->stopped, "Jobs", s->jobs));
     status_write_member(l, "Stacks", json_pack("{s:i}", "Total", (int)json_object_size(s->stacks)));
     return false;
 }

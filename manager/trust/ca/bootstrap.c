@@ -6,7 +6,6 @@
 #include "common/base/level.h"
 #include "common/base/time.h"
 #include "common/crypto/token.h"
-#include "manager/view/cluster/initial_defaults.h"
 #include "proto/pb.h"
 
 static Swarm__V1__Meta *meta_with_id(const struct sw_id *id)
@@ -91,7 +90,6 @@ static int add_cluster(struct txn *x, const Swarm__V1__Bootstrap *b, const struc
     c->meta = meta_with_id(id);
     c->root_ca = pb_new(&swarm__v1__root_ca__descriptor);
     c->spec = b->spec != NULL ? pb_clone(b->spec) : bootstrap_spec();
-    initial_defaults_set(c->spec, true);
     c->default_pool = b->default_pool != 0 ? b->default_pool : 0x0a000000;
     c->default_pool_requested = b->default_pool != 0;
     c->default_pool_len = b->default_pool_len != 0 ? b->default_pool_len : 8;

@@ -231,7 +231,7 @@ static bool returns_before_report(const struct write *now, const struct write *m
 /* The managers cannot tell whether the constraints of a new service were meant to exclude that node. */
 static bool may_leave(const struct write *now, const struct write *missing)
 {
-    if (now->app->policy != NULL && strcmp(now->app->policy, "wait") == 0)
+    if (now->app->policy == NULL || strcmp(now->app->policy, "wait") == 0)
         return false;
     return last_down_ns >= missing->time_ns || missing->is_dropped ||
            races_with_return(now, missing) || has_started_late(now, missing) ||

@@ -5,10 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define HOSTS_MAX       8
-#define FOREVER         INT64_MAX
-#define DEFAULT_WAIT_NS SIM_S(600)
-#define CLOCK_ERROR_NS  SIM_S(40) /* as in faults.c */
+#define HOSTS_MAX      8
+#define FOREVER        INT64_MAX
+#define CLOCK_ERROR_NS SIM_S(40) /* as in faults.c */
 
 struct service_state {
     int64_t wait_ns;
@@ -94,10 +93,10 @@ static bool record_service(struct service_state *s, const struct view_service *s
     const char *drain = view_label(service->s->spec->annotations, "swarm.drain-volume");
     const struct service_state before = *s;
 
-    if (label == NULL)
-        s->wait_ns = DEFAULT_WAIT_NS;
+    if (label == NULL || strcmp(label, "wait") == 0)
+        s->wait_ns = FOREVER;
     else /* "new" gives 0 */
-        s->wait_ns = strcmp(label, "wait") == 0 ? FOREVER : SIM_S(strtol(label, NULL, 10));
+        s->wait_ns = SIM_S(strtol(label, NULL, 10));
     s->leaves_in_drain = drain != NULL ? strcmp(drain, "leave") == 0 : s->wait_ns == 0;
     s->excluded = policy_excluded(service->s->spec->task);
     if (s->excluded != before.excluded || s->wait_ns != before.wait_ns)

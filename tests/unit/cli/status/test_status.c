@@ -263,26 +263,6 @@ static void receivers_of_alerts_are_counted(void **state)
     expect(STATUS_HEALTHY, "Alerts    2 webhooks\n");
 }
 
-static void older_cluster_is_advised_to_move_volumes_in_a_drain(void **state)
-{
-    (void)state;
-    js_set_bool(r.summary.body, "Data.DrainLeavesVolumes", true);
-    expect(STATUS_HEALTHY,
-           "Drains    leave volumes behind; run \"swarm update --drain-volume move\"\n");
-}
-
-static void cluster_of_several_nodes_is_advised_to_wait_for_volumes(void **state)
-{
-    (void)state;
-    js_set_int(r.summary.body, "Services.LostVolumeUnset", 1);
-    js_set_int(r.summary.body, "Nodes.Total", 2);
-    expect(STATUS_HEALTHY, "Outages   of ten minutes start tasks without their volumes; to make "
-                           "the tasks wait for their nodes\n"
-                           "          instead, run \"swarm update --lost-volume wait\"\n");
-    js_set_int(r.summary.body, "Nodes.Total", 1);
-    assert_null(strstr(run(STATUS_HEALTHY, false), "Outages"));
-}
-
 static void outdated_or_partial_state_is_never_healthy(void **state)
 {
     (void)state;
@@ -348,8 +328,6 @@ int main(void)
         TEST(remedies_are_left_out_until_all_problems_fit_the_screen),
         TEST(errors_are_not_cut_short),
         TEST(receivers_of_alerts_are_counted),
-        TEST(older_cluster_is_advised_to_move_volumes_in_a_drain),
-        TEST(cluster_of_several_nodes_is_advised_to_wait_for_volumes),
         TEST(outdated_or_partial_state_is_never_healthy),
         TEST(node_without_a_summary_says_why),
         TEST(machine_without_a_daemon_or_context_is_advised_to_create_a_cluster),

@@ -62,7 +62,7 @@ static void volume_labels_accept_days_and_booleans_without_a_level(void **state)
     assert_true(sw_drain_moves_volumes(&yes));
     assert_false(sw_drain_moves_volumes(&no));
     assert_false(sw_setting_needs_level(drain, &yes, &none));
-    assert_true(sw_setting_needs_level(drain, &move, &none));
+    assert_false(sw_setting_needs_level(drain, &move, &none));
 }
 
 static void invalid_value_gets_a_warning_with_its_consequence(void **state)
@@ -162,7 +162,7 @@ static void rows_are_unique_and_have_valid_defaults(void **state)
         assert_ptr_equal(sw_setting_find(s->key), s);
         assert_int_equal(sw_setting_read(&none, s->key, &n, &e), 0);
     }
-    assert_int_equal(sw_lost_volume_ns(NULL), 600000000000);
+    assert_int_equal(sw_lost_volume_ns(NULL), SW_LOST_VOLUME_WAIT);
     assert_int_equal(sw_lost_volume_ns("New"), 0);
     assert_int_equal(sw_lost_volume_ns("90s"), 90000000000);
     assert_int_equal(sw_lost_volume_ns("-1s"), SW_LOST_VOLUME_WAIT);

@@ -339,41 +339,6 @@ static void replica_of_a_global_service_is_selected_by_its_node(void **state)
     }
 }
 
-static void services_with_a_local_volume_and_no_lost_volume_setting_are_counted(void **state)
-{
-    static const char *const labels[][2] = { { "team", "shop" },
-                                             { "swarm.lost-volume", "10m" },
-                                             { "swarm.follow-volume", "false" },
-                                             { "swarm.mount./data", "disposable" } };
-    Swarm__V1__Label *label = pb_new(&swarm__v1__label__descriptor);
-    Swarm__V1__Annotations *cluster;
-    struct txn *x;
-
-    (void)state;
-    for (size_t i = 0; i < SW_ARRAY_LEN(labels); i++) {
-        Swarm__V1__Service *s = build_service((char[]){ (char)('a' + i), '\0' }, 0);
-        Swarm__V1__Mount *m = pb_new(&swarm__v1__mount__descriptor);
-
-        m->type = SWARM__V1__MOUNT__TYPE__VOLUME;
-        pb_set_string(&m->source, "rows");
-        pb_set_string(&m->target, "/data");
-        pb_add(&s->spec->task->container->n_mounts, &s->spec->task->container->mounts, m);
-        build_label(s, labels[i][0], labels[i][1]);
-        (void)model_create(&f.m, VIEW_SERVICE, s);
-    }
-    (void)model_create(&f.m, VIEW_SERVICE, build_service("web", 0));
-    expect("Services",
-           "{'Converged':5,'Jobs':0,'LostVolumeUnset':1,'Stopped':0,'Total':5,'Unconverged':[]}");
-    x = model_begin(&f.m);
-    cluster = ((Swarm__V1__Cluster *)txn_edit(x, view_after(f.m.view, VIEW_CLUSTER, 0)))
-                  ->spec->annotations;
-    pb_set_string(&label->key, "swarm.lost-volume");
-    pb_set_string(&label->value, "1h");
-    pb_add(&cluster->n_labels, &cluster->labels, label);
-    model_commit(&f.m, x);
-    expect("Services", "{'Converged':5,'Jobs':0,'Stopped':0,'Total':5,'Unconverged':[]}");
-}
-
 static void many_tasks_are_counted_over_several_turns(void **state)
 {
     (void)state;
@@ -517,7 +482,7 @@ static void reported_mounts_are_listed_with_their_content(void **state)
     m->ended = true;
     pb_set_string(&report_mount(n, "", "", MOUNT_CONTENT(UNKNOWN))->service, "");
     model_commit(&f.m, x);
-    expect("Data", "{'DrainLeavesVolumes':true,'IncompleteNodes':['node1'],'Items':["
+    expect("Data", "{'IncompleteNodes':['node1'],'Items':["
                    "{'Content':'empty','Hostname':'node1','Name':'rows-1','Protection':[],"
                    "'Services':['db'],'Type':'volume'},"
                    "{'Content':'data','Device':'/srv/f','Hostname':'node1','Name':'folder',"
@@ -544,7 +509,6 @@ int main(void)
         TEST(verdict_has_the_version_and_a_task_that_failed_just_before_the_wait),
         TEST(drain_is_complete_when_the_replacements_run),
         TEST(replica_of_a_global_service_is_selected_by_its_node),
-        TEST(services_with_a_local_volume_and_no_lost_volume_setting_are_counted),
         TEST(many_tasks_are_counted_over_several_turns),
         TEST(each_volume_is_listed_with_what_protects_it),
         TEST(mounts_on_an_earlier_version_are_listed_from_the_tasks_as_unknown),

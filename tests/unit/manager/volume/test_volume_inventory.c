@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * Copies that vanish or are removed. */
+#include "tests/unit/manager/volume/defaults.h"
 #include "tests/unit/manager/volume/fixture.h"
 
 static void vanished_volume_is_waited_for_and_a_stray_one_is_not_used(void **state)
@@ -23,6 +24,7 @@ static void removed_volume_is_forgotten(void **state)
     uint64_t db = database(NULL);
 
     (void)state;
+    allow_leaving_data(&m);
     scale(db, 0);
     vanish(n[0], true);
     scale(db, 1);

@@ -1,6 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0
  * How long a task waits for the node with its volume. */
+#include "tests/unit/manager/volume/defaults.h"
 #include "tests/unit/manager/volume/fixture.h"
+
+static void task_waits_for_its_data_without_limit_by_default(void **state)
+{
+    uint64_t db = database(NULL);
+
+    (void)state;
+    set_state(n[0], NODE_STATE(DOWN));
+    pass(30 * 86400);
+    assert_int_equal(task(db, 1)->node, 0);
+    assert_string_equal(
+        task(db, 1)->status->err,
+        "waiting for volume data: it is on n0, which is down (swarm.lost-volume=wait)");
+}
 
 static void task_continues_after_an_outage_of_less_than_ten_minutes(void **state)
 {
@@ -8,6 +22,7 @@ static void task_continues_after_an_outage_of_less_than_ten_minutes(void **state
     uint64_t first = model_in_slot(&m, db, 1);
 
     (void)state;
+    allow_leaving_data(&m);
     set_state(n[0], NODE_STATE(DOWN));
     pass(580);
     assert_string_equal(task(db, 1)->status->err,
@@ -51,6 +66,7 @@ static void time_without_a_leader_and_clock_jumps_do_not_end_the_wait(void **sta
     uint64_t db = database(NULL);
 
     (void)state;
+    allow_leaving_data(&m);
     set_state(n[0], NODE_STATE(DOWN));
     m.now_ns += MODEL_S(3600);
     model_new_leader(&m);
@@ -79,6 +95,7 @@ static void task_waits_out_its_time_after_its_down_node_is_removed(void **state)
     uint64_t db = database(NULL);
 
     (void)state;
+    allow_leaving_data(&m);
     set_state(n[0], NODE_STATE(DOWN));
     pass(400);
     model_node_remove(&m, n[0]);
@@ -170,6 +187,7 @@ static void failover_is_recorded_if_its_node_is_removed_before_the_next_step(voi
     uint64_t db = database(NULL);
 
     (void)state;
+    allow_leaving_data(&m);
     set_state(n[0], NODE_STATE(DOWN));
     model_advance(&m, MODEL_S(610));
     assert_int_equal(task(db, 1)->node, n[1]);
@@ -185,6 +203,7 @@ static void failover_that_is_scaled_away_is_recorded_after_the_clock_was_set_bac
     uint64_t failover;
 
     (void)state;
+    allow_leaving_data(&m);
     set_state(n[0], NODE_STATE(DOWN));
     model_advance(&m, MODEL_S(610));
     failover = model_in_slot(&m, db, 1);
@@ -331,6 +350,7 @@ static void scaling_down_during_a_start_first_update_keeps_the_other_new_task(vo
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        T(task_waits_for_its_data_without_limit_by_default),
         T(task_continues_after_an_outage_of_less_than_ten_minutes),
         T(copy_is_diverged_after_the_wait_until_a_user_decides),
         T(accepting_a_failover_restarts_nothing),

@@ -2,6 +2,7 @@
  * Recognizing a copy after a rejoin or an import. */
 #include "manager/storage/move/transfer.h"
 #include "manager/storage/move/volume_move.h"
+#include "tests/unit/manager/volume/defaults.h"
 #include "tests/unit/manager/volume/fixture.h"
 
 static void rejoined_node_is_recognized_and_other_copies_are_not(void **state)
@@ -270,6 +271,7 @@ static void empty_volume_of_a_replacement_is_not_recognized_by_its_hostname(void
     uint64_t again = join("n2");
 
     (void)state;
+    allow_leaving_data(&m);
     model_node_remove(&m, n[2]);
     model_settle(&m);
     model_advance(&m, MODEL_S(600));
@@ -286,6 +288,7 @@ static void empty_volume_is_not_recognized_if_replicas_leave_for_several_nodes(v
     uint64_t again[2];
 
     (void)state;
+    allow_leaving_data(&m);
     model_scale(&m, db, 2);
     model_run(&m);
     again[0] = join("n2");

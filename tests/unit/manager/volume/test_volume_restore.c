@@ -4,6 +4,7 @@
 #include "manager/volume/recognize.h"
 #include "manager/volume/restored.h"
 #include "manager/volume/writers.h"
+#include "tests/unit/manager/volume/defaults.h"
 #include "tests/unit/manager/volume/fixture.h"
 
 static void connect_node(uint64_t node)
@@ -406,6 +407,7 @@ static void volume_that_the_backup_lacks_is_used_if_it_is_reported_soon(void **s
     uint64_t db;
 
     (void)state;
+    allow_leaving_data(&m);
     restore();
     db = database(NULL);
     assert_non_null(strstr(task(db, 1)->status->err, "a node may still report it"));
@@ -419,6 +421,7 @@ static void stamped_copy_that_the_backup_lacks_is_diverged_if_it_is_reported_lat
     Swarm__V1__VolumeStamp stamp = SWARM__V1__VOLUME_STAMP__INIT;
 
     (void)state;
+    allow_leaving_data(&m);
     stamp.lineage = 6;
     stamp.epoch = m.now_ns / 1000000;
     restore();
@@ -523,6 +526,7 @@ static void new_replica_on_the_source_of_a_move_whose_commit_was_lost_keeps_its_
     struct txn *x;
 
     (void)state;
+    allow_leaving_data(&m);
     restore();
     model_report(&m, model_in_slot(&m, db, 1), TASK_STATE(SHUTDOWN));
     set_state(n[2], NODE_STATE(DOWN));
@@ -642,6 +646,7 @@ static void task_of_the_backup_on_a_dead_node_does_not_count_as_a_later_use(void
 static void move_is_not_attributed_to_a_lost_copy_without_an_identity(void **state)
 {
     (void)state;
+    allow_leaving_data(&m);
     (void)model_create(&m, VIEW_SERVICE, mounting(build_service("db", 1), "data"));
     model_settle(&m);
     model_node_remove(&m, n[0]);
@@ -695,6 +700,7 @@ static void move_is_learned_after_another_replica_was_placed_on_its_target(void 
     struct txn *x;
 
     (void)state;
+    allow_leaving_data(&m);
     restore();
     model_report(&m, model_in_slot(&m, db, 1), TASK_STATE(SHUTDOWN));
     run();
@@ -749,6 +755,7 @@ static void removal_of_the_node_ends_the_wait_for_its_report(void **state)
     uint64_t db;
 
     (void)state;
+    allow_leaving_data(&m);
     restore_without(n[2], NULL);
     db = database(NULL);
     pass(30);
@@ -853,6 +860,7 @@ static void starting_task_without_the_label_is_rejected_only_if_its_volume_has_m
     struct txn *x;
 
     (void)state;
+    allow_leaving_data(&m);
     model_settle(&m);
     x = model_begin(&m);
     volume_restored_require_volumes(m.view, x);
@@ -888,6 +896,7 @@ static void first_copy_that_is_reported_after_the_wait_is_diverged(void **state)
     uint64_t db;
 
     (void)state;
+    allow_leaving_data(&m);
     restore_without(n[2], NULL);
     db = database(NULL);
     pass(500);
@@ -930,6 +939,7 @@ static void update_returns_to_a_late_copy_if_no_task_has_started_without_it(void
     uint64_t db;
 
     (void)state;
+    allow_leaving_data(&m);
     restore_without(n[2], NULL);
     db = database(NULL);
     model_advance(&m, MODEL_S(600));
@@ -1116,6 +1126,7 @@ static void shared_copy_on_a_drained_node_does_not_end_the_wait_for_reports(void
     uint64_t db;
 
     (void)state;
+    allow_leaving_data(&m);
     build_label(other, "swarm.drain-volume", "leave");
     (void)create(other, NULL);
     pass(30);
@@ -1161,6 +1172,7 @@ static void rejoin_ends_the_wait_for_the_former_node(void **state)
     uint64_t db;
 
     (void)state;
+    allow_leaving_data(&m);
     restore_without(n[2], NULL);
     db = database(NULL);
     connect_node(join("n2"));
@@ -1190,6 +1202,7 @@ static void created_copy_of_another_replica_does_not_end_the_wait(void **state)
 static void constraint_applies_to_a_copy_that_was_written_after_the_restore(void **state)
 {
     (void)state;
+    allow_leaving_data(&m);
     restore();
     pass(3600);
     report_written(n[0], 1, m.now_ns / 1000000);
@@ -1234,6 +1247,7 @@ static uint64_t database_assigned_to_shared_copy(void)
     uint64_t app;
     uint64_t db;
 
+    allow_leaving_data(&m);
     restore();
     pass(60);
     app = create(build_service("app", 1), "new");
@@ -1283,6 +1297,7 @@ static void slot_returns_to_its_lost_run_if_its_new_volume_was_moved_before_a_st
     uint64_t db;
 
     (void)state;
+    allow_leaving_data(&m);
     restore();
     pass(60);
     db = model_create(&m, VIEW_SERVICE, mounting(build_service("db", 1), "data"));

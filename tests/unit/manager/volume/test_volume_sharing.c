@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * Services and jobs that share a volume. */
+#include "tests/unit/manager/volume/defaults.h"
 #include "tests/unit/manager/volume/fixture.h"
 
 static void services_that_share_a_new_volume_start_and_fail_over_together(void **state)
@@ -8,6 +9,7 @@ static void services_that_share_a_new_volume_start_and_fail_over_together(void *
     uint64_t db = database(NULL);
 
     (void)state;
+    allow_leaving_data(&m);
     assert_int_equal(task(db, 1)->node, n[0]);
     assert_int_equal(task(proxy, 1)->node, n[0]);
     set_state(n[0], NODE_STATE(DOWN));
@@ -81,6 +83,7 @@ static void read_only_job_that_ran_first_follows_the_database(void **state)
 static void writing_job_that_ran_first_follows_and_its_copy_is_diverged(void **state)
 {
     (void)state;
+    allow_leaving_data(&m);
     check_job_that_ran_first_follows(false, NULL);
     assert_string_equal(state_on(n[0]), "diverged");
 }
@@ -91,6 +94,7 @@ static void end_of_a_run_on_the_former_copy_does_not_bind_the_job_to_it(void **s
     uint64_t job;
 
     (void)state;
+    allow_leaving_data(&m);
     model_update(&m, on_n2(model_edit(&m, db)));
     model_settle(&m); /* the new task is placed, but does not run yet */
     job = model_create(&m, VIEW_SERVICE, mounting(build_job("backup", 1, 1), "data"));
@@ -107,6 +111,7 @@ static void job_that_joins_a_copy_while_a_new_writer_leaves_it_follows_the_write
     uint64_t job;
 
     (void)state;
+    allow_leaving_data(&m);
     model_delete(&m, create(build_service("old", 1), NULL));
     run();
     (void)model_create(&m, VIEW_SERVICE, mounting(on_n2(build_service("db", 1)), "data"));

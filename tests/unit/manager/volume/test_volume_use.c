@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * Choosing a copy with "volume use" or a constraint. */
+#include "tests/unit/manager/volume/defaults.h"
 #include "tests/unit/manager/volume/fixture.h"
 
 static void new_constraint_chooses_a_copy_but_a_rollback_does_not(void **state)
@@ -7,6 +8,7 @@ static void new_constraint_chooses_a_copy_but_a_rollback_does_not(void **state)
     uint64_t db = database("wait");
 
     (void)state;
+    allow_leaving_data(&m);
     report(n[2], "data", IDENTITY(.id = 7));
     run();
     constrain(db, "node.hostname==n2", false);
@@ -23,6 +25,7 @@ static void repeated_deploy_does_not_change_the_current_copy(void **state)
     uint64_t db;
 
     (void)state;
+    allow_leaving_data(&m);
     build_label(s, "com.docker.stack.namespace", "shop");
     build_constraint(s, "node.hostname == n0");
     db = create(s, NULL);
@@ -43,6 +46,7 @@ static void rollback_of_a_wrong_constraint_waits_for_a_decision(void **state)
     uint64_t db = database(NULL);
 
     (void)state;
+    allow_leaving_data(&m);
     constrain(db, "node.hostname==n1", false);
     assert_true(task(db, 1)->volume->left);
     constrain(db, "node.hostname==n0", true);
@@ -80,6 +84,7 @@ static void broad_constraint_does_not_choose_a_stray_copy(void **state)
     uint64_t db = database("wait");
 
     (void)state;
+    allow_leaving_data(&m);
     report(n[2], "data", IDENTITY(.id = 7));
     run();
     constrain(db, "node.hostname!=n0", false);
@@ -193,6 +198,7 @@ static void automatic_rollback_returns_to_the_copy_that_the_update_has_left(void
 static void automatic_rollback_does_not_go_to_a_copy_that_may_be_empty(void **state)
 {
     (void)state;
+    allow_leaving_data(&m);
     assert_int_equal(node_after_automatic_rollback("node.hostname==n2"), 0);
 }
 

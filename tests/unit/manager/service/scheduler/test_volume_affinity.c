@@ -9,6 +9,7 @@
 #include "common/base/alloc.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
+#include "tests/unit/manager/volume/defaults.h"
 
 #define GIB             (1ll << 30)
 #define CPU             1000000000ll
@@ -153,6 +154,7 @@ static void newer_data_wins_after_a_failover(void **state)
     uint64_t db = create(with_volume("db", 1, "data"));
 
     (void)state;
+    allow_leaving_data(&m);
     reports(n[0], "data", false);
     model_node_state(&m, n[0], NODE_STATE(DOWN));
     model_advance(&m, MODEL_S(600));
@@ -175,6 +177,7 @@ static void wait_label_holds_through_a_drain_and_a_removal(void **state)
     Swarm__V1__Service *s;
 
     (void)state;
+    allow_leaving_data(&m);
     model_node_availability(&m, n[0], AVAILABILITY(DRAIN));
     run();
     assert_string_equal(
@@ -222,6 +225,7 @@ static void constraint_does_not_override_the_wait_label(void **state)
     Swarm__V1__Service *s = model_edit(&m, db);
 
     (void)state;
+    allow_leaving_data(&m);
     build_constraint(s, "node.hostname==n2");
     model_update(&m, s);
     run();
@@ -236,6 +240,7 @@ static void max_replicas_separates_slots_that_shared_a_node(void **state)
     Swarm__V1__Service *s;
 
     (void)state;
+    allow_leaving_data(&m);
     scale(db, 0);
     s = model_edit(&m, db);
     build_placement(s)->max_replicas = 1;

@@ -16,6 +16,7 @@
 #include "manager/storage/use/use.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
+#include "tests/unit/manager/volume/defaults.h"
 
 static struct model m;
 static uint64_t n[2];
@@ -187,6 +188,7 @@ static void lost_copy_is_a_problem_while_the_service_follows_the_volume(void **s
     uint64_t db = create("db", "data{{.Task.Slot}}", NULL);
 
     (void)state;
+    allow_leaving_data(&m);
     model_node_remove(&m, n[0]);
     assert_string_equal(problem("volume"), "");
     model_advance(&m, MODEL_S(600));
@@ -206,6 +208,7 @@ static void advice_for_separate_copies_keeps_the_other_service_on_its_data(void 
     Swarm__V1__Service *web = model_edit(&m, create("web", "data", NULL));
 
     (void)state;
+    allow_leaving_data(&m);
     build_constraint(web, "node.hostname==n1");
     model_update(&m, web);
     expect_part(problem("volume"), "change the service's constraints");

@@ -6,6 +6,7 @@
 #include "manager/volume/node_mounts.h"
 #include "manager/volume/rename.h"
 #include "manager/volume/replicated/record.h"
+#include "tests/unit/manager/volume/defaults.h"
 #include "tests/unit/manager/volume/fixture.h"
 
 #define DATA MOUNT_CONTENT(HAS_DATA)
@@ -122,6 +123,7 @@ static void report_mount(uint64_t service, const char *host_path, Swarm__V1__Nod
 static void renamed_volume_names_the_data_that_stays(void **state)
 {
     (void)state;
+    allow_leaving_data(&m);
     deploy(with("s_db", "s_old"), "");
     assert_string_equal(ask_about(with("s_db", "s_old"), ""), "");
     assert_string_equal(ask_about(with("s_db", "s_new"), ""),
@@ -353,6 +355,7 @@ static void change_of_a_node_names_the_volumes_of_the_tasks_that_must_leave(void
     Swarm__V1__Service *s = with("s_db", "data");
 
     (void)state;
+    allow_leaving_data(&m);
     build_constraint(s, "node.role==worker");
     deploy(s, "");
     assert_string_equal(ask_about_node(active, worker), "");

@@ -14,13 +14,13 @@
 #include "common/base/parse.h"
 #include "manager/storage/move/forecast.h"
 #include "manager/storage/move/left_behind.h"
-#include "manager/view/cluster/initial_defaults.h"
 #include "manager/view/level.h"
 #include "manager/view/spec_history.h"
 #include "manager/volume/record.h"
 #include "proto/pb.h"
 #include "tests/lib/test_rounds.h"
 #include "tests/unit/manager/storage/move/world.h"
+#include "tests/unit/manager/volume/defaults.h"
 
 #define AVAILABILITY(x) SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_##x
 #define CPU             1000000000ll
@@ -565,6 +565,7 @@ static void task_waits_for_a_node_that_died_after_its_last_report(void **state)
     uint64_t db = database(NULL);
 
     (void)state;
+    set_cluster_default(&w.m, "swarm.lost-volume", "10m");
     move_until(0, 1, MOVE_STAGE(COMPLETE));
     wait_s(15);
     fail_node(1);
@@ -743,9 +744,10 @@ static void canceled_drain_move_is_not_repeated(void **state)
     assert_runs_on(db, 0);
 }
 
-static void drain_without_the_label_names_the_volume_that_stays(void **state)
+static void drain_with_leave_names_the_volume_that_stays(void **state)
 {
     (void)state;
+    allow_leaving_data(&w.m);
     (void)database(NULL);
     assert_drain_warning("");
     set_availability(0, AVAILABILITY(DRAIN));
@@ -761,6 +763,7 @@ static void task_that_waits_for_a_drained_node_follows_a_later_move(void **state
     uint64_t queue;
 
     (void)state;
+    allow_leaving_data(&w.m);
     for (unsigned i = 0; i < 2; i++)
         build_label(s[i], "swarm.lost-volume", "wait");
     db = create_on_n0(s[0], "a");
@@ -790,6 +793,7 @@ static void drain_includes_services_that_are_scaled_to_zero(void **state)
     uint64_t cache = create_on_n0(build_service("cache", 1), "b");
 
     (void)state;
+    allow_leaving_data(&w.m);
     model_scale(&w.m, db, 0);
     model_scale(&w.m, cache, 0);
     ticks(5);
@@ -801,14 +805,13 @@ static void drain_includes_services_that_are_scaled_to_zero(void **state)
     assert_only_copy_on(1, 0);
 }
 
-/* ---- the default of new clusters ------------------------------------------------------------- */
+/* ---- the default ----------------------------------------------------------------------------- */
 
-static void make_cluster_new(void)
+static void reset_feature_level(void)
 {
     struct txn *x = model_begin(&w.m);
     Swarm__V1__Cluster *c = txn_edit(x, view_object(w.m.view, view_cluster(w.m.view)->meta->key));
 
-    initial_defaults_set(c->spec, true);
     c->feature_level = SW_LEVEL_FIRST;
     model_commit(&w.m, x);
 }
@@ -845,12 +848,12 @@ static void assert_forecast(Swarm__V1__NodeAvailability availability, const char
     assert_string_equal(sw_buf_str(&out), text);
 }
 
-static void new_cluster_moves_volumes_and_only_then_raises_its_level(void **state)
+static void drain_by_default_moves_volumes_and_only_then_raises_its_level(void **state)
 {
     uint64_t db;
 
     (void)state;
-    make_cluster_new();
+    reset_feature_level();
     db = database(NULL);
     assert_int_equal(level_of_cluster(w.m.view), SW_LEVEL_FIRST);
     set_availability(0, AVAILABILITY(DRAIN));
@@ -860,20 +863,19 @@ static void new_cluster_moves_volumes_and_only_then_raises_its_level(void **stat
     assert_int_equal(level_of_cluster(w.m.view), SW_LEVEL_OPERATIONS);
 }
 
-static void new_cluster_leaves_the_volumes_of_services_that_ask_for_it(void **state)
+static void drain_by_default_leaves_the_volumes_of_services_that_ask_for_it(void **state)
 {
     Swarm__V1__Service *reader = world_service(build_service("backup", 1), "a");
 
     (void)state;
-    make_cluster_new();
+    reset_feature_level();
     (void)database("leave");
     (void)labeled("cache", "b", "swarm.lost-volume", "new");
     (void)labeled("queue", "c", "swarm.lost-volume", "wait");
     reader->spec->task->container->mounts[0]->read_only = true;
     (void)create_on_n0(reader, "");
     assert_forecast(AVAILABILITY(PAUSE), "");
-    assert_forecast(AVAILABILITY(DRAIN),
-                    "db/a leaves;cache/b leaves;queue/c moves;backup/a leaves;");
+    assert_forecast(AVAILABILITY(DRAIN), "db/a waits;cache/b leaves;queue/c moves;backup/a waits;");
 }
 
 static void drain_of_a_down_node_does_not_start_the_task_empty(void **state)
@@ -881,7 +883,7 @@ static void drain_of_a_down_node_does_not_start_the_task_empty(void **state)
     uint64_t db;
 
     (void)state;
-    make_cluster_new();
+    reset_feature_level();
     db = database(NULL);
     fail_node(0);
     set_availability(0, AVAILABILITY(DRAIN));
@@ -943,7 +945,7 @@ static void task_stays_with_a_path_of_the_host_until_that_is_given_up(void **sta
     uint64_t db;
 
     (void)state;
-    make_cluster_new();
+    reset_feature_level();
     db = create_on_n0(s, "");
     first = task_of(db)->meta->key;
     assert_forecast(AVAILABILITY(DRAIN), IN_HOST_PATH("may have"));
@@ -974,7 +976,7 @@ static void task_with_a_folder_keeps_running_on_its_drained_node(void **state)
     uint64_t db;
 
     (void)state;
-    make_cluster_new();
+    reset_feature_level();
     build_label(s, "swarm.lost-volume", "wait");
     db = create_on_n0(s, "");
     first = task_of(db)->meta->key;
@@ -991,7 +993,7 @@ static void task_with_a_folder_keeps_running_on_its_drained_node(void **state)
 static void task_stays_with_data_in_an_anonymous_volume(void **state)
 {
     (void)state;
-    make_cluster_new();
+    reset_feature_level();
     (void)database(NULL);
     report_mount("", SWARM__V1__MOUNT_CONTENT__MOUNT_UNKNOWN);
     assert_forecast(
@@ -1028,7 +1030,7 @@ static uint64_t constrained_database(void)
 {
     Swarm__V1__Service *s = build_service("db", 1);
 
-    make_cluster_new();
+    reset_feature_level();
     set_label(0, true);
     build_constraint(s, "node.labels.db==yes");
     return create_on_n0(s, "a");
@@ -1063,7 +1065,7 @@ static void volume_follows_a_constraint_that_is_newer_than_its_task(void **state
     uint64_t db;
 
     (void)state;
-    make_cluster_new();
+    reset_feature_level();
     set_label(0, true);
     set_label(2, true);
     db = database(NULL);
@@ -1426,7 +1428,7 @@ static void reader_does_not_move_the_volume_of_a_writer_that_asks_to_leave_it(vo
     uint64_t db, reader;
 
     (void)state;
-    make_cluster_new();
+    set_cluster_default(&w.m, "swarm.lost-volume", "10m");
     db = database("leave");
     reader = reader_on_n0();
     constrain(reader, "node.hostname==n2");
@@ -1442,7 +1444,7 @@ static void label_that_excludes_only_a_job_moves_the_volume_that_it_shares(void 
     uint64_t db, job;
 
     (void)state;
-    make_cluster_new();
+    reset_feature_level();
     db = database(NULL);
     set_label(0, true);
     set_label(2, true);
@@ -1460,7 +1462,7 @@ static void new_constraint_leaves_the_volumes_of_services_that_ask_for_it(void *
     uint64_t services[2];
 
     (void)state;
-    make_cluster_new();
+    set_cluster_default(&w.m, "swarm.lost-volume", "10m");
     services[0] = database("leave");
     services[1] = labeled("cache", "b", "swarm.lost-volume", "new");
     for (unsigned i = 0; i < 2; i++) {
@@ -1476,7 +1478,7 @@ static void service_that_is_created_again_with_a_constraint_gets_its_volume(void
     Swarm__V1__Service *s = world_service(build_service("db", 1), "a");
 
     (void)state;
-    make_cluster_new();
+    reset_feature_level();
     model_delete(&w.m, database(NULL));
     wait_s(30);
     build_constraint(s, "node.hostname==n2");
@@ -1509,7 +1511,7 @@ static void copy_of_another_replica_blocks_a_move(void **state)
     uint64_t db;
 
     (void)state;
-    make_cluster_new();
+    reset_feature_level();
     db = model_create(&w.m, VIEW_SERVICE, s);
     model_run(&w.m);
     for (unsigned i = 0; i < NODES; i++) {
@@ -1723,11 +1725,11 @@ int main(void)
         TEST(drain_without_a_target_stops_writing_refusals),
         TEST(backoff_and_cancel_are_kept_when_many_moves_of_a_drain_fail),
         TEST(canceled_drain_move_is_not_repeated),
-        TEST(drain_without_the_label_names_the_volume_that_stays),
+        TEST(drain_with_leave_names_the_volume_that_stays),
         TEST(task_that_waits_for_a_drained_node_follows_a_later_move),
         TEST(drain_includes_services_that_are_scaled_to_zero),
-        TEST(new_cluster_moves_volumes_and_only_then_raises_its_level),
-        TEST(new_cluster_leaves_the_volumes_of_services_that_ask_for_it),
+        TEST(drain_by_default_moves_volumes_and_only_then_raises_its_level),
+        TEST(drain_by_default_leaves_the_volumes_of_services_that_ask_for_it),
         TEST(drain_of_a_down_node_does_not_start_the_task_empty),
         TEST(task_stays_with_a_path_of_the_host_until_that_is_given_up),
         TEST(task_with_a_folder_keeps_running_on_its_drained_node),

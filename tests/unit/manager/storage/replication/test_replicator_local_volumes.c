@@ -13,12 +13,14 @@
 #include "proto/pb.h"
 #include "tests/sim/model_reboot.h"
 #include "tests/unit/manager/storage/replication/fixture.h"
+#include "tests/unit/manager/volume/defaults.h"
 
 static void failover_waits_for_a_local_volume_as_long_as_its_policy_says(void **state)
 {
     uint64_t db = deploy_db_with_a_local_volume();
 
     (void)state;
+    allow_leaving_data(&w.m);
     power(0, false, 30);
     assert_volume("data", "single n1 n0");
     assert_contains(task(db)->status->err, "waiting for volume files: it is on n0, which is down");
@@ -56,6 +58,7 @@ static void volume_does_not_return_once_the_task_has_left_its_local_volume(void 
     uint64_t db = deploy_db_with_a_local_volume();
 
     (void)state;
+    allow_leaving_data(&w.m);
     world_power(&w, 2, false);
     power(0, false, LOST_VOLUME_S + 30);
     power(0, true, 60);
@@ -68,6 +71,7 @@ static void failover_from_a_node_that_is_up_waits_for_a_local_volume(void **stat
     uint64_t db = deploy_db_with_a_local_volume();
 
     (void)state;
+    allow_leaving_data(&w.m);
     world_fail_disk(&w, 0);
     world_run(&w, 30);
     assert_contains(task(db)->status->err, "is no longer the primary");
@@ -98,6 +102,7 @@ static void hanging_disk_fails_over_after_the_wait_for_a_local_volume(void **sta
     uint64_t db = deploy_db_whose_disk_hangs();
 
     (void)state;
+    allow_leaving_data(&w.m);
     world_run(&w, LOST_VOLUME_S);
     assert_int_equal(runs_on(db), 1);
 }
@@ -119,6 +124,7 @@ static void group_follows_a_failover_of_one_volume_despite_a_local_volume(void *
     Swarm__V1__Service *s = model_edit(&w.m, db);
 
     (void)state;
+    allow_leaving_data(&w.m);
     (void)add_mount(s, "logs", true);
     model_update(&w.m, s);
     world_run(&w, 30);
@@ -137,6 +143,7 @@ static void promotion_leaves_local_volumes_like_a_failover(void **state)
     uint64_t db = deploy_db_with_a_local_volume();
 
     (void)state;
+    allow_leaving_data(&w.m);
     power(1, false, 3);
     power(0, false, 3);
     power(1, true, 3);
@@ -208,6 +215,7 @@ static void task_waits_for_its_local_volume_after_a_move(void **state)
     uint64_t db = deploy_db_with_a_local_volume();
 
     (void)state;
+    allow_leaving_data(&w.m);
     assert_int_equal(request(REPLICATOR_MOVE, "data", 1, 0), 0);
     world_run(&w, 60);
     assert_volume("data", "protected n1 n0");
@@ -284,6 +292,7 @@ static void local_volume_is_left_after_two_failovers_without_a_task(void **state
     uint64_t db = deploy_db_with_a_local_volume();
 
     (void)state;
+    allow_leaving_data(&w.m);
     scale(db, 0);
     power(0, false, 620);
     assert_volume("data", "protected n1 n2");

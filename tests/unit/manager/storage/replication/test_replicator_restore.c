@@ -11,6 +11,7 @@
 #include "manager/volume/record.h"
 #include "proto/pb.h"
 #include "tests/unit/manager/storage/replication/fixture.h"
+#include "tests/unit/manager/volume/defaults.h"
 
 static struct sw_err err;
 
@@ -276,6 +277,7 @@ static void restore_of_a_lost_volume_leaves_local_volumes_like_a_failover(void *
     SW_CLEANUP(pb_free_ptr) Swarm__V1__VolumeRestore *r = restore_after_losing_both_nodes();
 
     (void)state;
+    allow_leaving_data(&w.m);
     assert_int_equal(activate(r), 0);
     world_run(&w, LOST_VOLUME_S);
     assert_int_equal(runs_on(db), 2);
