@@ -24,4 +24,18 @@ static inline bool exclusive_task(const struct view_task *t)
     return exclusive_lease_ns(view_task_spec(t, NULL)) != 0;
 }
 
+/** exclusive_is_start_first() - true if @c, which may be NULL, lets a task overlap with its replacement. */
+static inline bool exclusive_is_start_first(const Swarm__V1__UpdateConfig *c)
+{
+    return c != NULL && c->order == SWARM__V1__UPDATE_CONFIG__ORDER__START_FIRST;
+}
+
+/** exclusive_expects_one_writer() - true if @spec has a writable mount that only one of its tasks should use at
+ * a time. It is then exclusive by default if it writes to network storage. */
+bool exclusive_expects_one_writer(const Swarm__V1__ServiceSpec *spec);
+
+/** exclusive_tolerates() - true if a task of @task need not be replaced although it differs from @spec in having
+ * a lease. That is so if the difference comes from the default, which changes when a service is scaled. */
+bool exclusive_tolerates(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__TaskSpec *task);
+
 #endif

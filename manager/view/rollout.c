@@ -30,10 +30,23 @@ void rollout_keep_version(Swarm__V1__Service *edit)
     pb_add(&edit->n_history, &edit->history, pb_clone(&current));
 }
 
+void rollout_amend(Swarm__V1__Service *edit)
+{
+    const uint64_t was = edit->spec_version;
+
+    spec_history_complete(edit);
+    rollout_keep_version(edit);
+    edit->spec_version++;
+    edit->promoted_version += edit->promoted_version == was;
+    edit->repeated_version += edit->repeated_version == was;
+    if (edit->update_attempt != NULL && edit->update_attempt->spec_version == was)
+        edit->update_attempt->spec_version++;
+}
+
 static bool asks_for(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__TaskSpec *task,
                      const Swarm__V1__EndpointSpec *endpoint)
 {
-    return spec_same_task(spec->task, task) && spec_same_endpoint(spec->endpoint, endpoint);
+    return spec_is_current(task, spec) && spec_same_endpoint(spec->endpoint, endpoint);
 }
 
 /* True if the oldest task of @s has neither its current specification nor @next. An update has then

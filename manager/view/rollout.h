@@ -14,6 +14,10 @@
  * tasks still find it after spec_version has changed. */
 void rollout_keep_version(Swarm__V1__Service *edit);
 
+/** rollout_amend() - call it before the leader changes the specification of @edit in a way that replaces no task.
+ * The tasks keep theirs, and the rollback target and the state of the last update stay as they are. */
+void rollout_amend(Swarm__V1__Service *edit);
+
 /** rollout_record() - call it when the specification of @edit, a copy of @was, has been replaced.
  * It adds @change (copied) to the history, and decides whether the update needs a promotion. A
  * rollback or restart needs none unless an earlier update is unfinished too, and a change that

@@ -8,6 +8,8 @@
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/macro.h"
+#include "common/rules/service/exclusive.h"
+#include "manager/view/exclusive.h"
 #include "manager/view/predicates.h"
 #include "proto/pb.h"
 
@@ -170,6 +172,8 @@ static void normalize_service(void *msg)
         sort(s->annotations->labels, s->annotations->n_labels, key_of_message);
     if (s->task != NULL)
         normalize_task(s->task);
+    if (exclusive_lease_ns(s->task) != 0 && view_label(s->annotations, SW_LABEL_EXCLUSIVE) == NULL)
+        s->task->container->exclusive_lease_ns = 0; /* the default depends on the replicas */
     if (s->endpoint != NULL)
         normalize_endpoint(s->endpoint);
     drop_if_empty(&s->endpoint);
@@ -213,6 +217,32 @@ bool spec_same_but_placement(const Swarm__V1__TaskSpec *a, const Swarm__V1__Task
     return spec_same_task(&x, &y);
 }
 
+static bool is_current(const Swarm__V1__TaskSpec *task, const Swarm__V1__ServiceSpec *spec,
+                       bool (*compare)(const Swarm__V1__TaskSpec *, const Swarm__V1__TaskSpec *))
+{
+    Swarm__V1__ContainerSpec container;
+    Swarm__V1__TaskSpec copy;
+
+    if (task == NULL || task->container == NULL || !exclusive_tolerates(spec, task))
+        return compare(task, spec->task);
+    container = *task->container;
+    container.exclusive_lease_ns = exclusive_lease_ns(spec->task);
+    copy = *task;
+    copy.container = &container;
+    return compare(&copy, spec->task);
+}
+
+bool spec_is_current(const Swarm__V1__TaskSpec *task, const Swarm__V1__ServiceSpec *spec)
+{
+    return is_current(task, spec, spec_same_task);
+}
+
+bool spec_is_current_but_placement(const Swarm__V1__TaskSpec *task,
+                                   const Swarm__V1__ServiceSpec *spec)
+{
+    return is_current(task, spec, spec_same_but_placement);
+}
+
 bool spec_same_endpoint(const Swarm__V1__EndpointSpec *a, const Swarm__V1__EndpointSpec *b)
 {
     return same(a, b, &swarm__v1__endpoint_spec__descriptor, normalize_endpoint);
@@ -220,7 +250,7 @@ bool spec_same_endpoint(const Swarm__V1__EndpointSpec *a, const Swarm__V1__Endpo
 
 bool spec_same_tasks(const Swarm__V1__ServiceSpec *a, const Swarm__V1__ServiceSpec *b)
 {
-    return a != NULL && b != NULL && spec_same_task(a->task, b->task) &&
+    return a != NULL && b != NULL && spec_is_current(a->task, b) &&
            spec_same_endpoint(a->endpoint, b->endpoint);
 }
 

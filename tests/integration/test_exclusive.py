@@ -59,6 +59,21 @@ def test_partitioned_node_without_swarmd_stops_its_task_before_it_is_replaced(la
     wait_for_starts(tmp_path, 3)
 
 
+def test_single_replica_on_network_storage_is_exclusive_by_default(lab: Lab, tmp_path: Path) -> None:
+    swarm(lab, "node", "update", "--availability=pause", "node1")
+    lab.docker("service", "create", "--detach", "--no-resolve-image", "--name=db", "--stop-grace-period=1s",
+               "--label=swarm.mount./data=shared", "--label=swarm.exclusive.lease=8s", "--env=SLOT={{.Task.Slot}}",
+               *DEBIAN, f"--mount=type=bind,src={tmp_path},dst=/data",
+               "busybox:1", "sh", "-c", f"[ $SLOT = 1 ] || exec sleep 100000; {WRITER}")
+    first, = lab.wait_running("db", 1, 60)
+    swarm(lab, "node", "update", "--availability=active", "node1")
+    for replicas in 2, 1:
+        swarm(lab, "service", "scale", "--detach", f"db={replicas}")
+        assert first["ID"] in [task["ID"] for task in lab.wait_running("db", replicas, 60)]
+    lab.run("partition", 2)
+    wait_for_starts(tmp_path, 2)
+
+
 @pytest.mark.slow
 def test_task_survives_a_slow_restart_of_swarmd(lab: Lab, tmp_path: Path) -> None:
     process = create_on_node2(lab, tmp_path)

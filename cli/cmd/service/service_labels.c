@@ -3,10 +3,12 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "cli/spec/labels.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
+#include "common/rules/service/exclusive.h"
 
 #define UNLIKELY_CPUS 10 /* as the target of one task */
 
@@ -15,7 +17,10 @@ static void value_of(const struct args *args, const struct sw_setting *o, struct
     const struct strv *list = args_list(args, o->flag);
 
     if (o->type == SW_SETTING_BOOL) {
-        sw_buf_puts(out, args_bool(args, o->flag) ? "true" : "");
+        /* Without that label, a service may be exclusive by default. */
+        const char *off = strcmp(o->key, SW_LABEL_EXCLUSIVE) == 0 ? "false" : "";
+
+        sw_buf_puts(out, args_bool(args, o->flag) ? "true" : off);
     } else if (o->type == SW_SETTING_LIST) {
         for (size_t i = 0; i < list->n; i++)
             sw_buf_printf(out, "%s%s", out->len > 0 ? "," : "", list->v[i]);

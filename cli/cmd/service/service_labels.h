@@ -17,7 +17,8 @@
 #define SERVICE_LABEL_OPTIONS SW_SETTINGS(SERVICE_LABEL_OPTION, SERVICE_LABEL_WITHOUT_OPTION)
 
 /** service_label_flags() - set the label of each option that was given in @spec. The values of an
- * OPT_LIST are joined with commas. An empty value, or false for an OPT_BOOL, removes the label. */
+ * OPT_LIST are joined with commas. An empty value, or false for an OPT_BOOL, removes the label;
+ * but --exclusive=false is stored. */
 void service_label_flags(json_t *spec, const struct args *args);
 
 /** service_label_check() - validate the settings of the finished @spec that an option has changed.

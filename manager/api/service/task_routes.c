@@ -157,8 +157,8 @@ static bool is_current(struct task_list *l, const struct view_task *t)
 
         *c = (struct current){ s->meta->key, s->meta->version, t->t->spec_version, false, false };
         if (spec_same_endpoint(endpoint, s->spec->endpoint)) {
-            c->is = spec_same_task(spec, s->spec->task);
-            c->is_but_placement = spec_same_but_placement(spec, s->spec->task);
+            c->is = spec_is_current(spec, s->spec);
+            c->is_but_placement = spec_is_current_but_placement(spec, s->spec);
         }
         l->list.work += (size_t)8 * API_WORK_OBJECT;
     }

@@ -71,8 +71,8 @@ static bool is_outdated(struct request *r, const struct view_task *t, bool has_f
     r->list.work += (size_t)8 * API_WORK_OBJECT;
     spec = view_task_spec(t, &endpoint);
     return !spec_same_endpoint(endpoint, s->spec->endpoint) ||
-           !(spec_same_task(spec, s->spec->task) ||
-             (!has_failed && spec_same_but_placement(spec, s->spec->task)));
+           !(spec_is_current(spec, s->spec) ||
+             (!has_failed && spec_is_current_but_placement(spec, s->spec)));
 }
 
 static bool is_without_data(const struct request *r, const struct view_task *t)

@@ -9,6 +9,7 @@
 #include "common/rules/service/exclusive.h"
 #include "common/rules/settings/settings.h"
 #include "common/rules/task_status.h"
+#include "manager/service/exclusive/labels.h"
 #include "manager/service/exclusive/occupants.h"
 #include "manager/view/exclusive.h"
 #include "manager/view/key_queue.h"
@@ -19,10 +20,11 @@
 
 #define STATE(x) SWARM__V1__TASK_STATE__TASK_##x
 
-#define DRIFT_DIVISOR  20          /* a node's clock may be 5 % slower than the leader's */
-#define KILL_NS        SW_NS_PER_S /* for SIGKILL to take effect */
-#define STEP_TASKS_MAX 200         /* from each queue, to keep a round short */
-#define WAITING_MAX    10000       /* further requests are dropped, and their nodes repeat them */
+#define DRIFT_DIVISOR     20          /* a node's clock may be 5 % slower than the leader's */
+#define KILL_NS           SW_NS_PER_S /* for SIGKILL to take effect */
+#define STEP_TASKS_MAX    200         /* from each queue, to keep a round short */
+#define STEP_SERVICES_MAX 8           /* each is written whole */
+#define WAITING_MAX       10000 /* further requests are dropped, and their nodes repeat them */
 
 struct exclusive {
     const struct view *view;
@@ -35,7 +37,20 @@ struct exclusive {
     struct keys waiting; /* tasks that have asked for a vacant slot */
     size_t n_changed, n_waiting;
     int64_t scan_ns; /* no lease expires earlier; INT64_MAX: there is none */
+
+    struct view_loader services;
+    struct keys outdated; /* services that may need exclusive_amend() */
+    size_t n_outdated;
+    bool awaits_upgrade; /* one of them was dropped, because a manager is not upgraded */
 };
+
+static void load_services(struct exclusive *e)
+{
+    static const enum view_kind kinds[] = { VIEW_SERVICE };
+
+    e->awaits_upgrade = false;
+    view_loader_start(&e->services, kinds, SW_ARRAY_LEN(kinds));
+}
 
 struct exclusive *exclusive_new(const struct view *v, int64_t now_ns)
 {
@@ -45,6 +60,7 @@ struct exclusive *exclusive_new(const struct view *v, int64_t now_ns)
     e->elected_ns = now_ns;
     e->scan_ns = INT64_MAX;
     occupants_init(&e->occupants);
+    load_services(e);
     return e;
 }
 
@@ -55,6 +71,7 @@ void exclusive_free(struct exclusive *e)
     occupants_fini(&e->occupants);
     keys_fini(&e->changed);
     keys_fini(&e->waiting);
+    keys_fini(&e->outdated);
     sw_free(e);
 }
 
@@ -107,8 +124,39 @@ static void note_node(struct exclusive *e, const struct view_change *c)
     }
 }
 
+static void check_default(struct exclusive *e, const struct view_service *s)
+{
+    if (s == NULL || !exclusive_is_outdated(e->view, s))
+        return;
+    keys_push(&e->outdated, s->o->key);
+    e->n_outdated++;
+}
+
+/* The default depends on the specification, and on what the nodes of the tasks report. */
+static void note_default(void *arg, const struct view_change *c)
+{
+    struct exclusive *e = arg;
+
+    if (c->kind == VIEW_NODE && e->awaits_upgrade)
+        load_services(e);
+    if (c->after == NULL)
+        return;
+    if (c->kind == VIEW_SERVICE) {
+        check_default(e, view_service(e->view, c->key));
+    } else if (c->kind == VIEW_TASK) {
+        const Swarm__V1__Task *before = c->before, *after = c->after;
+
+        if (after->node != (before != NULL ? before->node : 0))
+            check_default(e, view_service(e->view, after->service));
+    } else if (c->kind == VIEW_NODE && view_node(e->view, c->key) != NULL) {
+        sw_list_each(l, &view_node(e->view, c->key)->tasks)
+            check_default(e, sw_list_entry(l, struct view_task, of_node)->service);
+    }
+}
+
 void exclusive_note(struct exclusive *e, const struct view_change *c)
 {
+    note_default(e, c);
     if (c->kind == VIEW_NODE)
         note_node(e, c);
     if (!e->active)
@@ -377,7 +425,28 @@ static int64_t finish_restore(const struct exclusive *e, int64_t now_ns, struct 
     return INT64_MAX;
 }
 
-int64_t exclusive_step(struct exclusive *e, int64_t now_ns, struct txn *x)
+/* Return: true if there is more to do. */
+static bool amend_services(struct exclusive *e, struct txn *x)
+{
+    const bool loaded = view_loader_run(&e->services, e->view, note_default, e);
+    uint64_t key;
+
+    for (size_t n = SW_MIN(e->n_outdated, STEP_SERVICES_MAX); n > 0 && keys_pop(&e->outdated, &key);
+         n--) {
+        const struct view_service *s = view_service(e->view, key);
+
+        e->n_outdated--;
+        if (s == NULL || !exclusive_is_outdated(e->view, s))
+            continue;
+        if (txn_peek(x, key) != NULL || txn_is_deleted(x, key) || exclusive_amend(e->view, s, x))
+            check_default(e, s); /* the transaction may be refused */
+        else
+            e->awaits_upgrade = true;
+    }
+    return !loaded || e->n_outdated > 0;
+}
+
+static int64_t step_leases(struct exclusive *e, int64_t now_ns, struct txn *x)
 {
     const Swarm__V1__Cluster *c = view_cluster(e->view);
     int64_t next_ns;
@@ -397,4 +466,11 @@ int64_t exclusive_step(struct exclusive *e, int64_t now_ns, struct txn *x)
         return 1;
     next_ns = SW_MIN(next_ns, e->scan_ns);
     return next_ns != INT64_MAX ? next_ns - now_ns : 0;
+}
+
+int64_t exclusive_step(struct exclusive *e, int64_t now_ns, struct txn *x)
+{
+    const int64_t delay_ns = step_leases(e, now_ns, x);
+
+    return amend_services(e, x) ? 1 : delay_ns;
 }

@@ -18,7 +18,7 @@ void exclusive_free(struct exclusive *e);
 /** exclusive_note() - follow a change that the view has applied. */
 void exclusive_note(struct exclusive *e, const struct view_change *c);
 
-/** exclusive_step() - add the leases that end and begin to @x.
+/** exclusive_step() - add the leases that end and begin to @x, and the services whose default has changed.
  * Return: the time from now until the next step is due; 0 if none is. */
 int64_t exclusive_step(struct exclusive *e, int64_t now_ns, struct txn *x);
 

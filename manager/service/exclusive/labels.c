@@ -4,11 +4,21 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/version.h"
 #include "common/rules/service/exclusive.h"
 #include "common/rules/settings/settings.h"
 #include "manager/view/exclusive.h"
 #include "manager/view/level.h"
+#include "manager/view/node_index.h"
+#include "manager/view/predicates.h"
+#include "manager/view/rollout.h"
+#include "manager/volume/folder.h"
+#include "manager/volume/local_volume.h"
+#include "manager/volume/node_mounts.h"
 #include "manager/volume/project.h"
+#include "proto/data_mount.h"
+
+#define UPDATE(x) SWARM__V1__UPDATE_STATUS__STATE__##x
 
 static const struct level_feature feature = { "the label " SW_LABEL_EXCLUSIVE, SW_LEVEL_DATA,
                                               false };
@@ -18,11 +28,66 @@ static int64_t setting(const Swarm__V1__ServiceSpec *spec, const char *key)
     return sw_setting_value(key, view_label(spec->annotations, key));
 }
 
+/* ---- the default ----------------------------------------------------------------------------- */
+
+/* @node may be NULL. It reports that a volume has options, but not which, so each counts as remote. */
+static bool is_remote_on(const struct view_node *node, const Swarm__V1__Mount *m)
+{
+    const char *path = data_mount_host_path(m);
+    const Swarm__V1__NodeVolume *volume;
+    const Swarm__V1__NodeMount *reported;
+
+    if (node == NULL)
+        return false;
+    for (size_t i = 0; path != NULL && (reported = node_mount_at(node->n, i)) != NULL; i++) {
+        if (reported->remote && strcmp(reported->host_path, path) == 0)
+            return true;
+    }
+    volume = data_mount_kind(m) == DATA_MOUNT_NAMED ? local_volume_on(node, m->source) : NULL;
+    return volume != NULL && (volume->mounted || volume->driver[0] != '\0');
+}
+
+/* The reports of the nodes of @s count, or those of all nodes if it is NULL. */
+static bool is_network_storage(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                               const struct view_service *s, const Swarm__V1__Mount *m)
+{
+    const enum data_mount_kind kind = data_mount_kind(m);
+
+    /* DRBD lets only one node write to a replicated volume. */
+    if (kind == DATA_MOUNT_NONE || kind == DATA_MOUNT_ANONYMOUS || kind == DATA_MOUNT_REPLICATED)
+        return false;
+    if (kind == DATA_MOUNT_EXTERNAL || folder_mount_use(spec->annotations, m) == SW_MOUNT_SHARED)
+        return true;
+    sw_list_each(l, s != NULL ? &s->tasks : view_list(v, VIEW_NODE))
+    {
+        if (is_remote_on(s != NULL ? sw_list_entry(l, struct view_task, of_service)->node
+                                   : view_as_node(sw_list_entry(l, struct view_object, link)),
+                         m))
+            return true;
+    }
+    return false;
+}
+
+static bool is_default(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                       const struct view_service *s)
+{
+    const Swarm__V1__ContainerSpec *c = spec->task->container;
+
+    if (!exclusive_expects_one_writer(spec))
+        return false;
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        if (!c->mounts[i]->read_only && is_network_storage(v, spec, s, c->mounts[i]))
+            return true;
+    }
+    return false;
+}
+
 static bool is_in_effect(const struct view *v, const Swarm__V1__ServiceSpec *spec)
 {
+    const bool has_label = view_label(spec->annotations, SW_LABEL_EXCLUSIVE) != NULL;
     struct sw_err ignored;
 
-    return setting(spec, SW_LABEL_EXCLUSIVE) &&
+    return (has_label ? setting(spec, SW_LABEL_EXCLUSIVE) != 0 : is_default(v, spec, NULL)) &&
            (level_of_cluster(v) >= feature.level || level_check(v, &feature, &ignored) == 0);
 }
 
@@ -32,16 +97,55 @@ void exclusive_resolve(const struct view *v, Swarm__V1__ServiceSpec *spec)
         is_in_effect(v, spec) ? setting(spec, SW_LABEL_EXCLUSIVE_LEASE) : 0;
 }
 
+bool exclusive_is_outdated(const struct view *v, const struct view_service *s)
+{
+    const Swarm__V1__ServiceSpec *spec = s->s->spec;
+    const Swarm__V1__UpdateStatus *u = s->s->update_status;
+
+    /* An update counts its tasks by their version, and each run of a plain job is a user's request. */
+    if (spec == NULL || view_label(spec->annotations, SW_LABEL_EXCLUSIVE) != NULL ||
+        (u != NULL && (u->state == UPDATE(UPDATING) || u->state == UPDATE(ROLLBACK_STARTED))) ||
+        (mode_is_job(spec) && s->s->cron == NULL))
+        return false;
+    return exclusive_service(s->s) ? !exclusive_expects_one_writer(spec) : is_default(v, spec, s);
+}
+
+/* A leader of an earlier version may take the tasks for outdated, and replace them. */
+static bool managers_are_upgraded(const struct view *v)
+{
+    sw_list_each(l, view_managers(v))
+    {
+        const Swarm__V1__NodeDescription *d =
+            sw_list_entry(l, struct view_node, of_managers)->n->description;
+
+        if (d == NULL || strverscmp(d->engine_version, sw_version) < 0)
+            return false;
+    }
+    return true;
+}
+
+bool exclusive_amend(const struct view *v, const struct view_service *s, struct txn *x)
+{
+    Swarm__V1__Service *edit;
+    struct sw_err ignored;
+
+    if (!managers_are_upgraded(v) || level_use(v, &feature, x, &ignored) < 0)
+        return false;
+    edit = txn_edit_service(x, s);
+    rollout_amend(edit);
+    edit->spec->task->container->exclusive_lease_ns =
+        exclusive_service(s->s) ? 0 : setting(edit->spec, SW_LABEL_EXCLUSIVE_LEASE);
+    txn_mark(x);
+    return true;
+}
+
 int exclusive_use(const struct view *v, const Swarm__V1__ServiceSpec *spec, struct txn *x,
                   struct sw_err *err)
 {
     return exclusive_lease_ns(spec->task) != 0 ? level_use(v, &feature, x, err) : 0;
 }
 
-static bool is_start_first(const Swarm__V1__UpdateConfig *c)
-{
-    return c != NULL && c->order == SWARM__V1__UPDATE_CONFIG__ORDER__START_FIRST;
-}
+/* ---- warnings -------------------------------------------------------------------------------- */
 
 /* Return: a volume that both a task and its replacement write to, or NULL. */
 static const char *written_volume(const struct view *v, const Swarm__V1__TaskSpec *task)
@@ -67,11 +171,11 @@ void exclusive_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec, st
     if (!exclusive && setting(spec, SW_LABEL_EXCLUSIVE))
         sw_strs_add(out, "The label " SW_LABEL_EXCLUSIVE
                          " has no effect yet. Upgrade all managers, then update the service.");
-    if (view_label(spec->annotations, SW_LABEL_EXCLUSIVE) == NULL &&
+    if (!exclusive && view_label(spec->annotations, SW_LABEL_EXCLUSIVE) == NULL &&
         view_label(spec->annotations, SW_LABEL_EXCLUSIVE_LEASE) != NULL)
         sw_strs_add(out, "The label " SW_LABEL_EXCLUSIVE_LEASE
                          " has no effect without " SW_LABEL_EXCLUSIVE ".");
-    if (!is_start_first(spec->update) && !is_start_first(spec->rollback))
+    if (!exclusive_is_start_first(spec->update) && !exclusive_is_start_first(spec->rollback))
         return;
     if (exclusive)
         sw_strs_add(
@@ -82,5 +186,6 @@ void exclusive_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec, st
                      sw_asprintf("With the %s order start-first, the old and the new task write to "
                                  "the volume %s at the same time, which can corrupt a database. "
                                  "Use stop-first or the label " SW_LABEL_EXCLUSIVE "=true.",
-                                 is_start_first(spec->update) ? "update" : "rollback", volume));
+                                 exclusive_is_start_first(spec->update) ? "update" : "rollback",
+                                 volume));
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * labels.h - copies the labels swarm.exclusive* into ContainerSpec.exclusive_lease_ns, so that a
- * change of them replaces the tasks, and warns of updates that allow two writers. */
+ * change of them replaces the tasks, and warns of updates that allow two writers. README.md says when a
+ * service without them is exclusive. */
 #ifndef SWARM_MANAGER_SERVICE_EXCLUSIVE_LABELS_H
 #define SWARM_MANAGER_SERVICE_EXCLUSIVE_LABELS_H
 
@@ -10,6 +11,12 @@
 /** exclusive_resolve() - derive the field of the valid @spec. It stays 0 while a manager would ignore
  * it; label_settings_use() refuses a new, valid label in that case. */
 void exclusive_resolve(const struct view *v, Swarm__V1__ServiceSpec *spec);
+
+/** exclusive_is_outdated() - true if the stored field of @s differs from its default, and can be amended now. */
+bool exclusive_is_outdated(const struct view *v, const struct view_service *s);
+/** exclusive_amend() - add the correction of the outdated @s to @x. It replaces no task.
+ * Return: false if that must wait until all managers are upgraded. */
+bool exclusive_amend(const struct view *v, const struct view_service *s, struct txn *x);
 
 /** exclusive_use() - level_use(), if the resolved @spec is exclusive. Return: as level_use(). */
 int exclusive_use(const struct view *v, const Swarm__V1__ServiceSpec *spec, struct txn *x,

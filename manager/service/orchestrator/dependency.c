@@ -571,7 +571,7 @@ static struct entry *find_old_task(const struct slot_eval *v, const struct view_
             !(is_restart(v, e->vt) || has_same_spec(v, e->vt, running)))
             continue;
         if (status_wanted(e->vt->t) || (old != NULL && has_same_spec(v, e->vt, old->vt)) ||
-            (target != NULL && spec_same_task(view_task_spec(e->vt, NULL), target->task)))
+            (target != NULL && spec_is_current(view_task_spec(e->vt, NULL), target)))
             old = e;
     }
     return old;

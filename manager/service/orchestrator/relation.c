@@ -18,9 +18,9 @@ static enum relation compare(const Swarm__V1__Service *s, uint64_t version)
             continue;
         if (!spec_same_endpoint(h->endpoint, s->spec->endpoint))
             return RELATION_OUTDATED;
-        if (spec_same_task(h->task, s->spec->task))
+        if (spec_is_current(h->task, s->spec))
             return RELATION_CLEAN;
-        return spec_same_but_placement(h->task, s->spec->task) ? RELATION_PLACEMENT
+        return spec_is_current_but_placement(h->task, s->spec) ? RELATION_PLACEMENT
                                                                : RELATION_OUTDATED;
     }
     return RELATION_OUTDATED; /* nobody knows what it was made from */

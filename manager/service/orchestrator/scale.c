@@ -5,6 +5,7 @@
 #include "common/base/macro.h"
 #include "manager/service/orchestrator/removal_order.h"
 #include "manager/service/orchestrator/step.h"
+#include "manager/view/exclusive.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/local_volume.h"
 #include "manager/volume/policy.h"
@@ -60,6 +61,8 @@ static bool slots_have_data(const struct view_task *t)
 
     if (t->service == NULL || !volume_policy_follows(t->service->s->spec))
         return false;
+    if (exclusive_service(t->service->s) && mode_replicas(t->service->s->spec) == 1)
+        return true; /* the first task may be the only one that has a lease */
     local_data_of_slot(t->service->s->spec, t->service->o->id, t->t->slot, &data);
     for (size_t i = 0; i < data.n; i++) {
         if (!local_volume_is_read_only(t->service->s->spec, data.names[i]))

@@ -79,7 +79,7 @@ void state_put_int(json_t *o, const char *key, int64_t n)
 bool state_matches_current_spec(const Swarm__V1__Service *s,
                                 const Swarm__V1__ServiceSpecVersion *old)
 {
-    return s->spec != NULL && spec_same_task(old->task, s->spec->task) &&
+    return s->spec != NULL && spec_is_current(old->task, s->spec) &&
            spec_same_endpoint(old->endpoint, s->spec->endpoint);
 }
 

@@ -52,7 +52,7 @@ static bool replaces_tasks(const struct data_change *c)
 {
     const Swarm__V1__ServiceSpec *was = c->service != NULL ? c->service->s->spec : NULL;
 
-    return was == NULL || c->ends_tasks || !spec_same_but_placement(was->task, c->next->task) ||
+    return was == NULL || c->ends_tasks || !spec_is_current_but_placement(was->task, c->next) ||
            !spec_same_endpoint(was->endpoint, c->next->endpoint);
 }
 
@@ -96,11 +96,9 @@ static bool only_names(const Swarm__V1__ServiceSpec *spec, const char *volume)
     return false;
 }
 
-static bool asks_to_wait(const Swarm__V1__ServiceSpec *spec)
+static bool waits(const struct data_change *c, const Swarm__V1__ServiceSpec *spec)
 {
-    const char *label = view_label(spec->annotations, SW_LABEL_LOST_VOLUME);
-
-    return label != NULL && sw_lost_volume_ns(label) != 0;
+    return volume_policy_wait_ns(c->view, spec, NULL, NULL) != 0;
 }
 
 static void warn_of_own_options(const struct data_change *c, const struct view_node *node,
@@ -123,11 +121,10 @@ static void check_label_covers_volumes(const struct data_change *c, struct data_
     const Swarm__V1__ServiceSpec *was = c->service != NULL ? c->service->s->spec : NULL;
     const Swarm__V1__ContainerSpec *spec = c->next->task->container;
 
-    for (size_t i = 0; asks_to_wait(c->next) && i < SW_MIN(spec->n_mounts, CHECK_MOUNTS_MAX); i++) {
+    for (size_t i = 0; waits(c, c->next) && i < SW_MIN(spec->n_mounts, CHECK_MOUNTS_MAX); i++) {
         const char *name = spec->mounts[i]->source;
 
-        if (!only_names(c->next, name) ||
-            (was != NULL && asks_to_wait(was) && only_names(was, name)))
+        if (!only_names(c->next, name) || (was != NULL && waits(c, was) && only_names(was, name)))
             continue;
         sw_list_each(l, view_list(c->view, VIEW_NODE))
         {

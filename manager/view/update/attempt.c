@@ -111,7 +111,7 @@ static bool has_current_spec(const struct view_task *t)
         return false;
     task = *own;
     task.placement = current->task->placement;
-    return spec_same_task(&task, current->task) && spec_same_endpoint(endpoint, current->endpoint);
+    return spec_is_current(&task, current) && spec_same_endpoint(endpoint, current->endpoint);
 }
 
 /* Return: the time of the last status of the tasks that have run with another specification, or 0. */

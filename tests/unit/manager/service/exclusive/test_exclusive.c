@@ -10,6 +10,8 @@
 #include <cmocka.h>
 
 #include "common/base/level.h"
+#include "common/base/macro.h"
+#include "common/base/version.h"
 #include "manager/service/exclusive/exclusive.h"
 #include "manager/service/exclusive/labels.h"
 #include "manager/view/exclusive.h"
@@ -406,6 +408,185 @@ static void start_first_with_a_writable_volume_gets_a_warning(void **state)
     expect_warning(make_exclusive(s), "uses the order stop-first");
 }
 
+/* ---- the default ----------------------------------------------------------------------------- */
+
+static Swarm__V1__Mount *add_volume(Swarm__V1__Service *s, const char *option, const char *value)
+{
+    Swarm__V1__ContainerSpec *c = s->spec->task->container;
+    Swarm__V1__Mount *mount = pb_new(&swarm__v1__mount__descriptor);
+
+    mount->type = SWARM__V1__MOUNT__TYPE__VOLUME;
+    pb_set_string(&mount->source, "data");
+    pb_set_string(&mount->target, "/data");
+    pb_add(&c->n_mounts, &c->mounts, mount);
+    if (option != NULL) {
+        Swarm__V1__Label *label = pb_new(&swarm__v1__label__descriptor);
+
+        pb_set_string(&label->key, option);
+        pb_set_string(&label->value, value);
+        pb_add(&mount->n_volume_driver_opts, &mount->volume_driver_opts, label);
+    }
+    return mount;
+}
+
+static Swarm__V1__Service *on_nfs(Swarm__V1__Service *s)
+{
+    (void)add_volume(s, "type", "nfs");
+    build_constraint(s, "node.hostname!=old");
+    return s;
+}
+
+/* @s: owned. */
+static bool becomes_exclusive(Swarm__V1__Service *s)
+{
+    bool result;
+
+    exclusive_resolve(m.view, s->spec);
+    result = exclusive_service(s);
+    pb_free(s);
+    return result;
+}
+
+static void only_a_single_writer_on_network_storage_is_exclusive_by_default(void **state)
+{
+    static const char *const opt_outs[][2] = { { "swarm.exclusive", "false" },
+                                               { "swarm.autoscale.max", "3" },
+                                               { "swarm.cron.overlap", "allow" } };
+    Swarm__V1__Service *s;
+
+    (void)state;
+    assert_true(becomes_exclusive(on_nfs(build_service("db", 1))));
+    assert_true(becomes_exclusive(on_nfs(build_job("db", 1, 5))));
+    pb_set_string(&add_volume(s = build_service("db", 1), NULL, NULL)->volume_driver, "ceph");
+    assert_true(becomes_exclusive(s));
+    add_volume(s = build_service("db", 1), NULL, NULL)->type = SWARM__V1__MOUNT__TYPE__BIND;
+    build_label(s, "swarm.mount./data", "shared");
+    assert_true(becomes_exclusive(s));
+    pb_set_string(&add_volume(s = build_service("db", 3), "type", "nfs")->source,
+                  "d{{.Task.Slot}}");
+    assert_true(becomes_exclusive(s));
+
+    assert_false(becomes_exclusive(on_nfs(build_service("db", 2))));
+    assert_false(becomes_exclusive(on_nfs(build_job("db", 2, 5))));
+    assert_false(becomes_exclusive(on_nfs(build_global("db"))));
+    add_volume(s = build_service("db", 1), "type", "nfs")->read_only = true;
+    assert_false(becomes_exclusive(s));
+    (void)add_volume(s = build_service("db", 1), "type", "tmpfs");
+    assert_false(becomes_exclusive(s));
+    (void)add_volume(s = build_service("db", 1), "o", "bind");
+    assert_false(becomes_exclusive(s));
+    (void)add_volume(s = build_service("db", 1), NULL, NULL);
+    assert_false(becomes_exclusive(s));
+    add_volume(s = build_service("db", 1), NULL, NULL)->replicated = true;
+    assert_false(becomes_exclusive(s));
+    build_update(s = on_nfs(build_service("db", 1)), 1, 0, 0)->order =
+        SWARM__V1__UPDATE_CONFIG__ORDER__START_FIRST;
+    assert_false(becomes_exclusive(s));
+    for (size_t i = 0; i < SW_ARRAY_LEN(opt_outs); i++) {
+        build_label(s = on_nfs(build_service("db", 1)), opt_outs[i][0], opt_outs[i][1]);
+        assert_false(becomes_exclusive(s));
+    }
+}
+
+static bool is_exclusive(uint64_t service)
+{
+    model_settle(&m);
+    return exclusive_service(view_service(m.view, service)->s);
+}
+
+static void update(Swarm__V1__Service *s)
+{
+    exclusive_resolve(m.view, s->spec);
+    model_update(&m, s);
+    model_settle(&m);
+}
+
+static void scaling_changes_the_default_and_keeps_the_first_task(void **state)
+{
+    Swarm__V1__Service *s = on_nfs(build_service("db", 1));
+    uint64_t service, first;
+
+    (void)state;
+    exclusive_resolve(m.view, s->spec);
+    first = run(service = model_create(&m, VIEW_SERVICE, s));
+    for (uint64_t replicas = 2; replicas > 0; replicas--) {
+        s = model_edit(&m, service);
+        s->spec->replicated->replicas = replicas;
+        update(s);
+        model_run(&m);
+        assert_int_equal(is_exclusive(service), replicas == 1);
+        assert_int_equal(newest(service), first);
+        assert_true(ask(node_of(first), first, true));
+    }
+    build_label(s = model_edit(&m, service), "swarm.exclusive", "false");
+    update(s);
+    model_run(&m);
+    assert_false(exclusive_task(view_task(m.view, newest(service))));
+}
+
+static void set_manager_version(uint64_t node, const char *version)
+{
+    struct txn *x = model_begin(&m);
+    Swarm__V1__Node *n = txn_edit_node(x, view_node(m.view, node));
+
+    n->role = n->spec->desired_role = SWARM__V1__NODE_ROLE__MANAGER;
+    pb_set_string(&n->description->engine_version, version);
+    model_commit(&m, x);
+}
+
+static void
+stored_service_becomes_exclusive_without_a_restart_when_all_managers_are_upgraded(void **state)
+{
+    const uint64_t manager = add_node("c", SW_LEVEL_DATA);
+    uint64_t service, old;
+
+    (void)state;
+    set_manager_version(manager, "1.0.0");
+    old = newest(service = model_create(&m, VIEW_SERVICE, on_nfs(build_service("db", 1))));
+    model_run(&m);
+    elect();
+    assert_false(is_exclusive(service));
+    set_manager_version(manager, sw_version);
+    assert_true(is_exclusive(service));
+    model_run(&m);
+    assert_int_equal(newest(service), old);
+    assert_null(view_service(m.view, service)->s->update_status);
+    model_node_state(&m, node_of(old), NODE_STATE(DOWN));
+    model_advance(&m, MODEL_S(3600));
+    assert_false(starts(newest(service)));
+    assert_non_null(strstr(reason, "has no lease"));
+    model_node_remove(&m, node_of(old));
+    assert_true(starts(newest(service)));
+}
+
+static void folder_that_its_node_finds_on_a_file_server_makes_the_service_exclusive(void **state)
+{
+    Swarm__V1__NodeMount *found = pb_new(&swarm__v1__node_mount__descriptor);
+    Swarm__V1__Service *s = build_service("db", 1);
+    Swarm__V1__Mount *mount = add_volume(s, NULL, NULL);
+    Swarm__V1__NodeDescription *d;
+    uint64_t service, task;
+    struct txn *x;
+
+    (void)state;
+    mount->type = SWARM__V1__MOUNT__TYPE__BIND;
+    pb_set_string(&mount->source, "/mnt/db");
+    task = newest(service = model_create(&m, VIEW_SERVICE, s));
+    model_run(&m);
+    assert_false(is_exclusive(service));
+    pb_set_string(&found->service, "db");
+    pb_set_string(&found->host_path, "/mnt/db");
+    found->remote = true;
+    x = model_begin(&m);
+    d = txn_edit_node(x, view_node(m.view, node_of(task)))->description;
+    pb_add(&d->n_mounts, &d->mounts, found);
+    model_commit(&m, x);
+    assert_true(is_exclusive(service));
+    update(model_edit(&m, service));
+    assert_true(is_exclusive(service));
+    assert_int_equal(newest(service), task);
+}
+
 #define CASE(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
 
 int main(void)
@@ -427,6 +608,10 @@ int main(void)
         CASE(renewal_stores_the_new_address_of_the_holder),
         CASE(earlier_node_gets_no_exclusive_task),
         CASE(invalid_values_fail_closed),
+        CASE(only_a_single_writer_on_network_storage_is_exclusive_by_default),
+        CASE(scaling_changes_the_default_and_keeps_the_first_task),
+        CASE(stored_service_becomes_exclusive_without_a_restart_when_all_managers_are_upgraded),
+        CASE(folder_that_its_node_finds_on_a_file_server_makes_the_service_exclusive),
         CASE(start_first_with_a_writable_volume_gets_a_warning),
     };
 
