@@ -17,8 +17,10 @@
 #include "common/base/time.h"
 #include "common/rules/port_conflict.h"
 #include "common/rules/service/verdict.h"
+#include "common/rules/task_status.h"
 
-#define MONITOR_NS (5 * SW_NS_PER_S)
+#define MONITOR_NS   (5 * SW_NS_PER_S)
+#define UNHEALTHY_NS (600 * SW_NS_PER_S) /* the default of --wait-timeout */
 
 static volatile sig_atomic_t interrupted;
 
@@ -40,7 +42,7 @@ struct waiter {
     bool converged;
     bool finished;
     bool saw_update; /* the state has been other than "completed" */
-    int64_t failed_ns;
+    int64_t failed_ns, unhealthy_ns;
     int64_t since_ns; /* monotonic; 0: not converged */
     int64_t monitor_ns;
     char *port_conflict; /* what a node last reported about a port of the service, or NULL */
@@ -204,6 +206,24 @@ static int check_final_failure(struct waiter *w, const struct converge_input *in
                                                           : js_str(task, "Status.State"));
 }
 
+/* Its node does not stop such a task, so no failure would end the wait. */
+static int check_health(struct waiter *w, const json_t *tasks, struct sw_err *err)
+{
+    const json_t *task, *found = NULL;
+    size_t i;
+
+    json_array_foreach(tasks, i, task)
+    {
+        if (text_prefix(js_str(task, "Status.Err"), SW_TASK_NOT_HEALTHY_YET) &&
+            strcmp(js_str(task, "DesiredState"), "shutdown") != 0)
+            found = task;
+    }
+    if (!finding_lasts(&w->unhealthy_ns, found != NULL, sw_mono_ns(), UNHEALTHY_NS))
+        return 0;
+    return sw_err_set(err, SW_E_INTERNAL, "timed out after 10m: task %.12s is %s",
+                      js_str(found, "ID"), js_str(found, "Status.Err"));
+}
+
 /* Tasks may fail unseen during an outage, so the monitor time starts again. */
 static int request_failed(struct waiter *w, const struct sw_err *err)
 {
@@ -245,7 +265,7 @@ static int round_of(struct waiter *w, struct sw_err *err)
     w->port_conflict = find_port_conflict(service, nodes);
     in = (struct converge_input){ service, tasks, active, w->rollback, w->until_complete };
     if (converge_step(&w->converge, &in, &w->progress, &w->converged, err) < 0 ||
-        check_final_failure(w, &in, err) < 0)
+        check_final_failure(w, &in, err) < 0 || check_health(w, tasks, err) < 0)
         return err->code;
     return judge(w, service);
 }
