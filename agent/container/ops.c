@@ -61,7 +61,9 @@ void ctr_start(struct ctr *ctr)
         return;
     }
     ctr_begin(ctr, CTR_WORK_START);
-    if (ctr->network == CTR_NETWORK_ATTACHED)
+    if (ctr_spec(ctr)->owner[0] == '\0' && ctr_check_compose(ctr, &err) < 0)
+        complete_failed(ctr, &err); /* the stack was deployed after its creation */
+    else if (ctr->network == CTR_NETWORK_ATTACHED)
         ctr_launch(ctr);
     else
         ctr_attach(ctr);

@@ -148,8 +148,10 @@ static int provide_volumes(struct ctr *ctr, const struct spec *spec, const char 
                            struct sw_err *err)
 {
     const Swarm__V1__ContainerSpec *c = ctr_spec(ctr)->container;
-    int r = sw_dir_make(bundle, 0700, err);
+    int r = ctr_check_compose(ctr, err);
 
+    if (r == 0)
+        r = sw_dir_make(bundle, 0700, err);
     if (r == 0 && ctr->ops->check_volumes != NULL)
         r = ctr->ops->check_volumes(ctr->arg, err);
     if (r == 0)

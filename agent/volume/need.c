@@ -256,6 +256,19 @@ enum volume_need volume_need(const struct volumes *all, const struct volume *v)
     return answered && said_needed(all, v->name) != NULL ? VOLUME_NEEDED : VOLUME_NEED_UNKNOWN;
 }
 
+const char *volume_needed_by(const struct volumes *all, const char *name)
+{
+    const struct local_volume *local = local_volume_get(all, name);
+    const Swarm__V1__VolumeNeed *needed = said_needed(all, name);
+
+    if (needed != NULL)
+        return needed->service;
+    return local != NULL && local->need != NULL && local->need->service[0] != '\0' &&
+                   volume_need(all, &local->base) == VOLUME_NEED_UNKNOWN
+               ? local->need->service
+               : NULL;
+}
+
 char *volume_describe_removal(const struct volumes *all, const struct volume *v)
 {
     const struct local_volume *local =

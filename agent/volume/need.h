@@ -32,6 +32,9 @@ enum volume_need {
 };
 /** volume_need() - whether a service needs @v. Only VOLUME_NOT_NEEDED counts as unused. */
 enum volume_need volume_need(const struct volumes *all, const struct volume *v);
+/** volume_needed_by() - Return: a service of the node's present cluster that needs the volume @name, by
+ * the last answer of a leader; NULL if none is known. Borrowed until the next iteration of the loop. */
+const char *volume_needed_by(const struct volumes *all, const char *name);
 /** volume_describe_removal() - what is lost if @v is removed, as a sentence in the past tense for a user.
  * Return: release with sw_free(); NULL if no service is known to need it. */
 char *volume_describe_removal(const struct volumes *all, const struct volume *v);

@@ -2,6 +2,7 @@
 """"swarm compose", alone and alternating with Docker Compose on the same project."""
 import calendar
 import json
+import pathlib
 import re
 import signal
 import time
@@ -130,6 +131,55 @@ def test_swarm_and_docker_compose_manage_the_same_project(compose, lab, tmp_path
     assert ids(lab) == before and len(before) == 3
     compose("down", "-v", "-t", "0", program=second)
     assert not containers(lab) and not objects(lab)
+
+
+def test_compose_and_a_stack_never_run_on_the_same_volume(compose, lab, tmp_path):
+    def writers():
+        return pathlib.Path(lab.api("GET", "/volumes/shop_data")["Mountpoint"], "writers").read_text().count("\n")
+
+    def swarm(*args):
+        return compose(*args, program=[SWARM])
+
+    theirs = [find_clients(tmp_path / "clients").compose]
+    service = "{image: 'busybox:1', init: true, command: [sh, -c, 'echo >>/d/writers; sleep 1000'], %s}"
+    files = {"compose.yaml": "network_mode: none, volumes: ['data:/d']", "stack.yaml": "volumes: ['data:/d']"}
+    compose.write({name: f"services: {{db: {service % keys}}}\nvolumes: {{data: }}" for name, keys in files.items()})
+    compose("up", "-d")
+    wait_for("its line", lambda: writers() == 1)
+    swarm("stack", "deploy", "-d", "--resolve-image", "never", "-c", "stack.yaml", "shop")
+    try:
+        wait_for("the task waits", lambda: 'run "swarm stop shop-db-1"' in lab.tasks("shop_db")[0]["Status"]["Err"])
+        compose("stop", "-t", "0")
+        lab.wait_running("shop_db", 1)
+        assert "has the data of service shop_db" in lab.docker("start", "shop-db-1", check=False).stderr
+        assert "shop is deployed as a stack" in compose("down", "-v", ends=1).stderr
+        compose("down")
+        for command in ("run", "db", "true"), ("up", "-d"), ("stop",):
+            assert "swarm service exec shop_SERVICE" in compose(*command, ends=1).stderr
+        assert "shop_data" in compose("config").stdout
+        assert "has the data of service shop_db" in compose("run", "-T", "db", "true", program=theirs, ends=1).stderr
+        swarm("service", "stop", "shop_db")
+        assert "has the data of service shop_db" in compose("up", "-d", program=theirs, ends=1).stderr
+        assert "Compose cannot remove it" in compose("down", "-v", program=theirs, ends=1).stderr
+        assert writers() == 2 and not containers(lab)
+        for project, service, mode in ("shop", "db", "ro"), ("other", "tool", "rw"):
+            swarm("run", "--rm", "-l", f"com.docker.compose.project={project}", "-l",
+                  f"com.docker.compose.service={service}", "-v", f"shop_data:/d:{mode}", "busybox:1", "true")
+    finally:
+        swarm("stack", "rm", "--detach=false", "shop")
+    wait_for("the way back to Compose", lambda: compose("up", "-d"))
+
+
+def test_changed_options_of_a_volume_are_refused_and_changed_labels_are_not(compose):
+    def up(size, label, ends=0):
+        compose.write({"compose.yaml": f"""
+services: {{a: {{{IDLE}, volumes: ['data:/data']}}}}
+volumes: {{data: {{labels: [a={label}], driver_opts: {{type: tmpfs, device: tmpfs, o: size={size}}}}}}}"""})
+        return compose("up", "-d", ends=ends).stderr
+
+    up("1m", "b")
+    assert "keeps the labels" in up("1m", "c")
+    assert "volume shop_data has another driver or other options" in up("2m", "b", ends=1)
 
 
 def test_rm_removes_only_stopped_containers_and_asks_first(compose, lab):

@@ -17,6 +17,7 @@
 #include "common/base/pattern.h"
 #include "common/json/codec.h"
 #include "common/log/log.h"
+#include "common/rules/label.h"
 #include "common/rules/plugin_name.h"
 #include "proto/pb.h"
 
@@ -440,6 +441,30 @@ static void reply_removed(const struct waiting *w)
     http_reply_empty(w->req, 204);
 }
 
+/* "compose down -v" removes volumes by their names, with the same request as "volume rm -f". Older
+ * releases of Compose 2 have the default User-Agent of Docker's client library. */
+static bool is_from_compose(const struct http_request *req)
+{
+    static const char *const agents[] = { "compose/", "docker-compose/",
+                                          "Docker-Client/unknown-version" };
+    const char *agent = http_header(req, "User-Agent");
+
+    for (size_t i = 0; agent != NULL && i < SW_ARRAY_LEN(agents); i++) {
+        if (strncmp(agent, agents[i], strlen(agents[i])) == 0)
+            return true;
+    }
+    return http_query_bool(req, "compose", false);
+}
+
+/* Return: NULL unless a service needs @v, or a stack has created it. That stack may have been removed. */
+static const char *owner_in_cluster(const struct volumes *all, const struct volume *v)
+{
+    const struct volume_info info = v->driver->describe(v);
+    const char *service = volume_needed_by(all, v->name);
+
+    return service != NULL ? service : label_of(&info, SW_LABEL_STACK);
+}
+
 static void remove_volume(const struct waiting *listed)
 {
     const bool force = http_query_bool(listed->req, "force", false);
@@ -447,6 +472,14 @@ static void remove_volume(const struct waiting *listed)
     struct waiting *w;
     struct sw_err err;
 
+    if (v != NULL && is_from_compose(listed->req) &&
+        owner_in_cluster(listed->a->volumes, v) != NULL) {
+        http_reply_error(listed->req, 403,
+                         "volume %s has the data of %s in the cluster, so Compose cannot remove "
+                         "it; to delete that data, use \"swarm volume rm %s\"",
+                         v->name, owner_in_cluster(listed->a->volumes, v), v->name);
+        return;
+    }
     if (serve_other(listed))
         return;
     w = waiting_new(listed->req, listed->a, listed->name, reply_removed);

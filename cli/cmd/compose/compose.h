@@ -48,6 +48,9 @@ enum {
     COMPOSE_PATHS = 1 << 3,   /* operands are "service:path" or local paths */
     COMPOSE_NUMBERS = 1 << 4, /* operands are "service=number" */
     COMPOSE_OFFLINE = 1 << 5, /* do not connect to the daemon */
+    COMPOSE_STARTS = 1 << 6,  /* refuse the name of a stack */
+    COMPOSE_CHANGES =
+        1 << 7, /* likewise, unless the project has containers and keeps its volumes */
 };
 /** compose_with() - open the project that the options select and run @fn on it. @how is a
  * combination of the flags above. */

@@ -16,7 +16,8 @@ static int remove_one(struct composing *x, const char *kind, const char *before,
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     int r;
 
-    url_path(&url, before, name, "");
+    /* With this parameter, the node keeps a volume that a service needs. */
+    url_path(&url, before, name, strcmp(kind, "Volume") == 0 ? "?compose=1" : "");
     r = client_call(x->client, "DELETE", sw_buf_str(&url), NULL, NULL, err);
     if (r != 0 && r != SW_E_CONFLICT && r != SW_E_FORBIDDEN)
         return r == SW_E_NOT_FOUND ? 0 : r;

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/base/text.h"
 #include "cli/cmd/compose/compose.h"
 #include "common/base/macro.h"
 
@@ -43,6 +44,16 @@ static bool has_changed(const struct composing *x, const json_t *found, const js
            *was != '\0' && strcmp(was, is) != 0;
 }
 
+static bool has_same_storage(const json_t *found, const json_t *request)
+{
+    const char *driver = *js_str(request, "Driver") != '\0' ? js_str(request, "Driver") : "local";
+    const json_t *has = js_get(found, "Options"), *wants = js_get(request, "DriverOpts");
+
+    /* The name of a managed plugin may have gained a tag. */
+    return text_prefix(js_str(found, "Driver"), driver) &&
+           (json_object_size(has) + json_object_size(wants) == 0 || json_equal(has, wants));
+}
+
 static int ensure_volume(struct composing *x, const char *key, struct sw_err *err)
 {
     json_t *wanted = project_get(x->model, "volumes", key);
@@ -53,10 +64,14 @@ static int ensure_volume(struct composing *x, const char *key, struct sw_err *er
     int r = find(x, "volume", wanted, &found, err);
 
     json_object_update(hashed, wanted);
+    if (r == 0 && has_changed(x, found, hashed) && !has_same_storage(found, body))
+        return sw_err_set(
+            err, SW_E_CONFLICT,
+            "volume %s has another driver or other options than in the file: undo "
+            "that edit, or give the volume a new \"name\", which leaves its data behind",
+            name);
     if (r == 0 && has_changed(x, found, hashed))
-        fprintf(stderr,
-                "WARNING: volume %s differs from its definition; remove it to have it recreated\n",
-                name);
+        fprintf(stderr, "WARNING: volume %s keeps the labels with which it was created\n", name);
     if (r != OBJECT_ABSENT)
         return r;
     compose_set_labels(x, body, "volume", key, hashed);

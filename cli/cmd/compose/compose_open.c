@@ -264,6 +264,31 @@ static int choose(struct composing *x, bool needs, struct sw_err *err)
     return 0;
 }
 
+/* Containers from before the stack's first deploy can still be stopped and removed. A node that
+ * cannot list services relies on its own check of the volumes. */
+static int check_not_a_stack(struct composing *x, unsigned how, struct sw_err *err)
+{
+    const bool is_harmless = json_array_size(x->containers) > 0 && !args_bool(x->args, "volumes");
+    json_auto_t *filters = NULL;
+    json_auto_t *services = NULL;
+    struct sw_err ignored;
+
+    if ((how & COMPOSE_STARTS) == 0 && ((how & COMPOSE_CHANGES) == 0 || is_harmless))
+        return 0;
+    if (stack_filter(NULL, x->name, &filters, &ignored) < 0 ||
+        cmd_list(x->cli, "/services", filters, &services, &ignored) < 0 ||
+        json_array_size(services) == 0)
+        return 0;
+    fprintf(stderr,
+            "%s is deployed as a stack, which \"swarm compose\" does not manage.\n"
+            "  To apply the files:      swarm deploy %s\n"
+            "  To run a command:        swarm service exec %s_SERVICE COMMAND\n"
+            "  To stop a service:       swarm service stop %s_SERVICE\n"
+            "  To run a separate copy:  swarm compose -p OTHER-NAME ...\n",
+            x->name, x->name, x->name, x->name);
+    return sw_err_set(err, SW_E_CONFLICT, "%s", "");
+}
+
 static int open_project(struct composing *x, unsigned how, struct sw_err *err)
 {
     const struct compose_world w = { compose_getenv, stack_world.read, stack_world.warn, NULL, x };
@@ -281,7 +306,8 @@ static int open_project(struct composing *x, unsigned how, struct sw_err *err)
     if (!labels && from_files(x, &w, err) < 0)
         return err->code;
     if ((how & COMPOSE_OFFLINE) == 0 &&
-        (cli_client(x->cli, &x->client, err) < 0 || compose_refresh(x, err) < 0))
+        (cli_client(x->cli, &x->client, err) < 0 || compose_refresh(x, err) < 0 ||
+         check_not_a_stack(x, how, err) < 0))
         return err->code;
     if (labels && from_labels(x, err) < 0)
         return err->code;
