@@ -237,6 +237,43 @@ def is_frozen(task):
     return pathlib.Path(f"/sys/fs/cgroup{groups['']}/cgroup.freeze").read_text() != "0\n"
 
 
+@pytest.mark.parametrize("mount", ("counter:/v", "/v"))
+def test_export_is_of_one_instant_and_pauses_no_longer_than_a_backup(lab, mount):
+    def distance(*options):
+        with stalled_export(lab, *options, f"node3/{found['Name']}") as export:
+            begun = int((top / "z").read_text())
+            wait_for("the writer goes on", lambda: int((top / "z").read_text()) > begun + 10)
+            with tarfile.open(fileobj=io.BytesIO(export.stdout.read())) as tar:
+                assert export.wait(60) == 0 and tar.getmember("./m").size == LARGE
+                return abs(int(tar.extractfile("./a").read()) - int(tar.extractfile("./z").read()))
+
+    lab.docker("run", "-d", "--name", "counter", "--network=none", "-v", mount, "busybox:1", "sh", "-c",
+               f"cd /v; head -c {LARGE} /dev/urandom >m; while :; do i=$((i + 1)); "
+               "printf %09d $i 1<>a; printf %09d $i 1<>z; usleep 10000; done", node=WORKER)
+    try:
+        found, = lab.api("GET", "/containers/counter/json", node=WORKER)["Mounts"]
+        top = pathlib.Path(found["Source"])
+        wait_for("the first commit", lambda: (top / "z").exists() and (top / "z").read_text())
+        assert distance() <= 1
+        assert distance("--pause=false") > 1
+        wait_for("the copy is deleted", lambda: not list(create(lab, "counter").parent.parent.glob(".new-*")))
+    finally:
+        lab.docker("rm", "-fv", "counter", node=WORKER)
+
+
+def test_export_fails_if_a_writer_starts_or_the_pause_is_too_long(lab):
+    create(lab, "idle", a=b"a" * LARGE, b=b"b")
+    with stalled_export(lab, "node3/idle") as export:
+        lab.docker("run", "-d", "--name", "late", "--network=none", "-v", "idle:/v", "-l",
+                   "swarm.backup.max-pause=1ms", "busybox:1", "sh", "-c",
+                   "while :; do echo 1 1<>/v/a; usleep 1000; done", node=WORKER)
+        assert_incomplete(export)
+    try:
+        assert "swarm.backup.max-pause allows; stop its writers, or use --pause" in refusal(lab, "export", "node3/idle")
+    finally:
+        lab.docker("rm", "-f", "late", node=WORKER)
+
+
 def test_users_are_paused_until_the_last_export_ends(lab, database):
     with stalled_export(lab, "--pause", "node3/db") as first:
         assert is_frozen(database)

@@ -263,16 +263,9 @@ static void on_pause_limit(void *arg)
 static int64_t pause_limit_ns(const struct capture *c)
 {
     SW_CLEANUP(writers_fini) struct writers all = { 0 };
-    int64_t limit_ns = INT64_MAX;
 
     writers_find_for(c->b->a, &c->names, &all);
-    for (size_t i = 0; i < all.n; i++) {
-        const char *value = writer_label(&all.v[i], SW_LABEL_BACKUP_MAX_PAUSE);
-
-        if (value != NULL && writer_has_any(&all.v[i], &c->paused_names))
-            limit_ns = SW_MIN(limit_ns, sw_setting_value(SW_LABEL_BACKUP_MAX_PAUSE, value));
-    }
-    return limit_ns != INT64_MAX ? limit_ns : sw_setting_value(SW_LABEL_BACKUP_MAX_PAUSE, NULL);
+    return writers_pause_limit_ns(&all, &c->paused_names);
 }
 
 static double expected_pause_s(const struct capture *c)

@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/rules/service/backup_mount.h"
 #include "common/rules/service/volume.h"
+#include "common/rules/settings/settings.h"
 
 const char *writer_volume(const Swarm__V1__Mount *m)
 {
@@ -166,6 +167,19 @@ const char *writer_label(const struct writer *w, const char *key)
     if (value == NULL && w->task != NULL)
         value = find_label(w->task->service_labels, w->task->n_service_labels, key);
     return value;
+}
+
+int64_t writers_pause_limit_ns(const struct writers *all, const struct sw_strs *names)
+{
+    int64_t limit_ns = INT64_MAX;
+
+    for (size_t i = 0; i < all->n; i++) {
+        const char *value = writer_label(&all->v[i], SW_LABEL_BACKUP_MAX_PAUSE);
+
+        if (value != NULL && writer_has_any(&all->v[i], names))
+            limit_ns = SW_MIN(limit_ns, sw_setting_value(SW_LABEL_BACKUP_MAX_PAUSE, value));
+    }
+    return limit_ns != INT64_MAX ? limit_ns : sw_setting_value(SW_LABEL_BACKUP_MAX_PAUSE, NULL);
 }
 
 static struct sw_label service_label(const void *task, size_t i)

@@ -39,6 +39,9 @@ bool writer_has_any(const struct writer *w, const struct sw_strs *names);
 /** writer_label() - the label @key of the container, or else of its service; or NULL. */
 const char *writer_label(const struct writer *w, const char *key);
 
+/** writers_pause_limit_ns() - the shortest swarm.backup.max-pause of the writers of @names, or the default. */
+int64_t writers_pause_limit_ns(const struct writers *all, const struct sw_strs *names);
+
 /** writers_mode() - how the volume @name with these @labels is backed up. If the writers disagree, the safest
  * mode applies. A bind mount is off unless a service asks for its backup. */
 enum sw_backup_mode writers_mode(const struct writers *all, const char *name,

@@ -6,7 +6,8 @@
 
 #include "agent/api/api_priv.h"
 
-/** volume_on_export() - respond with the volume's files. With pause=1 its users are paused meanwhile.
+/** volume_on_export() - respond with the volume's files as of one instant. With pause=1 its users are
+ * paused until the end, and with pause=0 not at all.
  * After a failure the response lacks both the last chunk and the end-of-archive marker. */
 http_handler volume_on_export;
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * export.c - POST /volumes/{name}/export.
  *
- *   pause the users, if asked -> stream the entries -> verify -> end-of-archive marker
+ *   copy the volume, or pause its users -> stream the entries -> verify -> end-of-archive marker
  *
  * An export takes no lock. A volume is removed, replaced or moved by renaming its directory first, so
  * the entries are complete if the path still names the same directory at the end. */
@@ -9,11 +9,14 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
+#include "agent/api/backup/writers.h"
 #include "agent/api/volume/archive.h"
+#include "agent/api/volume/export_copy.h"
 #include "agent/api/volume/pause.h"
 #include "agent/api/volume/users.h"
 #include "agent/container/copy.h"
 #include "agent/image/unpack/unpack.h"
+#include "agent/volume/copy/local.h"
 #include "common/base/alloc.h"
 #include "common/io/timer.h"
 #include "common/log/log.h"
@@ -32,8 +35,9 @@ struct export_job {
     void (*client_gone)(const struct http_request *req, void *arg); /* or NULL */
     void *check_arg;
     int dir;                    /* keeps the inode number of @path from being reused */
-    struct volume_pause *pause; /* NULL unless it was asked for */
-    struct sw_timer watch;      /* runs with @pause or @check */
+    struct volume_pause *pause; /* or NULL */
+    struct export_copy *local;  /* or NULL; once it is complete, @path is its directory */
+    struct sw_timer watch;      /* runs with @pause, @local or @check */
     unsigned stalled_ms;        /* since the client last accepted data */
     struct copy *copy;          /* NULL unless swarm-unpack runs */
     bool responding;
@@ -48,6 +52,7 @@ static void export_end(struct export_job *x, const struct sw_err *failed)
     if (x->copy != NULL)
         copy_cancel(x->copy);
     volume_pause_free(x->pause);
+    export_copy_free(x->local);
     if (failed == NULL) {
         (void)http_stream_write(x->req, marker, sizeof(marker));
         http_stream_end(x->req);
@@ -94,7 +99,14 @@ static void on_watch(void *arg)
     struct sw_err err;
     int r = verify(x, &err);
 
-    x->stalled_ms = x->blocked && x->pause != NULL ? x->stalled_ms + WATCH_MS : 0;
+    if (x->blocked && x->pause != NULL && !volume_pause_is_empty(x->pause))
+        x->stalled_ms += WATCH_MS;
+    if (r == 0 && x->local != NULL) { /* the containers may come to need its space */
+        const struct local_copy_room room = local_copy_room(x->path);
+
+        if (room.available_bytes < room.reserve_bytes / 2)
+            r = sw_err_set(&err, -ENOSPC, "the local copy was given up: the disk is almost full");
+    }
     if (r == 0 && x->stalled_ms > HTTP_STALL_S * 1000)
         r = sw_err_set(&err, SW_E_DEADLINE, "the client has read nothing for %d s", HTTP_STALL_S);
     if (r < 0)
@@ -164,17 +176,68 @@ static void on_paused(void *arg, const struct sw_err *failed)
         sw_timer_start(&x->watch, WATCH_MS);
 }
 
+static int open_dir(struct export_job *x, struct sw_err *err)
+{
+    sw_close_ptr(&x->dir);
+    x->dir = open(x->path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    return x->dir < 0 ? sw_err_errno(err, errno, "open '%s'", x->path) : 0;
+}
+
+static void on_local_copy(void *arg, const char *dir, const struct sw_err *failed)
+{
+    struct export_job *x = arg;
+    struct sw_err err;
+
+    if (failed != NULL) {
+        (void)sw_err_set(&err, SW_E_CONFLICT,
+                         "cannot copy the volume as of one instant: %.110s; stop its writers, or "
+                         "use --pause to pause them for the whole export",
+                         failed->msg);
+        export_end(x, &err);
+        return;
+    }
+    sw_free(x->path);
+    x->path = sw_strdup(dir);
+    on_paused(x, open_dir(x, &err) < 0 ? &err : NULL);
+}
+
+/* Without a writer the volume is read in place, and the pause only shows whether one has started. */
+static int start_consistent(struct export_job *x, struct sw_err *err)
+{
+    const struct volume *v = volume_find(x->a->volumes, x->name, VOLUME_FOR_FILES);
+    const struct volume_info info = v != NULL ? v->driver->describe(v) : (struct volume_info){ 0 };
+    SW_CLEANUP(writers_fini) struct writers all = { 0 };
+    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
+    struct export_copy_options o = { x->name, x->path, 0, on_local_copy, x };
+    bool has_writer = v == NULL; /* an anonymous volume is in no list of mounts */
+
+    sw_strs_add(&names, x->name);
+    writers_find_for(x->a, &names, &all);
+    if (writers_mode(&all, x->name, info.labels, info.n_labels) == SW_BACKUP_LIVE)
+        return start_copy(x, err);
+    for (size_t i = 0; i < all.n; i++)
+        has_writer |=
+            (all.v[i].running || all.v[i].should_run) && writer_has_any(&all.v[i], &names);
+    o.pause_limit_ns = writers_pause_limit_ns(&all, &names);
+    if (has_writer)
+        x->local = export_copy_start(x->a, &o);
+    else
+        x->pause = volume_pause_writers(x->a, &names, on_paused, x);
+    return 0;
+}
+
 static int start(struct export_job *x, struct sw_err *err)
 {
-    if (x->path == NULL && volume_find_files(x->a, x->name, &x->path, err) < 0)
+    const bool is_volume = x->path == NULL;
+
+    if ((is_volume && volume_find_files(x->a, x->name, &x->path, err) < 0) || open_dir(x, err) < 0)
         return err->code;
-    x->dir = open(x->path, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    if (x->dir < 0)
-        return sw_err_errno(err, errno, "open '%s'", x->path);
     sw_timer_init(&x->watch, x->a->loop, on_watch, x);
     if (x->check != NULL)
         sw_timer_start(&x->watch, WATCH_MS);
-    if (x->check != NULL || !http_query_bool(x->req, "pause", false))
+    if (is_volume && http_query(x->req, "pause") == NULL)
+        return start_consistent(x, err);
+    if (!is_volume || !http_query_bool(x->req, "pause", false))
         return start_copy(x, err);
     x->pause = volume_pause_start(x->a, x->name, on_paused, x);
     return 0;

@@ -212,6 +212,11 @@ int volume_pause_check(struct volume_pause *p, struct sw_err *err)
     return p->cause.code;
 }
 
+bool volume_pause_is_empty(const struct volume_pause *p)
+{
+    return sw_list_empty(&p->held);
+}
+
 void volume_pause_free(struct volume_pause *p)
 {
     if (p == NULL)

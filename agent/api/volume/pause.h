@@ -33,6 +33,9 @@ struct volume_pause *volume_pause_writers(const struct agent_api *a, const struc
 /** volume_pause_check() - after ready(). Return: 0; SW_E_CONFLICT if a user has run since. */
 int volume_pause_check(struct volume_pause *p, struct sw_err *err);
 
+/** volume_pause_is_empty() - true if it holds no container. */
+bool volume_pause_is_empty(const struct volume_pause *p);
+
 /** volume_pause_free() - resume the users, except those that were paused before. */
 void volume_pause_free(struct volume_pause *p);
 

@@ -125,8 +125,9 @@ static const struct option create_options[] = {
 };
 static const struct option export_options[] = {
     { "output", 'o', OPT_STRING, NULL, "Write to a file, instead of STDOUT", NULL, NULL, false },
-    { "pause", 0, OPT_BOOL, NULL, "Pause the containers that use the volume, for a consistent copy",
-      NULL, NULL, false },
+    { "pause", 0, OPT_BOOL, NULL,
+      "Pause the volume's containers for the whole export, or with false not at all", NULL, NULL,
+      false },
     OPTION_END,
 };
 static const struct option import_options[] = {

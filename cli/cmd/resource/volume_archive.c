@@ -150,7 +150,9 @@ int volume_export_run(struct cli *cli, const struct args *args, struct sw_err *e
         locate(cli, args->pos.v[0], false, &url, err) < 0)
         return err->code;
     output_file_check_tar_name(out.path);
-    sw_buf_puts(&url, args_bool(args, "pause") ? "/export?pause=1" : "/export");
+    sw_buf_puts(&url, "/export");
+    if (args_set(args, "pause"))
+        url_query(&url, "pause", args_bool(args, "pause") ? "1" : "0");
     return export_to(cli, sw_buf_str(&url), out.fd, err) < 0 ? err->code
                                                              : output_file_commit(&out, err);
 }

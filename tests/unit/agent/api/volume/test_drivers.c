@@ -306,7 +306,7 @@ static void run_case(const struct driver_case *c)
 
     assert_int_equal(ask("GET", "/volumes", NULL), 200);
     assert_body_has(c->listed);
-    assert_int_equal(ask("POST", "/volumes/data/export", NULL), c->export_status);
+    assert_int_equal(ask("POST", "/volumes/data/export?pause=0", NULL), c->export_status);
     assert_body_has(c->exported);
 
     assert_int_equal(ask("DELETE", "/volumes/data?force=1", NULL), 409);
