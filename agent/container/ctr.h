@@ -372,6 +372,17 @@ int ctr_files_open(struct ctr_files *f, const char *into, struct ctr_root *out, 
  * need a volume that was not mounted for the path of ctr_files_new(). Never true if that path was "/".
  * @root: from ctr_files_open(), on whose thread this is called. */
 bool ctr_files_lack_volume(const struct ctr_files *f, int root, const char *dir, const char *name);
+struct sw_buf;
+/**
+ * ctr_files_check_mounts() - would a copy of the entry @name of @dir miss a mount that @root lacks?
+ * @root:  from ctr_files_open(), on whose thread this is called
+ * @below: for a copy into @dir, where @name is ".": gets a line with the relative path of each such
+ *         mount below @dir, which is then no error. NULL for a copy out of the container.
+ *
+ * Return: 0; SW_E_CONFLICT.
+ */
+int ctr_files_check_mounts(const struct ctr_files *f, int root, const char *dir, const char *name,
+                           struct sw_buf *below, struct sw_err *err);
 void ctr_files_free(struct ctr_files *f); /* on any thread */
 
 struct changes;

@@ -42,12 +42,11 @@ static void built_fini(struct built *m)
 }
 
 /* Reading the files of a stopped task must not create an empty copy of a volume that has been moved
- * or removed, so such a volume is not mounted. */
+ * or removed, so such a volume becomes a bind mount whose source cannot be opened. */
 static void drop_missing_volumes(struct volumes *volumes, Swarm__V1__ContainerSpec *c)
 {
     Swarm__V1__VolumeClaim claim = SWARM__V1__VOLUME_CLAIM__INIT;
     struct sw_err ignored;
-    size_t kept = 0;
 
     claim.must_exist = true;
     for (size_t i = 0; i < c->n_mounts; i++) {
@@ -55,12 +54,13 @@ static void drop_missing_volumes(struct volumes *volumes, Swarm__V1__ContainerSp
 
         claim.name = m->source;
         if (m->type == SWARM__V1__MOUNT__TYPE__VOLUME && m->source[0] != '\0' &&
-            volume_check_claim(volumes, &claim, &ignored) < 0)
+            volume_check_claim(volumes, &claim, &ignored) < 0) {
+            c->mounts[i] = pb_new(&swarm__v1__mount__descriptor);
+            pb_set_string(&c->mounts[i]->source, "/dev/null/missing");
+            pb_set_string(&c->mounts[i]->target, m->target);
             pb_free(m);
-        else
-            c->mounts[kept++] = m;
+        }
     }
-    c->n_mounts = kept;
 }
 
 static bool is_stopped(const struct ctr *ctr)
@@ -102,7 +102,8 @@ struct ctr_files {
     int root;   /* of a running container, or -1 */
     struct container_isolation isolation;
     bool writes_allowed;
-    bool started; /* @root is that of a sandbox whose command has been started */
+    bool started;        /* @root is that of a sandbox whose command has been started */
+    bool is_provisional; /* the start creates another sandbox, with other tmpfs mounts */
 };
 
 /* The device of a task that has ended may be in use on another node. */
@@ -154,6 +155,7 @@ int ctr_files_new(struct ctr_files **out, const struct ctr *ctr, const char *pat
 
     f->root = -1;
     f->started = !stopped && ctr->stage != CTR_PREPARED;
+    f->is_provisional = ctr_spec(ctr)->owner[0] == '\0' && ctr_depends_on_others(ctr_spec(ctr));
     f->path = path != NULL && may_mount_devices(ctr) ? sw_strdup(path) : NULL;
     r = build(ctr, servers, &f->built, err);
     if (r == 0 && stopped) /* it may never have been started */
@@ -193,18 +195,21 @@ int ctr_files_allow_writes(struct ctr_files *f, const struct ctr *ctr, struct sw
     return 0;
 }
 
+static bool is_mounted(int root, const struct container_mount *m)
+{
+    SW_CLEANUP(sw_close_ptr) int target = inroot_open(root, m->target, O_PATH, 0);
+    struct statx st;
+
+    return target >= 0 && (statx(target, "", AT_EMPTY_PATH, 0, &st) < 0 ||
+                           (st.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0);
+}
+
 /* Until the start, a volume is left out if its subpath is missing. Files that are copied to its target
  * would go to the container's layer, where the mount hides them later. */
 static bool is_left_out(int root, const struct container_mount *m)
 {
-    SW_CLEANUP(sw_close_ptr) int target = -1;
-    struct statx st;
-
-    if (m->type != CONTAINER_MOUNT_BIND || m->subpath == NULL || m->read_only)
-        return false;
-    target = inroot_open(root, m->target, O_PATH, 0);
-    return target < 0 || (statx(target, "", AT_EMPTY_PATH, 0, &st) == 0 &&
-                          (st.stx_attributes & STATX_ATTR_MOUNT_ROOT) == 0);
+    return m->type == CONTAINER_MOUNT_BIND && m->subpath != NULL && !m->read_only &&
+           !is_mounted(root, m);
 }
 
 /* Return: the innermost mount that contains @path; NULL if there is none, or no such directory. */
@@ -371,6 +376,57 @@ bool ctr_files_lack_volume(const struct ctr_files *f, int root, const char *dir,
             return true;
     }
     return false;
+}
+
+static bool is_in_memory(const struct container_mount *m)
+{
+    return m->type == CONTAINER_MOUNT_TMPFS ||
+           (m->type == CONTAINER_MOUNT_FS && spec_fs_is_in_memory(m->fs_type));
+}
+
+static char *real_path(int root, const char *path)
+{
+    char *real = follow_links(root, path);
+
+    return real != NULL ? real : sw_strdup(path);
+}
+
+int ctr_files_check_mounts(const struct ctr_files *f, int root, const char *dir, const char *name,
+                           struct sw_buf *below, struct sw_err *err)
+{
+    const struct container_spec *s = spec_container(f->built.spec);
+    SW_CLEANUP(sw_free_ptr) char *real_dir = real_path(root, dir);
+    SW_CLEANUP(sw_free_ptr)
+    char *path = sw_asprintf("%s/%s", real_dir, strcmp(name, ".") != 0 ? name : "");
+    const char *missed = NULL;
+    size_t innermost = 0;
+
+    for (size_t i = 0; !f->started && i < s->mounts_len; i++) {
+        const struct container_mount *m = &s->mounts[i];
+        SW_CLEANUP(sw_free_ptr) char *target = real_path(root, m->target);
+        bool is_absent;
+
+        if (!is_reached(target, path)) /* its file server may be down */
+            continue;
+        is_absent = !is_mounted(root, m) || (is_in_memory(m) && f->is_provisional);
+        if (sw_container_path_contains(target, path)) {
+            missed = strlen(target) < innermost ? missed : is_absent ? m->target : NULL;
+            innermost = SW_MAX(innermost, strlen(target));
+        } else if (is_absent && below != NULL) {
+            const char *rest = target + strlen(real_dir);
+
+            sw_buf_printf(below, "%s\n", rest + strspn(rest, "/"));
+        } else if (is_absent && !is_in_memory(m)) {
+            missed = m->target;
+            break;
+        }
+    }
+    if (missed == NULL)
+        return 0;
+    return sw_err_set(err, SW_E_CONFLICT,
+                      "the mount at %s is not available while the container is not running; copy "
+                      "the files while it runs",
+                      missed);
 }
 
 /* ---- docker diff ----------------------------------------------------------------------------- */

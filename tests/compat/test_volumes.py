@@ -174,6 +174,36 @@ def test_cp_fails_only_for_the_path_of_a_volume_that_cannot_be_mounted(lab, tmp_
     lab.docker("volume", "rm", "broken")
 
 
+def test_cp_fails_if_it_would_miss_a_volume(lab, tmp_path):
+    def assert_refused(box):
+        for ends in ((__file__, f"{box}:/data/new"), (str(tmp_path / "data"), f"{box}:/"), (f"{box}:/data", "-")):
+            r = lab.docker("cp", *ends, check=False)
+            assert r.returncode == 1 and "not available while the container is not running" in r.stderr, ends
+        lab.docker("cp", __file__, f"{box}:/beside")
+
+    (tmp_path / "data").mkdir()
+    (tmp_path / "data/new").touch()
+    overlay_volume(lab, "typed", tmp_path)
+    for name in "typed", "removed":
+        box = serve(lab, name, "true", f"source={name},target=/data")[0]["Status"]["ContainerStatus"]["ContainerID"]
+        lab.api("POST", f"/containers/{box}/stop?t=0")
+        if name == "removed":
+            lab.api("DELETE", "/volumes/removed")
+        assert_refused(box)
+        assert "not available" in lab.docker("cp", f"{box}:/", "-", check=False).stderr
+        remove(lab, name, name)
+    lab.docker("volume", "create", "-o", "type=tmpfs", "-o", "device=tmpfs", "memory")
+    lab.docker("run", "--name", "in-memory", "-v", "memory:/data", "files:1", "ls")
+    assert_refused("in-memory")
+    # The tmpfs of this sandbox keeps the node from mounting the subpath afterwards.
+    box = lab.api("POST", "/v1.51/containers/create", {"Image": "files:1", "HostConfig": {"Mounts": [
+        {"Type": "volume", "Source": "memory", "Target": "/memory"},
+        {"Type": "volume", "Source": "whole", "Target": "/data", "VolumeOptions": {"Subpath": "part"}}]}})["Id"]
+    assert_refused(box)
+    lab.docker("rm", "in-memory", box)
+    lab.docker("volume", "rm", "memory", "whole")
+
+
 def test_mount_error_masks_the_password(lab):
     lab.docker("volume", "create", "-o", "type=tmpfs", "-o", "device=tmpfs", "-o", "o=size=1m,password=sesame", "odd")
     said = lab.docker("run", "--name", "odd", "-v", "odd:/d", "files:1", "ls", check=False).stderr

@@ -178,6 +178,7 @@ static void take_files(struct transfer *t, struct archive_found *f)
         .loop = t->node->loop,
         .unpackers = image_unpackers(t->node->images),
         .in = true,
+        .name = sw_buf_str(&f->unmounted),
         .dir = sw_steal_fd(&f->dir),
         .root = sw_steal_fd(&f->root),
         .uid = f->uid,
@@ -266,6 +267,7 @@ static void resolve_path(struct transfer *t, const struct ctr *b)
     struct archive_query q = { .what = t->what,
                                .path = http_query(t->req, "path"),
                                .name = http_arg(t->req, "id"),
+                               .only_stat = http_is_head(t->req),
                                .reached = t->reached,
                                .servers = t->servers };
     struct sw_err err;

@@ -20,6 +20,7 @@
 struct lookup {
     struct archive_found found; /* must be first: done() receives this pointer */
     enum archive_for what;
+    bool only_stat;
     struct ctr_files *files;
     char *path, *name;
 };
@@ -29,6 +30,7 @@ static void lookup_free(void *data)
     struct lookup *k = data;
 
     container_root_close((const int[]){ k->found.dir, k->found.root, k->found.lease }, 3);
+    sw_buf_fini(&k->found.unmounted);
     ctr_files_free(k->files);
     sw_free(k->path);
     sw_free(k->name);
@@ -125,9 +127,17 @@ static int lookup(void *data, struct sw_err *err)
             : ctr_files_lack_volume(k->files, root.fd, k->found.at.folder, k->found.at.name);
     if (k->what == ARCHIVE_INTO || k->found.lacks_volume) {
         k->found.root = root.fd;
-        return k->found.lacks_volume ? 0 : find_folder(k, &root, path, err);
+        if (k->found.lacks_volume)
+            return 0;
+        r = ctr_files_check_mounts(k->files, root.fd, path, ".", &k->found.unmounted, err);
+        return r < 0 ? r : find_folder(k, &root, path, err);
     }
-    r = find_file(k, root.fd, err);
+    /* After a failed HEAD, a client would go on with a copy into the parent directory. */
+    if (!k->only_stat)
+        r = ctr_files_check_mounts(k->files, root.fd, k->found.at.folder, k->found.at.name, NULL,
+                                   err);
+    if (r == 0)
+        r = find_file(k, root.fd, err);
     if (r == 0 && S_ISLNK(k->found.st.st_mode))
         k->found.link_lacks_volume = ctr_files_lack_volume(k->files, root.fd, path, ".");
     (void)close(root.fd);
@@ -153,6 +163,7 @@ int archive_stat(struct sw_work **out, struct uv_loop_s *loop, const struct ctr 
 
     k->found.dir = k->found.root = k->found.lease = -1;
     k->what = q->what == ARCHIVE_INTO_READ_ONLY ? ARCHIVE_INTO : q->what;
+    k->only_stat = q->only_stat;
     k->path = sw_strdup(q->path != NULL ? q->path : "");
     k->name = sw_strdup(q->name);
     if (q->what != ARCHIVE_WHOLE && !archive_path_read(&k->found.at, q->path))

@@ -6,6 +6,7 @@
 
 #include "agent/api/container/archive_path.h"
 #include "agent/sandbox/core/userns.h"
+#include "common/base/buf.h"
 #include "common/io/work.h"
 
 struct ctr;
@@ -21,22 +22,24 @@ enum archive_for {
 struct archive_query {
     enum archive_for what;
     const char *path;              /* as sent by the client; unused for ARCHIVE_WHOLE */
+    bool only_stat;                /* for HEAD; no file is copied */
     const char *name;              /* the client's name for the container, for error messages */
     const char *reached;           /* the path for ctr_files_new() */
     const struct servers *servers; /* likewise */
 };
 
 struct archive_found {
-    bool lacks_volume;      /* see ctr_files_lack_volume(); the path was not resolved then */
-    bool link_lacks_volume; /* the same for what the entry links to; @target may be a link then */
-    int dir;                /* the directory; closed unless the callback takes it */
-    int root;               /* ARCHIVE_INTO: the container's root; closed likewise */
-    int lease;              /* hold it while the files are in use; closed likewise; -1 if none */
-    struct archive_path at; /* ARCHIVE_FROM: the entry in @dir */
-    struct stat st;         /* of that entry */
-    char target[PATH_MAX];  /* symlink target as the container sees it, or "" */
-    uint32_t uid, gid;      /* the container's user */
-    struct userns_map ids;  /* the ID mapping of its user namespace */
+    bool lacks_volume;       /* see ctr_files_lack_volume(); the path was not resolved then */
+    bool link_lacks_volume;  /* the same for what the entry links to; @target may be a link then */
+    int dir;                 /* the directory; closed unless the callback takes it */
+    int root;                /* ARCHIVE_INTO: the container's root; closed likewise */
+    int lease;               /* hold it while the files are in use; closed likewise; -1 if none */
+    struct archive_path at;  /* ARCHIVE_FROM: the entry in @dir */
+    struct stat st;          /* of that entry */
+    char target[PATH_MAX];   /* symlink target as the container sees it, or "" */
+    struct sw_buf unmounted; /* ARCHIVE_INTO: see ctr_files_check_mounts() */
+    uint32_t uid, gid;       /* the container's user */
+    struct userns_map ids;   /* the ID mapping of its user namespace */
 };
 
 /**

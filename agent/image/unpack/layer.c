@@ -329,6 +329,19 @@ static int set_meta(struct unpack *u, struct archive_entry *e, const char *path)
     return 0;
 }
 
+/* The start of the container would hide a file at @path; see unpack_order.name. */
+static bool is_in_absent_mount(const struct unpack *u, const char *path)
+{
+    for (const char *line = u->copy != NULL ? u->copy->name : ""; *line != '\0';) {
+        const size_t n = strcspn(line, "\n");
+
+        if (strncmp(path, line, n) == 0 && (path[n] == '\0' || path[n] == '/'))
+            return true;
+        line += n + (line[n] != '\0');
+    }
+    return false;
+}
+
 static int make_entry(struct unpack *u, struct archive_entry *e, const char *path)
 {
     unsigned type = archive_entry_filetype(e);
@@ -339,6 +352,9 @@ static int make_entry(struct unpack *u, struct archive_entry *e, const char *pat
         return make_hardlink(u, path, archive_entry_hardlink(e));
     if (path[0] == '\0') /* the layer's root */
         return type == AE_IFDIR ? set_meta(u, e, ".") : 0;
+    if (type != AE_IFDIR && is_in_absent_mount(u, path))
+        return job_fail("%s is in a mount that is not available while the container is not running",
+                        path);
     if (u->copy != NULL && u->copy->keep_kind && changes_kind(path, type == AE_IFDIR) != 0)
         return 1;
     if (clear_way(path, type == AE_IFDIR) < 0)

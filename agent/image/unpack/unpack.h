@@ -64,6 +64,7 @@ struct unpack_order {
     /* COPY_OUT: an entry of the directory; "." for itself; "" for its content. VOLUME_IN, VOLUME_LIST:
      * the only file or directory to take, as a clean relative path; "" for all. VOLUME_OUT: a list
      * for copies_mount(), or "" */
+    /* COPY_IN: lines with the paths of absent mounts, in which no file may be created. */
     char name[1024];
     /* COPY_OUT: the entry's name in the tar. COPY_IN: a symbolic mode (chmod.h), or "" to use
      * @mode */
