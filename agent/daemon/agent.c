@@ -512,6 +512,7 @@ static int build_images(struct agent *a, struct sw_err *err)
                                     .n_mirrors = a->o.registry_mirrors.n,
                                     .insecure = a->o.insecure_registries.items,
                                     .n_insecure = a->o.insecure_registries.n,
+                                    .no_metadata = a->o.drop_link_local,
                                     .timeout_ms = a->o.registry_timeout_ns / SW_NS_PER_MS };
     return image_store_open(&a->images, a->loop, &o, err);
 }

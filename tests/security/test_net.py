@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Network isolation on two nodes, against other containers, local users and outside hosts.
 
-Each packet that must be dropped is also sent in a way that must pass, as a control. Nothing is sent to a
-link-local IPv4 address."""
+Each packet that must be dropped is also sent in a way that must pass, as a control. Nothing is sent to the
+address of a cloud's metadata service."""
 import contextlib
 import os
 import signal
@@ -518,6 +518,24 @@ def test_docker_user_chain_is_evaluated_first(lab):
 def test_bridge_names_with_wildcards_are_rejected(lab, name):
     r = lab.docker("network", "create", "--opt", f"com.docker.network.bridge.name={name}", "any", check=False)
     assert "invalid bridge name" in r.stderr
+
+
+def test_add_in_a_build_cannot_download_from_a_link_local_address(lab, tmp_path):
+    def add(host):
+        (tmp_path / "Dockerfile").write_text(f"FROM scratch\nADD http://{host}:8099/hostname /\n")
+        return lab.docker("build", "--no-cache", str(tmp_path), check=False).returncode
+
+    mock = "169.254.77.2"  # no cloud uses it, and the node itself has it
+    sh(lab, "ip", "address", "add", mock + "/32", "dev", "lo")
+    lab.docker("run", "-d", "--name", "mock", "--network", "host", "busybox:1", "httpd", "-f", "-p", "8099", "-h", "/etc")
+    try:
+        wait_for("the mock", lambda: ":8099" in sh(lab, "ss", "-ltn"))
+        assert sh(lab, "curl", "-sf", "-m", "10", "--noproxy", "*", f"http://{mock}:8099/hostname")
+        assert add("127.0.0.1") == 0
+        assert add(mock) != 0 and add(f"[::ffff:{mock}]") != 0
+    finally:
+        lab.docker("rm", "-f", "mock")
+        sh(lab, "ip", "address", "del", mock + "/32", "dev", "lo")
 
 
 def test_metadata_services_are_rejected_unless_an_option_allows_them(lab):

@@ -100,9 +100,9 @@ int registry_fetch_url(struct registry_query **out, const struct registry_settin
     a->done = done;
     a->arg = arg;
     a->program = sw_strdup(s->program);
-    a->setup = json_pack("{s:s, s:I, s:s, s:s*}", "config", s->config_dir, "timeout_ms",
-                         (json_int_t)s->timeout_ms, "web", what->address, "clone",
-                         what->ref != NULL ? what->dir : NULL);
+    a->setup = json_pack("{s:s, s:I, s:b, s:s, s:s*}", "config", s->config_dir, "timeout_ms",
+                         (json_int_t)s->timeout_ms, "no_metadata", s->no_metadata, "web",
+                         what->address, "clone", what->ref != NULL ? what->dir : NULL);
     a->repo = sw_strdup(what->ref != NULL ? what->ref : what->dir);
     a->what = sw_strdup(what->address);
     r = registry_query_start(a, loop, FETCH_URL_MS, err);

@@ -9,7 +9,8 @@
  *    "registrytoken": ..}, "timeout_ms": 300000}
  *
  * For the repository of a plugin, it also has "plugins": true.
- * For a download or a clone it is {"config": .., "web": URL, "clone": directory for git}.
+ * For a download or a clone it is {"config": .., "web": URL, "clone": directory for git,
+ * "no_metadata": true}.
  * For a webhook, "web" is the origin of its URL, and "post" is a copy of the request.
  *
  * Each later message on standard input carries a socket, called a lane. The requests on one lane

@@ -22,6 +22,7 @@ struct registry_settings {
     size_t n_insecure;
     int64_t timeout_ms; /* how long a registry may take to respond; 0: REGISTRY_TIMEOUT_MS */
     bool plugins;       /* the repositories hold plugins, which have their own token scope */
+    bool no_metadata;   /* the downloads of builds may not use the addresses of metadata.h */
 };
 
 /** registry_config_info() - the mirrors and insecure registries of @s and of daemon.json, as the

@@ -4,14 +4,11 @@
 #include "agent/net/kernel/ip6.h"
 #include "agent/net/kernel/kern_priv.h"
 #include "agent/net/model/rules.h"
+#include "common/rules/node/metadata.h"
 
 #define T      "ip6 swarm_local "
 #define EGRESS KERN_EGRESS_PREFIX "*"
 #define L4     "meta l4proto { tcp, udp, sctp } "
-/* The metadata services of Scaleway, Oracle, Amazon, Akamai and Google. Link-local IPv6 addresses need
- * no rule because they are never forwarded. */
-#define METADATA                                                                                   \
-    "{ fd00:42::42, fd00:c1::a9fe:a9fe, fd00:ec2::254, fd00:a9fe:a9fe::1, fd20:ce::254 }"
 
 static bool has_gateway_link(const struct kern_net *n)
 {
@@ -41,8 +38,10 @@ static void text_filters(struct sw_buf *b, const struct kern *k, const char *lin
                   "add rule " T "forward oifname \"%s\" drop\n",
                   link, link);
     if (k->drop_link_local)
-        sw_buf_printf(
-            b, "add rule " T "forward iifname \"%s\" ip6 daddr " METADATA " jump metadata\n", link);
+        sw_buf_printf(b,
+                      "add rule " T "forward iifname \"%s\" ip6 daddr { " SW_METADATA_IP6
+                      " } jump metadata\n",
+                      link);
 }
 
 static void text_masquerade(struct sw_buf *b, struct sw_prefix subnet, const char *link)

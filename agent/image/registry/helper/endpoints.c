@@ -245,6 +245,7 @@ int endpoints_open(struct endpoints *s, const json_t *setup, struct sw_err *err)
     int r;
 
     s->plugins = json_is_true(json_object_get(setup, "plugins"));
+    s->no_metadata = json_is_true(json_object_get(setup, "no_metadata"));
     s->timeout_ms = json_integer_value(json_object_get(setup, "timeout_ms"));
     if (s->timeout_ms <= 0)
         s->timeout_ms = REGISTRY_TIMEOUT_MS;

@@ -43,6 +43,7 @@ struct endpoints {
     int64_t timeout_ms;   /* how long the server may take to respond */
     bool web_server;      /* an ordinary web server, not a registry */
     bool plugins;         /* the repository holds a plugin */
+    bool no_metadata;     /* refuse to connect to a cloud's metadata service */
 };
 
 /** endpoints_open() - read the settings. @s is never freed; it lasts as long as the process.

@@ -18,6 +18,8 @@
 #include "common/base/parse.h"
 #include "common/base/time.h"
 #include "common/base/version.h"
+#include "common/io/hostport.h"
+#include "common/rules/node/metadata.h"
 #include "common/rules/shown_url.h"
 
 #define REFUSAL_MAX ((size_t)64 << 10)
@@ -245,6 +247,15 @@ static bool bypasses_proxy(const struct endpoints *s, const char *url)
     return direct;
 }
 
+/* It sees the address after DNS and after each redirect. */
+static curl_socket_t open_unless_metadata(void *arg, curlsocktype purpose, struct curl_sockaddr *a)
+{
+    (void)arg, (void)purpose;
+    return sw_is_metadata(sw_ip_of_sockaddr(&a->addr))
+               ? CURL_SOCKET_BAD
+               : socket(a->family, a->socktype | SOCK_CLOEXEC, a->protocol);
+}
+
 static void set_common_options(CURL *h, const struct endpoints *s, const char *url, char *why)
 {
     SW_CLEANUP(sw_free_ptr) char *agent = sw_asprintf("swarm/%s", sw_version);
@@ -254,6 +265,8 @@ static void set_common_options(CURL *h, const struct endpoints *s, const char *u
     (void)curl_easy_setopt(h, CURLOPT_USERAGENT, agent);
     (void)curl_easy_setopt(h, CURLOPT_NOPROXY, bypasses_proxy(s, url) ? "*" : "");
     (void)curl_easy_setopt(h, CURLOPT_NOSIGNAL, 1L);
+    if (s->no_metadata)
+        (void)curl_easy_setopt(h, CURLOPT_OPENSOCKETFUNCTION, open_unless_metadata);
     (void)curl_easy_setopt(h, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_MS);
     /* keeps NAT mappings alive while the server is silent */
     (void)curl_easy_setopt(h, CURLOPT_TCP_KEEPALIVE, 1L);
