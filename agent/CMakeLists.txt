@@ -4,7 +4,7 @@ foreach(dir base/problem base/disk base/hook base/event base/software
             sandbox sandbox/shim
             net net/netd net/address
             volume/plugin/client volume volume/project
-            image/dockerfile image/unpack image image/registry
+            image/unpack image image/registry
             container/cdi container/logger container
             storage/backup storage/move storage/replication storage/plugin
             https/acme https/health https/htpasswd https/proxy

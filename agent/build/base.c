@@ -8,11 +8,11 @@
 #include <strings.h>
 
 #include "agent/build/priv.h"
-#include "agent/image/dockerfile/config.h"
 #include "agent/image/registry/registry.h"
 #include "agent/sandbox/container.h"
 #include "common/base/alloc.h"
 #include "common/crypto/secret.h"
+#include "common/dockerfile/config.h"
 
 void stage_work_fini(struct stage_work *w)
 {

@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "agent/build/priv.h"
-#include "agent/image/dockerfile/config.h"
 #include "common/base/alloc.h"
+#include "common/dockerfile/config.h"
 
 static void warn(const struct build *b, const char *why)
 {

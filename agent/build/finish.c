@@ -9,9 +9,9 @@
 #include "agent/build/priv.h"
 #include "agent/container/changes.h"
 #include "agent/container/commit.h"
-#include "agent/image/dockerfile/config.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
+#include "common/dockerfile/config.h"
 
 /* ---- tags ------------------------------------------------------------------------------------ */
 

@@ -7,13 +7,13 @@
 #include <unistd.h>
 
 #include "agent/build/priv.h"
-#include "agent/image/dockerfile/address.h"
-#include "agent/image/dockerfile/expand.h"
-#include "agent/image/dockerfile/lint.h"
 #include "agent/sandbox/core/inroot.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
 #include "common/base/macro.h"
+#include "common/dockerfile/address.h"
+#include "common/dockerfile/expand.h"
+#include "common/dockerfile/lint.h"
 #include "common/io/file.h"
 #include "common/rules/ignore.h"
 

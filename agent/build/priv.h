@@ -17,10 +17,10 @@
 
 #include "agent/build/build.h"
 #include "agent/build/run_files.h"
-#include "agent/image/dockerfile/stage.h"
 #include "agent/image/image.h"
 #include "agent/image/platform.h"
 #include "common/base/list.h"
+#include "common/dockerfile/stage.h"
 #include "common/io/turn.h"
 #include "swarm/v1/container.pb-c.h"
 

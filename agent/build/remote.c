@@ -11,10 +11,10 @@
 #include "agent/build/copy/copy_priv.h"
 #include "agent/build/priv.h"
 #include "agent/container/copy.h"
-#include "agent/image/dockerfile/address.h"
 #include "agent/image/registry/fetch_url.h"
 #include "agent/sandbox/core/inroot.h"
 #include "common/base/alloc.h"
+#include "common/dockerfile/address.h"
 #include "common/io/file.h"
 #include "common/rules/shown_url.h"
 

@@ -14,9 +14,9 @@
 #include <unistd.h>
 
 #include "agent/build/priv.h"
-#include "agent/image/dockerfile/mount.h"
 #include "agent/sandbox/core/inroot.h"
 #include "common/base/alloc.h"
+#include "common/dockerfile/mount.h"
 #include "common/io/file.h"
 #include "proto/pb.h"
 

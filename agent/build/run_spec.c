@@ -7,12 +7,12 @@
 #include <strings.h>
 
 #include "agent/build/priv.h"
-#include "agent/image/dockerfile/config.h"
-#include "agent/image/dockerfile/env_index.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/text.h"
 #include "common/base/time.h"
+#include "common/dockerfile/config.h"
+#include "common/dockerfile/env_index.h"
 #include "proto/pb.h"
 
 /* ---- the command ----------------------------------------------------------------------------- */

@@ -7,10 +7,10 @@
 
 #include "agent/build/priv.h"
 #include "agent/container/spec/spec.h"
-#include "agent/image/dockerfile/config.h"
-#include "agent/image/dockerfile/expand.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
+#include "common/dockerfile/config.h"
+#include "common/dockerfile/expand.h"
 #include "common/rules/signal_name.h"
 
 /* bytes per stage; more than the kernel accepts as an environment */

@@ -4,9 +4,9 @@
 #include <errno.h>
 #include <string.h>
 
-#include "agent/image/dockerfile/config.h"
-#include "agent/image/dockerfile/expand.h"
 #include "common/base/alloc.h"
+#include "common/dockerfile/config.h"
+#include "common/dockerfile/expand.h"
 
 /* Collects the variables for expansion: the image's environment so far. */
 static void env_of(const json_t *image, struct sw_strs *out)

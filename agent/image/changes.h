@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * changes.h - Dockerfile instructions as "docker import --change" takes them. Pure.
  *
- * Every metadata instruction is supported; see agent/image/dockerfile/config.h. */
+ * Every metadata instruction is supported; see common/dockerfile/config.h. */
 #ifndef SWARM_AGENT_IMAGE_CHANGES_H
 #define SWARM_AGENT_IMAGE_CHANGES_H
 

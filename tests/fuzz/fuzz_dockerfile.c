@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-// uses: agent_dockerfile
+// uses: swarm_dockerfile
 #include <stddef.h>
 #include <stdint.h>
 
-#include "agent/image/dockerfile/dockerfile.h"
-#include "agent/image/dockerfile/expand.h"
-#include "agent/image/dockerfile/lint.h"
-#include "agent/image/dockerfile/stage.h"
 #include "common/base/alloc.h"
+#include "common/dockerfile/dockerfile.h"
+#include "common/dockerfile/expand.h"
+#include "common/dockerfile/lint.h"
+#include "common/dockerfile/stage.h"
 
 static void on_note(void *arg, const char *text, unsigned line)
 {

@@ -28,6 +28,7 @@ LAYERS = {
     "common/metrics": ["common/base"],
     "common/tar": ["common/base"],
     "common/yaml": ["common/base"],
+    "common/dockerfile": ["common/base"],
     "common/backup": ["common/base", "common/json", "common/rules/calendar", "proto"],
     "common/log": ["common/base"],
     "common/conf": ["common/base"],
@@ -49,9 +50,10 @@ SUBJECTS = {
                 "storage", "service", "volume", "view"],
 }
 PURE = """
-    agent/cluster/task agent/container/spec agent/daemon/dockerd agent/https/proxy/model agent/image/dockerfile
+    agent/cluster/task agent/container/spec agent/daemon/dockerd agent/https/proxy/model
     agent/net/model agent/net/netd/dns agent/net/netd/packet agent/net/netd/path agent/net/nft
     cli/base cli/composefile cli/doctor cli/schema cli/spec cli/stackfile cli/status cli/yaml
+    common/dockerfile
     common/backup common/json common/metrics common/project common/rules common/tar common/template common/yaml
     manager/backup/cluster_restore manager/backup/data_places manager/backup/scheduled/policy
     manager/backup/volume_restore manager/https/certs

@@ -11,10 +11,10 @@
 #include "agent/api/api_priv.h"
 #include "agent/base/event/event.h"
 #include "agent/container/commit.h"
-#include "agent/image/dockerfile/env_index.h"
 #include "agent/sandbox/pause_hold.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
+#include "common/dockerfile/env_index.h"
 #include "common/http/docker.h"
 
 #define CHANGES_MAX 128

@@ -11,9 +11,9 @@
 #include "agent/build/buildkit/session.h"
 #include "agent/build/buildkit/solve_priv.h"
 #include "agent/build/buildkit/upload.h"
-#include "agent/image/dockerfile/dockerfile.h"
 #include "agent/image/image.h"
 #include "common/base/alloc.h"
+#include "common/dockerfile/dockerfile.h"
 #include "proto/pb.h"
 
 static void solve_free(struct solve *s)

@@ -8,10 +8,10 @@
 #include "agent/build/buildkit/filesync/files.h"
 #include "agent/build/buildkit/session.h"
 #include "agent/build/buildkit/solve_priv.h"
-#include "agent/image/dockerfile/dockerfile.h"
 #include "agent/sandbox/core/inroot.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
+#include "common/dockerfile/dockerfile.h"
 #include "common/io/file.h"
 #include "common/rules/ignore.h"
 

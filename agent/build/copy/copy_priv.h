@@ -11,9 +11,9 @@
 #include "agent/build/copy/copy_step.h"
 #include "agent/build/copy/sources.h"
 #include "agent/build/file_stream.h"
-#include "agent/image/dockerfile/dockerfile.h"
 #include "common/base/buf.h"
 #include "common/crypto/secret.h"
+#include "common/dockerfile/dockerfile.h"
 
 struct copy;
 

@@ -10,11 +10,11 @@
 
 #include "agent/build/copy/copy_priv.h"
 #include "agent/container/copy.h"
-#include "agent/image/dockerfile/expand.h"
 #include "agent/image/unpack/unpack.h"
 #include "common/base/alloc.h"
 #include "common/base/id.h"
 #include "common/base/macro.h"
+#include "common/dockerfile/expand.h"
 #include "common/io/work.h"
 
 #define QUEUE_HIGH ((size_t)1 << 20)

@@ -13,8 +13,6 @@
 #include "agent/build/copy/copy_priv.h"
 #include "agent/build/copy/tree_copy.h"
 #include "agent/build/copy/tree_digest.h"
-#include "agent/image/dockerfile/address.h"
-#include "agent/image/dockerfile/dockerfile.h"
 #include "agent/image/registry/fetch_url.h"
 #include "agent/image/unpack/chmod.h"
 #include "agent/sandbox/core/inroot.h"
@@ -23,6 +21,8 @@
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
 #include "common/base/parse.h"
+#include "common/dockerfile/address.h"
+#include "common/dockerfile/dockerfile.h"
 #include "common/io/file.h"
 #include "common/rules/archive.h"
 

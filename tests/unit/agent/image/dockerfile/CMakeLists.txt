@@ -1,7 +1,0 @@
-swarm_test(test_dockerfile SOURCES test_dockerfile.c USES agent_dockerfile)
-swarm_test(test_expand SOURCES test_expand.c USES agent_dockerfile)
-swarm_test(test_config SOURCES test_config.c USES agent_dockerfile)
-swarm_test(test_stage SOURCES test_stage.c USES agent_dockerfile)
-swarm_test(test_mount SOURCES test_mount.c USES agent_dockerfile)
-swarm_test(test_dockerfile_address SOURCES test_dockerfile_address.c USES agent_dockerfile)
-swarm_test(test_lint SOURCES test_lint.c USES agent_dockerfile)

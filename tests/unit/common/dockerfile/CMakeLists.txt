@@ -1,0 +1,7 @@
+swarm_test(test_dockerfile SOURCES test_dockerfile.c USES swarm_dockerfile)
+swarm_test(test_expand SOURCES test_expand.c USES swarm_dockerfile)
+swarm_test(test_config SOURCES test_config.c USES swarm_dockerfile)
+swarm_test(test_stage SOURCES test_stage.c USES swarm_dockerfile)
+swarm_test(test_mount SOURCES test_mount.c USES swarm_dockerfile)
+swarm_test(test_dockerfile_address SOURCES test_dockerfile_address.c USES swarm_dockerfile)
+swarm_test(test_lint SOURCES test_lint.c USES swarm_dockerfile)
