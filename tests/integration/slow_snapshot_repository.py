@@ -3,6 +3,7 @@
 import json
 import os
 import shutil
+import subprocess
 import time
 
 import pytest
@@ -11,7 +12,8 @@ from helpers import debian13
 from helpers.cli import swarm
 from helpers.lab import make_lab, wait_for
 from helpers.repositories import check_part, damage_largest_pack, new_schedule, packs, restored, stored_bytes
-from helpers.snapshots import NEVER, PASSWORD, RestServer, backups, create, make_volume, manifest, restic, status
+from helpers.snapshots import (NEVER, PASSWORD, RestServer, backups, create, make_volume, manifest, quick_repository,
+                               restic, schedule, status)
 
 
 @pytest.fixture(scope="module", params=("system", "debian13"))
@@ -137,6 +139,46 @@ def test_a_full_repository_loses_its_expired_backups(lab, server):
     assert "the repository is full" in swarm(lab, "snapshot", "create", check=False).stderr
     assert [b["ID"] for b in backups(lab)] == made[-1:]
     change_and_create(lab)
+
+
+@pytest.fixture
+def small_directory(lab, tmp_path):
+    """A repository on a file system of 12 MiB, which only node 1 sees."""
+    directory = tmp_path / "small"
+    directory.mkdir()
+    lab.run("exec", 1, "--", "mount", "-t", "tmpfs", "-o", "size=12m", "tmpfs", directory)
+    lab.run("exec", 1, "--", "cp", "-a", f"{quick_repository(tmp_path / 'empty')}/.", directory)
+    yield directory
+    swarm(lab, "snapshot", "schedule", "--rm", check=False)
+    lab.run("exec", 1, "--", "umount", "--lazy", directory)
+
+
+@pytest.fixture
+def busy_machine():
+    loops = [subprocess.Popen(["timeout", "600", "sh", "-c", "while :; do :; done"]) for _ in range(2)]
+    yield
+    for loop in loops:
+        loop.terminate()
+        loop.wait()
+
+
+def test_a_backup_into_a_full_directory_ends_with_its_cause_every_time(lab, small_directory, busy_machine):
+    """restic deadlocks if a pack fails while it has two more to write, which the last 2 MiB and the trees are."""
+    swarm(lab, "snapshot", "schedule", "--rm", check=False)
+    schedule(lab, small_directory, "--keep", 3, RESTIC_PACK_SIZE=4)
+    made = [change_and_create(lab, 3 << 20) for _ in range(3)]
+    (lab.db / "table").write_bytes(os.urandom(7 << 20))
+    for _ in range(20):
+        said = swarm(lab, "snapshot", "create", status=1, timeout=60).stderr
+        print(said.splitlines()[-1])
+        assert "the repository is full; keep fewer" in said and "no space left" in said
+    wait_for("the problem", lambda: "the repository is full" in swarm(lab, "status", check=False).stdout)
+    assert [b["ID"] for b in backups(lab)] == made[::-1]
+
+    swarm(lab, "snapshot", "schedule", "--keep", 1)
+    assert "expired backups were removed, so try again" in swarm(lab, "snapshot", "create", status=1).stderr
+    create(lab)
+    assert "Problem" not in status(lab) and restored(lab, "db") == (lab.db / "table").read_bytes()
 
 
 def test_rm_frees_space_although_a_whole_prune_has_no_room(lab, server):

@@ -126,13 +126,18 @@ static int save_manifest(struct backup *b, struct catalog *now, Swarm__V1__Manif
 static int handle_failure(struct backup *b, struct sw_err *err)
 {
     struct sw_err failure;
+    int r;
 
     if (err->code == SW_E_CORRUPT)
         damage_suspect(b->op, "the repository has damaged or missing data");
     if (err->code != -ENOSPC)
         return err->code;
-    if (prune_when_full(b->op, b->manifest, &failure) < 0)
+    r = prune_when_full(b->op, b->manifest, &failure);
+    if (r < 0)
         operation_status(b->op, "repository", failure.msg);
+    if (r == PRUNE_REMOVED)
+        return sw_err_wrap(err,
+                           "the repository is full; expired backups were removed, so try again");
     return sw_err_wrap(err, "the repository is full; keep fewer backups, or remove some");
 }
 

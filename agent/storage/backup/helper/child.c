@@ -8,12 +8,13 @@
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "common/base/process.h"
 #include "common/base/time.h"
 
-#define LIMIT_NS (SW_NS_PER_S * 12 * 3600)
+#define IDLE_MAX_NS (SW_NS_PER_S * 12 * 3600)
 
 struct outcome { /* in shared memory */
     bool ended;
@@ -69,15 +70,31 @@ static bool await_exit(const struct child *c)
     return poll(&(struct pollfd){ .fd = c->pidfd, .events = POLLIN }, 1, OPERATION_TICK_MS) > 0;
 }
 
+int64_t child_cpu_ns(pid_t pid)
+{
+    struct timespec cpu;
+    clockid_t clock;
+
+    if (clock_getcpuclockid(pid, &clock) != 0 || clock_gettime(clock, &cpu) != 0)
+        return 0;
+    return cpu.tv_sec * SW_NS_PER_S + cpu.tv_nsec;
+}
+
 int child_wait(struct child *c, struct sw_err *err)
 {
-    const int64_t deadline_ns = sw_mono_ns() + LIMIT_NS;
+    int64_t deadline_ns = 0, last_cpu_ns = -1;
 
     while (!await_exit(c)) {
+        const int64_t cpu_ns = child_cpu_ns(c->pid);
+
+        if (cpu_ns != last_cpu_ns)
+            deadline_ns = sw_mono_ns() + (c->o.may_be_idle ? IDLE_MAX_NS : c->op->timeout_ns);
+        last_cpu_ns = cpu_ns;
         if (operation_tick(c->op, err) < 0)
             return err->code;
         if (sw_mono_ns() > deadline_ns)
-            return sw_err_set(err, SW_E_DEADLINE, "%s: timed out", c->o.what);
+            return sw_err_set(err, SW_E_DEADLINE, "%s: timed out; a file system may hang",
+                              c->o.what);
     }
     if (!c->outcome->ended)
         return sw_err_set(err, SW_E_INTERNAL, "%s: the process was killed", c->o.what);

@@ -8,18 +8,21 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/statvfs.h>
 #include <sys/wait.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "agent/storage/backup/helper/child.h"
 #include "agent/storage/backup/helper/diagnostics.h"
 #include "agent/storage/backup/helper/jail.h"
+#include "common/backup/key.h"
 #include "common/base/macro.h"
 #include "common/base/parse.h"
 #include "common/base/process.h"
 #include "common/base/strs.h"
 #include "common/base/time.h"
 #include "common/io/file.h"
+#include "common/json/member.h"
 #include "common/rules/node/software.h"
 
 #define PIPE_BYTES       (1 << 20)
@@ -31,6 +34,11 @@
 /* Less than this is what keep-alives, lock refreshes and the Go runtime do in an idle process. */
 #define ACTIVE_BYTES       16384
 #define ACTIVE_CPU_PERCENT 2
+#define DEADLOCK_NS        (2 * SW_NS_PER_S)
+/* restic writes two packs at a time to a directory. Each may exceed the pack size by one chunk. */
+#define UPLOADS          2
+#define PACK_DEFAULT_MIB 16
+#define CHUNK_MAX_MIB    8
 
 struct restic {
     struct operation *op;
@@ -46,6 +54,7 @@ struct restic {
     int stdio[3]; /* our ends of its pipes */
     struct diagnostics diagnostics;
     int64_t retrying_until_ns; /* monotonic */
+    int64_t awake_ns;          /* monotonic; see is_deadlocked() */
 };
 
 /* The counters of the process at one time. */
@@ -237,17 +246,58 @@ static struct activity measure(pid_t pid)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/proc/%d/io", (int)pid);
     SW_CLEANUP(sw_buf_fini) struct sw_buf io = SW_BUF_INIT;
-    struct activity a = { .time_ns = sw_mono_ns() };
+    struct activity a = { .time_ns = sw_mono_ns(), .cpu_ns = child_cpu_ns(pid) };
     struct sw_err ignored;
-    struct timespec cpu;
-    clockid_t clock;
 
-    if (clock_getcpuclockid(pid, &clock) == 0 && clock_gettime(clock, &cpu) == 0)
-        a.cpu_ns = cpu.tv_sec * SW_NS_PER_S + cpu.tv_nsec;
     (void)sw_file_read(path, 4096, &io, &ignored);
     a.read_bytes = counter(&io, "rchar: ");
     a.written_bytes = counter(&io, "wchar: ");
     return a;
+}
+
+/* A thread that waits for a processor has the state R, and one that waits for a disk has D.
+ * Source: proc_pid_stat(5). */
+static bool all_threads_sleep(pid_t pid)
+{
+    SW_CLEANUP(sw_free_ptr) char *tasks = sw_asprintf("/proc/%d/task", (int)pid);
+    SW_CLEANUP(sw_close_ptr) int dir = open(tasks, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    SW_CLEANUP(sw_strs_fini) struct sw_strs threads = { 0 };
+    bool sleep = dir >= 0 && sw_dir_names(dir, &threads) == 0;
+
+    for (size_t i = 0; sleep && i < threads.n; i++) {
+        SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s/stat", tasks, threads.v[i]);
+        SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+        struct sw_err ignored;
+
+        sleep = sw_file_read(path, 4096, &text, &ignored) == 0 &&
+                strstr(sw_buf_str(&text), ") S ") != NULL;
+    }
+    return sleep;
+}
+
+/* restic deletes the packs that it could not finish, so a full file system has that much room again. */
+static bool lacks_room_for_packs(const json_t *key)
+{
+    const uint64_t pack_mib = sw_uint_or(sw_json_text(key, "RESTIC_PACK_SIZE"), 0);
+    struct statvfs fs;
+
+    return statvfs(sw_json_text(key, BACKUP_KEY_REPOSITORY), &fs) == 0 &&
+           ((fs.f_bavail * fs.f_frsize >> 20) <
+                UPLOADS * (SW_MAX(pack_mib, PACK_DEFAULT_MIB) + CHUNK_MAX_MIB) ||
+            (fs.f_files > 0 && fs.f_favail <= UPLOADS));
+}
+
+/* restic's uploaders end at their first ENOSPC. If that happens near the end of a backup or a prune,
+ * Repository.Flush() waits forever to give them the last pack, and restic 0.14 prints nothing. With a
+ * directory, restic has no server to wait for, so it is never asleep for long otherwise. */
+static bool is_deadlocked(struct restic *r, int64_t progress_ns, int64_t now_ns)
+{
+    if (!r->op->writes || backup_key_backend(r->op->key) != BACKUP_DIRECTORY)
+        return false;
+    if (progress_ns == now_ns || !all_threads_sleep(r->pid))
+        r->awake_ns = now_ns;
+    return now_ns - SW_MAX(r->awake_ns, progress_ns) >= DEADLOCK_NS &&
+           lacks_room_for_packs(r->op->key);
 }
 
 /* A fixed deadline would not suit both a prune of terabytes and a server that has stopped responding.
@@ -263,6 +313,9 @@ static int check_progress(struct restic *r, struct activity *last, struct sw_err
              ACTIVE_BYTES ||
          now.cpu_ns - last->cpu_ns >= r->op->timeout_ns / 100 * ACTIVE_CPU_PERCENT))
         *last = now;
+    if (is_deadlocked(r, last->time_ns, now.time_ns))
+        return sw_err_set(err, -ENOSPC, "restic %s failed: no space left on the device of %s",
+                          r->command, sw_json_text(r->op->key, BACKUP_KEY_REPOSITORY));
     if (now.time_ns - last->time_ns < r->op->timeout_ns)
         return 0;
     (void)fail(r, "timed out", err);

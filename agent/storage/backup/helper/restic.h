@@ -3,7 +3,7 @@
  *
  * Only options that restic 0.14 has may be used. The errors of all functions are those of
  * diagnostics_error(); SW_E_DEADLINE if restic has been idle, or has repeated a failing request, for the
- * operation's timeout; SW_E_CANCELED; -errno. */
+ * operation's timeout; -ENOSPC also if it hangs because its directory is full; SW_E_CANCELED; -errno. */
 #ifndef SWARM_AGENT_STORAGE_BACKUP_HELPER_RESTIC_H
 #define SWARM_AGENT_STORAGE_BACKUP_HELPER_RESTIC_H
 

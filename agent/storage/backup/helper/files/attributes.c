@@ -241,7 +241,8 @@ int attributes_record(struct operation *op, const struct jail_mount *directory, 
                       struct attributes_totals *totals, struct sw_err *err)
 {
     struct job job = { .directory = *directory, .path = path };
-    const struct child_options o = { record_in_child, &job, sizeof(job.totals), "list the files" };
+    const struct child_options o = { record_in_child, &job, sizeof(job.totals), "list the files",
+                                     false };
 
     if (child_run(op, &o, err) < 0)
         return err->code;
@@ -428,8 +429,8 @@ int attributes_apply(struct operation *op, const char *directory, const char *pa
 {
     struct job job = { .directory.source = directory, .path = path };
 
-    return child_run(
-        op,
-        &(struct child_options){ apply_in_child, &job, 0, "restore the attributes of the files" },
-        err);
+    return child_run(op,
+                     &(struct child_options){ apply_in_child, &job, 0,
+                                              "restore the attributes of the files", false },
+                     err);
 }

@@ -209,8 +209,8 @@ static int send_as_archive(const struct scratch *scratch, const Swarm__V1__Manif
                        .pipe = { -1, -1 },
                        .name = manifest_entry_name(entry),
                        .total = entry->size };
-    const struct child_options exporter = { export_in_child, &r, 0,
-                                            "make an archive of the files" };
+    const struct child_options exporter = { export_in_child, &r, 0, "make an archive of the files",
+                                            false };
     const struct engine_request req = {
         .method = "POST", .path = path, .idle_s = DELIVER_SYNC_S, .read = read_from_pipe, .arg = &r
     };

@@ -340,5 +340,6 @@ int files_stage(struct operation *op, json_t **result, struct sw_err *err)
     if (files_restore(op, request->item, &target, err) < 0)
         return err->code;
     return child_run(
-        op, &(struct child_options){ sync_in_child, &dir, 0, "write the files to the disk" }, err);
+        op, &(struct child_options){ sync_in_child, &dir, 0, "write the files to the disk", true },
+        err);
 }

@@ -26,6 +26,7 @@ struct removal {
     struct retention_entry *judged; /* owned */
     json_t *released;               /* snapshots that no other run needs, by ID; owned */
     bool must_prune;                /* even if no snapshot is removed */
+    bool changed;                   /* backups were removed or reduced */
 };
 
 static void removal_fini(struct removal *r)
@@ -175,6 +176,7 @@ static int change_manifests(struct removal *r, struct sw_err *err)
             return err->code;
         reduced |= kept != NULL;
     }
+    r->changed = reduced || ids.n > 0;
     return reduced ? reload(r, err) : 0;
 }
 
@@ -404,7 +406,7 @@ int prune_when_full(struct operation *op, const Swarm__V1__Manifest *failed, str
             (void)catalog_resolve(&c, entry, err);
     }
     add_snapshots(r.released, failed);
-    return expire(&r, err);
+    return expire(&r, err) < 0 ? err->code : r.changed ? PRUNE_REMOVED : 0;
 }
 
 int prune_remove(struct operation *op, json_t **result, struct sw_err *err)

@@ -8,3 +8,5 @@ swarm_test(test_backup_damage SOURCES test_backup_damage.c USES agent_snapshot_h
 foreach(function restic_run restic_run_unlocking catalog_load packs_remove item_verify state_open operation_lock operation_status operation_report)
     target_link_options(test_backup_damage PRIVATE LINKER:--wrap=${function})
 endforeach()
+swarm_test(test_backup_progress SOURCES test_backup_progress.c USES agent_snapshot_helper PkgConfig::JANSSON)
+target_link_options(test_backup_progress PRIVATE LINKER:--wrap=jail_exec)

@@ -15,6 +15,7 @@
 #include "agent/storage/backup/helper/files/attributes.h"
 #include "agent/storage/backup/helper/jail.h"
 #include "common/base/macro.h"
+#include "common/base/time.h"
 #include "common/io/file.h"
 #include "common/io/remove.h"
 
@@ -22,7 +23,7 @@
 #define FILE_BYTES 65536
 
 static char top[32];
-static struct operation op = { .output_fd = -1 };
+static struct operation op = { .output_fd = -1, .timeout_ns = 60 * SW_NS_PER_S };
 static struct sw_err err;
 
 static void write_zeros(const char *path)
