@@ -2,6 +2,7 @@
 """Retention, damage and passwords of a repository. slow_snapshot_repository.py has failing servers, and restic 0.18."""
 import json
 import os
+import shutil
 
 import pytest
 
@@ -93,6 +94,26 @@ def test_a_new_key_opens_the_old_backups_and_the_old_key_nothing(lab, tmp_path):
     (key,) = (repository / "keys").iterdir()
     assert key != old
     assert first in swarm(lab, "snapshot", "verify", "--key-file", "-", stdin=r.stdout).stdout
+
+
+def test_only_a_new_repository_gets_a_new_password(lab, tmp_path):
+    def password():
+        return lab.api("GET", "/snapshots/key")["RESTIC_PASSWORD"]
+
+    moved = new_schedule(lab, tmp_path).rename(tmp_path / "moved")
+    r = swarm(lab, "snapshot", "schedule", moved)
+    assert password() == PASSWORD and "new password" not in r.stderr
+
+    shutil.rmtree(moved)
+    r = swarm(lab, "snapshot", "schedule", moved)
+    assert password() != PASSWORD and "new password" in r.stderr and "SWMKEY" not in r.stderr
+    assert r.stdout == (f"# The earlier backups in {moved} have the password {PASSWORD}\n"
+                        + swarm(lab, "snapshot", "key").stdout)
+    (tmp_path / "key").write_text(r.stdout)
+    assert backups(lab, "--key-file", tmp_path / "key") == []
+
+    swarm(lab, "snapshot", "schedule", "--env-file", "-", tmp_path / "chosen", stdin=f"RESTIC_PASSWORD={PASSWORD}")
+    assert password() == PASSWORD
 
 
 @pytest.mark.slow

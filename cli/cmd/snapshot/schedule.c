@@ -205,13 +205,25 @@ static const char *key_path(const struct args *args)
     return args_set(args, "output") ? args_str(args, "output") : "-";
 }
 
-static int write_key(struct cli *cli, struct output_file *out, struct sw_err *err)
+/* @former: the key before a change, or NULL. With "> recovery.key", the shell has truncated what may be the
+ * only copy of its password, and the cluster has forgotten it. */
+static int write_key(struct cli *cli, struct output_file *out, const json_t *former,
+                     struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     json_auto_t *key = NULL;
 
     if (cli_get(cli, "/snapshots/key", &key, err) < 0 || backup_key_check(key, err) < 0)
         return err->code;
+    if (former != NULL &&
+        strcmp(js_str(former, BACKUP_KEY_PASSWORD), js_str(key, BACKUP_KEY_PASSWORD)) != 0) {
+        SW_CLEANUP(sw_free_ptr) char *location = backup_key_location(former);
+
+        fprintf(stderr,
+                "The new repository has a new password, so your former key does not open it.\n");
+        sw_buf_printf(&text, "# The earlier backups in %s have the password %s\n", location,
+                      js_str(former, BACKUP_KEY_PASSWORD));
+    }
     backup_key_format(key, &text);
     return key_file_commit(out, sw_buf_str(&text), err);
 }
@@ -226,7 +238,7 @@ static int rotate_key(struct cli *cli, struct output_file *out, struct sw_err *e
     if (cli_client(cli, &c, err) < 0)
         return err->code;
     if (snapshot_call(c, "key", body, NULL, NULL, err) < 0) {
-        if (write_key(cli, out, &failure) == 0)
+        if (write_key(cli, out, NULL, &failure) == 0)
             fprintf(stderr, "The output has the recovery key that is now in use.\n");
         return err->code;
     }
@@ -236,9 +248,8 @@ static int rotate_key(struct cli *cli, struct output_file *out, struct sw_err *e
         "the cluster.\n\n"
         "The old key still has the server's credentials: replace them too. restic's master key\n"
         "is unchanged, so whoever has already used the old key can decrypt any backup here that\n"
-        "they obtain, also a later one. Only a new repository prevents that, and only if you\n"
-        "give it a new RESTIC_PASSWORD.\n");
-    if (write_key(cli, out, err) < 0)
+        "they obtain, also a later one. Only a new repository prevents that.\n");
+    if (write_key(cli, out, NULL, err) < 0)
         return sw_err_wrap(err, "the new key was not saved (run \"swarm snapshot key\")");
     return 0;
 }
@@ -249,7 +260,7 @@ int snapshot_run_key(struct cli *cli, const struct args *args, struct sw_err *er
 
     if (key_file_open(&out, key_path(args), err) < 0)
         return err->code;
-    return args_bool(args, "rotate") ? rotate_key(cli, &out, err) : write_key(cli, &out, err);
+    return args_bool(args, "rotate") ? rotate_key(cli, &out, err) : write_key(cli, &out, NULL, err);
 }
 
 /* OpenSSH refuses a key with CR LF line endings or without a final newline. */
@@ -331,11 +342,16 @@ static int update(struct cli *cli, struct client *c, const struct args *args, js
     SW_CLEANUP(output_file_fini) struct output_file out = { 0 };
     json_auto_t *info = NULL;
     json_auto_t *status = NULL;
+    json_auto_t *former = NULL;
     const json_t *warning;
     size_t i;
 
     print_advice(args, js_get(body, "Variables"));
     if (key_file_open(&out, key_path(args), err) < 0 || cli_get(cli, "/info", &info, err) < 0)
+        return err->code;
+    if (js_get(body, "Variables") != NULL &&
+        js_get(body, "Variables." BACKUP_KEY_PASSWORD) == NULL &&
+        cli_get(cli, "/snapshots/key", &former, err) < 0 && err->code != SW_E_NOT_FOUND)
         return err->code;
     /* Only this manager runs restic for a repository that is a directory. */
     if (args->pos.n > 0 && args->pos.v[0][0] != '/')
@@ -360,7 +376,7 @@ static int update(struct cli *cli, struct client *c, const struct args *args, js
     fprintf(
         stderr,
         "\nStore the recovery key outside the cluster. The backups cannot be read without it.\n");
-    if (write_key(cli, &out, err) < 0)
+    if (write_key(cli, &out, former, err) < 0)
         return sw_err_wrap(
             err, "the schedule is set, but its key was not saved (run \"swarm snapshot key\")");
     return 0;

@@ -8,6 +8,9 @@
  * Each state waits for one job or proposal, and a failure leads to DONE. PROBING is repeated for each
  * manager. The stored password opens the repository in every state.
  *
+ * The stored password may have leaked, so no repository is created with it. Unless the request has a
+ * password, OPENING uses a new one, and is repeated with the stored one if a repository refuses that.
+ *
  * It continues if the client leaves, because a new repository is useless unless its password is stored. */
 #include "manager/api/backup/setup.h"
 
@@ -44,7 +47,7 @@ enum setup_state {
 
 static const struct sw_state states[] = {
     [SETUP_NEW] = { "new", TO(OPENING) | TO(ADDING_PASSWORD) | TO(COMMITTING) },
-    [SETUP_OPENING] = { "opening", TO(PROBING) | TO(COMMITTING) | TO(DONE) },
+    [SETUP_OPENING] = { "opening", TO(OPENING) | TO(PROBING) | TO(COMMITTING) | TO(DONE) },
     [SETUP_PROBING] = { "probing", TO(PROBING) | TO(COMMITTING) | TO(DONE) },
     [SETUP_ADDING_PASSWORD] = { "adding-password", TO(COMMITTING) | TO(DONE) },
     [SETUP_COMMITTING] = { "committing", TO(COMMITTING) | TO(REMOVING_PASSWORDS) | TO(DONE) },
@@ -58,14 +61,16 @@ struct setup {
     const struct api *a;
     struct http_request *req;
     Swarm__V1__SnapshotSchedule *schedule;
-    uint64_t base_version;              /* of the schedule that it was derived from */
-    Swarm__V1__Manifest *survey;        /* NULL unless the repository was opened */
-    uint64_t probed;                    /* the key of the last node */
-    Swarm__V1__BackupRequest *old_keys; /* NULL unless the password is replaced */
+    Swarm__V1__SnapshotSchedule *fallback; /* the same with the stored password, or NULL */
+    uint64_t base_version;                 /* of the schedule that it was derived from */
+    Swarm__V1__Manifest *survey;           /* NULL unless the repository was opened */
+    uint64_t probed;                       /* the key of the last node */
+    Swarm__V1__BackupRequest *old_keys;    /* NULL unless the password is replaced */
     unsigned attempts;
 };
 
 static void advance(void *arg, json_t *result, const struct sw_err *failed);
+static void open_repository(struct setup *s);
 
 static void go(struct setup *s, enum setup_state next)
 {
@@ -93,6 +98,7 @@ static void finish(struct setup *s, const struct sw_err *failed)
     pb_free(s->survey);
     pb_free(s->old_keys);
     pb_free(s->schedule);
+    pb_free(s->fallback);
     sw_free(s);
 }
 
@@ -173,6 +179,12 @@ static void advance(void *arg, json_t *result, const struct sw_err *failed)
 
     switch (s->state) {
     case SETUP_OPENING:
+        if (err.code == SW_E_PERMISSION && s->fallback != NULL) {
+            pb_free(s->schedule);
+            s->schedule = sw_steal(s->fallback);
+            open_repository(s);
+            return;
+        }
         if (failed != NULL || codec_decode(&manifest_codec, result, &s->survey, &err) < 0)
             break;
         probe_next(s);
@@ -260,6 +272,14 @@ static struct setup *setup_new(const struct api *a, struct http_request *req,
     return s;
 }
 
+static void set_password(Swarm__V1__SnapshotSchedule *schedule, const char *password)
+{
+    json_auto_t *key = backup_schedule_key(schedule);
+
+    (void)json_object_set_new(key, BACKUP_KEY_PASSWORD, json_string(password));
+    backup_schedule_set_key(schedule, key);
+}
+
 void api_on_backup_setup(struct http_request *req, void *arg)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__SnapshotSchedule *schedule = NULL;
@@ -280,25 +300,29 @@ void api_on_backup_setup(struct http_request *req, void *arg)
     }
     s = setup_new(a, req, sw_steal(schedule));
     /* A restore in progress stores the key that it was given, and must not write to the repository. */
-    if (json_object_get(body, "Variables") != NULL && !holds_is_held(a->view, HOLD_TASKS))
-        open_repository(s);
-    else
+    if (json_object_get(body, "Variables") == NULL || holds_is_held(a->view, HOLD_TASKS)) {
         commit(s);
+        return;
+    }
+    if (backup_schedule(a->view) != NULL &&
+        json_object_get(json_object_get(body, "Variables"), BACKUP_KEY_PASSWORD) == NULL) {
+        s->fallback = pb_clone(s->schedule);
+        set_password(s->schedule, backups_new_password(a->o.backups));
+    }
+    open_repository(s);
 }
 
 static void add_password(struct setup *s)
 {
     Swarm__V1__BackupRequest request = SWARM__V1__BACKUP_REQUEST__INIT;
     const struct backup_job_options o = { .operation = "add-password", .parameters = &request };
-    json_auto_t *key = backup_schedule_key(s->schedule);
     char password[SW_UNLOCK_KEY_CHARS + 1];
     uint8_t bytes[SW_UNLOCK_KEY_BYTES];
     struct sw_err err;
 
     sw_unlock_key_make(bytes);
     sw_unlock_key_format(bytes, password);
-    (void)json_object_set_new(key, BACKUP_KEY_PASSWORD, json_string(password));
-    backup_schedule_set_key(s->schedule, key);
+    set_password(s->schedule, password);
     request.new_password = password;
     if (start_job(s, SETUP_ADDING_PASSWORD, o, &err) < 0)
         finish(s, &err);

@@ -18,6 +18,7 @@
 #include "manager/backup/scheduled/policy/status.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/resource/holds.h"
+#include "manager/view/resource/resource.h"
 #include "proto/pb.h"
 
 #define SETTLE_NS (10 * SW_NS_PER_S) /* the nodes reconnect after an election */
@@ -305,7 +306,8 @@ static bool on_change(void *arg, const struct view_change *c)
 {
     if (!backup_changed(c))
         return false;
-    forget_used_password(arg);
+    if (resource_changed(c, RESOURCE_BACKUP_SCHEDULE) != NULL)
+        forget_used_password(arg);
     return true;
 }
 

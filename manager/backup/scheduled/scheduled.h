@@ -40,7 +40,7 @@ void backups_report(struct backups *s, Swarm__V1__BackupReport *report,
 void backups_await_reports(struct backups *s, struct backup_waiter *w);
 /** backups_is_running() - true while a backup is made. */
 bool backups_is_running(const struct backups *s);
-/** backups_new_password() - a random password for a first repository. It stays the same, so that a
+/** backups_new_password() - a random password for a new repository. It stays the same, so that a
  * setup that failed after creating the repository can be repeated. Borrowed. */
 const char *backups_new_password(struct backups *s);
 

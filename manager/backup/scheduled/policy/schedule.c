@@ -121,8 +121,8 @@ static bool is_member(const char *name, const json_t *value)
     return false;
 }
 
-/* The credentials of one server must not be sent to another. The password stays, so that a user who
- * overwrites the file with the recovery key can still open the former repository. */
+/* The credentials of one server must not be sent to another. The password stays, for a repository that
+ * has moved; manager/api/backup/setup.c replaces it for a new one. */
 static int merge_key(Swarm__V1__SnapshotSchedule *s, const json_t *body, const char *password,
                      struct sw_err *err)
 {
