@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cli/base/text.h"
@@ -31,14 +30,6 @@ const char *endpoint_host_variable(void)
                                               : NULL;
 }
 
-/* A swarmd that was stopped leaves its socket file, with the sticky bit set (agent/api/socket). */
-static bool is_in_service(const char *socket)
-{
-    struct stat st;
-
-    return stat(socket, &st) == 0 && (st.st_mode & S_ISVTX) == 0;
-}
-
 static char *default_host(const struct args *global)
 {
     static const char *const sockets[] = { SWARMD_SOCKET, DOCKERD_SOCKET };
@@ -48,8 +39,9 @@ static char *default_host(const struct args *global)
         return cli_strdup(args_str(global, "host"));
     if (name != NULL)
         return cli_strdup(getenv(name));
+    /* A stopped swarmd leaves its socket, so a command that is meant for it never reaches dockerd. */
     for (size_t i = 0; i < SW_ARRAY_LEN(sockets); i++) {
-        if (is_in_service(sockets[i]))
+        if (access(sockets[i], F_OK) == 0)
             return cli_printf("unix://%s", sockets[i]);
     }
     return cli_printf("unix://%s", sockets[0]);
@@ -132,15 +124,6 @@ void endpoint_default(struct cli *cli, const struct args *global)
     cli->context = cli_strdup(CONTEXT_DEFAULT);
     cli->host = default_host(global);
     find_tls(cli, global);
-}
-
-void endpoint_prefer_stopped_swarmd(struct cli *cli)
-{
-    if (strcmp(cli->host, "unix://" DOCKERD_SOCKET) != 0 || access(SWARMD_SOCKET, F_OK) < 0 ||
-        is_in_service(SWARMD_SOCKET))
-        return;
-    sw_free((char *)(uintptr_t)cli->host);
-    cli->host = cli_strdup("unix://" SWARMD_SOCKET);
 }
 
 bool endpoint_is_missing(const struct cli *cli)

@@ -19,9 +19,6 @@ void endpoint_default(struct cli *cli, const struct args *global);
 void endpoint_of_context(struct cli *cli, const struct args *global, const char *name);
 void endpoint_fini(struct cli *cli);
 
-/** endpoint_prefer_stopped_swarmd() - select the socket of a swarmd that was stopped, if @cli has
- * dockerd's instead. Call it before the first request. */
-void endpoint_prefer_stopped_swarmd(struct cli *cli);
 /** endpoint_is_missing() - true if @cli has the default socket, and that does not exist. */
 bool endpoint_is_missing(const struct cli *cli);
 

@@ -76,7 +76,7 @@ def stop_swarmd(lab, how="TERM"):
 def test_requests_wait_for_the_next_swarmd(lab, how):
     previous = holder(lab)
     stop_swarmd(lab, how)
-    assert stat.S_IMODE(os.stat(lab.sock(1)).st_mode) == (0o1660 if how == "TERM" else 0o660)
+    assert stat.S_IMODE(os.stat(lab.sock(1)).st_mode) == 0o660
     waiting = [send_ping(path) for path in (lab.sock(1), *lab.mounted)]
     lab.run("start", 1)
     assert [response(c) for c in waiting] == [(200, b"OK")] * 3

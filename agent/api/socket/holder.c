@@ -84,13 +84,6 @@ static void remove_file_of(int fd)
         (void)unlink(address.sun_path);
 }
 
-/* The client reads the sticky bit (cli/cmd/endpoint.c). The next swarmd clears it with its chmod(2). */
-static void mark_as_stopped(const struct held_socket *s)
-{
-    if (is_bound_to(s->fd, s->address.sun_path))
-        (void)chmod(s->address.sun_path, SOCKET_MODE | S_ISVTX);
-}
-
 /* ---- the previous swarm-socket ---- */
 
 static void handover_begin(struct handover *p, const char *control_path)
@@ -256,8 +249,6 @@ void socket_holder_free(struct socket_holder *h)
     for (size_t i = 0; i < h->n_held; i++) {
         if (h->process == NULL)
             remove_file_of(h->held[i].fd);
-        else
-            mark_as_stopped(&h->held[i]);
         (void)close(h->held[i].fd);
     }
     sw_helper_close(h->process);

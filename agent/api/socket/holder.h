@@ -49,8 +49,8 @@ void socket_holder_start(struct socket_holder *h);
 /** socket_holder_path() - the path of the @i-th socket, counted from 0, or NULL. Borrowed from @h. */
 const char *socket_holder_path(const struct socket_holder *h, size_t i);
 
-/** socket_holder_free() - for a swarmd that is about to exit. The sockets stay open in swarm-socket,
- * and their files get the sticky bit. If that is not running, the files are removed. NULL is legal. */
+/** socket_holder_free() - for a swarmd that is about to exit. The sockets stay open in swarm-socket.
+ * If that is not running, the files are removed. NULL is legal. */
 void socket_holder_free(struct socket_holder *h);
 
 /** socket_holder_stop() - remove the sockets of a swarmd that has exited, which makes its

@@ -13,7 +13,6 @@
 #include "cli/client/os.h"
 #include "cli/client/process.h"
 #include "cli/cmd/common.h"
-#include "cli/cmd/endpoint.h"
 #include "cli/cmd/names.h"
 #include "cli/cmd/natural.h"
 #include "cli/cmd/snapshot/call.h"
@@ -332,7 +331,6 @@ static int collect(struct cli *cli, const struct args *args, json_t *facts, stru
     struct sw_err why;
     int r;
 
-    endpoint_prefer_stopped_swarmd(cli);
     if (cli_client(cli, &c, err) < 0)
         return err->code;
     client_set_timeout(c, text_prefix(cli->host, "unix://") ? LOCAL_PING_MS : REQUEST_MS);

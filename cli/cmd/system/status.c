@@ -80,7 +80,6 @@ int status_run(struct cli *cli, const struct args *args, struct sw_err *err)
     json_auto_t *report = NULL;
     struct client *c = NULL;
 
-    endpoint_prefer_stopped_swarmd(cli);
     if (cli_client(cli, &c, err) < 0)
         return err->code;
     collect(c, text_prefix(cli->host, "unix://"), &responses);

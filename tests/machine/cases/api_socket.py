@@ -4,11 +4,11 @@ upgrade. Requests wait meanwhile, and fail once swarmd has been stopped for good
 from machine import same
 
 
-def check_fallback(m, expected):
-    """Checks which socket the client selects if another daemon has /var/run/docker.sock."""
+def check_selection(m):
+    """Checks that the client selects swarmd although another daemon has /var/run/docker.sock."""
     m.sh("mv /run/docker.sock /run/docker.link && touch /run/docker.sock")
     selected = m.sh("swarm context inspect -f '{{.Endpoints.docker.Host}}'; mv /run/docker.link /run/docker.sock")
-    same(selected, "unix://" + expected)
+    same(selected, "unix:///run/swarm/swarm.sock")
 
 
 def case(machines):
@@ -24,9 +24,8 @@ def case(machines):
     m.sh("dpkg -i /files/swarmd.deb", 300)
     same(m.sh(ping), "OK", "after an upgrade")
     same(m.sh(f"systemctl stop swarmd; {ping}"), '{"message":"swarmd is not running"}', "while swarmd stays down")
-    check_fallback(m, "/var/run/docker.sock")
+    check_selection(m)
     same(m.sh(f"systemctl start swarmd; {ping}"), "OK", "after a later start")
-    check_fallback(m, "/run/swarm/swarm.sock")
     same(m.sh("stat -c %i /run/swarm/swarm.sock"), inode, "the socket's inode")
     same(m.sh("journalctl -b -u swarmd | grep -i 'left-over\\|remains running' || true"), "", "complaints of systemd")
     m.sh("docker rm -f client")
