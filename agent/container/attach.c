@@ -88,6 +88,7 @@ static void add_ports(const Swarm__V1__ContainerConfig *s, uint32_t host_addr,
                                            .published = (uint16_t)p->published,
                                            .last = (uint16_t)p->published_last,
                                            .host_addr = p->host_addr };
+        out->ports[i].follows_firewall = p->source == SWARM__V1__PORT_CONFIG__SOURCE__DEFAULT;
         if (p->published_last != 0)
             out->ports[i].first = (uint16_t)p->published;
         if (p->host_ip[0] == '\0' && host_addr != 0) {

@@ -117,6 +117,14 @@ void publish_end(struct container *c)
     (void)container_proxy(c, -1, &nowhere, &ignored);
 }
 
+bool publish_has_loopback6(void)
+{
+    static const struct net_port loopback = { .proto = NET_UDP, .host_ip6[15] = 1 };
+    SW_CLEANUP(sw_close_ptr) int fd = listen_at(&loopback);
+
+    return fd >= 0;
+}
+
 bool publish_is_dual_stack(const struct net_port *p)
 {
     static const struct net_port anywhere = { .proto = NET_UDP };

@@ -17,6 +17,8 @@ void publish_mesh(struct container *c, const struct net_result *r);
 void publish_moved(struct container *c, const struct net_result *r);
 /** publish_end() - make the shim close the sockets of a container that has not started. */
 void publish_end(struct container *c);
+/** publish_has_loopback6() - whether the node has the address ::1. */
+bool publish_has_loopback6(void);
 /** publish_is_dual_stack() - whether @p is published on all addresses and the node has IPv6. */
 bool publish_is_dual_stack(const struct net_port *p);
 

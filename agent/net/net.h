@@ -57,9 +57,9 @@ struct net_callbacks {
     void (*on_epoch_installed)(void *arg, uint64_t epoch);
     /** A swarm-netd process has connected, so it has created its threads. May be NULL. */
     void (*on_netd_process)(void *arg, int pid);
-    /** The result of net_standalone_endpoints() has changed and must be sent to the managers. May
-     * be NULL. */
-    void (*on_standalone_endpoints)(void *arg);
+    /** The result of net_standalone_endpoints() or net_firewall_describe() has changed and must be
+     * sent to the managers. May be NULL. */
+    void (*on_description)(void *arg);
     /** Ask the leader to have @number passed to net_announced() when the other nodes have applied
      * the tables of @networks. Return: false if no answer will come. May be NULL. */
     bool (*announce)(void *arg, uint64_t number, const uint64_t *networks, size_t n);
@@ -156,6 +156,8 @@ int net_set_identity(struct net *net, const struct net_identity *id, struct sw_e
 /** net_data_workers() - sender workers of swarm-netd, for NodeDescription.data_workers; 0 until it
  * has answered for the first time. */
 uint32_t net_data_workers(const struct net *net);
+/** net_firewall_describe() - set @d->firewall, once the host's firewall has been checked. */
+void net_firewall_describe(const struct net *net, Swarm__V1__NodeDescription *d);
 
 /* ------------------------------------------------------------------------- state from managers */
 
@@ -252,6 +254,7 @@ struct net_port {
     uint16_t first, last; /* if not 0, publish the first free port of this range */
     bool moves; /* @published was chosen automatically before; choose again if it is in use */
     bool held;  /* the caller already listens on the port's IPv6 addresses */
+    bool follows_firewall; /* closed to other machines if this node has a firewall */
     enum net_family family;
     uint32_t host_addr;   /* 0: every address of the node */
     uint8_t host_ip6[16]; /* all zero: every address */

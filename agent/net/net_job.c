@@ -25,6 +25,7 @@ static void job_after(void *arg)
     net->stat_nft = net->kern->nft_runs;
     net_reset_after_job(net);
     net_ports_after_job(net);
+    net_watch_after_job(net);
     job_start(net);
     j->done(j); /* may free the job */
     net_idle(net);

@@ -203,9 +203,10 @@ struct net {
     uv_poll_t *watch_rules;       /* likewise, of routing rules */
     struct sw_timer delete_links; /* detached containers may have left links */
     struct sw_backoff repair_pause;
-    bool guard_soon; /* the guard timer was moved forward */
-    bool flushing;   /* a flush job is under way */
-    bool adopted;    /* net_readopt() was called: the kernel may be changed */
+    const char *firewall; /* for NodeFirewall.name; static; NULL: not checked yet */
+    bool guard_soon;      /* the guard timer was moved forward */
+    bool flushing;        /* a flush job is under way */
+    bool adopted;         /* net_readopt() was called: the kernel may be changed */
     bool identity_new;
     bool data_addr_found;  /* on an interface, when the identity was last applied */
     bool saving;           /* a save job is under way */
@@ -363,6 +364,7 @@ void net_netd_sweep(struct net *net); /* remove what the greeting listed and nob
 /* net_watch.c */
 #define NET_WATCH_BUF 65536
 void net_watch_start(struct net *net);
+void net_watch_after_job(struct net *net);
 void net_watch_close(struct net *net);
 void net_watch_fire(void *arg); /* the guard timer */
 
@@ -407,7 +409,7 @@ void net_instance_sweep_soon(struct net *net); /* one may have become unused */
 
 /* net_standalone.c */
 /** net_standalone_changed() - @a was added, changed or removed. If it is a standalone container on
- * an overlay network, call on_standalone_endpoints. */
+ * an overlay network, call on_description. */
 void net_standalone_changed(const struct net *net, const struct net_attach *a);
 /** net_standalone_admit() - check that the node's description has room for the endpoints of @a,
  * which replace any that the container has. Return: 0; SW_E_EXHAUSTED. */

@@ -37,9 +37,9 @@ static bool is_standalone(const struct net *net, const struct net_attachment *at
 void net_standalone_changed(const struct net *net, const struct net_attach *a)
 {
     for (size_t i = 0; i < a->n_attachments && !net->closing; i++) {
-        if (!is_standalone(net, &a->attachments[i]) || net->cb.on_standalone_endpoints == NULL)
+        if (!is_standalone(net, &a->attachments[i]) || net->cb.on_description == NULL)
             continue;
-        net->cb.on_standalone_endpoints(net->cb.arg);
+        net->cb.on_description(net->cb.arg);
         return;
     }
 }

@@ -22,6 +22,7 @@
 #include "agent/net/net_priv.h"
 #include "common/base/alloc.h"
 #include "common/log/log.h"
+#include "proto/pb.h"
 
 #define WATCH_IDLE_MS  60000
 #define WATCH_SOON_MS  300
@@ -49,9 +50,14 @@ static void watch_run(struct net_job *j)
         j->result = kern_repair(k, &j->err);
     if (j->result == 0 && !k->node_hold)
         j->result = kern_routing_check(k, &j->err);
-    net_problem_kernel(j->net, NULL);
-    if (w->all && !k->node_hold && k->bridge != 0)
+    if (w->all && !k->node_hold && k->bridge != 0) {
+        bool was_dirty = k->node_dirty;
+
         kern_firewall(k, true);
+        if (k->node_dirty && !was_dirty)
+            j->result = kern_repair(k, &j->err);
+    }
+    net_problem_kernel(j->net, NULL);
 }
 
 static void watch_done(struct net_job *j)
@@ -65,7 +71,7 @@ static void watch_done(struct net_job *j)
         net_failed(net, "the firewall rules of swarmd were removed and could not be restored",
                    &j->err);
     else if (j->result < 0)
-        net_failed(net, "cannot restore the routes of the ingress network", &j->err);
+        net_failed(net, "cannot update the routes or rules of published ports", &j->err);
     if (w->all && !net->closing) {
         net->guard_ms = uv_now(net->loop);
         if (!sw_timer_is_running(&net->guard))
@@ -109,6 +115,32 @@ static void watch_soon(struct net *net)
         return;
     net->guard_soon = true;
     sw_timer_start(&net->guard, next > now + WATCH_SOON_MS ? next - now : WATCH_SOON_MS);
+}
+
+void net_watch_after_job(struct net *net)
+{
+    const struct kern *k = net->kern;
+    const char *name = k->firewall[RULES_IP4];
+
+    if (net->closing)
+        return;
+    if (k->firewall_is_leaving)
+        watch_soon(net);
+    if (name != NULL && name[0] == '\0' && k->firewall[RULES_IP6][0] != '\0')
+        name = "one for IPv6";
+    if (name == net->firewall)
+        return;
+    net->firewall = name;
+    if (net->cb.on_description != NULL)
+        net->cb.on_description(net->cb.arg);
+}
+
+void net_firewall_describe(const struct net *net, Swarm__V1__NodeDescription *d)
+{
+    if (net->firewall == NULL)
+        return;
+    d->firewall = pb_new(&swarm__v1__node_firewall__descriptor);
+    pb_set_string(&d->firewall->name, net->firewall);
 }
 
 /* ------------------------------------------------------------------------------------ messages */

@@ -215,6 +215,7 @@ static void fill_description(struct member *m, Swarm__V1__NodeDescription *d)
         d->software = pb_clone(software_monitor_record(m->with.software));
     (void)host_routes_describe(d); /* unknown routes must not keep the node from joining */
     net_standalone_endpoints(m->with.net, d);
+    net_firewall_describe(m->with.net, d);
     if (m->with.https_health != NULL)
         https_health_describe(m->with.https_health, d);
     if (m->o.metrics_addr != NULL)

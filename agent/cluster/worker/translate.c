@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/cluster/worker/resources.h"
+#include "agent/container/publish.h"
 #include "agent/container/spec/spec.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
@@ -138,6 +139,18 @@ static void copy_driver_opts(const Swarm__V1__TaskSpec *s, Swarm__V1__NetworkAtt
         pb_add(&to->n_driver_opts, &to->driver_opts, pb_clone(from->driver_opts[i]));
 }
 
+/* The default address of a database's port stands for the loopback addresses of both families. A
+ * dynamic port would get two numbers. */
+static void copy_host_port(const Swarm__V1__PortConfig *p, Swarm__V1__ContainerConfig *b)
+{
+    pb_add(&b->n_ports, &b->ports, pb_clone(p));
+    if (p->source != SWARM__V1__PORT_CONFIG__SOURCE__DEFAULT || p->host_ip[0] == '\0' ||
+        p->published == 0 || !publish_has_loopback6())
+        return;
+    pb_add(&b->n_ports, &b->ports, pb_clone(p));
+    pb_set_string(&b->ports[b->n_ports - 1]->host_ip, "::1");
+}
+
 static void copy_networks(const Swarm__V1__AssignedTask *t, Swarm__V1__ContainerConfig *b)
 {
     for (size_t i = 0; i < t->n_networks; i++) {
@@ -154,7 +167,7 @@ static void copy_networks(const Swarm__V1__AssignedTask *t, Swarm__V1__Container
         Swarm__V1__PortConfig *p;
 
         if (t->ports[i]->mode == SWARM__V1__PORT_CONFIG__MODE__HOST) {
-            pb_add(&b->n_ports, &b->ports, pb_clone(t->ports[i]));
+            copy_host_port(t->ports[i], b);
             continue;
         }
         p = pb_new(&swarm__v1__port_config__descriptor);

@@ -440,7 +440,8 @@ void egress_ports_text(struct sw_buf *b, const struct kern_cont *c, bool add)
                                      .published = p->published,
                                      .target = p->target,
                                      .host_addr = p->host_addr,
-                                     .addr = addr };
+                                     .addr = addr,
+                                     .follows_firewall = p->follows_firewall && p->host_addr == 0 };
 
         if (direct && port_modes_is_direct(c, i, NET_IP4))
             rules_direct_port(b, &h, add);

@@ -7,6 +7,11 @@
  * to ports that are not published. The rules come after a jump to DOCKER-USER, the chain in which
  * Docker users expect to put their own rules. The same is done for IPv6 with ip6tables.
  *
+ * Those rules would also let published ports pass a firewall that drops incoming connections by
+ * default, because after DNAT a packet does not reach INPUT. Such a firewall is therefore detected
+ * here, and rules_firewall() then omits DNAT for the ports that follow it. Its other rules are not
+ * evaluated, so one that allows a port does not open it.
+ *
  * The rules are written by running the iptables program. A host may use the legacy or the nftables
  * backend, and neither copes with rules that it did not create.
  *
@@ -102,8 +107,10 @@ enum verdict {
     VERDICT_UNKNOWN,     /* a program could not be run, for example for lack of processes */
 };
 
-/* Add or remove swarmd's iptables rules. Return: the verdict of FORWARD after adding them. */
-static enum verdict firewall_iptables(const char *program, bool add, bool replication)
+/* Add or remove swarmd's iptables rules. @input is set to the name of the firewall, if it drops incoming
+ * connections. Return: the verdict of FORWARD after adding them. */
+static enum verdict firewall_iptables(const char *program, bool add, bool replication,
+                                      const char **input)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf now = SW_BUF_INIT;
     struct firewall_step steps[2 * FIREWALL_STEPS_MAX];
@@ -113,6 +120,8 @@ static enum verdict firewall_iptables(const char *program, bool add, bool replic
 
     if (r != 0)
         return r < 0 ? VERDICT_UNKNOWN : VERDICT_NO_IPTABLES;
+    if (firewall_iptables_drops_input(sw_buf_str(&now)))
+        *input = firewall_iptables_is_ufw(sw_buf_str(&now)) ? "ufw" : "iptables";
     n = firewall_plan(sw_buf_str(&now), add, steps);
     drops = n > 0 && firewall_iptables_may_drop(sw_buf_str(&now), "FORWARD");
     n += firewall_plan_replication(sw_buf_str(&now), add && replication, steps + n);
@@ -256,6 +265,50 @@ static void firewall_foreign(struct kern *k, const enum verdict iptables[RULES_F
     k->foreign = sw_buf_steal(&found);
 }
 
+/* ---- incoming connections -------------------------------------------------------------------- */
+
+struct input_search {
+    const char *found[RULES_FAMILIES]; /* as kern.firewall */
+    bool incomplete;
+};
+
+static void input_on_chain(void *arg, const struct nft_base_chain *c)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    struct input_search *s = arg;
+    size_t family = strcmp(c->family, "ip6") == 0 ? RULES_IP6 : RULES_IP4;
+
+    if (strcmp(c->hook, "input") != 0 || is_own_table(c->table) || s->found[family][0] != '\0')
+        return;
+    s->incomplete |= !c->policy_drop && foreign_list(c, false, &text) < 0;
+    if (c->policy_drop || firewall_drops(sw_buf_str(&text)))
+        s->found[family] = strcmp(c->table, "firewalld") == 0 ? "firewalld" : "nftables";
+}
+
+/* A firewall that is being reloaded is absent for a moment, so ports open only after two checks. */
+static void input_update(struct kern *k, struct input_search *s)
+{
+    bool may_open = k->firewall_is_leaving;
+    struct sw_err err;
+
+    s->incomplete |= nft_base_chains(k->nft, input_on_chain, s, &err) < 0;
+    /* Whoever has written rules only for IPv4 does not expect the port to be open on IPv6. */
+    if (s->found[RULES_IP4][0] != '\0')
+        s->found[RULES_IP6] = s->found[RULES_IP4];
+    k->firewall_is_leaving = false;
+    for (size_t family = 0; family < RULES_FAMILIES; family++) {
+        bool had = k->firewall[family] != NULL && k->firewall[family][0] != '\0';
+        bool has = s->found[family][0] != '\0';
+
+        if (!has && (s->incomplete || (had && !may_open))) {
+            k->firewall_is_leaving |= had && !s->incomplete;
+            continue;
+        }
+        k->node_dirty |= had != has;
+        k->firewall[family] = s->found[family];
+    }
+}
+
 static void firewall_link(const char *program, const char *link, bool add)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf now = SW_BUF_INIT;
@@ -316,6 +369,7 @@ static void report_problem(const struct kern *k)
 
 void kern_firewall(struct kern *k, bool add)
 {
+    struct input_search input = { { "", "" }, false };
     enum verdict verdicts[RULES_FAMILIES];
 
     for (size_t family = 0; family < RULES_FAMILIES; family++) {
@@ -324,10 +378,13 @@ void kern_firewall(struct kern *k, bool add)
         verdicts[family] =
             program == NULL
                 ? VERDICT_NO_IPTABLES
-                : firewall_iptables(program, add, family == RULES_IP4 && k->replication.n > 0);
+                : firewall_iptables(program, add, family == RULES_IP4 && k->replication.n > 0,
+                                    &input.found[family]);
+        input.incomplete |= verdicts[family] == VERDICT_UNKNOWN;
     }
     firewall_links(k, add);
     if (add) {
+        input_update(k, &input);
         firewall_foreign(k, verdicts);
         report_problem(k);
         overlay_bypass_br_netfilter(k);

@@ -54,6 +54,9 @@ bool firewall_may_accept_new(const char *chain);
 bool firewall_may_drop(const char *chain);
 /** firewall_iptables_may_drop() - the same for the built-in @chain in the output of "iptables -S". */
 bool firewall_iptables_may_drop(const char *listing, const char *chain);
+/** firewall_iptables_drops_input() - whether INPUT drops packets by its policy or by an unconditional
+ * rule, in the output of "iptables -S". */
+bool firewall_iptables_drops_input(const char *listing);
 /** firewall_iptables_is_ufw() - whether the output of "iptables -S" shows an enabled ufw. */
 bool firewall_iptables_is_ufw(const char *listing);
 

@@ -248,6 +248,13 @@ bool firewall_iptables_may_drop(const char *listing, const char *chain)
     return false;
 }
 
+bool firewall_iptables_drops_input(const char *listing)
+{
+    return strstr(listing, "-P INPUT DROP\n") != NULL ||
+           strstr(listing, "\n-A INPUT -j DROP\n") != NULL ||
+           strstr(listing, "\n-A INPUT -j REJECT") != NULL;
+}
+
 /* "ufw disable" leaves its chains in place, but empty. */
 bool firewall_iptables_is_ufw(const char *listing)
 {

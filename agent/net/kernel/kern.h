@@ -209,12 +209,16 @@ struct kern {
     bool drop_link_local;
     char *foreign;      /* other software's chains that drop forwarded traffic, as last logged */
     bool foreign_drops; /* they have no rule that may accept container traffic */
-    bool ip6_in_kernel; /* false if it was booted with ipv6.disable=1 or built without IPv6 */
-    bool ip6_on_node;   /* and the sysctl disable_ipv6 was not set when swarmd started */
-    bool ip6_routed;    /* ip6_forwarding_start() was called */
-    bool has_ip6_table; /* the table "ip6 swarm_local" exists */
-    bool ip6_dirty;     /* that table must be rebuilt */
-    char *guard;        /* rules of unencrypted networks in force; NULL: none, or unknown */
+    /* For each family, what drops incoming connections by default. Static; "": nothing; NULL: not
+     * checked yet. */
+    const char *firewall[2];
+    bool firewall_is_leaving; /* the last check missed one of them; the next one decides */
+    bool ip6_in_kernel;       /* false if it was booted with ipv6.disable=1 or built without IPv6 */
+    bool ip6_on_node;         /* and the sysctl disable_ipv6 was not set when swarmd started */
+    bool ip6_routed;          /* ip6_forwarding_start() was called */
+    bool has_ip6_table;       /* the table "ip6 swarm_local" exists */
+    bool ip6_dirty;           /* that table must be rebuilt */
+    char *guard;              /* rules of unencrypted networks in force; NULL: none, or unknown */
     struct sw_map guard_peers;  /* guard.c: the addresses in the sets of those rules */
     bool guard_stale;           /* @guard_peers must be counted again */
     struct sw_map silent;       /* the set of keys of unreachable nodes */

@@ -219,6 +219,8 @@ static void container_rules(struct sw_buf *b, const struct kern_cont *c)
 
 static void mesh_everything(struct kern *k, struct sw_buf *b)
 {
+    static const char *const links[] = { KERN_EGRESS_PREFIX, KERN_LOCAL_PREFIX, KERN_LEG_NAME,
+                                         NULL };
     SW_CLEANUP(table_free_ptr) struct table *mesh = NULL;
     struct rules_node base = { .egress = KERN_EGRESS_PREFIX,
                                .leg = KERN_LEG_NAME,
@@ -241,6 +243,9 @@ static void mesh_everything(struct kern *k, struct sw_buf *b)
         sw_buf_puts(b, "add table ip6 swarm\ndelete table ip6 swarm\n");
     rules_mesh_base(b, &k->mesh_rules.balancers, KERN_LEG_NAME, mesh_has_ip6(k),
                     (uint32_t)k->node_key);
+    for (size_t family = 0; family < k->mesh_rules.balancers.n; family++)
+        if (k->firewall[family] != NULL && k->firewall[family][0] != '\0')
+            rules_firewall(b, family, links);
     while ((c = sw_map_next(&k->conts, &it)) != NULL)
         container_rules(b, c);
     if (k->mesh != NULL && (mesh = table_index_view(k->mesh->index, TABLE_SERVICES)) == NULL)

@@ -160,6 +160,10 @@ void rules_mesh_base(struct sw_buf *b, struct rules_balancers *lb, const char *l
 /** rules_mesh() - the published ports of the ingress network. */
 void rules_mesh(struct sw_buf *b, struct rules_balancers *lb, const struct table *old,
                 const struct table *new);
+/** rules_firewall() - after rules_mesh_base(): the host's firewall drops incoming connections of
+ * @family, so leave those of other machines to it if their port follows the firewall. @links are
+ * the prefixes of the containers' interfaces, terminated by NULL. */
+void rules_firewall(struct sw_buf *b, size_t family, const char *const *links);
 /** rules_listener_add() - keep the mesh from serving a port on @addr, or on all addresses of its
  * family if it is unspecified. rules_listeners_flush() undoes that for all ports. */
 void rules_listener_add(struct sw_buf *b, struct sw_ip addr, uint8_t proto, uint16_t port);
@@ -190,6 +194,7 @@ struct rules_host_port {
     uint16_t target;
     uint32_t host_addr; /* 0: all */
     uint32_t addr;      /* the container's on the bridge */
+    bool follows_firewall;
 };
 void rules_host_port_add(struct sw_buf *b, const struct rules_host_port *p);
 void rules_host_port_del(struct sw_buf *b, const struct rules_host_port *p);

@@ -60,6 +60,7 @@ static void published_ports(struct sw_buf *b, struct balancer *lb, const struct 
 
     balancer_start(lb, spec, seed, b);
     host_listeners(b, spec);
+    sw_buf_printf(b, "add set %s firewalled { type inet_proto . inet_service ; }\n", t);
     sw_buf_printf(b, "add chain %s https_drain\nadd rule %s ports jump https_drain\n", t, t);
     if (spec == &specs[RULES_IP4])
         rules_route_balance(b);
@@ -74,6 +75,20 @@ static void published_ports(struct sw_buf *b, struct balancer *lb, const struct 
     }
 }
 
+/* Without DNAT, a packet goes to the input chains, in which the firewall drops it. */
+void rules_firewall(struct sw_buf *b, size_t family, const char *const *links)
+{
+    const char *t = specs[family].table;
+
+    for (; *links != NULL; links++)
+        sw_buf_printf(b, "add rule %s firewall iifname \"%s*\" return\n", t, *links);
+    if (family == RULES_IP4)
+        sw_buf_puts(b, "add rule ip swarm firewall iifname @legs return\n"
+                       "add rule ip swarm firewall meta l4proto . th dport @firewalled_host "
+                       "accept\n");
+    sw_buf_printf(b, "add rule %s firewall meta l4proto . th dport @firewalled accept\n", t);
+}
+
 /* The kernel does not route a link-local address to another interface. Only ::1 needs SNAT
  * here: the table swarm_local masquerades this node's containers. */
 static void ip6_base(struct sw_buf *b, const char *leg)
@@ -85,6 +100,8 @@ static void ip6_base(struct sw_buf *b, const char *leg)
                    "add chain " T6 "nat_post { type nat hook postrouting priority 99 ; }\n"
                    "add chain " T6 "forward { type filter hook forward priority 0 ; }\n"
                    "add chain " T6 "input { type filter hook input priority 0 ; }\n"
+                   "add chain " T6 "firewall\n"
+                   "add rule " T6 "nat_pre fib daddr type local jump firewall\n"
                    "add rule " T6 "nat_pre fib daddr type local jump ports\n"
                    "add rule " T6 "nat_out fib daddr type local jump ports\n"
                    "add rule " T6 "ports ip6 daddr fe80::/10 return\n"
@@ -134,11 +151,24 @@ static bool port_has_family(const struct table_port *p, size_t family)
     return (p->families & (family == RULES_IP6 ? TABLE_IP6 : TABLE_IP4)) != 0;
 }
 
-static void ports_retire(struct balancer *lb, size_t family, const struct table_service *s)
+static void firewalled(struct sw_buf *b, const char *verb, const struct table_port *p,
+                       size_t family)
 {
-    for (size_t i = 0; i < s->n_ports; i++)
-        if (port_has_family(&s->ports[i], family))
-            balancer_retire(lb, port_key(&s->ports[i], family).s);
+    if (p->follows_firewall)
+        sw_buf_printf(b, "%s element %s firewalled { %s . %u }\n", verb, specs[family].table,
+                      rules_proto_name(p->proto), p->published);
+}
+
+static void ports_retire(struct sw_buf *b, struct balancer *lb, size_t family,
+                         const struct table_service *s)
+{
+    for (size_t i = 0; i < s->n_ports; i++) {
+        if (!port_has_family(&s->ports[i], family))
+            continue;
+        balancer_retire(lb, port_key(&s->ports[i], family).s);
+        firewalled(b, "add", &s->ports[i], family); /* deleting a missing element would fail */
+        firewalled(b, "delete", &s->ports[i], family);
+    }
 }
 
 static void ports_set(struct sw_buf *b, struct balancer *lb, size_t family, const struct table *t,
@@ -150,8 +180,10 @@ static void ports_set(struct sw_buf *b, struct balancer *lb, size_t family, cons
         backends = (struct balancer_backends){ s->backends6, s->n_backends6, t->subnet6, 0 };
     for (size_t i = 0; i < s->n_ports; i++) {
         backends.port = s->ports[i].target;
-        if (port_has_family(&s->ports[i], family))
-            balancer_set(lb, port_key(&s->ports[i], family).s, &backends, b);
+        if (!port_has_family(&s->ports[i], family))
+            continue;
+        balancer_set(lb, port_key(&s->ports[i], family).s, &backends, b);
+        firewalled(b, "add", &s->ports[i], family);
     }
 }
 
@@ -178,7 +210,7 @@ void rules_mesh(struct sw_buf *b, struct rules_balancers *lb, const struct table
     own_subnets(b, old, new);
     for (size_t family = 0; family < lb->n; family++) {
         for (size_t i = 0; old != NULL && i < old->n_services; i++)
-            ports_retire(&lb->of[family], family, &old->services[i]);
+            ports_retire(b, &lb->of[family], family, &old->services[i]);
         for (size_t i = 0; new != NULL &&i < new->n_services; i++)
             ports_set(b, &lb->of[family], family, new, &new->services[i]);
         balancer_sweep(&lb->of[family], b);

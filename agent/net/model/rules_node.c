@@ -41,6 +41,8 @@ static void node_objects(struct sw_buf *b)
                    "add set " T "unprotected_legs { type ifname ; }\n"
                    "add set " T "trusted_pairs { type ifname . ifname ; }\n"
                    "add set " T "direct_ports { type ipv4_addr . inet_proto . inet_service ; }\n"
+                   "add set " T "firewalled_host { type inet_proto . inet_service ; }\n"
+                   "add chain " T "firewall\n"
                    "add chain " T "direct\n"
                    "add chain " T "ports\n"
                    "add chain " T "guard { type filter hook prerouting priority -300 ; }\n"
@@ -214,6 +216,7 @@ void rules_node_base(struct sw_buf *b, const struct rules_node *n, bool fresh)
     /* The kernel discards a packet for 127.0.0.1 from another host only when it routes it, which is
      * after DNAT. Such packets must therefore be excluded here. */
     sw_buf_puts(b,
+                "add rule " T "nat_pre fib daddr type local jump firewall\n"
                 "add rule " T "nat_pre ip daddr != 127.0.0.0/8 fib daddr type local jump ports\n"
                 "add rule " T "nat_out fib daddr type local jump ports\n"
                 "add rule " T "ports " L4
@@ -271,6 +274,9 @@ void rules_local(struct sw_buf *b, const struct rules_local *l, bool add)
 static void host_port(struct sw_buf *b, const char *verb, const struct rules_host_port *p,
                       bool value)
 {
+    if (p->follows_firewall)
+        sw_buf_printf(b, "%s element " T "firewalled_host { %s . %u }\n", verb,
+                      rules_proto_name(p->proto), p->published);
     if (p->host_addr != 0)
         sw_buf_printf(b, "%s element " T "host_addr_ports { %s . %s . %u", verb,
                       sw_ip4_text(p->host_addr).s, rules_proto_name(p->proto), p->published);

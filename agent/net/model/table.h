@@ -43,8 +43,9 @@ struct table_port {
     uint8_t proto; /* IPPROTO_* */
     uint16_t published;
     uint16_t target;
-    uint8_t families;  /* TABLE_IP4, TABLE_IP6 or both */
-    struct sw_ip host; /* the only address that it is published on; len 0: all */
+    uint8_t families;      /* TABLE_IP4, TABLE_IP6 or both */
+    bool follows_firewall; /* closed to other machines if this node has a firewall */
+    struct sw_ip host;     /* the only address that it is published on; len 0: all */
 };
 
 struct table_service {

@@ -195,7 +195,23 @@ static bool port_parse(const Swarm__V1__PortConfig *m, struct table_port *out)
                                                                          : IPPROTO_TCP;
     out->published = (uint16_t)m->published;
     out->target = (uint16_t)m->target;
+    out->follows_firewall =
+        m->source == SWARM__V1__PORT_CONFIG__SOURCE__DEFAULT && m->host_ip[0] == '\0';
     return port_parse_host(m->host_ip, out);
+}
+
+/* The default address of a database's port stands for the loopback addresses of both families. */
+static void service_add_port(struct index_service *s, const Swarm__V1__PortConfig *m)
+{
+    struct table_port *p = &s->ports[s->n_ports];
+
+    if (!port_parse(m, p))
+        return;
+    s->n_ports++;
+    if (m->source != SWARM__V1__PORT_CONFIG__SOURCE__DEFAULT || p->follows_firewall)
+        return;
+    p[1] = p[0];
+    s->n_ports += port_parse_host("::1", &p[1]);
 }
 
 static int compare_ports(const void *a, const void *b)
@@ -238,10 +254,9 @@ static void service_set(struct table_index *x, const Swarm__V1__NetworkService *
     s->vip = m->vip;
     s->prefer_local = m->prefer_local;
     if (m->n_ports > 0)
-        s->ports = sw_calloc(m->n_ports, sizeof(*s->ports));
+        s->ports = sw_calloc(2 * m->n_ports, sizeof(*s->ports));
     for (size_t i = 0; i < m->n_ports; i++)
-        if (port_parse(m->ports[i], &s->ports[s->n_ports]))
-            s->n_ports++;
+        service_add_port(s, m->ports[i]);
     if (s->n_ports > 1)
         qsort(s->ports, s->n_ports, sizeof(*s->ports), compare_ports);
     s->was_balanced = s->was_balanced || index_service_is_balanced(s);

@@ -82,6 +82,8 @@ static void overlay(struct fixture *f, uint64_t key, uint32_t subnet)
     build_service(&f->b, SERVICE, subnet + 4);
     if (ingress)
         build_port(&f->b, SWARM__V1__PORT_CONFIG__PROTOCOL__TCP, 8080, 80);
+    f->b.po[0].source = SWARM__V1__PORT_CONFIG__SOURCE__DEFAULT;
+    f->lab.nodes[0].k->firewall[0] = f->lab.nodes[0].k->firewall[1] = "ufw";
     for (unsigned i = 0; i < 3; i++)
         build_endpoint(&f->b, SERVICE, i == 0 ? 1 : 2, subnet + 5 + i);
     apply_table(f);
@@ -145,7 +147,7 @@ static const struct local {
 static void publish(struct fixture *f, const char *id, int ns, uint64_t network)
 {
     struct net_port ports[] = {
-        { .proto = NET_TCP, .target = 80 },
+        { .proto = NET_TCP, .target = 80, .follows_firewall = true },
         { .proto = NET_UDP, .target = 53, .family = NET_IP6, .host_ip6 = { 0xfd, [15] = 1 } },
     };
     struct net_attachment at = { .network = network };
