@@ -71,7 +71,7 @@ bool ports_have_host_ip(const json_t *spec)
     return false;
 }
 
-const char *ports_host_ip_of(const json_t *spec, const json_t *port)
+static const char *label_of(const json_t *spec, const json_t *port)
 {
     SW_CLEANUP(sw_free_ptr)
     char *key = cli_printf(SW_LABEL_HOST_IP ".%lld", (long long)js_int(port, "PublishedPort"));
@@ -79,19 +79,42 @@ const char *ports_host_ip_of(const json_t *spec, const json_t *port)
 
     if (label == NULL)
         label = json_object_get(js_get(spec, "Labels"), SW_LABEL_HOST_IP);
-    return sw_host_ip_choose(json_string_value(label), js_str(port, "HostIP"),
-                             strcmp(js_str(port, "PublishMode"), "host") != 0);
+    return json_string_value(label);
 }
 
-void ports_mark_open(json_t *spec)
+const char *ports_given_host_ip(const json_t *spec, const json_t *port)
+{
+    const char *label = label_of(spec, port);
+    const char *text = sw_host_ip_choose(label, js_str(port, "HostIP"),
+                                         strcmp(js_str(port, "PublishMode"), "host") != 0);
+
+    return label != NULL && strcmp(text, SW_HOST_IP_ALL) == 0 ? "" : text;
+}
+
+bool ports_has_default(const json_t *spec, const json_t *port)
+{
+    return *js_str(port, "HostIP") == '\0' && label_of(spec, port) == NULL;
+}
+
+const char *ports_host_ip_of(const json_t *spec, const json_t *port)
+{
+    bool tcp = strcmp(js_str(port, "Protocol"), "tcp") == 0;
+
+    if (ports_has_default(spec, port) &&
+        sw_host_ip_database((uint32_t)js_int(port, "TargetPort"), tcp) != NULL)
+        return SW_HOST_IP_LOOPBACK;
+    return ports_given_host_ip(spec, port);
+}
+
+void ports_mark_default(json_t *ports)
 {
     size_t i;
     json_t *port;
 
-    json_array_foreach(js_get(spec, "EndpointSpec.Ports"), i, port)
+    json_array_foreach(ports, i, port)
     {
         if (*js_str(port, "HostIP") == '\0')
-            js_set_str(port, "HostIP", SW_HOST_IP_ALL);
+            js_set(port, "DefaultHostIP", json_true());
     }
 }
 

@@ -33,8 +33,12 @@ bool ports_have_host_ip(const json_t *spec);
 /** ports_host_ip_of() - the address that the managers will choose for @port of the ServiceSpec @spec,
  * whose labels take precedence. Borrowed; "" if it has none. */
 const char *ports_host_ip_of(const json_t *spec, const json_t *port);
-/** ports_mark_open() - for an update: ask for all addresses for the ports of the ServiceSpec @spec
- * that have none. Otherwise they would keep the addresses that they have in the cluster. */
-void ports_mark_open(json_t *spec);
+/** ports_given_host_ip() - likewise without the default, as the stored specification will show it. */
+const char *ports_given_host_ip(const json_t *spec, const json_t *port);
+/** ports_has_default() - whether neither @port nor a label of @spec gives it an address. */
+bool ports_has_default(const json_t *spec, const json_t *port);
+/** ports_mark_default() - for an update: ask for the default for those of the array @ports that have no
+ * address. They would otherwise keep their present ones. */
+void ports_mark_default(json_t *ports);
 
 #endif

@@ -58,10 +58,12 @@ static void resolve_host_ips(json_t *spec)
 
     json_array_foreach(js_get(spec, "EndpointSpec.Ports"), i, port)
     {
+        const char *given = ports_given_host_ip(spec, port);
         struct sw_err ignored;
         struct sw_ip ip;
 
-        if (sw_host_ip_parse(ports_host_ip_of(spec, port), &ip, &ignored) == 0)
+        json_object_del(port, "DefaultHostIP");
+        if (strcmp(given, SW_HOST_IP_ALL) != 0 && sw_host_ip_parse(given, &ip, &ignored) == 0)
             js_set_str(port, "HostIP", sw_ip_text(ip).s);
     }
 }

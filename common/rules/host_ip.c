@@ -79,3 +79,26 @@ const char *sw_host_ip_choose(const char *label, const char *own, bool ingress)
         return label;
     return label == NULL || sw_host_ip_of(own).len != 0 ? own : SW_HOST_IP_FALLBACK;
 }
+
+/* Not listed: ports that web applications use too, such as 8123 and 9000, and those for TLS. */
+const char *sw_host_ip_database(uint32_t target, bool tcp)
+{
+    static const struct {
+        uint32_t port;
+        const char *name;
+    } known[] = {
+        { 1433, "SQL Server" },  { 1521, "Oracle" },        { 1883, "MQTT" },
+        { 2181, "ZooKeeper" },   { 2379, "etcd" },          { 3306, "MySQL" },
+        { 4222, "NATS" },        { 5432, "PostgreSQL" },    { 5672, "AMQP" },
+        { 5984, "CouchDB" },     { 6379, "Redis" },         { 6432, "PgBouncer" },
+        { 7687, "Neo4j" },       { 8086, "InfluxDB" },      { 9042, "Cassandra" },
+        { 9092, "Kafka" },       { 9200, "Elasticsearch" }, { 11211, "Memcached" },
+        { 11300, "Beanstalkd" }, { 26257, "CockroachDB" },  { 26379, "Redis Sentinel" },
+        { 27017, "MongoDB" },    { 33060, "MySQL" },        { 61616, "ActiveMQ" },
+    };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(known); i++)
+        if (known[i].port == target && (tcp || target == 11211))
+            return known[i].name;
+    return NULL;
+}

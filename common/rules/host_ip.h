@@ -15,8 +15,10 @@
  * present one, because Docker's client does not send the field. */
 #define SW_HOST_IP_ALL "*"
 
+#define SW_HOST_IP_LOOPBACK "127.0.0.1"
+
 /* Replaces an unusable address, so that a mistake does not open the port on all addresses. */
-#define SW_HOST_IP_FALLBACK "127.0.0.1"
+#define SW_HOST_IP_FALLBACK SW_HOST_IP_LOOPBACK
 #define SW_HOST_IP_IF_INVALID                                                                      \
     "a port that has no other address is published on " SW_HOST_IP_FALLBACK " only"
 
@@ -43,5 +45,9 @@ int sw_host_ip_check(const char *text, bool ingress, struct sw_err *err);
 /** sw_host_ip_choose() - the address of a port, given the value of its @label (NULL if there is
  * none) and its @own address. Return: one of these two, or SW_HOST_IP_FALLBACK. */
 const char *sw_host_ip_choose(const char *label, const char *own, bool ingress);
+
+/** sw_host_ip_database() - the database, cache or broker whose well-known port is @target. Without an
+ * address, such a port is published on loopback. Return: a static name; NULL for other ports. */
+const char *sw_host_ip_database(uint32_t target, bool tcp);
 
 #endif

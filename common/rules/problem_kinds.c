@@ -270,6 +270,19 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .remedy = "Deploy a corrected version. To keep the earlier one, run \"swarm service update\" "
                 "without options.",
       .command = "swarm service why NAME" },
+    { .name = "port-closed",
+      .severity = SW_PROBLEM_WARNING,
+      .object = SW_PROBLEM_OF_SERVICE,
+      .check = "services",
+      .subject = "Service",
+      .predicate = "has a port that a firewall closes",
+      .meaning =
+          "A port has no address, and a node's firewall drops incoming connections by default.",
+      .remedy =
+          "To open it to every machine, set the service label swarm.host-ip.PORT=*. To keep it "
+          "closed, set that label to 127.0.0.1. A rule of the firewall does not open it.",
+      .command = "swarm service inspect --pretty NAME",
+      .page = "../firewalls.md#opening-a-published-port" },
     { .name = "port-unrestricted",
       .severity = SW_PROBLEM_WARNING,
       .object = SW_PROBLEM_OF_SERVICE,

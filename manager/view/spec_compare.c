@@ -149,10 +149,18 @@ static void normalize_task(void *msg)
     drop_if_empty(&t->log_driver);
 }
 
+/* Nodes apply the source of an ingress port without its tasks. */
 static void normalize_endpoint(void *msg)
 {
     Swarm__V1__EndpointSpec *e = msg;
 
+    for (size_t i = 0; i < e->n_ports; i++) {
+        Swarm__V1__PortConfig *p = e->ports[i];
+
+        if (p->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS ||
+            p->source == SWARM__V1__PORT_CONFIG__SOURCE__ALL)
+            p->source = SWARM__V1__PORT_CONFIG__SOURCE__GIVEN;
+    }
     sort(e->ports, e->n_ports, key_of_message);
 }
 
@@ -174,8 +182,15 @@ static void normalize_service(void *msg)
         normalize_task(s->task);
     if (exclusive_lease_ns(s->task) != 0 && view_label(s->annotations, SW_LABEL_EXCLUSIVE) == NULL)
         s->task->container->exclusive_lease_ns = 0; /* the default depends on the replicas */
+    for (size_t i = 0; s->endpoint != NULL && i < s->endpoint->n_ports; i++) {
+        Swarm__V1__PortConfig *p = s->endpoint->ports[i];
+
+        /* The leader gives the default to a port of an earlier version without being asked. */
+        if (p->source == SWARM__V1__PORT_CONFIG__SOURCE__DEFAULT && p->host_ip[0] == '\0')
+            p->source = SWARM__V1__PORT_CONFIG__SOURCE__GIVEN;
+    }
     if (s->endpoint != NULL)
-        normalize_endpoint(s->endpoint);
+        sort(s->endpoint->ports, s->endpoint->n_ports, key_of_message);
     drop_if_empty(&s->endpoint);
     normalize_update(s->update);
     normalize_update(s->rollback);

@@ -57,7 +57,7 @@ def measure_failover(c: Cluster) -> None:
 def prepare(c: Cluster) -> tuple[Node, dict[str, str]]:
     """Starts three servers on one VM. Returns it, and the directory of each."""
     def options(kind: str) -> tuple[str, ...]:
-        return (*postgres.OPTIONS, "--publish", f"mode=host,published={PORTS[kind]},target=5432")
+        return (*postgres.OPTIONS, "--publish", f"mode=host,published={PORTS[kind]},target=5432,host_ip=0.0.0.0")
 
     script = f"until [ -e /data/ready ]; do sleep 1; done; {postgres.SERVER}"
     c.service("replicated", "bench", "128M", script, *options("replicated"))

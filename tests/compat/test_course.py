@@ -169,6 +169,7 @@ def test_course_section_gives_the_documented_output(lab, title):
 
 def test_host_traffic_works_after_the_course(lab):
     realistic_host.check_host_traffic(lab, 1)
+    lab.docker("service", "update", "--detach", "--label-add", "swarm.host-ip.4000=*", "friendlyhello_web")
     for network, peer, node in (("cloud", "10.0.1.10", "10.0.0.1"), ("vpn", "10.1.0.10", "100.64.0.1")):
         curl = (network, "--", "curl", "-s", "--max-time", "10", "--interface", peer, node + ":4000")
         wait_for(f"the stack from {peer}", lambda curl=curl: "Visits" in lab.run(*curl, check=False), 90)
@@ -176,7 +177,7 @@ def test_host_traffic_works_after_the_course(lab):
 
 def test_host_traffic_works_while_a_service_publishes_ssh_and_dns(lab):
     created = lab.docker("service", "create", "--detach", "--name", "gitea", "-p", "22:80", "-p", "53:80",
-                         "-p", "53:53/udp", "friendlyhello")
+                         "-p", "53:53/udp", "--label", "swarm.host-ip=*", "friendlyhello")
     assert "SSH" in created.stderr
     curl = ("cloud", "--", "curl", "-s", "--max-time", "10", "10.0.0.1:53")
     wait_for("the service", lambda: "Visits" in lab.run(*curl, check=False), 90)

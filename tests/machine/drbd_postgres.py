@@ -67,7 +67,7 @@ def client(node: Node, program: str, *args: str, port: int = 5432) -> str:
 def deploy(c: Cluster) -> None:
     """Creates the service "db" with the replicated volume "pgdata"."""
     c.service("db", "pgdata", f"{VOLUME_MIB}M", SERVER, *OPTIONS,
-              "--publish", "mode=host,published=5432,target=5432")
+              "--publish", "mode=host,published=5432,target=5432,host_ip=0.0.0.0")
     primary, _ = c.wait_state("pgdata")
     primary.until(f"test -d {primary.mount_point('pgdata')}/_data")
     primary.sh("swarm volume import --force --replace pgdata </files/database.tar", 300)

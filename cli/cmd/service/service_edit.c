@@ -194,6 +194,19 @@ static bool has_port(const json_t *list, const json_t *port, bool published_too)
     return false;
 }
 
+/* Whether @add has @port, which has no address, with one. Both together would conflict. */
+static bool gets_address(const json_t *add, const json_t *port)
+{
+    for (size_t i = 0; *js_str(port, "HostIP") == '\0' && i < json_array_size(add); i++) {
+        const json_t *p = json_array_get(add, i);
+
+        if (*js_str(p, "HostIP") != '\0' && same_port(port, p, false) &&
+            js_int(p, "PublishedPort") == js_int(port, "PublishedPort"))
+            return true;
+    }
+    return false;
+}
+
 static int by_port(const void *x, const void *y)
 {
     const json_t *a = *(json_t *const *)x, *b = *(json_t *const *)y;
@@ -219,7 +232,6 @@ static int edit_ports(json_t *spec, const struct args *args, struct sw_err *err)
 {
     json_auto_t *add = json_array();
     json_auto_t *rm = json_array();
-    bool had_address = ports_have_host_ip(spec);
     json_t *list;
 
     if (!args_set(args, "publish-add") && !args_set(args, "publish-rm"))
@@ -227,6 +239,7 @@ static int edit_ports(json_t *spec, const struct args *args, struct sw_err *err)
     if (parse_ports(args_list(args, "publish-add"), add, err) < 0 ||
         parse_ports(args_list(args, "publish-rm"), rm, err) < 0)
         return err->code;
+    ports_mark_default(add);
     list = js_arr(spec, "EndpointSpec.Ports");
     for (size_t i = json_array_size(list); i-- > 0;) {
         json_t *port = json_array_get(list, i);
@@ -235,7 +248,7 @@ static int edit_ports(json_t *spec, const struct args *args, struct sw_err *err)
             js_set_str(port, "Protocol", "tcp");
         if (js_get(port, "PublishMode") == NULL)
             js_set_str(port, "PublishMode", "ingress");
-        if (has_port(rm, port, false))
+        if (has_port(rm, port, false) || gets_address(add, port))
             json_array_remove(list, i);
     }
     for (size_t i = 0; i < json_array_size(add); i++) {
@@ -243,8 +256,6 @@ static int edit_ports(json_t *spec, const struct args *args, struct sw_err *err)
             json_array_append(list, json_array_get(add, i));
     }
     sort_objects(list, by_port);
-    if (had_address)
-        ports_mark_open(spec);
     drop_if_empty(spec, "EndpointSpec.Ports");
     return 0;
 }

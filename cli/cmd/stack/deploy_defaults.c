@@ -83,7 +83,7 @@ int deploy_set_defaults(struct deploy *d, struct sw_err *err)
 }
 
 /* Return: a sentence about @port, for sw_free(); NULL if it is published on loopback. */
-static char *describe_port(const json_t *spec, const json_t *port)
+static char *describe_port(const json_t *spec, const json_t *port, bool has_firewall)
 {
     SW_CLEANUP(sw_free_ptr)
     char *address = cli_strdup(sw_ip_text(sw_host_ip_of(ports_host_ip_of(spec, port))).s);
@@ -94,14 +94,16 @@ static char *describe_port(const json_t *spec, const json_t *port)
 
     if (text_prefix(address, "127.") || strcmp(address, "::1") == 0)
         return NULL;
-    return cli_printf("%s becomes public on %s: %s, port %lld/%s",
+    return cli_printf("%s becomes public on %s%s: %s, port %lld/%s",
                       js_int(port, "PublishedPort") != 0 ? number : "A free port",
-                      *address != '\0' ? address : nodes, js_str(spec, "Name"),
-                      (long long)js_int(port, "TargetPort"), js_str(port, "Protocol"));
+                      *address != '\0' ? address : nodes,
+                      has_firewall && ports_has_default(spec, port) ? " without a firewall" : "",
+                      js_str(spec, "Name"), (long long)js_int(port, "TargetPort"),
+                      js_str(port, "Protocol"));
 }
 
 /* Return: an object whose keys are the sentences about the ports of @spec, which may be NULL. */
-static json_t *public_ports(const json_t *spec)
+static json_t *public_ports(const json_t *spec, bool has_firewall)
 {
     json_t *all = json_object();
     const json_t *port;
@@ -109,7 +111,7 @@ static json_t *public_ports(const json_t *spec)
 
     json_array_foreach(js_get(spec, PORTS), i, port)
     {
-        SW_CLEANUP(sw_free_ptr) char *text = describe_port(spec, port);
+        SW_CLEANUP(sw_free_ptr) char *text = describe_port(spec, port, has_firewall);
 
         if (text != NULL)
             json_object_set_new(all, text, json_true());
@@ -117,15 +119,32 @@ static json_t *public_ports(const json_t *spec)
     return all;
 }
 
+static bool some_node_has_firewall(const struct deploy *d)
+{
+    json_auto_t *nodes = NULL;
+    struct sw_err ignored;
+    const json_t *node;
+    size_t i;
+
+    (void)client_call(d->client, "GET", "/nodes", NULL, &nodes, &ignored);
+    json_array_foreach(nodes, i, node)
+    {
+        if (js_get(node, "Description.Firewall") != NULL)
+            return true;
+    }
+    return false;
+}
+
 void deploy_print_ports(const struct deploy *d)
 {
+    bool has_firewall = some_node_has_firewall(d);
     const json_t *spec;
     size_t i;
 
     json_array_foreach(js_get(d->wanted, "services"), i, spec)
     {
-        json_auto_t *before = public_ports(stored_spec(d, spec));
-        json_auto_t *after = public_ports(spec);
+        json_auto_t *before = public_ports(stored_spec(d, spec), has_firewall);
+        json_auto_t *after = public_ports(spec, has_firewall);
         const char *text;
         json_t *ignored;
 

@@ -167,6 +167,8 @@ int stack_check(struct deploy *d, struct sw_err *err)
             check_refs(d, js_get(container, "Configs"), "config", err) < 0)
             return err->code;
         check_ports(d, all, each);
+        if (json_object_get(d->services, js_str(each, "Name")) != NULL)
+            ports_mark_default(js_get(each, "EndpointSpec.Ports"));
     }
     return 0;
 }

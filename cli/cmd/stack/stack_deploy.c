@@ -15,7 +15,6 @@
 #include "cli/cmd/stack/stack_deploy.h"
 #include "cli/render/escape.h"
 #include "cli/spec/imageref.h"
-#include "cli/spec/ports.h"
 #include "cli/stackfile/dependencies.h"
 
 #define IMAGE     "TaskTemplate.ContainerSpec.Image"
@@ -277,8 +276,6 @@ static int update_service(struct deploy *d, json_t *spec, const json_t *old, con
 
         js_set_int(spec, "TaskTemplate.ForceUpdate",
                    js_int(now, "Spec.TaskTemplate.ForceUpdate") + force);
-        if (ports_have_host_ip(js_get(now, "Spec")))
-            ports_mark_open(spec);
         url_path(&url, "/services/", js_str(old, "ID"), "/update");
         url_query(&url, "version", version);
         r = send_service(d,

@@ -9,6 +9,7 @@
 #include "common/base/macro.h"
 #include "common/json/member.h"
 #include "common/json/table.h"
+#include "common/rules/host_ip.h"
 #include "common/rules/log_driver.h"
 #include "manager/api/codec/part_codec.h"
 #include "manager/view/predicates.h"
@@ -237,16 +238,50 @@ static const char *const protocols[] = { "tcp", "udp", "sctp", NULL };
 static const char *const publish_modes[] = { "ingress", "host", NULL };
 
 typedef Swarm__V1__PortConfig Port;
+#define PORT_FIELDS                                                                                \
+    F(Port, name, "Name", CODEC_STRING),                                                           \
+        F_ENUM(Port, protocol, "Protocol", protocols, "invalid protocol value"),                   \
+        F(Port, target, "TargetPort", CODEC_U32), F(Port, published, "PublishedPort", CODEC_U32),  \
+        F_ENUM(Port, mode, "PublishMode", publish_modes, "invalid publish mode value")
+
 static const struct codec_field port_fields[] = {
-    F(Port, name, "Name", CODEC_STRING),
-    F_ENUM(Port, protocol, "Protocol", protocols, "invalid protocol value"),
-    F(Port, target, "TargetPort", CODEC_U32),
-    F(Port, published, "PublishedPort", CODEC_U32),
-    F_ENUM(Port, mode, "PublishMode", publish_modes, "invalid publish mode value"),
-    F(Port, host_ip, "HostIP", CODEC_STRING), /* an extension */
+    PORT_FIELDS, F(Port, host_ip, "HostIP", CODEC_STRING), /* an extension */
 };
 const struct codec codec_port =
     CODEC("PortConfig", swarm__v1__port_config__descriptor, port_fields);
+
+static int read_host_ip(void *msg, const json_t *v, struct sw_err *err)
+{
+    return json_is_string(v) ? pb_set_string(&((Port *)msg)->host_ip, json_string_value(v))
+                             : codec_type_error(v, "HostIP", "string", err);
+}
+
+/* Like a dynamic port number, a default address is shown only in the service's Endpoint. A client
+ * would send it back as its own choice. */
+static int write_host_ip(const void *msg, json_t *o, const char *name)
+{
+    const Port *p = msg;
+    const char *ip = p->source == SWARM__V1__PORT_CONFIG__SOURCE__ALL ? SW_HOST_IP_ALL : p->host_ip;
+
+    if (p->source == SWARM__V1__PORT_CONFIG__SOURCE__DEFAULT || ip[0] == '\0')
+        return 0;
+    return json_object_set_new(o, name, json_string(ip));
+}
+
+static int read_default_host_ip(void *msg, const json_t *v, struct sw_err *err)
+{
+    if (json_is_true(v))
+        ((Port *)msg)->source = SWARM__V1__PORT_CONFIG__SOURCE__DEFAULT;
+    return json_is_boolean(v) ? 0 : codec_type_error(v, "DefaultHostIP", "bool", err);
+}
+
+static const struct codec_field requested_port_fields[] = {
+    PORT_FIELDS,
+    F_CUSTOM("HostIP", read_host_ip, write_host_ip),
+    F_CUSTOM("DefaultHostIP", read_default_host_ip, NULL),
+};
+static const struct codec codec_requested_port =
+    CODEC("PortConfig", swarm__v1__port_config__descriptor, requested_port_fields);
 
 static int read_endpoint_mode(void *msg, const json_t *v, struct sw_err *err)
 {
@@ -278,7 +313,7 @@ static int write_endpoint_mode(const void *msg, json_t *o, const char *name)
 
 static const struct codec_field endpoint_fields[] = {
     F_CUSTOM("Mode", read_endpoint_mode, write_endpoint_mode),
-    F_MSGS(Swarm__V1__EndpointSpec, ports, "Ports", codec_port),
+    F_MSGS(Swarm__V1__EndpointSpec, ports, "Ports", codec_requested_port),
 };
 const struct codec codec_endpoint_spec =
     CODEC("EndpointSpec", swarm__v1__endpoint_spec__descriptor, endpoint_fields);

@@ -8,9 +8,12 @@
 #include "common/rules/host_ip.h"
 #include "common/rules/label.h"
 #include "common/rules/settings/warnings.h"
+#include "manager/service/scheduler/closed_ports.h"
+#include "manager/view/spec_compare.h"
 #include "proto/pb.h"
 
-#define INVALID "rpc error: code = InvalidArgument desc = "
+#define INVALID      "rpc error: code = InvalidArgument desc = "
+#define SOURCE(name) SWARM__V1__PORT_CONFIG__SOURCE__##name
 
 const struct level_feature host_ip_feature = { "publishing a port on a host address",
                                                SW_LEVEL_NETWORK, true };
@@ -23,49 +26,9 @@ bool host_ip_is_used(const Swarm__V1__ServiceSpec *spec)
     return false;
 }
 
-/* ---- updates --------------------------------------------------------------------------------- */
-
-/* How a port of the new specification is recognized in the current one, the closest match first.
- * The protocol is always the same. */
-enum match { MATCH_ADDRESS, MATCH_NUMBERS, MATCH_PUBLISHED, MATCH_TARGET, MATCHES };
-
-static bool matches(const Swarm__V1__PortConfig *new, const Swarm__V1__PortConfig *old,
-                    enum match how)
+static bool is_unspecified(struct sw_ip ip)
 {
-    bool published = new->published == old->published;
-    bool target = new->target == old->target;
-
-    if (new->protocol != old->protocol)
-        return false;
-    if (how == MATCH_ADDRESS)
-        return published && new->host_ip[0] != '\0' &&
-               sw_ip_equal(sw_host_ip_of(new->host_ip), sw_host_ip_of(old->host_ip));
-    if (how == MATCH_NUMBERS)
-        return published && target;
-    return how == MATCH_PUBLISHED ? published && new->published != 0 : target;
-}
-
-/* Each current port is paired with at most one new port, because a port may be listed once for each
- * of several addresses. */
-static void inherit(Swarm__V1__EndpointSpec *next, const Swarm__V1__EndpointSpec *current)
-{
-    SW_CLEANUP(sw_free_ptr)
-    bool *paired = sw_calloc(next->n_ports + current->n_ports, sizeof(bool));
-    bool *taken = paired + next->n_ports;
-
-    for (enum match how = 0; how < MATCHES; how++) {
-        for (size_t i = 0; i < next->n_ports; i++) {
-            Swarm__V1__PortConfig *p = next->ports[i];
-
-            for (size_t k = 0; !paired[i] && k < current->n_ports; k++) {
-                if (taken[k] || !matches(p, current->ports[k], how))
-                    continue;
-                paired[i] = taken[k] = true;
-                if (p->host_ip[0] == '\0')
-                    pb_set_string(&p->host_ip, current->ports[k]->host_ip);
-            }
-        }
-    }
+    return sw_ip_equal(ip, (struct sw_ip){ .len = ip.len });
 }
 
 /* ---- labels ---------------------------------------------------------------------------------- */
@@ -97,13 +60,110 @@ static const char *label_value(const Swarm__V1__PortConfig *p, const Swarm__V1__
     return text != NULL && p->published != 0 ? text : view_label(a, SW_LABEL_HOST_IP);
 }
 
+/* ---- defaults -------------------------------------------------------------------------------- */
+
+static const char *database_of(const Swarm__V1__PortConfig *p)
+{
+    return sw_host_ip_database(p->target, p->protocol == SWARM__V1__PORT_CONFIG__PROTOCOL__TCP);
+}
+
+static void set_default(Swarm__V1__PortConfig *p)
+{
+    p->source = SOURCE(DEFAULT);
+    pb_set_string(&p->host_ip, database_of(p) != NULL ? SW_HOST_IP_LOOPBACK : "");
+}
+
+static bool is_default_loopback(const Swarm__V1__PortConfig *p)
+{
+    return p->source == SOURCE(DEFAULT) && database_of(p) != NULL &&
+           strcmp(p->host_ip, SW_HOST_IP_LOOPBACK) == 0;
+}
+
+static bool is_undecided(const Swarm__V1__PortConfig *p, const Swarm__V1__ServiceSpec *spec)
+{
+    return p->source == SOURCE(GIVEN) && p->host_ip[0] == '\0' &&
+           label_value(p, spec->annotations) == NULL;
+}
+
+/* ---- updates --------------------------------------------------------------------------------- */
+
+/* How a port of the new specification is recognized in the current one, the closest match first.
+ * The protocol is always the same. */
+enum match { MATCH_ADDRESS, MATCH_NUMBERS, MATCH_PUBLISHED, MATCH_TARGET, MATCHES };
+
+static bool matches(const Swarm__V1__PortConfig *new, const Swarm__V1__PortConfig *old,
+                    enum match how)
+{
+    bool published = new->published == old->published;
+    bool target = new->target == old->target;
+
+    if (new->protocol != old->protocol)
+        return false;
+    if (how == MATCH_ADDRESS)
+        return published && new->host_ip[0] != '\0' &&
+               sw_ip_equal(sw_host_ip_of(new->host_ip), sw_host_ip_of(old->host_ip));
+    if (how == MATCH_NUMBERS)
+        return published && target;
+    return how == MATCH_PUBLISHED ? published && new->published != 0 : target;
+}
+
+/* @p has no address in the request, and @old is the same port in @current. */
+static void inherit_port(Swarm__V1__PortConfig *p, const Swarm__V1__PortConfig *old,
+                         const Swarm__V1__ServiceSpec *current)
+{
+    bool asks_for_default = p->source == SOURCE(DEFAULT);
+
+    if (is_undecided(old, current) && old->published == p->published)
+        p->source = SOURCE(GIVEN);
+    else if (!asks_for_default && old->source == SOURCE(GIVEN) && old->host_ip[0] != '\0')
+        pb_set_string(&p->host_ip, old->host_ip);
+    else if (!asks_for_default && old->source == SOURCE(ALL) && old->target == p->target)
+        pb_set_string(&p->host_ip, SW_HOST_IP_ALL);
+    else
+        p->source = SOURCE(DEFAULT);
+}
+
+/* Each current port is paired with at most one new port, because a port may be listed once for each
+ * of several addresses. Those that inherit nothing get the source DEFAULT. */
+static void inherit(Swarm__V1__EndpointSpec *next, const Swarm__V1__ServiceSpec *current)
+{
+    const Swarm__V1__EndpointSpec *e = current != NULL ? current->endpoint : NULL;
+    size_t n = e != NULL ? e->n_ports : 0;
+    SW_CLEANUP(sw_free_ptr) bool *paired = sw_calloc(next->n_ports + n + 1, sizeof(bool));
+    bool *taken = paired + next->n_ports;
+
+    for (enum match how = 0; how < MATCHES; how++) {
+        for (size_t i = 0; i < next->n_ports; i++) {
+            Swarm__V1__PortConfig *p = next->ports[i];
+
+            for (size_t k = 0; !paired[i] && k < n; k++) {
+                if (taken[k] || !matches(p, e->ports[k], how))
+                    continue;
+                paired[i] = taken[k] = true;
+                if (p->host_ip[0] == '\0')
+                    inherit_port(p, e->ports[k], current);
+            }
+        }
+    }
+    for (size_t i = 0; i < next->n_ports; i++)
+        if (!paired[i])
+            next->ports[i]->source = SOURCE(DEFAULT);
+}
+
 static int resolve_port(Swarm__V1__PortConfig *p, const Swarm__V1__Annotations *a,
                         struct sw_err *err)
 {
     bool ingress = p->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS;
-    const char *text = sw_host_ip_choose(label_value(p, a), p->host_ip, ingress);
+    const char *label = label_value(p, a);
+    const char *text = sw_host_ip_choose(label, p->host_ip, ingress);
     struct sw_ip ip;
 
+    if (text[0] == '\0') {
+        if (p->source == SOURCE(DEFAULT))
+            set_default(p);
+        return 0;
+    }
+    p->source = label == NULL && strcmp(text, SW_HOST_IP_ALL) == 0 ? SOURCE(ALL) : SOURCE(GIVEN);
     if (sw_host_ip_parse(text, &ip, err) < 0 || (ingress && sw_host_ip_check_ingress(ip, err) < 0))
         return sw_err_wrap(err, INVALID "EndpointSpec");
     if (strcmp(p->host_ip, sw_ip_text(ip).s) != 0)
@@ -119,19 +179,127 @@ int host_ip_resolve(Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *
 
     if (e == NULL)
         return 0;
-    if (current != NULL && host_ip_is_used(current))
-        inherit(e, current->endpoint);
+    /* A preview resolves a specification twice, so an earlier outcome is taken back first. */
+    for (size_t i = 0; i < e->n_ports; i++) {
+        if (is_default_loopback(e->ports[i]))
+            pb_set_string(&e->ports[i]->host_ip, "");
+        else if (e->ports[i]->source == SOURCE(ALL))
+            pb_set_string(&e->ports[i]->host_ip, SW_HOST_IP_ALL);
+    }
+    inherit(e, current);
     for (size_t i = 0; r == 0 && i < e->n_ports; i++)
         r = resolve_port(e->ports[i], spec->annotations, err);
     return r;
+}
+
+/* ---- undecided ports ------------------------------------------------------------------------- */
+
+/* Return: the first port of @spec, which may be NULL, with the numbers and the protocol of @p. */
+static const Swarm__V1__PortConfig *same_port_in(const Swarm__V1__ServiceSpec *spec,
+                                                 const Swarm__V1__PortConfig *p)
+{
+    for (size_t i = 0; spec != NULL && spec->endpoint != NULL && i < spec->endpoint->n_ports; i++)
+        if (matches(p, spec->endpoint->ports[i], MATCH_NUMBERS))
+            return spec->endpoint->ports[i];
+    return NULL;
+}
+
+bool host_ip_is_deploy(const Swarm__V1__ServiceSpec *spec)
+{
+    for (size_t i = 0; spec->endpoint != NULL && i < spec->endpoint->n_ports; i++)
+        if (spec->endpoint->ports[i]->source == SOURCE(DEFAULT))
+            return true;
+    return false;
+}
+
+/* Docker's API has no request for scaling: a client sends the specification back with a number. Fields
+ * that the leader derives may change with it, so another number is enough. */
+static bool is_scaling(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *current)
+{
+    /* all members of the union are message pointers */
+    return (spec->mode_case == current->mode_case &&
+            !pb_equal(spec->replicated, current->replicated)) ||
+           spec_same_but_replicas(spec, current);
+}
+
+/* A node that does not report its firewall could close a port by being upgraded. */
+static bool knows_all_firewalls(const struct view *v)
+{
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
+
+        if (n->description == NULL || n->description->firewall == NULL)
+            return false;
+    }
+    return true;
+}
+
+static void refuse_to_close(const Swarm__V1__PortConfig *p, const Swarm__V1__NodeDescription *node,
+                            struct sw_buf *why)
+{
+    bool is_first = why->len == 0;
+
+    sw_buf_puts(why, is_first ? "" : "; likewise ");
+    closed_ports_name(p, why);
+    if (!is_first)
+        return;
+    if (database_of(p) != NULL)
+        sw_buf_printf(why, " (%s) is public and would be closed", database_of(p));
+    else
+        sw_buf_printf(why, " would be closed by the firewall of %.30s", node->hostname);
+    sw_buf_puts(why, ": keep it open with ");
+    closed_ports_edit(p, true, why);
+    sw_buf_puts(why, ", or close it with ");
+    closed_ports_edit(p, false, why);
+}
+
+int host_ip_decide(const struct view *v, Swarm__V1__ServiceSpec *spec,
+                   const Swarm__V1__ServiceSpec *current, bool is_deploy, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
+    const Swarm__V1__EndpointSpec *e = spec->endpoint;
+    bool replaces_tasks;
+
+    if (e == NULL || e->n_ports == 0 || current == NULL ||
+        (!is_deploy && is_scaling(spec, current)))
+        return 0;
+    replaces_tasks = !spec_same_task(spec->task, current->task);
+    for (size_t i = 0; i < e->n_ports; i++) {
+        Swarm__V1__PortConfig *p = e->ports[i];
+        const Swarm__V1__NodeDescription *node;
+
+        if (!is_undecided(p, spec))
+            continue;
+        node = closed_ports_firewall(v, spec, p);
+        if (database_of(p) != NULL || node != NULL)
+            refuse_to_close(p, node, &why);
+        /* Only a new task can take over a change of a host-mode port. */
+        else if ((replaces_tasks || p->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS) &&
+                 knows_all_firewalls(v))
+            set_default(p);
+    }
+    return why.len > 0 ? sw_err_set(err, SW_E_INVALID, "%s", sw_buf_str(&why)) : 0;
+}
+
+void host_ip_roll_back(Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *current)
+{
+    for (size_t i = 0; spec->endpoint != NULL && i < spec->endpoint->n_ports; i++) {
+        Swarm__V1__PortConfig *p = spec->endpoint->ports[i];
+        const Swarm__V1__PortConfig *now = is_undecided(p, spec) ? same_port_in(current, p) : p;
+
+        if (now != p && (now == NULL || now->source == SOURCE(DEFAULT) ||
+                         !is_unspecified(sw_host_ip_of(now->host_ip))))
+            set_default(p);
+    }
 }
 
 /* ---- warnings -------------------------------------------------------------------------------- */
 
 static bool is_on_every_node(struct sw_ip ip)
 {
-    return sw_ip_equal(ip, (struct sw_ip){ .len = ip.len }) ||
-           sw_ip_equal(ip, sw_host_ip_of("::1")) || (ip.len == 4 && sw_ip4_number(ip) >> 24 == 127);
+    return is_unspecified(ip) || sw_ip_equal(ip, sw_host_ip_of("::1")) ||
+           (ip.len == 4 && sw_ip4_number(ip) >> 24 == 127);
 }
 
 /* Nodes report only the addresses that the cluster uses, and the IPv4 subnets of their routes. */
@@ -184,6 +352,30 @@ static void warn_of_labels(const Swarm__V1__ServiceSpec *spec, struct sw_strs *o
     }
 }
 
+void host_ip_warn_of_defaults(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                              const Swarm__V1__ServiceSpec *current, struct sw_strs *out)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+
+    for (size_t i = 0; spec->endpoint != NULL && i < spec->endpoint->n_ports; i++) {
+        const Swarm__V1__PortConfig *p = spec->endpoint->ports[i];
+        const Swarm__V1__PortConfig *old = is_default_loopback(p) ? same_port_in(current, p) : p;
+
+        if (old == p || (old != NULL && strcmp(old->host_ip, p->host_ip) == 0))
+            continue;
+        closed_ports_name(p, &text);
+        sw_buf_printf(&text,
+                      " (%s) is published on " SW_HOST_IP_LOOPBACK " only; open it to other "
+                      "machines with ",
+                      database_of(p));
+        closed_ports_edit(p, true, &text);
+        sw_strs_add(out, sw_buf_str(&text));
+        sw_buf_clear(&text);
+    }
+    if (closed_ports_find(v, spec, &text))
+        sw_strs_add(out, sw_buf_str(&text));
+}
+
 void host_ip_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                   const Swarm__V1__ServiceSpec *current, struct sw_strs *out)
 {
@@ -191,6 +383,7 @@ void host_ip_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec,
     const Swarm__V1__EndpointSpec *e = spec->endpoint;
 
     warn_of_labels(spec, out);
+    host_ip_warn_of_defaults(v, spec, current, out);
     for (size_t i = 0; e != NULL && i < e->n_ports && seen.n < SW_LABEL_WARNINGS_MAX; i++) {
         const Swarm__V1__PortConfig *p = e->ports[i];
         enum presence presence;

@@ -7,12 +7,18 @@
  * 2. The label swarm.host-ip.
  * 3. The port's field HostIP.
  * 4. In an update, the address that the port has now. Docker's client drops the field from what it
- *    sends back, and that must not open the port on all addresses.
+ *    sends back, and that must not open the port on all addresses. A client that knows the field
+ *    skips this step with DefaultHostIP, which is read into PortConfig.source.
+ * 5. The default: loopback for the port of a database. Any other port gets all addresses, but a node
+ *    with a firewall closes it to other machines.
  *
  * A label with an unusable address is skipped, but the port then gets 127.0.0.1 if 3 and 4 give none.
  *
  * Labels come first because a client that knows the field sends back the result of an old label.
- * The stored specification has the outcome in PortConfig.host_ip. */
+ * The stored specification has the outcome in PortConfig.host_ip and PortConfig.source.
+ *
+ * An *undecided* port is one that an earlier version stored without an address. It is open on every
+ * node, and gets the default only when that does not close it. */
 #ifndef SWARM_MANAGER_API_CONTROL_HOST_IP_H
 #define SWARM_MANAGER_API_CONTROL_HOST_IP_H
 
@@ -32,12 +38,33 @@ extern const struct level_feature host_ip_feature;
 int host_ip_resolve(Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *current,
                     struct sw_err *err);
 
+/** host_ip_is_deploy() - whether the unresolved @spec of a request has DefaultHostIP, and so was not
+ * merely read and sent back. */
+bool host_ip_is_deploy(const Swarm__V1__ServiceSpec *spec);
+
+/**
+ * host_ip_decide() - give the default to the undecided ports of the resolved update @spec
+ * @is_deploy: the result of host_ip_is_deploy(). Without it, scaling leaves the ports as they are.
+ *
+ * Return: 0; SW_E_INVALID, with the remedies, if that would close a port.
+ */
+int host_ip_decide(const struct view *v, Swarm__V1__ServiceSpec *spec,
+                   const Swarm__V1__ServiceSpec *current, bool is_deploy, struct sw_err *err);
+
+/** host_ip_roll_back() - give the default to each undecided port of the earlier @spec, unless it is
+ * open in @current. */
+void host_ip_roll_back(Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *current);
+
 /** host_ip_is_used() - whether a port of @spec has an address. */
 bool host_ip_is_used(const Swarm__V1__ServiceSpec *spec);
 
 /** host_ip_warn() - append to @out a text for each label of the resolved @spec that applies to no
- * port, and for each address that no node is known to have. @current: as above. */
+ * port, for each address that no node is known to have, and for the ports that the default closes.
+ * @current: as above. */
 void host_ip_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                   const Swarm__V1__ServiceSpec *current, struct sw_strs *out);
+/** host_ip_warn_of_defaults() - only the last of these. */
+void host_ip_warn_of_defaults(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                              const Swarm__V1__ServiceSpec *current, struct sw_strs *out);
 
 #endif

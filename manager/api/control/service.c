@@ -567,6 +567,7 @@ static int requested_spec(const struct update *u, const struct view_object *o,
 static int complete_update(struct control *c, const Swarm__V1__Service *was, uint64_t key,
                            Swarm__V1__ServiceSpec *next, struct sw_err *err)
 {
+    bool is_deploy = host_ip_is_deploy(next);
     int r;
 
     keep_mode(was->spec, next);
@@ -580,7 +581,7 @@ static int complete_update(struct control *c, const Swarm__V1__Service *was, uin
         r = keep_digest(was->spec->task, next->task, err);
     if (r == 0)
         rotate_settle(c->view, was, next->task);
-    return r;
+    return r == 0 ? host_ip_decide(c->view, next, was->spec, is_deploy, err) : r;
 }
 
 Swarm__V1__ServiceSpec *control_service_completed(struct control *c, const struct view_service *s,
@@ -601,7 +602,8 @@ void control_service_refusals(struct control *c, const struct view_service *s,
 
     if (was != NULL)
         mount_options_inherit(spec, was);
-    if (host_ip_resolve(spec, was, &why) < 0)
+    if (host_ip_resolve(spec, was, &why) < 0 ||
+        host_ip_decide(c->view, spec, was, host_ip_is_deploy(given), &why) < 0)
         sw_strs_add(out, why.msg);
     control_list_invalid(spec, was, out);
     replicated_mounts_resolve(c->view, spec, was, NULL);
@@ -623,6 +625,7 @@ static int complete_rollback(struct control *c, const struct view_service *vs,
     int r;
 
     keep_mode(vs->s->spec, next);
+    host_ip_roll_back(next, vs->s->spec);
     restored = pb_clone(next);
     r = check(c, next, restored, vs->o->key, err);
     if (r == 0)

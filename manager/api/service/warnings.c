@@ -290,10 +290,10 @@ json_t *api_service_preview(const struct api *a, struct data_change change)
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *next = NULL;
     SW_CLEANUP(sw_free_ptr) char *without_data = NULL;
     SW_CLEANUP(sw_free_ptr) char *refusal = NULL;
+    const Swarm__V1__ServiceSpec *was = NULL;
+    struct sw_err ignored;
 
     if (change.next != NULL) {
-        const Swarm__V1__ServiceSpec *was;
-
         change.service = service_of(a, change.next);
         was = change.service != NULL ? change.service->s->spec : NULL;
         refusal = find_refusals(a, change.service, change.next);
@@ -301,6 +301,8 @@ json_t *api_service_preview(const struct api *a, struct data_change change)
         replicated_mounts_resolve(a->view, next, was, NULL);
     }
     api_check_data(a, change, &answer);
+    if (next != NULL && host_ip_resolve(next, was, &ignored) == 0)
+        host_ip_warn_of_defaults(a->view, next, was, &answer.warnings);
     if (answer.without_data != NULL)
         without_data = sw_shown_copy(answer.without_data);
     return json_pack("{s:b,s:o,s:s*,s:s*}", "EvictsTasks", answer.evicts, "Warnings",

@@ -21,6 +21,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
+#include "manager/service/scheduler/closed_ports.h"
 #include "manager/status/problems/anonymous.h"
 #include "manager/status/problems/cluster.h"
 #include "manager/status/problems/diverged.h"
@@ -589,6 +590,30 @@ static void mark_departed(struct problems *p, const Swarm__V1__Volume *record)
     }
 }
 
+static const char *firewall_of(const Swarm__V1__Node *n)
+{
+    const Swarm__V1__NodeDescription *d = n != NULL ? n->description : NULL;
+
+    return d != NULL && d->firewall != NULL ? d->firewall->name : "";
+}
+
+/* The labels of a node with a firewall decide whether host-mode ports are on it. */
+static void mark_ports(struct problems *p, const Swarm__V1__Node *before,
+                       const Swarm__V1__Node *after)
+{
+    if (strcmp(firewall_of(before), firewall_of(after)) == 0 &&
+        (*firewall_of(after) == '\0' || !nodes_spec_differs(before, after)))
+        return;
+    sw_list_each(l, view_list(p->view, VIEW_SERVICE))
+    {
+        const struct view_object *o = sw_list_entry(l, struct view_object, link);
+        const Swarm__V1__ServiceSpec *spec = ((const Swarm__V1__Service *)o->msg)->spec;
+
+        if (spec != NULL && spec->endpoint != NULL && spec->endpoint->n_ports > 0)
+            mark_service(p, o->key);
+    }
+}
+
 static void node_changed(struct problems *p, const Swarm__V1__Node *before,
                          const Swarm__V1__Node *after)
 {
@@ -661,6 +686,7 @@ void problems_note(struct problems *p, const struct view_change *c)
         task_changed(p, c->before, c->after);
     } else if (c->kind == VIEW_NODE) {
         node_changed(p, c->before, c->after);
+        mark_ports(p, c->before, c->after);
         anonymous_index_note(&p->anonymous, c->key, c->before, c->after, mark_service_named, p);
     } else if (c->kind == VIEW_VOLUME) {
         diverged_index_note(&p->diverged, c);
@@ -673,6 +699,7 @@ void problems_note(struct problems *p, const struct view_change *c)
             mark_nodes(p);
     } else if (c->kind == VIEW_SERVICE &&
                (needs_search(c->before, c->after) || may_be_diverged(p, c->key) ||
+                closed_ports_find(p->view, ((const Swarm__V1__Service *)c->after)->spec, NULL) ||
                 anonymous_index_has(&p->anonymous, c->after) ||
                 sw_map_get(&p->findings, c->key) != NULL)) {
         mark_service(p, c->key);

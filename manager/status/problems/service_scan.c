@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/status/problems/service_scan.h"
+#include "manager/service/scheduler/closed_ports.h"
 
 #include <inttypes.h>
 
@@ -204,14 +205,23 @@ static void add_routes(json_t *list, const struct view_service *v)
                  sw_buf_str(&why), PROBLEMS_ERROR_MAX);
 }
 
-static void add_open_ports(json_t *list, const struct view_service *v)
+static void add_port_problem(json_t *list, const struct view_service *v, const char *kind,
+                             struct sw_buf *why)
+{
+    text_put(problem_add(list, kind, v->o->key, state_service_name(v->s),
+                         state_ms(v->s->meta->updated_ns)),
+             "error", sw_buf_str(why), PROBLEMS_ERROR_MAX);
+    sw_buf_clear(why);
+}
+
+static void add_ports(const struct service_scan *s, json_t *list, const struct view_service *v)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
 
     if (open_ports_find(v->s->spec, &why))
-        text_put(problem_add(list, "port-unrestricted", v->o->key, state_service_name(v->s),
-                             state_ms(v->s->meta->updated_ns)),
-                 "error", sw_buf_str(&why), PROBLEMS_ERROR_MAX);
+        add_port_problem(list, v, "port-unrestricted", &why);
+    if (closed_ports_find(s->view, v->s->spec, &why))
+        add_port_problem(list, v, "port-closed", &why);
 }
 
 static void describe_outage(const struct service_scan *s, struct sw_buf *out)
@@ -274,7 +284,7 @@ void service_scan_finish(struct service_scan *s, json_t *list, const struct view
         add_group(list, "failed", v, &s->failed);
     add_skipped(s, list, v);
     add_routes(list, v);
-    add_open_ports(list, v);
+    add_ports(s, list, v);
     add_group(list, "waiting", v, &s->waiting);
     /* A replica in a crash loop does not count, or the result would change with every attempt. */
     if (s->verdict.service.is_job || s->verdict.available > s->running_in_loop ||

@@ -72,7 +72,7 @@ class Database:
         c.service(self.name, self.name, "32M", "until [ -e $PGDATA/ready ]; do sleep 1; done; "
                   "exec postgres -c wal_keep_size=2MB", *drbd_postgres.OPTIONS,
                   *(f"--label={label}" for label in labels), *(f"--env={variable}" for variable in env),
-                  "--publish", f"mode=host,published={self.port},target=5432", target=target)
+                  "--publish", f"mode=host,published={self.port},target=5432,host_ip=0.0.0.0", target=target)
         primary, path = data(c, self.name)
         path += pgdata.removeprefix(target)
         primary.sh(f"install -d -o {drbd_postgres.NOBODY} -m 700 {path} && "

@@ -33,7 +33,7 @@ def convert_to_replicated(c):
     one.sh("swarm volume create files && cd /var/lib/swarm/volumes/files/_data && echo first >a && ln a b && "
            "ln -s a link && chown 7 a && chmod 640 a && touch -h -d @1000 a link")
     wait_for("the volume", lambda: "files" in c.swarm("volume", "ls", "--all-nodes"))
-    c.swarm("service", "create", "-d", "--no-resolve-image", "--name", "app", "--publish", "8081:80",
+    c.swarm("service", "create", "-d", "--no-resolve-image", "--name", "app", "--publish", "0.0.0.0:8081:80",
             "--mount", "source=files,target=/data", "web:1", "sh", "-c", TASK)
     check_files(one)
     c.swarm("volume", "convert", "--size", "32M", "files", "replicated")

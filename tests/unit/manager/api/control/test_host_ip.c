@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "manager/api/control/host_ip.h"
+#include "manager/view/spec_compare.h"
 #include "proto/pb.h"
 #include "tests/unit/manager/api/control/fake.h"
 
@@ -57,6 +58,11 @@ static void address_comes_from_label_then_field_then_current_port(void **state)
         { "0:80@10.0.0.1 0:81", "0:81 0:80", NULL, NULL, "[][10.0.0.1]" },
         { "1:80@10.0.0.1", "1:80@*", NULL, NULL, "[]" },
         { "1:80@10.0.0.1", "1:80", "swarm.host-ip", "*", "[]" },
+        { "", "16379:6379 0:5432 6379:80", NULL, NULL, "[127.0.0.1][127.0.0.1][]" },
+        { "", "1:6379@0.0.0.0 2:6379@*", NULL, NULL, "[0.0.0.0][]" },
+        { "", "1:6379 2:6379", "swarm.host-ip.2", "*", "[127.0.0.1][]" },
+        { "1:6379", "1:6379 2:5432", NULL, NULL, "[][127.0.0.1]" },
+        { "1:6379", "2:6379", NULL, NULL, "[127.0.0.1]" },
         { "", "1:80@web", NULL, NULL, ARG "EndpointSpec: invalid IP address: web" },
         { "", "1:80@::1", NULL, NULL,
           ARG "EndpointSpec: the routing mesh cannot publish a port on ::1; use 127.0.0.1 or host "
@@ -134,6 +140,126 @@ static void address_needs_level_4_on_workers_and_then_keeps_earlier_nodes_out(vo
     assert_int_equal(level_admit_node(f.m.view, &earlier, &err), SW_E_PRECONDITION);
 }
 
+static void set_firewall(uint64_t node, const char *name)
+{
+    struct txn *x = model_begin(&f.m);
+    Swarm__V1__NodeDescription *d = txn_edit_node(x, view_node(f.m.view, node))->description;
+
+    d->feature_level = SW_LEVEL_OWN;
+    pb_free(sw_steal(d->firewall));
+    if (name != NULL) {
+        d->firewall = pb_new(&swarm__v1__node_firewall__descriptor);
+        pb_set_string(&d->firewall->name, name);
+    }
+    model_commit(&f.m, x);
+}
+
+static const Swarm__V1__Service *stored(void)
+{
+    return view_by_name(f.m.view, VIEW_SERVICE, "a")->msg;
+}
+
+/* As an earlier version has stored it. */
+static void store_undecided(const char *ports)
+{
+    struct sw_err err;
+    struct txn *x;
+    Swarm__V1__EndpointSpec *e;
+
+    assert_int_equal(create("a", ports, &err), 0);
+    x = model_begin(&f.m);
+    e = txn_edit_service(x, view_service(f.m.view, stored()->meta->key))->spec->endpoint;
+    for (size_t i = 0; i < e->n_ports; i++) {
+        e->ports[i]->source = SWARM__V1__PORT_CONFIG__SOURCE__GIVEN;
+        pb_set_string(&e->ports[i]->host_ip, "");
+    }
+    model_commit(&f.m, x);
+}
+
+/* @spec: owned; NULL for a rollback. */
+static int update(Swarm__V1__ServiceSpec *spec, uint64_t replicas, struct sw_err *err)
+{
+    struct control_service_update u = {
+        .what = "a", .version = stored()->meta->version, .rollback = spec == NULL, .spec = spec
+    };
+    struct outcome o = { 0 };
+    int r;
+
+    if (spec != NULL)
+        spec->replicated->replicas = replicas;
+    r = control_service_update(&f.c, &u, on_done, &o, err);
+    if (r == 0)
+        decide();
+    return r;
+}
+
+static void assert_port(const char *host_ip, bool is_default)
+{
+    const Swarm__V1__PortConfig *p = stored()->spec->endpoint->ports[0];
+
+    assert_string_equal(p->host_ip, host_ip);
+    assert_int_equal(p->source == SWARM__V1__PORT_CONFIG__SOURCE__DEFAULT, is_default);
+}
+
+static void stored_database_port_stays_open_until_the_user_chooses(void **state)
+{
+    Swarm__V1__ServiceSpec *deployed = spec_with("a", "1:6379", NULL, NULL);
+    struct sw_err err;
+
+    (void)state;
+    store_undecided("1:6379");
+    assert_int_equal(update(spec_with("a", "1:6379", NULL, NULL), 2, &err), 0);
+    assert_int_equal(update(spec_with("a", "1:6379", NULL, NULL), 2, &err), 0);
+    assert_int_equal(update(NULL, 0, &err), 0);
+    assert_port("", false);
+
+    assert_int_equal(update(spec_with("a", "1:6379", "a", "b"), 0, &err), SW_E_INVALID);
+    assert_string_equal(err.msg,
+                        "port 1 (Redis) is public and would be closed: keep it open with "
+                        "the service label swarm.host-ip.1=* (or 0.0.0.0:1:6379 for IPv4), or "
+                        "close it with swarm.host-ip.1=127.0.0.1");
+    deployed->endpoint->ports[0]->source = SWARM__V1__PORT_CONFIG__SOURCE__DEFAULT;
+    assert_int_equal(update(deployed, 0, &err), SW_E_INVALID);
+
+    assert_int_equal(update(spec_with("a", "1:6379", "swarm.host-ip.1", "*"), 0, &err), 0);
+    assert_true(spec_same_tasks(stored()->spec, stored()->previous_spec));
+    assert_int_equal(update(NULL, 0, &err), 0);
+    assert_port("", false);
+    assert_int_equal(update(spec_with("a", "1:6379@127.0.0.1", NULL, NULL), 0, &err), 0);
+    assert_int_equal(update(NULL, 0, &err), 0);
+    assert_port("127.0.0.1", true);
+}
+
+static void stored_port_follows_the_firewall_once_that_closes_nothing(void **state)
+{
+    uint64_t node = model_node(&f.m, "n1", 1000000000, 1 << 30);
+    struct sw_err err;
+
+    (void)state;
+    store_undecided("1:80 2:81");
+    set_firewall(node, NULL);
+    assert_int_equal(update(spec_with("a", "1:80 2:81", "a", "1"), 0, &err), 0);
+    assert_port("", false);
+    set_firewall(node, "ufw");
+    assert_int_equal(update(spec_with("a", "1:80 2:81", "a", "2"), 0, &err), SW_E_INVALID);
+    assert_non_null(strstr(err.msg, "port 1 would be closed by the firewall of n1: keep it open"));
+    assert_non_null(strstr(err.msg, "; likewise port 2"));
+    set_firewall(node, "");
+    assert_int_equal(update(spec_with("a", "1:80 2:81", "a", "2"), 0, &err), 0);
+    assert_port("", true);
+    assert_true(spec_same_tasks(stored()->spec, stored()->previous_spec));
+}
+
+static void database_port_is_refused_while_a_node_cannot_restrict_it(void **state)
+{
+    struct sw_err err;
+
+    (void)state;
+    set_level(model_node(&f.m, "n1", 1000000000, 1 << 30), SW_LEVEL_SCALE);
+    assert_int_equal(create("a", "6379:6379", &err), SW_E_PRECONDITION);
+    assert_int_equal(create("a", "80:80", &err), 0);
+}
+
 int main(void)
 {
 #define T(t) cmocka_unit_test_setup_teardown(t, fake_setup, fake_teardown)
@@ -141,6 +267,9 @@ int main(void)
         T(address_comes_from_label_then_field_then_current_port),
         T(services_share_a_port_unless_their_addresses_overlap),
         T(address_needs_level_4_on_workers_and_then_keeps_earlier_nodes_out),
+        T(stored_database_port_stays_open_until_the_user_chooses),
+        T(stored_port_follows_the_firewall_once_that_closes_nothing),
+        T(database_port_is_refused_while_a_node_cannot_restrict_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

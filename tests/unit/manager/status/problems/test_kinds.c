@@ -276,6 +276,34 @@ static void remove_misspelt_label(void)
     model_update(&world.m, s);
 }
 
+static void set_firewall(const char *name)
+{
+    struct txn *x = model_begin(&world.m);
+    const struct view_object *o =
+        sw_list_entry(view_list(world.m.view, VIEW_NODE)->next, struct view_object, link);
+    Swarm__V1__NodeDescription *d = txn_edit_node(x, view_node(world.m.view, o->key))->description;
+
+    pb_free(d->firewall);
+    d->firewall = NEW(node_firewall);
+    pb_set_string(&d->firewall->name, name);
+    model_commit(&world.m, x);
+}
+
+static void enable_firewall(void)
+{
+    Swarm__V1__Service *s = build_service("web", 1);
+
+    build_publish(s, 8081, 80, false);
+    s->spec->endpoint->ports[0]->source = SWARM__V1__PORT_CONFIG__SOURCE__DEFAULT;
+    create(s);
+    set_firewall("ufw");
+}
+
+static void disable_firewall(void)
+{
+    set_firewall("");
+}
+
 static void break_route(void)
 {
     Swarm__V1__Service *s = build_service("web", 1);
@@ -600,6 +628,7 @@ static const struct scenario {
     { "update-paused", pause_update, deploy_correction, 0 },
     { "update-rolled-back", roll_back, deploy_correction, 0 },
     { "runs-skipped", let_run_hang, remove_object, 180 },
+    { "port-closed", enable_firewall, disable_firewall, 0 },
     { "port-unrestricted", misspell_host_ip, remove_misspelt_label, 0 },
     { "route-failing", break_route, remove_object, 0 },
     { "volume-diverged", leave_data, remove_object, 0 },
