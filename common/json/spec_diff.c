@@ -10,6 +10,8 @@
 #include "common/base/time.h"
 #include "common/json/member.h"
 
+#define OPTION_LEN_MAX 64
+
 enum kind {
     KIND_PLAIN,    /* an object is compared by member, anything else as a whole */
     KIND_OPTIONAL, /* zero differs from absent */
@@ -334,13 +336,81 @@ static void put_value(struct sw_buf *out, const char *path, const json_t *v)
     }
 }
 
+/* Whether the value at the short @path may have a password. */
+static bool is_confidential(const char *path)
+{
+    static const char *const names[] = { "Env[", "Args", "Command", "Healthcheck.Test",
+                                         "LogDriver.Options[" };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(names); i++) {
+        if (starts_with(path, names[i]))
+            return true;
+    }
+    return strstr(path, "Labels[") != NULL || strstr(path, "DriverConfig.Options[") != NULL;
+}
+
+/* Return: a copy of @v, such as a whole mount, that has only the keys of its labels and options. */
+static json_t *without_confidential(const json_t *v)
+{
+    json_t *copy = json_is_object(v) ? json_object() : json_incref(unconst(v));
+    const char *name;
+    json_t *member;
+
+    json_object_foreach(unconst(v), name, member)
+    {
+        bool hide = strcmp(name, "Options") == 0 || strcmp(name, "Labels") == 0;
+
+        (void)json_object_set_new(
+            copy, name, hide ? common_keys(member, member) : without_confidential(member));
+    }
+    return copy;
+}
+
+/* Return: the length of the long option that @argument begins with, if @end follows it; else 0. */
+static int option_len(const json_t *argument, char end)
+{
+    const char *text = json_is_string(argument) ? json_string_value(argument) : "";
+    size_t len = strspn(text, "abcdefghijklmnopqrstuvwxyz-.");
+
+    return starts_with(text, "--") && len > 2 && len < OPTION_LEN_MAX && text[len] == end ? (int)len
+                                                                                          : 0;
+}
+
+/* Names the arguments that differ by their position, and by the option that they are the value of. */
+static void put_arguments(struct sw_buf *out, const json_t *was, const json_t *is)
+{
+    bool shifted = json_array_size(was) != json_array_size(is);
+    const char *separator = ": ";
+
+    for (size_t i = 0; i < SW_MAX(json_array_size(was), json_array_size(is)); i++) {
+        const json_t *argument = json_array_get(is, i);
+        const json_t *option = option_len(argument, '=') > 0 ? argument : json_array_get(is, i - 1);
+        int len = option_len(option, option == argument ? '=' : '\0');
+
+        if (is_equal(json_array_get(was, i), argument))
+            continue;
+        sw_buf_printf(out, "%s%sargument %zu", separator, shifted ? "from " : "", i + 1);
+        if (shifted)
+            return;
+        if (len > 0)
+            sw_buf_printf(out, " (%.*s)", len, json_string_value(option));
+        separator = ", ";
+    }
+}
+
 void spec_diff_format(struct sw_buf *out, const json_t *change)
 {
     const char *path = short_path(sw_json_text(change, "Path"));
-    const json_t *was = json_object_get(change, "Old");
-    const json_t *is = json_object_get(change, "New");
+    json_auto_t *was = without_confidential(json_object_get(change, "Old"));
+    json_auto_t *is = without_confidential(json_object_get(change, "New"));
 
     (void)put_text(path, strlen(path), out);
+    if (is_confidential(path)) {
+        sw_buf_puts(out, was == NULL ? " added" : is == NULL ? " removed" : " changed");
+        if (json_is_array(was) && json_is_array(is))
+            put_arguments(out, was, is);
+        return;
+    }
     sw_buf_puts(out, was == NULL ? " added: " : is == NULL ? " removed: " : ": ");
     if (was != NULL)
         put_value(out, path, was);

@@ -28,7 +28,9 @@ json_t *spec_diff(const json_t *before, const json_t *after);
 bool spec_diff_replaces_tasks(const json_t *changes);
 
 /** spec_diff_format() - append @change to @out as one line without a newline or other control
- * characters: "Image: web:1 -> web:2", "Env[DEBUG] added: 1", "Labels[team] removed: shop". */
+ * characters: "Image: web:1 -> web:2", "Env[DEBUG] added", "Args changed: argument 2 (--password)".
+ * The values of variables, arguments, labels and the options of log and volume drivers are left out,
+ * because they may be passwords, and the text ends up in logs. */
 void spec_diff_format(struct sw_buf *out, const json_t *change);
 
 #endif

@@ -64,8 +64,8 @@ static void absent_equals_empty_unless_zero_has_a_meaning(void **state)
     expect("{'UpdateConfig':{'MaxFailureRatio':1}}", "{'UpdateConfig':{'MaxFailureRatio':1.0}}",
            "");
     expect("{}", CONTAINER("'StopGracePeriod':0"), "StopGracePeriod added: 0s\n");
-    expect("{}", "{'Labels':{'a':''}}", "Labels[a] added: \"\"\n");
-    expect(CONTAINER("'Env':['A']"), CONTAINER("'Env':['A=']"), "Env[A]: null -> \"\"\n");
+    expect("{}", "{'Labels':{'a':''}}", "Labels[a] added\n");
+    expect(CONTAINER("'Env':['A']"), CONTAINER("'Env':['A=']"), "Env[A] changed\n");
 }
 
 static void order_is_ignored_where_it_has_no_meaning(void **state)
@@ -76,8 +76,8 @@ static void order_is_ignored_where_it_has_no_meaning(void **state)
     expect("{'EndpointSpec':{'Ports':[{'TargetPort':80,'Name':''},{'TargetPort':81}]}}",
            "{'EndpointSpec':{'Ports':[{'TargetPort':81},{'TargetPort':80}]}}", "");
     expect(CONTAINER("'Args':['a','b']"), CONTAINER("'Args':['b','a']"),
-           "Args: [\"a\",\"b\"] -> [\"b\",\"a\"]\n");
-    expect(CONTAINER("'Env':['A=1','A=2']"), CONTAINER("'Env':['A=2','A=1']"), "Env[A]: 2 -> 1\n");
+           "Args changed: argument 1, argument 2\n");
+    expect(CONTAINER("'Env':['A=1','A=2']"), CONTAINER("'Env':['A=2','A=1']"), "Env[A] changed\n");
     expect(TASK("'Networks':[{'Target':'a'},{'Target':'b'}]"),
            TASK("'Networks':[{'Target':'b'},{'Target':'a'}]"),
            "Networks: [\"a\",\"b\"] -> [\"b\",\"a\"]\n");
@@ -89,7 +89,7 @@ static void list_entries_are_matched_by_key(void **state)
     expect(CONTAINER("'Secrets':[{'File':{'Name':'key'},'SecretName':'old'}],'Env':['X=a\\nb']"),
            CONTAINER("'Secrets':[{'File':{'Name':'key'},'SecretName':'new'}],"
                      "'Mounts':[{'Target':'/a','ReadOnly':false}]"),
-           "Env[X] removed: a\\x0ab\nMounts[/a] added: {\"Target\":\"/a\"}\n"
+           "Env[X] removed\nMounts[/a] added: {\"Target\":\"/a\"}\n"
            "Secrets[key].SecretName: old -> new\n");
 }
 
@@ -100,10 +100,31 @@ static void only_task_and_endpoint_changes_replace_tasks(void **state)
                         "{'Mode':{'Replicated':{'Replicas':0}}}", "Replicas: 2 -> 0\n"));
     assert_false(expect("{}", TASK("'Placement':{'Constraints':['a==b']}"),
                         "Placement.Constraints added: a==b\n"));
-    assert_true(
-        expect(CONTAINER("'Labels':{'a':'1'}"), "{}", "ContainerSpec.Labels[a] removed: 1\n"));
+    assert_true(expect(CONTAINER("'Labels':{'a':'1'}"), "{}", "ContainerSpec.Labels[a] removed\n"));
     assert_true(expect("{}", "{'EndpointSpec':{'Ports':[{'TargetPort':80}]}}",
                        "EndpointSpec.Ports added: {\"TargetPort\":80}\n"));
+}
+
+static void values_that_may_be_passwords_are_not_shown(void **state)
+{
+    (void)state;
+    expect(CONTAINER("'Args':['-v','--pass','old','--key=old']"),
+           CONTAINER("'Args':['-v','--pass','new','--key=new']"),
+           "Args changed: argument 3 (--pass), argument 4 (--key)\n");
+    expect(CONTAINER("'Command':['db','--pass','old']"), CONTAINER("'Command':['db']"),
+           "Command changed: from argument 2\n");
+    expect("{}", CONTAINER("'Healthcheck':{'Test':['CMD','new'],'Retries':2},'User':'a\\nb'"),
+           "Healthcheck.Retries added: 2\nHealthcheck.Test added\nUser added: a\\x0ab\n");
+    expect("{}", TASK("'LogDriver':{'Name':'gelf','Options':{'token':'new'}}"),
+           "LogDriver.Name added: gelf\nLogDriver.Options[token] added\n");
+#define MOUNT(o)                                                                                   \
+    CONTAINER("'Mounts':[{'Target':'/a','VolumeOptions':{'DriverConfig':{'Options':{'o':'" o       \
+              "'}}}}]")
+    expect(MOUNT("old"), MOUNT("new"),
+           "Mounts[/a].VolumeOptions.DriverConfig.Options[o] changed\n");
+    expect(MOUNT("old"), "{}",
+           "Mounts[/a] removed: "
+           "{\"Target\":\"/a\",\"VolumeOptions\":{\"DriverConfig\":{\"Options\":[\"o\"]}}}\n");
 }
 
 int main(void)
@@ -114,6 +135,7 @@ int main(void)
         cmocka_unit_test(order_is_ignored_where_it_has_no_meaning),
         cmocka_unit_test(list_entries_are_matched_by_key),
         cmocka_unit_test(only_task_and_endpoint_changes_replace_tasks),
+        cmocka_unit_test(values_that_may_be_passwords_are_not_shown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
